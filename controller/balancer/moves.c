@@ -38,15 +38,22 @@ static void describe(const struct input_sources *from, const struct planner_part
     }
 }
 
+static bool is_moving(const struct meta_partition *p)
+{
+    return p->adding.count > 0 || p->removing.count > 0;
+}
+
 /* Is the partition still as the planner saw it? */
 static bool is_current(const struct input_sources *from, const struct meta_partition *p,
                        const struct planner_partition *planned, const struct planner_move *m)
 {
-    if (p->adding.count > 0 || p->removing.count > 0 || p->leader == META_NOBODY) return false;
-    if (p->replicas.count != planned->replicas.count) return false;
+    struct id_set target = input_target(p);
+    if (p->move_reason != META_MOVE_NONE || p->leader == META_NOBODY) return false;
+    if (is_moving(p) && m->reason != META_MOVE_HEAL) return false;
+    if (target.count != planned->replicas.count) return false;
     if (!planned->is_held && input_is_held(p, from->settings, from->wall_ms)) return false;
-    for (uint32_t i = 0; i < p->replicas.count; i++) {
-        int32_t id = p->replicas.ids[i];
+    for (uint32_t i = 0; i < target.count; i++) {
+        int32_t id = target.ids[i];
         if (id != planned->replicas.ids[i]) return false;
         if (id_set_has(&p->isr, id) != ((planned->in_sync_mask & 1u << i) != 0)) return false;
     }
@@ -75,7 +82,9 @@ struct moves_begun moves_begin(const struct input_sources *from, const struct ba
         if ((copies && room == 0) || decision_is_full(d)) break;
         describe(from, planned, m, cause);
         if (d->count > 0 && strcmp(cause, first) != 0) break;
-        if (!decide_balancer_move(from->image, t, planned->number, &m->to, m->reason, d)) continue;
+        /* A user's reassignment gets another target, and remains the user's. */
+        int32_t reason = is_moving(&t->partitions[planned->number]) ? 0 : (int32_t)m->reason;
+        if (!decide_balancer_move(from->image, t, planned->number, &m->to, reason, d)) continue;
 
         memcpy(first, cause, sizeof first);
         room -= copies;

@@ -190,7 +190,9 @@ bool tracker_update(struct tracker *tr, const struct meta_image *image,
     char span[TRACKER_SPAN_SIZE];
     uint32_t by_users = image->totals.reassigning - image->totals.balancing;
     if (by_users > 0)
-        limit(tr, TRACKER_HEALING, "a user's reassignment of %u partition%s is in progress",
+        limit(tr, TRACKER_HEALING,
+              "a user's reassignment of %u partition%s is in progress; see `jackdaw partitions "
+              "moves`",
               by_users, by_users == 1 ? "" : "s");
     if (!s->is_applying && !has_passed(tr, tr->changed_ms, s->interval_ms, now_ms))
         limit(tr, TRACKER_HEALING, "the brokers have changed; moves begin %s after the last change",

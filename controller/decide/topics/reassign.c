@@ -165,7 +165,7 @@ bool decide_balancer_move(const struct meta_image *image, const struct meta_topi
 {
     uint32_t count = d->count;
     struct partition_change c = partition_change_of(image, topic, number);
-    if (move_to(&c, target, false, d).error != KAFKA_NONE) return false;
+    if (move_to(&c, target, true, d).error != KAFKA_NONE) return false;
 
     c.to.move_reason = reason;
     partition_change_end(d, &c, false);

@@ -220,6 +220,29 @@ Test(balancer, a_users_reassignment_replaces_a_move_and_is_held)
     cr_expect_not(input_is_held(p, &settings, 1000 + 24 * 60 * MINUTE_MS));
 }
 
+Test(balancer, a_users_reassignment_to_a_lost_broker_gets_another_target)
+{
+    reassign("4,2,3", 1000);
+    fixture_fence(f, 4);
+    pass(15 * MINUTE_MS);
+
+    struct balancer_view view = {0};
+    struct input_sources from = {&f->image, &tracker, &(struct liveness){0}, &settings, 0, 2000};
+    input_build(&from, &view.input);
+    planner_run(&view.input, &view.plan);
+    while (view.next_move < view.plan.move_count) {
+        view.next_move = moves_begin(&from, &view, 10, &f->d).next_move;
+        if (f->d.count > 0) fixture_commit(f);
+    }
+    const struct meta_partition *p = fixture_partition(f, "t", 0);
+    cr_expect_not(id_set_has(&p->replicas, 4));
+    cr_expect_eq(input_target(p).count, 3);
+    cr_expect_eq(p->isr.count, 3);
+    cr_expect_eq(p->move_reason, META_MOVE_NONE);
+    planner_plan_close(&view.plan);
+    planner_input_close(&view.input);
+}
+
 Test(balancer, a_new_factor_or_an_emptied_broker_holds_nothing)
 {
     reassign("1,2", 1000);
