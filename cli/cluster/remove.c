@@ -280,6 +280,26 @@ static int find_brokers(struct removal *r, const json_t *ids)
     return status;
 }
 
+/* Prints the partitions whose move could not begin. Returns their number. */
+static size_t print_leaderless(const struct removal *r, const struct view *v)
+{
+    const char *kind = r->o->plan ? "warning: " : "";
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(v->partitions); i++) {
+        const json_t *row = json_array_get(v->partitions, i);
+        if (number_in(row, "leader") >= 0 || first_leaving(r, row) < 0) continue;
+        if (count++ >= UNPLACED_PRINTED_MAX) continue;
+        fail("%s%s-%lld has no leader, so its replica on broker %lld cannot move", kind,
+             text_in(row, "topic"), number_in(row, "partition"), first_leaving(r, row));
+    }
+    if (count > UNPLACED_PRINTED_MAX) fail("... and %zu more", count - UNPLACED_PRINTED_MAX);
+    if (count > 0)
+        fail("%sfirst start a broker that has these partitions, elect another replica (jackdaw "
+             "partitions recover), or delete their topics",
+             kind);
+    return count;
+}
+
 /* It changes nothing, so a refusal leaves no cordon. */
 static int check_plan(const struct removal *r)
 {
@@ -287,6 +307,7 @@ static int check_plan(const struct removal *r)
     json_t *plan = make_plan(r, &v);
     int status = plan != NULL ? EXIT_OK : EXIT_FAILED;
     if (r->o->plan) print_plan(plan);
+    if (plan != NULL && print_leaderless(r, &v) > 0 && !r->o->plan) status = EXIT_FAILED;
     json_decref(plan);
     view_close(&v);
     return status;
