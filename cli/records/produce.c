@@ -32,6 +32,7 @@
 #define QUEUE_BYTES (16 << 20)
 #define QUEUED_PART_BYTES 128 /* The approximate overhead of a record or header in the queue. */
 #define LAST_WAIT_MS 1000
+#define REPORT_DELAY_MAX_MS 10000 /* From the timeout of a record to its delivery report. */
 #define IDLE_POLL_MS 20
 #define PROGRESS_MS 200
 #define ERRORS_LOGGED_MAX 5
@@ -78,6 +79,8 @@ struct producer {
     bool has_sent_timestamp, has_warned_of_zero, has_warned_of_append_time;
     bool timed_out;            /* At least one record timed out. */
     bool has_given_up;         /* No more input is sent. */
+    uint64_t waiting_since_ms; /* For the next delivery report; 0: the wait has not begun. */
+    int64_t record_timeout_ms; /* 0: none. */
     uint64_t failing_since_ms; /* The first failure after the last acknowledgement; 0: none. */
     uint64_t began_ms, shown_ms;
     bool is_terminal;
@@ -175,6 +178,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     size_t size = queued_size(m->key_len, m->len, headers);
     CHECK(p->queued_bytes >= size);
     p->queued_bytes -= size;
+    p->waiting_since_ms = 0;
     if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
         report_failure(p, m->err, (uintptr_t)m->_private);
         return;
@@ -200,11 +204,24 @@ static void show_progress(struct producer *p, bool last)
             last ? "\n" : "");
 }
 
+/* librdkafka 2.0.2 may never report a record whose topic is deleted at that moment. */
+static void check_reports(struct producer *p)
+{
+    if (p->queued_bytes == 0 || p->record_timeout_ms == 0 || p->has_given_up) return;
+    uint64_t now_ms = clock_ms();
+    if (p->waiting_since_ms == 0) p->waiting_since_ms = now_ms;
+    if (now_ms - p->waiting_since_ms < (uint64_t)p->record_timeout_ms + REPORT_DELAY_MAX_MS) return;
+
+    p->has_given_up = p->timed_out = true;
+    fail("a record was not acknowledged within %lld ms", (long long)p->record_timeout_ms);
+}
+
 static void poll_client(struct producer *p, int timeout_ms)
 {
     if (p->o->transaction && !p->has_given_up)
         p->has_given_up = produce_transaction_must_end(&p->transaction);
     rd_kafka_poll(p->rk, timeout_ms);
+    check_reports(p);
     show_progress(p, false);
 }
 
@@ -569,6 +586,8 @@ static int send_all(struct producer *p, const char *bootstrap, int fd)
     p->queue_max_bytes = queue_kib == QUEUE_DEFAULT_KIB ? QUEUE_BYTES : (size_t)queue_kib << 10;
     if (p->o->transaction)
         produce_transaction_init(&p->transaction, p->rk, setting_of(p, "transaction.timeout.ms"));
+    else
+        p->record_timeout_ms = setting_of(p, "message.timeout.ms");
 
     int status = send_input(p, fd);
     if (p->o->transaction) finish_transaction(p, status == EXIT_OK);
