@@ -1,7 +1,6 @@
-/* space.c -- whether a broker's disks can take a replica. */
-#include <stdlib.h>
+#include "proto/balance/space.h"
 
-#include "proto/balance/draft.h"
+#include <stdlib.h>
 
 uint8_t space_best_dir(const struct draft_broker *b)
 {
