@@ -35,6 +35,14 @@ static void only_lose_brokers(struct cluster_options *options)
         options->weights[k] = k == FAULT_kill_broker || k == FAULT_stop_broker;
 }
 
+static void miss_recreations(struct cluster_options *options)
+{
+    options->admin_pause_ms = 100;
+    options->fault_pause_ms = 2000;
+    options->fault_length_ms = 5000;
+    for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++) options->weights[k] = k == FAULT_kill_broker;
+}
+
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
@@ -56,6 +64,7 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         options->group_count = 0;
         options->member_count = 0;
     }
+    if (scenario == SCENARIO_RECREATIONS) miss_recreations(options);
     if (scenario == SCENARIO_BALANCER) only_lose_brokers(options);
     if (scenario == SCENARIO_TRANSACTIONS) {
         cluster_options_transactions(options);

@@ -21,17 +21,17 @@
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(send_before_durable, DEFAULT, \
-      95, "Raft messages are sent before the writes they depend on are durable") \
+      32, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
-      19, "an old incarnation of a broker may join an ISR (KIP-903)") \
+      3, "an old incarnation of a broker may join an ISR (KIP-903)") \
     X(elect_outside_isr, DEFAULT, \
       5, "any live replica may be elected") \
     X(no_leader_epoch_bump, DEFAULT, \
       1, "the leader epoch does not rise with a new leader") \
     X(snapshot_forgets_elr, DEFAULT, \
-      2, "snapshots of the metadata carry no eligible leader replicas (KIP-966)") \
+      3, "snapshots of the metadata carry no eligible leader replicas (KIP-966)") \
     X(history_misses_leader, DEFAULT, \
       1, "the history of events misses changes of partitions that have a leader") \
     X(join_early, DEFAULT, \
@@ -41,19 +41,19 @@
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
-      1, "the replicas of a drained broker are rebuilt") \
+      3, "the replicas of a drained broker are rebuilt") \
     X(balancer_ignores_outage, BALANCER, \
-      1, "moves begin while a third of the brokers are away") \
+      5, "moves begin while a third of the brokers are away") \
     X(balancer_ignores_restart, BALANCER, \
-      1, "moves begin during a rolling restart") \
+      3, "moves begin during a rolling restart") \
     X(balancer_lowers_isr, BALANCER, \
-      1, "a move removes an in-sync replica while another is out of sync") \
+      6, "a move removes an in-sync replica while another is out of sync") \
     X(balancer_unlimited, BALANCER, \
-      1, "moves begin beyond balancer.moves.max") \
+      3, "moves begin beyond balancer.moves.max") \
     X(balancer_ignores_empty, BALANCER, \
-      1, "a broker without replicas gets none") \
+      3, "a broker without replicas gets none") \
     X(balancer_restless, BALANCER, \
-      1, "the brokers are emptied in turn") \
+      2, "the brokers are emptied in turn") \
     X(no_lease, DEFAULT, \
       3, "a leader acknowledges acks=1 after its lease has expired") \
     X(own_pace, SLOW_HEARTBEATS, \
@@ -75,7 +75,7 @@
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      12, "leader epochs without records are not reported to clients (KIP-320)") \
+      19, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(follower_uncommitted, RACKS, \
@@ -85,7 +85,7 @@
     X(join_below_epoch, DEFAULT, \
       34, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
-      34, "a broker reports its log as complete even after data loss") \
+      20, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
       3, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
@@ -99,19 +99,19 @@
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, DEFAULT, \
-      89, "the first member of the last known ELR to return is elected") \
+      501, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      9, "controllers do not wait for the brokers in a cluster shutdown") \
+      3, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
       4, "the metadata stream to the brokers skips decisions") \
     X(delete_early, DEFAULT, \
-      8, "a deleted topic's files are removed while it is still restorable") \
+      18, "a deleted topic's files are removed while it is still restorable") \
     X(forget_watermark, DEFAULT, \
       1, "a role change resets the high watermark to the log start offset") \
     X(lead_on, DEFAULT, \
@@ -122,8 +122,8 @@
       1, "some batches are acknowledged (acks=1) and not appended") \
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
-    X(any_directory, DEFAULT, \
-      1540, "a same-name directory is used without checking its topic id") \
+    X(any_directory, RECREATIONS, \
+      309, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       3, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -228,6 +228,7 @@ enum canary_scenario {
     SCENARIO_ISOLATED_ACLS, /* Brokers lose the controllers, but not their users. */
     SCENARIO_SHUTDOWNS,
     SCENARIO_BALANCER,
+    SCENARIO_RECREATIONS, /* Topics are deleted and created again while brokers are down. */
     SCENARIO_SLOW_HEARTBEATS,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
