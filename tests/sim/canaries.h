@@ -17,7 +17,7 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(committed_isr, DEFAULT, \
-      2, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      14, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(send_before_durable, DEFAULT, \
@@ -131,7 +131,7 @@
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      17, "a write that the dirty target delays never starts") \
+      2, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
@@ -161,7 +161,7 @@
     X(txn_markers_early, TRANSACTIONS, \
       5, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
-      6, "a verification still counts after a marker (KIP-890)") \
+      4, "a verification still counts after a marker (KIP-890)") \
     X(txn_no_epoch_check, TRANSACTIONS, \
       1, "the coordinator accepts requests of an old producer epoch") \
     X(txn_aborted_one_segment, TRANSACTIONS, \
@@ -171,13 +171,13 @@
     X(txn_compact_aborted, TRANSACTIONS, \
       2, "compaction treats aborted records as committed") \
     X(txn_offsets_at_load, TRANSACTIONS, \
-      1, "a new group coordinator applies pending offsets") \
+      2, "a new group coordinator applies pending offsets") \
     X(txn_offsets_stable, TRANSACTIONS, \
       2, "OffsetFetch ignores require_stable (KIP-447)") \
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      2, "a late copy of a marker of version 1 is appended") \
+      6, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       7, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
@@ -187,7 +187,7 @@
     X(forget_vote, DEFAULT, \
       7, "Raft: a voter votes again in the same term") \
     X(never_truncate, DEFAULT, \
-      18, "Raft: a follower keeps entries that conflict") \
+      3, "Raft: a follower keeps entries that conflict") \
     X(ignore_prev, DEFAULT, \
       275, "Raft: a follower accepts entries without checking the previous one") \
     X(commit_old_term, RAFT, \
