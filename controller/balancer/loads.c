@@ -169,6 +169,7 @@ static void fill_replica(struct planner_broker *b, struct planner_partition *p,
     if (load->dir >= b->dir_count) return;
 
     uint32_t at = 0;
+    CHECK(p->replicas.count <= META_REPLICAS_MAX);
     while (at < p->replicas.count && p->replicas.ids[at] != b->id) at++;
     if (at < p->replicas.count) p->dirs[at] = (uint8_t)load->dir;
     bool is_rebuilding = load->is_moving && !(p->in_sync_mask & 1u << at);
