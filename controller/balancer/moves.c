@@ -34,7 +34,7 @@ static void describe(const struct input_sources *from, const struct planner_part
         (void)snprintf(out, CAUSE_SIZE, "a disk of broker %d is more than %lld %% full",
                        p->replicas.ids[at], (long long)from->settings->disk_percentage_max);
     } else {
-        (void)snprintf(out, CAUSE_SIZE, "%s", meta_move_reason_text(m->reason));
+        (void)snprintf(out, CAUSE_SIZE, "%s", meta_move_reason_text((int32_t)m->reason));
     }
 }
 

@@ -45,7 +45,7 @@ static void add_topic(uint32_t count)
 static void add_member(uint64_t rack, uint32_t topic_bits)
 {
     uint32_t m = spec.member_count++;
-    members[m] = (struct assign_member){.id = slice_of("abcdefghijkl" + m, 1),
+    members[m] = (struct assign_member){.id = slice_of(&"abcdefghijkl"[m], 1),
                                         .rack = rack,
                                         .topics = subscriptions[m],
                                         .before = &before[m]};

@@ -619,7 +619,12 @@ static void plan_moves(uint32_t count)
     }
     view = (struct balancer_view){
         .planned_ms = 1,
-        .input = {1, 2, 1 + count, brokers, topics, partitions},
+        .input = {.broker_count = 1,
+                  .topic_count = 2,
+                  .partition_count = 1 + count,
+                  .brokers = brokers,
+                  .topics = topics,
+                  .partitions = partitions},
         .plan = {.move_count = count, .moves = moves, .unsolved.full_dirs = 1}};
 }
 
