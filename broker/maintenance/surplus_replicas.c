@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "journal/format/kept.h"
+#include "proto/config/topic_configs.h"
 
 /* The epochs of restored metadata grow again, so a later start could not tell. */
 #define NEWER_FILE "newer-than-metadata" KEPT_EXTENSION
@@ -159,13 +160,22 @@ static void submit_next(struct shard *s)
     all->removed_bytes = 0;
 }
 
+/* Earlier releases kept these directories, so an upgrade alone removes none. */
+static bool is_removal_enabled(const struct meta_image *image)
+{
+    const char *mode = meta_config_find(image, CONFIG_RESOURCE_BROKER, "", BALANCER_MODE);
+    return meta_config_find(image, CONFIG_RESOURCE_BROKER, "", CLUSTER_BALANCER_DEFAULT) != NULL ||
+           (mode != NULL && strcmp(mode, "on") == 0);
+}
+
 bool surplus_replicas_add(struct shard *s, const char *topic, int32_t number)
 {
     struct dir_entry *e = log_dirs_find(s->host.log_dirs, topic, number);
     const struct meta_topic *t = meta_topic_by_name(&s->image, slice_of_text(topic));
     /* A recovery of the quorum may have lost the decision that moved a replica here. */
     bool was_recovered = s->image.next_producer_id >= META_PRODUCER_IDS_GAP;
-    if (was_recovered || t == NULL || (uint32_t)number >= t->partition_count) return false;
+    if (was_recovered || !is_removal_enabled(&s->image)) return false;
+    if (t == NULL || (uint32_t)number >= t->partition_count) return false;
     if (e == NULL || e->dir == DIR_NONE || e->duplicate != DIR_NONE || e->future != DIR_NONE)
         return false;
     if (id_set_has(&t->partitions[number].replicas, s->options->id)) return false;

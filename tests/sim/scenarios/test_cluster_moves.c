@@ -7,6 +7,7 @@
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/mover.h"
 #include "controller/net/conns.h"
+#include "controller/quorum/quorum.h"
 #include "journal/format/files.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/create_topics.h"
@@ -527,6 +528,30 @@ Test(cluster_moves, surplus_directories_that_are_removed_early_are_noticed)
 {
     canary_active = CANARY_surplus_removed_early;
     cr_expect_eq(return_to_shrunk_isr(), 0);
+}
+
+Test(cluster_moves, an_upgraded_cluster_removes_surplus_directories_only_with_the_balancer_on)
+{
+    struct cluster_rig r;
+    open_left(&r);
+    struct controller *c = r.cluster.controllers[0].controller;
+    struct decision d = decision_begin(c, 0);
+    struct meta_record *unset = decision_add(&d, META_CONFIG);
+    unset->config.type = CONFIG_RESOURCE_BROKER;
+    unset->config.name = slice_of("", 0);
+    unset->config.key = slice_of_text(CLUSTER_BALANCER_DEFAULT);
+    uint64_t index;
+    cr_assert_eq(quorum_propose(c, &d, &index), 0);
+    decision_close(&d);
+    start_and_wait(&r, 1);
+    cr_expect_eq(left_directories(&r), 077);
+
+    sim_node_kill(r.cluster.brokers[1].node);
+    set_text(&r, NULL, BALANCER_PAUSED, "true");
+    set_text(&r, NULL, BALANCER_MODE, "on");
+    start_and_wait(&r, 1);
+    cr_expect_eq(left_directories(&r), 0);
+    cluster_rig_close(&r);
 }
 
 /* Partition 0 has a later epoch, 1 a kept tail, and 2 another topic's ID. */
