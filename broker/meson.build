@@ -20,8 +20,9 @@ replica = static_library('replica', files(
 subdir('lag')
 subdir('metrics')
 subdir('net')
+subdir('share')
 
-broker = static_library('broker', net_sources, metrics_sources, lag_sources, files(
+broker = static_library('broker', net_sources, metrics_sources, lag_sources, share_sources, files(
   'configure.c', 'image.c', 'memory_budget.c', 'trim.c', 'base/options.c', 'base/peers.c', 'base/traffic.c', 'net/gate_metrics.c',
   'services.c', 'shard.c', 'state/state.c', 'unused_configs.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',

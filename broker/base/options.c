@@ -37,6 +37,28 @@ static const struct groups_options GROUPS_DEFAULT = {
                  .assignors = {0, 1}},
 };
 
+static const struct share_options SHARE_DEFAULT = {
+    .session_ms = {45000, 45000, 60000},
+    .heartbeat_ms = {5000, 5000, 15000},
+    .lock_ms = {30000, 15000, 60000},
+    .delivery_limit = {5, 2, 10},
+    .locks_max = {2000, 100, 4000},
+    .size_max = 200,
+    .sessions_max = 2000,
+    .topic = {.partitions = 50, .replication = 3, .min_isr = 2, .segment_bytes = 100 * 1024 * 1024},
+    .write_timeout_ms = 5000,
+    .dead_letters.prefix = "dlq.",
+};
+
+static const struct streams_options STREAMS_DEFAULT = {
+    .session_ms = {45000, 45000, 60000},
+    .heartbeat_ms = {5000, 5000, 15000},
+    .standby_count = {0, 0, 2},
+    .task_offset_ms = {60000, 15000, INT32_MAX},
+    .initial_delay_ms = 3000,
+    .size_max = INT32_MAX,
+};
+
 void broker_options_default(struct broker_options *o)
 {
     memset(o, 0, sizeof *o);
@@ -56,6 +78,8 @@ void broker_options_default(struct broker_options *o)
     o->cleaner_bytes_per_s = INT64_MAX;
     o->metrics_topics_max = 500;
     o->metrics_groups_max = 1000;
+    o->metrics_client_series_max = 10000;
+    o->telemetry_max_bytes = 1024 * 1024;
     o->scrub_bytes_per_s = (uint64_t)1024 * 1024;
     o->has_direct_writes = true;
     o->replica_cache_bytes = (int64_t)8 * 1024 * 1024;
@@ -85,6 +109,8 @@ void broker_options_default(struct broker_options *o)
     o->memory.produced_max_bytes = 64 * 1024 * 1024;
     o->transactions = TRANSACTIONS_DEFAULT;
     o->groups = GROUPS_DEFAULT;
+    o->share = SHARE_DEFAULT;
+    o->streams = STREAMS_DEFAULT;
 }
 
 uint32_t broker_fetch_wait_ms(const struct broker_options *o)

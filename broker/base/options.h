@@ -25,6 +25,44 @@ struct broker_listener {
     uint16_t advertised_port;
 };
 
+/* A default that a group's setting can override, within limits. */
+struct group_default {
+    uint32_t value;
+    uint32_t min;
+    uint32_t max;
+};
+
+struct share_options {                   /* group.share. ... */
+    struct group_default session_ms;     /* session.timeout.ms */
+    struct group_default heartbeat_ms;   /* heartbeat.interval.ms */
+    struct group_default lock_ms;        /* record.lock.duration.ms */
+    struct group_default delivery_limit; /* delivery.count.limit */
+    struct group_default locks_max;      /* partition.max.record.locks */
+    uint32_t size_max;                   /* max.size */
+    uint32_t sessions_max;               /* max.share.sessions */
+    struct {                             /* share.coordinator.state.topic. ... */
+        uint32_t partitions;
+        uint32_t replication;
+        uint32_t min_isr;
+        uint32_t segment_bytes;
+    } topic;
+    uint32_t write_timeout_ms;          /* share.coordinator.write.timeout.ms */
+    struct {                            /* errors.deadletterqueue. ... */
+        bool creates_topics;            /* auto.create.topics.enable */
+        char prefix[META_NAME_MAX + 1]; /* topic.name.prefix */
+    } dead_letters;
+};
+
+struct streams_options {                 /* group.streams. ... */
+    struct group_default session_ms;     /* session.timeout.ms */
+    struct group_default heartbeat_ms;   /* heartbeat.interval.ms */
+    struct group_default standby_count;  /* num.standby.replicas */
+    struct group_default task_offset_ms; /* task.offset.interval.ms */
+    uint32_t initial_delay_ms;           /* initial.rebalance.delay.ms */
+    uint32_t size_max;                   /* max.size */
+    bool is_off; /* group.coordinator.rebalance.protocols does not name it. */
+};
+
 struct groups_options {
     uint32_t topic_partitions;     /* offsets.topic.num.partitions: 50 */
     uint32_t topic_replication;    /* offsets.topic.replication.factor: 3 */
@@ -81,7 +119,7 @@ struct broker_options {
     uint32_t shard_count;
     char rack[64];
     bool selects_by_rack; /* replica.selector.class: consumers may read from followers. */
-    char cluster_id[23]; /* Of the log directory; "" if it is new. Checked by the controllers. */
+    char cluster_id[23];  /* Of the log directory; "" if it is new. Checked by the controllers. */
     uint32_t listener_count;
     struct broker_listener listeners[META_LISTENERS_MAX];
     char replication_listener[64]; /* inter.broker.listener.name */
@@ -124,14 +162,18 @@ struct broker_options {
     uint32_t request_max_bytes;                /* socket.request.max.bytes: 100 MiB */
     uint32_t validate_inline_bytes;            /* A shard validates more of one request in a job. */
     uint32_t requests_in_flight_max;           /* Per connection. */
-    uint64_t queued_request_max_bytes; /* queued.max.request.bytes: 256 MiB, of all shards */
-    uint32_t fetch_sessions_max;       /* max.incremental.fetch.session.cache.slots: 1000 */
-    uint32_t fetch_session_parts_max;  /* In the sessions of a shard: 1,000,000 */
-    bool auto_create_topics;           /* auto.create.topics.enable: true */
-    uint32_t metrics_topics_max;       /* metrics.topics.max: 500 */
-    uint32_t metrics_groups_max;       /* metrics.groups.max: 1000 */
+    uint64_t queued_request_max_bytes;  /* queued.max.request.bytes: 256 MiB, of all shards */
+    uint32_t fetch_sessions_max;        /* max.incremental.fetch.session.cache.slots: 1000 */
+    uint32_t fetch_session_parts_max;   /* In the sessions of a shard: 1,000,000 */
+    bool auto_create_topics;            /* auto.create.topics.enable: true */
+    uint32_t metrics_topics_max;        /* metrics.topics.max: 500 */
+    uint32_t metrics_groups_max;        /* metrics.groups.max: 1000 */
+    uint32_t telemetry_max_bytes;       /* telemetry.max.bytes: 1 MiB */
+    uint32_t metrics_client_series_max; /* metrics.client.series.max: 10000 */
     struct memory_options memory;
     struct groups_options groups;
+    struct share_options share;
+    struct streams_options streams;
     struct transactions_options transactions;
     uint32_t stop_max_ms;   /* The longest time for the handovers of an orderly stop. */
     uint32_t own_syncs_max; /* For all shards (shared_sync.h). */

@@ -49,6 +49,7 @@ enum post_kind {
     POST_SUSPECT, /* shard -> shard: lost a connection to a leader, or restored it. */
     POST_FETCH_NOTICES, /* owner -> shard: idle partitions of its fetch sessions have changed. */
     POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
+    POST_SHARE_STATE,   /* shard -> shard: requests for its share coordinators (share/state/). */
 };
 
 /* The controllers that the metadata name. Filled in by shard 1 when it has applied the post, as are

@@ -8,11 +8,8 @@ static uint32_t add(uint32_t hash, uint32_t unit)
     return hash * 31 + unit;
 }
 
-int32_t coordinator_partition(struct slice key, uint32_t partition_count)
+static uint32_t add_text(uint32_t hash, struct slice key)
 {
-    CHECK(partition_count > 0);
-
-    uint32_t hash = 0;
     const uint8_t *at = key.data, *end = key.data + key.size;
     while (key.size > 0 && at < end) {
         uint32_t c = text_next_character(&at, end);
@@ -23,7 +20,20 @@ int32_t coordinator_partition(struct slice key, uint32_t partition_count)
             hash = add(hash, c);
         }
     }
-    int64_t value = (int32_t)hash;
+    return hash;
+}
+
+int32_t coordinator_partition_of_parts(struct slice head, struct slice tail,
+                                       uint32_t partition_count)
+{
+    CHECK(partition_count > 0);
+
+    int64_t value = (int32_t)add_text(add_text(0, head), tail);
     if (value == INT32_MIN) value = 0;
     return (int32_t)((value < 0 ? -value : value) % partition_count);
+}
+
+int32_t coordinator_partition(struct slice key, uint32_t partition_count)
+{
+    return coordinator_partition_of_parts(key, (struct slice){0}, partition_count);
 }

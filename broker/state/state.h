@@ -284,8 +284,13 @@ struct shard {
     struct calls calls;
     struct groups groups;
     struct transactions transactions;
-    uint64_t offsets_topic_asked_ms; /* When its creation was last requested; 0: never. */
+    struct share_states *share_states;     /* share/state/ */
+    struct share_leaders *share_leaders;   /* share/leader/ */
+    struct share_sessions *share_sessions; /* api/share/ */
+    struct telemetry *telemetry;           /* telemetry/ */
+    uint64_t offsets_topic_asked_ms;       /* When its creation was last requested; 0: never. */
     uint64_t transactions_topic_asked_ms;
+    uint64_t share_topic_asked_ms;
     struct auto_upgrade auto_upgrade;
 
     struct early_batches unknown_topics;   /* Not in the image of the connection's shard. */

@@ -9,6 +9,14 @@
 #define BROKER_CORDONED "cordoned.log.dirs"
 #define TOPIC_LEADER_RACKS "leader.racks"
 
+/* Keys of share groups. The first two are Jackdaw's own. */
+#define SHARE_RETRY_BACKOFF "share.retry.backoff.ms"
+#define SHARE_RETRY_BACKOFF_MAX "share.retry.backoff.max.ms"
+#define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
+#define DEAD_LETTER_COPY "errors.deadletterqueue.copy.record.enable"
+/* The key that allows dead letters in a topic. */
+#define TOPIC_TAKES_DEAD_LETTERS "errors.deadletterqueue.group.enable"
+
 /* Cluster keys of the balancer (controller/balancer/README.md). */
 #define BALANCER_APPLY "balancer.apply.bytes.per.second"
 #define BALANCER_RATE "balancer.bytes.per.second"

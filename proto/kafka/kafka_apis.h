@@ -85,12 +85,30 @@
       "ConsumerGroupHeartbeat", 0, 1, 0)                                                     \
     X(69, CONSUMER_GROUP_DESCRIBE, consumer_group_describe,                                  \
       "ConsumerGroupDescribe", 0, 1, 0)                                                      \
+    X(71, GET_TELEMETRY, get_telemetry, "GetTelemetrySubscriptions", 0, 0, 0)                \
+    X(72, PUSH_TELEMETRY, push_telemetry, "PushTelemetry", 0, 0, 0)                          \
     X(74, LIST_CONFIG_RESOURCES, list_config_resources,                                      \
       "ListConfigResources", 0, 1, 0)                                                        \
     X(75, DESCRIBE_TOPIC_PARTITIONS, describe_topic_partitions,                              \
       "DescribeTopicPartitions", 0, 0, 0)                                                    \
+    X(76, SHARE_HEARTBEAT, share_heartbeat, "ShareGroupHeartbeat", 1, 1, 0)                  \
+    X(77, SHARE_DESCRIBE, share_describe, "ShareGroupDescribe", 1, 1, 0)                     \
+    X(78, SHARE_FETCH, share_fetch, "ShareFetch", 1, 2, 0)                                   \
+    X(79, SHARE_ACKNOWLEDGE, share_acknowledge, "ShareAcknowledge", 1, 2, 0)                 \
     X(80, ADD_RAFT_VOTER, add_raft_voter, "AddRaftVoter", 0, 1, 0)                           \
     X(81, REMOVE_RAFT_VOTER, remove_raft_voter, "RemoveRaftVoter", 0, 0, 0)                  \
+    X(83, SHARE_INITIALIZE, share_initialize, "InitializeShareGroupState", 0, 0, 0)          \
+    X(84, SHARE_READ, share_read, "ReadShareGroupState", 0, 0, 0)                            \
+    X(85, SHARE_WRITE, share_write, "WriteShareGroupState", 0, 1, 0)                         \
+    X(86, SHARE_DELETE, share_delete, "DeleteShareGroupState", 0, 0, 0)                      \
+    X(87, SHARE_SUMMARY, share_summary, "ReadShareGroupStateSummary", 0, 1, 0)               \
+    X(88, STREAMS_HEARTBEAT, streams_heartbeat, "StreamsGroupHeartbeat", 0, 1, 0)            \
+    X(89, STREAMS_DESCRIBE, streams_describe, "StreamsGroupDescribe", 0, 1, 0)               \
+    X(90, DESCRIBE_SHARE_OFFSETS, describe_share, "DescribeShareGroupOffsets", 0, 1, 0)      \
+    X(91, ALTER_SHARE_OFFSETS, alter_share, "AlterShareGroupOffsets", 0, 0, 0)               \
+    X(92, DELETE_SHARE_OFFSETS, delete_share, "DeleteShareGroupOffsets", 0, 0, 0)            \
+    X(93, STREAMS_TOPOLOGY, streams_topology,                                                \
+      "StreamsGroupTopologyDescriptionUpdate", 0, 0, 0)                                      \
     X(10000, RESTORE_TOPICS, restore_topics, "RestoreTopics", 0, 0, 0)                         \
     X(10001, DESCRIBE_FEATURES, describe_features, "DescribeFeatures", 0, 0, 0)              \
     X(10002, DESCRIBE_EVENTS, describe_events, "DescribeEvents", 0, 0, 0)                    \

@@ -38,7 +38,8 @@
 #define META_HOST_MAX 255
 #define META_KEY_MAX 128
 #define META_CONFIG_GROUP 32 /* The type of a group's configurations, as Kafka numbers it. */
-#define META_GROUP_MAX META_NAME_MAX /* Of a group id with configurations. */
+#define META_CONFIG_CLIENT_METRICS 16 /* The same for a subscription to client metrics. */
+#define META_GROUP_MAX META_NAME_MAX  /* Of a group id with configurations. */
 #define META_VALUE_MAX 65536 /* Of a configuration value: lists of throttled replicas are long. */
 #define META_TEXT_MAX 63     /* Of a listener's or a feature's name, and of a rack. */
 #define META_WORD_MAX 31     /* Of a version and of a listener's protocol. */
@@ -49,9 +50,14 @@
     "transaction.version" /* 2: an epoch per transaction, KIP-890. \
                            */
 #define META_TRANSACTIONS_LEVEL 2
+#define META_FEATURE_SHARE "share.version"     /* 1: share groups (KIP-932). */
+#define META_SHARE_LEVEL 2                     /* From this level on: dead letters (KIP-1191). */
+#define META_FEATURE_STREAMS "streams.version" /* 1: streams groups (KIP-1071). */
+#define META_STREAMS_LEVEL 1
 #define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
-#define META_LEVEL 4              /* The highest metadata.version that this program supports. */
-#define META_LEVEL_SECURITY 4     /* From this level on: the records of meta_security.h. */
+#define META_LEVEL 5          /* The highest metadata.version that this program supports. */
+#define META_LEVEL_SHARE 5    /* From this level on: share and streams groups, client metrics. */
+#define META_LEVEL_SECURITY 4 /* From this level on: the records of meta_security.h. */
 #define META_LEVEL_TRANSACTIONS 3 /* From this level on logs may contain transactions. */
 #define META_LEVEL_RESTORE 2      /* From this level on deleted topics can be restored. */
 #define META_NOBODY (-1)
@@ -67,7 +73,7 @@ struct meta_known_feature {
     int16_t metadata_level; /* The metadata.version that its levels above 0 need. */
 };
 
-#define META_FEATURE_COUNT 3 /* metadata.version is the first. */
+#define META_FEATURE_COUNT 5 /* metadata.version is the first. */
 extern const struct meta_known_feature META_FEATURES[META_FEATURE_COUNT];
 
 /* Returns the highest metadata.version of a node that reports `level_max`. Programs before level 3

@@ -1,0 +1,1 @@
+share_sources = files('key.c', 'settings.c')

@@ -1,0 +1,27 @@
+/* share_leader_data.h -- not a message: what a partition's leader stores with the state of a
+ * share-partition, as leader_data (share_state.h). It is encoded as version 0, flexible. */
+#ifndef PROTO_MSG_SHARE_SHARE_LEADER_DATA_H
+#define PROTO_MSG_SHARE_SHARE_LEADER_DATA_H
+
+#include "proto/kafka/kafka_schema.h"
+
+/* clang-format off */
+/* The idempotent producer of dead letters. `offsets` are the records of the batch that may have
+ * been sent with `sequence`. */
+#define SHARE_LETTER_STATE(T, F, A, P, S, N) \
+    F(T, I64,  producer_id, 0, ANY, -1)      \
+    F(T, UUID, topic_id,    0, ANY, 0)       \
+    F(T, I32,  partition,   0, ANY, 0)       \
+    F(T, I32,  sequence,    0, ANY, 0)       \
+    P(T, I64,  offsets,     0, ANY)
+
+#define SHARE_LEADER_DATA(T, F, A, P, S, N) \
+    F(T, I64, redelivered_count, 0, ANY, 0) \
+    F(T, I64, dead_count,        0, ANY, 0) \
+    S(T, share_letter_state, letters, 0, ANY)
+/* clang-format on */
+
+DECLARE(SHARE_LETTER_STATE, share_letter_state);
+DECLARE(SHARE_LEADER_DATA, share_leader_data);
+
+#endif

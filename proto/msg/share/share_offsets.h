@@ -1,0 +1,109 @@
+/* share_offsets.h -- APIs 90 to 92: describe, alter and delete the offsets of a share group. All
+ * versions are flexible. */
+#ifndef PROTO_MSG_SHARE_SHARE_OFFSETS_H
+#define PROTO_MSG_SHARE_SHARE_OFFSETS_H
+
+#include "proto/kafka/kafka_schema.h"
+
+/* clang-format off */
+#define DESCRIBE_SHARE_REQUEST_TOPIC(T, F, A, P, S, N) \
+    F(T, STR,  topic_name, 0, ANY, 0)                  \
+    P(T, I32,  partitions, 0, ANY)
+
+#define DESCRIBE_SHARE_REQUEST_GROUP(T, F, A, P, S, N)              \
+    F(T, STR,  group_id, 0, ANY, 0)                                 \
+    A(T, describe_share_request_topic, topics, 0, ANY, NULLABLE(0))
+
+#define DESCRIBE_SHARE_REQUEST(T, F, A, P, S, N)       \
+    A(T, describe_share_request_group, groups, 0, ANY)
+
+#define DESCRIBE_SHARE_RESPONSE_PARTITION(T, F, A, P, S, N) \
+    F(T, I32,  partition,     0, ANY, 0)                    \
+    F(T, I64,  start_offset,  0, ANY, 0)                    \
+    F(T, I32,  leader_epoch,  0, ANY, 0)                    \
+    F(T, I64,  lag,           1, ANY, -1, IGNORABLE)        \
+    F(T, I16,  error_code,    0, ANY, 0)                    \
+    F(T, NSTR, error_message, 0, ANY, NIL)
+
+#define DESCRIBE_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)         \
+    F(T, STR,  topic_name, 0, ANY, 0)                           \
+    F(T, UUID, topic_id,   0, ANY, 0)                           \
+    A(T, describe_share_response_partition, partitions, 0, ANY)
+
+#define DESCRIBE_SHARE_RESPONSE_GROUP(T, F, A, P, S, N) \
+    F(T, STR,  group_id,      0, ANY, 0)                \
+    A(T, describe_share_response_topic, topics, 0, ANY) \
+    F(T, I16,  error_code,    0, ANY, 0)                \
+    F(T, NSTR, error_message, 0, ANY, NIL)
+
+#define DESCRIBE_SHARE_RESPONSE(T, F, A, P, S, N)       \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)             \
+    A(T, describe_share_response_group, groups, 0, ANY)
+
+#define ALTER_SHARE_REQUEST_PARTITION(T, F, A, P, S, N) \
+    F(T, I32,  partition,    0, ANY, 0)                 \
+    F(T, I64,  start_offset, 0, ANY, 0)
+
+#define ALTER_SHARE_REQUEST_TOPIC(T, F, A, P, S, N)         \
+    F(T, STR,  topic_name, 0, ANY, 0)                       \
+    A(T, alter_share_request_partition, partitions, 0, ANY)
+
+#define ALTER_SHARE_REQUEST(T, F, A, P, S, N)       \
+    F(T, STR,  group_id, 0, ANY, 0)                 \
+    A(T, alter_share_request_topic, topics, 0, ANY)
+
+#define ALTER_SHARE_RESPONSE_PARTITION(T, F, A, P, S, N) \
+    F(T, I32,  partition,     0, ANY, 0)                 \
+    F(T, I16,  error_code,    0, ANY, 0)                 \
+    F(T, NSTR, error_message, 0, ANY, NIL)
+
+#define ALTER_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)         \
+    F(T, STR,  topic_name, 0, ANY, 0)                        \
+    F(T, UUID, topic_id,   0, ANY, 0)                        \
+    A(T, alter_share_response_partition, partitions, 0, ANY)
+
+#define ALTER_SHARE_RESPONSE(T, F, A, P, S, N)          \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)             \
+    F(T, I16,  error_code,       0, ANY, 0)             \
+    F(T, NSTR, error_message,    0, ANY, NIL)           \
+    A(T, alter_share_response_topic, responses, 0, ANY)
+
+#define DELETE_SHARE_REQUEST_TOPIC(T, F, A, P, S, N) \
+    F(T, STR,  topic_name, 0, ANY, 0)
+
+#define DELETE_SHARE_REQUEST(T, F, A, P, S, N)       \
+    F(T, STR,  group_id, 0, ANY, 0)                  \
+    A(T, delete_share_request_topic, topics, 0, ANY)
+
+#define DELETE_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N) \
+    F(T, STR,  topic_name,    0, ANY, 0)              \
+    F(T, UUID, topic_id,      0, ANY, 0)              \
+    F(T, I16,  error_code,    0, ANY, 0)              \
+    F(T, NSTR, error_message, 0, ANY, NIL)
+
+#define DELETE_SHARE_RESPONSE(T, F, A, P, S, N)          \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)              \
+    F(T, I16,  error_code,       0, ANY, 0)              \
+    F(T, NSTR, error_message,    0, ANY, NIL)            \
+    A(T, delete_share_response_topic, responses, 0, ANY)
+/* clang-format on */
+
+DECLARE(DESCRIBE_SHARE_REQUEST_TOPIC, describe_share_request_topic);
+DECLARE(DESCRIBE_SHARE_REQUEST_GROUP, describe_share_request_group);
+DECLARE(DESCRIBE_SHARE_REQUEST, describe_share_request);
+DECLARE(DESCRIBE_SHARE_RESPONSE_PARTITION, describe_share_response_partition);
+DECLARE(DESCRIBE_SHARE_RESPONSE_TOPIC, describe_share_response_topic);
+DECLARE(DESCRIBE_SHARE_RESPONSE_GROUP, describe_share_response_group);
+DECLARE(DESCRIBE_SHARE_RESPONSE, describe_share_response);
+DECLARE(ALTER_SHARE_REQUEST_PARTITION, alter_share_request_partition);
+DECLARE(ALTER_SHARE_REQUEST_TOPIC, alter_share_request_topic);
+DECLARE(ALTER_SHARE_REQUEST, alter_share_request);
+DECLARE(ALTER_SHARE_RESPONSE_PARTITION, alter_share_response_partition);
+DECLARE(ALTER_SHARE_RESPONSE_TOPIC, alter_share_response_topic);
+DECLARE(ALTER_SHARE_RESPONSE, alter_share_response);
+DECLARE(DELETE_SHARE_REQUEST_TOPIC, delete_share_request_topic);
+DECLARE(DELETE_SHARE_REQUEST, delete_share_request);
+DECLARE(DELETE_SHARE_RESPONSE_TOPIC, delete_share_response_topic);
+DECLARE(DELETE_SHARE_RESPONSE, delete_share_response);
+
+#endif
