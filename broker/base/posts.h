@@ -47,6 +47,7 @@ enum post_kind {
     POST_REVOKE,  /* owner -> shard: return a loan now. */
     POST_QUOTAS,  /* Between shards (net/quotas/). */
     POST_SUSPECT, /* shard -> shard: lost a connection to a leader, or restored it. */
+    POST_SHARE_STATUS,  /* shard -> shard: DescribeShares, for its share-partitions. */
     POST_FETCH_NOTICES, /* owner -> shard: idle partitions of its fetch sessions have changed. */
     POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
     POST_SHARE_STATE,   /* shard -> shard: requests for its share coordinators (share/state/). */

@@ -116,6 +116,7 @@
     X(10004, DESCRIBE_ACTIVITY, describe_activity, "DescribeActivity", 0, 0, 0)              \
     X(10005, FORWARD_CERTIFICATE, forward_certificate, "ForwardCertificate", 0, 0, 0)        \
     X(10006, DESCRIBE_BALANCE, describe_balance, "DescribeBalance", 0, 0, 0)                 \
+    X(10007, DESCRIBE_SHARES, describe_shares, "DescribeShares", 0, 0, 0)                    \
     X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)
 
 enum kafka_api_key {

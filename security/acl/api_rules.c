@@ -286,6 +286,9 @@ static const struct acl_api APIS[] = {
          .message = "The group has described topic(s) that the client is not authorized to "
                     "describe."},
         {LIMITS_OPERATIONS})},
+    API(DESCRIBE_SHARES) = {RULES(
+        {DO(HIDES_RESULT, DESCRIBE, GROUP)},
+        {DO(HIDES_RESULT, DESCRIBE, TOPIC)})},
     API(DELETE_GROUPS) = {RULES({DO(FAILS_ENTRY, DELETE, GROUP)})},
 
     /* Producers and transactions. */

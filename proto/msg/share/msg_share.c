@@ -1,10 +1,16 @@
 /* The tables of the messages in this directory. */
+#include "proto/msg/share/describe_shares.h"
 #include "proto/msg/share/share_describe.h"
 #include "proto/msg/share/share_fetch.h"
 #include "proto/msg/share/share_heartbeat.h"
 #include "proto/msg/share/share_leader_data.h"
 #include "proto/msg/share/share_offsets.h"
 #include "proto/msg/share/share_state.h"
+
+DEFINE(DESCRIBE_SHARES_REQUEST, describe_shares_request);
+DEFINE(DESCRIBE_SHARES_PARTITION, describe_shares_partition);
+DEFINE(DESCRIBE_SHARES_GROUP, describe_shares_group);
+DEFINE(DESCRIBE_SHARES_RESPONSE, describe_shares_response);
 
 DEFINE(SHARE_HEARTBEAT_REQUEST, share_heartbeat_request);
 DEFINE(SHARE_HEARTBEAT_PARTITIONS, share_heartbeat_partitions);
