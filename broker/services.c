@@ -96,7 +96,7 @@ static uint64_t run_transactions(struct shard *s)
 
 static void open_groups(struct shard *s)
 {
-    groups_init(&s->groups, s->env, s->options, &s->image);
+    groups_init(&s->groups, s->env, s->options, &s->image, &s->calls);
 }
 
 static void close_groups(struct shard *s)

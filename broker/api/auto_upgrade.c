@@ -1,4 +1,4 @@
-/* Raises the feature levels of an upgraded cluster when a client first needs transactions. Until
+/* Raises the feature levels of an upgraded cluster when a client first needs a new feature. Until
  * then, its nodes can return to the previous release. */
 #include <stdio.h>
 
@@ -10,24 +10,52 @@
 #define RETRY_MS 500
 #define LOG_INTERVAL_MS 60000
 
-const char *auto_upgrade_request(struct shard *s)
+/* One request is in flight at a time. A client that needs another feature retries. */
+static const char *request(struct shard *s, const char *subject, struct array features,
+                           const char *meanwhile)
 {
-    CHECK(!meta_has_transactions(&s->image));
-
     /* An image that is still loading does not show which level an operator has chosen. */
     const struct meta_broker *self = meta_broker_find(&s->image, s->options->id);
     bool is_current = self != NULL && self->epoch == s->broker_epoch;
     struct auto_upgrade *u = &s->auto_upgrade;
     if (is_current && env_now_ms(s->env) >= u->retry_due_ms) {
-        struct update_features_request_feature feature = {
-            .feature = slice_of_text(META_FEATURE_TRANSACTIONS),
-            .max_version_level = META_TRANSACTIONS_LEVEL,
-            .upgrade_type = FEATURE_UPGRADE};
-        struct update_features_request q = {.feature_updates = {&feature, 1}};
+        struct update_features_request q = {.feature_updates = features};
         u->retry_due_ms = ENV_NEVER;
+        if (u->subject != subject) u->refusal[0] = '\0';
+        u->subject = subject;
         (void)request_from_controllers(s, NULL, KAFKA_API_UPDATE_FEATURES, UPDATE_VERSION, &q);
     }
-    return u->refusal[0] != '\0' ? u->refusal : "transactions are being enabled";
+    return u->subject == subject && u->refusal[0] != '\0' ? u->refusal : meanwhile;
+}
+
+static struct update_features_request_feature upgrade_to(const char *name, int16_t level)
+{
+    return (struct update_features_request_feature){.feature = slice_of_text(name),
+                                                    .max_version_level = level,
+                                                    .upgrade_type = FEATURE_UPGRADE};
+}
+
+const char *auto_upgrade_request(struct shard *s)
+{
+    CHECK(!meta_has_transactions(&s->image));
+
+    static const char subject[] = "transactions";
+    struct update_features_request_feature feature =
+        upgrade_to(META_FEATURE_TRANSACTIONS, META_TRANSACTIONS_LEVEL);
+    return request(s, subject, (struct array){&feature, 1}, "transactions are being enabled");
+}
+
+const char *auto_upgrade_request_groups(struct shard *s)
+{
+    CHECK(meta_feature_level(&s->image, META_FEATURE_METADATA) < META_LEVEL_SHARE);
+
+    static const char subject[] = "share and streams groups";
+    struct update_features_request_feature features[] = {
+        upgrade_to(META_FEATURE_SHARE, META_SHARE_LEVEL),
+        upgrade_to(META_FEATURE_STREAMS, META_STREAMS_LEVEL),
+    };
+    return request(s, subject, (struct array){features, 2},
+                   "share and streams groups are being enabled");
 }
 
 /* Returns why the update failed; absent: it succeeded. */
@@ -55,7 +83,7 @@ void auto_upgrade_on_back(struct shard *s, const struct post_admin *post)
     struct slice cause = cause_of(s, post);
     if (cause.size == 0) return;
 
-    (void)snprintf(u->refusal, sizeof u->refusal, "cannot enable transactions: %.*s",
+    (void)snprintf(u->refusal, sizeof u->refusal, "cannot enable %s: %.*s", u->subject,
                    SLICE_TEXT(cause));
     if (now_ms < u->log_due_ms) return;
 

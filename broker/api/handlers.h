@@ -125,6 +125,9 @@ struct post_admin *request_from_controllers(struct shard *s, const struct reques
 /* Requests the feature levels that transactions need, unless that was tried a moment ago
  * (auto_upgrade.c). Returns the error message for the client, who retries. */
 const char *auto_upgrade_request(struct shard *s);
+/* The same for a client of share or streams groups, while metadata.version is below
+ * META_LEVEL_SHARE. It enables both. */
+const char *auto_upgrade_request_groups(struct shard *s);
 void auto_upgrade_on_back(struct shard *s, const struct post_admin *post);
 
 /* Creates the topics that a Metadata request names and that do not exist (auto_create.c). The

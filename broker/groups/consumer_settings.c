@@ -23,31 +23,30 @@ const struct topic_table *topics_now(struct groups *gs)
     return &gs->topics;
 }
 
-/* Returns the group's value, or else the broker's, within the broker's bounds. */
-static uint32_t number_of(const struct groups *gs, const char *group_id, const char *key,
-                          uint32_t default_value, uint32_t min, uint32_t max)
+uint32_t group_setting(const struct groups *gs, struct slice group_id, const char *key,
+                       struct group_default by_default)
 {
-    int64_t value = default_value;
-    const char *text =
-        group_id[0] != '\0' ? meta_config_find(gs->image, META_CONFIG_GROUP, group_id, key) : NULL;
-    if (text != NULL) (void)text_to_i64(slice_of_text(text), &value);
-    if (value < min) return min;
-    return value > max ? max : (uint32_t)value;
+    int64_t value = by_default.value;
+    char name[META_GROUP_MAX + 1];
+    if (group_id.size > 0 && group_id.size < sizeof name) {
+        (void)snprintf(name, sizeof name, "%.*s", SLICE_TEXT(group_id));
+        const char *text = meta_config_find(gs->image, META_CONFIG_GROUP, name, key);
+        if (text != NULL) (void)text_to_i64(slice_of_text(text), &value);
+    }
+    if (value < by_default.min) return by_default.min;
+    return value > by_default.max ? by_default.max : (uint32_t)value;
 }
 
 void settings_of(const struct groups *gs, struct slice group_id, struct consumer_settings *out)
 {
     const struct groups_options *o = &gs->options->groups;
-    char name[META_GROUP_MAX + 1] = "";
-    if (group_id.size < sizeof name) {
-        (void)snprintf(name, sizeof name, "%.*s", (int)group_id.size, (const char *)group_id.data);
-    }
+    struct group_default session_ms = {o->consumer.session_ms, o->consumer.session_min_ms,
+                                       o->consumer.session_max_ms};
+    struct group_default heartbeat_ms = {o->consumer.heartbeat_ms, o->consumer.heartbeat_min_ms,
+                                         o->consumer.heartbeat_max_ms};
     *out = (struct consumer_settings){
-        .session_ms = number_of(gs, name, "consumer.session.timeout.ms", o->consumer.session_ms,
-                                o->consumer.session_min_ms, o->consumer.session_max_ms),
-        .heartbeat_ms =
-            number_of(gs, name, "consumer.heartbeat.interval.ms", o->consumer.heartbeat_ms,
-                      o->consumer.heartbeat_min_ms, o->consumer.heartbeat_max_ms),
+        .session_ms = group_setting(gs, group_id, "consumer.session.timeout.ms", session_ms),
+        .heartbeat_ms = group_setting(gs, group_id, "consumer.heartbeat.interval.ms", heartbeat_ms),
         .size_max = o->consumer.size_max,
         .classic_size_max = o->size_max,
         .policy = (enum consumer_policy)o->consumer.policy,

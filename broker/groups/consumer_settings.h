@@ -11,4 +11,8 @@ const struct topic_table *topics_now(struct groups *gs);
 /* Returns the broker's settings with the group's overrides. */
 void settings_of(const struct groups *gs, struct slice group_id, struct consumer_settings *out);
 
+/* Returns the group's value of a numeric key, or else the broker's, within the broker's bounds. */
+uint32_t group_setting(const struct groups *gs, struct slice group_id, const char *key,
+                       struct group_default by_default);
+
 #endif

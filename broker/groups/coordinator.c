@@ -49,7 +49,11 @@ static void on_marker(struct coordinator *base, const struct txn_marker *marker)
 
 static void activate_entry(struct group_entry *e)
 {
-    if (e->consumer != NULL) consumer_end_replay(e->consumer);
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(e, type);
+        if (kind != NULL) kind->end_replay(e);
+    }
+    e->is_stored = e->is_stored_classic || entry_type(e) != GROUP_TYPE_CLASSIC;
     entry_kind(e)->on_loaded(e);
 }
 
@@ -112,9 +116,10 @@ static const struct coordinator_ops OPS = {
 };
 
 void groups_init(struct groups *gs, struct env *env, const struct broker_options *options,
-                 const struct meta_image *image)
+                 const struct meta_image *image, struct calls *calls)
 {
-    *gs = (struct groups){.env = env, .options = options, .image = image, .kinds = KINDS};
+    *gs = (struct groups){
+        .env = env, .options = options, .image = image, .calls = calls, .kinds = KINDS};
     gs->group_options = (struct group_options){
         .initial_delay_ms = options->groups.initial_delay_ms,
         .new_join_ms = NEW_JOIN_MS,

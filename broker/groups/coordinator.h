@@ -11,7 +11,7 @@
 #include "broker/groups/types.h"
 
 void groups_init(struct groups *gs, struct env *env, const struct broker_options *options,
-                 const struct meta_image *image);
+                 const struct meta_image *image, struct calls *calls);
 
 /* A topic was created, or a metadata snapshot was applied. */
 void groups_on_topics_changed(struct groups *gs);

@@ -10,10 +10,26 @@ bool entry_is_consumer(const struct group_entry *e)
     return e->consumer != NULL && e->consumer->is_alive;
 }
 
+const struct group_kind *entry_state_kind(const struct group_entry *e, enum group_type type)
+{
+    bool exists = (type == GROUP_TYPE_CONSUMER && e->consumer != NULL) ||
+                  (type == GROUP_TYPE_SHARE && e->share != NULL) ||
+                  (type == GROUP_TYPE_STREAMS && e->streams != NULL);
+    return exists ? e->coordinator->host->kinds[type] : NULL;
+}
+
+enum group_type entry_type(const struct group_entry *e)
+{
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(e, type);
+        if (kind != NULL && kind->is_alive(e)) return type;
+    }
+    return GROUP_TYPE_CLASSIC;
+}
+
 const struct group_kind *entry_kind(const struct group_entry *e)
 {
-    enum group_type type = entry_is_consumer(e) ? GROUP_TYPE_CONSUMER : GROUP_TYPE_CLASSIC;
-    return e->coordinator->host->kinds[type];
+    return e->coordinator->host->kinds[entry_type(e)];
 }
 
 bool entry_is_empty(const struct group_entry *e)
@@ -71,27 +87,36 @@ void entry_remove(struct group_entry *e)
     timers_cancel(&gs->timers, &e->timer);
     HASH_DEL(e->coordinator->entries, e);
     offsets_close(&e->offsets);
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(e, type);
+        if (kind != NULL) kind->free_state(e);
+    }
     group_free(e->group);
-    consumer_free(e->consumer);
     free(e);
 }
 
-/* Frees the consumer protocol state if it is empty and nothing remains to be stored. */
-static void drop_consumer_if_unused(struct group_entry *e)
+/* Frees the states that are unused. Returns whether any remains. */
+static bool drop_unused_states(struct group_entry *e)
 {
-    const struct consumer_group *c = e->consumer;
-    if (c == NULL || e->write_count > 0 || c->member_count > 0) return;
-    bool is_unused = c->is_alive ? !e->is_stored : c->marks == 0 && c->gone == NULL;
-    if (!is_unused) return;
-    consumer_free(e->consumer);
-    e->consumer = NULL;
+    bool any = false;
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(e, type);
+        if (kind == NULL) continue;
+        if (kind->is_unused(e)) {
+            kind->free_state(e);
+        } else {
+            any = true;
+        }
+    }
+    return any;
 }
 
 void entry_drop_if_unused(struct group_entry *e)
 {
-    drop_consumer_if_unused(e);
+    if (e->write_count > 0 || drop_unused_states(e)) return;
+
     const struct group *g = e->group;
-    bool is_unused = e->consumer == NULL && g->member_count == 0 && g->pending_count == 0 &&
-                     !e->is_stored && e->write_count == 0 && e->offsets.topics == NULL;
+    bool is_unused =
+        g->member_count == 0 && g->pending_count == 0 && !e->is_stored && e->offsets.topics == NULL;
     if (is_unused && g->state != GROUP_PREPARING) entry_remove(e);
 }

@@ -15,6 +15,12 @@ void entry_remove(struct group_entry *e);
 /* Returns the operations of the kind that the group has now. A step may change it. */
 const struct group_kind *entry_kind(const struct group_entry *e);
 
+enum group_type entry_type(const struct group_entry *e);
+
+/* Returns the operations of a kind other than the classic one if the entry has its state, alive or
+ * not; otherwise NULL. */
+const struct group_kind *entry_state_kind(const struct group_entry *e, enum group_type type);
+
 /* Returns whether the group uses the consumer protocol. */
 bool entry_is_consumer(const struct group_entry *e);
 bool entry_is_empty(const struct group_entry *e); /* No members: it may be deleted. */

@@ -45,9 +45,29 @@ struct group_kind {
     /* Returns when the retention period of an offset began, or OFFSET_IN_USE. */
     int64_t (*unused_since)(const struct group_entry *e, struct slice topic,
                             const struct offset_value *v);
+
+    /* A kind other than the classic one has state of its own in the entry. These are called for
+     * every state that exists, also if the group has another kind by now. */
+    bool (*is_alive)(const struct group_entry *e); /* The group is of this kind. */
+    void (*end_replay)(struct group_entry *e);     /* Before on_loaded(). */
+    /* Add the marked records, if any, or a tombstone for each record. They set w->stores[]. */
+    void (*add_marked)(struct group_write *w);
+    void (*add_deletion)(struct group_write *w);
+    void (*on_stored)(struct group_entry *e, uint64_t store, bool is_committed);
+    /* Returns whether the state has no members and nothing to store. No write is pending. */
+    bool (*is_unused)(const struct group_entry *e);
+    void (*free_state)(struct group_entry *e); /* Sets its pointer to NULL. */
+
+    /* Applies a record of the types record_first to record_last during loading. Returns -ERR_X if
+     * it is unreadable. NULL: replay.c does that. */
+    int (*replay)(struct group_coordinator *c, int16_t type, const struct record *record);
+    int16_t record_first;
+    int16_t record_last;
 };
 
 extern const struct group_kind group_kind_classic;
 extern const struct group_kind group_kind_consumer;
+extern const struct group_kind group_kind_share;
+extern const struct group_kind group_kind_streams;
 
 #endif

@@ -1,6 +1,7 @@
 /* The operations of a group of the consumer protocol. Its core is in consumer/. */
 #include "broker/groups/kind.h"
 #include "broker/groups/steps.h"
+#include "broker/groups/writes.h"
 #include "common/base/check.h"
 
 static void on_loaded(struct group_entry *e)
@@ -142,6 +143,49 @@ static int64_t unused_since(const struct group_entry *e, struct slice topic,
     return emptied_ms > v->commit_wall_ms ? emptied_ms : v->commit_wall_ms;
 }
 
+static bool is_alive(const struct group_entry *e)
+{
+    return e->consumer->is_alive;
+}
+
+static void end_replay(struct group_entry *e)
+{
+    consumer_end_replay(e->consumer);
+}
+
+static void add_marked(struct group_write *w)
+{
+    struct consumer_group *c = w->entry->consumer;
+    if (c->marks != 0) write_add_consumer(w, ++c->last_store);
+}
+
+static void add_deletion(struct group_write *w)
+{
+    write_add_consumer(w, consumer_delete_records(w->entry->consumer));
+}
+
+static void on_stored(struct group_entry *e, uint64_t store, bool is_committed)
+{
+    if (is_committed) {
+        consumer_store_done(e->consumer, store);
+    } else {
+        consumer_store_failed(e->consumer);
+    }
+}
+
+static bool is_unused(const struct group_entry *e)
+{
+    const struct consumer_group *c = e->consumer;
+    if (c->member_count > 0) return false;
+    return c->is_alive ? !e->is_stored : c->marks == 0 && c->gone == NULL;
+}
+
+static void free_state(struct group_entry *e)
+{
+    consumer_free(e->consumer);
+    e->consumer = NULL;
+}
+
 const struct group_kind group_kind_consumer = {
     .name = "consumer",
     .on_loaded = on_loaded,
@@ -157,4 +201,11 @@ const struct group_kind group_kind_consumer = {
     .check_fetch = check_fetch,
     .may_subscribe = may_subscribe,
     .unused_since = unused_since,
+    .is_alive = is_alive,
+    .end_replay = end_replay,
+    .add_marked = add_marked,
+    .add_deletion = add_deletion,
+    .on_stored = on_stored,
+    .is_unused = is_unused,
+    .free_state = free_state,
 };

@@ -33,7 +33,6 @@ static void apply_group(struct group_coordinator *c, const struct group_record *
     static const struct group_metadata_value nothing = {.current_state_timestamp_ms = -1};
     group_restore(e->group, r->is_tombstone ? &nothing : &r->metadata.value);
     e->is_stored_classic = !r->is_tombstone;
-    e->is_stored = e->is_stored_classic || entry_is_consumer(e);
 }
 
 static struct slice consumer_group_of(const struct group_record *r)
@@ -62,9 +61,20 @@ static void apply_consumer(struct group_coordinator *c, const struct group_recor
     if (e == NULL || (r->is_tombstone && e->consumer == NULL)) return;
     if (e->consumer == NULL) e->consumer = consumer_new(e->group->id);
     consumer_replay(e->consumer, r);
-    if (r->kind != GROUP_RECORD_CONSUMER_EPOCH) return;
-    e->consumer->epoch_wall_ms = wall_ms;
-    e->is_stored = !r->is_tombstone || e->is_stored_classic;
+    if (r->kind == GROUP_RECORD_CONSUMER_EPOCH) e->consumer->epoch_wall_ms = wall_ms;
+}
+
+static int apply_other(struct group_coordinator *c, const struct record *record)
+{
+    struct reader in = reader_of(record->key);
+    int16_t number = read_i16(&in);
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = c->host->kinds[type];
+        if (kind == NULL || kind->replay == NULL) continue;
+        if (number >= kind->record_first && number <= kind->record_last)
+            return kind->replay(c, number, record);
+    }
+    return 0;
 }
 
 int replay_record(struct group_coordinator *c, const struct record_batch_header *h,
@@ -77,7 +87,7 @@ int replay_record(struct group_coordinator *c, const struct record_batch_header 
     switch (r.kind) {
     case GROUP_RECORD_OFFSET: apply_offset(c, h, &r); break;
     case GROUP_RECORD_METADATA: apply_group(c, &r); break;
-    case GROUP_RECORD_OTHER: break;
+    case GROUP_RECORD_OTHER: return apply_other(c, record);
     case GROUP_RECORD_CONSUMER_EPOCH:
     case GROUP_RECORD_CONSUMER_TOPICS:
     case GROUP_RECORD_CONSUMER_MEMBER:

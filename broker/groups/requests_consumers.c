@@ -117,7 +117,8 @@ static void heartbeat(struct groups *gs, struct group_request *req,
         consumer_refuse_heartbeat(gs, req, KAFKA_COORDINATOR_NOT_AVAILABLE, "");
         return;
     }
-    if (!joins && (entry == NULL || !entry_is_consumer(entry))) {
+    enum group_type type = entry != NULL ? entry_type(entry) : GROUP_TYPE_CLASSIC;
+    if (type != GROUP_TYPE_CONSUMER && !(joins && type == GROUP_TYPE_CLASSIC)) {
         consumer_refuse_heartbeat(gs, req, KAFKA_GROUP_ID_NOT_FOUND, NO_SUCH_GROUP);
         return;
     }

@@ -11,14 +11,6 @@
 #include "proto/kafka/kafka_errors.h"
 #include "security/acl/authorizer.h"
 
-/* Adds the tombstones of a former consumer protocol group to the write. */
-static void add_consumer_tombstones(struct group_write *w)
-{
-    struct consumer_group *c = w->entry->consumer;
-    bool is_left = c != NULL && !c->is_alive && c->marks != 0;
-    if (is_left) write_add_consumer(w, ++c->last_store);
-}
-
 void entry_step(struct group_entry *e, struct group_event *event)
 {
     struct groups *gs = e->coordinator->host;
@@ -33,7 +25,7 @@ void entry_step(struct group_entry *e, struct group_event *event)
     if (fx->store != 0) {
         struct group_write *w = write_new(e, NULL);
         write_add_group(w, fx->store, fx->store_is_next);
-        add_consumer_tombstones(w);
+        write_add_marked(w); /* The tombstones of its former kind. */
         write_queue(w);
     }
     if (fx->has_rebalanced) {
@@ -115,8 +107,7 @@ static bool *find_visible(const struct groups *gs, const struct topic_table *t,
     return is_visible;
 }
 
-/* Answers immediately, or holds the response until the group's last change is committed. */
-static void answer_or_hold(struct group_entry *e, struct group_request *req, bool is_error)
+void entry_answer_or_hold(struct group_entry *e, struct group_request *req, bool is_error)
 {
     struct groups *gs = e->coordinator->host;
     if (e->last_change == NULL || is_error) {
@@ -130,13 +121,10 @@ static void answer_or_hold(struct group_entry *e, struct group_request *req, boo
     }
 }
 
-/* Writes what is marked in the entry's `consumer`, if anything. */
-static void store_consumer(struct group_entry *e)
+void entry_store(struct group_entry *e)
 {
-    struct consumer_group *c = e->consumer;
-    if (c == NULL || c->marks == 0) return;
     struct group_write *w = write_new(e, NULL);
-    write_add_consumer(w, ++c->last_store);
+    write_add_marked(w);
     if (w->base.record_count > 0) {
         write_queue(w);
     } else {
@@ -144,25 +132,24 @@ static void store_consumer(struct group_entry *e)
     }
 }
 
-/* Stores the classic group and deletes its consumer protocol records, in one write. */
-static void store_as_classic(struct group_entry *e)
+void entry_store_as_classic(struct group_entry *e)
 {
     struct group_write *w = write_new(e, NULL);
     write_add_group(w, ++e->group->last_store, false);
-    add_consumer_tombstones(w);
+    write_add_marked(w);
     write_queue(w);
 }
 
 void entry_to_classic(struct group_entry *e)
 {
     consumer_to_classic(e->consumer, e->group);
-    store_as_classic(e);
+    entry_store_as_classic(e);
 }
 
 /* Stores and logs a downgrade to the classic protocol. */
 static void downgrade(struct group_entry *e)
 {
-    store_as_classic(e);
+    entry_store_as_classic(e);
     log_info(e->coordinator->host->env,
              "group %.*s: downgraded to the classic protocol, which all members use",
              (int)e->group->id.size, (const char *)e->group->id.data);
@@ -191,10 +178,10 @@ void entry_consumer_step(struct group_entry *e, struct group_request *req,
     }
     if (fx.has_downgraded) {
         downgrade(e);
-    } else {
-        store_consumer(e);
+    } else if (c->marks != 0) {
+        entry_store(e);
     }
-    if (req != NULL) answer_or_hold(e, req, fx.response.error != KAFKA_NONE);
+    if (req != NULL) entry_answer_or_hold(e, req, fx.response.error != KAFKA_NONE);
     if (fx.has_downgraded) {
         struct group_event begin = {.kind = fx.is_settled ? GROUP_LOADED : GROUP_DOWNGRADED};
         entry_step(e, &begin);
@@ -221,13 +208,12 @@ static void end_change(struct groups *gs, struct group_write *w, int16_t error)
 {
     struct group_entry *e = w->entry;
     report_held(gs, w, error);
-    if (w->change == 0) return;
+    if (!write_has_stores(w)) return;
     if (e->last_change == w) e->last_change = NULL;
-    if (error == KAFKA_NONE) {
-        consumer_store_done(e->consumer, w->change);
-        e->is_stored = e->consumer->is_alive || w->store != 0;
-    } else {
-        consumer_store_failed(e->consumer);
+    if (error == KAFKA_NONE) e->is_stored = entry_type(e) != GROUP_TYPE_CLASSIC || w->store != 0;
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        if (w->stores[type] != 0)
+            gs->kinds[type]->on_stored(e, w->stores[type], error == KAFKA_NONE);
     }
 }
 

@@ -16,6 +16,16 @@ void entry_consumer_step(struct group_entry *e, struct group_request *req,
 /* Fills in the times, settings and topics of a consumer protocol event. */
 void entry_fill_event(struct group_entry *e, struct consumer_event *event);
 
+/* Writes what is marked in the entry's states, if anything. */
+void entry_store(struct group_entry *e);
+
+/* Stores the classic group and deletes the records of its former kind, in one write. */
+void entry_store_as_classic(struct group_entry *e);
+
+/* Finishes a prepared response now, or when the group's last change is committed. If that fails,
+ * response_prepare_error() replaces it. */
+void entry_answer_or_hold(struct group_entry *e, struct group_request *req, bool is_error);
+
 /* Converts an empty consumer protocol group to the classic protocol. */
 void entry_to_classic(struct group_entry *e);
 

@@ -17,9 +17,19 @@
 #include "common/base/timers.h"
 
 struct acl_client;
+struct calls;
 struct group_kind;
+struct share_group;
+struct share_task;
+struct streams_group;
 
-enum group_type { GROUP_TYPE_CLASSIC, GROUP_TYPE_CONSUMER, GROUP_TYPE_COUNT };
+enum group_type {
+    GROUP_TYPE_CLASSIC,
+    GROUP_TYPE_CONSUMER,
+    GROUP_TYPE_SHARE,
+    GROUP_TYPE_STREAMS,
+    GROUP_TYPE_COUNT
+};
 
 /* A cross-shard request for the groups of one shard. The connection's (home) shard owns it. */
 struct group_request {
@@ -49,11 +59,14 @@ TAILQ_HEAD(group_request_list, group_request);
 /* A group with its offsets. */
 struct group_entry {
     struct group_coordinator *coordinator;
-    struct group *group;             /* Classic protocol; empty while `consumer` is alive. */
+    struct group *group;             /* Classic protocol; empty while another kind is alive. */
     struct consumer_group *consumer; /* Consumer protocol, possibly not alive; or NULL. */
+    struct share_group *share;       /* The same for a share group, */
+    struct streams_group *streams;   /* and for a streams group. */
+    struct share_task *share_task;   /* Its pending change of share-partitions; or NULL. */
     struct offsets offsets;
     uint32_t write_count;            /* Pending writes. */
-    struct group_write *last_change; /* The last pending write of `consumer`; or NULL. */
+    struct group_write *last_change; /* The last pending write with `stores`; or NULL. */
     bool is_stored;                  /* The log has a record of the group itself, ... */
     bool is_stored_classic;          /* ... of the classic protocol. Only during loading. */
     bool is_deleting;                /* Its deletion is pending. */
@@ -72,12 +85,12 @@ struct group_change {
 struct group_write {
     struct coordinator_write base;
     struct group_entry *entry;
-    struct group_request *req;      /* The waiting request; NULL: none, or already answered. */
-    uint64_t store;                 /* The store number of a classic group's record. 0: none. */
-    uint64_t change;                /* Records of `consumer`: the number of its store. 0: none. */
-    struct group_request_list held; /* Prepared responses that wait for the commit. */
-    bool is_group_deletion;         /* The entry is freed on commit. */
-    uint32_t error_first;           /* The result goes to req->errors[first, first + count). */
+    struct group_request *req;         /* The waiting request; NULL: none, or already answered. */
+    uint64_t store;                    /* The store number of a classic group's record. 0: none. */
+    uint64_t stores[GROUP_TYPE_COUNT]; /* The same for the records of the other kinds. */
+    struct group_request_list held;    /* Prepared responses that wait for the commit. */
+    bool is_group_deletion;            /* The entry is freed on commit. */
+    uint32_t error_first;              /* The result goes to req->errors[first, first + count). */
     uint32_t error_count;
     uint32_t change_count;
     struct group_change *changes;
@@ -90,6 +103,7 @@ struct group_coordinator {
     struct group_entry *entries; /* uthash, by group id. */
     struct offset_txns txns;
     struct unverified_commit *unverified; /* utlist; see requests_commits.c. */
+    struct share_query *share_queries;    /* utlist; see share/offsets.c. */
     uint64_t next_cleanup_ms;
 };
 
@@ -104,6 +118,7 @@ struct groups {
     struct env *env;
     const struct broker_options *options;
     const struct meta_image *image;
+    struct calls *calls;
     const struct group_kind *const *kinds; /* kind.h, by enum group_type. */
     struct group_options group_options;
     uint64_t cleanup_ms;             /* The first coordinator's next_cleanup_ms, or earlier. */

@@ -75,7 +75,44 @@ void write_add_consumer(struct group_write *w, uint64_t number)
         add_record(w, &record);
         arena->used = 0;
     }
-    w->change = number;
+    w->stores[GROUP_TYPE_CONSUMER] = number;
+}
+
+void write_add_record(struct group_write *w, const struct group_record_format *format,
+                      const void *key, const void *value)
+{
+    size_t begin = w->base.bytes.size;
+    int rc = group_record_encode_key_as(format, key, &w->base.bytes);
+    CHECK(rc == 0); /* The handlers limit the strings of keys. */
+    size_t middle = w->base.bytes.size;
+    if (value != NULL) {
+        rc = group_record_encode_value_as(format, value, &w->base.bytes);
+        CHECK(rc == 0);
+    }
+    coordinator_write_add(&w->base, begin, middle);
+}
+
+void write_add_group_tombstone(struct group_write *w)
+{
+    struct group_record record = {.kind = GROUP_RECORD_METADATA, .is_tombstone = true};
+    record.metadata.key.group = w->entry->group->id;
+    add_record(w, &record);
+}
+
+void write_add_marked(struct group_write *w)
+{
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(w->entry, type);
+        if (kind != NULL) kind->add_marked(w);
+    }
+}
+
+bool write_has_stores(const struct group_write *w)
+{
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        if (w->stores[type] != 0) return true;
+    }
+    return false;
 }
 
 static struct group_change *add_change(struct group_write *w, struct slice topic, int32_t partition)
@@ -135,7 +172,7 @@ void write_queue(struct group_write *w)
         }
     }
     e->write_count++;
-    if (w->change != 0) e->last_change = w;
+    if (write_has_stores(w)) e->last_change = w;
     coordinator_write_queue(&c->base, &w->base, c->host->options->groups.commit_timeout_ms);
 }
 
@@ -155,13 +192,12 @@ void write_queue_group_deletion(struct group_entry *e, struct group_request *req
             w = write_new(e, NULL);
         }
     }
-    bool was_consumer = entry_is_consumer(e);
-    if (e->consumer != NULL) write_add_consumer(w, consumer_delete_records(e->consumer));
-    if (!was_consumer) {
-        struct group_record record = {.kind = GROUP_RECORD_METADATA, .is_tombstone = true};
-        record.metadata.key.group = e->group->id;
-        add_record(w, &record);
+    bool was_classic = entry_type(e) == GROUP_TYPE_CLASSIC;
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(e, type);
+        if (kind != NULL) kind->add_deletion(w);
     }
+    if (was_classic) write_add_group_tombstone(w);
     w->is_group_deletion = true;
     w->req = req;
     w->error_first = index;

@@ -22,6 +22,19 @@ void write_add_deletion(struct group_write *w, struct slice topic, int32_t parti
 /* Adds all marked records of the entry's `consumer`. */
 void write_add_consumer(struct group_write *w, uint64_t number);
 
+/* Adds a record of a share or streams group. A NULL value is a tombstone. */
+void write_add_record(struct group_write *w, const struct group_record_format *format,
+                      const void *key, const void *value);
+
+/* Adds a tombstone for the classic group's record. */
+void write_add_group_tombstone(struct group_write *w);
+
+/* Adds the marked records of all kinds but the classic one. */
+void write_add_marked(struct group_write *w);
+
+/* Returns whether it has records of such a kind. */
+bool write_has_stores(const struct group_write *w);
+
 /* Queues a write, which must have records. */
 void write_queue(struct group_write *w);
 

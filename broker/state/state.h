@@ -191,11 +191,12 @@ struct held_post {
     TAILQ_ENTRY(held_post) link;
 };
 
-/* The request to enable transactions (api/auto_upgrade.c). */
+/* The request to enable a feature (api/auto_upgrade.c). */
 struct auto_upgrade {
     uint64_t retry_due_ms; /* ENV_NEVER while a request is in flight. */
     uint64_t log_due_ms;
-    char refusal[256]; /* Why the last request failed; or "". */
+    const char *subject; /* Of the last request, for example "transactions"; or NULL. */
+    char refusal[256];   /* Why the last request failed; or "". */
 };
 
 struct shard {

@@ -134,3 +134,31 @@ int group_record_encode_value(const struct group_record *record, struct writer *
     return kafka_encode(row->value, value_version(row, version),
                         (const uint8_t *)record + row->value_at, out);
 }
+
+int group_record_decode_as(const struct group_record_format *format, struct slice key,
+                           struct slice value, struct arena *arena, void *key_out, void *value_out)
+{
+    struct reader in = reader_of(key);
+    if (read_i16(&in) != format->type || !reader_ok(&in)) return -ERR_MALFORMED;
+
+    int rc =
+        kafka_decode(format->key, key_version, slice_of(in.at, reader_left(&in)), arena, key_out);
+    if (rc != 0 || value.data == NULL) return rc;
+    struct row row = {.version_max = CONSUMER_VALUE_MAX, .value = format->value};
+    return decode_value(&row, value, arena, value_out);
+}
+
+int group_record_encode_key_as(const struct group_record_format *format, const void *key,
+                               struct writer *out)
+{
+    write_i16(out, format->type);
+    return kafka_encode(format->key, key_version, key, out);
+}
+
+int group_record_encode_value_as(const struct group_record_format *format, const void *value,
+                                 struct writer *out)
+{
+    write_i16(out, CONSUMER_VALUE_MAX);
+    struct kafka_version version = {.number = CONSUMER_VALUE_MAX, .flexible = true};
+    return kafka_encode(format->value, version, value, out);
+}

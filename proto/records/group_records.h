@@ -76,4 +76,20 @@ MUST_USE int group_record_decode(struct slice key, struct slice value, struct ar
 MUST_USE int group_record_encode_key(const struct group_record *record, struct writer *out);
 MUST_USE int group_record_encode_value(const struct group_record *record, struct writer *out);
 
+/* The records of share and streams groups are GROUP_RECORD_OTHER. Their owners name the format. */
+struct group_record_format {
+    int16_t type; /* The first two bytes of the key. */
+    const struct schema *key;
+    const struct schema *value; /* Version 0, flexible. */
+};
+
+/* Like the functions above. *value_out is not set for a tombstone. */
+MUST_USE int group_record_decode_as(const struct group_record_format *format, struct slice key,
+                                    struct slice value, struct arena *arena, void *key_out,
+                                    void *value_out);
+MUST_USE int group_record_encode_key_as(const struct group_record_format *format, const void *key,
+                                        struct writer *out);
+MUST_USE int group_record_encode_value_as(const struct group_record_format *format,
+                                          const void *value, struct writer *out);
+
 #endif
