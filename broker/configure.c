@@ -61,6 +61,16 @@ static void fill_transactions(const struct server_config *c, struct transactions
     t->id_expiry_ms = config_u32_of(c, "transactional.id.expiration.ms");
 }
 
+static void fill_share_topic(const struct server_config *c, struct share_options *o)
+{
+    o->topic.partitions = config_u32_of(c, "share.coordinator.state.topic.num.partitions");
+    o->topic.replication = default_at_most(c, "share.coordinator.state.topic.replication.factor",
+                                           config_u32_of(c, "offsets.topic.replication.factor"));
+    o->topic.min_isr =
+        default_at_most(c, "share.coordinator.state.topic.min.isr", o->topic.replication);
+    o->topic.segment_bytes = config_u32_of(c, "share.coordinator.state.topic.segment.bytes");
+}
+
 static bool is_one_of(struct slice word, const char *const *names, uint32_t count, uint32_t *which)
 {
     for (*which = 0; *which < count; ++*which) {
@@ -196,6 +206,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     o->auto_create_topics = config_flag(c, "auto.create.topics.enable");
     fill_groups(c, &o->groups);
     fill_transactions(c, &o->transactions);
+    fill_share_topic(c, &o->share);
     CHECK(o->shard_count <= RPC_SHARDS_MAX);
     return fill_consumers(c, &o->groups);
 }

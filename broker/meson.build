@@ -33,7 +33,7 @@ broker = static_library('broker', net_sources, metrics_sources, lag_sources, sha
   'maintenance/checkpoint.c', 'maintenance/cleaner.c', 'maintenance/deleted_replicas.c',
   'maintenance/surplus_replicas.c',
   'maintenance/disks.c', 'maintenance/loads.c', 'maintenance/log_ends.c', 'maintenance/scrubber.c',
-  'api/auto_upgrade.c', 'api/find_coordinator.c',
+  'api/auto_upgrade.c', 'api/find_coordinator.c', 'api/share_state.c',
   'api/sasl.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_notices.c', 'api/fetch_reports.c', 'api/fetch_sessions.c', 'api/groups.c',
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
   'api/activity.c', 'api/node.c', 'api/alter_configs.c', 'api/coordinated.c',

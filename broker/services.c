@@ -4,6 +4,7 @@
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
 #include "broker/lag/lag.h"
+#include "broker/share/state/coordinator.h"
 #include "broker/transactions/coordinator.h"
 
 /* The functions are those of services.h. All but open and close may be NULL. */
@@ -92,6 +93,35 @@ static uint64_t run_transactions(struct shard *s)
     return transactions_turn(&s->transactions);
 }
 
+/* ---- The share coordinator ---- */
+
+static void open_share_states(struct shard *s)
+{
+    s->share_states = share_states_open(s->env, s->options, &s->image);
+}
+
+static void close_share_states(struct shard *s)
+{
+    share_states_close(s->share_states);
+    s->share_states = NULL;
+}
+
+static void on_share_states_deleted(struct shard *s, struct uuid topic_id)
+{
+    (void)topic_id;
+    share_states_on_topic_deleted(s->share_states);
+}
+
+static struct coordinators *share_states_of(struct shard *s)
+{
+    return share_states_coordinators(s->share_states);
+}
+
+static uint64_t run_share_states(struct shard *s)
+{
+    return share_states_turn(s->share_states);
+}
+
 /* ---- Groups ---- */
 
 static void open_groups(struct shard *s)
@@ -167,6 +197,14 @@ static const struct service SERVICES[] = {
         .coordinators = transactions_of,
         .run = run_transactions,
         .post_kind = POST_TXN_REQUEST,
+    },
+    {
+        .open = open_share_states,
+        .close = close_share_states,
+        .on_topic_deleted = on_share_states_deleted,
+        .coordinators = share_states_of,
+        .run = run_share_states,
+        .post_kind = POST_SHARE_STATE,
     },
     {
         .open = open_groups,

@@ -1,6 +1,7 @@
 #include "broker/trim.h"
 
 #include "broker/partition/producers/producers.h"
+#include "broker/share/state/coordinator.h"
 
 #define PRODUCERS_MIN 4u             /* Per partition. */
 #define INDEX_MIN_BYTES (32u * 1024) /* A smaller one is not worth a segment. */
@@ -59,6 +60,7 @@ static void trim_indexes(struct shard *s, uint64_t bytes)
 void trim_on_count(struct shard *s, const uint64_t *bytes)
 {
     s->groups.base.memory_bytes = bytes[MEMORY_GROUPS];
+    share_states_coordinators(s->share_states)->memory_bytes = bytes[MEMORY_GROUPS];
     s->transactions.base.memory_bytes = bytes[MEMORY_TRANSACTIONS];
     if (s->host.is_stopping) return;
 

@@ -3,13 +3,14 @@
 #include <stdio.h>
 
 #include "broker/api/handlers.h"
+#include "broker/share/state/snapshot.h"
 #include "common/base/check.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/records/txn_records.h"
 
 #define CREATE_VERSION 7
 #define CREATE_AGAIN_MS 1000
-#define CONFIGS_MAX 5
+#define CONFIGS_MAX 6
 
 /* The memory for the configuration of an internal topic. */
 struct configs {
@@ -44,15 +45,31 @@ static void set_offsets(struct create_topics_request_topic *t, const struct grou
     set_compacted(t, o->topic_segment_bytes, c);
 }
 
+/* An acknowledged write survives the loss of its leader. */
+static void set_durable(struct create_topics_request_topic *t, uint32_t min_isr, struct configs *c)
+{
+    (void)snprintf(c->min_isr, sizeof c->min_isr, "%u", min_isr);
+    add_config(t, "min.insync.replicas", c->min_isr);
+    add_config(t, "unclean.leader.election.enable", "false");
+}
+
 static void set_transactions(struct create_topics_request_topic *t,
                              const struct transactions_options *o, struct configs *c)
 {
     t->num_partitions = (int32_t)o->topic_partitions;
     t->replication_factor = (int16_t)o->topic_replication;
     set_compacted(t, o->topic_segment_bytes, c);
-    (void)snprintf(c->min_isr, sizeof c->min_isr, "%u", o->topic_min_isr);
-    add_config(t, "min.insync.replicas", c->min_isr);
-    add_config(t, "unclean.leader.election.enable", "false");
+    set_durable(t, o->topic_min_isr, c);
+}
+
+static void set_share_state(struct create_topics_request_topic *t, const struct share_options *o,
+                            struct configs *c)
+{
+    t->num_partitions = (int32_t)o->topic.partitions;
+    t->replication_factor = (int16_t)o->topic.replication;
+    set_compacted(t, o->topic.segment_bytes, c);
+    set_durable(t, o->topic.min_isr, c);
+    add_config(t, "max.message.bytes", SHARE_STATE_MESSAGE_BYTES);
 }
 
 /* An internal topic gets its own settings, whoever names it first. */
@@ -62,7 +79,7 @@ static struct post_admin *request_topics(struct shard *s, const struct request *
     struct create_topics_request_topic *topics = arena_take(&s->scratch, count, sizeof *topics);
     if (topics == NULL) return NULL;
 
-    struct configs offsets, transactions;
+    struct configs offsets, transactions, shares;
     for (uint32_t i = 0; i < count; i++) {
         kafka_defaults(&schema_create_topics_request_topic, &topics[i]);
         topics[i].name = names[i];
@@ -72,6 +89,8 @@ static struct post_admin *request_topics(struct shard *s, const struct request *
             set_offsets(&topics[i], &s->options->groups, &offsets);
         if (slice_equal(names[i], slice_of_text(TRANSACTIONS_TOPIC)))
             set_transactions(&topics[i], &s->options->transactions, &transactions);
+        if (slice_equal(names[i], slice_of_text(SHARE_STATE_TOPIC)))
+            set_share_state(&topics[i], &s->options->share, &shares);
     }
     struct create_topics_request q;
     kafka_defaults(&schema_create_topics_request, &q);
@@ -116,4 +135,9 @@ void auto_create_offsets_topic(struct shard *s)
 void auto_create_transactions_topic(struct shard *s)
 {
     create_internal(s, TRANSACTIONS_TOPIC, &s->transactions_topic_asked_ms);
+}
+
+void auto_create_share_topic(struct shard *s)
+{
+    create_internal(s, SHARE_STATE_TOPIC, &s->share_topic_asked_ms);
 }

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "proto/meta/topic_names.h"
+
 #include "security/options.h"
 
 struct client_identity identity_of(const struct request *r)
@@ -90,5 +92,6 @@ bool array_of_ids(struct shard *s, const struct id_set *set, struct array *out)
 
 bool topic_is_internal(const char *name)
 {
-    return strcmp(name, OFFSETS_TOPIC) == 0 || strcmp(name, "__transaction_state") == 0;
+    return strcmp(name, OFFSETS_TOPIC) == 0 || strcmp(name, "__transaction_state") == 0 ||
+           strcmp(name, SHARE_STATE_TOPIC) == 0;
 }

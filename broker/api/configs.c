@@ -50,6 +50,8 @@ static void add_adjusted_keys(struct config_rows *rows, const struct broker_opti
         {"num.shards", o->shard_count},
         {"queued.max.request.bytes", (int64_t)o->queued_request_max_bytes},
         {"replica.fetch.wait.max.ms", broker_fetch_wait_ms(o)},
+        {"share.coordinator.state.topic.min.isr", o->share.topic.min_isr},
+        {"share.coordinator.state.topic.replication.factor", o->share.topic.replication},
         {"socket.request.max.bytes", o->request_max_bytes},
         {"transaction.state.log.min.isr", o->transactions.topic_min_isr},
         {"transaction.state.log.replication.factor", o->transactions.topic_replication},

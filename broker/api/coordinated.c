@@ -138,6 +138,9 @@ static uint32_t mark_owners(const struct shard *s, const struct coordinated_scop
     for (int32_t i = 0; topic != NULL && topic->partition_count > 0 && i < key_count; i++) {
         owners[coordinator_owner(s->options, topic->name, keys[i], topic->partition_count)] = true;
     }
+    const int32_t *numbers = scope->partitions.items;
+    for (int32_t i = 0; topic != NULL && i < scope->partitions.count; i++)
+        owners[coordinator_owner_at(s->options, topic->name, numbers[i])] = true;
     uint32_t count = 0;
     for (uint32_t n = 1; n <= s->options->shard_count; n++) {
         owners[n] = owners[n] || scope->is_all_shards;

@@ -36,9 +36,10 @@ struct joined_list {
 
 /* The keys that a request names. */
 struct coordinated_scope {
-    struct slice key;   /* Without `joined`. */
-    struct array keys;  /* With `joined`: struct slice. */
-    bool is_all_shards; /* With `joined`, instead of keys. */
+    struct slice key;        /* Without `joined`. */
+    struct array keys;       /* With `joined`: struct slice. */
+    struct array partitions; /* With `joined`, instead of keys: int32_t, of the internal topic. */
+    bool is_all_shards;      /* With `joined`, instead of keys. */
     struct joined_list joined;
 };
 

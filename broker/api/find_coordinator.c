@@ -1,12 +1,14 @@
-/* FindCoordinator: the leader of a key's partition of __consumer_offsets or __transaction_state. */
+/* FindCoordinator: the leader of a key's partition of an internal topic. */
+#include "proto/msg/cluster/find_coordinator.h"
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
 #include "broker/coordinator/partitioner.h"
+#include "broker/share/key.h"
 #include "proto/kafka/kafka_errors.h"
-#include "proto/msg/cluster/find_coordinator.h"
 #include "proto/records/txn_records.h"
 
 #define FIRST_VERSION_WITH_KEYS 4
+#define FIRST_VERSION_WITH_SHARES 6
 
 struct key_kind {
     const char *topic;
@@ -22,9 +24,13 @@ static const struct key_kind KINDS[] = {
     [COORDINATOR_TRANSACTION] = {TRANSACTIONS_TOPIC, auto_create_transactions_topic,
                                  "the transaction state topic is being created",
                                  "the transactional ID's partition has no leader at the moment"},
+    [COORDINATOR_SHARE] = {SHARE_STATE_TOPIC, auto_create_share_topic,
+                           "the share state topic is being created",
+                           "the partition of the state has no leader at the moment"},
 };
 
 static void find_leader(struct shard *s, struct request *r, const struct key_kind *kind,
+                        const struct share_key *share,
                         struct find_coordinator_response_coordinator *out)
 {
     out->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
@@ -34,7 +40,8 @@ static void find_leader(struct shard *s, struct request *r, const struct key_kin
         out->error_message = slice_of_text(kind->no_topic);
         return;
     }
-    int32_t number = coordinator_partition(out->key, topic->partition_count);
+    int32_t number = share != NULL ? share_key_partition(share, topic->partition_count)
+                                   : coordinator_partition(out->key, topic->partition_count);
     const struct meta_broker *leader =
         meta_broker_find(&s->image, topic->partitions[number].leader);
     if (leader == NULL || leader->fenced ||
@@ -48,18 +55,37 @@ static void find_leader(struct shard *s, struct request *r, const struct key_kin
     out->node_id = leader->id;
 }
 
+static void find_share(struct shard *s, struct request *r,
+                       struct find_coordinator_response_coordinator *out)
+{
+    struct share_key key;
+    if (!share_key_parse(out->key, &key)) {
+        out->error_code = KAFKA_INVALID_REQUEST;
+        out->error_message = slice_of_text("the key must be GROUP:TOPIC_ID:PARTITION");
+    } else if (meta_feature_level(&s->image, META_FEATURE_SHARE) == 0) {
+        out->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
+        out->error_message = slice_of_text("share groups are not enabled");
+    } else {
+        find_leader(s, r, &KINDS[COORDINATOR_SHARE], &key, out);
+    }
+}
+
 static void find(struct shard *s, struct request *r, int8_t key_type, struct slice key,
                  struct find_coordinator_response_coordinator *out)
 {
     *out = (struct find_coordinator_response_coordinator){.key = key, .node_id = -1, .port = -1};
-    if (key_type != COORDINATOR_GROUP && key_type != COORDINATOR_TRANSACTION) {
+    if (key_type == COORDINATOR_SHARE && r->version.number >= FIRST_VERSION_WITH_SHARES) {
+        find_share(s, r, out);
+    } else if (key_type != COORDINATOR_GROUP && key_type != COORDINATOR_TRANSACTION) {
         out->error_code = KAFKA_INVALID_REQUEST;
-        out->error_message = slice_of_text("the key type must be group (0) or transaction (1)");
+        out->error_message =
+            slice_of_text("the key type must be group (0), transaction (1) or, from "
+                          "version 6, share (2)");
     } else if (key_type == COORDINATOR_TRANSACTION && !meta_has_transactions(&s->image)) {
         out->error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
         out->error_message = slice_of_text(auto_upgrade_request(s));
     } else {
-        find_leader(s, r, &KINDS[key_type], out);
+        find_leader(s, r, &KINDS[key_type], NULL, out);
     }
 }
 

@@ -76,6 +76,11 @@
     X(DESCRIBE_TRANSACTIONS, transaction)                            \
     X(LIST_TRANSACTIONS, transaction)                                \
     X(WRITE_TXN_MARKERS, write_txn_markers)       /* markers.c */    \
+    X(SHARE_INITIALIZE, share_state)              /* share_state.c */ \
+    X(SHARE_READ, share_state)                                       \
+    X(SHARE_WRITE, share_state)                                      \
+    X(SHARE_DELETE, share_state)                                     \
+    X(SHARE_SUMMARY, share_state)                                    \
     X(DESCRIBE_NODE, describe_node)               /* node.c */       \
     X(DESCRIBE_ACTIVITY, describe_activity)       /* activity.c */   \
     X(FORWARD_CERTIFICATE, forward_certificate)   /* handshake.c */  \
@@ -140,9 +145,10 @@ void metadata_on_created(struct shard *s, uint64_t create, struct buf *response)
 /* The topics of that response, in the scratch memory. Empty: there is no response, or no memory. */
 struct array auto_create_results(struct shard *s, const struct buf *response);
 
-/* Create __consumer_offsets and __transaction_state, unless that was tried a moment ago. */
+/* Create an internal topic, unless that was tried a moment ago. */
 void auto_create_offsets_topic(struct shard *s);
 void auto_create_transactions_topic(struct shard *s);
+void auto_create_share_topic(struct shard *s);
 
 /* fetch_notices.c. fetch_notices_turn() returns whether this turn had notices. */
 bool fetch_notices_turn(struct shard *s);

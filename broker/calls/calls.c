@@ -36,6 +36,20 @@ void calls_init(struct calls *cs, struct env *env, const struct broker_options *
     cs->out = writer_with(REQUEST_MAX_BYTES);
 }
 
+bool calls_use(int16_t api_key)
+{
+    switch (api_key) {
+    case KAFKA_API_ADD_PARTITIONS_TO_TXN:
+    case KAFKA_API_WRITE_TXN_MARKERS:
+    case KAFKA_API_SHARE_INITIALIZE:
+    case KAFKA_API_SHARE_READ:
+    case KAFKA_API_SHARE_WRITE:
+    case KAFKA_API_SHARE_DELETE:
+    case KAFKA_API_SHARE_SUMMARY: return true;
+    default: return false;
+    }
+}
+
 void call_start(struct calls *cs, struct broker_call *call, const struct call_ops *ops)
 {
     *call = (struct broker_call){.calls = cs, .ops = ops};

@@ -50,7 +50,7 @@ struct calls {
     struct env *env;
     const struct broker_options *options;
     const struct meta_image *image;
-    struct node_auth *auth; /* The shard's. */
+    struct node_auth *auth;      /* The shard's. */
     struct broker_call *sent;    /* uthash, by correlation ID. */
     struct kafka_session client; /* It numbers the calls to all brokers. */
     struct timers timers;
@@ -64,6 +64,9 @@ void call_send(struct broker_call *call, int32_t broker_id,
                const void *request);       /* Also META_NOBODY. */
 void call_retry(struct broker_call *call); /* After a pause that grows with each retry. */
 void call_end(struct broker_call *call);   /* In any state. The owner may then free it. */
+
+/* Returns whether brokers send the API as a call that may wait. Such a call needs no ACL. */
+bool calls_use(int16_t api_key);
 
 /* Runs the attempts and timeouts that are due. Returns whether there were any. */
 bool calls_run(struct calls *cs);

@@ -25,6 +25,11 @@ void coordinator_respond_confirmed(struct coordinators *cs, struct coordinator_r
                                    const void *message)
 {
     coordinator_response_prepare(cs, req, message);
+    coordinator_request_confirm(cs, req);
+}
+
+void coordinator_request_confirm(struct coordinators *cs, struct coordinator_request *req)
+{
     if (req->read.count == 0 || CANARY(coordinator_unconfirmed)) {
         coordinator_request_finish(cs, req);
         return;

@@ -19,6 +19,9 @@ void coordinator_note_read(struct coordinator_request *req, const struct coordin
 void coordinator_respond_confirmed(struct coordinators *cs, struct coordinator_request *req,
                                    const void *message);
 
+/* The same for a response that is prepared. */
+void coordinator_request_confirm(struct coordinators *cs, struct coordinator_request *req);
+
 /* Finishes the confirmed requests. Returns the time of the next turn. */
 uint64_t confirmations_turn(struct coordinators *cs);
 

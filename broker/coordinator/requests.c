@@ -33,11 +33,15 @@ struct coordinator *coordinators_find(const struct coordinators *cs,
     return c;
 }
 
+uint32_t coordinator_owner_at(const struct broker_options *o, const char *topic, int32_t number)
+{
+    return 1 + directory_hash(topic, number) % o->shard_count;
+}
+
 uint32_t coordinator_owner(const struct broker_options *o, const char *topic, struct slice key,
                            uint32_t partition_count)
 {
-    int32_t number = coordinator_partition(key, partition_count);
-    return 1 + directory_hash(topic, number) % o->shard_count;
+    return coordinator_owner_at(o, topic, coordinator_partition(key, partition_count));
 }
 
 bool coordinator_request_owns(const struct coordinators *cs, const struct coordinator_request *req,
@@ -57,10 +61,18 @@ struct coordinator *coordinator_of_key(const struct coordinators *cs,
                                        const struct coordinator_request *req, struct slice key,
                                        int16_t *error)
 {
+    int32_t number =
+        req->partition_count > 0 ? coordinator_partition(key, req->partition_count) : 0;
+    return coordinator_at(cs, req, number, error);
+}
+
+struct coordinator *coordinator_at(const struct coordinators *cs,
+                                   const struct coordinator_request *req, int32_t number,
+                                   int16_t *error)
+{
     *error = KAFKA_NOT_COORDINATOR;
     if (req->partition_count == 0) return NULL;
-    struct partition_key partition = {
-        .topic_id = req->topic_id, .partition = coordinator_partition(key, req->partition_count)};
+    struct partition_key partition = {.topic_id = req->topic_id, .partition = number};
     struct coordinator *c = coordinators_find(cs, &partition);
     if (c == NULL || !coordinator_holds_lease(c)) return NULL;
     *error = c->state == COORDINATOR_ACTIVE ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;

@@ -12,6 +12,11 @@ struct coordinator *coordinator_of_key(const struct coordinators *cs,
                                        const struct coordinator_request *req, struct slice key,
                                        int16_t *error);
 
+/* The same for a partition of the internal topic. */
+struct coordinator *coordinator_at(const struct coordinators *cs,
+                                   const struct coordinator_request *req, int32_t number,
+                                   int16_t *error);
+
 /* Takes the memory for a new group or transactional ID. False: the request must get
  * COORDINATOR_NOT_AVAILABLE, after which the client retries. */
 MUST_USE bool coordinators_admit_key(struct coordinators *cs, enum memory_class class);
@@ -26,6 +31,7 @@ bool coordinator_holds_lease(const struct coordinator *c);
 /* Returns the shard that owns a key of the internal topic. */
 uint32_t coordinator_owner(const struct broker_options *o, const char *topic, struct slice key,
                            uint32_t partition_count);
+uint32_t coordinator_owner_at(const struct broker_options *o, const char *topic, int32_t number);
 
 /* Returns whether the receiver of this request owns the key. */
 bool coordinator_request_owns(const struct coordinators *cs, const struct coordinator_request *req,

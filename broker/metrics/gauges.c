@@ -1,6 +1,7 @@
 #include "broker/metrics/gauges.h"
 
 #include "broker/metrics/record.h"
+#include "broker/share/state/coordinator.h"
 #include "proto/metrics/metrics_process.h"
 
 /* These make the loops rarer on a large shard. Counting 10,000 partitions for each probe would take
@@ -124,6 +125,7 @@ static uint64_t count_coordinators(const struct shard *s, uint64_t *bytes)
         const struct group_entry *e = group_coordinator_of(c)->entries;
         for (; e != NULL; e = e->hh.next, visited++) bytes[MEMORY_GROUPS] += group_bytes(e);
     }
+    bytes[MEMORY_GROUPS] += share_states_bytes(s->share_states);
     for (const struct coordinator *c = s->transactions.base.table; c != NULL; c = c->hh.next) {
         const struct txn_coordinator *t = (const void *)c;
         bytes[MEMORY_TRANSACTIONS] += HASH_COUNT(t->entries) * sizeof(struct txn_entry);

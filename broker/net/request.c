@@ -526,9 +526,7 @@ static struct request *new_request(struct shard *s, struct buf *frame,
 static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
                              const struct kafka_request_header *h)
 {
-    bool is_call =
-        h->api_key == KAFKA_API_ADD_PARTITIONS_TO_TXN || h->api_key == KAFKA_API_WRITE_TXN_MARKERS;
-    c->is_unordered |= is_call && c->replica_id >= 0;
+    c->is_unordered |= c->replica_id >= 0 && calls_use(h->api_key);
     if (!c->is_unordered) conn_recall_fetches(s, c);
     /* A client that has not logged in must not pause others. Its frames have a small limit. */
     struct request *r = new_request(s, frame, h, c->principal != NULL);

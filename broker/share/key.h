@@ -4,8 +4,7 @@
 #define BROKER_SHARE_KEY_H
 
 #include "proto/meta/meta.h"
-
-#define SHARE_STATE_TOPIC "__share_group_state"
+#include "proto/meta/topic_names.h"
 
 struct share_key {
     struct slice group;
@@ -28,5 +27,8 @@ int32_t share_key_partition(const struct share_key *key, uint32_t partition_coun
 
 /* Returns the share coordinator of the key. META_NOBODY: there is no state topic, or no leader. */
 int32_t share_key_coordinator(const struct share_key *key, const struct meta_image *image);
+
+/* Parses "group:topic ID:partition". The key points into the text. */
+MUST_USE bool share_key_parse(struct slice text, struct share_key *out);
 
 #endif

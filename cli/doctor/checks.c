@@ -77,7 +77,8 @@ bool has_topic(const json_t *facts, const char *name)
 
 bool is_internal_topic(const char *name)
 {
-    return strcmp(name, "__consumer_offsets") == 0 || strcmp(name, "__transaction_state") == 0;
+    return strcmp(name, "__consumer_offsets") == 0 || strcmp(name, "__transaction_state") == 0 ||
+           strcmp(name, "__share_group_state") == 0;
 }
 
 bool may_hide_topics(const json_t *facts)

@@ -32,6 +32,8 @@
 #define SEE_METRICS "metrics are served at /metrics; see http.listeners"
 #define SEE_RAFT "see controller.quorum.election.timeout.ms"
 #define SEE_SHARDS "see num.shards"
+#define SEE_SHARES "the share coordinator does not need it"
+#define SNAPSHOTS "each write of share state is a snapshot, and __share_group_state is compacted"
 
 /* ---- Keys of Kafka 4, and Jackdaw's own. ---- */
 X("add.partitions.to.txn.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, HELD)
@@ -630,27 +632,32 @@ X("security.inter.broker.protocol", TEXT, SECURITY, BROKER, NULL, 0, 0,
 X("security.providers", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_OPENSSL)
 X("server.max.startup.time.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT64_MAX,
   "a broker retries until it is registered")
-X("share.coordinator.append.linger.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, NO_SHARE)
+X("share.coordinator.append.linger.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, SEE_SHARES)
 X("share.coordinator.cached.buffer.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 524288, INT32_MAX,
-  NO_SHARE)
+  SEE_SHARES)
 X("share.coordinator.cold.partition.snapshot.interval.ms", NUMBER, NO_EFFECT, BOTH,
-  NULL, 1, INT32_MAX, NO_SHARE)
-X("share.coordinator.load.buffer.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
+  NULL, 1, INT32_MAX, SNAPSHOTS)
+X("share.coordinator.load.buffer.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_SHARES)
 X("share.coordinator.snapshot.update.records.per.snapshot", NUMBER, NO_EFFECT, BOTH, NULL, 0, 500,
-  NO_SHARE)
+  SNAPSHOTS)
 X("share.coordinator.state.topic.compression.codec", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
-  NO_SHARE)
-X("share.coordinator.state.topic.min.isr", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT16_MAX, NO_SHARE)
-X("share.coordinator.state.topic.num.partitions", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_SHARE)
+  "the share coordinator does not compress its records")
+X("share.coordinator.state.topic.min.isr", NUMBER, SUPPORTED, BROKER, "2", 1, INT16_MAX,
+  "min.insync.replicas with which __share_group_state is created; if not set, at most its "
+  "replication factor")
+X("share.coordinator.state.topic.num.partitions", NUMBER, SUPPORTED, BROKER, "50", 1, INT32_MAX,
+  "number of partitions with which __share_group_state is created")
 X("share.coordinator.state.topic.prune.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_SHARE)
-X("share.coordinator.state.topic.replication.factor", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT16_MAX,
-  NO_SHARE)
-X("share.coordinator.state.topic.segment.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_SHARE)
-X("share.coordinator.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("share.coordinator.write.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
+  SNAPSHOTS)
+X("share.coordinator.state.topic.replication.factor", NUMBER, SUPPORTED, BROKER, "3", 1, INT16_MAX,
+  "replication factor with which __share_group_state is created; if not set, at most "
+  "offsets.topic.replication.factor")
+X("share.coordinator.state.topic.segment.bytes", NUMBER, SUPPORTED, BROKER, "8388608", 1, INT32_MAX,
+  "segment size with which __share_group_state is created; a new share coordinator reads about "
+  "one segment, so the default is lower than Kafka's")
+X("share.coordinator.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_SHARDS)
+X("share.coordinator.write.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
+  "a partition's leader repeats a write of share state until it is committed")
 X("share.fetch.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   NO_SHARE)
 X("shutdown.grace.period.ms", NUMBER, SUPPORTED, BROKER, "30000", 300, INT32_MAX,

@@ -4,6 +4,8 @@
 
 #include "proto/meta/meta.h"
 
+#define SHARE_STATE_TOPIC "__share_group_state"
+
 /* Returns a description of the error, or NULL if the name is valid. */
 const char *topic_name_fault(struct slice name);
 

@@ -6,6 +6,7 @@
 #include "proto/msg/admin/describe_features.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_topics.h"
+#include "proto/msg/cluster/find_coordinator.h"
 #include "proto/msg/cluster/metadata.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/init_producer_id.h"
@@ -13,6 +14,7 @@
 #include "proto/msg/groups/offset_fetch.h"
 
 #define FIRST_VERSION_WITH_COORDINATOR_KEYS 4
+#define FIRST_VERSION_WITH_SHARE_KEYS 6
 #define FIRST_VERSION_OF_BROKERS 4 /* Of AddPartitionsToTxn. */
 #define FIRST_VERSION_WITH_GROUPS 8
 
@@ -80,9 +82,15 @@ static bool has_one_key(const struct acl_request *q)
     return q->version < FIRST_VERSION_WITH_COORDINATOR_KEYS;
 }
 
+static bool has_share_keys(const struct acl_request *q)
+{
+    const struct find_coordinator_request *request = q->message;
+    return request->key_type == COORDINATOR_SHARE && q->version >= FIRST_VERSION_WITH_SHARE_KEYS;
+}
+
 static bool has_many_keys(const struct acl_request *q)
 {
-    return !has_one_key(q);
+    return !has_one_key(q) && !has_share_keys(q);
 }
 
 static bool is_transactional(const struct acl_request *q)
@@ -200,6 +208,7 @@ static bool is_cluster_config(const struct acl_request *q, const struct acl_reso
 #define NEEDS(text) .message = "The request needs the permission " text " on the cluster."
 #define CLUSTER_ALTER    RULES({DO(FAILS_REQUEST, ALTER, CLUSTER), NEEDS("Alter")})
 #define CLUSTER_DESCRIBE RULES({DO(FAILS_REQUEST, DESCRIBE, CLUSTER), NEEDS("Describe")})
+#define SHARE_STATE      RULES({DO(FAILS_REQUEST, CLUSTER_ACTION, CLUSTER), STANDARD})
 #define GROUP_MEMBER     RULES({DO(FAILS_REQUEST, READ, GROUP)})
 #define CONFIGS_ALTER                                                                      \
     RULES({DO(FAILS_ENTRY, ALTER_CONFIGS, CONFIG), .when_resource = is_cluster_config},    \
@@ -256,6 +265,7 @@ static const struct acl_api APIS[] = {
     /* Groups. */
     API(FIND_COORDINATOR) = {RULES(
         {DO(FAILS_REQUEST, DESCRIBE, COORDINATOR), .when = has_one_key, STANDARD},
+        {DO(FAILS_REQUEST, CLUSTER_ACTION, CLUSTER), .when = has_share_keys, STANDARD},
         {DO(FAILS_ENTRY, DESCRIBE, COORDINATOR), .when = has_many_keys, .message = ""})},
     API(JOIN_GROUP) = {GROUP_MEMBER},
     API(SYNC_GROUP) = {GROUP_MEMBER},
@@ -290,6 +300,13 @@ static const struct acl_api APIS[] = {
         {DO(HIDES_RESULT, DESCRIBE, GROUP)},
         {DO(HIDES_RESULT, DESCRIBE, TOPIC)})},
     API(DELETE_GROUPS) = {RULES({DO(FAILS_ENTRY, DELETE, GROUP)})},
+
+    /* The share coordinator. */
+    API(SHARE_INITIALIZE) = {SHARE_STATE},
+    API(SHARE_READ) = {SHARE_STATE},
+    API(SHARE_WRITE) = {SHARE_STATE},
+    API(SHARE_DELETE) = {SHARE_STATE},
+    API(SHARE_SUMMARY) = {SHARE_STATE},
 
     /* Producers and transactions. */
     API(INIT_PRODUCER_ID) = {RULES(

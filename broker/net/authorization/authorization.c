@@ -25,7 +25,7 @@ static bool is_of_broker(const struct request *r)
     if (r->conn->replica_id < 0) return false;
     if (r->api->key == KAFKA_API_ADD_PARTITIONS_TO_TXN)
         return r->version.number >= ADD_PARTITIONS_BATCHED_SINCE;
-    return r->api->key == KAFKA_API_FETCH || r->api->key == KAFKA_API_WRITE_TXN_MARKERS ||
+    return r->api->key == KAFKA_API_FETCH || calls_use(r->api->key) ||
            r->api->key == KAFKA_API_LIST_OFFSETS;
 }
 
@@ -46,6 +46,9 @@ static bool only_reads(int16_t key)
     case KAFKA_API_INIT_PRODUCER_ID:
     case KAFKA_API_ADD_PARTITIONS_TO_TXN:
     case KAFKA_API_ADD_OFFSETS_TO_TXN:
+    case KAFKA_API_SHARE_INITIALIZE:
+    case KAFKA_API_SHARE_WRITE:
+    case KAFKA_API_SHARE_DELETE:
     case KAFKA_API_END_TXN: return false;
     default: return !audit_is_change(key);
     }

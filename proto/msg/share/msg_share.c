@@ -6,6 +6,7 @@
 #include "proto/msg/share/share_leader_data.h"
 #include "proto/msg/share/share_offsets.h"
 #include "proto/msg/share/share_state.h"
+#include "proto/msg/share/share_state_records.h"
 
 DEFINE(DESCRIBE_SHARES_REQUEST, describe_shares_request);
 DEFINE(DESCRIBE_SHARES_PARTITION, describe_shares_partition);
@@ -63,6 +64,10 @@ DEFINE(SHARE_SUMMARY_REQUEST, share_summary_request);
 DEFINE(SHARE_SUMMARY_RESULT, share_summary_result);
 DEFINE(SHARE_SUMMARY_RESULTS, share_summary_results);
 DEFINE(SHARE_SUMMARY_RESPONSE, share_summary_response);
+
+DEFINE(SHARE_LOG_KEY, share_log_key);
+DEFINE(SHARE_SNAPSHOT, share_snapshot);
+DEFINE(SHARE_UPDATE, share_update);
 
 DEFINE(DESCRIBE_SHARE_REQUEST_TOPIC, describe_share_request_topic);
 DEFINE(DESCRIBE_SHARE_REQUEST_GROUP, describe_share_request_group);

@@ -7,8 +7,9 @@
 
 /* clang-format off */
 /* The idempotent producer of dead letters. `offsets` are the records of the batch that may have
- * been sent with `sequence`. */
+ * been sent with `sequence`. `version` rises with each change. */
 #define SHARE_LETTER_STATE(T, F, A, P, S, N) \
+    F(T, I64,  version,     0, ANY, 0)       \
     F(T, I64,  producer_id, 0, ANY, -1)      \
     F(T, UUID, topic_id,    0, ANY, 0)       \
     F(T, I32,  partition,   0, ANY, 0)       \

@@ -1,7 +1,7 @@
 /* share_state.h -- APIs 83 to 87: initialize, read, write, delete and summarize the state of
  * share-partitions. All versions are flexible.
  *
- * leader_data is Jackdaw's own field. The share coordinator stores it without reading it; null
+ * leader_data is Jackdaw's own field. The share coordinator keeps the newest; null
  * leaves it unchanged, and an initialization clears it. */
 #ifndef PROTO_MSG_SHARE_SHARE_STATE_H
 #define PROTO_MSG_SHARE_SHARE_STATE_H
@@ -10,41 +10,41 @@
 
 /* clang-format off */
 #define SHARE_INITIALIZE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition,    0, ANY, 0)              \
+    F(T, I32,  partition,    0, ANY, 0, ENTRY_KEY)   \
     F(T, I32,  state_epoch,  0, ANY, 0)              \
     F(T, I64,  start_offset, 0, ANY, 0)
 
-#define SHARE_INITIALIZE_TOPIC(T, F, A, P, S, N)         \
-    F(T, UUID, topic_id,   0, ANY, 0)                    \
-    A(T, share_initialize_partition, partitions, 0, ANY)
+#define SHARE_INITIALIZE_TOPIC(T, F, A, P, S, N)                  \
+    F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)                  \
+    A(T, share_initialize_partition, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_INITIALIZE_REQUEST(T, F, A, P, S, N) \
-    F(T, STR,  group_id, 0, ANY, 0)                \
-    A(T, share_initialize_topic, topics, 0, ANY)
+#define SHARE_INITIALIZE_REQUEST(T, F, A, P, S, N)        \
+    F(T, STR,  group_id, 0, ANY, 0)                       \
+    A(T, share_initialize_topic, topics, 0, ANY, ENTRIES)
 
-#define SHARE_STATE_RESULT(T, F, A, P, S, N) \
-    F(T, I32,  partition,     0, ANY, 0)     \
-    F(T, I16,  error_code,    0, ANY, 0)     \
+#define SHARE_STATE_RESULT(T, F, A, P, S, N)        \
+    F(T, I32,  partition,     0, ANY, 0, ENTRY_KEY) \
+    F(T, I16,  error_code,    0, ANY, 0)            \
     F(T, NSTR, error_message, 0, ANY, NIL)
 
-#define SHARE_STATE_RESULTS(T, F, A, P, S, N)    \
-    F(T, UUID, topic_id,   0, ANY, 0)            \
-    A(T, share_state_result, partitions, 0, ANY)
+#define SHARE_STATE_RESULTS(T, F, A, P, S, N)             \
+    F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)          \
+    A(T, share_state_result, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_INITIALIZE_RESPONSE(T, F, A, P, S, N) \
-    A(T, share_state_results, results, 0, ANY)
+#define SHARE_INITIALIZE_RESPONSE(T, F, A, P, S, N)     \
+    A(T, share_state_results, results, 0, ANY, ENTRIES)
 
-#define SHARE_READ_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition,    0, ANY, 0)        \
+#define SHARE_READ_PARTITION(T, F, A, P, S, N)     \
+    F(T, I32,  partition,    0, ANY, 0, ENTRY_KEY) \
     F(T, I32,  leader_epoch, 0, ANY, 0)
 
-#define SHARE_READ_TOPIC(T, F, A, P, S, N)         \
-    F(T, UUID, topic_id,   0, ANY, 0)              \
-    A(T, share_read_partition, partitions, 0, ANY)
+#define SHARE_READ_TOPIC(T, F, A, P, S, N)                  \
+    F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)            \
+    A(T, share_read_partition, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_READ_REQUEST(T, F, A, P, S, N) \
-    F(T, STR,  group_id, 0, ANY, 0)          \
-    A(T, share_read_topic, topics, 0, ANY)
+#define SHARE_READ_REQUEST(T, F, A, P, S, N)        \
+    F(T, STR,  group_id, 0, ANY, 0)                 \
+    A(T, share_read_topic, topics, 0, ANY, ENTRIES)
 
 #define SHARE_STATE_BATCH(T, F, A, P, S, N) \
     F(T, I64,  first_offset,   0, ANY, 0)   \
@@ -53,7 +53,7 @@
     F(T, I16,  delivery_count, 0, ANY, 0)
 
 #define SHARE_READ_RESULT(T, F, A, P, S, N)              \
-    F(T, I32,  partition,     0, ANY, 0)                 \
+    F(T, I32,  partition,     0, ANY, 0, ENTRY_KEY)      \
     F(T, I16,  error_code,    0, ANY, 0)                 \
     F(T, NSTR, error_message, 0, ANY, NIL)               \
     F(T, I32,  state_epoch,   0, ANY, 0)                 \
@@ -61,15 +61,15 @@
     A(T, share_state_batch, state_batches, 0, ANY)       \
     F(T, NBYTES, leader_data,   0, ANY, NIL, TAG(10000))
 
-#define SHARE_READ_RESULTS(T, F, A, P, S, N)    \
-    F(T, UUID, topic_id,   0, ANY, 0)           \
-    A(T, share_read_result, partitions, 0, ANY)
+#define SHARE_READ_RESULTS(T, F, A, P, S, N)             \
+    F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)         \
+    A(T, share_read_result, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_READ_RESPONSE(T, F, A, P, S, N) \
-    A(T, share_read_results, results, 0, ANY)
+#define SHARE_READ_RESPONSE(T, F, A, P, S, N)          \
+    A(T, share_read_results, results, 0, ANY, ENTRIES)
 
 #define SHARE_WRITE_PARTITION(T, F, A, P, S, N)                    \
-    F(T, I32,  partition,               0, ANY, 0)                 \
+    F(T, I32,  partition,               0, ANY, 0, ENTRY_KEY)      \
     F(T, I32,  state_epoch,             0, ANY, 0)                 \
     F(T, I32,  leader_epoch,            0, ANY, 0)                 \
     F(T, I64,  start_offset,            0, ANY, 0)                 \
@@ -77,37 +77,37 @@
     A(T, share_state_batch, state_batches, 0, ANY)                 \
     F(T, NBYTES, leader_data,             0, ANY, NIL, TAG(10000))
 
-#define SHARE_WRITE_TOPIC(T, F, A, P, S, N)         \
-    F(T, UUID, topic_id,   0, ANY, 0)               \
-    A(T, share_write_partition, partitions, 0, ANY)
+#define SHARE_WRITE_TOPIC(T, F, A, P, S, N)                  \
+    F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)             \
+    A(T, share_write_partition, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_WRITE_REQUEST(T, F, A, P, S, N) \
-    F(T, STR,  group_id, 0, ANY, 0)           \
-    A(T, share_write_topic, topics, 0, ANY)
+#define SHARE_WRITE_REQUEST(T, F, A, P, S, N)        \
+    F(T, STR,  group_id, 0, ANY, 0)                  \
+    A(T, share_write_topic, topics, 0, ANY, ENTRIES)
 
-#define SHARE_WRITE_RESPONSE(T, F, A, P, S, N) \
-    A(T, share_state_results, results, 0, ANY)
+#define SHARE_WRITE_RESPONSE(T, F, A, P, S, N)          \
+    A(T, share_state_results, results, 0, ANY, ENTRIES)
 
 #define SHARE_DELETE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition, 0, ANY, 0)
+    F(T, I32,  partition, 0, ANY, 0, ENTRY_KEY)
 
-#define SHARE_DELETE_TOPIC(T, F, A, P, S, N)         \
-    F(T, UUID, topic_id,   0, ANY, 0)                \
-    A(T, share_delete_partition, partitions, 0, ANY)
+#define SHARE_DELETE_TOPIC(T, F, A, P, S, N)                  \
+    F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)              \
+    A(T, share_delete_partition, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_DELETE_REQUEST(T, F, A, P, S, N) \
-    F(T, STR,  group_id, 0, ANY, 0)            \
-    A(T, share_delete_topic, topics, 0, ANY)
+#define SHARE_DELETE_REQUEST(T, F, A, P, S, N)        \
+    F(T, STR,  group_id, 0, ANY, 0)                   \
+    A(T, share_delete_topic, topics, 0, ANY, ENTRIES)
 
-#define SHARE_DELETE_RESPONSE(T, F, A, P, S, N) \
-    A(T, share_state_results, results, 0, ANY)
+#define SHARE_DELETE_RESPONSE(T, F, A, P, S, N)         \
+    A(T, share_state_results, results, 0, ANY, ENTRIES)
 
-#define SHARE_SUMMARY_REQUEST(T, F, A, P, S, N) \
-    F(T, STR,  group_id, 0, ANY, 0)             \
-    A(T, share_read_topic, topics, 0, ANY)
+#define SHARE_SUMMARY_REQUEST(T, F, A, P, S, N)     \
+    F(T, STR,  group_id, 0, ANY, 0)                 \
+    A(T, share_read_topic, topics, 0, ANY, ENTRIES)
 
 #define SHARE_SUMMARY_RESULT(T, F, A, P, S, N)                     \
-    F(T, I32,  partition,               0, ANY, 0)                 \
+    F(T, I32,  partition,               0, ANY, 0, ENTRY_KEY)      \
     F(T, I16,  error_code,              0, ANY, 0)                 \
     F(T, NSTR, error_message,           0, ANY, NIL)               \
     F(T, I32,  state_epoch,             0, ANY, 0)                 \
@@ -116,12 +116,12 @@
     F(T, I32,  delivery_complete_count, 1, ANY, -1, IGNORABLE)     \
     F(T, NBYTES, leader_data,             0, ANY, NIL, TAG(10000))
 
-#define SHARE_SUMMARY_RESULTS(T, F, A, P, S, N)    \
-    F(T, UUID, topic_id,   0, ANY, 0)              \
-    A(T, share_summary_result, partitions, 0, ANY)
+#define SHARE_SUMMARY_RESULTS(T, F, A, P, S, N)             \
+    F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)            \
+    A(T, share_summary_result, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_SUMMARY_RESPONSE(T, F, A, P, S, N) \
-    A(T, share_summary_results, results, 0, ANY)
+#define SHARE_SUMMARY_RESPONSE(T, F, A, P, S, N)          \
+    A(T, share_summary_results, results, 0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(SHARE_INITIALIZE_PARTITION, share_initialize_partition);
