@@ -29,6 +29,7 @@
 #include "broker/net/router.h"
 #include "broker/net/validator.h"
 #include "broker/partition/partition.h"
+#include "broker/partition/read/batch_reader.h"
 #include "broker/partition/read/loans.h"
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
@@ -352,6 +353,8 @@ static void on_job(struct shard *s, struct job *job)
         alter_configs_on_job(s, job);
     } else if (job->link.kind == DESCRIBE_NODE_JOB_KIND) {
         describe_node_on_job(s, job);
+    } else if (job->link.kind == PARTITION_JOB_READ) {
+        batch_readers_on_job(&s->host, job);
     } else if (job->link.kind == PARTITION_JOB_SYNC) {
         note_change(s);
         partitions_on_sync(&s->host, job);
@@ -598,6 +601,7 @@ static void maybe_finish_stop(struct shard *s)
 {
     if (s->stop_post == NULL || !checkpoint_is_idle(s)) return;
     if (s->posts_out > 0 || s->jobs_out > 0 || !TAILQ_EMPTY(&s->host.loans)) return;
+    if (!LIST_EMPTY(&s->host.waiters.read_jobs)) return;
 
     struct partition *p, *next;
     for (p = s->partitions; p != NULL; p = p->hh.next) {
@@ -748,6 +752,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next) free_partition(s, p, world_is_gone);
     loans_close(&s->host);
+    batch_readers_close(&s->host);
     followers_close(&s->host);
     partition_config_close(&s->host.config);
     fetch_sessions_close_all(s);

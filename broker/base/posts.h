@@ -51,6 +51,8 @@ enum post_kind {
     POST_FETCH_NOTICES, /* owner -> shard: idle partitions of its fetch sessions have changed. */
     POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
     POST_SHARE_STATE,   /* shard -> shard: requests for its share coordinators (share/state/). */
+    POST_SHARE_WORK,    /* shard -> owner: a member's fetch or acknowledgements (share/leader/). */
+    POST_SHARE_RECALL,  /* shard -> owner: finish a waiting POST_SHARE_WORK. */
 };
 
 /* The controllers that the metadata name. Filled in by shard 1 when it has applied the post, as are

@@ -213,7 +213,8 @@ void calls_on_response(struct calls *cs, struct slice frame)
     _Alignas(max_align_t) uint8_t bytes[RESPONSE_ARENA_BYTES];
     struct arena arena = {.base = bytes, .size = sizeof bytes};
     size_t large_size = call->ops->arena_bytes;
-    uint8_t *large = large_size > 0 ? zeroed(large_size) : NULL;
+    uint8_t *large = large_size > 0 ? malloc(large_size) : NULL;
+    CHECK((large != NULL) == (large_size > 0));
     if (large != NULL) arena = (struct arena){.base = large, .size = large_size};
     void *response = arena_take(&arena, 1, call->pending.api->response->size);
     CHECK(response != NULL);

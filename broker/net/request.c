@@ -194,6 +194,7 @@ static void drop_request(struct shard *s, struct request *r)
 {
     r->conn = NULL;
     if (r->is_done) drop_pieces(s, r);
+    if (r->recall != NULL) r->recall(s, r);
     if (r->groups_pending > 0) {
         route_cancel(s, r);
     } else if (r->is_done || r->is_held || r->wants_ids) {
@@ -209,6 +210,7 @@ static void free_conn(struct shard *s, struct conn *c)
         TAILQ_REMOVE(&c->requests, r, link);
         drop_request(s, r);
     }
+    if (c->on_closed != NULL) c->on_closed(s, c);
     s->gate->on_closed(s, c);
     leave_lists(s, c);
     HASH_DEL(s->conns, c);
@@ -502,6 +504,7 @@ void conn_recall_fetches(struct shard *s, struct conn *c)
     struct request *r;
     TAILQ_FOREACH(r, &c->requests, link)
     {
+        if (r->recall != NULL) r->recall(s, r);
         if (r->api->key != KAFKA_API_FETCH || r->groups_pending == 0) continue;
         r->is_recalled = true;
         route_cancel(s, r);

@@ -86,6 +86,8 @@ struct conn {
     uint32_t in_flight;
     uint64_t in_flight_bytes;
     struct request_list requests; /* In the order of arrival. */
+    LIST_HEAD(, share_session) share_sessions;          /* Of api/share/, which also sets ... */
+    void (*on_closed)(struct shard *s, struct conn *c); /* ... this. */
     UT_hash_handle hh;
 };
 
@@ -114,6 +116,9 @@ struct request {
     uint32_t op_count;
     /* Called when every group has returned. Creates the response. */
     void (*join)(struct shard *s, struct request *r);
+    /* Of a request that waits without ops: its connection has sent another one, or has closed. It
+     * must not answer within this call. */
+    void (*recall)(struct shard *s, struct request *r);
     void (*free_state)(struct shard *s, void *state);
     void *state;                   /* Owned by the API. */
     struct request_access *access; /* Of authorization/. */

@@ -6,7 +6,16 @@
 
 #include "broker/partition/state/op.h"
 
+/* A service of the shard that reads the partition without an op. */
+struct partition_watcher {
+    /* More may be readable now. It may remove this watcher, but must not use the partition. */
+    void (*on_change)(struct partition_watcher *watcher);
+    bool is_listed;
+    LIST_ENTRY(partition_watcher) link;
+};
+
 struct partition_waiters {
+    LIST_HEAD(, partition_watcher) watchers;
     struct op_list held;      /* Produce, while appends are paused. */
     struct op_list written;   /* acks=0 and acks=1, ordered by end offset. */
     struct op_list committed; /* acks=all, ordered by end offset. */
@@ -20,6 +29,7 @@ struct partition_waiters {
 
 struct host_waiters {
     uint64_t full_reported_ms; /* When a refusal because of a full disk was last reported. */
+    LIST_HEAD(, read_job) read_jobs; /* Of read/batch_reader.h. */
 };
 
 #endif

@@ -44,6 +44,27 @@ void waiters_init(struct partition *p)
     TAILQ_INIT(&p->waiters.deletes);
 }
 
+void waiters_add_watcher(struct partition *p, struct partition_watcher *watcher)
+{
+    if (!watcher->is_listed) LIST_INSERT_HEAD(&p->waiters.watchers, watcher, link);
+    watcher->is_listed = true;
+}
+
+void waiters_remove_watcher(struct partition_watcher *watcher)
+{
+    if (watcher->is_listed) LIST_REMOVE(watcher, link);
+    watcher->is_listed = false;
+}
+
+static void notify_watchers(struct partition *p)
+{
+    for (struct partition_watcher *w = LIST_FIRST(&p->waiters.watchers), *next; w != NULL;
+         w = next) {
+        next = LIST_NEXT(w, link);
+        w->on_change(w);
+    }
+}
+
 static struct op_list *list_of(const struct op *op)
 {
     struct partition *p = op->replica;
@@ -188,6 +209,7 @@ void waiters_on_watermark(struct partition *p)
 {
     finish_produced(p, &p->waiters.committed, p->replica.high_watermark, KAFKA_NONE);
     waiters_recount(p);
+    notify_watchers(p);
 }
 
 /* Returns whether all in-sync followers have reached this log start offset. */
@@ -343,6 +365,7 @@ void waiters_wake(struct partition *p)
 {
     struct op *op;
     TAILQ_FOREACH(op, &p->waiters.fetches, wait) waiters_wake_group(p->host, op->group);
+    notify_watchers(p);
 }
 
 bool waiters_release_followers(struct partition *p, uint64_t since_ms)

@@ -51,6 +51,10 @@ bool waiters_release_followers(struct partition *p, uint64_t since_ms);
 /* DeleteRecords raises the log start offset: responds to the followers in this turn. */
 void waiters_on_log_start(struct partition *p);
 
+/* Both are idempotent. A watcher is removed before its partition is freed. */
+void waiters_add_watcher(struct partition *p, struct partition_watcher *watcher);
+void waiters_remove_watcher(struct partition_watcher *watcher);
+
 /* For the metrics: the batch of a produce op no longer waits for the disk. */
 void waiters_note_written(const struct partition *p, struct op *op);
 

@@ -16,9 +16,12 @@
     F(T, I32,  sequence,    0, ANY, 0)       \
     P(T, I64,  offsets,     0, ANY)
 
+/* reset_offset is the result of share.auto.offset.reset. As in Kafka, the start offset of the state
+ * stays -1 until a delivery has ended. */
 #define SHARE_LEADER_DATA(T, F, A, P, S, N) \
     F(T, I64, redelivered_count, 0, ANY, 0) \
     F(T, I64, dead_count,        0, ANY, 0) \
+    F(T, I64, reset_offset,      0, ANY, -1) \
     S(T, share_letter_state, letters, 0, ANY)
 /* clang-format on */
 

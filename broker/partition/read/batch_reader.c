@@ -1,0 +1,216 @@
+#include "broker/partition/read/batch_reader.h"
+
+#include <stdlib.h>
+
+#include "broker/partition/steps/waiters.h"
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+
+#define CHUNK_KEPT_MS 1000 /* Compaction may remove its records. */
+
+struct read_job {
+    struct job job;
+    struct batch_reader *reader; /* NULL: it was closed. */
+    struct journal_range range;
+    struct batch_chunk chunk;
+    LIST_ENTRY(read_job) link;
+};
+
+static void chunk_close(struct batch_chunk *c)
+{
+    buf_unref(c->bytes);
+    free(c->aborted);
+    *c = (struct batch_chunk){0};
+}
+
+/* ---- Aborted transactions ---- */
+
+static void add_aborted(void *arg, const struct aborted_txn *txn)
+{
+    struct batch_chunk *c = arg;
+    size_t count = c->aborted_count++;
+    if ((count & (count - 1)) == 0) { /* The capacity is the next power of two. */
+        c->aborted = realloc(c->aborted, (count == 0 ? 1 : 2 * count) * sizeof *c->aborted);
+        CHECK(c->aborted != NULL);
+    }
+    c->aborted[count] = *txn;
+}
+
+static int compare_aborted(const void *a, const void *b)
+{
+    const struct aborted_txn *x = a, *y = b;
+    if (x->producer_id != y->producer_id) return x->producer_id < y->producer_id ? -1 : 1;
+    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
+}
+
+static int compare_batch(const void *batch, const void *item)
+{
+    const struct record_batch_header *h = batch;
+    const struct aborted_txn *txn = item;
+    if (h->producer_id != txn->producer_id) return h->producer_id < txn->producer_id ? -1 : 1;
+    return h->base_offset < txn->first_offset ? -1 : h->base_offset > txn->last_offset;
+}
+
+static bool is_aborted(const struct batch_chunk *c, const struct record_batch_header *h)
+{
+    if (c->aborted_count == 0 || !batch_is_transactional(h) || batch_is_control(h)) return false;
+    return bsearch(h, c->aborted, c->aborted_count, sizeof *c->aborted, compare_batch) != NULL;
+}
+
+/* ---- Reading ---- */
+
+static void run(struct fs *fs, struct job *job)
+{
+    struct read_job *read = (struct read_job *)(void *)job;
+    struct buf *bytes = read->chunk.bytes;
+    size_t got = 0;
+    job->rc = fs->ops->pread(fs, read->range.file, bytes->data, bytes->size, read->range.at, &got);
+    if (job->rc == 0 && got < bytes->size) job->rc = -ERR_CORRUPT;
+}
+
+static void read_in_job(struct batch_reader *r, const struct journal_range *range)
+{
+    struct partition_host *host = r->partition->host;
+    r->job = zeroed(sizeof *r->job);
+    *r->job = (struct read_job){.reader = r, .range = *range, .chunk = r->chunk};
+    r->job->job.link.kind = PARTITION_JOB_READ;
+    r->job->job.run = run;
+    r->chunk = (struct batch_chunk){0};
+    LIST_INSERT_HEAD(&host->waiters.read_jobs, r->job, link);
+    env_submit(host->env, &r->job->job);
+}
+
+void batch_readers_on_job(struct partition_host *host, struct job *job)
+{
+    struct read_job *read = (struct read_job *)(void *)job;
+    struct batch_reader *r = read->reader;
+    if (r != NULL) {
+        CHECK(r->chunk.bytes == NULL);
+        r->job = NULL;
+        r->has_failed = job->rc != 0;
+        if (job->rc == 0) {
+            r->chunk = read->chunk;
+            r->chunk.read_ms = env_now_ms(host->env);
+            read->chunk = (struct batch_chunk){0};
+        }
+        r->wake(r->owner);
+    }
+    env_file_unref(host->env, read->range.file);
+    chunk_close(&read->chunk);
+    LIST_REMOVE(read, link);
+    free(read);
+}
+
+void batch_readers_close(struct partition_host *host)
+{
+    for (struct read_job *read = LIST_FIRST(&host->waiters.read_jobs), *next; read != NULL;
+         read = next) {
+        next = LIST_NEXT(read, link);
+        chunk_close(&read->chunk);
+        free(read);
+    }
+    LIST_INIT(&host->waiters.read_jobs);
+}
+
+static void on_journal(struct partition_watcher *watcher)
+{
+    struct batch_reader *r = (struct batch_reader *)(void *)watcher;
+    waiters_remove_watcher(watcher);
+    r->wake(r->owner);
+}
+
+static enum batch_read read_chunk(struct batch_reader *r, int64_t offset, int64_t limit)
+{
+    struct partition *p = r->partition;
+    struct batch_chunk *c = &r->chunk;
+    struct journal_range range;
+    chunk_close(c);
+    enum journal_read result =
+        journal_read(p->journal, offset, limit, r->chunk_bytes, true, &range);
+    if (result == JOURNAL_READ_WAIT) {
+        waiters_add_watcher(p, &r->watcher);
+        return BATCH_READ_WAIT;
+    }
+    if (result != JOURNAL_READ_OK) return BATCH_READ_FAILED;
+    if (range.size == 0) return BATCH_READ_END;
+
+    c->bytes = buf_new(range.size);
+    c->bytes->size = range.size;
+    c->offset = offset;
+    c->read_ms = env_now_ms(p->host->env);
+    int64_t end = range.end_offset >= 0 ? range.end_offset : limit;
+    journal_visit_aborted(p->journal, range.first_offset, end, add_aborted, c);
+    if (c->aborted_count > 1)
+        qsort(c->aborted, c->aborted_count, sizeof *c->aborted, compare_aborted);
+    int rc = env_read_now(p->host->env, range.file, c->bytes->data, range.size, range.at);
+    if (rc == -ERR_AGAIN) {
+        read_in_job(r, &range);
+        return BATCH_READ_WAIT;
+    }
+    env_file_unref(p->host->env, range.file);
+    if (rc != 0) chunk_close(c);
+    return rc == 0 ? BATCH_READ_OK : BATCH_READ_FAILED;
+}
+
+/* The chunk stays at the batch that it returns, because the caller may use only a part of it. */
+static bool find_batch(struct batch_chunk *c, int64_t offset, struct read_batch *out)
+{
+    if (c->bytes == NULL || offset < c->offset) return false;
+
+    struct slice rest = slice_of(c->bytes->data + c->at, c->bytes->size - c->at);
+    while (kafka_batch_next(&rest, &out->bytes, &out->header)) {
+        if (batch_last_offset(&out->header) >= offset) {
+            out->buf = c->bytes;
+            out->is_aborted = is_aborted(c, &out->header);
+            return true;
+        }
+        c->offset = batch_last_offset(&out->header) + 1;
+        c->at += (uint32_t)out->bytes.size;
+    }
+    return false;
+}
+
+enum batch_read batch_reader_next(struct batch_reader *r, int64_t offset, int64_t limit,
+                                  struct read_batch *out)
+{
+    struct partition *p = r->partition;
+    CHECK(p != NULL);
+    if (r->job != NULL) return BATCH_READ_WAIT;
+    if (r->has_failed || p->state != PARTITION_READY) {
+        r->has_failed = false;
+        return BATCH_READ_FAILED;
+    }
+    if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
+    if (offset >= limit) return BATCH_READ_END;
+
+    bool is_recent = env_now_ms(p->host->env) - r->chunk.read_ms <= CHUNK_KEPT_MS;
+    if (!is_recent || !find_batch(&r->chunk, offset, out)) {
+        enum batch_read result = read_chunk(r, offset, limit);
+        if (result != BATCH_READ_OK) return result;
+        if (!find_batch(&r->chunk, offset, out)) return BATCH_READ_FAILED;
+    }
+    return batch_last_offset(&out->header) < limit ? BATCH_READ_OK : BATCH_READ_END;
+}
+
+void batch_reader_init(struct batch_reader *r, struct partition *p, uint32_t chunk_bytes,
+                       void (*wake)(void *owner), void *owner)
+{
+    *r = (struct batch_reader){.watcher.on_change = on_journal,
+                               .partition = p,
+                               .chunk_bytes = chunk_bytes,
+                               .wake = wake,
+                               .owner = owner};
+}
+
+void batch_reader_trim(struct batch_reader *r)
+{
+    chunk_close(&r->chunk);
+}
+
+void batch_reader_close(struct batch_reader *r)
+{
+    if (r->job != NULL) r->job->reader = NULL;
+    waiters_remove_watcher(&r->watcher);
+    chunk_close(&r->chunk);
+    *r = (struct batch_reader){0};
+}
