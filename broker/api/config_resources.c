@@ -1,16 +1,17 @@
-/* ListConfigResources: lists all topics and brokers, and the groups that have a configuration. */
+/* ListConfigResources: lists all topics, brokers and subscriptions to client metrics, and the
+ * groups that have a configuration. */
 #include <stdio.h>
 #include <string.h>
 
 #include "broker/api/handlers.h"
 #include "broker/state/state.h"
+#include "proto/config/subscription_configs.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/list_config_resources.h"
 
-/* Kafka resource types that have no configuration here. */
 #define CONFIG_RESOURCE_BROKER_LOGGER 8
-#define CONFIG_RESOURCE_CLIENT_METRICS 16
+#define CONFIG_RESOURCE_CLIENT_METRICS META_CONFIG_CLIENT_METRICS
 #define NUMBER_SIZE 12
 
 struct listing {
@@ -77,6 +78,14 @@ static void add_groups(struct listing *l)
     }
 }
 
+static void add_subscriptions(struct listing *l)
+{
+    const struct meta_image *image = &l->s->image;
+    for (const struct meta_config *c = image->configs; c != NULL; c = c->hh.next) {
+        if (subscription_begins_at(image, c)) add(l, CONFIG_RESOURCE_CLIENT_METRICS, c->name);
+    }
+}
+
 static bool list(struct listing *l, const struct array *types)
 {
     const struct meta_image *image = &l->s->image;
@@ -85,6 +94,7 @@ static bool list(struct listing *l, const struct array *types)
     l->items = arena_take(&l->s->scratch, capacity + 1, sizeof *l->items);
     if (l->items == NULL) return false;
     if (has_type(types, CONFIG_RESOURCE_GROUP)) add_groups(l);
+    if (has_type(types, CONFIG_RESOURCE_CLIENT_METRICS)) add_subscriptions(l);
     if (has_type(types, CONFIG_RESOURCE_BROKER_LOGGER) &&
         !add_brokers(l, CONFIG_RESOURCE_BROKER_LOGGER))
         return false;

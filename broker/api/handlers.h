@@ -33,6 +33,7 @@
     X(DESCRIBE_QUORUM, forward)                                      \
     X(ALTER_PARTITION_REASSIGNMENTS, forward)                        \
     X(UNREGISTER_BROKER, forward)                                    \
+    X(UNREGISTER_CONTROLLER, forward)                                \
     X(ADD_RAFT_VOTER, forward)                                       \
     X(REMOVE_RAFT_VOTER, forward)                                    \
     X(DESCRIBE_FEATURES, forward)                                    \

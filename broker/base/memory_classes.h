@@ -23,6 +23,7 @@
     X(GROUPS,         "groups",          4, "groups, members and offsets, without texts")          \
     X(TRANSACTIONS,   "transactions",    1, "transactional IDs, without texts")                    \
     X(METADATA,       "metadata",        7, "each shard's copy of the metadata, without texts")    \
+    X(CLIENT_METRICS, "client_metrics",  0, "the values that clients have pushed")                 \
     X(EVENT_RINGS,    "event_rings",     0, "the event rings; unused parts are not resident")
 
 enum memory_class {

@@ -39,7 +39,10 @@ void conn_on_accepted(struct shard *s, const struct env_event *e)
     c->replica_id = -1;
     (void)snprintf(c->address, sizeof c->address, "%s", e->address);
     char *port = strrchr(c->address, ':');
-    if (port != NULL) *port = '\0';
+    if (port != NULL) {
+        *port = '\0';
+        c->port = (uint16_t)strtoul(port + 1, NULL, 10);
+    }
     TAILQ_INIT(&c->requests);
     TAILQ_INIT(&c->backlog);
     HASH_ADD(hh, s->conns, id, sizeof c->id, c);
@@ -216,6 +219,8 @@ static void free_conn(struct shard *s, struct conn *c)
     HASH_DEL(s->conns, c);
     s->conn_count--;
     s->changes++;
+    free(c->software);
+    free(c->telemetry);
     free(c);
 }
 
@@ -597,6 +602,8 @@ static bool has_small_response(int16_t api_key)
     case KAFKA_API_ADD_OFFSETS_TO_TXN:
     case KAFKA_API_TXN_OFFSET_COMMIT:
     case KAFKA_API_END_TXN:
+    case KAFKA_API_GET_TELEMETRY:
+    case KAFKA_API_PUSH_TELEMETRY:
     case KAFKA_API_REPLICA_HELLO: return true;
     default: return false;
     }

@@ -59,6 +59,9 @@ struct conn {
     uint64_t id;
     uint32_t listener;             /* Index in options->listeners. */
     char address[ENV_ADDRESS_MAX]; /* Of the peer, without the port. */
+    uint16_t port;
+    char *software; /* From ApiVersions: name, space, version. NULL: unknown. Owned. */
+    struct conn_telemetry *telemetry; /* Of telemetry/. Owned, one allocation. */
     /* authentication/ sets the next three. The others read them. */
     const char *principal; /* "User:alice"; NULL: the client has not authenticated yet. */
     enum rpc_origin origin;

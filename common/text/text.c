@@ -81,3 +81,15 @@ size_t text_utf16_units(struct slice text)
     while (at < end) units += text_next_character(&at, end) >= 0x10000 ? 2 : 1;
     return units;
 }
+
+bool text_next_entry(struct slice *list, struct slice *entry)
+{
+    if (list->size == 0) return false;
+
+    const uint8_t *comma = memchr(list->data, ',', list->size);
+    size_t size = comma == NULL ? list->size : (size_t)(comma - list->data);
+    *entry = slice_of(list->data, size);
+    size_t taken = size + (comma == NULL ? 0 : 1);
+    *list = slice_of(list->data + taken, list->size - taken);
+    return true;
+}

@@ -21,6 +21,9 @@ bool uuid_from_text(const char *text, struct uuid *out);
  * not one. */
 bool text_to_i64(struct slice text, int64_t *out);
 
+/* Removes the next entry from a comma-separated list. Returns false if the list is empty. */
+bool text_next_entry(struct slice *list, struct slice *entry);
+
 /* Decodes the next UTF-8 character; there must be at least one byte. Invalid bytes are decoded as
  * U+FFFD, as in Java. */
 uint32_t text_next_character(const uint8_t **at, const uint8_t *end);

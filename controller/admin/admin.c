@@ -28,6 +28,7 @@
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/voter_ids.h"
+#include "proto/msg/cluster/unregister_controller.h"
 #include "proto/msg/cluster/describe_quorum.h"
 #include "proto/msg/cluster/raft_voters.h"
 #include "security/acl/audit_request.h"
@@ -314,6 +315,28 @@ static int remove_raft_voter(struct call *call)
         error = voters_remove(call->c, voter_of_node(request->voter_id),
                               request->voter_directory_id, &call->d, &why);
     *response = (struct remove_raft_voter_response){.error_code = error, .error_message = why};
+    return 0;
+}
+
+/* Controllers do not register, so nothing remains of one that has left the quorum. */
+static int unregister_controller(struct call *call)
+{
+    const struct unregister_controller_request *request = call->request;
+    struct unregister_controller_response *response = call->response;
+    const struct meta_image *image = decision_image(call->c);
+    int32_t id = request->controller_id;
+    *response = (struct unregister_controller_response){0};
+    if (id < 0) {
+        response->error_code = KAFKA_CONTROLLER_ID_NOT_REGISTERED;
+        response->error_message = decision_text(&call->d, "%d is not the ID of a controller", id);
+        return 0;
+    }
+    for (uint32_t i = 0; i < image->voter_count; i++) {
+        if (image->voters[i].id != voter_of_node(id)) continue;
+        response->error_code = KAFKA_INVALID_REQUEST;
+        response->error_message = decision_text(
+            &call->d, "Cannot unregister controller %d because it is part of the voter set.", id);
+    }
     return 0;
 }
 
@@ -619,6 +642,7 @@ static const struct {
     {KAFKA_API_ELECT_LEADERS, elect_leaders},
     {KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, alter_reassignments},
     {KAFKA_API_UNREGISTER_BROKER, unregister_broker},
+    {KAFKA_API_UNREGISTER_CONTROLLER, unregister_controller},
     {KAFKA_API_UPDATE_FEATURES, update_features},
     {KAFKA_API_DESCRIBE_FEATURES, describe_features},
     {KAFKA_API_DESCRIBE_EVENTS, describe_events},

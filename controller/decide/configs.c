@@ -10,6 +10,7 @@
 #include "controller/decide/refusal.h"
 #include "controller/decide/security/security.h"
 #include "controller/decide/seeds.h"
+#include "controller/decide/subscriptions.h"
 #include "proto/config/config.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
@@ -41,7 +42,7 @@ static struct refusal check_resource(struct resource *r)
 {
     if (r->name.data == NULL) r->name = slice_of("", 0);
     if (r->type != CONFIG_RESOURCE_TOPIC && r->type != CONFIG_RESOURCE_BROKER &&
-        r->type != CONFIG_RESOURCE_GROUP)
+        r->type != CONFIG_RESOURCE_GROUP && r->type != META_CONFIG_CLIENT_METRICS)
         return REFUSE(r->d, KAFKA_INVALID_REQUEST,
                       "configuration of resource type %d is not supported", r->type);
     if (r->name.size > META_NAME_MAX)
@@ -50,6 +51,8 @@ static struct refusal check_resource(struct resource *r)
 
     if (r->type == CONFIG_RESOURCE_GROUP && r->name.size == 0)
         return REFUSE(r->d, KAFKA_INVALID_REQUEST, "Default group resources are not allowed.");
+    if (r->type == META_CONFIG_CLIENT_METRICS)
+        return subscription_check_name(r->image, r->name, r->d);
     return r->type == CONFIG_RESOURCE_TOPIC ? check_topic(r) : GRANTED;
 }
 
@@ -116,6 +119,13 @@ static struct refusal find_key(const struct resource *r, int8_t operation, struc
                           SLICE_TEXT(name));
         return GRANTED;
     }
+    if (r->type == META_CONFIG_CLIENT_METRICS) {
+        *out = subscription_config_find(name);
+        if (*out == NULL)
+            return REFUSE(r->d, KAFKA_INVALID_REQUEST, "Unknown client metrics configuration: %.*s",
+                          SLICE_TEXT(name));
+        return GRANTED;
+    }
     struct listener_key of_listener;
     bool has_listener = listener_key_parse(name, &of_listener);
     *out = broker_config_find(has_listener ? slice_of_text(LISTENER_KEYS_THREADS) : name);
@@ -156,7 +166,8 @@ static void add_config(const struct resource *r, struct slice key, struct slice 
 static struct slice list_now(const struct resource *r, const struct config_key *key)
 {
     struct config_value value;
-    if (r->type == CONFIG_RESOURCE_GROUP || broker_config_find(slice_of_text(key->name)) == key) {
+    if (r->type == CONFIG_RESOURCE_GROUP || r->type == META_CONFIG_CLIENT_METRICS ||
+        broker_config_find(slice_of_text(key->name)) == key) {
         const char *set = meta_config_find(r->image, r->type, r->text, key->name);
         return slice_of_text(set != NULL ? set : key->default_value);
     }
@@ -168,22 +179,10 @@ static struct slice list_now(const struct resource *r, const struct config_key *
     return slice_of_text(value.text);
 }
 
-/* Removes the next word from a list. */
-static bool next_word(struct slice *list, struct slice *word)
-{
-    if (list->size == 0) return false;
-    const uint8_t *comma = memchr(list->data, ',', list->size);
-    size_t size = comma == NULL ? list->size : (size_t)(comma - list->data);
-    *word = slice_of(list->data, size);
-    size_t taken = size + (comma == NULL ? 0 : 1);
-    *list = slice_of(list->data + taken, list->size - taken);
-    return true;
-}
-
 static bool list_has(struct slice list, struct slice word)
 {
     struct slice each;
-    while (next_word(&list, &each)) {
+    while (text_next_entry(&list, &each)) {
         if (slice_equal(each, word)) return true;
     }
     return false;
@@ -206,11 +205,11 @@ static struct slice change_list(const struct resource *r, const struct config_ke
 
     size_t size = 0;
     struct slice rest = old, word;
-    while (next_word(&rest, &word)) {
+    while (text_next_entry(&rest, &word)) {
         if (add || !list_has(words, word)) add_word(to, &size, word);
     }
     rest = words;
-    while (add && next_word(&rest, &word)) {
+    while (add && text_next_entry(&rest, &word)) {
         if (!list_has(slice_of(to, size), word)) add_word(to, &size, word);
     }
     return slice_of(to, size);
@@ -390,7 +389,7 @@ static struct refusal check_cordoned(const struct resource *r, const struct conf
         return REFUSE(r->d, KAFKA_INVALID_REQUEST,
                       BROKER_CORDONED " must be either * or a list of directories");
 
-    for (struct slice path; !is_from_its_broker(r) && next_word(&value, &path);) {
+    for (struct slice path; !is_from_its_broker(r) && text_next_entry(&value, &path);) {
         if (list_has(list_now(r, key), path)) continue;
         return REFUSE(r->d, KAFKA_INVALID_CONFIG,
                       "only broker %s can check a new path in " BROKER_CORDONED
@@ -410,8 +409,10 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
 
     const struct config_key *key;
     struct refusal refusal = find_key(r, operation, name, &key);
-    /* As Kafka does: deleting an unknown key of a topic has no effect. */
-    bool is_no_op = r->type == CONFIG_RESOURCE_TOPIC && operation == CONFIG_OP_DELETE;
+    /* As Kafka does: deleting an unknown key of a topic or a subscription has no effect. */
+    bool is_subscription = r->type == META_CONFIG_CLIENT_METRICS;
+    bool is_no_op =
+        (r->type == CONFIG_RESOURCE_TOPIC || is_subscription) && operation == CONFIG_OP_DELETE;
     if (refusal.error != 0) return is_no_op ? GRANTED : refusal;
 
     value = config_normalize(key, value, arena_take(r->d->arena, value.size, 1));
@@ -431,6 +432,9 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     if (value.data == NULL)
         return REFUSE(r->d, KAFKA_INVALID_REQUEST, "Null value not supported for %.*s",
                       SLICE_TEXT(name));
+    if (is_subscription) refusal = subscription_check_value(key, value, r->d);
+    if (refusal.error != 0) return refusal;
+
     char why[CONFIG_WHY_SIZE];
     int rc = config_check(key, value, why);
     if (rc == 0 && r->type == CONFIG_RESOURCE_GROUP)
@@ -671,6 +675,8 @@ static void end_resource(struct resource *r, struct refusal refusal, uint32_t be
         decision_cause(r->d, "configuration of topic %s changed", r->text);
     else if (r->type == CONFIG_RESOURCE_GROUP)
         decision_cause(r->d, "configuration of group %s changed", r->text);
+    else if (r->type == META_CONFIG_CLIENT_METRICS)
+        decision_cause(r->d, "subscriptions to client metrics changed");
     else if (r->name.size > 0 && drain != NULL)
         decision_cause(r->d, "configuration of broker %s changed: it is %sdrained", r->text,
                        slice_equal(drain->config.value, slice_of_text("true")) ? "" : "no longer ");

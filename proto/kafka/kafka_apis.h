@@ -109,6 +109,7 @@
     X(92, DELETE_SHARE_OFFSETS, delete_share, "DeleteShareGroupOffsets", 0, 0, 0)            \
     X(93, STREAMS_TOPOLOGY, streams_topology,                                                \
       "StreamsGroupTopologyDescriptionUpdate", 0, 0, 0)                                      \
+    X(94, UNREGISTER_CONTROLLER, unregister_controller, "UnregisterController", 0, 0, 0)     \
     X(10000, RESTORE_TOPICS, restore_topics, "RestoreTopics", 0, 0, 0)                         \
     X(10001, DESCRIBE_FEATURES, describe_features, "DescribeFeatures", 0, 0, 0)              \
     X(10002, DESCRIBE_EVENTS, describe_events, "DescribeEvents", 0, 0, 0)                    \
@@ -117,6 +118,8 @@
     X(10005, FORWARD_CERTIFICATE, forward_certificate, "ForwardCertificate", 0, 0, 0)        \
     X(10006, DESCRIBE_BALANCE, describe_balance, "DescribeBalance", 0, 0, 0)                 \
     X(10007, DESCRIBE_SHARES, describe_shares, "DescribeShares", 0, 0, 0)                    \
+    X(10008, DESCRIBE_CLIENT_METRICS, describe_client_metrics,                               \
+      "DescribeClientMetrics", 0, 0, 0)                                                      \
     X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)
 
 enum kafka_api_key {

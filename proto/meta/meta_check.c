@@ -224,6 +224,9 @@ static const char *config_fault(const struct meta_record *r)
     case META_CONFIG_GROUP:
         if (name.size == 0) return fail("configuration of a group without a name");
         return NULL;
+    case META_CONFIG_CLIENT_METRICS:
+        if (name.size == 0) return fail("configuration of a subscription without a name");
+        return NULL;
     default: return fail("configuration of the unknown resource type %d", r->config.type);
     }
 }

@@ -195,6 +195,8 @@ static int32_t level_of_record(const struct meta_record *r)
     if (r->kind == META_TOPIC_SOFT_DELETED || r->kind == META_TOPIC_RESTORED)
         return META_LEVEL_RESTORE;
     if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;
+    if (r->kind == META_CONFIG && r->config.type == META_CONFIG_CLIENT_METRICS)
+        return META_LEVEL_SHARE;
 
     /* A node stops at the decision that finalizes a level that it does not support. */
     bool sets_level = r->kind == META_FEATURE &&

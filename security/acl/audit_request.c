@@ -1,6 +1,7 @@
 #include "security/acl/audit_request.h"
 
 #include "common/base/check.h"
+#include "proto/config/subscription_configs.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/alter_configs.h"
@@ -152,8 +153,9 @@ static bool print_node(const struct acl_request *q, int32_t index, struct strbuf
     if (index > 0) return false;
 
     struct entry top = entry_of_message(q->api->request, q->version, q->message);
-    bool is_broker = q->api->key == KAFKA_API_UNREGISTER_BROKER;
-    const struct field *f = entry_field(top, is_broker ? "broker_id" : "voter_id");
+    const struct field *f = entry_field(top, "voter_id");
+    if (f == NULL) f = entry_field(top, "broker_id");
+    if (f == NULL) f = entry_field(top, "controller_id");
     CHECK(f != NULL);
     strbuf_printf(out, "node=%d", *(const int32_t *)entry_value(top, f));
     return true;
@@ -181,6 +183,7 @@ static void print_config(int8_t type, struct slice key, struct slice value, stru
                                      : type == CONFIG_RESOURCE_GROUP ? group_config_find(key)
                                                                      : broker_config_find(key);
     if (known == NULL && type == CONFIG_RESOURCE_BROKER) known = cluster_config_find(key);
+    if (type == META_CONFIG_CLIENT_METRICS) known = subscription_config_find(key);
     if (value.data == NULL)
         value = slice_of_text("<none>");
     else if (known == NULL && type != CONFIG_RESOURCE_LOGGER)
@@ -188,8 +191,10 @@ static void print_config(int8_t type, struct slice key, struct slice value, stru
     strbuf_printf(out, " %.*s=%.*s", SLICE_TEXT(key), SLICE_TEXT(value));
 }
 
-static void print_broker(int8_t type, struct slice name, struct strbuf *out)
+static void print_owner(int8_t type, struct slice name, struct strbuf *out)
 {
+    if (type == META_CONFIG_CLIENT_METRICS)
+        strbuf_printf(out, " for client-metrics=%.*s", SLICE_TEXT(name));
     if (type != CONFIG_RESOURCE_BROKER && type != CONFIG_RESOURCE_LOGGER) return;
     if (name.size == 0) name = slice_of_text("<default>");
     strbuf_printf(out, " for broker=%.*s", SLICE_TEXT(name));
@@ -203,7 +208,7 @@ static void print_configs(const struct acl_request *q, const void *entry, struct
     strbuf_printf(out, "%s", request->validate_only ? "validate" : "replace all with");
     for (int32_t i = 0; i < r->configs.count; i++)
         print_config(r->resource_type, configs[i].name, configs[i].value, out);
-    print_broker(r->resource_type, r->resource_name, out);
+    print_owner(r->resource_type, r->resource_name, out);
 }
 
 static void print_config_changes(const struct acl_request *q, const void *entry, struct strbuf *out)
@@ -218,7 +223,7 @@ static void print_config_changes(const struct acl_request *q, const void *entry,
                       NAME_OF(VERBS, configs[i].config_operation));
         print_config(r->resource_type, configs[i].name, configs[i].value, out);
     }
-    print_broker(r->resource_type, r->resource_name, out);
+    print_owner(r->resource_type, r->resource_name, out);
 }
 
 static void print_validation(const struct acl_request *q, const void *entry, struct strbuf *out)
@@ -249,6 +254,7 @@ static const struct change {
     {KAFKA_API_ELECT_LEADERS,                 print_topic,      NULL},
     {KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, print_topic,      NULL},
     {KAFKA_API_UNREGISTER_BROKER,             print_node,       NULL},
+    {KAFKA_API_UNREGISTER_CONTROLLER,         print_node,       NULL},
     {KAFKA_API_ADD_RAFT_VOTER,                print_node,       NULL},
     {KAFKA_API_REMOVE_RAFT_VOTER,             print_node,       NULL},
     {KAFKA_API_UPDATE_FEATURES,               print_feature,    NULL},

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "proto/config/config.h"
+#include "proto/config/subscription_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
 #include "proto/msg/admin/describe_configs.h"
@@ -523,6 +524,41 @@ static void fill_group(struct config_rows *rows, struct describe_configs_respons
     for (uint32_t i = 0; i < count; i++) add_group_row(rows, group, group_config_at(i));
 }
 
+/* ---- Subscriptions to client metrics ---- */
+
+static void add_subscription_row(struct config_rows *rows, const char *name,
+                                 const struct config_key *key)
+{
+    if (!is_wanted(rows, key->name)) return;
+    const char *set =
+        meta_config_find(rows->node->image, META_CONFIG_CLIENT_METRICS, name, key->name);
+    const char *value = set != NULL ? set : key->default_value;
+    int8_t source = set != NULL ? CONFIG_SOURCE_CLIENT_METRICS : CONFIG_SOURCE_DEFAULT;
+    struct describe_configs_response_config *row = add_row(rows, key->name, value, source);
+    if (row == NULL) return;
+    describe_key(rows, key, row);
+    if (!begin_synonyms(rows, row)) return;
+    if (set != NULL) add_synonym(row, key->name, set, source);
+    add_synonym(row, key->name, key->default_value, CONFIG_SOURCE_DEFAULT);
+}
+
+static void fill_subscription(struct config_rows *rows,
+                              struct describe_configs_response_result *out)
+{
+    struct slice name = rows->resource->resource_name;
+    char text[META_NAME_MAX + 1];
+    if (name.size == 0 || name.size > META_NAME_MAX) {
+        out->error_code = KAFKA_INVALID_REQUEST;
+        out->error_message = slice_of_text(
+            "Client metrics subscription name must not be empty, nor longer than 249.");
+        return;
+    }
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_TEXT(name));
+    if (!rows_begin(rows, SUBSCRIPTION_KEY_COUNT)) return;
+    for (enum subscription_key key = 0; key < SUBSCRIPTION_KEY_COUNT; key++)
+        add_subscription_row(rows, text, subscription_config_at(key));
+}
+
 bool describe_configs(const struct described_node *node, struct config_extras extras,
                       const struct describe_configs_request *q,
                       struct describe_configs_response *response)
@@ -550,10 +586,11 @@ bool describe_configs(const struct described_node *node, struct config_extras ex
             fill_broker(&rows, out);
         } else if (requested[i].resource_type == CONFIG_RESOURCE_GROUP) {
             fill_group(&rows, out);
+        } else if (requested[i].resource_type == CONFIG_RESOURCE_CLIENT_METRICS) {
+            fill_subscription(&rows, out);
         } else {
             out->error_code = KAFKA_INVALID_REQUEST;
-            out->error_message =
-                slice_of_text("only topics, nodes, loggers and groups have a configuration here");
+            out->error_message = slice_of_text("this type of resource has no configuration");
         }
         if (rows.is_full) return false;
         out->configs = (struct array){rows.items, rows.count};

@@ -15,6 +15,7 @@
 #include "proto/msg/cluster/raft_voters.h"
 #include "proto/msg/cluster/replica_hello.h"
 #include "proto/msg/cluster/unregister_broker.h"
+#include "proto/msg/cluster/unregister_controller.h"
 #include "proto/msg/cluster/update_features.h"
 
 DEFINE(API_VERSIONS_REQUEST, api_versions_request);
@@ -82,6 +83,9 @@ DEFINE(LIST_REASSIGNMENTS_RESPONSE, list_reassignments_response);
 
 DEFINE(UNREGISTER_BROKER_REQUEST, unregister_broker_request);
 DEFINE(UNREGISTER_BROKER_RESPONSE, unregister_broker_response);
+
+DEFINE(UNREGISTER_CONTROLLER_REQUEST, unregister_controller_request);
+DEFINE(UNREGISTER_CONTROLLER_RESPONSE, unregister_controller_response);
 
 DEFINE(UPDATE_FEATURES_REQUEST_FEATURE, update_features_request_feature);
 DEFINE(UPDATE_FEATURES_REQUEST, update_features_request);

@@ -1,5 +1,6 @@
 /* telemetry.h -- APIs 71 and 72, GetTelemetrySubscriptions and PushTelemetry: version 0, flexible.
- */
+ *
+ * Kafka does not allow null for `metrics`, but librdkafka sends it when it has no metric. */
 #ifndef PROTO_MSG_TELEMETRY_TELEMETRY_H
 #define PROTO_MSG_TELEMETRY_TELEMETRY_H
 
@@ -25,7 +26,7 @@
     F(T, I32,  subscription_id,    0, ANY, 0)    \
     F(T, BOOL, terminating,        0, ANY, 0)    \
     F(T, I8,   compression_type,   0, ANY, 0)    \
-    F(T, BYTES, metrics,            0, ANY, 0)
+    F(T, NBYTES, metrics,          0, ANY, 0)
 
 #define PUSH_TELEMETRY_RESPONSE(T, F, A, P, S, N) \
     F(T, I32,  throttle_time_ms, 0, ANY, 0)       \
