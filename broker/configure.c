@@ -71,6 +71,19 @@ static void fill_share_topic(const struct server_config *c, struct share_options
     o->topic.segment_bytes = config_u32_of(c, "share.coordinator.state.topic.segment.bytes");
 }
 
+static int fill_dead_letters(struct server_config *c, struct share_options *o)
+{
+    static const char key[] = "errors.deadletterqueue.topic.name.prefix";
+    o->dead_letters.creates_topics =
+        config_flag(c, "errors.deadletterqueue.auto.create.topics.enable");
+    const char *prefix = config_text(c, key);
+    if (strlen(prefix) >= sizeof o->dead_letters.prefix)
+        return config_refuse(c, "%s is longer than the name of a topic", key);
+
+    (void)snprintf(o->dead_letters.prefix, sizeof o->dead_letters.prefix, "%s", prefix);
+    return 0;
+}
+
 static bool is_one_of(struct slice word, const char *const *names, uint32_t count, uint32_t *which)
 {
     for (*which = 0; *which < count; ++*which) {
@@ -207,6 +220,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     fill_groups(c, &o->groups);
     fill_transactions(c, &o->transactions);
     fill_share_topic(c, &o->share);
+    if (fill_dead_letters(c, &o->share) != 0) return -ERR_INVALID;
     CHECK(o->shard_count <= RPC_SHARDS_MAX);
     return fill_consumers(c, &o->groups);
 }

@@ -72,8 +72,8 @@ struct post_admin *request_from_controllers(struct shard *s, const struct reques
 
 bool handle_forward(struct shard *s, struct request *r, struct slice body)
 {
-    (void)forward_to_controllers(s, r, r->api->key, r->version.number,
-                                 s->options->listeners[r->conn->listener].name, buf_of(body));
+    const char *listener = s->options->listeners[r->is_local ? 0 : r->conn->listener].name;
+    (void)forward_to_controllers(s, r, r->api->key, r->version.number, listener, buf_of(body));
     return true;
 }
 

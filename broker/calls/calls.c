@@ -6,8 +6,8 @@
 
 #define DIAL_TAG 0x54000000u
 #define TIMEOUT_MS (CALL_RESPONSE_MS + 1500)
-#define RETRY_DOUBLINGS_MAX 7        /* From 1 to 128 ms. */
-#define REQUEST_MAX_BYTES (1u << 20) /* A call names at most a few hundred partitions. */
+#define RETRY_DOUBLINGS_MAX 7     /* From 1 to 128 ms. */
+#define KEPT_MAX_BYTES (1u << 20) /* Of the encoder. */
 #define HELD_MAX_BYTES (64u << 20)
 #define RESPONSE_ARENA_BYTES 1024
 
@@ -33,12 +33,13 @@ void calls_init(struct calls *cs, struct env *env, const struct broker_options *
     LIST_INIT(&cs->peers);
     STAILQ_INIT(&cs->local);
     cs->client.id = "broker";
-    cs->out = writer_with(REQUEST_MAX_BYTES);
+    cs->out = writer_with(CALL_MAX_BYTES);
 }
 
 bool calls_use(int16_t api_key)
 {
     switch (api_key) {
+    case KAFKA_API_PRODUCE:
     case KAFKA_API_ADD_PARTITIONS_TO_TXN:
     case KAFKA_API_WRITE_TXN_MARKERS:
     case KAFKA_API_SHARE_INITIALIZE:
@@ -52,8 +53,14 @@ bool calls_use(int16_t api_key)
 
 void call_start(struct calls *cs, struct broker_call *call, const struct call_ops *ops)
 {
+    call_start_after(cs, call, ops, 0);
+}
+
+void call_start_after(struct calls *cs, struct broker_call *call, const struct call_ops *ops,
+                      uint32_t delay_ms)
+{
     *call = (struct broker_call){.calls = cs, .ops = ops};
-    timers_set(&cs->timers, &call->timer, env_now_ms(cs->env));
+    timers_set(&cs->timers, &call->timer, env_now_ms(cs->env) + delay_ms);
 }
 
 void call_end(struct broker_call *call)
@@ -183,6 +190,10 @@ void call_send(struct broker_call *call, int32_t broker_id, const void *request)
         peer_send(cs->env, &peer->login, &cs->out);
     } else {
         write_slice(&peer->held, writer_slice(&cs->out));
+    }
+    if (cs->out.capacity > KEPT_MAX_BYTES) {
+        writer_close(&cs->out);
+        cs->out = writer_with(CALL_MAX_BYTES);
     }
     call->is_sent = true;
     call->broker_id = broker_id;

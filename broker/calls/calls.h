@@ -23,6 +23,7 @@
 
 /* A broker responds to a call within this time, with an error if necessary. */
 #define CALL_RESPONSE_MS 2000
+#define CALL_MAX_BYTES (32u << 20) /* Of a request. */
 
 struct broker_call;
 
@@ -60,6 +61,8 @@ struct calls {
 };
 
 void call_start(struct calls *cs, struct broker_call *call, const struct call_ops *ops);
+void call_start_after(struct calls *cs, struct broker_call *call, const struct call_ops *ops,
+                      uint32_t delay_ms);
 void call_send(struct broker_call *call, int32_t broker_id,
                const void *request);       /* Also META_NOBODY. */
 void call_retry(struct broker_call *call); /* After a pause that grows with each retry. */

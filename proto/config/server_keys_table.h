@@ -150,8 +150,10 @@ X("delete.records.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, N
 X("delete.topic.enable", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("early.start.listeners", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "all listeners start when the broker is ready")
-X("errors.deadletterqueue.auto.create.topics.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
-X("errors.deadletterqueue.topic.name.prefix", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
+X("errors.deadletterqueue.auto.create.topics.enable", FLAG, SUPPORTED, BROKER, "false", 0, 0,
+  "whether the broker creates the dead-letter topic of a share group if it is missing")
+X("errors.deadletterqueue.topic.name.prefix", TEXT, SUPPORTED, BROKER, "dlq.", 0, 0,
+  "the name of a dead-letter topic must begin with this; empty: it can have any name")
 X("fetch.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1024, INT32_MAX,
   "the client's fetch.max.bytes applies")
 X("fetch.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,

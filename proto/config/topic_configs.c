@@ -31,8 +31,8 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "level of zstd when batches are recompressed") \
     X("delete.retention.ms", LONG, DAY_MS, 0, INT64_MAX, NULL, "log.cleaner.delete.retention.ms", \
       true, "how long a compacted topic keeps tombstones") \
-    X("errors.deadletterqueue.group.enable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "share groups are not supported yet") \
+    X("errors.deadletterqueue.group.enable", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "whether share groups may write dead letters to the topic") \
     X("file.delete.delay.ms", LONG, "60000", 0, INT64_MAX, NULL, "log.segment.delete.delay.ms", \
       true, "delay before the files of a deleted segment or topic are removed") \
     X("flush.messages", LONG, MAX_I64, 1, INT64_MAX, NULL, "log.flush.interval.messages", true, \

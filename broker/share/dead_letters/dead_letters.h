@@ -27,7 +27,7 @@ struct dead_record {
 struct dead_letter_ops {
     /* Lists the first ARCHIVING records, in offset order. Returns their number. */
     uint32_t (*list)(void *owner, struct dead_record *out, uint32_t count_max);
-    /* Makes records ARCHIVED. */
+    /* Makes records ARCHIVED. It ignores those that are not ARCHIVING. */
     void (*archive)(void *owner, const int64_t *offsets, uint32_t count);
     /* dead_letters_state() has changed. Returns the number of the write that will store it,
      * together with all earlier changes of records. */
@@ -35,7 +35,13 @@ struct dead_letter_ops {
 };
 
 struct dead_letters;
-struct dead_letter_host; /* One per shard. */
+
+/* One per shard. The owner sets `calls`, which also runs the timers. */
+struct dead_letter_host {
+    struct calls *calls;
+    uint64_t bytes; /* Of the batches in memory. */
+    uint64_t log_due_ms;
+};
 
 /* `stored` is the state that was loaded; it is copied. The key and the partition must stay valid.
  */

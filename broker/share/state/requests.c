@@ -24,12 +24,13 @@ struct state_op {
     struct state_entry *entry; /* NULL: there is none. An op that changes it marks it unstored. */
     const void *request;
     void *result;
+    int32_t delete_epoch;
 };
 
 /* ---- The common form of the messages ---- */
 
-/* All requests and responses have the layout of DeleteShareGroupState. Only their partitions
- * differ, after the first fields. */
+/* All requests and responses have the first fields of DeleteShareGroupState, in their topics
+ * and partitions, too. */
 #define SAME_AT(type, model, field) \
     _Static_assert(offsetof(struct type, field) == offsetof(struct model, field), #type)
 SAME_AT(share_read_result, share_state_result, error_message);
@@ -44,7 +45,8 @@ static struct share_delete_topic topic_at(struct array topics, int32_t index)
 
 static const struct schema *partition_schema(const struct schema *message)
 {
-    const struct schema *topic = message->fields[message->field_count - 1].item;
+    const struct schema *topic =
+        message->fields[message->fields[0].kind == FIELD_ARRAY ? 0 : 1].item;
     CHECK(topic->size == sizeof(struct share_delete_topic));
     return topic->fields[topic->field_count - 1].item;
 }
@@ -115,7 +117,7 @@ static struct state_error run_initialize(struct state_op *op)
     if (q->start_offset < -1) return invalid("the start offset is below -1");
     if (s != NULL && q->state_epoch < s->state_epoch)
         return (struct state_error){KAFKA_FENCED_STATE_EPOCH, NULL};
-    if (s != NULL && snapshot_is_initialized_by(s, q)) return (struct state_error){0};
+    if (s != NULL && q->state_epoch == s->state_epoch) return (struct state_error){0};
     if (op->entry == NULL && !coordinators_admit_key(cs, MEMORY_GROUPS))
         return (struct state_error){KAFKA_COORDINATOR_NOT_AVAILABLE,
                                     "the memory for groups is full"};
@@ -161,7 +163,9 @@ static struct state_error run_write(struct state_op *op)
 
 static struct state_error run_delete(struct state_op *op)
 {
-    if (snapshot_of(op) != NULL) state_entry_delete(op->entry);
+    const struct share_snapshot *s = snapshot_of(op);
+    bool is_late = s != NULL && op->delete_epoch >= 0 && op->delete_epoch < s->state_epoch;
+    if (s != NULL && !is_late) state_entry_delete(op->entry);
     return (struct state_error){0};
 }
 
@@ -219,15 +223,17 @@ static struct state_error start_op(struct state_request *r, struct state_op *op,
 /* ---- Requests ---- */
 
 /* Runs the topic's partitions that belong to this shard. `*index` counts the results. */
-static void start_topic(struct share_states *ss, struct state_request *r, struct slice group,
-                        struct share_delete_topic topic, struct array *results, uint32_t *index)
+static void start_topic(struct share_states *ss, struct state_request *r,
+                        const struct share_delete_request *q, struct share_delete_topic topic,
+                        struct array *results, uint32_t *index)
 {
     const struct coordinator_request *req = r->base;
     const struct schema *in = partition_schema(req->api->request);
     const struct schema *out = partition_schema(req->api->response);
     for (int32_t i = 0; i < topic.partitions.count; i++) {
         struct state_op op = {.request = item_at(topic.partitions, in, i)};
-        op.key = (struct share_key){group, topic.topic_id, partition_of(op.request)};
+        op.delete_epoch = q->state_epoch;
+        op.key = (struct share_key){q->group_id, topic.topic_id, partition_of(op.request)};
         int32_t number = 0;
         if (req->partition_count > 0) {
             number = share_key_partition(&op.key, req->partition_count);
@@ -266,7 +272,7 @@ void state_request_start(struct share_states *ss, struct coordinator_request *re
     for (int32_t i = 0; i < q.topics.count; i++) {
         struct share_delete_topic topic = topic_at(q.topics, i);
         struct share_state_results own = {topic.topic_id, {results + index * size, 0}};
-        start_topic(ss, r, q.group_id, topic, &own.partitions, &index);
+        start_topic(ss, r, &q, topic, &own.partitions, &index);
         if (own.partitions.count > 0) topics[response.results.count++] = own;
     }
     coordinator_response_prepare(cs, req, &response);

@@ -140,8 +140,8 @@ struct state_error snapshot_write(struct share_snapshot *s, const struct share_w
 {
     if (w->leader_epoch < s->leader_epoch && !CANARY(share_no_fence))
         return (struct state_error){KAFKA_FENCED_LEADER_EPOCH, NULL};
-    /* A higher epoch belongs to a state that was deleted. */
-    if (w->state_epoch != s->state_epoch)
+    /* A higher epoch belongs to a state that was deleted, and so does data that nobody has read. */
+    if (w->state_epoch != s->state_epoch || (s->leader_epoch < 0 && w->leader_data.data != NULL))
         return (struct state_error){KAFKA_FENCED_STATE_EPOCH, NULL};
     if (!are_valid(w->state_batches) || w->leader_data.size > SNAPSHOT_LEADER_DATA_MAX)
         return (struct state_error){KAFKA_INVALID_REQUEST, "the state batches are not valid"};
@@ -158,13 +158,6 @@ struct state_error snapshot_write(struct share_snapshot *s, const struct share_w
     return (struct state_error){0};
 }
 
-bool snapshot_is_initialized_by(const struct share_snapshot *s,
-                                const struct share_initialize_partition *q)
-{
-    return q->state_epoch == s->state_epoch &&
-           (q->start_offset == s->initial_offset || q->start_offset == s->start_offset);
-}
-
 void snapshot_initialize(struct share_snapshot *s, const struct share_initialize_partition *q,
                          int64_t wall_ms)
 {
@@ -174,7 +167,7 @@ void snapshot_initialize(struct share_snapshot *s, const struct share_initialize
     snapshot_close(s);
     s->state_epoch = q->state_epoch;
     s->leader_epoch = -1;
-    s->start_offset = s->initial_offset = q->start_offset;
+    s->start_offset = q->start_offset;
     s->delivery_complete_count = q->start_offset < 0 ? -1 : 0;
     s->create_timestamp = s->write_timestamp = wall_ms;
 }

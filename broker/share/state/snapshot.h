@@ -29,10 +29,6 @@ struct state_error {
 struct state_error snapshot_write(struct share_snapshot *s, const struct share_write_partition *w,
                                   struct arena scratch);
 
-/* Returns whether the request has been carried out before. */
-bool snapshot_is_initialized_by(const struct share_snapshot *s,
-                                const struct share_initialize_partition *q);
-
 /* Begins a state epoch. */
 void snapshot_initialize(struct share_snapshot *s, const struct share_initialize_partition *q,
                          int64_t wall_ms);

@@ -87,5 +87,6 @@ DEFINE(DELETE_SHARE_REQUEST, delete_share_request);
 DEFINE(DELETE_SHARE_RESPONSE_TOPIC, delete_share_response_topic);
 DEFINE(DELETE_SHARE_RESPONSE, delete_share_response);
 
+DEFINE(SHARE_LETTER, share_letter);
 DEFINE(SHARE_LETTER_STATE, share_letter_state);
 DEFINE(SHARE_LEADER_DATA, share_leader_data);

@@ -6,7 +6,12 @@
 #include "proto/kafka/kafka_schema.h"
 
 /* clang-format off */
-/* The idempotent producer of dead letters. `offsets` are the records of the batch that may have
+#define SHARE_LETTER(T, F, A, P, S, N)    \
+    F(T, I64,  offset,         0, ANY, 0) \
+    F(T, I16,  delivery_count, 0, ANY, 0) \
+    F(T, BOOL, is_rejected,    0, ANY, 0)
+
+/* The idempotent producer of dead letters. `records` are those of the batch that may have
  * been sent with `sequence`. `version` rises with each change. */
 #define SHARE_LETTER_STATE(T, F, A, P, S, N) \
     F(T, I64,  version,     0, ANY, 0)       \
@@ -14,7 +19,7 @@
     F(T, UUID, topic_id,    0, ANY, 0)       \
     F(T, I32,  partition,   0, ANY, 0)       \
     F(T, I32,  sequence,    0, ANY, 0)       \
-    P(T, I64,  offsets,     0, ANY)
+    A(T, share_letter, records, 0, ANY)
 
 /* reset_offset is the result of share.auto.offset.reset. As in Kafka, the start offset of the state
  * stays -1 until a delivery has ended. */
@@ -25,6 +30,7 @@
     S(T, share_letter_state, letters, 0, ANY)
 /* clang-format on */
 
+DECLARE(SHARE_LETTER, share_letter);
 DECLARE(SHARE_LETTER_STATE, share_letter_state);
 DECLARE(SHARE_LEADER_DATA, share_leader_data);
 

@@ -95,9 +95,11 @@
     F(T, UUID, topic_id,   0, ANY, 0, ENTRY_KEY)              \
     A(T, share_delete_partition, partitions, 0, ANY, ENTRIES)
 
+/* state_epoch is Jackdaw's own: a state with a higher epoch stays. -1: any state is deleted. */
 #define SHARE_DELETE_REQUEST(T, F, A, P, S, N)        \
     F(T, STR,  group_id, 0, ANY, 0)                   \
-    A(T, share_delete_topic, topics, 0, ANY, ENTRIES)
+    A(T, share_delete_topic, topics, 0, ANY, ENTRIES) \
+    F(T, I32, state_epoch, 0, ANY, -1, TAG(10000))
 
 #define SHARE_DELETE_RESPONSE(T, F, A, P, S, N)         \
     A(T, share_state_results, results, 0, ANY, ENTRIES)

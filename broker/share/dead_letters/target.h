@@ -1,0 +1,25 @@
+/* target.h -- checks a group's dead-letter topic against the metadata. Pure. */
+#ifndef BROKER_SHARE_DEAD_LETTERS_TARGET_H
+#define BROKER_SHARE_DEAD_LETTERS_TARGET_H
+
+#include "broker/base/options.h"
+
+#define TARGET_FAULT_SIZE 768
+
+enum target_verdict {
+    TARGET_USABLE,
+    TARGET_MISSING, /* The broker may create it. */
+    TARGET_REFUSED, /* `fault` has the cause and the remedy. */
+};
+
+/* Applies Kafka's rules. They keep a group from writing to a topic that is not meant for it. */
+enum target_verdict target_check(const struct broker_options *o, const struct meta_image *image,
+                                 const char *name, char fault[TARGET_FAULT_SIZE]);
+
+/* Returns the size of the largest batch that can be sent to the topic. */
+size_t target_size_max(const struct broker_options *o, const struct meta_image *image,
+                       const char *name);
+
+bool target_needs_keys(const struct meta_image *image, const char *name);
+
+#endif

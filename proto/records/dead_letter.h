@@ -1,0 +1,24 @@
+/* dead_letter.h -- the headers of a dead letter (KIP-1191). Their values are text. They follow the
+ * headers of the copied record, if there is one. */
+#ifndef PROTO_RECORDS_DEAD_LETTER_H
+#define PROTO_RECORDS_DEAD_LETTER_H
+
+#include "common/base/bytes.h"
+
+#define LETTER_PREFIX "__dlq.errors."
+#define LETTER_TOPIC LETTER_PREFIX "topic"
+#define LETTER_PARTITION LETTER_PREFIX "partition"
+#define LETTER_OFFSET LETTER_PREFIX "offset"
+#define LETTER_GROUP LETTER_PREFIX "group"
+#define LETTER_DELIVERY_COUNT LETTER_PREFIX "delivery.count"
+#define LETTER_MESSAGE LETTER_PREFIX "message"
+/* Jackdaw's own. The offset means nothing in a later topic of the same name. */
+#define LETTER_TOPIC_ID LETTER_PREFIX "topic.id"
+
+static inline bool letter_owns_header(struct slice name)
+{
+    size_t size = sizeof LETTER_PREFIX - 1;
+    return name.size >= size && memcmp(name.data, LETTER_PREFIX, size) == 0;
+}
+
+#endif
