@@ -165,6 +165,34 @@ static int fill_consumers(struct server_config *c, struct groups_options *g)
     return rc == 0 ? check_consumer_times(c) : rc;
 }
 
+#define SHARE_LIMITED(name) "group.share." name, "group.share.min." name, "group.share.max." name
+
+/* A limit that is not set yields to the value, so that files of earlier releases stay valid. */
+static int fill_default(struct server_config *c, const char *key, const char *min, const char *max,
+                        struct group_default *out)
+{
+    *out =
+        (struct group_default){config_u32_of(c, key), config_u32_of(c, min), config_u32_of(c, max)};
+    if (out->value < out->min && !config_is_set(c, min)) out->min = out->value;
+    if (out->value > out->max && !config_is_set(c, max)) out->max = out->value;
+    bool is_within = out->value >= out->min && out->value <= out->max;
+    return is_within ? 0 : config_check_within(c, key, min, max);
+}
+
+static int fill_share_groups(struct server_config *c, struct share_options *o)
+{
+    o->size_max = config_u32_of(c, "group.share.max.size");
+    o->sessions_max = config_u32_of(c, "group.share.max.share.sessions");
+    int rc = fill_default(c, SHARE_LIMITED("session.timeout.ms"), &o->session_ms);
+    if (rc == 0) rc = fill_default(c, SHARE_LIMITED("heartbeat.interval.ms"), &o->heartbeat_ms);
+    if (rc == 0) rc = fill_default(c, SHARE_LIMITED("record.lock.duration.ms"), &o->lock_ms);
+    if (rc == 0) rc = fill_default(c, SHARE_LIMITED("delivery.count.limit"), &o->delivery_limit);
+    if (rc == 0) rc = fill_default(c, SHARE_LIMITED("partition.max.record.locks"), &o->locks_max);
+    if (rc != 0) return rc;
+    return config_check_above(c, "group.share.session.timeout.ms",
+                              "group.share.heartbeat.interval.ms");
+}
+
 /* As in Kafka, a file may also have a negative number, NaN or Infinity, which limit nothing. */
 static uint64_t cleaner_rate_of(struct server_config *c)
 {
@@ -222,7 +250,8 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     fill_share_topic(c, &o->share);
     if (fill_dead_letters(c, &o->share) != 0) return -ERR_INVALID;
     CHECK(o->shard_count <= RPC_SHARDS_MAX);
-    return fill_consumers(c, &o->groups);
+    int rc = fill_share_groups(c, &o->share);
+    return rc == 0 ? fill_consumers(c, &o->groups) : rc;
 }
 
 /* Skips controller listeners, because both programs may share the file. */

@@ -30,12 +30,11 @@ static void fill_numbers(const struct server_config *c, struct controller_option
     o->balance_interval_ms =
         is_balanced ? config_u32_of(c, "leader.imbalance.check.interval.seconds") * 1000 : 0;
     o->balance_percentage = config_u32_of(c, "leader.imbalance.per.broker.percentage");
-    o->groups = (struct group_limits){
-        .session_min_ms = config_u32_of(c, "group.consumer.min.session.timeout.ms"),
-        .session_max_ms = config_u32_of(c, "group.consumer.max.session.timeout.ms"),
-        .heartbeat_min_ms = config_u32_of(c, "group.consumer.min.heartbeat.interval.ms"),
-        .heartbeat_max_ms = config_u32_of(c, "group.consumer.max.heartbeat.interval.ms"),
-    };
+    const struct group_limit_keys *keys;
+    for (uint32_t i = 0; (keys = group_limit_keys_at(i)) != NULL; i++) {
+        o->groups.of[i].min = config_u32_of(c, keys->min);
+        o->groups.of[i].max = config_u32_of(c, keys->max);
+    }
 }
 
 /* Bootstrap addresses have no ids. A single address must be that of this controller. Several are

@@ -56,7 +56,12 @@ void expiry_clean(struct group_coordinator *c)
     struct group_entry *e, *next;
     HASH_ITER(hh, c->entries, e, next)
     {
-        if (e->is_deleting || !clean_offsets(c->host, e)) continue;
+        if (e->is_deleting) continue;
+        if (entry_kind(e)->on_expiry_check != NULL) {
+            entry_kind(e)->on_expiry_check(e);
+            continue;
+        }
+        if (!clean_offsets(c->host, e)) continue;
         log_info(c->host->env, "group %.*s: expired; it has no members or retained offsets",
                  (int)e->group->id.size, (const char *)e->group->id.data);
         write_queue_group_deletion(e, NULL, 0);

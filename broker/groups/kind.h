@@ -26,6 +26,11 @@ struct group_kind {
     /* A JoinGroup, SyncGroup, Heartbeat or LeaveGroup. It is answered now or later. */
     void (*on_classic_request)(struct group_entry *e, struct group_request *req,
                                struct group_event *event);
+    /* DeleteGroups for an empty group. Returns a Kafka error, or reports the result later in
+     * req->errors[index]. NULL: write_queue_group_deletion(). */
+    int16_t (*on_delete)(struct group_entry *e, struct group_request *req, uint32_t index);
+    /* Replaces the periodic expiration of offsets and of the group. May be NULL. */
+    void (*on_expiry_check)(struct group_entry *e);
 
     /* The state. */
     uint64_t (*deadline_ms)(const struct group_entry *e);

@@ -174,6 +174,7 @@ static int16_t delete_group(const struct groups *gs, struct group_request *req,
     if (e == NULL) return KAFKA_GROUP_ID_NOT_FOUND;
     if (e->is_deleting) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (!entry_is_empty(e)) return KAFKA_NON_EMPTY_GROUP;
+    if (entry_kind(e)->on_delete != NULL) return entry_kind(e)->on_delete(e, req, index);
 
     write_queue_group_deletion(e, req, index);
     return KAFKA_NONE;

@@ -103,7 +103,7 @@ struct group_coordinator {
     struct group_entry *entries; /* uthash, by group id. */
     struct offset_txns txns;
     struct unverified_commit *unverified; /* utlist; see requests_commits.c. */
-    struct share_query *share_queries;    /* utlist; see share/offsets.c. */
+    int32_t state_epoch; /* The highest of its share groups, also of deleted ones. */
     uint64_t next_cleanup_ms;
 };
 
@@ -128,6 +128,7 @@ struct groups {
     struct group_request_list delayed; /* Prepared responses, by due_ms. */
     struct group_entry *cursor; /* The next group of a walk that takes several turns; or NULL. */
     struct timers timers;
+    struct share_query *share_queries; /* utlist; see share/describe_offsets.c. */
     struct group_effects effects;
     struct consumer_settings settings; /* For the current step. */
     struct topic_table topics; /* For groups of the consumer protocol; made when it is needed. */

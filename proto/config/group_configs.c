@@ -26,23 +26,29 @@ static const struct config_key keys[] = {
     {"errors.deadletterqueue.topic.name", CONFIG_STRING, "", 0, 0, NULL,
      NULL, 1, true, "the topic for the dead letters of a share group; empty: none"},
     {"share.assignment.interval.ms", CONFIG_INT, "1000", 0, 15000, NULL,
-     "group.share.assignment.interval.ms", 1, false, NO_SHARE},
-    {"share.auto.offset.reset", CONFIG_STRING, "latest", 0, 0, NULL,
-     NULL, 1, false, NO_SHARE},
-    {"share.delivery.count.limit", CONFIG_INT, "5", 2, 10, NULL,
-     "group.share.delivery.count.limit", 1, false, NO_SHARE},
-    {"share.heartbeat.interval.ms", CONFIG_INT, "5000", 5000, 15000, NULL,
-     "group.share.heartbeat.interval.ms", 1, false, NO_SHARE},
+     "group.share.assignment.interval.ms", 1, false, "partitions are assigned immediately"},
+    {"share.auto.offset.reset", CONFIG_STRING, "latest", 0, 0, NULL, NULL, 1, true,
+     "where a share group begins in a new topic: latest, earliest or by_duration:PnDTnHnMn.nS"},
+    {"share.delivery.count.limit", CONFIG_INT, "5", 2, INT32_MAX, NULL,
+     "group.share.delivery.count.limit", 1, true,
+     "maximum number of deliveries of a record, within the broker's limits"},
+    {"share.heartbeat.interval.ms", CONFIG_INT, "5000", 1, INT32_MAX, NULL,
+     "group.share.heartbeat.interval.ms", 1, true,
+     "heartbeat interval for members of a share group, within the broker's limits"},
     {"share.isolation.level", CONFIG_STRING, "read_uncommitted", 0, 0,
-     "read_committed,read_uncommitted", NULL, 1, false, NO_SHARE},
-    {"share.partition.max.record.locks", CONFIG_INT, "2000", 100, 4000, NULL,
-     "group.share.partition.max.record.locks", 1, false, NO_SHARE},
-    {"share.record.lock.duration.ms", CONFIG_INT, "30000", 15000, 60000, NULL,
-     "group.share.record.lock.duration.ms", 1, false, NO_SHARE},
-    {"share.renew.acknowledge.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
-     NULL, 1, false, NO_SHARE},
-    {"share.session.timeout.ms", CONFIG_INT, "45000", 45000, 60000, NULL,
-     "group.share.session.timeout.ms", 1, false, NO_SHARE},
+     "read_committed,read_uncommitted", NULL, 1, true,
+     "with read_committed, a share group gets no records of open or aborted transactions"},
+    {"share.partition.max.record.locks", CONFIG_INT, "2000", 100, INT32_MAX, NULL,
+     "group.share.partition.max.record.locks", 1, true,
+     "maximum number of records in flight per partition, within the broker's limits"},
+    {"share.record.lock.duration.ms", CONFIG_INT, "30000", 1000, INT32_MAX, NULL,
+     "group.share.record.lock.duration.ms", 1, true,
+     "time that a share consumer has to acknowledge a record, within the broker's limits"},
+    {"share.renew.acknowledge.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL, NULL, 1, true,
+     "whether share consumers may renew the locks of their records"},
+    {"share.session.timeout.ms", CONFIG_INT, "45000", 1, INT32_MAX, NULL,
+     "group.share.session.timeout.ms", 1, true,
+     "session timeout for members of a share group, within the broker's limits"},
     {"streams.assignment.interval.ms", CONFIG_INT, "1000", 0, 15000, NULL,
      "group.streams.assignment.interval.ms", 1, false, NO_STREAMS},
     {"streams.assignor.name", CONFIG_STRING, "sticky", 0, 0, "sticky",
@@ -61,7 +67,7 @@ static const struct config_key keys[] = {
     {"consumer.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
      "group.consumer.assignor.offload.enable", 1, false, "partitions are assigned immediately"},
     {"share.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
-     "group.share.assignor.offload.enable", 1, false, NO_SHARE},
+     "group.share.assignor.offload.enable", 1, false, "partitions are assigned immediately"},
     {"streams.acceptable.recovery.lag", CONFIG_LONG, "10000", 0, INT64_MAX, NULL,
      "group.streams.acceptable.recovery.lag", 1, false, NO_STREAMS},
     {"streams.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
@@ -100,7 +106,30 @@ const struct config_key *group_config_find(struct slice name)
     return NULL;
 }
 
-const struct group_limits group_limits_default = {45000, 60000, 5000, 15000};
+/* clang-format off */
+/*    kind of group, key, default minimum, default maximum */
+#define LIMITS(X)                                             \
+    X("consumer", "session.timeout.ms",         45000, 60000) \
+    X("consumer", "heartbeat.interval.ms",      5000,  15000) \
+    X("share",    "session.timeout.ms",         45000, 60000) \
+    X("share",    "heartbeat.interval.ms",      5000,  15000) \
+    X("share",    "record.lock.duration.ms",    15000, 60000) \
+    X("share",    "delivery.count.limit",       2,     10)    \
+    X("share",    "partition.max.record.locks", 100,   4000)
+
+#define X(kind, key, min, max) {min, max},
+const struct group_limits group_limits_default = {{LIMITS(X)}};
+#undef X
+
+#define X(kind, key, min, max) {kind "." key, "group." kind ".min." key, "group." kind ".max." key},
+static const struct group_limit_keys limit_keys[] = {LIMITS(X)};
+#undef X
+/* clang-format on */
+
+const struct group_limit_keys *group_limit_keys_at(uint32_t index)
+{
+    return index < sizeof limit_keys / sizeof limit_keys[0] ? &limit_keys[index] : NULL;
+}
 
 static int check_reset(const struct config_key *key, struct slice value, char why[CONFIG_WHY_SIZE])
 {
@@ -120,23 +149,20 @@ static int check_reset(const struct config_key *key, struct slice value, char wh
 int group_config_check(const struct group_limits *limits, const struct config_key *key,
                        struct slice value, char why[CONFIG_WHY_SIZE])
 {
-    bool is_session = strcmp(key->name, "consumer.session.timeout.ms") == 0;
-    bool is_heartbeat = strcmp(key->name, "consumer.heartbeat.interval.ms") == 0;
     if (strcmp(key->name, "share.auto.offset.reset") == 0) return check_reset(key, value, why);
-    if (!is_session && !is_heartbeat) return 0;
+    uint32_t index = 0;
+    const struct group_limit_keys *of;
+    while ((of = group_limit_keys_at(index)) != NULL && strcmp(of->key, key->name) != 0) index++;
+    if (of == NULL) return 0;
 
-    const char *what = is_session ? "session.timeout.ms" : "heartbeat.interval.ms";
-    uint32_t min = is_session ? limits->session_min_ms : limits->heartbeat_min_ms;
-    uint32_t max = is_session ? limits->session_max_ms : limits->heartbeat_max_ms;
+    uint32_t min = limits->of[index].min, max = limits->of[index].max;
     int64_t number = 0;
     bool is_number = text_to_i64(value, &number);
     CHECK(is_number);
     if (number >= min && number <= max) return 0;
 
-    /* Kafka's message. */
-    bool is_low = number < min;
-    (void)snprintf(why, CONFIG_WHY_SIZE, "%s must be %s than or equal to group.consumer.%s.%s (%u)",
-                   key->name, is_low ? "greater" : "less", is_low ? "min" : "max", what,
-                   is_low ? min : max);
+    /* The first sentence is Kafka's. */
+    (void)snprintf(why, CONFIG_WHY_SIZE, "%s must be in the range %u to %u inclusive. See %s.",
+                   key->name, min, max, number < min ? of->min : of->max);
     return -ERR_INVALID;
 }

@@ -202,33 +202,49 @@ X("group.max.size", NUMBER, SUPPORTED, BROKER, "2147483647", 1, INT32_MAX,
   "maximum number of members in a group")
 X("group.min.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "6000", 0, INT32_MAX,
   "minimum session timeout that a member can request")
-X("group.share.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_SHARE)
-X("group.share.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
-X("group.share.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
-X("group.share.delivery.count.limit", NUMBER, NO_EFFECT, BOTH, NULL, 2, 10, NO_SHARE)
-X("group.share.dlq.manager.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
-X("group.share.heartbeat.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("group.share.initialize.retry.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("group.share.max.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_SHARE)
-X("group.share.max.delivery.count.limit", NUMBER, NO_EFFECT, BOTH, NULL, 5, 25, NO_SHARE)
-X("group.share.max.heartbeat.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("group.share.max.partition.max.record.locks", NUMBER, NO_EFFECT, BOTH, NULL, 2000, 10000,
-  NO_SHARE)
-X("group.share.max.record.lock.duration.ms", NUMBER, NO_EFFECT, BOTH, NULL, 30000, 3600000,
-  NO_SHARE)
-X("group.share.max.session.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("group.share.max.share.sessions", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("group.share.max.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, 1000, NO_SHARE)
-X("group.share.min.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_SHARE)
-X("group.share.min.delivery.count.limit", NUMBER, NO_EFFECT, BOTH, NULL, 2, 5, NO_SHARE)
-X("group.share.min.heartbeat.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("group.share.min.partition.max.record.locks", NUMBER, NO_EFFECT, BOTH, NULL, 100, 2000, NO_SHARE)
-X("group.share.min.record.lock.duration.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1000, 30000, NO_SHARE)
-X("group.share.min.session.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
-X("group.share.partition.max.record.locks", NUMBER, NO_EFFECT, BOTH, NULL, 100, 10000, NO_SHARE)
-X("group.share.persister.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
-X("group.share.record.lock.duration.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1000, 3600000, NO_SHARE)
-X("group.share.session.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_SHARE)
+X("group.share.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, AT_ONCE)
+X("group.share.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, AT_ONCE)
+X("group.share.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "share groups use the simple assignor")
+X("group.share.delivery.count.limit", NUMBER, SUPPORTED, BROKER, "5", 2, 10,
+  "maximum number of times that a share group delivers a record")
+X("group.share.dlq.manager.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTERNAL)
+X("group.share.heartbeat.interval.ms", NUMBER, SUPPORTED, BROKER, "5000", 1, INT32_MAX,
+  "heartbeat interval for members of a share group")
+X("group.share.initialize.retry.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
+  "an initialization is repeated until it succeeds")
+X("group.share.max.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, AT_ONCE)
+X("group.share.max.delivery.count.limit", NUMBER, SUPPORTED, BOTH, "10", 5, 25,
+  "maximum delivery count limit that can be set for a share group")
+X("group.share.max.heartbeat.interval.ms", NUMBER, SUPPORTED, BOTH, "15000", 1, INT32_MAX,
+  "maximum heartbeat interval that can be set for a share group")
+X("group.share.max.partition.max.record.locks", NUMBER, SUPPORTED, BOTH, "4000", 2000, 10000,
+  "maximum limit of record locks that can be set for a share group")
+X("group.share.max.record.lock.duration.ms", NUMBER, SUPPORTED, BOTH, "60000", 30000, 3600000,
+  "maximum lock duration that can be set for a share group")
+X("group.share.max.session.timeout.ms", NUMBER, SUPPORTED, BOTH, "60000", 1, INT32_MAX,
+  "maximum session timeout that can be set for a share group")
+X("group.share.max.share.sessions", NUMBER, SUPPORTED, BROKER, "2000", 1, INT32_MAX,
+  "maximum number of share sessions on this broker")
+X("group.share.max.size", NUMBER, SUPPORTED, BROKER, "200", 1, 1000,
+  "maximum number of members in a share group")
+X("group.share.min.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, AT_ONCE)
+X("group.share.min.delivery.count.limit", NUMBER, SUPPORTED, BOTH, "2", 2, 5,
+  "minimum delivery count limit that can be set for a share group")
+X("group.share.min.heartbeat.interval.ms", NUMBER, SUPPORTED, BOTH, "5000", 1, INT32_MAX,
+  "minimum heartbeat interval that can be set for a share group")
+X("group.share.min.partition.max.record.locks", NUMBER, SUPPORTED, BOTH, "100", 100, 2000,
+  "minimum limit of record locks that can be set for a share group")
+X("group.share.min.record.lock.duration.ms", NUMBER, SUPPORTED, BOTH, "15000", 1000, 30000,
+  "minimum lock duration that can be set for a share group")
+X("group.share.min.session.timeout.ms", NUMBER, SUPPORTED, BOTH, "45000", 1, INT32_MAX,
+  "minimum session timeout that can be set for a share group")
+X("group.share.partition.max.record.locks", NUMBER, SUPPORTED, BROKER, "2000", 100, 10000,
+  "maximum number of records of a partition that a share group has in flight")
+X("group.share.persister.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTERNAL)
+X("group.share.record.lock.duration.ms", NUMBER, SUPPORTED, BROKER, "30000", 1000, 3600000,
+  "a record is delivered again if its share consumer does not acknowledge it within this time")
+X("group.share.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "45000", 1, INT32_MAX,
+  "a member of a share group is removed if it sends no heartbeat for this time")
 X("group.streams.acceptable.recovery.lag", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT64_MAX, NO_STREAMS)
 X("group.streams.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_STREAMS)
 X("group.streams.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_STREAMS)
@@ -784,7 +800,8 @@ X("controlled.shutdown.retry.backoff.ms", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
 X("eligible.leader.replicas.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "eligible leader replicas are always tracked")
 X("group.coordinator.new.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_GROUPS)
-X("group.share.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_SHARE)
+X("group.share.enable", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
+  "the feature share.version enables share groups")
 X("host.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_LISTENERS)
 X("inter.broker.protocol.version", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OLD_VERSIONS)
 X("listener.name.*", TEXT, SECURITY, BOTH, NULL, 0, 0,

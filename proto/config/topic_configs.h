@@ -86,12 +86,21 @@ const struct config_key *group_config_find(struct slice name); /* NULL: no such 
 bool group_config_is_internal(const struct config_key *key);   /* Described only if it is set. */
 
 /* The limits for the values of groups: group.consumer.min.session.timeout.ms and similar keys. */
+#define GROUP_LIMITS_MAX 16
 struct group_limits {
-    uint32_t session_min_ms;   /* 45000 */
-    uint32_t session_max_ms;   /* 60000 */
-    uint32_t heartbeat_min_ms; /* 5000 */
-    uint32_t heartbeat_max_ms; /* 15000 */
+    struct {
+        uint32_t min;
+        uint32_t max;
+    } of[GROUP_LIMITS_MAX];
 };
+
+/* The node's keys that set a limit. */
+struct group_limit_keys {
+    const char *key; /* Of the group. */
+    const char *min;
+    const char *max;
+};
+const struct group_limit_keys *group_limit_keys_at(uint32_t index); /* NULL after the last. */
 extern const struct group_limits group_limits_default;
 
 /* Returns the value in the stored form, as ConfigDef in Kafka parses it: without surrounding white

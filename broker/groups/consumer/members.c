@@ -39,17 +39,9 @@ struct consumer_member *consumer_member_add(struct consumer_group *c, struct sli
     return m;
 }
 
-static void free_topics(struct consumer_member *m)
-{
-    for (uint32_t i = 0; i < m->topic_count; i++) owned_free(&m->topics[i]);
-    free(m->topics);
-    m->topics = NULL;
-    m->topic_count = 0;
-}
-
 static void free_member(struct consumer_member *m)
 {
-    free_topics(m);
+    topic_names_free(&m->topics, &m->topic_count);
     protocols_clear(&m->protocols, &m->protocol_count);
     part_set_close(&m->assigned);
     part_set_close(&m->revoking);
@@ -201,32 +193,9 @@ bool consumer_set_text(struct slice *to, struct slice from)
     return true;
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 bool consumer_set_topics(struct consumer_member *m, const struct slice *topics, uint32_t count)
 {
-    struct slice *sorted = calloc(count > 0 ? count : 1, sizeof *sorted);
-    CHECK(sorted != NULL);
-    if (count > 0) memcpy(sorted, topics, count * sizeof *sorted);
-    qsort(sorted, count, sizeof *sorted, by_bytes);
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        if (kept == 0 || !slice_equal(sorted[kept - 1], sorted[i])) sorted[kept++] = sorted[i];
-    }
-    bool is_same = kept == m->topic_count;
-    for (uint32_t i = 0; is_same && i < kept; i++) is_same = slice_equal(sorted[i], m->topics[i]);
-    if (is_same) {
-        free(sorted);
-        return false;
-    }
-    for (uint32_t i = 0; i < kept; i++) sorted[i] = owned_copy(sorted[i]);
-    free_topics(m);
-    m->topics = sorted;
-    m->topic_count = kept;
-    return true;
+    return topic_names_set(&m->topics, &m->topic_count, topics, count);
 }
 
 void consumer_set_classic(struct consumer_group *c, struct consumer_member *m, bool is_classic)

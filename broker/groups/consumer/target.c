@@ -66,13 +66,9 @@ uint64_t consumer_metadata_hash(const struct consumer_group *c, const struct top
     const struct consumer_member *m;
     for (m = c->members; m != NULL; m = m->hh.next) add_indexes_of(&all, c, m, t);
     sort_indexes(&all);
-    uint64_t hash = all.count == 0 ? 0 : 0xcbf29ce484222325u;
-    for (uint32_t i = 0; i < all.count; i++) {
-        const struct known_topic *topic = &t->topics[all.items[i]];
-        hash = mix(hash, topic->id.bytes, sizeof topic->id.bytes);
-        hash = mix(hash, topic->name.data, topic->name.size);
-        hash = mix(hash, &topic->partition_count, sizeof topic->partition_count);
-    }
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < all.count; i++)
+        hash = known_topic_hash(hash, &t->topics[all.items[i]]);
     free(all.items);
     return hash;
 }

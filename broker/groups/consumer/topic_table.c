@@ -79,6 +79,56 @@ const struct known_topic *topic_table_by_id(const struct topic_table *t, struct 
     return NULL;
 }
 
+static uint64_t mix(uint64_t hash, const void *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++) hash = (hash ^ ((const uint8_t *)bytes)[i]) * 0x100000001b3u;
+    return hash;
+}
+
+uint64_t known_topic_hash(uint64_t hash, const struct known_topic *topic)
+{
+    hash = mix(hash != 0 ? hash : 0xcbf29ce484222325u, topic->id.bytes, sizeof topic->id.bytes);
+    hash = mix(hash, topic->name.data, topic->name.size);
+    return mix(hash, &topic->partition_count, sizeof topic->partition_count);
+}
+
+void topic_names_free(struct slice **names, uint32_t *count)
+{
+    for (uint32_t i = 0; i < *count; i++) owned_free(&(*names)[i]);
+    free(*names);
+    *names = NULL;
+    *count = 0;
+}
+
+static int by_bytes(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+bool topic_names_set(struct slice **names, uint32_t *count, const struct slice *from,
+                     uint32_t from_count)
+{
+    struct slice *sorted = calloc(from_count > 0 ? from_count : 1, sizeof *sorted);
+    CHECK(sorted != NULL);
+    if (from_count > 0) memcpy(sorted, from, from_count * sizeof *sorted);
+    qsort(sorted, from_count, sizeof *sorted, by_bytes);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < from_count; i++) {
+        if (kept == 0 || !slice_equal(sorted[kept - 1], sorted[i])) sorted[kept++] = sorted[i];
+    }
+    bool is_same = kept == *count;
+    for (uint32_t i = 0; is_same && i < kept; i++) is_same = slice_equal(sorted[i], (*names)[i]);
+    if (is_same) {
+        free(sorted);
+        return false;
+    }
+    for (uint32_t i = 0; i < kept; i++) sorted[i] = owned_copy(sorted[i]);
+    topic_names_free(names, count);
+    *names = sorted;
+    *count = kept;
+    return true;
+}
+
 void topic_table_close(struct topic_table *t)
 {
     topic_table_begin(t);

@@ -36,6 +36,14 @@ void topic_table_end(struct topic_table *t, uint64_t version);
 const struct known_topic *topic_table_by_name(const struct topic_table *t, struct slice name);
 const struct known_topic *topic_table_by_id(const struct topic_table *t, struct uuid id);
 
+/* Adds a topic to the hash of a group's subscriptions, which begins with 0. */
+uint64_t known_topic_hash(uint64_t hash, const struct known_topic *topic);
+
+/* Replaces owned names with sorted, unique copies of `from`. Returns whether they have changed. */
+bool topic_names_set(struct slice **names, uint32_t *count, const struct slice *from,
+                     uint32_t from_count);
+void topic_names_free(struct slice **names, uint32_t *count);
+
 void topic_table_close(struct topic_table *t);
 
 #endif
