@@ -57,6 +57,7 @@ static const struct streams_options STREAMS_DEFAULT = {
     .task_offset_ms = {60000, 15000, INT32_MAX},
     .initial_delay_ms = 3000,
     .size_max = INT32_MAX,
+    .recovery_lag = 10000,
 };
 
 void broker_options_default(struct broker_options *o)

@@ -60,6 +60,9 @@ struct streams_options {                 /* group.streams. ... */
     struct group_default task_offset_ms; /* task.offset.interval.ms */
     uint32_t initial_delay_ms;           /* initial.rebalance.delay.ms */
     uint32_t size_max;                   /* max.size */
+    int64_t recovery_lag;                /* acceptable.recovery.lag */
+    char rack_tags[256];                 /* rack.aware.assignment.tags */
+    bool keeps_descriptions;             /* topology.description.plugin.class is set. */
     bool is_off; /* group.coordinator.rebalance.protocols does not name it. */
 };
 

@@ -42,8 +42,9 @@ struct group_request {
     uint32_t pending; /* Writes that must be done before it is answered. */
     int16_t *errors;  /* Per partition or group of the request, in its order; NULL: none kept. */
     uint32_t error_count;
-    bool is_delayed; /* Its response is sent after a delay; see responses_send_delayed(). */
-    uint64_t due_ms; /* The end of that delay. */
+    struct buf *creation; /* A CreateTopics body for the home shard to send first; or NULL. */
+    bool is_delayed;      /* Its response is sent after a delay; see responses_send_delayed(). */
+    uint64_t due_ms;      /* The end of that delay. */
     TAILQ_ENTRY(group_request) link; /* Held by a write, or in groups->delayed. */
 };
 

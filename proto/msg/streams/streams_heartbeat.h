@@ -1,8 +1,21 @@
-/* streams_heartbeat.h -- API 88, StreamsGroupHeartbeat: versions 0 and 1, flexible. */
+/* streams_heartbeat.h -- API 88, StreamsGroupHeartbeat: versions 0 and 1, flexible.
+ *
+ * A null field is unchanged since the last heartbeat. member_epoch is 0 to join, -1 to leave, and
+ * -2 for a static member that leaves temporarily. */
 #ifndef PROTO_MSG_STREAMS_STREAMS_HEARTBEAT_H
 #define PROTO_MSG_STREAMS_STREAMS_HEARTBEAT_H
 
 #include "proto/kafka/kafka_schema.h"
+
+enum streams_status {
+    STREAMS_STALE_TOPOLOGY = 0,
+    STREAMS_MISSING_SOURCE_TOPICS = 1,
+    STREAMS_INCORRECTLY_PARTITIONED_TOPICS = 2,
+    STREAMS_MISSING_INTERNAL_TOPICS = 3,
+    STREAMS_SHUTDOWN_APPLICATION = 4,
+    STREAMS_ASSIGNMENT_DELAYED = 5,
+    STREAMS_MISSING_CLIENT_TAGS = 6, /* From version 1. */
+};
 
 /* clang-format off */
 #define STREAMS_KEY_VALUE(T, F, A, P, S, N) \
