@@ -226,6 +226,8 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     o->cleaner_bytes_per_s = cleaner_rate_of(c);
     o->metrics_topics_max = (uint32_t)config_number_of(c, "metrics.topics.max");
     o->metrics_groups_max = (uint32_t)config_number_of(c, "metrics.groups.max");
+    o->metrics_client_series_max = (uint32_t)config_number_of(c, "metrics.client.series.max");
+    o->telemetry_max_bytes = (uint32_t)config_number_of(c, "telemetry.max.bytes");
     o->scrub_bytes_per_s = (uint64_t)config_number_of(c, "log.scrub.bytes.per.second");
     o->has_direct_writes = config_flag(c, "replica.direct.io.enable");
     o->replica_cache_bytes = config_number_of(c, "replica.page.cache.bytes");

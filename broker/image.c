@@ -14,6 +14,7 @@
 #include "broker/services.h"
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
+#include "broker/telemetry/telemetry.h"
 #include "broker/unused_configs.h"
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
@@ -288,6 +289,7 @@ static bool become_current(struct shard *s)
     s->is_becoming_current = false;
     handle_unopened_directories(s);
     unused_configs_log_all(s);
+    telemetry_on_new_image(s);
     return true;
 }
 
@@ -333,6 +335,10 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
         if (topic != NULL) sync_partition(s, topic, record->partition.partition, has_new_config);
         return;
     case META_CONFIG:
+        if (record->config.type == META_CONFIG_CLIENT_METRICS) {
+            telemetry_on_subscription(s, record->config.name);
+            return;
+        }
         if (record->config.type == 4) {
             sync_all(s); /* A cluster default may affect every topic. */
             if (record->config.value.data != NULL)
@@ -483,6 +489,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
         deleted_replicas_sweep(s);
         sync_all(s);
         unused_configs_log_all(s);
+        telemetry_on_new_image(s);
     }
     note_term(s, term);
     note_self(s);

@@ -1,6 +1,7 @@
 #include "broker/memory_budget.h"
 
 #include "broker/api/fetch_sessions.h"
+#include "broker/telemetry/values.h"
 #include "common/base/buf_cache.h"
 #include "common/base/check.h"
 
@@ -78,6 +79,12 @@ static void limit_clients(const struct server_config *c, struct broker_options *
     o->fetch_session_parts_max = (uint32_t)at_most(
         o->fetch_session_parts_max, broker_shard_limit(o, MEMORY_FETCH_SESSIONS) / part_bytes);
     limits[MEMORY_FETCH_SESSIONS] = o->fetch_session_parts_max * part_bytes * o->shard_count;
+
+    o->metrics_client_series_max =
+        (uint32_t)follow(c, "metrics.client.series.max", o->metrics_client_series_max,
+                         o->memory.budget_bytes / 100 / CLIENT_SERIES_BYTES);
+    /* Pushes that wait for the link may need as much as the stored values. */
+    limits[MEMORY_CLIENT_METRICS] = 2ull * o->metrics_client_series_max * CLIENT_SERIES_BYTES;
 }
 
 /* The kernel's threshold, from which the default comes, ignores the limit of a container. */

@@ -20,9 +20,10 @@ replica = static_library('replica', files(
 subdir('lag')
 subdir('metrics')
 subdir('net')
+subdir('telemetry')
 subdir('share')
 
-broker = static_library('broker', net_sources, metrics_sources, lag_sources, share_sources, files(
+broker = static_library('broker', net_sources, metrics_sources, telemetry_sources, lag_sources, share_sources, files(
   'configure.c', 'image.c', 'memory_budget.c', 'trim.c', 'base/options.c', 'base/peers.c', 'base/traffic.c', 'net/gate_metrics.c',
   'services.c', 'shard.c', 'state/state.c', 'unused_configs.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
@@ -37,7 +38,7 @@ broker = static_library('broker', net_sources, metrics_sources, lag_sources, sha
   'api/sasl.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_notices.c', 'api/fetch_reports.c', 'api/fetch_sessions.c', 'api/groups.c',
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
   'api/activity.c', 'api/node.c', 'api/alter_configs.c', 'api/coordinated.c',
-  'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/tokens.c',
+  'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/telemetry.c', 'api/tokens.c',
   'calls/calls.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',

@@ -45,6 +45,7 @@
 #include "broker/services.h"
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
+#include "broker/telemetry/telemetry.h"
 #include "broker/trim.h"
 #include "common/base/check.h"
 
@@ -353,6 +354,8 @@ static void on_job(struct shard *s, struct job *job)
         alter_configs_on_job(s, job);
     } else if (job->link.kind == DESCRIBE_NODE_JOB_KIND) {
         describe_node_on_job(s, job);
+    } else if (job->link.kind == TELEMETRY_JOB_KIND) {
+        push_telemetry_on_job(s, job);
     } else if (job->link.kind == PARTITION_JOB_READ) {
         batch_readers_on_job(&s->host, job);
     } else if (job->link.kind == PARTITION_JOB_SYNC) {
@@ -747,6 +750,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     CHECK(IMPLIES(!world_is_gone, TAILQ_EMPTY(&s->requests)));
     requests_destroy_all(s);
     validator_close(s);
+    telemetry_close(s);
     gate_close(s);
     node_auth_close(&s->node_auth);
     struct partition *p, *next;

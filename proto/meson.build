@@ -13,7 +13,7 @@ proto = static_library('proto', files(
 protobuf_c = dependency('libprotobuf-c')
 protoc_c = find_program('protoc-c')
 proto_generated = []
-foreach name : ['meta', 'cluster']
+foreach name : ['meta', 'cluster', 'otlp']
   proto_generated += custom_target(name + '-pb',
     input: name + '.proto', output: [name + '.pb-c.c', name + '.pb-c.h'],
     depend_files: 'meta.proto',
@@ -25,11 +25,11 @@ meta = static_library('meta',
   files('meta/meta_check.c', 'meta/meta_image.c', 'meta/meta_snapshot.c', 'meta/meta_wire.c', 'meta/pb.c', 'rpc.c',
         'meta/meta_acl_filter.c', 'meta/meta_lookup.c', 'meta/meta_security_check.c', 'meta/meta_security_image.c',
         'config/topic_configs.c', 'config/group_configs.c', 'meta/topic_names.c',
-        'config/subscription_configs.c',
+        'config/subscription_configs.c', 'metrics/otlp.c',
         'balance/draft.c', 'balance/draft_open.c', 'balance/even_leaders.c', 'balance/even_replicas.c', 'balance/even_weights.c',
         'balance/placement.c', 'balance/rank.c', 'balance/relief.c', 'balance/repair.c', 'balance/shares.c',
         'balance/run.c', 'balance/space.c'),
-  proto_generated[0][1], proto_generated[1][1], include_directories: root,
+  proto_generated[0][1], proto_generated[1][1], proto_generated[2][1], include_directories: root,
   dependencies: [protobuf_c, dependency('libxxhash')], link_with: [common, meta_pb])
 
 # Node configuration: keys, properties files, and the settings common to both daemons.

@@ -199,6 +199,7 @@ static const struct kafka_api *find_api(struct slice name)
         KAFKA_API_DESCRIBE_NODE,      KAFKA_API_DESCRIBE_ACTIVITY,
         KAFKA_API_DESCRIBE_ACLS,      KAFKA_API_DESCRIBE_CLIENT_QUOTAS,
         KAFKA_API_DESCRIBE_BALANCE,   KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+        KAFKA_API_LIST_CONFIG_RESOURCES, KAFKA_API_DESCRIBE_CLIENT_METRICS,
     };
     /* clang-format on */
     for (size_t i = 0; i < sizeof read_only / sizeof read_only[0]; i++) {
@@ -217,7 +218,8 @@ static bool may_see_records(const struct web *w, const struct exchange *x)
 static bool names_users(const struct kafka_api *api)
 {
     return api->key == KAFKA_API_DESCRIBE_ACLS || api->key == KAFKA_API_DESCRIBE_CLIENT_QUOTAS ||
-           api->key == KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS;
+           api->key == KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS ||
+           api->key == KAFKA_API_DESCRIBE_CLIENT_METRICS;
 }
 
 static void on_kafka_response(struct web *w, struct exchange *x, void *response)

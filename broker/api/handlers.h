@@ -84,6 +84,9 @@
     X(SHARE_SUMMARY, share_state)                                    \
     X(DESCRIBE_NODE, describe_node)               /* node.c */       \
     X(DESCRIBE_ACTIVITY, describe_activity)       /* activity.c */   \
+    X(GET_TELEMETRY, get_telemetry)               /* telemetry.c */  \
+    X(PUSH_TELEMETRY, push_telemetry)                                \
+    X(DESCRIBE_CLIENT_METRICS, describe_client_metrics)              \
     X(FORWARD_CERTIFICATE, forward_certificate)   /* handshake.c */  \
     X(REPLICA_HELLO, replica_hello)               /* handshake.c */
 /* clang-format on */
@@ -113,6 +116,8 @@ void alter_configs_on_job(struct shard *s, struct job *job);
 
 #define DESCRIBE_NODE_JOB_KIND 0x444e0000u
 void describe_node_on_job(struct shard *s, struct job *job);
+
+void push_telemetry_on_job(struct shard *s, struct job *job);
 
 /* Answers a request that would be forwarded with one error for all its entries (admin.c). */
 void forward_refuse(struct shard *s, struct request *r, struct slice body, int16_t code,

@@ -3,6 +3,8 @@
 
 #include "broker/api/described.h"
 #include "broker/api/handlers.h"
+#include "broker/telemetry/telemetry.h"
+#include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/api_versions.h"
 
 request_handler *handler_of(int16_t api_key)
@@ -21,6 +23,11 @@ static bool is_served(int16_t key)
     return handler_of(key) != NULL;
 }
 
+static bool is_served_without_telemetry(int16_t key)
+{
+    return is_served(key) && key != KAFKA_API_GET_TELEMETRY && key != KAFKA_API_PUSH_TELEMETRY;
+}
+
 bool handle_api_versions(struct shard *s, struct request *r, struct slice body)
 {
     struct api_versions_request q;
@@ -28,7 +35,13 @@ bool handle_api_versions(struct shard *s, struct request *r, struct slice body)
 
     struct described_node node = described_broker(s);
     struct api_versions_response response;
-    if (!describe_versions(&node, r->version.number, &q, is_served, &response)) return false;
+    /* A Java client that finds the APIs missing never asks for a later subscription. */
+    bool has_telemetry = s->options->metrics_client_series_max > 0;
+    if (!describe_versions(&node, r->version.number, &q,
+                           has_telemetry ? is_served : is_served_without_telemetry, &response))
+        return false;
+    if (has_telemetry && response.error_code == KAFKA_NONE && q.client_software_name.size > 0)
+        telemetry_on_versions(r->conn, q.client_software_name, q.client_software_version);
     request_answer(s, r, &response);
     return true;
 }

@@ -241,6 +241,17 @@ static void write_groups(struct writer *out, struct metrics_totals *t, uint32_t 
     lag_report_unref(lag);
 }
 
+/* ---- The metrics that clients have pushed ---- */
+
+static void write_clients(struct writer *out, const struct client_list *list)
+{
+    struct metric_out o = BEGIN(out, CLIENT_INFO);
+    for (uint32_t i = 0; list != NULL && i < list->count; i++)
+        metric_put(&o, list->items[i]->pusher.texts, 1);
+    metric_end(&o);
+    client_list_write(list, out);
+}
+
 /* ---- Gauges ---- */
 
 static void write_followers(struct writer *out, const struct writer *followers)
@@ -268,6 +279,7 @@ static void write_gauges(struct writer *out, const struct metrics_totals *t)
         for (size_t i = 0; i < ITEM_COUNT(&g->followers, struct follower_metrics); i++)
             follower_metrics_add(&all.followers, ITEMS(&g->followers, struct follower_metrics)[i]);
     }
+    if (t->clients != NULL) all.memory_bytes[MEMORY_CLIENT_METRICS] += t->clients->size_bytes;
     write_followers(out, &all.followers);
     WRITE(out, TRANSACTION_AGE, all.transaction_age_ms * 1000);
     WRITE(out, SEND_QUEUE, all.send_queue_bytes);
@@ -376,11 +388,15 @@ static void write_all(struct link *l, bool with_names, struct writer *out)
     write_apis(out, t, BROKER_METRIC_PHASES);
     node_metrics_write(out, &NODE_METRICS_OF_BROKER, &all.nodes, l->options->node.security);
     metrics_write_process(out, "broker", t->opened_wall_ms);
+    WRITE(out, CLIENT_SERIES, t->clients != NULL ? t->clients->series_count : 0);
+    WRITE(out, CLIENT_SERIES_DROPPED, t->dropped_series_count);
+    WRITE(out, CLIENT_PUSHES_DROPPED, t->dropped_push_count);
     WRITE(out, NAMES_OMITTED, !with_names);
     if (!with_names) return;
 
     write_topics(out, &t->topics);
     write_groups(out, t, l->options->metrics_groups_max);
+    write_clients(out, t->clients);
 }
 
 /* A turn writes each text at most twice, so that a flood of scrapes does not delay a heartbeat. */

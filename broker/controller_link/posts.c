@@ -4,6 +4,7 @@
 
 #include "broker/controller_link/state.h"
 #include "broker/metrics/totals.h"
+#include "broker/telemetry/telemetry.h"
 #include "common/base/check.h"
 
 #define OUTSTANDING_MAX 64
@@ -58,6 +59,7 @@ struct metrics_totals *link_totals(struct link *l)
     if (l->totals == NULL) {
         l->totals = totals_open(l->options->shard_count, l->options->metrics_topics_max,
                                 env_now_ms(l->env), env_wall_ms(l->env));
+        l->totals->client_limits = telemetry_limits(l->options);
     }
     return l->totals;
 }

@@ -3,6 +3,7 @@
 #include "broker/lag/lag.h"
 #include "broker/metrics/gauges.h"
 #include "broker/metrics/record.h"
+#include "broker/telemetry/telemetry.h"
 
 static void update_numbers(struct shard *s)
 {
@@ -91,6 +92,7 @@ void metrics_collect(struct shard *s, struct metrics_report *report)
     for (size_t i = 0; i < ITEM_COUNT(&report->samples, struct activity_entry); i++)
         activity_history_add(&m->history, &ITEMS(&report->samples, struct activity_entry)[i]);
 
+    report->dropped_push_count = telemetry_on_probe(s, report->clients, &report->pushes);
     gauges_update(s);
     update_numbers(s);
     metrics_flush_second(s);

@@ -2,6 +2,7 @@
 
 #include "broker/metrics/record.h"
 #include "broker/share/state/coordinator.h"
+#include "broker/telemetry/telemetry.h"
 #include "proto/metrics/metrics_process.h"
 
 /* These make the loops rarer on a large shard. Counting 10,000 partitions for each probe would take
@@ -175,5 +176,6 @@ void gauges_update(struct shard *s)
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)
         bytes[MEMORY_DIRTY_PAGES] += s->host.dirs[i].dirty.bytes;
     bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image);
+    bytes[MEMORY_CLIENT_METRICS] = telemetry_pending_bytes(s); /* The link adds its list. */
     bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;
 }

@@ -58,6 +58,15 @@
     X(GROUP_STATE, GAUGE, "group_state", "group,state", "", "Always 1.")                           \
     X(GROUP_OMITTED, GAUGE, "group_series_omitted", "", "",                                        \
       "Pairs of a group and a topic beyond metrics.groups.max.")                                   \
+    X(CLIENT_INFO, GAUGE, "client_info",                                                           \
+      "client_instance_id,client_id,software_name,software_version,address,principal", "",         \
+      "1 for each client whose metrics this broker serves.")                                       \
+    X(CLIENT_SERIES, GAUGE, "client_series", "", "",                                               \
+      "Series of clients, at most metrics.client.series.max.")                                     \
+    X(CLIENT_SERIES_DROPPED, COUNTER, "client_series_dropped_total", "", "",                       \
+      "Values in pushes that exceeded a limit, or repeated a series.")                             \
+    X(CLIENT_PUSHES_DROPPED, COUNTER, "client_pushes_dropped_total", "", "",                       \
+      "Pushes of client metrics that were invalid, or came faster than they were decoded.")        \
     X(DUPLICATES, COUNTER, "duplicate_batches_total", "", "duplicate_batches",                     \
       "Batches of idempotent producers seen again.")                                               \
     X(PRODUCERS, GAUGE, "producers", "", "", "Producer states in memory, in all replicas here.")   \

@@ -1,12 +1,14 @@
 #include "broker/metrics/report.h"
 
+#include "broker/telemetry/clients.h"
 #include "proto/kafka/kafka_apis.h"
 
 #define KEPT_MAX_BYTES (32u * 1024)
 
 /* clang-format off */
 #define WRITERS(X) \
-    X(samples) X(listed) X(apis) X(errors) X(topics) X(topic_names) X(deleted) X(seconds)
+    X(samples) X(listed) X(apis) X(errors) X(topics) X(topic_names) X(deleted) X(seconds) \
+    X(pushes)
 /* clang-format on */
 
 uint32_t metrics_api_rows(void)
@@ -82,8 +84,16 @@ static void clear_writer(struct writer *w)
     writer_reset(w);
 }
 
+static void release_clients(struct metrics_report *r)
+{
+    client_pushes_clear(&r->pushes);
+    client_list_unref(r->clients);
+    r->clients = NULL;
+}
+
 void metrics_report_clear(struct metrics_report *r)
 {
+    release_clients(r);
 #define X(name) clear_writer(&r->name);
     WRITERS(X)
 #undef X
@@ -91,6 +101,7 @@ void metrics_report_clear(struct metrics_report *r)
 
 void metrics_report_close(struct metrics_report *r)
 {
+    release_clients(r);
 #define X(name) writer_close(&r->name);
     WRITERS(X)
 #undef X

@@ -80,8 +80,9 @@ struct shard_gauges {
 struct metrics_report {
     /* To the shard. */
     bool is_scraped;
-    struct writer samples; /* struct activity_entry */
-    struct writer listed;  /* Names of topics, each with a zero byte. */
+    struct writer samples;       /* struct activity_entry */
+    struct writer listed;        /* Names of topics, each with a zero byte. */
+    struct client_list *clients; /* The link's (telemetry/clients.h). One reference, or NULL. */
     /* To the link: what has changed since the last report. */
     uint64_t now_ms;
     uint64_t image_index;
@@ -91,6 +92,8 @@ struct metrics_report {
     struct writer topic_names;
     struct writer deleted; /* The names in `listed` that the shard's metadata do not have. */
     struct writer seconds; /* struct activity_second */
+    struct writer pushes;  /* struct client_values *, with a reference each. */
+    uint64_t dropped_push_count;
     struct shard_gauges gauges;
 };
 

@@ -46,6 +46,7 @@ void totals_close(struct metrics_totals *t)
     free_scrapes(t);
     writer_close(&t->errors);
     topic_series_close(&t->topics);
+    client_list_unref(t->clients);
     free(t);
 }
 
@@ -58,6 +59,7 @@ struct metrics_report *totals_begin_report(struct metrics_totals *t, uint32_t sh
     metrics_report_clear(&s->report);
     s->report.is_scraped = s->is_scraped;
     s->is_scraped = false;
+    s->report.clients = client_list_ref(t->clients);
     write_slice(&s->report.samples, writer_slice(&s->samples));
     writer_reset(&s->samples);
     if (shard == CHECKING_SHARD && (t->topics.needs_check || t->checked_index != s->image_index)) {
@@ -128,6 +130,10 @@ void totals_end_report(struct metrics_totals *t, uint32_t shard, uint64_t now_ms
         error_metrics_add(&t->errors, ITEMS(&r->errors, struct error_metrics)[i]);
     add_topics(t, r, now_ms);
     add_seconds(t, r, wall_ms - (int64_t)now_ms);
+    t->dropped_push_count += r->dropped_push_count;
+    t->dropped_series_count +=
+        client_list_update(&t->clients, ITEMS(&r->pushes, struct client_values *),
+                           ITEM_COUNT(&r->pushes, void *), t->client_limits, now_ms);
 
     struct shard_gauges old = s->gauges;
     s->gauges = r->gauges;

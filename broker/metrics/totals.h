@@ -6,6 +6,7 @@
 #include "broker/metrics/activity.h"
 #include "broker/metrics/report.h"
 #include "broker/metrics/topics.h"
+#include "broker/telemetry/clients.h"
 
 struct shard_totals {
     struct metrics_report report; /* The shard's, while it has the probe. */
@@ -30,6 +31,10 @@ struct metrics_totals {
     struct topic_series_table topics;
     uint64_t checked_index; /* The metadata in which the topics were last looked up. */
     struct activity_merger activity;
+    struct client_list *clients;
+    struct series_limits client_limits;
+    uint64_t dropped_series_count; /* Of clients. */
+    uint64_t dropped_push_count;
     struct scrape_cache scrapes[2]; /* Without and with names. */
     uint32_t shard_count;
     struct shard_totals shards[];

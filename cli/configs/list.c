@@ -5,7 +5,9 @@
 
 #include "cli/base/table.h"
 #include "cli/configs/commands.h"
+#include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/cluster/list_config_resources.h"
 
 #define VALUE_WIDTH_MAX 44 /* A longer value shifts only its own line. */
 
@@ -49,18 +51,19 @@ static int width_of(const json_t *rows, const char *column, int width, int width
     return width;
 }
 
-static void print_rows(const json_t *rows, bool has_topics)
+/* `title` is that of the column of names; NULL: there is none. */
+static void print_rows(const json_t *rows, const char *title)
 {
-    int name_width = has_topics ? width_of(rows, "name", 5, INT32_MAX) + 2 : 0;
+    int name_width = title != NULL ? width_of(rows, "name", (int)strlen(title), INT32_MAX) + 2 : 0;
     int key_width = width_of(rows, "key", 3, INT32_MAX);
     int value_width = width_of(rows, "text", 5, VALUE_WIDTH_MAX);
-    printf("%-*s%-*s  %-*s  SOURCE\n", name_width, has_topics ? "TOPIC" : "", key_width, "KEY",
+    printf("%-*s%-*s  %-*s  SOURCE\n", name_width, title != NULL ? title : "", key_width, "KEY",
            value_width, "VALUE");
     size_t i = 0;
     const json_t *row = NULL;
     json_array_foreach(rows, i, row)
     {
-        table_row("", "%-*s%-*s  %-*s  %s", name_width, has_topics ? text_in(row, "name") : "",
+        table_row("", "%-*s%-*s  %-*s  %s", name_width, title != NULL ? text_in(row, "name") : "",
                   key_width, text_in(row, "key"), value_width, text_in(row, "text"),
                   text_in(row, "source"));
     }
@@ -118,6 +121,34 @@ static int list_topics(struct target *t, const struct configs_options *o, json_t
     return status;
 }
 
+/* Version 0 lists only subscriptions. */
+static int list_subscriptions(struct target *t, const struct configs_options *o, json_t *rows)
+{
+    struct list_config_resources_request q = {0};
+    struct list_config_resources_response a;
+    int rc = wire_call(t->wire, KAFKA_API_LIST_CONFIG_RESOURCES, 0, &q, &a);
+    if (rc != 0) return target_fail_call(t, rc);
+    if (a.error_code != KAFKA_NONE)
+        return target_fail(t, a.error_code, kafka_error_text(a.error_code));
+
+    const struct list_config_resources_response_resource *all = a.config_resources.items;
+    struct strings names = {0};
+    for (int32_t i = 0; i < a.config_resources.count; i++) {
+        char *name = format_text("%.*s", SLICE_TEXT(all[i].resource_name));
+        strings_add(&names, name);
+        free(name);
+    }
+    json_t *results = json_object();
+    rc = names.count > 0 ? settings_read(t->wire, t->type, &names, NULL, results) : 0;
+    for (size_t i = 0; i < names.count; i++) {
+        const char *name = names.items[i];
+        add_rows(rows, t, name, settings_in(results, name), &(struct strings){0}, o->all);
+    }
+    json_decref(results);
+    strings_close(&names);
+    return rc == 0 ? EXIT_OK : target_fail_call(t, rc);
+}
+
 static int list_one(struct target *t, const struct configs_options *o, const struct strings *keys,
                     json_t *rows)
 {
@@ -139,19 +170,25 @@ int configs_list(struct target *t, const struct configs_options *o, const struct
             return usage_error("configs list: expected keys; `jackdaw configs set` takes values");
     }
     if (o->all && keys->count > 0) return usage_error("configs list: specify either keys or --all");
+    bool is_topic = t->kind == TARGET_TOPIC;
     if (t->name == NULL && t->where.controllers != NULL)
-        return usage_error("configs list: a controller does not list topics; name a topic, or use "
-                           "--bootstrap-server");
+        return usage_error("configs list: a controller does not list %s; name %s, or use "
+                           "--bootstrap-server",
+                           t->label, is_topic ? "a topic" : "a subscription");
     if (target_connect(t) != EXIT_OK) return EXIT_FAILED;
 
     json_t *rows = json_array();
-    int status = t->name == NULL ? list_topics(t, o, rows) : list_one(t, o, keys, rows);
+    int status = t->name != NULL ? list_one(t, o, keys, rows)
+                 : is_topic      ? list_topics(t, o, rows)
+                                 : list_subscriptions(t, o, rows);
     sort_rows(rows);
     bool has_rows = json_array_size(rows) > 0;
     if (o->json && (has_rows || status == EXIT_OK))
         json_print(rows);
     else if (has_rows)
-        print_rows(rows, t->name == NULL);
+        print_rows(rows, t->name != NULL ? NULL : is_topic ? "TOPIC" : "SUBSCRIPTION");
+    else if (status == EXIT_OK && t->name == NULL && !is_topic)
+        puts("There are no subscriptions to client metrics.");
     else if (status == EXIT_OK)
         table_printf("%s: no setting differs from its default; --all shows them\n", t->label);
     json_decref(rows);

@@ -174,7 +174,8 @@ json_t *losses_estimate(const struct target *t, const json_t *before, const json
     if (t->kind == TARGET_TOPIC &&
         setting_value(json_object_get(after, TOPIC_KEYS[BY_TIME])) == NULL)
         return json_pack("[o]", new_row(t->name, false, false));
-    if (t->kind == TARGET_GROUP || t->kind == TARGET_LOGGER || !may_delete(t, before, after))
+    if (t->kind == TARGET_GROUP || t->kind == TARGET_LOGGER || t->kind == TARGET_SUBSCRIPTION ||
+        !may_delete(t, before, after))
         return json_array();
 
     json_t *rows = NULL;

@@ -9,7 +9,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/describe_cluster.h"
 
-#define KINDS_TEXT "topic NAME, broker ID, cluster, group NAME or logger ID"
+#define KINDS_TEXT "topic NAME, broker ID, cluster, group NAME, logger ID or client-metrics NAME"
 #define NEW_TOPIC_MS 1000 /* A broker may not know a topic that was just created. */
 #define RETRY_BACKOFF_US 50000
 #define GLANCE_MS 1000
@@ -27,6 +27,8 @@ static const struct {
     [TARGET_GROUP] = {"group", "groups", CONFIG_RESOURCE_GROUP, CONFIG_SOURCE_GROUP},
     [TARGET_LOGGER] = {"logger", "loggers", CONFIG_RESOURCE_BROKER_LOGGER,
                        CONFIG_SOURCE_DYNAMIC_BROKER_LOGGER},
+    [TARGET_SUBSCRIPTION] = {"client-metrics", "client-metrics", CONFIG_RESOURCE_CLIENT_METRICS,
+                             CONFIG_SOURCE_CLIENT_METRICS},
 };
 #define KIND_COUNT (sizeof KINDS / sizeof KINDS[0])
 
@@ -71,11 +73,12 @@ int target_parse(struct target *t, const struct strings *operands, bool needs_na
     t->type = KINDS[i].type;
     t->own = KINDS[i].own;
 
-    bool is_all = t->kind == TARGET_TOPIC && operands->count == 1 && !needs_name;
+    bool may_be_all = t->kind == TARGET_TOPIC || t->kind == TARGET_SUBSCRIPTION;
+    bool is_all = may_be_all && operands->count == 1 && !needs_name;
     *used = is_all || t->kind == TARGET_CLUSTER ? 1 : 2;
     if (*used == 2) return parse_name(t, operands->count > 1 ? operands->items[1] : NULL);
     t->name = is_all ? NULL : copy_text("");
-    t->label = copy_text(is_all ? "topics" : "cluster");
+    t->label = copy_text(KINDS[i].plural);
     return EXIT_OK;
 }
 

@@ -1,12 +1,20 @@
-/* target.h -- what `configs` acts on: a topic, broker, group, logger or the cluster, and the node
- * that answers for it. Functions that return an exit status have printed their error. */
+/* target.h -- what `configs` acts on: a topic, broker, group, logger, subscription or the cluster,
+ * and the node that answers for it. Functions that return an exit status have printed their error.
+ */
 #ifndef CLI_CONFIGS_TARGET_H
 #define CLI_CONFIGS_TARGET_H
 
 #include "cli/client/where.h"
 #include "cli/configs/settings.h"
 
-enum target_kind { TARGET_TOPIC, TARGET_BROKER, TARGET_CLUSTER, TARGET_GROUP, TARGET_LOGGER };
+enum target_kind {
+    TARGET_TOPIC,
+    TARGET_BROKER,
+    TARGET_CLUSTER,
+    TARGET_GROUP,
+    TARGET_LOGGER,
+    TARGET_SUBSCRIPTION, /* To client metrics. */
+};
 
 struct target {
     struct where where;
@@ -16,7 +24,7 @@ struct target {
     const char *kind_name;
     int8_t type;            /* Of the resource. */
     enum config_source own; /* The source of the values that are set on it. */
-    char *name;             /* "": the cluster. NULL: all topics. */
+    char *name;             /* "": the cluster. NULL: all topics, or all subscriptions. */
     char *label;            /* "topic orders" */
 
     char *address;      /* The bootstrap servers, or the active controller. */

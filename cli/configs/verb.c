@@ -4,7 +4,8 @@
 #include "cli/configs/commands.h"
 #include "cli/verbs.h"
 
-#define OPERANDS 0, SIZE_MAX, "topic NAME, broker ID, cluster, group NAME or logger ID"
+#define OPERANDS \
+    0, SIZE_MAX, "topic NAME, broker ID, cluster, group NAME, logger ID or client-metrics NAME"
 
 static const struct subcommand {
     struct subcommand_row row;
@@ -17,7 +18,8 @@ static const struct subcommand {
 
 static const char summary[] =
     "Shows and changes settings. TARGET is one of: topic NAME, broker ID, cluster (the defaults\n"
-    "of all brokers and topics), group NAME, logger ID (the log levels of a node).\n"
+    "of all brokers and topics), group NAME, logger ID (the log levels of a node),\n"
+    "client-metrics NAME (a subscription to the metrics of clients).\n"
     "Times and sizes may have units: 7d, 1h30m, 500MB, 1GiB. A change that deletes records\n"
     "prints how many. Secrets are never printed.\n\n"
     "  list TARGET [KEY...]     show the values that differ from the defaults, and their sources\n"
@@ -65,6 +67,7 @@ int verb_configs(int argc, char **argv)
         ROWS(rows),
         .example = "jackdaw configs list topic orders\n"
                    "  jackdaw configs set topic orders retention.ms=1d --dry-run\n"
+                   "  jackdaw configs set client-metrics all 'metrics=*' interval.ms=30s\n"
                    "  jackdaw configs delete cluster log.retention.bytes",
         .statuses = "0 success, 1 rejected, no such object or no response, 2 usage error",
     };

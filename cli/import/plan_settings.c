@@ -6,6 +6,7 @@
 #include "cli/import/plan.h"
 #include "common/base/check.h"
 #include "proto/config/server_keys.h"
+#include "proto/config/subscription_configs.h"
 #include "proto/config/topic_configs.h"
 
 /* NULL: Jackdaw does not store this key in its metadata. */
@@ -16,6 +17,7 @@ static const struct config_key *key_of(const struct kafka_config *c)
     switch (c->type) {
     case CONFIG_RESOURCE_TOPIC: return topic_config_find(key);
     case CONFIG_RESOURCE_GROUP: return group_config_find(key);
+    case META_CONFIG_CLIENT_METRICS: return subscription_config_find(key);
     case CONFIG_RESOURCE_BROKER:
         if (c->name[0] == '\0') found = cluster_config_find(key);
         return found == NULL ? broker_config_find(key) : found;
@@ -28,6 +30,7 @@ static const char *owner_of(const struct kafka_config *c)
     switch (c->type) {
     case CONFIG_RESOURCE_TOPIC: return "topic ";
     case CONFIG_RESOURCE_GROUP: return "group ";
+    case META_CONFIG_CLIENT_METRICS: return "client metrics subscription ";
     case CONFIG_RESOURCE_BROKER: return c->name[0] == '\0' ? "the cluster" : "broker ";
     default: return "resource ";
     }

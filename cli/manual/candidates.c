@@ -11,7 +11,8 @@
 #include "cli/manual/names.h"
 
 #define TIME_MAX_S 2
-#define TARGETS "topic NAME | broker ID | cluster | group NAME | logger ID" /* Of `configs`. */
+/* Of `configs`. */
+#define TARGETS "topic NAME | broker ID | cluster | group NAME | logger ID | client-metrics NAME"
 #define LITERAL "abcdefghijklmnopqrstuvwxyz0123456789_-|"
 
 /* The command line. args_inspect() passes no argument to its callback. */

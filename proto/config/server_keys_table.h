@@ -420,6 +420,8 @@ X("metadata.max.idle.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, 
 X("metadata.max.retention.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_METADATA)
 X("metadata.max.retention.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, SEE_METADATA)
 X("metric.reporters", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, SEE_METRICS)
+X("metrics.client.series.max", NUMBER, SUPPORTED, BROKER, "10000", 0, 50000,
+  "series in /metrics that clients have pushed; 0 turns client metrics off")
 X("metrics.groups.max", NUMBER, SUPPORTED, BROKER, "1000", 0, 10000,
   "pairs of a group and a topic that have their own series in /metrics")
 X("metrics.num.samples", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_METRICS)
@@ -746,8 +748,8 @@ X("ssl.truststore.location", TEXT, SECURITY, BOTH, NULL, 0, 0,
   "PKCS12 or PEM file with trusted certificates; default: the system's")
 X("ssl.truststore.password", SECRET, SECURITY, BOTH, NULL, 0, 0, "password of the trust store")
 X("ssl.truststore.type", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_CONTENT)
-X("telemetry.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  "client metrics are not collected")
+X("telemetry.max.bytes", NUMBER, SUPPORTED, BROKER, "1048576", 1, INT32_MAX,
+  "the largest push of client metrics, before and after decompression")
 X("transaction.abort.timed.out.transaction.cleanup.interval.ms", NUMBER, NO_EFFECT, BOTH,
   NULL, 1, INT32_MAX, ON_TIME)
 X("transaction.max.timeout.ms", NUMBER, SUPPORTED, BROKER, "900000", 1, INT32_MAX,

@@ -48,13 +48,19 @@ const char *subscription_value(const struct meta_image *image, const char *name,
     return set != NULL ? set : row->default_value;
 }
 
+bool subscription_is_set(const struct meta_image *image, const char *name,
+                         enum subscription_key key)
+{
+    return subscription_value(image, name, key) != subscription_config_at(key)->default_value;
+}
+
 bool subscription_begins_at(const struct meta_image *image, const struct meta_config *config)
 {
     if (config->type != META_CONFIG_CLIENT_METRICS) return false;
 
-    for (uint32_t i = 0; i < SUBSCRIPTION_KEY_COUNT; i++) {
-        if (meta_config_find(image, config->type, config->name, keys[i].name) != NULL)
-            return strcmp(config->key, keys[i].name) == 0;
+    for (enum subscription_key key = 0; key < SUBSCRIPTION_KEY_COUNT; key++) {
+        if (subscription_is_set(image, config->name, key))
+            return strcmp(config->key, keys[key].name) == 0;
     }
     return false;
 }

@@ -35,6 +35,9 @@ const struct config_key *subscription_config_find(struct slice name); /* NULL: n
 const char *subscription_value(const struct meta_image *image, const char *name,
                                enum subscription_key key);
 
+bool subscription_is_set(const struct meta_image *image, const char *name,
+                         enum subscription_key key);
+
 /* Returns true for exactly one configuration of each subscription. */
 bool subscription_begins_at(const struct meta_image *image, const struct meta_config *config);
 

@@ -68,7 +68,7 @@ static bool resembles_escape(const uint8_t *at, size_t left)
 
 /* The format has escapes for three characters only. Prometheus refuses a whole scrape for one
  * invalid byte, so that becomes U+FFFD with its number, which keeps different values apart. */
-static void write_escaped(struct writer *to, struct slice value)
+void metric_write_escaped(struct writer *to, struct slice value)
 {
     size_t plain_from = 0;
     for (size_t i = 0; i < value.size;) {
@@ -134,7 +134,7 @@ static void begin_series(struct metric_out *o, const char *suffix, const struct 
         write_u8(o->to, separator);
         write_slice(o->to, next_name(&names));
         WRITE_TEXTS(o->to, "=\"");
-        write_escaped(o->to, *labels++);
+        metric_write_escaped(o->to, *labels++);
         write_u8(o->to, '"');
     }
     if (bucket_us != 0) {

@@ -62,6 +62,9 @@ void metric_end(struct metric_out *o);
 void metric_put_named(struct metric_out *o, const char *label, uint64_t value);
 void metric_put_numbered(struct metric_out *o, int64_t label, uint64_t value);
 
+/* Writes the value of a label, without its quotes. */
+void metric_write_escaped(struct writer *to, struct slice value);
+
 /* Writes one Markdown table row per metric. */
 void metric_table_describe(struct writer *to, const struct metric_table *table);
 

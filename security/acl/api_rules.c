@@ -355,6 +355,7 @@ static const struct acl_api APIS[] = {
     API(DESCRIBE_BALANCE) = {CLUSTER_DESCRIBE},
     API(DESCRIBE_NODE) = {CLUSTER_DESCRIBE},
     API(DESCRIBE_ACTIVITY) = {CLUSTER_DESCRIBE},
+    API(DESCRIBE_CLIENT_METRICS) = {CLUSTER_DESCRIBE},
     API(ADD_RAFT_VOTER) = {CLUSTER_ALTER},
     API(REMOVE_RAFT_VOTER) = {CLUSTER_ALTER},
     API(UPDATE_FEATURES) = {CLUSTER_ALTER},
@@ -379,6 +380,10 @@ static const struct acl_api APIS[] = {
     /* The handler accepts only the token's owner and renewers. */
     API(RENEW_DELEGATION_TOKEN) = {OPEN},
     API(EXPIRE_DELEGATION_TOKEN) = {OPEN},
+
+    /* Every client may push its own metrics. */
+    API(GET_TELEMETRY) = {OPEN},
+    API(PUSH_TELEMETRY) = {OPEN},
 
     /* These precede or perform an authentication. */
     API(API_VERSIONS) = {OPEN},

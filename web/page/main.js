@@ -2,7 +2,7 @@
 
 const SESSION_EVERY_MS = 250;
 const SECTIONS = [["", "Overview", "brokers"], ["topics", "Topics", "partitions"], ["groups", "Groups"],
-  ["transactions", "Transactions"], ["disks", "Disks"], ["balance", "Balance"], ["users", "Security", "acls", "quotas"],
+  ["transactions", "Transactions"], ["clients", "Clients", "client-metrics"], ["disks", "Disks"], ["balance", "Balance"], ["users", "Security", "acls", "quotas"],
   ["settings", "Settings"], ["events", "Events"]];
 const THEMES = ["auto", "light", "dark"];
 const LOGO = "M22.5 8.6l-4.3-1.5a4.7 4.7 0 00-8.9 1.3L1.5 19.5l6.8-2.3 2.9-.2-.7 4h1.5l.8-4.2a6.7 6.7 0 "
@@ -64,6 +64,8 @@ function currentView() {
     partitions: partitionsView,
     groups: () => (name == null ? groupsView() : groupView(name)),
     transactions: transactionsView,
+    clients: () => (name ? clientView(name) : clientsView()),
+    "client-metrics": () => (name ? clientMetricView(name) : clientsView()),
     disks: disksView,
     balance: balanceView,
     users: () => (name ? userView(name) : usersView()),

@@ -1,0 +1,1 @@
+telemetry_sources = files('clients.c', 'subscriptions.c', 'telemetry.c', 'values.c')
