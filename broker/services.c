@@ -1,9 +1,12 @@
 #include "broker/services.h"
 
 #include "broker/api/coordinated.h"
+#include "broker/api/share/sessions.h"
+#include "broker/api/share/stages.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
 #include "broker/lag/lag.h"
+#include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/transactions/coordinator.h"
 
@@ -19,6 +22,10 @@ struct service {
     void (*on_topic_deleted)(struct shard *s, struct uuid topic_id);
     void (*on_topic_restored)(struct shard *s, const char *topic);
     void (*on_probe)(struct shard *s, const struct metrics_report *report);
+    /* For a service with requests of its own. `serve` is its part of services_run(). */
+    bool (*serve)(struct shard *s, uint64_t *next_ms);
+    bool (*on_post)(struct shard *s, struct post *post);
+    void (*on_moved)(struct shard *s, struct partition *p);
     /* A service with an internal topic (coordinator/README.md) has all of the following. Its
      * coordinators then get their requests, their jobs and the changes of their partitions. */
     struct coordinators *(*coordinators)(struct shard *s);
@@ -122,6 +129,30 @@ static uint64_t run_share_states(struct shard *s)
     return share_states_turn(s->share_states);
 }
 
+/* ---- Share-partitions and share sessions ---- */
+
+static void open_shares(struct shard *s)
+{
+    s->share_leaders = share_leaders_open(&s->host, &s->calls, &s->partitions);
+}
+
+static void close_shares(struct shard *s)
+{
+    share_leaders_close(s->share_leaders);
+    s->share_leaders = NULL;
+    share_sessions_close(s);
+}
+
+static void on_shares_image(struct shard *s)
+{
+    share_leaders_on_image(s->share_leaders);
+}
+
+static void on_shares_moved(struct shard *s, struct partition *p)
+{
+    share_leaders_on_moved(s->share_leaders, p);
+}
+
 /* ---- Groups ---- */
 
 static void open_groups(struct shard *s)
@@ -207,6 +238,14 @@ static const struct service SERVICES[] = {
         .post_kind = POST_SHARE_STATE,
     },
     {
+        .open = open_shares,
+        .close = close_shares,
+        .on_image = on_shares_image,
+        .serve = stages_run,
+        .on_post = stages_on_post,
+        .on_moved = on_shares_moved,
+    },
+    {
         .open = open_groups,
         .close = close_groups,
         .on_topics_changed = on_groups_topics_changed,
@@ -281,6 +320,7 @@ void services_on_moved(struct shard *s, struct partition *p)
 {
     for (size_t i = SERVICE_COUNT; i-- > 0;) {
         if (SERVICES[i].coordinators != NULL) coordinators_on_moved(SERVICES[i].coordinators(s), p);
+        if (SERVICES[i].on_moved != NULL) SERVICES[i].on_moved(s, p);
     }
 }
 
@@ -303,6 +343,7 @@ bool services_on_job(struct job *job)
 bool services_on_post(struct shard *s, struct post *post)
 {
     for (size_t i = SERVICE_COUNT; i-- > 0;) {
+        if (SERVICES[i].on_post != NULL && SERVICES[i].on_post(s, post)) return true;
         if (SERVICES[i].coordinators == NULL || SERVICES[i].post_kind != post->link.kind) continue;
         struct coordinator_request *req = (struct coordinator_request *)(void *)post;
         struct coordinators *cs = SERVICES[i].coordinators(s);
@@ -340,6 +381,9 @@ bool services_run(struct shard *s, uint64_t *next_ms)
     for (size_t i = SERVICE_COUNT; i-- > 0;) {
         if (SERVICES[i].coordinators != NULL)
             any |= coordinated_send_finished(s, SERVICES[i].coordinators(s));
+        uint64_t due_ms = ENV_NEVER;
+        if (SERVICES[i].serve != NULL) any |= SERVICES[i].serve(s, &due_ms);
+        *next_ms = earlier(*next_ms, due_ms);
     }
     return any;
 }

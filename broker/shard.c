@@ -6,6 +6,7 @@
 
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
+#include "broker/api/share/sessions.h"
 #include "broker/image.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/cleaner.h"
@@ -43,6 +44,7 @@
 #include "broker/replication/fetcher.h"
 #include "broker/replication/throttles.h"
 #include "broker/services.h"
+#include "broker/share/leader/leaders.h"
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
 #include "broker/telemetry/telemetry.h"
@@ -192,7 +194,7 @@ static void on_probe(struct shard *s, struct post_probe *post)
         trim_on_count(s, s->metrics->gauges.memory_bytes);
     post->report->gauges.memory_bytes[MEMORY_FETCH_SESSIONS] =
         s->session_count * sizeof(struct fetch_session) +
-        s->session_part_count * sizeof(struct fetch_part);
+        s->session_part_count * sizeof(struct fetch_part) + share_sessions_bytes(s);
     post->numbers = s->numbers;
     give_back_session(s);
     env_give_back(s->env, &post->post);
@@ -630,6 +632,7 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
 {
     if (!TAILQ_EMPTY(&s->ready)) return env_now_ms(s->env); /* A connection has a backlog. */
     if (s->host.notices.count > 0) return env_now_ms(s->env);
+    if (share_leaders_must_run(s->share_leaders)) return env_now_ms(s->env);
 
     uint64_t next_ms = earlier(fetchers_ms, timers_deadline(&s->deadlines));
     bool may_delay_tick = is_quiet(s) && s->host.tick_count <= TICK_AT_LEAST;

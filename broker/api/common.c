@@ -33,30 +33,36 @@ bool broker_endpoint(struct shard *s, const struct request *r, const struct meta
     return true;
 }
 
+void leader_endpoint_add(struct shard *s, const struct request *r, int32_t id,
+                         struct array *endpoints)
+{
+    const struct meta_broker *broker = meta_broker_find(&s->image, id);
+    if (broker == NULL) return;
+    struct node_endpoint *items = endpoints->items;
+    for (int32_t i = 0; i < endpoints->count; i++) {
+        if (items[i].node_id == id) return;
+    }
+    if (items == NULL) items = arena_take(&s->scratch, HASH_COUNT(s->image.brokers), sizeof *items);
+    if (items == NULL) return;
+
+    endpoints->items = items;
+    struct node_endpoint *e = &items[endpoints->count];
+    if (!broker_endpoint(s, r, broker, &e->host, &e->port)) return;
+    e->node_id = id;
+    e->rack = broker->rack[0] != '\0' ? slice_of_text(broker->rack) : (struct slice){0};
+    endpoints->count++;
+}
+
 struct array leader_endpoints(struct shard *s, const struct request *r)
 {
-    struct array none = {0};
-    struct node_endpoint *items = NULL;
-    int32_t count = 0;
-    uint32_t capacity = HASH_COUNT(s->image.brokers);
+    struct array endpoints = {0};
     for (uint32_t i = 0; i < r->group_count; i++) {
         const struct op_group *g = r->groups[i];
         for (uint32_t j = 0; j < g->count; j++) {
-            int32_t id = g->ops[j].error != 0 ? g->ops[j].leader_id : META_NOBODY;
-            const struct meta_broker *broker = meta_broker_find(&s->image, id);
-            bool is_new = broker != NULL;
-            for (int32_t k = 0; k < count && is_new; k++) is_new = items[k].node_id != id;
-            if (!is_new) continue;
-            if (items == NULL) items = arena_take(&s->scratch, capacity, sizeof *items);
-            if (items == NULL || (uint32_t)count == capacity) return none;
-            struct node_endpoint *e = &items[count];
-            if (!broker_endpoint(s, r, broker, &e->host, &e->port)) continue;
-            e->node_id = id;
-            e->rack = broker->rack[0] != '\0' ? slice_of_text(broker->rack) : (struct slice){0};
-            count++;
+            if (g->ops[j].error != 0) leader_endpoint_add(s, r, g->ops[j].leader_id, &endpoints);
         }
     }
-    return (struct array){.items = items, .count = count};
+    return endpoints;
 }
 
 struct slice topic_name(const struct shard *s, struct uuid topic_id)

@@ -27,6 +27,10 @@ bool broker_endpoint(struct shard *s, const struct request *r, const struct meta
 /* Returns the endpoints of the leaders that the response names, each once (KIP-951). */
 struct array leader_endpoints(struct shard *s, const struct request *r);
 
+/* Adds one to such an array, which is zeroed at first. */
+void leader_endpoint_add(struct shard *s, const struct request *r, int32_t id,
+                         struct array *endpoints);
+
 /* Registered and not fenced. */
 bool is_serving(const struct shard *s, int32_t broker_id);
 

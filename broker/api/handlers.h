@@ -65,6 +65,8 @@
     X(DELETE_GROUPS, group)                                          \
     X(CONSUMER_GROUP_HEARTBEAT, group)                               \
     X(CONSUMER_GROUP_DESCRIBE, group)                                \
+    X(SHARE_FETCH, share_fetch)                   /* share/ */       \
+    X(SHARE_ACKNOWLEDGE, share_acknowledge)                          \
     X(SASL_HANDSHAKE, sasl_handshake)             /* sasl.c */     \
     X(SASL_AUTHENTICATE, sasl_authenticate)                          \
     X(DESCRIBE_ACLS, describe_acls)               /* acls.c */       \

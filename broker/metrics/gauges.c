@@ -1,6 +1,7 @@
 #include "broker/metrics/gauges.h"
 
 #include "broker/metrics/record.h"
+#include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/telemetry/telemetry.h"
 #include "proto/metrics/metrics_process.h"
@@ -127,6 +128,7 @@ static uint64_t count_coordinators(const struct shard *s, uint64_t *bytes)
         for (; e != NULL; e = e->hh.next, visited++) bytes[MEMORY_GROUPS] += group_bytes(e);
     }
     bytes[MEMORY_GROUPS] += share_states_bytes(s->share_states);
+    bytes[MEMORY_GROUPS] += share_leaders_bytes(s->share_leaders);
     for (const struct coordinator *c = s->transactions.base.table; c != NULL; c = c->hh.next) {
         const struct txn_coordinator *t = (const void *)c;
         bytes[MEMORY_TRANSACTIONS] += HASH_COUNT(t->entries) * sizeof(struct txn_entry);
@@ -170,7 +172,7 @@ void gauges_update(struct shard *s)
     struct env_counters counters;
     env_counters(s->env, &counters);
     bytes[MEMORY_INCOMPLETE] = counters.incomplete_bytes;
-    bytes[MEMORY_BUFFERS] = counters.cached_bytes;
+    bytes[MEMORY_BUFFERS] = counters.cached_bytes + share_leaders_batch_bytes(s->share_leaders);
     bytes[MEMORY_RESPONSES] = shard_response_bytes(s) + s->out.capacity;
     bytes[MEMORY_DIRTY_PAGES] = 0;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)

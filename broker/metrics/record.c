@@ -53,6 +53,7 @@ static enum request_phase deferred_phase(int16_t api_key)
     case KAFKA_API_END_TXN:
     case KAFKA_API_OFFSET_COMMIT:
     case KAFKA_API_OFFSET_DELETE:
+    case KAFKA_API_SHARE_ACKNOWLEDGE:
     case KAFKA_API_TXN_OFFSET_COMMIT:
     case KAFKA_API_WRITE_TXN_MARKERS: return PHASE_REPLICATION;
     default: return PHASE_WAIT;
@@ -128,6 +129,15 @@ void metrics_on_response(struct shard *s, const struct request *r)
     api->is_changed = true;
 }
 
+void metrics_on_consumed(struct shard *s, const struct uuid *topic_id, uint64_t record_count,
+                         uint64_t size_bytes)
+{
+    uint64_t *counts = traffic_of(&s->host.traffic, topic_id);
+    counts[TRAFFIC_RECORDS_OUT] += record_count;
+    counts[TRAFFIC_BYTES_OUT] += size_bytes;
+    s->metrics->second.bytes_out += size_bytes;
+}
+
 void metrics_on_fetched(struct shard *s, const struct op *op)
 {
     const struct journal_range *range = &op->fetch.range;
@@ -137,11 +147,8 @@ void metrics_on_fetched(struct shard *s, const struct op *op)
     }
     if (op->fetch.is_from_follower) s->numbers.follower_read_bytes += range->size;
     int64_t first = op->fetch.offset > range->first_offset ? op->fetch.offset : range->first_offset;
-    uint64_t *counts = traffic_of(&s->host.traffic, &op->topic_id);
-    if (range->end_offset > first)
-        counts[TRAFFIC_RECORDS_OUT] += (uint64_t)(range->end_offset - first);
-    counts[TRAFFIC_BYTES_OUT] += range->size;
-    s->metrics->second.bytes_out += range->size;
+    uint64_t count = range->end_offset > first ? (uint64_t)(range->end_offset - first) : 0;
+    metrics_on_consumed(s, &op->topic_id, count, range->size);
 }
 
 /* ---- Errors ---- */

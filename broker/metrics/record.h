@@ -54,5 +54,7 @@ void metrics_on_answer_body(struct shard *s, const struct request *r, struct sli
 
 /* The op of a fetch has records that will be sent. */
 void metrics_on_fetched(struct shard *s, const struct op *op);
+void metrics_on_consumed(struct shard *s, const struct uuid *topic_id, uint64_t record_count,
+                         uint64_t size_bytes);
 
 #endif

@@ -439,8 +439,23 @@ void request_answer_body(struct shard *s, struct request *r, struct slice body)
     end_response(s, r, body_at, 0, NULL);
 }
 
-/* Builds alternating pieces of memory and files. Takes over the file reference of each splice. */
-static void build_pieces(struct request *r, struct buf *bytes, const struct splices *splices)
+/* Takes over the file reference of a struct journal_range. */
+static struct env_piece piece_of_range(const void *cookie)
+{
+    const struct journal_range *range = cookie;
+    return (struct env_piece){.file = range->file, .at = range->at, .size = range->size};
+}
+
+static struct env_piece piece_of_piece(const void *cookie)
+{
+    const struct env_piece *piece = cookie;
+    (void)buf_ref(piece->buf);
+    return *piece;
+}
+
+/* Builds alternating pieces of the encoded response and of its splices. */
+static void build_pieces(struct request *r, struct buf *bytes, const struct splices *splices,
+                         struct env_piece (*piece_of)(const void *cookie))
 {
     size_t count = 2 * (size_t)splices->count + 1;
     r->pieces = count == 1 ? &r->one_piece : zeroed(count * sizeof *r->pieces);
@@ -453,15 +468,13 @@ static void build_pieces(struct request *r, struct buf *bytes, const struct spli
         }
         at = end;
         if (i == splices->count) break;
-        const struct journal_range *range = splices->items[i].cookie;
-        r->pieces[r->piece_count++] =
-            (struct env_piece){.file = range->file, .at = range->at, .size = range->size};
+        r->pieces[r->piece_count++] = piece_of(splices->items[i].cookie);
     }
     buf_unref(bytes);
 }
 
-void request_answer_spliced(struct shard *s, struct request *r, const void *message,
-                            uint32_t splices_max)
+static void answer_spliced(struct shard *s, struct request *r, const void *message,
+                           uint32_t splices_max, struct env_piece (*piece_of)(const void *cookie))
 {
     struct splices splices = {.count_max = splices_max};
     splices.items = arena_take(&s->scratch, splices_max, sizeof *splices.items);
@@ -477,8 +490,21 @@ void request_answer_spliced(struct shard *s, struct request *r, const void *mess
         fail_response(s, r, rc);
         return;
     }
-    build_pieces(r, buf_of(writer_slice(&s->out)), &splices);
+    build_pieces(r, buf_of(writer_slice(&s->out)), &splices, piece_of);
     finish(s, r);
+}
+
+void request_answer_spliced(struct shard *s, struct request *r, const void *message,
+                            uint32_t splices_max)
+{
+    answer_spliced(s, r, message, splices_max, piece_of_range);
+}
+
+void request_answer_pieces(struct shard *s, struct request *r, const void *message,
+                           uint32_t splices_max)
+{
+    metrics_on_answer(s, r, message);
+    answer_spliced(s, r, message, splices_max, piece_of_piece);
 }
 
 void request_answer_nothing(struct shard *s, struct request *r, bool went_wrong)
@@ -596,6 +622,7 @@ static bool has_small_response(int16_t api_key)
     case KAFKA_API_FIND_COORDINATOR:
     case KAFKA_API_HEARTBEAT:
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT:
+    case KAFKA_API_SHARE_ACKNOWLEDGE:
     case KAFKA_API_OFFSET_COMMIT:
     case KAFKA_API_INIT_PRODUCER_ID:
     case KAFKA_API_ADD_PARTITIONS_TO_TXN:

@@ -95,6 +95,10 @@ void request_answer(struct shard *s, struct request *r, const void *message);
 void request_answer_spliced(struct shard *s, struct request *r, const void *message,
                             uint32_t splices_max);
 
+/* The same with records in memory: each cookie is a struct env_piece, which stays the caller's. */
+void request_answer_pieces(struct shard *s, struct request *r, const void *message,
+                           uint32_t splices_max);
+
 /* The same with a response body that is already encoded. */
 void request_answer_body(struct shard *s, struct request *r, struct slice body);
 

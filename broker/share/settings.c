@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/text/text.h"
+#include "proto/config/duration.h"
 #include "proto/config/key_names.h"
 
 #define RETRY_BACKOFF_MAX_MS 300000
@@ -57,6 +58,8 @@ void share_settings_of(const struct broker_options *o, const struct meta_image *
         .dead_letter_copies_record = is(&s, DEAD_LETTER_COPY, "true"),
     };
     if (is(&s, "share.auto.offset.reset", "earliest")) out->reset = SHARE_RESET_EARLIEST;
+    struct slice reset = slice_of_text(text_of(&s, "share.auto.offset.reset", ""));
+    if (reset_duration_parse(reset, &out->reset_duration_ms)) out->reset = SHARE_RESET_BY_DURATION;
     if (meta_feature_level(image, META_FEATURE_SHARE) >= META_SHARE_LEVEL) {
         (void)snprintf(out->dead_letter_topic, sizeof out->dead_letter_topic, "%s",
                        text_of(&s, DEAD_LETTER_TOPIC, ""));

@@ -3,11 +3,12 @@
 
 #include "common/base/check.h"
 #include "common/text/text.h"
+#include "proto/config/duration.h"
+#include "proto/config/key_names.h"
 #include "proto/config/topic_configs.h"
 
 #define NO_SHARE "share groups are not supported yet"
 #define NO_STREAMS "streams groups are not supported yet"
-#define BY_DURATION "by_duration:P"
 
 /* clang-format off */
 /*    name, type, default, min, max, valid values, synonym, scale, has effect, text */
@@ -46,6 +47,10 @@ static const struct config_key keys[] = {
      "time that a share consumer has to acknowledge a record, within the broker's limits"},
     {"share.renew.acknowledge.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL, NULL, 1, true,
      "whether share consumers may renew the locks of their records"},
+    {SHARE_RETRY_BACKOFF_MAX, CONFIG_INT, "300000", 0, INT32_MAX, NULL, NULL, 1, true,
+     "upper limit of share.retry.backoff.ms and its doublings"},
+    {SHARE_RETRY_BACKOFF, CONFIG_INT, "0", 0, INT32_MAX, NULL, NULL, 1, true,
+     "time before a record's second delivery; it doubles with each further one; 0: no delay"},
     {"share.session.timeout.ms", CONFIG_INT, "45000", 1, INT32_MAX, NULL,
      "group.share.session.timeout.ms", 1, true,
      "session timeout for members of a share group, within the broker's limits"},
@@ -133,9 +138,8 @@ const struct group_limit_keys *group_limit_keys_at(uint32_t index)
 
 static int check_reset(const struct config_key *key, struct slice value, char why[CONFIG_WHY_SIZE])
 {
-    struct slice prefix = slice_of_text(BY_DURATION);
-    bool is_duration =
-        value.size > prefix.size && memcmp(value.data, prefix.data, prefix.size) == 0;
+    int64_t duration_ms;
+    bool is_duration = reset_duration_parse(value, &duration_ms);
     if (is_duration || slice_equal(value, slice_of_text("earliest")) ||
         slice_equal(value, slice_of_text("latest")))
         return 0;

@@ -209,6 +209,9 @@ static bool is_cluster_config(const struct acl_request *q, const struct acl_reso
 #define CLUSTER_ALTER    RULES({DO(FAILS_REQUEST, ALTER, CLUSTER), NEEDS("Alter")})
 #define CLUSTER_DESCRIBE RULES({DO(FAILS_REQUEST, DESCRIBE, CLUSTER), NEEDS("Describe")})
 #define SHARE_STATE      RULES({DO(FAILS_REQUEST, CLUSTER_ACTION, CLUSTER), STANDARD})
+#define SHARE_CONSUMER                                                      \
+    RULES({DO(FAILS_REQUEST, READ, GROUP)}, {DO(FAILS_ENTRY, READ, TOPIC)}), \
+    .reports_unknown_ids = true
 #define GROUP_MEMBER     RULES({DO(FAILS_REQUEST, READ, GROUP)})
 #define CONFIGS_ALTER                                                                      \
     RULES({DO(FAILS_ENTRY, ALTER_CONFIGS, CONFIG), .when_resource = is_cluster_config},    \
@@ -300,6 +303,10 @@ static const struct acl_api APIS[] = {
         {DO(HIDES_RESULT, DESCRIBE, GROUP)},
         {DO(HIDES_RESULT, DESCRIBE, TOPIC)})},
     API(DELETE_GROUPS) = {RULES({DO(FAILS_ENTRY, DELETE, GROUP)})},
+
+    /* Share consumers. */
+    API(SHARE_FETCH) = {SHARE_CONSUMER},
+    API(SHARE_ACKNOWLEDGE) = {SHARE_CONSUMER},
 
     /* The share coordinator. */
     API(SHARE_INITIALIZE) = {SHARE_STATE},

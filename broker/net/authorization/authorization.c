@@ -36,6 +36,12 @@ static bool is_forbidden_token_request(const struct request *r)
            r->conn->origin != RPC_ORIGIN_AUTHENTICATED;
 }
 
+static bool checks_itself(int16_t key)
+{
+    return key == KAFKA_API_PRODUCE || key == KAFKA_API_FETCH || key == KAFKA_API_SHARE_FETCH ||
+           key == KAFKA_API_SHARE_ACKNOWLEDGE;
+}
+
 /* A change has happened when its response is due, so a denial would be false then. */
 static bool only_reads(int16_t key)
 {
@@ -309,7 +315,7 @@ bool authorization_handle(struct shard *s, struct request *r, const struct kafka
         return true;
     }
     bool is_exempt = r->access->sender->client.is_super && !may_change_cluster(s, key);
-    if (key == KAFKA_API_PRODUCE || key == KAFKA_API_FETCH || is_exempt) return handler(s, r, body);
+    if (checks_itself(key) || is_exempt) return handler(s, r, body);
     return check_and_handle(s, r, body, handler);
 }
 

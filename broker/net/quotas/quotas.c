@@ -73,6 +73,11 @@ const struct quota_counters *quotas_counters(const struct shard *s)
 
 /* ---- The limits of a connection. ---- */
 
+static bool is_fetch(int16_t api_key)
+{
+    return api_key == KAFKA_API_FETCH || api_key == KAFKA_API_SHARE_FETCH;
+}
+
 static bool is_exempt(const struct conn *c, const struct kafka_api *api)
 {
     return c->replica_id >= 0 || c->principal == NULL || api->key == KAFKA_API_REPLICA_HELLO ||
@@ -237,7 +242,7 @@ bool quotas_on_frame(struct shard *s, struct conn *c, struct buf *frame)
 
     bool is_admitted = admit(s, cq, REQUEST, frame);
     if (api_key == KAFKA_API_PRODUCE) is_admitted = admit(s, cq, PRODUCE, frame);
-    if (api_key == KAFKA_API_FETCH) is_admitted = admit(s, cq, FETCH, frame);
+    if (is_fetch(api_key)) is_admitted = admit(s, cq, FETCH, frame);
     if (!is_admitted) {
         s->quotas->counters.connections_closed++;
         buf_unref(frame);
@@ -301,7 +306,7 @@ uint64_t quotas_fetch_max_bytes(struct shard *s, const struct request *r, uint64
     const struct request *other;
     TAILQ_FOREACH(other, &r->conn->requests, link)
     {
-        halvings += other != r && other->api->key == KAFKA_API_FETCH && !other->is_done;
+        halvings += other != r && is_fetch(other->api->key) && !other->is_done;
     }
     uint64_t bytes = limit->rate.per_1000_s / (1000 * 1000 / FETCH_MS);
     bytes = halvings < 64 ? bytes >> halvings : 0;
@@ -335,7 +340,7 @@ void quotas_on_response(struct shard *s, struct request *r)
     struct conn_quota *cq = quota_of_frame(s, r->conn, r->frame, &api_key);
     if (cq == NULL) return;
 
-    if (api_key == KAFKA_API_FETCH) {
+    if (is_fetch(api_key)) {
         uint64_t size = 0;
         for (uint32_t i = 0; i < r->piece_count; i++) size += r->pieces[i].size;
         throttle(s, cq, FETCH, charge(s, &cq->usages[FETCH], size));

@@ -13,30 +13,30 @@
     F(T, I64,  last_offset,       0, ANY, 0) \
     P(T, I8,   acknowledge_types, 0, ANY)
 
-#define SHARE_REQUEST_PARTITION(T, F, A, P, S, N)          \
-    F(T, I32,  partition,               0, ANY, 0)         \
+#define SHARE_REQUEST_PARTITION(T, F, A, P, S, N)             \
+    F(T, I32,  partition,               0, ANY, 0, ENTRY_KEY) \
     A(T, share_ack_batch, acknowledgement_batches, 0, ANY)
 
-#define SHARE_REQUEST_TOPIC(T, F, A, P, S, N)         \
-    F(T, UUID, topic_id,   0, ANY, 0)                 \
-    A(T, share_request_partition, partitions, 0, ANY)
+#define SHARE_REQUEST_TOPIC(T, F, A, P, S, N)                  \
+    F(T, UUID, topic_id,   0, ANY, 0, RESOURCE(TOPIC))         \
+    A(T, share_request_partition, partitions, 0, ANY, ENTRIES)
 
 #define SHARE_FETCH_FORGOTTEN(T, F, A, P, S, N) \
     F(T, UUID, topic_id,   0, ANY, 0)           \
     P(T, I32,  partitions, 0, ANY)
 
-#define SHARE_FETCH_REQUEST(T, F, A, P, S, N)                  \
-    F(T, NSTR, group_id,              0, ANY, NIL)             \
-    F(T, NSTR, member_id,             0, ANY, 0)               \
-    F(T, I32,  share_session_epoch,   0, ANY, 0)               \
-    F(T, I32,  max_wait_ms,           0, ANY, 0)               \
-    F(T, I32,  min_bytes,             0, ANY, 0)               \
-    F(T, I32,  max_bytes,             0, ANY, INT32_MAX)       \
-    F(T, I32,  max_records,           1, ANY, 0)               \
-    F(T, I32,  batch_size,            1, ANY, 0)               \
-    F(T, I8,   share_acquire_mode,    2, ANY, 0, IGNORABLE)    \
-    F(T, BOOL, is_renew_ack,          2, ANY, 0)               \
-    A(T, share_request_topic, topics, 0, ANY)                  \
+#define SHARE_FETCH_REQUEST(T, F, A, P, S, N)                       \
+    F(T, NSTR, group_id,              0, ANY, NIL, RESOURCE(GROUP)) \
+    F(T, NSTR, member_id,             0, ANY, 0)                    \
+    F(T, I32,  share_session_epoch,   0, ANY, 0)                    \
+    F(T, I32,  max_wait_ms,           0, ANY, 0)                    \
+    F(T, I32,  min_bytes,             0, ANY, 0)                    \
+    F(T, I32,  max_bytes,             0, ANY, INT32_MAX)            \
+    F(T, I32,  max_records,           1, ANY, 0)                    \
+    F(T, I32,  batch_size,            1, ANY, 0)                    \
+    F(T, I8,   share_acquire_mode,    2, ANY, 0, IGNORABLE)         \
+    F(T, BOOL, is_renew_ack,          2, ANY, 0)                    \
+    A(T, share_request_topic, topics, 0, ANY, ENTRIES)              \
     A(T, share_fetch_forgotten, forgotten_topics_data, 0, ANY)
 
 #define SHARE_ACQUIRED(T, F, A, P, S, N)  \
@@ -44,51 +44,51 @@
     F(T, I64,  last_offset,    0, ANY, 0) \
     F(T, I16,  delivery_count, 0, ANY, 0)
 
-#define SHARE_FETCH_RESPONSE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition,                 0, ANY, 0)     \
-    F(T, I16,  error_code,                0, ANY, 0)     \
-    F(T, NSTR, error_message,             0, ANY, NIL)   \
-    F(T, I16,  acknowledge_error_code,    0, ANY, 0)     \
-    F(T, NSTR, acknowledge_error_message, 0, ANY, NIL)   \
-    S(T, leader_id_and_epoch, current_leader, 0, ANY)    \
-    F(T, RECORDS, records,                   0, ANY, 0)  \
+#define SHARE_FETCH_RESPONSE_PARTITION(T, F, A, P, S, N)        \
+    F(T, I32,  partition,                 0, ANY, 0, ENTRY_KEY) \
+    F(T, I16,  error_code,                0, ANY, 0)            \
+    F(T, NSTR, error_message,             0, ANY, NIL)          \
+    F(T, I16,  acknowledge_error_code,    0, ANY, 0)            \
+    F(T, NSTR, acknowledge_error_message, 0, ANY, NIL)          \
+    S(T, leader_id_and_epoch, current_leader, 0, ANY)           \
+    F(T, RECORDS, records,                   0, ANY, 0)         \
     A(T, share_acquired, acquired_records, 0, ANY)
 
-#define SHARE_FETCH_RESPONSE_TOPIC(T, F, A, P, S, N)         \
-    F(T, UUID, topic_id,   0, ANY, 0)                        \
-    A(T, share_fetch_response_partition, partitions, 0, ANY)
+#define SHARE_FETCH_RESPONSE_TOPIC(T, F, A, P, S, N)                  \
+    F(T, UUID, topic_id,   0, ANY, 0, RESOURCE(TOPIC))                \
+    A(T, share_fetch_response_partition, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_FETCH_RESPONSE(T, F, A, P, S, N)           \
-    F(T, I32,  throttle_time_ms,            0, ANY, 0)   \
-    F(T, I16,  error_code,                  0, ANY, 0)   \
-    F(T, NSTR, error_message,               0, ANY, NIL) \
-    F(T, I32,  acquisition_lock_timeout_ms, 1, ANY, 0)   \
-    A(T, share_fetch_response_topic, responses, 0, ANY)  \
+#define SHARE_FETCH_RESPONSE(T, F, A, P, S, N)                   \
+    F(T, I32,  throttle_time_ms,            0, ANY, 0)           \
+    F(T, I16,  error_code,                  0, ANY, 0)           \
+    F(T, NSTR, error_message,               0, ANY, NIL)         \
+    F(T, I32,  acquisition_lock_timeout_ms, 1, ANY, 0)           \
+    A(T, share_fetch_response_topic, responses, 0, ANY, ENTRIES) \
     A(T, node_endpoint, node_endpoints, 0, ANY)
 
-#define SHARE_ACKNOWLEDGE_REQUEST(T, F, A, P, S, N) \
-    F(T, NSTR, group_id,            0, ANY, NIL)    \
-    F(T, NSTR, member_id,           0, ANY, 0)      \
-    F(T, I32,  share_session_epoch, 0, ANY, 0)      \
-    F(T, BOOL, is_renew_ack,        2, ANY, 0)      \
-    A(T, share_request_topic, topics, 0, ANY)
+#define SHARE_ACKNOWLEDGE_REQUEST(T, F, A, P, S, N)               \
+    F(T, NSTR, group_id,            0, ANY, NIL, RESOURCE(GROUP)) \
+    F(T, NSTR, member_id,           0, ANY, 0)                    \
+    F(T, I32,  share_session_epoch, 0, ANY, 0)                    \
+    F(T, BOOL, is_renew_ack,        2, ANY, 0)                    \
+    A(T, share_request_topic, topics, 0, ANY, ENTRIES)
 
 #define SHARE_ACKNOWLEDGE_RESPONSE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition,      0, ANY, 0)                      \
+    F(T, I32,  partition,      0, ANY, 0, ENTRY_KEY)           \
     F(T, I16,  error_code,     0, ANY, 0)                      \
     F(T, NSTR, error_message,  0, ANY, NIL)                    \
     S(T, leader_id_and_epoch, current_leader, 0, ANY)
 
-#define SHARE_ACKNOWLEDGE_RESPONSE_TOPIC(T, F, A, P, S, N)         \
-    F(T, UUID, topic_id,   0, ANY, 0)                              \
-    A(T, share_acknowledge_response_partition, partitions, 0, ANY)
+#define SHARE_ACKNOWLEDGE_RESPONSE_TOPIC(T, F, A, P, S, N)                  \
+    F(T, UUID, topic_id,   0, ANY, 0, RESOURCE(TOPIC))                      \
+    A(T, share_acknowledge_response_partition, partitions, 0, ANY, ENTRIES)
 
-#define SHARE_ACKNOWLEDGE_RESPONSE(T, F, A, P, S, N)              \
-    F(T, I32,  throttle_time_ms,            0, ANY, 0)            \
-    F(T, I16,  error_code,                  0, ANY, 0)            \
-    F(T, NSTR, error_message,               0, ANY, NIL)          \
-    F(T, I32,  acquisition_lock_timeout_ms, 2, ANY, 0, IGNORABLE) \
-    A(T, share_acknowledge_response_topic, responses, 0, ANY)     \
+#define SHARE_ACKNOWLEDGE_RESPONSE(T, F, A, P, S, N)                   \
+    F(T, I32,  throttle_time_ms,            0, ANY, 0)                 \
+    F(T, I16,  error_code,                  0, ANY, 0)                 \
+    F(T, NSTR, error_message,               0, ANY, NIL)               \
+    F(T, I32,  acquisition_lock_timeout_ms, 2, ANY, 0, IGNORABLE)      \
+    A(T, share_acknowledge_response_topic, responses, 0, ANY, ENTRIES) \
     A(T, node_endpoint, node_endpoints, 0, ANY)
 /* clang-format on */
 

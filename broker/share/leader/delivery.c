@@ -1,0 +1,226 @@
+#include "broker/share/leader/delivery.h"
+
+#include "broker/partition/steps/followers.h"
+#include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/waiters.h"
+#include "common/base/check.h"
+#include "proto/kafka/kafka_errors.h"
+
+#define FIRST_CHUNK_BYTES (512u * 1024)
+#define RETRY_CHUNK_BYTES (16u * 1024)
+#define READ_AHEAD_MAX_BYTES (32u << 20) /* Of a shard. */
+#define SKIPPED_MAX_BYTES (4u << 20)     /* At a time. */
+
+/* What a request may still get. */
+struct budget {
+    int64_t records;
+    uint64_t bytes;
+    bool has_records;
+    bool is_paused;
+};
+
+static void wake_owner(void *sp)
+{
+    share_partition_wake(sp);
+}
+
+static void on_log_changed(struct partition_watcher *watcher)
+{
+    struct share_partition *sp = TIMER_OWNER(watcher, struct share_partition, watcher);
+    if (!TAILQ_EMPTY(&sp->fetching)) share_partition_wake(sp);
+}
+
+void delivery_open(struct share_partition *sp)
+{
+    sp->watcher.on_change = on_log_changed;
+    waiters_add_watcher(sp->partition, &sp->watcher);
+    batch_reader_init(&sp->first_reader, sp->partition, FIRST_CHUNK_BYTES, wake_owner, sp);
+    batch_reader_init(&sp->retry_reader, sp->partition, RETRY_CHUNK_BYTES, wake_owner, sp);
+}
+
+void delivery_trim(struct share_partition *sp)
+{
+    batch_reader_trim(&sp->first_reader);
+    batch_reader_trim(&sp->retry_reader);
+    sp->host->read_bytes -= sp->read_bytes;
+    sp->read_bytes = 0;
+}
+
+void delivery_close(struct share_partition *sp)
+{
+    delivery_trim(sp);
+    waiters_remove_watcher(&sp->watcher);
+    batch_reader_close(&sp->first_reader);
+    batch_reader_close(&sp->retry_reader);
+}
+
+int64_t delivery_end(const struct share_partition *sp)
+{
+    const struct partition *p = sp->partition;
+    bool is_stable = sp->group->settings.reads_committed && p->state == PARTITION_READY;
+    return is_stable ? partition_last_stable(p) : p->replica.high_watermark;
+}
+
+bool delivery_is_ready(const struct share_partition *sp)
+{
+    const struct partition *p = sp->partition;
+    if (sp->phase != SHARE_LOADED || sp->fatal_error != KAFKA_NONE) return false;
+    if (sp->stored_version < sp->checked_version || p->state != PARTITION_READY) return false;
+    if (!partition_leads(p) || p->replica.leader_epoch != sp->leader_epoch) return false;
+
+    int64_t first = window_first_available(&sp->window, &sp->group->settings);
+    /* Without the lease, a new leader may have confirmed the acknowledgement of these records. */
+    return first >= 0 && first < delivery_end(sp) && partition_holds_lease(p);
+}
+
+/* ---- Reading ---- */
+
+/* Consecutive batches stay in the reader's buffer. Others are copied. */
+static void add_batch(struct share_op *op, const struct read_batch *batch, bool *is_copy)
+{
+    struct env_piece *piece = &op->records;
+    uint64_t at = (uint64_t)(batch->bytes.data - batch->buf->data);
+    uint64_t size = piece->size + batch->bytes.size;
+    if (piece->buf == NULL) {
+        *piece = (struct env_piece){.buf = buf_ref(batch->buf), .at = at};
+    } else if (piece->buf != batch->buf || piece->at + piece->size != at) {
+        if (!*is_copy || size > piece->buf->capacity) {
+            struct buf *copy = buf_new((uint32_t)(size + size / 2));
+            memcpy(copy->data, piece->buf->data + piece->at, piece->size);
+            buf_unref(piece->buf);
+            piece->buf = copy;
+            piece->at = 0;
+            *is_copy = true;
+        }
+        memcpy(piece->buf->data + piece->size, batch->bytes.data, batch->bytes.size);
+        piece->buf->size = (uint32_t)size;
+    }
+    piece->size = size;
+}
+
+static enum offer_kind kind_of(const struct share_partition *sp, const struct read_batch *batch)
+{
+    if (batch->header.record_count == 0) return OFFER_NOTHING;
+    if (batch->is_aborted && sp->group->settings.reads_committed) return OFFER_NOTHING;
+    return batch_is_control(&batch->header) ? OFFER_CONTROL : OFFER_RECORDS;
+}
+
+/* Returns false if the log cannot be read. */
+static bool offer_batches(struct share_partition *sp, struct share_op *op, struct acquisition *a,
+                          struct budget *budget)
+{
+    struct window *w = &sp->window;
+    int64_t end = delivery_end(sp), start = journal_start(sp->partition->journal), offset;
+    uint64_t skipped_bytes = 0;
+    bool is_copy = false;
+    while ((offset = window_next(w, a)) >= 0 && offset < end) {
+        struct batch_reader *reader = offset < w->end ? &sp->retry_reader : &sp->first_reader;
+        struct read_batch batch;
+        enum batch_read result = batch_reader_next(reader, offset, end, &batch);
+        if (result == BATCH_READ_END) (void)window_offer(w, a, end, end, OFFER_NOTHING);
+        if (result != BATCH_READ_OK) return result != BATCH_READ_FAILED;
+
+        enum offer_kind kind = kind_of(sp, &batch);
+        /* The first batch of a response is sent whatever its size. */
+        if (kind != OFFER_NOTHING && budget->has_records && batch.bytes.size > budget->bytes) break;
+        int64_t first = batch.header.base_offset > start ? batch.header.base_offset : start;
+        if (window_offer(w, a, first, batch_last_offset(&batch.header) + 1, kind)) {
+            add_batch(op, &batch, &is_copy);
+            budget->bytes -= batch.bytes.size < budget->bytes ? batch.bytes.size : budget->bytes;
+            budget->has_records = true;
+        } else if ((skipped_bytes += batch.bytes.size) > SKIPPED_MAX_BYTES) {
+            budget->is_paused = true;
+            break;
+        }
+    }
+    return true;
+}
+
+static uint64_t bytes_of(const struct batch_reader *r)
+{
+    return r->chunk.bytes != NULL ? r->chunk.bytes->capacity : 0;
+}
+
+static void count_read_ahead(struct share_partition *sp)
+{
+    struct share_leaders *ls = sp->host;
+    ls->read_bytes -= sp->read_bytes;
+    sp->read_bytes = bytes_of(&sp->first_reader) + bytes_of(&sp->retry_reader);
+    ls->read_bytes += sp->read_bytes;
+
+    uint64_t bytes_max = broker_shard_limit(ls->host->options, MEMORY_BUFFERS) / 2;
+    if (bytes_max > READ_AHEAD_MAX_BYTES) bytes_max = READ_AHEAD_MAX_BYTES;
+    bool is_used_up = sp->window.available_count == 0 && sp->window.end >= delivery_end(sp);
+    if (is_used_up || ls->read_bytes > bytes_max) delivery_trim(sp);
+}
+
+static void fill(struct share_partition *sp, struct share_op *op, struct budget *budget)
+{
+    CHECK(op->acquired.count == 0);
+
+    const struct share_order *order = op->work->order;
+    struct acquisition a = {.settings = &sp->group->settings,
+                            .member = &order->member,
+                            .now_ms = share_now_ms(sp->host),
+                            .records_max = budget->records,
+                            .batch_size = order->batch_size,
+                            .is_record_limit = order->is_record_limit};
+    window_begin(&sp->window, &a);
+    bool is_read = offer_batches(sp, op, &a, budget);
+    op->acquired = window_finish(&sp->window);
+    op->record_count = a.count;
+    if (!is_read && a.count == 0) op->error = KAFKA_KAFKA_STORAGE_ERROR;
+    budget->records -= a.count;
+    sp->partition->load.out.bytes += op->records.size;
+    count_read_ahead(sp);
+    /* For its timer and its write. It is not woken while it waits for the disk. */
+    if (budget->is_paused) {
+        timers_set(&sp->host->timers, &sp->timer, a.now_ms + 1);
+    } else if (a.count > 0 || sp->window.is_changed) {
+        share_partition_wake(sp);
+    }
+}
+
+/* ---- A request ---- */
+
+static bool has_min_bytes(struct share_work *work)
+{
+    struct share_order *order = work->order;
+    if (order->min_bytes <= 1) return true;
+
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < work->op_count; i++) {
+        const struct share_partition *sp = work->ops[i]->waits_at;
+        if (sp == NULL || !delivery_is_ready(sp)) continue;
+        int64_t first = window_first_available(&sp->window, &sp->group->settings);
+        bytes += journal_bytes_between(sp->partition->journal, first, delivery_end(sp));
+    }
+    uint64_t all_bytes = count_add(&order->ready_bytes, bytes - work->ready_bytes);
+    work->ready_bytes = bytes;
+    return all_bytes >= order->min_bytes;
+}
+
+enum delivery delivery_serve(struct share_leaders *ls, struct share_work *work, bool is_due)
+{
+    CHECK(work->kind == SHARE_WORK_FETCH);
+    CHECK(work->is_waiting);
+    if (!is_due && !has_min_bytes(work)) return DELIVERY_SHORT;
+
+    struct share_order *order = work->order;
+    struct budget budget = {.records = order->records_max, .bytes = order->max_bytes};
+    bool has_claim = false, has_error = false;
+    for (uint32_t i = 0; i < work->op_count && budget.records > 0 && budget.bytes > 0; i++) {
+        struct share_op *op = work->ops[i];
+        struct share_partition *sp = op->waits_at;
+        if (sp == NULL || op->error != KAFKA_NONE || !delivery_is_ready(sp)) continue;
+        if (!has_claim && count_add(&order->claims, 1) != 1) return DELIVERY_DONE;
+        has_claim = true;
+        CHECK(sp->host == ls);
+        fill(sp, op, &budget);
+        has_error |= op->error != KAFKA_NONE;
+    }
+    if (budget.has_records) return DELIVERY_DONE;
+
+    if (has_claim) (void)count_add(&order->claims, (uint64_t)-1);
+    return has_error ? DELIVERY_DONE : budget.is_paused ? DELIVERY_PAUSED : DELIVERY_NONE;
+}
