@@ -377,6 +377,7 @@ static bool on_outgoing_event(struct shard *s, const struct env_event *e)
 
 static void on_event(struct shard *s, const struct env_event *e)
 {
+    e = node_jobs_on_event(&s->node_auth.jobs, e);
     switch (e->kind) {
     case ENV_ACCEPTED: conn_on_accepted(s, e); return;
     case ENV_CONNECTED: (void)on_outgoing_event(s, e); return;
@@ -607,6 +608,7 @@ static void maybe_finish_stop(struct shard *s)
     if (s->stop_post == NULL || !checkpoint_is_idle(s)) return;
     if (s->posts_out > 0 || s->jobs_out > 0 || !TAILQ_EMPTY(&s->host.loans)) return;
     if (!LIST_EMPTY(&s->host.waiters.read_jobs)) return;
+    if (!node_jobs_finish(&s->node_auth.jobs)) return;
 
     struct partition *p, *next;
     for (p = s->partitions; p != NULL; p = p->hh.next) {

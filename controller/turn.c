@@ -267,7 +267,7 @@ static void maybe_stop(struct controller *c)
 {
     enum journal_state state = journal_state_of(c->journal);
     if (c->phase != PHASE_CLOSING || !LIST_EMPTY(&c->jobs)) return;
-    if (!clients_finish(c) || !balancer_is_idle(c)) return;
+    if (!node_jobs_finish(&c->auth.jobs) || !clients_finish(c) || !balancer_is_idle(c)) return;
     if (!ring_file_finish(&c->ring_file, c->env, &c->ring)) return;
     if (state != JOURNAL_STOPPED && state != JOURNAL_FAILED) return;
     if (!journal_is_idle(c->journal) || !audit_log_is_idle(&c->audit)) return;
@@ -493,8 +493,11 @@ static void on_closed(struct controller *c, struct controller_conn *conn, enum e
 
 static void on_connected(struct controller *c, struct controller_conn *conn)
 {
-    if (conn->kind == CONN_PROBE) periodic_on_probe_connected(c, conn);
-    if (conn->kind == CONN_VOTER_OUT)
+    if (conn->kind == CONN_PROBE)
+        periodic_on_probe_connected(c, conn);
+    else if (conn->kind == CONN_UNIDENTIFIED)
+        listeners_on_job(c, conn);
+    else if (conn->kind == CONN_VOTER_OUT)
         on_login_step(c, conn, rpc_login_on_connected(&c->auth, &conn->dial));
 }
 
@@ -573,10 +576,12 @@ static void on_event(struct controller *c, const struct env_event *e)
 {
     struct controller_conn *conn = NULL;
     bool is_up = c->phase == PHASE_UP || c->phase == PHASE_STOPPING;
+    e = node_jobs_on_event(&c->auth.jobs, e);
     if (e->kind == ENV_JOB_DONE) {
         on_job(c, e->job);
         return;
     }
+    if (e->kind == ENV_CONNECTED && c->phase == PHASE_CLOSING) maybe_stop(c);
     if (e->kind == ENV_STOP) on_stop(c);
     if (is_up && e->kind == ENV_ACCEPTED) listeners_on_accepted(c, e);
     if (e->kind == ENV_UNTRUSTED) listeners_on_untrusted(c, e);

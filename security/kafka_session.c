@@ -109,7 +109,7 @@ static enum sasl_state continue_login(struct kafka_session *c)
     if (c->sasl->state != SASL_CONTINUE) return c->sasl->state;
 
     int16_t version = kafka_session_version(c, KAFKA_API_SASL_AUTHENTICATE, 0, INT16_MAX);
-    struct sasl_authenticate_request q = {writer_slice(&c->sasl->output)};
+    struct sasl_authenticate_request q = {slice_or_empty(writer_slice(&c->sasl->output))};
     return ask(c, KAFKA_API_SASL_AUTHENTICATE, version >= 0 ? version : 0, &q);
 }
 

@@ -52,7 +52,8 @@ const char *security_protocol_name(enum security_protocol protocol)
 
 const char *security_mechanism_name(enum sasl_mechanism mechanism)
 {
-    static const char *const names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER"};
+    static const char *const names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER",
+                                        "GSSAPI"};
     CHECK(mechanism < SASL_MECHANISM_COUNT);
     return names[mechanism];
 }

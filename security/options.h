@@ -21,6 +21,7 @@ enum sasl_mechanism {
     SASL_SCRAM_SHA_256,
     SASL_SCRAM_SHA_512,
     SASL_OAUTHBEARER,
+    SASL_GSSAPI,
     SASL_MECHANISM_COUNT
 };
 
@@ -51,6 +52,7 @@ enum security_protocol {
     SECURITY_PROTOCOL_COUNT
 };
 
+struct kerberos;        /* security/kerberos/kerberos.h */
 struct principal_rules; /* security/config/principal_rules.h */
 
 struct listener_security {
@@ -64,6 +66,9 @@ struct listener_security {
     uint32_t plain_user_count;
     struct sasl_user *plain_users; /* user_NAME="password" of its JAAS entry. */
     struct sasl_user login;        /* username and password: this node as a client of others. */
+    struct kerberos *kerberos;     /* For GSSAPI, as server and as client; or NULL. */
+    struct principal_rules *kerberos_rules; /* sasl.kerberos.principal.to.local.rules */
+    bool admits_kerberos_nodes;             /* Other nodes may log in with GSSAPI. */
     struct oauth_options oauth;
     struct shared_keys
         *shared_keys;             /* contexts.h; NULL without OAUTHBEARER, and in the simulator. */
@@ -73,7 +78,7 @@ struct listener_security {
     /* Kafka can set connections.max.reauth.ms per mechanism. `reauthentication_ms` is the shortest
      * of these that is not 0. */
     uint32_t mechanism_reauthentication_ms[SASL_MECHANISM_COUNT];
-    enum sasl_mechanism login_mechanism; /* Of `login`, if that has a name. */
+    enum sasl_mechanism login_mechanism; /* GSSAPI, or that of `login`, if that has a name. */
     uint32_t connection_rate_max;        /* Its own max.connection.creation.rate; 0: no limit. */
     bool is_served;                      /* False: this process only connects to it. */
     const char *host;                    /* If it is served. "": all addresses. */

@@ -34,6 +34,9 @@ static const char *login_problem(const struct web *w, const struct exchange *x)
     bool is_refused = w->access == ACCESS_TLS && env_now_ms(w->env) < w->certificate_until_ms;
     if (has_certificate(x)) return NULL;
     if (w->access == ACCESS_CERTIFICATE || is_refused) return WEB_NO_CERTIFICATE;
+    if (w->access == ACCESS_SASL && w->options->is_broker && w->mechanisms == 1u << SASL_GSSAPI)
+        return "the brokers accept only Kerberos, and the page needs a password, a token or a "
+               "client certificate";
     if (w->access == ACCESS_SASL) return exchange_is_private(w, x) ? NULL : WEB_NOT_PRIVATE;
     if (w->broker_count == 0 && !w->options->is_broker &&
         security_authenticates(w->options->node->security->controller_listener))
@@ -77,6 +80,7 @@ static void write_state(struct web *w, struct exchange *x, const struct session 
     put_text(out, ",\"mechanisms\":[");
     const char *comma = "";
     for (enum sasl_mechanism m = 0; needs_login && m < SASL_MECHANISM_COUNT; m++) {
+        if (m == SASL_GSSAPI) continue; /* A browser cannot give the page a ticket. */
         if (w->mechanisms != 0 && (w->mechanisms >> m & 1) == 0) continue;
         put_format(out, "%s\"%s\"", comma, sasl_name_of(m));
         comma = ",";

@@ -33,7 +33,8 @@ static bool may_be_broker(const struct node_auth *auth, const struct listener_se
         return node_identity_allows(auth, l, c->principal, NODE_BROKER, id, why);
 
     (void)snprintf(why, NODE_WHY_SIZE,
-                   "%.500s has neither a certificate nor a password of the listener's JAAS entry",
+                   "%.500s has neither a certificate nor a password of the listener's JAAS entry; "
+                   "a node with Kerberos must be in node.principals",
                    c->principal != NULL ? c->principal : PRINCIPAL_ANONYMOUS);
     return false;
 }

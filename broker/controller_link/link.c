@@ -228,6 +228,7 @@ static void on_stop(struct link *l)
 
 static void on_event(struct link *l, const struct env_event *e)
 {
+    e = node_jobs_on_event(&l->auth.jobs, e);
     switch (e->kind) {
     case ENV_CONNECTED: on_connected(l, e); return;
     case ENV_FRAME: on_frame(l, e); return;
@@ -260,6 +261,7 @@ static void maybe_stop(struct link *l)
     }
     if (!l->end_was_sent) link_send_end(l);
     if (l->ends_out > 0 || l->offline_dirs_out > 0 || link_is_writing(l)) return;
+    if (!node_jobs_finish(&l->auth.jobs)) return;
     if (l->session != 0) env_close(l->env, l->session, true);
     if (l->stream != 0) env_close(l->env, l->stream, true);
     l->session = l->stream = 0;

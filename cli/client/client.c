@@ -8,9 +8,11 @@
 #include "cli/client/command_config.h"
 #include "cli/client/store_pem.h"
 #include "cli/client/where.h"
+#include "security/kerberos/kerberos.h"
 
 #define METADATA_TIMEOUT_MS 1000
 #define RETRY_BACKOFF_US 50000
+
 #define TOKEN_LIFETIME_MS 60000 /* librdkafka asks for the token again before this time. */
 #define SCRAM_FIXED_VERSION 0x02060100
 
@@ -38,7 +40,8 @@ static void on_error(rd_kafka_t *rk, int error, const char *reason, void *opaque
     } else if ((code == RD_KAFKA_RESP_ERR__AUTHENTICATION || code == RD_KAFKA_RESP_ERR__SSL) &&
                !has_logged_refusal) {
         has_logged_refusal = true;
-        fail("%s; retrying", reason);
+        bool lacks_plugin = strstr(reason, "No worthy mechs") != NULL;
+        fail("%s; %sretrying", reason, lacks_plugin ? "install libsasl2-modules-gssapi-mit; " : "");
     }
 }
 
@@ -129,8 +132,21 @@ static bool set_tls(rd_kafka_conf_t *conf, const struct command_config *c)
                t->verifies_host_name ? "https" : "none");
 }
 
+/* librdkafka uses the default tickets of the process. It would also run `kinit` in a shell. */
+static bool set_kerberos(rd_kafka_conf_t *conf, struct kerberos *kerberos)
+{
+    char why[KERBEROS_WHY_SIZE];
+    if (!kerberos_make_default(kerberos, why)) {
+        fail("%s", why);
+        return false;
+    }
+    return set(conf, "sasl.kerberos.service.name", kerberos_service(kerberos)) &&
+           set(conf, "sasl.kerberos.min.time.before.relogin", "0");
+}
+
 static bool set_sasl(rd_kafka_conf_t *conf, const struct command_config *c)
 {
+    if (c->kerberos != NULL && !set_kerberos(conf, c->kerberos)) return false;
     if (c->is_delegation_token) {
         fail("this command uses librdkafka, which cannot log in with a delegation token; use a "
              "password or a certificate");

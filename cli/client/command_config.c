@@ -11,6 +11,7 @@
 #include "proto/config/properties.h"
 #include "security/config/jaas.h"
 #include "security/config/providers.h"
+#include "security/kerberos/login_module.h"
 
 /* clang-format off */
 #define KEYS(X)                                                   \
@@ -38,6 +39,9 @@
     X(JAAS,                "sasl.jaas.config",                      NULL) \
     X(USERNAME,            "sasl.username",                         NULL) \
     X(PASSWORD,            "sasl.password",                         NULL) \
+    X(SERVICE,             "sasl.kerberos.service.name",            NULL) \
+    X(PRINCIPAL,           "sasl.kerberos.principal",               NULL) \
+    X(KEYTAB,              "sasl.kerberos.keytab",                  NULL) \
     X(TOKEN_URL,           "sasl.oauthbearer.token.endpoint.url",   NULL)
 
 #define X(name, key, alias) K_##name,
@@ -252,33 +256,65 @@ static int read_tls(const struct reading *r)
 /* ---- SASL. ---- */
 
 /* Like Kafka's tools, falls back to the section KafkaClient of the JAAS file in KAFKA_OPTS. */
-static int read_jaas(const struct reading *r)
+static int read_jaas(const struct reading *r, struct jaas *j, const struct jaas_entry **first,
+                     uint32_t *count)
 {
     const char *options = getenv("KAFKA_OPTS"), *value = value_of(r, K_JAAS);
-    const struct jaas_entry *entry = NULL;
-    struct jaas j = {0};
     struct slice file;
     char why[JAAS_WHY_SIZE];
-    uint32_t count = 0;
+    *first = NULL;
+    *count = 0;
     if (value != NULL) {
-        if (jaas_parse_value(value, &j, why) != 0)
+        if (jaas_parse_value(value, j, why) != 0)
             return fail("%s: sasl.jaas.config: %s", origin(), why);
-        entry = j.entries;
+        *first = j->entries;
+        *count = j->count;
     } else if (value_of(r, K_USERNAME) == NULL &&
                properties_find_option(options, slice_of_text("java.security.auth.login.config"),
                                       &file)) {
         const char *path = keep_and_free(copy_slice(file));
-        if (jaas_read_file(path, options, &j, why) != 0) return fail("%s: %s", path, why);
-        entry = jaas_section(&j, "KafkaClient", &count);
+        if (jaas_read_file(path, options, j, why) != 0) return fail("%s: %s", path, why);
+        *first = jaas_section(j, "KafkaClient", count);
     }
+    return EXIT_OK;
+}
+
+static int read_password(const struct reading *r, const struct jaas_entry *entry)
+{
     if (entry != NULL) {
         const char *token = jaas_option(entry, "tokenauth");
         config.username = keep(jaas_option(entry, "username"));
         config.password = keep(jaas_option(entry, "password"));
         config.is_delegation_token = token != NULL && strcasecmp(token, "true") == 0;
     }
-    jaas_close(&j);
-    return EXIT_OK;
+    const char **fields[] = {&config.username, &config.password};
+    for (size_t i = 0; i < 2; i++) {
+        enum key k = i == 0 ? K_USERNAME : K_PASSWORD;
+        bool has_lost = r->is_override[K_JAAS] && !r->is_override[k];
+        if (value_of(r, k) != NULL && !has_lost) *fields[i] = value_of(r, k);
+    }
+    if (config.username != NULL && config.password != NULL) return EXIT_OK;
+    return fail("%s: %s needs a user name and a password; set sasl.jaas.config, or "
+                "sasl.username and sasl.password",
+                origin(), security_mechanism_name(config.mechanism));
+}
+
+/* Without a keytab, it uses the tickets of `kinit`. `entry` may be NULL. */
+static int read_kerberos(const struct reading *r, const struct jaas_entry *entry)
+{
+    if (!kerberos_is_built()) return refuse(r, K_MECHANISM, KERBEROS_NOT_BUILT);
+
+    struct kerberos_settings s = {.service = value_of(r, K_SERVICE)};
+    const char *problem = entry != NULL ? login_module_read(entry, &s) : NULL;
+    if (problem != NULL) return fail("%s: the JAAS entry is refused: %s", origin(), problem);
+
+    if (value_of(r, K_PRINCIPAL) != NULL) s.principal = value_of(r, K_PRINCIPAL);
+    if (value_of(r, K_KEYTAB) != NULL) s.keytab = value_of(r, K_KEYTAB);
+    s.uses_keytab |= value_of(r, K_KEYTAB) != NULL;
+    char why[KERBEROS_WHY_SIZE];
+    kerberos_take_java_options(getenv("KAFKA_OPTS"));
+    config.kerberos = kerberos_open(&s, why);
+    return config.kerberos != NULL ? EXIT_OK : fail("%s: %s", origin(), why);
 }
 
 static int read_token_url(const struct reading *r)
@@ -296,31 +332,42 @@ static int read_token_url(const struct reading *r)
     return EXIT_OK;
 }
 
+static int refuse_mechanism(const struct reading *r)
+{
+    bool blames_protocol = value_of(r, K_MECHANISM) == NULL && r->is_override[K_PROTOCOL];
+    return refuse(
+        r, blames_protocol ? K_PROTOCOL : K_MECHANISM,
+        "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI");
+}
+
+static int read_login(const struct reading *r, const struct jaas_entry *first, uint32_t count)
+{
+    if (config.mechanism != SASL_GSSAPI) return read_password(r, first);
+
+    /* GSSAPI is the default of all clients. Without any of its settings, that is an oversight. */
+    const struct jaas_entry *entry = login_module_find(first, count);
+    bool is_meant = entry != NULL || value_of(r, K_MECHANISM) != NULL ||
+                    value_of(r, K_SERVICE) != NULL || value_of(r, K_KEYTAB) != NULL;
+    return is_meant ? read_kerberos(r, entry) : refuse_mechanism(r);
+}
+
 static int read_sasl(const struct reading *r)
 {
     const char *name = value_of(r, K_MECHANISM);
-    enum sasl_mechanism m = 0;
-    while (m < SASL_MECHANISM_COUNT &&
-           (name == NULL || strcasecmp(name, security_mechanism_name(m)) != 0))
+    enum sasl_mechanism m = name != NULL ? 0 : SASL_GSSAPI;
+    while (name != NULL && m < SASL_MECHANISM_COUNT &&
+           strcasecmp(name, security_mechanism_name(m)) != 0)
         m++;
-    if (m == SASL_MECHANISM_COUNT)
-        return refuse(r, name == NULL && r->is_override[K_PROTOCOL] ? K_PROTOCOL : K_MECHANISM,
-                      "set sasl.mechanism to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; "
-                      "Kerberos (GSSAPI) is not supported");
+    if (m == SASL_MECHANISM_COUNT) return refuse_mechanism(r);
     config.mechanism = m;
     if (m == SASL_OAUTHBEARER) return read_token_url(r);
 
-    int status = read_jaas(r);
-    const char **fields[] = {&config.username, &config.password};
-    for (size_t i = 0; i < 2; i++) {
-        enum key k = i == 0 ? K_USERNAME : K_PASSWORD;
-        bool has_lost = r->is_override[K_JAAS] && !r->is_override[k];
-        if (value_of(r, k) != NULL && !has_lost) *fields[i] = value_of(r, k);
-    }
-    if (status == EXIT_OK && (config.username == NULL || config.password == NULL))
-        status = fail("%s: %s needs a user name and a password; set sasl.jaas.config, or "
-                      "sasl.username and sasl.password",
-                      origin(), security_mechanism_name(m));
+    struct jaas j = {0};
+    const struct jaas_entry *first;
+    uint32_t count;
+    int status = read_jaas(r, &j, &first, &count);
+    if (status == EXIT_OK) status = read_login(r, first, count);
+    jaas_close(&j);
     return status;
 }
 
@@ -373,7 +420,7 @@ bool command_config_is_path(const char *key)
 {
     enum key k = key_of(key);
     return k == K_TRUST_FILE || k == K_STORE_FILE || k == K_KEY_FILE || k == K_CHAIN_FILE ||
-           k == K_CRL_FILE;
+           k == K_CRL_FILE || k == K_KEYTAB;
 }
 
 const struct command_config *command_config(void)
@@ -385,6 +432,7 @@ void command_config_close(void)
 {
     set_denied_user(NULL);
     tls_close(config.context);
+    kerberos_close(config.kerberos);
     config = (struct command_config){0};
     for (size_t i = 0; i < texts.count; i++) crypto_wipe(texts.items[i], strlen(texts.items[i]));
     strings_close(&texts);

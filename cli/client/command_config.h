@@ -24,7 +24,8 @@ struct command_config {
     const char *username;
     const char *password;
     bool is_delegation_token;
-    const char *token_path; /* OAUTHBEARER */
+    const char *token_path;    /* OAUTHBEARER */
+    struct kerberos *kerberos; /* GSSAPI */
     /* A message, if -X asks for something that only librdkafka can do. */
     const char *unsupported;
 };

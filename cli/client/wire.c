@@ -17,6 +17,7 @@
 
 #define ARENA_SIZE (32u << 20)
 #define FRAME_SIZE_MAX (64u << 20)
+#define HOST_SIZE 256
 #define HANDSHAKE_MS 500u
 #define LOGIN_MS 5000u /* A broker delays its response to a wrong password. */
 
@@ -162,6 +163,9 @@ static int refuse_opening(const struct wire *w)
     if (k->error != KAFKA_NONE && k->step.api->key == KAFKA_API_SASL_HANDSHAKE)
         return refuse(format_text("the listener does not use SASL; set security.protocol=%s in %s",
                                   w->tls != NULL ? "SSL" : "PLAINTEXT", origin(w)));
+    if (c->mechanism == SASL_GSSAPI)
+        return refuse(format_text("the Kerberos login failed: %s%s", cause,
+                                  k->error != KAFKA_NONE ? "; the node's log has the cause" : ""));
     if (c->mechanism == SASL_OAUTHBEARER)
         return refuse(
             format_text("the login failed: %s; check the token in %s", cause, c->token_path));
@@ -170,8 +174,29 @@ static int refuse_opening(const struct wire *w)
                     c->username, cause, origin(w)));
 }
 
-static int begin_login(const struct command_config *c, struct sasl_client *sasl)
+static void host_of(const char *server, char host[HOST_SIZE])
 {
+    const char *port = NULL;
+    bool is_valid = tcp_split_address(server, host, HOST_SIZE, &port);
+    CHECK(is_valid); /* tcp_dial() has accepted it. */
+}
+
+static int begin_kerberos(const struct command_config *c, const char *server,
+                          struct sasl_client *sasl)
+{
+    char host[HOST_SIZE];
+    host_of(server, host);
+    struct sasl_login login = {
+        .mechanism = SASL_GSSAPI, .name = slice_of_text(host), .kerberos = c->kerberos};
+    (void)sasl_client_begin(sasl, &login, (const uint8_t[SASL_RANDOM_SIZE]){0});
+    if (sasl_client_work(sasl) == SASL_CONTINUE) return 0;
+    return refuse(format_text("the Kerberos login failed: %s", sasl->cause));
+}
+
+static int begin_login(const struct command_config *c, const char *server, struct sasl_client *sasl)
+{
+    if (c->mechanism == SASL_GSSAPI) return begin_kerberos(c, server, sasl);
+
     char error[TLS_ERROR_MAX], *token = NULL;
     if (c->mechanism == SASL_OAUTHBEARER && (token = command_config_token(error)) == NULL)
         return wire_refuse(error);
@@ -209,10 +234,8 @@ static int open_client(struct wire *w, struct sasl_client *sasl, bool *has_respo
 
 static int start_tls(struct wire *w, const char *server, uint32_t timeout_ms)
 {
-    char host[256], error[TLS_ERROR_MAX];
-    const char *port = NULL;
-    bool is_valid = tcp_split_address(server, host, sizeof host, &port);
-    CHECK(is_valid); /* tcp_dial() has accepted it. */
+    char host[HOST_SIZE], error[TLS_ERROR_MAX];
+    host_of(server, host);
     int rc = tls_client_open(w->config->context, w->fd - 1, host, (int)timeout_ms, &w->tls, error);
     return after_tls(w, rc, error);
 }
@@ -229,7 +252,7 @@ static int dial(struct wire *w, uint32_t connect_ms, bool *has_responded)
     w->fd = fd + 1;
     struct sasl_client sasl = {0};
     int rc = w->config->has_tls ? start_tls(w, server, connect_ms) : 0;
-    if (rc == 0 && w->config->has_sasl) rc = begin_login(w->config, &sasl);
+    if (rc == 0 && w->config->has_sasl) rc = begin_login(w->config, server, &sasl);
     if (rc == 0) rc = open_client(w, &sasl, has_responded);
     if (rc == 0 && w->config->has_sasl) cache = sasl.cache;
     sasl_client_close(&sasl);

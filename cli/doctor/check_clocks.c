@@ -67,8 +67,8 @@ void check_clocks(struct report *r, const json_t *facts)
         long long skew_ms = clocks[i].offset_ms - reference->offset_ms;
         report_finding(r, DOCTOR_CLOCK, clocks[i].name,
                        say(r,
-                           "its clock is %s %s that of %s; timestamps, retention, certificates "
-                           "and tokens depend on the clocks",
+                           "its clock is %s %s that of %s; timestamps, retention, certificates, "
+                           "tokens and tickets depend on the clocks",
                            say_duration(r, llabs(skew_ms)), skew_ms > 0 ? "ahead of" : "behind",
                            reference->name),
                        "Synchronize the clocks of both hosts with NTP: timedatectl set-ntp true");

@@ -48,6 +48,23 @@ static const char *say_settings(struct report *r, const json_t *facts, const cha
                          : say(r, "Pass --command-config FILE with %s.", settings);
 }
 
+static const char *kerberos_solution(const char *detail)
+{
+    if (strstr(detail, "not found in Kerberos database") != NULL &&
+        strstr(detail, "no ticket for") != NULL)
+        return "Create the principal SERVICE/HOST for this host name in the KDC, or correct "
+               "sasl.kerberos.service.name of the client or advertised.listeners of the broker.";
+    if (strstr(detail, "Cannot contact any KDC") != NULL ||
+        strstr(detail, "Cannot find KDC") != NULL)
+        return "Start the KDC, or correct the realm in krb5.conf of the client.";
+    if (strstr(detail, "log has the cause") != NULL)
+        return "Look for \"authentication of\" in the node's log. Usual causes are an outdated "
+               "keytab, a "
+               "wrong service name or clock, and sasl.kerberos.principal.to.local.rules.";
+    return "Get a ticket with kinit, or correct keyTab and principal in sasl.jaas.config of the "
+           "client.";
+}
+
 static const char *tls_solution(const char *detail)
 {
     if (strstr(detail, "not valid for the host") != NULL)
@@ -86,6 +103,8 @@ static void report_problem(struct report *r, const json_t *facts, const json_t *
     } else if (has_problem(probe, "login") && strstr(detail, "does not use SASL") != NULL) {
         report_finding(r, DOCTOR_SECURITY_PROTOCOL, object, detail,
                        say_settings(r, facts, "a security.protocol without SASL"));
+    } else if (has_problem(probe, "login") && strstr(detail, "Kerberos") != NULL) {
+        report_finding(r, DOCTOR_LOGIN, object, detail, kerberos_solution(detail));
     } else if (has_problem(probe, "login")) {
         report_finding(r, DOCTOR_LOGIN, object, detail,
                        "Correct sasl.mechanism and sasl.jaas.config of the client. An "

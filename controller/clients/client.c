@@ -125,6 +125,13 @@ void kafka_client_close(struct controller *c, struct client *client, struct buf 
     client->resume_ms = env_now_ms(c->env) + delay_ms;
 }
 
+void kafka_client_resume(struct client *client)
+{
+    CHECK(client->state == CLIENT_WAITING);
+    end_request(client);
+    client->state = CLIENT_READY;
+}
+
 void kafka_client_send(struct controller *c, struct client *client, struct buf *frame)
 {
     CHECK(client->state == CLIENT_WAITING);
@@ -134,8 +141,7 @@ void kafka_client_send(struct controller *c, struct client *client, struct buf *
     }
     env_send(c->env, client->conn->id, &(struct env_piece){.buf = frame, .size = frame->size}, 1);
     c->clients->has_grown = true;
-    end_request(client);
-    client->state = CLIENT_READY;
+    kafka_client_resume(client);
 }
 
 struct slice client_not_active(const struct controller *c, char out[CLIENT_MESSAGE_SIZE])

@@ -73,6 +73,7 @@ struct buf *client_encode(const struct client *client, const void *response);
 
 /* Ends the request in progress with `frame`, and takes its reference. */
 void kafka_client_send(struct controller *c, struct client *client, struct buf *frame);
+void kafka_client_resume(struct client *client); /* The request has no response. */
 
 /* Ends the request in progress with an error for all of it. */
 void client_fail(struct controller *c, struct client *client, int16_t error);

@@ -101,7 +101,8 @@ static void on_accepted(struct controller *c, struct client *client, const struc
     CHECK(conn->principal != NULL);
     client->origin = r->is_token ? RPC_ORIGIN_TOKEN : RPC_ORIGIN_AUTHENTICATED;
     conn_set_pending(c, conn, false);
-    audit(c, conn, AUDIT_LOGIN, sasl_conn_mechanism(&client->login), r->is_token ? r->text : NULL);
+    audit(c, conn, AUDIT_LOGIN, sasl_conn_mechanism(&client->login),
+          r->text[0] != '\0' ? r->text : NULL);
 }
 
 static void carry_out(struct controller *c, struct client *client, const struct sasl_result *r)
@@ -115,6 +116,8 @@ static void carry_out(struct controller *c, struct client *client, const struct 
         kafka_client_close(c, client, r->response, r->delay_ms);
     else if (r->response != NULL)
         kafka_client_send(c, client, r->response);
+    else if (r->action == SASL_ACCEPT)
+        kafka_client_resume(client);
 }
 
 void logins_on_job(struct controller *c, struct job *job)

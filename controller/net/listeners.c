@@ -213,6 +213,37 @@ static void on_authenticated(struct controller *c, struct controller_conn *conn)
     env_pause(c->env, conn->id, false);
 }
 
+static void refuse_login(struct controller *c, struct controller_conn *conn)
+{
+    const char *text = "the user is not in the listener's JAAS entry, or the password is wrong";
+    if (conn->login->mechanism == SASL_GSSAPI)
+        text = "the Kerberos login has failed; the controller's log has the cause";
+    else if (conn->login->name[0] == '\0')
+        text = "the listener does not accept this mechanism from nodes; check "
+               "sasl.mechanism.controller.protocol";
+    note(c, conn, NODE_REFUSAL_CREDENTIALS, conn->login->cause);
+    (void)send_refusal(c, conn, KAFKA_SASL_AUTHENTICATION_FAILED, text);
+}
+
+static void submit_login(struct controller *c, struct controller_conn *conn)
+{
+    struct node_session session = {.server = conn->login};
+    conn->login = NULL;
+    if (!node_jobs_submit(&c->auth.jobs, c->env, session, conn->id, 0))
+        (void)refuse(c, conn, NODE_REFUSAL_LIMIT, NODE_JOBS_FULL_TEXT);
+}
+
+static void on_login_state(struct controller *c, struct controller_conn *conn,
+                           enum sasl_state state)
+{
+    switch (state) {
+    case SASL_CONTINUE: env_pause(c->env, conn->id, false); return;
+    case SASL_NEEDS_JOB: submit_login(c, conn); return;
+    case SASL_DONE: on_authenticated(c, conn); return;
+    case SASL_FAILED: refuse_login(c, conn); return;
+    }
+}
+
 static bool on_login_frame(struct controller *c, struct controller_conn *conn,
                            const struct rpc_msg *msg)
 {
@@ -220,17 +251,20 @@ static bool on_login_frame(struct controller *c, struct controller_conn *conn,
         return refuse(c, conn, NODE_REFUSAL_CREDENTIALS,
                       "the listener requires SASL; check listener.security.protocol.map");
 
-    if (conn->login == NULL) conn->login = rpc_login_new(&c->auth, conn->listener);
-    switch (rpc_login_on_request(&c->auth, conn->login, conn->id, msg->authenticate.bytes)) {
-    case NODE_CONTINUE: env_pause(c->env, conn->id, false); break;
-    case NODE_DONE: on_authenticated(c, conn); break;
-    case NODE_FAILED:
-        note(c, conn, NODE_REFUSAL_CREDENTIALS, conn->login->cause);
-        return send_refusal(c, conn, KAFKA_SASL_AUTHENTICATION_FAILED,
-                            "the user is not in the listener's JAAS entry, or the password is "
-                            "wrong");
-    }
+    struct slice input = msg->authenticate.bytes;
+    if (conn->login == NULL) conn->login = rpc_login_new(&c->auth, conn->listener, input);
+    on_login_state(c, conn, rpc_login_on_request(&c->auth, conn->login, conn->id, input));
     return false;
+}
+
+void listeners_on_job(struct controller *c, struct controller_conn *conn)
+{
+    CHECK(conn->kind == CONN_UNIDENTIFIED);
+    if (conn->login != NULL || conn->principal != NULL) return;
+
+    conn->login = node_jobs_take(&c->auth.jobs, conn->id).server;
+    CHECK(conn->login != NULL);
+    on_login_state(c, conn, rpc_login_respond(&c->auth, conn->login, conn->id));
 }
 
 /* ---- The node id. ---- */

@@ -1,6 +1,6 @@
 /* listeners.h -- the controller's listeners, and connections that have not authenticated yet.
  *
- *   accepted --RPC_AUTHENTICATE twice, with SASL--> has a principal --hello--> is node N
+ *   accepted --RPC_AUTHENTICATE, with SASL--> has a principal --hello--> is node N
  *
  * A Kafka client leaves this path with its first frame (clients/), but stays pending until its
  * login.
@@ -22,6 +22,9 @@ bool listeners_open(struct controller *c);
 
 void listeners_on_accepted(struct controller *c, const struct env_event *e);
 void listeners_on_untrusted(struct controller *c, const struct env_event *e);
+
+/* Continues the login of a node whose ticket a job has verified. `conn` may be freed. */
+void listeners_on_job(struct controller *c, struct controller_conn *conn);
 
 /* Checks a frame of an accepted connection. False: it has been handled, and `conn` may be freed. */
 bool listeners_admit(struct controller *c, struct controller_conn *conn, const struct rpc_msg *msg);

@@ -20,14 +20,14 @@
 #define NO_ZOOKEEPER "ZooKeeper is not used; see controller.quorum.voters"
 #define KAFKA_INTERNAL "it is specific to the internals of Apache Kafka"
 #define SEE_GROUPS "the group coordinator does not need it"
-#define NO_KERBEROS "Kerberos (GSSAPI) is not supported"
 #define NO_PLUGIN "Java classes cannot be loaded; remove the key"
 #define NO_PURGATORY "delayed requests are removed when they complete"
 #define NO_SHARE "share groups are not supported yet"
 #define NO_STREAMS "streams groups are not supported yet"
 #define NO_TIER "tiered storage is not supported yet"
 #define NO_WINDOWS "replication throttles do not use samples"
-#define OWN_LOGIN "nodes authenticate to each other with a certificate or with a password from JAAS"
+#define OWN_LOGIN "nodes authenticate to each other with a certificate, a password or a keytab"
+#define OWN_TICKETS "a node gets Kerberos tickets with its keytab when it needs them"
 #define SEE_METADATA "see metadata.log.max.record.bytes.between.snapshots"
 #define SEE_METRICS "metrics are served at /metrics; see http.listeners"
 #define SEE_RAFT "see controller.quorum.election.timeout.ms"
@@ -575,17 +575,20 @@ X("sasl.bootstrap.users.file", TEXT, SECURITY, CONTROLLER, NULL, 0, 0,
   "afterwards")
 X("sasl.client.callback.handler.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
 X("sasl.enabled.mechanisms", WORDS, SECURITY, BOTH, NULL, 0, 0,
-  "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; required for a SASL listener")
+  "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI; default: GSSAPI")
 X("sasl.jaas.config", SECRET, SECURITY, BOTH, NULL, 0, 0,
-  "users of PLAIN, and this node's username and password; it counts only with the prefix "
-  "listener.name.NAME.MECHANISM, and takes precedence over a JAAS file")
-X("sasl.kerberos.kinit.cmd", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
+  "users of PLAIN, and this node's username and password, or its keytab; it counts only with the "
+  "prefix listener.name.NAME.MECHANISM, and takes precedence over a JAAS file")
+X("sasl.kerberos.kinit.cmd", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_TICKETS)
 X("sasl.kerberos.min.time.before.relogin", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
-  NO_KERBEROS)
-X("sasl.kerberos.principal.to.local.rules", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
-X("sasl.kerberos.service.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
-X("sasl.kerberos.ticket.renew.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
-X("sasl.kerberos.ticket.renew.window.factor", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, NO_KERBEROS)
+  OWN_TICKETS)
+X("sasl.kerberos.principal.to.local.rules", TEXT, SECURITY, BOTH, "DEFAULT", 0, 0,
+  "rules that map a Kerberos principal to a user name, separated by commas: DEFAULT or "
+  "RULE:[count:format](pattern)s/from/to/g/L")
+X("sasl.kerberos.service.name", TEXT, SECURITY, BOTH, NULL, 0, 0,
+  "first component of the Kerberos principals of the nodes; default: that of this node's principal")
+X("sasl.kerberos.ticket.renew.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, OWN_TICKETS)
+X("sasl.kerberos.ticket.renew.window.factor", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, OWN_TICKETS)
 X("sasl.login.callback.handler.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
 X("sasl.login.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LOGIN)
 X("sasl.login.connect.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX, OWN_LOGIN)
@@ -597,9 +600,9 @@ X("sasl.login.refresh.window.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, OWN_LO
 X("sasl.login.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, OWN_LOGIN)
 X("sasl.login.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, OWN_LOGIN)
 X("sasl.mechanism.controller.protocol", TEXT, SECURITY, BOTH, NULL, 0, 0,
-  "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, for connections to controllers")
+  "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or GSSAPI, for connections to controllers; default: GSSAPI")
 X("sasl.mechanism.inter.broker.protocol", TEXT, SECURITY, BROKER, NULL, 0, 0,
-  "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, for connections between brokers")
+  "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or GSSAPI, for connections between brokers; default: GSSAPI")
 X("sasl.oauthbearer.allow.unverified.audience", FLAG, SECURITY, BOTH, "false", 0, 0,
   "OAUTHBEARER may be used without sasl.oauthbearer.expected.audience")
 X("sasl.oauthbearer.allow.unverified.issuer", FLAG, SECURITY, BOTH, "false", 0, 0,

@@ -150,7 +150,7 @@ static const struct config_key cluster_keys[] = {
 
 #define SHARDS "it has no effect; see num.shards"
 #define IN_STEPS "it has no effect; compaction runs in small steps at low priority"
-#define NO_KERBEROS "it has no effect; Kerberos is not supported"
+#define OWN_TICKETS "it has no effect; a node gets Kerberos tickets when it needs them"
 #define NO_TIER "it has no effect; tiered storage is not supported"
 #define NO_SHARE "it has no effect; share groups are not supported"
 #define NO_STREAMS "it has no effect; streams groups are not supported"
@@ -235,11 +235,11 @@ static const struct config_key broker_keys[] = {
     {"replica.alter.log.dirs.io.max.bytes.per.second", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL,
      NULL, 1, true, "maximum bytes per second for moves between log directories"},
     {"sasl.kerberos.min.time.before.relogin", CONFIG_LONG, "60000", 0, INT64_MAX, NULL, NULL, 1,
-     false, NO_KERBEROS},
+     false, OWN_TICKETS},
     {"sasl.kerberos.ticket.renew.jitter", CONFIG_DOUBLE, "0.05", 0, 1, NULL, NULL, 1, false,
-     NO_KERBEROS},
+     OWN_TICKETS},
     {"sasl.kerberos.ticket.renew.window.factor", CONFIG_DOUBLE, "0.8", 0, 1, NULL, NULL, 1, false,
-     NO_KERBEROS},
+     OWN_TICKETS},
     {"share.coordinator.cached.buffer.max.bytes", CONFIG_INT, "1048588", 524288, INT32_MAX,
      NULL, NULL, 1, false, NO_SHARE},
     {"transaction.partition.verification.enable", CONFIG_BOOLEAN, "true", 0, 1, NULL, NULL, 1, true,
@@ -247,7 +247,7 @@ static const struct config_key broker_keys[] = {
 };
 #undef SHARDS
 #undef IN_STEPS
-#undef NO_KERBEROS
+#undef OWN_TICKETS
 
 /* clang-format on */
 

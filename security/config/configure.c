@@ -334,6 +334,9 @@ static int read_all(struct settings *s, struct security_options *o,
         read_listener(s, o, &o->listeners[i]);
     check_https_spelling(s);
     principals_read_nodes(s, o);
+    /* GSSAPI for clients must not turn the super users of a realm into nodes. */
+    for (uint32_t i = 0; i < o->listener_count && o->node_principal_count > 0; i++)
+        o->listeners[i].admits_kerberos_nodes = o->listeners[i].kerberos != NULL;
     /* Without node.principals, super users are nodes, with or without an authorizer. */
     if (is_secure && !o->authorizer.is_enabled && o->node_principal_count == 0)
         principals_read_super_users(s, &o->authorizer);

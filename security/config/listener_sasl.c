@@ -6,6 +6,8 @@
 
 #include "common/base/check.h"
 #include "security/config/jaas.h"
+#include "security/config/principal_rules.h"
+#include "security/kerberos/login_module.h"
 
 #define MECHANISMS "sasl.enabled.mechanisms"
 #define JAAS_VALUE "sasl.jaas.config"
@@ -47,11 +49,12 @@ static void check_modules(struct settings *s, struct entries e, const char *key)
     for (uint32_t i = 0; i < e.count; i++) {
         const char *module = e.first[i].module;
         if (strcmp(module, JAAS_PLAIN) == 0 || strcmp(module, JAAS_SCRAM) == 0 ||
-            strcmp(module, JAAS_OAUTHBEARER) == 0 || strstr(module, ".Krb5LoginModule") != NULL)
+            strcmp(module, JAAS_OAUTHBEARER) == 0 || login_module_find(&e.first[i], 1) != NULL)
             continue;
         settings_refuse(s,
                         "%s: login module %u of listener %s is refused: Java classes cannot be "
-                        "loaded; use " JAAS_PLAIN ", " JAAS_SCRAM " or " JAAS_OAUTHBEARER,
+                        "loaded; use " JAAS_PLAIN ", " JAAS_SCRAM ", " JAAS_OAUTHBEARER
+                        " or " JAAS_KERBEROS,
                         key, i + 1, s->listener);
     }
 }
@@ -209,6 +212,84 @@ static void read_oauth(struct settings *s, struct oauth_options *o, struct entri
     };
 }
 
+static void release_rules(void *rules)
+{
+    principal_rules_free(rules);
+}
+
+static void read_kerberos_rules(struct settings *s, struct listener_security *l)
+{
+    static const char key[] = "sasl.kerberos.principal.to.local.rules";
+    const char *text = settings_text(s, key);
+    if (text == NULL) return;
+
+    char why[PRINCIPAL_RULES_WHY_SIZE];
+    l->kerberos_rules = principal_rules_new_kerberos(text, why);
+    if (l->kerberos_rules == NULL)
+        settings_refuse(s, "%s: %s", settings_name(s, key), why);
+    else
+        (void)config_own(s->c, l->kerberos_rules, release_rules);
+}
+
+static void release_kerberos(void *k)
+{
+    kerberos_close(k);
+}
+
+/* Returns NULL, or why the listener cannot use GSSAPI. */
+static const char *open_kerberos(struct settings *s, struct listener_security *l, bool is_link)
+{
+    if (!kerberos_is_built()) return KERBEROS_NOT_BUILT;
+
+    struct entries e = read_entries(s);
+    const struct jaas_entry *entry = login_module_find(e.first, e.count);
+    if (entry == NULL)
+        return settings_format(s,
+                               "set %s" JAAS_VALUE "=" JAAS_KERBEROS " required useKeyTab=true "
+                               "keyTab=\"FILE\" principal=\"kafka/HOST@REALM\"; or use a JAAS file "
+                               "with KafkaServer",
+                               settings_prefix(s));
+
+    struct kerberos_settings k = {.service = settings_text(s, "sasl.kerberos.service.name"),
+                                  .is_server = l->is_served,
+                                  .is_node = true};
+    const char *problem = login_module_read(entry, &k);
+    if (problem != NULL) return settings_format(s, "its JAAS entry is refused: %s", problem);
+    if (is_link && (k.principal == NULL || strcmp(k.principal, KERBEROS_ANY_PRINCIPAL) == 0))
+        return "this node connects to others with it, so its JAAS entry must name one principal";
+
+    char why[KERBEROS_WHY_SIZE];
+    kerberos_take_java_options(s->c->java_options);
+    l->kerberos = kerberos_open(&k, why);
+    if (l->kerberos == NULL) return settings_format(s, JAAS_VALUE ": %s", why);
+
+    (void)config_own(s->c, l->kerberos, release_kerberos);
+    read_kerberos_rules(s, l);
+    return NULL;
+}
+
+/* GSSAPI is Kafka's default, so many lists have it without a need for it. A listener with other
+ * mechanisms therefore works without it. */
+static void read_kerberos(struct settings *s, struct listener_security *l, bool is_link)
+{
+    s->mechanism = security_mechanism_name(SASL_GSSAPI);
+    const char *problem = open_kerberos(s, l, is_link);
+    s->mechanism = NULL;
+    if (problem == NULL) return;
+
+    l->mechanisms &= ~(1u << SASL_GSSAPI);
+    if (l->mechanisms != 0 && !is_link)
+        config_note(s->c, "listener %s offers its other mechanisms, but not GSSAPI: %s", l->name,
+                    problem);
+    else if (is_link || settings_find(s, MECHANISMS) != NULL)
+        settings_refuse(s, "listener %s cannot use GSSAPI (Kerberos): %s", l->name, problem);
+    else
+        settings_refuse(s,
+                        "listener %s uses SASL without " MECHANISMS "; " INSTEAD
+                        ". For the default, GSSAPI: %s",
+                        l->name, problem);
+}
+
 static void read_mechanism(struct settings *s, struct listener_security *l, enum sasl_mechanism m)
 {
     static const char *const handlers[] = {
@@ -226,7 +307,7 @@ static void read_mechanism(struct settings *s, struct listener_security *l, enum
     if (m == SASL_PLAIN) read_plain(s, l, e);
     if (m == SASL_OAUTHBEARER) read_oauth(s, &l->oauth, e);
     if (m != SASL_OAUTHBEARER && l->login.name == NULL) {
-        l->login = login_of(e, m);
+        if (m != SASL_GSSAPI) l->login = login_of(e, m);
         l->login_mechanism = m;
     }
     static const char key[] = "connections.max.reauth.ms";
@@ -247,61 +328,70 @@ static enum sasl_mechanism mechanism_named(struct slice word)
 
 static uint32_t read_enabled(struct settings *s)
 {
+    if (settings_find(s, MECHANISMS) == NULL) return 1u << SASL_GSSAPI;
+
     const char *rest = settings_text(s, MECHANISMS), *name = settings_name(s, MECHANISMS);
     uint32_t bits = 0;
-    bool has_kerberos = false;
     struct slice word;
     while (rest != NULL && config_next_word(&rest, &word)) {
         enum sasl_mechanism m = mechanism_named(word);
         if (m < SASL_MECHANISM_COUNT)
             bits |= 1u << m;
-        else if (settings_is_word(word, "GSSAPI"))
-            has_kerberos = true;
         else
             settings_refuse(s, "%s: unknown mechanism %.*s; " INSTEAD, name, SLICE_TEXT(word));
     }
-    if (bits == 0 && has_kerberos)
-        settings_refuse(s,
-                        "%s: listener %s has only GSSAPI, and Kerberos is not supported; " INSTEAD,
-                        name, s->listener);
-    else if (bits == 0)
-        settings_refuse(s,
-                        "listener %s uses SASL, but %s names no mechanism, and Kafka's default, "
-                        "GSSAPI (Kerberos), is not supported; " INSTEAD,
+    if (bits == 0)
+        settings_refuse(s, "listener %s uses SASL, but %s names no mechanism; " INSTEAD,
                         s->listener, name);
-    else if (has_kerberos)
-        config_note(s->c, "%s: GSSAPI (Kerberos) is not supported; listener %s offers the others",
-                    name, s->listener);
     return bits;
 }
 
 /* ---- This node as a client of others. ---- */
 
-static void read_link(struct settings *s, struct listener_security *l, const char *key)
+static bool has_kerberos_entry(struct settings *s)
+{
+    s->mechanism = security_mechanism_name(SASL_GSSAPI);
+    struct entries e = read_entries(s);
+    s->mechanism = NULL;
+    return login_module_find(e.first, e.count) != NULL;
+}
+
+/* Returns SASL_MECHANISM_COUNT after a refusal. Kafka's default is GSSAPI. */
+static enum sasl_mechanism read_link_mechanism(struct settings *s,
+                                               const struct listener_security *l, const char *key)
 {
     const char *text = settings_text_of(s, config_use(s->c, NULL, NULL, key));
+    if (text == NULL && has_kerberos_entry(s)) text = security_mechanism_name(SASL_GSSAPI);
+
     enum sasl_mechanism m = mechanism_named(slice_of_text(text != NULL ? text : ""));
     if (m == SASL_MECHANISM_COUNT || m == SASL_OAUTHBEARER) {
         settings_refuse(s,
                         "%s%s%.60s: nodes connect to each other with listener %s, which uses SASL; "
-                        "set it to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, or use SSL with client "
-                        "certificates (GSSAPI and OAUTHBEARER are not supported between nodes)",
+                        "set it to PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or GSSAPI, or use SSL with "
+                        "client certificates (OAUTHBEARER is not supported between nodes)",
                         key, text != NULL ? "=" : " is not set", text != NULL ? text : "", l->name);
-        return;
+        return SASL_MECHANISM_COUNT;
     }
     if (l->is_served && (l->mechanisms & 1u << m) == 0)
         settings_refuse(s, "%s=%s is missing from %s of listener %s", key, text,
                         settings_name(s, MECHANISMS), l->name);
+    return m;
+}
 
+static void read_link(struct settings *s, struct listener_security *l, enum sasl_mechanism m)
+{
     if (l->is_served && (l->mechanisms & 1u << SASL_PLAIN) == 0) {
         /* The passwords of the other nodes. */
         s->mechanism = security_mechanism_name(SASL_PLAIN);
         read_users(s, l, read_entries(s));
     }
     s->mechanism = security_mechanism_name(m);
-    l->login = login_of(read_entries(s), m);
+    /* With GSSAPI, the listener keeps the login of another mechanism for nodes that still use it.
+     */
+    if (m != SASL_GSSAPI) l->login = login_of(read_entries(s), m);
     l->login_mechanism = m;
-    if (l->login.name == NULL)
+    l->admits_kerberos_nodes = m == SASL_GSSAPI;
+    if (m != SASL_GSSAPI && l->login.name == NULL)
         settings_refuse(s,
                         "this node has no credentials for listener %s; set %s" JAAS_VALUE
                         "=%s required username=\"...\" password=\"...\"; or use a JAAS file with "
@@ -316,9 +406,17 @@ void listener_sasl_read(struct settings *s, struct listener_security *l, const c
     CHECK(l->is_served || link_key != NULL);
 
     if (l->is_served) l->mechanisms = read_enabled(s);
+    /* A refusal of the listener's own mechanisms says more than one of the link's. */
+    bool has_only_kerberos = l->mechanisms == 1u << SASL_GSSAPI;
+    if (has_only_kerberos && !has_kerberos_entry(s)) read_kerberos(s, l, false);
+
+    enum sasl_mechanism link =
+        link_key != NULL ? read_link_mechanism(s, l, link_key) : SASL_MECHANISM_COUNT;
+    if (link == SASL_GSSAPI || (l->mechanisms & 1u << SASL_GSSAPI) != 0)
+        read_kerberos(s, l, link == SASL_GSSAPI);
     for (enum sasl_mechanism m = 0; m < SASL_MECHANISM_COUNT; m++) {
         if ((l->mechanisms & 1u << m) != 0) read_mechanism(s, l, m);
     }
-    if (link_key != NULL) read_link(s, l, link_key);
+    if (link != SASL_MECHANISM_COUNT) read_link(s, l, link);
     l->receive_max_bytes = settings_u32(s, "sasl.server.max.receive.size", RECEIVE_MIN_BYTES);
 }

@@ -16,9 +16,15 @@
 #define DOTTED_I 0x130u
 
 struct rule {
-    struct pattern *pattern; /* NULL: DEFAULT. */
+    struct pattern *pattern; /* NULL: DEFAULT, or a rule for Kerberos that replaces nothing. */
     char *replacement;
     char letter_case; /* 'L', 'U' or 0. */
+    bool replaces_all;
+
+    /* Kerberos: RULE:[component_count:format](filter) */
+    uint32_t component_count;
+    char *format;           /* NULL: DEFAULT. */
+    struct pattern *filter; /* NULL: there is none. */
 };
 
 struct principal_rules {
@@ -87,7 +93,7 @@ static const char *find_slash(const char *at)
 /* Returns the end of the escape, quoted text or character at `at`. */
 static const char *next_element(const char *at, const char *end)
 {
-    if (at[0] != '\\') return at + 1;
+    if (at[0] != '\\' || at + 1 == end) return at + 1;
     if (at[1] != 'Q') return at + 2;
     const char *close = memmem(at + 2, (size_t)(end - at - 2), "\\E", 2);
     return close != NULL ? close + 2 : end;
@@ -117,47 +123,128 @@ static char *convert(const char *at, const char *end)
     return text;
 }
 
-/* Reads "pattern/replacement/". Returns the cause of an error, which may be in `scratch`. */
-static const char *take_substitution(const char **at, struct rule *r, char *scratch, size_t size)
+/* Like all functions that parse, it returns the cause of an error, which may be in `scratch`. */
+static const char *compile(const char *at, const char *end, struct pattern **out, char *scratch,
+                           size_t size)
 {
-    const char *middle = find_slash(*at), *end = middle == NULL ? NULL : find_slash(middle + 1);
-    if (end == NULL) return "a slash is missing: RULE:pattern/replacement/ is expected";
-    char *text = convert(*at, middle);
+    char *text = convert(at, end);
     if (text == NULL)
         return "[ and && in a character class are not supported; write \\[ for the character";
 
     char reason[PRINCIPAL_RULES_WHY_SIZE];
-    r->pattern = pattern_new(text, strlen(text), reason, sizeof reason);
+    *out = pattern_new(text, strlen(text), reason, sizeof reason);
     free(text);
-    if (r->pattern == NULL) {
+    if (*out == NULL) {
         /* The part after the colon quotes the pattern. */
         (void)snprintf(scratch, size, "invalid pattern: %.*s; RE2 has no lookaround",
                        (int)strcspn(reason, ":"), reason);
         return scratch;
     }
-    if (pattern_group_count(r->pattern) >= PATTERN_GROUPS_MAX) return "it has more than 31 groups";
+    return pattern_group_count(*out) >= PATTERN_GROUPS_MAX ? "it has more than 31 groups" : NULL;
+}
+
+/* Reads "pattern/replacement/", which has these slashes. */
+static const char *take_substitution(const char **at, const char *middle, const char *end,
+                                     struct rule *r, char *scratch, size_t size)
+{
+    const char *cause = compile(*at, middle, &r->pattern, scratch, size);
+    if (cause != NULL) return cause;
+
     r->replacement = strndup(middle + 1, (size_t)(end - middle - 1));
     CHECK(r->replacement != NULL);
     struct piece piece;
     for (const char *rest = r->replacement; *rest != '\0';) {
+        if (strcmp(rest, "\\") == 0) return "the replacement ends with a backslash";
         if (!take_piece(r->pattern, &rest, &piece))
             return "a $ in the replacement names no group; write \\$ for the character";
     }
     *at = end + 1;
-    if (**at == 'L' || **at == 'U') r->letter_case = *(*at)++;
     return NULL;
 }
 
-static const char *take_rule(const char **at, struct rule *r, char *scratch, size_t size)
+static const char *take_subject_rule(const char **at, struct rule *r, char *scratch, size_t size)
+{
+    const char *middle = find_slash(*at), *end = middle == NULL ? NULL : find_slash(middle + 1);
+    if (end == NULL) return "a slash is missing: RULE:pattern/replacement/ is expected";
+
+    r->replaces_all = true;
+    return take_substitution(at, middle, end, r, scratch, size);
+}
+
+/* Reads the digits at `*at`. Returns UINT32_MAX if there are none. */
+static uint32_t take_number(const char **at)
+{
+    if (!isdigit((unsigned char)**at)) return UINT32_MAX;
+
+    uint32_t number = 0;
+    for (; isdigit((unsigned char)**at); ++*at) {
+        if (number < UINT16_MAX) number = number * 10 + (uint32_t)(**at - '0');
+    }
+    return number;
+}
+
+/* Returns the first `c` of the rule, or NULL. Kafka splits the list at every comma. */
+static const char *find_in_rule(const char *at, char c)
+{
+    at += strcspn(at, (const char[]){c, ',', '\0'});
+    return *at == c ? at : NULL;
+}
+
+/* Reads "[count:format]". */
+static const char *take_format(const char **at, struct rule *r)
+{
+    const char *end = find_in_rule(*at, ']');
+    if (end == NULL || *(*at)++ != '[' || (r->component_count = take_number(at)) == UINT32_MAX ||
+        *(*at)++ != ':')
+        return "RULE:[count:format] is expected";
+
+    r->format = strndup(*at, (size_t)(end - *at));
+    CHECK(r->format != NULL);
+    *at = end + 1;
+    for (const char *rest = r->format; *rest != '\0';) {
+        if (*rest++ == '$' && take_number(&rest) > r->component_count)
+            return "a $ in the format names neither the realm, $0, nor a component";
+    }
+    return NULL;
+}
+
+/* No part of such a rule can contain its own delimiter, not even after a backslash. */
+static const char *take_kerberos_rule(const char **at, struct rule *r, char *scratch, size_t size)
+{
+    const char *cause = take_format(at, r);
+    if (cause == NULL && **at == '(') {
+        const char *end = find_in_rule(*at, ')');
+        if (end == NULL) return "the ) after the pattern is missing, or the pattern has a comma";
+        cause = compile(*at + 1, end, &r->filter, scratch, size);
+        *at = end + 1;
+    }
+    if (cause == NULL && strncmp(*at, "s/", 2) == 0) {
+        *at += 2;
+        const char *middle = find_in_rule(*at, '/');
+        const char *end = middle == NULL ? NULL : find_in_rule(middle + 1, '/');
+        if (end == NULL) return "s/pattern/replacement/ without a comma is expected";
+        cause = take_substitution(at, middle, end, r, scratch, size);
+        r->replaces_all = **at == 'g';
+        *at += r->replaces_all;
+    }
+    if (cause == NULL && **at == '/') ++*at;
+    return cause;
+}
+
+static const char *take_rule(const char **at, bool is_kerberos, struct rule *r, char *scratch,
+                             size_t size)
 {
     if (strncmp(*at, "DEFAULT", strlen("DEFAULT")) == 0) {
         *at += strlen("DEFAULT");
     } else if (strncmp(*at, "RULE:", strlen("RULE:")) == 0) {
         *at += strlen("RULE:");
-        const char *cause = take_substitution(at, r, scratch, size);
+        const char *cause = is_kerberos ? take_kerberos_rule(at, r, scratch, size)
+                                        : take_subject_rule(at, r, scratch, size);
         if (cause != NULL) return cause;
+        if (**at == 'L' || **at == 'U') r->letter_case = *(*at)++;
     } else {
-        return "DEFAULT or RULE:pattern/replacement/[LU] is expected";
+        return is_kerberos ? "DEFAULT or RULE:[count:format](pattern)s/from/to/g/L is expected"
+                           : "DEFAULT or RULE:pattern/replacement/[LU] is expected";
     }
     *at = skip_space(*at);
     return **at == ',' || **at == '\0' ? NULL : "a comma is expected after it";
@@ -169,12 +256,15 @@ void principal_rules_free(struct principal_rules *rules)
     for (uint32_t i = 0; i < rules->count; i++) {
         pattern_free(rules->rules[i].pattern);
         free(rules->rules[i].replacement);
+        free(rules->rules[i].format);
+        pattern_free(rules->rules[i].filter);
     }
     if (rules->unicode != (locale_t)0) freelocale(rules->unicode);
     free(rules);
 }
 
-struct principal_rules *principal_rules_new(const char *text, char why[PRINCIPAL_RULES_WHY_SIZE])
+static struct principal_rules *parse(const char *text, bool is_kerberos,
+                                     char why[PRINCIPAL_RULES_WHY_SIZE])
 {
     struct principal_rules *rules = calloc(1, sizeof *rules);
     CHECK(rules != NULL);
@@ -186,7 +276,8 @@ struct principal_rules *principal_rules_new(const char *text, char why[PRINCIPAL
         else if (rules->count == PRINCIPAL_RULES_MAX)
             cause = "no more rules are allowed after it";
         else
-            cause = take_rule(&text, &rules->rules[rules->count++], scratch, sizeof scratch);
+            cause = take_rule(&text, is_kerberos, &rules->rules[rules->count++], scratch,
+                              sizeof scratch);
     }
     if (cause == NULL && rules->count > 0) {
         rules->unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
@@ -198,6 +289,17 @@ struct principal_rules *principal_rules_new(const char *text, char why[PRINCIPAL
         (void)snprintf(why, PRINCIPAL_RULES_WHY_SIZE, "rule %u: %s", rules->count, cause);
     principal_rules_free(rules);
     return NULL;
+}
+
+struct principal_rules *principal_rules_new(const char *text, char why[PRINCIPAL_RULES_WHY_SIZE])
+{
+    return parse(text, false, why);
+}
+
+struct principal_rules *principal_rules_new_kerberos(const char *text,
+                                                     char why[PRINCIPAL_RULES_WHY_SIZE])
+{
+    return parse(text, true, why);
 }
 
 /* ---- Applying. ---- */
@@ -242,9 +344,9 @@ static void add_replacement(struct output *o, const struct rule *r, const char *
     }
 }
 
-/* The pattern matches the complete subject, but Kafka then searches it and replaces every match.
+/* A subject's pattern matches all of it, but Kafka then searches it and replaces every match.
  * That differs for a lazy pattern, or one that matches the empty text at the end. */
-static void replace_all(struct output *o, const struct rule *r, const char *subject, size_t size)
+static void substitute(struct output *o, const struct rule *r, const char *subject, size_t size)
 {
     struct pattern_group groups[PATTERN_GROUPS_MAX];
     size_t copied = 0, from = 0;
@@ -252,6 +354,7 @@ static void replace_all(struct output *o, const struct rule *r, const char *subj
         add(o, subject + copied, groups[0].at - copied);
         add_replacement(o, r, subject, groups);
         from = copied = groups[0].at + groups[0].size;
+        if (!r->replaces_all) break;
         if (groups[0].size > 0) continue;
         from++;
         while (from < size && ((uint8_t)subject[from] & 0xc0) == 0x80) from++;
@@ -298,10 +401,99 @@ int principal_rules_apply(const struct principal_rules *rules, const char *subje
     if (r == NULL || r->pattern == NULL)
         add(&out, subject, size);
     else
-        replace_all(r->letter_case != 0 ? &mixed : &out, r, subject, size);
+        substitute(r->letter_case != 0 ? &mixed : &out, r, subject, size);
     if (mixed.used > 0 && !add_in_case(&out, &mixed, r->letter_case == 'L', rules->unicode))
         rc = -ERR_ABSENT;
     if (out.is_full || mixed.is_full) rc = -ERR_LIMIT;
     if (rc != 0) name[0] = '\0';
     return rc;
+}
+
+/* ---- Kerberos. ---- */
+
+#define KERBEROS_RULES "sasl.kerberos.principal.to.local.rules"
+
+/* parts[0] is the realm. Returns the number of components; 0: it is not name[/host]@REALM. The
+ * library writes a backslash before a separator or control character that is part of a name. */
+static uint32_t split_principal(const char *at, struct slice parts[3])
+{
+    for (const char *c = at; *c != '\0'; c++) {
+        if (*c == '\\' || (uint8_t)*c < ' ') return 0;
+    }
+    uint32_t count = 0;
+    do {
+        if (count == 2) return 0;
+        parts[++count] = slice_of(at, strcspn(at, "/@"));
+        at += parts[count].size;
+    } while (*at++ == '/');
+    if (at[-1] != '@' || strpbrk(at, "/@") != NULL) return 0;
+
+    parts[0] = slice_of_text(at);
+    return count;
+}
+
+/* Returns whether the rule applies. */
+static bool add_user(struct output *o, const struct rule *r, const char *realm,
+                     const struct slice parts[3], uint32_t count)
+{
+    if (r->format == NULL) {
+        if (!slice_equal(parts[0], slice_of_text(realm))) return false;
+        add(o, (const char *)parts[1].data, parts[1].size);
+        return true;
+    }
+    if (r->component_count != count) return false;
+
+    char text[PRINCIPAL_SUBJECT_MAX + 1] = "";
+    struct output base = {.to = text, .size = sizeof text};
+    for (const char *at = r->format; *at != '\0';) {
+        struct slice part = slice_of(at, 1);
+        if (*at++ == '$') part = parts[take_number(&at)];
+        add(&base, (const char *)part.data, part.size);
+    }
+    o->is_full = base.is_full;
+    if (base.is_full) return true;
+    if (r->filter != NULL && !pattern_matches(r->filter, text, base.used)) return false;
+
+    if (r->pattern != NULL)
+        substitute(o, r, text, base.used);
+    else
+        add(o, text, base.used);
+    return true;
+}
+
+static const char *map_principal(const struct principal_rules *rules, const char *realm,
+                                 const char *principal, struct output *out)
+{
+    static const struct rule by_default = {0};
+    struct slice parts[3];
+    uint32_t count = split_principal(principal, parts);
+    if (count == 0) return "does not have the form name@REALM or name/host@REALM";
+    /* A KDC can give its ticket to anyone (RFC 8062). DEFAULT would make it a user. */
+    if (strncmp(principal, "WELLKNOWN/", strlen("WELLKNOWN/")) == 0) return "is anonymous";
+
+    char text[PRINCIPAL_SUBJECT_MAX + 1] = "";
+    struct output user = {.to = text, .size = sizeof text};
+    const struct rule *r = rules != NULL ? rules->rules : &by_default;
+    const struct rule *end = r + (rules != NULL ? rules->count : 1);
+    while (r < end && !add_user(&user, r, realm, parts, count)) r++;
+    if (r == end) return "matches none of " KERBEROS_RULES;
+    if (strpbrk(text, "/@") != NULL) return "keeps a / or an @ after " KERBEROS_RULES;
+
+    if (r->letter_case == 0)
+        add(out, text, user.used);
+    else if (!add_in_case(out, &user, r->letter_case == 'L', rules->unicode))
+        return "has a letter whose case this system cannot change";
+    if (user.is_full || out->is_full) return "gives a name that is too long";
+    return out->used == 0 ? "gives an empty name with " KERBEROS_RULES : NULL;
+}
+
+const char *principal_rules_apply_kerberos(const struct principal_rules *rules, const char *realm,
+                                           const char *principal, char *name, size_t name_size)
+{
+    CHECK(name_size > 0);
+
+    struct output out = {.to = name, .size = name_size};
+    const char *problem = map_principal(rules, realm, principal, &out);
+    if (problem != NULL) name[0] = '\0';
+    return problem;
 }

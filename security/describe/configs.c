@@ -319,14 +319,23 @@ void config_rows_add(struct config_rows *rows, const char *name, const char *val
     add_static(rows, name, copy, is_set);
 }
 
-/* GSSAPI may be in the list, but it is not in force. */
+static bool offers_kerberos(const struct security_options *o)
+{
+    for (uint32_t i = 0; o != NULL && i < o->listener_count; i++) {
+        if ((o->listeners[i].mechanisms & 1u << SASL_GSSAPI) != 0) return true;
+    }
+    return false;
+}
+
+/* GSSAPI may be in the list although it is not in force. */
 static void add_mechanisms(struct config_rows *rows, const struct server_value *v)
 {
     char text[128] = "";
     struct strbuf to = {.to = text, .size = sizeof text};
     struct slice word;
     for (const char *rest = v->text; config_next_word(&rest, &word);) {
-        if (word.size == 6 && strncasecmp((const char *)word.data, "GSSAPI", 6) == 0) continue;
+        bool is_kerberos = word.size == 6 && strncasecmp((const char *)word.data, "GSSAPI", 6) == 0;
+        if (is_kerberos && !offers_kerberos(rows->node->security)) continue;
         strbuf_printf(&to, "%s%.*s", to.used > 0 ? "," : "", (int)word.size,
                       (const char *)word.data);
     }

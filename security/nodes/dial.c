@@ -15,6 +15,7 @@ enum node_step node_dial_fail(struct node_auth *a, const struct node_dial *d, co
 enum node_step node_dial_on_refused(struct node_auth *a, const struct node_dial *d,
                                     struct slice why)
 {
+    if (d->sasl != NULL) sasl_client_on_refused(d->sasl);
     node_auth_refuse(a, NODE_REFUSAL_BY_SERVER, "%s refuses this node: %.*s", d->name,
                      (int)(why.size < NODE_WHY_SIZE ? why.size : NODE_WHY_SIZE),
                      why.size > 0 ? (const char *)why.data : "");
@@ -23,8 +24,7 @@ enum node_step node_dial_on_refused(struct node_auth *a, const struct node_dial 
 
 static void close_sasl(struct node_dial *d)
 {
-    if (d->sasl != NULL) sasl_client_close(d->sasl);
-    free(d->sasl);
+    node_session_free((struct node_session){.client = d->sasl});
     d->sasl = NULL;
 }
 
@@ -70,9 +70,26 @@ static enum node_step check_certificate(struct node_auth *a, struct node_dial *d
     return become_done(a, d);
 }
 
+static enum node_step begin_kerberos(struct node_auth *a, struct node_dial *d)
+{
+    d->sasl = node_jobs_take(&a->jobs, d->conn).client;
+    if (d->sasl != NULL) return node_dial_on_state(a, d, d->sasl->state);
+
+    struct node_session session = {.client = zeroed(sizeof *session.client)};
+    struct sasl_login login = {.mechanism = SASL_GSSAPI,
+                               .name = slice_of_text(d->host),
+                               .kerberos = d->listener->kerberos};
+    enum sasl_state state =
+        sasl_client_begin(session.client, &login, (const uint8_t[SASL_RANDOM_SIZE]){0});
+    CHECK(state == SASL_NEEDS_JOB);
+    if (node_jobs_submit(&a->jobs, a->env, session, d->conn, d->tag)) return NODE_CONTINUE;
+    return node_dial_fail(a, d, NODE_JOBS_FULL_TEXT);
+}
+
 static enum node_step begin_sasl(struct node_auth *a, struct node_dial *d)
 {
     const struct listener_security *l = d->listener;
+    if (l->login_mechanism == SASL_GSSAPI) return begin_kerberos(a, d);
     if (l->login.name == NULL) {
         char why[NODE_WHY_SIZE];
         (void)snprintf(why, sizeof why,
@@ -130,6 +147,8 @@ uint64_t node_dial_open(struct node_auth *a, struct node_dial *d,
     d->listener = listener;
     d->role = role;
     d->id = id;
+    d->tag = to.tag;
+    memcpy(d->host, to.host, sizeof d->host);
     d->is_pending = security_protocol_of(listener) != SECURITY_PLAINTEXT;
     d->frame_max_bytes = to.frame_max_bytes;
     const char *kind = role == NODE_BROKER ? "broker" : "controller";

@@ -6,6 +6,9 @@
  *   open -> on_connected -> CONTINUE --on_sasl--> CONTINUE, DONE or FAILED
  *                        -> DONE or FAILED
  *
+ * With GSSAPI, the first on_connected returns CONTINUE without a session. It is called again when a
+ * job has got the ticket (node_jobs.h).
+ *
  *   (1) While `is_pending` is set, the caller sends nothing else and believes no message.
  *   (2) A failure is logged and counted. The caller closes the connection.
  */
@@ -25,8 +28,10 @@ struct node_dial {
     int64_t id;                               /* Or NODE_ID_UNKNOWN. */
     bool is_pending;                          /* Never set for plaintext. */
     uint32_t frame_max_bytes;                 /* After authentication. */
-    struct sasl_client *sasl;                 /* After NODE_CONTINUE, send its output. */
-    char name[ENV_HOST_MAX + 48];             /* "broker 1 at host:9092" */
+    struct sasl_client *sasl; /* After NODE_CONTINUE, send its output, unless it is NULL. */
+    uint32_t tag;
+    char host[ENV_HOST_MAX];
+    char name[ENV_HOST_MAX + 48]; /* "broker 1 at host:9092" */
 };
 
 /* Connects to `to`, with the protocol of `listener`. Returns the connection. */

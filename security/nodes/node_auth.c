@@ -8,6 +8,7 @@
 #include "common/tls/tls_identity.h"
 #include "common/tls/tls_name.h"
 #include "security/config/principal_rules.h"
+#include "security/kerberos/kerberos.h"
 
 #define USER "User:"
 #define LOG_LINES_MAX 3 /* Per cause and window. */
@@ -84,6 +85,15 @@ static void read_own_subject(const struct listener_security *l, struct node_cred
     tls_identity_close(&identity);
 }
 
+static void prepare_kerberos(const struct listener_security *l, struct node_credentials *own)
+{
+    char name[SASL_NAME_MAX + 1];
+    own->mechanism = SASL_GSSAPI;
+    if (principal_rules_apply_kerberos(l->kerberos_rules, kerberos_realm(l->kerberos),
+                                       kerberos_principal(l->kerberos), name, sizeof name) == NULL)
+        (void)snprintf(own->principal, sizeof own->principal, USER "%s", name);
+}
+
 static void prepare_login(const struct listener_security *l, enum node_role peers,
                           struct node_credentials *own)
 {
@@ -108,7 +118,10 @@ void node_auth_open(struct node_auth *a, struct env *env, const struct security_
         const struct listener_security *l = &options->listeners[i];
         bool leads_to_brokers = is_broker && l->is_served;
         if (leads_to_brokers != (peers == NODE_BROKER)) continue;
-        if (l->has_sasl && l->login.name != NULL) prepare_login(l, peers, &a->credentials[i]);
+        if (l->login_mechanism == SASL_GSSAPI)
+            prepare_kerberos(l, &a->credentials[i]);
+        else if (l->has_sasl && l->login.name != NULL)
+            prepare_login(l, peers, &a->credentials[i]);
         if (!l->has_sasl && l->has_tls) read_own_subject(l, &a->credentials[i]);
     }
 }
@@ -151,5 +164,6 @@ void node_auth_close(struct node_auth *a)
         crypto_wipe(own, sizeof *own);
     }
     free(a->credentials);
+    node_jobs_close(&a->jobs);
     *a = (struct node_auth){0};
 }

@@ -11,10 +11,11 @@
 
 #include "common/base/log_limit.h"
 #include "common/env.h"
+#include "security/nodes/node_jobs.h"
 #include "security/options.h"
 #include "security/sasl/sasl_client.h"
 
-/* On controller listeners, whatever mechanism is configured. */
+/* On controller listeners, for every configured mechanism but GSSAPI. */
 #define NODE_RPC_MECHANISM SASL_SCRAM_SHA_256
 #define NODE_WHY_SIZE 900
 
@@ -63,6 +64,7 @@ struct node_auth {
     struct node_credentials *credentials; /* In the order of options->listeners. */
     uint64_t refusals[NODE_REFUSAL_COUNT];
     struct log_limit log_limits[NODE_REFUSAL_COUNT];
+    struct node_jobs jobs;
 };
 
 /* Prepares for connections with nodes of the role `peers`. It blocks: call it at startup. */

@@ -4,9 +4,12 @@
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
 
+#define GSSAPI_FIRST_BYTE 0x60 /* RFC 2743, section 3.1. No message of SCRAM begins with it. */
+
 static void send_sasl(struct env *env, uint64_t conn, const struct writer *output)
 {
-    struct rpc_msg msg = {.kind = RPC_AUTHENTICATE, .authenticate.bytes = writer_slice(output)};
+    struct rpc_msg msg = {.kind = RPC_AUTHENTICATE,
+                          .authenticate.bytes = slice_or_empty(writer_slice(output))};
     struct buf *frame = rpc_encode(&msg);
     CHECK(frame != NULL);
     env_send(env, conn, &(struct env_piece){.buf = frame, .size = frame->size}, 1);
@@ -67,33 +70,38 @@ static bool find_user(void *arg, enum sasl_mechanism m, struct slice name, bool 
     return false;
 }
 
-struct sasl_server *rpc_login_new(const struct node_auth *a, const struct listener_security *l)
+struct sasl_server *rpc_login_new(const struct node_auth *a, const struct listener_security *l,
+                                  struct slice first_input)
 {
     CHECK(l->has_sasl);
 
+    bool is_kerberos = l->admits_kerberos_nodes && first_input.size > 0 &&
+                       first_input.data[0] == GSSAPI_FIRST_BYTE;
     uint8_t nonce[SASL_RANDOM_SIZE];
     env_random(a->env, nonce, sizeof nonce);
     struct sasl_server *s = zeroed(sizeof *s);
-    sasl_server_begin(s, NODE_RPC_MECHANISM, l, false, nonce);
+    sasl_server_begin(s, is_kerberos ? SASL_GSSAPI : NODE_RPC_MECHANISM, l, false, nonce);
     return s;
 }
 
-enum node_step rpc_login_on_request(struct node_auth *a, struct sasl_server *s, uint64_t conn,
-                                    struct slice input)
+enum sasl_state rpc_login_respond(struct node_auth *a, const struct sasl_server *s, uint64_t conn)
+{
+    if (s->state == SASL_CONTINUE || s->state == SASL_DONE) send_sasl(a->env, conn, &s->output);
+    return s->state;
+}
+
+enum sasl_state rpc_login_on_request(struct node_auth *a, struct sasl_server *s, uint64_t conn,
+                                     struct slice input)
 {
     /* Without a salt key, unknown users get the salts of node_auth_salt(), as known ones do. */
     struct user_search search = {node_auth_credentials(a, s->listener)};
     struct sasl_server_context context = {.lookup = find_user, .arg = &search};
     enum sasl_state state = sasl_server_next(s, &context, input);
-    CHECK(state != SASL_NEEDS_JOB);
-    if (state == SASL_FAILED) return NODE_FAILED;
-
-    send_sasl(a->env, conn, &s->output);
-    return state == SASL_DONE ? NODE_DONE : NODE_CONTINUE;
+    CHECK(IMPLIES(state == SASL_NEEDS_JOB, s->mechanism == SASL_GSSAPI));
+    return rpc_login_respond(a, s, conn);
 }
 
 void rpc_login_free(struct sasl_server *s)
 {
-    if (s != NULL) sasl_server_close(s);
-    free(s);
+    node_session_free((struct node_session){.server = s});
 }

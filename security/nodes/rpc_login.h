@@ -1,8 +1,10 @@
-/* rpc_login.h -- SCRAM in the frames of the controller protocol (RPC_AUTHENTICATE).
+/* rpc_login.h -- SCRAM and GSSAPI in the frames of the controller protocol (RPC_AUTHENTICATE).
  *
  * The client sends two frames and the server responds to each. Both contribute a nonce, so a
  * recording is of no use, and both prove that they know the password. A server that refuses sends
  * RPC_REFUSED instead. Only users of the configuration are accepted, and no step hashes a password.
+ *
+ * GSSAPI has three such rounds. Its first token tells the server which mechanism the client uses.
  */
 #ifndef SECURITY_NODES_RPC_LOGIN_H
 #define SECURITY_NODES_RPC_LOGIN_H
@@ -24,12 +26,16 @@ bool rpc_login_is_refusal(const struct rpc_msg *msg);
 
 /* ---- The server. ---- */
 
-struct sasl_server *rpc_login_new(const struct node_auth *a, const struct listener_security *l);
+struct sasl_server *rpc_login_new(const struct node_auth *a, const struct listener_security *l,
+                                  struct slice first_input);
 
-/* Handles a message of the client and sends the response. After NODE_DONE, `s` has the principal.
- * After NODE_FAILED nothing is sent, and `s` has the cause. */
-MUST_USE enum node_step rpc_login_on_request(struct node_auth *a, struct sasl_server *s,
-                                             uint64_t conn, struct slice input);
+/* Handles a message of the client and sends the response. After SASL_DONE, `s` has the principal.
+ * After SASL_FAILED nothing is sent, and `s` has the cause. After SASL_NEEDS_JOB, the caller passes
+ * `s` to node_jobs.h, and then to rpc_login_respond(). */
+MUST_USE enum sasl_state rpc_login_on_request(struct node_auth *a, struct sasl_server *s,
+                                              uint64_t conn, struct slice input);
+MUST_USE enum sasl_state rpc_login_respond(struct node_auth *a, const struct sasl_server *s,
+                                           uint64_t conn);
 
 void rpc_login_free(struct sasl_server *s); /* NULL is allowed. */
 

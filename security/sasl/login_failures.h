@@ -4,7 +4,7 @@
 
 /* clang-format off */
 #define LOGIN_FAILURES(X)                                                                     \
-    X(CREDENTIALS, "credentials", "A password or token was refused.")                         \
+    X(CREDENTIALS, "credentials", "A password, token or ticket was refused.")                 \
     X(MECHANISM,   "mechanism",   "The listener does not offer the mechanism.")               \
     X(PROTOCOL,    "protocol",    "The client sent something other than the next SASL step.") \
     X(CERTIFICATE, "certificate", "The subject of a certificate gives no principal.")         \

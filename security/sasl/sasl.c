@@ -9,6 +9,7 @@ static const char *const NAMES[SASL_MECHANISM_COUNT] = {
     [SASL_SCRAM_SHA_256] = "SCRAM-SHA-256",
     [SASL_SCRAM_SHA_512] = "SCRAM-SHA-512",
     [SASL_OAUTHBEARER] = "OAUTHBEARER",
+    [SASL_GSSAPI] = "GSSAPI",
 };
 
 const char *sasl_name_of(enum sasl_mechanism m)

@@ -23,7 +23,14 @@ enum sasl_state {
 #define SASL_NAME_MAX (PRINCIPAL_MAX - sizeof "User:") /* Bytes of a user's name. */
 #define SASL_CAUSE_SIZE 512
 
-/* "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512" or "OAUTHBEARER". */
+/* RFC 4752: both sides sign a set of security layers and a buffer size. Kafka uses no layer. */
+#define GSSAPI_NO_LAYER 1
+#define GSSAPI_LAYERS slice_of("\1\0\0\0", 4)
+
+/* What a side of GSSAPI waits for. */
+enum gssapi_phase { GSSAPI_CONTEXT, GSSAPI_EMPTY, GSSAPI_LAYER };
+
+/* "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER" or "GSSAPI". */
 const char *sasl_name_of(enum sasl_mechanism m);
 
 /* Letter case matters, as in a SaslHandshake request. */

@@ -6,6 +6,7 @@
 
 #include "common/base/check.h"
 #include "common/crypto/crypto.h"
+#include "security/kerberos/kerberos.h"
 #include "security/sasl/sasl_messages.h"
 
 #define TEXT slice_of_text
@@ -121,11 +122,51 @@ static enum sasl_state on_bearer_response(struct sasl_client *c, struct slice in
     return SASL_CONTINUE;
 }
 
+_Static_assert(KERBEROS_WHY_SIZE <= SASL_CAUSE_SIZE, "the library writes into `cause`");
+
+static enum sasl_state send_ticket(struct sasl_client *c)
+{
+    const char *host = (const char *)writer_slice(&c->first).data;
+    bool is_sent = kerberos_initiate(c->kerberos, host, &c->context, &c->output, c->cause);
+    return is_sent ? SASL_CONTINUE : SASL_FAILED;
+}
+
+/* RFC 4752, section 3.1. */
+static enum sasl_state on_gssapi_response(struct sasl_client *c, struct slice input)
+{
+    if (c->gssapi_phase == GSSAPI_EMPTY)
+        return input.size == 0 ? SASL_DONE : fail(c, "the last GSSAPI response is not empty");
+    if (c->gssapi_phase == GSSAPI_CONTEXT) {
+        c->gssapi_phase = GSSAPI_LAYER;
+        return kerberos_verify(c->context, input, c->cause) ? SASL_CONTINUE : SASL_FAILED;
+    }
+    if (!kerberos_unwrap(c->context, input, &c->challenge, c->cause)) return SASL_FAILED;
+
+    struct slice offered = writer_slice(&c->challenge);
+    if (offered.size != GSSAPI_LAYERS.size || (offered.data[0] & GSSAPI_NO_LAYER) == 0)
+        return fail(c, "the server requires a security layer of GSSAPI");
+    c->gssapi_phase = GSSAPI_EMPTY;
+    return kerberos_wrap(c->context, GSSAPI_LAYERS, &c->output, c->cause) ? SASL_CONTINUE
+                                                                          : SASL_FAILED;
+}
+
+void sasl_client_on_refused(const struct sasl_client *c)
+{
+    if (c->mechanism == SASL_GSSAPI && c->gssapi_phase == GSSAPI_CONTEXT)
+        kerberos_on_refused(c->kerberos);
+}
+
 static enum sasl_state send_first(struct sasl_client *c, const struct sasl_login *login,
                                   const uint8_t random[SASL_RANDOM_SIZE])
 {
     struct slice name = login->name;
     struct slice password = login->password;
+    if (c->mechanism == SASL_GSSAPI) {
+        CHECK(login->kerberos != NULL);
+        c->kerberos = login->kerberos;
+        SASL_JOIN(&c->first, name, slice_of("", 1));
+        return SASL_NEEDS_JOB;
+    }
     if (c->mechanism == SASL_OAUTHBEARER) {
         if (!bearer_is_token(password))
             return fail(c, "the token is empty, or has a blank or another invalid character");
@@ -161,11 +202,12 @@ void sasl_client_close(struct sasl_client *c)
     sasl_wipe(&c->password);
     sasl_wipe(&c->first);
     sasl_wipe(&c->challenge);
+    kerberos_context_free(c->context);
     crypto_wipe(c, sizeof *c);
 }
 
 enum sasl_state sasl_client_begin(struct sasl_client *c, const struct sasl_login *login,
-                                 const uint8_t random[SASL_RANDOM_SIZE])
+                                  const uint8_t random[SASL_RANDOM_SIZE])
 {
     CHECK(login->mechanism < SASL_MECHANISM_COUNT);
 
@@ -177,6 +219,7 @@ enum sasl_state sasl_client_begin(struct sasl_client *c, const struct sasl_login
 enum sasl_state sasl_client_work(struct sasl_client *c)
 {
     CHECK(c->state == SASL_NEEDS_JOB);
+    if (c->mechanism == SASL_GSSAPI) return c->state = send_ticket(c);
 
     struct scram_server_first m;
     CHECK(scram_parse_server_first(writer_slice(&c->challenge), &m));
@@ -196,6 +239,8 @@ enum sasl_state sasl_client_next(struct sasl_client *c, struct slice input)
         c->state = input.size == 0 ? SASL_DONE : fail(c, "the response to PLAIN is not empty");
     else if (c->mechanism == SASL_OAUTHBEARER)
         c->state = on_bearer_response(c, input);
+    else if (c->mechanism == SASL_GSSAPI)
+        c->state = on_gssapi_response(c, input);
     else
         c->state = c->has_sent_proof ? on_server_final(c, input) : on_server_first(c, input);
     return c->state;

@@ -227,12 +227,18 @@ static void succeed(struct step *t)
     login->expiry_ms = lifetime_ms > 0 ? env_now_ms(env) + (uint64_t)lifetime_ms : 0;
     login->is_reported = false;
 
-    *t->result = (struct sasl_result){.action = SASL_ACCEPT,
-                                      .response = encode_output(login, lifetime_ms),
-                                      .is_token = x->session.is_token,
-                                      .is_local = x->is_local};
+    /* GSSAPI ends with the client's message, so there is no raw token to send. */
+    bool is_silent = x->is_raw && x->mechanism == SASL_GSSAPI;
+    *t->result =
+        (struct sasl_result){.action = SASL_ACCEPT,
+                             .response = is_silent ? NULL : encode_output(login, lifetime_ms),
+                             .is_token = x->session.is_token,
+                             .is_local = x->is_local};
     if (x->session.is_token) {
         (void)snprintf(t->result->text, sizeof t->result->text, "delegation token %s",
+                       SASL_QUOTE(slice_of_text(x->session.name)));
+    } else if (x->mechanism == SASL_GSSAPI) {
+        (void)snprintf(t->result->text, sizeof t->result->text, "Kerberos principal %s",
                        SASL_QUOTE(slice_of_text(x->session.name)));
     }
     end_exchange(t->all, login, SASL_PHASE_OPEN);
@@ -265,8 +271,8 @@ static void advance(struct step *t)
     } else if (x->session.state == SASL_DONE) {
         succeed(t);
     } else if (x->session.state == SASL_FAILED) {
-        refuse(t, encode_failure(t->login, x->session.message), LOGIN_CREDENTIALS, "%s",
-               x->session.cause);
+        refuse(t, x->session.is_retriable ? NULL : encode_failure(t->login, x->session.message),
+               LOGIN_CREDENTIALS, "%s", x->session.cause);
     } else if (x->session.cause[0] != '\0') {
         on_refused_token(t);
     } else {

@@ -53,7 +53,7 @@ enum sasl_action {
     SASL_WAIT,    /* For a job or for keys. sasl_shell_on_job() has the result. */
     SASL_HOLD,    /* Only with `may_hold`: pass the frame again when the image is current. */
     SASL_RESPOND, /* Send the response, and pass the next frame. */
-    SASL_ACCEPT,  /* Send the response. The connection has a principal. */
+    SASL_ACCEPT,  /* Send the response, if any. The connection has a principal. */
     SASL_REFUSE,  /* After the delay, send the response, if any. Then close the connection. */
 };
 
@@ -65,7 +65,7 @@ struct sasl_result {
     enum login_failure failure;
     char text[SASL_CAUSE_SIZE]; /* The cause of the failure; for ACCEPT, a detail or "". */
     bool is_token;              /* ACCEPT: the credential is a delegation token, ... */
-    bool is_local;              /* ... or one of the configuration. */
+    bool is_local;              /* ... or one that a node may have. */
 };
 
 enum sasl_screening {

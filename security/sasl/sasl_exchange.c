@@ -145,5 +145,6 @@ void sasl_exchange_step(struct sasl_exchange *x, const struct signing_keys *keys
         maybe_try_own_login(x, keys->env, &context, token);
         x->is_local = true;
     }
+    if (x->mechanism == SASL_GSSAPI) x->is_local = x->listener->admits_kerberos_nodes;
     crypto_wipe(lookup.password, sizeof lookup.password);
 }

@@ -41,7 +41,7 @@ struct sasl_exchange {
     enum sasl_mechanism mechanism;
     bool is_reauthentication;
     bool is_raw;      /* After SaslHandshake version 0, tokens have no Kafka header. */
-    bool is_local;    /* The credential is one of the configuration. */
+    bool is_local;    /* The credential is one that a node may have. */
     bool needs_image; /* The last step did not find current metadata. */
     struct sasl_server session;
     struct jwks_wait keys_wait;

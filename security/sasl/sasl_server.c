@@ -6,6 +6,8 @@
 
 #include "common/base/check.h"
 #include "common/crypto/crypto.h"
+#include "security/config/principal_rules.h"
+#include "security/kerberos/kerberos.h"
 #include "security/sasl/jwt.h"
 #include "security/sasl/sasl_messages.h"
 
@@ -343,6 +345,65 @@ static enum sasl_state verify_token(struct sasl_server *s)
     return SASL_DONE;
 }
 
+/* ---- GSSAPI (RFC 4752) ---- */
+
+_Static_assert(KERBEROS_NAME_SIZE <= SASL_NAME_MAX + 1, "a Kerberos principal fits into `name`");
+
+static enum sasl_state offer_layers(struct sasl_server *s)
+{
+    char why[KERBEROS_WHY_SIZE];
+    if (!kerberos_wrap(s->context, GSSAPI_LAYERS, &s->output, why)) return fail(s, NULL, "%s", why);
+
+    s->gssapi_phase = GSSAPI_LAYER;
+    return SASL_CONTINUE;
+}
+
+static enum sasl_state verify_ticket(struct sasl_server *s)
+{
+    const struct listener_security *l = s->listener;
+    char why[KERBEROS_WHY_SIZE], user[SASL_NAME_MAX + 1];
+    int rc = kerberos_accept(l->kerberos, writer_slice(&s->first), &s->context, &s->output, s->name,
+                             why);
+    sasl_wipe(&s->first);
+    s->is_retriable = rc == -ERR_AGAIN;
+    if (rc != 0) return fail(s, NULL, "%s", why);
+
+    const char *problem = principal_rules_apply_kerberos(
+        l->kerberos_rules, kerberos_realm(l->kerberos), s->name, user, sizeof user);
+    if (problem != NULL) return fail(s, NULL, "the principal %s %s", NAME(s), problem);
+
+    set_principal(s, TEXT(user));
+    if (s->output.size == 0) return offer_layers(s);
+    s->gssapi_phase = GSSAPI_EMPTY;
+    return SASL_CONTINUE;
+}
+
+/* As in Kafka, the authorization ID after the layers is ignored. */
+static enum sasl_state on_layer(struct sasl_server *s, struct slice input)
+{
+    char why[KERBEROS_WHY_SIZE];
+    if (!kerberos_unwrap(s->context, input, &s->final, why)) return fail(s, NULL, "%s", why);
+
+    struct slice chosen = writer_slice(&s->final);
+    if (chosen.size < GSSAPI_LAYERS.size || chosen.data[0] != GSSAPI_NO_LAYER)
+        return fail(s, NULL, "the client requires a security layer of GSSAPI; use SASL_SSL");
+    return SASL_DONE;
+}
+
+static enum sasl_state on_gssapi(struct sasl_server *s, struct slice input)
+{
+    CHECK(s->listener->kerberos != NULL);
+    CHECK((s->gssapi_phase == GSSAPI_CONTEXT) == (s->context == NULL));
+
+    if (s->gssapi_phase == GSSAPI_LAYER) return on_layer(s, input);
+    if (s->gssapi_phase == GSSAPI_EMPTY)
+        return input.size == 0 ? offer_layers(s) : fail(s, NULL, "an empty message is expected");
+    if (input.size == 0) return fail(s, NULL, "the first GSSAPI message is empty");
+
+    SASL_JOIN(&s->first, input);
+    return SASL_NEEDS_JOB;
+}
+
 /* ---- The session ---- */
 
 static void wipe_exchange(struct sasl_server *s)
@@ -351,6 +412,8 @@ static void wipe_exchange(struct sasl_server *s)
     sasl_wipe(&s->challenge);
     sasl_wipe(&s->final);
     sasl_wipe(&s->password);
+    kerberos_context_free(s->context);
+    s->context = NULL;
 }
 
 static enum sasl_state become(struct sasl_server *s, enum sasl_state state)
@@ -405,6 +468,7 @@ enum sasl_state sasl_server_work(struct sasl_server *s)
 {
     CHECK(s->state == SASL_NEEDS_JOB);
     CHECK(s->mechanism != SASL_PLAIN);
+    if (s->mechanism == SASL_GSSAPI) return become(s, verify_ticket(s));
     return become(s, s->mechanism == SASL_OAUTHBEARER ? verify_token(s) : verify_with_password(s));
 }
 
@@ -418,6 +482,7 @@ enum sasl_state sasl_server_next(struct sasl_server *s, const struct sasl_server
     s->is_key_unknown = false;
     if (s->mechanism == SASL_PLAIN) return become(s, on_plain(s, input));
     if (s->mechanism == SASL_OAUTHBEARER) return become(s, on_bearer(s, context, input));
+    if (s->mechanism == SASL_GSSAPI) return become(s, on_gssapi(s, input));
     if (s->has_responded) return become(s, on_client_final(s, context, input));
     return become(s, on_client_first(s, context, input));
 }

@@ -1,13 +1,14 @@
 /* sasl_server.h -- the server's side of one SASL exchange, for all mechanisms.
  *
- * It does no I/O and does not know Kafka's requests. One thread uses a session at a time.
+ * Only GSSAPI does I/O. It does not know Kafka's requests. One thread uses a session at a time.
  *
  *    init -> CONTINUE --step--> CONTINUE, DONE or FAILED
  *                |                     ^
  *                +----step--> NEEDS_JOB --work (in a job)
  *
  * Invariants:
- *   (1) sasl_server_next() takes microseconds. Signatures and PBKDF2 are in sasl_server_work().
+ *   (1) sasl_server_next() takes microseconds. Signatures, PBKDF2 and the keytab are in
+ *       sasl_server_work().
  *   (2) A client cannot tell an unknown user from a wrong password.
  *   (3) `message` and `cause` contain no secret and no control character.
  */
@@ -59,12 +60,14 @@ struct sasl_server {
     bool is_token;
     int64_t expiry_ms; /* Of the credential; later than `wall_ms`. 0: never. */
 
-    /* The name that the client has sent, or the subject of a valid JWT. Untrusted before DONE. */
+    /* The name that the client has sent, the subject of a valid JWT, or a Kerberos principal.
+     * Untrusted before DONE. */
     char name[SASL_NAME_MAX + 1];
     char message[256]; /* FAILED: for the client, with SASL_AUTHENTICATION_FAILED. */
     /* For the log. OAUTHBEARER sets it with CONTINUE already: it sends an error, the client
      * acknowledges it, and only that step fails. Some clients disconnect instead. */
     char cause[SASL_CAUSE_SIZE];
+    bool is_retriable;   /* FAILED: send no error, so that the client tries again. */
     bool is_key_unknown; /* A newer JWKS may have the key of the token. */
 
     /* Private. */
@@ -75,6 +78,8 @@ struct sasl_server {
     uint8_t random[SASL_RANDOM_SIZE];
     int64_t wall_ms;
     struct jwks *keys;
+    struct kerberos_context *context;
+    enum gssapi_phase gssapi_phase;
     struct writer first;     /* The client's first message. */
     struct writer challenge; /* SCRAM: the server's first message. */
     struct writer final;     /* SCRAM, for the job: the client's final message, */
@@ -84,8 +89,8 @@ struct sasl_server {
 /* `listener` must outlive the session. The caller has checked that it allows `m`. `random` comes
  * from env_random(). */
 void sasl_server_begin(struct sasl_server *s, enum sasl_mechanism m,
-                      const struct listener_security *listener, bool is_reauthentication,
-                      const uint8_t random[SASL_RANDOM_SIZE]);
+                       const struct listener_security *listener, bool is_reauthentication,
+                       const uint8_t random[SASL_RANDOM_SIZE]);
 
 /* Handles a message of the client. The state must be SASL_CONTINUE. Returns the new state. */
 enum sasl_state sasl_server_next(struct sasl_server *s, const struct sasl_server_context *context,

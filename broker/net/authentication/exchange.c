@@ -55,8 +55,8 @@ static void carry_out(struct shard *s, struct conn *c, const struct sasl_result 
         sasl_conn_abort(&a->sasl, &c->login->sasl);
         c->login->refusal = r->response;
         timers_set(&a->timers, &c->login->timer, env_now_ms(s->env) + r->delay_ms);
-    } else if (r->response != NULL) {
-        send_bytes(s, c, r->response);
+    } else if (r->response != NULL || r->action == SASL_ACCEPT) {
+        if (r->response != NULL) send_bytes(s, c, r->response);
         conn_resume(s, c, CONN_PAUSE_LOGIN);
     }
 }
