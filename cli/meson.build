@@ -33,6 +33,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'client/group_wire.c', 'groups/groups.c', 'groups/groups_client.c', 'groups/groups_change.c',
   'groups/groups_other.c',
+  'redrive/positions.c', 'redrive/reader.c', 'redrive/redrive.c',
   'cluster/from_brokers.c', 'profiles/set.c', 'profiles/verb.c',
   'groups/groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'topics/throttle.c', 'records/produce.c',

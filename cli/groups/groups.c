@@ -9,6 +9,21 @@
 
 #define OF_RESET .of = "reset", .harmless = "list describe"
 
+#define REDRIVE_ROWS(r)                                                                           \
+    OPT_FLAG("dry-run", 0, &(r)->is_dry_run, "redrive: only count the letters", .of = "redrive"), \
+        OPT_TEXT("from", 0, &(r)->from, "TOPIC",                                                  \
+                 "redrive: read this topic (default: the group's dead-letter topic)",             \
+                 .of = "redrive"),                                                                \
+        OPT_FLAG("skip-failed", 0, &(r)->skips_failed,                                            \
+                 "redrive: pass over letters that cannot be sent (default: stop)",                \
+                 .of = "redrive")
+
+static int redrive(const struct groups_args *o, const char *bootstrap, char **names, size_t count)
+{
+    (void)count;
+    return redrive_run(&o->redrive, bootstrap, (uint32_t)o->timeout_s * 1000, names[0], o->json);
+}
+
 static const struct subcommand {
     struct subcommand_row row;
     int (*run)(const struct groups_args *o, const char *bootstrap, char **names, size_t count);
@@ -19,12 +34,13 @@ static const struct subcommand {
     {{"delete", 1, SIZE_MAX, "a group name"}, groups_delete},
     {{"delete-offsets", 2, SIZE_MAX, "a group name, and topics or partitions"},
      groups_delete_offsets},
+    {{"redrive", 1, 1, "one group name"}, redrive},
 };
 
 static int dispatch(struct groups_args *o, const struct subcommand *s, const struct strings *names)
 {
     if (s->run == groups_delete || s->run == groups_delete_offsets ||
-        (s->run == groups_reset && o->execute))
+        (s->run == groups_reset && o->execute) || (s->run == redrive && !o->redrive.is_dry_run))
         where_set_destructive(&o->where, "groups", s->row.name);
     char *bootstrap = reach_bootstrap(&o->where, o->timeout_s, REACH_STARTING);
     if (bootstrap == NULL) return EXIT_FAILED;
@@ -44,7 +60,9 @@ static const char summary[] =
     "                              is written orders-0, and several orders-0,1,2\n"
     "  delete GROUP...             delete groups without members, and their offsets\n"
     "  delete-offsets GROUP TOPIC|PARTITION...\n"
-    "                              delete the offsets of topics that the group no longer reads";
+    "                              delete the offsets of topics that the group no longer reads\n"
+    "  redrive GROUP               send the dead letters of a share group back to their\n"
+    "                              topics, each once; all readers of a topic get them";
 
 int verb_groups(int argc, char **argv)
 {
@@ -78,17 +96,18 @@ int verb_groups(int argc, char **argv)
                  .of = "reset", .harmless = EVERY),
         OPT_FLAG("export", 0, &o.exports, "reset: print the new offsets as a file for --from-file",
                  .of = "reset"),
+        REDRIVE_ROWS(&o.redrive),
         OPT_NUMBER("timeout", 0, &o.timeout_s, "SECONDS", 1, 3600, "request timeout (default: 30)",
                    .of = EVERY),
-        OPT_FLAG("json", 0, &o.json, "list, describe: print JSON", .of = "list describe",
-                 .harmless = EVERY),
+        OPT_FLAG("json", 0, &o.json, "list, describe, redrive: print JSON",
+                 .of = "list describe redrive", .harmless = EVERY),
         OPT_LIST("property", 'X', &o.extra, "KEY=VALUE",
                  "a property of librdkafka; may be repeated", .of = EVERY),
     };
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "groups",
-        .operands = "[list|describe|reset|delete|delete-offsets] [GROUP...]",
+        .operands = "[list|describe|reset|delete|delete-offsets|redrive] [GROUP...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .summary = summary,

@@ -4,6 +4,7 @@
 
 #include "cli/client/client.h"
 #include "cli/client/where.h"
+#include "cli/redrive/redrive.h"
 
 struct groups_args {
     struct where where;
@@ -20,6 +21,7 @@ struct groups_args {
     const char *to_time;
     const char *by_duration;
     const char *from_file;
+    struct redrive_options redrive;
     int64_t timeout_s;
     struct strings extra;
 };

@@ -153,6 +153,13 @@ static int check_reset(const struct config_key *key, struct slice value, char wh
 int group_config_check(const struct group_limits *limits, const struct config_key *key,
                        struct slice value, char why[CONFIG_WHY_SIZE])
 {
+    if (strcmp(key->name, DEAD_LETTER_TOPIC) == 0 && value.size >= 2 &&
+        memcmp(value.data, "__", 2) == 0) {
+        /* Kafka's message. */
+        (void)snprintf(why, CONFIG_WHY_SIZE, "%s: DLQ topic name must not start with '__'",
+                       key->name);
+        return -ERR_INVALID;
+    }
     if (strcmp(key->name, "share.auto.offset.reset") == 0) return check_reset(key, value, why);
     uint32_t index = 0;
     const struct group_limit_keys *of;

@@ -33,6 +33,7 @@ fuzzed = {
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
   'sasl': [sasl_signer, security, proto, crypto, common],
+  'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],
   'tls_hello': [tls, common],
   'tls_pem': [tls, common],

@@ -1,0 +1,145 @@
+#include "cli/redrive/reader.h"
+
+#include <stdlib.h>
+
+#include "proto/kafka/kafka_apis.h"
+#include "proto/kafka/kafka_compress.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/data/fetch.h"
+#include "proto/msg/data/list_offsets.h"
+
+#define FETCH_VERSION 10
+#define LIST_OFFSETS_VERSION 5
+#define FETCH_BYTES (256 * 1024)
+#define PLAIN_MAX_BYTES (256u << 20)
+
+void reader_close(struct record_reader *r)
+{
+    writer_close(&r->plain);
+    free(r->fetched);
+    *r = (struct record_reader){0};
+}
+
+int32_t reader_leader(struct cli_session *s, const json_t *partition)
+{
+    int32_t leader = (int32_t)number_in(partition, "leader");
+    if (leader >= 0) return leader;
+
+    session_fail(s, "%s-%lld has no leader", text_in(partition, "topic"),
+                 number_in(partition, "partition"));
+    return -1;
+}
+
+/* Returns the log start offset, or -1 after an error. */
+static int64_t start_of(struct cli_session *s, const json_t *partition, int32_t leader)
+{
+    const char *name = text_in(partition, "topic");
+    struct list_offsets_request_partition one = {.partition_index =
+                                                     (int32_t)number_in(partition, "partition"),
+                                                 .current_leader_epoch = -1,
+                                                 .timestamp = LIST_OFFSETS_EARLIEST};
+    struct list_offsets_request_topic topic = {slice_of_text(name), {&one, 1}};
+    struct list_offsets_request q = {.replica_id = -1, .topics = {&topic, 1}};
+    struct list_offsets_response a;
+    if (!session_call(s, leader, KAFKA_API_LIST_OFFSETS, LIST_OFFSETS_VERSION, &q, &a)) return -1;
+
+    const struct list_offsets_response_topic *t = a.topics.items;
+    struct list_offsets_response_partition p = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR};
+    if (a.topics.count == 1 && t->partitions.count == 1)
+        p = *(const struct list_offsets_response_partition *)t->partitions.items;
+    return session_check(s, p.error_code, "%s-%d", name, one.partition_index) ? p.offset : -1;
+}
+
+static bool fetch_at(struct cli_session *s, const json_t *partition, int32_t leader, int64_t offset,
+                     struct fetch_response_partition *out)
+{
+    struct fetch_request_partition one;
+    kafka_defaults(&schema_fetch_request_partition, &one);
+    one.partition = (int32_t)number_in(partition, "partition");
+    one.fetch_offset = offset;
+    one.partition_max_bytes = FETCH_BYTES;
+    struct fetch_request_topic topic = {.topic = slice_of_text(text_in(partition, "topic")),
+                                        .partitions = {&one, 1}};
+    struct fetch_request q;
+    kafka_defaults(&schema_fetch_request, &q);
+    q.topics = (struct array){&topic, 1};
+    struct fetch_response a;
+    if (!session_call(s, leader, KAFKA_API_FETCH, FETCH_VERSION, &q, &a)) return false;
+
+    const struct fetch_response_topic *t = a.responses.items;
+    *out = (struct fetch_response_partition){.error_code = KAFKA_UNKNOWN_SERVER_ERROR};
+    if (a.responses.count == 1 && t->partitions.count == 1)
+        *out = *(const struct fetch_response_partition *)t->partitions.items;
+    return true;
+}
+
+/* Reads at least one batch that ends after the offset. */
+static enum reader_result fetch(struct record_reader *r, struct cli_session *s, int64_t offset)
+{
+    struct fetch_response_partition p;
+    int32_t leader = reader_leader(s, r->partition);
+    if (leader < 0 || !fetch_at(s, r->partition, leader, offset, &p)) return READER_FAILED;
+    while (p.error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
+        int64_t start = start_of(s, r->partition, leader);
+        if (start >= 0 && start <= offset) return READER_END;
+        offset = start;
+        if (start < 0 || !fetch_at(s, r->partition, leader, offset, &p)) return READER_FAILED;
+    }
+    const char *name = text_in(r->partition, "topic");
+    if (!session_check(s, p.error_code, "%s-%d", name, p.partition_index)) return READER_FAILED;
+
+    struct slice records = slice_of(p.records.data, p.records.size_bytes), rest = records, batch;
+    struct record_batch_header h;
+    if (!kafka_batch_next(&rest, &batch, &h) || batch_last_offset(&h) < offset) {
+        if (offset == p.high_watermark) return READER_END;
+        session_fail(s, "%s-%d has no committed record at offset %lld", name, p.partition_index,
+                     (long long)offset);
+        return READER_FAILED;
+    }
+    free(r->fetched);
+    r->fetched = copy_slice(records);
+    r->rest = slice_of(r->fetched, records.size);
+    return READER_FOUND;
+}
+
+static void open_batch(struct record_reader *r, struct slice batch,
+                       const struct record_batch_header *h)
+{
+    struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
+    r->cursor = (struct record_cursor){0};
+    if (batch_is_control(h) || kafka_batch_check_crc(batch) != BATCH_OK) return;
+    if (batch_codec(h) != BATCH_CODEC_NONE) {
+        writer_reset(&r->plain);
+        if (!kafka_decompress(batch_codec(h), records, &r->plain)) return;
+        records = writer_slice(&r->plain);
+    }
+    r->cursor = kafka_records_of(records, h);
+}
+
+enum reader_result reader_seek(struct record_reader *r, struct cli_session *s,
+                               const json_t *partition, int64_t offset)
+{
+    if (r->partition != partition || offset < r->from) {
+        reader_close(r);
+        r->partition = partition;
+        r->plain = writer_with(PLAIN_MAX_BYTES);
+    }
+    r->from = offset;
+    while (!r->has_record || r->record.offset < offset) {
+        r->has_record = r->cursor.left > 0 && kafka_record_next(&r->cursor, &r->record) &&
+                        r->record.offset < r->batch_end;
+        if (r->has_record) continue;
+
+        struct slice batch;
+        struct record_batch_header h;
+        r->cursor.left = 0;
+        if (kafka_batch_next(&r->rest, &batch, &h)) {
+            r->batch_end = batch_last_offset(&h) + 1;
+            if (r->batch_end > offset) open_batch(r, batch, &h);
+            continue;
+        }
+        enum reader_result result = fetch(r, s, offset > r->batch_end ? offset : r->batch_end);
+        if (result != READER_FOUND) return result;
+    }
+    return READER_FOUND;
+}

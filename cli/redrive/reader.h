@@ -1,0 +1,37 @@
+/* reader.h -- reads the records of a partition by their offsets. It is fastest if they rise. */
+#ifndef CLI_REDRIVE_READER_H
+#define CLI_REDRIVE_READER_H
+
+#include "cli/txn/session.h"
+#include "proto/kafka/kafka_batch.h"
+
+/* Zeroed memory is a reader without a partition. */
+struct record_reader {
+    const json_t *partition; /* A row of a view. */
+    int64_t from;            /* No record is between this offset and `record`. */
+    bool has_record;
+    struct record record;
+    struct record_cursor cursor;
+    int64_t batch_end; /* Of the cursor. */
+    struct writer plain;
+    char *fetched;
+    struct slice rest;
+};
+
+enum reader_result {
+    READER_FOUND,
+    READER_END,
+    READER_FAILED, /* The session has the error. */
+};
+
+/* Sets r->record to the first record at or after `offset`. It is valid until the next call. A batch
+ * that cannot be decoded has no records. */
+enum reader_result reader_seek(struct record_reader *r, struct cli_session *s,
+                               const json_t *partition, int64_t offset);
+
+/* Returns the leader of a row of a view. -1: there is none, and the session has the error. */
+int32_t reader_leader(struct cli_session *s, const json_t *partition);
+
+void reader_close(struct record_reader *r);
+
+#endif

@@ -1,0 +1,482 @@
+#include "cli/redrive/redrive.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/base/clock.h"
+#include "cli/base/table.h"
+#include "cli/client/group_wire.h"
+#include "cli/redrive/positions.h"
+#include "cli/redrive/reader.h"
+#include "common/base/check.h"
+#include "common/text/text.h"
+#include "proto/config/key_names.h"
+#include "proto/kafka/kafka_apis.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta.h"
+#include "proto/msg/admin/describe_configs.h"
+#include "proto/msg/data/init_producer_id.h"
+#include "proto/msg/data/produce.h"
+#include "proto/records/dead_letter.h"
+
+#define CONFIGS_VERSION 4
+#define INIT_VERSION 1
+#define PRODUCE_VERSION 9
+#define BATCH_RECORDS 1000
+#define BATCH_BYTES (512u * 1024)
+#define BATCH_MAX_BYTES (512u << 20)
+
+struct letter {
+    int64_t offset;
+    struct slice topic, topic_id, group;
+    int64_t source_partition, source_offset; /* -1: the header is missing. */
+    bool has_copy;
+};
+
+/* Consecutive letters for one partition. */
+struct batch {
+    const json_t *to; /* A row of the view. */
+    int64_t first_offset, end_offset;
+    int32_t count;
+    size_t size;
+    struct record_spec records[BATCH_RECORDS]; /* They own their slices and headers. */
+};
+
+struct redrive {
+    const struct redrive_options *options;
+    const char *group;
+    char *topic; /* Of the letters. */
+    struct cli_session session;
+    struct positions positions;
+    json_t *ends;    /* Of its partitions when the command began. */
+    json_t *totals;  /* {topic: {topic, letters, failed}} */
+    json_t *counted; /* For each partition, the offset below which letters are in the totals. */
+    /* Of this attempt. */
+    struct view view;
+    int64_t producer_id; /* -1: none yet. */
+    json_t *sequences;   /* The next one, by the partition's name. */
+    struct record_reader letters, sources;
+    int32_t partition; /* Of the letters. */
+    struct batch batch;
+    int32_t count_max; /* Of the next batch. */
+};
+
+/* ---- Letters ---- */
+
+static int64_t number_from(struct slice text, int64_t max)
+{
+    int64_t number;
+    return text_to_i64(text, &number) && number >= 0 && number <= max ? number : -1;
+}
+
+static struct letter letter_of(struct record record)
+{
+    struct letter l = {.offset = record.offset, .source_partition = -1, .source_offset = -1};
+    l.has_copy = record.key.data != NULL || record.value.data != NULL;
+    struct record_header h;
+    while (kafka_record_header_next(&record, &h)) {
+        l.has_copy |= !letter_owns_header(h.key);
+        if (slice_equal(h.key, slice_of_text(LETTER_TOPIC))) l.topic = h.value;
+        if (slice_equal(h.key, slice_of_text(LETTER_TOPIC_ID))) l.topic_id = h.value;
+        if (slice_equal(h.key, slice_of_text(LETTER_GROUP))) l.group = h.value;
+        if (slice_equal(h.key, slice_of_text(LETTER_PARTITION)))
+            l.source_partition = number_from(h.value, INT32_MAX);
+        if (slice_equal(h.key, slice_of_text(LETTER_OFFSET)))
+            l.source_offset = number_from(h.value, INT64_MAX);
+    }
+    return l;
+}
+
+static bool has_id(const struct view *v, const char *topic, struct slice id)
+{
+    for (size_t i = 0; i < json_array_size(v->topics); i++) {
+        const json_t *row = json_array_get(v->topics, i);
+        if (strcmp(text_in(row, "topic"), topic) == 0)
+            return slice_equal(id, slice_of_text(text_in(row, "topic_id")));
+    }
+    return false;
+}
+
+/* Finds the letter's partition and record. Returns why it cannot be sent, or NULL. Check the
+ * session for an error first. */
+static const char *resolve(struct redrive *r, const struct letter *l, const char *topic,
+                           const json_t **to, struct record *record)
+{
+    *record = r->letters.record;
+    *to = l->source_partition >= 0 ? view_partition(&r->view, topic, l->source_partition) : NULL;
+    if (*to == NULL) return "its partition does not exist, or the user may not describe it";
+    if (l->has_copy) return NULL;
+    if (l->topic_id.data != NULL && !has_id(&r->view, topic, l->topic_id))
+        return "it has no copy of its record, and the topic was created again";
+    if (l->source_offset < 0 ||
+        reader_seek(&r->sources, &r->session, *to, l->source_offset) != READER_FOUND ||
+        r->sources.record.offset != l->source_offset)
+        return "it has no copy of its record, and the record is gone";
+
+    *record = r->sources.record;
+    return NULL;
+}
+
+/* ---- Totals ---- */
+
+static void add_total(struct redrive *r, const char *topic, const char *key, int64_t count)
+{
+    json_t *row = json_object_get(r->totals, topic);
+    if (row == NULL) {
+        row = json_pack("{s:o, s:i, s:i}", "topic", json_string_nocheck(topic), "letters", 0,
+                        "failed", 0);
+        json_object_set_new_nocheck(r->totals, topic, row);
+    }
+    json_object_set_new(row, key, json_integer(number_in(row, key) + count));
+}
+
+/* Counts the letters before `end_offset`, unless an earlier attempt has. */
+static void count_letters(struct redrive *r, const char *topic, const char *key, int64_t count,
+                          int64_t end_offset)
+{
+    json_t *counted = json_array_get(r->counted, (size_t)r->partition);
+    if (end_offset <= json_integer_value(counted)) return;
+
+    json_integer_set(counted, end_offset);
+    add_total(r, topic, key, count);
+    r->session.end_ms = clock_ms() + r->session.timeout_ms;
+}
+
+/* Returns whether the command continues. */
+static bool on_failed(struct redrive *r, const char *topic, int64_t offset, const char *cause)
+{
+    if (!r->options->skips_failed && !r->options->is_dry_run) {
+        SESSION_REFUSE(&r->session,
+                       "%s-%d: the letter at offset %lld cannot be sent to %s: %s; --skip-failed "
+                       "passes over such letters",
+                       r->topic, r->partition, (long long)offset, topic, cause);
+        return false;
+    }
+    (void)fail("%s-%d: the letter at offset %lld cannot be sent to %s: %s", r->topic, r->partition,
+               (long long)offset, topic, cause);
+    count_letters(r, topic, "failed", 1, offset + 1);
+    return true;
+}
+
+/* ---- Batches ---- */
+
+static struct slice own(struct slice bytes)
+{
+    return bytes.data != NULL ? slice_of(copy_slice(bytes), bytes.size) : bytes;
+}
+
+static void release(const void *memory)
+{
+    free((void *)(uintptr_t)memory);
+}
+
+static size_t size_of_record(const struct record *record)
+{
+    return record->key.size + record->value.size + record->headers.size;
+}
+
+static void batch_add(struct batch *b, struct record record)
+{
+    CHECK(b->count < BATCH_RECORDS);
+
+    b->size += size_of_record(&record);
+    struct record_header *headers = get_memory(((size_t)record.header_count + 1) * sizeof *headers);
+    struct record_spec *spec = &b->records[b->count++];
+    *spec = (struct record_spec){own(record.key), own(record.value), clock_wall_ms(), headers, 0};
+    struct record_header h;
+    while (kafka_record_header_next(&record, &h)) {
+        if (letter_owns_header(h.key)) continue;
+        headers[spec->header_count++] = (struct record_header){own(h.key), own(h.value)};
+    }
+}
+
+static void batch_clear(struct batch *b)
+{
+    for (const struct record_spec *spec = b->records; spec < b->records + b->count; spec++) {
+        for (int32_t i = 0; i < spec->header_count; i++) {
+            release(spec->headers[i].key.data);
+            release(spec->headers[i].value.data);
+        }
+        release(spec->headers);
+        release(spec->key.data);
+        release(spec->value.data);
+    }
+    b->count = 0;
+    b->size = 0;
+}
+
+/* Adds the current letter to the batch, or passes over it. False: the batch ends before it. */
+static bool take_letter(struct redrive *r, const struct letter *l, bool is_repeated)
+{
+    struct batch *b = &r->batch;
+    char *topic = copy_slice(l->topic.data != NULL ? l->topic : slice_of_text("-"));
+    const json_t *to;
+    struct record record;
+    const char *cause = resolve(r, l, topic, &to, &record);
+    bool is_taken = r->session.error == NULL;
+    if (is_taken && cause != NULL) {
+        is_taken = (b->count == 0 || is_repeated) && on_failed(r, topic, l->offset, cause);
+    } else if (is_taken && b->count > 0) {
+        is_taken = to == b->to && b->count < r->count_max &&
+                   (is_repeated || b->size + size_of_record(&record) <= BATCH_BYTES);
+    }
+    free(topic);
+    if (!is_taken || cause != NULL) return is_taken;
+
+    if (b->count == 0) b->first_offset = l->offset;
+    b->to = to;
+    batch_add(b, record);
+    return true;
+}
+
+/* Collects the next batch, which may be empty, and sets its end. False: there is an error. */
+static bool collect(struct redrive *r, const json_t *from, int64_t offset, int64_t end,
+                    bool is_repeated)
+{
+    batch_clear(&r->batch);
+    while (offset < end && reader_seek(&r->letters, &r->session, from, offset) == READER_FOUND) {
+        struct letter l = letter_of(r->letters.record);
+        if (l.offset >= end) break;
+        if (slice_equal(l.group, slice_of_text(r->group)) && !take_letter(r, &l, is_repeated)) {
+            end = l.offset;
+            break;
+        }
+        offset = l.offset + 1;
+    }
+    r->batch.end_offset = end;
+    return r->session.error == NULL;
+}
+
+/* ---- Sending ---- */
+
+static bool init_producer(struct redrive *r)
+{
+    if (r->producer_id >= 0) return true;
+
+    struct init_producer_id_request q = {.producer_id = -1, .producer_epoch = -1};
+    struct init_producer_id_response a;
+    if (!session_call(&r->session, ANY_BROKER, KAFKA_API_INIT_PRODUCER_ID, INIT_VERSION, &q, &a) ||
+        !session_check(&r->session, a.error_code, "the request for a producer ID"))
+        return false;
+
+    r->producer_id = a.producer_id;
+    return true;
+}
+
+/* False: there is no response. */
+static bool produce(struct redrive *r, const struct position *at, int16_t *error)
+{
+    const struct batch *b = &r->batch;
+    struct batch_spec spec = batch_spec_of(b->records, b->count);
+    spec.producer_id = at->producer_id;
+    spec.producer_epoch = 0;
+    spec.base_sequence = at->sequence;
+    struct writer bytes = writer_with(BATCH_MAX_BYTES);
+    kafka_batch_build(&spec, &bytes);
+    CHECK(writer_ok(&bytes));
+    struct produce_request_partition one = {(int32_t)number_in(b->to, "partition"),
+                                            {bytes.base, (uint32_t)bytes.size, NULL}};
+    struct produce_request_topic topic = {.name = slice_of_text(text_in(b->to, "topic")),
+                                          .partition_data = {&one, 1}};
+    struct produce_request q = {
+        .acks = -1, .timeout_ms = (int32_t)r->session.timeout_ms / 2, .topic_data = {&topic, 1}};
+    struct produce_response a;
+    int32_t leader = reader_leader(&r->session, b->to);
+    bool has_response = leader >= 0 && session_call(&r->session, leader, KAFKA_API_PRODUCE,
+                                                    PRODUCE_VERSION, &q, &a);
+    writer_close(&bytes);
+    if (!has_response) return false;
+
+    const struct produce_response_topic *t = a.responses.items;
+    *error = KAFKA_UNKNOWN_SERVER_ERROR;
+    if (a.responses.count == 1 && t->partition_responses.count == 1)
+        *error =
+            ((const struct produce_response_partition *)t->partition_responses.items)->error_code;
+    return true;
+}
+
+/* Sends the batch, and moves the position past it unless it must be divided. */
+static bool send_batch(struct redrive *r, struct position *at)
+{
+    const struct batch *b = &r->batch;
+    const char *topic = text_in(b->to, "topic");
+    char name[META_NAME_MAX + 24];
+    (void)snprintf(name, sizeof name, "%s-%lld", topic, number_in(b->to, "partition"));
+    bool is_repeated = at->producer_id >= 0;
+    if (!is_repeated) {
+        if (!init_producer(r)) return false;
+        *at = (struct position){b->first_offset, r->producer_id,
+                                (int32_t)number_in(r->sequences, name), b->end_offset};
+        if (!positions_store(&r->positions, r->partition, at)) return false;
+    }
+    int16_t error;
+    if (!produce(r, at, &error)) return false;
+
+    /* A gap means that the partition has a batch with this sequence and another count. */
+    bool is_sent = error == KAFKA_NONE || error == KAFKA_DUPLICATE_SEQUENCE_NUMBER ||
+                   (is_repeated && error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    if (is_sent && !is_repeated)
+        json_object_set_new(r->sequences, name,
+                            json_integer(((int64_t)at->sequence + b->count) & INT32_MAX));
+    at->producer_id = -1;
+    if (is_sent) {
+        count_letters(r, topic, "letters", b->count, b->end_offset);
+        r->count_max = r->count_max < BATCH_RECORDS / 2 ? r->count_max * 2 : BATCH_RECORDS;
+    } else if (error != KAFKA_MESSAGE_TOO_LARGE && error != KAFKA_INVALID_RECORD) {
+        return session_check(&r->session, error, "%s", name);
+    } else if (b->count > 1) {
+        r->count_max = b->count / 2;
+        return true;
+    } else if (!on_failed(r, topic, b->first_offset, kafka_error_text(error))) {
+        return false;
+    }
+    at->offset = b->end_offset;
+    return true;
+}
+
+static bool redrive_partition(struct redrive *r, bool has_progress)
+{
+    const json_t *from = view_partition(&r->view, r->topic, r->partition);
+    int64_t end = json_integer_value(json_array_get(r->ends, (size_t)r->partition));
+    struct position at = {.producer_id = -1};
+    if (has_progress && !positions_load(&r->positions, r->partition, &at)) return false;
+    if (at.offset >= end) return true;
+
+    r->count_max = BATCH_RECORDS;
+    while (at.offset < end) {
+        bool is_repeated = at.producer_id >= 0;
+        if (!collect(r, from, at.offset, is_repeated ? at.batch_end : end, is_repeated)) {
+            if (r->session.is_final && !is_repeated && !r->options->is_dry_run)
+                (void)positions_store(&r->positions, r->partition, &at);
+            return false;
+        }
+        const struct batch *b = &r->batch;
+        if (b->count > 0 && !r->options->is_dry_run) {
+            if (!send_batch(r, &at)) return false;
+            continue;
+        }
+        if (b->count > 0)
+            count_letters(r, text_in(b->to, "topic"), "letters", b->count, b->end_offset);
+        at = (struct position){.offset = b->end_offset, .producer_id = -1};
+    }
+    return r->options->is_dry_run || positions_store(&r->positions, r->partition, &at);
+}
+
+/* ---- The command ---- */
+
+static bool find_topic(struct redrive *r)
+{
+    struct slice key = slice_of_text(DEAD_LETTER_TOPIC);
+    struct describe_configs_request_resource group = {
+        CONFIG_RESOURCE_GROUP, slice_of_text(r->group), {&key, 1}};
+    struct describe_configs_request q = {.resources = {&group, 1}};
+    struct describe_configs_response a;
+    if (!session_call(&r->session, ANY_BROKER, KAFKA_API_DESCRIBE_CONFIGS, CONFIGS_VERSION, &q, &a))
+        return false;
+
+    struct describe_configs_response_result result = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR};
+    if (a.results.count == 1) result = *(struct describe_configs_response_result *)a.results.items;
+    if (!session_check(&r->session, result.error_code, "%s", r->group)) return false;
+
+    const struct describe_configs_response_config *config = result.configs.items;
+    if (result.configs.count == 1 && config->value.size > 0) {
+        r->topic = copy_slice(config->value);
+        return true;
+    }
+    SESSION_REFUSE(&r->session,
+                   "%s has no dead-letter topic (" DEAD_LETTER_TOPIC "); name one with --from",
+                   r->group);
+    return false;
+}
+
+/* Records that fail again must not be sent once more in this run. */
+static bool find_ends(struct redrive *r)
+{
+    const json_t *row;
+    while ((row = view_partition(&r->view, r->topic, (json_int_t)json_array_size(r->ends))) !=
+           NULL) {
+        if (reader_leader(&r->session, row) < 0) return false;
+        int64_t end = session_end_offset(&r->session, row, false);
+        if (end < 0) return false;
+        json_array_append_new(r->ends, json_integer(end));
+        json_array_append_new(r->counted, json_integer(0));
+    }
+    size_t count = json_array_size(r->ends);
+    if (count > 0 && view_partition(&r->view, r->topic, (json_int_t)count - 1) != NULL) return true;
+
+    SESSION_REFUSE(&r->session,
+                   "the dead-letter topic %s does not exist, or the user may not describe it",
+                   r->topic);
+    return false;
+}
+
+static void attempt(struct redrive *r)
+{
+    struct cli_session *s = &r->session;
+    if (s->error != NULL || (r->topic == NULL && !find_topic(r))) return;
+
+    session_view(s, &r->view, NULL, 0);
+    if (s->error != NULL || !find_ends(r)) return;
+
+    r->positions.topic = r->topic;
+    bool is_dry_run = r->options->is_dry_run;
+    bool has_progress = !is_dry_run || !group_topic_is_missing(&s->any, r->positions.group);
+    if (has_progress && !positions_find(&r->positions)) return;
+    if (!is_dry_run && !positions_join(&r->positions)) return;
+    for (r->partition = 0; (size_t)r->partition < json_array_size(r->ends); r->partition++) {
+        if (!redrive_partition(r, has_progress)) return;
+    }
+}
+
+static void print_totals(const struct redrive *r, bool is_json)
+{
+    static const char *const columns[] = {"topic", "letters", "failed", NULL};
+    json_t *rows = json_array(), *row;
+    const char *topic;
+    json_object_foreach(r->totals, topic, row) json_array_append(rows, row);
+    bool is_empty = json_array_size(rows) == 0;
+    if (is_empty && !is_json) {
+        json_decref(rows);
+        if (r->session.error == NULL)
+            table_row("", "%s has no new dead letters in %s", r->group, r->topic);
+        return;
+    }
+    table_print_objects(rows, columns, is_json);
+    if (r->options->is_dry_run && !is_json) table_row("", "dry run: nothing was sent");
+}
+
+int redrive_run(const struct redrive_options *o, const char *bootstrap, uint32_t timeout_ms,
+                const char *group, bool is_json)
+{
+    struct redrive *r = get_memory(sizeof *r);
+    char *progress_group = format_text("%s.redrive", group);
+    memset(r, 0, sizeof *r);
+    r->options = o;
+    r->group = group;
+    r->topic = o->from != NULL ? copy_text(o->from) : NULL;
+    r->positions = (struct positions){.session = &r->session, .group = progress_group};
+    r->ends = json_array();
+    r->counted = json_array();
+    r->totals = json_object();
+    session_init(&r->session, bootstrap, timeout_ms);
+    while (session_attempt(&r->session)) {
+        r->producer_id = -1;
+        r->sequences = json_object();
+        attempt(r);
+        batch_clear(&r->batch);
+        reader_close(&r->letters);
+        reader_close(&r->sources);
+        view_close(&r->view);
+        json_decref(r->sequences);
+    }
+    positions_close(&r->positions);
+    print_totals(r, is_json);
+    int status = session_finish(&r->session);
+    json_decref(r->totals);
+    json_decref(r->counted);
+    json_decref(r->ends);
+    free(r->topic);
+    free(progress_group);
+    free(r);
+    return status;
+}
