@@ -127,7 +127,7 @@ static bool apply_batches(struct share_snapshot *s, struct array batches, int64_
 static bool is_older(struct slice data, struct slice than, struct arena scratch)
 {
     struct share_leader_data a, b;
-    if (slice_equal(data, than) ||
+    if (than.data == NULL || slice_equal(data, than) ||
         kafka_decode(&schema_share_leader_data, VALUE, data, &scratch, &a) != 0 ||
         kafka_decode(&schema_share_leader_data, VALUE, than, &scratch, &b) != 0)
         return false;

@@ -578,11 +578,6 @@ static struct refusal grow_manually(struct growth *g, const struct meta_topic *t
                                     const struct create_partitions_request_topic *requested)
 {
     const struct create_partitions_request_assignment *given = requested->assignments.items;
-    if (slice_equal(requested->name, slice_of_text(SHARE_STATE_TOPIC)))
-        return REFUSE(
-            g->d, KAFKA_INVALID_PARTITIONS,
-            "the partition count of %s cannot change: share groups would lose their state",
-            topic->name);
 
     int32_t first = (int32_t)topic->partition_count;
     if (requested->assignments.count != requested->count - first)
@@ -608,6 +603,11 @@ static struct refusal grow(struct growth *g,
     if (topic == NULL || topic->partition_count == 0)
         return REFUSE(g->d, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "topic %.*s does not exist",
                       SLICE_TEXT(requested->name));
+    if (slice_equal(requested->name, slice_of_text(SHARE_STATE_TOPIC)))
+        return REFUSE(
+            g->d, KAFKA_INVALID_PARTITIONS,
+            "the partition count of %s cannot change: share groups would lose their state",
+            topic->name);
     if (slice_equal(requested->name, slice_of_text(TRANSACTIONS_TOPIC)))
         return REFUSE(g->d, KAFKA_INVALID_PARTITIONS,
                       "the partition count of %s cannot change: transactional IDs would move to "
