@@ -7,6 +7,7 @@
 #include "broker/api/handlers.h"
 #include "broker/groups/coordinator.h"
 #include "broker/net/authorization/authorization.h"
+#include "broker/share/key.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/groups/consumer_group_describe.h"
@@ -21,15 +22,63 @@
 #include "proto/msg/groups/offset_delete.h"
 #include "proto/msg/groups/offset_fetch.h"
 #include "proto/msg/groups/sync_group.h"
+#include "proto/msg/share/share_describe.h"
+#include "proto/msg/share/share_heartbeat.h"
+#include "proto/msg/share/share_offsets.h"
 #include "proto/msg/transactions/txn_offset_commit.h"
 
-static bool copy_ids(struct shard *s, const struct offset_fetch_request *q, struct array *out)
+/* Collects the group IDs from an array of structs. */
+#define COPY_IDS(s, from, type, out) \
+    copy_ids(s, from, sizeof(struct type), offsetof(struct type, group_id), out)
+
+static bool copy_ids(struct shard *s, struct array from, size_t item_size, size_t id_at,
+                     struct array *out)
 {
-    const struct offset_fetch_request_group *groups = q->groups.items;
-    struct slice *ids = arena_take(&s->scratch, (size_t)q->groups.count, sizeof *ids);
+    struct slice *ids = arena_take(&s->scratch, (size_t)from.count, sizeof *ids);
     if (ids == NULL) return false;
-    for (int32_t i = 0; i < q->groups.count; i++) ids[i] = groups[i].group_id;
-    *out = (struct array){ids, q->groups.count};
+    for (int32_t i = 0; i < from.count; i++)
+        memcpy(&ids[i], (const uint8_t *)from.items + (size_t)i * item_size + id_at, sizeof *ids);
+    *out = (struct array){ids, from.count};
+    return true;
+}
+
+/* A request that may create a share group needs the feature and the state topic. */
+static void prepare_share_groups(struct shard *s)
+{
+    if (meta_feature_level(&s->image, META_FEATURE_METADATA) < META_LEVEL_SHARE) {
+        (void)auto_upgrade_request_groups(s);
+    } else if (meta_feature_level(&s->image, META_FEATURE_SHARE) > 0 &&
+               meta_topic_by_name(&s->image, slice_of_text(SHARE_STATE_TOPIC)) == NULL) {
+        auto_create_share_topic(s);
+    }
+}
+
+static bool read_share_scope(struct shard *s, struct request *r, struct slice body,
+                             struct coordinated_scope *out)
+{
+    union {
+        struct share_heartbeat_request beat;
+        struct share_describe_request describe;
+        struct describe_share_request offsets;
+        struct alter_share_request alter;
+        struct delete_share_request delete;
+    } q;
+    *out = (struct coordinated_scope){0};
+    if (request_decode(s, r, body, &q) != 0) return false;
+    switch (r->api->key) {
+    case KAFKA_API_SHARE_HEARTBEAT: out->key = q.beat.group_id; break;
+    case KAFKA_API_ALTER_SHARE_OFFSETS: out->key = q.alter.group_id; break;
+    case KAFKA_API_DELETE_SHARE_OFFSETS: out->key = q.delete.group_id; return true;
+    case KAFKA_API_SHARE_DESCRIBE:
+        out->keys = q.describe.group_ids;
+        out->joined = JOINED_LIST(share_describe_response, groups, share_describe_group);
+        return true;
+    case KAFKA_API_DESCRIBE_SHARE_OFFSETS:
+        out->joined = JOINED_LIST(describe_share_response, groups, describe_share_response_group);
+        return COPY_IDS(s, q.offsets.groups, describe_share_request_group, &out->keys);
+    default: UNREACHABLE();
+    }
+    prepare_share_groups(s);
     return true;
 }
 
@@ -84,7 +133,7 @@ static bool read_scope(struct shard *s, struct request *r, struct slice body,
         out->key = q.fetch.group_id;
         if (r->version.number < 8) break;
         out->joined = JOINED_LIST(offset_fetch_response, groups, offset_fetch_response_group);
-        return copy_ids(s, &q.fetch, &out->keys);
+        return COPY_IDS(s, q.fetch.groups, offset_fetch_request_group, &out->keys);
     default: UNREACHABLE();
     }
     return true;
@@ -133,6 +182,15 @@ bool handle_group(struct shard *s, struct request *r, struct slice body)
 {
     struct coordinated_scope scope;
     if (!read_scope(s, r, body, &scope)) return false;
+
+    coordinated_start(s, r, body, &SERVICE, &scope);
+    return true;
+}
+
+bool handle_share_group(struct shard *s, struct request *r, struct slice body)
+{
+    struct coordinated_scope scope;
+    if (!read_share_scope(s, r, body, &scope)) return false;
 
     coordinated_start(s, r, body, &SERVICE, &scope);
     return true;

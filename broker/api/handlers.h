@@ -67,6 +67,11 @@
     X(CONSUMER_GROUP_DESCRIBE, group)                                \
     X(SHARE_FETCH, share_fetch)                   /* share/ */       \
     X(SHARE_ACKNOWLEDGE, share_acknowledge)                          \
+    X(SHARE_HEARTBEAT, share_group)                                  \
+    X(SHARE_DESCRIBE, share_group)                                   \
+    X(DESCRIBE_SHARE_OFFSETS, share_group)                           \
+    X(ALTER_SHARE_OFFSETS, share_group)                              \
+    X(DELETE_SHARE_OFFSETS, share_group)                             \
     X(SASL_HANDSHAKE, sasl_handshake)             /* sasl.c */     \
     X(SASL_AUTHENTICATE, sasl_authenticate)                          \
     X(DESCRIBE_ACLS, describe_acls)               /* acls.c */       \

@@ -8,6 +8,8 @@
 #include "broker/groups/replay.h"
 #include "broker/groups/requests.h"
 #include "broker/groups/responses.h"
+#include "broker/groups/share/requests.h"
+#include "broker/groups/share/tasks.h"
 #include "broker/groups/steps.h"
 #include "broker/groups/writes.h"
 #include "common/base/check.h"
@@ -20,6 +22,7 @@
 static const struct group_kind *const KINDS[GROUP_TYPE_COUNT] = {
     [GROUP_TYPE_CLASSIC] = &group_kind_classic,
     [GROUP_TYPE_CONSUMER] = &group_kind_consumer,
+    [GROUP_TYPE_SHARE] = &group_kind_share,
 };
 
 static void earlier(uint64_t *at_ms, uint64_t other_ms)
@@ -91,6 +94,7 @@ static void destroy(struct coordinator *base, bool is_closing)
     HASH_ITER(hh, c->entries, e, next)
     {
         if (!is_closing) entry_kill_waiters(e, KAFKA_NOT_COORDINATOR);
+        if (!is_closing) share_task_abort(e, KAFKA_NOT_COORDINATOR);
         e->write_count = 0;
         entry_remove(e);
     }
@@ -159,6 +163,11 @@ void groups_start(struct groups *gs, struct group_request *req)
     case KAFKA_API_LEAVE_GROUP: request_leave_group(gs, req); return;
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT: request_consumer_heartbeat(gs, req); return;
     case KAFKA_API_CONSUMER_GROUP_DESCRIBE: request_consumer_describe(gs, req); return;
+    case KAFKA_API_SHARE_HEARTBEAT: request_share_heartbeat(gs, req); return;
+    case KAFKA_API_SHARE_DESCRIBE: request_share_describe(gs, req); return;
+    case KAFKA_API_DESCRIBE_SHARE_OFFSETS: request_describe_share_offsets(gs, req); return;
+    case KAFKA_API_ALTER_SHARE_OFFSETS: request_alter_share_offsets(gs, req); return;
+    case KAFKA_API_DELETE_SHARE_OFFSETS: request_delete_share_offsets(gs, req); return;
     case KAFKA_API_OFFSET_COMMIT: request_offset_commit(gs, req); return;
     case KAFKA_API_TXN_OFFSET_COMMIT: request_txn_offset_commit(gs, req); return;
     case KAFKA_API_OFFSET_FETCH: request_offset_fetch(gs, req); return;
@@ -212,6 +221,7 @@ uint64_t groups_turn(struct groups *gs)
 void groups_close(struct groups *gs)
 {
     coordinators_close(&gs->base);
+    share_queries_close(gs);
     struct waiting_request *w, *next;
     HASH_ITER(hh, gs->waiting, w, next)
     {

@@ -11,6 +11,7 @@
 #include "proto/msg/groups/join_group.h"
 #include "proto/msg/groups/leave_group.h"
 #include "proto/msg/groups/sync_group.h"
+#include "proto/msg/share/share_heartbeat.h"
 
 #define JOIN_WITH_NULL_PROTOCOL 7
 #define LEAVE_BATCHED 3
@@ -185,11 +186,12 @@ void response_prepare_leave(struct groups *gs, struct group_request *req, uint32
     response_prepare(gs, req, &response);
 }
 
-/* These four responses need only an error code. */
+/* These responses need only an error code. */
 static void prepare_plain_refusal(struct groups *gs, struct group_request *req, int16_t error)
 {
     union {
         struct consumer_group_heartbeat_response beat;
+        struct share_heartbeat_response share;
         struct heartbeat_response heartbeat;
         struct leave_group_response leave;
         struct sync_group_response sync;
@@ -197,6 +199,7 @@ static void prepare_plain_refusal(struct groups *gs, struct group_request *req, 
     kafka_defaults(req->base.api->response, &response);
     switch (req->base.api->key) {
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT: response.beat.error_code = error; break;
+    case KAFKA_API_SHARE_HEARTBEAT: response.share.error_code = error; break;
     case KAFKA_API_HEARTBEAT: response.heartbeat.error_code = error; break;
     case KAFKA_API_LEAVE_GROUP: response.leave.error_code = error; break;
     case KAFKA_API_SYNC_GROUP: response.sync.error_code = error; break;

@@ -1,5 +1,6 @@
 #include "broker/metrics/gauges.h"
 
+#include "broker/groups/share/group.h"
 #include "broker/metrics/record.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
@@ -117,6 +118,7 @@ static uint64_t group_bytes(const struct group_entry *e)
         bytes += sizeof *e->group + e->group->member_count * sizeof(struct group_member);
     if (e->consumer != NULL)
         bytes += sizeof *e->consumer + e->consumer->member_count * sizeof(struct consumer_member);
+    if (e->share != NULL) bytes += share_group_bytes(e->share);
     return bytes;
 }
 

@@ -204,7 +204,7 @@ X("group.min.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "6000", 0, INT32_MA
   "minimum session timeout that a member can request")
 X("group.share.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, AT_ONCE)
 X("group.share.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, AT_ONCE)
-X("group.share.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "share groups use the simple assignor")
+X("group.share.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "there is only the simple assignor")
 X("group.share.delivery.count.limit", NUMBER, SUPPORTED, BROKER, "5", 2, 10,
   "maximum number of times that a share group delivers a record")
 X("group.share.dlq.manager.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTERNAL)

@@ -12,6 +12,7 @@
 #include "proto/msg/data/init_producer_id.h"
 #include "proto/msg/data/produce.h"
 #include "proto/msg/groups/offset_fetch.h"
+#include "proto/msg/share/share_offsets.h"
 
 #define FIRST_VERSION_WITH_COORDINATOR_KEYS 4
 #define FIRST_VERSION_WITH_SHARE_KEYS 6
@@ -75,6 +76,16 @@ static bool lists_all_offsets(const struct acl_request *q)
         if (groups[i].topics.count < 0) return true;
     }
     return q->version < FIRST_VERSION_WITH_GROUPS && request->topics.count < 0;
+}
+
+static bool lists_all_share_offsets(const struct acl_request *q)
+{
+    const struct describe_share_request *request = q->message;
+    const struct describe_share_request_group *groups = request->groups.items;
+    for (int32_t i = 0; i < request->groups.count; i++) {
+        if (groups[i].topics.count < 0) return true;
+    }
+    return false;
 }
 
 static bool has_one_key(const struct acl_request *q)
@@ -302,6 +313,27 @@ static const struct acl_api APIS[] = {
     API(DESCRIBE_SHARES) = {RULES(
         {DO(HIDES_RESULT, DESCRIBE, GROUP)},
         {DO(HIDES_RESULT, DESCRIBE, TOPIC)})},
+    API(SHARE_HEARTBEAT) = {RULES(
+        {DO(FAILS_REQUEST, READ, GROUP)},
+        {DO(FAILS_REQUEST, DESCRIBE, TOPIC)})},
+    API(SHARE_DESCRIBE) = {RULES(
+        {DO(FAILS_ENTRY, DESCRIBE, GROUP)},
+        {DO(FAILS_GROUP, DESCRIBE, TOPIC),
+         .message = "The group has described topic(s) that the client is not authorized to "
+                    "describe."},
+        {LIMITS_OPERATIONS})},
+    API(DESCRIBE_SHARE_OFFSETS) = {RULES(
+        {DO(FAILS_ENTRY, DESCRIBE, GROUP)},
+        {DO(FAILS_ENTRY, DESCRIBE, TOPIC), STANDARD},
+        {DO(HIDES_RESULT, DESCRIBE, TOPIC), .when = lists_all_share_offsets})},
+    API(ALTER_SHARE_OFFSETS) = {RULES(
+        {DO(FAILS_REQUEST, READ, GROUP), STANDARD},
+        {DO(FAILS_ENTRY, READ, TOPIC), STANDARD}),
+        .needs_handler = true},
+    API(DELETE_SHARE_OFFSETS) = {RULES(
+        {DO(FAILS_REQUEST, DELETE, GROUP), STANDARD},
+        {DO(FAILS_ENTRY, READ, TOPIC), STANDARD}),
+        .needs_handler = true},
     API(DELETE_GROUPS) = {RULES({DO(FAILS_ENTRY, DELETE, GROUP)})},
 
     /* Share consumers. */

@@ -249,6 +249,8 @@ static const struct change {
     {KAFKA_API_INCREMENTAL_ALTER_CONFIGS,     NULL,             print_config_changes},
     {KAFKA_API_DELETE_GROUPS,                 NULL,             NULL},
     {KAFKA_API_OFFSET_DELETE,                 NULL,             NULL},
+    {KAFKA_API_ALTER_SHARE_OFFSETS,           NULL,             NULL},
+    {KAFKA_API_DELETE_SHARE_OFFSETS,          NULL,             NULL},
     {KAFKA_API_WRITE_TXN_MARKERS,             NULL,             NULL},
     {KAFKA_API_ALTER_REPLICA_LOG_DIRS,        NULL,             NULL},
     {KAFKA_API_ELECT_LEADERS,                 print_topic,      NULL},

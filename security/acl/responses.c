@@ -3,6 +3,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/groups/consumer_group_describe.h"
+#include "proto/msg/share/share_describe.h"
 #include "security/acl/denials.h"
 #include "security/acl/tokens.h"
 
@@ -92,6 +93,37 @@ static void fail_groups(const struct acl_request *q, const struct acl_rule *rule
     }
 }
 
+static struct acl_denial check_share_member(const struct acl_request *q,
+                                            const struct acl_rule *rule,
+                                            const struct share_describe_member *m)
+{
+    const struct array *assigned = &m->assignment.topic_partitions;
+    const struct share_describe_partitions *topics = assigned->items;
+    struct acl_denial denial = {0};
+    for (int32_t i = 0; i < assigned->count && denial.error == KAFKA_NONE; i++)
+        denial = check_topic(q, rule, topics[i].topic_name);
+    return denial;
+}
+
+static void fail_share_groups(const struct acl_request *q, const struct acl_rule *rule,
+                              struct share_describe_response *response)
+{
+    struct share_describe_group *groups = response->groups.items;
+    for (int32_t i = 0; i < response->groups.count; i++) {
+        const struct share_describe_member *members = groups[i].members.items;
+        struct acl_denial denial = {0};
+        for (int32_t j = 0; j < groups[i].members.count && denial.error == KAFKA_NONE; j++)
+            denial = check_share_member(q, rule, &members[j]);
+        if (denial.error == KAFKA_NONE) continue;
+
+        struct slice id = groups[i].group_id;
+        kafka_defaults(&schema_share_describe_group, &groups[i]);
+        groups[i].group_id = id;
+        groups[i].error_code = denial.error;
+        groups[i].error_message = rule_message(denial);
+    }
+}
+
 static int32_t allowed_operations(const struct acl_request *q, struct entry result)
 {
     struct entry_resource named = entry_resource(result, RESOURCE_NONE);
@@ -129,7 +161,10 @@ static void apply_rule(const struct acl_request *q, const struct acl_rule *rule,
         }
         return;
     case ACL_HIDES_CONFIGS: hide_configs(q, rule, response); return;
-    case ACL_FAILS_GROUP: fail_groups(q, rule, response); return;
+    case ACL_FAILS_GROUP:
+        if (q->api->key == KAFKA_API_CONSUMER_GROUP_DESCRIBE) fail_groups(q, rule, response);
+        if (q->api->key == KAFKA_API_SHARE_DESCRIBE) fail_share_groups(q, rule, response);
+        return;
     case ACL_LIMITS_OPERATIONS: limit_operations(q, top); return;
     case ACL_END:
     case ACL_FAILS_REQUEST:

@@ -12,6 +12,7 @@
 #include "proto/msg/groups/offset_commit.h"
 #include "proto/msg/groups/offset_delete.h"
 #include "proto/msg/groups/offset_fetch.h"
+#include "proto/msg/groups/share_records.h"
 #include "proto/msg/groups/sync_group.h"
 
 DEFINE(JOIN_GROUP_REQUEST_PROTOCOL, join_group_request_protocol);
@@ -100,3 +101,10 @@ DEFINE(CONSUMER_TARGET_VALUE, consumer_target_value);
 DEFINE(CONSUMER_CURRENT_PARTITIONS, consumer_current_partitions);
 DEFINE(CONSUMER_CURRENT_VALUE, consumer_current_value);
 DEFINE(CONSUMER_PATTERN_VALUE, consumer_pattern_value);
+
+DEFINE(SHARE_GROUP_EPOCH_VALUE, share_group_epoch_value);
+DEFINE(SHARE_GROUP_MEMBER_VALUE, share_group_member_value);
+DEFINE(SHARE_GROUP_CURRENT_VALUE, share_group_current_value);
+DEFINE(SHARE_GROUP_PARTITIONS, share_group_partitions);
+DEFINE(SHARE_GROUP_DELETING, share_group_deleting);
+DEFINE(SHARE_GROUP_TOPICS_VALUE, share_group_topics_value);

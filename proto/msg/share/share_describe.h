@@ -5,8 +5,8 @@
 #include "proto/kafka/kafka_schema.h"
 
 /* clang-format off */
-#define SHARE_DESCRIBE_REQUEST(T, F, A, P, S, N)         \
-    P(T, STR,  group_ids,                     0, ANY)    \
+#define SHARE_DESCRIBE_REQUEST(T, F, A, P, S, N)                                \
+    P(T, STR,  group_ids,                     0, ANY, ENTRIES, RESOURCE(GROUP)) \
     F(T, BOOL, include_authorized_operations, 0, ANY, 0)
 
 #define SHARE_DESCRIBE_PARTITIONS(T, F, A, P, S, N) \
@@ -26,20 +26,20 @@
     P(T, STR,  subscribed_topic_names, 0, ANY)          \
     S(T, share_describe_assignment, assignment, 0, ANY)
 
-#define SHARE_DESCRIBE_GROUP(T, F, A, P, S, N)             \
-    F(T, I16,  error_code,            0, ANY, 0)           \
-    F(T, NSTR, error_message,         0, ANY, NIL)         \
-    F(T, STR,  group_id,              0, ANY, 0)           \
-    F(T, STR,  group_state,           0, ANY, 0)           \
-    F(T, I32,  group_epoch,           0, ANY, 0)           \
-    F(T, I32,  assignment_epoch,      0, ANY, 0)           \
-    F(T, STR,  assignor_name,         0, ANY, 0)           \
-    A(T, share_describe_member, members, 0, ANY)           \
-    F(T, I32,  authorized_operations, 0, ANY, -2147483648)
+#define SHARE_DESCRIBE_GROUP(T, F, A, P, S, N)                       \
+    F(T, I16,  error_code,            0, ANY, 0)                     \
+    F(T, NSTR, error_message,         0, ANY, NIL)                   \
+    F(T, STR,  group_id,              0, ANY, 0, RESOURCE(GROUP))    \
+    F(T, STR,  group_state,           0, ANY, 0)                     \
+    F(T, I32,  group_epoch,           0, ANY, 0)                     \
+    F(T, I32,  assignment_epoch,      0, ANY, 0)                     \
+    F(T, STR,  assignor_name,         0, ANY, 0)                     \
+    A(T, share_describe_member, members, 0, ANY)                     \
+    F(T, I32,  authorized_operations, 0, ANY, INT32_MIN, OPERATIONS)
 
-#define SHARE_DESCRIBE_RESPONSE(T, F, A, P, S, N) \
-    F(T, I32,  throttle_time_ms, 0, ANY, 0)       \
-    A(T, share_describe_group, groups, 0, ANY)
+#define SHARE_DESCRIBE_RESPONSE(T, F, A, P, S, N)       \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)             \
+    A(T, share_describe_group, groups, 0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(SHARE_DESCRIBE_REQUEST, share_describe_request);

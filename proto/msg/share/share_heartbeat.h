@@ -7,12 +7,12 @@
 #include "proto/kafka/kafka_schema.h"
 
 /* clang-format off */
-#define SHARE_HEARTBEAT_REQUEST(T, F, A, P, S, N)                         \
-    F(T, STR,  group_id,               0, ANY, 0, RESOURCE(GROUP))        \
-    F(T, STR,  member_id,              0, ANY, 0)                         \
-    F(T, I32,  member_epoch,           0, ANY, 0)                         \
-    F(T, NSTR, rack_id,                0, ANY, NIL)                       \
-    P(T, STR,  subscribed_topic_names, 0, ANY, NULLABLE(0), NULL_DEFAULT)
+#define SHARE_HEARTBEAT_REQUEST(T, F, A, P, S, N)                                                  \
+    F(T, STR,  group_id,               0, ANY, 0, RESOURCE(GROUP))                                 \
+    F(T, STR,  member_id,              0, ANY, 0)                                                  \
+    F(T, I32,  member_epoch,           0, ANY, 0)                                                  \
+    F(T, NSTR, rack_id,                0, ANY, NIL)                                                \
+    P(T, STR, subscribed_topic_names, 0, ANY, NULLABLE(0), NULL_DEFAULT, ENTRIES, RESOURCE(TOPIC))
 
 #define SHARE_HEARTBEAT_PARTITIONS(T, F, A, P, S, N) \
     F(T, UUID, topic_id,   0, ANY, 0)                \

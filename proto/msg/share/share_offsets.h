@@ -1,5 +1,5 @@
 /* share_offsets.h -- APIs 90 to 92: describe, alter and delete the offsets of a share group. All
- * versions are flexible. */
+ * versions are flexible. redelivered_count and dead_count are Jackdaw's own totals. */
 #ifndef PROTO_MSG_SHARE_SHARE_OFFSETS_H
 #define PROTO_MSG_SHARE_SHARE_OFFSETS_H
 
@@ -7,85 +7,87 @@
 
 /* clang-format off */
 #define DESCRIBE_SHARE_REQUEST_TOPIC(T, F, A, P, S, N) \
-    F(T, STR,  topic_name, 0, ANY, 0)                  \
-    P(T, I32,  partitions, 0, ANY)
+    F(T, STR,  topic_name, 0, ANY, 0, RESOURCE(TOPIC)) \
+    P(T, I32,  partitions, 0, ANY, ENTRIES)
 
-#define DESCRIBE_SHARE_REQUEST_GROUP(T, F, A, P, S, N)              \
-    F(T, STR,  group_id, 0, ANY, 0)                                 \
-    A(T, describe_share_request_topic, topics, 0, ANY, NULLABLE(0))
+#define DESCRIBE_SHARE_REQUEST_GROUP(T, F, A, P, S, N)                       \
+    F(T, STR,  group_id, 0, ANY, 0, RESOURCE(GROUP))                         \
+    A(T, describe_share_request_topic, topics, 0, ANY, NULLABLE(0), ENTRIES)
 
-#define DESCRIBE_SHARE_REQUEST(T, F, A, P, S, N)       \
-    A(T, describe_share_request_group, groups, 0, ANY)
+#define DESCRIBE_SHARE_REQUEST(T, F, A, P, S, N)                \
+    A(T, describe_share_request_group, groups, 0, ANY, ENTRIES)
 
 #define DESCRIBE_SHARE_RESPONSE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition,     0, ANY, 0)                    \
-    F(T, I64,  start_offset,  0, ANY, 0)                    \
+    F(T, I32,  partition,     0, ANY, 0, ENTRY_KEY)         \
+    F(T, I64,  start_offset,  0, ANY, 0, ON_ERROR(-1))      \
     F(T, I32,  leader_epoch,  0, ANY, 0)                    \
     F(T, I64,  lag,           1, ANY, -1, IGNORABLE)        \
     F(T, I16,  error_code,    0, ANY, 0)                    \
+    F(T, NSTR, error_message, 0, ANY, NIL)                  \
+    F(T, I64, redelivered_count, 0, ANY, 0, TAG(10000))     \
+    F(T, I64, dead_count,        0, ANY, 0, TAG(10001))
+
+#define DESCRIBE_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)                  \
+    F(T, STR,  topic_name, 0, ANY, 0, RESOURCE(TOPIC))                   \
+    F(T, UUID, topic_id,   0, ANY, 0)                                    \
+    A(T, describe_share_response_partition, partitions, 0, ANY, ENTRIES)
+
+#define DESCRIBE_SHARE_RESPONSE_GROUP(T, F, A, P, S, N)          \
+    F(T, STR,  group_id,      0, ANY, 0, RESOURCE(GROUP))        \
+    A(T, describe_share_response_topic, topics, 0, ANY, ENTRIES) \
+    F(T, I16,  error_code,    0, ANY, 0)                         \
     F(T, NSTR, error_message, 0, ANY, NIL)
 
-#define DESCRIBE_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)         \
-    F(T, STR,  topic_name, 0, ANY, 0)                           \
-    F(T, UUID, topic_id,   0, ANY, 0)                           \
-    A(T, describe_share_response_partition, partitions, 0, ANY)
-
-#define DESCRIBE_SHARE_RESPONSE_GROUP(T, F, A, P, S, N) \
-    F(T, STR,  group_id,      0, ANY, 0)                \
-    A(T, describe_share_response_topic, topics, 0, ANY) \
-    F(T, I16,  error_code,    0, ANY, 0)                \
-    F(T, NSTR, error_message, 0, ANY, NIL)
-
-#define DESCRIBE_SHARE_RESPONSE(T, F, A, P, S, N)       \
-    F(T, I32,  throttle_time_ms, 0, ANY, 0)             \
-    A(T, describe_share_response_group, groups, 0, ANY)
+#define DESCRIBE_SHARE_RESPONSE(T, F, A, P, S, N)                \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)                      \
+    A(T, describe_share_response_group, groups, 0, ANY, ENTRIES)
 
 #define ALTER_SHARE_REQUEST_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition,    0, ANY, 0)                 \
+    F(T, I32,  partition,    0, ANY, 0, ENTRY_KEY)      \
     F(T, I64,  start_offset, 0, ANY, 0)
 
-#define ALTER_SHARE_REQUEST_TOPIC(T, F, A, P, S, N)         \
-    F(T, STR,  topic_name, 0, ANY, 0)                       \
-    A(T, alter_share_request_partition, partitions, 0, ANY)
+#define ALTER_SHARE_REQUEST_TOPIC(T, F, A, P, S, N)                  \
+    F(T, STR,  topic_name, 0, ANY, 0, RESOURCE(TOPIC))               \
+    A(T, alter_share_request_partition, partitions, 0, ANY, ENTRIES)
 
-#define ALTER_SHARE_REQUEST(T, F, A, P, S, N)       \
-    F(T, STR,  group_id, 0, ANY, 0)                 \
-    A(T, alter_share_request_topic, topics, 0, ANY)
+#define ALTER_SHARE_REQUEST(T, F, A, P, S, N)                \
+    F(T, STR,  group_id, 0, ANY, 0, RESOURCE(GROUP))         \
+    A(T, alter_share_request_topic, topics, 0, ANY, ENTRIES)
 
 #define ALTER_SHARE_RESPONSE_PARTITION(T, F, A, P, S, N) \
-    F(T, I32,  partition,     0, ANY, 0)                 \
+    F(T, I32,  partition,     0, ANY, 0, ENTRY_KEY)      \
     F(T, I16,  error_code,    0, ANY, 0)                 \
     F(T, NSTR, error_message, 0, ANY, NIL)
 
-#define ALTER_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)         \
-    F(T, STR,  topic_name, 0, ANY, 0)                        \
-    F(T, UUID, topic_id,   0, ANY, 0)                        \
-    A(T, alter_share_response_partition, partitions, 0, ANY)
+#define ALTER_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)                  \
+    F(T, STR,  topic_name, 0, ANY, 0, RESOURCE(TOPIC))                \
+    F(T, UUID, topic_id,   0, ANY, 0)                                 \
+    A(T, alter_share_response_partition, partitions, 0, ANY, ENTRIES)
 
-#define ALTER_SHARE_RESPONSE(T, F, A, P, S, N)          \
-    F(T, I32,  throttle_time_ms, 0, ANY, 0)             \
-    F(T, I16,  error_code,       0, ANY, 0)             \
-    F(T, NSTR, error_message,    0, ANY, NIL)           \
-    A(T, alter_share_response_topic, responses, 0, ANY)
+#define ALTER_SHARE_RESPONSE(T, F, A, P, S, N)                   \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)                      \
+    F(T, I16,  error_code,       0, ANY, 0)                      \
+    F(T, NSTR, error_message,    0, ANY, NIL)                    \
+    A(T, alter_share_response_topic, responses, 0, ANY, ENTRIES)
 
-#define DELETE_SHARE_REQUEST_TOPIC(T, F, A, P, S, N) \
-    F(T, STR,  topic_name, 0, ANY, 0)
+#define DELETE_SHARE_REQUEST_TOPIC(T, F, A, P, S, N)   \
+    F(T, STR,  topic_name, 0, ANY, 0, RESOURCE(TOPIC))
 
-#define DELETE_SHARE_REQUEST(T, F, A, P, S, N)       \
-    F(T, STR,  group_id, 0, ANY, 0)                  \
-    A(T, delete_share_request_topic, topics, 0, ANY)
+#define DELETE_SHARE_REQUEST(T, F, A, P, S, N)                \
+    F(T, STR,  group_id, 0, ANY, 0, RESOURCE(GROUP))          \
+    A(T, delete_share_request_topic, topics, 0, ANY, ENTRIES)
 
-#define DELETE_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N) \
-    F(T, STR,  topic_name,    0, ANY, 0)              \
-    F(T, UUID, topic_id,      0, ANY, 0)              \
-    F(T, I16,  error_code,    0, ANY, 0)              \
+#define DELETE_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)     \
+    F(T, STR,  topic_name,    0, ANY, 0, RESOURCE(TOPIC)) \
+    F(T, UUID, topic_id,      0, ANY, 0)                  \
+    F(T, I16,  error_code,    0, ANY, 0)                  \
     F(T, NSTR, error_message, 0, ANY, NIL)
 
-#define DELETE_SHARE_RESPONSE(T, F, A, P, S, N)          \
-    F(T, I32,  throttle_time_ms, 0, ANY, 0)              \
-    F(T, I16,  error_code,       0, ANY, 0)              \
-    F(T, NSTR, error_message,    0, ANY, NIL)            \
-    A(T, delete_share_response_topic, responses, 0, ANY)
+#define DELETE_SHARE_RESPONSE(T, F, A, P, S, N)                   \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)                       \
+    F(T, I16,  error_code,       0, ANY, 0)                       \
+    F(T, NSTR, error_message,    0, ANY, NIL)                     \
+    A(T, delete_share_response_topic, responses, 0, ANY, ENTRIES)
 /* clang-format on */
 
 DECLARE(DESCRIBE_SHARE_REQUEST_TOPIC, describe_share_request_topic);
