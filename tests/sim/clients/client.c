@@ -313,10 +313,16 @@ static int16_t draw_version(struct client *c, const struct kafka_api *api)
     return (int16_t)prng_range(&c->prng, (uint64_t)low, (uint64_t)api->version_max);
 }
 
-/* Each draw changes what all seeds do, so the APIs of security have none here. */
+/* Each draw changes what all seeds do, so the APIs of security, of client metrics, and of share
+ * and streams groups have none here. */
 static bool has_drawn_version(int16_t key)
 {
+    if (key >= KAFKA_API_SHARE_HEARTBEAT && key <= KAFKA_API_SHARE_ACKNOWLEDGE) return false;
+    if (key >= KAFKA_API_SHARE_INITIALIZE) return false;
+
     switch (key) {
+    case KAFKA_API_GET_TELEMETRY:
+    case KAFKA_API_PUSH_TELEMETRY:
     case KAFKA_API_CREATE_ACLS:
     case KAFKA_API_DELETE_ACLS:
     case KAFKA_API_SASL_AUTHENTICATE:
