@@ -56,6 +56,14 @@
     X(compacted, "compaction removes only aborted records and those that are replaced")            \
     X(timeout, "without faults, no transaction stays open beyond its timeout")                     \
     X(fatal, "a producer is refused only after a newer instance, a timeout or an expiry")          \
+    X(redelivered, "a record is not delivered after its acknowledgement was confirmed")            \
+    X(held, "two members of a share group never hold a record at the same time")                   \
+    X(count, "delivery counts rise, and stay within the limit")                                    \
+    X(backoff, "a released record waits for the group's delay")                                    \
+    X(refused, "a member can acknowledge the records that it holds")                               \
+    X(unprocessed, "a record is done only if accepted, rejected, or at the delivery limit")        \
+    X(reset, "only an admin request discards a share group's progress")                            \
+    X(dead, "a record is accepted, or has exactly one dead letter")                                \
     X(answers, "responses match their requests and arrive in request order")
 /* clang-format on */
 

@@ -42,6 +42,7 @@ static const char USAGE[] =
     "  --security        run ACLs and logins with every seed (default: with one in five)\n"
     "  --no-security     do not draw them; the seeds of --seeds never do\n"
     "  --balancer        brokers join, stay away and return; the cluster must reach a balance\n"
+    "  --share           run share groups instead of consumers and their groups\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
@@ -68,6 +69,7 @@ struct flags {
     bool has_protocols;
     bool has_transactions;
     bool has_balancer;
+    bool has_share;
     bool has_security;
     bool draws_no_security;
     bool makes_table;
@@ -96,16 +98,17 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
     struct cluster_options o = cluster_options_draw(seed);
     o.world.verbose = f->verbose;
     if (!f->has_protocols) o.consumer_groups = 0;
-    if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
-    if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
     if (f->canary != NULL) {
         canary_set_scenario(f->canary->scenario, &o);
-        return o;
+    } else {
+        if (f->has_balancer) cluster_options_balancer(&o);
+        if (f->has_transactions || cluster_options_draws_transactions(seed))
+            cluster_options_transactions(&o);
+        if (f->has_security || draws_security(f, seed)) cluster_options_security(&o);
+        if (f->has_share) cluster_options_share(&o);
     }
-    if (f->has_balancer) cluster_options_balancer(&o);
-    if (f->has_transactions || cluster_options_draws_transactions(seed))
-        cluster_options_transactions(&o);
-    if (f->has_security || draws_security(f, seed)) cluster_options_security(&o);
+    if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
+    if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
     return o;
 }
 
@@ -142,6 +145,7 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
                   f->canary != NULL ? f->canary->name : "");
     if (f->has_transactions) (void)fprintf(to, " --transactions");
     if (f->has_balancer) (void)fprintf(to, " --balancer");
+    if (f->has_share) (void)fprintf(to, " --share");
     if (f->has_security) (void)fprintf(to, " --security");
     if (draws_security(f, seed) != cluster_options_draws_security(seed))
         (void)fprintf(to, " --no-security");
@@ -182,6 +186,10 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(to, "\nsecurity:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->access.name);
     ACCESS_COUNTS(X)
+#undef X
+    (void)fprintf(to, "\nshare:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->share.name);
+    SHARE_COUNTS(X)
 #undef X
     (void)fprintf(to, "\nworld:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->world.name);
@@ -371,6 +379,9 @@ static void add_up(struct run_result *sum, const struct run_result *r)
 #define X(name) sum->access.name += r->access.name;
     ACCESS_COUNTS(X)
 #undef X
+#define X(name) sum->share.name += r->share.name;
+    SHARE_COUNTS(X)
+#undef X
 #define X(name) sum->world.name += r->world.name;
     SIM_COUNTS(X)
 #undef X
@@ -474,8 +485,25 @@ static void run_many(struct many *m)
     X(wall_jumps)
 /* clang-format on */
 
+static bool has_occurred(const char *event, uint64_t count)
+{
+    if (count == 0) (void)printf("an event never occurred: %s\n", event);
+    return count > 0;
+}
+
+static int check_share_events(const struct many *m)
+{
+    bool has_all = true;
+#define X(name) has_all &= has_occurred(#name, m->sum.share.name);
+    SHARE_COUNTS(X)
+#undef X
+    return has_all ? EXIT_SUCCESS : STATUS_VIOLATION;
+}
+
 static int check_faults(const struct many *m)
 {
+    if (m->f->has_share) return check_share_events(m);
+
     int status = EXIT_SUCCESS;
     for (uint32_t i = 0; i < FAULT_KIND_COUNT; i++) {
         if (m->sum.faults[i] > 0) continue;
@@ -498,9 +526,7 @@ static int check_faults(const struct many *m)
 #undef X
     };
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
-        if (events[i].count > 0) continue;
-        (void)printf("an event never occurred: %s\n", events[i].name);
-        status = STATUS_VIOLATION;
+        if (!has_occurred(events[i].name, events[i].count)) status = STATUS_VIOLATION;
     }
     for (uint32_t i = 0; i < ACTION_COUNT; i++) {
         if (m->sum.actions[i] > 0) continue;
@@ -626,6 +652,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--protocols", &f->has_protocols},
         {"--transactions", &f->has_transactions},
         {"--balancer", &f->has_balancer},
+        {"--share", &f->has_share},
         {"--security", &f->has_security},
         {"--no-security", &f->draws_no_security},
         {"--whole", &f->is_canary_disabled},

@@ -20,7 +20,8 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
   'balance_phase.c', 'oracles/balancer.c',
   'security/access_admin.c', 'security/access_history.c', 'security/node_security.c',
-  'security/token_user.c', 'security/user.c')
+  'security/token_user.c', 'security/user.c',
+  'share/share_admin.c', 'share/share_history.c', 'share/share_member.c', 'share/share_outcomes.c', 'share/share_session.c')
 
 # meson makes malloc() fill its memory, to expose reads of uninitialised bytes. With a broker's large
 # buffers, that takes most of a test's time, so only some runs of the simulator keep it.

@@ -14,6 +14,8 @@
 #include "tests/sim/oracles/full_disk.h"
 #include "tests/sim/oracles/rings.h"
 #include "tests/sim/security/access_clients.h"
+#include "tests/sim/share/share_clients.h"
+#include "tests/sim/share/share_outcomes.h"
 
 #define CLIENTS_MAX 16
 #define START_MAX_MS 60000u
@@ -44,6 +46,9 @@ struct run {
     struct client *token_user;   /* The same. */
     uint32_t user_count;
     struct client *users[USER_CLIENTS];
+    struct client *share_admin; /* NULL: the run has no share groups. */
+    uint32_t worker_count;
+    struct client *workers[CLIENTS_MAX];
     struct group_history groups;
     struct rings rings;
     /* Of the liveness phase. */
@@ -289,7 +294,18 @@ static bool is_drained(struct run *r)
     for (uint32_t i = 0; i < r->user_count; i++) {
         if (!user_is_idle(r->users[i])) return waits(r, "%s is not done", r->users[i]->name);
     }
-    return is_structure_valid(r) && have_readers_caught_up(r);
+    if (!is_structure_valid(r) || !have_readers_caught_up(r)) return false;
+    return r->share_admin == NULL ||
+           share_outcomes_is_drained(&r->oracles.share, r->waits_for, sizeof r->waits_for);
+}
+
+static bool have_workers_left(struct run *r)
+{
+    for (uint32_t i = 0; i < r->worker_count; i++) {
+        if (!share_member_has_left(r->workers[i]))
+            return waits(r, "%s has not left", r->workers[i]->name);
+    }
+    return is_structure_valid(r);
 }
 
 static bool have_txn_producers_stopped(struct run *r)
@@ -344,6 +360,7 @@ static void open_clients(struct run *r)
         r->access_admin = access_admin_open(&r->oracles.access);
         r->token_user = token_user_open(&r->oracles.access);
     }
+    if (o->share_group_count > 0) r->share_admin = share_admin_open(&r->oracles.share);
     for (uint32_t i = 0; i < o->producer_count; i++) {
         r->producers[r->producer_count++] = producer_open(&r->cluster, &r->history, i);
     }
@@ -359,6 +376,8 @@ static void open_members(struct run *r)
     for (uint32_t i = 0; i < r->cluster.options.member_count; i++) {
         r->members[r->member_count++] = member_open(&r->cluster, &r->history, &r->groups, i);
     }
+    for (uint32_t i = 0; i < r->cluster.options.share_member_count; i++)
+        r->workers[r->worker_count++] = share_member_open(&r->oracles.share, i);
 }
 
 static void open_transactions(struct run *r)
@@ -379,11 +398,27 @@ static void open_users(struct run *r)
         r->users[r->user_count++] = user_open(&r->oracles.access, i);
 }
 
+static bool have_brokers_applied(struct run *r)
+{
+    for (uint32_t i = 0; i < r->cluster.options.broker_count; i++) {
+        for (uint32_t k = 0; k < r->cluster.options.shard_count; k++) {
+            const struct shard *s = r->cluster.brokers[i].broker.shards[k];
+            if (s != NULL && s->image.index < r->oracles.committed_image.index)
+                return waits(r, "broker-%u has not applied the metadata", i + 1);
+        }
+    }
+    return true;
+}
+
 static bool has_started(struct run *r)
 {
     if (!admin_is_ready(r->admin)) return waits(r, "the topics have not been created");
     if (r->access_admin != NULL && !access_admin_is_ready(r->access_admin))
         return waits(r, "the users have no rights");
+    if (r->share_admin != NULL && !share_admin_is_ready(r->share_admin))
+        return waits(r, "the share groups have no settings");
+    /* A broker with an older image would use the default settings. */
+    if (r->share_admin != NULL && !have_brokers_applied(r)) return false;
     return r->history.acked > 0 || waits(r, "nothing was acknowledged");
 }
 
@@ -431,6 +466,16 @@ static bool abandon_transactions(struct run *r)
     return run_until(r, have_transactions_ended, max_ms, "[timeout] aborting");
 }
 
+static bool stop_workers(struct run *r)
+{
+    if (r->share_admin == NULL) return true;
+
+    for (uint32_t i = 0; i < r->worker_count; i++) r->workers[i]->is_quiet = true;
+    if (!run_until(r, have_workers_left, DRAIN_MAX_MS, "[liveness] leaving")) return false;
+    share_outcomes_final_check(&r->oracles.share);
+    return sim_violated(r->cluster.sim) == NULL;
+}
+
 static bool liveness(struct run *r)
 {
     nemesis_end(&r->nemesis);
@@ -442,6 +487,8 @@ static bool liveness(struct run *r)
     for (uint32_t i = 0; i < r->member_count; i++) r->members[i]->is_slow = true;
     for (uint32_t i = 0; i < r->txn_producer_count; i++) r->txn_producers[i]->is_slow = true;
     if (r->access_admin != NULL) r->access_admin->is_slow = r->token_user->is_slow = true;
+    if (r->share_admin != NULL) r->share_admin->is_quiet = true;
+    for (uint32_t i = 0; i < r->worker_count; i++) r->workers[i]->is_slow = true;
     if (!run_until(r, has_converged, CONVERGE_MAX_MS, "[liveness] convergence")) return false;
     if (r->access_admin != NULL) r->access_admin->is_quiet = r->token_user->is_quiet = true;
     for (uint32_t i = 0; i < r->user_count; i++) r->users[i]->is_quiet = true;
@@ -449,7 +496,7 @@ static bool liveness(struct run *r)
     if (!full_disk(r)) return false;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_quiet = true;
     if (!abandon_transactions(r)) return false;
-    return run_until(r, is_drained, DRAIN_MAX_MS, "[liveness] draining");
+    return run_until(r, is_drained, DRAIN_MAX_MS, "[liveness] draining") && stop_workers(r);
 }
 
 static void start_nodes(struct cluster *c)
@@ -493,6 +540,7 @@ static struct run_result result_of(struct run *r)
         .decisions = r->oracles.decision_count,
         .txns = r->oracles.txns.counts,
         .access = r->oracles.access.counts,
+        .share = r->oracles.share.counts,
         .world = *sim_counts(r->cluster.sim),
     };
     memcpy(out.faults, r->nemesis.done, sizeof out.faults);
@@ -514,6 +562,8 @@ static void close_run(struct run *r)
     client_close(r->access_admin);
     client_close(r->token_user);
     for (uint32_t i = 0; i < r->user_count; i++) client_close(r->users[i]);
+    client_close(r->share_admin);
+    for (uint32_t i = 0; i < r->worker_count; i++) client_close(r->workers[i]);
     access_history_close(&r->oracles.access);
     group_history_close(&r->groups);
     nemesis_close(&r->nemesis);
@@ -531,6 +581,7 @@ static void print_clients(const struct run *r, FILE *out)
     for (uint32_t i = 0; i < r->consumer_count; i++) consumer_print(r->consumers[i], out);
     for (uint32_t i = 0; i < r->member_count; i++) member_print(r->members[i], out);
     if (r->member_count > 0) group_history_print(&r->groups, out);
+    for (uint32_t i = 0; i < r->worker_count; i++) share_member_print(r->workers[i], out);
     admin_print(r->admin, out);
 }
 

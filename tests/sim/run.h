@@ -7,6 +7,7 @@
 
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/security/access_history.h"
+#include "tests/sim/share/share_history.h"
 
 #define RUN_VIOLATION_SIZE 1024
 
@@ -29,6 +30,7 @@ struct run_result {
     uint64_t actions[ACTION_COUNT]; /* Of the admin. */
     struct txn_counts txns;
     struct access_counts access;
+    struct share_counts share;
     struct sim_counts world;
 };
 

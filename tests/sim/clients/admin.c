@@ -67,6 +67,12 @@ static void create_topic(struct admin_client *a, const char *name, uint32_t part
         configs[config_count++] = config_of("min.cleanable.dirty.ratio", "0.2");
         configs[config_count++] = config_of("delete.retention.ms", retention);
     }
+    char bytes[16];
+    (void)snprintf(bytes, sizeof bytes, "%u", a->c.cluster->options.retention_bytes);
+    if (cluster_has_retention(a->c.cluster, name)) {
+        configs[config_count++] = config_of("retention.bytes", bytes);
+        configs[config_count++] = config_of("segment.bytes", "2000");
+    }
     CHECK(config_count <= CONFIGS_MAX);
     struct create_topics_request_topic topic;
     kafka_defaults(&schema_create_topics_request_topic, &topic);

@@ -235,6 +235,11 @@ bool cluster_compacts(const struct cluster *c, const char *topic)
     return topic[0] == 't' && c->options.topic_compacts[topic[1] - '0'];
 }
 
+bool cluster_has_retention(const struct cluster *c, const char *topic)
+{
+    return c->options.retention_bytes > 0 && strcmp(topic, "t0") == 0;
+}
+
 static uint32_t live_dir(const struct cluster_node *n, const char *topic, struct uuid topic_id,
                          int32_t number)
 {

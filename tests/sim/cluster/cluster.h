@@ -21,6 +21,7 @@
 #define CLUSTER_TOPICS_MAX 4 /* At the start. */
 #define CLUSTER_PARTITIONS_MAX 8
 #define CLUSTER_TXN_IDS_MAX 3
+#define CLUSTER_SHARE_GROUPS_MAX 2
 #define CLUSTER_LOG_DIR "/data"
 #define CLUSTER_LOG_DIR_2 "/more" /* The optional second log directory. */
 #define CLUSTER_CORRUPTIONS_MAX 64
@@ -92,6 +93,16 @@ enum power {
 const char *fault_name(enum fault_kind kind);
 const char *fault_text(enum fault_kind kind);
 
+struct share_group_options {
+    const char *offset_reset;
+    uint32_t delivery_limit;
+    uint32_t backoff_ms; /* 0: no delay. */
+    uint32_t backoff_max_ms;
+    bool reads_committed;
+    bool has_dead_letters;
+    bool copies_records;
+};
+
 struct cluster_options {
     uint64_t seed;
     struct sim_options world;
@@ -114,6 +125,7 @@ struct cluster_options {
     bool topic_flushes[CLUSTER_TOPICS_MAX];
     bool topic_compacts[CLUSTER_TOPICS_MAX];
     uint32_t delete_retention_ms; /* Of compacted topics. */
+    uint32_t retention_bytes;     /* Of t0; 0: no limit. */
 
     uint32_t producer_count;
     uint32_t consumer_count;
@@ -126,6 +138,10 @@ struct cluster_options {
     uint32_t txn_producer_count; /* More than IDs: some have a second instance. */
     uint32_t access_pause_ms;    /* Between changes of access; 0: the run has no security. */
     uint32_t staleness_max_ms;   /* authorizer.max.staleness.ms */
+    uint32_t share_group_count;  /* 0: the run has no share groups. */
+    uint32_t share_member_count; /* Of all share groups together. */
+    uint32_t share_admin_pause_ms;
+    struct share_group_options share_groups[CLUSTER_SHARE_GROUPS_MAX];
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -152,6 +168,8 @@ void cluster_options_transactions(struct cluster_options *o);
 bool cluster_options_draws_security(uint64_t seed);
 /* Adds an authorizer and users. Call it after cluster_options_transactions(). */
 void cluster_options_security(struct cluster_options *o);
+/* Replaces the other groups with share groups. Call it last. */
+void cluster_options_share(struct cluster_options *o);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
 void cluster_options_balancer(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
@@ -230,6 +248,12 @@ const char *cluster_broker_host(uint32_t index);
 const char *cluster_rack(const struct cluster_options *o, uint32_t index); /* "": none. */
 
 bool cluster_compacts(const struct cluster *c, const char *topic);
+bool cluster_has_retention(const struct cluster *c, const char *topic);
+
+static inline bool topic_has_dead_letters(const char *topic)
+{
+    return topic[0] == 'd';
+}
 
 /* The path of a replica's directory, whether or not it exists. Another log directory may hold a
  * same-name topic. Of two copies, it is the one that the broker uses, or else would keep. */

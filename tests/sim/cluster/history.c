@@ -246,7 +246,7 @@ void history_acked(struct history *h, uint64_t first_id, uint32_t count, int64_t
 
 /* ---- Batches. ---- */
 
-static bool record_is_ours(const struct record *record, uint64_t id)
+bool history_has_value(const struct record *record, uint64_t id)
 {
     uint8_t value[256];
     if (record->value.data == NULL || record->value.size != record_value_size(id)) return false;
@@ -269,7 +269,7 @@ uint64_t history_ids_of(struct slice batch, const char **why)
         memcpy(&id, record.value.data, sizeof id);
         id = be64toh(id);
         if (first == HISTORY_NO_ID) first = id - (uint64_t)record.offset_delta;
-        if (id != first + (uint64_t)record.offset_delta || !record_is_ours(&record, id)) {
+        if (id != first + (uint64_t)record.offset_delta || !history_has_value(&record, id)) {
             *why = "a record is not what was sent";
             return HISTORY_NO_ID;
         }

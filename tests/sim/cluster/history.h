@@ -68,7 +68,8 @@ struct leadership {
     int32_t leader;
     int32_t leader_epoch;
     uint64_t since_us;
-    bool is_handover; /* It began with a handover. */
+    uint64_t began_us; /* When the broker took the role; UINT64_MAX: not yet. */
+    bool is_handover;  /* It began with a handover. */
 };
 
 struct part_info {
@@ -79,7 +80,7 @@ struct part_info {
     uint32_t batch_capacity;
     struct committed_batch *batches;
     int64_t committed_end;
-    int64_t delete_before;    /* The highest offset in a DeleteRecords request. */
+    int64_t delete_before;    /* The highest offset of DeleteRecords requests and retention. */
     uint64_t copied_since_us; /* When a second replica was assigned; 0: there is none. */
     uint32_t leadership_count;
     uint32_t leadership_capacity;
@@ -97,10 +98,10 @@ struct topic_info {
     uint32_t parts[CLUSTER_PARTITIONS_MAX];
 };
 
-/* An internal topic holds no test records. */
+/* Internal and dead-letter topics hold no records of the producers. */
 static inline bool topic_is_internal(const struct topic_info *t)
 {
-    return t->name[0] == '_';
+    return t->name[0] == '_' || topic_has_dead_letters(t->name);
 }
 
 struct history {
@@ -149,6 +150,7 @@ void history_abandoned(struct history *h, uint64_t first_id, uint32_t count);
 /* Builds a batch of spec.record_count records from `first_id` on. The caller closes the result. */
 struct writer history_build(const struct history *h, struct batch_spec spec, uint64_t first_id,
                             int64_t timestamp_ms);
+bool history_has_value(const struct record *record, uint64_t id);
 /* The key that a record of this id has in a compacted partition. */
 uint8_t history_key(uint64_t id);
 

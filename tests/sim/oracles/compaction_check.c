@@ -1,5 +1,18 @@
 #include "tests/sim/oracles/compaction_check.h"
 
+bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset)
+{
+    const struct committed_batch *b = history_find(t->history, part, offset);
+    if (offset < t->history->parts[part].delete_before) return true;
+    if (b == NULL || b->is_marker) return b != NULL;
+    if (!t->history->parts[part].is_compacted) return false;
+
+    uint64_t id = b->first_id + (uint64_t)(offset - b->base_offset);
+    enum txn_outcome outcome = txn_history_outcome(t, part, b);
+    return outcome == OUTCOME_ABORTED ||
+           (outcome == OUTCOME_COMMITTED && t->parts[part].newest[history_key(id)] > offset);
+}
+
 static void check_absent(struct txn_history *t, uint32_t part, int64_t offset, const char *who)
 {
     const struct committed_batch *b = history_find(t->history, part, offset);
@@ -9,7 +22,7 @@ static void check_absent(struct txn_history *t, uint32_t part, int64_t offset, c
     enum txn_outcome outcome = txn_history_outcome(t, part, b);
     if (outcome == OUTCOME_ABORTED) {
         t->counts.compacted_aborted++;
-    } else if (outcome == OUTCOME_COMMITTED && t->parts[part].newest[history_key(id)] > offset) {
+    } else if (compaction_may_lack(t, part, offset)) {
         t->counts.compacted_replaced++;
     } else {
         sim_violation(t->history->sim, "[compacted] %s does not find record %llu at %lld of %s, %s",

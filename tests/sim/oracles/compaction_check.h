@@ -13,4 +13,7 @@
 void compaction_check(struct txn_history *t, uint32_t part, int64_t from, struct slice batch,
                       const char *who);
 
+/* True if a reader may find no record of a producer at this offset of any partition. */
+bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset);
+
 #endif

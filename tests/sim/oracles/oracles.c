@@ -10,6 +10,7 @@
 #include "tests/sim/oracles/idle_partitions.h"
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/oracles/oracles_meta.h"
+#include "tests/sim/share/share_outcomes.h"
 
 #define SCRATCH_BYTES (8u * 1024 * 1024)
 
@@ -18,6 +19,11 @@ void oracles_open(struct oracles *o, struct cluster *cluster, struct history *hi
     *o = (struct oracles){.cluster = cluster, .history = history, .txns = {.history = history}};
     o->scratch = (struct arena){.base = malloc(SCRATCH_BYTES), .size = SCRATCH_BYTES};
     CHECK(o->scratch.base != NULL);
+    if (cluster->options.share_group_count == 0) return;
+
+    o->share =
+        (struct share_history){.history = history, .txns = &o->txns, .image = &o->committed_image};
+    share_outcomes_open(&o->share);
 }
 
 void oracles_close(struct oracles *o)
@@ -26,6 +32,8 @@ void oracles_close(struct oracles *o)
         free(o->brokers[i].views);
         for (uint32_t k = 0; k < CLUSTER_SHARDS_MAX; k++) free(o->brokers[i].places[k]);
     }
+    share_outcomes_close(&o->share);
+    share_history_close(&o->share);
     txn_history_close(&o->txns);
     meta_image_close(&o->committed_image);
     decision_log_close(&o->decision_log);
@@ -48,6 +56,7 @@ struct reading {
     uint32_t part;
     const char *who;
     bool is_corrupt; /* The nemesis has corrupted one of its batches. */
+    bool is_internal;
     int64_t log_start;
 };
 
@@ -56,7 +65,11 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     struct reading *r = arg;
     if (batch_last_offset(header) < r->log_start) return true; /* Deleted, but still open. */
     if (r->is_corrupt && kafka_batch_check_crc(batch) != BATCH_OK) return true;
-    history_committed(r->o->history, r->part, batch, header, r->who);
+    if (r->is_internal) {
+        share_outcomes_batch(&r->o->share, r->part, batch);
+    } else {
+        history_committed(r->o->history, r->part, batch, header, r->who);
+    }
     return sim_violated(r->o->history->sim) == NULL;
 }
 
@@ -64,15 +77,20 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
 static void read_committed(struct oracles *o, struct cluster_node *n, const struct partition *p,
                            uint32_t part, struct replica_view *view)
 {
+    const struct topic_info *topic = &o->history->topics[o->history->parts[part].topic];
+    bool is_internal = topic_is_internal(topic);
+    if (is_internal && !share_outcomes_reads(topic)) return;
+
     char dir[512];
     cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
     struct reading reading = {.o = o,
                               .part = part,
                               .who = sim_node_name(n->node),
+                              .is_internal = is_internal,
                               .log_start = p->replica.log_start,
                               .is_corrupt =
                                   cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)};
-    view->log.is_compacted = o->history->parts[part].is_compacted;
+    view->log.is_compacted = o->history->parts[part].is_compacted || topic->name[0] == '_';
     view->log.repair = cluster_repair;
     view->log.repair_arg = n;
     (void)disk_log_read(&view->log, sim_node_fs(n->node), dir, p->replica.high_watermark,
@@ -176,6 +194,7 @@ static void check_role(struct oracles *o, struct cluster_node *n, const struct p
     const struct part_info *note = &o->history->parts[part];
     for (uint32_t i = 0; i < note->leadership_count; i++) {
         if (note->leaderships[i].leader_epoch != r->leader_epoch) continue;
+        note->leaderships[i].began_us = sim_now_us(o->cluster->sim);
         if (note->leaderships[i].leader == id) return;
         sim_violation(o->cluster->sim,
                       "[epoch] %s leads %s in epoch %d, which belongs to broker %d",
@@ -213,8 +232,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
                            view->leader_epoch >= 0 && p->replica.high_watermark > view->read_up_to;
     if (has_just_failed) {
         view->read_up_to = p->replica.high_watermark;
-        if (!topic_is_internal(&o->history->topics[o->history->parts[part].topic]))
-            read_committed(o, n, p, part, view);
+        read_committed(o, n, p, part, view);
     }
     if (!is_ready) {
         view->watermark = 0; /* If the replica returns, it is recreated. */
@@ -238,10 +256,12 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
      * full disk does so at its log end, and keeps serving its followers. */
     bool is_as_written = p->state == PARTITION_READY || p->replica.role == REPLICA_LEADER;
     if (!is_as_written) return;
-    if (topic_is_internal(&o->history->topics[o->history->parts[part].topic])) return;
+    struct part_info *log = &o->history->parts[part];
+    if (log->delete_before < p->replica.log_start && cluster_has_retention(o->cluster, p->topic))
+        log->delete_before = p->replica.log_start;
     if (view->watermark != view->read_up_to) read_committed(o, n, p, part, view);
     view->read_up_to = view->watermark;
-    check_stable(o, n, p, part, view);
+    if (!topic_is_internal(&o->history->topics[log->topic])) check_stable(o, n, p, part, view);
 }
 
 static void check_shard(struct oracles *o, struct cluster_node *n, uint32_t index)

@@ -76,6 +76,7 @@ static void note_leadership(struct oracles *o, const struct meta_record *record,
         (struct leadership){.leader = record->partition.leader,
                             .leader_epoch = record->partition.leader_epoch,
                             .since_us = sim_now_us(o->cluster->sim),
+                            .began_us = UINT64_MAX,
                             .is_handover = is_handover};
     if (before < 0) return;
     o->history->leader_changes++;

@@ -7,6 +7,7 @@
 #include "tests/sim/cluster/disk_log.h"
 #include "tests/sim/oracles/txn_history.h"
 #include "tests/sim/security/access_history.h"
+#include "tests/sim/share/share_history.h"
 
 /* The last observed state of a replica. */
 struct replica_view {
@@ -71,6 +72,7 @@ struct oracles {
     struct history *history;
     struct txn_history txns;
     struct access_history access; /* Zeroed in a run without security. */
+    struct share_history share;
     uint32_t term_count;
     uint32_t term_capacity;
     struct term_info *terms;

@@ -1,0 +1,32 @@
+/* share_outcomes.h -- reads the committed records of the state topic and of the dead-letter topics,
+ * and checks them against what the members did (share_history.h). The oracles call it when a high
+ * watermark advances.
+ *
+ *   [unprocessed] A record is done only if a member accepted or rejected it, or it reached the
+ *                 delivery limit. Excepted are markers, and aborted, compacted and deleted records.
+ *   [reset]       Only an admin request or the deletion of the topic discards a state. Otherwise
+ *                 the start offset never decreases, and a record that is done stays so.
+ *   [dead]        In a group with dead letters, a record that is not accepted has exactly one. It
+ *                 names the record, and has its value if the group copies records.
+ */
+#ifndef TESTS_SIM_SHARE_SHARE_OUTCOMES_H
+#define TESTS_SIM_SHARE_SHARE_OUTCOMES_H
+
+#include "tests/sim/share/share_history.h"
+
+/* True for the topics that share_outcomes_batch() reads. */
+bool share_outcomes_reads(const struct topic_info *topic);
+
+/* A replica has this batch below its high watermark. Known batches are ignored. */
+void share_outcomes_batch(struct share_history *s, uint32_t part, struct slice batch);
+
+/* True if every record of every topic is done. Otherwise `why` names one that is not. */
+bool share_outcomes_is_drained(struct share_history *s, char *why, size_t size);
+
+/* The checks that need all responses. Call it when the members have stopped. */
+void share_outcomes_final_check(struct share_history *s);
+
+void share_outcomes_open(struct share_history *s);
+void share_outcomes_close(struct share_history *s);
+
+#endif
