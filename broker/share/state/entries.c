@@ -43,7 +43,7 @@ void state_entry_count(struct state_entry *e)
 
 void state_entry_delete(struct state_entry *e)
 {
-    snapshot_close(&e->snapshot);
+    share_snapshot_close(&e->snapshot);
     e->is_deleted = true;
     e->is_stored = false;
 }
@@ -54,7 +54,7 @@ void state_entry_remove(struct state_entry *e)
 
     e->coordinator->host->bytes -= e->counted_bytes;
     HASH_DEL(e->coordinator->entries, e);
-    snapshot_close(&e->snapshot);
+    share_snapshot_close(&e->snapshot);
     free(e);
 }
 

@@ -164,7 +164,7 @@ void snapshot_initialize(struct share_snapshot *s, const struct share_initialize
     CHECK(q->state_epoch >= 0);
     CHECK(q->start_offset >= -1);
 
-    snapshot_close(s);
+    share_snapshot_close(s);
     s->state_epoch = q->state_epoch;
     s->leader_epoch = -1;
     s->start_offset = q->start_offset;
@@ -177,7 +177,7 @@ size_t snapshot_bytes(const struct share_snapshot *s)
     return (size_t)s->state_batches.count * sizeof(struct share_state_batch) + s->leader_data.size;
 }
 
-void snapshot_close(struct share_snapshot *s)
+void share_snapshot_close(struct share_snapshot *s)
 {
     free(s->state_batches.items);
     owned_free(&s->leader_data);
@@ -237,7 +237,7 @@ int snapshot_replay(struct share_snapshot *s, enum share_log_type type, struct s
         return -ERR_MALFORMED;
 
     next.leader_data = owned_copy(next.leader_data);
-    snapshot_close(s);
+    share_snapshot_close(s);
     *s = next;
     return 0;
 }

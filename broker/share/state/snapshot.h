@@ -34,7 +34,7 @@ void snapshot_initialize(struct share_snapshot *s, const struct share_initialize
                          int64_t wall_ms);
 
 size_t snapshot_bytes(const struct share_snapshot *s); /* On the heap. */
-void snapshot_close(struct share_snapshot *s);
+void share_snapshot_close(struct share_snapshot *s);
 
 /* ---- Records ---- */
 

@@ -371,7 +371,7 @@ static void take_state(struct share_history *s, const struct record *record)
         !find_group(s, key.group, &place.group)) {
         sim_violation(s->history->sim, "[content] record %lld of the state topic is not valid",
                       (long long)record->offset);
-        snapshot_close(&snapshot);
+        share_snapshot_close(&snapshot);
         return;
     }
     place.part = t->parts[key.partition];
@@ -379,7 +379,7 @@ static void take_state(struct share_history *s, const struct record *record)
     if (p->start_offset > 0) place.offset = p->start_offset;
     if (record->value.data != NULL) take_snapshot(s, place, &snapshot);
     if (record->value.data == NULL && p->exists) on_reset(s, place);
-    snapshot_close(&snapshot);
+    share_snapshot_close(&snapshot);
 }
 
 void share_outcomes_batch(struct share_history *s, uint32_t part, struct slice batch)
