@@ -6,6 +6,13 @@ unit_args = ['-Wno-conversion', '-Wno-sign-conversion', '-Wno-missing-prototypes
 # Tests with many seeds run every SEED_STEP-th one. A sanitizer build only repeats them.
 unit_args += '-DSEED_STEP=@0@'.format(get_option('b_sanitize') == 'none' ? 1 : 5)
 
+# The libraries are fully instrumented. For the tests' own code, that takes four times as long to
+# compile, so it keeps only the checks of addresses.
+if get_option('b_sanitize') == 'address,undefined' and meson.get_compiler('c').get_id() == 'gcc'
+  unit_args += ['-fno-sanitize=undefined', '-fno-sanitize-address-use-after-scope',
+                '--param=asan-instrumentation-with-call-threshold=0']
+endif
+
 if get_option('b_sanitize') == 'thread'
   # Without Criterion (unit/plain/criterion/criterion.h has the reason), and so without assertion messages.
   unit_args += ['-Wno-unused-parameter', '-Wno-unused-variable', '-Wno-unused-but-set-variable']
