@@ -62,6 +62,11 @@ class Cluster:
         """The name, state, pid and address of each node."""
         return [line.split() for line in self.do("ps").splitlines()]
 
+    def leader(self, topic):
+        """The name of the broker that leads partition 0."""
+        address = wire.leader(self.bootstrap, topic)[1]
+        return next(name for name, _, _, at in self.nodes() if at == address)
+
     def is_in_sync(self):
         return all(map(wire.is_in_sync, self.bootstrap.split(",")))
 
