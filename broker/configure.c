@@ -193,6 +193,48 @@ static int fill_share_groups(struct server_config *c, struct share_options *o)
                               "group.share.heartbeat.interval.ms");
 }
 
+#define STREAMS_LIMITED(name) \
+    "group.streams." name, "group.streams.min." name, "group.streams.max." name
+
+static bool names_protocol(const struct server_config *c, const char *protocol)
+{
+    const char *rest = config_text(c, "group.coordinator.rebalance.protocols");
+    struct slice word;
+    while (config_next_word(&rest, &word)) {
+        if (slice_equal(word, slice_of_text(protocol))) return true;
+    }
+    return false;
+}
+
+static int fill_streams_groups(struct server_config *c, struct streams_options *o)
+{
+    static const char tags[] = "group.streams.rack.aware.assignment.tags";
+    static const char standby[] = "group.streams.num.standby.replicas";
+    static const char standby_max[] = "group.streams.max.standby.replicas";
+    static const char report[] = "group.streams.task.offset.interval.ms";
+    static const char report_min[] = "group.streams.min.task.offset.interval.ms";
+    o->is_off = !names_protocol(c, "streams");
+    o->size_max = config_u32_of(c, "group.streams.max.size");
+    o->initial_delay_ms = config_u32_of(c, "group.streams.initial.rebalance.delay.ms");
+    o->recovery_lag = config_number_of(c, "group.streams.acceptable.recovery.lag");
+    o->keeps_descriptions =
+        config_text(c, "group.streams.topology.description.plugin.class")[0] != '\0';
+    if (strlen(config_text(c, tags)) >= sizeof o->rack_tags)
+        return config_refuse(c, "%s is longer than %zu bytes", tags, sizeof o->rack_tags - 1);
+    (void)snprintf(o->rack_tags, sizeof o->rack_tags, "%s", config_text(c, tags));
+
+    /* These two have only one limit; the key itself stands in for the other. */
+    int rc = fill_default(c, standby, standby, standby_max, &o->standby_count);
+    if (rc == 0) rc = fill_default(c, report, report_min, report, &o->task_offset_ms);
+    o->standby_count.min = 0;
+    o->task_offset_ms.max = INT32_MAX;
+    if (rc == 0) rc = fill_default(c, STREAMS_LIMITED("session.timeout.ms"), &o->session_ms);
+    if (rc == 0) rc = fill_default(c, STREAMS_LIMITED("heartbeat.interval.ms"), &o->heartbeat_ms);
+    if (rc != 0) return rc;
+    return config_check_above(c, "group.streams.session.timeout.ms",
+                              "group.streams.heartbeat.interval.ms");
+}
+
 /* As in Kafka, a file may also have a negative number, NaN or Infinity, which limit nothing. */
 static uint64_t cleaner_rate_of(struct server_config *c)
 {
@@ -253,6 +295,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
     if (fill_dead_letters(c, &o->share) != 0) return -ERR_INVALID;
     CHECK(o->shard_count <= RPC_SHARDS_MAX);
     int rc = fill_share_groups(c, &o->share);
+    if (rc == 0) rc = fill_streams_groups(c, &o->streams);
     return rc == 0 ? fill_consumers(c, &o->groups) : rc;
 }
 

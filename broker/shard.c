@@ -7,6 +7,7 @@
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
 #include "broker/api/share/sessions.h"
+#include "broker/api/streams_topics.h"
 #include "broker/image.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/cleaner.h"
@@ -256,6 +257,11 @@ static void on_admin_back(struct shard *s, struct post_admin *post)
 {
     if (post->create != 0) metadata_on_created(s, post->create, post->response);
     auto_upgrade_on_back(s, post);
+    struct request *r = post->request;
+    if (r != NULL && r->api->key == KAFKA_API_STREAMS_HEARTBEAT) {
+        streams_topics_on_created(s, r, post->response);
+        post->request = NULL;
+    }
     forward_on_back(s, post);
 }
 

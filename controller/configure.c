@@ -32,8 +32,8 @@ static void fill_numbers(const struct server_config *c, struct controller_option
     o->balance_percentage = config_u32_of(c, "leader.imbalance.per.broker.percentage");
     const struct group_limit_keys *keys;
     for (uint32_t i = 0; (keys = group_limit_keys_at(i)) != NULL; i++) {
-        o->groups.of[i].min = config_u32_of(c, keys->min);
-        o->groups.of[i].max = config_u32_of(c, keys->max);
+        o->groups.of[i].min = keys->min != NULL ? config_u32_of(c, keys->min) : 0;
+        o->groups.of[i].max = keys->max != NULL ? config_u32_of(c, keys->max) : INT32_MAX;
     }
 }
 

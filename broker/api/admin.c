@@ -27,7 +27,7 @@ static void set_client_id(struct post_admin *post, const struct request *r)
 /* `r` gets the response. The controller sees the client of `cause`. Both may be NULL. */
 static struct post_admin *forward(struct shard *s, struct request *r, const struct request *cause,
                                   int16_t api_key, int16_t version, const char *listener,
-                                  struct buf *body)
+                                  struct buf *body, uint32_t timeout_ms)
 {
     struct post_admin *post = calloc(1, sizeof *post);
     CHECK(post != NULL);
@@ -44,7 +44,7 @@ static struct post_admin *forward(struct shard *s, struct request *r, const stru
     if (client.origin != RPC_ORIGIN_BROKER) post->login = sessions_login_of(cause->conn);
     post->login_index = s->image.index;
     post->body = body;
-    post->timeout_ms = FORWARD_TIMEOUT_MS;
+    post->timeout_ms = timeout_ms;
     shard_post(s, BROKER_LINK_ACTOR, &post->post);
     return post;
 }
@@ -53,7 +53,14 @@ static struct post_admin *forward(struct shard *s, struct request *r, const stru
 struct post_admin *forward_to_controllers(struct shard *s, struct request *r, int16_t api_key,
                                           int16_t version, const char *listener, struct buf *body)
 {
-    return forward(s, r, r, api_key, version, listener, body);
+    return forward(s, r, r, api_key, version, listener, body, FORWARD_TIMEOUT_MS);
+}
+
+void forward_for_request(struct shard *s, struct request *r, int16_t api_key, int16_t version,
+                         struct buf *body, uint32_t timeout_ms)
+{
+    CHECK(api_key != r->api->key);
+    (void)forward(s, r, r, api_key, version, s->options->listeners[0].name, body, timeout_ms);
 }
 
 struct post_admin *request_from_controllers(struct shard *s, const struct request *cause,
@@ -64,7 +71,7 @@ struct post_admin *request_from_controllers(struct shard *s, const struct reques
     struct writer out = writer_with(OWN_REQUEST_MAX_BYTES);
     if (kafka_encode(api->request, kafka_api_version(api, version), request, &out) == 0) {
         post = forward(s, NULL, cause, api_key, version, s->options->listeners[0].name,
-                       buf_of(writer_slice(&out)));
+                       buf_of(writer_slice(&out)), FORWARD_TIMEOUT_MS);
     }
     writer_close(&out);
     return post;

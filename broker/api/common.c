@@ -98,6 +98,5 @@ bool array_of_ids(struct shard *s, const struct id_set *set, struct array *out)
 
 bool topic_is_internal(const char *name)
 {
-    return strcmp(name, OFFSETS_TOPIC) == 0 || strcmp(name, "__transaction_state") == 0 ||
-           strcmp(name, SHARE_STATE_TOPIC) == 0;
+    return topic_name_is_internal(slice_of_text(name));
 }

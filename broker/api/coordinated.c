@@ -84,6 +84,11 @@ static void *join(struct shard *s, struct parts *parts)
     return all;
 }
 
+struct slice coordinated_response(const struct request *r)
+{
+    return buf_slice(part_at(r->state, 0)->response);
+}
+
 static void answer(struct shard *s, struct request *r, struct parts *parts)
 {
     for (uint32_t i = 0; i < parts->count; i++) {
@@ -92,7 +97,8 @@ static void answer(struct shard *s, struct request *r, struct parts *parts)
         return;
     }
     if (parts->count == 1) {
-        request_answer_body(s, r, buf_slice(part_at(parts, 0)->response));
+        if (parts->service->delays == NULL || !parts->service->delays(s, part_at(parts, 0)))
+            request_answer_body(s, r, coordinated_response(r));
         return;
     }
     const void *joined = join(s, parts);

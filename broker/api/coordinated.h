@@ -17,6 +17,8 @@ struct coordinated_service {
     /* Fill in and free the service's own members, on the home shard. They may be NULL. */
     void (*init)(struct coordinator_request *req);
     void (*close)(struct coordinator_request *req);
+    /* May take over the response to a request with one owner, and then returns true. Or NULL. */
+    bool (*delays)(struct shard *s, struct coordinator_request *req);
 };
 
 /* The list of a response to which several shards contribute. An error of any shard becomes the
@@ -51,6 +53,9 @@ void coordinated_start(struct shard *s, struct request *r, struct slice body,
 /* Returns a service's finished requests to their home shards. True: there were any, so connections
  * may accept another request. */
 bool coordinated_send_finished(struct shard *s, struct coordinators *cs);
+
+/* Returns the body of a response that a service has delayed. */
+struct slice coordinated_response(const struct request *r);
 
 /* A request has returned from its owner. */
 void coordinated_on_back(struct shard *s, struct coordinator_request *req);

@@ -5,6 +5,7 @@
 #include "broker/api/common.h"
 #include "broker/api/coordinated.h"
 #include "broker/api/handlers.h"
+#include "broker/api/streams_topics.h"
 #include "broker/groups/coordinator.h"
 #include "broker/net/authorization/authorization.h"
 #include "broker/share/key.h"
@@ -25,6 +26,7 @@
 #include "proto/msg/share/share_describe.h"
 #include "proto/msg/share/share_heartbeat.h"
 #include "proto/msg/share/share_offsets.h"
+#include "proto/msg/streams/streams_describe.h"
 #include "proto/msg/transactions/txn_offset_commit.h"
 
 /* Collects the group IDs from an array of structs. */
@@ -94,6 +96,9 @@ static bool read_scope(struct shard *s, struct request *r, struct slice body,
         struct txn_offset_commit_request txn_commit;
         struct offset_fetch_request fetch;
         struct offset_delete_request offset_delete;
+        struct streams_heartbeat_request streams_beat;
+        struct streams_describe_request streams;
+        struct streams_topology_request topology;
         struct list_groups_request list;
         struct describe_groups_request describe;
         struct delete_groups_request delete;
@@ -110,6 +115,12 @@ static bool read_scope(struct shard *s, struct request *r, struct slice body,
     case KAFKA_API_OFFSET_COMMIT: out->key = q.commit.group_id; break;
     case KAFKA_API_TXN_OFFSET_COMMIT: out->key = q.txn_commit.group_id; break;
     case KAFKA_API_OFFSET_DELETE: out->key = q.offset_delete.group_id; break;
+    case KAFKA_API_STREAMS_HEARTBEAT: out->key = q.streams_beat.group_id; break;
+    case KAFKA_API_STREAMS_TOPOLOGY: out->key = q.topology.group_id; break;
+    case KAFKA_API_STREAMS_DESCRIBE:
+        out->keys = q.streams.group_ids;
+        out->joined = JOINED_LIST(streams_describe_response, groups, streams_describe_group);
+        break;
     case KAFKA_API_LIST_GROUPS:
         out->is_all_shards = true;
         out->joined =
@@ -161,7 +172,9 @@ static void init_request(struct coordinator_request *base)
 
 static void close_request(struct coordinator_request *base)
 {
-    free(((struct group_request *)(void *)base)->errors);
+    struct group_request *req = (struct group_request *)(void *)base;
+    free(req->errors);
+    buf_unref(req->creation);
 }
 
 static void start_request(struct shard *s, struct coordinator_request *base)
@@ -176,6 +189,7 @@ static const struct coordinated_service SERVICE = {
     .start = start_request,
     .init = init_request,
     .close = close_request,
+    .delays = streams_topics_create,
 };
 
 bool handle_group(struct shard *s, struct request *r, struct slice body)

@@ -63,6 +63,9 @@
     X(LIST_GROUPS, group)                                            \
     X(DESCRIBE_GROUPS, group)                                        \
     X(DELETE_GROUPS, group)                                          \
+    X(STREAMS_HEARTBEAT, group)                                      \
+    X(STREAMS_DESCRIBE, group)                                       \
+    X(STREAMS_TOPOLOGY, group)                                       \
     X(CONSUMER_GROUP_HEARTBEAT, group)                               \
     X(CONSUMER_GROUP_DESCRIBE, group)                                \
     X(SHARE_FETCH, share_fetch)                   /* share/ */       \
@@ -134,6 +137,11 @@ void forward_refuse(struct shard *s, struct request *r, struct slice body, int16
  * ownership of `body`. */
 struct post_admin *forward_to_controllers(struct shard *s, struct request *r, int16_t api_key,
                                           int16_t version, const char *listener, struct buf *body);
+
+/* The same for a request that `r` needs before it can be answered, with the rights of its client.
+ */
+void forward_for_request(struct shard *s, struct request *r, int16_t api_key, int16_t version,
+                         struct buf *body, uint32_t timeout_ms);
 
 /* The same for a request that the broker creates, for the client of `cause` or, with NULL, for
  * itself. Returns NULL if it is too large. */

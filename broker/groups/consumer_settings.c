@@ -23,16 +23,21 @@ const struct topic_table *topics_now(struct groups *gs)
     return &gs->topics;
 }
 
+const char *group_setting_text(const struct groups *gs, struct slice group_id, const char *key)
+{
+    char name[META_GROUP_MAX + 1];
+    if (group_id.size == 0 || group_id.size >= sizeof name) return NULL;
+
+    (void)snprintf(name, sizeof name, "%.*s", SLICE_TEXT(group_id));
+    return meta_config_find(gs->image, META_CONFIG_GROUP, name, key);
+}
+
 uint32_t group_setting(const struct groups *gs, struct slice group_id, const char *key,
                        struct group_default by_default)
 {
     int64_t value = by_default.value;
-    char name[META_GROUP_MAX + 1];
-    if (group_id.size > 0 && group_id.size < sizeof name) {
-        (void)snprintf(name, sizeof name, "%.*s", SLICE_TEXT(group_id));
-        const char *text = meta_config_find(gs->image, META_CONFIG_GROUP, name, key);
-        if (text != NULL) (void)text_to_i64(slice_of_text(text), &value);
-    }
+    const char *text = group_setting_text(gs, group_id, key);
+    if (text != NULL) (void)text_to_i64(slice_of_text(text), &value);
     if (value < by_default.min) return by_default.min;
     return value > by_default.max ? by_default.max : (uint32_t)value;
 }

@@ -15,4 +15,7 @@ void settings_of(const struct groups *gs, struct slice group_id, struct consumer
 uint32_t group_setting(const struct groups *gs, struct slice group_id, const char *key,
                        struct group_default by_default);
 
+/* Returns the group's own value, or NULL. It is valid until the image changes. */
+const char *group_setting_text(const struct groups *gs, struct slice group_id, const char *key);
+
 #endif

@@ -21,6 +21,7 @@
 
 static const struct group_kind *const KINDS[GROUP_TYPE_COUNT] = {
     [GROUP_TYPE_CLASSIC] = &group_kind_classic,
+    [GROUP_TYPE_STREAMS] = &group_kind_streams,
     [GROUP_TYPE_CONSUMER] = &group_kind_consumer,
     [GROUP_TYPE_SHARE] = &group_kind_share,
 };
@@ -170,6 +171,9 @@ void groups_start(struct groups *gs, struct group_request *req)
     case KAFKA_API_DELETE_SHARE_OFFSETS: request_delete_share_offsets(gs, req); return;
     case KAFKA_API_OFFSET_COMMIT: request_offset_commit(gs, req); return;
     case KAFKA_API_TXN_OFFSET_COMMIT: request_txn_offset_commit(gs, req); return;
+    case KAFKA_API_STREAMS_HEARTBEAT: request_streams_heartbeat(gs, req); return;
+    case KAFKA_API_STREAMS_DESCRIBE: request_streams_describe(gs, req); return;
+    case KAFKA_API_STREAMS_TOPOLOGY: request_streams_topology(gs, req); return;
     case KAFKA_API_OFFSET_FETCH: request_offset_fetch(gs, req); return;
     case KAFKA_API_OFFSET_DELETE: request_offset_delete(gs, req); return;
     case KAFKA_API_LIST_GROUPS: request_list_groups(gs, req); return;

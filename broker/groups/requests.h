@@ -23,6 +23,11 @@ void request_txn_offset_commit(struct groups *gs, struct group_request *req);
 /* Ends the commits that wait for a transaction coordinator; answers them unless is_closing. */
 void requests_drop_unverified(struct group_coordinator *c, bool is_closing);
 
+/* requests_streams.c */
+void request_streams_heartbeat(struct groups *gs, struct group_request *req);
+void request_streams_describe(struct groups *gs, struct group_request *req);
+void request_streams_topology(struct groups *gs, struct group_request *req);
+
 /* requests_offsets.c */
 void request_offset_fetch(struct groups *gs, struct group_request *req);
 void request_offset_delete(struct groups *gs, struct group_request *req);

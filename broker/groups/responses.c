@@ -12,6 +12,7 @@
 #include "proto/msg/groups/leave_group.h"
 #include "proto/msg/groups/sync_group.h"
 #include "proto/msg/share/share_heartbeat.h"
+#include "proto/msg/streams/streams_heartbeat.h"
 
 #define JOIN_WITH_NULL_PROTOCOL 7
 #define LEAVE_BATCHED 3
@@ -195,6 +196,7 @@ static void prepare_plain_refusal(struct groups *gs, struct group_request *req, 
         struct heartbeat_response heartbeat;
         struct leave_group_response leave;
         struct sync_group_response sync;
+        struct streams_heartbeat_response streams;
     } response;
     kafka_defaults(req->base.api->response, &response);
     switch (req->base.api->key) {
@@ -203,6 +205,7 @@ static void prepare_plain_refusal(struct groups *gs, struct group_request *req, 
     case KAFKA_API_HEARTBEAT: response.heartbeat.error_code = error; break;
     case KAFKA_API_LEAVE_GROUP: response.leave.error_code = error; break;
     case KAFKA_API_SYNC_GROUP: response.sync.error_code = error; break;
+    case KAFKA_API_STREAMS_HEARTBEAT: response.streams.error_code = error; break;
     default: UNREACHABLE();
     }
     response_prepare(gs, req, &response);

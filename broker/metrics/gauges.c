@@ -1,6 +1,7 @@
 #include "broker/metrics/gauges.h"
 
 #include "broker/groups/share/group.h"
+#include "broker/groups/streams/streams.h"
 #include "broker/metrics/record.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
@@ -114,6 +115,7 @@ static uint64_t group_bytes(const struct group_entry *e)
 {
     uint64_t bytes = sizeof *e + e->offsets.count * sizeof(struct offset_partition) +
                      HASH_COUNT(e->offsets.topics) * sizeof(struct offset_topic);
+    if (e->streams != NULL) bytes += streams_size_bytes(e->streams);
     if (e->group != NULL)
         bytes += sizeof *e->group + e->group->member_count * sizeof(struct group_member);
     if (e->consumer != NULL)

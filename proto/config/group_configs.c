@@ -8,7 +8,6 @@
 #include "proto/config/topic_configs.h"
 
 #define NO_SHARE "share groups are not supported yet"
-#define NO_STREAMS "streams groups are not supported yet"
 
 /* clang-format off */
 /*    name, type, default, min, max, valid values, synonym, scale, has effect, text */
@@ -55,32 +54,39 @@ static const struct config_key keys[] = {
      "group.share.session.timeout.ms", 1, true,
      "session timeout for members of a share group, within the broker's limits"},
     {"streams.assignment.interval.ms", CONFIG_INT, "1000", 0, 15000, NULL,
-     "group.streams.assignment.interval.ms", 1, false, NO_STREAMS},
+     "group.streams.assignment.interval.ms", 1, false, "tasks are assigned immediately"},
     {"streams.assignor.name", CONFIG_STRING, "sticky", 0, 0, "sticky",
-     "group.streams.assignors", 1, false, NO_STREAMS},
-    {"streams.heartbeat.interval.ms", CONFIG_INT, "5000", 5000, 15000, NULL,
-     "group.streams.heartbeat.interval.ms", 1, false, NO_STREAMS},
+     "group.streams.assignors", 1, true, "the assignor of a streams group; sticky is the only one"},
+    {"streams.heartbeat.interval.ms", CONFIG_INT, "5000", 1, INT32_MAX, NULL,
+     "group.streams.heartbeat.interval.ms", 1, true,
+     "heartbeat interval for members of a streams group, within the broker's limits"},
     {"streams.initial.rebalance.delay.ms", CONFIG_INT, "3000", 0, INT32_MAX, NULL,
-     "group.streams.initial.rebalance.delay.ms", 1, false, NO_STREAMS},
-    {"streams.num.standby.replicas", CONFIG_INT, "0", 0, 2, NULL,
-     "group.streams.num.standby.replicas", 1, false, NO_STREAMS},
+     "group.streams.initial.rebalance.delay.ms", 1, true,
+     "time that an empty streams group waits for more members before it assigns tasks"},
+    {"streams.num.standby.replicas", CONFIG_INT, "0", 0, INT32_MAX, NULL,
+     "group.streams.num.standby.replicas", 1, true,
+     "number of standby tasks for each task with state, within the broker's limit"},
     {"streams.rack.aware.assignment.tags", CONFIG_LIST, "", 0, 0, NULL,
-     "group.streams.rack.aware.assignment.tags", 1, false, NO_STREAMS},
-    {"streams.session.timeout.ms", CONFIG_INT, "45000", 45000, 60000, NULL,
-     "group.streams.session.timeout.ms", 1, false, NO_STREAMS},
+     "group.streams.rack.aware.assignment.tags", 1, true,
+     "client tags; a member of a streams group that lacks one gets a warning"},
+    {"streams.session.timeout.ms", CONFIG_INT, "45000", 1, INT32_MAX, NULL,
+     "group.streams.session.timeout.ms", 1, true,
+     "session timeout for members of a streams group, within the broker's limits"},
     /* The last INTERNAL_COUNT keys are internal in Kafka. */
     {"consumer.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
      "group.consumer.assignor.offload.enable", 1, false, "partitions are assigned immediately"},
     {"share.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
      "group.share.assignor.offload.enable", 1, false, "partitions are assigned immediately"},
     {"streams.acceptable.recovery.lag", CONFIG_LONG, "10000", 0, INT64_MAX, NULL,
-     "group.streams.acceptable.recovery.lag", 1, false, NO_STREAMS},
+     "group.streams.acceptable.recovery.lag", 1, true,
+     "sent to the members of a streams group, which apply it only to warm-up tasks"},
     {"streams.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 0, NULL,
-     "group.streams.assignor.offload.enable", 1, false, NO_STREAMS},
+     "group.streams.assignor.offload.enable", 1, false, "tasks are assigned immediately"},
     {"streams.num.warmup.replicas", CONFIG_INT, "2", 0, INT32_MAX, NULL,
-     "group.streams.num.warmup.replicas", 1, false, NO_STREAMS},
+     "group.streams.num.warmup.replicas", 1, false, "streams groups assign no warm-up tasks"},
     {"streams.task.offset.interval.ms", CONFIG_INT, "60000", 1, INT32_MAX, NULL,
-     "group.streams.task.offset.interval.ms", 1, false, NO_STREAMS},
+     "group.streams.task.offset.interval.ms", 1, true,
+     "interval at which members of a streams group report the offsets of their state"},
 };
 /* clang-format on */
 
@@ -116,6 +122,8 @@ const struct config_key *group_config_find(struct slice name)
 #define LIMITS(X)                                             \
     X("consumer", "session.timeout.ms",         45000, 60000) \
     X("consumer", "heartbeat.interval.ms",      5000,  15000) \
+    X("streams",  "session.timeout.ms",         45000, 60000) \
+    X("streams",  "heartbeat.interval.ms",      5000,  15000) \
     X("share",    "session.timeout.ms",         45000, 60000) \
     X("share",    "heartbeat.interval.ms",      5000,  15000) \
     X("share",    "record.lock.duration.ms",    15000, 60000) \
@@ -123,11 +131,15 @@ const struct config_key *group_config_find(struct slice name)
     X("share",    "partition.max.record.locks", 100,   4000)
 
 #define X(kind, key, min, max) {min, max},
-const struct group_limits group_limits_default = {{LIMITS(X)}};
+const struct group_limits group_limits_default = {{LIMITS(X) {0, 2}, {15000, INT32_MAX}}};
 #undef X
 
 #define X(kind, key, min, max) {kind "." key, "group." kind ".min." key, "group." kind ".max." key},
-static const struct group_limit_keys limit_keys[] = {LIMITS(X)};
+static const struct group_limit_keys limit_keys[] = {
+    LIMITS(X)
+    {"streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas"},
+    {"streams.task.offset.interval.ms", "group.streams.min.task.offset.interval.ms", NULL},
+};
 #undef X
 /* clang-format on */
 

@@ -23,7 +23,8 @@
 #define NO_PLUGIN "Java classes cannot be loaded; remove the key"
 #define NO_PURGATORY "delayed requests are removed when they complete"
 #define NO_SHARE "share groups are not supported yet"
-#define NO_STREAMS "streams groups are not supported yet"
+#define TASKS_AT_ONCE "tasks are assigned immediately"
+#define NO_WARMUP "streams groups assign no warm-up tasks, as in Kafka 4.4"
 #define NO_TIER "tiered storage is not supported yet"
 #define NO_WINDOWS "replication throttles do not use samples"
 #define OWN_LOGIN "nodes authenticate to each other with a certificate, a password or a keytab"
@@ -191,8 +192,8 @@ X("group.coordinator.append.linger.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32
 X("group.coordinator.background.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_GROUPS)
 X("group.coordinator.cached.buffer.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 524288, INT32_MAX,
   SEE_GROUPS)
-X("group.coordinator.rebalance.protocols", WORDS, SUPPORTED, BROKER, "classic,consumer", 0, 0,
-  "enabled group protocols; classic is always enabled")
+X("group.coordinator.rebalance.protocols", WORDS, SUPPORTED, BROKER, "classic,consumer,streams",
+  0, 0, "enabled group protocols; classic is always enabled")
 X("group.coordinator.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_GROUPS)
 X("group.initial.rebalance.delay.ms", NUMBER, SUPPORTED, BROKER, "3000", 0, INT32_MAX,
   "time that an empty group waits for more members before its first rebalance")
@@ -245,34 +246,46 @@ X("group.share.record.lock.duration.ms", NUMBER, SUPPORTED, BROKER, "30000", 100
   "a record is delivered again if its share consumer does not acknowledge it within this time")
 X("group.share.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "45000", 1, INT32_MAX,
   "a member of a share group is removed if it sends no heartbeat for this time")
-X("group.streams.acceptable.recovery.lag", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT64_MAX, NO_STREAMS)
-X("group.streams.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_STREAMS)
-X("group.streams.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_STREAMS)
-X("group.streams.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_STREAMS)
-X("group.streams.heartbeat.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
-X("group.streams.initial.rebalance.delay.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
-  NO_STREAMS)
+X("group.streams.acceptable.recovery.lag", NUMBER, SUPPORTED, BROKER, "10000", 0, INT64_MAX,
+  "sent to the members of a streams group, which apply it only to warm-up tasks")
+X("group.streams.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, TASKS_AT_ONCE)
+X("group.streams.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, TASKS_AT_ONCE)
+X("group.streams.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
+  "streams groups use the sticky assignor")
+X("group.streams.heartbeat.interval.ms", NUMBER, SUPPORTED, BROKER, "5000", 1, INT32_MAX,
+  "heartbeat interval for members of a streams group")
+X("group.streams.initial.rebalance.delay.ms", NUMBER, SUPPORTED, BROKER, "3000", 0, INT32_MAX,
+  "time that an empty streams group waits for more members before it assigns tasks")
 X("group.streams.max.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
-  NO_STREAMS)
-X("group.streams.max.heartbeat.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_STREAMS)
-X("group.streams.max.session.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
-X("group.streams.max.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
-X("group.streams.max.standby.replicas", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_STREAMS)
-X("group.streams.max.warmup.replicas", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_STREAMS)
+  TASKS_AT_ONCE)
+X("group.streams.max.heartbeat.interval.ms", NUMBER, SUPPORTED, BOTH, "15000", 1, INT32_MAX,
+  "maximum heartbeat interval that can be set for a streams group")
+X("group.streams.max.session.timeout.ms", NUMBER, SUPPORTED, BOTH, "60000", 1, INT32_MAX,
+  "maximum session timeout that can be set for a streams group")
+X("group.streams.max.size", NUMBER, SUPPORTED, BROKER, "2147483647", 1, INT32_MAX,
+  "maximum number of members in a streams group")
+X("group.streams.max.standby.replicas", NUMBER, SUPPORTED, BOTH, "2", 0, INT32_MAX,
+  "maximum number of standby replicas that can be set for a streams group")
+X("group.streams.max.warmup.replicas", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_WARMUP)
 X("group.streams.min.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
-  NO_STREAMS)
-X("group.streams.min.heartbeat.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_STREAMS)
-X("group.streams.min.session.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
-X("group.streams.min.task.offset.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_STREAMS)
-X("group.streams.num.standby.replicas", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_STREAMS)
-X("group.streams.num.warmup.replicas", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_STREAMS)
-X("group.streams.rack.aware.assignment.tags", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_STREAMS)
-X("group.streams.session.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
-X("group.streams.task.offset.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_STREAMS)
-X("group.streams.topology.description.plugin.class", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_STREAMS)
+  TASKS_AT_ONCE)
+X("group.streams.min.heartbeat.interval.ms", NUMBER, SUPPORTED, BOTH, "5000", 1, INT32_MAX,
+  "minimum heartbeat interval that can be set for a streams group")
+X("group.streams.min.session.timeout.ms", NUMBER, SUPPORTED, BOTH, "45000", 1, INT32_MAX,
+  "minimum session timeout that can be set for a streams group")
+X("group.streams.min.task.offset.interval.ms", NUMBER, SUPPORTED, BOTH, "15000", 1, INT32_MAX,
+  "minimum interval between reports of task offsets that can be set for a streams group")
+X("group.streams.num.standby.replicas", NUMBER, SUPPORTED, BROKER, "0", 0, INT32_MAX,
+  "number of standby tasks for each task with state")
+X("group.streams.num.warmup.replicas", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_WARMUP)
+X("group.streams.rack.aware.assignment.tags", TEXT, SUPPORTED, BROKER, "", 0, 0,
+  "client tags; a member of a streams group that lacks one gets a warning")
+X("group.streams.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "45000", 1, INT32_MAX,
+  "a member of a streams group is removed if it sends no heartbeat for this time")
+X("group.streams.task.offset.interval.ms", NUMBER, SUPPORTED, BROKER, "60000", 1, INT32_MAX,
+  "interval at which members of a streams group report the offsets of their state")
+X("group.streams.topology.description.plugin.class", TEXT, SUPPORTED, BROKER, "", 0, 0,
+  "with any value, coordinators keep descriptions of topologies in memory; no class is loaded")
 X("http.allow.plaintext.login", FLAG, SUPPORTED, BOTH, "false", 0, 0,
   "accept passwords over http:// from other hosts, for example behind a proxy that ends TLS")
 X("http.allowed.hosts", TEXT, SUPPORTED, BOTH, NULL, 0, 0,

@@ -153,7 +153,6 @@ static const struct config_key cluster_keys[] = {
 #define OWN_TICKETS "it has no effect; a node gets Kerberos tickets when it needs them"
 #define NO_TIER "it has no effect; tiered storage is not supported"
 #define NO_SHARE "it has no effect; share groups are not supported"
-#define NO_STREAMS "it has no effect; streams groups are not supported"
 #define NO_BUFFER "it has no effect; coordinators keep no such buffer"
 #define NO_REPORTERS "it has no effect; metrics are at /metrics of http.listeners"
 #define AT_ONCE "it has no effect; assignments are computed at once"
@@ -178,9 +177,9 @@ static const struct config_key broker_keys[] = {
     {"group.share.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 1,
      NULL, NULL, 1, false, AT_ONCE},
     {"group.streams.assignment.interval.ms", CONFIG_INT, "1000", 0, INT32_MAX,
-     NULL, NULL, 1, false, NO_STREAMS},
+     NULL, NULL, 1, false, AT_ONCE},
     {"group.streams.assignor.offload.enable", CONFIG_BOOLEAN, "true", 0, 1,
-     NULL, NULL, 1, false, NO_STREAMS},
+     NULL, NULL, 1, false, AT_ONCE},
     {"leader.replication.throttled.rate", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL, NULL, 1, true,
      "maximum bytes per second that this broker sends for throttled replicas"},
     {"log.cleaner.backoff.ms", CONFIG_LONG, "15000", 0, INT64_MAX, NULL, NULL, 1, true,

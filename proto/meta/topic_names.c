@@ -10,6 +10,13 @@ static bool is_allowed(uint8_t c)
            c == '_' || c == '-';
 }
 
+bool topic_name_is_internal(struct slice name)
+{
+    return slice_equal(name, slice_of_text("__consumer_offsets")) ||
+           slice_equal(name, slice_of_text("__transaction_state")) ||
+           slice_equal(name, slice_of_text(SHARE_STATE_TOPIC));
+}
+
 bool topic_name_is_metadata(struct slice name)
 {
     return slice_equal(name, slice_of_text("__cluster_metadata"));

@@ -12,6 +12,9 @@ const char *topic_name_fault(struct slice name);
 /* Is it the name of the metadata log, which is not a topic? */
 bool topic_name_is_metadata(struct slice name);
 
+/* Is it one of the topics of the coordinators? */
+bool topic_name_is_internal(struct slice name);
+
 /* Names that differ only in '.' and '_' collide: their metrics would have the same name. */
 bool topic_names_collide(struct slice a, struct slice b);
 

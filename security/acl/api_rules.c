@@ -289,6 +289,17 @@ static const struct acl_api APIS[] = {
     API(CONSUMER_GROUP_HEARTBEAT) = {RULES(
         {DO(FAILS_REQUEST, READ, GROUP)},
         {DO(FAILS_REQUEST, DESCRIBE, TOPIC)})},
+    /* The coordinator checks Create for missing internal topics, and the controller again. */
+    API(STREAMS_HEARTBEAT) = {RULES(
+        {DO(FAILS_REQUEST, READ, GROUP)},
+        {DO(FAILS_REQUEST, DESCRIBE, TOPOLOGY)})},
+    API(STREAMS_TOPOLOGY) = {GROUP_MEMBER},
+    API(STREAMS_DESCRIBE) = {RULES(
+        {DO(FAILS_ENTRY, DESCRIBE, GROUP)},
+        {DO(FAILS_GROUP, DESCRIBE, TOPOLOGY),
+         .message = "The described group uses topics that the client is not authorized to "
+                    "describe."},
+        {LIMITS_OPERATIONS})},
     API(OFFSET_COMMIT) = {RULES(
         {DO(FAILS_REQUEST, READ, GROUP)},
         {DO(FAILS_ENTRY, READ, TOPIC)})},

@@ -18,6 +18,7 @@ enum acl_target {
     ACL_ON_ANY_TOPIC,
     ACL_ON_TOKEN,
     ACL_ON_TOKEN_OWNER,
+    ACL_ON_TOPOLOGY, /* The topics of a streams group. */
 };
 
 enum acl_effect {

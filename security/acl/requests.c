@@ -5,6 +5,7 @@
 #include "security/acl/denials.h"
 #include "security/acl/tokens.h"
 #include "security/acl/topic_pages.h"
+#include "security/acl/topologies.h"
 
 static const struct acl_denial NO_ROW = {KAFKA_CLUSTER_AUTHORIZATION_FAILED,
                                          "The API has no access rules."};
@@ -61,6 +62,7 @@ static struct acl_denial check_named(const struct acl_request *q, const struct a
 static struct acl_denial check_target(const struct acl_request *q, const struct acl_rule *rule)
 {
     if (rule->target == ACL_ON_TOKEN_OWNER) return tokens_check_owner(q, rule);
+    if (rule->target == ACL_ON_TOPOLOGY) return topologies_check_heartbeat(q, rule);
     if (rule->target == ACL_ON_ANY_TOPIC)
         return rule_check(q, rule, &(struct acl_resource){.type = ACL_RESOURCE_TOPIC});
     if (rule->target != ACL_ON_CLUSTER) return check_named(q, rule);

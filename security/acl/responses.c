@@ -6,6 +6,7 @@
 #include "proto/msg/share/share_describe.h"
 #include "security/acl/denials.h"
 #include "security/acl/tokens.h"
+#include "security/acl/topologies.h"
 
 #define OPERATIONS_NOT_REQUESTED INT32_MIN
 
@@ -164,6 +165,7 @@ static void apply_rule(const struct acl_request *q, const struct acl_rule *rule,
     case ACL_FAILS_GROUP:
         if (q->api->key == KAFKA_API_CONSUMER_GROUP_DESCRIBE) fail_groups(q, rule, response);
         if (q->api->key == KAFKA_API_SHARE_DESCRIBE) fail_share_groups(q, rule, response);
+        if (rule->target == ACL_ON_TOPOLOGY) topologies_fail_groups(q, rule, response);
         return;
     case ACL_LIMITS_OPERATIONS: limit_operations(q, top); return;
     case ACL_END:

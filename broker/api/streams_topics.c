@@ -1,0 +1,68 @@
+#include "broker/api/streams_topics.h"
+
+#include "broker/api/coordinated.h"
+#include "broker/api/handlers.h"
+#include "broker/groups/streams_steps.h"
+#include "common/base/check.h"
+#include "common/text/strbuf.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/admin/create_topics.h"
+#include "proto/msg/streams/streams_heartbeat.h"
+
+#define ERRORS_SHOWN 3
+#define DETAIL_SIZE 4096
+
+bool streams_topics_create(struct shard *s, struct coordinator_request *base)
+{
+    struct group_request *req = (struct group_request *)(void *)base;
+    if (req->creation == NULL || base->request->conn == NULL) return false;
+
+    forward_for_request(s, base->request, KAFKA_API_CREATE_TOPICS, STREAMS_CREATION_VERSION,
+                        req->creation, STREAMS_CREATION_MS);
+    req->creation = NULL;
+    return true;
+}
+
+/* Another member may have been faster, and a creation that has timed out may still succeed. */
+static void add_failures(struct strbuf *text, struct array results)
+{
+    const struct create_topics_response_topic *topics = results.items;
+    uint32_t count = 0;
+    for (int32_t i = 0; i < results.count; i++) {
+        int16_t error = topics[i].error_code;
+        if (error == KAFKA_NONE || error == KAFKA_TOPIC_ALREADY_EXISTS ||
+            error == KAFKA_REQUEST_TIMED_OUT || ++count > ERRORS_SHOWN)
+            continue;
+        struct slice message = topics[i].error_message;
+        if (message.size == 0) message = slice_of_text(kafka_error_text(error));
+        strbuf_printf(text, "%s%.*s (%.*s)",
+                      count > 1 ? ", " : "; Creation failed: ", SLICE_TEXT(topics[i].name),
+                      SLICE_TEXT(message));
+    }
+    if (count > ERRORS_SHOWN) strbuf_printf(text, " and %u more", count - ERRORS_SHOWN);
+    if (count > 0) strbuf_printf(text, ".");
+}
+
+void streams_topics_on_created(struct shard *s, struct request *r, const struct buf *created)
+{
+    CHECK(r->api->key == KAFKA_API_STREAMS_HEARTBEAT);
+
+    struct slice body = coordinated_response(r);
+    struct streams_heartbeat_response response;
+    s->scratch.used = 0;
+    if (kafka_decode(r->api->response, r->version, body, &s->scratch, &response) != 0) {
+        request_answer_body(s, r, body);
+        return;
+    }
+    char detail[DETAIL_SIZE];
+    struct streams_heartbeat_status *statuses = response.status.items;
+    for (int32_t i = 0; i < response.status.count; i++) {
+        if (statuses[i].status_code != STREAMS_MISSING_INTERNAL_TOPICS) continue;
+        struct strbuf text = {detail, sizeof detail, 0};
+        strbuf_printf(&text, "%.*s", (int)statuses[i].status_detail.size,
+                      (const char *)statuses[i].status_detail.data);
+        add_failures(&text, auto_create_results(s, created));
+        statuses[i].status_detail = slice_of_text(detail);
+    }
+    request_answer(s, r, &response);
+}
