@@ -60,6 +60,8 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
     if (scenario == SCENARIO_CLASSIC_GROUPS || scenario == SCENARIO_CONSUMER_GROUPS) {
         options->consumer_groups = scenario == SCENARIO_CONSUMER_GROUPS ? 3 : 0;
         options->mixed_groups = 0;
+    } else if (scenario == SCENARIO_STREAMS_GROUPS) {
+        cluster_options_streams(options);
     } else {
         options->group_count = 0;
         options->member_count = 0;

@@ -152,6 +152,8 @@
       4, "a member is assigned a partition that another member still owns (KIP-848)") \
     X(groups_no_session, CONSUMER_GROUPS, \
       1, "sessions of consumer protocol members never expire") \
+    X(streams_no_revoke, STREAMS_GROUPS, \
+      4, "a member is assigned an active task that another member still runs (KIP-1071)") \
     X(txn_skip_marker, TRANSACTIONS, \
       1, "a partition of a transaction gets no marker") \
     X(txn_no_timeout, TRANSACTIONS, \
@@ -219,6 +221,7 @@ enum canary_scenario {
     SCENARIO_DEFAULT, /* No groups, transactions or disk faults. */
     SCENARIO_CLASSIC_GROUPS,
     SCENARIO_CONSUMER_GROUPS,
+    SCENARIO_STREAMS_GROUPS,
     SCENARIO_DISK_FAULTS,
     SCENARIO_BULK,
     SCENARIO_RACKS,

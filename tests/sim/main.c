@@ -37,6 +37,7 @@ static const char USAGE[] =
     "  --all-faults      fail if a fault type or a counted event never occurred\n"
     "  --canary NAME     enable a deliberate bug (see --list-canaries)\n"
     "  --protocols       let the seed choose the classic or the consumer group protocol\n"
+    "  --streams         make all groups streams groups\n"
     "                    (default: classic only)\n"
     "  --transactions    run transactions with every seed (default: with every third)\n"
     "  --security        run ACLs and logins with every seed (default: with one in five)\n"
@@ -67,6 +68,7 @@ struct flags {
     bool wants_all_faults;
     bool runs_canaries;
     bool has_protocols;
+    bool has_streams;
     bool has_transactions;
     bool has_balancer;
     bool has_share;
@@ -98,6 +100,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
     struct cluster_options o = cluster_options_draw(seed);
     o.world.verbose = f->verbose;
     if (!f->has_protocols) o.consumer_groups = 0;
+    if (f->has_streams) cluster_options_streams(&o);
     if (f->canary != NULL) {
         canary_set_scenario(f->canary->scenario, &o);
     } else {
@@ -141,8 +144,10 @@ static struct run_result run_any(const struct flags *f, uint64_t seed,
 static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
 {
     (void)fprintf(to, "replay: build/sim --seed %llu%s%s%s", (unsigned long long)seed,
-                  f->has_protocols ? " --protocols" : "", f->canary != NULL ? " --canary " : "",
-                  f->canary != NULL ? f->canary->name : "");
+                  f->has_streams     ? " --streams"
+                  : f->has_protocols ? " --protocols"
+                                     : "",
+                  f->canary != NULL ? " --canary " : "", f->canary != NULL ? f->canary->name : "");
     if (f->has_transactions) (void)fprintf(to, " --transactions");
     if (f->has_balancer) (void)fprintf(to, " --balancer");
     if (f->has_share) (void)fprintf(to, " --share");
@@ -650,6 +655,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--all-faults", &f->wants_all_faults},
         {"--canaries", &f->runs_canaries},
         {"--protocols", &f->has_protocols},
+        {"--streams", &f->has_streams},
         {"--transactions", &f->has_transactions},
         {"--balancer", &f->has_balancer},
         {"--share", &f->has_share},

@@ -4,12 +4,16 @@
  *
  * A commit with an unknown outcome may still arrive. To fence it, the member changes its
  * subscription, which raises the epoch.
+ *
+ * In a streams group (KIP-1071), a partition is the task of the only subtopology, and the member
+ * changes a client tag instead. Some members share a process.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/check.h"
 #include "proto/msg/groups/consumer_group_heartbeat.h"
+#include "proto/msg/streams/streams_heartbeat.h"
 #include "tests/sim/clients/group_requests.h"
 
 #define HANG_MAX_MS 9000
@@ -30,17 +34,20 @@ struct beat_client {
     char group_id[16];
     char instance[32]; /* "": a dynamic member. */
     bool has_pattern;  /* Subscribes by regular expression. */
+    bool is_streams;
+    uint32_t process;
     enum beat_state state;
     bool is_in_flight;
     uint64_t next_ms;
     uint32_t coordinator; /* Index of a broker. */
     char id[GROUPS_WHO_SIZE];
-    int32_t epoch; /* 0: it has to join. */
+    int32_t epoch;         /* 0: it has to join. */
     bool sends_all_fields; /* The last response was lost. */
     uint32_t incarnation;
     int32_t commits_from; /* No commit before this epoch: an older one may be in flight. */
     uint32_t assigned_count;
     bool assigned[GROUP_PARTITIONS_MAX];
+    bool standby[GROUP_PARTITIONS_MAX];
     bool is_fetched[GROUP_PARTITIONS_MAX];
     int64_t offsets[GROUP_PARTITIONS_MAX];
     int64_t acked_before[GROUP_PARTITIONS_MAX]; /* When the fetch was sent. */
@@ -76,6 +83,7 @@ static void go_to(struct beat_client *m, enum beat_state state, uint64_t pause_m
 static void drop_assignment(struct beat_client *m)
 {
     memset(m->assigned, 0, sizeof m->assigned);
+    memset(m->standby, 0, sizeof m->standby);
     memset(m->is_fetched, 0, sizeof m->is_fetched);
     m->assigned_count = 0;
     m->has_committed = false;
@@ -129,8 +137,49 @@ static int32_t list_assignment(const struct beat_client *m, int32_t numbers[GROU
     return count;
 }
 
+/* The topic is its own changelog, so that there are standby tasks and no further topics. */
+static void beat_streams(struct beat_client *m, int32_t epoch)
+{
+    struct slice name = slice_of_text(GROUP_TOPIC), id = slice_of_text("0");
+    struct streams_topic_info changelog = {.name = name};
+    struct streams_heartbeat_subtopology subtopology = {.subtopology_id = id,
+                                                        .source_topics = {&name, 1},
+                                                        .state_changelog_topics = {&changelog, 1}};
+    struct streams_heartbeat_topology topology = {.subtopologies = {&subtopology, 1}};
+    int32_t numbers[GROUP_PARTITIONS_MAX], standby_numbers[GROUP_PARTITIONS_MAX];
+    struct streams_task_ids active = {id, {numbers, list_assignment(m, numbers)}};
+    struct streams_task_ids standby = {id, {standby_numbers, 0}};
+    for (int32_t s = 0; s < GROUP_PARTITIONS_MAX; s++) {
+        if (m->standby[s]) standby_numbers[standby.partitions.count++] = s;
+    }
+    char process[16], incarnation[16];
+    (void)snprintf(process, sizeof process, "p%u", m->process);
+    (void)snprintf(incarnation, sizeof incarnation, "%u", m->incarnation);
+    struct streams_key_value tag = {slice_of_text("run"), slice_of_text(incarnation)};
+    struct streams_heartbeat_request q;
+    kafka_defaults(&schema_streams_heartbeat_request, &q);
+    q.group_id = slice_of_text(m->group_id);
+    q.member_id = slice_of_text(m->id);
+    q.member_epoch = epoch;
+    if (m->instance[0] != '\0') q.instance_id = slice_of_text(m->instance);
+    q.active_tasks = (struct array){&active, active.partitions.count > 0};
+    q.standby_tasks = (struct array){&standby, standby.partitions.count > 0};
+    q.warmup_tasks.count = 0;
+    if (epoch == JOIN_EPOCH) q.topology = &topology;
+    if (epoch == JOIN_EPOCH || m->sends_all_fields) {
+        q.rebalance_timeout_ms = REBALANCE_MS;
+        q.process_id = slice_of_text(process);
+        q.client_tags = (struct array){&tag, 1};
+    }
+    note_sent(m, client_send(&m->c, m->coordinator, KAFKA_API_STREAMS_HEARTBEAT, &q, NULL, true));
+}
+
 static void beat(struct beat_client *m, int32_t epoch, const struct client_topic *topic)
 {
+    if (m->is_streams) {
+        beat_streams(m, epoch);
+        return;
+    }
     int32_t numbers[GROUP_PARTITIONS_MAX];
     struct consumer_group_heartbeat_partitions parts = {.topic_id = topic->id};
     parts.partitions = (struct array){numbers, list_assignment(m, numbers)};
@@ -232,6 +281,8 @@ static void record_assignment(struct beat_client *m)
 {
     for (uint32_t s = 0; s < GROUP_PARTITIONS_MAX; s++) {
         if (m->assigned[s]) group_history_owner(m->note, m->group, m->epoch, s, who(m));
+        if (m->is_streams && (m->assigned[s] || m->standby[s]))
+            group_history_in_process(m->note, m->group, m->epoch, s, m->process, who(m));
     }
 }
 
@@ -280,6 +331,27 @@ static void on_beaten(struct beat_client *m, const struct consumer_group_heartbe
     go_to(m, must_fetch ? FETCH : STABLE, 0);
     /* The member needs a new epoch before it commits again. */
     if (m->epoch < m->commits_from) m->sends_all_fields = true;
+}
+
+static void on_streams_beaten(struct beat_client *m, const struct streams_heartbeat_response *a)
+{
+    const struct streams_task_ids *active = a->active_tasks.items,
+                                  *standby = a->standby_tasks.items;
+    struct consumer_group_heartbeat_partitions parts = {0};
+    struct consumer_group_heartbeat_assignment assignment = {{&parts, 1}};
+    struct consumer_group_heartbeat_response same = {.error_code = a->error_code,
+                                                     .member_epoch = a->member_epoch};
+    if (a->error_code == KAFKA_NONE && a->active_tasks.count >= 0) {
+        same.assignment = &assignment;
+        if (a->active_tasks.count > 0) parts.partitions = active->partitions;
+        memset(m->standby, 0, sizeof m->standby);
+        for (int32_t i = 0; a->standby_tasks.count > 0 && i < standby->partitions.count; i++) {
+            int32_t number = ((const int32_t *)standby->partitions.items)[i];
+            CHECK(number >= 0 && number < GROUP_PARTITIONS_MAX);
+            m->standby[number] = true;
+        }
+    }
+    on_beaten(m, &same);
 }
 
 static void on_fetched(struct beat_client *m, const struct offset_fetch_response *a)
@@ -357,12 +429,15 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
     switch (api) {
     case KAFKA_API_FIND_COORDINATOR: on_found(m, message); return;
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT:
-        if (m->state != LEAVE) {
+    case KAFKA_API_STREAMS_HEARTBEAT:
+        if (m->state == LEAVE) {
+            begin_from_start(m);
+            go_to(m, FIND, prng_range(&c->prng, 0, 3000));
+        } else if (m->is_streams) {
+            on_streams_beaten(m, message);
+        } else {
             on_beaten(m, message);
-            return;
         }
-        begin_from_start(m);
-        go_to(m, FIND, prng_range(&c->prng, 0, 3000));
         return;
     case KAFKA_API_OFFSET_FETCH: on_fetched(m, message); return;
     case KAFKA_API_OFFSET_COMMIT: on_committed(m, message); return;
@@ -473,12 +548,12 @@ void consumer_member_print(const struct client *c, FILE *to)
 {
     const struct beat_client *m = beat_of_const(c);
     (void)fprintf(to,
-                  "%s: of %s%s%s, consumer protocol%s, started %llu times, hung %llu times, %llu "
+                  "%s: of %s%s%s, %s protocol%s, started %llu times, hung %llu times, %llu "
                   "partitions moved%s\n",
                   c->name, m->group_id, m->instance[0] != '\0' ? ", static " : "", m->instance,
-                  m->has_pattern ? " by regex" : "", (unsigned long long)m->joined,
-                  (unsigned long long)m->hung, (unsigned long long)m->moved,
-                  m->is_stopped ? ", stopped" : "");
+                  m->is_streams ? "streams" : "consumer", m->has_pattern ? " by regex" : "",
+                  (unsigned long long)m->joined, (unsigned long long)m->hung,
+                  (unsigned long long)m->moved, m->is_stopped ? ", stopped" : "");
 }
 
 struct client *consumer_member_open(struct cluster *cluster, struct history *history,
@@ -498,9 +573,11 @@ struct client *consumer_member_open(struct cluster *cluster, struct history *his
     if (prng_chance(&m->c.prng, 1, 3)) {
         (void)snprintf(m->instance, sizeof m->instance, "i%u", number);
     }
-    m->has_pattern = prng_chance(&m->c.prng, 1, 4);
+    m->has_pattern = prng_chance(&m->c.prng, 1, 4) && !cluster->options.has_streams_groups;
+    m->is_streams = cluster->options.has_streams_groups;
+    m->process = number / cluster->options.group_count % 2;
     static const int16_t apis[] = {KAFKA_API_OFFSET_COMMIT, KAFKA_API_OFFSET_FETCH,
-                                   KAFKA_API_CONSUMER_GROUP_HEARTBEAT};
+                                   KAFKA_API_CONSUMER_GROUP_HEARTBEAT, KAFKA_API_STREAMS_HEARTBEAT};
     for (size_t i = 0; i < sizeof apis / sizeof apis[0]; i++) {
         m->c.versions[apis[i]] = kafka_api_find(apis[i])->version_max;
     }

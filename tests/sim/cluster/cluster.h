@@ -132,6 +132,7 @@ struct cluster_options {
     uint32_t group_count;        /* 0: there are none. */
     uint32_t member_count;       /* Of all groups together. */
     uint32_t consumer_groups;    /* Bit per group: it uses the consumer protocol. */
+    bool has_streams_groups;     /* Those groups use the streams protocol instead. */
     uint32_t mixed_groups;       /* Bit per group: every second member is classic instead. */
     uint32_t admin_pause_ms;     /* Between admin actions; 0: none. */
     uint32_t txn_id_count;       /* Transactional IDs; 0: the run has no transactions. */
@@ -164,6 +165,9 @@ struct cluster_options cluster_options_draw(uint64_t seed);
 bool cluster_options_draws_transactions(uint64_t seed);
 /* Replaces a part of the load with transactions. */
 void cluster_options_transactions(struct cluster_options *o);
+
+/* Makes all groups of the run streams groups. */
+void cluster_options_streams(struct cluster_options *o);
 /* True for the fifth of the seeds that has security by default. */
 bool cluster_options_draws_security(uint64_t seed);
 /* Adds an authorizer and users. Call it after cluster_options_transactions(). */

@@ -198,6 +198,19 @@ static void draw_groups(struct cluster_options *o, struct prng *p)
     g->consumer.assignors[1] = 1 - g->consumer.assignors[0];
 }
 
+void cluster_options_streams(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x73747265616d73u);
+    struct streams_options *s = &o->broker.streams;
+    o->has_streams_groups = true;
+    o->consumer_groups = 3;
+    o->mixed_groups = 0;
+    s->session_ms = (struct group_default){1500, 100, 60000};
+    s->heartbeat_ms = (struct group_default){300, 100, 15000};
+    s->standby_count.value = pick32(&p, 0, 2);
+    s->initial_delay_ms = o->broker.groups.initial_delay_ms;
+}
+
 /* For the topics that the admin client does not create. */
 static void flush_all_topics(struct broker_options *b)
 {

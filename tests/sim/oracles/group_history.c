@@ -34,6 +34,14 @@ void group_history_owner(struct group_history *n, uint32_t group, int32_t genera
     (void)snprintf(o->who, sizeof o->who, "%s", who);
 }
 
+/* Each process has a range of partition numbers of its own, above those of the topic. */
+void group_history_in_process(struct group_history *n, uint32_t group, int32_t epoch,
+                              uint32_t partition_index, uint32_t process, const char *who)
+{
+    _Static_assert(GROUP_PARTITIONS_MAX <= 1000, "the ranges do not overlap");
+    group_history_owner(n, group, epoch, (process + 1) * 1000 + partition_index, who);
+}
+
 void group_history_taken(struct group_history *n, uint32_t group, int32_t epoch,
                          uint32_t partition_index)
 {

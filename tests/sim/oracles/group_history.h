@@ -2,6 +2,7 @@
  * receive. The run owns the history; the members write to it.
  *
  *   [owner]    A partition has one owner per generation, across coordinators.
+ *              Streams groups: so it has in each process, counting standby tasks.
  *   [fence]    Once a generation is complete, members of older ones cannot commit. Consumer
  *              protocol: no commit for a partition that was acquired in a newer member epoch.
  *   [back]     A fetched offset is never below an acknowledged commit.
@@ -46,6 +47,8 @@ struct group_history {
 
 void group_history_owner(struct group_history *n, uint32_t group, int32_t generation,
                          uint32_t partition_index, const char *who);
+void group_history_in_process(struct group_history *n, uint32_t group, int32_t epoch,
+                              uint32_t partition_index, uint32_t process, const char *who);
 void group_history_taken(struct group_history *n, uint32_t group, int32_t epoch,
                          uint32_t partition_index);
 void group_history_tried(struct group_history *n, uint32_t group, uint32_t partition_index,
