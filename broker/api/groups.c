@@ -84,6 +84,30 @@ static bool read_share_scope(struct shard *s, struct request *r, struct slice bo
     return true;
 }
 
+static bool read_streams_scope(struct shard *s, struct request *r, struct slice body,
+                               struct coordinated_scope *out)
+{
+    union {
+        struct streams_heartbeat_request beat;
+        struct streams_describe_request describe;
+        struct streams_topology_request topology;
+    } q;
+    *out = (struct coordinated_scope){0};
+    if (request_decode(s, r, body, &q) != 0) return false;
+    switch (r->api->key) {
+    case KAFKA_API_STREAMS_HEARTBEAT: out->key = q.beat.group_id; break;
+    case KAFKA_API_STREAMS_TOPOLOGY: out->key = q.topology.group_id; return true;
+    case KAFKA_API_STREAMS_DESCRIBE:
+        out->keys = q.describe.group_ids;
+        out->joined = JOINED_LIST(streams_describe_response, groups, streams_describe_group);
+        return true;
+    default: UNREACHABLE();
+    }
+    bool is_old = meta_feature_level(&s->image, META_FEATURE_METADATA) < META_LEVEL_SHARE;
+    if (is_old && !s->options->streams.is_off) (void)auto_upgrade_request_groups(s);
+    return true;
+}
+
 static bool read_scope(struct shard *s, struct request *r, struct slice body,
                        struct coordinated_scope *out)
 {
@@ -96,9 +120,6 @@ static bool read_scope(struct shard *s, struct request *r, struct slice body,
         struct txn_offset_commit_request txn_commit;
         struct offset_fetch_request fetch;
         struct offset_delete_request offset_delete;
-        struct streams_heartbeat_request streams_beat;
-        struct streams_describe_request streams;
-        struct streams_topology_request topology;
         struct list_groups_request list;
         struct describe_groups_request describe;
         struct delete_groups_request delete;
@@ -115,12 +136,6 @@ static bool read_scope(struct shard *s, struct request *r, struct slice body,
     case KAFKA_API_OFFSET_COMMIT: out->key = q.commit.group_id; break;
     case KAFKA_API_TXN_OFFSET_COMMIT: out->key = q.txn_commit.group_id; break;
     case KAFKA_API_OFFSET_DELETE: out->key = q.offset_delete.group_id; break;
-    case KAFKA_API_STREAMS_HEARTBEAT: out->key = q.streams_beat.group_id; break;
-    case KAFKA_API_STREAMS_TOPOLOGY: out->key = q.topology.group_id; break;
-    case KAFKA_API_STREAMS_DESCRIBE:
-        out->keys = q.streams.group_ids;
-        out->joined = JOINED_LIST(streams_describe_response, groups, streams_describe_group);
-        break;
     case KAFKA_API_LIST_GROUPS:
         out->is_all_shards = true;
         out->joined =
@@ -205,6 +220,15 @@ bool handle_share_group(struct shard *s, struct request *r, struct slice body)
 {
     struct coordinated_scope scope;
     if (!read_share_scope(s, r, body, &scope)) return false;
+
+    coordinated_start(s, r, body, &SERVICE, &scope);
+    return true;
+}
+
+bool handle_streams_group(struct shard *s, struct request *r, struct slice body)
+{
+    struct coordinated_scope scope;
+    if (!read_streams_scope(s, r, body, &scope)) return false;
 
     coordinated_start(s, r, body, &SERVICE, &scope);
     return true;

@@ -63,9 +63,9 @@
     X(LIST_GROUPS, group)                                            \
     X(DESCRIBE_GROUPS, group)                                        \
     X(DELETE_GROUPS, group)                                          \
-    X(STREAMS_HEARTBEAT, group)                                      \
-    X(STREAMS_DESCRIBE, group)                                       \
-    X(STREAMS_TOPOLOGY, group)                                       \
+    X(STREAMS_HEARTBEAT, streams_group)                              \
+    X(STREAMS_DESCRIBE, streams_group)                               \
+    X(STREAMS_TOPOLOGY, streams_group)                               \
     X(CONSUMER_GROUP_HEARTBEAT, group)                               \
     X(CONSUMER_GROUP_DESCRIBE, group)                                \
     X(SHARE_FETCH, share_fetch)                   /* share/ */       \

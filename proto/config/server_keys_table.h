@@ -248,7 +248,8 @@ X("group.share.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "45000", 1, INT32
   "a member of a share group is removed if it sends no heartbeat for this time")
 X("group.streams.acceptable.recovery.lag", NUMBER, SUPPORTED, BROKER, "10000", 0, INT64_MAX,
   "sent to the members of a streams group, which apply it only to warm-up tasks")
-X("group.streams.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, TASKS_AT_ONCE)
+X("group.streams.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
+  TASKS_AT_ONCE)
 X("group.streams.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, TASKS_AT_ONCE)
 X("group.streams.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "streams groups use the sticky assignor")

@@ -35,6 +35,7 @@ fuzzed = {
   'sasl': [sasl_signer, security, proto, crypto, common],
   'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],
+  'streams': [replica, meta, proto, common],
   'tls_hello': [tls, common],
   'tls_pem': [tls, common],
   'txn_records': [replica, proto, common],

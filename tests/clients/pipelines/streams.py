@@ -9,12 +9,14 @@ EOS_TOPICS = "data echo min sum repartition max cnt".split()
 SMOKE_TOPICS = "data echo max min min-suppressed min-raw dif sum sws-raw sws-suppressed cnt avg tagg fk".split()
 SMOKE_CLOCK_SHIFT_MS = 2 * 24 * 3600 * 1000  # Its driver dates the input two days back.
 VERIFY_TIMEOUT_S = 600
+CLASSIC = {"session.timeout.ms": 10000, "heartbeat.interval.ms": 1000}
+STREAMS = {"group.protocol": "streams"}
+STREAMS_SETTINGS = ["group.streams.session.timeout.ms=10000", "group.streams.heartbeat.interval.ms=1000", "group.streams.num.standby.replicas=1"]
 
 
-def command(scenario, java, main, name):
+def command(scenario, java, main, name, protocol=CLASSIC):
     properties = scenario.properties(name, {
-        "processing.guarantee": "exactly_once_v2", "replication.factor": 3, "state.dir": scenario.work / name,
-        "session.timeout.ms": 10000, "heartbeat.interval.ms": 1000})
+        "processing.guarantee": "exactly_once_v2", "replication.factor": 3, "state.dir": scenario.work / name, **protocol})
     return [*scenario.private_tmp(java), f"org.apache.kafka.streams.{main}", properties]
 
 
@@ -69,3 +71,10 @@ def smoke_test(scenario, java):
 
 def word_count_demo(scenario, java):
     word_count.run(scenario, command(scenario, java, "examples.wordcount.WordCountDemo", "counter"))
+
+
+def word_count_streams(scenario, java):
+    """Two instances in a streams group, with standby tasks. Each is killed once."""
+    word_count.run(scenario, *(command(scenario, java, "examples.wordcount.WordCountDemo", name, STREAMS) for name in ("counter", "counter-2")))
+    log = "".join(path.read_text(errors="replace") for path in scenario.work.glob("cluster/broker-*/*log") if path.is_file())
+    scenario.claims.check("the group is a streams group", "its topology is not ready: Internal topics are missing" in log)

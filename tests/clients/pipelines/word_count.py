@@ -9,15 +9,15 @@ PARTITIONS = 3
 WORDS = [f"word{i}" for i in range(50)]
 
 
-def run(scenario, command):
-    """The program is killed twice. Its records have the word as key and a 64-bit count as value."""
+def run(scenario, command, second=None):
+    """The program is killed twice, or each of two instances once. Its records have the word as key and a 64-bit count as value."""
     for topic in (INPUT, OUTPUT):
         scenario.cluster.create_topic(topic, PARTITIONS)
     program, output = scenario.start("counter", command), Output(scenario, OUTPUT)
-    kill = scenario.kill_in_transaction(program, OUTPUT)
+    kills = [scenario.kill_in_transaction(victim, OUTPUT) for victim in (program, scenario.start("counter-2", second) if second else program)]
     draw = random.Random(scenario.random.random())
     with scenario.producer(INPUT) as file, feeding(file, lambda _: " ".join(draw.choices(WORDS, k=5))) as lines:
-        scenario.run_faults(output.progress, kill, kill)
+        scenario.run_faults(output.progress, *kills)
 
     totals = collections.Counter(word for line in lines for word in line.split())
     expected = [f"{word} {count}" for word in sorted(totals) for count in range(1, totals[word] + 1)]
