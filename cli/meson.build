@@ -13,7 +13,8 @@ cli = static_library('cli', files(
   dependencies: [rdkafka, jansson, openssl])
 
 # The parsers and printers of `consume`, for it and its tests.
-consume_text = static_library('consume_text', files('records/consume_format.c', 'records/consume_range.c', 'records/record_json.c'),
+consume_text = static_library('consume_text', files('records/consume_format.c', 'records/consume_range.c', 'records/record_json.c',
+  'records/shown_record.c', 'worker/held.c'),
   include_directories: root, link_with: cli, dependencies: [rdkafka, jansson])
 consume_sources = files('records/consume_fetch.c', 'records/consume_group.c', 'records/consume_loop.c', 'records/consume_output.c',
   'records/consume_partitions.c')
@@ -28,12 +29,13 @@ subdir('doctor')
 subdir('health')
 subdir('manual')
 subdir('why')
+subdir('worker')
 
-jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, why_sources, files(
+jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, why_sources, worker_sources, files(
   'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'client/group_wire.c', 'groups/groups.c', 'groups/groups_client.c', 'groups/groups_change.c',
-  'groups/groups_other.c',
   'redrive/positions.c', 'redrive/reader.c', 'redrive/redrive.c',
+  'groups/groups_other.c', 'groups/groups_share.c',
   'cluster/from_brokers.c', 'profiles/set.c', 'profiles/verb.c',
   'groups/groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'topics/throttle.c', 'records/produce.c',

@@ -51,6 +51,15 @@ static void check_group(struct report *r, const json_t *g)
                            operand));
 }
 
+static void check_share(struct report *r, const json_t *row)
+{
+    const char *name = text_in(row, "group");
+    report_finding(r, DOCTOR_SHARE_FAULT, say(r, "group %s in %s", name, say_partition_object(r, row)),
+                   text_in(row, "fault"),
+                   say(r, "No record is lost, and the leader keeps trying. See: jackdaw why group %s%s",
+                       operand_prefix(name), name));
+}
+
 void check_consumers(struct report *r, const json_t *facts)
 {
     const json_t *groups = member(facts, "groups"), *cluster = member(facts, "cluster");
@@ -58,6 +67,7 @@ void check_consumers(struct report *r, const json_t *facts)
     if (!has_text(groups, "error", ""))
         report_not_checked(r, "the lag", "some groups", text_in(groups, "error"));
     FOR_EACH(g, member(groups, "groups")) check_group(r, g);
+    FOR_EACH(row, member(groups, "share_faults")) check_share(r, row);
 
     if (may_hide_topics(facts))
         report_not_checked(r, "the transactions and groups",

@@ -29,6 +29,7 @@
     X(UNDER_MIN_ISR,        "under-min-isr",        "error")       \
     X(TOO_FEW_BROKERS,      "too-few-brokers",      "error")       \
     X(HANGING_TRANSACTION,  "hanging-transaction",  "error")       \
+    X(SHARE_FAULT,          "share-fault",          "error")       \
     X(CORRUPT_REPLICA,      "corrupt-replica",      "error")       \
     X(CERTIFICATE_EXPIRED,  "certificate-expired",  "error")       \
     X(CERTIFICATE_EXPIRY,   "certificate-expiry",   "warning")     \

@@ -50,7 +50,7 @@ static int dispatch(struct groups_args *o, const struct subcommand *s, const str
 }
 
 static const char summary[] =
-    "Manages consumer groups and their offsets.\n\n"
+    "Manages consumer groups, share groups and streams groups, and their offsets.\n\n"
     "  list                        list groups and their states (default)\n"
     "  describe [GROUP...]         show members, assignments and lag; LAG-SECONDS is\n"
     "                              the age of the oldest unread record\n"
@@ -92,6 +92,7 @@ int verb_groups(int argc, char **argv)
                  "reset: from TOPIC,PARTITION,OFFSET lines or the output of kafka-consumer-groups "
                  "--export (-: standard input)",
                  OF_RESET),
+        OPT_FLAG("share", 0, &o.is_share, "reset: if the group does not exist, create a share group", .of = "reset"),
         OPT_FLAG("execute", 0, &o.execute, "reset: apply the new offsets (default: dry run)",
                  .of = "reset", .harmless = EVERY),
         OPT_FLAG("export", 0, &o.exports, "reset: print the new offsets as a file for --from-file",

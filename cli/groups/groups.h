@@ -11,6 +11,7 @@ struct groups_args {
     bool json;
     bool execute; /* reset: apply the change. Otherwise it is only shown. */
     bool exports; /* reset: print the offsets as a file for --from-file. */
+    bool is_share; /* reset: create a share group if there is no such group. */
     bool to_earliest;
     bool to_latest;
     bool to_current;

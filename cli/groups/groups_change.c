@@ -12,6 +12,8 @@
 #include "cli/base/table.h"
 #include "cli/base/times.h"
 #include "cli/groups/groups_client.h"
+#include "cli/client/view.h"
+#include "cli/groups/groups_share.h"
 #include "cli/groups/reset_plan.h"
 
 /* ---- reset: partitions and new offsets ---- */
@@ -267,8 +269,13 @@ static int execute(struct groups_client *c, const char *group,
 
 /* Offsets can only be changed while the group has no members. False: it has members, which have
  * been printed. */
-static bool is_inactive(struct groups_client *c, const char *group)
+static bool is_inactive(struct groups_client *c, const char *group, const json_t *newer)
 {
+    if (json_array_size(json_object_get(newer, "members")) > 0) {
+        fail("%s is %s: its members must stop before its offsets can be reset", group,
+             text_in(newer, "state"));
+        return false;
+    }
     const rd_kafka_ConsumerGroupListing_t **groups = NULL;
     size_t count = 0;
     bool is_inactive = true;
@@ -310,10 +317,13 @@ static bool make_plan(struct groups_client *c, const struct groups_args *o, char
 }
 
 static int reset(struct groups_client *c, const struct groups_args *o, char **names, size_t count,
-                 bool may_exist)
+                 bool may_exist, const json_t *newer)
 {
+    bool is_share = o->is_share || groups_is_share(newer);
     rd_kafka_topic_partition_list_t *committed =
-        may_exist ? groups_committed(c, names[0]) : rd_kafka_topic_partition_list_new(0);
+        groups_is_share(newer)  ? groups_share_offsets(c, names[0])
+        : may_exist && !is_share ? groups_committed(c, names[0])
+                                 : rd_kafka_topic_partition_list_new(0);
     if (committed == NULL) return EXIT_FAILED;
     struct reset_plan wanted = {0};
     rd_kafka_topic_partition_list_t *plan = rd_kafka_topic_partition_list_new(16);
@@ -323,8 +333,8 @@ static int reset(struct groups_client *c, const struct groups_args *o, char **na
     if (status == EXIT_OK && !set_offsets(c, o, committed, plan)) status = EXIT_FAILED;
     if (status == EXIT_OK) print_plan(o, committed, plan);
     bool only_exports = o->exports && !o->execute;
-    if (status == EXIT_OK && !only_exports && !is_inactive(c, names[0])) status = EXIT_FAILED;
-    if (status == EXIT_OK && o->execute) status = execute(c, names[0], plan);
+    if (status == EXIT_OK && !only_exports && !is_inactive(c, names[0], newer)) status = EXIT_FAILED;
+    if (status == EXIT_OK && o->execute) status = is_share ? groups_share_alter(c, names[0], plan) : execute(c, names[0], plan);
     reset_plan_close(&wanted);
     rd_kafka_topic_partition_list_destroy(plan);
     rd_kafka_topic_partition_list_destroy(committed);
@@ -366,7 +376,10 @@ int groups_reset(const struct groups_args *o, const char *bootstrap, char **name
     struct groups_client c;
     bool may_exist = !groups_none_exist(o, bootstrap, names[0]);
     if (!groups_open(&c, o, bootstrap, may_exist || o->execute)) return EXIT_FAILED;
-    status = reset(&c, o, names, count, may_exist);
+    json_t *newer = NULL;
+    if (may_exist) status = groups_newer_describe(&c, names[0], false, &newer);
+    if (status == EXIT_OK) status = reset(&c, o, names, count, may_exist, newer);
+    json_decref(newer);
     groups_close(&c);
     return status;
 }
@@ -502,7 +515,12 @@ int groups_delete_offsets(const struct groups_args *o, const char *bootstrap, ch
     struct groups_client c;
     if (groups_none_exist(o, bootstrap, names[0])) return fail("%s: no such group", names[0]);
     if (!groups_open(&c, o, bootstrap, true)) return EXIT_FAILED;
-    int status = delete_offsets(&c, names, count);
+    json_t *newer = NULL;
+    int status = groups_newer_describe(&c, names[0], false, &newer);
+    if (status == EXIT_OK)
+        status = groups_is_share(newer) ? groups_share_delete(&c, names[0], names + 1, count - 1)
+                                        : delete_offsets(&c, names, count);
+    json_decref(newer);
     groups_close(&c);
     return status;
 }

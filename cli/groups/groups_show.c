@@ -10,12 +10,24 @@
 #include "cli/client/group_wire.h"
 #include "cli/groups/groups_client.h"
 #include "cli/groups/groups_other.h"
+#include "cli/groups/groups_share.h"
 #include "cli/health/lag.h"
 
 /* Enough for an election. During an outage, the other partitions are shown without much delay. */
 #define LEADER_WAIT_MS 3000
 
 /* ---- list ---- */
+
+static void list_newer(const struct groups_client *c, const struct groups_args *o, json_t *all)
+{
+    json_t *groups = groups_newer_list(c);
+    for (size_t i = 0; !o->json && i < json_array_size(groups); i++) {
+        const json_t *g = json_array_get(groups, i);
+        table_printf("%-40s %s (%s)\n", text_in(g, "group"), text_in(g, "state"), text_in(g, "type"));
+    }
+    json_array_extend(all, groups);
+    json_decref(groups);
+}
 
 int groups_list(const struct groups_args *o, const char *bootstrap, char **names, size_t count)
 {
@@ -40,6 +52,7 @@ int groups_list(const struct groups_args *o, const char *bootstrap, char **names
         }
     }
     int status = event != NULL ? groups_others_list(&c, o, all) : EXIT_FAILED;
+    if (status == EXIT_OK) list_newer(&c, o, all);
     if (o->json) json_print(all);
     json_decref(all);
     if (event != NULL) rd_kafka_event_destroy(event);
@@ -398,6 +411,65 @@ out:
     return status;
 }
 
+/* ---- describe, of share groups and streams groups ---- */
+
+static void add_task_owners(struct groups_client *c, struct rows *s, const json_t *member)
+{
+    const json_t *assignment = json_object_get(member, "assignment");
+    for (size_t i = 0; i < json_array_size(assignment); i++) {
+        const char *topic = text_in(json_array_get(assignment, i), "topic");
+        const json_t *numbers = json_object_get(json_array_get(assignment, i), "partitions");
+        for (size_t k = 0; k < json_array_size(numbers); k++) {
+            int32_t partition = (int32_t)json_integer_value(json_array_get(numbers, k));
+            /* The inputs of a task may differ in their numbers of partitions. */
+            if (partition < groups_partitions_of(c, topic))
+                find_row(s, topic, partition)->owner = text_in(member, "id");
+        }
+    }
+}
+
+static int describe_streams(struct groups_client *c, const struct groups_args *o, const char *id,
+                            json_t *g)
+{
+    rd_kafka_topic_partition_list_t *committed = groups_committed(c, id);
+    if (committed == NULL) return EXIT_FAILED;
+
+    struct rows rows = {0};
+    const json_t *members = json_object_get(g, "members");
+    add_committed(&rows, committed);
+    for (size_t i = 0; i < json_array_size(members); i++)
+        add_task_owners(c, &rows, json_array_get(members, i));
+    measure_lag(c, &rows);
+    json_t *partitions = json_array();
+    for (size_t i = 0; i < rows.count; i++)
+        (void)json_array_append_new(partitions, json_of_row(&rows.items[i]));
+    (void)json_object_set_new(g, "partitions", partitions);
+    (void)json_object_set_new(g, "uncommitted_lag", json_integer(rows.uncommitted_lag));
+    if (!o->json) {
+        groups_newer_print(id, g);
+        print_rows(&rows);
+    }
+    free(rows.items);
+    rd_kafka_topic_partition_list_destroy(committed);
+    return EXIT_OK;
+}
+
+/* DescribeGroups reports all groups but the classic ones as dead. */
+static int describe_newer(struct groups_client *c, const struct groups_args *o, const char *id,
+                          json_t *all)
+{
+    json_t *g = NULL;
+    int status = groups_newer_describe(c, id, true, &g);
+    if (g == NULL) return status == EXIT_OK ? describe_consumers(c, o, id, all) : status;
+
+    if (!groups_is_share(g))
+        status = describe_streams(c, o, id, g);
+    else if (!o->json)
+        groups_newer_print(id, g);
+    (void)json_array_append_new(all, g);
+    return status;
+}
+
 /* ---- describe, of the classic protocol ---- */
 
 static int describe_one(struct groups_client *c, const struct groups_args *o,
@@ -407,7 +479,7 @@ static int describe_one(struct groups_client *c, const struct groups_args *o,
     const rd_kafka_error_t *error = rd_kafka_ConsumerGroupDescription_error(group);
     if (error != NULL) return groups_others_describe(c, o, id, rd_kafka_error_string(error), all);
     if (rd_kafka_ConsumerGroupDescription_state(group) == RD_KAFKA_CONSUMER_GROUP_STATE_DEAD) {
-        return describe_consumers(c, o, id, all);
+        return describe_newer(c, o, id, all);
     }
     rd_kafka_topic_partition_list_t *committed = groups_committed(c, id);
     if (committed == NULL) return EXIT_FAILED;
@@ -492,12 +564,12 @@ static int describe(const struct groups_args *o, const char *bootstrap, const ch
     return status;
 }
 
-/* Returns the names of all groups of any type. They are valid as long as the two lists. */
+/* Returns the names of all groups of any type. They are valid as long as the lists. */
 static const char **all_names(const rd_kafka_ConsumerGroupListing_t **groups, size_t group_count,
-                              const struct rd_kafka_group_list *others, size_t *count)
+                              const struct rd_kafka_group_list *others, const json_t *newer, size_t *count)
 {
     size_t other_count = (size_t)others->group_cnt;
-    const char **names = get_memory((group_count + other_count + 1) * sizeof *names);
+    const char **names = get_memory((group_count + other_count + json_array_size(newer) + 1) * sizeof *names);
     *count = 0;
     for (size_t i = 0; i < group_count; i++) {
         /* librdkafka ends a name at a zero byte, and refuses a request with a name twice. */
@@ -506,6 +578,11 @@ static const char **all_names(const rd_kafka_ConsumerGroupListing_t **groups, si
     }
     for (size_t i = 0; i < other_count; i++) {
         if (groups_is_other(&others->groups[i])) names[(*count)++] = others->groups[i].group;
+    }
+    for (size_t i = 0; i < json_array_size(newer); i++) {
+        const char *name = text_in(json_array_get(newer, i), "group");
+        if (name[0] != '\0' && (*count == 0 || strcmp(names[*count - 1], name) != 0))
+            names[(*count)++] = name;
     }
     return names;
 }
@@ -518,11 +595,13 @@ static int describe_all(struct groups_client *c, const struct groups_args *o)
     const struct rd_kafka_group_list *others = listed != NULL ? groups_others_fetch(c, NULL) : NULL;
     int status = EXIT_FAILED;
     if (others != NULL) {
-        const char **names = all_names(groups, count, others, &count);
+        json_t *newer = groups_newer_list(c);
+        const char **names = all_names(groups, count, others, newer, &count);
         status = count > 0 ? describe(o, c->bootstrap, names, count) : EXIT_OK;
         if (count == 0 && o->json) puts("[]");
         if (count == 0 && !o->json) fputs("there are no groups\n", stderr);
         free(names);
+        json_decref(newer);
         rd_kafka_group_list_destroy(others);
     }
     if (listed != NULL) rd_kafka_event_destroy(listed);

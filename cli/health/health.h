@@ -33,7 +33,9 @@ json_t *health_transactions(struct cli_session *s);
  *   uncommitted   A member has had the partition for GROUP_BEHIND_MS without a commit. It may be
  *                 stuck, or have started at the end of the log.
  *   unused        Nobody has read the partition for GROUP_UNUSED_MS, and the lag is over
- *                 GROUP_ALERT_RECORDS. With a smaller lag, the group is not listed. */
+ *                 GROUP_ALERT_RECORDS. With a smaller lag, the group is not listed.
+ *
+ * `share_faults` has the rows of share_statuses() whose state or dead letters cannot be written. */
 json_t *health_groups(struct cli_session *s, uint32_t watch_ms);
 
 /* Examines the partitions of the view; `topic` is its only topic, or NULL if it has all. Returns

@@ -17,6 +17,8 @@ void lag_close(struct lag *l)
 {
     for (size_t i = 0; i < l->group_count; i++) {
         free(l->groups[i].id);
+        free(l->groups[i].state);
+        json_decref(l->groups[i].shares);
         json_decref(l->groups[i].topics);
         json_decref(l->groups[i].committed);
     }

@@ -5,21 +5,26 @@
  *
  * A group has a row for each partition with a committed offset, and for the other partitions of the
  * topics that it reads. These are the topics of its members' subscriptions and assignments, or,
- * if there are none, the topics of its committed offsets. */
+ * if there are none, the topics of its committed offsets. The start offsets of a share group count
+ * as its committed offsets. */
 #ifndef CLI_HEALTH_LAG_H
 #define CLI_HEALTH_LAG_H
 
 #include "cli/health/logs.h"
 
+enum lag_type { LAG_OF_CLASSIC, LAG_OF_CONSUMER, LAG_OF_SHARE, LAG_OF_STREAMS, LAG_TYPE_COUNT };
+
 struct lag_group {
     char *id; /* Any bytes. */
     size_t id_size;
     int32_t coordinator;
-    bool is_classic;
+    enum lag_type type;
+    char *state; /* From lag_list_groups(), or NULL. */
     int32_t member_count;
     int64_t rebalance_age_ms; /* -1: none at this coordinator. */
     json_t *topics;           /* {topic: true}, of its members. */
     json_t *committed;        /* {topic: {partition: offset}} */
+    json_t *shares; /* As from share_group_offsets(), or NULL. */
 };
 
 struct lag_entry {
@@ -42,7 +47,8 @@ struct lag {
 };
 
 void lag_list_groups(struct cli_session *s, struct lag *l);
-void lag_add_group(struct lag *l, struct slice id, int32_t coordinator, bool is_classic);
+void lag_add_group(struct lag *l, struct slice id, int32_t coordinator, enum lag_type type);
+enum lag_type lag_type_of(struct slice name); /* The type in ListGroups. */
 
 /* Reads the members and committed offsets, and creates the rows. */
 void lag_read_groups(struct cli_session *s, struct lag *l);

@@ -4,6 +4,7 @@
 
 #include "cli/base/display.h"
 #include "cli/health/embedded.h"
+#include "cli/health/group_types.h"
 #include "cli/health/lag.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
@@ -34,13 +35,24 @@ static void *with_room(void *items, size_t count, size_t size)
 
 /* ---- The list. ---- */
 
-void lag_add_group(struct lag *l, struct slice id, int32_t coordinator, bool is_classic)
+enum lag_type lag_type_of(struct slice name)
+{
+    static const char *const names[] = {"classic", "consumer", "share", "streams"};
+    for (enum lag_type type = 0; type < LAG_TYPE_COUNT; type++) {
+        if (name.size == strlen(names[type]) &&
+            strncasecmp((const char *)name.data, names[type], name.size) == 0)
+            return type;
+    }
+    return LAG_OF_CLASSIC;
+}
+
+void lag_add_group(struct lag *l, struct slice id, int32_t coordinator, enum lag_type type)
 {
     l->groups = with_room(l->groups, l->group_count, sizeof *l->groups);
     l->groups[l->group_count++] = (struct lag_group){.id = copy_slice(id),
                                                      .id_size = id.size,
                                                      .coordinator = coordinator,
-                                                     .is_classic = is_classic,
+                                                     .type = type,
                                                      .rebalance_age_ms = -1,
                                                      .topics = json_object(),
                                                      .committed = json_object()};
@@ -59,9 +71,8 @@ void lag_list_groups(struct cli_session *s, struct lag *l)
         (void)session_check(s, a.error_code, "broker %d", id);
         const struct list_groups_response_group *g = a.groups.items;
         for (int32_t k = 0; k < a.groups.count; k++) {
-            const char *type = (const char *)slice_or_empty(g[k].group_type).data;
-            bool is_consumer = g[k].group_type.size == 8 && strncasecmp(type, "consumer", 8) == 0;
-            lag_add_group(l, g[k].group_id, id, !is_consumer);
+            lag_add_group(l, g[k].group_id, id, lag_type_of(g[k].group_type));
+            l->groups[l->group_count - 1].state = copy_slice(g[k].group_state);
         }
     }
 }
@@ -150,6 +161,34 @@ static void describe_consumers(struct cli_session *s, struct batch *b)
     }
 }
 
+static void describe_newer(struct cli_session *s, struct lag_group *g)
+{
+    json_t *d = (g->type == LAG_OF_SHARE ? share_group_describe : streams_group_describe)(
+        s, g->coordinator, slice_of(g->id, g->id_size));
+    const json_t *topics = json_object_get(d, "topics");
+    g->member_count = (int32_t)json_array_size(json_object_get(d, "members"));
+    for (size_t i = 0; i < json_array_size(topics); i++)
+        add_topic(g, slice_of_text(json_string_value(json_array_get(topics, i))));
+    json_decref(d);
+}
+
+static void fetch_start_offsets(struct cli_session *s, struct lag_group *g)
+{
+    const char *topic, *number;
+    json_t *partitions, *stored;
+    json_decref(g->shares);
+    g->shares = share_group_offsets(s, g->coordinator, slice_of(g->id, g->id_size));
+    json_object_foreach(g->shares, topic, partitions)
+    {
+        json_t *offsets = json_object();
+        json_object_foreach(partitions, number, stored)
+        {
+            json_object_set(offsets, number, json_object_get(stored, "start_offset"));
+        }
+        json_object_set_new(g->committed, topic, offsets);
+    }
+}
+
 static void note_commits(struct lag_group *g, const struct offset_fetch_response_group_topic *t)
 {
     const struct offset_fetch_response_group_partition *p = t->partitions.items;
@@ -168,6 +207,10 @@ static void note_commits(struct lag_group *g, const struct offset_fetch_response
 
 static void fetch_commits(struct cli_session *s, const struct batch *b)
 {
+    if (b->groups[0]->type == LAG_OF_SHARE) {
+        for (int32_t i = 0; i < b->count; i++) fetch_start_offsets(s, b->groups[i]);
+        return;
+    }
     struct offset_fetch_request_group groups[GROUPS_PER_REQUEST];
     for (int32_t i = 0; i < b->count; i++)
         groups[i] = (struct offset_fetch_request_group){
@@ -203,17 +246,21 @@ static void read_batch(struct cli_session *s, struct batch *b)
 {
     if (b->count == 0) return;
 
-    (b->groups[0]->is_classic ? describe_classic : describe_consumers)(s, b);
+    enum lag_type type = b->groups[0]->type;
+    if (type == LAG_OF_CLASSIC || type == LAG_OF_CONSUMER)
+        (type == LAG_OF_CLASSIC ? describe_classic : describe_consumers)(s, b);
+    else
+        for (int32_t i = 0; i < b->count; i++) describe_newer(s, b->groups[i]);
     fetch_commits(s, b);
     b->count = 0;
 }
 
-static void read_groups_of_type(struct cli_session *s, struct lag *l, bool is_classic)
+static void read_groups_of_type(struct cli_session *s, struct lag *l, enum lag_type type)
 {
     struct batch b = {0};
     for (size_t i = 0; i < l->group_count; i++) {
         struct lag_group *g = &l->groups[i];
-        if (g->is_classic != is_classic) continue;
+        if (g->type != type) continue;
         if (b.count == GROUPS_PER_REQUEST ||
             (b.count > 0 && b.groups[0]->coordinator != g->coordinator))
             read_batch(s, &b);
@@ -265,8 +312,7 @@ static void add_rows(struct lag *l, struct lag_group *g, const char *topic)
 
 void lag_read_groups(struct cli_session *s, struct lag *l)
 {
-    read_groups_of_type(s, l, true);
-    read_groups_of_type(s, l, false);
+    for (enum lag_type type = 0; type < LAG_TYPE_COUNT; type++) read_groups_of_type(s, l, type);
     session_view(s, &l->view, NULL, 0);
     add_logs(l);
     for (size_t i = 0; i < l->group_count; i++) {

@@ -1,5 +1,6 @@
 /* Finds the groups that are far behind in time. */
 #include "cli/base/clock.h"
+#include "cli/health/group_types.h"
 #include "cli/health/health.h"
 #include "cli/health/lag.h"
 
@@ -26,6 +27,7 @@ static enum lateness lateness_of(const struct lag_entry *row, int64_t now_ms)
 {
     const struct lag_group *g = row->group;
     if (row->oldest_ms < 0 || now_ms - row->oldest_ms < GROUP_BEHIND_MS) return ON_TIME;
+    if (row->committed < 0 && g->type == LAG_OF_SHARE) return ON_TIME; /* It has not begun. */
     if (row->committed < 0)
         return row->has_reader && !has_rebalanced(g, GROUP_BEHIND_MS) ? UNCOMMITTED : ON_TIME;
     if (row->has_reader) return has_progressed(row) ? ON_TIME : BEHIND;
@@ -86,6 +88,21 @@ static void check_leaders(struct cli_session *s, const struct lag *l)
     }
 }
 
+static json_t *share_faults(struct cli_session *s, const struct lag *l)
+{
+    bool has_share = false;
+    for (size_t i = 0; i < l->group_count; i++) has_share |= l->groups[i].type == LAG_OF_SHARE;
+    if (!has_share || wire_is_foreign(&s->any)) return json_array();
+
+    json_t *faults = json_array(), *all = share_statuses(s, (struct slice){0});
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        json_t *row = json_array_get(all, i);
+        if (text_in(row, "fault")[0] != '\0') json_array_append(faults, row);
+    }
+    json_decref(all);
+    return faults;
+}
+
 json_t *health_groups(struct cli_session *s, uint32_t watch_ms)
 {
     struct lag l = {0};
@@ -101,6 +118,7 @@ json_t *health_groups(struct cli_session *s, uint32_t watch_ms)
 
     json_t *groups = json_array();
     for (size_t i = 0; i < l.row_count;) i = add_group(groups, &l, i, now_ms);
+    json_t *faults = share_faults(s, &l);
     lag_close(&l);
-    return health_finish(s, json_pack("{s:o}", "groups", groups));
+    return health_finish(s, json_pack("{s:o, s:o}", "groups", groups, "share_faults", faults));
 }

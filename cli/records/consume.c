@@ -6,6 +6,7 @@
 #include "cli/base/clock.h"
 #include "cli/records/consume_loop.h"
 #include "cli/verbs.h"
+#include "cli/worker/worker.h"
 #include "common/text/pattern.h"
 
 /* The options that need parsing. NULL: not given. */
@@ -134,6 +135,23 @@ static int check_group(const struct consume_options *o)
     return EXIT_OK;
 }
 
+/* A share group decides which records a member gets. */
+static int check_share(const struct consume_options *o, const struct option_texts *t)
+{
+    if (!o->is_share) return o->command == NULL ? EXIT_OK : usage_error("consume: --exec needs --share");
+    if (o->group == NULL) return usage_error("consume: --share needs --group");
+    if (o->command != NULL && o->command[0] == '\0')
+        return usage_error("consume: --exec needs a command");
+    if (t->regex) return usage_error("consume: a share group has no patterns; name the topics");
+    if (t->offsets.count > 0 || t->from_beginning || t->until != NULL)
+        return usage_error("consume: a share group has its own offsets; set them with "
+                           "`jackdaw groups reset GROUP TOPIC --share --to-earliest`");
+    if (t->isolation_level != NULL || o->committed)
+        return usage_error("consume: a share group has its own isolation level; set it with "
+                           "`jackdaw configs set group GROUP share.isolation.level=LEVEL`");
+    return EXIT_OK;
+}
+
 static int run(struct consume_options *o, const struct option_texts *t)
 {
     int status = parse_topics(o, t);
@@ -142,7 +160,9 @@ static int run(struct consume_options *o, const struct option_texts *t)
     if (status == EXIT_OK) status = parse_format(o, t);
     if (status == EXIT_OK) status = parse_isolation_level(o, t->isolation_level);
     if (status == EXIT_OK) status = check_group(o);
-    return status == EXIT_OK ? consume_loop(o) : status;
+    if (status == EXIT_OK) status = check_share(o, t);
+    if (status != EXIT_OK) return status;
+    return o->is_share ? worker_run(o) : consume_loop(o);
 }
 
 static void options_close(struct consume_options *o, struct option_texts *t)
@@ -165,7 +185,11 @@ static const char summary[] =
     "--group it commits the records that it has written to standard output, and\n"
     "--offset applies only to partitions without a committed offset. A TIME is\n"
     "2026-01-31T10:00 (UTC unless it has a zone), -15m, now, or milliseconds.\n"
-    "An operand may also be a partition, such as orders-0.";
+    "An operand may also be a partition, such as orders-0.\n\n"
+    "With --share it is a worker of a share group, which starts at the end of the\n"
+    "log by default. It accepts each record that it has printed. With --exec, the\n"
+    "command reads the record from standard input; status 0 accepts the record, 65\n"
+    "rejects it, and any other releases it for another delivery.";
 
 int verb_consume(int argc, char **argv)
 {
@@ -179,6 +203,8 @@ int verb_consume(int argc, char **argv)
         OPT_LIST("topic", 't', &t.operands, "TOPIC", "the same as an operand"),
         OPT_FLAG("regex", 'r', &t.regex, "each TOPIC is a regular expression for whole names"),
         OPT_TEXT("group", 'g', &o.group, "GROUP", "join this consumer group and commit offsets"),
+        OPT_FLAG("share", 0, &o.is_share, "the group is a share group: its members divide the records"),
+        OPT_TEXT("exec", 0, &o.command, "COMMAND", "with --share: run this shell command for each record"),
         OPT_LIST("partition", 'p', &t.partitions, "N,...", "partitions to read (default: all)"),
         OPT_LIST("offset", 'o', &t.offsets, "OFFSET",
                  "start (default), end, a number, -N for the last N, @TIME, or FROM:TO"),

@@ -6,10 +6,9 @@
 #include <strings.h>
 
 #include "cli/base/text.h"
-#include "cli/records/record_json.h"
 #include "common/base/check.h"
 
-#define FIELD_LETTERS "svSRkKThtpo"
+#define FIELD_LETTERS "svSRkKThtpoD"
 
 static void add(struct consume_format *f, bool is_field, char byte)
 {
@@ -92,58 +91,60 @@ void consume_format_close(struct consume_format *f)
     *f = (struct consume_format){0};
 }
 
-static void print_bytes(const void *at, size_t size, const char *if_null, FILE *to)
+static void print_bytes(struct slice bytes, const char *if_null, FILE *to)
 {
-    if (at == NULL) {
+    if (bytes.data == NULL) {
         fputs(if_null, to);
     } else {
-        fwrite(at, 1, size, to);
+        fwrite(bytes.data, 1, bytes.size, to);
     }
 }
 
-static void print_headers(const rd_kafka_message_t *m, const char *if_null, FILE *to)
+static void print_headers(struct shown_record r, const char *if_null, FILE *to)
 {
-    rd_kafka_headers_t *headers = NULL;
-    const char *name = NULL;
-    const void *value = NULL;
-    size_t size = 0;
-    if (rd_kafka_message_headers(m, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return;
-    for (size_t i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &size) == 0; i++) {
+    struct record_header h;
+    for (size_t i = 0; shown_record_next_header(&r, &h); i++) {
         if (i > 0) putc(',', to);
-        fwrite(name, 1, record_header_name_size(name, value, size), to);
+        print_bytes(h.key, "", to);
         putc('=', to);
-        print_bytes(value, size, if_null, to);
+        print_bytes(h.value, if_null, to);
     }
 }
 
-static void print_field(const struct consume_format *f, char letter, const rd_kafka_message_t *m,
+static long long size_of(struct slice bytes)
+{
+    return bytes.data == NULL ? -1 : (long long)bytes.size;
+}
+
+static void print_field(const struct consume_format *f, char letter, const struct shown_record *r,
                         FILE *to)
 {
     const char *if_null = f->has_columns ? "null" : "";
-    long long size = m->payload == NULL ? -1 : (long long)m->len;
+    long long size = size_of(r->record.value);
     switch (letter) {
     case 's':
-    case 'v': print_bytes(m->payload, m->len, if_null, to); return;
+    case 'v': print_bytes(r->record.value, if_null, to); return;
     case 'S': fprintf(to, "%lld", size); return;
     case 'R':
         for (int shift = 24; shift >= 0; shift -= 8) putc((uint8_t)((uint32_t)size >> shift), to);
         return;
-    case 'k': print_bytes(m->key, m->key_len, if_null, to); return;
-    case 'K': fprintf(to, "%lld", m->key == NULL ? -1 : (long long)m->key_len); return;
-    case 'T': fprintf(to, "%lld", (long long)rd_kafka_message_timestamp(m, NULL)); return;
-    case 'h': print_headers(m, f->has_columns ? "null" : "NULL", to); return;
-    case 't': fputs(rd_kafka_topic_name(m->rkt), to); return;
-    case 'p': fprintf(to, "%d", m->partition); return;
-    case 'o': fprintf(to, "%lld", (long long)m->offset); return;
+    case 'k': print_bytes(r->record.key, if_null, to); return;
+    case 'K': fprintf(to, "%lld", size_of(r->record.key)); return;
+    case 'T': fprintf(to, "%lld", (long long)r->record.timestamp_ms); return;
+    case 'h': print_headers(*r, f->has_columns ? "null" : "NULL", to); return;
+    case 't': fputs(r->topic, to); return;
+    case 'p': fprintf(to, "%d", r->partition); return;
+    case 'o': fprintf(to, "%lld", (long long)r->record.offset); return;
+    case 'D': fprintf(to, "%d", r->delivery_count); return;
     default: UNREACHABLE();
     }
 }
 
-void consume_format_print(const struct consume_format *f, const rd_kafka_message_t *m, FILE *to)
+void consume_format_print(const struct consume_format *f, const struct shown_record *r, FILE *to)
 {
     for (size_t i = 0; i < f->count; i++) {
         if (f->steps[i].is_field) {
-            print_field(f, f->steps[i].byte, m, to);
+            print_field(f, f->steps[i].byte, r, to);
         } else {
             putc(f->steps[i].byte, to);
         }

@@ -3,9 +3,7 @@
 #ifndef CLI_RECORDS_CONSUME_FORMAT_H
 #define CLI_RECORDS_CONSUME_FORMAT_H
 
-#include <librdkafka/rdkafka.h>
-#include <stdbool.h>
-#include <stdio.h>
+#include "cli/records/shown_record.h"
 
 struct format_step {
     bool is_field;
@@ -23,7 +21,7 @@ struct consume_format {
 char *consume_format_parse(struct consume_format *f, const char *text);
 char *consume_format_columns(struct consume_format *f, const char *names);
 
-void consume_format_print(const struct consume_format *f, const rd_kafka_message_t *m, FILE *to);
+void consume_format_print(const struct consume_format *f, const struct shown_record *r, FILE *to);
 
 void consume_format_close(struct consume_format *f);
 

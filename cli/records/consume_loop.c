@@ -298,10 +298,11 @@ static void on_record(struct consumer *c, struct read_partition *p, const rd_kaf
     p->next = m->offset + 1;
     p->is_early = p->is_early && time_ms < o->range.start.value;
     if (!p->is_early) {
+        struct shown_record shown = shown_record_of(m);
         if (o->json) {
-            record_json_print(m, c->output.stream);
+            record_json_print(&shown, c->output.stream);
         } else {
-            consume_format_print(&o->format, m, c->output.stream);
+            consume_format_print(&o->format, &shown, c->output.stream);
         }
         c->got++;
         if (consume_output_add(&c->output, &p->printed, p->next)) flush(c);

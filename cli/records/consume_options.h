@@ -13,6 +13,8 @@ struct consume_options {
     int32_t *partitions;       /* Sorted. */
     size_t partition_count;    /* 0: all. */
     const char *group;         /* NULL: none. */
+    bool is_share;             /* The group is a share group. */
+    const char *command;       /* --exec; NULL: none. */
     struct consume_range range;
     struct consume_format format;
     struct strings extra;

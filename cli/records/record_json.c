@@ -23,34 +23,28 @@ size_t record_header_name_size(const char *name, const void *value, size_t value
 }
 
 /* Headers may repeat a name, so they are a list and not an object. */
-static json_t *headers_json(const rd_kafka_message_t *m)
+static json_t *headers_json(struct shown_record r)
 {
     json_t *list = json_array();
-    rd_kafka_headers_t *headers = NULL;
-    const char *name = NULL;
-    const void *value = NULL;
-    size_t size = 0;
-    if (rd_kafka_message_headers(m, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR) return list;
-    for (size_t i = 0; rd_kafka_header_get_all(headers, i, &name, &value, &size) == 0; i++) {
+    for (struct record_header h; shown_record_next_header(&r, &h);) {
         json_t *one = json_object();
-        json_set_bytes(one, "name", name, record_header_name_size(name, value, size));
-        json_set_bytes(one, "value", value, size);
+        json_set_bytes(one, "name", slice_or_empty(h.key).data, h.key.size);
+        json_set_bytes(one, "value", h.value.data, h.value.size);
         json_array_append_new(list, one);
     }
     return list;
 }
 
-void record_json_print(const rd_kafka_message_t *m, FILE *to)
+void record_json_print(const struct shown_record *r, FILE *to)
 {
-    rd_kafka_timestamp_type_t kind = RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
-    int64_t timestamp = rd_kafka_message_timestamp(m, &kind);
     json_t *record = json_pack(
-        "{s:s, s:i, s:I, s:I, s:s, s:o}", "topic", rd_kafka_topic_name(m->rkt), "partition",
-        (int)m->partition, "offset", (json_int_t)m->offset, "timestamp", (json_int_t)timestamp,
-        "timestamp_type", kind == RD_KAFKA_TIMESTAMP_LOG_APPEND_TIME ? "append" : "create",
-        "headers", headers_json(m));
-    json_set_bytes(record, "key", m->key, m->key_len);
-    json_set_bytes(record, "value", m->payload, m->len);
+        "{s:s, s:i, s:I, s:I, s:s, s:o}", "topic", r->topic, "partition", (int)r->partition,
+        "offset", (json_int_t)r->record.offset, "timestamp", (json_int_t)r->record.timestamp_ms,
+        "timestamp_type", r->is_append_time ? "append" : "create", "headers", headers_json(*r));
+    if (r->delivery_count > 0)
+        json_object_set_new(record, "delivery_count", json_integer(r->delivery_count));
+    json_set_bytes(record, "key", r->record.key.data, r->record.key.size);
+    json_set_bytes(record, "value", r->record.value.data, r->record.value.size);
     json_print_to(record, to);
     json_decref(record);
 }

@@ -2,12 +2,11 @@
 #ifndef CLI_RECORDS_RECORD_JSON_H
 #define CLI_RECORDS_RECORD_JSON_H
 
-#include <librdkafka/rdkafka.h>
-#include <stdio.h>
+#include "cli/records/shown_record.h"
 
 /* Prints one line. A key, value, header name or header value that is not UTF-8
  * is in a member whose name ends in _base64. */
-void record_json_print(const rd_kafka_message_t *m, FILE *to);
+void record_json_print(const struct shown_record *r, FILE *to);
 
 /* Returns the size of a header's name. The arguments are results of rd_kafka_header_get_all(). */
 size_t record_header_name_size(const char *name, const void *value, size_t value_size);

@@ -37,6 +37,7 @@ static const struct member {
     {"topic", FIELD_SOURCE, false},
     {"offset", FIELD_SOURCE, false},
     {"timestamp_type", FIELD_SOURCE, false},
+    {"delivery_count", FIELD_SOURCE, false},
     /* The names of kcat. */
     {"payload", FIELD_VALUE, false},
     {"ts", FIELD_TIMESTAMP, false},

@@ -5,6 +5,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/display.h"
 #include "cli/client/group_wire.h"
+#include "cli/why/group_types.h"
 #include "cli/why/lag.h"
 #include "cli/why/subjects.h"
 #include "proto/kafka/kafka_apis.h"
@@ -106,6 +107,10 @@ static void explain_consumers(struct why_report *r, const char *group, const cha
 
 static int describe_consumers(struct why_report *r, const char *coordinator, const char *group)
 {
+    bool is_explained = false;
+    int status = explain_newer_group(r, group, &is_explained);
+    if (status != EXIT_OK || is_explained) return status;
+
     struct wire wire;
     struct consumer_group_describe_group g;
     bool ok = group_consumer_describe(&wire, coordinator, r->o->timeout_ms, group, &g);
@@ -155,7 +160,8 @@ int explain_group(struct why_report *r, const char *group)
         char *coordinator = group_coordinator(r->o->bootstrap, r->o->timeout_ms, group);
         json_set_text(r->facts, "coordinator", coordinator);
         status = coordinator != NULL ? describe(r, coordinator, group, end_ms) : EXIT_FAILED;
-        if (status == EXIT_OK) lag_explain(r, coordinator, group);
+        bool is_share = strcmp(text_in(r->facts, "type"), "share") == 0;
+        if (status == EXIT_OK && !is_share) lag_explain(r, coordinator, group);
         free(coordinator);
     } while (status == RETRY);
     if (status != EXIT_OK) return status;

@@ -176,6 +176,12 @@ static void explain_late_group(struct why_report *r, const json_t *g)
             number_in(g, "partition"), number_in(g, "lag"), remark, operand_prefix(name), name);
 }
 
+static void explain_share_fault(struct why_report *r, const json_t *row)
+{
+    why_say(r, "Share group %s is held up in %s-%lld: %s", text_in(row, "group"),
+            text_in(row, "topic"), number_in(row, "partition"), display_name(text_in(row, "fault")));
+}
+
 static void explain_consumers(struct why_report *r, struct cli_session *s)
 {
     json_t *found = health_transactions(s);
@@ -186,6 +192,7 @@ static void explain_consumers(struct why_report *r, struct cli_session *s)
 
     found = health_groups(s, r->o->timeout_ms);
     explain_each(r, "lagging_groups", json_object_get(found, "groups"), explain_late_group);
+    explain_each(r, "share_faults", json_object_get(found, "share_faults"), explain_share_fault);
     why_not_checked(r, "the lag of groups", text_in(found, "error"));
     json_decref(found);
 }

@@ -37,7 +37,7 @@ static bool read_offsets(struct why_report *r, const char *coordinator, const ch
     session_init(&s, r->o->bootstrap, r->o->timeout_ms / OPTIONAL_SHARE);
     (void)session_attempt(&s);
     lag_add_group(&l, slice_of_text(group), broker_at(s.brokers, coordinator),
-                  strcmp(text_in(r->facts, "type"), "classic") == 0);
+                  lag_type_of(slice_of_text(text_in(r->facts, "type"))));
     lag_read_groups(&s, &l);
     bool ok = s.error == NULL;
     if (ok) {

@@ -92,7 +92,7 @@ Test(cli_consume, any_two_times_are_split_at_the_right_colon)
     }
 }
 
-static void assert_prints(const char *format, const rd_kafka_message_t *m, const char *wanted,
+static void assert_prints(const char *format, const struct shown_record *m, const char *wanted,
                           size_t wanted_size)
 {
     struct consume_format f;
@@ -111,11 +111,12 @@ static void assert_prints(const char *format, const rd_kafka_message_t *m, const
 
 Test(cli_consume, a_format_prints_fields_unchanged)
 {
-    char value[] = "a\0%s", key[] = "";
-    rd_kafka_message_t m = {.partition = 3, .offset = 7, .payload = value, .len = 4, .key = key};
+    struct shown_record m = {
+        .partition = 3,
+        .record = {.offset = 7, .value = slice_of("a\0%s", 4), .key = slice_of_text("")}};
     ASSERT_PRINTS("%p/%o %K[%k] %S[%s]%v 100%%\\n", &m, "3/7 0[] 4[a\0%s]a\0%s 100%\n");
     ASSERT_PRINTS("%R\\x00\\x9z\\x414\\t\\r\\\\n", &m, "\0\0\0\4\0\tzA4\t\r\\n");
-    ASSERT_PRINTS("%K%k%S%s%R", &(rd_kafka_message_t){0}, "-1-1\xff\xff\xff\xff");
+    ASSERT_PRINTS("%K%k%S%s%R", &(struct shown_record){0}, "-1-1\xff\xff\xff\xff");
 }
 
 Test(cli_consume, any_bytes_can_be_spelled_in_a_format)

@@ -1,0 +1,209 @@
+/* The members of share groups and streams groups. */
+#include "cli/health/group_types.h"
+
+#include <stdlib.h>
+
+#include "cli/base/display.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/cluster/find_coordinator.h"
+#include "proto/msg/share/share_describe.h"
+#include "proto/msg/streams/streams_describe.h"
+
+#define FIND_VERSION 2
+#define SHARE_DESCRIBE_VERSION 1
+#define STREAMS_DESCRIBE_VERSION 0
+
+int32_t group_coordinator_id(struct cli_session *s, struct slice group)
+{
+    struct find_coordinator_request q = {.key = group};
+    struct find_coordinator_response a;
+    if (!session_call(s, ANY_BROKER, KAFKA_API_FIND_COORDINATOR, FIND_VERSION, &q, &a)) return -1;
+    return session_check(s, a.error_code, "%s", display_slice(group)) ? a.node_id : -1;
+}
+
+static void set_slice(json_t *to, const char *key, struct slice text)
+{
+    json_set_bytes(to, key, text.data, text.size);
+}
+
+static json_t *json_name(struct slice name)
+{
+    return json_readable((const char *)slice_or_empty(name).data, name.size);
+}
+
+/* `set` is {name: true}. */
+static void add_name(json_t *set, struct slice name)
+{
+    json_t *text = json_name(name);
+    json_object_set_new(set, json_string_value(text), json_true());
+    json_decref(text);
+}
+
+static json_t *json_group(const char *type, struct slice state, int32_t epoch,
+                          struct slice assignor, json_t *topic_set, json_t *members)
+{
+    json_t *topics = json_array(), *value;
+    const char *name;
+    json_object_foreach(topic_set, name, value) json_array_append_new(topics, json_string(name));
+    json_decref(topic_set);
+    json_t *g = json_pack("{s:s, s:o, s:i, s:o, s:o}", "type", type, "state", json_name(state),
+                          "epoch", epoch, "topics", topics, "members", members);
+    set_slice(g, "assignor", assignor);
+    return g;
+}
+
+static json_t *json_member(struct slice id, struct slice client, struct slice host, int32_t epoch)
+{
+    json_t *m = json_pack("{s:i, s:[]}", "epoch", epoch, "assignment");
+    set_slice(m, "id", id);
+    set_slice(m, "client", client);
+    set_slice(m, "host", host);
+    return m;
+}
+
+static void assign(json_t *member, struct slice topic, struct array partitions)
+{
+    json_array_append_new(
+        json_object_get(member, "assignment"),
+        json_pack("{s:o, s:o}", "topic", json_name(topic), "partitions", json_ids(partitions)));
+}
+
+/* A broker without the API, or with the feature turned off, has no such groups. */
+static bool has_api(const struct cli_session *s, int16_t api_key, int16_t version)
+{
+    return kafka_session_version(&s->any.client, api_key, version, version) >= 0;
+}
+
+static bool is_found(struct cli_session *s, struct slice group, int16_t error)
+{
+    if (error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_UNSUPPORTED_VERSION) return false;
+    return session_check(s, error, "group %s", display_slice(group));
+}
+
+/* ---- Share groups ---- */
+
+json_t *share_group_describe(struct cli_session *s, int32_t coordinator, struct slice group)
+{
+    struct share_describe_request q = {.group_ids = {&group, 1}};
+    struct share_describe_response a;
+    if (!has_api(s, KAFKA_API_SHARE_DESCRIBE, SHARE_DESCRIBE_VERSION) ||
+        !session_call(s, coordinator, KAFKA_API_SHARE_DESCRIBE, SHARE_DESCRIBE_VERSION, &q, &a))
+        return NULL;
+    const struct share_describe_group *g = a.groups.items;
+    if (a.groups.count != 1 || !is_found(s, group, g->error_code)) return NULL;
+
+    json_t *members = json_array(), *topics = json_object();
+    const struct share_describe_member *m = g->members.items;
+    for (int32_t i = 0; i < g->members.count; i++, m++) {
+        json_t *one = json_member(m->member_id, m->client_id, m->client_host, m->member_epoch);
+        const struct share_describe_partitions *t = m->assignment.topic_partitions.items;
+        const struct slice *names = m->subscribed_topic_names.items;
+        for (int32_t k = 0; k < m->assignment.topic_partitions.count; k++)
+            assign(one, t[k].topic_name, t[k].partitions);
+        for (int32_t k = 0; k < m->subscribed_topic_names.count; k++) add_name(topics, names[k]);
+        json_array_append_new(members, one);
+    }
+    return json_group("share", g->group_state, g->group_epoch, g->assignor_name, topics, members);
+}
+
+/* ---- Streams groups ---- */
+
+static json_t *json_tasks(struct array tasks)
+{
+    json_t *list = json_array();
+    const struct streams_task_ids *t = tasks.items;
+    for (int32_t i = 0; i < tasks.count; i++) {
+        const int32_t *numbers = t[i].partitions.items;
+        for (int32_t k = 0; k < t[i].partitions.count; k++) {
+            char *name = format_text("%.*s_%d", SLICE_TEXT(t[i].subtopology_id), numbers[k]);
+            json_array_append_new(list, json_name(slice_of_text(name)));
+            free(name);
+        }
+    }
+    return list;
+}
+
+static int32_t input_count(const struct streams_describe_subtopology *sub)
+{
+    return sub->source_topics.count + sub->repartition_source_topics.count;
+}
+
+static struct slice input_at(const struct streams_describe_subtopology *sub, int32_t index)
+{
+    const struct slice *sources = sub->source_topics.items;
+    const struct streams_topic_info *repartitions = sub->repartition_source_topics.items;
+    return index < sub->source_topics.count ? sources[index]
+                                            : repartitions[index - sub->source_topics.count].name;
+}
+
+/* An active task reads its partition of each input of its subtopology. */
+static void assign_inputs(json_t *member, struct array tasks, struct array subtopologies)
+{
+    const struct streams_task_ids *t = tasks.items;
+    for (int32_t i = 0; i < tasks.count; i++) {
+        const struct streams_describe_subtopology *sub = subtopologies.items;
+        for (int32_t k = 0; k < subtopologies.count; k++, sub++) {
+            if (!slice_equal(sub->subtopology_id, t[i].subtopology_id)) continue;
+            for (int32_t n = 0; n < input_count(sub); n++)
+                assign(member, input_at(sub, n), t[i].partitions);
+        }
+    }
+}
+
+static json_t *json_streams_member(const struct streams_describe_group *g,
+                                   const struct streams_describe_member *m,
+                                   struct array subtopologies)
+{
+    json_t *one = json_member(m->member_id, m->client_id, m->client_host, m->member_epoch);
+    bool is_reconciled =
+        m->member_epoch == g->assignment_epoch &&
+        m->assignment.active_tasks.count == m->target_assignment.active_tasks.count;
+    set_slice(one, "instance", m->instance_id);
+    set_slice(one, "process", m->process_id);
+    json_object_set_new(one, "topology_epoch", json_integer(m->topology_epoch));
+    json_object_set_new(one, "is_reconciled", json_boolean(is_reconciled));
+    json_object_set_new(one, "active_tasks", json_tasks(m->assignment.active_tasks));
+    json_object_set_new(one, "standby_tasks", json_tasks(m->assignment.standby_tasks));
+    json_object_set_new(one, "warmup_tasks", json_tasks(m->assignment.warmup_tasks));
+    assign_inputs(one, m->assignment.active_tasks, subtopologies);
+    return one;
+}
+
+json_t *streams_group_describe(struct cli_session *s, int32_t coordinator, struct slice group)
+{
+    struct streams_describe_request q = {.group_ids = {&group, 1}};
+    struct streams_describe_response a;
+    if (!has_api(s, KAFKA_API_STREAMS_DESCRIBE, STREAMS_DESCRIBE_VERSION) ||
+        !session_call(s, coordinator, KAFKA_API_STREAMS_DESCRIBE, STREAMS_DESCRIBE_VERSION, &q, &a))
+        return NULL;
+    const struct streams_describe_group *g = a.groups.items;
+    if (a.groups.count != 1 || !is_found(s, group, g->error_code)) return NULL;
+
+    json_t *members = json_array(), *topics = json_object();
+    struct array subtopologies = g->topology != NULL ? g->topology->subtopologies : (struct array){0};
+    const struct streams_describe_subtopology *sub = subtopologies.items;
+    for (int32_t i = 0; i < subtopologies.count; i++) {
+        for (int32_t k = 0; k < input_count(&sub[i]); k++) add_name(topics, input_at(&sub[i], k));
+    }
+    const struct streams_describe_member *m = g->members.items;
+    for (int32_t i = 0; i < g->members.count; i++)
+        json_array_append_new(members, json_streams_member(g, &m[i], subtopologies));
+    json_t *all =
+        json_group("streams", g->group_state, g->group_epoch, g->assignor_name, topics, members);
+    json_object_set_new(all, "topology_epoch",
+                        g->topology != NULL ? json_integer(g->topology->epoch) : json_null());
+    return all;
+}
+
+json_t *group_describe_newer(struct cli_session *s, const char *group)
+{
+    struct slice id = slice_of_text(group);
+    int32_t coordinator = s->error == NULL ? group_coordinator_id(s, id) : -1;
+    json_t *g = coordinator >= 0 ? share_group_describe(s, coordinator, id) : NULL;
+    if (g == NULL && s->error == NULL) g = streams_group_describe(s, coordinator, id);
+    if (g == NULL) return NULL;
+
+    json_set_text(g, "group", group);
+    json_object_set_new(g, "coordinator", json_integer(coordinator));
+    return g;
+}

@@ -1,0 +1,1 @@
+worker_sources = files('command.c', 'member.c', 'worker.c')
