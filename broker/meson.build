@@ -46,7 +46,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'api/handshake.c', 'api/log_dirs.c', 'api/metadata.c', 'api/reassignments.c', 'api/offsets.c', 'api/producer_ids.c', 'api/produce.c', 'api/table.c',
   'api/activity.c', 'api/node.c', 'api/alter_configs.c', 'api/coordinated.c',
   'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/telemetry.c', 'api/tokens.c',
-  'api/share/requests.c', 'api/share/responses.c', 'api/share/sessions.c', 'api/share/stages.c',
+  'api/share/describe.c', 'api/share/requests.c', 'api/share/responses.c', 'api/share/sessions.c', 'api/share/stages.c',
   'calls/calls.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',

@@ -285,6 +285,7 @@ static void on_post_back(struct shard *s, struct post *post)
         return;
     case POST_OPS: router_on_post_back(s, (struct op_group *)(void *)post); return;
     case POST_QUOTAS: quotas_on_post(s, post); return;
+    case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
     case POST_LOG_ENDS:
     case POST_REPLICA_DISKS:
@@ -322,6 +323,7 @@ static void on_post(struct shard *s, struct post *post)
     case POST_FETCH_REPORT:
         fetch_reports_on_post(s, (struct post_fetch_report *)(void *)post);
         return;
+    case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
     case POST_END: on_end(s, post); return;
     case POST_OFFLINE_DIR: disks_on_offline(s, (struct post_offline_dir *)(void *)post); return;
     default:

@@ -47,7 +47,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'balance/show.c', 'balance/state.c', 'balance/verb.c', 'base/interrupt.c', 'cluster/plan_facts.c', 'cluster/remove.c', 'topics/mover.c',
   'topics/topics_replicas.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
-  'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
+  'import/plan_shares.c', '../broker/share/state/snapshot.c', 'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
   'cluster/cordon.c', 'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',
 ), include_directories: root, link_with: [cli, consume_text, pattern, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],
   install: true)

@@ -223,21 +223,55 @@ static void write_lag_rows(struct writer *out, const struct lag_report *lag, enu
     metric_end(&o);
 }
 
-static void write_groups(struct writer *out, struct metrics_totals *t, uint32_t rows_max)
+static struct lag_report *merge_lags(const struct metrics_totals *t, enum lag_kind kind,
+                                     uint32_t rows_max)
 {
     struct lag_report *reports[RPC_SHARDS_MAX];
-    for (uint32_t n = 1; n <= t->shard_count; n++) {
-        reports[n - 1] = t->shards[n].gauges.lag;
-        t->shards[n].is_scraped = true;
+    for (uint32_t n = 1; n <= t->shard_count; n++) reports[n - 1] = t->shards[n].gauges.lags[kind];
+    return lag_report_merge(reports, t->shard_count, rows_max);
+}
+
+/* SHARE_NUMBER_COUNT stands for the lag. */
+static void write_share_rows(struct writer *out, const struct lag_report *lag,
+                             enum broker_metric id, enum share_number number)
+{
+    struct metric_out o = metric_begin(out, &BROKER_METRIC_TABLE, id);
+    for (const struct lag_row *row = lag->rows; row < lag->rows + lag->count; row++) {
+        char partition[12];
+        (void)snprintf(partition, sizeof partition, "%d", row->partition);
+        metric_put(&o, METRIC_LABELS(row->group, row->topic, slice_of_text(partition)),
+                   number == SHARE_NUMBER_COUNT ? row->lag_records : row->shares[number]);
     }
-    struct lag_report *lag = lag_report_merge(reports, t->shard_count, rows_max);
+    metric_end(&o);
+}
+
+/* Returns the number of share-partitions that are left out. */
+static uint64_t write_shares(struct writer *out, const struct metrics_totals *t, uint32_t rows_max)
+{
+    struct lag_report *stored = merge_lags(t, LAG_STORED_SHARES, rows_max);
+    struct lag_report *led = merge_lags(t, LAG_LED_SHARES, rows_max);
+    uint64_t omitted = stored->omitted + led->omitted;
+    write_share_rows(out, stored, BROKER_METRIC_SHARE_LAG, SHARE_NUMBER_COUNT);
+#define X(name) write_share_rows(out, led, BROKER_METRIC_SHARE_##name, SHARE_NUMBER_##name);
+    SHARE_NUMBERS(X)
+#undef X
+    lag_report_unref(stored);
+    lag_report_unref(led);
+    return omitted;
+}
+
+static void write_groups(struct writer *out, struct metrics_totals *t, uint32_t rows_max)
+{
+    for (uint32_t n = 1; n <= t->shard_count; n++) t->shards[n].is_scraped = true;
+    struct lag_report *lag = merge_lags(t, LAG_GROUPS, rows_max);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_LAG);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_MAX_LAG);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_UNCOMMITTED);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_UNKNOWN);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_MEMBERS);
     write_lag_rows(out, lag, BROKER_METRIC_GROUP_STATE);
-    WRITE(out, GROUP_OMITTED, lag->omitted);
+    uint64_t omitted = lag->omitted + write_shares(out, t, rows_max);
+    WRITE(out, GROUP_OMITTED, omitted);
     lag_report_unref(lag);
 }
 

@@ -2,6 +2,7 @@
 
 #include "broker/groups/entries.h"
 #include "broker/lag/end_offsets.h"
+#include "broker/lag/shares.h"
 #include "common/base/zeroed.h"
 
 #define STEP_ITEMS 2000 /* Groups, topics and offsets that one turn visits. */
@@ -24,7 +25,7 @@ struct lag {
     struct end_offsets ends;
     struct end_offsets starts; /* Of the topics in which a group has not committed everywhere. */
     struct lag_selection selection;
-    struct lag_report *report;
+    struct lag_report *reports[LAG_KIND_COUNT];
 };
 
 /* ---- Groups ---- */
@@ -132,10 +133,12 @@ static bool visit_groups(struct lag *l, void (*visit)(struct lag *, const struct
 
 /* ---- Measurements ---- */
 
-static void set_report(struct lag *l, struct lag_report *report)
+static void drop_reports(struct lag *l)
 {
-    lag_report_unref(l->report);
-    l->report = report;
+    for (enum lag_kind kind = 0; kind < LAG_KIND_COUNT; kind++) {
+        lag_report_unref(l->reports[kind]);
+        l->reports[kind] = NULL;
+    }
 }
 
 static void become_idle(struct lag *l)
@@ -149,14 +152,17 @@ static void become_idle(struct lag *l)
 static void begin(struct lag *l)
 {
     l->generation = l->shard->groups.base.generation;
-    l->item_count = 0;
+    l->item_count = lag_shares_want(l->shard, &l->ends);
     l->phase = LISTING;
     rewind_groups(l);
 }
 
 static void finish(struct lag *l, uint64_t now_ms)
 {
-    set_report(l, lag_selection_finish(&l->selection));
+    drop_reports(l);
+    l->reports[LAG_GROUPS] = lag_selection_finish(&l->selection);
+    l->reports[LAG_STORED_SHARES] = lag_shares_stored(l->shard, &l->ends, l->selection.rows_max);
+    l->reports[LAG_LED_SHARES] = lag_shares_led(l->shard, l->selection.rows_max);
     become_idle(l);
     l->earliest_ms = now_ms + PAUSE_MIN_MS + l->item_count / ITEMS_PER_PAUSE_MS;
     l->due_ms = now_ms + LAG_INTERVAL_MS;
@@ -199,13 +205,13 @@ void lag_close(struct lag *l)
     become_idle(l);
     end_offsets_close(&l->ends);
     end_offsets_close(&l->starts);
-    set_report(l, NULL);
+    drop_reports(l);
     free(l);
 }
 
-struct lag_report *lag_report(const struct lag *l)
+struct lag_report *lag_report(const struct lag *l, enum lag_kind kind)
 {
-    return lag_report_ref(l->report);
+    return lag_report_ref(l->reports[kind]);
 }
 
 void lag_on_scrape(struct lag *l)
@@ -223,7 +229,7 @@ uint64_t lag_turn(struct lag *l)
     uint64_t now_ms = env_now_ms(l->shard->env);
     if (now_ms >= l->wanted_until_ms || l->shard->host.is_stopping) {
         become_idle(l);
-        set_report(l, NULL);
+        drop_reports(l);
         l->wanted_until_ms = 0;
         return ENV_NEVER;
     }

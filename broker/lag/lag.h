@@ -24,7 +24,7 @@ uint64_t lag_turn(struct lag *l);
 void lag_on_scrape(struct lag *l);
 
 /* Returns a new reference to the latest report, or NULL if there is none. */
-struct lag_report *lag_report(const struct lag *l);
+struct lag_report *lag_report(const struct lag *l, enum lag_kind kind);
 
 /* After calls_init(). rows_max is metrics.groups.max; with 0, nothing is measured. */
 struct lag *lag_open(struct shard *s, uint32_t rows_max);

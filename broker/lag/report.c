@@ -8,7 +8,8 @@ static int compare_names(const void *left, const void *right)
 {
     const struct lag_row *a = left, *b = right;
     int order = slice_compare(a->group, b->group);
-    return order != 0 ? order : slice_compare(a->topic, b->topic);
+    if (order == 0) order = slice_compare(a->topic, b->topic);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
 /* The first row is kept longest. Names decide a tie, so the same rows stay in each report. */

@@ -14,16 +14,39 @@
 
 #define LAG_GROUP_MAX_BYTES 255
 
-/* A group and a topic for which it has committed offsets. */
+/* A shard has one report of each kind. */
+enum lag_kind {
+    LAG_GROUPS,        /* Of the groups that it coordinates. */
+    LAG_STORED_SHARES, /* Of the share-partitions whose state it stores. */
+    LAG_LED_SHARES,    /* Of the share-partitions that it leads. */
+    LAG_KIND_COUNT,
+};
+
+/* clang-format off */
+#define SHARE_NUMBERS(X) \
+    X(WAITING) X(IN_FLIGHT) X(DELAYED) X(ARCHIVING) X(ACCEPTED) X(EXPIRED) X(REDELIVERED) X(DEAD) \
+    X(FAULT)
+
+enum share_number {
+#define X(name) SHARE_NUMBER_##name,
+    SHARE_NUMBERS(X)
+#undef X
+    SHARE_NUMBER_COUNT
+};
+/* clang-format on */
+
+/* A group and a topic for which it has committed offsets, or a share-partition. */
 struct lag_row {
-    struct slice group;          /* Any bytes. */
-    struct slice topic;          /* Empty: the group has no offsets, and this is its only row. */
-    uint64_t lag_records;        /* The sum over the partitions whose end offset is known. */
-    uint64_t max_lag_records;    /* The largest among them. */
+    struct slice group;           /* Any bytes. */
+    struct slice topic;           /* Empty: the group has no offsets, and this is its only row. */
+    uint64_t lag_records;         /* The sum over the partitions whose end offset is known. */
+    uint64_t max_lag_records;     /* The largest among them. */
     uint64_t uncommitted_records; /* In the partitions without an offset, as far as known. */
     uint32_t unknown_partitions;  /* Above 0: the two lags are too low and must not be shown. */
-    uint32_t members;            /* Of the group. */
+    uint32_t members;             /* Of the group. */
     const char *state; /* Of the group, as in ListGroups: "Stable", "Empty". A constant. */
+    int32_t partition; /* Of a share-partition. */
+    uint64_t shares[SHARE_NUMBER_COUNT]; /* In LAG_LED_SHARES. */
 };
 
 struct lag_report {

@@ -82,8 +82,10 @@ static void copy_gauges(struct shard *s, struct shard_gauges *to)
             item.latencies[kind] = latencies_read(&d->latencies, kind);
         write_bytes(&to->dirs, &item, sizeof item);
     }
-    lag_report_unref(to->lag);
-    to->lag = lag_report(s->lag);
+    for (enum lag_kind kind = 0; kind < LAG_KIND_COUNT; kind++) {
+        lag_report_unref(to->lags[kind]);
+        to->lags[kind] = lag_report(s->lag, kind);
+    }
 }
 
 void metrics_collect(struct shard *s, struct metrics_report *report)

@@ -57,7 +57,7 @@
     X(GROUP_MEMBERS, GAUGE, "group_members", "group", "", "Members of a group.")                   \
     X(GROUP_STATE, GAUGE, "group_state", "group,state", "", "Always 1.")                           \
     X(GROUP_OMITTED, GAUGE, "group_series_omitted", "", "",                                        \
-      "Pairs of a group and a topic beyond metrics.groups.max.")                                   \
+      "Pairs of a group and a topic, and share-partitions, beyond metrics.groups.max.")            \
     X(CLIENT_INFO, GAUGE, "client_info",                                                           \
       "client_instance_id,client_id,software_name,software_version,address,principal", "",         \
       "1 for each client whose metrics this broker serves.")                                       \
@@ -67,6 +67,26 @@
       "Values in pushes that exceeded a limit, or repeated a series.")                             \
     X(CLIENT_PUSHES_DROPPED, COUNTER, "client_pushes_dropped_total", "", "",                       \
       "Pushes of client metrics that were invalid, or came faster than they were decoded.")        \
+    X(SHARE_LAG, GAUGE, "share_lag_records", "group,topic,partition", "",                          \
+      "Records that a share group has not finished. The broker that stores the state has it.")     \
+    X(SHARE_WAITING, GAUGE, "share_waiting_records", "group,topic,partition", "",                  \
+      "Records that a member can acquire, in a partition led here.")                               \
+    X(SHARE_IN_FLIGHT, GAUGE, "share_in_flight_records", "group,topic,partition", "",              \
+      "Records that members hold.")                                                                \
+    X(SHARE_DELAYED, GAUGE, "share_delayed_records", "group,topic,partition", "",                  \
+      "Released records that wait for share.retry.backoff.ms.")                                    \
+    X(SHARE_ARCHIVING, GAUGE, "share_archiving_records", "group,topic,partition", "",              \
+      "Records whose dead letters are not committed yet.")                                         \
+    X(SHARE_ACCEPTED, COUNTER, "share_accepted_records_total", "group,topic,partition", "",        \
+      "Records that members have accepted.")                                                       \
+    X(SHARE_EXPIRED, COUNTER, "share_expired_locks_total", "group,topic,partition", "",            \
+      "Records that a member has held for too long.")                                              \
+    X(SHARE_REDELIVERED, COUNTER, "share_redelivered_records_total", "group,topic,partition", "",  \
+      "Deliveries after the first. A new leader continues the count.")                             \
+    X(SHARE_DEAD, COUNTER, "share_dead_records_total", "group,topic,partition", "",                \
+      "Records that were rejected or reached the delivery limit. A new leader continues it.")      \
+    X(SHARE_FAULT, GAUGE, "share_fault", "group,topic,partition", "",                              \
+      "1 if the state or the dead letters cannot be written.")                                     \
     X(DUPLICATES, COUNTER, "duplicate_batches_total", "", "duplicate_batches",                     \
       "Batches of idempotent producers seen again.")                                               \
     X(PRODUCERS, GAUGE, "producers", "", "", "Producer states in memory, in all replicas here.")   \

@@ -62,7 +62,7 @@ void shard_gauges_close(struct shard_gauges *g)
 {
     writer_close(&g->followers);
     writer_close(&g->dirs);
-    lag_report_unref(g->lag);
+    for (enum lag_kind kind = 0; kind < LAG_KIND_COUNT; kind++) lag_report_unref(g->lags[kind]);
     *g = (struct shard_gauges){0};
 }
 

@@ -74,7 +74,7 @@ struct shard_gauges {
     bool has_lagging;        /* A follower is not in sync, possibly one that a move adds. */
     struct writer followers; /* struct follower_metrics */
     struct writer dirs;      /* struct dir_metrics */
-    struct lag_report *lag;  /* One reference, or NULL. */
+    struct lag_report *lags[LAG_KIND_COUNT]; /* One reference each, or NULL. */
 };
 
 struct metrics_report {

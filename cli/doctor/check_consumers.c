@@ -54,10 +54,11 @@ static void check_group(struct report *r, const json_t *g)
 static void check_share(struct report *r, const json_t *row)
 {
     const char *name = text_in(row, "group");
-    report_finding(r, DOCTOR_SHARE_FAULT, say(r, "group %s in %s", name, say_partition_object(r, row)),
-                   text_in(row, "fault"),
-                   say(r, "No record is lost, and the leader keeps trying. See: jackdaw why group %s%s",
-                       operand_prefix(name), name));
+    report_finding(
+        r, DOCTOR_SHARE_FAULT, say(r, "group %s in %s", name, say_partition_object(r, row)),
+        text_in(row, "fault"),
+        say(r, "No record is lost, and the leader keeps trying. See: jackdaw why group %s%s",
+            operand_prefix(name), name));
 }
 
 void check_consumers(struct report *r, const json_t *facts)

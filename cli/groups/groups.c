@@ -92,7 +92,8 @@ int verb_groups(int argc, char **argv)
                  "reset: from TOPIC,PARTITION,OFFSET lines or the output of kafka-consumer-groups "
                  "--export (-: standard input)",
                  OF_RESET),
-        OPT_FLAG("share", 0, &o.is_share, "reset: if the group does not exist, create a share group", .of = "reset"),
+        OPT_FLAG("share", 0, &o.is_share,
+                 "reset: if the group does not exist, create a share group", .of = "reset"),
         OPT_FLAG("execute", 0, &o.execute, "reset: apply the new offsets (default: dry run)",
                  .of = "reset", .harmless = EVERY),
         OPT_FLAG("export", 0, &o.exports, "reset: print the new offsets as a file for --from-file",

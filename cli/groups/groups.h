@@ -9,8 +9,8 @@
 struct groups_args {
     struct where where;
     bool json;
-    bool execute; /* reset: apply the change. Otherwise it is only shown. */
-    bool exports; /* reset: print the offsets as a file for --from-file. */
+    bool execute;  /* reset: apply the change. Otherwise it is only shown. */
+    bool exports;  /* reset: print the offsets as a file for --from-file. */
     bool is_share; /* reset: create a share group if there is no such group. */
     bool to_earliest;
     bool to_latest;

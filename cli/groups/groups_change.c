@@ -11,8 +11,8 @@
 #include "cli/base/partition_name.h"
 #include "cli/base/table.h"
 #include "cli/base/times.h"
-#include "cli/groups/groups_client.h"
 #include "cli/client/view.h"
+#include "cli/groups/groups_client.h"
 #include "cli/groups/groups_share.h"
 #include "cli/groups/reset_plan.h"
 
@@ -321,7 +321,7 @@ static int reset(struct groups_client *c, const struct groups_args *o, char **na
 {
     bool is_share = o->is_share || groups_is_share(newer);
     rd_kafka_topic_partition_list_t *committed =
-        groups_is_share(newer)  ? groups_share_offsets(c, names[0])
+        groups_is_share(newer)   ? groups_share_offsets(c, names[0])
         : may_exist && !is_share ? groups_committed(c, names[0])
                                  : rd_kafka_topic_partition_list_new(0);
     if (committed == NULL) return EXIT_FAILED;
@@ -333,8 +333,10 @@ static int reset(struct groups_client *c, const struct groups_args *o, char **na
     if (status == EXIT_OK && !set_offsets(c, o, committed, plan)) status = EXIT_FAILED;
     if (status == EXIT_OK) print_plan(o, committed, plan);
     bool only_exports = o->exports && !o->execute;
-    if (status == EXIT_OK && !only_exports && !is_inactive(c, names[0], newer)) status = EXIT_FAILED;
-    if (status == EXIT_OK && o->execute) status = is_share ? groups_share_alter(c, names[0], plan) : execute(c, names[0], plan);
+    if (status == EXIT_OK && !only_exports && !is_inactive(c, names[0], newer))
+        status = EXIT_FAILED;
+    if (status == EXIT_OK && o->execute)
+        status = is_share ? groups_share_alter(c, names[0], plan) : execute(c, names[0], plan);
     reset_plan_close(&wanted);
     rd_kafka_topic_partition_list_destroy(plan);
     rd_kafka_topic_partition_list_destroy(committed);

@@ -157,7 +157,8 @@ rd_kafka_topic_partition_list_t *groups_share_offsets(const struct groups_client
     while (session_attempt(&s)) {
         int32_t coordinator = group_coordinator_id(&s, slice_of_text(group));
         json_decref(topics);
-        topics = coordinator >= 0 ? share_group_offsets(&s, coordinator, slice_of_text(group)) : NULL;
+        topics =
+            coordinator >= 0 ? share_group_offsets(&s, coordinator, slice_of_text(group)) : NULL;
     }
     rd_kafka_topic_partition_list_t *list = NULL;
     if (session_finish(&s) == EXIT_OK) {
@@ -180,7 +181,8 @@ rd_kafka_topic_partition_list_t *groups_share_offsets(const struct groups_client
 static bool check_change(struct cli_session *s, const char *group, int16_t error)
 {
     if (error == KAFKA_NON_EMPTY_GROUP)
-        SESSION_REFUSE(s, "%s has members: they must stop before its offsets can be changed", group);
+        SESSION_REFUSE(s, "%s has members: they must stop before its offsets can be changed",
+                       group);
     else if (error == KAFKA_GROUP_ID_NOT_FOUND)
         SESSION_REFUSE(s, "%s is not a share group", group);
     else
@@ -188,7 +190,8 @@ static bool check_change(struct cli_session *s, const char *group, int16_t error
     return false;
 }
 
-static void alter_once(struct cli_session *s, const char *group, const struct alter_share_request *q)
+static void alter_once(struct cli_session *s, const char *group,
+                       const struct alter_share_request *q)
 {
     struct alter_share_response a;
     int32_t coordinator = group_coordinator_id(s, q->group_id);
@@ -236,14 +239,16 @@ static void delete_once(struct cli_session *s, const char *group, const char *to
     struct delete_share_request q = {.group_id = slice_of_text(group), .topics = {&wanted, 1}};
     struct delete_share_response a;
     int32_t coordinator = group_coordinator_id(s, q.group_id);
-    if (coordinator < 0 || !session_call(s, coordinator, KAFKA_API_DELETE_SHARE_OFFSETS, 0, &q, &a) ||
+    if (coordinator < 0 ||
+        !session_call(s, coordinator, KAFKA_API_DELETE_SHARE_OFFSETS, 0, &q, &a) ||
         !check_change(s, group, a.error_code))
         return;
 
     const struct delete_share_response_topic *t = a.responses.items;
     int16_t error = a.responses.count == 1 ? t->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
     if (error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
-        SESSION_REFUSE(s, "%s has no offsets in a topic %s; a share group loses those of whole topics",
+        SESSION_REFUSE(s,
+                       "%s has no offsets in a topic %s; a share group loses those of whole topics",
                        group, topic);
     else if (session_check(s, error, "%s: %s", group, topic))
         table_printf("%s: offsets deleted\n", topic);

@@ -23,7 +23,8 @@ static void list_newer(const struct groups_client *c, const struct groups_args *
     json_t *groups = groups_newer_list(c);
     for (size_t i = 0; !o->json && i < json_array_size(groups); i++) {
         const json_t *g = json_array_get(groups, i);
-        table_printf("%-40s %s (%s)\n", text_in(g, "group"), text_in(g, "state"), text_in(g, "type"));
+        table_printf("%-40s %s (%s)\n", text_in(g, "group"), text_in(g, "state"),
+                     text_in(g, "type"));
     }
     json_array_extend(all, groups);
     json_decref(groups);
@@ -566,10 +567,12 @@ static int describe(const struct groups_args *o, const char *bootstrap, const ch
 
 /* Returns the names of all groups of any type. They are valid as long as the lists. */
 static const char **all_names(const rd_kafka_ConsumerGroupListing_t **groups, size_t group_count,
-                              const struct rd_kafka_group_list *others, const json_t *newer, size_t *count)
+                              const struct rd_kafka_group_list *others, const json_t *newer,
+                              size_t *count)
 {
     size_t other_count = (size_t)others->group_cnt;
-    const char **names = get_memory((group_count + other_count + json_array_size(newer) + 1) * sizeof *names);
+    const char **names =
+        get_memory((group_count + other_count + json_array_size(newer) + 1) * sizeof *names);
     *count = 0;
     for (size_t i = 0; i < group_count; i++) {
         /* librdkafka ends a name at a zero byte, and refuses a request with a name twice. */

@@ -180,7 +180,8 @@ json_t *streams_group_describe(struct cli_session *s, int32_t coordinator, struc
     if (a.groups.count != 1 || !is_found(s, group, g->error_code)) return NULL;
 
     json_t *members = json_array(), *topics = json_object();
-    struct array subtopologies = g->topology != NULL ? g->topology->subtopologies : (struct array){0};
+    struct array subtopologies =
+        g->topology != NULL ? g->topology->subtopologies : (struct array){0};
     const struct streams_describe_subtopology *sub = subtopologies.items;
     for (int32_t i = 0; i < subtopologies.count; i++) {
         for (int32_t k = 0; k < input_count(&sub[i]); k++) add_name(topics, input_at(&sub[i], k));

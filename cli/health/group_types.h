@@ -21,7 +21,8 @@ json_t *streams_group_describe(struct cli_session *s, int32_t coordinator, struc
 json_t *group_describe_newer(struct cli_session *s, const char *group);
 
 /* Returns {topic: {partition: {start_offset, lag, redelivered, dead}}}, as the share coordinators
- * have stored them. -1: no member has fetched from the partition yet. NULL: an error is recorded. */
+ * have stored them. -1: no member has fetched from the partition yet. NULL: an error is recorded.
+ */
 json_t *share_group_offsets(struct cli_session *s, int32_t coordinator, struct slice group);
 
 /* Returns [{group, topic, partition, leader, ...}] for the share-partitions that the leaders have

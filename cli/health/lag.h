@@ -24,7 +24,7 @@ struct lag_group {
     int64_t rebalance_age_ms; /* -1: none at this coordinator. */
     json_t *topics;           /* {topic: true}, of its members. */
     json_t *committed;        /* {topic: {partition: offset}} */
-    json_t *shares; /* As from share_group_offsets(), or NULL. */
+    json_t *shares;           /* As from share_group_offsets(), or NULL. */
 };
 
 struct lag_entry {

@@ -135,17 +135,18 @@ static json_t *stored_row(const struct lag_entry *e, bool knows_leaders)
     int64_t none = knows_leaders && e->log->leader >= 0 ? 0 : -1;
     int64_t age_ms = e->oldest_ms >= 0 ? clock_wall_ms() - e->oldest_ms : 0;
     bool knows_age = lag == 0 || e->oldest_ms >= 0;
-    return json_pack(
-        "{s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:n, s:i, s:n, s:i, s:i}",
-        "topic", e->log->topic, "partition", e->log->partition, "start_offset",
-        json_known(e->committed), "end", json_known(e->log->end), "lag", json_known(lag),
-        "lag_seconds", knows_age ? json_real(age_ms > 0 ? (double)age_ms / 1000 : 0) : json_null(),
-        "waiting", json_known(none < 0 ? -1 : lag), "in_flight", json_known(none), "delayed",
-        json_known(none), "archiving", json_known(none), "redelivered",
-        json_known(stored != NULL ? number_in(stored, "redelivered") : -1), "dead",
-        json_known(stored != NULL ? number_in(stored, "dead") : -1), "is_at_lock_limit", false,
-        "first_member", "first_delivery_count", 0, "fault", "leader", e->log->leader,
-        "member_count", 0);
+    return json_pack("{s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:n, s:i, "
+                     "s:n, s:i, s:i}",
+                     "topic", e->log->topic, "partition", e->log->partition, "start_offset",
+                     json_known(e->committed), "end", json_known(e->log->end), "lag",
+                     json_known(lag), "lag_seconds",
+                     knows_age ? json_real(age_ms > 0 ? (double)age_ms / 1000 : 0) : json_null(),
+                     "waiting", json_known(none < 0 ? -1 : lag), "in_flight", json_known(none),
+                     "delayed", json_known(none), "archiving", json_known(none), "redelivered",
+                     json_known(stored != NULL ? number_in(stored, "redelivered") : -1), "dead",
+                     json_known(stored != NULL ? number_in(stored, "dead") : -1),
+                     "is_at_lock_limit", false, "first_member", "first_delivery_count", 0, "fault",
+                     "leader", e->log->leader, "member_count", 0);
 }
 
 /* The leader's numbers are newer than the stored ones. */
@@ -165,7 +166,8 @@ static void count_members(json_t *index, const json_t *members)
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *assignment = json_object_get(json_array_get(members, i), "assignment");
         for (size_t k = 0; k < json_array_size(assignment); k++) {
-            const json_t *t = json_array_get(assignment, k), *numbers = json_object_get(t, "partitions");
+            const json_t *t = json_array_get(assignment, k),
+                         *numbers = json_object_get(t, "partitions");
             for (size_t n = 0; n < json_array_size(numbers); n++) {
                 json_t *row = indexed_row(index, text_in(t, "topic"),
                                           json_integer_value(json_array_get(numbers, n)));

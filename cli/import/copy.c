@@ -136,13 +136,14 @@ static int copy_segment(struct replica_copy *c, struct replica_segment x, int64_
     return 0;
 }
 
-/* The markers begin a segment, because Kafka's last one may be full. If it is empty, this one
- * replaces it. */
-static int write_markers(struct replica_copy *c)
+/* The appended batches begin a segment, because Kafka's last one may be full. If it is empty, this
+ * one replaces it. */
+static int write_appended(struct replica_copy *c)
 {
     const struct partition_plan *x = c->partition;
     int64_t base = c->r->log.end;
-    struct writer out = writer_with((size_t)x->marker_count * TXN_MARKER_SIZE);
+    struct writer out = writer_with((size_t)x->marker_count * TXN_MARKER_SIZE + x->snapshots.size);
+    write_slice(&out, writer_slice(&x->snapshots));
     for (uint32_t i = 0; i < x->marker_count; i++)
         log_txns_write_marker(&x->markers[i], base + i, x->leader_epoch, c->p->time_ms, &out);
     CHECK(writer_ok(&out));
@@ -163,7 +164,7 @@ static int copy_epochs(struct replica_copy *c)
         return 0; /* The broker rebuilds the epochs from the batches. */
     }
     epochs_truncate_end(&e, c->r->log.end);
-    if (c->r->gets_markers) epochs_note(&e, c->partition->leader_epoch, c->r->log.end);
+    if (c->r->gets_batches) epochs_note(&e, c->partition->leader_epoch, c->r->log.end);
     struct writer text = writer_with(CHECKPOINT_MAX_BYTES);
     char line[48];
     int size = snprintf(line, sizeof line, "0\n%u\n", e.count);
@@ -202,11 +203,11 @@ static int copy_replica(struct plan *p, const struct topic_plan *t, const struct
     const struct source_replica *log = &r->log;
     for (uint32_t i = 0; i < log->count; i++) {
         int64_t next_base = i + 1 < log->count ? log->segments[i + 1].base : -1;
-        if (next_base < 0 && r->gets_markers && log->segments[i].size > 0) next_base = log->end;
+        if (next_base < 0 && r->gets_batches && log->segments[i].size > 0) next_base = log->end;
         rc = copy_segment(&c, log->segments[i], next_base);
         if (rc != 0) return rc;
     }
-    if (r->gets_markers) rc = write_markers(&c);
+    if (r->gets_batches) rc = write_appended(&c);
     if (rc == 0) rc = copy_epochs(&c);
     if (rc == 0) rc = write_identity(&c);
     return rc == 0 ? 0 : fail_at(why, rc, "%s", c.to);

@@ -371,14 +371,26 @@ static int apply_config(struct kafka_metadata *m, const struct kraft_config *r)
     return 0;
 }
 
-void kafka_default_set(struct kafka_metadata *m, const char *key, const char *value)
+static void set_config(struct kafka_metadata *m, int8_t type, const char *name, const char *key,
+                       const char *value)
 {
-    struct kraft_config r = {.type = BROKER_CONFIG,
-                             .name = slice_of("", 0),
+    struct kraft_config r = {.type = type,
+                             .name = slice_of_text(name),
                              .key = slice_of_text(key),
                              .value = slice_of_text(value)};
     int rc = apply_config(m, &r);
     CHECK(rc == 0);
+}
+
+void kafka_default_set(struct kafka_metadata *m, const char *key, const char *value)
+{
+    set_config(m, BROKER_CONFIG, "", key, value);
+}
+
+void kafka_topic_config_set(struct kafka_metadata *m, const char *topic, const char *key,
+                            const char *value)
+{
+    set_config(m, TOPIC_CONFIG, topic, key, value);
 }
 
 static int apply_feature(struct kafka_metadata *m, const struct kraft_feature *r)

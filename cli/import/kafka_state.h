@@ -109,6 +109,9 @@ const char *kafka_config_find(const struct kafka_metadata *m, int8_t type, const
 /* Sets a default value for all brokers without a value of their own. */
 void kafka_default_set(struct kafka_metadata *m, const char *key, const char *value);
 
+void kafka_topic_config_set(struct kafka_metadata *m, const char *topic, const char *key,
+                            const char *value);
+
 /* Removes and frees one of m->configs. */
 void kafka_config_drop(struct kafka_metadata *m, struct kafka_config *c);
 

@@ -7,6 +7,7 @@
 
 #include "cli/import/keys.h"
 #include "common/base/check.h"
+#include "journal/format/scan.h"
 #include "proto/config/topic_configs.h"
 
 void plan_add(struct strings *to, const char *format, ...)
@@ -118,6 +119,59 @@ void properties_close(struct properties *f)
     strings_close(&f->values);
 }
 
+/* ---- Logs ---- */
+
+struct replica_plan *plan_leader(struct partition_plan *x)
+{
+    struct replica_plan *best = NULL;
+    for (uint32_t i = 0; i < x->replica_count; i++) {
+        struct replica_plan *r = &x->replicas[i];
+        if (!r->is_imported || !id_set_has(&x->candidates, r->broker)) continue;
+        if (best == NULL || r->log.epoch > best->log.epoch ||
+            (r->log.epoch == best->log.epoch && r->log.end > best->log.end))
+            best = r;
+    }
+    return best;
+}
+
+void plan_append(struct partition_plan *x)
+{
+    const struct replica_plan *leader = plan_leader(x);
+    x->leader_epoch++;
+    for (uint32_t i = 0; i < x->replica_count; i++) {
+        struct replica_plan *r = &x->replicas[i];
+        r->gets_batches = r->log.epoch == leader->log.epoch && r->log.end == leader->log.end;
+    }
+}
+
+static int read_segment(struct plan *p, const char *path, const struct replica_segment *x,
+                        plan_batch_fn *apply, void *arg)
+{
+    struct scan_source source = {.fs = p->fs};
+    int rc = p->fs->ops->open(p->fs, path, FS_READ, &source.file);
+    if (rc != 0) return rc;
+
+    struct scan s = scan_of(source, x->base, 0, x->size, x->base);
+    s.reads_records = true;
+    while (rc == 0 && (rc = scan_next(&s)) == 1) rc = apply(arg, &s.header, s.batch);
+    scan_close(&s);
+    p->fs->ops->close(p->fs, source.file);
+    return rc;
+}
+
+int plan_read_batches(struct plan *p, const struct replica_plan *r, plan_batch_fn *apply, void *arg,
+                      struct path *last)
+{
+    char *directory = format_text("%s/%s", r->source->path, r->directory->name);
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < r->log.count; i++) {
+        *last = files_segment(directory, r->log.segments[i].base, ".log");
+        rc = read_segment(p, last->text, &r->log.segments[i], apply, arg);
+    }
+    free(directory);
+    return rc;
+}
+
 /* ---- Closing ---- */
 
 static void close_topic(struct topic_plan *t)
@@ -126,6 +180,7 @@ static void close_topic(struct topic_plan *t)
         for (uint32_t k = 0; k < t->partitions[i].replica_count; k++)
             replica_close(&t->partitions[i].replicas[k].log);
         free(t->partitions[i].markers);
+        writer_close(&t->partitions[i].snapshots);
     }
     free(t->partitions);
 }

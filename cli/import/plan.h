@@ -38,7 +38,7 @@ struct replica_plan {
     struct source_replica log;
     bool is_in_sync; /* It is in Kafka's ISR or ELR. */
     bool is_imported;
-    bool gets_markers;          /* The partition's markers are appended to its copy. */
+    bool gets_batches;          /* The partition's markers or snapshots are appended to its copy. */
     char why[REPLICA_WHY_SIZE]; /* Why it is not imported, or which part of it is not. */
 };
 
@@ -51,6 +51,7 @@ struct partition_plan {
     int32_t leader_epoch;       /* The last one that is used, also by the markers. */
     struct txn_marker *markers; /* For the open transactions that no coordinator will end. */
     uint32_t marker_count;
+    struct writer snapshots; /* Batches with the states of share-partitions. */
 };
 
 struct topic_plan {
@@ -182,5 +183,20 @@ char *plan_normalize(const struct config_key *key, const char *value);
 /* Steps of plan_topics(), in plan_transactions.c. The state is read before the other topics. */
 void plan_transaction_state(struct plan *p, struct topic_plan *t);
 void plan_transactions(struct plan *p, struct partition_plan *x);
+
+/* A step of plan_topics(), in plan_shares.c, after a topic is planned. It ignores all others. */
+void plan_share_state(struct plan *p, struct topic_plan *t);
+
+/* Returns the replica that the controller would elect. NULL: the partition starts empty. */
+struct replica_plan *plan_leader(struct partition_plan *x);
+
+/* Begins a leader epoch in which the import appends to the most up-to-date replicas. */
+void plan_append(struct partition_plan *x);
+
+/* Passes each batch of a replica to `apply`, until that fails. *last is the last file read. */
+struct path;
+typedef int plan_batch_fn(void *arg, const struct record_batch_header *h, struct slice batch);
+MUST_USE int plan_read_batches(struct plan *p, const struct replica_plan *r, plan_batch_fn *apply,
+                               void *arg, struct path *last);
 
 #endif

@@ -236,16 +236,7 @@ static void plan_partition(struct plan *p, struct topic_plan *t, struct partitio
 
 static const char *why_left_out(const struct plan *p, const struct kafka_topic *t)
 {
-    static const struct {
-        const char *name;
-        const char *why;
-    } rows[] = {
-        {"__share_group_state", "there are no share groups here yet"},
-        {"__remote_log_metadata", "there is no tiered storage here yet"},
-    };
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        if (strcmp(t->name, rows[i].name) == 0) return rows[i].why;
-    }
+    if (strcmp(t->name, "__remote_log_metadata") == 0) return "there is no tiered storage here yet";
     return strings_have(&p->options->without, t->name) ? "by --without" : NULL;
 }
 
@@ -344,7 +335,9 @@ void plan_topics(struct plan *p)
         plan_transaction_state(p, &p->topics[i]);
     }
     for (uint32_t i = 0; i < count; i++) {
-        if (&p->topics[i] != p->state_topic) plan_topic(p, &p->topics[i]);
+        struct topic_plan *t = &p->topics[i];
+        if (t != p->state_topic) plan_topic(p, t);
+        plan_share_state(p, t);
     }
     for (size_t i = 0; i < p->options->without.count; i++) {
         const char *name = p->options->without.items[i];

@@ -5,26 +5,11 @@
 
 #include "cli/import/plan.h"
 #include "common/base/check.h"
-#include "journal/format/scan.h"
 
 /* Clients can write any number. Kafka has not assigned those above these limits, and continuing
  * from them would exhaust the range. */
 #define PRODUCER_ID_MAX (INT64_MAX / 2)
 #define EPOCH_MAX (INT32_MAX / 2)
-
-/* Returns the replica that the controller would elect. NULL: the partition starts empty. */
-static struct replica_plan *find_leader(struct partition_plan *x)
-{
-    struct replica_plan *best = NULL;
-    for (uint32_t i = 0; i < x->replica_count; i++) {
-        struct replica_plan *r = &x->replicas[i];
-        if (!r->is_imported || !id_set_has(&x->candidates, r->broker)) continue;
-        if (best == NULL || r->log.epoch > best->log.epoch ||
-            (r->log.epoch == best->log.epoch && r->log.end > best->log.end))
-            best = r;
-    }
-    return best;
-}
 
 /* The metadata may be older than the logs, for example if it is a broker's copy. */
 static void reserve_producer_id(struct plan *p, int64_t id)
@@ -40,43 +25,34 @@ static void reserve_epoch(struct partition_plan *x, int32_t epoch)
 
 /* ---- The state topic ---- */
 
-static int read_segment(struct plan *p, int32_t partition, const char *path,
-                        const struct replica_segment *x)
-{
-    struct scan_source source = {.fs = p->fs};
-    int rc = p->fs->ops->open(p->fs, path, FS_READ, &source.file);
-    if (rc != 0) return rc;
+struct state_reader {
+    struct txn_log *log;
+    int32_t partition;
+};
 
-    struct scan s = scan_of(source, x->base, 0, x->size, x->base);
-    s.reads_records = true;
-    while (rc == 0 && (rc = scan_next(&s)) == 1)
-        rc = txn_log_apply(&p->txn_log, partition, &s.header, s.batch);
-    scan_close(&s);
-    p->fs->ops->close(p->fs, source.file);
-    return rc;
+static int apply_batch(void *reader, const struct record_batch_header *h, struct slice batch)
+{
+    const struct state_reader *r = reader;
+    return txn_log_apply(r->log, r->partition, h, batch);
 }
 
 static void read_states(struct plan *p, int32_t partition, const struct replica_plan *r)
 {
-    char *directory = format_text("%s/%s", r->source->path, r->directory->name);
-    for (uint32_t i = 0; i < r->log.count; i++) {
-        struct path path = files_segment(directory, r->log.segments[i].base, ".log");
-        int rc = read_segment(p, partition, path.text, &r->log.segments[i]);
-        if (rc == 0) continue;
+    struct path path;
+    int rc =
+        plan_read_batches(p, r, apply_batch, &(struct state_reader){&p->txn_log, partition}, &path);
+    if (rc != 0)
         plan_add(&p->errors,
                  "%s: cannot read the state of transactions: %s; --without " TRANSACTIONS_TOPIC
                  " aborts all open ones",
                  path.text, err_text(rc));
-        break;
-    }
-    free(directory);
 }
 
 void plan_transaction_state(struct plan *p, struct topic_plan *t)
 {
     p->state_topic = t;
     for (uint32_t i = 0; i < t->partition_count; i++) {
-        const struct replica_plan *leader = find_leader(&t->partitions[i]);
+        const struct replica_plan *leader = plan_leader(&t->partitions[i]);
         if (leader != NULL) read_states(p, (int32_t)i, leader);
     }
     for (const struct logged_txn *l = p->txn_log.by_word; l != NULL; l = l->by_word.next) {
@@ -142,7 +118,7 @@ static void add_deleted_transactions(struct source_replica *leader,
 
 void plan_transactions(struct plan *p, struct partition_plan *x)
 {
-    struct replica_plan *leader = find_leader(x);
+    struct replica_plan *leader = plan_leader(x);
     if (leader == NULL) return;
 
     CHECK(leader->log.count > 0);
@@ -155,12 +131,6 @@ void plan_transactions(struct plan *p, struct partition_plan *x)
     }
     for (const struct log_producer *f = leader->log.txns.producers; f != NULL; f = f->hh.next)
         plan_producer(p, x, leader->directory->name, f);
-    if (x->marker_count > 0) x->leader_epoch++;
-
-    for (uint32_t i = 0; i < x->replica_count; i++) {
-        struct replica_plan *r = &x->replicas[i];
-        r->gets_markers = x->marker_count > 0 && r->log.epoch == leader->log.epoch &&
-                          r->log.end == leader->log.end;
-        log_txns_close(&r->log.txns);
-    }
+    if (x->marker_count > 0) plan_append(x);
+    for (uint32_t i = 0; i < x->replica_count; i++) log_txns_close(&x->replicas[i].log.txns);
 }

@@ -138,7 +138,8 @@ static int check_group(const struct consume_options *o)
 /* A share group decides which records a member gets. */
 static int check_share(const struct consume_options *o, const struct option_texts *t)
 {
-    if (!o->is_share) return o->command == NULL ? EXIT_OK : usage_error("consume: --exec needs --share");
+    if (!o->is_share)
+        return o->command == NULL ? EXIT_OK : usage_error("consume: --exec needs --share");
     if (o->group == NULL) return usage_error("consume: --share needs --group");
     if (o->command != NULL && o->command[0] == '\0')
         return usage_error("consume: --exec needs a command");
@@ -203,8 +204,10 @@ int verb_consume(int argc, char **argv)
         OPT_LIST("topic", 't', &t.operands, "TOPIC", "the same as an operand"),
         OPT_FLAG("regex", 'r', &t.regex, "each TOPIC is a regular expression for whole names"),
         OPT_TEXT("group", 'g', &o.group, "GROUP", "join this consumer group and commit offsets"),
-        OPT_FLAG("share", 0, &o.is_share, "the group is a share group: its members divide the records"),
-        OPT_TEXT("exec", 0, &o.command, "COMMAND", "with --share: run this shell command for each record"),
+        OPT_FLAG("share", 0, &o.is_share,
+                 "the group is a share group: its members divide the records"),
+        OPT_TEXT("exec", 0, &o.command, "COMMAND",
+                 "with --share: run this shell command for each record"),
         OPT_LIST("partition", 'p', &t.partitions, "N,...", "partitions to read (default: all)"),
         OPT_LIST("offset", 'o', &t.offsets, "OFFSET",
                  "start (default), end, a number, -N for the last N, @TIME, or FROM:TO"),

@@ -1,26 +1,6 @@
 #include "cli/records/record_json.h"
 
-#include <stdbool.h>
-#include <string.h>
-
 #include "cli/base/json.h"
-
-/* The fields that librdkafka stores in front of a header's name. */
-struct header_prefix {
-    size_t value_size;
-    size_t name_size;
-    const void *value;
-};
-
-/* A name may contain zero bytes, but librdkafka has no function that returns its size. The stored
- * size is used only if the fields around it have the expected values. */
-size_t record_header_name_size(const char *name, const void *value, size_t value_size)
-{
-    struct header_prefix prefix;
-    memcpy(&prefix, name - sizeof prefix, sizeof prefix);
-    bool is_known = prefix.value == value && prefix.value_size == value_size;
-    return is_known ? prefix.name_size : strlen(name);
-}
 
 /* Headers may repeat a name, so they are a list and not an object. */
 static json_t *headers_json(struct shown_record r)

@@ -8,7 +8,4 @@
  * is in a member whose name ends in _base64. */
 void record_json_print(const struct shown_record *r, FILE *to);
 
-/* Returns the size of a header's name. The arguments are results of rd_kafka_header_get_all(). */
-size_t record_header_name_size(const char *name, const void *value, size_t value_size);
-
 #endif

@@ -1,6 +1,23 @@
 #include "cli/records/shown_record.h"
 
-#include "cli/records/record_json.h"
+#include <string.h>
+
+/* The fields that librdkafka stores in front of a header's name. */
+struct header_prefix {
+    size_t value_size;
+    size_t name_size;
+    const void *value;
+};
+
+/* A name may contain zero bytes, but librdkafka has no function that returns its size. The stored
+ * size is used only if the fields around it have the expected values. */
+static size_t header_name_size(const char *name, const void *value, size_t value_size)
+{
+    struct header_prefix prefix;
+    memcpy(&prefix, name - sizeof prefix, sizeof prefix);
+    bool is_known = prefix.value == value && prefix.value_size == value_size;
+    return is_known ? prefix.name_size : strlen(name);
+}
 
 struct shown_record shown_record_of(const rd_kafka_message_t *m)
 {
@@ -27,7 +44,7 @@ bool shown_record_next_header(struct shown_record *r, struct record_header *out)
     if (rd_kafka_message_headers(r->message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR ||
         rd_kafka_header_get_all(headers, r->header_index++, &name, &value, &size) != 0)
         return false;
-    out->key = slice_of(name, record_header_name_size(name, value, size));
+    out->key = slice_of(name, header_name_size(name, value, size));
     out->value = (struct slice){value, size};
     return true;
 }

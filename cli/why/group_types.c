@@ -95,7 +95,8 @@ static void explain_first_record(struct why_report *r, const json_t *g, const js
 static size_t explain_obstacles(struct why_report *r, const json_t *g)
 {
     const json_t *rows = r->view.partitions;
-    size_t count = why_partitions(r, "leaderless", "has no leader", "have no leader", is_leaderless, NULL);
+    size_t count =
+        why_partitions(r, "leaderless", "has no leader", "have no leader", is_leaderless, NULL);
     for (size_t i = 0, shown = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         if (text_in(row, "fault")[0] == '\0') continue;
@@ -104,9 +105,10 @@ static size_t explain_obstacles(struct why_report *r, const json_t *g)
             why_say(r, "%s-%lld is held up: %s", text_in(row, "topic"), number_in(row, "partition"),
                     display_name(text_in(row, "fault")));
     }
-    count += why_partitions(
-        r, "at_lock_limit", "delivers no new records, because of share.partition.max.record.locks",
-        "deliver no new records, because of share.partition.max.record.locks", is_at_lock_limit, NULL);
+    count += why_partitions(r, "at_lock_limit",
+                            "delivers no new records, because of share.partition.max.record.locks",
+                            "deliver no new records, because of share.partition.max.record.locks",
+                            is_at_lock_limit, NULL);
     for (size_t i = 0, shown = 0; i < json_array_size(rows) && shown < LIST_SHOWN_MAX; i++) {
         if (!is_at_lock_limit(json_array_get(rows, i), NULL)) continue;
         explain_first_record(r, g, json_array_get(rows, i));
@@ -157,9 +159,12 @@ static void explain_share(struct why_report *r, struct cli_session *s, const cha
     if (number_in(g, "archiving") > 0)
         why_say(r, "  %lld more wait for their dead letters.", number_in(g, "archiving"));
     if (number_in(g, "redelivered") + number_in(g, "dead") > 0)
-        why_say(r, "Since its offsets were set: %lld redelivered, %lld dead (rejected, or at "
-                "share.delivery.count.limit).", number_in(g, "redelivered"), number_in(g, "dead"));
-    if (why_partitions(r, "unread", "has no start offset", "have no start offset", has_no_start, NULL) > 0)
+        why_say(r,
+                "Since its offsets were set: %lld redelivered, %lld dead (rejected, or at "
+                "share.delivery.count.limit).",
+                number_in(g, "redelivered"), number_in(g, "dead"));
+    if (why_partitions(r, "unread", "has no start offset", "have no start offset", has_no_start,
+                       NULL) > 0)
         why_say(r, "  The first fetch sets it by share.auto.offset.reset; the default is the end "
                    "of the log.");
 
@@ -182,12 +187,11 @@ int explain_newer_group(struct why_report *r, const char *group, bool *is_explai
     why_say(r, "%s: %s, epoch %lld, %zu members, %s group, coordinator %s", display_name(group),
             display_name(text_in(g, "state")), number_in(g, "epoch"), count_in(g, "members"),
             text_in(g, "type"), display_name(text_in(r->facts, "coordinator")));
-    json_object_update_new(r->facts,
-                           json_pack("{s:s, s:s, s:I, s:I, s:[], s:b, s:n}", "type",
-                                     text_in(g, "type"), "state", text_in(g, "state"), "epoch",
-                                     number_in(g, "epoch"), "member_count",
-                                     (json_int_t)count_in(g, "members"), "waiting_for",
-                                     "rebalancing", false, "last_rebalance"));
+    json_object_update_new(r->facts, json_pack("{s:s, s:s, s:I, s:I, s:[], s:b, s:n}", "type",
+                                               text_in(g, "type"), "state", text_in(g, "state"),
+                                               "epoch", number_in(g, "epoch"), "member_count",
+                                               (json_int_t)count_in(g, "members"), "waiting_for",
+                                               "rebalancing", false, "last_rebalance"));
     if (strcmp(text_in(g, "type"), "share") == 0)
         explain_share(r, &s, group, g);
     else

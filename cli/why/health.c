@@ -179,7 +179,8 @@ static void explain_late_group(struct why_report *r, const json_t *g)
 static void explain_share_fault(struct why_report *r, const json_t *row)
 {
     why_say(r, "Share group %s is held up in %s-%lld: %s", text_in(row, "group"),
-            text_in(row, "topic"), number_in(row, "partition"), display_name(text_in(row, "fault")));
+            text_in(row, "topic"), number_in(row, "partition"),
+            display_name(text_in(row, "fault")));
 }
 
 static void explain_consumers(struct why_report *r, struct cli_session *s)

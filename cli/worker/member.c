@@ -255,8 +255,8 @@ void member_maybe_beat(struct member *m)
     bool has_response = find_coordinator(m) && send_heartbeat(m, &a);
     if (m->backoff_ms < TIMEOUT_MS) m->backoff_ms += RETRY_MS / 2;
     m->heartbeat_ms = clock_ms() + m->backoff_ms;
-    if (has_response && (a.error_code == KAFKA_UNKNOWN_MEMBER_ID ||
-                         a.error_code == KAFKA_FENCED_MEMBER_EPOCH)) {
+    if (has_response &&
+        (a.error_code == KAFKA_UNKNOWN_MEMBER_ID || a.error_code == KAFKA_FENCED_MEMBER_EPOCH)) {
         m->epoch = 0;
         return;
     }
@@ -271,7 +271,8 @@ void member_maybe_beat(struct member *m)
     if (!m->is_assigned || m->epoch == 0) return;
 
     m->backoff_ms = 0;
-    m->heartbeat_ms = clock_ms() + (uint32_t)(a.heartbeat_interval_ms > 0 ? a.heartbeat_interval_ms : 0);
+    m->heartbeat_ms =
+        clock_ms() + (uint32_t)(a.heartbeat_interval_ms > 0 ? a.heartbeat_interval_ms : 0);
 }
 
 static int32_t count_done(const struct describe_share_response_group *g, struct uuid topic_id)
@@ -292,7 +293,8 @@ bool member_is_done(struct member *m)
     struct describe_share_request q = {.groups = {&group, 1}};
     struct describe_share_response a;
     if (!m->is_assigned ||
-        wire_call(&m->coordinator, KAFKA_API_DESCRIBE_SHARE_OFFSETS, OFFSETS_VERSION, &q, &a) != 0 ||
+        wire_call(&m->coordinator, KAFKA_API_DESCRIBE_SHARE_OFFSETS, OFFSETS_VERSION, &q, &a) !=
+            0 ||
         a.groups.count != 1)
         return false;
 

@@ -1,7 +1,7 @@
-// groups.js -- the list of consumer groups, and one group.
+// groups.js -- the list of groups, and one group.
 
 function groupState(group) {
-  return state(group.state === "Stable" ? "good" : REBALANCING.includes(group.state) ? "warn" : "info", group.state);
+  return state(group.state === "Stable" ? "good" : [...REBALANCING, "NotReady"].includes(group.state) ? "warn" : "info", group.state);
 }
 
 function lagRecords(group) {
@@ -41,6 +41,7 @@ function groupsView() {
       columns: [
         { title: "Group", class: "name", cell: g => groupLink(g.id), sortBy: g => g.id },
         ...lagColumns(),
+        groups.some(g => ["share", "streams"].includes(g.type)) && { title: "Type", cell: g => g.type, sortBy: g => g.type },
         { title: "State", cell: g => g.state, sortBy: g => g.state },
         numberColumn("Members", g => g.members?.length),
         { title: "Topics", class: "name", cell: topicsOfGroup },
@@ -98,31 +99,40 @@ function membersCard(group) {
         m.instance != null && h("div.muted", "instance ", named(m.instance))] },
       { title: "Assignment", class: "name assignment", cell: m => (m.assignment.length === 0 ? muted("none")
         : m.assignment.map(({ topic, partitions }) => h("div", topicLink(topic), ` ${ranges(partitions)}`))) },
-      numberColumn("Lag", m => (lags.get(m)?.some(row => row.lag != null) ? sum(lags.get(m), row => row.lag) : null)),
+      group.type === "streams" && { title: "Tasks", class: "name", cell: m => [named(m.tasks.join(" ") || "none"),
+        m.standbyTasks.length > 0 && h("div.muted", "standby ", named(m.standbyTasks.join(" ")))] },
+      group.type !== "share" && numberColumn("Lag", m => (lags.get(m)?.some(row => row.lag != null) ? sum(lags.get(m), row => row.lag) : null)),
     ],
   }));
 }
 
-function groupCommands({ id, members }) {
+function groupCommands({ id, members, type }) {
   const reset = (text, options) => [`${text} (a dry run; --execute applies it)`, command("groups reset", [id], options)];
   return commands(`Commands for this group${members.length > 0 ? "; stop its members first" : ""}`, [
     reset("Read everything again", { "--to-earliest": true }), reset("Skip the unread records", { "--to-latest": true }),
     reset("Read again from a time", { "--to-time": placeholder("TIME") }),
+    type === "share" && ["Send the dead letters back to their topics (a dry run)", command("groups redrive", [id], { "--dry-run": true })],
     ["Delete the group and its offsets; this has no dry run", command("groups delete", [id])],
   ]);
 }
 
-function groupView(id) {
-  const resource = use(`group ${id}`, before => loadGroup(id, before), { followsMetadata: true });
-  const content = ({ group }) => (!group ? notice("warn", "This group does not exist.") : [
-    group.causes.map(({ level, title, text, more }) => verdictBox(level, `${title}.`, text, more && [" ", anchor(more[1], more[2], more[0])])),
+function consumerContent(group) {
+  return [
     facts([["Lag in records", lagRecords(group)], ["Behind by", lagTime(group)], ["Members", number(group.members.length)],
       ["Coordinator", brokerLink(group.coordinator)],
       ["Protocol", named(["", "consumer"].includes(group.protocolType) ? group.type : group.protocolType)],
       group.assignor && ["Assignor", named(group.assignor)]]),
     group.rebalance && h("p.note", "Last rebalance ", ago(group.rebalance.at), ": ", named(group.rebalance.cause), ".",
       group.rebalance.tookMs >= 0 && group.members.length > 0 && ` It took ${latency(group.rebalance.tookMs)}.`),
-    groupPartitionsCard(group), membersCard(group), groupCommands(group),
+    groupPartitionsCard(group), membersCard(group), group.type === "streams" && groupConfigCard(group, ["streams."]),
+  ];
+}
+
+function groupView(id) {
+  const resource = use(`group ${id}`, before => loadGroup(id, before), { followsMetadata: true });
+  const content = ({ group }) => (!group ? notice("warn", "This group does not exist.") : [
+    group.causes.map(({ level, title, text, more }) => verdictBox(level, `${title}.`, text, more && [" ", anchor(more[1], more[2], more[0])])),
+    group.type === "share" ? shareContent(group) : consumerContent(group), groupCommands(group),
   ]);
   return [heading(named(id), ["groups", "Consumer groups"], resource.data?.group && groupState(resource.data.group)), loaded(resource, content)];
 }

@@ -130,7 +130,7 @@ function useHealth(mayDescribeCluster) {
   const lateGroups = (groups.data?.groups ?? []).map(g => ({ id: g.id, ...groupLateness(g) }));
   return {
     found: [...damageFindings(damage?.data?.replicas ?? [], elections?.data ?? []), ...transactionFindings(transactions.data?.open ?? []),
-      ...groupFindings(lateGroups), certificateFinding(certificates?.data?.certificates ?? [])].filter(Boolean),
+      shareFinding(groups.data?.groups ?? []), ...groupFindings(lateGroups), certificateFinding(certificates?.data?.certificates ?? [])].filter(Boolean),
     unchecked: parts.map(([what, { failure, data }]) => [what, failure ?? data?.problems?.[0]]).filter(([, cause]) => cause)
       .map(([what, cause]) => `${what} (${cause.message})`),
     isWaiting: parts.some(([, { failure, data }]) => !failure && !data) || lateGroups.some(g => g.state === "watched"),

@@ -25,26 +25,47 @@ function decodeTopics(base64, hasPartitions) {
   return topics;
 }
 
+// An active task reads its partition of each input of its subtopology.
+function streamsTopics(d, m) {
+  const inputsOf = s => [...s.source_topics, ...s.repartition_source_topics.map(t => t.name)];
+  const inputs = new Map(d.topology?.subtopologies?.map(s => [s.subtopology_id, inputsOf(s)]));
+  const exists = (topic, partition) => currentCluster()?.partitionsByKey.has(partitionKey(topic, partition));
+  const names = tasks => tasks.flatMap(t => t.partitions.map(partition => `${t.subtopology_id}_${partition}`));
+  return {
+    assignment: m.assignment.active_tasks.flatMap(t => (inputs.get(t.subtopology_id) ?? [])
+      .map(topic => ({ topic, partitions: t.partitions.filter(partition => exists(topic, partition)) }))),
+    subscription: [...inputs.values()].flat(), tasks: names(m.assignment.active_tasks), standbyTasks: names(m.assignment.standby_tasks),
+  };
+}
+
+function memberTopics(type, d, m) {
+  if (type === "streams") return streamsTopics(d, m);
+  if (type !== "classic") {
+    return { assignment: m.assignment.topic_partitions.map(t => ({ topic: t.topic_name, partitions: t.partitions })), subscription: m.subscribed_topic_names };
+  }
+  if (d.protocol_type !== "consumer") return { assignment: [], subscription: [] };
+  return { assignment: decodeTopics(m.member_assignment, true), subscription: decodeTopics(m.member_metadata, false).map(t => t.topic) };
+}
+
 function readDescription(group, d) {
-  const isClassic = "protocol_type" in d;
-  const assignmentOf = m => (!isClassic ? m.assignment.topic_partitions.map(t => ({ topic: t.topic_name, partitions: t.partitions }))
-    : d.protocol_type === "consumer" ? decodeTopics(m.member_assignment, true) : []);
-  const subscriptionOf = m => (!isClassic ? m.subscribed_topic_names
-    : d.protocol_type === "consumer" ? decodeTopics(m.member_metadata, false).map(t => t.topic) : []);
   Object.assign(group, {
-    type: isClassic ? "classic" : "consumer", protocolType: d.protocol_type ?? "consumer", state: d.group_state,
-    assignor: d.protocol_data ?? d.assignor_name,
+    protocolType: d.protocol_type ?? group.type, state: d.group_state, assignor: d.protocol_data ?? d.assignor_name,
     rebalance: d.why ? { cause: d.why, at: now() - d.why_age_ms, tookMs: d.rebalance_took_ms } : null,
     members: d.members.map(m => ({
-      id: m.member_id, instance: m.group_instance_id ?? m.instance_id, client: m.client_id, host: m.client_host,
-      assignment: assignmentOf(m), subscription: subscriptionOf(m),
+      id: m.member_id, instance: m.group_instance_id ?? m.instance_id, client: m.client_id, host: m.client_host, ...memberTopics(group.type, d, m),
     })),
   });
 }
 
+const DESCRIBE_BY_TYPE = {
+  classic: ids => ["DescribeGroups", { groups: ids, include_why: true }],
+  consumer: ids => ["ConsumerGroupDescribe", { group_ids: ids, include_why: true }],
+  share: ids => ["ShareGroupDescribe", { group_ids: ids }],
+  streams: ids => ["StreamsGroupDescribe", { group_ids: ids }],
+};
+
 function describeGroups(broker, type, ids) {
-  return type === "consumer" ? askBroker(broker, "ConsumerGroupDescribe", { group_ids: ids, include_why: true })
-    : askBroker(broker, "DescribeGroups", { groups: ids, include_why: true });
+  return askBroker(broker, ...DESCRIBE_BY_TYPE[type](ids));
 }
 
 function groupFailure(response) {
@@ -105,7 +126,8 @@ async function loadTimestamps(rows, problems) {
 }
 
 async function measureLag(groups, problems) {
-  await askCoordinators(groups, problems, async ({ coordinator }, batch) => {
+  await askCoordinators(groups, problems, async ({ coordinator, type }, batch) => {
+    if (type === "share") return loadShareOffsets(coordinator, batch, problems);
     const request = { groups: [...batch.keys()].map(id => ({ group_id: id, topics: null })) };
     // Version 10 has only the IDs of topics.
     for (const response of (await askBroker(coordinator, "OffsetFetch", request, 9)).groups) {
@@ -116,11 +138,12 @@ async function measureLag(groups, problems) {
   const rows = groups.flatMap(group => group.rows ?? []), cluster = currentCluster();
   const partitionsOf = list => distinct(list.map(row => row.live).filter(Boolean));
   for (const row of rows) row.live = cluster?.partitionsByKey.get(row.key);
+  await loadShareStatuses(groups.filter(group => group.type === "share"), problems);
   // The ends are read after the committed offsets, so a commit in between does not look beyond the end.
   const ends = await listOffsets(partitionsOf(rows), LATEST, problems);
   for (const row of rows) {
     row.end = ends.get(row.key) ?? null;
-    row.lag = row.end == null ? null : Math.max(0, row.end - (row.offset ?? 0));
+    row.lag = row.share ? row.share.lag : row.end == null ? null : Math.max(0, row.end - (row.offset ?? 0));
     row.lagMs = row.lag === 0 ? 0 : null;
   }
   const behind = rows.filter(row => row.lag > 0);
@@ -137,7 +160,7 @@ async function measureLag(groups, problems) {
     const known = group.rows?.filter(row => row.lag != null) ?? [];
     group.lag = known.length > 0 ? sum(known, row => row.lag) : null;
     group.lagMs = greatest(known.filter(row => row.lag > 0 || group.lag === 0), row => row.lagMs);
-    group.isLagPartial = group.rows?.some(row => row.live && row.lag == null);
+    group.isLagPartial = group.rows?.some(row => row.live && row.lag == null && !(row.share && row.offset == null));
     group.isTimePartial = group.isLagPartial || known.some(row => row.lagMs == null);
     group.causes = explainLag(group);
   }
@@ -151,9 +174,10 @@ function coordinatorProblems(topic, what) {
 
 async function loadGroups(before) {
   const problems = coordinatorProblems("__consumer_offsets", "groups");
+  const typeOf = g => Object.keys(DESCRIBE_BY_TYPE).find(type => type === g.group_type.toLowerCase()) ?? "classic";
   const lists = await gather(servingBrokers(), problems, async coordinator =>
     checked(await askBroker(coordinator, "ListGroups", {})).groups.map(g => ({
-      id: g.group_id, coordinator, type: g.group_type.toLowerCase(), protocolType: g.protocol_type, state: g.group_state,
+      id: g.group_id, coordinator, type: typeOf(g), protocolType: g.protocol_type, state: g.group_state,
     })));
   const groups = [...new Map(lists.flat().map(group => [group.id, group])).values()].sort((a, b) => compareNames(a.id, b.id));
   await askCoordinators(groups, problems, async ({ coordinator, type }, batch) => {
@@ -172,18 +196,22 @@ async function loadGroups(before) {
 async function loadGroup(id, before) {
   const failures = [], problems = [];
   const ask = async coordinator => {
-    let [description] = (await describeGroups(coordinator, "classic", [id])).groups;
-    if (description.error_code === KAFKA.GROUP_NOT_FOUND) [description] = (await describeGroups(coordinator, "consumer", [id])).groups;
+    let type, description;
+    for (type of distinct([before?.group?.type ?? "classic", ...Object.keys(DESCRIBE_BY_TYPE)])) {
+      [description] = (await describeGroups(coordinator, type, [id])).groups;
+      if (description.error_code === KAFKA.UNSUPPORTED_VERSION) description.error_code = KAFKA.GROUP_NOT_FOUND; // The feature is off.
+      if (description.error_code !== KAFKA.GROUP_NOT_FOUND) break;
+    }
     if ([KAFKA.NOT_COORDINATOR, KAFKA.COORDINATOR_NOT_AVAILABLE].includes(description.error_code)) return null;
     if (description.error_code && description.error_code !== KAFKA.GROUP_NOT_FOUND) throw groupFailure(description);
-    return { coordinator, description };
+    return { coordinator, type, description };
   };
   const find = async brokers => (await gather(brokers, failures, ask)).find(Boolean);
   const found = await find(servingBrokers().filter(broker => broker === before?.group?.coordinator)) ?? await find(servingBrokers());
   if (!found) throw failures[0] ?? new Failure("no broker coordinates this group");
   if (found.description.error_code) return { group: null };
 
-  const group = { id, coordinator: found.coordinator };
+  const group = { id, coordinator: found.coordinator, type: found.type };
   readDescription(group, found.description);
   await measureLag([group], problems);
   return { group, problems };

@@ -83,6 +83,11 @@ function speedCause(group, rates) {
 }
 
 function memberCauses(group, rates) {
+  if (group.state === "NotReady") {
+    const missing = distinct(group.members?.flatMap(m => m.subscription) ?? []).filter(topic => !currentCluster()?.topicsByName.has(topic));
+    return [lagCause("warn", "Not ready", `The group assigns no tasks. ${missing.length > 0 ? `It lacks ${some(missing)}.`
+      : "An internal topic is missing, or topics have the wrong number of partitions."}`)];
+  }
   if (REBALANCING.includes(group.state)) {
     const { rebalance } = group;
     return [lagCause("warn", "Rebalancing",
@@ -112,6 +117,7 @@ function memberCauses(group, rates) {
 // At least one {level, title, text, more}, the most serious first.
 function explainLag(group) {
   if (!group.rows) return [lagCause("info", "Unknown", "The committed offsets are not available.")];
+  if (group.type === "share") return shareCauses(group);
   const rates = trackProgress(group);
   const causes = [...partitionCauses(group.rows), ...memberCauses(group, rates)].filter(Boolean);
   const problems = causes.filter(cause => SEVERITY[cause.level] >= SEVERITY.warn);

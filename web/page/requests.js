@@ -16,7 +16,8 @@ class Failure extends Error {
   }
 }
 
-const KAFKA = { OFFSET_OUT_OF_RANGE: 1, CORRUPT: 2, COORDINATOR_NOT_AVAILABLE: 15, NOT_COORDINATOR: 16, TOPIC_DENIED: 29, GROUP_NOT_FOUND: 69 };
+const KAFKA = { OFFSET_OUT_OF_RANGE: 1, CORRUPT: 2, COORDINATOR_NOT_AVAILABLE: 15, NOT_COORDINATOR: 16, TOPIC_DENIED: 29, UNSUPPORTED_VERSION: 35,
+  GROUP_NOT_FOUND: 69 };
 const DENIED_RESOURCES = { 29: "the topic", 30: "the group", 31: "the cluster", 53: "the transactional ID" };
 const ERROR_TEXTS = {
   1: "the offset is outside the log", 2: "the records are corrupt", 3: "the topic or partition does not exist",

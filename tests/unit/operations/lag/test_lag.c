@@ -101,7 +101,7 @@ static void delete_groups(struct slice *groups, int32_t count)
 static void read_report(void)
 {
     lag_report_unref(report);
-    struct lag_report *own = lag_report(shard->lag);
+    struct lag_report *own = lag_report(shard->lag, LAG_GROUPS);
     report = own != NULL ? lag_report_merge(&own, 1, ROWS_MAX) : NULL;
     lag_report_unref(own);
 }
@@ -158,7 +158,7 @@ Claim(it_is_measured_only_while_someone_scrapes)
 {
     commit("g", 0, 0);
     rig_run_ms(&rig, 2 * LAG_INTERVAL_MS);
-    cr_assert_null(lag_report(shard->lag));
+    cr_assert_null(lag_report(shard->lag, LAG_GROUPS));
     cr_assert_eq(shard->calls.client.correlation, 0);
 
     measure();
@@ -168,7 +168,7 @@ Claim(it_is_measured_only_while_someone_scrapes)
     cr_assert_eq(report->rows[0].lag_records, 2);
 
     rig_run_ms(&rig, LAG_WANTED_MS);
-    cr_assert_null(lag_report(shard->lag));
+    cr_assert_null(lag_report(shard->lag, LAG_GROUPS));
     cr_assert_eq(lag_turn(shard->lag), ENV_NEVER);
 }
 
