@@ -171,7 +171,7 @@ static json_t *json_streams_member(const struct streams_describe_group *g,
 
 json_t *streams_group_describe(struct cli_session *s, int32_t coordinator, struct slice group)
 {
-    struct streams_describe_request q = {.group_ids = {&group, 1}};
+    struct streams_describe_request q = {.group_ids = {&group, 1}, .include_why = true};
     struct streams_describe_response a;
     if (!has_api(s, KAFKA_API_STREAMS_DESCRIBE, STREAMS_DESCRIBE_VERSION) ||
         !session_call(s, coordinator, KAFKA_API_STREAMS_DESCRIBE, STREAMS_DESCRIBE_VERSION, &q, &a))
@@ -191,6 +191,14 @@ json_t *streams_group_describe(struct cli_session *s, int32_t coordinator, struc
         json_array_append_new(members, json_streams_member(g, &m[i], subtopologies));
     json_t *all =
         json_group("streams", g->group_state, g->group_epoch, g->assignor_name, topics, members);
+    set_slice(all, "why_not_ready",
+              g->why_not_ready.size > 0 ? g->why_not_ready : (struct slice){0});
+    json_object_set_new(all, "last_rebalance",
+                        g->why_age_ms < 0
+                            ? json_null()
+                            : json_pack("{s:o, s:I, s:I}", "cause", json_name(g->why), "age_ms",
+                                        (json_int_t)g->why_age_ms, "duration_ms",
+                                        (json_int_t)g->rebalance_took_ms));
     json_object_set_new(all, "topology_epoch",
                         g->topology != NULL ? json_integer(g->topology->epoch) : json_null());
     return all;

@@ -10,9 +10,10 @@ int32_t group_coordinator_id(struct cli_session *s, struct slice group);
 
 /* Return {type, state, epoch, assignor, topics, members: [{id, client, host, epoch, assignment:
  * [{topic, partitions}]}]}. `topics` are those that the members read. A streams group also has
- * `topology_epoch`, and its members have `instance`, `process`, `topology_epoch`, `is_reconciled`,
- * and `active_tasks`, `standby_tasks` and `warmup_tasks`, such as ["0_1"]. NULL: an error is
- * recorded, or there is no such group of that type. */
+ * `topology_epoch`, `why_not_ready` and `last_rebalance`: {cause, age_ms, duration_ms}. Its members
+ * have `instance`, `process`, `topology_epoch`, `is_reconciled`, and `active_tasks`,
+ * `standby_tasks` and `warmup_tasks`, such as ["0_1"]. NULL: an error is recorded, or there is no
+ * such group of that type. */
 json_t *share_group_describe(struct cli_session *s, int32_t coordinator, struct slice group);
 json_t *streams_group_describe(struct cli_session *s, int32_t coordinator, struct slice group);
 

@@ -11,7 +11,7 @@ struct header_prefix {
 
 /* A name may contain zero bytes, but librdkafka has no function that returns its size. The stored
  * size is used only if the fields around it have the expected values. */
-static size_t header_name_size(const char *name, const void *value, size_t value_size)
+size_t record_header_name_size(const char *name, const void *value, size_t value_size)
 {
     struct header_prefix prefix;
     memcpy(&prefix, name - sizeof prefix, sizeof prefix);
@@ -44,7 +44,7 @@ bool shown_record_next_header(struct shown_record *r, struct record_header *out)
     if (rd_kafka_message_headers(r->message, &headers) != RD_KAFKA_RESP_ERR_NO_ERROR ||
         rd_kafka_header_get_all(headers, r->header_index++, &name, &value, &size) != 0)
         return false;
-    out->key = slice_of(name, header_name_size(name, value, size));
+    out->key = slice_of(name, record_header_name_size(name, value, size));
     out->value = (struct slice){value, size};
     return true;
 }

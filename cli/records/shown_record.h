@@ -22,4 +22,7 @@ struct shown_record shown_record_of(const rd_kafka_message_t *m);
 /* Takes the next header off the record. False: there is none. */
 bool shown_record_next_header(struct shown_record *r, struct record_header *out);
 
+/* Returns the size of a header's name. The arguments are results of rd_kafka_header_get_all(). */
+size_t record_header_name_size(const char *name, const void *value, size_t value_size);
+
 #endif

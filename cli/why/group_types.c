@@ -1,44 +1,30 @@
 #include "cli/why/group_types.h"
 
+#include "cli/base/clock.h"
 #include "cli/base/display.h"
 #include "cli/health/group_types.h"
 #include "cli/health/health.h"
 #include "cli/why/health.h"
+#include "cli/why/rebalance.h"
 #include "cli/why/replicas.h"
-
-/* Names the topics that the members read and that the view lacks. */
-static size_t explain_missing_topics(struct why_report *r, struct cli_session *s, const json_t *g)
-{
-    struct view all;
-    json_t *missing = json_array(), *topics = json_object_get(g, "topics");
-    session_view(s, &all, NULL, 0);
-    for (size_t i = 0; all.partitions != NULL && i < json_array_size(topics); i++) {
-        json_t *name = json_array_get(topics, i);
-        if (view_partition(&all, json_string_value(name), 0) != NULL) continue;
-        if (json_array_size(missing) < LIST_SHOWN_MAX)
-            why_say(r, "Its topic %s does not exist, or this user may not describe it.",
-                    display_name(json_string_value(name)));
-        json_array_append(missing, name);
-    }
-    view_close(&all);
-    json_object_set_new(r->facts, "missing_topics", missing);
-    return json_array_size(missing);
-}
 
 /* ---- Streams groups ---- */
 
-static void explain_streams(struct why_report *r, struct cli_session *s, const json_t *g)
+static void explain_streams(struct why_report *r, const json_t *g)
 {
     const char *state = text_in(g, "state");
     const json_t *members = json_object_get(g, "members");
     bool is_rebalancing = strcmp(state, "Assigning") == 0 || strcmp(state, "Reconciling") == 0;
-    json_object_set_new(r->facts, "rebalancing", json_boolean(is_rebalancing));
-    size_t missing_count = explain_missing_topics(r, s, g);
+    const json_t *last = json_object_get(g, "last_rebalance");
+    bool has_last = json_is_object(last), has_members = json_array_size(members) > 0;
+    explain_rebalance(r, (struct rebalance){slice_of_text(text_in(last, "cause")),
+                                            has_last ? number_in(last, "age_ms") : -1,
+                                            has_members ? number_in(last, "duration_ms") : -1,
+                                            is_rebalancing});
+    json_object_set(r->facts, "why_not_ready", json_object_get(g, "why_not_ready"));
     if (strcmp(state, "NotReady") == 0)
-        why_say(r, missing_count > 0
-                       ? "It assigns no tasks until its source topics and internal topics exist."
-                       : "It assigns no tasks: an internal topic is missing, or topics have the "
-                         "wrong number of partitions. The log of the application names them.");
+        why_say(r, "It assigns no tasks until its topics are ready. %s",
+                display_name(text_in(g, "why_not_ready")));
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
         if (number_in(m, "topology_epoch") < number_in(g, "topology_epoch"))
@@ -56,6 +42,24 @@ static void explain_streams(struct why_report *r, struct cli_session *s, const j
 }
 
 /* ---- Share groups ---- */
+
+/* Names the topics that the members read and that the view lacks. */
+static void explain_missing_topics(struct why_report *r, struct cli_session *s, const json_t *g)
+{
+    struct view all;
+    json_t *missing = json_array(), *topics = json_object_get(g, "topics");
+    session_view(s, &all, NULL, 0);
+    for (size_t i = 0; all.partitions != NULL && i < json_array_size(topics); i++) {
+        json_t *name = json_array_get(topics, i);
+        if (view_partition(&all, json_string_value(name), 0) != NULL) continue;
+        if (json_array_size(missing) < LIST_SHOWN_MAX)
+            why_say(r, "Its topic %s does not exist, or this user may not describe it.",
+                    display_name(json_string_value(name)));
+        json_array_append(missing, name);
+    }
+    view_close(&all);
+    json_object_set_new(r->facts, "missing_topics", missing);
+}
 
 static bool has_no_start(const json_t *row, const void *unused)
 {
@@ -142,7 +146,7 @@ static void explain_share(struct why_report *r, struct cli_session *s, const cha
 {
     static const char *const sums[] = {"lag",       "waiting",     "in_flight", "delayed",
                                        "archiving", "redelivered", "dead"};
-    (void)explain_missing_topics(r, s, g);
+    explain_missing_topics(r, s, g);
     share_group_measure(s, group, g);
     r->view.partitions = json_incref(json_object_get(g, "partitions"));
     for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++)
@@ -184,6 +188,7 @@ int explain_newer_group(struct why_report *r, const char *group, bool *is_explai
     *is_explained = g != NULL;
     if (g == NULL) return session_finish(&s);
 
+    r->now_ms = clock_wall_ms();
     why_say(r, "%s: %s, epoch %lld, %zu members, %s group, coordinator %s", display_name(group),
             display_name(text_in(g, "state")), number_in(g, "epoch"), count_in(g, "members"),
             text_in(g, "type"), display_name(text_in(r->facts, "coordinator")));
@@ -195,7 +200,7 @@ int explain_newer_group(struct why_report *r, const char *group, bool *is_explai
     if (strcmp(text_in(g, "type"), "share") == 0)
         explain_share(r, &s, group, g);
     else
-        explain_streams(r, &s, g);
+        explain_streams(r, g);
     if (s.error != NULL) why_not_checked(r, "some of its partitions", s.error);
     json_decref(g);
     session_close(&s);

@@ -1,10 +1,12 @@
-/* A value of --offset, --until, --format or --print is refused or has a result within limits. */
+/* A value of --offset, --until, --format or --print is refused or has a result within limits. A
+ * worker holds each acquired offset at most once, whatever the records and the ranges are. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/text.h"
 #include "cli/records/consume_format.h"
 #include "cli/records/consume_range.h"
+#include "cli/worker/held.h"
 #include "common/base/check.h"
 
 #define NOW_MS INT64_C(1800000000000)
@@ -28,6 +30,47 @@ static void check_text(const char *text)
     consume_format_close(&f);
 }
 
+static void print_value(const void *unused, const struct shown_record *r, FILE *to)
+{
+    (void)unused;
+    if (r->record.value.size > 0) fwrite(r->record.value.data, 1, r->record.value.size, to);
+}
+
+/* The input is the ranges, and the records of a batch with a valid checksum. */
+static void check_share(const uint8_t *data, size_t size)
+{
+    static const int64_t far[] = {INT64_MIN, -1, INT64_MAX - 1, INT64_MAX};
+    struct share_acquired ranges[3];
+    if (size < 6) return;
+    for (size_t i = 0; i < 6; i++) {
+        int64_t offset = data[i] < 16 ? far[data[i] % 4] : data[i] % 8;
+        *(i % 2 == 0 ? &ranges[i / 2].first_offset : &ranges[i / 2].last_offset) = offset;
+        ranges[i / 2].delivery_count = 1;
+    }
+    struct record_spec records[4] = {{.value = slice_of(data, size)}};
+    struct batch_spec spec = batch_spec_of(records, 4);
+    struct writer batch = writer_with(size + 1024);
+    kafka_batch_build(&spec, &batch);
+    for (size_t i = 6; i + 1 < size && i < 6 + 2 * (size % 3); i += 2)
+        batch.base[BATCH_CHECKED_FROM + data[i] % (batch.size - BATCH_CHECKED_FROM)] = data[i + 1];
+    kafka_batch_set_max_timestamp(batch.base, batch.size, 1);
+
+    char *text = NULL;
+    size_t text_size = 0;
+    struct held h = {0};
+    struct held_printer printer = {print_value, NULL, open_memstream(&text, &text_size)};
+    struct share_fetch_response_partition p = {.records = {batch.base, (uint32_t)batch.size, NULL},
+                                               .acquired_records = {ranges, 3}};
+    (void)held_add(&h, (struct uuid){{1}}, "t", &p, &printer);
+    for (size_t i = 1; i < h.count; i++)
+        CHECK(h.items[i - 1].last_offset < h.items[i].first_offset);
+    CHECK(held_acknowledgements(&h, false).count <= 1);
+    fclose(printer.to);
+    free(text);
+    held_close(&h);
+    writer_close(&batch);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const char letters[] = "@@::--0123456789Tmhse%\\xkv{, ";
@@ -41,5 +84,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (size > 6) text[6] = '\0';
     check_text(text);
     free(text);
+    check_share(data, size);
     return 0;
 }

@@ -5,7 +5,7 @@
 # Without one, each target is run over bytes drawn from a seed, as a test.
 fuzzed = {
   'acl': acl_libraries,
-  'consume': [consume_text, cli, common],
+  'consume': [consume_text, cli, proto, common],
   'cli_values': [cli, common],
   'controller_client': [controller, security, config, meta, proto, common],
   'doctor': doctor_libraries,

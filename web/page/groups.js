@@ -33,8 +33,8 @@ function topicsOfGroup(group) {
 function groupsView() {
   const tools = h("div.tools", searchBox("Filter by name"), choice("Show", "show", [["", "All"], ["lagging", "With lag"]]));
   return [
-    heading("Consumer groups"),
-    card("Groups", tools, loaded(useGroups(2000), ({ groups, problems }) => table({
+    heading("Groups"),
+    card("All groups", tools, loaded(useGroups(2000), ({ groups, problems }) => table({
       label: "Groups", keyOf: g => g.id, order: "-Lag",
       none: groups.length > 0 ? "No group matches." : problems.length > 0 ? "No group was found." : "There are no groups.",
       rows: groups.filter(g => matchesSearch(g.id) && (route.query.show !== "lagging" || g.lag > 0)),
@@ -134,5 +134,5 @@ function groupView(id) {
     group.causes.map(({ level, title, text, more }) => verdictBox(level, `${title}.`, text, more && [" ", anchor(more[1], more[2], more[0])])),
     group.type === "share" ? shareContent(group) : consumerContent(group), groupCommands(group),
   ]);
-  return [heading(named(id), ["groups", "Consumer groups"], resource.data?.group && groupState(resource.data.group)), loaded(resource, content)];
+  return [heading(named(id), ["groups", "Groups"], resource.data?.group && groupState(resource.data.group)), loaded(resource, content)];
 }

@@ -49,7 +49,7 @@ function memberTopics(type, d, m) {
 
 function readDescription(group, d) {
   Object.assign(group, {
-    protocolType: d.protocol_type ?? group.type, state: d.group_state, assignor: d.protocol_data ?? d.assignor_name,
+    protocolType: d.protocol_type ?? group.type, state: d.group_state, assignor: d.protocol_data ?? d.assignor_name, whyNotReady: d.why_not_ready,
     rebalance: d.why ? { cause: d.why, at: now() - d.why_age_ms, tookMs: d.rebalance_took_ms } : null,
     members: d.members.map(m => ({
       id: m.member_id, instance: m.group_instance_id ?? m.instance_id, client: m.client_id, host: m.client_host, ...memberTopics(group.type, d, m),
@@ -61,7 +61,7 @@ const DESCRIBE_BY_TYPE = {
   classic: ids => ["DescribeGroups", { groups: ids, include_why: true }],
   consumer: ids => ["ConsumerGroupDescribe", { group_ids: ids, include_why: true }],
   share: ids => ["ShareGroupDescribe", { group_ids: ids }],
-  streams: ids => ["StreamsGroupDescribe", { group_ids: ids }],
+  streams: ids => ["StreamsGroupDescribe", { group_ids: ids, include_why: true }],
 };
 
 function describeGroups(broker, type, ids) {

@@ -83,11 +83,7 @@ function speedCause(group, rates) {
 }
 
 function memberCauses(group, rates) {
-  if (group.state === "NotReady") {
-    const missing = distinct(group.members?.flatMap(m => m.subscription) ?? []).filter(topic => !currentCluster()?.topicsByName.has(topic));
-    return [lagCause("warn", "Not ready", `The group assigns no tasks. ${missing.length > 0 ? `It lacks ${some(missing)}.`
-      : "An internal topic is missing, or topics have the wrong number of partitions."}`)];
-  }
+  if (group.state === "NotReady") return [lagCause("warn", "Not ready", `The group assigns no tasks until its topics are ready. ${group.whyNotReady ?? ""}`)];
   if (REBALANCING.includes(group.state)) {
     const { rebalance } = group;
     return [lagCause("warn", "Rebalancing",

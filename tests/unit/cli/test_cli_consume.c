@@ -5,6 +5,7 @@
 
 #include "cli/records/consume_format.h"
 #include "cli/records/consume_range.h"
+#include "cli/worker/held.h"
 #include "common/base/prng.h"
 
 #define HOUR_MS INT64_C(3600000)
@@ -150,4 +151,101 @@ Test(cli_consume, an_unknown_token_or_escape_is_named)
         free(why);
         consume_format_close(&f);
     }
+}
+
+/* ---- The records of a share group ---- */
+
+#define OFFSETS 40
+#define NOT_HELD (-1)
+
+static void print_offset(const void *unused, const struct shown_record *r, FILE *to)
+{
+    (void)unused;
+    fprintf(to, "%lld/%d", (long long)r->record.offset, r->delivery_count);
+}
+
+/* Batches with holes between them, of which some are markers. Returns the offset of the corrupt
+ * one, or OFFSETS. */
+static int64_t random_log(struct prng *prng, struct writer *log, bool has_record[OFFSETS])
+{
+    int64_t corrupt = OFFSETS;
+    for (int64_t at = (int64_t)(prng_next(prng) % 3); at + 4 <= OFFSETS;) {
+        struct record_spec records[4] = {{.value = slice_of_text("v")}};
+        struct batch_spec spec = batch_spec_of(records, 1 + (int32_t)(prng_next(prng) % 4));
+        spec.base_offset = at;
+        if (prng_chance(prng, 1, 5)) spec.attributes = BATCH_CONTROL;
+        kafka_batch_build(&spec, log);
+        if (corrupt == OFFSETS && prng_chance(prng, 1, 40)) {
+            log->base[log->size - 1] ^= 1;
+            corrupt = at;
+        }
+        for (int32_t i = 0; i < spec.record_count; i++)
+            has_record[at++] = spec.attributes == 0 && corrupt == OFFSETS;
+        at += (int64_t)(prng_next(prng) % 3);
+    }
+    return corrupt;
+}
+
+static void read_types(struct array topics, int types[OFFSETS])
+{
+    const struct share_request_topic *topic = topics.items;
+    if (topics.count == 0) return;
+    cr_assert(topics.count == 1 && topic->partitions.count == 1);
+    const struct share_request_partition *p = topic->partitions.items;
+    const struct share_ack_batch *b = p->acknowledgement_batches.items;
+    for (int32_t i = 0; i < p->acknowledgement_batches.count; i++) {
+        cr_assert(i == 0 || b[i - 1].last_offset < b[i].first_offset);
+        for (int64_t at = b[i].first_offset; at <= b[i].last_offset; at++) {
+            cr_assert_eq(types[at], NOT_HELD);
+            types[at] = *(const int8_t *)b[i].acknowledge_types.items;
+        }
+    }
+}
+
+Test(cli_consume, a_worker_acknowledges_exactly_the_acquired_offsets)
+{
+    struct prng prng = prng_from_seed(3);
+    int released_count = 0;
+    for (int round = 0; round < 300; round++) {
+        bool has_record[OFFSETS] = {0}, is_acquired[OFFSETS] = {0};
+        struct writer log = writer_with(1 << 16);
+        int64_t corrupt = random_log(&prng, &log, has_record);
+        struct share_acquired ranges[OFFSETS];
+        int32_t count = 0;
+        for (int64_t at = (int64_t)(prng_next(&prng) % 4); at + 6 <= OFFSETS;) {
+            ranges[count++] = (struct share_acquired){at, at + (int64_t)(prng_next(&prng) % 6), 2};
+            while (at <= ranges[count - 1].last_offset) is_acquired[at++] = true;
+            at += (int64_t)(prng_next(&prng) % 4);
+        }
+        char text[1024], wanted[32];
+        struct held h = {0};
+        struct held_printer printer = {print_offset, NULL, fmemopen(text, sizeof text, "w")};
+        struct share_fetch_response_partition p = {.records = {log.base, (uint32_t)log.size, NULL},
+                                                   .acquired_records = {ranges, count}};
+        (void)held_add(&h, (struct uuid){{1}}, "t", &p, &printer);
+        fclose(printer.to);
+        for (struct held_item *item = h.items; item < h.items + h.count; item++) {
+            if (item->type != HELD_RENEW) continue;
+            int size = snprintf(wanted, sizeof wanted, "%lld/2", (long long)item->first_offset);
+            cr_assert(slice_equal(slice_of(text + item->text_at, item->text_size),
+                                  slice_of(wanted, (size_t)size)));
+            if (item->first_offset % 3 != 0) item->type = HELD_ACCEPT;
+        }
+        int types[OFFSETS];
+        for (int at = 0; at < OFFSETS; at++) types[at] = NOT_HELD;
+        read_types(held_acknowledgements(&h, false), types);
+        read_types(held_acknowledgements(&h, true), types);
+        for (int at = 0; at < OFFSETS; at++) {
+            int type = !is_acquired[at] ? NOT_HELD
+                       : has_record[at] ? (at % 3 != 0 ? HELD_ACCEPT : HELD_RENEW)
+                       : at >= corrupt  ? HELD_RELEASE
+                                        : HELD_GAP;
+            bool may_release = type == HELD_GAP && corrupt < OFFSETS;
+            cr_assert(types[at] == type || (may_release && types[at] == HELD_RELEASE), "%d", round);
+            released_count += type == HELD_RELEASE;
+        }
+        held_close(&h);
+        writer_close(&log);
+    }
+    cr_assert_gt(released_count, 0);
 }
