@@ -2,6 +2,7 @@
 
 #include "broker/share/state/coordinator.h"
 #include "broker/share/status.h"
+#include "proto/msg/share/share_leader_data.h"
 
 struct wanting {
     const struct meta_image *image;
@@ -12,6 +13,7 @@ struct wanting {
 struct summing {
     const struct meta_image *image;
     const struct end_offsets *ends;
+    const struct arena *scratch;
     struct lag_selection selection;
 };
 
@@ -34,6 +36,16 @@ static struct lag_report *finish(struct lag_selection *selection)
     return selection->count + selection->omitted > 0 ? lag_selection_finish(selection) : NULL;
 }
 
+static int64_t start_of(const struct share_stored *stored, struct arena scratch)
+{
+    struct share_leader_data data;
+    if (stored->start_offset >= 0 || stored->leader_data.size == 0) return stored->start_offset;
+
+    int rc = kafka_decode(&schema_share_leader_data, (struct kafka_version){.flexible = true},
+                          stored->leader_data, &scratch, &data);
+    return rc == 0 ? data.reset_offset : -1;
+}
+
 /* As in DescribeShareGroupOffsets. An unknown lag has no row. */
 static void add_stored(void *summing, const struct share_stored *stored)
 {
@@ -42,9 +54,10 @@ static void add_stored(void *summing, const struct share_stored *stored)
     const struct topic_ends *ends = end_offsets_find(x->ends, stored->key.topic_id);
     uint32_t partition = (uint32_t)stored->key.partition;
     if (topic == NULL || ends == NULL || partition >= ends->count) return;
-    if (stored->start_offset < 0 || ends->offsets[partition] < 0) return;
+    int64_t start = start_of(stored, *x->scratch);
+    if (start < 0 || ends->offsets[partition] < 0) return;
 
-    int64_t left = ends->offsets[partition] - stored->start_offset;
+    int64_t left = ends->offsets[partition] - start;
     int64_t done = stored->delivery_complete_count > 0 ? stored->delivery_complete_count : 0;
     lag_selection_add(&x->selection,
                       &(struct lag_row){.group = stored->key.group,
@@ -56,7 +69,8 @@ static void add_stored(void *summing, const struct share_stored *stored)
 struct lag_report *lag_shares_stored(struct shard *s, const struct end_offsets *ends,
                                      uint32_t rows_max)
 {
-    struct summing x = {&s->image, ends, {.rows_max = rows_max}};
+    struct summing x = {&s->image, ends, &s->scratch, {.rows_max = rows_max}};
+    s->scratch.used = 0;
     share_states_visit(s->share_states, add_stored, &x);
     return finish(&x.selection);
 }

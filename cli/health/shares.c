@@ -126,7 +126,7 @@ static json_t *indexed_row(const json_t *index, const char *topic, long long par
 }
 
 /* A leader that has not loaded the partition has no record in flight. */
-static json_t *stored_row(const struct lag_entry *e, bool knows_leaders)
+static json_t *stored_row(const struct lag_entry *e, bool is_jackdaw, bool knows_leaders)
 {
     char *key = format_text("%d", e->log->partition);
     const json_t *stored = json_object_get(json_object_get(e->group->shares, e->log->topic), key);
@@ -134,6 +134,7 @@ static json_t *stored_row(const struct lag_entry *e, bool knows_leaders)
     int64_t lag = stored != NULL ? number_in(stored, "lag") : -1;
     int64_t none = knows_leaders && e->log->leader >= 0 ? 0 : -1;
     int64_t age_ms = e->oldest_ms >= 0 ? clock_wall_ms() - e->oldest_ms : 0;
+    bool has_totals = is_jackdaw && stored != NULL;
     bool knows_age = lag == 0 || e->oldest_ms >= 0;
     return json_pack("{s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:n, s:i, "
                      "s:n, s:i, s:i}",
@@ -143,8 +144,8 @@ static json_t *stored_row(const struct lag_entry *e, bool knows_leaders)
                      knows_age ? json_real(age_ms > 0 ? (double)age_ms / 1000 : 0) : json_null(),
                      "waiting", json_known(none < 0 ? -1 : lag), "in_flight", json_known(none),
                      "delayed", json_known(none), "archiving", json_known(none), "redelivered",
-                     json_known(stored != NULL ? number_in(stored, "redelivered") : -1), "dead",
-                     json_known(stored != NULL ? number_in(stored, "dead") : -1),
+                     json_known(has_totals ? number_in(stored, "redelivered") : -1), "dead",
+                     json_known(has_totals ? number_in(stored, "dead") : -1),
                      "is_at_lock_limit", false, "first_member", "first_delivery_count", 0, "fault",
                      "leader", e->log->leader, "member_count", 0);
 }
@@ -218,7 +219,7 @@ void share_group_measure(struct cli_session *s, const char *group, json_t *descr
     json_t *rows = json_array(), *index = json_object();
     if (l.row_count > 1) qsort(l.rows, l.row_count, sizeof *l.rows, by_log);
     for (size_t i = 0; i < l.row_count; i++) {
-        json_t *row = stored_row(&l.rows[i], knows_leaders);
+        json_t *row = stored_row(&l.rows[i], is_jackdaw, knows_leaders);
         index_row(index, l.rows[i].log->topic, l.rows[i].log->partition, row);
         json_array_append_new(rows, row);
     }

@@ -190,6 +190,35 @@ groups:
             the last rebalance. Delete a group that is no longer used.
           manual: docs/operations.md#monitoring
 
+      - alert: JackdawShareLag
+        expr: >-
+          sum by (cluster, group, topic) (jackdaw_broker_share_lag_records) > 10000
+          and sum by (cluster, group, topic) (delta(jackdaw_broker_share_lag_records[5m])) >= 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The share group {{ $labels.group }} has {{ $value | humanize }} unfinished records in {{ $labels.topic }} and does not catch up"
+          action: "`jackdaw why group GROUP` says why they wait. Start more workers, or delete a group that is no longer used."
+          manual: docs/share-groups.md#monitoring
+
+      - alert: JackdawShareDeadRecords
+        expr: sum by (cluster, group, topic) (increase(jackdaw_broker_share_dead_records_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The share group {{ $labels.group }} keeps giving up on records of {{ $labels.topic }}"
+          action: "Its workers reject them, or fail until the delivery limit. Fix the cause, then run `jackdaw groups redrive GROUP`."
+          manual: docs/dead-letters.md#sending-letters-back
+
+      - alert: JackdawShareFault
+        expr: max by (cluster, group, topic) (jackdaw_broker_share_fault) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The share group {{ $labels.group }} cannot write its state or its dead letters for {{ $labels.topic }}"
+          action: "`jackdaw why group GROUP` has the cause. No record is lost, but the group stops at its lock limit."
+          manual: docs/dead-letters.md#when-letters-cannot-be-written
+
       - alert: JackdawGroupMetricsOmitted
         expr: jackdaw_broker_metrics_names_omitted == 1
         for: 10m

@@ -278,6 +278,35 @@ def _(s):
     s.until([], lambda: s.json("groups list"))
 
 
+@row("Set the start offsets of a share group")
+def _(s):
+    s.run()
+    s.until([{"group": "workers", "state": "Empty", "type": "share"}], lambda: s.json("groups list"))
+
+
+@row("Read in a share group")
+def _(s):
+    equal(3, len(set(s.run().split()) & set("abcde")))
+
+
+@row("Show the lag of a share group")
+def _(s):
+    s.shows("^workers: Empty, share group", r"^orders +0 +\d +4 ")
+    s.until(2, lambda: s.json("groups describe workers")[0]["lag"])
+
+
+@row("Delete the offsets of a share group")
+def _(s):
+    s.run()
+    s.until([], lambda: s.json("groups describe workers")[0]["partitions"])
+
+
+@row("Delete a share group")
+def _(s):
+    s.run()
+    s.until([], lambda: s.json("groups list"))
+
+
 @row("Delete records before an offset")
 def _(s):
     s.run()
