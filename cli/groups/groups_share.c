@@ -89,14 +89,14 @@ static void print_partitions(const json_t *rows)
 #define COLUMNS " %12s %14s %8s %8s %9s %7s %11s %6s %11s\n"
     bool has_unread = false;
     if (json_array_size(rows) == 0) return;
-    table_printf("%-24s %9s" COLUMNS, "TOPIC", "PARTITION", "START-OFFSET", "LOG-END-OFFSET",
-                 "LAG", "WAITING", "IN-FLIGHT", "DELAYED", "REDELIVERED", "DEAD", "LAG-SECONDS");
+    table_printf("%-24s %9s" COLUMNS, "TOPIC", "PARTITION", "START-OFFSET", "LOG-END-OFFSET", "LAG",
+                 "WAITING", "IN-FLIGHT", "DELAYED", "REDELIVERED", "DEAD", "LAG-SECONDS");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *r = json_array_get(rows, i);
         char c[9][CELL_SIZE];
         table_printf("%-24s %9lld" COLUMNS, text_in(r, "topic"), number_in(r, "partition"),
-                     cell(r, "start_offset", c[0]), cell(r, "end", c[1]), cell(r, "lag", c[8]), cell(r, "waiting", c[2]),
-                     cell(r, "in_flight", c[3]), cell(r, "delayed", c[4]),
+                     cell(r, "start_offset", c[0]), cell(r, "end", c[1]), cell(r, "lag", c[8]),
+                     cell(r, "waiting", c[2]), cell(r, "in_flight", c[3]), cell(r, "delayed", c[4]),
                      cell(r, "redelivered", c[5]), cell(r, "dead", c[6]),
                      cell(r, "lag_seconds", c[7]));
         has_unread |= json_is_null(json_object_get(r, "start_offset"));

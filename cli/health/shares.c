@@ -32,10 +32,12 @@ static json_t *topic_offsets(struct cli_session *s, const struct describe_share_
                             p->partition);
         if (p->error_code != KAFKA_NONE) continue;
 
+        bool is_reset = p->start_offset < 0;
         char *key = format_text("%d", p->partition);
         json_object_set_new(partitions, key,
                             json_pack("{s:I, s:I, s:I, s:I}", "start_offset",
-                                      (json_int_t)p->start_offset, "lag", (json_int_t)p->lag,
+                                      (json_int_t)(is_reset ? p->reset_offset : p->start_offset),
+                                      "lag", (json_int_t)(is_reset ? p->reset_lag : p->lag),
                                       "redelivered", (json_int_t)p->redelivered_count, "dead",
                                       (json_int_t)p->dead_count));
         free(key);
@@ -145,9 +147,9 @@ static json_t *stored_row(const struct lag_entry *e, bool is_jackdaw, bool knows
                      "waiting", json_known(none < 0 ? -1 : lag), "in_flight", json_known(none),
                      "delayed", json_known(none), "archiving", json_known(none), "redelivered",
                      json_known(has_totals ? number_in(stored, "redelivered") : -1), "dead",
-                     json_known(has_totals ? number_in(stored, "dead") : -1),
-                     "is_at_lock_limit", false, "first_member", "first_delivery_count", 0, "fault",
-                     "leader", e->log->leader, "member_count", 0);
+                     json_known(has_totals ? number_in(stored, "dead") : -1), "is_at_lock_limit",
+                     false, "first_member", "first_delivery_count", 0, "fault", "leader",
+                     e->log->leader, "member_count", 0);
 }
 
 /* The leader's numbers are newer than the stored ones. */

@@ -282,7 +282,7 @@ static int32_t count_done(const struct describe_share_response_group *g, struct 
     for (int32_t i = 0; i < g->topics.count; i++, t++) {
         const struct describe_share_response_partition *p = t->partitions.items;
         for (int32_t k = 0; uuid_equal(t->topic_id, topic_id) && k < t->partitions.count; k++)
-            count += p[k].error_code == KAFKA_NONE && p[k].lag == 0;
+            count += p[k].error_code == KAFKA_NONE && (p[k].lag == 0 || p[k].reset_lag == 0);
     }
     return count;
 }

@@ -19,7 +19,7 @@ async function loadShareOffsets(coordinator, batch, problems) {
     for (const { topic_name: topic, partitions } of response.topics) {
       for (const p of partitions) {
         if (p.error_code) problems.push(kafkaFailure(p.error_code, { message: p.error_message }));
-        else stored.set(partitionKey(topic, p.partition), { topic, ...p });
+        else stored.set(partitionKey(topic, p.partition), { topic, ...p, ...p.start_offset < 0 && { start_offset: p.reset_offset, lag: p.reset_lag } });
       }
     }
     readOffsets(group, [...stored.values()].map(p => ({ name: p.topic, partitions: [{ partition_index: p.partition, committed_offset: p.start_offset }] })));

@@ -21,6 +21,7 @@ void share_calls_add(struct share_calls *calls, struct part part, int64_t start_
                                                            .order = calls->count,
                                                            .start_offset = start_offset,
                                                            .complete_count = -1,
+                                                           .reset_offset = -1,
                                                            .end_offset = -1};
     calls->count++;
 }
@@ -288,6 +289,7 @@ static void take_summary(struct share_calls_item *item, const struct share_summa
         return;
     item->redelivered_count = data.redelivered_count;
     item->dead_count = data.dead_count;
+    if (p->start_offset < 0) item->reset_offset = data.reset_offset;
 }
 
 static void on_summaries(struct broker_call *call, const void *response)
@@ -358,7 +360,8 @@ void share_calls_start(struct share_calls *calls, enum share_calls_kind kind)
     calls->cursor = calls->pending_count = 0;
     for (uint32_t i = 0; i < calls->count; i++) {
         struct share_calls_item *item = &calls->items[i];
-        item->is_done = is_for_lag && (item->start_offset < 0 || item->complete_count < 0);
+        item->is_done = is_for_lag && item->reset_offset < 0 &&
+                        (item->start_offset < 0 || item->complete_count < 0);
         if (item->is_done) continue;
         item->error = is_for_lag ? KAFKA_LEADER_NOT_AVAILABLE : KAFKA_COORDINATOR_NOT_AVAILABLE;
         calls->pending_count++;

@@ -51,7 +51,7 @@ static struct describe_share_response_partition result_of(const struct share_cal
                                                           int32_t partition)
 {
     struct describe_share_response_partition out = {
-        .partition = partition, .start_offset = -1, .lag = -1};
+        .partition = partition, .start_offset = -1, .lag = -1, .reset_offset = -1, .reset_lag = -1};
     if (item == NULL) return out;
 
     out.error_code = item->error;
@@ -60,7 +60,13 @@ static struct describe_share_response_partition result_of(const struct share_cal
     out.leader_epoch = item->leader_epoch;
     out.redelivered_count = item->redelivered_count;
     out.dead_count = item->dead_count;
+    out.reset_offset = item->reset_offset;
     if (item->end_offset < 0) return out;
+    if (item->reset_offset >= 0) {
+        out.reset_lag =
+            item->end_offset > item->reset_offset ? item->end_offset - item->reset_offset : 0;
+        return out;
+    }
 
     /* An administrator may have set the start offset beyond the end. */
     int64_t span = item->end_offset - item->start_offset;

@@ -1,5 +1,7 @@
 /* share_offsets.h -- APIs 90 to 92: describe, alter and delete the offsets of a share group. All
- * versions are flexible. redelivered_count and dead_count are Jackdaw's own totals. */
+ * versions are flexible. redelivered_count and dead_count are Jackdaw's own totals. So are
+ * reset_offset and reset_lag, which stand for start_offset and lag from a partition's first fetch
+ * until the end of its first delivery. */
 #ifndef PROTO_MSG_SHARE_SHARE_OFFSETS_H
 #define PROTO_MSG_SHARE_SHARE_OFFSETS_H
 
@@ -25,7 +27,9 @@
     F(T, I16,  error_code,    0, ANY, 0)                    \
     F(T, NSTR, error_message, 0, ANY, NIL)                  \
     F(T, I64, redelivered_count, 0, ANY, 0, TAG(10000))     \
-    F(T, I64, dead_count,        0, ANY, 0, TAG(10001))
+    F(T, I64, dead_count,        0, ANY, 0, TAG(10001))     \
+    F(T, I64, reset_offset,      0, ANY, -1, TAG(10002))    \
+    F(T, I64, reset_lag,         0, ANY, -1, TAG(10003))
 
 #define DESCRIBE_SHARE_RESPONSE_TOPIC(T, F, A, P, S, N)                  \
     F(T, STR,  topic_name, 0, ANY, 0, RESOURCE(TOPIC))                   \
