@@ -29,7 +29,7 @@ static void remove_share(struct share_log *log, struct logged_share *s)
 {
     CHECK(log->shares != NULL);
     HASH_DEL(log->shares, s);
-    snapshot_close(&s->snapshot);
+    share_snapshot_close(&s->snapshot);
     writer_close(&s->key);
     free(s);
 }
