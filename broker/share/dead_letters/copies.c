@@ -63,6 +63,7 @@ enum copies_result copies_continue(struct copies *c)
 {
     const struct partition *p = c->reader.partition;
     size_t parsed_bytes = 0;
+    skip_to(c, journal_start(p->journal)); /* The first batch may still have deleted records. */
     while (c->done_count < c->letters.count) {
         int64_t offset = c->letters.records[c->done_count].offset;
         int64_t limit = p->replica.high_watermark;
