@@ -96,6 +96,7 @@ static enum reader_result fetch(struct record_reader *r, struct cli_session *s, 
                      (long long)offset);
         return READER_FAILED;
     }
+    r->start = p.log_start_offset;
     free(r->fetched);
     r->fetched = copy_slice(records);
     r->rest = slice_of(r->fetched, records.size);
@@ -125,7 +126,7 @@ enum reader_result reader_seek(struct record_reader *r, struct cli_session *s,
         r->plain = writer_with(PLAIN_MAX_BYTES);
     }
     r->from = offset;
-    while (!r->has_record || r->record.offset < offset) {
+    while (!r->has_record || r->record.offset < offset || r->record.offset < r->start) {
         r->has_record = r->cursor.left > 0 && kafka_record_next(&r->cursor, &r->record) &&
                         r->record.offset < r->batch_end;
         if (r->has_record) continue;

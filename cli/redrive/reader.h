@@ -9,6 +9,7 @@
 struct record_reader {
     const json_t *partition; /* A row of a view. */
     int64_t from;            /* No record is between this offset and `record`. */
+    int64_t start;           /* The log start offset. A batch may have deleted records below it. */
     bool has_record;
     struct record record;
     struct record_cursor cursor;
