@@ -44,11 +44,12 @@ static void set_error_value(struct entry to, const struct field *f)
 static void copy_key(struct entry from, struct entry to, const struct field *f)
 {
     const struct field *key = entry_marked(from, FIELD_MARK_KEY);
-    CHECK(f->kind == FIELD_I32 || f->kind == FIELD_I64);
+    CHECK(f->kind == FIELD_I32 || f->kind == FIELD_I64 || f->kind == FIELD_UUID);
     CHECK(f->kind == (key != NULL ? key->kind : from.field->element));
 
-    memcpy(entry_value(to, f), key != NULL ? entry_value(from, key) : from.at,
-           f->kind == FIELD_I32 ? sizeof(int32_t) : sizeof(int64_t));
+    size_t size = f->kind == FIELD_I32 ? sizeof(int32_t) : sizeof(int64_t);
+    if (f->kind == FIELD_UUID) size = sizeof(struct uuid);
+    memcpy(entry_value(to, f), key != NULL ? entry_value(from, key) : from.at, size);
 }
 
 void error_result_set_name(struct entry to, struct slice name)

@@ -52,9 +52,6 @@ static bool only_reads(int16_t key)
     case KAFKA_API_INIT_PRODUCER_ID:
     case KAFKA_API_ADD_PARTITIONS_TO_TXN:
     case KAFKA_API_ADD_OFFSETS_TO_TXN:
-    case KAFKA_API_SHARE_INITIALIZE:
-    case KAFKA_API_SHARE_WRITE:
-    case KAFKA_API_SHARE_DELETE:
     case KAFKA_API_END_TXN: return false;
     default: return !audit_is_change(key);
     }
