@@ -12,7 +12,7 @@ COPY . /src
 ARG MESON_OPTIONS=
 RUN CFLAGS='-ffunction-sections -fdata-sections -fstack-protector-strong -D_FORTIFY_SOURCE=2' \
     LDFLAGS='-Wl,--gc-sections,-z,pack-relative-relocs,-z,relro,-z,now' \
-    meson setup /build /src -Dtests=false -Ddebug=false ${MESON_OPTIONS} \
+    meson setup /build /src -Dtests=false -Ddebug=false -Dkerberos=enabled ${MESON_OPTIONS} \
  && ninja -C /build \
  && DESTDIR=/out meson install -C /build --no-rebuild --strip --tags runtime
 RUN /src/deploy/image/collect /out /base-packages \

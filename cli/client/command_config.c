@@ -42,6 +42,7 @@
     X(SERVICE,             "sasl.kerberos.service.name",            NULL) \
     X(PRINCIPAL,           "sasl.kerberos.principal",               NULL) \
     X(KEYTAB,              "sasl.kerberos.keytab",                  NULL) \
+    X(KINIT,               "sasl.kerberos.kinit.cmd",               NULL) \
     X(TOKEN_URL,           "sasl.oauthbearer.token.endpoint.url",   NULL)
 
 #define X(name, key, alias) K_##name,
@@ -303,6 +304,7 @@ static int read_password(const struct reading *r, const struct jaas_entry *entry
 static int read_kerberos(const struct reading *r, const struct jaas_entry *entry)
 {
     if (!kerberos_is_built()) return refuse(r, K_MECHANISM, KERBEROS_NOT_BUILT);
+    if (r->is_override[K_KINIT]) return refuse(r, K_KINIT, "only librdkafka runs it; set a keytab");
 
     struct kerberos_settings s = {.service = value_of(r, K_SERVICE)};
     const char *problem = entry != NULL ? login_module_read(entry, &s) : NULL;

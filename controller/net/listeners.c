@@ -218,9 +218,6 @@ static void refuse_login(struct controller *c, struct controller_conn *conn)
     const char *text = "the user is not in the listener's JAAS entry, or the password is wrong";
     if (conn->login->mechanism == SASL_GSSAPI)
         text = "the Kerberos login has failed; the controller's log has the cause";
-    else if (conn->login->name[0] == '\0')
-        text = "the listener does not accept this mechanism from nodes; check "
-               "sasl.mechanism.controller.protocol";
     note(c, conn, NODE_REFUSAL_CREDENTIALS, conn->login->cause);
     (void)send_refusal(c, conn, KAFKA_SASL_AUTHENTICATION_FAILED, text);
 }
@@ -252,7 +249,14 @@ static bool on_login_frame(struct controller *c, struct controller_conn *conn,
                       "the listener requires SASL; check listener.security.protocol.map");
 
     struct slice input = msg->authenticate.bytes;
-    if (conn->login == NULL) conn->login = rpc_login_new(&c->auth, conn->listener, input);
+    if (conn->login == NULL) {
+        bool is_kerberos = rpc_login_is_kerberos(input);
+        if (is_kerberos && !conn->listener->admits_kerberos_nodes)
+            return refuse(c, conn, NODE_REFUSAL_CREDENTIALS,
+                          "the listener does not accept GSSAPI from nodes; enable it, and set "
+                          "sasl.mechanism.controller.protocol or node.principals");
+        conn->login = rpc_login_new(&c->auth, conn->listener, is_kerberos);
+    }
     on_login_state(c, conn, rpc_login_on_request(&c->auth, conn->login, conn->id, input));
     return false;
 }

@@ -46,6 +46,8 @@ security:
   enabled: true # Fixed. TLS, SCRAM and ACLs. false: whoever reaches a pod may do everything.
   # A Secret with one key per user, whose value is the password. It must have "admin". Empty: the chart generates it.
   usersSecret: ""
+  # A Secret whose key `keytab` has the Kerberos keys of all host names of the brokers. Clients can then use GSSAPI, too.
+  kerberosSecret: ""
   # The certificate of the nodes. Without secret and issuerRef, the chart generates a CA and the certificate.
   tls:
     secret: "" # A Secret with tls.crt, tls.key and ca.crt.

@@ -662,7 +662,7 @@ bool node_begin(const struct node_program *program, int argc, char **argv, char 
 static bool names_mechanism(const char *key)
 {
     return strcasestr(key, ".plain.") != NULL || strcasestr(key, ".scram") != NULL ||
-           strcasestr(key, ".oauthbearer.") != NULL;
+           strcasestr(key, ".oauthbearer.") != NULL || strcasestr(key, ".gssapi.") != NULL;
 }
 
 /* Returns false if `v` is for a listener that the configuration has, or for none. Otherwise `names`

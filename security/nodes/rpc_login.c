@@ -70,13 +70,17 @@ static bool find_user(void *arg, enum sasl_mechanism m, struct slice name, bool 
     return false;
 }
 
+bool rpc_login_is_kerberos(struct slice first_input)
+{
+    return first_input.size > 0 && first_input.data[0] == GSSAPI_FIRST_BYTE;
+}
+
 struct sasl_server *rpc_login_new(const struct node_auth *a, const struct listener_security *l,
-                                  struct slice first_input)
+                                  bool is_kerberos)
 {
     CHECK(l->has_sasl);
+    CHECK(IMPLIES(is_kerberos, l->admits_kerberos_nodes));
 
-    bool is_kerberos = l->admits_kerberos_nodes && first_input.size > 0 &&
-                       first_input.data[0] == GSSAPI_FIRST_BYTE;
     uint8_t nonce[SASL_RANDOM_SIZE];
     env_random(a->env, nonce, sizeof nonce);
     struct sasl_server *s = zeroed(sizeof *s);

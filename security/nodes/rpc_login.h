@@ -26,8 +26,9 @@ bool rpc_login_is_refusal(const struct rpc_msg *msg);
 
 /* ---- The server. ---- */
 
+bool rpc_login_is_kerberos(struct slice first_input);
 struct sasl_server *rpc_login_new(const struct node_auth *a, const struct listener_security *l,
-                                  struct slice first_input);
+                                  bool is_kerberos);
 
 /* Handles a message of the client and sends the response. After SASL_DONE, `s` has the principal.
  * After SASL_FAILED nothing is sent, and `s` has the cause. After SASL_NEEDS_JOB, the caller passes

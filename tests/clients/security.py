@@ -24,7 +24,8 @@ EVERYTHING = ("signed tokens", "re-authentication", "delegation tokens")
 LIBRDKAFKA = ("Authentication fail", "Topic authorization failed", "Group authorization failed")
 LIBRDKAFKA_RENEWS = subprocess.run(["pkg-config", "--atleast-version=2.2", "rdkafka"]).returncode == 0  # KIP-368
 CLIENTS = {
-    "secure_java": Client(java, ("SaslAuthenticationException", "TopicAuthorizationException", "GroupAuthorizationException"), EVERYTHING),
+    "secure_java": Client(java, ("SaslAuthenticationException", "TopicAuthorizationException", "GroupAuthorizationException"),
+                          (*EVERYTHING, "Kerberos")),
     "secure_kcat": Client(install.kcat, LIBRDKAFKA, []),
     "secure_confluent": Client(install.python("confluent"), LIBRDKAFKA),
     "secure_kafka_python": Client(install.python("kafka_python"),
@@ -51,6 +52,9 @@ class Logins:
         logins = {m: login(m) for m in MECHANISMS if m != "OAUTHBEARER" or "signed tokens" in has} | {"mutual TLS": login("")}
         if "delegation tokens" in has:
             logins["a delegation token"] = login("SCRAM-SHA-512", *self.tools.create_token(), is_delegated=True)
+        has_kerberos = "Kerberos" in has and self.cluster.kdc is not None
+        if has_kerberos:
+            logins["GSSAPI"] = self.cluster.kerberos_login()
         for name, one in logins.items():
             self.claims.attempt(name, self.works, name, one)
 
@@ -59,6 +63,10 @@ class Logins:
             self.is_refused(f"a wrong password with {mechanism}", authentication, self.send, login(mechanism, password="wrong"), self.topic)
         if "signed tokens" not in has:
             self.is_refused("an unsigned token", "invalid_token", self.send, login("OAUTHBEARER"), self.topic)
+        if has_kerberos:
+            self.is_refused("a wrong service name", authentication, self.send, self.cluster.kerberos_login(service="HTTP"), self.topic)
+            self.claims.attempt("re-authentication with GSSAPI", lambda: self.claims.check(
+                "it authenticates again with GSSAPI", any(self.keeps_session(self.cluster.kerberos_login("SHORT")) for _ in range(3))))
         self.is_refused("a topic without an ACL", topic, self.send, login("PLAIN"), "private")
         self.is_refused("a group without an ACL", group, self.read, login("PLAIN"), "private")
         if "re-authentication" in has:
@@ -88,8 +96,8 @@ class Logins:
             found = str(error)
         self.claims.check(f"{cause}: {pattern}", re.search(pattern, found), found[:600])
 
-    def keeps_session(self):
+    def keeps_session(self, login=None):
         """The fourth record uses the connection of the first, after the end of its first session."""
         before = self.cluster.expired_sessions()
-        self.send(self.cluster.login("SCRAM-SHA-256", listener="SHORT"), self.topic, list("abcd"), SESSION_MS * 2 // 5)
+        self.send(login or self.cluster.login("SCRAM-SHA-256", listener="SHORT"), self.topic, list("abcd"), SESSION_MS * 2 // 5)
         return self.cluster.expired_sessions() == before

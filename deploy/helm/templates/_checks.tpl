@@ -59,7 +59,7 @@
 
 {{- define "jackdaw.checkSecurity" -}}
 {{- $tls := .Values.security.tls }}
-{{- if and (not .Values.security.enabled) (or $tls.secret $tls.issuerRef .Values.security.usersSecret .Values.external.tlsSecret) }}
+{{- if and (not .Values.security.enabled) (or $tls.secret $tls.issuerRef .Values.security.usersSecret .Values.security.kerberosSecret .Values.external.tlsSecret) }}
   {{- fail "security.enabled is false, so the Secrets and the issuer in the values would have no effect; remove them, or enable it" }}
 {{- else if and $tls.secret $tls.issuerRef }}
   {{- fail "security.tls has both secret and issuerRef; remove one" }}

@@ -114,7 +114,15 @@ min.insync.replicas: {{ $minimum }}
 {{- if eq (last .) "broker" }}
 transaction.state.log.min.isr: {{ $minimum }}
 {{- if $.Values.security.enabled }}
-sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256
+sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256{{ if $.Values.security.kerberosSecret }},GSSAPI{{ end }}
+{{- if $.Values.security.kerberosSecret }}
+{{- /* A broker has several host names, so it accepts every principal of the keytab. */}}
+{{- $entry := `com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab="/etc/jackdaw/kerberos/keytab" principal="*";` }}
+listener.name.clients.gssapi.sasl.jaas.config: {{ quote $entry }}
+{{- if ne $.Values.external.type "None" }}
+listener.name.external.gssapi.sasl.jaas.config: {{ quote $entry }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- if $.Values.racks.enabled }}
 replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector

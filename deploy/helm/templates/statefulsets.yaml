@@ -12,6 +12,7 @@
 {{- if $.Values.security.enabled }}
   {{- $_ := set $secrets "tls" (include "jackdaw.tlsSecret" $) }}
   {{- if not $isBroker }}{{ $_ := set $secrets "users" (include "jackdaw.usersSecret" $) }}{{ end }}
+  {{- if and $isBroker $.Values.security.kerberosSecret }}{{ $_ := set $secrets "kerberos" $.Values.security.kerberosSecret }}{{ end }}
   {{- if $hasExternal }}{{ $_ := set $secrets "external-tls" (include "jackdaw.externalSecret" $) }}{{ end }}
 {{- end }}
 {{- /* A selector is immutable. So the API server refuses another number of controllers where `lookup` does not work. */}}

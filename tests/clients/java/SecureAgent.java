@@ -57,6 +57,7 @@ final class SecureAgent {
         all.put("bootstrap.servers", login.get("bootstrap").asText());
         String url = all.getProperty("sasl.oauthbearer.token.endpoint.url");
         if (url != null) System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", url);
+        if (login.has("krb5_conf")) System.setProperty("java.security.krb5.conf", login.get("krb5_conf").asText());
         return all;
     }
 

@@ -9,6 +9,7 @@ import urllib.request
 from lib.cluster import wait_for
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "e2e/support"))
+import kdc  # noqa: E402
 from secure import PLAIN_MODULE, SCRAM_MODULE, Authority, Issuer, Nodes, free_ports, openssl, pkcs12  # noqa: E402
 
 NODES = (1, 2, 3)
@@ -25,8 +26,33 @@ class SecureCluster(Nodes):
         super().__init__(build)
         self.java, self.settings = java, dict(pair.split("=", 1) for pair in settings)
         uses = [(node, use) for node in NODES for use in ("SASL_SSL", "SSL", "SHORT", "CONTROLLER", "http")]
-        self.ports = dict(zip(uses, free_ports(len(uses))))
+        kdc_port, *ports = free_ports(len(uses) + 1)
+        self.ports = dict(zip(uses, ports))
+        self.kdc = None if kdc.missing(build) else kdc.Kdc(self.dir, kdc_port)
         self.trust_store = self.dir / "truststore.p12"
+
+    def __exit__(self, *details):
+        if self.kdc is not None:
+            self.kdc.stop()
+        super().__exit__(*details)
+
+    def kerberos_properties(self):
+        """Starts the KDC, and returns the keys that add GSSAPI to the listeners for clients."""
+        if self.kdc is None:
+            return {}
+        self.user_keys, entry = self.kdc.keytab("alice", "alice"), kdc.jaas(self.kdc.keytab("node", "kafka/localhost"), "kafka/localhost")
+        self.kdc.keytab("other", "HTTP/localhost")
+        self.kdc.start()
+        return {"listener.name.sasl_ssl.sasl.enabled.mechanisms": ",".join([*MECHANISMS, "GSSAPI"]),
+                "listener.name.short.sasl.enabled.mechanisms": "SCRAM-SHA-256,GSSAPI",
+                "listener.name.sasl_ssl.gssapi.sasl.jaas.config": entry, "listener.name.short.gssapi.sasl.jaas.config": entry,
+                "listener.name.short.gssapi.connections.max.reauth.ms": SESSION_MS, "sasl.kerberos.service.name": "kafka"}
+
+    def kerberos_login(self, listener="SASL_SSL", service="kafka"):
+        """Only the Java agent has it."""
+        login = self.login("GSSAPI", listener=listener)
+        login["properties"] |= {"sasl.jaas.config": kdc.jaas(self.user_keys, "alice"), "sasl.kerberos.service.name": service}
+        return {**login, "krb5_conf": str(self.kdc.config)}
 
     def up(self):
         self.ca, self.issuer = Authority(self.dir), Issuer(self.dir, "key-1")
@@ -35,8 +61,9 @@ class SecureCluster(Nodes):
         self.identity = self.ca.issue("alice")
         self.key_store = pkcs12(self.identity, STORE_PASSWORD)
         key_store, _ = self.make_key_store("node")
+        kerberos = self.kerberos_properties()
         for node in NODES:
-            properties = self.server_properties(node, key_store)
+            properties = self.server_properties(node, key_store) | kerberos
             self.start(f"controller-{node}", properties)
             self.start(f"broker-{node}", {**properties, "http.listeners": f"http://127.0.0.1:{self.ports[node, 'http']}"})
         wait_for("the brokers are healthy", self.is_healthy, 30)

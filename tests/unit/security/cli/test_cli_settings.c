@@ -1,5 +1,6 @@
 #include "cli/base/amounts.h"
 #include "cli/client/command_config.h"
+#include "security/kerberos/kerberos.h"
 #include "tests/unit/security/config/scratch.h"
 
 #define PLAIN "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"
@@ -57,7 +58,7 @@ Test(settings, an_invalid_file_is_refused)
     static const char *const texts[] = {
         "security.protocol=TLS",
         "security.protocol=SASL_PLAINTEXT",
-        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI",
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI\nsasl.kerberos.keytab=missing",
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER",
         PLAIN "sasl.username=a",
         PLAIN "sasl.jaas.config=m required username=a password=b",
@@ -72,9 +73,14 @@ Test(settings, an_invalid_file_is_refused)
 
 Test(settings, librdkafka_still_gets_what_only_it_supports)
 {
-    cr_assert(load("security.protocol=SASL_PLAINTEXT", "sasl.mechanisms=GSSAPI") == EXIT_OK);
+    cr_assert(load("security.protocol=SASL_PLAINTEXT", "sasl.mechanisms=OAUTHBEARER") == EXIT_OK);
     cr_assert(command_config()->unsupported != NULL);
     cr_assert(!command_config_has_key("sasl.mechanisms"));
+    if (!kerberos_is_built()) return;
+
+    cr_assert(load("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI",
+                   "sasl.kerberos.kinit.cmd=true") == EXIT_OK);
+    cr_assert(!command_config_has_key("sasl.kerberos.kinit.cmd"));
 }
 
 Test(amounts, sizes_have_decimal_and_binary_units)

@@ -132,7 +132,7 @@ Test(kafka_session, a_failure_has_its_step_and_cause)
         cr_expect_eq(c.step.api->key, cases[i].key);
         cr_expect_eq(c.error, cases[i].error);
         cr_expect_str_eq(c.cause, cases[i].cause);
-        cr_expect_eq(c.mechanisms, 1u << SASL_PLAIN | 1u << SASL_SCRAM_SHA_256);
+        cr_expect_eq(c.mechanisms, 1u << SASL_GSSAPI | 1u << SASL_PLAIN | 1u << SASL_SCRAM_SHA_256);
         cr_expect_not(c.is_malformed);
     }
     (void)kafka_session_begin(&c, true, NULL);
