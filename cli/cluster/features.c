@@ -260,7 +260,7 @@ int verb_features(int argc, char **argv)
             "                           while a node runs an older release. After "
             "metadata.version\n"
             "                           rises, nodes cannot return to an older release\n"
-            "  downgrade NAME=LEVEL...  lower group.version or transaction.version",
+            "  downgrade NAME=LEVEL...  lower these features, except metadata.version",
         ROWS(rows),
         .example = "jackdaw features upgrade --dry-run\n"
                    "  jackdaw features downgrade group.version=0",

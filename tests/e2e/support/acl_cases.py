@@ -178,6 +178,23 @@ mixed("StreamsGroupDescribe", "y, x", ["Describe group x"], dict(group_ids=["y",
 topic_cases("OffsetCommit", "Read", lambda s, names: dict(group_id="g", topics=named(s, names, partitions=[{}])), ["Read group g"])
 topic_cases("OffsetDelete", "Read", lambda s, names: dict(group_id="g", topics=topics(names, partitions=[{}])), ["Delete group g"])
 mixed("OffsetDelete", "an unknown group", ["Delete group x"], dict(group_id="x", topics=topics("a", partitions=[{}])))
+
+# ---- Share groups. s has a member with a and b. e and f have none.
+
+
+def share_offsets(groups, names):
+    return dict(groups=[dict(group_id=group, topics=names and topics(names, "topic_name", partitions=[0])) for group in groups])
+
+
+case("ShareGroupHeartbeat", "", ["Read group s", "Describe topic a"],
+     lambda s: dict(group_id=s.share_group(), member_id="m", member_epoch=1, subscribed_topic_names=["a", "c"]))
+case("ShareGroupDescribe", "", ["Describe group s", "Describe topic a", "Describe topic b"], dict(group_ids=["s"], include_authorized_operations=True))
+mixed("ShareGroupDescribe", "h, s", ["Read group s", "Read topic *"], dict(group_ids=["h", "s"]))
+topic_cases("DescribeShareGroupOffsets", "Describe", lambda s, names: share_offsets("s", names), ["Describe group s"])
+case("DescribeShareGroupOffsets", "all topics", ["Describe group s", "Describe topic a"], share_offsets("s", None))
+mixed("DescribeShareGroupOffsets", "b, a of h, s", ["Read group s", "Read topic a"], share_offsets("hs", "ba"))
+topic_cases("AlterShareGroupOffsets", "Read", lambda s, names: dict(group_id="e", topics=topics(names, "topic_name", partitions=[{}])), ["Read group e"])
+topic_cases("DeleteShareGroupOffsets", "Read", lambda s, names: dict(group_id="f", topics=topics(names, "topic_name")), ["Delete group f"])
 case("DeleteGroups", "", ["Delete group x"], dict(groups_names=["x"]))
 mixed("DeleteGroups", "h, x", ["Delete group x"], dict(groups_names=["h", "x"]))
 

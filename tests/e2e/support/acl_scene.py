@@ -5,6 +5,7 @@ the ID of topic a. The top level has an empty path, and is omitted if it reports
 result that access control creates (REFUSALS) also shows every field that does not have its default value. The message of
 CLUSTER_AUTHORIZATION_FAILED is <text>, because Apache Kafka's contains the request."""
 
+import functools
 import json
 import os
 import re
@@ -148,6 +149,14 @@ class Scene:
 
         assigned = {t["topic_id"] for t in until(f"group {group} has an assignment", poll)}
         return "; ".join(f"{name}=0" for name, topic_id in sorted(self.ids.items()) if topic_id in assigned)
+
+    @functools.cache
+    def share_group(self):
+        """Creates the share groups s and f, after the cases that list groups."""
+        request = dict(group_id="s", member_id="first", subscribed_topic_names=["a", "b"])
+        until("group s has an assignment", lambda: len(self.admin("ShareGroupHeartbeat", **request)["assignment"]["topic_partitions"]) == 2)
+        self.admin("AlterShareGroupOffsets", group_id="f", topics=[dict(topic_name="c", partitions=[{}])])
+        return "s"
 
     def prepare_security(self):
         self.admin("CreateAcls", creations=ACLS)

@@ -9,10 +9,10 @@ from txn_wire import TRANSACTION, Client
 COORDINATOR_NOT_AVAILABLE = 15
 
 
-def levels(cluster):
-    """(metadata.version, transaction.version)"""
+def levels(cluster, *names):
+    """(metadata.version, *names). The default is transaction.version."""
     found = {row["feature"]: row["level"] for row in json.loads(cluster.run("features", "--json").stdout)["features"]}
-    return found["metadata.version"], found["transaction.version"]
+    return tuple(found[name] for name in ("metadata.version", *(names or ["transaction.version"])))
 
 
 def refusal(cluster):

@@ -139,6 +139,8 @@ static struct fixture *open_old_cluster(void)
 {
     struct fixture *f = fixture_open();
     force_level(f, META_FEATURE_TRANSACTIONS, 0);
+    force_level(f, META_FEATURE_SHARE, 0);
+    force_level(f, META_FEATURE_STREAMS, 0);
     force_level(f, META_FEATURE_METADATA, META_LEVEL_RESTORE);
     return f;
 }
@@ -165,6 +167,20 @@ Test(features, transactions_need_no_node_with_a_higher_level_than_theirs)
         cr_expect_eq(meta_feature_level(&f->image, META_FEATURE_METADATA), META_LEVEL_TRANSACTIONS);
         cr_expect_eq(set(f, META_FEATURE_METADATA, META_LEVEL_SECURITY, FEATURE_UPGRADE),
                      level_max < META_LEVEL_SECURITY ? KAFKA_INVALID_UPDATE_VERSION : KAFKA_NONE);
+        fixture_close(f);
+    }
+}
+
+Test(features, share_and_streams_groups_need_every_node_at_their_level)
+{
+    static const char *const names[] = {META_FEATURE_SHARE, META_FEATURE_STREAMS};
+    for (size_t i = 0; i < COUNT(names); i++) {
+        struct fixture *f = open_old_cluster();
+        nodes[1].level_max = META_LEVEL_SHARE - 1;
+        cr_expect_eq(set(f, names[i], 1, FEATURE_UPGRADE), KAFKA_INVALID_UPDATE_VERSION);
+        nodes[1].level_max = META_LEVEL;
+        cr_expect_eq(set(f, names[i], 1, FEATURE_UPGRADE), KAFKA_NONE);
+        cr_expect_eq(meta_feature_level(&f->image, META_FEATURE_METADATA), META_LEVEL_SHARE);
         fixture_close(f);
     }
 }
@@ -219,7 +235,7 @@ Test(features, an_old_broker_is_refused_after_the_upgrade)
     cr_expect_eq(decide_register(&f->image, &m, 2, &f->d, &why),
                  KAFKA_DUPLICATE_BROKER_REGISTRATION);
     cr_expect(slice_equal(why, slice_of_text("broker 7 supports metadata.version up to 2, but the "
-                                             "cluster has level 4; install a newer release")));
+                                             "cluster has level 5; install a newer release")));
     m.register_broker.level_max = META_LEVEL - 1;
     cr_expect_eq(decide_register(&f->image, &m, 2, &f->d, &why), KAFKA_UNSUPPORTED_VERSION);
     cr_expect_eq(f->d.count, 0);

@@ -100,6 +100,16 @@ class Model:
         for group in r["groups"]:
             group["members"] = [dict(assignment=dict(topic_partitions=[dict(topic_name="a")]), target_assignment=dict(topic_partitions=[dict(topic_name="b")]))]
 
+    def ShareGroupDescribe(self, q, r, version):
+        self.DescribeGroups(q, r, version)
+        for group in r["groups"]:
+            group["members"] = [dict(assignment=dict(topic_partitions=[dict(topic_name=name)])) for name in "ab"]
+
+    def DescribeShareGroupOffsets(self, q, r, _):
+        for asked, result in zip(q["groups"], r["groups"]):
+            if asked["topics"] is None:
+                result["topics"] = [dict(topic_name=name, partitions=[{}]) for name in "ab"]
+
     def ListTransactions(self, _, r, __):
         r["transaction_states"] = [dict(transactional_id=name) for name in "tu"]
 
@@ -148,6 +158,9 @@ class Scene(acl_scene.Scene):
     def __init__(self, walker):
         super().__init__(lambda user: Client(walker, model.handle, user))
         self.walker, model = walker, Model(self.ids)
+
+    def share_group(self):
+        return "s"
 
     def create(self, names):
         for name in set(names) - self.ids.keys():
