@@ -53,8 +53,11 @@ const char *auto_upgrade_request_groups(struct shard *s)
     struct update_features_request_feature features[] = {
         upgrade_to(META_FEATURE_SHARE, META_SHARE_LEVEL),
         upgrade_to(META_FEATURE_STREAMS, META_STREAMS_LEVEL),
+        upgrade_to(META_FEATURE_TRANSACTIONS, META_TRANSACTIONS_LEVEL),
     };
-    return request(s, subject, (struct array){features, 2},
+    /* The new metadata.version enables transactions, so no client would raise their level later. */
+    int32_t count = meta_has_transactions(&s->image) ? 2 : 3;
+    return request(s, subject, (struct array){features, count},
                    "share and streams groups are being enabled");
 }
 

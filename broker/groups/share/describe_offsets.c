@@ -1,4 +1,4 @@
-/* DescribeShareGroupOffsets. For each group in turn, a query gets the summaries from the share
+/* DescribeShareGroupOffsets. For each group, a query gets the summaries from the share
  * coordinators, and then the end offsets from the leaders. It outlives the group's coordinator. */
 #include <utlist.h>
 
@@ -11,7 +11,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/share/share_offsets.h"
 
-#define WAIT_MS 3000      /* For the summaries of all groups; as long again for the end offsets. */
+#define WAIT_MS 3000      /* For the summaries; as long again for the end offsets. */
 #define ITEMS_MAX 200000u /* Their results fit into the arena for responses. */
 #define GROUPS_MAX 10000
 
@@ -26,7 +26,7 @@ struct share_query {
     struct groups *host;
     struct group_request *req;
     uint32_t count;
-    uint32_t current;
+    uint32_t pending_count; /* Groups whose calls are running. */
     struct share_query *prev, *next;
     struct query_group groups[];
 };
@@ -155,14 +155,10 @@ static bool answer(const struct share_query *query)
 
 /* ---- The calls ---- */
 
-static void start_next(struct share_query *query)
+static void maybe_finish(struct share_query *query)
 {
-    while (query->current < query->count && query->groups[query->current].calls.count == 0)
-        query->current++;
-    if (query->current < query->count) {
-        share_calls_start(&query->groups[query->current++].calls, SHARE_CALLS_SUMMARIZE);
-        return;
-    }
+    if (query->pending_count > 0) return;
+
     if (!answer(query)) respond_nothing(query->host, query->req);
     free_query(query);
 }
@@ -172,9 +168,11 @@ static void on_calls_done(struct share_calls *calls)
     if (calls->kind == SHARE_CALLS_SUMMARIZE) {
         calls->deadline_ms += WAIT_MS;
         share_calls_start(calls, SHARE_CALLS_END_OFFSETS);
-    } else {
-        start_next(((struct query_group *)(void *)calls)->query);
+        return;
     }
+    struct share_query *query = ((struct query_group *)(void *)calls)->query;
+    query->pending_count--;
+    maybe_finish(query);
 }
 
 /* ---- The request ---- */
@@ -253,10 +251,15 @@ void request_describe_share_offsets(struct groups *gs, struct group_request *req
     query->host = gs;
     query->req = req;
     DL_APPEND(gs->share_queries, query);
-    if (add_groups(query, q.groups)) {
-        start_next(query);
-    } else {
+    if (!add_groups(query, q.groups)) {
         respond_nothing(gs, req);
         free_query(query);
+        return;
     }
+    for (uint32_t i = 0; i < query->count; i++) {
+        if (query->groups[i].calls.count == 0) continue;
+        share_calls_start(&query->groups[i].calls, SHARE_CALLS_SUMMARIZE);
+        query->pending_count++;
+    }
+    maybe_finish(query);
 }
