@@ -83,12 +83,18 @@ static void warn_of(const struct share_task *task, const struct share_calls_item
     if (item->is_done) task->entry->share->initialize_due_ms = env_now_ms(gs->env) + PAUSE_MS;
 }
 
+/* For members, a topic counts only as a whole. Otherwise the partitions that have failed would look
+ * like added ones at the next attempt, and begin at offset 0. */
 static void apply_initialized(struct share_task *task)
 {
     const struct share_calls *calls = &task->calls;
-    for (uint32_t i = 0; i < calls->count; i++) {
-        if (calls->items[i].error == KAFKA_NONE)
-            share_group_set_initialized(task->entry->share, calls->items[i].part);
+    for (uint32_t at = 0, count; at < calls->count; at += count) {
+        count = share_calls_run(calls, at);
+        if (task->kind == SHARE_TASK_INITIALIZE && find_failed(calls, at, count) != NULL) continue;
+        for (uint32_t i = at; i < at + count; i++) {
+            if (calls->items[i].error == KAFKA_NONE)
+                share_group_set_initialized(task->entry->share, calls->items[i].part);
+        }
     }
     const struct share_calls_item *failed = find_failed(calls, 0, calls->count);
     if (failed != NULL) warn_of(task, failed);
