@@ -73,7 +73,7 @@ static void collect_metrics(struct web *w, struct exchange *x, exchange_fn *ask)
 
 static void omit_names(struct web *w, struct exchange *x, const char *why)
 {
-    put_text(&x->out, "# Series that name topics or groups are omitted: ");
+    put_text(&x->out, "# Series that name topics, groups or clients are omitted: ");
     put_text(&x->out, why);
     put_text(&x->out, "\n");
     collect_metrics(w, x, ask_without_names);

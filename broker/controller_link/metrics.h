@@ -10,7 +10,7 @@
 struct link;
 
 /* Appends the metrics in Prometheus's text format. Without `with_names`, it omits every series
- * that names a topic or a group. */
+ * that names a topic, a group or a client. */
 void link_write_metrics(struct link *l, bool with_names, struct writer *out);
 
 /* Appends one JSON object. */

@@ -151,7 +151,7 @@
       "Connections to http.listeners.")                                                            \
     X(HTTP_REQUESTS, COUNTER, "http_requests_total", "", "http_requests", "Valid HTTP requests.")  \
     X(NAMES_OMITTED, GAUGE, "metrics_names_omitted", "", "",                                       \
-      "1 if this scrape has no series that name topics or groups.")                                \
+      "1 if this scrape has no series that name topics, groups or clients.")                       \
     X(LOGINS, COUNTER, "logins_total", "", "logins", "Logins with SASL or a certificate.")         \
     X(LOGIN_FAILURES, COUNTER, "login_failures_total", "cause", "",                                \
       "Failed or unfinished logins.")                                                              \

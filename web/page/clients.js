@@ -81,7 +81,7 @@ function clientsView() {
   const resource = useClients();
   return [
     heading("Clients"),
-    card("Clients that push metrics", resource.data?.clients.length > 0 && h("div.tools", searchBox("Filter by ID, user or address")),
+    card("Clients that push metrics", resource.data?.clients.length > 0 && h("div.tools", searchBox("Filter clients")),
       whyMissing(resource, "the clients") ?? loaded(resource, ({ clients, full, off }) => [
         full.length > 0 && notice("warn", `Clients are missing: metrics.client.series.max is reached on broker ${ranges(full)}. Subscribe to fewer metrics, or raise it.`),
         off.length > 0 && notice("info", `metrics.client.series.max is 0 on broker ${ranges(off)}, which turns client metrics off.`),
@@ -91,6 +91,7 @@ function clientsView() {
           none: clients.length > 0 ? "No client matches." : "No client has pushed metrics. A running client takes up to five minutes to see a new subscription.",
           columns: [
             { title: "Client ID", class: "name", cell: clientLink, sortBy: c => c.client_id },
+            { title: "Instance ID", cell: c => h("code", c.id) },
             { title: "Software", class: "name", cell: clientSoftware, sortBy: clientSoftware },
             { title: "User", class: "name", cell: c => named(c.principal), sortBy: c => c.principal },
             { title: "Address", cell: c => c.address, sortBy: c => c.address },
@@ -111,8 +112,8 @@ function clientView(id) {
   return [
     heading(named(client?.client_id ?? id), ["clients", "Clients"]),
     whyMissing(resource, "the client") ?? loaded(resource, () => (!client ? empty("No broker has metrics of this client. It may have stopped.") : [
-      card("Client", null, facts([["Instance ID", h("code", id)], ["Software", clientSoftware(client)], ["User", named(client.principal)],
-        ["Address", client.address], ["Pushes to", brokerLink(client.broker)], ["Interval", duration(client.push_interval_ms)], ["Last push", clientPush(client)]])),
+      facts([["Instance ID", h("code", id)], ["Software", clientSoftware(client)], ["User", named(client.principal)],
+        ["Address", client.address], ["Pushes to", brokerLink(client.broker)], ["Interval", duration(client.push_interval_ms)], ["Last push", clientPush(client)]]),
       card("Values", h("div.tools", searchBox("Filter by name or label")),
         client.omitted_count > 0 && notice("warn", `${plural(client.omitted_count, "value", "is", "are")} omitted. `,
           "One client gets a quarter of metrics.client.series.max, and no series twice."),
@@ -140,6 +141,7 @@ function clientMetricView(name) {
         label: "Values", rows, keyOf: row => `${row.client.id} ${row.series_name} ${row.labels}`, order: "-Value", none: "No client has pushed this metric.",
         columns: [
           { title: "Client ID", class: "name", cell: row => clientLink(row.client), sortBy: row => row.client.client_id },
+          { title: "Instance ID", cell: row => h("code", row.client.id) },
           { title: "Address", cell: row => row.client.address, sortBy: row => row.client.address },
           ...clientValueColumns(),
         ],

@@ -121,6 +121,12 @@ changes_setting("Change a default of the cluster", "topic events", "retention.ms
 changes_setting("Remove a topic's setting", "topic orders", "retention.ms", str(3 * 24 * HOUR_MS))
 changes_setting("Change a group's setting", "group billing", "consumer.session.timeout.ms", "50000")
 changes_setting("Change the log level", "logger 1", "root", "ERROR")
+changes_setting("Subscribe to client metrics", "client-metrics producers", "interval.ms", "30000")
+
+
+@row("List subscriptions to client metrics")
+def _(s):
+    s.shows(r"^producers +metrics +org\.apache\.kafka\.producer\. ")
 
 
 @row("Show all settings of a broker")

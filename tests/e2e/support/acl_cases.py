@@ -304,3 +304,7 @@ for title, action, needs in (("restore", 1, ["Create topic x"]), ("purge", 2, ["
 for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivity"):
     case(api, "", ["Describe cluster"], {})
 mixed("DescribeEvents", "of a topic", ["Describe cluster"], dict(topic="b"), others={"exact": ["Describe cluster", "Describe topic b"]})
+case("DescribeClientMetrics", "", ["Describe cluster"], {})
+case("GetTelemetrySubscriptions", "", [], {})
+case("PushTelemetry", "", [], dict(client_instance_id=UNKNOWN_IDS["x"]))
+case("UnregisterController", "", ["Alter cluster"], dict(controller_id=-1))

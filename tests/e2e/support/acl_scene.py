@@ -17,6 +17,8 @@ from transcript import ranges
 
 TRANSCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "security", "acl_answers.txt")
 OWN_KEYS = 10000  # Apache Kafka has no API from this key on.
+# Their responses are in OWN, too. Kafka serves the first two only with a plugin, and its controllers register.
+UNRECORDED = {"GetTelemetrySubscriptions", "PushTelemetry", "UnregisterController"}
 # Each login sends the first two. Only nodes send the others.
 WITHOUT_CASE = {"SaslHandshake", "SaslAuthenticate", "ReplicaHello", "ForwardCertificate"}
 EXPRESSION = "ConsumerGroupHeartbeat: the assignment of [ab], by some"
@@ -246,6 +248,16 @@ RestoreTopics: list all
 """ for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivity")) + """DescribeEvents: of a topic
   some  0  =29
   exact  0  =0
+DescribeClientMetrics
+  none,deny-1  0  =31[error_message=<text>]
+  exact  0  =0
+GetTelemetrySubscriptions
+  none  0  =0
+PushTelemetry
+  none  0  =0
+UnregisterController
+  none,deny-1  0  =31[error_message=<text>]
+  exact  0  =136
 """
 
 

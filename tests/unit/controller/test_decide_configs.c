@@ -398,6 +398,55 @@ Test(configs, a_group_is_given_what_the_brokers_allow)
     fixture_close(f);
 }
 
+static int16_t subscribe(struct fixture *f, const char *name, int8_t operation, const char *key,
+                         const char *value)
+{
+    return change(f, META_CONFIG_CLIENT_METRICS, name, operation, key, value);
+}
+
+Test(configs, a_subscription_to_client_metrics_is_validated_as_in_kafka)
+{
+    struct fixture *f = fixture_with(1, "1");
+    const struct {
+        const char *key, *value;
+        int16_t error;
+    } rows[] = {
+        {"interval.ms", "100", 0},
+        {"interval.ms", "99", KAFKA_INVALID_REQUEST},
+        {"interval.ms", "3600001", KAFKA_INVALID_REQUEST},
+        {"interval.ms", "soon", KAFKA_INVALID_CONFIG},
+        {"match", "client_id = a.* , client_source_port=\\d+", 0},
+        {"match", "client_id", KAFKA_INVALID_CONFIG},
+        {"match", "client_id=", KAFKA_INVALID_CONFIG},
+        {"match", "client_id=a=b", KAFKA_INVALID_CONFIG},
+        {"match", "client_id=a,client_rack=b", KAFKA_INVALID_CONFIG},
+        {"match", "client_id=(", KAFKA_INVALID_CONFIG},
+        {"metrics", "a., b.", 0},
+        {"retention.ms", "1", KAFKA_INVALID_REQUEST},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        cr_expect_eq(subscribe(f, "s", CONFIG_OP_SET, rows[i].key, rows[i].value), rows[i].error,
+                     "%s=%s", rows[i].key, rows[i].value);
+    cr_expect_eq(subscribe(f, "", CONFIG_OP_SET, "metrics", "*"), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(subscribe(f, "s", CONFIG_OP_APPEND, "match", "x=y"), KAFKA_INVALID_CONFIG);
+    cr_expect_eq(subscribe(f, "s", CONFIG_OP_APPEND, "metrics", "c."), 0);
+    cr_expect_eq(subscribe(f, "s", CONFIG_OP_SUBTRACT, "metrics", "a."), 0);
+    cr_expect_str_eq(meta_config_find(&f->image, META_CONFIG_CLIENT_METRICS, "s", "metrics"),
+                     "b.,c.");
+    fixture_close(f);
+}
+
+Test(configs, a_subscription_needs_nodes_that_know_its_record)
+{
+    struct fixture *f = fixture_with(1, "1");
+    struct meta_record record = {.kind = META_CONFIG, .config.type = META_CONFIG_CLIENT_METRICS};
+    cr_expect_eq(meta_level_of(&record, 1), META_LEVEL_SHARE);
+    f->image.features->level = META_LEVEL_SHARE - 1;
+    cr_assert_str_eq(f->image.features->name, META_FEATURE_METADATA);
+    cr_expect_eq(subscribe(f, "s", CONFIG_OP_SET, "metrics", "*"), KAFKA_UNSUPPORTED_VERSION);
+    fixture_close(f);
+}
+
 Test(configs, a_cluster_default_that_is_deleted_goes_back_to_the_properties_file)
 {
     struct fixture *f = fixture_with(1, "1");
