@@ -134,9 +134,11 @@ static struct draft write_point(struct builder *b, const struct otlp_point *p,
     return d;
 }
 
+/* It also bounds the text of /metrics, where escapes can make a client ID five times as long. */
 static uint64_t size_of(const struct builder *b, uint32_t count)
 {
-    return sizeof(struct client_values) + count * sizeof(struct client_value) + b->text.size;
+    return sizeof(struct client_values) + count * sizeof(struct client_value) + b->text.size +
+           4 * b->push->pusher.texts[PUSHER_CLIENT_ID].size;
 }
 
 /* Java clients send NaN for an average without samples. */

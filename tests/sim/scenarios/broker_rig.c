@@ -41,7 +41,8 @@ struct any_post {
 
 static void apply(struct meta_image *image, struct meta_record *records, uint32_t count)
 {
-    struct meta_batch batch = {.level = 1, .count = count, .records = records};
+    struct meta_batch batch = {
+        .level = meta_level_of(records, count), .count = count, .records = records};
     const char *why = NULL;
     cr_assert_eq(meta_apply(image, image->index + 1, 1, &batch, &why), 0, "%s", why);
 }
@@ -185,7 +186,8 @@ void rig_decide_batch(struct rig *r, uint64_t index, uint64_t term, const struct
 
 void rig_apply(struct rig *r, struct meta_record *records, uint32_t count)
 {
-    struct meta_batch batch = {.level = 1, .count = count, .records = records};
+    struct meta_batch batch = {
+        .level = meta_level_of(records, count), .count = count, .records = records};
     uint64_t index = r->shards[0]->image.index + 1;
     rig_decide_batch(r, index, 1, &batch);
     rig_run_ms(r, 5);

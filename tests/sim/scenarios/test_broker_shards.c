@@ -4,9 +4,12 @@
 
 #include "broker/partition/partition.h"
 #include "broker/state/state.h"
+#include "broker/telemetry/telemetry.h"
 #include "proto/config/topic_configs.h"
+#include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/produce.h"
+#include "tests/fuzz/otlp_messages.h"
 #include "tests/sim/scenarios/broker_rig.h"
 
 #define SHARDS 3u
@@ -279,4 +282,76 @@ Test(broker_shards, decisions_that_diverge_from_the_image_halt_the_broker)
     expect_halt(5, 1, "t", true);
     expect_halt(5, 0, "other", true);
     expect_halt(4, 2, "other", true);
+}
+
+/* ---- Client metrics ---- */
+
+/* Subscribes to all metrics, every second. Returns a push of the rig's client. */
+static struct push_telemetry_request subscribe(struct rig *r, struct writer *payload)
+{
+    rig_configure(r, META_CONFIG_CLIENT_METRICS, "s", "metrics", "*");
+    rig_configure(r, META_CONFIG_CLIENT_METRICS, "s", "interval.ms", "1000");
+    uint32_t id = rig_send(r, KAFKA_API_GET_TELEMETRY, 0, &(struct get_telemetry_request){0});
+    const struct get_telemetry_response *a = rig_answer(r, id, KAFKA_API_GET_TELEMETRY, 0);
+    cr_assert_eq(a->requested_metrics.count, 1);
+    otlp_add(payload, "a", AS_GAUGE, 1, NULL);
+    return (struct push_telemetry_request){.client_instance_id = a->client_instance_id,
+                                           .subscription_id = a->subscription_id,
+                                           .metrics = writer_slice(payload)};
+}
+
+static int16_t push(struct rig *r, const struct push_telemetry_request *q)
+{
+    uint32_t id = rig_send(r, KAFKA_API_PUSH_TELEMETRY, 0, q);
+    const struct push_telemetry_response *a = rig_answer(r, id, KAFKA_API_PUSH_TELEMETRY, 0);
+    return a->error_code;
+}
+
+Test(broker_shards, pushes_are_bounded_while_the_link_takes_none)
+{
+    struct rig r;
+    struct writer payload = writer_with(1024);
+    rig_open(&r, 1, 1);
+    r.options.metrics_client_series_max = 8;
+    cr_expect_null(r.shards[0]->telemetry);
+    struct push_telemetry_request q = subscribe(&r, &payload);
+    for (int i = 0; i < 30; i++) {
+        cr_assert_eq(push(&r, &q), KAFKA_NONE);
+        rig_run_ms(&r, 500);
+        cr_assert_eq(push(&r, &q), KAFKA_THROTTLING_QUOTA_EXCEEDED);
+        rig_run_ms(&r, 500);
+    }
+    uint64_t limit_bytes = telemetry_limits(&r.options).size_max_bytes;
+    cr_expect_leq(telemetry_pending_bytes(r.shards[0]), limit_bytes + limit_bytes / 4);
+    struct writer pushes = writer_with(1024);
+    uint64_t dropped_count = telemetry_on_probe(r.shards[0], NULL, &pushes);
+    cr_expect(dropped_count > 0 && pushes.size > 0);
+    cr_expect_eq(dropped_count + pushes.size / sizeof(void *), 30);
+    cr_expect_eq(telemetry_pending_bytes(r.shards[0]), 0);
+    client_pushes_clear(&pushes);
+    writer_close(&pushes);
+    writer_close(&payload);
+    rig_close(&r);
+}
+
+static bool decodes_push(void *rig)
+{
+    return telemetry_pending_bytes(((struct rig *)rig)->shards[0]) > 0;
+}
+
+/* The sanitizer's build finds leaks. */
+Test(broker_shards, a_broker_may_stop_or_crash_while_it_decodes_a_push)
+{
+    for (int crashes = 0; crashes < 2; crashes++) {
+        struct rig r;
+        struct writer payload = writer_with(1024);
+        rig_open(&r, 1, 1);
+        struct push_telemetry_request q = subscribe(&r, &payload);
+        (void)rig_send(&r, KAFKA_API_PUSH_TELEMETRY, 0, &q);
+        cr_assert(sim_run_while_not(r.sim, decodes_push, &r, sim_now_us(r.sim) + 1000000));
+        cr_assert_gt(r.shards[0]->jobs_out, 0);
+        if (crashes) sim_node_kill(r.broker);
+        writer_close(&payload);
+        rig_close(&r);
+    }
 }
