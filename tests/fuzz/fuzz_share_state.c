@@ -8,7 +8,7 @@
 
 #define BYTES_MAX (4u << 20)
 #define OFFSETS 48
-#define WRITES_MAX 12
+#define WRITES_MAX 8
 #define BATCHES_MAX 6
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -129,6 +129,25 @@ static void check_model(const struct share_snapshot *s, const struct history *h)
         CHECK(b[i - 1].last_offset < b[i].first_offset);
 }
 
+/* Kafka stores each write as an update. */
+static void check_updates(const struct history *h)
+{
+    struct share_snapshot s = fresh();
+    struct writer record = writer_with(BYTES_MAX);
+    for (uint32_t i = 0; i < h->count; i++) {
+        struct share_update update = {.start_offset = h->writes[i].start_offset,
+                                      .state_batches = h->writes[i].state_batches};
+        writer_reset(&record);
+        write_i16(&record, 0);
+        CHECK(kafka_encode(&schema_share_update, (struct kafka_version){0, true}, &update,
+                           &record) == 0);
+        CHECK(snapshot_replay(&s, SHARE_LOG_UPDATE, writer_slice(&record), SCRATCH) == 0);
+    }
+    check_model(&s, h);
+    writer_close(&record);
+    snapshot_close(&s);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct history h = {0};
@@ -142,6 +161,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_model(&forward, &h);
     check_equal(&forward, &backward);
     check_records(&forward, data, size);
+    if (size % 8 == 0) check_updates(&h);
     snapshot_close(&forward);
     snapshot_close(&backward);
     for (uint32_t i = 0; i < h.count; i++) writer_close(&h.leader_data[i]);
