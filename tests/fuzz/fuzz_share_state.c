@@ -59,7 +59,7 @@ static void check_records(const struct share_snapshot *s, const uint8_t *data, s
     MAYBE(snapshot_replay(&loaded, type, slice_of(data, size), SCRATCH) == 0);
     struct share_key key;
     MAYBE(snapshot_decode_key(slice_of(data, size), &type, &key) == 0);
-    snapshot_close(&loaded);
+    share_snapshot_close(&loaded);
     writer_close(&record);
 }
 
@@ -145,7 +145,7 @@ static void check_updates(const struct history *h)
     }
     check_model(&s, h);
     writer_close(&record);
-    snapshot_close(&s);
+    share_snapshot_close(&s);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -162,8 +162,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_equal(&forward, &backward);
     check_records(&forward, data, size);
     if (size % 8 == 0) check_updates(&h);
-    snapshot_close(&forward);
-    snapshot_close(&backward);
+    share_snapshot_close(&forward);
+    share_snapshot_close(&backward);
     for (uint32_t i = 0; i < h.count; i++) writer_close(&h.leader_data[i]);
     return 0;
 }
