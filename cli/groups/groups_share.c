@@ -32,10 +32,10 @@ json_t *groups_newer_list(const struct groups_client *c)
     struct lag l = {0};
     json_t *all = json_array();
     begin(&s, c);
-    (void)session_attempt(&s);
-    session_skip_hung(&s);
-    if (kafka_session_version(&s.any.client, KAFKA_API_LIST_GROUPS, 5, 5) >= 0)
+    if (group_types_may_exist(&s) && session_attempt(&s)) {
+        session_skip_hung(&s);
         lag_list_groups(&s, &l);
+    }
     if (l.group_count > 1) qsort(l.groups, l.group_count, sizeof *l.groups, by_id);
     for (const struct lag_group *g = l.groups; g != NULL && g < l.groups + l.group_count; g++) {
         if (g->type != LAG_OF_SHARE && g->type != LAG_OF_STREAMS) continue;
@@ -63,7 +63,8 @@ int groups_newer_describe(const struct groups_client *c, const char *group, bool
     struct cli_session s;
     begin(&s, c);
     *out = NULL;
-    for (bool has_measured = false; session_attempt(&s);) {
+    bool may_exist = group_types_may_exist(&s), has_measured = false;
+    while (may_exist && session_attempt(&s)) {
         json_decref(*out);
         *out = group_describe_newer(&s, group);
         if (!measures || !groups_is_share(*out)) continue;

@@ -5,6 +5,7 @@
 
 #include "cli/base/display.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/cluster/api_versions.h"
 #include "proto/msg/cluster/find_coordinator.h"
 #include "proto/msg/share/share_describe.h"
 #include "proto/msg/streams/streams_describe.h"
@@ -68,12 +69,34 @@ static void assign(json_t *member, struct slice topic, struct array partitions)
         json_pack("{s:o, s:o}", "topic", json_name(topic), "partitions", json_ids(partitions)));
 }
 
-/* A broker without the API, or with the feature turned off, has no such groups. */
-static bool has_api(const struct cli_session *s, int16_t api_key, int16_t version)
+static bool lists_newer_groups(const struct api_versions_response *a)
 {
-    return kafka_session_version(&s->any.client, api_key, version, version) >= 0;
+    const struct api_versions_response_api_key *listed = a->api_keys.items;
+    bool has_share = false, has_streams = false;
+    for (int32_t i = 0; i < a->api_keys.count; i++) {
+        has_share |= listed[i].api_key == KAFKA_API_SHARE_DESCRIBE &&
+                     listed[i].max_version >= SHARE_DESCRIBE_VERSION;
+        has_streams |= listed[i].api_key == KAFKA_API_STREAMS_DESCRIBE;
+    }
+    return has_share && has_streams;
 }
 
+bool group_types_may_exist(struct cli_session *s)
+{
+    struct api_versions_request q = {0};
+    struct api_versions_response a;
+    return wire_call(&s->any, KAFKA_API_API_VERSIONS, 0, &q, &a) != 0 || lists_newer_groups(&a);
+}
+
+/* During an upgrade, the coordinator may be older than the other brokers. */
+static bool knows_newer_groups(struct cli_session *s, int32_t broker)
+{
+    struct api_versions_request q = {0};
+    struct api_versions_response a;
+    return session_call(s, broker, KAFKA_API_API_VERSIONS, 0, &q, &a) && lists_newer_groups(&a);
+}
+
+/* A cluster with the feature turned off has no such groups. */
 static bool is_found(struct cli_session *s, struct slice group, int16_t error)
 {
     if (error == KAFKA_GROUP_ID_NOT_FOUND || error == KAFKA_UNSUPPORTED_VERSION) return false;
@@ -86,8 +109,7 @@ json_t *share_group_describe(struct cli_session *s, int32_t coordinator, struct 
 {
     struct share_describe_request q = {.group_ids = {&group, 1}};
     struct share_describe_response a;
-    if (!has_api(s, KAFKA_API_SHARE_DESCRIBE, SHARE_DESCRIBE_VERSION) ||
-        !session_call(s, coordinator, KAFKA_API_SHARE_DESCRIBE, SHARE_DESCRIBE_VERSION, &q, &a))
+    if (!session_call(s, coordinator, KAFKA_API_SHARE_DESCRIBE, SHARE_DESCRIBE_VERSION, &q, &a))
         return NULL;
     const struct share_describe_group *g = a.groups.items;
     if (a.groups.count != 1 || !is_found(s, group, g->error_code)) return NULL;
@@ -173,8 +195,7 @@ json_t *streams_group_describe(struct cli_session *s, int32_t coordinator, struc
 {
     struct streams_describe_request q = {.group_ids = {&group, 1}, .include_why = true};
     struct streams_describe_response a;
-    if (!has_api(s, KAFKA_API_STREAMS_DESCRIBE, STREAMS_DESCRIBE_VERSION) ||
-        !session_call(s, coordinator, KAFKA_API_STREAMS_DESCRIBE, STREAMS_DESCRIBE_VERSION, &q, &a))
+    if (!session_call(s, coordinator, KAFKA_API_STREAMS_DESCRIBE, STREAMS_DESCRIBE_VERSION, &q, &a))
         return NULL;
     const struct streams_describe_group *g = a.groups.items;
     if (a.groups.count != 1 || !is_found(s, group, g->error_code)) return NULL;
@@ -208,7 +229,9 @@ json_t *group_describe_newer(struct cli_session *s, const char *group)
 {
     struct slice id = slice_of_text(group);
     int32_t coordinator = s->error == NULL ? group_coordinator_id(s, id) : -1;
-    json_t *g = coordinator >= 0 ? share_group_describe(s, coordinator, id) : NULL;
+    if (coordinator < 0 || !knows_newer_groups(s, coordinator)) return NULL;
+
+    json_t *g = share_group_describe(s, coordinator, id);
     if (g == NULL && s->error == NULL) g = streams_group_describe(s, coordinator, id);
     if (g == NULL) return NULL;
 

@@ -5,6 +5,9 @@
 
 #include "cli/txn/session.h"
 
+/* False: the brokers are too old for these groups, and perhaps for session_attempt(). */
+bool group_types_may_exist(struct cli_session *s);
+
 /* Returns the ID of the group's coordinator. -1: an error is recorded. */
 int32_t group_coordinator_id(struct cli_session *s, struct slice group);
 

@@ -184,7 +184,8 @@ int explain_newer_group(struct why_report *r, const char *group, bool *is_explai
     struct cli_session s;
     json_t *g = NULL;
     session_init(&s, r->o->bootstrap, r->o->timeout_ms);
-    while (session_attempt(&s)) g = group_describe_newer(&s, group);
+    bool may_exist = group_types_may_exist(&s);
+    while (may_exist && session_attempt(&s)) g = group_describe_newer(&s, group);
     *is_explained = g != NULL;
     if (g == NULL) return session_finish(&s);
 

@@ -102,6 +102,7 @@ static void note_broker(struct member *m, const struct metadata_response_broker 
     free(b->address);
     *b = (struct member_broker){.id = listed->node_id, .address = address};
     wire_init(&b->wire, address, LEADER_TIMEOUT_MS);
+    if (!strings_have(&m->any.servers, address)) strings_add(&m->any.servers, address);
     m->has_new_routes = true;
 }
 
