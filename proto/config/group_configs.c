@@ -7,7 +7,6 @@
 #include "proto/config/key_names.h"
 #include "proto/config/topic_configs.h"
 
-#define NO_SHARE "share groups are not supported yet"
 
 /* clang-format off */
 /*    name, type, default, min, max, valid values, synonym, scale, has effect, text */

@@ -22,7 +22,6 @@
 #define SEE_GROUPS "the group coordinator does not need it"
 #define NO_PLUGIN "Java classes cannot be loaded; remove the key"
 #define NO_PURGATORY "delayed requests are removed when they complete"
-#define NO_SHARE "share groups are not supported yet"
 #define TASKS_AT_ONCE "tasks are assigned immediately"
 #define NO_WARMUP "streams groups assign no warm-up tasks, as in Kafka 4.4"
 #define NO_TIER "tiered storage is not supported yet"
@@ -696,7 +695,7 @@ X("share.coordinator.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, SEE_
 X("share.coordinator.write.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "a partition's leader repeats a write of share state until it is committed")
 X("share.fetch.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
-  NO_SHARE)
+  NO_PURGATORY)
 X("shutdown.grace.period.ms", NUMBER, SUPPORTED, BROKER, "30000", 300, INT32_MAX,
   "time between SIGTERM and SIGKILL; handovers take at most two thirds of it")
 X("socket.connection.setup.timeout.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,

@@ -152,7 +152,6 @@ static const struct config_key cluster_keys[] = {
 #define IN_STEPS "it has no effect; compaction runs in small steps at low priority"
 #define OWN_TICKETS "it has no effect; a node gets Kerberos tickets when it needs them"
 #define NO_TIER "it has no effect; tiered storage is not supported"
-#define NO_SHARE "it has no effect; share groups are not supported"
 #define NO_BUFFER "it has no effect; coordinators keep no such buffer"
 #define NO_REPORTERS "it has no effect; metrics are at /metrics of http.listeners"
 #define AT_ONCE "it has no effect; assignments are computed at once"
@@ -240,7 +239,7 @@ static const struct config_key broker_keys[] = {
     {"sasl.kerberos.ticket.renew.window.factor", CONFIG_DOUBLE, "0.8", 0, 1, NULL, NULL, 1, false,
      OWN_TICKETS},
     {"share.coordinator.cached.buffer.max.bytes", CONFIG_INT, "1048588", 524288, INT32_MAX,
-     NULL, NULL, 1, false, NO_SHARE},
+     NULL, NULL, 1, false, NO_BUFFER},
     {"transaction.partition.verification.enable", CONFIG_BOOLEAN, "true", 0, 1, NULL, NULL, 1, true,
      "leaders verify that older clients have added a partition to their transaction"},
 };
