@@ -7,6 +7,7 @@
 #include "cli/configs/values.h"
 #include "cli/topics/trim_file.h"
 #include "common/base/check.h"
+#include "proto/config/duration.h"
 
 #define NOW_MS 1800000000000
 #define WORDS_MAX 6
@@ -18,6 +19,9 @@ static void check_values(const char *text)
     static const char *const keys[] = {"retention.ms", "log.retention.hours", "retention.bytes"};
     int64_t number = 0;
     if (span_of(text, &number)) CHECK(number >= 0);
+    char *reset = format_text("by_duration:%s", text);
+    if (reset_duration_parse(slice_of_text(reset), &number)) CHECK(number >= 0);
+    free(reset);
     if (moment_of(text, NOW_MS, &number)) CHECK(number >= 0);
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
         char readable[VALUE_TEXT_SIZE];

@@ -6,7 +6,7 @@
 fuzzed = {
   'acl': acl_libraries,
   'consume': [consume_text, cli, proto, common],
-  'cli_values': [cli, common],
+  'cli_values': [cli, meta, common],
   'client_metrics': [broker, meta, proto, common],
   'controller_client': [controller, security, config, meta, proto, common],
   'doctor': doctor_libraries,

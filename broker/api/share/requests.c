@@ -10,6 +10,7 @@
 #include "proto/kafka/kafka_errors.h"
 
 #define FETCH_MAX_BYTES (50u * 1024 * 1024)
+#define RESPONSES_MIN 16 /* So many fit into the memory for responses. */
 #define WAIT_MAX_MS (5u * 60 * 1000)
 #define UNKNOWN_PARTITIONS_MAX 10000 /* In a request, beyond those of the cluster. */
 #define FIRST_VERSION_WITH_RENEW 2
@@ -260,12 +261,21 @@ static void recall(struct shard *s, struct request *r)
     stages_recall(s, r->state, r->conn == NULL);
 }
 
+/* The records of a response are in memory, and all sessions may get theirs in one turn. */
+static uint64_t response_bytes_max(const struct shard *s)
+{
+    uint32_t count = s->share_sessions != NULL ? HASH_COUNT(s->share_sessions->table) : 0;
+    if (count < RESPONSES_MIN) count = RESPONSES_MIN;
+    uint64_t bytes = broker_shard_limit(s->options, MEMORY_RESPONSES) / count + 1;
+    return bytes < FETCH_MAX_BYTES ? bytes : FETCH_MAX_BYTES;
+}
+
 static void set_limits(struct shard *s, struct share_request *q,
                        const struct share_fetch_request *f)
 {
     struct share_order *order = &q->order;
-    uint32_t max_bytes = positive(f->max_bytes), wait_ms = positive(f->max_wait_ms);
-    if (max_bytes > FETCH_MAX_BYTES) max_bytes = FETCH_MAX_BYTES;
+    uint64_t max_bytes = positive(f->max_bytes), wait_ms = positive(f->max_wait_ms);
+    if (max_bytes > response_bytes_max(s)) max_bytes = response_bytes_max(s);
     order->max_bytes = quotas_fetch_max_bytes(s, q->request, max_bytes);
     order->min_bytes = positive(f->min_bytes);
     if (order->min_bytes > order->max_bytes) order->min_bytes = order->max_bytes;

@@ -24,7 +24,7 @@ struct batch_chunk {
 struct batch_reader {
     struct partition_watcher watcher; /* While it waits for the journal. */
     struct partition *partition;
-    uint32_t chunk_bytes;
+    uint32_t chunk_bytes; /* Of the next read. The owner may change it. */
     void (*wake)(void *owner);
     void *owner;
     struct read_job *job;

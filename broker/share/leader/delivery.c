@@ -6,8 +6,9 @@
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
-#define FIRST_CHUNK_BYTES (512u * 1024)
-#define RETRY_CHUNK_BYTES (16u * 1024)
+#define CHUNK_MIN_BYTES (16u * 1024)
+#define CHUNK_MAX_BYTES (1024u * 1024)
+#define CHUNK_RESPONSES 4 /* First deliveries read ahead for about so many responses. */
 #define READ_AHEAD_MAX_BYTES (32u << 20) /* Of a shard. */
 #define SKIPPED_MAX_BYTES (4u << 20)     /* At a time. */
 
@@ -34,8 +35,8 @@ void delivery_open(struct share_partition *sp)
 {
     sp->watcher.on_change = on_log_changed;
     waiters_add_watcher(sp->partition, &sp->watcher);
-    batch_reader_init(&sp->first_reader, sp->partition, FIRST_CHUNK_BYTES, wake_owner, sp);
-    batch_reader_init(&sp->retry_reader, sp->partition, RETRY_CHUNK_BYTES, wake_owner, sp);
+    batch_reader_init(&sp->first_reader, sp->partition, CHUNK_MIN_BYTES, wake_owner, sp);
+    batch_reader_init(&sp->retry_reader, sp->partition, CHUNK_MIN_BYTES, wake_owner, sp);
 }
 
 void delivery_trim(struct share_partition *sp)
@@ -105,6 +106,12 @@ static enum offer_kind kind_of(const struct share_partition *sp, const struct re
     return batch_is_control(&batch->header) ? OFFER_CONTROL : OFFER_RECORDS;
 }
 
+static uint32_t chunk_bytes_for(uint64_t wanted)
+{
+    if (wanted < CHUNK_MIN_BYTES) return CHUNK_MIN_BYTES;
+    return wanted < CHUNK_MAX_BYTES ? (uint32_t)wanted : CHUNK_MAX_BYTES;
+}
+
 /* Returns false if the log cannot be read. */
 static bool offer_batches(struct share_partition *sp, struct share_op *op, struct acquisition *a,
                           struct budget *budget)
@@ -115,6 +122,8 @@ static bool offer_batches(struct share_partition *sp, struct share_op *op, struc
     bool is_copy = false;
     while ((offset = window_next(w, a)) >= 0 && offset < end) {
         struct batch_reader *reader = offset < w->end ? &sp->retry_reader : &sp->first_reader;
+        uint32_t done_bytes = chunk_bytes_for(op->records.size + skipped_bytes);
+        if (reader->chunk_bytes < done_bytes) reader->chunk_bytes = done_bytes;
         struct read_batch batch;
         enum batch_read result = batch_reader_next(reader, offset, end, &batch);
         if (result == BATCH_READ_END) (void)window_offer(w, a, end, end, OFFER_NOTHING);
@@ -172,6 +181,10 @@ static void fill(struct share_partition *sp, struct share_op *op, struct budget 
     if (!is_read && a.count == 0) op->error = KAFKA_KAFKA_STORAGE_ERROR;
     budget->records -= a.count;
     sp->partition->load.out.bytes += op->records.size;
+    if (a.count > 0) {
+        sp->first_reader.chunk_bytes = chunk_bytes_for(CHUNK_RESPONSES * op->records.size);
+        sp->retry_reader.chunk_bytes = CHUNK_MIN_BYTES;
+    }
     count_read_ahead(sp);
     /* For its timer and its write. It is not woken while it waits for the disk. */
     if (budget->is_paused) {

@@ -10,8 +10,17 @@
 #define IDLE_MS 60000 /* An unused share-partition is unloaded after this time. */
 #define READ_AHEAD_KEPT_MS 1000
 #define RETRY_MS 20 /* Until this broker may have become the leader, or regained its lease. */
+/* A member has one request in flight to a broker. While it waits, it cannot ask for a partition
+ * that has moved here. So fetches wait only RETRY_MS for this time after such a move. */
+#define MOVE_MS 1000
 
 /* ---- Works ---- */
+
+static void limit_wait(struct share_leaders *ls, struct share_work *work, uint64_t wait_ms)
+{
+    uint64_t due_ms = share_now_ms(ls) + wait_ms;
+    if (due_ms < work->timer.deadline_ms) timers_set(&ls->deadlines, &work->timer, due_ms);
+}
 
 static void enlist(struct share_partition *sp, struct share_op *op)
 {
@@ -225,8 +234,7 @@ static void start_fetch(struct share_leaders *ls, struct share_work *work)
         if (sp == NULL) {
             op->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
             /* A member that asks again may know more than this broker. */
-            uint64_t due_ms = share_now_ms(ls) + (op->error == op->reported_error ? RETRY_MS : 0);
-            if (due_ms < work->timer.deadline_ms) timers_set(&ls->deadlines, &work->timer, due_ms);
+            limit_wait(ls, work, op->error == op->reported_error ? RETRY_MS : 0);
             continue;
         }
         if (op->is_new) storage_check(sp);
@@ -235,6 +243,7 @@ static void start_fetch(struct share_leaders *ls, struct share_work *work)
         /* It queues behind the members that wait already. */
         if (delivery_is_ready(sp)) share_partition_wake(sp);
     }
+    if (share_now_ms(ls) < ls->moved_until_ms) limit_wait(ls, work, RETRY_MS);
 }
 
 void share_leaders_start(struct share_leaders *ls, struct share_work *work)
@@ -371,8 +380,22 @@ void share_leaders_on_moved(struct share_leaders *ls, struct partition *p)
     }
 }
 
+/* Returns whether this broker leads more partitions because another one has stopped leading. */
+static bool has_taken_over(struct share_leaders *ls)
+{
+    const struct meta_image *image = ls->host->image;
+    const struct meta_broker *self = meta_broker_find(image, ls->host->options->id);
+    uint32_t count = self != NULL ? self->leader_count : 0;
+    bool has_more = count > ls->leader_count && image->partition_count == ls->partition_count;
+    ls->leader_count = count;
+    ls->partition_count = image->partition_count;
+    return has_more;
+}
+
 void share_leaders_on_image(struct share_leaders *ls)
 {
+    bool has_moved = has_taken_over(ls);
+    if (has_moved) ls->moved_until_ms = share_now_ms(ls) + MOVE_MS;
     for (struct share_group *g = ls->groups; g != NULL; g = g->hh.next) {
         bool read_committed = g->settings.reads_committed;
         read_settings(ls, g);
@@ -382,6 +405,8 @@ void share_leaders_on_image(struct share_leaders *ls)
                 delivery_close(sp);
                 delivery_open(sp);
             }
+            struct share_op *op = has_moved ? TAILQ_FIRST(&sp->fetching) : NULL;
+            for (; op != NULL; op = TAILQ_NEXT(op, link)) limit_wait(ls, op->work, RETRY_MS);
             storage_on_image(sp);
             share_partition_wake(sp);
         }

@@ -74,6 +74,9 @@ struct share_leaders {
     struct timers deadlines; /* Of works. */
     uint64_t read_bytes;
     struct dead_letter_host letters;
+    uint32_t leader_count;    /* Of this broker in the last image, ... */
+    uint64_t partition_count; /* ... and of the cluster. */
+    uint64_t moved_until_ms;
 };
 
 /* share_leaders_run() looks at it. */

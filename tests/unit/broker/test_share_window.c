@@ -185,7 +185,7 @@ Test(share_window, late_deliveries_have_fewer_records_and_the_last_has_one)
 
 Test(share_window, a_dead_record_holds_the_start_until_it_is_archived)
 {
-    strcpy(t.settings.dead_letter_topic, "dlq");
+    memcpy(t.settings.dead_letter_topic, "dlq", 4);
     GETS(A, 10, "0-9#1");
     cr_assert_eq(ack_types(&A, 0, 3, (int8_t[]){3, 3, 1, 0}, 4), KAFKA_NONE);
     fail_over();
@@ -200,7 +200,7 @@ Test(share_window, a_dead_record_holds_the_start_until_it_is_archived)
 
 Test(share_window, gaps_aborted_batches_and_markers_are_never_dead)
 {
-    strcpy(t.settings.dead_letter_topic, "dlq");
+    memcpy(t.settings.dead_letter_topic, "dlq", 4);
     struct acquisition a = {
         .settings = &t.settings, .member = &A, .now_ms = 1000, .records_max = 9, .batch_size = 99};
     window_begin(&t.w, &a);
