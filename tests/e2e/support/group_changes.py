@@ -175,12 +175,13 @@ CHANGES = [
 @scenario("DescribeConfigs", 4, 4)
 def configs(s):
     """Includes group types that the cluster does not have. Omits the startup settings of the broker that recorded the transcript."""
+    omitted = ("consumer.assignment.interval.ms", "share.retry.backoff.ms", "share.retry.backoff.max.ms")  # Kafka lacks the last two.
 
     def rows():
         resource = dict(resource_type=GROUP, resource_name=s.group, configuration_keys=None)
         response = s.world.any().ask("DescribeConfigs", 4, resources=[resource], include_synonyms=True, include_documentation=False)
         assert response["results"][0]["error_code"] == 0, response
-        return {c["name"]: c for c in response["results"][0]["configs"] if c["name"] != "consumer.assignment.interval.ms"}
+        return {c["name"]: c for c in response["results"][0]["configs"] if c["name"] not in omitted}
 
     def note(title, row):
         synonyms = ", ".join(f"{y['name']}={y['value']} of {y['source']}" for y in row["synonyms"])
