@@ -469,7 +469,8 @@ void consumer_end_replay(struct consumer_group *c)
     HASH_ITER(hh, c->members, m, next)
     {
         make_valid(c, m);
-        if (!c->is_alive) consumer_member_remove(c, m); /* Half of it was compacted away. */
+        /* Half of the group or of the member was compacted away. */
+        if (!c->is_alive || m->client_id.data == NULL) consumer_member_remove(c, m);
     }
     struct consumer_pattern *p, *after;
     HASH_ITER(hh, c->patterns, p, after)

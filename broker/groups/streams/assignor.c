@@ -192,17 +192,20 @@ static void place_standby(struct plan *plan, struct task t)
 }
 
 /* The tasks of a subtopology follow each other, so they spread over the processes. */
-static void place_rest(struct plan *plan, bool is_active)
+static void place_other_active(struct plan *plan)
 {
     for (uint32_t s = 0; s < plan->topology->subtopology_count; s++) {
-        for (uint32_t n = 0; n < plan->topology->subtopologies[s].task_count; n++) {
-            struct task t = {s, (int32_t)n, 0};
-            if (is_active) {
-                place_active(plan, t);
-            } else {
-                place_standby(plan, t);
-            }
-        }
+        for (uint32_t n = 0; n < plan->topology->subtopologies[s].task_count; n++)
+            place_active(plan, (struct task){s, (int32_t)n, 0});
+    }
+}
+
+/* So do the standby tasks of one member. If it fails, each of the others has room for its part. */
+static void place_other_standby(struct plan *plan)
+{
+    for (uint32_t i = 0; i < plan->member_count; i++) {
+        const struct task_set *active = &plan->given[i].result.active;
+        for (uint32_t n = 0; n < active->count; n++) place_standby(plan, active->items[n]);
     }
 }
 
@@ -326,13 +329,13 @@ void sticky_assign(const struct topology *t, uint32_t standby_count, struct stic
     set_shares(&plan, t->task_count);
     grant(&plan, true, RANK_ACTIVE_TARGET, false);
     grant(&plan, true, RANK_ON_DISK, true);
-    place_rest(&plan, true);
+    place_other_active(&plan);
     CHECK(plan.extras == 0);
 
     set_shares(&plan, total);
     grant(&plan, false, RANK_STANDBY_TARGET, false);
     grant(&plan, false, RANK_ON_DISK, true);
-    place_rest(&plan, false);
+    place_other_standby(&plan);
     for (uint32_t i = 0; i < member_count; i++) {
         task_set_sort(&members[i].result.active);
         task_set_sort(&members[i].result.standby);

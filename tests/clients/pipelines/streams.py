@@ -76,5 +76,5 @@ def word_count_demo(scenario, java):
 def word_count_streams(scenario, java):
     """Two instances in a streams group, with standby tasks. Each is killed once."""
     word_count.run(scenario, *(command(scenario, java, "examples.wordcount.WordCountDemo", name, STREAMS) for name in ("counter", "counter-2")))
-    log = "".join(path.read_text(errors="replace") for path in scenario.work.glob("cluster/broker-*/*log") if path.is_file())
+    log = "".join(path.read_text(errors="replace") for path in scenario.work.glob("cluster/broker-*/log"))
     scenario.claims.check("the group is a streams group", "its topology is not ready: Internal topics are missing" in log)

@@ -13,6 +13,7 @@
 #include "broker/groups/coordinator.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/replay.h"
+#include "broker/groups/share/group.h"
 #include "broker/groups/writes.h"
 #include "broker/state/state.h"
 #include "common/base/crc32c.h"
@@ -293,13 +294,24 @@ static void draw_form(uint32_t kept_of_four)
 
 /* ---- Comparing groups ---- */
 
+static void mark_everything(struct group_entry *e)
+{
+    if (entry_type(e) != GROUP_TYPE_SHARE) {
+        entry_kind(e)->on_stored(e, 0, false);
+        return;
+    }
+    share_group_mark(e->share, &e->share->marks, SHARE_MARKS_OF_GROUP);
+    for (struct share_group_member *m = e->share->members; m != NULL; m = m->hh.next)
+        share_group_mark(e->share, &m->marks, SHARE_MARKS_OF_MEMBER);
+}
+
 /* Returns a sum over all records that the group would write now, in any order. */
 static uint32_t sum_of_records(struct group_entry *e)
 {
     struct group_write *w = write_new(e, NULL);
     const struct group_kind *kind = entry_state_kind(e, entry_type(e));
     if (kind != NULL) {
-        kind->on_stored(e, 0, false); /* Marks everything. */
+        mark_everything(e);
         kind->add_marked(w);
     } else {
         write_add_group(w, 1, false);
@@ -312,6 +324,7 @@ static uint32_t sum_of_records(struct group_entry *e)
         if (value_size >= 0) sum += crc32c(at, size);
         at += size;
     }
+    cr_assert_gt(w->base.record_count, 0);
     write_free(w);
     return sum;
 }
