@@ -327,13 +327,24 @@ static void read_parts(struct part_set *out, struct uuid topic, const struct arr
     }
 }
 
+/* The expression keeps its topics without users, because the record of another one may have been
+ * compacted to a later place. consumer_end_replay() drops it if none follows. */
+static void unsubscribe(struct consumer_group *c, struct consumer_member *m)
+{
+    struct consumer_pattern *p = consumer_pattern_find(c, m->pattern);
+    if (p != NULL) p->users--;
+    owned_free(&m->pattern);
+}
+
 static void replay_member(struct consumer_group *c, const struct group_record *r)
 {
     struct slice id = r->member.key.member;
     if (id.size == 0) return;
     if (r->is_tombstone) {
         struct consumer_member *gone = consumer_member_find(c, id);
-        if (gone != NULL) consumer_member_remove(c, gone);
+        if (gone == NULL) return;
+        unsubscribe(c, gone);
+        consumer_member_remove(c, gone);
         return;
     }
     const struct consumer_member_value *v = &r->member.value;
@@ -346,7 +357,7 @@ static void replay_member(struct consumer_group *c, const struct group_record *r
     m->rebalance_timeout_ms = v->rebalance_timeout_ms > 0 ? (uint32_t)v->rebalance_timeout_ms : 0;
     (void)consumer_set_topics(m, v->subscribed_topic_names.items,
                               (uint32_t)v->subscribed_topic_names.count);
-    if (m->pattern.size > 0) consumer_pattern_drop(c, m->pattern);
+    unsubscribe(c, m);
     owned_set(&m->pattern, v->subscribed_topic_regex);
     if (m->pattern.size > 0) consumer_pattern_add(c, m->pattern)->users++;
     bool is_classic = v->classic != NULL && v->classic->protocols.count > 0;

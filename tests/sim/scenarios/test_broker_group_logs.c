@@ -393,7 +393,7 @@ static void compare_forms(uint64_t seed)
 Test(group_logs, any_compacted_form_gives_the_same_groups)
 {
     const char *text = getenv("SEEDS");
-    for (uint64_t seed = 1; seed <= (text != NULL ? strtoull(text, NULL, 10) : 6); seed++) {
+    for (uint64_t seed = 1; seed <= (text != NULL ? strtoull(text, NULL, 10) : 12); seed++) {
         prng = prng_from_seed(seed);
         open_broker(seed);
         for (uint32_t step = 1; step <= STEPS; step++) {
