@@ -203,6 +203,7 @@ void request_streams_heartbeat(struct groups *gs, struct group_request *req)
         .version = req->base.version.number,
         .client_id = slice_or_empty(req->client_id),
         .client_host = slice_of_text(req->client_host),
+        .lacks_memory = gs->base.memory_bytes >= broker_shard_limit(gs->options, MEMORY_GROUPS),
     };
     struct streams_effects fx;
     struct group_entry *entry = streams_validate(&e, &fx) ? find_group(gs, req, &e, &fx) : NULL;

@@ -343,8 +343,10 @@ static void apply_heartbeat(struct streams_group *g, const struct streams_event 
                             struct streams_effects *fx)
 {
     const struct streams_heartbeat_request *q = e->request;
-    read_offsets(g->topology, &q->task_offsets, &m->offsets);
-    read_offsets(g->topology, &q->task_end_offsets, &m->end_offsets);
+    if (!e->lacks_memory) {
+        read_offsets(g->topology, &q->task_offsets, &m->offsets);
+        read_offsets(g->topology, &q->task_end_offsets, &m->end_offsets);
+    }
     streams_update_target(g, e, fx);
     bool is_moved = streams_reconcile(g, m, e, owned);
     if (is_moved && streams_metadata_of(m)->user_endpoint != NULL) streams_change_endpoints(g);
