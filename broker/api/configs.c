@@ -62,8 +62,11 @@ static void add_adjusted_keys(struct config_rows *rows, const struct broker_opti
         config_rows_add(rows, numbers[i].name, text, config_is_set(o->config, numbers[i].name));
     }
     static const char protocols[] = "group.coordinator.rebalance.protocols";
-    config_rows_add(rows, protocols, o->groups.consumer.is_off ? "classic" : "classic,consumer",
-                    config_is_set(o->config, protocols));
+    char enabled[32];
+    (void)snprintf(enabled, sizeof enabled, "classic%s%s",
+                   o->groups.consumer.is_off ? "" : ",consumer",
+                   o->streams.is_off ? "" : ",streams");
+    config_rows_add(rows, protocols, enabled, config_is_set(o->config, protocols));
 }
 
 static void add_own_rows(struct config_rows *rows, const void *options)

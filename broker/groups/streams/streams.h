@@ -155,7 +155,7 @@ struct streams_event {
     int16_t version;
     struct slice client_id;
     struct slice client_host;
-    bool lacks_memory; /* Task offsets are not kept: they only improve assignments. */
+    bool lacks_memory;         /* Task offsets are not kept: they only improve assignments. */
     struct topology *topology; /* From streams_validate(). The caller frees it. */
 };
 

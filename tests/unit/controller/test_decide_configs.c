@@ -383,7 +383,8 @@ Test(configs, a_group_is_given_what_the_brokers_allow)
         {"share.isolation.level", "read_committed", NULL},
         {"share.isolation.level", "none", "read_committed,read_uncommitted"},
         {"share.renew.acknowledge.enable", "false", NULL},
-        {"streams.num.standby.replicas", "3", "from 0 to 2"},
+        {"streams.num.standby.replicas", "3", "range 0 to 2"},
+        {"streams.task.offset.interval.ms", "14999", "min.task.offset.interval.ms"},
         {"streams.rack.aware.assignment.tags", "zone,rack", NULL},
         {"group.consumer.session.timeout.ms", "45000", "Unknown group config name"},
     };
