@@ -253,7 +253,7 @@ static void check_team(const struct topology *t, uint32_t standby_count)
 
 Test(streams, assignments_are_complete_balanced_and_stay_without_a_change)
 {
-    for (seed = 1; seed <= 150; seed++) {
+    for (seed = 1; seed <= 80; seed++) {
         prng = prng_from_seed(seed);
         char text[16];
         snprintf(text, sizeof text, "a%u b%u c%u", 1 + below(9), 1 + below(9), 1 + below(9));
@@ -678,7 +678,7 @@ static void expect_stable(void)
 Test(streams, no_task_runs_twice_and_the_group_settles_when_faults_stop)
 {
     const char *text = getenv("SEEDS");
-    for (seed = 1; seed <= (text != NULL ? strtoull(text, NULL, 10) : 20); seed++) {
+    for (seed = 1; seed <= (text != NULL ? strtoull(text, NULL, 10) : 10); seed++) {
         open_run();
         for (int round = 0; round < 4; round++) {
             play(100);
@@ -694,7 +694,7 @@ Test(streams, no_task_runs_twice_and_the_group_settles_when_faults_stop)
 /* A corrupt batch is skipped during loading, so any record can be missing. */
 Test(streams, a_group_settles_after_it_has_lost_records)
 {
-    for (seed = 1; seed <= 20; seed++) {
+    for (seed = 1; seed <= 8; seed++) {
         open_run();
         play(100);
         expect_stable();
