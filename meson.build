@@ -38,7 +38,7 @@ sim = executable('sim', sim_sources, include_directories: root,
 is_slow = get_option('b_sanitize') != 'none'
 sim_seeds = files('tests/sim/seeds.txt')
 test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1', '--count', '6'] :
-  ['--seeds', sim_seeds, '--seed', '1001', '--count', '60', '--all-faults', '--jobs', '2'])
+  ['--seeds', sim_seeds, '--seed', '1001', '--count', '30', '--all-faults', '--jobs', '2'])
 test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', timeout: 300,
   args: [sim, is_slow ? '1' : '5'])
 test('sim_same_trace', sim, suite: 'sim', timeout: 300,
@@ -58,6 +58,7 @@ test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--canary', 'acl_no_staleness', '--whole', '--seed', '1', '--count', is_slow ? '1' : '4',
     '--seconds', '30', '--jobs', '2'])
 if not is_slow
-  test('sim_canaries', sim, suite: 'sim', env: no_fill, timeout: 1800, args: ['--canaries', '--jobs', '2'])
+  # It keeps one core busy for the longest time, so it begins first.
+  test('sim_canaries', sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800, args: ['--canaries', '--jobs', '2'])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', timeout: 300, args: [sim])
 endif

@@ -1,4 +1,4 @@
-"""clang_warnings.py DIRECTORY -- checks every source file with clang. A warning is an error. No code is generated."""
+"""clang_warnings.py DIRECTORY -- checks the source files of the programs with clang. A warning is an error. No code is generated."""
 
 import json
 import os
@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 directory = pathlib.Path(sys.argv[1])
 generated = ("proto/meta.pb-c.h", "proto/cluster.pb-c.h", "web/page_data.c")
-subprocess.run(["scripts/build", str(directory), "-Dwerror=true", "-Doptimization=0", "-Ddebug=false", "--", *generated],
+subprocess.run(["scripts/build", str(directory), "-Dwerror=true", "-Doptimization=0", "-Ddebug=false", "-Dtests=false", "--",
+                *generated],
                env={**os.environ, "CC": "clang", "CXX": "clang++"}, check=True)
 
 

@@ -135,8 +135,9 @@ def build(name: str, directory: str, *options: str) -> Job:
 
 def sanitized(name: str, directory: str, sanitizers: str, level: int, targets: tuple[str, ...]) -> Job:
     """Each level of optimization doubles the time to build. Warnings are not counted: gcc gives wrong ones with sanitizers."""
-    # The first report ends a test anyway, and ASan checks the sizes of objects. Without that code, the build takes a quarter less.
-    flags = "-g1 -fno-sanitize-recover=all -fno-sanitize=object-size"
+    # The first report ends a test anyway, and ASan checks the sizes of objects and wild pointers. Without that code, the build
+    # takes a third less.
+    flags = "-g1 -fno-sanitize-recover=all -fno-sanitize=object-size,pointer-overflow"
     options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", f"-Doptimization={level}", f"-Dc_args={flags}")
     return Job(name, ("scripts/build", directory, *options, "--", *targets), environment=LINKER, cores=CORES)
 

@@ -422,14 +422,29 @@ static void count_tag(struct many *m, const char *violation)
     }
 }
 
-/* A seed that fails without the canary as well proves nothing. */
+/* A seed that fails without the canary as well proves nothing. Many canaries share a scenario and
+ * a seed, and so that run. */
 static bool fails_without_canary(const struct flags *f, uint64_t seed)
 {
+    static struct {
+        enum canary_scenario scenario;
+        uint64_t seed;
+    } passed[256];
+    static size_t passed_count;
+    for (size_t i = 0; i < passed_count; i++) {
+        if (passed[i].scenario == f->canary->scenario && passed[i].seed == seed) return false;
+    }
     struct flags plain = *f;
     plain.is_canary_disabled = true;
     struct worker w;
     worker_start(&plain, seed, &w);
-    return worker_wait(&w, NULL).violation[0] != '\0';
+    if (worker_wait(&w, NULL).violation[0] != '\0') return true;
+
+    if (passed_count < sizeof passed / sizeof passed[0]) {
+        passed[passed_count].scenario = f->canary->scenario;
+        passed[passed_count++].seed = seed;
+    }
+    return false;
 }
 
 static void take(struct many *m, struct worker *w)

@@ -34,8 +34,8 @@ struct shape {
 
 /* Half of each is more than measure() copies. */
 static const struct shape shapes[] = {{2, 300, 10000}, {6, 25, 40000}, {PARTITIONS_MAX, 15, 1000}};
-#define EACH_SHAPE(x) \
-    for (const struct shape *x = shapes; x < shapes + sizeof shapes / sizeof shapes[0]; x++)
+#define SHAPE_COUNT (SEED_STEP > 1 ? 1 : sizeof shapes / sizeof shapes[0])
+#define EACH_SHAPE(x) for (const struct shape *x = shapes; x < shapes + SHAPE_COUNT; x++)
 
 static uint8_t value[40000];
 

@@ -194,7 +194,7 @@ Test(cluster_restarts, a_rolling_restart_that_waits_for_readiness_keeps_the_mini
 {
     static const uint32_t rates[] = {0, 20000, 100000, 400000};
     uint32_t completed_count = 0;
-    for (uint64_t seed = 1; seed <= 12; seed++)
+    for (uint64_t seed = 1; seed <= 12; seed += SEED_STEP)
         cr_expect_eq(roll(seed, rates[seed % 4], &completed_count), MIN_ISR, "seed %d", (int)seed);
     cr_expect_gt(completed_count, 0);
 

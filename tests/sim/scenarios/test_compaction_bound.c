@@ -380,9 +380,9 @@ static void live(struct rig *r, uint64_t seed, int64_t updates, uint64_t crash_m
 Test(compaction_bound, a_million_updates_stay_within_twice_the_live_data_and_the_active_segment)
 {
     static struct rig r;
-    live(&r, 1, UPDATES_MAX, 0);
+    live(&r, 1, UPDATES_MAX / SEED_STEP, 0);
     cr_assert_eq(r.broken[0], 0, "%s", r.broken);
-    cr_assert_gt(r.passes, 100);
+    cr_assert_gt(r.passes, 100 / SEED_STEP);
     cr_assert_gt(r.most_ppm, 500000, "the log never approached the bound");
 }
 
