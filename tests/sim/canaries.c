@@ -5,6 +5,7 @@
 #define DISK_PAUSE_MS 1000
 #define DISK_SCRUB_MS 30000 /* Slow, so that recovery finds some of the corruption first. */
 #define SHUTDOWN_PAUSE_MS 10000
+#define SHARE_DURATION_MS 10000
 
 #define X(name, scenario, seed, text) {#name, CANARY_##name, SCENARIO_##scenario, seed, text},
 const struct canary_case canary_cases[] = {CANARIES(X){.name = NULL}};
@@ -40,6 +41,25 @@ static void miss_recreations(struct cluster_options *options)
     options->admin_pause_ms = 100;
     options->fault_pause_ms = 2000;
     options->fault_length_ms = 5000;
+    for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++) options->weights[k] = k == FAULT_kill_broker;
+}
+
+static void set_share_scenario(enum canary_scenario scenario, struct cluster_options *options)
+{
+    if (scenario == SCENARIO_SHARE_TRANSACTIONS) cluster_options_transactions(options);
+    cluster_options_share(options);
+    options->duration_ms = SHARE_DURATION_MS;
+    options->acked_min = 0;
+    options->admin_pause_ms = options->share_admin_pause_ms = 0;
+    cluster_options_no_faults(options);
+    if (scenario == SCENARIO_SHARE_DEPOSED) {
+        options->keeps_followers = true;
+        only_isolate_leaders(options);
+    }
+    if (scenario != SCENARIO_SHARE_FAILOVERS) return;
+
+    options->fault_pause_ms = 700;
+    options->fault_length_ms = 1000;
     for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++) options->weights[k] = k == FAULT_kill_broker;
 }
 
@@ -80,4 +100,6 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
     if (scenario == SCENARIO_SECURITY || scenario == SCENARIO_ISOLATED_ACLS)
         cluster_options_security(options);
     if (scenario == SCENARIO_ISOLATED_ACLS) only_isolate_leaders(options);
+    if (scenario >= SCENARIO_SHARE && scenario <= SCENARIO_SHARE_DEPOSED)
+        set_share_scenario(scenario, options);
 }

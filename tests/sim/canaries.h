@@ -38,6 +38,24 @@
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+    X(share_acks_unstored, SHARE_FAILOVERS, \
+      1, "an acknowledgement is confirmed before its state is committed") \
+    X(share_no_fence, SHARE_DEPOSED, \
+      1, "the share coordinator stores the writes of a deposed leader") \
+    X(share_locks_twice, SHARE, \
+      1, "the end of a share session releases the records of other members") \
+    X(share_ignores_limit, SHARE, \
+      1, "a record is delivered beyond the delivery limit") \
+    X(share_never_expires, SHARE, \
+      1, "the lock of a record never expires") \
+    X(share_skips_record, SHARE_FAILOVERS, \
+      1, "a new leader skips the records that were in their first delivery") \
+    X(share_reads_aborted, SHARE_TRANSACTIONS, \
+      1, "a share group with read_committed gets aborted records") \
+    X(share_archives_early, SHARE_FAILOVERS, \
+      1, "a record is archived before its dead letter is committed") \
+    X(share_letter_twice, SHARE_FAILOVERS, \
+      1, "a new leader sends dead letters with a new producer ID") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
@@ -233,6 +251,10 @@ enum canary_scenario {
     SCENARIO_BALANCER,
     SCENARIO_RECREATIONS, /* Topics are deleted and created again while brokers are down. */
     SCENARIO_SLOW_HEARTBEATS,
+    SCENARIO_SHARE, /* Only the members have faults. */
+    SCENARIO_SHARE_TRANSACTIONS,
+    SCENARIO_SHARE_FAILOVERS,
+    SCENARIO_SHARE_DEPOSED, /* Brokers lose the controllers, but not the share coordinator. */
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

@@ -1,5 +1,6 @@
 /* Chooses the records that a member gets. */
 #include "broker/share/leader/window.h"
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
@@ -137,7 +138,7 @@ static void acquire(struct window *w, struct acquisition *a, struct share_run *r
     }
     run->state = SHARE_ACQUIRED;
     run->delivery_count++;
-    run->due_ms = a->now_ms + a->settings->lock_ms;
+    run->due_ms = a->now_ms + (CANARY(share_never_expires) ? INT32_MAX : a->settings->lock_ms);
     run->member = *a->member;
     runs_change(w, run);
     a->count += count;

@@ -3,6 +3,7 @@
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/waiters.h"
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -102,7 +103,8 @@ static void add_batch(struct share_op *op, const struct read_batch *batch, bool 
 static enum offer_kind kind_of(const struct share_partition *sp, const struct read_batch *batch)
 {
     if (batch->header.record_count == 0) return OFFER_NOTHING;
-    if (batch->is_aborted && sp->group->settings.reads_committed) return OFFER_NOTHING;
+    if (batch->is_aborted && sp->group->settings.reads_committed && !CANARY(share_reads_aborted))
+        return OFFER_NOTHING;
     return batch_is_control(&batch->header) ? OFFER_CONTROL : OFFER_RECORDS;
 }
 

@@ -3,6 +3,7 @@
 #include "broker/partition/steps/followers.h"
 #include "broker/share/leader/delivery.h"
 #include "broker/share/leader/storage.h"
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
@@ -198,7 +199,8 @@ static void acknowledge(struct share_leaders *ls, struct share_partition *sp, st
                                        share_now_ms(ls), &op->ack_why);
     /* Also if nothing has changed: the start offset may not be stored yet. */
     op->version = storage_version(sp);
-    if (op->ack_error == KAFKA_NONE && op->version > sp->stored_version) enlist(sp, op);
+    bool is_stored = op->version <= sp->stored_version || CANARY(share_acks_unstored);
+    if (op->ack_error == KAFKA_NONE && !is_stored) enlist(sp, op);
     share_partition_wake(sp);
 }
 

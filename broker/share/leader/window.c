@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -54,6 +55,7 @@ void window_load(struct window *w, const struct share_settings *settings, int64_
         if (b.first_offset < at) b.first_offset = at;
         if (b.last_offset < b.first_offset || b.last_offset == INT64_MAX) continue;
         /* What is not stored was in its first delivery. */
+        if (CANARY(share_skips_record) && at == start) w->start = w->end = at = b.first_offset;
         if (at < b.first_offset)
             runs_change(w, &(struct share_run){.first = at, .end = b.first_offset});
         struct share_run run = run_of_batch(&b, settings, now_ms);
@@ -111,7 +113,8 @@ static void release(struct window *w, const struct share_settings *settings, str
 {
     CHECK(run->state == SHARE_ACQUIRED);
 
-    if (run->is_control || (uint32_t)run->delivery_count >= settings->delivery_limit) {
+    bool is_last = (uint32_t)run->delivery_count >= settings->delivery_limit;
+    if (run->is_control || (is_last && !CANARY(share_ignores_limit))) {
         give_up(w, settings, run);
     } else {
         run_set_state(run, SHARE_AVAILABLE);
@@ -125,7 +128,8 @@ void window_release(struct window *w, const struct share_settings *settings, uin
 {
     for (uint32_t i = 0; w->acquired_count > 0 && i < w->runs.count; i++) {
         struct share_run run = w->runs.items[i];
-        if (run.state != SHARE_ACQUIRED || run.member.session != session) continue;
+        if (run.state != SHARE_ACQUIRED) continue;
+        if (run.member.session != session && !CANARY(share_locks_twice)) continue;
         w->totals.released += run.end - run.first;
         release(w, settings, &run, now_ms);
         runs_change(w, &run);

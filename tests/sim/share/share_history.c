@@ -295,9 +295,9 @@ void share_history_confirmed(struct share_history *s, uint32_t delivery, enum ac
     }
 }
 
-void share_history_lost(struct share_history *s, uint32_t group, uint64_t sent_us)
+void share_history_lost(struct share_history *s, uint32_t group, uint32_t part, uint64_t sent_us)
 {
     s->lost = grown32(s->lost, s->lost_count, &s->lost_capacity, sizeof s->lost[0]);
     s->lost[s->lost_count++] = (struct share_lost_fetch){
-        .group = group, .sent_us = sent_us, .lost_us = sim_now_us(s->history->sim)};
+        .group = group, .part = part, .sent_us = sent_us, .lost_us = sim_now_us(s->history->sim)};
 }

@@ -94,6 +94,7 @@ struct share_part {
 /* A fetch without a response. It may have used a delivery of any record. */
 struct share_lost_fetch {
     uint32_t group;
+    uint32_t part;
     uint64_t sent_us;
     uint64_t lost_us;
 };
@@ -140,7 +141,7 @@ void share_history_confirmed(struct share_history *s, uint32_t delivery, enum ac
                              const struct share_exchange *request);
 /* True if the lock cannot have ended yet, provided that the session exists. */
 bool share_history_is_locked(struct share_history *s, uint32_t delivery);
-void share_history_lost(struct share_history *s, uint32_t group, uint64_t sent_us);
+void share_history_lost(struct share_history *s, uint32_t group, uint32_t part, uint64_t sent_us);
 
 /* Each adds the object if it is new. A record may move with the next call. */
 struct share_part *share_history_part(struct share_history *s, uint32_t group, uint32_t part);

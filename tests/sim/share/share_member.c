@@ -6,8 +6,8 @@
 #include "common/base/zeroed.h"
 #include "proto/msg/share/share_heartbeat.h"
 #include "tests/sim/clients/group_requests.h"
+#include "tests/sim/share/member_session.h"
 #include "tests/sim/share/share_clients.h"
-#include "tests/sim/share/share_session.h"
 
 #define RETRY_MS 60
 #define IDLE_MS 200
@@ -21,10 +21,10 @@ enum phase {
     CLOSING, /* It closes its sessions, and then leaves. */
 };
 
-struct share_member {
+struct worker_client {
     struct client c; /* First. */
     struct share_worker worker;
-    struct share_session sessions[CLUSTER_BROKERS_MAX];
+    struct member_session sessions[CLUSTER_BROKERS_MAX];
     enum phase phase;
     uint32_t start_count;
     uint32_t coordinator; /* Index of a broker, or NO_BROKER. */
@@ -36,12 +36,12 @@ struct share_member {
     uint64_t fault_ms;
 };
 
-static struct share_member *member_of(struct client *c)
+static struct worker_client *member_of(struct client *c)
 {
-    return (struct share_member *)c;
+    return (struct worker_client *)c;
 }
 
-static void go_away(struct share_member *m)
+static void go_away(struct worker_client *m)
 {
     uint64_t session_ms = m->c.cluster->options.broker.share.session_ms.value;
     m->phase = AWAY;
@@ -50,7 +50,7 @@ static void go_away(struct share_member *m)
 }
 
 /* Every instance has a new member ID. */
-static void start(struct share_member *m)
+static void start(struct worker_client *m)
 {
     (void)snprintf(m->worker.member_id, sizeof m->worker.member_id, "m%u-%u", m->c.number + 1,
                    ++m->start_count);
@@ -62,7 +62,7 @@ static void start(struct share_member *m)
 
 /* ---- Heartbeats. ---- */
 
-static bool send_heartbeat(struct share_member *m, int32_t epoch)
+static bool send_heartbeat(struct worker_client *m, int32_t epoch)
 {
     static const char *const names[] = {"v0", "v1", "t0", "t1", "t2", "t3"};
     struct slice topics[sizeof names / sizeof names[0]];
@@ -80,7 +80,7 @@ static bool send_heartbeat(struct share_member *m, int32_t epoch)
     return client_send(&m->c, m->coordinator, KAFKA_API_SHARE_HEARTBEAT, &q, NULL, true);
 }
 
-static uint64_t maybe_heartbeat(struct share_member *m, int32_t epoch)
+static uint64_t maybe_heartbeat(struct worker_client *m, int32_t epoch)
 {
     uint64_t now = env_now_ms(m->c.env);
     if (m->is_in_flight) return ENV_NEVER;
@@ -93,7 +93,7 @@ static uint64_t maybe_heartbeat(struct share_member *m, int32_t epoch)
     return m->is_in_flight ? ENV_NEVER : now + RETRY_MS;
 }
 
-static void take_assignment(struct share_member *m, const struct share_heartbeat_assignment *a)
+static void take_assignment(struct worker_client *m, const struct share_heartbeat_assignment *a)
 {
     const struct share_heartbeat_partitions *topics = a->topic_partitions.items;
     struct part_set *assigned = &m->worker.assigned;
@@ -113,7 +113,7 @@ static void take_assignment(struct share_member *m, const struct share_heartbeat
     }
 }
 
-static void on_error(struct share_member *m, int16_t error)
+static void on_error(struct worker_client *m, int16_t error)
 {
     m->sends_all = true;
     switch (error) {
@@ -132,7 +132,7 @@ static void on_error(struct share_member *m, int16_t error)
     }
 }
 
-static void on_heartbeat(struct share_member *m, const struct share_heartbeat_response *a)
+static void on_heartbeat(struct worker_client *m, const struct share_heartbeat_response *a)
 {
     if (a->error_code != KAFKA_NONE) {
         on_error(m, a->error_code);
@@ -150,9 +150,9 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
                         void *context)
 {
     (void)context;
-    struct share_member *m = member_of(c);
+    struct worker_client *m = member_of(c);
     if (api == KAFKA_API_SHARE_FETCH || api == KAFKA_API_SHARE_ACKNOWLEDGE) {
-        share_session_on_response(&m->sessions[broker], &m->worker, broker, api, message);
+        member_session_on_response(&m->sessions[broker], &m->worker, broker, api, message);
         return;
     }
     m->is_in_flight = false;
@@ -169,7 +169,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
 /* ---- The turn. ---- */
 
-static void inject_fault(struct share_member *m)
+static void inject_fault(struct worker_client *m)
 {
     struct prng *p = &m->c.prng;
     struct share_counts *counts = &m->worker.history->counts;
@@ -187,16 +187,16 @@ static void inject_fault(struct share_member *m)
     }
 }
 
-static bool has_sessions(const struct share_member *m)
+static bool has_sessions(const struct worker_client *m)
 {
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
-        if (share_session_is_open(&m->sessions[i])) return true;
+        if (member_session_is_open(&m->sessions[i])) return true;
     }
     return false;
 }
 
 /* It does not wait for the response, nor send the request again. */
-static void maybe_leave(struct share_member *m)
+static void maybe_leave(struct worker_client *m)
 {
     if (has_sessions(m) || m->is_in_flight) return;
 
@@ -206,7 +206,7 @@ static void maybe_leave(struct share_member *m)
 
 static uint64_t turn(struct client *c)
 {
-    struct share_member *m = member_of(c);
+    struct worker_client *m = member_of(c);
     uint64_t now = env_now_ms(c->env);
     bool must_leave = c->is_quiet || m->worker.history->groups[m->worker.group].is_paused;
     if (m->phase == WORKING && !c->is_slow && now >= m->fault_ms) inject_fault(m);
@@ -217,7 +217,7 @@ static uint64_t turn(struct client *c)
     if (must_leave) m->phase = CLOSING;
     uint64_t next = now + IDLE_MS;
     for (uint32_t i = 0; i < c->cluster->options.broker_count; i++) {
-        uint64_t due = share_session_turn(&m->sessions[i], &m->worker, i, m->phase == CLOSING);
+        uint64_t due = member_session_turn(&m->sessions[i], &m->worker, i, m->phase == CLOSING);
         if (due < next) next = due;
     }
     if (m->phase == CLOSING) {
@@ -230,8 +230,8 @@ static uint64_t turn(struct client *c)
 
 static void close_member(struct client *c)
 {
-    struct share_member *m = member_of(c);
-    for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) share_session_close(&m->sessions[i]);
+    struct worker_client *m = member_of(c);
+    for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) member_session_close(&m->sessions[i]);
     free(m);
 }
 
@@ -240,12 +240,12 @@ static const struct client_kind kind = {
 
 bool share_member_has_left(const struct client *c)
 {
-    return ((const struct share_member *)(const void *)c)->phase == AWAY;
+    return ((const struct worker_client *)(const void *)c)->phase == AWAY;
 }
 
 void share_member_print(const struct client *c, FILE *to)
 {
-    const struct share_member *m = (const struct share_member *)(const void *)c;
+    const struct worker_client *m = (const struct worker_client *)(const void *)c;
     const struct share_worker *w = &m->worker;
     (void)fprintf(to,
                   "%s: of %s, ShareFetch %d, %s %u records in batches of %u, %u-%u bytes, wait %u "
@@ -261,7 +261,7 @@ struct client *share_member_open(struct share_history *history, uint32_t number)
     static const uint32_t record_counts[] = {1, 5, 20, 500};
     static const uint32_t sizes[] = {1, 2000, 1u << 20, 1u << 20};
     struct cluster *cluster = history->history->cluster;
-    struct share_member *m = zeroed(sizeof *m);
+    struct worker_client *m = zeroed(sizeof *m);
     m->c.kind = &kind;
     m->c.number = number;
     m->coordinator = NO_BROKER;

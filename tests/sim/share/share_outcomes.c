@@ -6,11 +6,13 @@
 #include "broker/share/state/snapshot.h"
 #include "common/base/zeroed.h"
 #include "common/text/text.h"
+#include "proto/kafka/kafka_codec.h"
+#include "proto/msg/share/share_leader_data.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/world/grown.h"
 
 #define SCRATCH_BYTES (4u * 1024 * 1024)
-#define LOST_REQUEST_MAX_US 30000000u /* A broker may still get a request for this long. */
+#define LOST_REQUEST_MAX_US 3000000u /* A broker may still get a request for this long. */
 
 /* The dead letters of one offset. A letter names its topic, so topics of one name count together. A
  * record can die again after a reset. */
@@ -246,7 +248,7 @@ static void check_exhausted(struct share_history *s, const struct exhausted *e)
     s->counts.at_limit += count == limit;
     for (uint32_t i = 0; b != NULL && i < s->lost_count && count < limit; i++) {
         const struct share_lost_fetch *f = &s->lost[i];
-        count += f->group == e->place.group && f->sent_us < e->at_us &&
+        count += f->group == e->place.group && f->part == e->place.part && f->sent_us < e->at_us &&
                  f->lost_us + LOST_REQUEST_MAX_US > b->since_us;
     }
     if (count >= limit) return;
@@ -279,24 +281,12 @@ static void on_reset(struct share_history *s, struct share_place place)
     }
 }
 
-static bool was_delivered(struct share_history *s, struct share_place place)
-{
-    uint32_t last = share_history_record(s, place)->delivery;
-    const struct share_delivery *d = last == 0 ? NULL : &s->deliveries[last - 1];
-    return d != NULL && d->is_after_reset &&
-           d->reset_count == share_history_part(s, place.group, place.part)->reset_count;
-}
-
-/* A leader has stored the first start offset. */
+/* A leader has applied share.auto.offset.reset. Only "latest" may skip records. */
 static void on_first_offset(struct share_history *s, struct share_place place)
 {
     struct share_part *p = share_history_part(s, place.group, place.part);
-    p->first_offset = p->start_offset = 0;
-    if (strcmp(share_history_options(s, place.group)->offset_reset, "latest") != 0) return;
-
-    int64_t end = place.offset;
-    for (place.offset = 0; place.offset < end && !was_delivered(s, place);) place.offset++;
-    p->first_offset = p->start_offset = place.offset;
+    bool is_latest = strcmp(share_history_options(s, place.group)->offset_reset, "latest") == 0;
+    p->first_offset = p->start_offset = is_latest ? place.offset : 0;
 }
 
 static void on_initialized(struct share_history *s, struct share_place place, int32_t state_epoch)
@@ -328,13 +318,27 @@ static void take_batches(struct share_history *s, struct share_place place, stru
     }
 }
 
+/* Until a delivery has ended, only the leader's data have the start offset. */
+static int64_t start_of(const struct share_history *s, const struct share_snapshot *snapshot)
+{
+    if (snapshot->start_offset >= 0 || snapshot->leader_data.data == NULL)
+        return snapshot->start_offset;
+
+    struct share_leader_data data;
+    struct arena scratch = s->outcomes->scratch;
+    int rc = kafka_decode(&schema_share_leader_data, (struct kafka_version){0, true},
+                          snapshot->leader_data, &scratch, &data);
+    CHECK(rc == 0);
+    return data.reset_offset;
+}
+
 static void take_snapshot(struct share_history *s, struct share_place place,
                           const struct share_snapshot *snapshot)
 {
     struct share_part *p = share_history_part(s, place.group, place.part);
     const struct part_info *log = &s->history->parts[place.part];
     if (p->exists && p->state_epoch != snapshot->state_epoch) on_reset(s, place);
-    place.offset = snapshot->start_offset;
+    place.offset = start_of(s, snapshot);
     if (!p->exists) on_initialized(s, place, snapshot->state_epoch);
     if (p->noticed_us == UINT64_MAX &&
         snapshot->leader_epoch == log->leaderships[log->leadership_count - 1].leader_epoch)

@@ -1,4 +1,4 @@
-#include "tests/sim/share/share_session.h"
+#include "tests/sim/share/member_session.h"
 
 #include <string.h>
 
@@ -14,6 +14,7 @@
 #define CATCH_UP_RECORDS 500 /* After the faults end. */
 #define CATCH_UP_BYTES (1 << 20)
 #define FAILING_ONE_IN 61 /* These records are released every time. */
+#define LOST_ONE_IN 300   /* A delivery is never acknowledged. */
 #define INVALID_ONE_IN 47 /* These are rejected. */
 
 /* A request under construction. */
@@ -31,10 +32,10 @@ struct draft {
     int32_t forgotten_count;
 };
 
-void share_session_close(struct share_session *s)
+void member_session_close(struct member_session *s)
 {
     free(s->held);
-    *s = (struct share_session){0};
+    *s = (struct member_session){0};
 }
 
 static bool has_part(const struct part_set *set, uint32_t part)
@@ -60,7 +61,7 @@ static struct client_partition *metadata_of(const struct share_worker *w, uint32
 }
 
 /* The broker releases the records, or lets their locks expire. */
-static void forget(struct share_session *s)
+static void forget(struct member_session *s)
 {
     s->epoch = 0;
     s->parts.count = 0;
@@ -91,7 +92,7 @@ static uint64_t draw_due_ms(struct share_worker *w, uint64_t usual_ms)
 }
 
 /* Replaces an earlier delivery of the record, whose lock has expired. */
-static void hold(struct share_session *s, struct held_record r)
+static void hold(struct member_session *s, struct held_record r)
 {
     uint32_t at = s->held_count;
     while (at > 0 && (s->held[at - 1].part > r.part ||
@@ -130,7 +131,7 @@ static void shorten(struct share_ack_batch *b)
     b->acknowledge_types.count = 1;
 }
 
-static void add_acknowledgements(struct draft *d, const struct share_session *s, uint32_t part,
+static void add_acknowledgements(struct draft *d, const struct member_session *s, uint32_t part,
                                  struct share_request_partition *p)
 {
     struct share_ack_batch *b = NULL;
@@ -150,7 +151,7 @@ static void add_acknowledgements(struct draft *d, const struct share_session *s,
     if (b != NULL) shorten(b);
 }
 
-static bool sends_for(const struct share_session *s, uint32_t part)
+static bool sends_for(const struct member_session *s, uint32_t part)
 {
     for (uint32_t i = 0; i < s->held_count; i++) {
         if (s->held[i].part == part && s->held[i].is_sent) return true;
@@ -159,7 +160,7 @@ static bool sends_for(const struct share_session *s, uint32_t part)
 }
 
 /* Lists the partitions with acknowledgements, and those of `wanted` that are new. */
-static void fill_topics(struct draft *d, const struct share_session *s,
+static void fill_topics(struct draft *d, const struct member_session *s,
                         const struct share_worker *w, const struct part_set *wanted)
 {
     const struct history *h = w->c->history;
@@ -173,7 +174,7 @@ static void fill_topics(struct draft *d, const struct share_session *s,
     }
 }
 
-static void fill_forgotten(struct draft *d, const struct share_session *s,
+static void fill_forgotten(struct draft *d, const struct member_session *s,
                            const struct share_worker *w, const struct part_set *wanted)
 {
     for (uint32_t i = 0; i < s->parts.count; i++) {
@@ -186,7 +187,7 @@ static void fill_forgotten(struct draft *d, const struct share_session *s,
     }
 }
 
-static bool send_fetch(struct share_session *s, struct share_worker *w, uint32_t broker,
+static bool send_fetch(struct member_session *s, struct share_worker *w, uint32_t broker,
                        const struct part_set *wanted, bool renews)
 {
     struct draft d;
@@ -214,7 +215,7 @@ static bool send_fetch(struct share_session *s, struct share_worker *w, uint32_t
     return client_send(w->c, broker, KAFKA_API_SHARE_FETCH, &q, NULL, true);
 }
 
-static bool send_acknowledge(struct share_session *s, struct share_worker *w, uint32_t broker,
+static bool send_acknowledge(struct member_session *s, struct share_worker *w, uint32_t broker,
                              bool renews)
 {
     struct draft d;
@@ -252,7 +253,7 @@ struct due {
     uint64_t next_ms; /* Of the other records. */
 };
 
-static struct due mark_due(struct share_session *s, struct share_worker *w,
+static struct due mark_due(struct member_session *s, struct share_worker *w,
                            const struct part_set *wanted, bool closes)
 {
     uint64_t now = env_now_ms(w->c->env);
@@ -270,8 +271,8 @@ static struct due mark_due(struct share_session *s, struct share_worker *w,
     return due;
 }
 
-uint64_t share_session_turn(struct share_session *s, struct share_worker *w, uint32_t broker,
-                            bool closes)
+uint64_t member_session_turn(struct member_session *s, struct share_worker *w, uint32_t broker,
+                             bool closes)
 {
     struct client *c = w->c;
     uint64_t now = env_now_ms(c->env);
@@ -302,7 +303,7 @@ uint64_t share_session_turn(struct share_session *s, struct share_worker *w, uin
 
 /* A response in progress. */
 struct taking {
-    struct share_session *s;
+    struct member_session *s;
     struct share_worker *w;
     struct share_exchange exchange;
     uint64_t due_ms;
@@ -353,11 +354,11 @@ static bool are_all_locked(const struct taking *t, uint32_t part)
 /* The partition's acknowledgements succeed or fail together. */
 static void take_acknowledged(const struct taking *t, uint32_t part, int16_t error)
 {
-    struct share_session *s = t->s;
+    struct member_session *s = t->s;
     struct share_worker *w = t->w;
-    if (error == KAFKA_INVALID_REQUEST) on_unexpected(t, "an acknowledgement", error);
-    bool is_wrong = error == KAFKA_INVALID_RECORD_STATE && are_all_locked(t, part);
-    w->history->counts.late_acks += error == KAFKA_INVALID_RECORD_STATE;
+    bool is_late = error == KAFKA_INVALID_RECORD_STATE || error == KAFKA_INVALID_REQUEST;
+    bool is_wrong = is_late && are_all_locked(t, part);
+    w->history->counts.late_acks += is_late;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < s->held_count; i++) {
         struct held_record r = s->held[i];
@@ -425,6 +426,7 @@ static void take_offset(struct taking *t, struct walk *k, struct share_place pla
         r.type = draw_type(w, &r);
         r.due_ms = draw_due_ms(w, t->due_ms);
         t->record_count++;
+        if (!w->c->is_slow && prng_chance(&w->c->prng, 1, LOST_ONE_IN)) return;
     } else if (k->is_corrupt) {
         r.type = ACK_RELEASE;
     } else if (!compaction_may_lack(w->history->txns, place.part, place.offset)) {
@@ -530,7 +532,8 @@ static void on_failed(const struct taking *t, int16_t error)
 {
     struct share_history *history = t->w->history;
     bool is_lost = error == KAFKA_NETWORK_EXCEPTION;
-    if (is_lost && t->s->is_acquiring) share_history_lost(history, t->w->group, t->s->sent_us);
+    for (uint32_t i = 0; is_lost && t->s->is_acquiring && i < t->s->parts.count; i++)
+        share_history_lost(history, t->w->group, t->s->parts.parts[i], t->s->sent_us);
     if (!is_lost && error != KAFKA_SHARE_SESSION_NOT_FOUND &&
         error != KAFKA_INVALID_SHARE_SESSION_EPOCH && error != KAFKA_SHARE_SESSION_LIMIT_REACHED)
         on_unexpected(t, "a request in the share session", error);
@@ -539,8 +542,8 @@ static void on_failed(const struct taking *t, int16_t error)
     t->s->next_ms = env_now_ms(t->w->c->env) + RETRY_MS;
 }
 
-void share_session_on_response(struct share_session *s, struct share_worker *w, uint32_t broker,
-                               int16_t api, const void *message)
+void member_session_on_response(struct member_session *s, struct share_worker *w, uint32_t broker,
+                                int16_t api, const void *message)
 {
     CHECK(s->is_in_flight);
 

@@ -1,8 +1,8 @@
-/* share_session.h -- a member's share session with one broker, and the records that it holds. It
+/* member_session.h -- a member's share session with one broker, and the records that it holds. It
  * has one request in flight. The member (share_member.c) owns one session per broker, and says when
  * to send. */
-#ifndef TESTS_SIM_SHARE_SHARE_SESSION_H
-#define TESTS_SIM_SHARE_SHARE_SESSION_H
+#ifndef TESTS_SIM_SHARE_MEMBER_SESSION_H
+#define TESTS_SIM_SHARE_MEMBER_SESSION_H
 
 #include "tests/sim/clients/client.h"
 #include "tests/sim/share/share_history.h"
@@ -40,7 +40,7 @@ struct held_record {
 };
 
 /* Zeroed is closed. */
-struct share_session {
+struct member_session {
     int32_t epoch; /* Of the next request; 0: it opens the session. */
     uint64_t conn;
     struct part_set parts; /* That the broker knows. */
@@ -56,18 +56,18 @@ struct share_session {
 
 /* Sends the next request, if one is due. With `closes`, that is the last one of the session.
  * Returns the next deadline. */
-uint64_t share_session_turn(struct share_session *s, struct share_worker *w, uint32_t broker,
-                            bool closes);
+uint64_t member_session_turn(struct member_session *s, struct share_worker *w, uint32_t broker,
+                             bool closes);
 
 /* `message` is a response to ShareFetch or ShareAcknowledge. NULL: the request failed. */
-void share_session_on_response(struct share_session *s, struct share_worker *w, uint32_t broker,
-                               int16_t api, const void *message);
+void member_session_on_response(struct member_session *s, struct share_worker *w, uint32_t broker,
+                                int16_t api, const void *message);
 
-static inline bool share_session_is_open(const struct share_session *s)
+static inline bool member_session_is_open(const struct member_session *s)
 {
     return s->epoch > 0 || s->is_in_flight;
 }
 
-void share_session_close(struct share_session *s);
+void member_session_close(struct member_session *s);
 
 #endif
