@@ -232,15 +232,19 @@ static bool send_acknowledge(struct member_session *s, struct share_worker *w, u
     return client_send(w->c, broker, KAFKA_API_SHARE_ACKNOWLEDGE, &q, NULL, true);
 }
 
-/* The assigned partitions that the broker leads. */
+/* The partitions to fetch that the broker leads. */
 static struct part_set wanted_from(const struct share_worker *w, uint32_t broker)
 {
     struct part_set wanted = {0};
-    for (uint32_t i = 0; i < w->assigned.count; i++) {
-        const struct client_partition *p = metadata_of(w, w->assigned.parts[i]);
-        if (p == NULL || p->leader < 1) client_refresh_metadata(w->c);
-        if (p != NULL && p->leader == (int32_t)broker + 1)
-            wanted.parts[wanted.count++] = w->assigned.parts[i];
+    bool wants_all = w->fetches_all && !w->c->is_slow && w->assigned.count > 0;
+    for (uint32_t part = 0; part < w->c->history->part_count; part++) {
+        bool is_assigned = has_part(&w->assigned, part);
+        if (!is_assigned && !wants_all) continue;
+        const struct client_partition *p = metadata_of(w, part);
+        if (is_assigned && (p == NULL || p->leader < 1)) client_refresh_metadata(w->c);
+        if (p == NULL || p->leader != (int32_t)broker + 1) continue;
+        CHECK(wanted.count < SHARE_PARTS_MAX);
+        wanted.parts[wanted.count++] = part;
     }
     return wanted;
 }

@@ -21,6 +21,7 @@ struct share_worker {
     uint32_t group;
     char member_id[32];
     struct part_set assigned;
+    bool fetches_all;    /* Under the faults, also the partitions of other members. */
     bool limits_records; /* share.acquire.mode=record_limit */
     uint32_t records_max;
     uint32_t batch_size;

@@ -254,8 +254,7 @@ bool share_history_is_locked(struct share_history *s, uint32_t delivery)
     const struct share_part *p = share_history_part(s, d->place.group, d->place.part);
     if (d->leader_us == 0 || last == NULL || last->began_us != d->leader_us) return false;
     if (d->place.offset < s->history->parts[d->place.part].delete_before) return false;
-    return d->reset_count == p->reset_count && p->resets_requested == 0 &&
-           sim_now_us(s->history->sim) < d->lock_us;
+    return d->reset_count == p->reset_count && sim_now_us(s->history->sim) < d->lock_us;
 }
 
 void share_history_confirmed(struct share_history *s, uint32_t delivery, enum ack_type type,

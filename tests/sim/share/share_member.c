@@ -64,9 +64,9 @@ static void start(struct worker_client *m)
 
 static bool send_heartbeat(struct worker_client *m, int32_t epoch)
 {
-    static const char *const names[] = {"v0", "v1", "t0", "t1", "t2", "t3"};
+    static const char *const names[] = {"v0", "v1", "v2", "t0", "t1", "t2", "t3"};
     struct slice topics[sizeof names / sizeof names[0]];
-    uint32_t count = 2 + m->c.cluster->options.topic_count;
+    uint32_t count = 3 + m->c.cluster->options.topic_count;
     CHECK(count <= sizeof names / sizeof names[0]);
 
     for (uint32_t i = 0; i < count; i++) topics[i] = slice_of_text(names[i]);
@@ -277,6 +277,7 @@ struct client *share_member_open(struct share_history *history, uint32_t number)
     w->c = &m->c;
     w->history = history;
     w->group = number % cluster->options.share_group_count;
+    w->fetches_all = prng_chance(p, 1, 2);
     w->limits_records = !is_old && prng_chance(p, 1, 2);
     w->records_max = record_counts[prng_range(p, 0, 3)];
     w->batch_size = (uint32_t)prng_range(p, 1, w->records_max);
