@@ -473,6 +473,9 @@ static bool stop_workers(struct run *r)
     for (uint32_t i = 0; i < r->worker_count; i++) r->workers[i]->is_quiet = true;
     if (!run_until(r, have_workers_left, DRAIN_MAX_MS, "[liveness] leaving")) return false;
     share_outcomes_final_check(&r->oracles.share);
+    const struct share_counts *counts = &r->oracles.share.counts;
+    if (r->cluster.options.fault_pause_ms == 0 && counts->deliveries > 100 && counts->accepted == 0)
+        sim_violation(r->cluster.sim, "[liveness] the oracles have seen no acceptance take effect");
     return sim_violated(r->cluster.sim) == NULL;
 }
 

@@ -104,8 +104,8 @@ static struct replica_view *view_of(struct node_view *node, uint32_t part)
         uint32_t count = part + 16;
         node->views = realloc(node->views, count * sizeof node->views[0]);
         CHECK(node->views != NULL);
-        memset(&node->views[node->view_count], 0,
-               (count - node->view_count) * sizeof node->views[0]);
+        for (uint32_t i = node->view_count; i < count; i++)
+            node->views[i] = (struct replica_view){.leader_epoch = -1};
         node->view_count = count;
     }
     return &node->views[part];
