@@ -39,11 +39,11 @@
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
-      1, "an acknowledgement is confirmed before its state is committed") \
+      3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      1, "the share coordinator stores the writes of a deposed leader") \
+      2, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
-      1, "the end of a share session releases the records of other members") \
+      2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
       1, "a record is delivered beyond the delivery limit") \
     X(share_never_expires, SHARE, \
@@ -53,9 +53,9 @@
     X(share_reads_aborted, SHARE_TRANSACTIONS, \
       1, "a share group with read_committed gets aborted records") \
     X(share_archives_early, SHARE_FAILOVERS, \
-      1, "a record is archived before its dead letter is committed") \
+      3, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
-      1, "a new leader sends dead letters with a new producer ID") \
+      10, "a new leader sends dead letters with a new producer ID") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
