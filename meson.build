@@ -46,6 +46,8 @@ test('sim_same_trace', sim, suite: 'sim', timeout: 300,
 test('sim_protocols', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: is_slow ? ['--protocols', '--seed', '1', '--count', '3'] :
   ['--protocols', '--seeds', files('tests/sim/seeds_protocols.txt'), '--seed', '1', '--count', '10', '--jobs', '2'])
+test('sim_streams', sim, suite: 'sim', env: no_fill, timeout: 600,
+  args: ['--streams', '--seed', '6', '--count', is_slow ? '1' : '2', '--seconds', '20'])
 test('sim_transactions', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: is_slow ? ['--transactions', '--seed', '1', '--count', '2'] :
   ['--transactions', '--protocols', '--seeds', files('tests/sim/seeds_transactions.txt'),
