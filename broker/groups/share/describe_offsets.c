@@ -14,6 +14,7 @@
 #define WAIT_MS 3000      /* For the summaries; as long again for the end offsets. */
 #define ITEMS_MAX 200000u /* Their results fit into the arena for responses. */
 #define GROUPS_MAX 10000
+#define WORK_MAX_BYTES (32u << 20) /* Of all pending queries of a shard. */
 
 struct query_group {
     struct share_calls calls;
@@ -27,6 +28,7 @@ struct share_query {
     struct group_request *req;
     uint32_t count;
     uint32_t pending_count; /* Groups whose calls are running. */
+    uint64_t work_bytes;
     struct share_query *prev, *next;
     struct query_group groups[];
 };
@@ -214,12 +216,34 @@ static int16_t add_named(const struct groups *gs, struct array requested, struct
     return KAFKA_NONE;
 }
 
+static uint64_t pending_work_bytes(const struct groups *gs)
+{
+    uint64_t bytes = 0;
+    for (const struct share_query *q = gs->share_queries; q != NULL; q = q->next)
+        bytes += q->work_bytes;
+    return bytes;
+}
+
+/* A small request can name many partitions, and the key of each is hashed with the group ID. */
+static void limit_work(struct query_group *g, uint64_t others_bytes)
+{
+    uint64_t bytes = g->calls.count * (sizeof *g->calls.items + g->calls.group_id.size);
+    if (bytes == 0 || others_bytes + g->query->work_bytes + bytes <= WORK_MAX_BYTES) {
+        g->query->work_bytes += bytes;
+        return;
+    }
+    share_calls_close(&g->calls);
+    g->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+}
+
 /* Returns false if there are too many partitions. */
 static bool add_groups(struct share_query *query, struct array requested)
 {
     struct groups *gs = query->host;
     const struct describe_share_request_group *from = requested.items;
     uint32_t item_count = 0;
+    uint64_t others_bytes = pending_work_bytes(gs);
+    query->work_bytes = (uint64_t)requested.count * sizeof(struct query_group);
     for (int32_t i = 0; i < requested.count && item_count <= ITEMS_MAX; i++) {
         if (!coordinator_request_owns(&gs->base, &query->req->base, from[i].group_id)) continue;
         struct query_group *g = &query->groups[query->count++];
@@ -234,6 +258,7 @@ static bool add_groups(struct share_query *query, struct array requested)
             g->error = add_named(gs, from[i].topics, &g->calls);
         }
         item_count += g->calls.count;
+        limit_work(g, others_bytes);
         share_calls_sort(&g->calls);
     }
     return item_count <= ITEMS_MAX;
