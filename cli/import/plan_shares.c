@@ -118,7 +118,7 @@ static uint32_t plan_share_partition(struct plan *p, struct partition_plan *x,
     if (rc != 0)
         plan_add(&p->errors,
                  "%s: cannot read the state of share groups: %s; with --without " SHARE_STATE_TOPIC
-                 ", they start again as share.auto.offset.reset says",
+                 ", each needs `jackdaw groups reset`",
                  path.text, err_text(rc));
     return count;
 }

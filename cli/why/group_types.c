@@ -28,8 +28,7 @@ static void explain_streams(struct why_report *r, const json_t *g)
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
         if (number_in(m, "topology_epoch") < number_in(g, "topology_epoch"))
-            why_say(r, "  member %s has an older topology, and gets no new tasks",
-                    display_name(text_in(m, "id")));
+            why_say(r, "  member %s has an older topology", display_name(text_in(m, "id")));
         if (!is_rebalancing || flag_in(m, "is_reconciled")) continue;
         why_say(r, "  waiting for member %s (client %s at %s), which is at epoch %lld",
                 display_name(text_in(m, "id")), display_name(text_in(m, "client")),
