@@ -160,7 +160,8 @@ static void explain_share(struct why_report *r, struct cli_session *s, const cha
         why_say(r, "Its lag is %lld: %lld waiting, %lld in flight, %lld delayed for a retry.", lag,
                 number_in(g, "waiting"), number_in(g, "in_flight"), number_in(g, "delayed"));
     if (number_in(g, "archiving") > 0)
-        why_say(r, "  %lld more wait for their dead letters.", number_in(g, "archiving"));
+        why_say(r, "  It includes %lld whose dead letter is not written yet.",
+                number_in(g, "archiving"));
     if (number_in(g, "redelivered") + number_in(g, "dead") > 0)
         why_say(r,
                 "Since its offsets were set: %lld redelivered, %lld dead (rejected, or at "

@@ -141,7 +141,7 @@ function groupConfigCard({ id }, prefixes) {
 
 function shareContent(group) {
   return [
-    facts([...SHARE_COUNTS.map(([key, title]) => [title, number(shareSum(group, key))]), ["Behind by", lagTime(group)],
+    facts([["Lag in records", lagRecords(group)], ...SHARE_COUNTS.map(([key, title]) => [title, number(shareSum(group, key))]), ["Behind by", lagTime(group)],
       ["Members", number(group.members.length)], ["Coordinator", brokerLink(group.coordinator)], ["Protocol", "share"]]),
     sharePartitionsCard(group), membersCard(group), groupConfigCard(group, ["share.", "errors."]),
   ];

@@ -11,6 +11,8 @@ from lib.cluster import Cluster, answers
 SETS = ["group.initial.rebalance.delay.ms=0", "default.replication.factor=1", "min.insync.replicas=1",
         "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1", "transaction.state.log.num.partitions=1",
         "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
+        "share.coordinator.state.topic.num.partitions=1", "share.coordinator.state.topic.replication.factor=1",
+        "share.coordinator.state.topic.min.isr=1",
         "auto.leader.rebalance.enable=false", "transaction.partition.verification.enable=false"]
 TOKENS = "delegation.token.secret.key=only-for-this-test"
 
