@@ -261,13 +261,16 @@ static int dial(struct wire *w, uint32_t connect_ms, bool *has_responded)
 }
 
 /* Apache Kafka logs two stack traces for a request that it does not know. It lists APIs that
- * Jackdaw lacks, but so may a later release of Jackdaw. */
+ * Jackdaw lacks, or has removed versions that Jackdaw offers, but so may a later release of
+ * Jackdaw. */
 static bool withholds(const struct wire *w, int16_t api_key)
 {
     const struct api_versions_response_api_key *listed = w->client.versions.items;
     if (api_key < KAFKA_API_OURS || w->peer == PEER_JACKDAW) return false;
-    for (int32_t i = 0; i < w->client.versions.count; i++)
-        if (kafka_api_find(listed[i].api_key) == NULL) return true;
+    for (int32_t i = 0; i < w->client.versions.count; i++) {
+        const struct kafka_api *api = kafka_api_find(listed[i].api_key);
+        if (api == NULL || listed[i].min_version > api->version_min) return true;
+    }
     return false;
 }
 
