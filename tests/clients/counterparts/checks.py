@@ -746,7 +746,7 @@ def _(s):
     s.run("jackdaw partitions move events-0 --to 1 --wait && jackdaw configs set topic events min.insync.replicas=2")
     s.until([1, 2], lambda: sorted(column(s, "events", "isr")[1]))
     s.until([], lambda: described(s.run()))
-    s.run("jackdaw partitions plan __consumer_offsets __transaction_state --to 1 --json | jackdaw partitions move --from-file - --wait")
+    s.run("jackdaw partitions plan __consumer_offsets __transaction_state __share_group_state --to 1 --json | jackdaw partitions move --from-file - --wait")
     start_slow_move(s)
     s.until(True, lambda: len(list(s.peer.directory.glob("broker-1/data*/load-0"))) == 1)
     s.peer.stop(2)
