@@ -113,8 +113,9 @@ static struct share_request_partition *add_partition(struct draft *d, const stru
 {
     struct uuid id = topic_id_of(w, part);
     struct share_request_partition *p = &d->partitions[d->partition_count++];
-    *p = (struct share_request_partition){.partition = w->c->history->parts[part].number,
-                                          .acknowledgement_batches = {&d->batches[d->batch_count]}};
+    *p = (struct share_request_partition){
+        .partition = w->c->history->parts[part].number,
+        .acknowledgement_batches = {&d->batches[d->batch_count], 0}};
     if (d->topic_count == 0 || !uuid_equal(d->topics[d->topic_count - 1].topic_id, id))
         d->topics[d->topic_count++] = (struct share_request_topic){id, {p, 0}};
     d->topics[d->topic_count - 1].partitions.count++;
@@ -141,7 +142,7 @@ static void add_acknowledgements(struct draft *d, const struct member_session *s
         if (b == NULL || b->last_offset + 1 != r->offset) {
             b = &d->batches[d->batch_count++];
             *b = (struct share_ack_batch){.first_offset = r->offset,
-                                          .acknowledge_types = {&d->types[d->type_count]}};
+                                          .acknowledge_types = {&d->types[d->type_count], 0}};
             p->acknowledgement_batches.count++;
         }
         b->last_offset = r->offset;
