@@ -46,7 +46,6 @@ static const struct share_options SHARE_DEFAULT = {
     .size_max = 200,
     .sessions_max = 2000,
     .topic = {.partitions = 50, .replication = 3, .min_isr = 2, .segment_bytes = 8 * 1024 * 1024},
-    .write_timeout_ms = 5000,
     .dead_letters.prefix = "dlq.",
 };
 

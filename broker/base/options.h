@@ -46,7 +46,6 @@ struct share_options {                   /* group.share. ... */
         uint32_t min_isr;
         uint32_t segment_bytes;
     } topic;
-    uint32_t write_timeout_ms;          /* share.coordinator.write.timeout.ms */
     struct {                            /* errors.deadletterqueue. ... */
         bool creates_topics;            /* auto.create.topics.enable */
         char prefix[META_NAME_MAX + 1]; /* topic.name.prefix */
