@@ -597,7 +597,7 @@ X("sasl.kerberos.min.time.before.relogin", NUMBER, NO_EFFECT, BOTH, NULL, -1, IN
   OWN_TICKETS)
 X("sasl.kerberos.principal.to.local.rules", TEXT, SECURITY, BOTH, "DEFAULT", 0, 0,
   "rules that map a Kerberos principal to a user name, separated by commas: DEFAULT or "
-  "RULE:[count:format](pattern)s/from/to/g/L")
+  "rules such as RULE:[1:$1]s/from/to/L")
 X("sasl.kerberos.service.name", TEXT, SECURITY, BOTH, NULL, 0, 0,
   "first component of the Kerberos principals of the nodes; default: that of this node's principal")
 X("sasl.kerberos.ticket.renew.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, OWN_TICKETS)
