@@ -106,6 +106,11 @@ static bool list_statuses(const struct streams_group *g, const struct streams_ev
 
 /* ---- Endpoints, for interactive queries ---- */
 
+static bool is_repeated(const struct topology *t, const struct topology_input *input)
+{
+    return input->next != TOPOLOGY_NONE && t->inputs[input->next].subtopology == input->subtopology;
+}
+
 /* Lists the input partitions of the tasks. A smaller input has none for the higher tasks. */
 static bool list_partitions(const struct topology *t, const struct task_set *tasks,
                             struct arena *arena, struct array *out)
@@ -121,7 +126,9 @@ static bool list_partitions(const struct topology *t, const struct task_set *tas
         const struct subtopology *s = &t->subtopologies[tasks->items[at].subtopology];
         run = task_set_run(tasks, at);
         for (uint32_t i = 0; i < s->input_count; i++) {
-            const struct topology_topic *topic = &t->topics[t->inputs[s->first_input + i].topic];
+            const struct topology_input *input = &t->inputs[s->first_input + i];
+            if (is_repeated(t, input)) continue;
+            const struct topology_topic *topic = &t->topics[input->topic];
             int32_t *numbers = arena_take(arena, run, sizeof *numbers);
             if (numbers == NULL) return false;
             int32_t count = 0;

@@ -755,3 +755,35 @@ Test(streams, the_first_target_waits_for_the_initial_delay)
     cr_assert(a->told.active.count == 3 && b->told.active.count == 3);
     close_run();
 }
+
+/* Otherwise a small heartbeat could get a response of many megabytes. */
+Test(streams, an_endpoint_lists_a_repeated_input_once)
+{
+    set_topics("a2");
+    struct streams_endpoint endpoint = {TEXT("host"), 1};
+    struct streams_heartbeat_request q;
+    kafka_defaults(&schema_streams_heartbeat_request, &q);
+    q.group_id = q.member_id = q.process_id = TEXT("x");
+    q.active_tasks.count = q.standby_tasks.count = q.warmup_tasks.count = 0;
+    q.rebalance_timeout_ms = REBALANCE_MS;
+    q.topology = parse("<a <a <a; <a");
+    q.user_endpoint = &endpoint;
+    q.endpoint_information_epoch = -1;
+    struct streams_event e = event_of(STREAMS_HEARTBEAT);
+    struct streams_effects fx;
+    e.request = &q;
+    cr_assert(streams_validate(&e, &fx), "%s", fx.message);
+
+    struct streams_group *g = streams_new(q.group_id);
+    struct streams_heartbeat_response a;
+    struct arena arena = fresh_arena();
+    streams_begin(g, &e, 0);
+    streams_step(g, &e, &fx);
+    cr_assert(streams_fill_response(g, &e, &fx, &arena, &a));
+    const struct streams_heartbeat_endpoint_to_partitions *listed =
+        a.partitions_by_user_endpoint.items;
+    cr_assert_eq(a.partitions_by_user_endpoint.count, 1);
+    cr_assert_eq(listed->active_partitions.count, 2); /* One for each subtopology. */
+    streams_free(g);
+    topic_table_close(&topics);
+}
