@@ -35,6 +35,16 @@ struct slice group_not_found_text(struct groups *gs, struct slice group_id)
     return slice_of_text(text);
 }
 
+struct slice group_other_kind_text(struct groups *gs, struct slice group_id, const char *wanted)
+{
+    static const char form[] = "Group %.*s is not a %s group.";
+    size_t size = sizeof form + group_id.size + strlen(wanted);
+    char *text = arena_take(&gs->base.arena, size, sizeof *text);
+    if (text == NULL) return slice_of_text(kafka_error_text(KAFKA_GROUP_ID_NOT_FOUND));
+    (void)snprintf(text, size, form, SLICE_TEXT(group_id), wanted);
+    return slice_of_text(text);
+}
+
 static struct waiting_request *find_older(const struct groups *gs, uint64_t number)
 {
     struct waiting_request *w = NULL;

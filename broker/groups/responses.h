@@ -18,6 +18,9 @@ struct group_coordinator *request_coordinator(const struct groups *gs,
 /* Returns Kafka's message for an unknown group, which its tools show. It is in the arena. */
 struct slice group_not_found_text(struct groups *gs, struct slice group_id);
 
+/* The same for a group that is not of the wanted kind, such as "share". */
+struct slice group_other_kind_text(struct groups *gs, struct slice group_id, const char *wanted);
+
 /* Registers a waiting request. Returns the number by which the core refers to it. */
 uint64_t request_park(struct groups *gs, struct group_request *req);
 

@@ -1,7 +1,5 @@
 #include "broker/groups/share/kind.h"
 
-#include <stdio.h>
-
 #include "broker/groups/consumer_settings.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/responses.h"
@@ -29,15 +27,11 @@ static struct share_lookup refusal(int16_t error, const char *message)
     return (struct share_lookup){.error = error, .message = slice_of_text(message)};
 }
 
-/* Kafka's messages, which its tools show. */
 static struct share_lookup not_found(struct groups *gs, struct slice id, bool has_other_kind)
 {
-    static const char form[] = "Group %.*s is not a share group.";
-    struct share_lookup found = {.error = KAFKA_GROUP_ID_NOT_FOUND};
-    char *text = has_other_kind ? arena_take(&gs->base.arena, sizeof form + id.size, 1) : NULL;
-    if (text != NULL) (void)snprintf(text, sizeof form + id.size, form, SLICE_TEXT(id));
-    found.message = text != NULL ? slice_of_text(text) : group_not_found_text(gs, id);
-    return found;
+    struct slice message =
+        has_other_kind ? group_other_kind_text(gs, id, "share") : group_not_found_text(gs, id);
+    return (struct share_lookup){.error = KAFKA_GROUP_ID_NOT_FOUND, .message = message};
 }
 
 static struct share_lookup create(struct group_coordinator *c, struct slice group_id)
@@ -57,12 +51,12 @@ static struct share_lookup create(struct group_coordinator *c, struct slice grou
 struct share_lookup share_entry_find(struct groups *gs, const struct group_request *req,
                                      struct slice group_id, enum share_access access)
 {
+    if (share_groups_are_disabled(gs->image))
+        return (struct share_lookup){.error = KAFKA_UNSUPPORTED_VERSION};
     struct share_lookup found = {.error = KAFKA_INVALID_GROUP_ID};
     if (group_id.size == 0 || group_id.size > INT16_MAX) return found;
     struct group_coordinator *c = request_coordinator(gs, req, group_id, &found.error);
     if (c == NULL) return found;
-    if (share_groups_are_disabled(gs->image))
-        return refusal(KAFKA_UNSUPPORTED_VERSION, "The feature share.version is not enabled.");
 
     struct group_entry *e = entry_find(c, group_id);
     if (e == NULL && access == SHARE_ACCESS_CREATE) return create(c, group_id);

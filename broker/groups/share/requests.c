@@ -95,6 +95,10 @@ void request_share_heartbeat(struct groups *gs, struct group_request *req)
         respond_nothing(gs, req);
         return;
     }
+    if (share_groups_are_disabled(gs->image)) {
+        refuse(gs, req, KAFKA_UNSUPPORTED_VERSION, (struct slice){0});
+        return;
+    }
     struct share_group_event event = {.kind = SHARE_GROUP_HEARTBEAT};
     event.heartbeat = (struct share_group_heartbeat){
         .member_id = q.member_id,
