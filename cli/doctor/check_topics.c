@@ -357,6 +357,9 @@ static void check_broker_settings(struct report *r, const json_t *facts, const j
                              "__consumer_offsets");
         check_default_factor(r, facts, name, configs, "transaction.state.log.replication.factor",
                              "__transaction_state");
+        check_default_factor(r, facts, name, configs,
+                             "share.coordinator.state.topic.replication.factor",
+                             "__share_group_state");
         if (is_idle) check_broker_throttle(r, facts, node, configs);
     }
 }

@@ -237,6 +237,7 @@ static const struct {
     {"topics/configs/t/min_isr=4", "min-insync-replicas", "min.insync.replicas=2"},
     {"topics/configs/t/min_isr=1", "min-insync-replicas", "only one broker"},
     {PROBE "configs/offsets.topic.replication.factor='5'", "too-few-brokers", ""},
+    {PROBE "configs/share.coordinator.state.topic.replication.factor='5'", "too-few-brokers", ""},
     {PROBE "configs/leader.replication.throttled.rate='9'", "throttle", ""},
     {PROBE "configs/leader.replication.throttled.rate='9';" P0 "removing=[3]", "", ""},
     {"transactions/error='no leader'", "?", "no leader"},
