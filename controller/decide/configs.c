@@ -585,6 +585,48 @@ static struct refusal check_lags(const struct resource *r, uint32_t from)
     return REFUSE(r->d, config_error_code(r), "%s", why);
 }
 
+/* The value of a group's key after the change. */
+static int64_t group_number(const struct resource *r, uint32_t from, const char *key,
+                            int64_t by_default, bool *is_changed)
+{
+    const char *text = meta_config_find(r->image, r->type, r->text, key);
+    struct slice value = text != NULL ? slice_of_text(text) : (struct slice){0};
+    for (uint32_t i = from; i < r->d->count; i++) {
+        const struct meta_record *record = &r->d->records[i];
+        if (record->kind != META_CONFIG || !slice_equal(record->config.key, slice_of_text(key)))
+            continue;
+        *is_changed = true;
+        value = record->config.value;
+    }
+    int64_t number;
+    return value.data != NULL && text_to_i64(value, &number) ? number : by_default;
+}
+
+/* Members would time out between their heartbeats. The first sentence is Kafka's. */
+static struct refusal check_timeouts(const struct resource *r, uint32_t from)
+{
+    const struct {
+        const char *session, *heartbeat;
+        const struct group_timeouts *defaults;
+    } kinds[] = {
+        {"share.session.timeout.ms", "share.heartbeat.interval.ms", &r->context->limits->share},
+        {"streams.session.timeout.ms", "streams.heartbeat.interval.ms",
+         &r->context->limits->streams},
+    };
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        bool is_changed = false;
+        long long session_ms =
+            group_number(r, from, kinds[i].session, kinds[i].defaults->session_ms, &is_changed);
+        long long heartbeat_ms =
+            group_number(r, from, kinds[i].heartbeat, kinds[i].defaults->heartbeat_ms, &is_changed);
+        if (is_changed && session_ms <= heartbeat_ms)
+            return REFUSE(r->d, KAFKA_INVALID_CONFIG,
+                          "%s must be greater than %s. They would be %lld and %lld.",
+                          kinds[i].session, kinds[i].heartbeat, session_ms, heartbeat_ms);
+    }
+    return GRANTED;
+}
+
 /* Will the cluster have a default value with that name? */
 static bool will_be_set(const struct resource *r, uint32_t from, const char *name)
 {
@@ -649,6 +691,8 @@ static struct refusal alter_keys(struct resource *r, const struct array *configs
         if (refusal.error != 0) return refusal;
     }
     if (replaces_all) delete_other_keys(r, configs);
+    if (r->type == CONFIG_RESOURCE_GROUP) return check_timeouts(r, from);
+
     struct refusal refusal = check_units(r, from);
     return refusal.error != 0 ? refusal : check_lags(r, from);
 }

@@ -130,7 +130,11 @@ const struct config_key *group_config_find(struct slice name)
     X("share",    "partition.max.record.locks", 100,   4000)
 
 #define X(kind, key, min, max) {min, max},
-const struct group_limits group_limits_default = {{LIMITS(X) {0, 2}, {15000, INT32_MAX}}};
+const struct group_limits group_limits_default = {
+    .of = {LIMITS(X) {0, 2}, {15000, INT32_MAX}},
+    .share = {45000, 5000},
+    .streams = {45000, 5000},
+};
 #undef X
 
 #define X(kind, key, min, max) {kind "." key, "group." kind ".min." key, "group." kind ".max." key},

@@ -208,7 +208,7 @@ X("group.share.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "there is only the
 X("group.share.delivery.count.limit", NUMBER, SUPPORTED, BROKER, "5", 2, 10,
   "maximum number of times that a share group delivers a record")
 X("group.share.dlq.manager.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTERNAL)
-X("group.share.heartbeat.interval.ms", NUMBER, SUPPORTED, BROKER, "5000", 1, INT32_MAX,
+X("group.share.heartbeat.interval.ms", NUMBER, SUPPORTED, BOTH, "5000", 1, INT32_MAX,
   "heartbeat interval for members of a share group")
 X("group.share.initialize.retry.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   "an initialization is repeated until it succeeds")
@@ -243,7 +243,7 @@ X("group.share.partition.max.record.locks", NUMBER, SUPPORTED, BROKER, "2000", 1
 X("group.share.persister.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, KAFKA_INTERNAL)
 X("group.share.record.lock.duration.ms", NUMBER, SUPPORTED, BROKER, "30000", 1000, 3600000,
   "a record is delivered again if its share consumer does not acknowledge it within this time")
-X("group.share.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "45000", 1, INT32_MAX,
+X("group.share.session.timeout.ms", NUMBER, SUPPORTED, BOTH, "45000", 1, INT32_MAX,
   "a member of a share group is removed if it sends no heartbeat for this time")
 X("group.streams.acceptable.recovery.lag", NUMBER, SUPPORTED, BROKER, "10000", 0, INT64_MAX,
   "sent to the members of a streams group, which apply it only to warm-up tasks")
@@ -252,7 +252,7 @@ X("group.streams.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT3
 X("group.streams.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, TASKS_AT_ONCE)
 X("group.streams.assignors", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "streams groups use the sticky assignor")
-X("group.streams.heartbeat.interval.ms", NUMBER, SUPPORTED, BROKER, "5000", 1, INT32_MAX,
+X("group.streams.heartbeat.interval.ms", NUMBER, SUPPORTED, BOTH, "5000", 1, INT32_MAX,
   "heartbeat interval for members of a streams group")
 X("group.streams.initial.rebalance.delay.ms", NUMBER, SUPPORTED, BROKER, "3000", 0, INT32_MAX,
   "time that an empty streams group waits for more members before it assigns tasks")
@@ -280,7 +280,7 @@ X("group.streams.num.standby.replicas", NUMBER, SUPPORTED, BROKER, "0", 0, INT32
 X("group.streams.num.warmup.replicas", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX, NO_WARMUP)
 X("group.streams.rack.aware.assignment.tags", TEXT, SUPPORTED, BROKER, "", 0, 0,
   "client tags; a member of a streams group that lacks one gets a warning")
-X("group.streams.session.timeout.ms", NUMBER, SUPPORTED, BROKER, "45000", 1, INT32_MAX,
+X("group.streams.session.timeout.ms", NUMBER, SUPPORTED, BOTH, "45000", 1, INT32_MAX,
   "a member of a streams group is removed if it sends no heartbeat for this time")
 X("group.streams.task.offset.interval.ms", NUMBER, SUPPORTED, BROKER, "60000", 1, INT32_MAX,
   "interval at which members of a streams group report the offsets of their state")

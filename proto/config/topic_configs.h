@@ -92,6 +92,10 @@ struct group_limits {
         uint32_t min;
         uint32_t max;
     } of[GROUP_LIMITS_MAX];
+    struct group_timeouts {
+        uint32_t session_ms;
+        uint32_t heartbeat_ms;
+    } share, streams; /* Of a group without values of its own. */
 };
 
 /* The node's keys that set a limit. */

@@ -399,6 +399,33 @@ Test(configs, a_group_is_given_what_the_brokers_allow)
     fixture_close(f);
 }
 
+Test(configs, a_session_is_longer_than_its_heartbeat_interval)
+{
+    struct fixture *f = fixture_with(1, "1");
+    struct group_limits limits = group_limits_default;
+    for (uint32_t i = 0; i < GROUP_LIMITS_MAX; i++) limits.of[i].min = 1;
+    limits.streams.heartbeat_ms = 2000;
+    f->context.limits = &limits;
+    static const struct {
+        const char *key, *value; /* NULL: it is deleted. */
+        int16_t error;
+    } rows[] = {
+        {"share.session.timeout.ms", "5000", KAFKA_INVALID_CONFIG},
+        {"share.heartbeat.interval.ms", "1000", 0},
+        {"share.session.timeout.ms", "1001", 0},
+        {"share.heartbeat.interval.ms", "1001", KAFKA_INVALID_CONFIG},
+        {"share.heartbeat.interval.ms", NULL, KAFKA_INVALID_CONFIG},
+        {"streams.session.timeout.ms", "2000", KAFKA_INVALID_CONFIG},
+        {"streams.session.timeout.ms", "2001", 0},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        int8_t operation = rows[i].value != NULL ? CONFIG_OP_SET : CONFIG_OP_DELETE;
+        cr_expect_eq(change(f, CONFIG_RESOURCE_GROUP, "g", operation, rows[i].key, rows[i].value),
+                     rows[i].error, "row %zu", i);
+    }
+    fixture_close(f);
+}
+
 static int16_t subscribe(struct fixture *f, const char *name, int8_t operation, const char *key,
                          const char *value)
 {
