@@ -181,6 +181,8 @@ mixed("OffsetDelete", "an unknown group", ["Delete group x"], dict(group_id="x",
 
 # ---- Share groups. s has a member with a and b. e and f have none.
 
+SHARE_STATE = dict(group_id="s", topics=[dict(topic_id=UNKNOWN_IDS["x"], partitions=[{}])])
+
 
 def share_offsets(groups, names):
     return dict(groups=[dict(group_id=group, topics=names and topics(names, "topic_name", partitions=[0])) for group in groups])
@@ -195,6 +197,9 @@ case("DescribeShareGroupOffsets", "all topics", ["Describe group s", "Describe t
 mixed("DescribeShareGroupOffsets", "b, a of h, s", ["Read group s", "Read topic a"], share_offsets("hs", "ba"))
 topic_cases("AlterShareGroupOffsets", "Read", lambda s, names: dict(group_id="e", topics=topics(names, "topic_name", partitions=[{}])), ["Read group e"])
 topic_cases("DeleteShareGroupOffsets", "Read", lambda s, names: dict(group_id="f", topics=topics(names, "topic_name")), ["Delete group f"])
+for verb in ("Initialize", "Read", "Write", "Delete"):
+    case(f"{verb}ShareGroupState", "", ["ClusterAction cluster"], SHARE_STATE)
+case("ReadShareGroupStateSummary", "", ["ClusterAction cluster"], SHARE_STATE)
 case("DeleteGroups", "", ["Delete group x"], dict(groups_names=["x"]))
 mixed("DeleteGroups", "h, x", ["Delete group x"], dict(groups_names=["h", "x"]))
 
