@@ -299,6 +299,7 @@ case("DeleteTopics", "by ID", ["Delete topic v"], lambda s: deletions_by_id(s, s
 
 # ---- Jackdaw's own APIs. The only deleted topics are named v.
 
+case("DescribeShares", "", ["Describe group s", "Describe topic a"], lambda s: dict(group_id=s.fetching_group()), shows=("groups", "partitions"))
 case("DescribeFeatures", "", [], {})
 case("DescribeFeatures", "with nodes", ["Describe cluster"], dict(include_nodes=True))
 case("RestoreTopics", "list", ["Describe topic x"], dict(action=0, topics=topics("x")))

@@ -161,6 +161,14 @@ class Scene:
         self.admin("AlterShareGroupOffsets", group_id="f", topics=[dict(topic_name="c", partitions=[{}])])
         return "s"
 
+    @functools.cache
+    def fetching_group(self):
+        """The leader has the share-partition of s and a for as long as the session is open."""
+        topics = [dict(topic_id=self.ids["a"], partitions=[{}])]
+        self.admin("ShareFetch", group_id=self.share_group(), member_id="first", max_bytes=1, max_records=1, topics=topics)
+        until("the leader has loaded it", lambda: self.admin("DescribeShares")["groups"])
+        return "s"
+
     def prepare_security(self):
         self.admin("CreateAcls", creations=ACLS)
         self.admin("CreateDelegationToken", owner_principal_type="User", owner_principal_name="owner", max_lifetime_ms=-1)
@@ -249,6 +257,10 @@ RestoreTopics: list all
 """ for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivity")) + """DescribeEvents: of a topic
   some  0  =29
   exact  0  =0
+DescribeShares
+  none,without-1,deny-1  0  =0
+  exact  0  s/a=0
+  without-2,deny-2  0  s=0
 DescribeClientMetrics
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =0

@@ -110,6 +110,9 @@ class Model:
             if asked["topics"] is None:
                 result["topics"] = [dict(topic_name=name, partitions=[{}]) for name in "ab"]
 
+    def DescribeShares(self, _, r, __):
+        r["groups"] = [dict(group_id="s", partitions=[dict(topic="a")])]
+
     def ListTransactions(self, _, r, __):
         r["transaction_states"] = [dict(transactional_id=name) for name in "tu"]
 
@@ -161,6 +164,8 @@ class Scene(acl_scene.Scene):
 
     def share_group(self):
         return "s"
+
+    fetching_group = share_group
 
     def create(self, names):
         for name in set(names) - self.ids.keys():
