@@ -54,6 +54,8 @@ static void set_share_scenario(enum canary_scenario scenario, struct cluster_opt
     cluster_options_no_faults(options);
     if (scenario == SCENARIO_SHARE_DEPOSED) {
         options->keeps_followers = true;
+        options->broker.share.lock_ms.value = SHARE_DURATION_MS; /* Locks outlast a failover. */
+        options->broker.share.locks_max.value = 2000;
         only_isolate_leaders(options);
     }
     if (scenario != SCENARIO_SHARE_FAILOVERS) return;

@@ -61,6 +61,7 @@
     X(count, "delivery counts rise, and stay within the limit")                                    \
     X(backoff, "a released record waits for the group's delay")                                    \
     X(refused, "a member can acknowledge the records that it holds")                               \
+    X(deposed, "a leader confirms no acknowledgement after its successor has read the state")      \
     X(unprocessed, "a record is done only if accepted, rejected, or at the delivery limit")        \
     X(reset, "only an admin request discards a share group's progress")                            \
     X(dead, "a record is accepted, or has exactly one dead letter")                                \

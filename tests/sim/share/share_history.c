@@ -220,6 +220,7 @@ uint32_t share_history_delivered(struct share_history *s, struct share_place pla
                                  .received_us = sim_now_us(s->history->sim),
                                  .lock_us = lock_end_us(s, fetch->sent_us),
                                  .held_us = fetch->sent_us};
+    if (is_current) d->leader_epoch = last->leader_epoch;
     r->delivery = s->delivery_count;
     if (r->count_max < count) r->count_max = count;
     s->counts.deliveries++;
@@ -257,6 +258,24 @@ bool share_history_is_locked(struct share_history *s, uint32_t delivery)
     return d->reset_count == p->reset_count && sim_now_us(s->history->sim) < d->lock_us;
 }
 
+/* While the lock lasts, an acknowledgement changes the state and needs a write. */
+static void check_not_deposed(struct share_history *s, const struct share_delivery *d,
+                              const struct share_exchange *request)
+{
+    const struct share_part *p = share_history_part(s, d->place.group, d->place.part);
+    const struct part_info *log = &s->history->parts[d->place.part];
+    if (d->leader_us == 0 || sim_now_us(s->history->sim) >= d->lock_us) return;
+    if (p->leader_epoch <= d->leader_epoch || p->leader_epoch_us >= request->sent_us) return;
+
+    for (uint32_t i = 0; i < log->leadership_count; i++) {
+        const struct leadership *l = &log->leaderships[i];
+        if (l->leader_epoch > d->leader_epoch && l->leader == (int32_t)request->broker + 1) return;
+    }
+    share_violation(s, "[deposed]", d->place,
+                    "is acknowledged at broker %u in leader epoch %d, but the state has epoch %d",
+                    request->broker + 1, d->leader_epoch, p->leader_epoch);
+}
+
 void share_history_confirmed(struct share_history *s, uint32_t delivery, enum ack_type type,
                              const struct share_exchange *request)
 {
@@ -264,6 +283,7 @@ void share_history_confirmed(struct share_history *s, uint32_t delivery, enum ac
     const struct share_part *p = share_history_part(s, d->place.group, d->place.part);
     if (!d->is_after_reset || d->reset_count != p->reset_count) return;
 
+    if (type != ACK_RENEW) check_not_deposed(s, d, request);
     /* As in Kafka, a late acknowledgement of a record that is done succeeds without effect. */
     bool has_effect = share_history_is_locked(s, delivery);
     uint64_t now_us = sim_now_us(s->history->sim);

@@ -11,6 +11,7 @@
  *                 and after a confirmed release.
  *   [backoff]     A leader delivers a released record only after the group's delay.
  *   [refused]     A member can acknowledge the records that it holds.
+ *   [deposed]     A leader confirms no acknowledgement after its successor has read the state.
  *
  * There are two exceptions. A deposed leader may deliver from its old state until its lease ends.
  * And after a reset of the group's offsets, a leader may use its old state until its next write.
@@ -49,6 +50,7 @@ struct share_delivery {
     uint32_t previous; /* The record's previous delivery: index plus 1, or 0. */
     const char *who;
     int16_t count;
+    int32_t leader_epoch;  /* Valid if leader_us is not 0. */
     uint32_t reset_count;  /* Of its share-partition, when it was received. */
     bool is_after_reset;   /* The leaders had noticed the last reset when the fetch was sent. */
     uint64_t leader_us;    /* When its leader began to lead; 0: one of the exceptions applies. */
@@ -83,7 +85,9 @@ struct share_part {
     bool exists;
     bool is_written; /* By a leader, since the last reset. */
     int32_t state_epoch;
-    int64_t first_offset; /* Where the group began after the last reset; -1: not chosen yet. */
+    int32_t leader_epoch;
+    uint64_t leader_epoch_us; /* When it was stored. */
+    int64_t first_offset;     /* Where the group began after the last reset; -1: not chosen yet. */
     int64_t start_offset;
     int64_t done_end; /* No offset from here on is done or dead. */
     uint64_t record_count;

@@ -340,6 +340,8 @@ static void take_snapshot(struct share_history *s, struct share_place place,
     if (p->exists && p->state_epoch != snapshot->state_epoch) on_reset(s, place);
     place.offset = start_of(s, snapshot);
     if (!p->exists) on_initialized(s, place, snapshot->state_epoch);
+    if (p->leader_epoch != snapshot->leader_epoch) p->leader_epoch_us = sim_now_us(s->history->sim);
+    p->leader_epoch = snapshot->leader_epoch;
     if (p->noticed_us == UINT64_MAX &&
         snapshot->leader_epoch == log->leaderships[log->leadership_count - 1].leader_epoch)
         p->noticed_us = sim_now_us(s->history->sim);
