@@ -613,7 +613,8 @@ static bool lacks_metadata(struct shard *s, struct conn *c, struct buf *frame,
     return true;
 }
 
-/* Producers, and members of groups and transactions, go on while others wait. */
+/* Producers, and members of groups and transactions, go on while others wait. The response to
+ * a StreamsGroupHeartbeat is not small: it may list the partitions of all members. */
 static bool has_small_response(int16_t api_key)
 {
     switch (api_key) {
@@ -621,8 +622,8 @@ static bool has_small_response(int16_t api_key)
     case KAFKA_API_API_VERSIONS:
     case KAFKA_API_FIND_COORDINATOR:
     case KAFKA_API_HEARTBEAT:
-    case KAFKA_API_STREAMS_HEARTBEAT:
     case KAFKA_API_CONSUMER_GROUP_HEARTBEAT:
+    case KAFKA_API_SHARE_HEARTBEAT:
     case KAFKA_API_SHARE_ACKNOWLEDGE:
     case KAFKA_API_OFFSET_COMMIT:
     case KAFKA_API_INIT_PRODUCER_ID:

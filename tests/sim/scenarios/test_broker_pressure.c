@@ -10,6 +10,8 @@
 #include "proto/msg/cluster/metadata.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/produce.h"
+#include "proto/msg/share/share_heartbeat.h"
+#include "proto/msg/streams/streams_heartbeat.h"
 #include "tests/sim/scenarios/broker_rig.h"
 
 /* The bytes of unread responses that one shard holds. */
@@ -190,8 +192,8 @@ Test(broker_pressure, partitions_cached_by_sessions_are_bounded)
 #define STALLED_COUNT 12
 #define VALUE_BYTES 60000
 
-/* Returns the name of the first oracle that fails; "" if none does. */
-static const char *run_stalled_consumers(struct rig *r)
+/* Returns their request. */
+static struct rig_fetch stall_consumers(struct rig *r)
 {
     r->options.memory.limits[MEMORY_RESPONSES] = RESPONSES_MAX_BYTES;
     rig_produce_elsewhere(r, rig_partitions, RIG_PARTITIONS, VALUE_BYTES);
@@ -206,8 +208,15 @@ static const char *run_stalled_consumers(struct rig *r)
         (void)rig_fetch(r, &f);
         rig_run_ms(r, 50);
     }
+    cr_assert_gt(shard_response_bytes(r->shards[0]), RESPONSES_MAX_BYTES);
+    return f;
+}
+
+/* Returns the name of the first oracle that fails; "" if none does. */
+static const char *run_stalled_consumers(struct rig *r)
+{
+    struct rig_fetch f = stall_consumers(r);
     const struct shard *s = r->shards[0];
-    cr_assert_gt(shard_response_bytes(s), RESPONSES_MAX_BYTES);
     if (shard_response_bytes(s) > 2 * RESPONSES_MAX_BYTES) return "[bounded]";
 
     (void)rig_dial(r);
@@ -234,6 +243,31 @@ Test(broker_pressure, the_responses_of_all_connections_are_bounded)
     expect_of_stalled_consumers(CANARY_NONE, "");
     expect_of_stalled_consumers(CANARY_responses_unlimited, "[bounded]");
     expect_of_stalled_consumers(CANARY_unread_kept, "[served]");
+}
+
+/* Its response may list the partitions of all members. */
+Test(broker_pressure, only_the_heartbeat_of_a_streams_group_waits_for_memory)
+{
+    struct rig r;
+    rig_open(&r, 1, 5);
+    (void)stall_consumers(&r);
+    (void)rig_dial(&r);
+    uint32_t answered = r.client.frame_count;
+    struct slice id = slice_of_text("g");
+    (void)rig_send(&r, KAFKA_API_SHARE_HEARTBEAT, 1,
+                   &(struct share_heartbeat_request){.group_id = id, .member_id = id});
+    rig_run_ms(&r, 200);
+    cr_expect_eq(r.client.frame_count, answered + 1);
+
+    (void)rig_dial(&r);
+    answered = r.client.frame_count;
+    (void)rig_send(&r, KAFKA_API_STREAMS_HEARTBEAT, 1,
+                   &(struct streams_heartbeat_request){.group_id = id, .member_id = id});
+    rig_run_ms(&r, 200);
+    cr_expect_eq(r.client.frame_count, answered);
+    rig_run_ms(&r, STALLED_COUNT * PRESSURE_UNREAD_MS);
+    cr_expect_eq(r.client.frame_count, answered + 1);
+    rig_close(&r);
 }
 
 Test(broker_pressure, a_waiting_fetch_gives_its_memory_to_another_client)
