@@ -53,11 +53,17 @@ static void on_marker(struct coordinator *base, const struct txn_marker *marker)
 
 static void activate_entry(struct group_entry *e)
 {
-    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
-        const struct group_kind *kind = entry_state_kind(e, type);
-        if (kind != NULL) kind->end_replay(e);
+    if (replay_end_group(e)) {
+        log_info(
+            e->coordinator->host->env,
+            "group %.*s: deletes the records of an earlier share or streams group with this ID",
+            SLICE_TEXT(e->group->id));
+        if (e->is_stored_classic && entry_type(e) == GROUP_TYPE_CLASSIC) {
+            entry_store_as_classic(e);
+        } else {
+            entry_store(e);
+        }
     }
-    e->is_stored = e->is_stored_classic || entry_type(e) != GROUP_TYPE_CLASSIC;
     entry_kind(e)->on_loaded(e);
 }
 

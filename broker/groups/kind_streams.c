@@ -195,7 +195,6 @@ static bool is_alive(const struct group_entry *e)
 
 static int replay(struct group_coordinator *c, int16_t type, const struct record *record)
 {
-    (void)type;
     struct streams_record r;
     int rc = streams_record_decode(record->key, record->value, &c->host->base.arena, &r);
     if (rc != 0 || r.format == NULL) return rc;
@@ -205,12 +204,18 @@ static int replay(struct group_coordinator *c, int16_t type, const struct record
     if (e == NULL || (r.is_tombstone && e->streams == NULL)) return 0;
     if (e->streams == NULL) e->streams = streams_new(e->group->id);
     streams_replay(e->streams, &r, record->timestamp_ms);
+    if (type == STREAMS_RECORD_EPOCH) e->loaded_at[GROUP_TYPE_STREAMS] = record->offset;
     return 0;
 }
 
 static void end_replay(struct group_entry *e)
 {
     streams_end_replay(e->streams);
+}
+
+static void discard(struct group_entry *e)
+{
+    streams_discard(e->streams);
 }
 
 static void add_record(void *write, const struct streams_record *r)
@@ -274,6 +279,7 @@ const struct group_kind group_kind_streams = {
     .unused_since = unused_since,
     .is_alive = is_alive,
     .end_replay = end_replay,
+    .discard = discard,
     .add_marked = add_marked,
     .add_deletion = add_deletion,
     .on_stored = on_stored,

@@ -5,9 +5,10 @@
 #include "common/base/check.h"
 
 static void apply_offset(struct group_coordinator *c, const struct record_batch_header *h,
-                         const struct group_record *r)
+                         const struct group_record *r, int64_t log_offset)
 {
     struct group_entry *e = entry_find_or_add(c, r->offset.key.group);
+    if (!r->is_tombstone) e->last_commit_at = log_offset;
     const struct offset_commit_value *v = &r->offset.value;
     struct offset_value value = {
         .offset = v->offset,
@@ -27,12 +28,14 @@ static void apply_offset(struct group_coordinator *c, const struct record_batch_
     }
 }
 
-static void apply_group(struct group_coordinator *c, const struct group_record *r)
+static void apply_group(struct group_coordinator *c, const struct group_record *r,
+                        int64_t log_offset)
 {
     struct group_entry *e = entry_find_or_add(c, r->metadata.key.group);
     static const struct group_metadata_value nothing = {.current_state_timestamp_ms = -1};
     group_restore(e->group, r->is_tombstone ? &nothing : &r->metadata.value);
     e->is_stored_classic = !r->is_tombstone;
+    e->loaded_at[GROUP_TYPE_CLASSIC] = log_offset;
 }
 
 static struct slice consumer_group_of(const struct group_record *r)
@@ -54,14 +57,16 @@ static struct slice consumer_group_of(const struct group_record *r)
 }
 
 static void apply_consumer(struct group_coordinator *c, const struct group_record *r,
-                           int64_t wall_ms)
+                           const struct record *record)
 {
     struct slice id = consumer_group_of(r);
     struct group_entry *e = r->is_tombstone ? entry_find(c, id) : entry_find_or_add(c, id);
     if (e == NULL || (r->is_tombstone && e->consumer == NULL)) return;
     if (e->consumer == NULL) e->consumer = consumer_new(e->group->id);
     consumer_replay(e->consumer, r);
-    if (r->kind == GROUP_RECORD_CONSUMER_EPOCH) e->consumer->epoch_wall_ms = wall_ms;
+    if (r->kind != GROUP_RECORD_CONSUMER_EPOCH) return;
+    e->consumer->epoch_wall_ms = record->timestamp_ms;
+    e->loaded_at[GROUP_TYPE_CONSUMER] = record->offset;
 }
 
 static int apply_other(struct group_coordinator *c, const struct record *record)
@@ -85,8 +90,8 @@ int replay_record(struct group_coordinator *c, const struct record_batch_header 
     if (rc != 0) return rc;
 
     switch (r.kind) {
-    case GROUP_RECORD_OFFSET: apply_offset(c, h, &r); break;
-    case GROUP_RECORD_METADATA: apply_group(c, &r); break;
+    case GROUP_RECORD_OFFSET: apply_offset(c, h, &r, record->offset); break;
+    case GROUP_RECORD_METADATA: apply_group(c, &r, record->offset); break;
     case GROUP_RECORD_OTHER: return apply_other(c, record);
     case GROUP_RECORD_CONSUMER_EPOCH:
     case GROUP_RECORD_CONSUMER_TOPICS:
@@ -94,9 +99,45 @@ int replay_record(struct group_coordinator *c, const struct record_batch_header 
     case GROUP_RECORD_CONSUMER_TARGET_EPOCH:
     case GROUP_RECORD_CONSUMER_TARGET:
     case GROUP_RECORD_CONSUMER_CURRENT:
-    case GROUP_RECORD_CONSUMER_PATTERN: apply_consumer(c, &r, record->timestamp_ms); break;
+    case GROUP_RECORD_CONSUMER_PATTERN: apply_consumer(c, &r, record); break;
     }
     return 0;
+}
+
+static bool has_kind(const struct group_entry *e, enum group_type type)
+{
+    if (type == GROUP_TYPE_CLASSIC) return e->is_stored_classic;
+    const struct group_kind *kind = entry_state_kind(e, type);
+    return kind != NULL && kind->is_alive(e);
+}
+
+/* Tombstones are no evidence, because compaction removes them. */
+static bool is_replaced(const struct group_entry *e, enum group_type type)
+{
+    for (enum group_type other = 0; other < GROUP_TYPE_COUNT; other++) {
+        if (has_kind(e, other) && e->loaded_at[other] > e->loaded_at[type]) return true;
+    }
+    /* A share group has no offsets, so these belong to a classic group without a record. */
+    return type == GROUP_TYPE_SHARE && e->offsets.topics != NULL &&
+           e->last_commit_at > e->loaded_at[type];
+}
+
+bool replay_end_group(struct group_entry *e)
+{
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(e, type);
+        if (kind != NULL) kind->end_replay(e);
+    }
+    bool has_discarded = false;
+    for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
+        const struct group_kind *kind = entry_state_kind(e, type);
+        if (kind == NULL || kind->discard == NULL) continue;
+        if (!kind->is_alive(e) || !is_replaced(e, type)) continue;
+        kind->discard(e);
+        has_discarded = true;
+    }
+    e->is_stored = e->is_stored_classic || entry_type(e) != GROUP_TYPE_CLASSIC;
+    return has_discarded;
 }
 
 void replay_marker(struct group_coordinator *c, int64_t producer_id, bool is_commit)

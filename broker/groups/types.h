@@ -66,13 +66,15 @@ struct group_entry {
     struct streams_group *streams;   /* and for a streams group. */
     struct share_task *share_task;   /* Its pending change of share-partitions; or NULL. */
     struct offsets offsets;
-    uint32_t write_count;            /* Pending writes. */
-    struct group_write *last_change; /* The last pending write with `stores`; or NULL. */
-    bool is_stored;                  /* The log has a record of the group itself, ... */
-    bool is_stored_classic;          /* ... of the classic protocol. Only during loading. */
-    bool is_deleting;                /* Its deletion is pending. */
-    struct timer timer;              /* In groups->timers. */
-    UT_hash_handle hh;               /* In its coordinator, by group id. */
+    uint32_t write_count;                /* Pending writes. */
+    struct group_write *last_change;     /* The last pending write with `stores`; or NULL. */
+    bool is_stored;                      /* The log has a record of the group itself, ... */
+    bool is_stored_classic;              /* ... of the classic protocol. Only during loading. */
+    int64_t loaded_at[GROUP_TYPE_COUNT]; /* The log offset of that record, for each kind. */
+    int64_t last_commit_at;              /* The same for its last offset commit. */
+    bool is_deleting;                    /* Its deletion is pending. */
+    struct timer timer;                  /* In groups->timers. */
+    UT_hash_handle hh;                   /* In its coordinator, by group id. */
 };
 
 /* What a write changes when it is committed. */

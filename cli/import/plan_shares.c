@@ -127,8 +127,9 @@ void plan_share_state(struct plan *p, struct topic_plan *t)
 {
     if (strcmp(t->kafka->name, SHARE_STATE_TOPIC) != 0) return;
     if (t->left_out != NULL) {
-        plan_add(&p->warnings, "share groups lose their offsets. Before their workers start, set "
-                               "new ones with `jackdaw groups reset`");
+        plan_add(&p->warnings,
+                 "share groups lose their offsets. They start at share.auto.offset.reset, "
+                 "unless you set new ones with `jackdaw groups reset`");
         return;
     }
     struct share_log log = {.arena = {.base = grow_memory(NULL, ARENA_BYTES), .size = ARENA_BYTES}};

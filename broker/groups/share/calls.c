@@ -144,9 +144,9 @@ static void send_initialize(struct share_calls *calls, const struct selection *s
         if (begins_topic(s, i))
             topics[count++] = (struct share_initialize_topic){p.topic, {&parts[i], 0}};
         topics[count - 1].partitions.count++;
-        parts[i] = (struct share_initialize_partition){.partition = p.number,
-                                                       .state_epoch = calls->state_epoch,
-                                                       .start_offset = s->items[i]->start_offset};
+        int32_t epoch = s->items[i]->keeps_state ? 0 : calls->state_epoch;
+        parts[i] = (struct share_initialize_partition){
+            .partition = p.number, .state_epoch = epoch, .start_offset = s->items[i]->start_offset};
     }
     struct share_initialize_request q = {.group_id = calls->group_id, .topics = {topics, count}};
     call_send(&calls->call, s->broker_id, &q);
@@ -236,6 +236,7 @@ static struct share_calls_item *on_result(struct share_calls *calls, struct part
 {
     struct share_calls_item *item = share_calls_find(calls, part);
     if (item == NULL || item->is_done) return NULL;
+    if (item->keeps_state && error == KAFKA_FENCED_STATE_EPOCH) error = KAFKA_NONE;
     if (error != KAFKA_NONE && kafka_error_is_retriable(error)) return NULL;
 
     finish_item(calls, item, error);

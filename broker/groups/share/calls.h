@@ -20,6 +20,7 @@ struct share_calls_item {
     uint32_t order; /* Of share_calls_add(). */
     int16_t error;  /* Until it is done: the error for a timeout. */
     bool is_done;
+    bool keeps_state;     /* It is initialized only if it has none: with the lowest state epoch. */
     int64_t start_offset; /* To initialize, or from the summary. */
     int32_t leader_epoch;
     int32_t complete_count; /* Finished records after the start offset. -1: unknown. */

@@ -11,6 +11,9 @@
  *          share_group_add()          set_initialized()         is committed
  *   NONE -------------> INITIALIZING -----------> INITIALIZED --------------> ASSIGNABLE
  *
+ * A partition that Kafka has initialized is IMPORTED: the import may have skipped its state. It
+ * becomes INITIALIZED after an initialization that leaves an existing state as it is.
+ *
  * share_group_begin_deletion() returns all partitions of a topic to NONE.
  *
  * A step marks what has changed (records.h), and the caller answers when that is committed.
@@ -74,6 +77,7 @@ enum share_group_stage {
     SHARE_STAGE_INITIALIZING,
     SHARE_STAGE_INITIALIZED,
     SHARE_STAGE_ASSIGNABLE,
+    SHARE_STAGE_IMPORTED,
 };
 
 /* A topic for which the share coordinator may have state. */
@@ -96,7 +100,7 @@ struct share_group {
     uint64_t metadata_hash;             /* Of the subscribed topics. */
     uint64_t topics_version;            /* Of the topic table for that hash. 0: compute it again. */
     bool may_have_unassigned;           /* Partitions became assignable after the last target. */
-    bool needs_initialization;          /* A subscribed partition is INITIALIZING. */
+    bool needs_initialization;          /* A subscribed partition is INITIALIZING or IMPORTED. */
     uint64_t initialize_due_ms;         /* The caller's pause after a refused initialization. */
     struct share_group_member *members; /* uthash, by ID, in join order. */
     struct share_group_member *gone;    /* uthash: removed, until the tombstones are committed. */
@@ -154,6 +158,9 @@ void share_group_free(struct share_group *g);
 /* Makes a new group alive. */
 void share_group_create(struct share_group *g);
 
+/* Ends a loaded group with its members, and marks its records for deletion. */
+void share_group_discard(struct share_group *g);
+
 /* Increases the epoch of a group without members. */
 void share_group_bump_empty(struct share_group *g);
 
@@ -177,6 +184,9 @@ enum share_group_stage share_group_stage_of(const struct share_group *g, struct 
 
 /* Returns whether a partition of the topic is INITIALIZED or later. */
 bool share_group_topic_is_initialized(const struct share_group_topic *t);
+
+/* Returns whether a partition of that stage is INITIALIZING or IMPORTED. */
+bool share_stage_needs_initialization(enum share_group_stage stage);
 
 /* Makes a partition INITIALIZING if it is NONE. Returns its topic. */
 struct share_group_topic *share_group_add(struct share_group *g, struct slice name, struct part p);

@@ -208,7 +208,8 @@ static bool is_alive(const struct group_entry *e)
 
 static bool is_unused(const struct group_entry *e)
 {
-    return !is_alive(e) || (!e->is_stored && is_empty(e) && e->share_task == NULL);
+    if (!is_alive(e)) return !e->share->has_marks;
+    return !e->is_stored && is_empty(e) && e->share_task == NULL;
 }
 
 static void free_state(struct group_entry *e)
@@ -229,7 +230,7 @@ static void add_to_write(void *w, const struct group_record_format *format, cons
 static void add_marked(struct group_write *w)
 {
     struct share_group *g = w->entry->share;
-    if (!g->is_alive || !g->has_marks) return;
+    if (!g->has_marks) return;
 
     w->stores[GROUP_TYPE_SHARE] = share_group_store(g, &(struct share_group_sink){add_to_write, w});
 }
@@ -257,6 +258,7 @@ static int replay(struct group_coordinator *c, int16_t type, const struct record
     if (e == NULL || (r.is_tombstone && e->share == NULL)) return 0;
     if (e->share == NULL) e->share = share_group_new(e->group->id);
     share_group_replay(e->share, &r);
+    if (type == SHARE_GROUP_RECORD_EPOCH) e->loaded_at[GROUP_TYPE_SHARE] = record->offset;
     if (e->share->state_epoch > c->state_epoch) c->state_epoch = e->share->state_epoch;
     return 0;
 }
@@ -264,6 +266,11 @@ static int replay(struct group_coordinator *c, int16_t type, const struct record
 static void end_replay(struct group_entry *e)
 {
     share_group_end_replay(e->share);
+}
+
+static void discard(struct group_entry *e)
+{
+    share_group_discard(e->share);
 }
 
 const struct group_kind group_kind_share = {
@@ -282,6 +289,7 @@ const struct group_kind group_kind_share = {
     .check_delete = check_delete,
     .is_alive = is_alive,
     .end_replay = end_replay,
+    .discard = discard,
     .add_marked = add_marked,
     .add_deletion = add_deletion,
     .on_stored = on_stored,

@@ -140,6 +140,8 @@ static void add_topics(const struct store *s)
     for (t = g->topics; t != NULL; t = t->hh.next) {
         list_partitions(t, false, &next, &value.initializing);
         list_partitions(t, true, &next, &value.initialized);
+        for (uint32_t i = 0; i < t->partition_count; i++)
+            value.has_imported |= t->stages[i] == SHARE_STAGE_IMPORTED;
         if (!t->is_deleting) continue;
         deleting[value.deleting.count++] =
             (struct share_group_deleting){.topic_id = t->id, .topic_name = t->name};
@@ -151,11 +153,27 @@ static void add_topics(const struct store *s)
     free(numbers);
 }
 
+static void add_deletion(const struct store *s)
+{
+    CHECK(s->group->members == NULL);
+
+    for (const struct share_group_member *m = s->group->gone; m != NULL; m = m->hh.next)
+        add_tombstones(s, m);
+    add(s, SHARE_GROUP_RECORD_TARGET_EPOCH, NULL, NULL);
+    add(s, SHARE_GROUP_RECORD_TOPICS, NULL, NULL);
+    add(s, SHARE_GROUP_RECORD_EPOCH, NULL, NULL);
+}
+
 uint64_t share_group_store(struct share_group *g, const struct share_group_sink *sink)
 {
     struct store s = {g, sink};
     g->last_store++;
     g->has_marks = false;
+    if (!g->is_alive) {
+        (void)take_marks(&s, &g->marks);
+        add_deletion(&s);
+        return g->last_store;
+    }
     /* The share-partitions must not be in the log without their group. */
     if (g->marks.marked & SHARE_MARK_TOPICS) g->marks.marked |= SHARE_MARK_EPOCH;
     uint32_t marks = take_marks(&s, &g->marks);
@@ -180,14 +198,7 @@ uint64_t share_group_store(struct share_group *g, const struct share_group_sink 
 
 uint64_t share_group_store_deletion(struct share_group *g, const struct share_group_sink *sink)
 {
-    CHECK(g->members == NULL);
-
-    struct store s = {g, sink};
-    for (const struct share_group_member *m = g->gone; m != NULL; m = m->hh.next)
-        add_tombstones(&s, m);
-    add(&s, SHARE_GROUP_RECORD_TARGET_EPOCH, NULL, NULL);
-    add(&s, SHARE_GROUP_RECORD_TOPICS, NULL, NULL);
-    add(&s, SHARE_GROUP_RECORD_EPOCH, NULL, NULL);
+    add_deletion(&(struct store){g, sink});
     return ++g->last_store;
 }
 
@@ -259,7 +270,8 @@ static void replay_topics(struct share_group *g, const struct share_group_topics
     for (int32_t i = 0; i < v->deleting.count; i++)
         (void)share_group_begin_deletion(g, deleting[i].topic_name, deleting[i].topic_id);
     read_stages(g, v->initializing, SHARE_STAGE_INITIALIZING);
-    read_stages(g, v->initialized, SHARE_STAGE_ASSIGNABLE);
+    bool is_imported = v->state_epoch == 0 || v->has_imported; /* Kafka stores no epoch. */
+    read_stages(g, v->initialized, is_imported ? SHARE_STAGE_IMPORTED : SHARE_STAGE_ASSIGNABLE);
     g->state_epoch = v->state_epoch;
 }
 

@@ -54,6 +54,15 @@ void share_group_create(struct share_group *g)
     share_group_mark(g, &g->marks, SHARE_MARK_EPOCH | SHARE_MARK_TARGET_EPOCH);
 }
 
+void share_group_discard(struct share_group *g)
+{
+    CHECK(g->is_alive);
+
+    while (g->members != NULL) share_group_member_remove(g, g->members);
+    g->is_alive = false;
+    share_group_mark(g, &g->marks, SHARE_MARKS_OF_GROUP);
+}
+
 /* Clients cause the increases, so the epoch stops at its maximum. The targets still change. */
 static void bump_epoch(struct share_group *g)
 {

@@ -58,7 +58,7 @@ bool share_group_refresh_topics(struct share_group *g, const struct topic_table 
         for (uint32_t i = 0; i < topic->partition_count; i++) {
             const struct share_group_topic *t =
                 share_group_add(g, topic->name, (struct part){topic->id, (int32_t)i});
-            if (t->stages[i] == SHARE_STAGE_INITIALIZING) g->needs_initialization = true;
+            if (share_stage_needs_initialization(t->stages[i])) g->needs_initialization = true;
         }
     }
     free(all.items);

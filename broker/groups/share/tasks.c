@@ -215,8 +215,11 @@ static void add_initializing(struct share_task *task, const struct share_group_t
 {
     int64_t start_offset = share_group_topic_is_initialized(t) ? 0 : -1;
     for (uint32_t i = 0; i < t->partition_count; i++) {
-        if (t->stages[i] == SHARE_STAGE_INITIALIZING)
-            share_calls_add(&task->calls, (struct part){t->id, (int32_t)i}, start_offset);
+        if (!share_stage_needs_initialization(t->stages[i])) continue;
+        bool is_imported = t->stages[i] == SHARE_STAGE_IMPORTED;
+        share_calls_add(&task->calls, (struct part){t->id, (int32_t)i},
+                        is_imported ? -1 : start_offset);
+        task->calls.items[task->calls.count - 1].keeps_state = is_imported;
     }
 }
 

@@ -4,9 +4,10 @@
  *
  *   store the intent and a new state epoch -> calls -> store the result -> response
  *
- * So the group's record names every partition that may have state, and the share coordinator can
- * refuse the late calls of an earlier task by their epoch. A task ends with its coordinator. The
- * next one initializes again what is not assignable; an administrator repeats the request. */
+ * So the group's record names a partition before it has state, and the share coordinator can refuse
+ * the late calls of an earlier task by their epoch, unless the state is deleted (README.md). A task
+ * ends with its coordinator. The next one initializes again what is not assignable; an
+ * administrator repeats the request. */
 #ifndef BROKER_GROUPS_SHARE_TASKS_H
 #define BROKER_GROUPS_SHARE_TASKS_H
 

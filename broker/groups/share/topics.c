@@ -26,6 +26,11 @@ bool share_group_topic_is_initialized(const struct share_group_topic *t)
     return false;
 }
 
+bool share_stage_needs_initialization(enum share_group_stage stage)
+{
+    return stage == SHARE_STAGE_INITIALIZING || stage == SHARE_STAGE_IMPORTED;
+}
+
 static struct share_group_topic *find_or_add(struct share_group *g, struct slice name,
                                              struct uuid id)
 {
@@ -59,7 +64,7 @@ struct share_group_topic *share_group_add(struct share_group *g, struct slice na
 
 void share_group_set_initialized(struct share_group *g, struct part p)
 {
-    if (share_group_stage_of(g, p) != SHARE_STAGE_INITIALIZING) return;
+    if (!share_stage_needs_initialization(share_group_stage_of(g, p))) return;
 
     share_group_topic_find(g, p.topic)->stages[p.number] = SHARE_STAGE_INITIALIZED;
     share_group_mark(g, &g->marks, SHARE_MARK_TOPICS);

@@ -36,6 +36,12 @@ void streams_end(struct streams_group *g)
     streams_mark(g, NULL, STREAMS_MARKS_OF_GROUP);
 }
 
+void streams_discard(struct streams_group *g)
+{
+    while (g->members != NULL) streams_member_remove(g, g->members);
+    streams_end(g);
+}
+
 void streams_free(struct streams_group *g)
 {
     if (g == NULL) return;

@@ -186,6 +186,7 @@ void streams_step(struct streams_group *g, const struct streams_event *e,
 
 /* Ends a group without members, and marks its records for deletion. */
 void streams_end(struct streams_group *g);
+void streams_discard(struct streams_group *g); /* The same, after it has removed the members. */
 
 /* Keeps the description of the topology. fx has the error. */
 void streams_set_description(struct streams_group *g, const struct streams_topology_request *q,

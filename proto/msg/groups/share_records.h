@@ -39,7 +39,8 @@
     A(T, share_group_partitions, initializing, 0, ANY) \
     A(T, share_group_partitions, initialized,  0, ANY) \
     A(T, share_group_deleting,   deleting,     0, ANY) \
-    F(T, I32, state_epoch, 0, ANY, 0, TAG(10000))
+    F(T, I32, state_epoch, 0, ANY, 0, TAG(10000))      \
+    F(T, BOOL, has_imported, 0, ANY, 0, TAG(10001))
 /* clang-format on */
 
 DECLARE(SHARE_GROUP_EPOCH_VALUE, share_group_epoch_value);

@@ -14,6 +14,7 @@
 #include "broker/groups/entries.h"
 #include "broker/groups/replay.h"
 #include "broker/groups/share/group.h"
+#include "broker/groups/steps.h"
 #include "broker/groups/writes.h"
 #include "broker/state/state.h"
 #include "common/base/crc32c.h"
@@ -28,11 +29,14 @@
 #include "proto/msg/groups/leave_group.h"
 #include "proto/msg/groups/offset_commit.h"
 #include "proto/msg/groups/sync_group.h"
+#include "proto/msg/share/share_fetch.h"
 #include "proto/msg/share/share_heartbeat.h"
+#include "proto/msg/share/share_state.h"
 #include "proto/msg/streams/streams_heartbeat.h"
 #include "tests/sim/scenarios/broker_rig.h"
 
 #define TEXT slice_of_text
+#define OFFSETS_ID 2
 #define GROUPS 3
 #define MEMBERS 3
 #define STEPS 150
@@ -60,6 +64,7 @@ static struct member members[GROUPS][MEMBERS];
 static struct stored *records;
 static uint32_t record_count;
 static int64_t read_offset;
+static int32_t leader_epoch;
 static uint32_t types_seen; /* A bit for each record type, of those that were left out. */
 
 static uint32_t below(uint32_t bound)
@@ -69,14 +74,29 @@ static uint32_t below(uint32_t bound)
 
 /* ---- The broker ---- */
 
+static struct meta_record partition_record(uint8_t topic, int32_t epoch)
+{
+    struct meta_record r = {.kind = META_PARTITION};
+    r.partition.topic_id.bytes[0] = topic;
+    r.partition.leader = 1;
+    r.partition.leader_epoch = r.partition.partition_epoch = epoch;
+    r.partition.replicas = r.partition.isr = (struct id_set){.count = 1, .ids = {1}};
+    return r;
+}
+
 static void create_topic(const char *name, uint8_t id)
 {
     struct meta_record r[] = {{.kind = META_TOPIC, .topic = {{{id}}, TEXT(name)}},
-                              {.kind = META_PARTITION}};
-    r[1].partition.topic_id.bytes[0] = id;
-    r[1].partition.leader = 1;
-    r[1].partition.replicas = r[1].partition.isr = (struct id_set){.count = 1, .ids = {1}};
+                              partition_record(id, 0)};
     rig_apply(&rig, r, 2);
+}
+
+static void reload(void)
+{
+    rig_run_ms(&rig, 100);
+    struct meta_record r = partition_record(OFFSETS_ID, ++leader_epoch);
+    rig_apply(&rig, &r, 1);
+    rig_run_ms(&rig, 200);
 }
 
 static void set_feature(const char *name, int32_t level)
@@ -94,10 +114,23 @@ static void open_broker(uint64_t seed)
     set_feature(META_FEATURE_GROUPS, META_GROUPS_LEVEL);
     set_feature(META_FEATURE_SHARE, 1);
     set_feature(META_FEATURE_STREAMS, META_STREAMS_LEVEL);
-    create_topic(OFFSETS_TOPIC, 2);
+    create_topic(OFFSETS_TOPIC, OFFSETS_ID);
     create_topic(SHARE_STATE_TOPIC, 3);
     create_topic("u", 4);
     rig_run_ms(&rig, 200);
+}
+
+static void close_broker(void)
+{
+    rig_close(&rig);
+    while (record_count > 0) {
+        owned_free(&records[--record_count].record.key);
+        owned_free(&records[record_count].record.value);
+    }
+    free(records);
+    records = NULL;
+    memset(members, 0, sizeof members);
+    read_offset = leader_epoch = 0;
 }
 
 static const void *ask(int16_t api, int16_t version, const void *q)
@@ -363,12 +396,7 @@ static void load(char summary[DIGEST_SIZE], char with_records[DIGEST_SIZE])
         if (records[i].is_kept && replay_record(&c, &records[i].header, &records[i].record) != 0)
             cr_assert_fail("record %u is unreadable", i);
     }
-    for (struct group_entry *e = c.entries; e != NULL; e = e->hh.next) {
-        for (enum group_type type = 0; type < GROUP_TYPE_COUNT; type++) {
-            const struct group_kind *kind = entry_state_kind(e, type);
-            if (kind != NULL) kind->end_replay(e);
-        }
-    }
+    for (struct group_entry *e = c.entries; e != NULL; e = e->hh.next) (void)replay_end_group(e);
     summarize(&c, false, summary);
     summarize(&c, true, with_records);
     while (c.entries != NULL) entry_remove(c.entries);
@@ -400,16 +428,134 @@ Test(group_logs, any_compacted_form_gives_the_same_groups)
             act(below(GROUPS));
             if (step % 25 == 0) compare_forms(seed);
         }
-        rig_close(&rig);
-        while (record_count > 0) {
-            owned_free(&records[--record_count].record.key);
-            owned_free(&records[record_count].record.value);
-        }
-        memset(members, 0, sizeof members);
-        read_offset = 0;
+        close_broker();
     }
-    free(records);
     static const uint32_t types[] = {1, 2, 3, 5, 6, 7, 8, 10, 11, 16, 17, 19, 20, 21, 22, 23};
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
         cr_assert(types_seen >> types[i] & 1, "no record of type %u was compacted", types[i]);
+}
+
+/* ---- Logs that were imported from Kafka by a release without share and streams groups ---- */
+
+static struct member *join(enum group_type type)
+{
+    struct member *m = &members[0][0];
+    *m = (struct member){.type = type, .id = "m0"};
+    beat(0, m, 0);
+    cr_assert_gt(m->epoch, 0, "a member of type %d is refused", type);
+    rig_run_ms(&rig, 200);
+    return m;
+}
+
+/* GROUP_TYPE_COUNT: the later group has only offsets. */
+static void reuse_group_id(enum group_type ignored, enum group_type later, bool leaves)
+{
+    open_broker(1);
+    (void)join(ignored);
+    entry_remove(live_entry(0)); /* That release skips its records. */
+    bool has_members = later != GROUP_TYPE_COUNT;
+    struct member *m = has_members ? join(later) : &members[0][1];
+    if (!has_members) commit(0, m);
+    if (has_members && leaves) beat(0, m, -1);
+    compare_forms(1);
+
+    reload();
+    cr_assert_eq(entry_type(live_entry(0)), has_members ? later : GROUP_TYPE_CLASSIC);
+    cr_assert_eq(entry_member_count(live_entry(0)), has_members && !leaves);
+    compare_forms(1);
+    if (m->epoch > 0) beat(0, m, -1);
+    struct slice name = TEXT(NAMES[0]);
+    (void)ask(KAFKA_API_DELETE_GROUPS, 2, &(struct delete_groups_request){{&name, 1}});
+    reload();
+    cr_assert_null(live_entry(0));
+    compare_forms(1);
+    for (uint32_t i = 0; i < record_count; i++)
+        cr_assert(records[i].is_replaced || records[i].record.value.data == NULL, "record %u", i);
+    close_broker();
+}
+
+Test(group_logs, a_later_group_replaces_an_ignored_one_with_its_id)
+{
+    prng = prng_from_seed(1);
+    for (int leaves = 0; leaves < 2; leaves++) {
+        reuse_group_id(GROUP_TYPE_STREAMS, GROUP_TYPE_CLASSIC, leaves);
+        reuse_group_id(GROUP_TYPE_STREAMS, GROUP_TYPE_CONSUMER, leaves);
+        reuse_group_id(GROUP_TYPE_SHARE, GROUP_TYPE_CLASSIC, leaves);
+        reuse_group_id(GROUP_TYPE_SHARE, GROUP_TYPE_CONSUMER, leaves);
+    }
+    reuse_group_id(GROUP_TYPE_SHARE, GROUP_TYPE_COUNT, false);
+}
+
+/* Replaces the state of partition 0 of "t". */
+static void set_start_offset(int64_t offset)
+{
+    struct share_initialize_partition partition = {0, INT32_MAX, offset};
+    struct share_initialize_topic topic = {rig.topic_id, {&partition, 1}};
+    (void)ask(KAFKA_API_SHARE_INITIALIZE, 0,
+              &(struct share_initialize_request){TEXT(NAMES[0]), {&topic, 1}});
+}
+
+static void delete_share_state(void)
+{
+    struct share_delete_partition partition = {0};
+    struct share_delete_topic topic = {rig.topic_id, {&partition, 1}};
+    (void)ask(KAFKA_API_SHARE_DELETE, 0,
+              &(struct share_delete_request){TEXT(NAMES[0]), {&topic, 1}, -1});
+}
+
+static int64_t first_acquired_offset(void)
+{
+    struct share_request_partition partition = {0};
+    struct share_request_topic topic = {rig.topic_id, {&partition, 1}};
+    struct share_fetch_request q = {.group_id = TEXT(NAMES[0]),
+                                    .member_id = TEXT("m0"),
+                                    .max_wait_ms = 1000,
+                                    .min_bytes = 1,
+                                    .max_bytes = 1 << 20,
+                                    .max_records = 10,
+                                    .batch_size = 10,
+                                    .topics = {&topic, 1}};
+    const struct share_fetch_response *a = ask(KAFKA_API_SHARE_FETCH, 1, &q);
+    cr_assert_eq(a->responses.count, 1);
+    const struct share_fetch_response_topic *t = a->responses.items;
+    const struct share_fetch_response_partition *p = t->partitions.items;
+    cr_assert_gt(p->acquired_records.count, 0, "error %d", p->error_code);
+    return ((const struct share_acquired *)p->acquired_records.items)->first_offset;
+}
+
+static int64_t resume_imported_group(bool has_state)
+{
+    open_broker(1);
+    rig_configure(&rig, 32, NAMES[0], "share.auto.offset.reset", "earliest");
+    for (int i = 0; i < 3; i++) rig_produce_elsewhere(&rig, rig_partitions, 1, 10);
+    beat(0, join(GROUP_TYPE_SHARE), -1);
+    set_start_offset(2);
+    if (!has_state) delete_share_state();
+    struct group_entry *e = live_entry(0);
+    e->share->state_epoch = 0; /* Kafka's record has none. */
+    mark_everything(e);
+    entry_store(e);
+    reload();
+
+    /* A change of other offsets stores the record with an epoch, before any member joins. */
+    e = live_entry(0);
+    e->share->state_epoch = 1;
+    mark_everything(e);
+    entry_store(e);
+    reload();
+
+    struct member *m = join(GROUP_TYPE_SHARE);
+    beat(0, m, m->epoch);
+    const struct share_group_member *joined = live_entry(0)->share->members;
+    cr_assert(part_set_has(&joined->assigned, (struct part){rig.topic_id, 0}));
+    int64_t offset = first_acquired_offset();
+    close_broker();
+    return offset;
+}
+
+Test(group_logs, an_imported_share_group_keeps_its_state_or_gets_a_new_one)
+{
+    prng = prng_from_seed(1);
+    cr_assert_eq(resume_imported_group(true), 2);
+    cr_assert_eq(resume_imported_group(false), 0);
 }

@@ -199,6 +199,7 @@ static int16_t beat(const char *member, int32_t epoch, uint32_t mask)
 
 static void initialize_all(void)
 {
+    group->state_epoch++; /* As a task does. */
     for (uint32_t t = 0; t < TOPIC_COUNT; t++) {
         for (uint32_t i = 0; i < sizes[t]; i++)
             share_group_set_initialized(group, (struct part){id_of(t), (int32_t)i});
