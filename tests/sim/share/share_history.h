@@ -83,7 +83,8 @@ struct share_part {
      * there is an old state. */
     uint64_t noticed_us;
     bool exists;
-    bool is_written; /* By a leader, since the last reset. */
+    bool is_assigned; /* To a member, since the last reset. */
+    bool is_written;  /* By a leader, since the last reset. */
     int32_t state_epoch;
     int32_t leader_epoch;
     uint64_t leader_epoch_us; /* When it was stored. */

@@ -108,7 +108,8 @@ static void take_assignment(struct worker_client *m, const struct share_heartbea
                 return;
             }
             CHECK(assigned->count < SHARE_PARTS_MAX);
-            assigned->parts[assigned->count++] = t->parts[numbers[k]];
+            uint32_t part = assigned->parts[assigned->count++] = t->parts[numbers[k]];
+            share_history_part(m->worker.history, m->worker.group, part)->is_assigned = true;
         }
     }
 }

@@ -266,13 +266,14 @@ static void on_reset(struct share_history *s, struct share_place place)
     struct share_part *p = share_history_part(s, place.group, place.part);
     const struct topic_info *t = topic_of(s->history, place.part);
     bool is_gone = t->was_restorable || meta_topic_by_id(s->image, t->id) == NULL;
-    if (p->is_written && p->resets_requested == 0 && !is_gone)
+    /* A new group coordinator may initialize a partition again that it has not assigned yet. */
+    if (p->is_written && p->is_assigned && p->resets_requested == 0 && !is_gone)
         share_violation(s, "[reset]", place, "was the start offset of a state that is discarded");
 
     if (p->resets_requested > 0) p->resets_requested--;
     p->reset_count++;
     p->noticed_us = UINT64_MAX;
-    p->exists = p->is_written = false;
+    p->exists = p->is_written = p->is_assigned = false;
     p->first_offset = p->start_offset = -1;
     p->done_end = 0;
     for (uint64_t i = 0; i < p->record_count; i++) {
