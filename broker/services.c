@@ -104,7 +104,7 @@ static uint64_t run_transactions(struct shard *s)
 
 static void open_share_states(struct shard *s)
 {
-    s->share_states = share_states_open(s->env, s->options, &s->image);
+    s->share_states = share_states_open(s->env, s->options, &s->image, &s->calls);
 }
 
 static void close_share_states(struct shard *s)

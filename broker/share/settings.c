@@ -60,8 +60,8 @@ void share_settings_of(const struct broker_options *o, const struct meta_image *
     if (is(&s, "share.auto.offset.reset", "earliest")) out->reset = SHARE_RESET_EARLIEST;
     struct slice reset = slice_of_text(text_of(&s, "share.auto.offset.reset", ""));
     if (reset_duration_parse(reset, &out->reset_duration_ms)) out->reset = SHARE_RESET_BY_DURATION;
-    if (meta_feature_level(image, META_FEATURE_SHARE) >= META_SHARE_LEVEL) {
-        (void)snprintf(out->dead_letter_topic, sizeof out->dead_letter_topic, "%s",
-                       text_of(&s, DEAD_LETTER_TOPIC, ""));
-    }
+    (void)snprintf(out->dead_letter_topic, sizeof out->dead_letter_topic, "%s",
+                   text_of(&s, DEAD_LETTER_TOPIC, ""));
+    out->lacks_dead_letter_feature =
+        meta_feature_level(image, META_FEATURE_SHARE) < META_SHARE_LEVEL;
 }

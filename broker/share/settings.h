@@ -19,7 +19,8 @@ struct share_settings {
     bool allows_renew;
     uint32_t retry_backoff_ms; /* After the first delivery; it doubles with each. 0: no delay. */
     uint32_t retry_backoff_max_ms;
-    char dead_letter_topic[META_NAME_MAX + 1]; /* "": none, or share.version is too low. */
+    char dead_letter_topic[META_NAME_MAX + 1]; /* "": none. */
+    bool lacks_dead_letter_feature; /* No further records get a letter; those that wait do. */
     bool dead_letter_copies_record;
 };
 

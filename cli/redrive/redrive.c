@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/batch/recompress.h"
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
 #include "cli/client/group_wire.h"
@@ -12,6 +13,7 @@
 #include "common/text/text.h"
 #include "proto/config/key_names.h"
 #include "proto/kafka/kafka_apis.h"
+#include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/meta.h"
 #include "proto/msg/admin/describe_configs.h"
@@ -264,18 +266,11 @@ static bool init_producer(struct redrive *r)
 }
 
 /* False: there is no response. */
-static bool produce(struct redrive *r, const struct position *at, int16_t *error)
+static bool produce_bytes(struct redrive *r, struct slice bytes, int16_t *error)
 {
     const struct batch *b = &r->batch;
-    struct batch_spec spec = batch_spec_of(b->records, b->count);
-    spec.producer_id = at->producer_id;
-    spec.producer_epoch = 0;
-    spec.base_sequence = at->sequence;
-    struct writer bytes = writer_with(BATCH_MAX_BYTES);
-    kafka_batch_build(&spec, &bytes);
-    CHECK(writer_ok(&bytes));
     struct produce_request_partition one = {(int32_t)number_in(b->to, "partition"),
-                                            {bytes.base, (uint32_t)bytes.size, NULL}};
+                                            {bytes.data, (uint32_t)bytes.size, NULL}};
     struct produce_request_topic topic = {.name = slice_of_text(text_in(b->to, "topic")),
                                           .partition_data = {&one, 1}};
     struct produce_request q = {
@@ -284,7 +279,6 @@ static bool produce(struct redrive *r, const struct position *at, int16_t *error
     int32_t leader = reader_leader(&r->session, b->to);
     bool has_response = leader >= 0 && session_call(&r->session, leader, KAFKA_API_PRODUCE,
                                                     PRODUCE_VERSION, &q, &a);
-    writer_close(&bytes);
     if (!has_response) return false;
 
     const struct produce_response_topic *t = a.responses.items;
@@ -293,6 +287,29 @@ static bool produce(struct redrive *r, const struct position *at, int16_t *error
         *error =
             ((const struct produce_response_partition *)t->partition_responses.items)->error_code;
     return true;
+}
+
+/* The same. A record may fit into its topic only because its producer compressed it. */
+static bool produce(struct redrive *r, const struct position *at, int16_t *error)
+{
+    struct batch_spec spec = batch_spec_of(r->batch.records, r->batch.count);
+    spec.producer_id = at->producer_id;
+    spec.producer_epoch = 0;
+    spec.base_sequence = at->sequence;
+    struct writer bytes = writer_with(BATCH_MAX_BYTES);
+    kafka_batch_build(&spec, &bytes);
+    CHECK(writer_ok(&bytes));
+    struct slice plain = writer_slice(&bytes);
+    bool has_response = produce_bytes(r, plain, error);
+    if (has_response && *error == KAFKA_MESSAGE_TOO_LARGE && r->batch.count == 1) {
+        struct record_batch_header header = kafka_batch_records(plain).header;
+        struct buf *compressed = batch_recompress(plain, &header, BATCH_CODEC_ZSTD,
+                                                  COMPRESSION_LEVEL_DEFAULT, BATCH_MAX_BYTES);
+        if (compressed != NULL) has_response = produce_bytes(r, buf_slice(compressed), error);
+        buf_unref(compressed);
+    }
+    writer_close(&bytes);
+    return has_response;
 }
 
 /* Sends the batch, and moves the position past it unless it must be divided. */

@@ -1,10 +1,11 @@
-/* DescribeShares: every shard lists the share-partitions that it has loaded. */
+/* DescribeShares: every shard lists the share-partitions that it has loaded, or loads one. */
 #include "proto/msg/share/describe_shares.h"
 
 #include "broker/api/coordinated.h"
 #include "broker/api/handlers.h"
 #include "broker/coordinator/types.h"
-#include "broker/share/status.h"
+#include "broker/net/request.h"
+#include "broker/share/leader/leaders.h"
 #include "proto/kafka/kafka_errors.h"
 
 struct listing {
@@ -56,6 +57,11 @@ static void add_status(void *listing, const struct share_status *status)
     write_bytes(&l->groups, &group, sizeof group);
 }
 
+static bool asks_to_load(const struct describe_shares_request *q)
+{
+    return !uuid_equal(q->load_topic_id, (struct uuid){0});
+}
+
 static void respond(struct shard *s, struct coordinator_request *req)
 {
     struct describe_shares_request q;
@@ -65,7 +71,12 @@ static void respond(struct shard *s, struct coordinator_request *req)
 
     struct listing l = {&s->scratch, q.group_id, writer_with(s->scratch.size), false};
     struct writer out = writer_with(s->scratch.size);
-    if (s->share_leaders != NULL) share_leaders_visit(s->share_leaders, add_status, &l);
+    if (s->share_leaders != NULL && asks_to_load(&q)) {
+        share_leaders_load(s->share_leaders,
+                           &(struct share_key){q.group_id, q.load_topic_id, q.load_partition});
+    } else if (s->share_leaders != NULL) {
+        share_leaders_visit(s->share_leaders, add_status, &l);
+    }
     if (l.is_full || !writer_ok(&l.groups))
         response.error_code = KAFKA_MESSAGE_TOO_LARGE;
     else
@@ -105,7 +116,12 @@ bool handle_describe_shares(struct shard *s, struct request *r, struct slice bod
     };
     struct describe_shares_request q;
     if (request_decode(s, r, body, &q) != 0) return false;
-
+    bool is_of_broker = r->is_local || r->conn->replica_id >= 0;
+    if (asks_to_load(&q) && (!is_of_broker || q.group_id.size == 0)) {
+        request_answer(s, r,
+                       &(struct describe_shares_response){.error_code = KAFKA_INVALID_REQUEST});
+        return true;
+    }
     const struct coordinated_scope scope = {
         .is_all_shards = true,
         .joined = JOINED_LIST_WITH_ERROR(describe_shares_response, groups, describe_shares_group)};

@@ -29,7 +29,7 @@ static void wake_owner(void *sp)
 static void on_log_changed(struct partition_watcher *watcher)
 {
     struct share_partition *sp = TIMER_OWNER(watcher, struct share_partition, watcher);
-    if (!TAILQ_EMPTY(&sp->fetching)) share_partition_wake(sp);
+    if (!TAILQ_EMPTY(&sp->fetching) || sp->window.delayed_count > 0) share_partition_wake(sp);
 }
 
 void delivery_open(struct share_partition *sp)

@@ -239,7 +239,10 @@ static void start_fetch(struct share_leaders *ls, struct share_work *work)
             limit_wait(ls, work, op->error == op->reported_error ? RETRY_MS : 0);
             continue;
         }
-        if (op->is_new) storage_check(sp);
+        /* The read in flight began without members, so the offsets may have changed after it. */
+        if (sp->is_for_letters && sp->phase == SHARE_READING) reload(sp);
+        if (op->is_new || sp->is_for_letters) storage_check(sp);
+        sp->is_for_letters = false;
         op->is_new = false;
         enlist(sp, op);
         /* It queues behind the members that wait already. */
@@ -260,6 +263,18 @@ void share_leaders_start(struct share_leaders *ls, struct share_work *work)
     } else {
         start_acknowledge(ls, work);
     }
+}
+
+void share_leaders_load(struct share_leaders *ls, const struct share_key *key)
+{
+    struct partition_key partition = {.topic_id = key->topic_id, .partition = key->partition};
+    struct partition *p = find_leader(ls, &partition);
+    struct share_group *g = find_group(ls, key->group);
+    if (p == NULL || find(g, &partition) != NULL) return;
+
+    struct share_partition *sp = load(ls, g != NULL ? g : new_group(ls, key->group), p);
+    sp->is_for_letters = true;
+    sp->used_ms = share_now_ms(ls);
 }
 
 void share_leaders_recall(struct share_leaders *ls, struct share_work *work)
@@ -298,6 +313,19 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static void expire(struct share_partition *sp, uint64_t now_ms)
+{
+    struct window *w = &sp->window;
+    window_expire(w, &sp->group->settings, now_ms);
+    if (sp->partition->state == PARTITION_READY)
+        window_archive_delayed(w, journal_start(sp->partition->journal));
+    /* Only a write shows that an administrator has discarded the letters that wait. */
+    if (w->archiving_count > 0 && now_ms >= sp->used_ms + IDLE_MS) {
+        sp->used_ms = now_ms;
+        sp->version++;
+    }
+}
+
 static void look_at(struct share_partition *sp)
 {
     struct share_leaders *ls = sp->host;
@@ -311,10 +339,11 @@ static void look_at(struct share_partition *sp)
         return;
     }
     end_committing(sp, sp->stored_version, KAFKA_NONE);
-    if (sp->phase == SHARE_LOADED) window_expire(&sp->window, &sp->group->settings, now_ms);
+    if (sp->phase == SHARE_LOADED) expire(sp, now_ms);
     bool is_paused = serve(sp);
     storage_maybe_write(sp);
-    if (!is_in_use(sp) && (sp->is_left || now_ms >= sp->used_ms + IDLE_MS)) {
+    bool is_left = sp->is_left || (sp->is_for_letters && sp->phase == SHARE_LOADED);
+    if (!is_in_use(sp) && (is_left || now_ms >= sp->used_ms + IDLE_MS)) {
         free_partition(sp);
         return;
     }
@@ -407,6 +436,7 @@ void share_leaders_on_image(struct share_leaders *ls)
                 delivery_close(sp);
                 delivery_open(sp);
             }
+            window_shorten_delays(&sp->window, &g->settings, share_now_ms(ls));
             struct share_op *op = has_moved ? TAILQ_FIRST(&sp->fetching) : NULL;
             for (; op != NULL; op = TAILQ_NEXT(op, link)) limit_wait(ls, op->work, RETRY_MS);
             storage_on_image(sp);

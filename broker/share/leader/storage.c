@@ -169,6 +169,10 @@ static void load(struct share_partition *sp, const struct share_read_result *sta
     load_leader_data(sp, state->leader_data);
     if (state->start_offset >= 0) sp->reset_offset = -1;
     int64_t start = state->start_offset >= 0 ? state->start_offset : sp->reset_offset;
+    if (start < 0 && sp->is_for_letters) {
+        fail(sp, KAFKA_UNKNOWN_SERVER_ERROR); /* Only a fetch applies share.auto.offset.reset. */
+        return;
+    }
     if (start < 0) {
         sp->phase = SHARE_RESETTING;
         start_call(sp, &RESET);

@@ -104,7 +104,8 @@ uint32_t window_state(const struct window *w, struct share_state_batch *out)
 static void give_up(struct window *w, const struct share_settings *settings, struct share_run *run)
 {
     if (!run->is_control) w->totals.dead += run->end - run->first;
-    bool has_letter = settings->dead_letter_topic[0] != '\0' && !run->is_control;
+    bool has_letter = settings->dead_letter_topic[0] != '\0' &&
+                      !settings->lacks_dead_letter_feature && !run->is_control;
     run_set_state(run, has_letter ? SHARE_ARCHIVING : SHARE_ARCHIVED);
 }
 
@@ -151,6 +152,32 @@ void window_expire(struct window *w, const struct share_settings *settings, uint
             run.due_ms = 0;
         }
         runs_change(w, &run);
+    }
+    runs_apply(w);
+}
+
+void window_shorten_delays(struct window *w, const struct share_settings *settings, uint64_t now_ms)
+{
+    for (uint32_t i = 0; w->delayed_count > 0 && i < w->runs.count; i++) {
+        struct share_run run = w->runs.items[i];
+        uint64_t due_ms = retry_due_ms(settings, run.delivery_count, now_ms);
+        if (run.state != SHARE_AVAILABLE || run.due_ms <= due_ms) continue;
+        run.due_ms = due_ms;
+        runs_change(w, &run);
+    }
+    runs_apply(w);
+}
+
+void window_archive_delayed(struct window *w, int64_t log_start)
+{
+    for (uint32_t i = 0; w->delayed_count > 0 && i < w->runs.count; i++) {
+        const struct share_run *run = &w->runs.items[i];
+        if (run->first >= log_start) break;
+        if (run->state != SHARE_AVAILABLE || run->due_ms == 0) continue;
+        struct share_run part = run_part(run, run->first, log_start);
+        run_set_state(&part, SHARE_ARCHIVED);
+        runs_change(w, &part);
+        w->is_changed = true;
     }
     runs_apply(w);
 }

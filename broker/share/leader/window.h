@@ -110,6 +110,13 @@ void window_release(struct window *w, const struct share_settings *settings, uin
 /* Ends the locks and the retry delays that are due. */
 void window_expire(struct window *w, const struct share_settings *settings, uint64_t now_ms);
 
+/* Applies lower settings to the retry delays that have begun, as if they began now. */
+void window_shorten_delays(struct window *w, const struct share_settings *settings,
+                           uint64_t now_ms);
+
+/* Archives the delayed records that the log no longer has. */
+void window_archive_delayed(struct window *w, int64_t log_start);
+
 /* Archives those of the offsets, in ascending order, that are ARCHIVING. */
 void window_archive(struct window *w, const int64_t *offsets, uint32_t count);
 

@@ -1,6 +1,7 @@
 #include "broker/share/state/coordinator.h"
 
 #include "broker/coordinator/coordinator.h"
+#include "broker/share/state/load_calls.h"
 #include "broker/share/state/requests.h"
 #include "common/base/zeroed.h"
 
@@ -69,6 +70,7 @@ static void on_loaded(struct coordinator *base)
 {
     struct state_coordinator *c = of_base(base);
     sweep(c);
+    for (struct state_entry *e = c->entries; e != NULL; e = e->hh.next) load_call_update(e);
     if (base->loaded_records == 0) return;
 
     struct env *env = base->host->env;
@@ -105,11 +107,12 @@ static const struct coordinator_ops OPS = {
 };
 
 struct share_states *share_states_open(struct env *env, const struct broker_options *options,
-                                       const struct meta_image *image)
+                                       const struct meta_image *image, struct calls *calls)
 {
     struct share_states *ss = zeroed(sizeof *ss);
     coordinators_init(&ss->base, &OPS, env, options);
     ss->image = image;
+    ss->calls = calls;
     ss->key = writer_with(KEY_MAX_BYTES);
     ss->sweep_due_ms = ENV_NEVER;
     return ss;

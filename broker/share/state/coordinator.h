@@ -7,6 +7,7 @@
 #include "broker/coordinator/types.h"
 #include "broker/share/key.h"
 
+struct calls;
 struct share_states;
 
 /* Runs loading and writes. Returns the time of the next turn. */
@@ -30,7 +31,7 @@ struct coordinators *share_states_coordinators(struct share_states *ss);
 uint64_t share_states_bytes(const struct share_states *ss);
 
 struct share_states *share_states_open(struct env *env, const struct broker_options *options,
-                                       const struct meta_image *image);
+                                       const struct meta_image *image, struct calls *calls);
 void share_states_close(struct share_states *ss); /* Before the partitions. */
 
 #endif

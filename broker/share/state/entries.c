@@ -2,6 +2,7 @@
 
 #include "broker/calls/calls.h"
 #include "broker/coordinator/writes.h"
+#include "broker/share/state/load_calls.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
@@ -53,6 +54,7 @@ void state_entry_remove(struct state_entry *e)
     CHECK(e->write_count == 0);
 
     e->coordinator->host->bytes -= e->counted_bytes;
+    load_call_end(e);
     HASH_DEL(e->coordinator->entries, e);
     share_snapshot_close(&e->snapshot);
     free(e);
@@ -75,6 +77,7 @@ struct state_write *state_entry_store(struct state_entry *e)
     e->newest = w;
     e->write_count++;
     state_entry_count(e);
+    load_call_update(e);
     return w;
 }
 

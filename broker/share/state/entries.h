@@ -20,6 +20,7 @@ struct state_entry {
     bool is_stored;  /* The last committed record has this state. */
     uint32_t write_count;
     const struct state_write *newest; /* NULL: it has ended. */
+    struct load_call *load_call;      /* NULL: no dead letters wait. */
     size_t counted_bytes;
     UT_hash_handle hh;
     uint8_t record_key[];
@@ -35,6 +36,7 @@ struct state_coordinator {
 struct share_states {
     struct coordinators base;
     const struct meta_image *image;
+    struct calls *calls;
     struct writer key;     /* For a lookup. */
     uint64_t sweep_due_ms; /* When the states of deleted topics are removed. */
     uint64_t bytes;

@@ -4,15 +4,20 @@
  * A null `group_id` selects all groups. A group may occur several times in the response. A leader
  * loads a share-partition when a member first fetches from it, so an idle group may be missing.
  * broker/share/status.h describes the numbers. `first_member` is null unless the record at
- * `start_offset` is acquired. `fault` says why state or dead letters cannot be written. */
+ * `start_offset` is acquired. `fault` says why state or dead letters cannot be written.
+ *
+ * With `load_topic_id`, a share coordinator asks the leader to load a share-partition whose dead
+ * letters wait. The response is then empty. Only brokers may send it. */
 #ifndef PROTO_MSG_SHARE_DESCRIBE_SHARES_H
 #define PROTO_MSG_SHARE_DESCRIBE_SHARES_H
 
 #include "proto/kafka/kafka_schema.h"
 
 /* clang-format off */
-#define DESCRIBE_SHARES_REQUEST(T, F, A, P, S, N) \
-    F(T, NSTR, group_id, 0, ANY, NIL)
+#define DESCRIBE_SHARES_REQUEST(T, F, A, P, S, N)  \
+    F(T, NSTR, group_id,       0, ANY, NIL)        \
+    F(T, UUID, load_topic_id,  0, ANY, 0,  TAG(0)) \
+    F(T, I32,  load_partition, 0, ANY, -1, TAG(1))
 
 #define DESCRIBE_SHARES_PARTITION(T, F, A, P, S, N)              \
     F(T, STR,  topic,                0, ANY, 0, RESOURCE(TOPIC)) \

@@ -16,6 +16,7 @@
 #include "tests/sim/clients/admin_moves.h"
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/share/share_clients.h"
+#include "tests/sim/share/share_outcomes.h"
 
 #define RETRY_MS 200
 #define RESET_MAX_MS 6000 /* The members stay away for this long, at most. */
@@ -32,6 +33,7 @@ struct share_admin {
     uint64_t action_ms;
     uint64_t topics_ms;                               /* When it creates the dead-letter topics. */
     uint32_t letter_topics[CLUSTER_SHARE_GROUPS_MAX]; /* Index in LETTER_TOPICS. */
+    bool has_written_letters[CLUSTER_SHARE_GROUPS_MAX]; /* Since the faults have ended. */
     /* The reset in progress. */
     enum reset reset;
     uint32_t group;
@@ -325,6 +327,16 @@ static void run_action(struct share_admin *a)
     }
 }
 
+/* After the faults, the members stay away until the letters that wait are written. */
+static void await_letters(struct share_admin *a)
+{
+    for (uint32_t g = 0; g < a->c.cluster->options.share_group_count; g++) {
+        if (a->has_written_letters[g]) continue;
+        a->has_written_letters[g] = !share_outcomes_has_waiting_letters(a->history, g);
+        a->history->groups[g].is_paused = !a->has_written_letters[g];
+    }
+}
+
 static uint64_t turn(struct client *c)
 {
     struct share_admin *a = admin_of(c);
@@ -334,6 +346,7 @@ static uint64_t turn(struct client *c)
 
     a->next_ms = now + RETRY_MS;
     if (a->reset != RESET_NONE && (c->is_quiet || now >= a->reset_end_ms)) end_reset(a);
+    if (c->is_quiet) await_letters(a);
     if (a->reset != RESET_NONE) {
         a->is_in_flight =
             a->coordinator == NO_BROKER

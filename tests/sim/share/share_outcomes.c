@@ -430,6 +430,18 @@ static bool is_part_drained(struct share_history *s, struct share_place place, c
     return true;
 }
 
+bool share_outcomes_has_waiting_letters(struct share_history *s, uint32_t group)
+{
+    for (uint32_t part = 0; part < s->history->part_count; part++) {
+        if (meta_topic_by_id(s->image, topic_of(s->history, part)->id) == NULL) continue;
+        const struct share_part *p = share_history_part(s, group, part);
+        for (uint64_t i = 0; i < p->record_count; i++) {
+            if (p->records[i].is_dead && !p->records[i].is_done) return true;
+        }
+    }
+    return false;
+}
+
 bool share_outcomes_is_drained(struct share_history *s, char *why, size_t size)
 {
     for (uint32_t g = 0; g < s->history->cluster->options.share_group_count; g++) {

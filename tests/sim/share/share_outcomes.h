@@ -29,4 +29,7 @@ void share_outcomes_final_check(struct share_history *s);
 void share_outcomes_open(struct share_history *s);
 void share_outcomes_close(struct share_history *s);
 
+/* Returns whether the stored state of the group has a record that waits for its dead letter. */
+bool share_outcomes_has_waiting_letters(struct share_history *s, uint32_t group);
+
 #endif

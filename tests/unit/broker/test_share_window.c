@@ -241,6 +241,23 @@ Test(share_window, the_retry_delay_doubles_up_to_its_limit)
     }
 }
 
+Test(share_window, a_delay_ends_with_its_record_or_with_lower_settings)
+{
+    t.settings.retry_backoff_ms = 1000;
+    t.log_end = 10;
+    GETS(A, 10, "0-9#1");
+    ACKS(A, 1, 9, RELEASE);
+    window_archive_delayed(&t.w, 4);
+    cr_assert(t.w.acquired_count == 1 && t.w.finished_count == 3 && t.w.totals.dead == 0);
+    t.settings.retry_backoff_ms = 100;
+    for (int i = 0; i < 2; i++) {
+        window_shorten_delays(&t.w, &t.settings, t.now_ms);
+        GETS(B, 10, "");
+        pass(50);
+    }
+    GETS(B, 10, "4-9#2");
+}
+
 Test(share_window, delayed_records_hold_up_no_others_within_the_bounds)
 {
     t.settings.retry_backoff_ms = 100000;
