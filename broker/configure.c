@@ -395,6 +395,28 @@ static int take_replication_listener(struct server_config *c, struct broker_opti
     return 0;
 }
 
+/* Kerberos clients derive the broker's principal from the advertised host, so they need a name. The
+ * name of this machine is no default, because the listener's other clients may not resolve it. */
+static void advertise_for_kerberos(struct server_config *c, struct broker_options *o)
+{
+    for (uint32_t i = 0; i < o->listener_count; i++) {
+        struct broker_listener *l = &o->listeners[i];
+        const struct listener_security *security = security_of_listener(o->node.security, l->name);
+        if (security == NULL || (security->mechanisms & 1u << SASL_GSSAPI) == 0) continue;
+        if (l->advertised_host[0] != '\0') continue;
+
+        if (node_host_is_any(l->host)) {
+            config_note(c,
+                        "listener %s offers GSSAPI, but advertises no host name, so Kerberos "
+                        "logins may fail; set advertised.listeners=%s://host:%u with the host of "
+                        "its principal",
+                        l->name, l->name, l->advertised_port);
+        } else {
+            memcpy(l->advertised_host, l->host, sizeof l->host);
+        }
+    }
+}
+
 /* As in Kafka, max.connections=0 does not close an inter-broker listener beside other listeners. */
 static void maybe_refuse_clients(struct server_config *c, struct broker_options *o)
 {
@@ -488,6 +510,7 @@ int broker_configure(struct server_config *c, struct broker_options *o)
     if (rc == 0) rc = advertise(c, o);
     if (rc == 0) rc = security_configure_broker(c, &o->node.security);
     if (rc == 0) rc = take_replication_listener(c, o);
+    if (rc == 0) advertise_for_kerberos(c, o);
     if (rc == 0) maybe_refuse_clients(c, o);
     if (rc == 0) rc = fill_directories(c, o);
     if (rc == 0) rc = fill_cordoned(c, o);

@@ -40,7 +40,8 @@ X("add.partitions.to.txn.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0
 X("add.partitions.to.txn.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, HELD)
 X("advertised.listeners", WORDS, SUPPORTED, BROKER, NULL, 0, 0,
   "addresses that clients and brokers connect to, NAME://host:port,...; default: the listener's "
-  "host or, for a loopback or wildcard host, the address that the client connected to")
+  "host or, for a wildcard host or a loopback host without GSSAPI, the address that the client "
+  "connected to")
 X("allow.unauthenticated.listeners", TEXT, SECURITY, BOTH, "false", 0, 0,
   "true, or the names of the listeners that may have neither SASL nor required client "
   "certificates on an address other than loopback when a cluster is created; with true or HTTP, "
