@@ -84,9 +84,24 @@ static void *join(struct shard *s, struct parts *parts)
     return all;
 }
 
-struct slice coordinated_response(const struct request *r)
+struct coordinator_request *coordinated_part(const struct request *r)
 {
-    return buf_slice(part_at(r->state, 0)->response);
+    return part_at(r->state, 0);
+}
+
+void coordinated_send_again(struct shard *s, struct request *r)
+{
+    struct parts *parts = r->state;
+    CHECK(parts->count == 1);
+    CHECK(parts->pending == 0);
+
+    struct coordinator_request *req = part_at(parts, 0);
+    parts->pending = 1;
+    if (req->owner == s->number) {
+        parts->service->start(s, req);
+    } else {
+        shard_post(s, req->owner, &req->post);
+    }
 }
 
 static void answer(struct shard *s, struct request *r, struct parts *parts)
@@ -98,7 +113,7 @@ static void answer(struct shard *s, struct request *r, struct parts *parts)
     }
     if (parts->count == 1) {
         if (parts->service->delays == NULL || !parts->service->delays(s, part_at(parts, 0)))
-            request_answer_body(s, r, coordinated_response(r));
+            request_answer_body(s, r, buf_slice(part_at(parts, 0)->response));
         return;
     }
     const void *joined = join(s, parts);

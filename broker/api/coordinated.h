@@ -54,8 +54,10 @@ void coordinated_start(struct shard *s, struct request *r, struct slice body,
  * may accept another request. */
 bool coordinated_send_finished(struct shard *s, struct coordinators *cs);
 
-/* Returns the body of a response that a service has delayed. */
-struct slice coordinated_response(const struct request *r);
+/* For a request whose response a service has delayed: returns its only part, or sends that to its
+ * owner once more. */
+struct coordinator_request *coordinated_part(const struct request *r);
+void coordinated_send_again(struct shard *s, struct request *r);
 
 /* A request has returned from its owner. */
 void coordinated_on_back(struct shard *s, struct coordinator_request *req);

@@ -190,6 +190,7 @@ static void close_request(struct coordinator_request *base)
     struct group_request *req = (struct group_request *)(void *)base;
     free(req->errors);
     buf_unref(req->creation);
+    buf_unref(req->failure);
 }
 
 static void start_request(struct shard *s, struct coordinator_request *base)

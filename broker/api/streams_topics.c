@@ -12,17 +12,6 @@
 #define ERRORS_SHOWN 3
 #define DETAIL_SIZE 4096
 
-bool streams_topics_create(struct shard *s, struct coordinator_request *base)
-{
-    struct group_request *req = (struct group_request *)(void *)base;
-    if (req->creation == NULL || base->request->conn == NULL) return false;
-
-    forward_for_request(s, base->request, KAFKA_API_CREATE_TOPICS, STREAMS_CREATION_VERSION,
-                        req->creation, STREAMS_CREATION_MS);
-    req->creation = NULL;
-    return true;
-}
-
 /* Another member may have been faster, and a creation that has timed out may still succeed. */
 static void add_failures(struct strbuf *text, struct array results)
 {
@@ -43,11 +32,10 @@ static void add_failures(struct strbuf *text, struct array results)
     if (count > 0) strbuf_printf(text, ".");
 }
 
-void streams_topics_on_created(struct shard *s, struct request *r, const struct buf *created)
+static void answer_with_failure(struct shard *s, const struct group_request *req)
 {
-    CHECK(r->api->key == KAFKA_API_STREAMS_HEARTBEAT);
-
-    struct slice body = coordinated_response(r);
+    struct request *r = req->base.request;
+    struct slice body = buf_slice(req->base.response);
     struct streams_heartbeat_response response;
     s->scratch.used = 0;
     if (kafka_decode(r->api->response, r->version, body, &s->scratch, &response) != 0) {
@@ -59,10 +47,42 @@ void streams_topics_on_created(struct shard *s, struct request *r, const struct 
     for (int32_t i = 0; i < response.status.count; i++) {
         if (statuses[i].status_code != STREAMS_MISSING_INTERNAL_TOPICS) continue;
         struct strbuf text = {detail, sizeof detail, 0};
-        strbuf_printf(&text, "%.*s", (int)statuses[i].status_detail.size,
-                      (const char *)statuses[i].status_detail.data);
-        add_failures(&text, auto_create_results(s, created));
+        strbuf_printf(&text, "%.*s%.*s", (int)statuses[i].status_detail.size,
+                      (const char *)statuses[i].status_detail.data, (int)req->failure->size,
+                      (const char *)buf_slice(req->failure).data);
         statuses[i].status_detail = slice_of_text(detail);
     }
     request_answer(s, r, &response);
+}
+
+bool streams_topics_create(struct shard *s, struct coordinator_request *base)
+{
+    struct group_request *req = (struct group_request *)(void *)base;
+    if (req->failure != NULL) {
+        answer_with_failure(s, req);
+        return true;
+    }
+    if (req->creation == NULL || base->request->conn == NULL) return false;
+
+    forward_for_request(s, base->request, KAFKA_API_CREATE_TOPICS, STREAMS_CREATION_VERSION,
+                        req->creation, STREAMS_CREATION_MS);
+    req->creation = NULL;
+    return true;
+}
+
+void streams_topics_on_created(struct shard *s, struct request *r, const struct buf *created)
+{
+    CHECK(r->api->key == KAFKA_API_STREAMS_HEARTBEAT);
+    struct group_request *req = (struct group_request *)(void *)coordinated_part(r);
+    CHECK(req->failure == NULL);
+
+    char failure[DETAIL_SIZE - TOPOLOGY_TEXT_SIZE] = "";
+    s->scratch.used = 0;
+    add_failures(&(struct strbuf){failure, sizeof failure, 0}, auto_create_results(s, created));
+    if (failure[0] == '\0' || r->conn == NULL) {
+        request_answer_body(s, r, buf_slice(req->base.response));
+        return;
+    }
+    req->failure = buf_of(slice_of_text(failure));
+    coordinated_send_again(s, r);
 }

@@ -1,6 +1,7 @@
 /* StreamsGroupHeartbeat, StreamsGroupDescribe, StreamsGroupTopologyDescriptionUpdate: KIP-1071. */
 #include <stdio.h>
 
+#include "broker/coordinator/requests.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/requests.h"
 #include "broker/groups/responses.h"
@@ -131,6 +132,26 @@ static struct buf *encode_creation(const struct topology *t, struct arena *arena
     return body;
 }
 
+static void note_fault(struct groups *gs, struct streams_group *g, struct slice cause)
+{
+    if (!streams_set_creation_fault(g, cause)) return;
+    log_warn(gs->env, "group %.*s: its internal topics cannot be created: %.*s", SLICE_TEXT(g->id),
+             (int)g->creation_fault.size, (const char *)g->creation_fault.data);
+}
+
+/* The heartbeat is here for the second time, and has its response. */
+static void on_failed_creation(struct groups *gs, struct group_request *req)
+{
+    struct streams_heartbeat_request q;
+    if (group_request_decode(gs, req, &q)) {
+        int16_t error;
+        struct group_coordinator *c = coordinator_for(gs, req, q.group_id, &error);
+        struct group_entry *e = c != NULL ? entry_find(c, q.group_id) : NULL;
+        if (is_streams(e)) note_fault(gs, e->streams, buf_slice(req->failure));
+    }
+    coordinator_request_finish(&gs->base, &req->base);
+}
+
 /* ---- StreamsGroupHeartbeat ---- */
 
 static void prepare_refusal(struct groups *gs, struct group_request *req,
@@ -143,9 +164,8 @@ static void prepare_refusal(struct groups *gs, struct group_request *req,
     response_prepare(gs, req, &response);
 }
 
-static void prepare_response(struct groups *gs, struct group_request *req,
-                             const struct streams_group *g, const struct streams_event *e,
-                             const struct streams_effects *fx)
+static void prepare_response(struct groups *gs, struct group_request *req, struct streams_group *g,
+                             const struct streams_event *e, const struct streams_effects *fx)
 {
     struct streams_heartbeat_response response;
     gs->responses.used = 0;
@@ -156,8 +176,11 @@ static void prepare_response(struct groups *gs, struct group_request *req,
     bool lacks_topics = !t->is_ready && t->status == STREAMS_MISSING_INTERNAL_TOPICS;
     bool may_create_all = lacks_topics && check_creation(gs, req, t, &response, detail);
     response_prepare(gs, req, &response);
-    if (!may_create_all || !fx->creates_topics) return;
-
+    if (!lacks_topics || !fx->creates_topics) return;
+    if (!may_create_all) {
+        note_fault(gs, g, slice_of_text(detail + strlen(t->detail)));
+        return;
+    }
     gs->responses.used = 0;
     buf_unref(req->creation); /* Of an earlier attempt at this request. */
     req->creation = encode_creation(t, &gs->responses);
@@ -192,6 +215,10 @@ static struct group_entry *find_group(struct groups *gs, const struct group_requ
 
 void request_streams_heartbeat(struct groups *gs, struct group_request *req)
 {
+    if (req->failure != NULL) {
+        on_failed_creation(gs, req);
+        return;
+    }
     struct streams_heartbeat_request q;
     if (!group_request_decode(gs, req, &q)) {
         respond_nothing(gs, req);
@@ -264,7 +291,8 @@ static void describe_why(const struct groups *gs, const struct streams_group *g,
                          struct streams_describe_group *out)
 {
     if (streams_state_of(g) == STREAMS_NOT_READY && !g->topology->is_ready)
-        out->why_not_ready = slice_of_text(g->topology->detail);
+        out->why_not_ready =
+            g->creation_fault.size > 0 ? g->creation_fault : slice_of_text(g->topology->detail);
     out->why = slice_of_text(g->why);
     if (g->why[0] == '\0') return; /* No rebalance at this coordinator yet. */
     int64_t age_ms = env_wall_ms(gs->env) - g->epoch_wall_ms;

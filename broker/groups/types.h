@@ -43,6 +43,7 @@ struct group_request {
     int16_t *errors;  /* Per partition or group of the request, in its order; NULL: none kept. */
     uint32_t error_count;
     struct buf *creation; /* A CreateTopics body for the home shard to send first; or NULL. */
+    struct buf *failure;  /* Why that has failed. The owner notes it, and keeps the response. */
     bool is_delayed;      /* Its response is sent after a delay; see responses_send_delayed(). */
     uint64_t due_ms;      /* The end of that delay. */
     TAILQ_ENTRY(group_request) link; /* Held by a write, or in groups->delayed. */

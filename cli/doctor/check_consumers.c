@@ -61,6 +61,14 @@ static void check_share(struct report *r, const json_t *row)
             operand_prefix(name), name));
 }
 
+static void check_streams(struct report *r, const json_t *g)
+{
+    report_finding(r, DOCTOR_GROUP_NOT_READY, say(r, "group %s", text_in(g, "group")),
+                   say(r, "it assigns no tasks: %s", text_in(g, "cause")),
+                   "Create or correct these topics, or correct the application's rights and "
+                   "settings.");
+}
+
 void check_consumers(struct report *r, const json_t *facts)
 {
     const json_t *groups = member(facts, "groups"), *cluster = member(facts, "cluster");
@@ -69,6 +77,7 @@ void check_consumers(struct report *r, const json_t *facts)
         report_not_checked(r, "the lag", "some groups", text_in(groups, "error"));
     FOR_EACH(g, member(groups, "groups")) check_group(r, g);
     FOR_EACH(row, member(groups, "share_faults")) check_share(r, row);
+    FOR_EACH(g, member(groups, "not_ready")) check_streams(r, g);
 
     if (may_hide_topics(facts))
         report_not_checked(r, "the transactions and groups",

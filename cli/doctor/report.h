@@ -56,6 +56,7 @@
     X(UNDER_REPLICATED,     "under-replicated",     "warning")     \
     X(LONG_TRANSACTION,     "long-transaction",     "warning")     \
     X(GROUP_LAG,            "group-lag",            "warning")     \
+    X(GROUP_NOT_READY,      "group-not-ready",      "warning")     \
     X(REPLICATION_FACTOR,   "replication-factor",   "warning")     \
     X(MIN_ISR,              "min-insync-replicas",  "warning")     \
     X(THROTTLE,             "throttle",             "warning")     \

@@ -19,6 +19,7 @@ void lag_close(struct lag *l)
         free(l->groups[i].id);
         free(l->groups[i].state);
         json_decref(l->groups[i].shares);
+        json_decref(l->groups[i].why_not_ready);
         json_decref(l->groups[i].topics);
         json_decref(l->groups[i].committed);
     }

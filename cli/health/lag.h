@@ -25,6 +25,7 @@ struct lag_group {
     json_t *topics;           /* {topic: true}, of its members. */
     json_t *committed;        /* {topic: {partition: offset}} */
     json_t *shares;           /* As from share_group_offsets(), or NULL. */
+    json_t *why_not_ready;    /* A string for a streams group that is not ready. */
 };
 
 struct lag_entry {

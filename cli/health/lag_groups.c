@@ -168,6 +168,8 @@ static void describe_newer(struct cli_session *s, struct lag_group *g)
     const json_t *topics = json_object_get(d, "topics");
     g->member_count = (int32_t)json_array_size(json_object_get(d, "members"));
     const json_t *last = json_object_get(d, "last_rebalance");
+    json_decref(g->why_not_ready);
+    g->why_not_ready = json_incref(json_object_get(d, "why_not_ready"));
     if (json_is_object(last)) g->rebalance_age_ms = number_in(last, "age_ms");
     for (size_t i = 0; i < json_array_size(topics); i++)
         add_topic(g, slice_of_text(json_string_value(json_array_get(topics, i))));

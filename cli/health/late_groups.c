@@ -103,6 +103,30 @@ static json_t *share_faults(struct cli_session *s, const struct lag *l)
     return faults;
 }
 
+/* Missing internal topics are being created, unless a cause follows their names. */
+static bool is_lasting(const char *why)
+{
+    static const char missing[] = "Internal topics are missing";
+    return strncmp(why, missing, sizeof missing - 1) != 0 || strchr(why, ';') != NULL;
+}
+
+static json_t *not_ready(const struct lag *l)
+{
+    json_t *groups = json_array();
+    for (size_t i = 0; i < l->group_count; i++) {
+        const struct lag_group *g = &l->groups[i];
+        const char *why = json_string_value(g->why_not_ready);
+        if (why == NULL || !is_lasting(why)) continue;
+
+        char *word = shell_word(slice_of(g->id, g->id_size));
+        json_array_append_new(groups,
+                              json_pack("{s:o, s:O}", "group", json_readable(word, strlen(word)),
+                                        "cause", g->why_not_ready));
+        free(word);
+    }
+    return groups;
+}
+
 json_t *health_groups(struct cli_session *s, uint32_t watch_ms)
 {
     struct lag l = {0};
@@ -118,7 +142,8 @@ json_t *health_groups(struct cli_session *s, uint32_t watch_ms)
 
     json_t *groups = json_array();
     for (size_t i = 0; i < l.row_count;) i = add_group(groups, &l, i, now_ms);
-    json_t *faults = share_faults(s, &l);
+    json_t *faults = share_faults(s, &l), *unready = not_ready(&l);
     lag_close(&l);
-    return health_finish(s, json_pack("{s:o, s:o}", "groups", groups, "share_faults", faults));
+    return health_finish(s, json_pack("{s:o, s:o, s:o}", "groups", groups, "share_faults", faults,
+                                      "not_ready", unready));
 }

@@ -183,6 +183,12 @@ static void explain_share_fault(struct why_report *r, const json_t *row)
             display_name(text_in(row, "fault")));
 }
 
+static void explain_not_ready(struct why_report *r, const json_t *g)
+{
+    why_say(r, "Streams group %s assigns no tasks: %s", text_in(g, "group"),
+            display_name(text_in(g, "cause")));
+}
+
 static void explain_consumers(struct why_report *r, struct cli_session *s)
 {
     json_t *found = health_transactions(s);
@@ -194,6 +200,7 @@ static void explain_consumers(struct why_report *r, struct cli_session *s)
     found = health_groups(s, r->o->timeout_ms);
     explain_each(r, "lagging_groups", json_object_get(found, "groups"), explain_late_group);
     explain_each(r, "share_faults", json_object_get(found, "share_faults"), explain_share_fault);
+    explain_each(r, "groups_not_ready", json_object_get(found, "not_ready"), explain_not_ready);
     why_not_checked(r, "the lag of groups", text_in(found, "error"));
     json_decref(found);
 }

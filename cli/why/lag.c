@@ -180,7 +180,8 @@ void lag_explain(struct why_report *r, const char *coordinator, const char *grou
     bool is_rebalancing = !is_empty && flag_in(r->facts, "rebalancing");
     if (lag > 0 && is_empty) why_say(r, "It has no members: start its consumers.");
     if (lag > 0 && is_rebalancing) why_say(r, "It is rebalancing, which may pause its consumers.");
-    if (explain_partitions(r) == 0 && lag > 0 && !is_empty && !is_rebalancing)
+    bool has_cause = is_empty || is_rebalancing || text_in(r->facts, "why_not_ready")[0] != '\0';
+    if (explain_partitions(r) == 0 && lag > 0 && !has_cause)
         why_say(r, "The cluster shows no cause; the consumers may be slow or may not commit. "
                    "`jackdaw groups describe` shows the lag and the member of each partition.");
     explain_age(r);

@@ -71,7 +71,22 @@ void streams_read_topics(struct streams_group *g, const struct streams_event *e,
 
     fx->has_new_status = !g->topology->is_ready;
     g->creation_due_ms = 0;
+    owned_free(&g->creation_fault);
     if (!is_first) streams_change_endpoints(g);
+}
+
+bool streams_set_creation_fault(struct streams_group *g, struct slice cause)
+{
+    const struct topology *t = g->topology;
+    if (t->is_ready || t->status != STREAMS_MISSING_INTERNAL_TOPICS) return false;
+
+    char text[2 * TOPOLOGY_TEXT_SIZE];
+    int cause_size = cause.size < TOPOLOGY_TEXT_SIZE ? (int)cause.size : TOPOLOGY_TEXT_SIZE;
+    (void)snprintf(text, sizeof text, "%s%.*s", t->detail, cause_size, (const char *)cause.data);
+    if (slice_equal(g->creation_fault, slice_of_text(text))) return false;
+
+    owned_set(&g->creation_fault, slice_of_text(text));
+    return true;
 }
 
 static void compute_target(struct streams_group *g, const struct streams_event *e)

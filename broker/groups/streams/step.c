@@ -30,6 +30,7 @@ void streams_end(struct streams_group *g)
     g->topology = NULL;
     message_copy_close(&g->description);
     owned_free(&g->shutdown_member_id);
+    owned_free(&g->creation_fault);
     g->description_due_ms = g->creation_due_ms = g->delay_ms = g->rebalance_began_ms = 0;
     g->deadline_ms = GROUP_NEVER;
     g->marks = 0;
@@ -105,7 +106,7 @@ bool streams_owns_since(const struct streams_group *g, const struct streams_memb
 
 size_t streams_size_bytes(const struct streams_group *g)
 {
-    size_t bytes = sizeof *g + g->description.size_bytes +
+    size_t bytes = sizeof *g + g->description.size_bytes + g->creation_fault.size +
                    HASH_COUNT(g->holdings) * sizeof(struct streams_holding);
     if (g->topology != NULL) bytes += topology_size_bytes(g->topology);
     for (const struct streams_member *m = g->members; m != NULL; m = m->hh.next) {

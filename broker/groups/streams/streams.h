@@ -130,6 +130,7 @@ struct streams_group {
     struct message_copy description; /* A streams_description, or empty. */
     uint64_t description_due_ms;     /* The earliest time to ask a member for it. */
     uint64_t creation_due_ms;        /* The earliest time to create missing topics. */
+    struct slice creation_fault;     /* topology->detail, and why that fails; or absent. */
     uint64_t delay_ms;               /* The end of the initial delay; 0: there is none. */
     uint64_t deadline_ms;            /* Earliest time for STREAMS_TICK, or GROUP_NEVER. */
     char why[GROUP_WHY_SIZE];        /* Reason for the last epoch increase. */
@@ -187,6 +188,10 @@ void streams_step(struct streams_group *g, const struct streams_event *e,
 /* Ends a group without members, and marks its records for deletion. */
 void streams_end(struct streams_group *g);
 void streams_discard(struct streams_group *g); /* The same, after it has removed the members. */
+
+/* Keeps why the missing internal topics cannot be created, until the topics change. `cause`
+ * continues topology->detail. Returns whether creation_fault has a new text. */
+bool streams_set_creation_fault(struct streams_group *g, struct slice cause);
 
 /* Keeps the description of the topology. fx has the error. */
 void streams_set_description(struct streams_group *g, const struct streams_topology_request *q,
