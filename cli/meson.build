@@ -34,7 +34,7 @@ subdir('worker')
 jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, why_sources, worker_sources, files(
   'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'client/group_wire.c', 'groups/groups.c', 'groups/groups_client.c', 'groups/groups_change.c',
-  'redrive/positions.c', 'redrive/reader.c', 'redrive/redrive.c', '../broker/partition/batch/recompress.c',
+  'redrive/positions.c', 'redrive/reader.c', 'redrive/redrive.c',
   'groups/groups_other.c', 'groups/groups_share.c',
   'cluster/from_brokers.c', 'profiles/set.c', 'profiles/verb.c',
   'groups/groups_show.c', 'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/partition/batch/recompress.h"
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
 #include "cli/client/group_wire.h"
@@ -13,8 +12,8 @@
 #include "common/text/text.h"
 #include "proto/config/key_names.h"
 #include "proto/kafka/kafka_apis.h"
-#include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/kafka/kafka_rebatch.h"
 #include "proto/meta/meta.h"
 #include "proto/msg/admin/describe_configs.h"
 #include "proto/msg/data/init_producer_id.h"
@@ -265,6 +264,18 @@ static bool init_producer(struct redrive *r)
     return true;
 }
 
+static bool compress_batch(struct slice batch, struct writer *out)
+{
+    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record_batch_header header = cursor.header;
+    header.attributes |= BATCH_CODEC_ZSTD;
+    struct rebatch rebatch = rebatch_begin(&header, -1, BATCH_MAX_BYTES);
+    for (struct record record; kafka_record_next(&cursor, &record);) rebatch_add(&rebatch, &record);
+    bool is_written = rebatch_write(&rebatch, out);
+    rebatch_close(&rebatch);
+    return is_written;
+}
+
 /* False: there is no response. */
 static bool produce_bytes(struct redrive *r, struct slice bytes, int16_t *error)
 {
@@ -302,11 +313,10 @@ static bool produce(struct redrive *r, const struct position *at, int16_t *error
     struct slice plain = writer_slice(&bytes);
     bool has_response = produce_bytes(r, plain, error);
     if (has_response && *error == KAFKA_MESSAGE_TOO_LARGE && r->batch.count == 1) {
-        struct record_batch_header header = kafka_batch_records(plain).header;
-        struct buf *compressed = batch_recompress(plain, &header, BATCH_CODEC_ZSTD,
-                                                  COMPRESSION_LEVEL_DEFAULT, BATCH_MAX_BYTES);
-        if (compressed != NULL) has_response = produce_bytes(r, buf_slice(compressed), error);
-        buf_unref(compressed);
+        struct writer packed = writer_with(BATCH_MAX_BYTES);
+        if (compress_batch(plain, &packed))
+            has_response = produce_bytes(r, writer_slice(&packed), error);
+        writer_close(&packed);
     }
     writer_close(&bytes);
     return has_response;

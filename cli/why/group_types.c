@@ -94,6 +94,29 @@ static void explain_first_record(struct why_report *r, const json_t *g, const js
             number_in(row, "first_delivery_count"));
 }
 
+/* With delayed records, the leader does not say which of its limits is reached. */
+static size_t explain_limits(struct why_report *r)
+{
+    bool has_delayed = false;
+    for (size_t i = 0; i < json_array_size(r->view.partitions); i++) {
+        const json_t *row = json_array_get(r->view.partitions, i);
+        has_delayed |= is_at_lock_limit(row, NULL) && number_in(row, "delayed") > 0;
+    }
+    if (!has_delayed) {
+        return why_partitions(
+            r, "at_lock_limit",
+            "delivers no new records, because of share.partition.max.record.locks",
+            "deliver no new records, because of share.partition.max.record.locks", is_at_lock_limit,
+            NULL);
+    }
+    size_t count = why_partitions(
+        r, "at_lock_limit", "delivers no new records, because too many are unfinished",
+        "deliver no new records, because too many are unfinished", is_at_lock_limit, NULL);
+    why_say(r, "  Records that wait for a retry are limited to 20,000 or about 2,000 separate "
+               "ranges, and the others by share.partition.max.record.locks.");
+    return count;
+}
+
 /* Returns the number of causes. */
 static size_t explain_obstacles(struct why_report *r, const json_t *g)
 {
@@ -108,10 +131,7 @@ static size_t explain_obstacles(struct why_report *r, const json_t *g)
             why_say(r, "%s-%lld is held up: %s", text_in(row, "topic"), number_in(row, "partition"),
                     display_name(text_in(row, "fault")));
     }
-    count += why_partitions(r, "at_lock_limit",
-                            "delivers no new records, because of share.partition.max.record.locks",
-                            "deliver no new records, because of share.partition.max.record.locks",
-                            is_at_lock_limit, NULL);
+    count += explain_limits(r);
     for (size_t i = 0, shown = 0; i < json_array_size(rows) && shown < LIST_SHOWN_MAX; i++) {
         if (!is_at_lock_limit(json_array_get(rows, i), NULL)) continue;
         explain_first_record(r, g, json_array_get(rows, i));

@@ -63,7 +63,8 @@ function shareSum(group, key) {
 
 function lockLimitCause(group, rows) {
   const holder = group.members?.find(m => m.id === rows[0].share.holder);
-  return lagCause("warn", "At the lock limit", `share.partition.max.record.locks holds back new records in ${keysOf(rows)}.`
+  const limit = rows.some(row => row.share.delayed > 0) ? "The limit on delayed records, or share.partition.max.record.locks," : "share.partition.max.record.locks";
+  return lagCause("warn", "At the lock limit", `${limit} holds back new records in ${keysOf(rows)}.`
     + (holder ? ` The client ${holder.client} at ${holder.host} holds the oldest one, offset ${rows[0].offset}.` : ""));
 }
 

@@ -167,12 +167,6 @@ static void reload(struct share_partition *sp)
     storage_open(sp);
 }
 
-static bool is_current(const struct share_partition *sp)
-{
-    return partition_leads(sp->partition) &&
-           sp->partition->replica.leader_epoch == sp->leader_epoch;
-}
-
 static struct partition *find_leader(const struct share_leaders *ls,
                                      const struct partition_key *key)
 {
@@ -186,7 +180,7 @@ static struct partition *find_leader(const struct share_leaders *ls,
 static void acknowledge(struct share_leaders *ls, struct share_partition *sp, struct share_op *op)
 {
     const struct share_order *order = op->work->order;
-    if (sp != NULL ? !is_current(sp) : find_leader(ls, &op->key) == NULL) {
+    if (sp != NULL ? !share_partition_is_current(sp) : find_leader(ls, &op->key) == NULL) {
         op->ack_error = KAFKA_NOT_LEADER_OR_FOLLOWER;
         return;
     }
@@ -330,12 +324,12 @@ static void look_at(struct share_partition *sp)
 {
     struct share_leaders *ls = sp->host;
     uint64_t now_ms = share_now_ms(ls);
-    if (sp->fatal_error == KAFKA_FENCED_STATE_EPOCH && is_current(sp)) {
+    if (sp->fatal_error == KAFKA_FENCED_STATE_EPOCH && share_partition_is_current(sp)) {
         end_committing(sp, sp->stored_version, KAFKA_NONE);
         reload(sp);
     }
-    if (sp->fatal_error != KAFKA_NONE || !is_current(sp)) {
-        unload(sp, is_current(sp) ? sp->fatal_error : KAFKA_NOT_LEADER_OR_FOLLOWER);
+    if (sp->fatal_error != KAFKA_NONE || !share_partition_is_current(sp)) {
+        unload(sp, share_partition_is_current(sp) ? sp->fatal_error : KAFKA_NOT_LEADER_OR_FOLLOWER);
         return;
     }
     end_committing(sp, sp->stored_version, KAFKA_NONE);
@@ -407,7 +401,7 @@ void share_leaders_on_moved(struct share_leaders *ls, struct partition *p)
     HASH_ITER(hh, ls->groups, g, next)
     {
         struct share_partition *sp = find(g, &p->key);
-        if (sp != NULL && !is_current(sp)) unload(sp, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        if (sp != NULL && !share_partition_is_current(sp)) unload(sp, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
 }
 
@@ -482,7 +476,7 @@ void share_leaders_visit(struct share_leaders *ls,
 {
     for (const struct share_group *g = ls->groups; g != NULL; g = g->hh.next) {
         for (const struct share_partition *sp = g->partitions; sp != NULL; sp = sp->hh.next) {
-            if (sp->phase != SHARE_LOADED || !is_current(sp)) continue;
+            if (sp->phase != SHARE_LOADED || !share_partition_is_current(sp)) continue;
             struct share_status status = status_of(sp);
             visit(arg, &status);
         }

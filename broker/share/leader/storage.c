@@ -1,5 +1,6 @@
 #include "broker/share/leader/storage.h"
 
+#include "broker/partition/read/position.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
@@ -144,8 +145,48 @@ static const struct dead_letter_ops LETTERS = {
 
 /* ---- Reading ---- */
 
-static void load_leader_data(struct share_partition *sp, struct slice bytes)
+/* Returns the offset from which the log has lost committed records since the state was written, as
+ * after an unclean election; -1: it has lost none. Other records take their offsets. */
+static int64_t truncated_at(const struct share_partition *sp, const struct share_leader_data *data)
 {
+    if (data->log_epoch < 0 || data->log_epoch >= sp->leader_epoch) return -1;
+
+    int64_t end = partition_reported_end(sp->partition, data->log_epoch).end_offset;
+    return end < data->log_end ? end : -1;
+}
+
+/* Forgets the records from `end` on. A start offset past the old log is an administrator's. */
+static void truncate_state(struct share_partition *sp, struct share_read_result *state,
+                           struct share_leader_data *data, int64_t end)
+{
+    log_warn(sp->host->host->env,
+             "%s-%d: the log has lost offsets %lld to %lld; group %.*s gets the records that "
+             "replace them",
+             sp->partition->topic, sp->key.partition, (long long)end, (long long)data->log_end - 1,
+             SLICE_TEXT(sp->key.group));
+    if (state->start_offset > end && state->start_offset <= data->log_end)
+        state->start_offset = end;
+    if (data->reset_offset > end) data->reset_offset = end;
+    struct share_state_batch *batches = state->state_batches.items;
+    int32_t count = 0;
+    for (; count < state->state_batches.count && batches[count].first_offset < end; count++) {
+        if (batches[count].last_offset >= end) batches[count].last_offset = end - 1;
+    }
+    state->state_batches.count = count;
+
+    /* A stored batch of letters would copy and archive the wrong records. */
+    struct share_letter_state *letters = &data->letters;
+    const struct share_letter *records = letters->records.items;
+    if (letters->records.count > 0 && records[letters->records.count - 1].offset >= end)
+        *letters = (struct share_letter_state){.version = letters->version, .producer_id = -1};
+    data->log_end = end;
+    if (data->truncation_count < INT64_MAX) data->truncation_count++;
+    sp->version++;
+}
+
+static void load_leader_data(struct share_partition *sp, struct share_read_result *state)
+{
+    struct slice bytes = state->leader_data;
     struct share_leader_data data;
     struct arena arena = {.size = 2 * bytes.size + 64};
     arena.base = zeroed(arena.size);
@@ -153,6 +194,10 @@ static void load_leader_data(struct share_partition *sp, struct slice bytes)
         kafka_decode(&schema_share_leader_data, LEADER_DATA_VERSION, bytes, &arena, &data) != 0)
         kafka_defaults(&schema_share_leader_data, &data);
 
+    int64_t end = truncated_at(sp, &data);
+    if (end >= 0) truncate_state(sp, state, &data, end);
+    sp->log_end = data.log_end;
+    sp->truncation_count = data.truncation_count;
     sp->window.totals.redelivered = data.redelivered_count;
     sp->window.totals.dead = data.dead_count;
     sp->reset_offset = data.reset_offset;
@@ -162,11 +207,11 @@ static void load_leader_data(struct share_partition *sp, struct slice bytes)
     free(arena.base);
 }
 
-static void load(struct share_partition *sp, const struct share_read_result *state)
+static void load(struct share_partition *sp, struct share_read_result *state)
 {
     end_call(sp);
     sp->state_epoch = state->state_epoch;
-    load_leader_data(sp, state->leader_data);
+    load_leader_data(sp, state);
     if (state->start_offset >= 0) sp->reset_offset = -1;
     int64_t start = state->start_offset >= 0 ? state->start_offset : sp->reset_offset;
     if (start < 0 && sp->is_for_letters) {
@@ -202,8 +247,10 @@ static void on_read(struct broker_call *call, const void *message)
         response->results.count == 1 && topic->partitions.count == 1 ? topic->partitions.items
                                                                      : NULL;
     int16_t error = result != NULL ? result->error_code : KAFKA_COORDINATOR_NOT_AVAILABLE;
+    if (!share_partition_is_current(sp)) error = KAFKA_FENCED_LEADER_EPOCH;
     if (error == KAFKA_NONE) {
-        load(sp, result);
+        struct share_read_result state = *result;
+        load(sp, &state);
     } else if (error == KAFKA_FENCED_LEADER_EPOCH) {
         fail(sp, KAFKA_NOT_LEADER_OR_FOLLOWER);
     } else if (kafka_error_is_retriable(error)) {
@@ -256,7 +303,13 @@ static void attempt_write(struct broker_call *call)
     CHECK(sp->phase == SHARE_LOADED);
 
     sp->sent_version = storage_version(sp);
+    int64_t high_watermark = sp->partition->replica.high_watermark;
+    if (share_partition_is_current(sp) && sp->log_end < high_watermark)
+        sp->log_end = high_watermark;
     struct share_leader_data data = {.redelivered_count = w->totals.redelivered,
+                                     .log_epoch = sp->leader_epoch,
+                                     .log_end = sp->log_end,
+                                     .truncation_count = sp->truncation_count,
                                      .dead_count = w->totals.dead,
                                      .reset_offset = sp->reset_offset,
                                      .letters = *dead_letters_state(sp->letters)};

@@ -40,6 +40,8 @@ struct share_partition {
     bool is_calling;
     int32_t state_epoch;
     int64_t reset_offset; /* Not -1: the stored start offset is still -1. */
+    int64_t log_end;      /* See share_leader_data.h. */
+    int64_t truncation_count;
     uint64_t version;
     uint64_t sent_version;
     uint64_t stored_version;
@@ -85,6 +87,12 @@ static inline void share_partition_wake(struct share_partition *sp)
 {
     if (!sp->is_woken) TAILQ_INSERT_TAIL(&sp->host->woken, sp, woken_link);
     sp->is_woken = true;
+}
+
+static inline bool share_partition_is_current(const struct share_partition *sp)
+{
+    return partition_leads(sp->partition) &&
+           sp->partition->replica.leader_epoch == sp->leader_epoch;
 }
 
 static inline uint64_t share_now_ms(const struct share_leaders *ls)

@@ -70,7 +70,8 @@ static void on_loaded(struct coordinator *base)
 {
     struct state_coordinator *c = of_base(base);
     sweep(c);
-    for (struct state_entry *e = c->entries; e != NULL; e = e->hh.next) load_call_update(e);
+    for (struct state_entry *e = c->entries; e != NULL; e = e->hh.next)
+        load_call_update(&e->load_call, c->host->calls, &e->key, &e->snapshot);
     if (base->loaded_records == 0) return;
 
     struct env *env = base->host->env;

@@ -54,7 +54,7 @@ void state_entry_remove(struct state_entry *e)
     CHECK(e->write_count == 0);
 
     e->coordinator->host->bytes -= e->counted_bytes;
-    load_call_end(e);
+    load_call_end(&e->load_call);
     HASH_DEL(e->coordinator->entries, e);
     share_snapshot_close(&e->snapshot);
     free(e);
@@ -77,7 +77,7 @@ struct state_write *state_entry_store(struct state_entry *e)
     e->newest = w;
     e->write_count++;
     state_entry_count(e);
-    load_call_update(e);
+    load_call_update(&e->load_call, e->coordinator->host->calls, &e->key, &e->snapshot);
     return w;
 }
 

@@ -10,7 +10,8 @@
 
 struct load_call {
     struct broker_call call;
-    const struct state_entry *entry;
+    const struct share_key *key;
+    const struct share_snapshot *state;
     uint64_t repeat_ms; /* When it asks although the leader epoch has not changed. */
 };
 
@@ -27,18 +28,18 @@ static void check_later(struct broker_call *call)
 /* The leader's read stores its epoch, which ends the requests. */
 static void attempt(struct broker_call *call)
 {
-    const struct state_entry *e = of_call(call)->entry;
+    const struct load_call *c = of_call(call);
     const struct meta_partition *p =
-        meta_partition_find(call->calls->image, e->key.topic_id, e->key.partition);
-    bool is_due = env_now_ms(call->calls->env) >= of_call(call)->repeat_ms;
+        meta_partition_find(call->calls->image, c->key->topic_id, c->key->partition);
+    bool is_due = env_now_ms(call->calls->env) >= c->repeat_ms;
     if (p == NULL || p->leader == META_NOBODY ||
-        (p->leader_epoch <= e->snapshot.leader_epoch && !is_due)) {
+        (p->leader_epoch <= c->state->leader_epoch && !is_due)) {
         check_later(call);
         return;
     }
-    struct describe_shares_request request = {.group_id = e->key.group,
-                                              .load_topic_id = e->key.topic_id,
-                                              .load_partition = e->key.partition};
+    struct describe_shares_request request = {.group_id = c->key->group,
+                                              .load_topic_id = c->key->topic_id,
+                                              .load_partition = c->key->partition};
     call_send(call, p->leader, &request);
 }
 
@@ -61,20 +62,21 @@ static bool has_archiving(const struct share_snapshot *s)
     return false;
 }
 
-void load_call_update(struct state_entry *e)
+void load_call_update(struct load_call **call, struct calls *calls, const struct share_key *key,
+                      const struct share_snapshot *state)
 {
-    if (!has_archiving(&e->snapshot)) {
-        load_call_end(e);
-    } else if (e->load_call == NULL) {
-        e->load_call = zeroed(sizeof *e->load_call);
-        e->load_call->entry = e;
-        call_start_after(e->coordinator->host->calls, &e->load_call->call, &LOAD, CHECK_MS);
+    if (!has_archiving(state)) {
+        load_call_end(call);
+    } else if (*call == NULL) {
+        *call = zeroed(sizeof **call);
+        **call = (struct load_call){.key = key, .state = state};
+        call_start_after(calls, &(*call)->call, &LOAD, CHECK_MS);
     }
 }
 
-void load_call_end(struct state_entry *e)
+void load_call_end(struct load_call **call)
 {
-    if (e->load_call != NULL) call_end(&e->load_call->call);
-    free(e->load_call);
-    e->load_call = NULL;
+    if (*call != NULL) call_end(&(*call)->call);
+    free(*call);
+    *call = NULL;
 }

@@ -1,14 +1,18 @@
 /* load_calls.h -- asks the leader of a partition to load a share-partition whose dead letters wait.
- * A new leader knows nothing of it otherwise, until a member fetches. An entry has a call only
- * while it has ARCHIVING records. */
+ * A new leader knows nothing of it otherwise, until a member fetches. A state has a call only while
+ * it has ARCHIVING records. */
 #ifndef BROKER_SHARE_STATE_LOAD_CALLS_H
 #define BROKER_SHARE_STATE_LOAD_CALLS_H
 
-#include "broker/share/state/entries.h"
+#include "broker/share/state/snapshot.h"
 
-/* Starts or ends the entry's call, after its state has changed. */
-void load_call_update(struct state_entry *e);
+struct calls;
+struct load_call;
 
-void load_call_end(struct state_entry *e); /* It need not have one. */
+/* Starts or ends *call after the state has changed. It borrows `key` and `state`. */
+void load_call_update(struct load_call **call, struct calls *calls, const struct share_key *key,
+                      const struct share_snapshot *state);
+
+void load_call_end(struct load_call **call); /* *call may be NULL. */
 
 #endif

@@ -124,15 +124,21 @@ static bool apply_batches(struct share_snapshot *s, struct array batches, int64_
 
 /* ---- Changes ---- */
 
-static bool is_older(struct slice data, struct slice than, struct arena scratch)
+enum write_order { WRITE_IS_OLDER, WRITE_FOLLOWS, WRITE_TRUNCATES };
+
+static enum write_order order_of(struct slice data, struct slice stored, struct arena scratch)
 {
     struct share_leader_data a, b;
-    if (than.data == NULL || slice_equal(data, than) ||
+    if (data.data == NULL || stored.data == NULL || slice_equal(data, stored) ||
         kafka_decode(&schema_share_leader_data, VALUE, data, &scratch, &a) != 0 ||
-        kafka_decode(&schema_share_leader_data, VALUE, than, &scratch, &b) != 0)
-        return false;
-    if (a.letters.version != b.letters.version) return a.letters.version < b.letters.version;
-    return a.redelivered_count < b.redelivered_count || a.dead_count < b.dead_count;
+        kafka_decode(&schema_share_leader_data, VALUE, stored, &scratch, &b) != 0)
+        return WRITE_FOLLOWS;
+    if (a.truncation_count > b.truncation_count) return WRITE_TRUNCATES;
+    if (a.letters.version != b.letters.version)
+        return a.letters.version < b.letters.version ? WRITE_IS_OLDER : WRITE_FOLLOWS;
+    bool is_older = a.redelivered_count < b.redelivered_count || a.dead_count < b.dead_count ||
+                    a.log_end < b.log_end;
+    return is_older ? WRITE_IS_OLDER : WRITE_FOLLOWS;
 }
 
 struct state_error snapshot_write(struct share_snapshot *s, const struct share_write_partition *w,
@@ -146,6 +152,16 @@ struct state_error snapshot_write(struct share_snapshot *s, const struct share_w
     if (!are_valid(w->state_batches) || w->leader_data.size > SNAPSHOT_LEADER_DATA_MAX)
         return (struct state_error){KAFKA_INVALID_REQUEST, "the state batches are not valid"};
 
+    enum write_order order = order_of(w->leader_data, s->leader_data, scratch);
+    if (order == WRITE_TRUNCATES) {
+        struct share_snapshot next = {0};
+        if (!apply_batches(&next, w->state_batches, larger(-1, w->start_offset)))
+            return (struct state_error){KAFKA_INVALID_REQUEST, "the state has too many batches"};
+        free(s->state_batches.items);
+        s->state_batches = next.state_batches;
+        s->start_offset = next.start_offset;
+        s->delivery_complete_count = w->delivery_complete_count;
+    }
     int64_t before = s->start_offset;
     if (!apply_batches(s, w->state_batches, larger(before, w->start_offset)))
         return (struct state_error){KAFKA_INVALID_REQUEST, "the state has too many batches"};
@@ -153,7 +169,7 @@ struct state_error snapshot_write(struct share_snapshot *s, const struct share_w
         (w->start_offset == before && w->delivery_complete_count > s->delivery_complete_count))
         s->delivery_complete_count = w->delivery_complete_count;
     if (w->leader_epoch > s->leader_epoch) s->leader_epoch = w->leader_epoch;
-    if (w->leader_data.data != NULL && !is_older(w->leader_data, s->leader_data, scratch))
+    if (w->leader_data.data != NULL && order != WRITE_IS_OLDER)
         owned_set(&s->leader_data, w->leader_data);
     return (struct state_error){0};
 }

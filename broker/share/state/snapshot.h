@@ -4,7 +4,9 @@
  * Invariants:
  *   (1) The batches are sorted, do not overlap, and none begins below the start offset.
  *   (2) Within a state epoch, the result of writes does not depend on their order or on
- * repetitions. A delayed copy of an earlier write therefore changes nothing.
+ * repetitions. A delayed copy of an earlier write therefore changes nothing. A write after a
+ * truncation of the log replaces the state once; all writes from before it are fenced by their
+ * leader epoch.
  */
 #ifndef BROKER_SHARE_STATE_SNAPSHOT_H
 #define BROKER_SHARE_STATE_SNAPSHOT_H

@@ -22,12 +22,19 @@
     A(T, share_letter, records, 0, ANY)
 
 /* reset_offset is the result of share.auto.offset.reset. As in Kafka, the start offset of the state
- * stays -1 until a delivery has ended. */
-#define SHARE_LEADER_DATA(T, F, A, P, S, N) \
-    F(T, I64, redelivered_count, 0, ANY, 0) \
-    F(T, I64, dead_count,        0, ANY, 0) \
-    F(T, I64, reset_offset,      0, ANY, -1) \
-    S(T, share_letter_state, letters, 0, ANY)
+ * stays -1 until a delivery has ended.
+ *
+ * The log had committed records up to log_end when the leader of log_epoch wrote the state.
+ * truncation_count rises when a leader finds that some of them are lost. Its write then replaces
+ * the state. */
+#define SHARE_LEADER_DATA(T, F, A, P, S, N)         \
+    F(T, I64, redelivered_count, 0, ANY, 0)         \
+    F(T, I64, dead_count,        0, ANY, 0)         \
+    F(T, I64, reset_offset,      0, ANY, -1)        \
+    S(T, share_letter_state, letters, 0, ANY)       \
+    F(T, I32, log_epoch,         0, ANY, 0, TAG(0)) \
+    F(T, I64, log_end,           0, ANY, 0, TAG(1)) \
+    F(T, I64, truncation_count,  0, ANY, 0, TAG(2))
 /* clang-format on */
 
 DECLARE(SHARE_LETTER, share_letter);
