@@ -41,7 +41,7 @@
     X(share_acks_unstored, SHARE_FAILOVERS, \
       3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      14, "the share coordinator stores the writes of a deposed leader") \
+      21, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
       2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
@@ -53,9 +53,9 @@
     X(share_reads_aborted, SHARE_TRANSACTIONS, \
       1, "a share group with read_committed gets aborted records") \
     X(share_archives_early, SHARE_FAILOVERS, \
-      5, "a record is archived before its dead letter is committed") \
+      8, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
-      7, "a new leader sends dead letters with a new producer ID") \
+      9, "a new leader sends dead letters with a new producer ID") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
