@@ -139,7 +139,8 @@ Test(web, every_message_survives_json)
     for (size_t i = 0; i < kafka_api_count * 20; i++) {
         const struct kafka_api *api = kafka_api_at(i % kafka_api_count);
         /* Records are not read from JSON, and it has no NaN. */
-        if (api->key <= KAFKA_API_FETCH || strstr(api->name, "Quotas") != NULL) continue;
+        if (api->key <= KAFKA_API_FETCH || api->key == KAFKA_API_SHARE_FETCH) continue;
+        if (strstr(api->name, "Quotas") != NULL) continue;
         const struct schema *schema = prng_chance(&prng, 1, 2) ? api->request : api->response;
         struct arena arena = {.base = memory, .size = sizeof memory};
         void *first = arena_take(&arena, 1, schema->size);
