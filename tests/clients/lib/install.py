@@ -131,6 +131,7 @@ def librdkafka(directory):
 
 def jvm(*more):
     return ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx256M", *more,
+            "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",  # It starts sooner.
             f"-Dlog4j2.configurationFile={HERE / 'java/log4j2.properties'}"]
 
 

@@ -34,8 +34,8 @@ struct shape {
 
 /* Half of each is more than measure() copies. */
 static const struct shape shapes[] = {{2, 300, 10000}, {6, 25, 40000}, {PARTITIONS_MAX, 15, 1000}};
-#define SHAPE_COUNT (SEED_STEP > 1 ? 1 : sizeof shapes / sizeof shapes[0])
-#define EACH_SHAPE(x) for (const struct shape *x = shapes; x < shapes + SHAPE_COUNT; x++)
+#define EACH_SHAPE(x) \
+    for (const struct shape *x = shapes; x < shapes + sizeof shapes / sizeof shapes[0]; x++)
 
 static uint8_t value[40000];
 
@@ -591,12 +591,28 @@ Test(cluster_moves, surplus_directories_whose_epoch_is_ignored_are_noticed)
 }
 
 /* The disk stalls at each of the first jobs of the removal, until the replicas have moved back. */
+/* Returns how long after its start broker 2 still has all its directories. */
+static uint32_t ms_until_removal(void)
+{
+    struct cluster_rig r;
+    open_left(&r);
+    cluster_start(&r.cluster.brokers[1]);
+    uint32_t ms = 0;
+    for (; ms < 20000 && left_directories(&r) == 077; ms += 10) cluster_rig_run_ms(&r, 10);
+    cr_assert(ms > 20 && ms < 20000, "%u ms", ms);
+    cluster_rig_close(&r);
+    return ms - 20;
+}
+
 Test(cluster_moves, surplus_directories_may_be_needed_again_during_their_removal)
 {
+    uint32_t before_ms = ms_until_removal();
     for (uint64_t delay_us = 0; delay_us <= 4000; delay_us = 2 * delay_us + 50) {
         struct cluster_rig r;
         open_left(&r);
         cluster_start(&r.cluster.brokers[1]);
+        cluster_rig_run_ms(&r, before_ms);
+        cr_assert_eq(left_directories(&r), 077);
         for (int i = 0; i < 1000000 && left_directories(&r) == 077; i++) cluster_rig_run_us(&r, 20);
         cluster_rig_run_us(&r, delay_us);
         sim_disk_stall(r.cluster.brokers[1].node, 1000000);
