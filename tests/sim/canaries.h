@@ -83,7 +83,7 @@
     X(hand_over_early, DEFAULT, \
       3, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, DEFAULT, \
-      27, "a leader resumes appending without a response to its handover") \
+      47, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
@@ -101,7 +101,7 @@
     X(ring_forgets, DEFAULT, \
       2, "follower fetches are omitted from the event ring") \
     X(join_below_epoch, DEFAULT, \
-      34, "a follower joins the ISR below the start offset of the leader epoch") \
+      17, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
       20, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
@@ -113,7 +113,7 @@
     X(apply_differently, DEFAULT, \
       1, "a broker does not apply one record of a decision to its image") \
     X(isr_fenced, DEFAULT, \
-      12, "a fenced broker may join an ISR (KIP-841)") \
+      20, "a fenced broker may join an ISR (KIP-841)") \
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, DEFAULT, \
@@ -141,7 +141,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      309, "a same-name directory is used without checking its topic id") \
+      13, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       3, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -149,7 +149,7 @@
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      2, "a write that the dirty target delays never starts") \
+      1, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
@@ -191,7 +191,7 @@
     X(txn_compact_aborted, TRANSACTIONS, \
       2, "compaction treats aborted records as committed") \
     X(txn_offsets_at_load, TRANSACTIONS, \
-      2, "a new group coordinator applies pending offsets") \
+      3, "a new group coordinator applies pending offsets") \
     X(txn_offsets_stable, TRANSACTIONS, \
       2, "OffsetFetch ignores require_stable (KIP-447)") \
     X(txn_aborted_before, TRANSACTIONS, \
@@ -215,7 +215,7 @@
     X(acl_no_wait, ISOLATED_ACLS, \
       2, "the response to a change of access does not wait for the brokers") \
     X(acl_no_staleness, ISOLATED_ACLS, \
-      2, "a broker without controllers uses its ACLs for ever") \
+      3, "a broker without controllers uses its ACLs for ever") \
     X(acl_session_unchecked, SECURITY, \
       1, "only the first request of a fetch session is authorized") \
     X(acl_waiting_unchecked, SECURITY, \
