@@ -8,7 +8,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 directory = pathlib.Path(sys.argv[1])
-generated = ("proto/meta.pb-c.h", "proto/cluster.pb-c.h", "web/page_data.c")
+generated = ("proto/meta.pb-c.h", "proto/cluster.pb-c.h", "proto/otlp.pb-c.h", "web/page_data.c")
 subprocess.run(["scripts/build", str(directory), "-Dwerror=true", "-Doptimization=0", "-Ddebug=false", "-Dtests=false", "--",
                 *generated],
                env={**os.environ, "CC": "clang", "CXX": "clang++"}, check=True)
