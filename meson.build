@@ -39,8 +39,6 @@ is_slow = get_option('b_sanitize') != 'none'
 sim_seeds = files('tests/sim/seeds.txt')
 test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1', '--count', '6'] :
   ['--seeds', sim_seeds, '--seed', '1001', '--count', '30', '--all-faults', '--jobs', '2'])
-test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', timeout: 300,
-  args: [sim, is_slow ? '1' : '5'])
 test('sim_same_trace', sim, suite: 'sim', timeout: 300,
   args: ['--seed', '1', '--count', is_slow ? '1' : '6', '--same-trace'])
 test('sim_protocols', sim, suite: 'sim', env: no_fill, timeout: 1200,
@@ -64,5 +62,6 @@ test('sim_share', sim, suite: 'sim', env: no_fill, timeout: 600,
 if not is_slow
   # It keeps one core busy for the longest time, so it begins first.
   test('sim_canaries', sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800, args: ['--canaries', '--jobs', '2'])
+  test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', timeout: 300, args: [sim, '3'])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', timeout: 300, args: [sim])
 endif

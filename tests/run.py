@@ -111,7 +111,8 @@ class MesonTests(Job):
 def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], environment: tuple[tuple[str, str], ...] = ()) -> Job:
     log = re.sub(r"\W+", "-", name)
     # Sanitizers that only print would let a test pass.
-    strict = (("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1"), ("ASAN_OPTIONS", "detect_leaks=1"))
+    # A library of Criterion searches the CA certificates when a test starts; checking those calls takes a quarter of a short test.
+    strict = (("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1"), ("ASAN_OPTIONS", "detect_leaks=1:intercept_strstr=0"))
     command = ("meson", "test", "-C", build, "--logbase", log, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "6", *words)
     return MesonTests(name, command, after, (*strict, *environment), cores=CORES)
 
@@ -135,9 +136,9 @@ def build(name: str, directory: str, *options: str) -> Job:
 
 def sanitized(name: str, directory: str, sanitizers: str, level: int, targets: tuple[str, ...]) -> Job:
     """Each level of optimization doubles the time to build. Warnings are not counted: gcc gives wrong ones with sanitizers."""
-    # The first report ends a test anyway, and ASan checks the sizes of objects and wild pointers. Without that code, the build
-    # takes a third less.
-    flags = "-g1 -fno-sanitize-recover=all -fno-sanitize=object-size,pointer-overflow"
+    # The first report ends a test anyway, and ASan finds what UBSan's checks of pointers find, except misalignment. Without
+    # them, the build takes much less time. scripts/soak --sanitizers has all checks.
+    flags = "-g1 -fno-sanitize-recover=all -fno-sanitize=object-size,pointer-overflow,null,alignment"
     options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", f"-Doptimization={level}", f"-Dc_args={flags}")
     return Job(name, ("scripts/build", directory, *options, "--", *targets), environment=LINKER, cores=CORES)
 

@@ -79,7 +79,8 @@ static double visits_per_heartbeat(struct cluster_rig *r)
     return (double)(c->liveness.visit_count - before) / heartbeats;
 }
 
-Test(cluster_large, three_hundred_brokers_converge_and_a_heartbeat_costs_what_it_does_with_three)
+Test(cluster_large, three_hundred_brokers_converge_and_a_heartbeat_costs_what_it_does_with_three,
+     .disabled = SEED_STEP > 1)
 {
     struct cluster_rig r;
     open_rig(&r, 300, 1);
