@@ -22,6 +22,9 @@ import (
 
 const producerBatchBytes = 16384 // The default of Apache's client.
 
+// Enough for a poll. Kafka examines all the bytes that a request allows, so the default of 50 MiB would slow it down on a backlog.
+const fetchBytes = 512 << 10
+
 func number(index int) int {
 	n, err := strconv.Atoi(os.Args[index])
 	if err != nil {
@@ -117,7 +120,7 @@ func work(topic, group string, count, maxRecords, total int, limit, pause time.D
 	for i := range workers {
 		w := &workers[i]
 		options := []kgo.Opt{kgo.ShareGroup(group), kgo.ShareMaxRecords(int32(maxRecords)), kgo.ShareAckCallback(w.onAcknowledged),
-			kgo.FetchMaxWait(500 * time.Millisecond)}
+			kgo.FetchMaxWait(500 * time.Millisecond), kgo.FetchMaxBytes(fetchBytes), kgo.FetchMaxPartitionBytes(fetchBytes)}
 		if maxRecords < 100 { // Less than a batch of the producer.
 			options = append(options, kgo.ShareMaxRecordsStrict())
 		}
