@@ -174,7 +174,7 @@ static int refuse_opening(const struct wire *w)
                     c->username, cause, origin(w)));
 }
 
-static void host_of(const char *server, char host[HOST_SIZE])
+static void copy_host(const char *server, char host[HOST_SIZE])
 {
     const char *port = NULL;
     bool is_valid = tcp_split_address(server, host, HOST_SIZE, &port);
@@ -185,7 +185,7 @@ static int begin_kerberos(const struct command_config *c, const char *server,
                           struct sasl_client *sasl)
 {
     char host[HOST_SIZE];
-    host_of(server, host);
+    copy_host(server, host);
     struct sasl_login login = {
         .mechanism = SASL_GSSAPI, .name = slice_of_text(host), .kerberos = c->kerberos};
     (void)sasl_client_begin(sasl, &login, (const uint8_t[SASL_RANDOM_SIZE]){0});
@@ -235,7 +235,7 @@ static int open_client(struct wire *w, struct sasl_client *sasl, bool *has_respo
 static int start_tls(struct wire *w, const char *server, uint32_t timeout_ms)
 {
     char host[HOST_SIZE], error[TLS_ERROR_MAX];
-    host_of(server, host);
+    copy_host(server, host);
     int rc = tls_client_open(w->config->context, w->fd - 1, host, (int)timeout_ms, &w->tls, error);
     return after_tls(w, rc, error);
 }

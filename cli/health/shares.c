@@ -8,9 +8,6 @@
 #include "cli/health/lag.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/share/describe_shares.h"
-#include "proto/msg/share/share_offsets.h"
-
-#define OFFSETS_VERSION 1
 
 static json_t *json_known(int64_t number)
 {
@@ -20,51 +17,6 @@ static json_t *json_known(int64_t number)
 static json_t *json_text(struct slice text)
 {
     return text.data != NULL ? json_readable((const char *)text.data, text.size) : json_null();
-}
-
-static json_t *topic_offsets(struct cli_session *s, const struct describe_share_response_topic *t)
-{
-    json_t *partitions = json_object();
-    const struct describe_share_response_partition *p = t->partitions.items;
-    for (int32_t i = 0; i < t->partitions.count; i++, p++) {
-        if (p->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) continue;
-        (void)session_check(s, p->error_code, "the state of %s-%d", display_slice(t->topic_name),
-                            p->partition);
-        if (p->error_code != KAFKA_NONE) continue;
-
-        bool is_reset = p->start_offset < 0;
-        char *key = format_text("%d", p->partition);
-        json_object_set_new(partitions, key,
-                            json_pack("{s:I, s:I, s:I, s:I}", "start_offset",
-                                      (json_int_t)(is_reset ? p->reset_offset : p->start_offset),
-                                      "lag", (json_int_t)(is_reset ? p->reset_lag : p->lag),
-                                      "redelivered", (json_int_t)p->redelivered_count, "dead",
-                                      (json_int_t)p->dead_count));
-        free(key);
-    }
-    return partitions;
-}
-
-json_t *share_group_offsets(struct cli_session *s, int32_t coordinator, struct slice group)
-{
-    struct describe_share_request_group wanted = {group, {.count = -1}};
-    struct describe_share_request q = {.groups = {&wanted, 1}};
-    struct describe_share_response a;
-    if (!session_call(s, coordinator, KAFKA_API_DESCRIBE_SHARE_OFFSETS, OFFSETS_VERSION, &q, &a))
-        return NULL;
-    const struct describe_share_response_group *g = a.groups.items;
-    int16_t error = a.groups.count == 1 ? g->error_code : KAFKA_UNKNOWN_SERVER_ERROR;
-    if (error == KAFKA_GROUP_ID_NOT_FOUND) return json_object();
-    if (!session_check(s, error, "group %s", display_slice(group))) return NULL;
-
-    json_t *topics = json_object();
-    const struct describe_share_response_topic *t = g->topics.items;
-    for (int32_t i = 0; i < g->topics.count; i++) {
-        char *name = copy_slice(t[i].topic_name);
-        json_object_set_new(topics, name, topic_offsets(s, &t[i]));
-        free(name);
-    }
-    return topics;
 }
 
 /* ---- Leaders ---- */

@@ -175,7 +175,12 @@ struct share_group_member *share_group_member_find(const struct share_group *g, 
 struct share_group_member *share_group_member_add(struct share_group *g, struct slice id);
 void share_group_member_remove(struct share_group *g, struct share_group_member *m);
 void share_group_member_free(struct share_group_member **table, struct share_group_member *m);
-void share_group_mark(struct share_group *g, struct share_group_marks *of, uint32_t marks);
+static inline void share_group_mark(struct share_group *g, struct share_group_marks *of,
+                                    uint32_t marks)
+{
+    of->marked |= marks;
+    g->has_marks = true;
+}
 
 /* ---- Share-partitions (topics.c) ---- */
 

@@ -3,12 +3,6 @@
 #include "broker/groups/share/group.h"
 #include "common/base/zeroed.h"
 
-void share_group_mark(struct share_group *g, struct share_group_marks *of, uint32_t marks)
-{
-    of->marked |= marks;
-    g->has_marks = true;
-}
-
 static struct share_group_member *find_in(const struct share_group_member *table, struct slice id)
 {
     struct share_group_member *m = NULL;
