@@ -51,6 +51,7 @@
 #include "broker/telemetry/telemetry.h"
 #include "broker/trim.h"
 #include "common/base/check.h"
+#include "common/base/version.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
 #define SCRATCH_PARTITIONS 16384u         /* For each SCRATCH_BYTES. */
@@ -123,8 +124,8 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     struct ring_label label = {.owner = RING_SHARD,
                                .node_id = (uint32_t)options->id,
                                .actor = env->actor,
-                               .program = JACKDAW_VERSION,
                                .run = (uint64_t)env_wall_ms(env)};
+    (void)snprintf(label.program, sizeof label.program, "%s", node_version);
     ring_open(&s->host.ring, &label, options->node.ring_bytes);
     ring_file_open(&s->ring_file, options->log_dirs[0], env->actor, options->node.ring_flush_ms,
                    RING_JOB_KIND, dir_lane(options, 0, s->number));

@@ -3,7 +3,7 @@ isal = dependency('libisal')
 
 common = static_library('common', files(
   'base/arena.c', 'base/buf.c', 'base/buf_cache.c', 'base/bytes.c', 'base/canary.c', 'base/check.c', 'base/crc32c.c', 'env.c', 'log_bursts.c', 'base/err.c', 'text/escape.c', 'mailbox.c', 'text/masks.c', 'base/prng.c', 'text/text.c',
-  'net/frame_in.c', 'fs.c', 'net/handshake_pool.c', 'http/http_client.c', 'ring/ring.c', 'ring/ring_file.c', 'base/spans.c', 'text/strbuf.c', 'base/timers.c',
+  'net/frame_in.c', 'fs.c', 'net/handshake_pool.c', 'http/http_client.c', 'ring/ring.c', 'ring/ring_file.c', 'base/spans.c', 'text/strbuf.c', 'base/timers.c', 'base/version.c',
 ), include_directories: root, dependencies: isal)
 
 # For TLS, and for the hashes, key derivation and signatures of crypto/.

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "common/base/version.h"
 #include "controller/admin/waiters.h"
 #include "controller/brokers/periodic.h"
 #include "controller/brokers/sessions.h"
@@ -81,8 +82,8 @@ struct controller *controller_open(struct env *env, const struct controller_opti
     c->log.first_index = 1;
     struct ring_label label = {.owner = RING_CONTROLLER,
                                .node_id = options->node_id,
-                               .program = JACKDAW_VERSION,
                                .run = (uint64_t)env_wall_ms(env)};
+    (void)snprintf(label.program, sizeof label.program, "%s", node_version);
     ring_open(&c->ring, &label, options->node.ring_bytes);
     ring_file_open(&c->ring_file, options->log_dir, 0, options->node.ring_flush_ms, JOB_RING,
                    RING_LANE);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/check.h"
+#include "common/base/version.h"
 #include "common/base/zeroed.h"
 #include "common/text/strbuf.h"
 #include "proto/kafka/kafka_errors.h"
@@ -84,7 +85,7 @@ static enum sasl_state fail(struct kafka_session *c, int16_t error, struct slice
  * release without the build: "0.1.0" of "0.1.0+883.g67dc4e0a~deb13". */
 static struct slice software_version(void)
 {
-    struct slice release = slice_of(JACKDAW_VERSION, strspn(JACKDAW_VERSION, "0123456789."));
+    struct slice release = slice_of(node_version, strspn(node_version, "0123456789."));
     while (release.size > 0 && release.data[release.size - 1] == '.') release.size--;
     return release.size > 0 && release.data[0] != '.' ? release : slice_of_text("unknown");
 }

@@ -8,6 +8,7 @@
 #include "broker/api/handlers.h"
 #include "broker/log_dirs/dirs.h"
 #include "common/base/check.h"
+#include "common/base/version.h"
 #include "common/base/zeroed.h"
 #include "common/tls/tls.h"
 #include "proto/config/config.h"
@@ -84,7 +85,7 @@ static void answer(struct shard *s, struct request *r, struct node_job *x)
     struct describe_node_leader leaders[SUSPECTS_MAX];
     struct describe_node_response response = {
         .node_id = o->id,
-        .version = slice_of_text(JACKDAW_VERSION),
+        .version = slice_of_text(node_version),
         .wall_ms = env_wall_ms(s->env),
         .uptime_ms = (int64_t)(env_now_ms(s->env) - s->opened_ms),
         .cluster_id = slice_of_text(s->image.cluster_id),

@@ -3,6 +3,7 @@
 
 #include "broker/controller_link/state.h"
 #include "common/base/check.h"
+#include "common/base/version.h"
 #include "proto/meta/voter_ids.h"
 
 #define HEARTBEATS_PER_SESSION 3
@@ -45,7 +46,7 @@ void link_send_hello(struct link *l, uint64_t conn, enum rpc_role role)
     msg.hello.node_id = (uint32_t)l->options->id;
     msg.hello.incarnation = l->incarnation;
     msg.hello.cluster_id = slice_of_text(l->cluster_id);
-    msg.hello.version = slice_of_text(JACKDAW_VERSION);
+    msg.hello.version = slice_of_text(node_version);
     msg.hello.level_max = META_LEVEL;
     send(l, conn, &msg);
 }
@@ -84,7 +85,7 @@ void link_send_register(struct link *l)
     msg.register_broker.refuses_new_cluster = link_refuses_new_cluster(l);
     msg.register_broker.applied_index = link_applied(l);
     msg.register_broker.cluster_id = slice_of_text(l->cluster_id);
-    msg.register_broker.version = slice_of_text(JACKDAW_VERSION);
+    msg.register_broker.version = slice_of_text(node_version);
     msg.register_broker.level_max = META_LEVEL;
     msg.register_broker.seed_count = o->node.seed_count;
     for (uint32_t i = 0; i < o->node.seed_count; i++) {

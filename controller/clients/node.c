@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "common/base/version.h"
 #include "common/base/zeroed.h"
 #include "common/tls/tls.h"
 #include "proto/config/config.h"
@@ -87,7 +88,7 @@ bool node_describe(struct controller *c, const struct describe_node_request *q, 
     uint32_t connection_max = c->options.node.connection_max;
     *response = (struct describe_node_response){
         .node_id = (int32_t)node_of_voter(c->options.node_id),
-        .version = slice_of_text(JACKDAW_VERSION),
+        .version = slice_of_text(node_version),
         .wall_ms = env_wall_ms(c->env),
         .uptime_ms = (int64_t)(env_now_ms(c->env) - c->clients->opened_ms),
         .cluster_id = slice_of_text(c->committed.cluster_id),

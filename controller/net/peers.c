@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
+#include "common/base/version.h"
 #include "controller/history/history.h"
 #include "controller/net/conns.h"
 #include "controller/net/levels.h"
@@ -171,7 +172,7 @@ static void send_hello(struct controller *c, uint64_t conn)
     hello.hello.node_id = c->options.node_id;
     hello.hello.disk = c->disk;
     hello.hello.cluster_id = slice_of_text(c->cluster_id);
-    hello.hello.version = slice_of_text(JACKDAW_VERSION);
+    hello.hello.version = slice_of_text(node_version);
     hello.hello.level_max = META_LEVEL;
     hello.hello.term = c->raft.vote.term;
     const struct node_voter *own = members_dial_address(c, c->options.node_id);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/base/version.h"
 #include "tests/sim/world/sim_internal.h"
 
 /* ---- The heap. ---- */
@@ -378,6 +379,7 @@ struct sim *sim_open(const struct sim_options *options)
 {
     struct sim *sim = calloc(1, sizeof *sim);
     CHECK(sim != NULL);
+    node_version = "0.1.0"; /* The same in every build and release. */
     sim->options = *options;
     sim->sched = sim_prng(sim, 1);
     sim->net = sim_prng(sim, 2);

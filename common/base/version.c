@@ -1,0 +1,3 @@
+#include "common/base/version.h"
+
+const char *node_version = JACKDAW_VERSION;
