@@ -57,6 +57,10 @@
 /* For computations on record batches. Each actor has its own thread for it, with a low priority.
  * Its jobs must not use `fs`. */
 #define ENV_LANE_BATCHES (ENV_LANE_COMPUTE - 3)
+/* For requests to the object store. Each is a pool of threads that start on demand, so rule 3 does
+ * not apply: its jobs run at the same time, in any order. */
+#define ENV_LANE_STORE_READS (ENV_LANE_COMPUTE - 4)
+#define ENV_LANE_STORE_WRITES (ENV_LANE_COMPUTE - 5)
 
 /* Partitions open and close in large numbers. Both classes have a low priority: normal jobs of
  * other lanes run first. Neither class waits until the other is done. */

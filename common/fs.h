@@ -140,6 +140,7 @@ struct fs_ops {
     /* Sends an HTTP request and waits for the response. http_client.h has the rules and errors. */
     int (*http)(struct fs *fs, const struct http_client_request *request,
                 struct http_client_response *response);
+    int64_t (*wall_ms)(struct fs *fs); /* As env_wall_ms(), to sign a request. */
     /* These may be NULL: there is no real host. */
     int (*volume)(struct fs *fs, const char *path, struct fs_volume *out);
     /* Counts the open descriptors of the process, and the sockets among them. */

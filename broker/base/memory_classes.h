@@ -23,6 +23,8 @@
     X(GROUPS,         "groups",          4, "groups, members and offsets, without texts")          \
     X(TRANSACTIONS,   "transactions",    1, "transactional IDs, without texts")                    \
     X(METADATA,       "metadata",        7, "each shard's copy of the metadata, without texts")    \
+    X(REMOTE_CACHE,   "remote_cache",    0, "records and indexes that were read from the bucket")  \
+    X(UPLOADS,        "uploads",         0, "the buffers of uploads to the bucket")                \
     X(CLIENT_METRICS, "client_metrics",  0, "the values that clients have pushed")                 \
     X(EVENT_RINGS,    "event_rings",     0, "the event rings; unused parts are not resident")
 

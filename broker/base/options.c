@@ -49,6 +49,23 @@ static const struct share_options SHARE_DEFAULT = {
     .dead_letters.prefix = "dlq.",
 };
 
+static const struct tier_options TIER_DEFAULT = {
+    .reader_threads = 10,
+    .copier_threads = 10,
+    .task_interval_ms = 1000,
+    .fetch_wait_ms = 500,
+    .lookup_timeout_ms = 30000,
+    .copy_bytes_per_s = INT64_MAX,
+    .fetch_bytes_per_s = INT64_MAX,
+    .backup_interval_ms = 60000,
+    .object_bytes = 128u << 20,
+    .part_bytes = 8u << 20,
+    .block_bytes = 256u << 10,
+    .page_entries = 512,
+    .read_bytes = 4u << 20,
+    .sweep_interval_ms = 24 * 3600 * 1000,
+};
+
 static const struct streams_options STREAMS_DEFAULT = {
     .session_ms = {45000, 45000, 60000},
     .heartbeat_ms = {5000, 5000, 15000},
@@ -111,6 +128,7 @@ void broker_options_default(struct broker_options *o)
     o->groups = GROUPS_DEFAULT;
     o->share = SHARE_DEFAULT;
     o->streams = STREAMS_DEFAULT;
+    o->tier = TIER_DEFAULT;
 }
 
 uint32_t broker_fetch_wait_ms(const struct broker_options *o)

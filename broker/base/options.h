@@ -103,6 +103,29 @@ struct transactions_options {
     int16_t epoch_max;            /* The last epoch of a producer: 32766; the simulator has less. */
 };
 
+struct store;
+
+struct tier_options {
+    struct store *store;         /* NULL: tiered storage is off. main.c or the simulator owns it. */
+    uint32_t reader_threads;     /* remote.log.reader.threads: 10 */
+    uint32_t copier_threads;     /* remote.log.manager.copier.thread.pool.size: 10 */
+    uint32_t task_interval_ms;   /* remote.log.manager.task.interval.ms: 1000 */
+    uint32_t fetch_wait_ms;      /* remote.fetch.max.wait.ms: 500 */
+    uint32_t lookup_timeout_ms;  /* remote.list.offsets.request.timeout.ms: 30000 */
+    int64_t copy_bytes_per_s;    /* remote.log.manager.copy.max.bytes.per.second; dynamic */
+    int64_t fetch_bytes_per_s;   /* remote.log.manager.fetch.max.bytes.per.second; dynamic */
+    bool follows_from_tier_end;  /* follower.fetch.last.tiered.offset.enable; dynamic */
+    uint32_t backup_interval_ms; /* remote.backup.interval.ms: 60000 */
+    char backup_secret[256];     /* remote.backup.secret; "": secrets are not saved. */
+    /* The simulator has smaller values of these. */
+    uint32_t object_bytes;      /* An upload begins at this size: 128 MiB */
+    uint32_t part_bytes;        /* Of a multipart upload: 8 MiB */
+    uint32_t block_bytes;       /* OBJECT_BLOCK_BYTES */
+    uint32_t page_entries;      /* MANIFEST_PAGE_ENTRIES */
+    uint32_t read_bytes;        /* Of a ranged request: 4 MiB */
+    uint32_t sweep_interval_ms; /* Between two searches for orphans: a day */
+};
+
 /* ../memory_budget.h sets them. Without it, nothing is limited. */
 struct memory_options {
     uint64_t budget_bytes;               /* memory.max.bytes, or what the broker has found. */
@@ -177,6 +200,7 @@ struct broker_options {
     struct share_options share;
     struct streams_options streams;
     struct transactions_options transactions;
+    struct tier_options tier;
     uint32_t stop_max_ms;   /* The longest time for the handovers of an orderly stop. */
     uint32_t own_syncs_max; /* For all shards (shared_sync.h). */
     uint32_t log_examples;  /* For all shards (log_bursts.h). */

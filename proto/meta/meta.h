@@ -29,6 +29,7 @@
 #include "common/base/bytes.h"
 #include "common/base/err.h"
 #include "proto/meta/meta_security.h"
+#include "proto/meta/meta_tier.h"
 
 #define META_REPLICAS_MAX 12
 #define META_LISTENERS_MAX 8
@@ -310,6 +311,7 @@ struct meta_partition {
     int32_t move_reason;    /* Of the balancer's reassignment in progress; 0: none, or a user's. */
     int64_t assigned_ms;    /* When a user last chose its replicas, by the wall clock; 0: never. */
     uint64_t changed_index; /* The decision that last changed it. */
+    struct meta_tier *tier; /* Owned. NULL: nothing was uploaded. Level 6. */
 };
 
 /* Returns the replication factor. During a reassignment there are more replicas. The smaller of the
@@ -455,6 +457,7 @@ struct meta_image {
     struct meta_feature *features;
     struct meta_security security;
     int64_t next_producer_id;
+    uint64_t bucket_id; /* Random; part of the name of its directory in the bucket. 0: none. */
     uint32_t voter_count;
     struct meta_image_voter voters[META_VOTERS_MAX];
     uint32_t topic_count;

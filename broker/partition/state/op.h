@@ -107,6 +107,8 @@ struct op {
             int32_t diverging_epoch; /* -1: the logs do not diverge. */
             int64_t diverging_end;
             struct journal_range range;
+            struct buf
+                *remote; /* In place of range.file: records from the bucket. One reference. */
             /* The aborted transactions of the range. The home shard frees them. */
             struct fetch_response_aborted_transaction *aborted;
             uint32_t aborted_count;

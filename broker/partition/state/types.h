@@ -41,6 +41,7 @@
 #include "broker/partition/state/recorder_state.h"
 #include "broker/partition/state/shared_sync_state.h"
 #include "broker/partition/state/steps_state.h"
+#include "broker/partition/state/tier_state.h"
 #include "broker/partition/state/verification_state.h"
 #include "broker/partition/state/waiters_state.h"
 #include "common/ring/ring.h"
@@ -92,6 +93,7 @@ struct partition_config {
     int64_t retention_bytes; /* -1: no limit. */
     uint32_t index_interval_bytes;
     uint32_t segment_index_bytes;
+    struct tier_config tier;
 };
 
 struct partition_key {
@@ -161,6 +163,7 @@ struct partition {
     struct partition_loss loss;
     struct partition_shared_sync shared_sync;
     struct partition_cleaner cleaner;
+    struct partition_tier tier;
     struct cleaned cleaned;
     struct partition_log_ends log_ends;
     struct partition_load load;
@@ -240,6 +243,7 @@ struct partition_host {
     struct host_recorder recorder;
     struct host_followers followers;
     struct host_mover mover;
+    struct host_tier tier;
     struct fetch_notices notices; /* idle_sessions.h */
 };
 

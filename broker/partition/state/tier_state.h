@@ -1,0 +1,59 @@
+/* tier_state.h -- the data of tiered storage in a partition and in its shard (DESIGN 16). Each
+ * pointer is NULL until its module needs it. */
+#ifndef BROKER_PARTITION_STATE_TIER_STATE_H
+#define BROKER_PARTITION_STATE_TIER_STATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "proto/meta/meta_tier.h"
+
+/* The settings of a topic. Kafka's -2 and -1 ("as the retention") are resolved. */
+struct tier_config {
+    bool is_enabled;            /* remote.storage.enable */
+    bool is_copy_disabled;      /* remote.log.copy.disable */
+    int64_t local_retention_ms; /* -1: no limit. */
+    int64_t local_retention_bytes;
+    int64_t copy_lag_ms; /* remote.copy.lag.ms; -1: this check does not apply. */
+    int64_t copy_lag_bytes;
+    int64_t upload_interval_ms; /* remote.upload.interval.ms; -1: only closed segments. */
+};
+
+struct partition_tier {
+    struct meta_tier *committed;    /* A copy from the image (steps/tier.h). */
+    struct tier_commit *commit;     /* steps/tier_commit.h */
+    struct remote_reads *reads;     /* remote/ */
+    struct tier_upload *upload;     /* broker/tier/ */
+    struct tier_download *download; /* broker/tier/ */
+    struct tier_follow *follow;     /* The start of a new replica. */
+};
+
+/* Of a shard. */
+struct tier_counters {
+    uint64_t uploaded_bytes;
+    uint64_t uploaded_objects;
+    uint64_t upload_errors;
+    uint64_t deleted_objects;
+    uint64_t delete_errors;
+    uint64_t read_bytes; /* Returned to clients. */
+    uint64_t read_errors;
+    uint64_t corrupt_reads; /* An object is missing, or its checksum is wrong. */
+    uint64_t cache_hits;
+    uint64_t cache_misses;
+    uint64_t cache_bytes;  /* A gauge. */
+    uint64_t upload_bytes; /* A gauge: the buffers of running uploads. */
+    int64_t backup_ms;     /* When this shard last saw a current backup; 0: it writes none. */
+    uint64_t backup_errors;
+};
+
+struct host_tier {
+    struct tier_commits *commits;
+    struct remote_cache *cache;
+    struct tier_uploads *uploads;
+    struct tier_downloads *downloads;
+    struct tier_follows *follows;
+    struct tier_backup *backup;
+    struct tier_counters counters;
+};
+
+#endif

@@ -1,0 +1,88 @@
+/* manifest.h -- the list of a partition's data objects. Pure except for memory; any thread.
+ *
+ * A manifest never changes: a leader writes a new one, and commits its name (meta_tier.h). Its
+ * oldest entries are *pages*, objects that list data objects, so it stays small.
+ *
+ *   (1) Entries are in offset order and do not overlap. Pages come first.
+ *   (2) A gap between two entries means that records are missing. Compaction leaves none.
+ *   (3) The first entries may have records below `start`. Those are deleted.
+ *
+ * manifest.c has the format.
+ */
+#ifndef JOURNAL_REMOTE_MANIFEST_H
+#define JOURNAL_REMOTE_MANIFEST_H
+
+#include "journal/remote/layout.h"
+#include "journal/remote/object.h"
+
+#define MANIFEST_PAGE_ENTRIES 512
+#define MANIFEST_MAX_BYTES (64u << 20) /* Of a manifest or a page. */
+
+/* A zeroed struct is empty. */
+struct object_entries {
+    struct object_entry *items;
+    uint32_t count;
+};
+
+/* A zeroed struct is empty. */
+struct manifest {
+    struct remote_dir dir; /* Where it is stored. */
+    char topic[250];
+    int64_t written_ms;
+    int64_t start;
+    int64_t end;
+    int64_t high_watermark; /* At that time. A restore reports the records up to it as missing. */
+    bool is_copy;
+    struct epochs epochs; /* Of [start, end). */
+    struct remote_dir *origins;
+    uint16_t origin_count;
+    struct object_entries pages;
+    struct object_entries objects; /* Those after the pages. */
+};
+
+/* ---- Reading. Decoders return 0, -ERR_CORRUPT, or -ERR_UNSUPPORTED for a later format. ---- */
+
+/* Decodes the manifest that is stored in `dir`. If `committed` is not NULL, it must be that one. */
+MUST_USE int manifest_decode(struct slice bytes, const char *dir, const struct meta_tier *committed,
+                             struct manifest *out);
+
+/* Verifies and decodes a page. The origins of its entries then refer to `m`, too. */
+MUST_USE int manifest_page_decode(const struct manifest *m, const struct object_entry *page,
+                                  struct slice bytes, struct object_entries *out);
+
+struct remote_key manifest_key_of(const struct manifest *m, enum object_kind kind,
+                                  const struct object_entry *entry);
+
+/* Returns the first entry that ends after `offset`; list->count if there is none. */
+uint32_t object_entries_find(const struct object_entries *list, int64_t offset);
+
+/* ---- Writing ---- */
+
+/* Adds an object after the last one, with the epochs of its batches, and raises `end`. */
+void manifest_append(struct manifest *m, const struct object_entry *entry,
+                     const struct epochs *epochs);
+
+/* Raises `start`, and removes the entries that end at or below it. A page with some deleted entries
+ * stays; the caller replaces it. */
+void manifest_set_start(struct manifest *m, int64_t start);
+
+/* Appends a page with these entries to `out`, and returns its entry. count > 0. */
+struct object_entry manifest_page_encode(const struct object_entry *entries, uint32_t count,
+                                         struct object_id id, struct writer *out);
+
+/* Makes `m` a manifest of another directory. Its objects become inherited ones. */
+void manifest_inherit(struct manifest *m, const struct remote_dir *dir);
+
+void manifest_encode(const struct manifest *m, struct writer *out);
+
+/* Returns the metadata of `m`, which is stored as `bytes` with the name `id`. `first` is its first
+ * data object, which may be in a page; NULL: unknown, and the page counts in its place. */
+struct meta_tier manifest_summary(const struct manifest *m, struct object_id id, struct slice bytes,
+                                  const struct object_entry *first);
+
+void object_entries_add(struct object_entries *list, const struct object_entry *entry);
+void object_entries_drop(struct object_entries *list, uint32_t count); /* The first ones. */
+void object_entries_close(struct object_entries *list);
+void manifest_close(struct manifest *m);
+
+#endif

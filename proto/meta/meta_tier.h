@@ -1,0 +1,51 @@
+/* meta_tier.h -- what the metadata hold about the records of a partition that are in the bucket
+ * (DESIGN 16). Its size does not depend on their number: the list of objects is a *manifest* in the
+ * bucket, and the metadata name the current one. */
+#ifndef PROTO_META_META_TIER_H
+#define PROTO_META_META_TIER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define META_TIER_DIR_SIZE 128 /* Of a partition's directory in the bucket, with its zero. */
+
+/* The name of an object within its partition's directory. No name is used twice: only one process
+ * leads in an epoch, and its sequence numbers rise. Zeroed: none. */
+struct object_id {
+    int32_t leader_epoch;
+    uint64_t sequence;
+};
+
+static inline int object_id_compare(struct object_id a, struct object_id b)
+{
+    if (a.leader_epoch != b.leader_epoch) return a.leader_epoch < b.leader_epoch ? -1 : 1;
+    return (a.sequence > b.sequence) - (a.sequence < b.sequence);
+}
+
+struct meta_tier {
+    int64_t start;       /* The log start offset, unless is_copy. It never decreases. */
+    int64_t end;         /* The bucket has the records [start, end). end >= start. */
+    int32_t start_epoch; /* Of the record at `start`; -1: unknown. */
+    int32_t end_epoch;   /* Of the record before `end`; -1: unknown. */
+    /* The replicas keep all records, and the bucket has only a copy: the topic is compacted, or
+     * tiering is disabled. */
+    bool is_copy;
+    bool needs_download; /* A restored copy: the local log does not have its records yet. */
+
+    struct object_id manifest;
+    uint32_t manifest_size; /* 0: there is no manifest. */
+    uint32_t manifest_crc;
+    /* After a restore: the directory of the manifest, which is another partition's. Else empty. */
+    char origin[META_TIER_DIR_SIZE];
+
+    /* A summary of the manifest, so that most decisions need no request. */
+    int64_t manifest_start; /* Below `start` until a manifest follows a DeleteRecords. */
+    uint64_t object_count;
+    uint64_t bytes;           /* Of records. */
+    uint64_t inherited_bytes; /* The part that is still in the directories of a restore's source. */
+    int64_t max_timestamp_ms; /* -1: none. */
+    uint64_t first_bytes;     /* Of the first object, ... */
+    int64_t first_age_ms;     /* ... and the time from which its retention counts. */
+};
+
+#endif
