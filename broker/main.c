@@ -116,6 +116,8 @@ static int run(const struct broker_options *o, const struct memory_budget *budge
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,
                                 .urgent_threads = small_write_threads,
+                                .store_reader_count = o->tier.reader_threads,
+                                .store_writer_count = o->tier.copier_threads,
                                 .inbound_wait_bytes = incomplete_bytes,
                                 .inbound_bytes_max = incomplete_bytes + o->request_max_bytes,
                                 .buffer_cache_bytes = broker_shard_limit(o, MEMORY_BUFFERS),

@@ -67,7 +67,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'transactions/coordinator.c', 'transactions/entries.c',
   'transactions/marker_sender.c', 'transactions/requests.c', 'transactions/requests_admin.c',
   'transactions/responses.c', 'transactions/verifier.c',
-), include_directories: root, link_with: [replica, journal, security, config, meta, proto, common])
+), include_directories: root, link_with: [replica, journal, store, security, config, meta, proto, common])
 
 jackdaw_broker = executable('jackdaw-broker', 'main.c', include_directories: root,
   link_with: [broker, web, replica, journal, config, meta, proto, world, common], install: true)

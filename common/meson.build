@@ -21,9 +21,14 @@ subdir('crypto')
 http_curl = static_library('http_curl', files('http/http_curl.c'), include_directories: root,
   dependencies: dependency('libcurl', version: '>=7.85'), link_with: [tls, common])
 
+# The object store. It sends its requests through fs.h. The wrapper of Expat is xml.c.
+store = static_library('store', files(
+  'store/store.c', 'store/store_dir.c', 'store/store_backend.c', 'store/store_time.c', 'store/xml.c',
+), include_directories: root, dependencies: dependency('expat'), link_with: [crypto, common])
+
 # The real implementation of env.h and fs.h. The simulator has its own and links none of this.
 world = static_library('world', files(
-  'net/admission.c', 'disk/disk.c', 'disk/fs_direct.c', 'disk/fs_real.c', 'loop/inbox.c', 'loop/loop.c', 'ring/crash_dump.c', 'net/sock.c',
+  'net/admission.c', 'disk/disk.c', 'disk/fs_direct.c', 'disk/fs_real.c', 'disk/pool.c', 'loop/inbox.c', 'loop/loop.c', 'ring/crash_dump.c', 'net/sock.c',
   'net/admission_rate.c', 'net/sock_handshake.c', 'net/sock_in.c', 'net/sock_memory.c', 'net/sock_names.c', 'net/sock_open.c', 'net/sock_out.c', 'net/sock_tls.c', 'loop/textlog.c',
   'world/actor.c', 'world/actor_listeners.c', 'world/actor_thread.c', 'world/actor_workers.c', 'disk/standby.c', 'world/world.c',
 ), include_directories: root, link_with: [tls, http_curl], dependencies: [dependency('libevent_core'), threads])

@@ -19,6 +19,7 @@
 #include "common/base/check.h"
 #include "common/disk/fs_direct.h"
 #include "common/http/http_curl.h"
+#include "common/loop/loop.h"
 
 #define IOV_STEP 64
 #define UNUSED_BYTES 16384
@@ -566,6 +567,12 @@ static int real_http(struct fs *fs, const struct http_client_request *request,
     return http_curl_send(request, response);
 }
 
+static int64_t real_wall_ms(struct fs *fs)
+{
+    (void)fs;
+    return loop_wall_ms();
+}
+
 struct fs *fs_real(void)
 {
     static const struct fs_ops ops = {
@@ -593,6 +600,7 @@ struct fs *fs_real(void)
         .lock = real_lock,
         .boot_mark = real_boot_mark,
         .http = real_http,
+        .wall_ms = real_wall_ms,
         .volume = real_volume,
         .count_descriptors = real_count_descriptors,
     };

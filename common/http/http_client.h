@@ -27,7 +27,7 @@
 #include "common/tls/tls.h"
 
 #define HTTP_CLIENT_HEAD_MAX_BYTES (64 * 1024)
-#define HTTP_CLIENT_HEADERS_MAX 8
+#define HTTP_CLIENT_HEADERS_MAX 16
 #define HTTP_CLIENT_WANTED_MAX 4
 
 struct http_client_request {
@@ -40,19 +40,31 @@ struct http_client_request {
     uint32_t timeout_ms;                        /* It cannot interrupt the resolver. */
     size_t size_max;                            /* Of the response's body. */
     const struct count *cancel;                 /* Optional. Another thread sets it. */
-    bool is_timeout_per_read;                   /* Each part of the response restarts it. */
-    bool needs_ok;                              /* A status other than 200 is a failure. */
-    bool may_use_proxy; /* That of the process's environment; never for a loopback host. */
+    bool is_timeout_per_read; /* Each part that is sent or received restarts it. */
+    bool needs_ok;            /* A status other than 200 is a failure. */
+    bool may_use_proxy;       /* That of the process's environment; never for a loopback host. */
+    const char *proxy;        /* Optional: the URL of a proxy for any host, instead of that one. */
+    /* The thread uses the connection for further requests. `tls` has only a truststore_location. */
+    bool keeps_connection;
+    /* Optional: the body of a response with status 2xx goes here, not into the response. */
+    uint8_t *into;
+    size_t into_size_max;
 };
 
 struct http_client_response {
     int status;
     char headers[HTTP_CLIENT_WANTED_MAX][256]; /* The wanted values; empty if absent or longer. */
     struct writer body;
+    size_t into_size;  /* The bytes in request.into. */
+    bool is_untrusted; /* With -ERR_IO: the server's certificate was refused. */
     char cause[TLS_ERROR_MAX];
 };
 
 /* ---- For the implementations. Each sets the cause and returns the error. ---- */
+
+/* Stores the next bytes of the body, after the status is set. Returns 0 or -ERR_LIMIT. */
+MUST_USE int http_client_add_body(const struct http_client_request *q,
+                                  struct http_client_response *r, struct slice bytes);
 
 int http_client_fail(struct http_client_response *r, int rc, const char *format, ...)
     __attribute__((format(printf, 3, 4)));

@@ -2,16 +2,21 @@
 
 #include <arpa/inet.h>
 #include <curl/curl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
 
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 #include "common/tls/tls_https.h"
 
 #define CANCEL_CHECK_MS 100
-#define URL_MAX 2048
+#define URL_MAX 8192
+#define BUFFER_BYTES (256L * 1024) /* Of a kept connection; the defaults need more system calls. \
+                                    */
+#define KEPT_CONNECTIONS_MAX 2L
 #define TOO_LARGE 100 /* CURLE_TOO_LARGE. Before libcurl 8.6, it is CURLE_OUT_OF_MEMORY. */
 #define HANDSHAKE "the TLS handshake failed"
 
@@ -28,6 +33,7 @@ struct transfer {
     const char *stage;
     uint64_t deadline_ms;
     size_t head_size;
+    curl_off_t sent_bytes;
     int rc;                       /* Of a callback that has ended the transfer. */
     char detail[CURL_ERROR_SIZE]; /* It may name the host, so it is never shown. */
 };
@@ -52,7 +58,7 @@ static const char *parse_url(struct transfer *t)
     const char *text = t->request->url;
     if (!is_https(text) && strncasecmp(text, "http://", 7) != 0)
         return "does not begin with http:// or https://";
-    if (strlen(text) > URL_MAX) return "has more than 2048 characters";
+    if (strlen(text) > URL_MAX) return "has more than 8192 characters";
     for (const char *at = text; *at != '\0'; at++) {
         if ((uint8_t)*at <= ' ' || (uint8_t)*at > '~')
             return "has a blank or another character that needs percent-encoding";
@@ -90,11 +96,21 @@ static bool is_loopback(const char *host)
 
 /* ---- Callbacks. ---- */
 
+static int open_tls(struct transfer *t)
+{
+    if (t->tls != NULL) return 0;
+    int rc = tls_https_open(t->request->tls, t->host, &t->tls, t->response->cause);
+    return rc == 0 ? 0 : -ERR_INVALID;
+}
+
 static CURLcode on_tls_context(CURL *easy, void *context, void *arg)
 {
     (void)easy;
     struct transfer *t = arg;
     t->stage = HANDSHAKE;
+    t->rc = open_tls(t);
+    if (t->rc != 0) return CURLE_SSL_CERTPROBLEM;
+
     const char *why = tls_https_apply(t->tls, context);
     if (why == NULL) return CURLE_OK;
 
@@ -166,11 +182,8 @@ static size_t on_body(char *bytes, size_t one, size_t size, void *arg)
 {
     struct transfer *t = arg;
     on_progress(t);
-    write_bytes(&t->response->body, bytes, one * size);
-    if (writer_ok(&t->response->body)) return size;
-
-    t->rc = http_client_fail_for_size(t->response, t->request->size_max);
-    return 0;
+    t->rc = http_client_add_body(t->request, t->response, slice_of(bytes, one * size));
+    return t->rc == 0 ? size : 0;
 }
 
 /* ---- The transfer. ---- */
@@ -188,15 +201,18 @@ static void set_request(struct transfer *t)
     for (size_t i = 0; i < HTTP_CLIENT_HEADERS_MAX && q->headers[i] != NULL; i++)
         add_header(t, q->headers[i]);
     add_header(t, "Accept-Encoding: identity");
-    add_header(t, "Connection: close");
+    if (!q->keeps_connection) add_header(t, "Connection: close");
     SET(t, CURLOPT_CURLU, t->url);
     SET(t, CURLOPT_PATH_AS_IS, 1L);
     SET(t, CURLOPT_HTTPHEADER, t->headers);
     SET(t, CURLOPT_USERAGENT, "jackdaw");
     SET(t, CURLOPT_CUSTOMREQUEST, q->method);
     if (q->method != NULL && strcmp(q->method, "HEAD") == 0) SET(t, CURLOPT_NOBODY, 1L);
-    if (q->body.size == 0) return;
-
+    if (q->body.size == 0) {
+        if (q->method != NULL && (strcmp(q->method, "PUT") == 0 || strcmp(q->method, "POST") == 0))
+            add_header(t, "Content-Length: 0");
+        return;
+    }
     CHECK(q->method != NULL);
     SET(t, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)q->body.size);
     SET(t, CURLOPT_POSTFIELDS, (const char *)q->body.data);
@@ -210,9 +226,18 @@ static void set_connection(struct transfer *t)
     SET(t, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     /* libcurl divides this time among the addresses of the host. */
     SET(t, CURLOPT_CONNECTTIMEOUT_MS, (long)q->timeout_ms);
-    SET(t, CURLOPT_MAXFILESIZE_LARGE, (curl_off_t)q->size_max);
+    if (q->into == NULL) SET(t, CURLOPT_MAXFILESIZE_LARGE, (curl_off_t)q->size_max);
     SET(t, CURLOPT_SUPPRESS_CONNECT_HEADERS, 1L);
-    if (!q->may_use_proxy || is_loopback(t->host)) SET(t, CURLOPT_PROXY, "");
+    if (q->proxy != NULL && q->proxy[0] != '\0') {
+        SET(t, CURLOPT_PROXY, q->proxy);
+        SET(t, CURLOPT_NOPROXY, "");
+    } else if (!q->may_use_proxy || is_loopback(t->host)) {
+        SET(t, CURLOPT_PROXY, "");
+    }
+    if (q->keeps_connection) {
+        SET(t, CURLOPT_BUFFERSIZE, BUFFER_BYTES);
+        SET(t, CURLOPT_UPLOAD_BUFFERSIZE, BUFFER_BYTES);
+    }
     SET(t, CURLOPT_ERRORBUFFER, t->detail);
     SET(t, CURLOPT_PREREQFUNCTION, on_connected);
     SET(t, CURLOPT_PREREQDATA, t);
@@ -224,8 +249,8 @@ static void set_connection(struct transfer *t)
 
 static int set_tls(struct transfer *t)
 {
-    if (tls_https_open(t->request->tls, t->host, &t->tls, t->response->cause) != 0)
-        return -ERR_INVALID;
+    /* An open connection needs no stores; for a new one, on_tls_context() reads them. */
+    if (!t->request->keeps_connection && open_tls(t) != 0) return -ERR_INVALID;
     if (curl_easy_setopt(t->easy, CURLOPT_SSL_CTX_FUNCTION, on_tls_context) != CURLE_OK ||
         strncmp(curl_version_info(CURLVERSION_NOW)->ssl_version, "OpenSSL/", 8) != 0)
         return http_client_fail(t->response, -ERR_INVALID,
@@ -263,6 +288,7 @@ static int explain(struct transfer *t, CURLcode code)
 {
     struct http_client_response *r = t->response;
     const char *why = tls_https_refusal(t->tls);
+    r->is_untrusted = why != NULL;
     if (why != NULL)
         return http_client_fail(r, -ERR_IO, "the server's certificate is refused: %s", why);
     if (code == CURLE_OPERATION_TIMEDOUT) return fail_for_time(t);
@@ -270,6 +296,8 @@ static int explain(struct transfer *t, CURLcode code)
     if (code == CURLE_OUT_OF_MEMORY || (int)code == TOO_LARGE) return fail_for_head(t);
     if (code == CURLE_COULDNT_RESOLVE_HOST)
         return http_client_fail(r, -ERR_IO, "cannot resolve the host name");
+    if (code == CURLE_COULDNT_RESOLVE_PROXY)
+        return http_client_fail(r, -ERR_IO, "cannot resolve the host name of the proxy");
 
     long number = 0, proxy_status = 0;
     (void)curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &number);
@@ -291,6 +319,14 @@ static int explain(struct transfer *t, CURLcode code)
     return http_client_fail(r, -ERR_IO, "%s: %s", t->stage, why);
 }
 
+static void notice_sent_bytes(struct transfer *t)
+{
+    curl_off_t sent_bytes = 0;
+    (void)curl_easy_getinfo(t->easy, CURLINFO_SIZE_UPLOAD_T, &sent_bytes);
+    if (sent_bytes != t->sent_bytes) on_progress(t);
+    t->sent_bytes = sent_bytes;
+}
+
 /* curl_easy_perform() would notice a cancellation only once a second. */
 static int run(struct transfer *t, CURLM *multi)
 {
@@ -305,6 +341,7 @@ static int run(struct transfer *t, CURLM *multi)
         code = curl_multi_perform(multi, &count);
         if (code != CURLM_OK || count == 0) break;
 
+        notice_sent_bytes(t);
         uint64_t now = now_ms();
         if (now >= t->deadline_ms) return fail_for_time(t);
 
@@ -325,7 +362,7 @@ static void close_transfer(struct transfer *t, CURLM *multi)
 {
     (void)curl_multi_remove_handle(multi, t->easy);
     curl_easy_cleanup(t->easy);
-    (void)curl_multi_cleanup(multi);
+    if (!t->request->keeps_connection) (void)curl_multi_cleanup(multi);
     tls_https_close(t->tls);
     curl_url_cleanup(t->url);
     /* A header may hold credentials. */
@@ -333,6 +370,51 @@ static void close_transfer(struct transfer *t, CURLM *multi)
         explicit_bzero(h->data, strlen(h->data));
     curl_slist_free_all(t->headers);
 }
+
+/* ---- The connections that a thread keeps. ---- */
+
+struct kept {
+    CURLM *multi;      /* It holds the connections. */
+    char truststore[]; /* With which their certificates were verified. */
+};
+
+static pthread_key_t kept_key;
+
+static void close_kept(void *arg)
+{
+    struct kept *kept = arg;
+    if (kept != NULL) (void)curl_multi_cleanup(kept->multi);
+    free(kept);
+}
+
+static void create_kept_key(void)
+{
+    CHECK(pthread_key_create(&kept_key, close_kept) == 0);
+}
+
+/* Returns NULL if the process has no descriptors left. */
+static CURLM *kept_multi(const struct tls_settings *tls)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    CHECK(pthread_once(&once, create_kept_key) == 0);
+
+    const char *truststore = tls == NULL ? NULL : tls->truststore_location;
+    if (truststore == NULL) truststore = "";
+    struct kept *kept = pthread_getspecific(kept_key);
+    if (kept == NULL || strcmp(kept->truststore, truststore) != 0) {
+        close_kept(kept);
+        kept = zeroed(sizeof *kept + strlen(truststore) + 1);
+        memcpy(kept->truststore, truststore, strlen(truststore));
+        CHECK(pthread_setspecific(kept_key, kept) == 0);
+    }
+    if (kept->multi == NULL) {
+        kept->multi = curl_multi_init();
+        (void)curl_multi_setopt(kept->multi, CURLMOPT_MAXCONNECTS, KEPT_CONNECTIONS_MAX);
+    }
+    return kept->multi;
+}
+
+/* ---- A request. ---- */
 
 int http_curl_send(const struct http_client_request *request, struct http_client_response *response)
 {
@@ -344,7 +426,9 @@ int http_curl_send(const struct http_client_request *request, struct http_client
     t.easy = curl_easy_init(); /* The first call initializes the library, under a lock. */
     t.url = curl_url();
     CHECK(t.url != NULL);
-    CURLM *multi = t.easy != NULL ? curl_multi_init() : NULL;
+    CURLM *multi = NULL;
+    if (t.easy != NULL)
+        multi = request->keeps_connection ? kept_multi(request->tls) : curl_multi_init();
     const char *problem = parse_url(&t);
     int rc = problem == NULL ? 0 : http_client_fail(response, -ERR_INVALID, "the URL %s", problem);
     if (rc == 0 && multi == NULL) rc = http_client_fail(response, -ERR_IO, "cannot start libcurl");

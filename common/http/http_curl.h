@@ -1,5 +1,6 @@
-/* http_curl.h -- http_client.h with libcurl. Each request uses a new connection. It blocks, and any
- * thread may call it. Daemons reach it only through fs_ops.http. */
+/* http_curl.h -- http_client.h with libcurl. It blocks, and any thread may call it. A connection
+ * that a request keeps belongs to the thread, and is closed when the thread ends. Daemons reach it
+ * only through fs_ops.http. */
 #ifndef COMMON_HTTP_HTTP_CURL_H
 #define COMMON_HTTP_HTTP_CURL_H
 

@@ -4,7 +4,8 @@
  * daemons send them only in jobs of the store's lanes (env.h). A function sends its request once.
  * After -ERR_AGAIN, the caller waits for store_backoff_ms() and calls it again.
  *
- *   (1) Keys are relative to the store's URL. They consist of letters, digits and "._-/".
+ *   (1) Keys are relative to the store's URL. They consist of letters, digits and "._-/". No name
+ *       between slashes is empty, "." or "..".
  *   (2) An object appears whole or not at all.
  *   (3) A request that has failed may still take effect, at any later time.
  *   (4) No request is conditional. A caller writes only one content to a key.
@@ -83,6 +84,7 @@ MUST_USE int store_list(struct store_call *c, struct store_listing *listing,
 struct store_upload {
     char key[STORE_KEY_SIZE];
     char id[STORE_UPLOAD_ID_SIZE];
+    bool has_crc; /* The server verifies the CRC32C of the parts. */
 };
 
 struct store_part {
@@ -93,15 +95,17 @@ struct store_part {
 
 /* The caller sets upload->key. */
 MUST_USE int store_upload_begin(struct store_call *c, struct store_upload *upload);
-/* `number` starts at 1. */
+/* `number` starts at 1. `at` is the sum of the sizes of the earlier parts. */
 MUST_USE int store_upload_part(struct store_call *c, const struct store_upload *upload,
-                               uint32_t number, struct slice bytes, struct store_part *out);
+                               uint32_t number, uint64_t at, struct slice bytes,
+                               struct store_part *out);
 /* Returns -ERR_ABSENT also if an earlier call has succeeded and its response was lost. */
 MUST_USE int store_upload_complete(struct store_call *c, const struct store_upload *upload,
                                    const struct store_part *parts, uint32_t count);
 MUST_USE int store_upload_abort(struct store_call *c, const struct store_upload *upload);
 
-/* Visits one page of the unfinished uploads below listing->prefix. */
+/* Visits one page of the unfinished uploads below listing->prefix. MinIO lists none; it removes
+ * them itself after a day. */
 MUST_USE int store_list_uploads(struct store_call *c, struct store_listing *listing,
                                 void (*visit)(void *arg, const struct store_upload *upload),
                                 void *arg);

@@ -24,4 +24,7 @@ struct store_options {
     char *const *environment;
 };
 
+/* Returns the value of a variable in options->environment; NULL if it is not set or empty. */
+const char *store_env(char *const *environment, const char *name);
+
 #endif

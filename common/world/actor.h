@@ -16,11 +16,13 @@
 
 #include "common/base/buf_cache.h"
 #include "common/disk/disk.h"
+#include "common/disk/pool.h"
 #include "common/disk/standby.h"
 #include "common/net/admission.h"
 #include "common/net/sock.h"
 
 #define ACTOR_DISKLESS_LANES 4 /* From ENV_LANE_COMPUTE down to ENV_LANE_BATCHES. */
+#define ACTOR_POOLS 2          /* ENV_LANE_STORE_READS and ENV_LANE_STORE_WRITES. */
 /* If a turn has more short jobs, the I/O threads run them, beside the next turn. */
 #define ACTOR_SHORT_JOBS_MAX 16
 
@@ -46,6 +48,7 @@ struct actor {
     struct disk *tls_workers;                     /* NULL until this actor submits a job for TLS. */
     uint32_t tls_worker_next;
     struct disk *diskless[ACTOR_DISKLESS_LANES]; /* NULL until this actor uses the lane. */
+    struct pool *pools[ACTOR_POOLS];             /* The same. */
     struct disk *web_workers; /* The web actor's threads; NULL until it submits a job. */
     uint32_t web_worker_next;
     uint32_t web_connection_count;
@@ -78,6 +81,8 @@ struct world {
     struct shared *shared;
     struct disk *tls_workers; /* NULL without TLS. These threads start under shared_lock(). */
     struct disk *diskless[ACTOR_DISKLESS_LANES];
+    struct pool *pools[ACTOR_POOLS];
+    uint32_t pool_thread_counts[ACTOR_POOLS];
 };
 
 static inline struct actor *actor_of(struct env *env)
@@ -126,6 +131,9 @@ void actor_submit_tls(struct actor *s, struct job *job, bool reads_files);
 
 /* Runs a job of one of the ACTOR_DISKLESS_LANES. The first one starts the lane's thread. */
 void actor_submit_diskless(struct actor *s, struct job *job);
+
+/* Runs a job of one of the ACTOR_POOLS. */
+void actor_submit_pooled(struct actor *s, struct job *job);
 
 /* Runs a job of the web actor. `may_wait`: for files or for a name server. */
 void actor_submit_web(struct actor *s, struct job *job, bool may_wait);

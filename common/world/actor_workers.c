@@ -147,16 +147,40 @@ void actor_submit_diskless(struct actor *s, struct job *job)
     disk_wake(s->diskless[i], 0);
 }
 
+void actor_submit_pooled(struct actor *s, struct job *job)
+{
+    static const char *const names[ACTOR_POOLS] = {"store-read", "store-write"};
+    struct world *w = s->world;
+    uint32_t i = ENV_LANE_STORE_READS - job->lane;
+    CHECK(i < ACTOR_POOLS);
+
+    if (s->pools[i] == NULL) {
+        shared_lock(w->shared);
+        if (w->pools[i] == NULL)
+            w->pools[i] = pool_open(names[i], w->pool_thread_counts[i], w->wake_fds);
+        s->pools[i] = w->pools[i];
+        shared_unlock(w->shared);
+    }
+    pool_put(s->pools[i], s->env.actor, job);
+}
+
+static void on_diskless_job(struct actor *s, struct job *job)
+{
+    s->counters.jobs++;
+    inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
+}
+
 /* The actors limit the number of these jobs, so they are taken even if the inbox is full. */
 void actor_take_diskless_jobs(struct actor *s)
 {
+    struct job *job;
     for (uint32_t i = 0; i < ACTOR_DISKLESS_LANES; i++) {
         if (s->diskless[i] == NULL) continue;
-        struct job *job;
-        while ((job = disk_get(s->diskless[i], s->env.actor)) != NULL) {
-            s->counters.jobs++;
-            inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
-        }
+        while ((job = disk_get(s->diskless[i], s->env.actor)) != NULL) on_diskless_job(s, job);
+    }
+    for (uint32_t i = 0; i < ACTOR_POOLS; i++) {
+        if (s->pools[i] == NULL) continue;
+        while ((job = pool_get(s->pools[i], s->env.actor)) != NULL) on_diskless_job(s, job);
     }
 }
 
@@ -178,5 +202,10 @@ void actor_end_diskless_lanes(struct world *w)
         }
         disk_close(w->diskless[i]);
         w->diskless[i] = NULL;
+    }
+    for (uint32_t i = 0; i < ACTOR_POOLS; i++) {
+        for (uint32_t actor = 0; actor < w->actor_count; actor++) w->actors[actor].pools[i] = NULL;
+        pool_close(w->pools[i]);
+        w->pools[i] = NULL;
     }
 }

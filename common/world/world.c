@@ -156,6 +156,8 @@ static void real_submit(struct env *env, struct job *job)
         actor_submit_web(s, job, false);
     else if (job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_BATCHES)
         actor_submit_diskless(s, job);
+    else if (job->lane == ENV_LANE_STORE_READS || job->lane == ENV_LANE_STORE_WRITES)
+        actor_submit_pooled(s, job);
     else
         actor_submit(s, job);
 }
@@ -573,6 +575,8 @@ struct world *world_open(const struct world_options *options)
     uint32_t background_count = options->background_count == 0 ? 1 : options->background_count;
     w->disk = disk_open(io_thread_count, background_count, options->private_count, w->actor_count,
                         w->wake_fds);
+    w->pool_thread_counts[0] = options->store_reader_count == 0 ? 1 : options->store_reader_count;
+    w->pool_thread_counts[1] = options->store_writer_count == 0 ? 1 : options->store_writer_count;
     if (options->urgent_threads != 0) disk_lower_priority(w->disk, ~options->urgent_threads);
     return w;
 }

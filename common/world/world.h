@@ -35,9 +35,11 @@ struct world_options {
     /* Bit i: I/O thread i serves clients that wait. If any bit is set, the other I/O threads get a
      * lower CPU priority. */
     uint64_t urgent_threads;
-    const char *log_prefix;  /* NULL means "jackdaw". */
-    enum log_level log_min;  /* Default value: LOG_DEBUG (0). */
-    uint32_t connection_max; /* Limit on accepted connections of all actors; 0: no limit. */
+    uint32_t store_reader_count; /* The most threads for ENV_LANE_STORE_READS; 0 means 1. */
+    uint32_t store_writer_count; /* The same for ENV_LANE_STORE_WRITES. */
+    const char *log_prefix;      /* NULL means "jackdaw". */
+    enum log_level log_min;      /* Default value: LOG_DEBUG (0). */
+    uint32_t connection_max;     /* Limit on accepted connections of all actors; 0: no limit. */
     uint32_t connection_max_per_address; /* 0: no limit. */
     struct admission_rules connection_rules;
     uint64_t inbound_bytes_max; /* Limit on memory for incomplete frames, per actor; 0: 1 GiB. */

@@ -430,6 +430,12 @@ static int op_boot_mark(struct fs *base, const char *path, char *out, size_t out
     return 0;
 }
 
+static int64_t op_wall_ms(struct fs *base)
+{
+    const struct sim_fs *fs = fs_of(base);
+    return sim_host_wall_ms(fs->node->host, fs->node->sim->now_us + fs->cost_us);
+}
+
 static const struct fs_ops ops = {
     .open = op_open,
     .close = op_close,
@@ -455,6 +461,7 @@ static const struct fs_ops ops = {
     .lock = op_lock,
     .boot_mark = op_boot_mark,
     .http = sim_http_op,
+    .wall_ms = op_wall_ms,
 };
 
 void sim_fs_init(struct sim_fs *fs, struct sim_node *node, bool is_outside)

@@ -39,9 +39,7 @@ int sim_http_op(struct fs *fs, const struct http_client_request *q, struct http_
 
     r->status = route->status;
     if (q->needs_ok && r->status != 200) return http_client_fail_for_status(r);
-    if (route->body.size > q->size_max) return http_client_fail_for_size(r, q->size_max);
 
     r->body = writer_with(q->size_max);
-    write_slice(&r->body, route->body);
-    return 0;
+    return http_client_add_body(q, r, route->body);
 }

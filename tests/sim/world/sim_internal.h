@@ -174,6 +174,7 @@ struct sim_node {
     struct sim_lane **lanes; /* By number. */
     uint32_t lane_count;
     uint32_t lane_capacity;
+    uint32_t pool_thread_counts[2]; /* Of the store's lanes: reads, writes. */
     struct sim_fs fs;
     struct sim_fs outside;
     struct sim_end *ends; /* Of its connections that are open. */

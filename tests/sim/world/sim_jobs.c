@@ -5,6 +5,8 @@
 #include "common/base/check.h"
 #include "tests/sim/world/sim_internal.h"
 
+#define POOL_THREADS 4
+
 static struct sim_actor *actor_of(struct env *env)
 {
     return (struct sim_actor *)env;
@@ -53,6 +55,32 @@ static void lane_schedule(struct sim_node *node, struct sim_lane *lane, uint64_t
                                          .number = lane->lane});
 }
 
+void sim_node_store_threads(struct sim_node *node, uint32_t reader_count, uint32_t writer_count)
+{
+    node->pool_thread_counts[0] = reader_count;
+    node->pool_thread_counts[1] = writer_count;
+}
+
+/* Each thread of a pool is a lane, with a number below those of env.h. A job gets the thread with
+ * the fewest waiting jobs, and among those the one that is free first. */
+static struct sim_lane *thread_of_pool(struct sim_node *node, uint32_t pool)
+{
+    uint32_t count = node->pool_thread_counts[ENV_LANE_STORE_READS - pool];
+    struct sim_lane *best = NULL;
+    uint32_t best_waiting = UINT32_MAX;
+    for (uint32_t i = 0; i < (count == 0 ? POOL_THREADS : count); i++) {
+        struct sim_lane *lane = lane_of(node, pool - 2 * i);
+        uint32_t waiting = 0;
+        for (const struct sim_work *w = lane->first; w != NULL; w = w->next) waiting++;
+        if (best == NULL || waiting < best_waiting ||
+            (waiting == best_waiting && lane->free_at_us < best->free_at_us)) {
+            best = lane;
+            best_waiting = waiting;
+        }
+    }
+    return best;
+}
+
 void sim_submit_op(struct env *env, struct job *job)
 {
     struct sim_actor *actor = actor_of(env);
@@ -60,7 +88,8 @@ void sim_submit_op(struct env *env, struct job *job)
     CHECK(job->run != NULL);
     if (node->ignores_calls) return;
 
-    struct sim_lane *lane = lane_of(node, job->lane);
+    bool is_pooled = job->lane == ENV_LANE_STORE_READS || job->lane == ENV_LANE_STORE_WRITES;
+    struct sim_lane *lane = is_pooled ? thread_of_pool(node, job->lane) : lane_of(node, job->lane);
     struct sim_work *work = calloc(1, sizeof *work);
     CHECK(work != NULL);
     work->actor = actor;
@@ -85,7 +114,8 @@ void sim_on_lane(struct sim_node *node, uint32_t number)
     struct sim_work *work = lane->first;
     if (node->state == SIM_PAUSED || work == NULL) return;
     uint64_t at = work->not_before_us;
-    if (at < node->host->stalled_until_us) at = node->host->stalled_until_us;
+    bool uses_disk = work->job->lane != ENV_LANE_STORE_READS;
+    if (uses_disk && at < node->host->stalled_until_us) at = node->host->stalled_until_us;
     if (at < node->frozen_until_us) at = node->frozen_until_us;
     if (at > sim->now_us) {
         lane_schedule(node, lane, at + sim_draw(&sim->disk, sim->options.job_delay));

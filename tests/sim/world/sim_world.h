@@ -191,6 +191,9 @@ void *sim_node_process(const struct sim_node *node); /* sim_process.process, NUL
 
 void sim_node_wall_jump(struct sim_node *node, int64_t ms);
 
+/* Sets the threads of ENV_LANE_STORE_READS and ENV_LANE_STORE_WRITES; 0, the default, means 4. */
+void sim_node_store_threads(struct sim_node *node, uint32_t reader_count, uint32_t writer_count);
+
 /* ---- The network. Links lead from a host to a host; each direction is set by itself. ---- */
 
 void sim_block(struct sim_node *from, struct sim_node *to, bool is_link_blocked);
