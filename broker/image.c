@@ -9,6 +9,7 @@
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/maintenance/surplus_replicas.h"
 #include "broker/partition/partition.h"
+#include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/space.h"
 #include "broker/services.h"
@@ -163,7 +164,10 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
             (void)open_partition(s, topic, number);
     } else if (is_here) {
         if (has_new_config) partition_config_invalidate(p);
+        bool has_new_tier = tier_commit_refresh(p);
         partition_assign(p);
+        if (has_new_tier || (has_new_config && s->options->tier.store != NULL))
+            partition_on_tier(p);
     } else if (p != NULL) {
         delete_replica(s, p);
     } else {
@@ -325,6 +329,12 @@ static void before_records(struct shard *s, const struct meta_batch *batch)
     }
 }
 
+static void on_tier(struct shard *s, const struct meta_record *record)
+{
+    struct partition *p = shard_partition(s, record->tier.topic_id, record->tier.partition);
+    if (p != NULL && tier_commit_refresh(p)) partition_on_tier(p);
+}
+
 /* Updates the local partitions after the record's batch has been applied. */
 static void on_record(struct shard *s, const struct meta_record *record, bool has_new_config)
 {
@@ -368,6 +378,8 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
     case META_BROKER_STATE:
     case META_BROKER_REMOVED:
     case META_TOPIC: services_on_topics_changed(s); return;
+    case META_TIER: on_tier(s, record); return;
+    case META_BUCKET:
     case META_PRODUCER_IDS:
     case META_SECURITY_KINDS:
     case META_VOTERS: return;

@@ -38,6 +38,7 @@
 #include "broker/partition/steps/proposal.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/ticks.h"
+#include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/shared_sync.h"
@@ -281,6 +282,7 @@ static void on_post_back(struct shard *s, struct post *post)
     switch (post->link.kind) {
     case POST_ADMIN: on_admin_back(s, (struct post_admin *)(void *)post); return;
     case POST_ISR: on_isr_back(s, (struct post_isr *)(void *)post); return;
+    case POST_TIERS: tier_commits_on_back(&s->host, post, partition_on_tier); return;
     case POST_PRODUCER_IDS:
         producer_ids_on_back(s, (struct post_producer_ids *)(void *)post);
         return;
@@ -507,6 +509,19 @@ static void send_proposals(struct shard *s)
         }
     }
     if (post != NULL) post_proposals(s, post);
+}
+
+/* Returns the time of its next turn. */
+static uint64_t send_tier_commits(struct shard *s)
+{
+    if (s->options->tier.store != NULL) auto_upgrade_request_tiers(s);
+
+    uint64_t next_ms;
+    struct post *post = tier_commits_take(&s->host, &next_ms, partition_on_tier);
+    if (post == NULL) return next_ms;
+
+    shard_post(s, BROKER_LINK_ACTOR, post);
+    return TAILQ_EMPTY(&s->host.changed) ? next_ms : env_now_ms(s->env);
 }
 
 static void flush_dirty(struct shard *s)
@@ -740,6 +755,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     descriptors_turn(&s->host.descriptors);
     log_file_limit(s);
     send_proposals(s);
+    reports_ms = earlier(reports_ms, send_tier_commits(s));
     give_back_applied(s);
     maybe_store_ring(s);
     maybe_finish_stop(s);
@@ -769,6 +785,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     node_auth_close(&s->node_auth);
     struct partition *p, *next;
     HASH_ITER(hh, s->partitions, p, next) free_partition(s, p, world_is_gone);
+    tier_commits_close(&s->host);
     loans_close(&s->host);
     batch_readers_close(&s->host);
     followers_close(&s->host);

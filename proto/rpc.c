@@ -121,6 +121,7 @@ MESSAGE(register_broker,
     PB_BOOL(is_log_intact),
     PB_BOOL(is_log_empty),
     PB_BOOL(refuses_new_cluster),
+    PB_BOOL(has_store),
     PB_NUMBER(applied_index),
     PB_TEXT(cluster_id, META_CLUSTER_ID_SIZE),
     PB_TEXT(version, META_WORD_MAX),
@@ -289,6 +290,27 @@ MESSAGE(dir_moves,
     PB_BOOL(cancels),
     PB_LIST(moves, count, dir_move))
 
+PB_TABLE(tier_change, struct rpc_tier_change, Pb__TierChange,
+    PB_UUID(topic_id),
+    PB_RANGE(partition, 0, INT32_MAX),
+    PB_NUMBER(leader_epoch),
+    PB_BOOL(is_start_only),
+    PB_STRUCT(state, tier_state))
+
+MESSAGE(alter_tiers,
+    PB_NUMBER(id),
+    PB_NUMBER(epoch),
+    PB_NUMBER(correlation),
+    PB_NUMBER(bucket_id),
+    PB_LIST(changes, count, tier_change))
+
+PB_TABLE(tier_refusal, struct rpc_tier_refusal, Pb__TierRefusal,
+    PB_NUMBER(position))
+
+MESSAGE(alter_tiers_reply,
+    PB_NUMBER(correlation),
+    PB_LIST(refusals, count, tier_refusal))
+
 /* ---- The kinds of messages ---- */
 
 #define BULK(m, max_bytes) PB_AT(struct rpc_msg, m, struct slice), max_bytes
@@ -317,7 +339,9 @@ MESSAGE(dir_moves,
     X(DISKS,              disks,              NO_BULK)                                         \
     X(AUTHENTICATE,       authenticate,       NO_BULK)                                         \
     X(LOADS,              loads,              NO_BULK)                                         \
-    X(DIR_MOVES,          dir_moves,          NO_BULK)
+    X(DIR_MOVES,          dir_moves,          NO_BULK)                                         \
+    X(ALTER_TIERS,        alter_tiers,        NO_BULK)                                         \
+    X(ALTER_TIERS_REPLY,  alter_tiers_reply,  NO_BULK)
 
 static const struct kind {
     const char *name;

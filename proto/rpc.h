@@ -14,8 +14,8 @@
  * Connections, each opened by the first named:
  *   voter  -> voter        RPC_HELLO, then RPC_RAFT and RPC_SNAPSHOT_CHUNK in both directions.
  *   broker -> controller   session: RPC_HELLO, RPC_REGISTER, RPC_HEARTBEAT, RPC_ALTER_ISR,
- *                          RPC_ADMIN, RPC_PRODUCER_IDS and responses, RPC_LOG_ENDS, RPC_DISKS,
- *                          RPC_LOADS, and RPC_DIR_MOVES to the broker.
+ *                          RPC_ALTER_TIERS, RPC_ADMIN, RPC_PRODUCER_IDS and responses,
+ *                          RPC_LOG_ENDS, RPC_DISKS, RPC_LOADS, and RPC_DIR_MOVES to the broker.
  *                          Any controller accepts it; a follower responds with RPC_NOT_LEADER.
  *   broker -> controller   stream: RPC_HELLO, RPC_FOLLOW, then RPC_SNAPSHOT_CHUNK and RPC_RECORDS
  *                          to the broker, and RPC_APPLIED to the controller.
@@ -36,7 +36,7 @@
 #define RPC_FRAME_MAX_BYTES (16u * 1024 * 1024)
 #define RPC_CHUNK_MAX_BYTES (1024u * 1024)
 #define RPC_SHARDS_MAX 63 /* With the controller link, the actors fit into a 64-bit mask. */
-#define RPC_SEEDS_MAX 48
+#define RPC_SEEDS_MAX 64
 #define RPC_LOADS_MAX 4096 /* Replicas in one RPC_LOADS. */
 #define RPC_RAFT_NUMBERS 8
 #define RPC_TEXT_MAX 1024 /* Of a refusal; longer texts are truncated. */
@@ -70,6 +70,8 @@ enum rpc_kind {
     RPC_AUTHENTICATE, /* A message of SCRAM, in both directions (security/nodes/rpc_login.h). */
     RPC_LOADS,        /* A part of a load report, which a heartbeat's reply has requested. */
     RPC_DIR_MOVES,    /* Only to a broker that has sent RPC_LOADS in this session. No response. */
+    RPC_ALTER_TIERS,  /* Only at META_LEVEL_TIER. The metadata stream shows what is accepted. */
+    RPC_ALTER_TIERS_REPLY,
 };
 
 enum rpc_role { RPC_ROLE_VOTER = 1, RPC_ROLE_SESSION = 2, RPC_ROLE_STREAM = 3 };
@@ -161,6 +163,19 @@ struct rpc_dir_move {
     int32_t dir; /* An index of the directories of its report. */
 };
 
+struct rpc_tier_change {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;
+    bool is_start_only;     /* Only the start of `state` counts, unless there is no record yet. */
+    struct meta_tier state; /* Its version follows the one on which it is based. */
+};
+
+/* A change that is invalid, so that it must not be sent again. */
+struct rpc_tier_refusal {
+    uint32_t position; /* In the request. */
+};
+
 struct rpc_msg {
     enum rpc_kind kind;
     union {
@@ -219,6 +234,7 @@ struct rpc_msg {
             bool is_log_intact; /* Same boot and device as when it was written (DESIGN 6.10). */
             bool is_log_empty;  /* All of its log directories are empty. */
             bool refuses_new_cluster; /* It has an open listener, and belongs to no cluster yet. */
+            bool has_store;
             uint64_t applied_index;
             struct slice cluster_id;
             struct slice version;
@@ -250,7 +266,7 @@ struct rpc_msg {
             bool may_stop; /* It leads no partition and is in no ISR. */
             uint64_t term;
             uint64_t commit_index;
-            uint32_t session_ms; /* From the controller's configuration; 0: not set. */
+            uint32_t session_ms;  /* From the controller's configuration; 0: not set. */
             uint64_t wants_loads; /* Not 0: the broker sends one load report with this number. */
         } heartbeat_reply;
         struct {
@@ -351,6 +367,19 @@ struct rpc_msg {
             uint32_t count;
             struct rpc_dir_move *moves; /* In the arena. */
         } dir_moves;
+        struct {
+            int32_t id;
+            int64_t epoch;
+            uint64_t correlation;
+            uint64_t bucket_id; /* Not 0: a proposal for it. */
+            uint32_t count;
+            struct rpc_tier_change *changes; /* In the arena. At most one for each partition. */
+        } alter_tiers;
+        struct {
+            uint64_t correlation;
+            uint32_t count;
+            struct rpc_tier_refusal *refusals; /* In the arena. */
+        } alter_tiers_reply;
     };
 };
 

@@ -1,5 +1,5 @@
-/* Raises the feature levels of an upgraded cluster when a client first needs a new feature. Until
- * then, its nodes can return to the previous release. */
+/* Raises the feature levels of an upgraded cluster when a client first needs a new feature, or a
+ * broker has a store. Until then, its nodes can return to the previous release. */
 #include <stdio.h>
 
 #include "broker/api/handlers.h"
@@ -45,20 +45,38 @@ const char *auto_upgrade_request(struct shard *s)
     return request(s, subject, (struct array){&feature, 1}, "transactions are being enabled");
 }
 
+/* Raises metadata.version to `level`, with the features that this enables: no client would raise
+ * their levels later. */
+static const char *request_level(struct shard *s, const char *subject, int16_t level,
+                                 const char *meanwhile)
+{
+    struct update_features_request_feature features[4] = {upgrade_to(META_FEATURE_METADATA, level)};
+    int32_t count = 1;
+    if (meta_feature_level(&s->image, META_FEATURE_METADATA) < META_LEVEL_SHARE) {
+        features[count++] = upgrade_to(META_FEATURE_SHARE, META_SHARE_LEVEL);
+        features[count++] = upgrade_to(META_FEATURE_STREAMS, META_STREAMS_LEVEL);
+    }
+    if (!meta_has_transactions(&s->image))
+        features[count++] = upgrade_to(META_FEATURE_TRANSACTIONS, META_TRANSACTIONS_LEVEL);
+    return request(s, subject, (struct array){features, count}, meanwhile);
+}
+
 const char *auto_upgrade_request_groups(struct shard *s)
 {
     CHECK(meta_feature_level(&s->image, META_FEATURE_METADATA) < META_LEVEL_SHARE);
 
     static const char subject[] = "share and streams groups";
-    struct update_features_request_feature features[] = {
-        upgrade_to(META_FEATURE_SHARE, META_SHARE_LEVEL),
-        upgrade_to(META_FEATURE_STREAMS, META_STREAMS_LEVEL),
-        upgrade_to(META_FEATURE_TRANSACTIONS, META_TRANSACTIONS_LEVEL),
-    };
-    /* The new metadata.version enables transactions, so no client would raise their level later. */
-    int32_t count = meta_has_transactions(&s->image) ? 2 : 3;
-    return request(s, subject, (struct array){features, count},
-                   "share and streams groups are being enabled");
+    return request_level(s, subject, META_LEVEL_SHARE,
+                         "share and streams groups are being enabled");
+}
+
+void auto_upgrade_request_tiers(struct shard *s)
+{
+    if (s->number != 1 || s->host.is_stopping) return;
+    if (meta_feature_level(&s->image, META_FEATURE_METADATA) >= META_LEVEL_TIER) return;
+
+    static const char subject[] = "tiered storage";
+    (void)request_level(s, subject, META_LEVEL_TIER, NULL);
 }
 
 /* Returns why the update failed; absent: it succeeded. */

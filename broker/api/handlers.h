@@ -157,6 +157,8 @@ const char *auto_upgrade_request(struct shard *s);
 /* The same for a client of share or streams groups, while metadata.version is below
  * META_LEVEL_SHARE. It enables both. */
 const char *auto_upgrade_request_groups(struct shard *s);
+/* The same for tiered storage. A broker with a store calls it in every turn. */
+void auto_upgrade_request_tiers(struct shard *s);
 void auto_upgrade_on_back(struct shard *s, const struct post_admin *post);
 
 /* Creates the topics that a Metadata request names and that do not exist (auto_create.c). The

@@ -35,6 +35,7 @@ enum post_kind {
     POST_END,         /* link -> every shard, when all have stopped: no more posts will come. */
     POST_ADMIN,       /* shard -> link: a client's admin request. Back: the response. */
     POST_ISR,         /* shard -> link: ISR proposals. Back: answered or lost. */
+    POST_TIERS,       /* shard -> link: proposals of tiered storage. Back: answered or lost. */
     POST_PRODUCER_IDS,  /* shard -> link: a block of producer IDs. Back: the block, or an error. */
     POST_LOG_ENDS,      /* shard -> link: log end offsets, if there is no leader. Back: at once. */
     POST_REPLICA_DISKS, /* shard -> link: the disk states of replicas. Back: at once. */
@@ -271,6 +272,16 @@ struct post_isr {
     uint64_t proposals[POST_ISR_MAX]; /* The number of each partition's proposal (replica.h). */
     struct rpc_isr_change changes[POST_ISR_MAX];
     struct rpc_isr_result results[POST_ISR_MAX]; /* In the order of the changes. */
+};
+
+#define POST_TIERS_MAX 128
+
+struct post_tiers {
+    struct post post;
+    uint64_t bucket_id;
+    uint32_t count;
+    bool is_refused[POST_TIERS_MAX];
+    struct rpc_tier_change changes[POST_TIERS_MAX];
 };
 
 #define POST_LOG_ENDS_MAX 64

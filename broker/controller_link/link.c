@@ -51,6 +51,7 @@ static void on_message(struct link *l, uint64_t conn, const struct rpc_msg *msg)
     case RPC_REGISTERED: link_on_registered(l, msg); return;
     case RPC_HEARTBEAT_REPLY: link_on_heartbeat_reply(l, msg); return;
     case RPC_ALTER_ISR_REPLY: link_on_isr_reply(l, msg); return;
+    case RPC_ALTER_TIERS_REPLY: link_on_tiers_reply(l, msg); return;
     case RPC_ADMIN_REPLY: link_on_admin_reply(l, msg); return;
     case RPC_PRODUCER_IDS_REPLY: link_on_producer_ids_reply(l, msg); return;
     case RPC_DIR_MOVES: link_post_dir_moves(l, msg); return;
@@ -65,6 +66,7 @@ static void on_message(struct link *l, uint64_t conn, const struct rpc_msg *msg)
     case RPC_REGISTER:
     case RPC_HEARTBEAT:
     case RPC_ALTER_ISR:
+    case RPC_ALTER_TIERS:
     case RPC_ADMIN:
     case RPC_PRODUCER_IDS:
     case RPC_FOLLOW:

@@ -21,9 +21,16 @@ static void fail(struct link *l, struct pending *a, int16_t error)
     case POST_ADMIN: ((struct post_admin *)(void *)a->post)->error = error; break;
     case POST_ISR: ((struct post_isr *)(void *)a->post)->is_lost = true; break;
     case POST_PRODUCER_IDS: ((struct post_producer_ids *)(void *)a->post)->error = error; break;
+    case POST_TIERS: break;
     default: UNREACHABLE();
     }
     finish(l, a);
+}
+
+/* The shards repeat proposals, so the link drops them if it has no session. */
+static bool is_proposal(const struct post *post)
+{
+    return post->link.kind == POST_ISR || post->link.kind == POST_TIERS;
 }
 
 static void send_request(struct link *l, struct pending *a)
@@ -56,6 +63,15 @@ static void send_request(struct link *l, struct pending *a)
         msg.alter_isr.correlation = a->correlation;
         msg.alter_isr.count = post->count;
         msg.alter_isr.changes = post->changes;
+    } else if (a->post->link.kind == POST_TIERS) {
+        struct post_tiers *post = (struct post_tiers *)(void *)a->post;
+        msg.kind = RPC_ALTER_TIERS;
+        msg.alter_tiers.id = l->options->id;
+        msg.alter_tiers.epoch = l->epoch;
+        msg.alter_tiers.correlation = a->correlation;
+        msg.alter_tiers.bucket_id = post->bucket_id;
+        msg.alter_tiers.count = post->count;
+        msg.alter_tiers.changes = post->changes;
     } else {
         msg.kind = RPC_PRODUCER_IDS;
         msg.producer_ids.correlation = a->correlation;
@@ -81,7 +97,7 @@ void link_on_request(struct link *l, struct post *post)
     TAILQ_INSERT_TAIL(&l->pending, a, link);
     if (l->phase == LINK_SERVING && !l->stop_was_sent) {
         send_request(l, a);
-    } else if (post->link.kind == POST_ISR || l->stop_was_sent) {
+    } else if (is_proposal(post) || l->stop_was_sent) {
         fail(l, a, KAFKA_NOT_CONTROLLER); /* The leader proposes again in the next session. */
     }
 }
@@ -104,15 +120,15 @@ static void requeue(struct link *l, struct pending *a)
 }
 
 /* Requests without a reply are sent again to the next active controller, as Kafka's brokers do. The
- * client sees a delay but no error, or the result of the first attempt ("already exists"). ISR
- * proposals are dropped: the leaders propose again. */
+ * client sees a delay but no error, or the result of the first attempt ("already exists").
+ * Proposals are dropped: the leaders propose again. */
 void link_requeue_requests(struct link *l)
 {
     struct pending *a, *next;
     for (a = TAILQ_FIRST(&l->pending); a != NULL; a = next) {
         next = TAILQ_NEXT(a, link);
         if (a->correlation == 0) continue;
-        if (a->post->link.kind == POST_ISR || l->stop_was_sent)
+        if (is_proposal(a->post) || l->stop_was_sent)
             fail(l, a, KAFKA_NOT_CONTROLLER);
         else
             requeue(l, a);
@@ -232,6 +248,18 @@ void link_on_isr_reply(struct link *l, const struct rpc_msg *msg)
     post->is_lost = msg->alter_isr_reply.count != post->count;
     for (uint32_t i = 0; i < post->count && !post->is_lost; i++) {
         post->results[i] = msg->alter_isr_reply.results[i];
+    }
+    finish(l, a);
+}
+
+void link_on_tiers_reply(struct link *l, const struct rpc_msg *msg)
+{
+    struct pending *a = find(l, msg->alter_tiers_reply.correlation, POST_TIERS);
+    if (a == NULL) return;
+    struct post_tiers *post = (struct post_tiers *)(void *)a->post;
+    for (uint32_t i = 0; i < msg->alter_tiers_reply.count; i++) {
+        uint32_t position = msg->alter_tiers_reply.refusals[i].position;
+        if (position < post->count) post->is_refused[position] = true;
     }
     finish(l, a);
 }

@@ -87,6 +87,7 @@ void link_send_register(struct link *l)
     msg.register_broker.cluster_id = slice_of_text(l->cluster_id);
     msg.register_broker.version = slice_of_text(node_version);
     msg.register_broker.level_max = META_LEVEL;
+    msg.register_broker.has_store = o->tier.store != NULL;
     msg.register_broker.seed_count = o->node.seed_count;
     for (uint32_t i = 0; i < o->node.seed_count; i++) {
         msg.register_broker.seeds[i] = slice_of_text(o->node.seeds[i]);

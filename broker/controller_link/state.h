@@ -276,6 +276,7 @@ void link_expire_requests(struct link *l);
 uint64_t link_requests_deadline(const struct link *l);
 void link_on_admin_reply(struct link *l, const struct rpc_msg *msg);
 void link_on_isr_reply(struct link *l, const struct rpc_msg *msg);
+void link_on_tiers_reply(struct link *l, const struct rpc_msg *msg);
 void link_on_producer_ids_reply(struct link *l, const struct rpc_msg *msg);
 void link_requests_close(struct link *l);
 

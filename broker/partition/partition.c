@@ -17,6 +17,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/throttling.h"
 #include "broker/partition/steps/ticks.h"
+#include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
@@ -163,6 +164,11 @@ void partition_assign(struct partition *p)
             partition_truncate(p, p->replica.high_watermark);
         }
     }
+}
+
+void partition_on_tier(struct partition *p)
+{
+    if (p->state == PARTITION_READY || p->state == PARTITION_TRUNCATING) partition_mark_changed(p);
 }
 
 /* ---- Opening. ---- */
@@ -387,6 +393,7 @@ struct partition *partition_open(struct partition_host *host, struct uuid topic_
     p->replica.partition_epoch = -1;
     p->producers.limit = host->options->producers_max;
     waiters_init(p);
+    (void)tier_commit_refresh(p);
     host->opening_count++;
     p->waits_for_directory = waits;
     if (!waits && dir != DIR_NONE) partition_prepare(p);
@@ -868,11 +875,10 @@ void partition_close(struct partition *p, bool world_is_gone)
     follow_drop_first_batch(&p->follow);
     idle_sessions_close(p);
     markers_close(p);
+    tier_commit_close(p);
     producers_close(&p->producers);
     free(p);
 }
-
-/* ---- ISR proposals. ---- */
 
 void partition_on_proposal(struct partition *p, uint64_t proposal, bool is_lost, int16_t error)
 {

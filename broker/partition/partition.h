@@ -35,6 +35,9 @@ void partition_fail(struct partition *p, const char *why);
 /* The metadata of the partition or its configuration have changed. */
 void partition_assign(struct partition *p);
 
+/* p->tier.committed has changed, or a proposal has ended (tier_commit.h). In any state. */
+void partition_on_tier(struct partition *p);
+
 /* Deletes the partition and its directory in the background. Its topic is deleted, or this broker
  * is no longer a replica. */
 void partition_delete(struct partition *p);

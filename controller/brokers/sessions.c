@@ -10,6 +10,7 @@
 #include "controller/decide/disks.h"
 #include "controller/decide/isr.h"
 #include "controller/decide/seeds.h"
+#include "controller/decide/tiers.h"
 #include "controller/net/conns.h"
 #include "controller/net/listeners.h"
 #include "controller/quorum/quorum.h"
@@ -368,6 +369,24 @@ static void on_alter_isr(struct controller *c, struct controller_conn *conn,
     decision_close(&d);
 }
 
+static void on_alter_tiers(struct controller *c, const struct controller_conn *conn,
+                           const struct rpc_msg *msg)
+{
+    uint32_t count = msg->alter_tiers.count;
+    struct decision d = decision_begin(c, count * sizeof(struct rpc_tier_refusal) + 4096);
+    struct rpc_tier_refusal *refusals = decision_alloc(&d, count, sizeof *refusals);
+    CHECK(refusals != NULL);
+    struct rpc_msg reply = {.kind = RPC_ALTER_TIERS_REPLY};
+    reply.alter_tiers_reply.correlation = msg->alter_tiers.correlation;
+    reply.alter_tiers_reply.refusals = refusals;
+    reply.alter_tiers_reply.count = decide_alter_tiers(decision_image(c), msg, &d, refusals);
+    uint64_t index, conn_id = conn->id;
+    /* If it cannot be proposed now, the broker sends it again. */
+    if (d.count > 0) (void)!quorum_propose(c, &d, &index);
+    send_msg(c, conn_id, &reply);
+    decision_close(&d);
+}
+
 static void on_log_ends(struct controller *c, const struct controller_conn *conn,
                         const struct rpc_msg *msg)
 {
@@ -434,6 +453,7 @@ void sessions_on_frame(struct controller *c, struct controller_conn *conn,
     case RPC_REGISTER: on_register(c, conn, msg, frame); return;
     case RPC_HEARTBEAT: on_heartbeat(c, conn, msg); return;
     case RPC_ALTER_ISR: on_alter_isr(c, conn, msg); return;
+    case RPC_ALTER_TIERS: on_alter_tiers(c, conn, msg); return;
     case RPC_ADMIN: admin_on_request(c, conn, msg); return;
     case RPC_PRODUCER_IDS: on_producer_ids(c, conn, msg); return;
     case RPC_LOG_ENDS: on_log_ends(c, conn, msg); return;

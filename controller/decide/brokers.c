@@ -5,6 +5,7 @@
 #include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/seeds.h"
+#include "controller/decide/tier_configs.h"
 #include "proto/kafka/kafka_errors.h"
 
 /* Is the leader shutting down, and does it wait for a follower to join the ISR, which may be this
@@ -89,14 +90,13 @@ static void add_broker(const struct meta_image *image, const struct rpc_msg *req
     r->broker.replication_listener = request->register_broker.replication_listener;
     r->broker.version = request->register_broker.version;
     r->broker.level_max = request->register_broker.level_max;
+    r->broker.has_store = request->register_broker.has_store;
     r->broker.intact_since = intact_since(image, request);
 }
 
-int16_t decide_register(const struct meta_image *image, const struct rpc_msg *request,
-                        uint64_t index, struct decision *d, struct slice *text)
+static int16_t check_registration(const struct meta_image *image, const struct rpc_msg *request,
+                                  struct decision *d, struct slice *text)
 {
-    CHECK(request->kind == RPC_REGISTER);
-
     int32_t id = request->register_broker.id;
     struct slice cluster = request->register_broker.cluster_id;
     if (cluster.size > 0 && !slice_equal(cluster, slice_of_text(image->cluster_id))) {
@@ -121,6 +121,26 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
             d, "broker %d has an open listener without authentication, and the cluster is new", id);
         return KAFKA_POLICY_VIOLATION;
     }
+    const struct meta_topic *tiered =
+        request->register_broker.has_store ? NULL : tier_configs_find_tiered(image);
+    if (tiered == NULL) return KAFKA_NONE;
+
+    *text = decision_text(d,
+                          "topic %s has remote.storage.enable=true, but broker %d has no store; "
+                          "set remote.log.storage.system.enable and remote.log.storage.url",
+                          tiered->name, id);
+    return KAFKA_UNSUPPORTED_VERSION; /* The broker exits, as Kafka's does. */
+}
+
+int16_t decide_register(const struct meta_image *image, const struct rpc_msg *request,
+                        uint64_t index, struct decision *d, struct slice *text)
+{
+    CHECK(request->kind == RPC_REGISTER);
+
+    int16_t error = check_registration(image, request, d, text);
+    if (error != KAFKA_NONE) return error;
+
+    int32_t id = request->register_broker.id;
     struct departure before = {.id = id,
                                .keep = request->register_broker.is_log_intact,
                                .is_new = true,

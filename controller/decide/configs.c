@@ -11,6 +11,7 @@
 #include "controller/decide/security/security.h"
 #include "controller/decide/seeds.h"
 #include "controller/decide/subscriptions.h"
+#include "controller/decide/tier_configs.h"
 #include "proto/config/config.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
@@ -132,7 +133,10 @@ static struct refusal find_key(const struct resource *r, int8_t operation, struc
     if (*out != NULL) return check_broker_name(r, operation);
     *out = cluster_config_find(name);
     if (*out == NULL) return refuse_broker_key(r, name);
-    if (r->name.size > 0)
+    /* Earlier releases stored some of these keys for single brokers. */
+    bool is_stored = (*out)->synonym != NULL &&
+                     meta_config_find(r->image, r->type, r->text, (*out)->synonym) != NULL;
+    if (r->name.size > 0 && !(is_stored && operation == CONFIG_OP_DELETE))
         return REFUSE(r->d, config_error_code(r),
                       "%.*s is the same on all brokers: set it with an empty broker name",
                       SLICE_TEXT(name));
@@ -673,6 +677,17 @@ static struct refusal check_units(const struct resource *r, uint32_t from)
     return GRANTED;
 }
 
+static struct refusal check_tiers(const struct resource *r, uint32_t from)
+{
+    struct refusal refusal = GRANTED;
+    if (r->type == CONFIG_RESOURCE_TOPIC)
+        refusal = tier_configs_check_topic(r->image, r->name, from, r->d);
+    if (r->type == CONFIG_RESOURCE_BROKER && r->name.size == 0)
+        refusal = tier_configs_check_defaults(r->image, from, r->d);
+    if (refusal.error != 0) refusal.error = config_error_code(r);
+    return refusal;
+}
+
 static struct refusal alter_keys(struct resource *r, const struct array *configs, bool replaces_all)
 {
     uint32_t from = r->d->count, count = security_count_of(*configs);
@@ -694,7 +709,8 @@ static struct refusal alter_keys(struct resource *r, const struct array *configs
     if (r->type == CONFIG_RESOURCE_GROUP) return check_timeouts(r, from);
 
     struct refusal refusal = check_units(r, from);
-    return refusal.error != 0 ? refusal : check_lags(r, from);
+    if (refusal.error == 0) refusal = check_lags(r, from);
+    return refusal.error != 0 ? refusal : check_tiers(r, from);
 }
 
 /* Returns the record from `first` on that sets or removes BROKER_DRAINED, or NULL. */

@@ -309,6 +309,7 @@ static void on_record(struct reading *r, uint32_t position)
     switch (to->kind) {
     case META_NOOP: note_node(r, HISTORY_CONTROLLER, controller, HISTORY_ACTIVE); return;
     case META_VOTERS: note_node(r, HISTORY_CONTROLLER, controller, HISTORY_STATE_NONE); return;
+    case META_BUCKET:
     case META_CLUSTER: note_other(r, HISTORY_OTHER); return;
     case META_FEATURE: note_other(r, HISTORY_CONFIG); return;
     case META_BROKER: note_node(r, HISTORY_BROKER, to->broker.id, HISTORY_REGISTERED); return;
@@ -322,6 +323,7 @@ static void on_record(struct reading *r, uint32_t position)
     case META_TOPIC_RESTORED: on_restored(r, to->topic_restored.id); return;
     case META_PARTITION: on_partition(r, position); return;
     case META_CONFIG: on_config(r, to); return;
+    case META_TIER:
     case META_PRODUCER_IDS: return;
     case META_SECURITY_KINDS: note_other(r, HISTORY_SECURITY); return;
     }

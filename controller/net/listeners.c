@@ -355,6 +355,7 @@ static int64_t sender_of(const struct rpc_msg *msg, int64_t otherwise)
     case RPC_REGISTER: return msg->register_broker.id;
     case RPC_HEARTBEAT: return msg->heartbeat.id;
     case RPC_ALTER_ISR: return msg->alter_isr.id;
+    case RPC_ALTER_TIERS: return msg->alter_tiers.id;
     case RPC_PRODUCER_IDS: return msg->producer_ids.id;
     case RPC_FOLLOW: return msg->follow.id;
     case RPC_APPLIED: return msg->applied.id;
@@ -368,6 +369,7 @@ static int64_t sender_of(const struct rpc_msg *msg, int64_t otherwise)
     case RPC_REGISTERED:
     case RPC_HEARTBEAT_REPLY:
     case RPC_ALTER_ISR_REPLY:
+    case RPC_ALTER_TIERS_REPLY:
     case RPC_ADMIN:
     case RPC_ADMIN_REPLY:
     case RPC_PRODUCER_IDS_REPLY:

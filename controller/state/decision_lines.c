@@ -38,7 +38,7 @@ static void add_to_line(struct line *line, const struct meta_image *image, const
 {
     if (line->decision_count++ == 0) line->first_index = image->index;
     line->last_index = image->index;
-    line->level = d->may_lose_data ? LOG_WARN : LOG_INFO;
+    line->level = d->may_lose_data ? LOG_WARN : d->is_routine ? LOG_DEBUG : LOG_INFO;
     line->change_count += d->count;
     (void)snprintf(line->cause, sizeof line->cause, "%s", d->cause);
     if (d->records[0].kind == META_TOPIC) return;

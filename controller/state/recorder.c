@@ -116,7 +116,6 @@ void recorder_add_decision(struct controller *c, uint64_t index, uint64_t term,
     struct record_cursor cursor = kafka_batch_records(buf_slice(entry));
     struct record record;
     c->deciding = (struct record_decision){0};
-    c->ring.is_urgent = true;
     CHECK(kafka_record_next(&cursor, &record));
     d.now_ms = env_now_ms(c->env);
     d.index = index;

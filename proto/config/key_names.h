@@ -17,6 +17,15 @@
 /* The key that allows dead letters in a topic. */
 #define TOPIC_TAKES_DEAD_LETTERS "errors.deadletterqueue.group.enable"
 
+/* Keys of tiered storage. The last two are Jackdaw's own. */
+#define TOPIC_TIERED "remote.storage.enable"
+#define TOPIC_COPY_DISABLE "remote.log.copy.disable"
+#define TOPIC_DELETE_ON_DISABLE "remote.log.delete.on.disable"
+#define TOPIC_LOCAL_MS "local.retention.ms"
+#define TOPIC_LOCAL_BYTES "local.retention.bytes"
+#define TOPIC_UPLOAD_INTERVAL "remote.upload.interval.ms"
+#define CLUSTER_TIERED "log.remote.storage.enable"
+
 /* Cluster keys of the balancer (controller/balancer/README.md). */
 #define BALANCER_APPLY "balancer.apply.bytes.per.second"
 #define BALANCER_RATE "balancer.bytes.per.second"

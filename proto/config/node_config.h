@@ -17,7 +17,7 @@
 #define NODE_NAME_SIZE 64 /* META_TEXT_MAX and the zero. */
 #define NODE_LISTENERS_MAX 16
 #define NODE_HTTP_MAX 4
-#define NODE_SEEDS_MAX 48
+#define NODE_SEEDS_MAX 64
 #define NODE_SEED_SIZE 160
 
 /* An entry of controller.quorum.voters. */
@@ -51,8 +51,8 @@ struct node_options {
     uint32_t connection_max_per_address; /* max.connections.per.ip */
     /* max.connections.per.ip.overrides, and limits of 0. It points into the configuration. */
     struct admission_rules connection_rules;
-    uint64_t ring_bytes;                 /* ring.bytes: the size of each event ring; 0: none. */
-    uint32_t ring_flush_ms;              /* How often a ring is written to its file; 0: never. */
+    uint64_t ring_bytes;    /* ring.bytes: the size of each event ring; 0: none. */
+    uint32_t ring_flush_ms; /* How often a ring is written to its file; 0: never. */
     const struct security_options *security; /* security/options.h; NULL: none. */
     uint32_t seed_count; /* "key=value": the default values of a new cluster (DESIGN 11). */
     char seeds[NODE_SEEDS_MAX][NODE_SEED_SIZE];

@@ -373,8 +373,8 @@ X("log.index.interval.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.index.size.max.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.initial.task.delay.ms", NUMBER, SUPPORTED, BROKER, "30000", 0, INT64_MAX,
   "delay from startup to the first retention check")
-X("log.local.retention.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -2, INT64_MAX, NO_TIER)
-X("log.local.retention.ms", NUMBER, NO_EFFECT, BOTH, NULL, -2, INT64_MAX, NO_TIER)
+X("log.local.retention.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("log.local.retention.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.message.timestamp.after.max.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.message.timestamp.before.max.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.message.timestamp.type", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
@@ -382,8 +382,10 @@ X("log.open.files.max", NUMBER, SUPPORTED, BROKER, "262144", 16, 1000000,
   "maximum number of segment files kept open, for all shards; at most three eighths of the file "
   "descriptor limit. Other files are opened on demand")
 X("log.preallocate", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, "segment files grow as they are written")
-X("log.remote.copy.lag.bytes", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, NO_TIER)
-X("log.remote.copy.lag.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, NO_TIER)
+X("log.remote.copy.lag.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("log.remote.copy.lag.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("log.remote.storage.enable", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
+X("log.remote.upload.interval.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.reserve.bytes", NUMBER, SUPPORTED, BROKER, "67108864", 0, INT64_MAX,
   "space reserved on each disk for offsets, checkpoints and compaction, at most 1/20 of the disk; "
   "with less free space, produce requests fail with KAFKA_STORAGE_ERROR")

@@ -49,10 +49,10 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
     X("leader.replication.throttled.replicas", LIST, "", 0, 0, REPLICAS, NULL, true, \
       "replicas that are read no faster than leader.replication.throttled.rate by followers that " \
       "are not in sync: PARTITION:BROKER,... or *") \
-    X("local.retention.bytes", LONG, "-2", -2, -2, NULL, NULL, true, \
-      "tiered storage is not supported yet, so retention.bytes applies") \
-    X("local.retention.ms", LONG, "-2", -2, -2, NULL, NULL, true, \
-      "tiered storage is not supported yet, so retention.ms applies") \
+    X(TOPIC_LOCAL_BYTES, LONG, "-2", -2, INT64_MAX, NULL, "log.local.retention.bytes", true, \
+      "size that a replica of a tiered topic keeps on its disk; -2: retention.bytes") \
+    X(TOPIC_LOCAL_MS, LONG, "-2", -2, INT64_MAX, NULL, "log.local.retention.ms", true, \
+      "time for which a replica of a tiered topic keeps records on its disk; -2: retention.ms") \
     X("max.compaction.lag.ms", LONG, MAX_I64, 1, INT64_MAX, NULL, \
       "log.cleaner.max.compaction.lag.ms", true, \
       "maximum time until a record is eligible for compaction") \
@@ -76,16 +76,21 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "minimum number of in-sync replicas for acks=all; capped at the replication factor") \
     X("preallocate", BOOLEAN, "false", 0, 1, "false", "log.preallocate", true, \
       "segment files are not preallocated; they grow as they are written") \
-    X("remote.copy.lag.bytes", LONG, "-1", -1, -1, NULL, NULL, true, \
-      "tiered storage is not supported yet") \
-    X("remote.copy.lag.ms", LONG, "0", 0, 0, NULL, NULL, true, \
-      "tiered storage is not supported yet") \
-    X("remote.log.copy.disable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "tiered storage is not supported yet") \
-    X("remote.log.delete.on.disable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "tiered storage is not supported yet") \
-    X("remote.storage.enable", BOOLEAN, "false", 0, 1, "false", NULL, true, \
-      "tiered storage is not supported yet") \
+    X("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, NULL, "log.remote.copy.lag.bytes", true, \
+      "a closed segment is uploaded when this many bytes follow it, or after remote.copy.lag.ms; " \
+      "-1: local.retention.bytes") \
+    X("remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, NULL, "log.remote.copy.lag.ms", true, \
+      "a closed segment is uploaded when its newest record has this age, or after " \
+      "remote.copy.lag.bytes; -1: local.retention.ms") \
+    X(TOPIC_COPY_DISABLE, BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "nothing more is uploaded; records in the bucket stay readable") \
+    X(TOPIC_DELETE_ON_DISABLE, BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "allows remote.storage.enable to become false, which deletes the records in the bucket") \
+    X(TOPIC_TIERED, BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "records are uploaded to the bucket, and leave the disks after the local retention") \
+    X(TOPIC_UPLOAD_INTERVAL, LONG, "300000", -1, INT64_MAX / 2, NULL, \
+      "log.remote.upload.interval.ms", true, \
+      "maximum time until a record is uploaded, also from the active segment; -1: no limit") \
     X("retention.bytes", LONG, "-1", -1, INT64_MAX, NULL, "log.retention.bytes", true, \
       "maximum size of a partition before old segments are deleted; -1: no limit") \
     X("retention.ms", LONG, WEEK_MS, -1, INT64_MAX, NULL, "log.retention.ms", true, \
@@ -136,6 +141,8 @@ static const struct config_key cluster_keys[] = {
      "default replication factor of new topics"},
     {"delete.topic.enable", CONFIG_BOOLEAN, "true", 0, 1, NULL, NULL, 1, true,
      "false: topics cannot be deleted (TOPIC_DELETION_DISABLED)"},
+    {CLUSTER_TIERED, CONFIG_BOOLEAN, "false", 0, 1, NULL, NULL, 1, true,
+     "new topics get remote.storage.enable=true, unless they set that key"},
     {"log.retention.minutes", CONFIG_INT, "-1", -1, INT64_MAX / 60000, NULL, "retention.ms", 60000,
      true, "retention.ms in minutes; log.retention.ms takes precedence"},
     {"log.retention.hours", CONFIG_INT, "168", -1, INT64_MAX / 3600000, NULL, "retention.ms",
@@ -151,7 +158,7 @@ static const struct config_key cluster_keys[] = {
 #define SHARDS "it has no effect; see num.shards"
 #define IN_STEPS "it has no effect; compaction runs in small steps at low priority"
 #define OWN_TICKETS "it has no effect; a node gets Kerberos tickets when it needs them"
-#define NO_TIER "it has no effect; tiered storage is not supported"
+#define AT_START "it has no effect while the broker runs; use the properties file"
 #define NO_BUFFER "it has no effect; coordinators keep no such buffer"
 #define NO_REPORTERS "it has no effect; metrics are at /metrics of http.listeners"
 #define AT_ONCE "it has no effect; assignments are computed at once"
@@ -162,7 +169,7 @@ static const struct config_key broker_keys[] = {
     {BROKER_CORDONED, CONFIG_LIST, "", 0, 0, NULL, NULL, 1, true,
      "entries of log.dirs that get no new replicas, or * for all"},
     {"follower.fetch.last.tiered.offset.enable", CONFIG_BOOLEAN, "false", 0, 1,
-     NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, true, "a new replica copies only the records that are not in the bucket"},
     {"follower.replication.throttled.rate", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL, NULL, 1, true,
      "maximum bytes per second that this broker fetches for throttled replicas"},
     {"group.consumer.assignment.interval.ms", CONFIG_INT, "1000", 0, INT32_MAX,
@@ -193,10 +200,6 @@ static const struct config_key broker_keys[] = {
      NULL, NULL, 1, true, "average bytes per second that compaction reads and writes"},
     {"log.cleaner.threads", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, false,
      "it has no effect; each shard compacts one partition at a time"},
-    {"log.local.retention.bytes", CONFIG_LONG, "-2", -2, INT64_MAX, NULL, NULL, 1, false, NO_TIER},
-    {"log.local.retention.ms", CONFIG_LONG, "-2", -2, INT64_MAX, NULL, NULL, 1, false, NO_TIER},
-    {"log.remote.copy.lag.bytes", CONFIG_LONG, "-1", -1, INT64_MAX, NULL, NULL, 1, false, NO_TIER},
-    {"log.remote.copy.lag.ms", CONFIG_LONG, "0", -1, INT64_MAX, NULL, NULL, 1, false, NO_TIER},
     {"max.connection.creation.rate", CONFIG_INT, "2147483647", 1, INT32_MAX, NULL, NULL, 1, true,
      "new connections per second"},
     {"max.connections", CONFIG_INT, "2147483647", 100, INT32_MAX, NULL, NULL, 1, true,
@@ -214,22 +217,23 @@ static const struct config_key broker_keys[] = {
      "it has no effect; see quotas and log.cleaner.io.max.bytes.per.second"},
     {"producer.id.expiration.ms", CONFIG_INT, "86400000", 1, INT32_MAX, NULL, NULL, 1, true,
      "a producer ID is kept while its records are in the log, and for this time afterwards"},
-    {"remote.fetch.max.wait.ms", CONFIG_INT, "500", 1, INT32_MAX, NULL, NULL, 1, false, NO_TIER},
+    {"remote.fetch.max.wait.ms", CONFIG_INT, "500", 1, INT32_MAX, NULL, NULL, 1, true,
+     "time for which a fetch waits for the bucket"},
     {"remote.list.offsets.request.timeout.ms", CONFIG_LONG, "30000", 1, INT64_MAX,
-     NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, true, "time for which ListOffsets waits for the bucket"},
     {"remote.log.index.file.cache.total.size.bytes", CONFIG_LONG, "1073741824", 1, INT64_MAX,
-     NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, false, "it has no effect; indexes are cached in memory"},
     {"remote.log.manager.copier.thread.pool.size", CONFIG_INT, "10", 1, INT32_MAX,
-     NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, false, AT_START},
     {"remote.log.manager.copy.max.bytes.per.second", CONFIG_LONG, MAX_I64, 1, INT64_MAX,
-     NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, true, "maximum bytes per second that this broker uploads"},
     {"remote.log.manager.expiration.thread.pool.size", CONFIG_INT, "10", 1, INT32_MAX,
-     NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, false, "it has no effect; the threads for uploads also delete"},
     {"remote.log.manager.fetch.max.bytes.per.second", CONFIG_LONG, MAX_I64, 1, INT64_MAX,
-     NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, true, "maximum bytes per second that clients read from the bucket"},
     {"remote.log.manager.follower.thread.pool.size", CONFIG_INT, "2", 1, INT32_MAX,
-     NULL, NULL, 1, false, NO_TIER},
-    {"remote.log.reader.threads", CONFIG_INT, "10", 1, INT32_MAX, NULL, NULL, 1, false, NO_TIER},
+     NULL, NULL, 1, false, "it has no effect; followers need no threads for the bucket"},
+    {"remote.log.reader.threads", CONFIG_INT, "10", 1, INT32_MAX, NULL, NULL, 1, false, AT_START},
     {"replica.alter.log.dirs.io.max.bytes.per.second", CONFIG_LONG, MAX_I64, 0, INT64_MAX, NULL,
      NULL, 1, true, "maximum bytes per second for moves between log directories"},
     {"sasl.kerberos.min.time.before.relogin", CONFIG_LONG, "60000", 0, INT64_MAX, NULL, NULL, 1,

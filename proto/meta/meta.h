@@ -56,7 +56,8 @@
 #define META_FEATURE_STREAMS "streams.version" /* 1: streams groups (KIP-1071). */
 #define META_STREAMS_LEVEL 1
 #define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
-#define META_LEVEL 5          /* The highest metadata.version that this program supports. */
+#define META_LEVEL 6          /* The highest metadata.version that this program supports. */
+#define META_LEVEL_TIER 6     /* From this level on: the records of tiered storage. */
 #define META_LEVEL_SHARE 5    /* From this level on: share and streams groups, client metrics. */
 #define META_LEVEL_SECURITY 4 /* From this level on: the records of meta_security.h. */
 #define META_LEVEL_TRANSACTIONS 3 /* From this level on logs may contain transactions. */
@@ -114,7 +115,7 @@ enum meta_kind {
     META_VOTERS = 12,             /* The complete voter set. */
     META_TOPIC_SOFT_DELETED = 13, /* Restorable for some time. Level 2. */
     META_TOPIC_RESTORED = 14,     /* Restored. Level 2. */
-    META_ACL = 15,                /* This and the following kinds: level 4. */
+    META_ACL = 15,                /* This and the kinds up to META_QUOTA_REMOVED: level 4. */
     META_ACL_REMOVED = 16,
     META_SCRAM = 17, /* A credential, new or changed. */
     META_SCRAM_REMOVED = 18,
@@ -122,6 +123,8 @@ enum meta_kind {
     META_TOKEN_REMOVED = 20,
     META_QUOTA = 21, /* One value of an entity, new or changed. */
     META_QUOTA_REMOVED = 22,
+    META_TIER = 23,   /* The complete state of a partition's objects. Level 6. */
+    META_BUCKET = 24, /* The bucket ID, once. Level 6. */
 };
 
 /* Why replicas move. The values are stored. */
@@ -183,6 +186,7 @@ struct meta_record {
             /* The first decision since which its logs are complete, across restarts; 0: this
              * one. */
             int64_t intact_since;
+            bool has_store;
         } broker;
         struct {
             int32_t id;
@@ -254,6 +258,14 @@ struct meta_record {
         } token_removed;
         struct meta_quota_value quota;
         struct meta_quota_value quota_removed;
+        struct {
+            struct uuid topic_id;
+            int32_t partition;
+            struct meta_tier state;
+        } tier;
+        struct {
+            uint64_t id;
+        } bucket;
     };
 };
 
@@ -378,6 +390,7 @@ struct meta_broker {
     bool fenced;
     bool stopping;
     bool is_being_fenced; /* It is not fenced yet, because it leaves its ISRs in several slices. */
+    bool has_store;       /* It is configured for tiered storage. */
     uint16_t level_max;   /* 0 if the broker, or a controller that stored it, was too old. */
     /* meta_apply() counts the partitions */
     uint32_t replica_count;       /* with a replica on it, */

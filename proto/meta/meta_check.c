@@ -250,6 +250,21 @@ static const char *voters_fault(const struct meta_record *r)
     return voter_count == 0 ? fail("the voter set has no voting member") : NULL;
 }
 
+static const char *tier_fault(const struct meta_record *r)
+{
+    const struct meta_tier *t = &r->tier.state;
+    if (r->tier.partition < 0) return fail("partition number %d is negative", r->tier.partition);
+    if (t->start < 0 || t->end < t->start)
+        return fail("the bucket has the offsets %lld to %lld", (long long)t->start,
+                    (long long)t->end);
+    if (t->needs_download && !t->is_copy) return fail("only a copy can need a download");
+
+    struct slice origin = slice_of(t->origin, strnlen(t->origin, sizeof t->origin));
+    if (origin.size == sizeof t->origin || !is_alnum_or(origin, "._-/"))
+        return fail("the origin of a manifest is not a directory");
+    return NULL;
+}
+
 const char *meta_record_fault(const struct meta_record *r)
 {
     switch (r->kind) {
@@ -274,6 +289,8 @@ const char *meta_record_fault(const struct meta_record *r)
             return fail("producer id %lld is negative", (long long)r->producer_ids.next);
         return NULL;
     case META_VOTERS: return voters_fault(r);
+    case META_TIER: return tier_fault(r);
+    case META_BUCKET: return r->bucket.id != 0 ? NULL : fail("the bucket id is 0");
     case META_SECURITY_KINDS: return meta_security_record_fault(r);
     }
     return fail("a record of the unknown kind %d", (int)r->kind);
@@ -325,7 +342,12 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
         if (r->config.type != META_CONFIG_TOPIC) return NULL;
         if (meta_topic_by_name(image, r->config.name) != NULL) return NULL;
         return fail("topic %.*s does not exist", TEXT(r->config.name));
+    case META_TIER:
+        if (meta_partition_find(image, r->tier.topic_id, r->tier.partition) != NULL) return NULL;
+        return fail("topic id %s has no partition %d", id_text(&r->tier.topic_id).text,
+                    r->tier.partition);
     case META_SECURITY_KINDS: return meta_security_conflict(&image->security, r);
+    case META_BUCKET:
     case META_NOOP:
     case META_CLUSTER:
     case META_FEATURE:
@@ -422,6 +444,24 @@ static const char *check_partition(const struct meta_image *image, const struct 
     return NULL;
 }
 
+static const char *check_tier(const struct meta_image *image, const struct meta_record *r)
+{
+    const struct meta_tier *new = &r->tier.state;
+    const struct meta_tier *old =
+        meta_partition_find(image, r->tier.topic_id, r->tier.partition)->tier;
+    if (old == NULL) return NULL;
+
+    if (new->version < old->version) return "the version of its objects decreases";
+    if (new->start < old->start) return "the start offset of its objects decreases";
+    /* The replicas may have deleted the records below the old end. */
+    if (new->end < old->end && !old->is_copy && !new->is_copy)
+        return "the end offset of its objects decreases";
+    /* The manifest of a restore's source has a name of another directory. */
+    if (old->origin[0] == 0 && object_id_compare(new->manifest, old->manifest) < 0)
+        return "the name of its manifest decreases";
+    return NULL;
+}
+
 /* Prefixes an error text with the name of the partition. */
 static const char *fail_partition(const struct meta_topic *topic, int32_t number, const char *fault)
 {
@@ -446,6 +486,11 @@ static const char *check_next(const struct meta_image *image, const struct meta_
         if (fault == NULL) return NULL;
         return fail_partition(meta_topic_by_id(image, r->partition.topic_id),
                               r->partition.partition, fault);
+    case META_TIER:
+        fault = check_tier(image, r);
+        if (fault == NULL) return NULL;
+        return fail_partition(meta_topic_by_id(image, r->tier.topic_id), r->tier.partition, fault);
+    case META_BUCKET: return image->bucket_id == 0 ? NULL : fail("the cluster has a bucket id");
     case META_PRODUCER_IDS:
         if (r->producer_ids.next > image->next_producer_id) return NULL;
         return fail("producer ids below %lld are already allocated",

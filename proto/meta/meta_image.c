@@ -116,6 +116,7 @@ static void apply_broker(struct meta_image *image, const struct meta_record *r)
     broker->shard_count = r->broker.shard_count;
     COPY_TEXT(broker->rack, r->broker.rack);
     broker->level_max = r->broker.level_max;
+    broker->has_store = r->broker.has_store;
     COPY_TEXT(broker->replication_listener, r->broker.replication_listener);
     COPY_TEXT(broker->version, r->broker.version);
 
@@ -179,6 +180,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     CHECK(number <= topic->partition_count);
 
     int32_t restored_epoch = r->partition.restored_epoch;
+    struct meta_tier *tier = NULL;
     if (number == topic->partition_count) {
         if (number == topic->partition_capacity) {
             uint32_t capacity = number == 0 ? 1 : number * 2;
@@ -193,10 +195,19 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     } else {
         count_partition(image, topic, &topic->partitions[number], -1);
         restored_epoch = topic->partitions[number].restored_epoch;
+        tier = topic->partitions[number].tier;
     }
     topic->partitions[number] = meta_partition_of(r, index);
     topic->partitions[number].restored_epoch = restored_epoch;
+    topic->partitions[number].tier = tier;
     count_partition(image, topic, &topic->partitions[number], 1);
+}
+
+static void apply_tier(struct meta_image *image, const struct meta_record *r)
+{
+    struct meta_partition *p = meta_partition_find(image, r->tier.topic_id, r->tier.partition);
+    if (p->tier == NULL) p->tier = allocate(sizeof *p->tier);
+    *p->tier = r->tier.state;
 }
 
 static void free_config(struct meta_config **configs, struct meta_config *config)
@@ -211,6 +222,7 @@ static void free_config(struct meta_config **configs, struct meta_config *config
 
 static void free_topic(struct meta_topic *topic)
 {
+    for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].tier);
     free(topic->partitions);
     free(topic);
 }
@@ -364,6 +376,8 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
     case META_CONFIG: apply_config(image, r); return;
     case META_PRODUCER_IDS: image->next_producer_id = r->producer_ids.next; return;
     case META_VOTERS: apply_voters(image, r); return;
+    case META_TIER: apply_tier(image, r); return;
+    case META_BUCKET: image->bucket_id = r->bucket.id; return;
     case META_SECURITY_KINDS: meta_security_apply(&image->security, index, r); return;
     }
     UNREACHABLE();

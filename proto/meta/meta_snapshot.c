@@ -45,6 +45,7 @@ static struct meta_record record_of_broker(const struct meta_broker *b)
     r.broker.replication_listener = slice_of_text(b->replication_listener);
     r.broker.version = slice_of_text(b->version);
     r.broker.level_max = b->level_max;
+    r.broker.has_store = b->has_store;
     r.broker.listener_count = b->listener_count;
     for (uint32_t i = 0; i < b->listener_count; i++) {
         r.broker.listeners[i] = (struct meta_listener){
@@ -125,6 +126,10 @@ static void visit_cluster(const struct meta_image *image, const struct visitor *
         r.producer_ids.next = image->next_producer_id;
         v->visit(v->context, 0, &r);
     }
+    if (image->bucket_id != 0) {
+        r = (struct meta_record){.kind = META_BUCKET, .bucket.id = image->bucket_id};
+        v->visit(v->context, 0, &r);
+    }
 }
 
 static void visit_brokers(const struct meta_image *image, const struct visitor *v)
@@ -152,6 +157,10 @@ static void visit_topic(const struct meta_topic *t, const struct visitor *v)
     for (uint32_t i = 0; i < t->partition_count; i++) {
         r = record_of_partition(t, i);
         v->visit(v->context, t->partitions[i].changed_index, &r);
+        if (t->partitions[i].tier == NULL) continue;
+
+        r = (struct meta_record){META_TIER, .tier = {t->id, (int32_t)i, *t->partitions[i].tier}};
+        v->visit(v->context, 0, &r);
     }
 }
 

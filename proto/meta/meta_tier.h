@@ -23,6 +23,8 @@ static inline int object_id_compare(struct object_id a, struct object_id b)
 }
 
 struct meta_tier {
+    /* Counts the changes, except those that only raise `start`. 0 also stands for no record. */
+    uint64_t version;
     int64_t start;       /* The log start offset, unless is_copy. It never decreases. */
     int64_t end;         /* The bucket has the records [start, end). end >= start. */
     int32_t start_epoch; /* Of the record at `start`; -1: unknown. */
@@ -47,5 +49,28 @@ struct meta_tier {
     uint64_t first_bytes;     /* Of the first object, ... */
     int64_t first_age_ms;     /* ... and the time from which its retention counts. */
 };
+
+/* Raises `start`, and `end` if that is lower. `epoch` is that of the record at `start`, or -1. */
+static inline void meta_tier_raise_start(struct meta_tier *t, int64_t start, int32_t epoch)
+{
+    if (start > t->start || (start == t->start && t->start_epoch < 0)) t->start_epoch = epoch;
+    if (start > t->start) t->start = start;
+    if (start <= t->end) return;
+
+    t->end = start;
+    t->end_epoch = -1;
+}
+
+/* Returns a state without objects. */
+static inline struct meta_tier meta_tier_empty(int64_t start, int32_t epoch, bool is_copy)
+{
+    return (struct meta_tier){.start = start,
+                              .end = start,
+                              .start_epoch = epoch,
+                              .end_epoch = -1,
+                              .is_copy = is_copy,
+                              .manifest_start = start,
+                              .max_timestamp_ms = -1};
+}
 
 #endif

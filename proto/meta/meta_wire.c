@@ -34,6 +34,7 @@ RECORD(broker,
     PB_TEXT(replication_listener, META_TEXT_MAX),
     PB_TEXT(version, META_WORD_MAX),
     PB_RANGE(level_max, 0, UINT16_MAX),
+    PB_BOOL(has_store),
     PB_NUMBER(intact_since))
 
 RECORD(broker_state,
@@ -144,6 +145,14 @@ RECORD(token_removed,
 RECORD(quota, QUOTA_ROWS)
 RECORD(quota_removed, QUOTA_ROWS)
 
+RECORD(tier,
+    PB_UUID(topic_id),
+    PB_RANGE(partition, 0, INT32_MAX),
+    PB_STRUCT(state, tier_state))
+
+RECORD(bucket,
+    PB_NUMBER(id))
+
 PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     PB_NUMBER(level),
     PB_NUMBER(wall_ms),
@@ -171,7 +180,9 @@ PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     X(TOKEN,          token)          \
     X(TOKEN_REMOVED,  token_removed)  \
     X(QUOTA,          quota)          \
-    X(QUOTA_REMOVED,  quota_removed)
+    X(QUOTA_REMOVED,  quota_removed)  \
+    X(TIER,           tier)           \
+    X(BUCKET,         bucket)
 
 #define X(NAME, m) \
     _Static_assert((int)META_##NAME == (int)PB__RECORD__BODY_##NAME, "a kind is its field number");
@@ -195,6 +206,7 @@ static int32_t level_of_record(const struct meta_record *r)
     if (r->kind == META_TOPIC_SOFT_DELETED || r->kind == META_TOPIC_RESTORED)
         return META_LEVEL_RESTORE;
     if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;
+    if (r->kind == META_TIER || r->kind == META_BUCKET) return META_LEVEL_TIER;
     if (r->kind == META_CONFIG && r->config.type == META_CONFIG_CLIENT_METRICS)
         return META_LEVEL_SHARE;
 

@@ -167,6 +167,9 @@ static void encode_value(const struct pb_field *f, void *from, ProtobufCMessage 
         *(ProtobufCBinaryData *)to = (ProtobufCBinaryData){text.size, member(text.data, 0)};
         return;
     }
+    case PB_KIND_CHARS:
+        *(ProtobufCBinaryData *)to = (ProtobufCBinaryData){strnlen(from, (size_t)f->max), from};
+        return;
     case PB_KIND_ID_SET: {
         const struct id_set *set = from;
         *(size_t *)member(message, f->generated.count_at) = set->count;
@@ -258,11 +261,19 @@ static int decode_value(const struct pb_field *f, const void *message, const voi
         return 0;
     }
     case PB_KIND_TEXT: return decode_text(f, from, to);
+    case PB_KIND_CHARS: {
+        struct slice text;
+        int rc = decode_text(f, from, &text);
+        if (rc == 0) memcpy(to, text.data, text.size);
+        return rc;
+    }
     case PB_KIND_ID_SET: {
         size_t count = *(size_t *)member(message, f->generated.count_at);
         return pb_decode_ids(load_pointer(from), count, to);
     }
-    case PB_KIND_STRUCT: return pb_decode(f->item_fields(), load_pointer(from), arena, to);
+    case PB_KIND_STRUCT:
+        if (load_pointer(from) == NULL) return -ERR_MALFORMED;
+        return pb_decode(f->item_fields(), load_pointer(from), arena, to);
     case PB_KIND_CUSTOM: return f->decode(message, to);
     case PB_KIND_END: break;
     }

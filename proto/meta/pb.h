@@ -17,6 +17,8 @@
  *   PB_TRUNCATED_TEXT(name, max)    the same; the encoder truncates a longer text
  *   PB_OPTIONAL_TEXT(name, max)     may be absent; `oneof maybe_<name>` in the .proto file
  *   PB_BYTES(name, max)             like PB_TEXT, but any bytes
+ *   PB_CHARS(name)                  a text in an array of char, with its zero
+ *   PB_STRUCT(name, table)          a struct; it must be present
  *   PB_ID_SET(name)                 distinct, non-negative broker ids
  *   PB_FIXED_U64S(name)             an array of uint64_t, all of it
  *   PB_U64S(name, count)            an array of uint64_t, and the member with its count
@@ -79,6 +81,7 @@ enum pb_kind {
     PB_KIND_RANGE,
     PB_KIND_UUID,
     PB_KIND_TEXT,
+    PB_KIND_CHARS,
     PB_KIND_ID_SET,
     PB_KIND_STRUCT,
     PB_KIND_CUSTOM,
@@ -171,6 +174,10 @@ struct pb_field {
 #define PB_OPTIONAL_TEXT(m, limit)                                          \
     {PB_SINGLE(m, TEXT, struct slice, ProtobufCBinaryData), .max = (limit), \
      .shape = PB_SHAPE_OPTIONAL, .generated.count_at = PB_AT(Generated, maybe_##m##_case, uint32_t)}
+#define PB_CHARS(m) \
+    {PB_SINGLE(m, CHARS, PB_TYPEOF(Native, m), ProtobufCBinaryData), .max = PB_CAPACITY(m) - 1}
+#define PB_STRUCT(m, table) \
+    {PB_SINGLE(m, STRUCT, table##_native, table##_generated *), .item_fields = table##_fields}
 #define PB_ID_SET(m)                                 \
     {PB_SINGLE(m, ID_SET, struct id_set, int32_t *), \
      .generated.count_at = PB_AT(Generated, n_##m, size_t)}
@@ -194,6 +201,31 @@ PB_TABLE(listener, struct meta_listener, Pb__Listener,
     PB_TEXT(host, META_HOST_MAX),
     PB_RANGE(port, 0, UINT16_MAX),
     PB_TEXT(protocol, META_WORD_MAX))
+
+PB_TABLE(object_id, struct object_id, Pb__ObjectId,
+    PB_NUMBER(leader_epoch),
+    PB_NUMBER(sequence))
+
+/* Both RPC_ALTER_TIERS and META_TIER contain it. */
+PB_TABLE(tier_state, struct meta_tier, Pb__TierState,
+    PB_NUMBER(version),
+    PB_NUMBER(start),
+    PB_NUMBER(end),
+    PB_NUMBER(start_epoch),
+    PB_NUMBER(end_epoch),
+    PB_BOOL(is_copy),
+    PB_BOOL(needs_download),
+    PB_STRUCT(manifest, object_id),
+    PB_NUMBER(manifest_size),
+    PB_NUMBER(manifest_crc),
+    PB_CHARS(origin),
+    PB_NUMBER(manifest_start),
+    PB_NUMBER(object_count),
+    PB_NUMBER(bytes),
+    PB_NUMBER(inherited_bytes),
+    PB_NUMBER(max_timestamp_ms),
+    PB_NUMBER(first_bytes),
+    PB_NUMBER(first_age_ms))
 /* clang-format on */
 
 #endif

@@ -56,6 +56,27 @@ static void read_codec(const struct meta_image *image, const char *topic,
     }
 }
 
+/* Returns `other` in place of the value that refers to it. */
+static int64_t number_or(const struct meta_image *image, const char *topic, const char *name,
+                         int64_t reference, int64_t other)
+{
+    int64_t value = number(image, topic, name);
+    return value == reference ? other : value;
+}
+
+static void read_tier(const struct meta_image *image, const char *topic, struct partition_config *c)
+{
+    struct tier_config *t = &c->tier;
+    t->is_enabled = number(image, topic, TOPIC_TIERED) != 0;
+    t->is_copy_disabled = number(image, topic, TOPIC_COPY_DISABLE) != 0;
+    t->local_retention_ms = number_or(image, topic, TOPIC_LOCAL_MS, -2, c->retention_ms);
+    t->local_retention_bytes = number_or(image, topic, TOPIC_LOCAL_BYTES, -2, c->retention_bytes);
+    t->copy_lag_ms = number_or(image, topic, "remote.copy.lag.ms", -1, t->local_retention_ms);
+    t->copy_lag_bytes =
+        number_or(image, topic, "remote.copy.lag.bytes", -1, t->local_retention_bytes);
+    t->upload_interval_ms = number(image, topic, TOPIC_UPLOAD_INTERVAL);
+}
+
 static void read_topic(const struct meta_image *image, const char *topic,
                        struct partition_config *out)
 {
@@ -84,6 +105,7 @@ static void read_topic(const struct meta_image *image, const char *topic,
         .segment_index_bytes = (uint32_t)number(image, topic, "segment.index.bytes"),
     };
     read_codec(image, topic, out);
+    read_tier(image, topic, out);
     /* The index of a segment must have space for at least one entry. */
     if (out->segment_index_bytes < INDEX_BYTES_MIN) out->segment_index_bytes = INDEX_BYTES_MIN;
     out->is_log_append_time =

@@ -4,6 +4,7 @@
 #include "common/text/text.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/refusal.h"
+#include "controller/decide/tier_configs.h"
 #include "controller/decide/topics/assignment.h"
 #include "controller/decide/topics/capacity.h"
 #include "controller/decide/topics/deleted_topics.h"
@@ -279,13 +280,17 @@ static struct refusal place_manually(struct creation *c,
     return GRANTED;
 }
 
-static struct slice given_config(const struct create_topics_request_topic *topic, const char *name)
+/* Returns the value that the topic gets as its own; absent: none. */
+static struct slice given_config(const struct creation *c,
+                                 const struct create_topics_request_topic *topic, const char *name)
 {
     const struct create_topics_request_config *configs = topic->configs.items;
     for (int32_t i = 0; i < topic->configs.count; i++) {
         if (slice_equal(configs[i].name, slice_of_text(name))) return configs[i].value;
     }
-    return (struct slice){0};
+    bool is_tiered =
+        strcmp(name, TOPIC_TIERED) == 0 && tier_configs_is_default(c->image, topic->name);
+    return is_tiered ? slice_of_text("true") : (struct slice){0};
 }
 
 static struct refusal place_by_load(struct creation *c,
@@ -319,7 +324,7 @@ static struct refusal place_by_load(struct creation *c,
                       META_REPLICAS_MAX);
     if (partitions > DECIDE_PARTITIONS_MAX - (int64_t)c->partition_count) return too_many(c->d);
 
-    struct slice racks = given_config(topic, TOPIC_LEADER_RACKS);
+    struct slice racks = given_config(c, topic, TOPIC_LEADER_RACKS);
     placement_topic(p, NULL, racks.data != NULL ? racks : leader_racks(c->image, NULL));
     for (int32_t number = 0; number < (int32_t)partitions; number++) {
         struct id_set set = placement_next(p, (uint32_t)replicas, (uint32_t)number);
@@ -340,7 +345,7 @@ static bool list_configs(struct creation *c, const struct create_topics_request_
 
     for (uint32_t i = 0; i < count; i++) {
         const struct config_key *key = topic_config_at(i);
-        struct slice given = given_config(topic, key->name);
+        struct slice given = given_config(c, topic, key->name);
         struct config_value value;
         topic_config_value(c->image, NULL, key, &value);
 
@@ -353,16 +358,34 @@ static bool list_configs(struct creation *c, const struct create_topics_request_
     return true;
 }
 
+static void add_config(struct creation *c, struct slice topic, struct slice key, struct slice value)
+{
+    struct meta_record *r = decision_add(c->d, META_CONFIG);
+    r->config.type = CONFIG_RESOURCE_TOPIC;
+    r->config.name = topic;
+    r->config.key = key;
+    r->config.value = value;
+}
+
 static void add_configs(struct creation *c, const struct create_topics_request_topic *topic)
 {
     const struct create_topics_request_config *configs = topic->configs.items;
+    bool is_tiered = tier_configs_is_default(c->image, topic->name);
     for (int32_t i = 0; i < topic->configs.count; i++) {
-        struct meta_record *r = decision_add(c->d, META_CONFIG);
-        r->config.type = CONFIG_RESOURCE_TOPIC;
-        r->config.name = topic->name;
-        r->config.key = configs[i].name;
-        r->config.value = normalized(c, &configs[i]);
+        add_config(c, topic->name, configs[i].name, normalized(c, &configs[i]));
+        if (slice_equal(configs[i].name, slice_of_text(TOPIC_TIERED))) is_tiered = false;
     }
+    if (is_tiered) add_config(c, topic->name, slice_of_text(TOPIC_TIERED), slice_of_text("true"));
+}
+
+static struct refusal check_tiers(struct creation *c,
+                                  const struct create_topics_request_topic *topic)
+{
+    uint32_t first = c->d->count;
+    add_configs(c, topic);
+    struct refusal refusal = tier_configs_check_topic(c->image, topic->name, first, c->d);
+    decision_truncate(c->d, first);
+    return refusal;
 }
 
 static struct refusal create_topic(struct creation *c, int32_t index, struct uuid id,
@@ -373,6 +396,7 @@ static struct refusal create_topic(struct creation *c, int32_t index, struct uui
 
     struct refusal refusal = check_name(c, index);
     if (refusal.error == 0) refusal = check_configs(c, topic);
+    if (refusal.error == 0) refusal = check_tiers(c, topic);
     if (refusal.error != 0) return refusal;
 
     uint32_t first = c->d->count;

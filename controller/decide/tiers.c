@@ -1,0 +1,67 @@
+#include "controller/decide/tiers.h"
+
+#include <inttypes.h>
+
+#include "common/base/check.h"
+
+/* Computes the state after the change. Returns false if the change is ignored. */
+static bool next_state(const struct meta_partition *p, int32_t sender,
+                       const struct rpc_tier_change *change, struct meta_tier *out)
+{
+    bool leads = p->leader == sender && p->leader_epoch == change->leader_epoch;
+    if (!leads && !CANARY(tier_no_fence)) return false;
+
+    const struct meta_tier *old = p->tier, *new = &change->state;
+    if (change->is_start_only && old == NULL) {
+        *out = meta_tier_empty(new->start, new->start_epoch, new->is_copy);
+        return true;
+    }
+    if (change->is_start_only) {
+        *out = *old;
+        meta_tier_raise_start(out, new->start, new->start_epoch);
+        return new->start > old->start;
+    }
+    *out = *new;
+    if (old != NULL) meta_tier_raise_start(out, old->start, old->start_epoch);
+    uint64_t version = (old != NULL ? old->version : 0) + 1;
+    if (CANARY(tier_no_fence)) out->version = version;
+    return out->version == version;
+}
+
+uint32_t decide_alter_tiers(const struct meta_image *image, const struct rpc_msg *request,
+                            struct decision *d, struct rpc_tier_refusal *refusals)
+{
+    CHECK(request->kind == RPC_ALTER_TIERS);
+    CHECK(d->count == 0);
+
+    int32_t sender = request->alter_tiers.id;
+    const struct meta_broker *broker = meta_broker_find(image, sender);
+    if (broker == NULL || broker->epoch != request->alter_tiers.epoch) return 0;
+    if (meta_feature_level(image, META_FEATURE_METADATA) < META_LEVEL_TIER) return 0;
+
+    uint32_t refusal_count = 0;
+    for (uint32_t i = 0; i < request->alter_tiers.count; i++) {
+        const struct rpc_tier_change *change = &request->alter_tiers.changes[i];
+        const struct meta_partition *p =
+            meta_partition_find(image, change->topic_id, change->partition);
+        struct meta_record r = {.kind = META_TIER};
+        r.tier.topic_id = change->topic_id;
+        r.tier.partition = change->partition;
+        if (p == NULL || !next_state(p, sender, change, &r.tier.state)) continue;
+
+        const char *why;
+        if (meta_check(image, &r, &why) == 0)
+            *decision_add(d, META_TIER) = r;
+        else
+            refusals[refusal_count++].position = i;
+    }
+    decision_cause(d, "broker %d changed the objects of %u partition%s", sender, d->count,
+                   d->count == 1 ? "" : "s");
+    d->is_routine = request->alter_tiers.bucket_id == 0 || image->bucket_id != 0;
+    if (d->is_routine) return refusal_count;
+
+    decision_add(d, META_BUCKET)->bucket.id = request->alter_tiers.bucket_id;
+    decision_cause(d, "broker %d chose the directory %s.%016" PRIx64 " in the bucket", sender,
+                   image->cluster_id, request->alter_tiers.bucket_id);
+    return refusal_count;
+}
