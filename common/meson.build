@@ -23,8 +23,9 @@ http_curl = static_library('http_curl', files('http/http_curl.c'), include_direc
 
 # The object store. It sends its requests through fs.h. The wrapper of Expat is xml.c.
 store = static_library('store', files(
+  'store/credential_sources.c', 'store/credentials.c', 'store/profile.c',
   'store/store.c', 'store/store_dir.c', 'store/store_backend.c', 'store/store_time.c', 'store/xml.c',
-), include_directories: root, dependencies: dependency('expat'), link_with: [crypto, common])
+), include_directories: root, dependencies: [dependency('expat'), dependency('jansson'), threads], link_with: [crypto, common])
 
 # The real implementation of env.h and fs.h. The simulator has its own and links none of this.
 world = static_library('world', files(

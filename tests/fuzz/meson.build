@@ -31,6 +31,7 @@ fuzzed = {
   'producers': [replica, proto, common],
   'providers': [security],
   'record_parse': [cli, common],
+  'remote': [journal, store, proto, common],
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
   'sasl': [sasl_signer, security, proto, crypto, common],

@@ -59,6 +59,9 @@ foreach name : ['buf_cache', 'escape', 'log_bursts', 'frame_in', 'fs', 'fs_cache
     link_args: kernel.get(name, [])))
 endforeach
 
+test('credentials', executable('test_credentials', 'common/test_credentials.c', include_directories: root,
+  c_args: unit_args, dependencies: criterion, link_with: [store, world, common]))
+
 # An image that grows decision by decision.
 decide_fixture = static_library('decide_fixture', files('controller/decide_fixture.c'),
   include_directories: root)
@@ -82,7 +85,7 @@ endforeach
 # A journal on real files, whose jobs run under the test's control.
 journal_rig = static_library('journal_rig', files('journal/journal_rig.c'), include_directories: root,
   c_args: unit_args)
-foreach name : ['epochs', 'journal', 'journal_index',
+foreach name : ['epochs', 'journal', 'journal_index', 'remote',
                 'journal_recovery', 'journal_descriptors', 'journal_retention', 'journal_scrub', 'journal_reindex', 'journal_compact', 'journal_cache', 'journal_digest', 'journal_write_out', 'journal_allocate', 'journal_snapshots', 'journal_salvage']
   test(name, executable('test_' + name, 'journal/test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion,

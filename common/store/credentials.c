@@ -1,0 +1,204 @@
+#include "common/store/credentials.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "common/base/zeroed.h"
+#include "common/crypto/crypto.h"
+
+#define RELOAD_MS 60000 /* Credentials without an expiry: a file may have changed. */
+#define EARLY_MS 300000 /* Amazon's endpoints have new credentials this long before the expiry. */
+#define RETRY_MS 1000   /* Between two loads. */
+
+enum selection { SELECT_AUTO, SELECT_CONTAINER, SELECT_INSTANCE };
+
+struct credential_source {
+    struct credential_settings settings;
+    enum selection selection;
+    pthread_mutex_t loading; /* Held during a load. It is taken before `lock`. */
+    pthread_mutex_t lock;    /* For the following fields. */
+    struct loaded_credentials current;
+    int64_t loaded_ms; /* The end of the last load, successful or not. */
+    int64_t reload_ms;
+    int rc; /* Of the last load. */
+    char cause[STORE_CAUSE_SIZE];
+};
+
+static int load(const struct credential_source *source, struct store_call *c,
+                struct loaded_credentials *out)
+{
+    const struct credential_settings *s = &source->settings;
+    if (source->selection == SELECT_INSTANCE) return credentials_of_instance(s, c, out);
+
+    int rc = source->selection == SELECT_AUTO ? credentials_of_variables(s, c, out) : -ERR_ABSENT;
+    if (rc == -ERR_ABSENT && source->selection == SELECT_AUTO)
+        rc = credentials_of_web_identity(s, c, out);
+    if (rc == -ERR_ABSENT && source->selection == SELECT_AUTO)
+        rc = credentials_of_profile(s, c, out);
+    if (rc == -ERR_ABSENT) rc = credentials_of_container(s, c, out);
+    if (rc != -ERR_ABSENT) return rc;
+
+    (void)snprintf(c->cause, sizeof c->cause, "there are no credentials for S3: %s",
+                   source->selection == SELECT_CONTAINER
+                       ? "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI and _FULL_URI are not set"
+                       : "set remote.log.storage.s3.access.key.id and .secret.access.key, the "
+                         "variables of AWS, or on EC2 remote.log.storage.s3.credentials=instance");
+    return -ERR_DENIED;
+}
+
+/* A wall clock that was set back must not delay the next load. */
+static bool is_due(const struct credential_source *s, int64_t now_ms)
+{
+    return now_ms >= s->reload_ms || now_ms < s->loaded_ms;
+}
+
+static bool is_usable(const struct credential_source *s, int64_t now_ms)
+{
+    return s->current.keys.access_key_id[0] != '\0' &&
+           (s->current.expiry_ms == 0 || now_ms < s->current.expiry_ms);
+}
+
+static int64_t reload_delay_ms(const struct loaded_credentials *loaded, int64_t now_ms)
+{
+    if (loaded->expiry_ms == 0) return RELOAD_MS;
+
+    int64_t left_ms = loaded->expiry_ms - now_ms;
+    int64_t delay_ms = left_ms > 2 * EARLY_MS ? left_ms - EARLY_MS : left_ms / 2;
+    return delay_ms > RETRY_MS ? delay_ms : RETRY_MS;
+}
+
+/* The caller holds `loading`. After a failure, the previous credentials stay until they expire. */
+static void maybe_reload(struct credential_source *s, struct store_call *c)
+{
+    pthread_mutex_lock(&s->lock);
+    bool is_needed = is_due(s, c->fs->ops->wall_ms(c->fs));
+    pthread_mutex_unlock(&s->lock);
+    if (!is_needed) return;
+
+    struct loaded_credentials loaded = {0};
+    int rc = load(s, c, &loaded);
+    int64_t now_ms = c->fs->ops->wall_ms(c->fs);
+    pthread_mutex_lock(&s->lock);
+    s->rc = rc;
+    s->loaded_ms = now_ms;
+    s->reload_ms = now_ms + (rc == 0 ? reload_delay_ms(&loaded, now_ms) : RETRY_MS);
+    if (rc == 0) s->current = loaded;
+    if (rc != 0) memcpy(s->cause, c->cause, sizeof s->cause);
+    pthread_mutex_unlock(&s->lock);
+    crypto_wipe(&loaded, sizeof loaded);
+}
+
+int credentials_get(struct credential_source *s, struct store_call *c, struct credentials *out)
+{
+    int64_t now_ms = c->fs->ops->wall_ms(c->fs);
+    pthread_mutex_lock(&s->lock);
+    bool is_needed = is_due(s, now_ms), must_wait = !is_usable(s, now_ms);
+    pthread_mutex_unlock(&s->lock);
+
+    /* One thread loads. The others go on with the current credentials, if there are any. */
+    if (is_needed && (must_wait ? pthread_mutex_lock : pthread_mutex_trylock)(&s->loading) == 0) {
+        maybe_reload(s, c);
+        pthread_mutex_unlock(&s->loading);
+    }
+
+    /* The server judges credentials that are new and seem expired: our clock may be wrong. */
+    pthread_mutex_lock(&s->lock);
+    int rc = is_usable(s, now_ms) ? 0 : s->rc;
+    if (rc == 0) *out = s->current.keys;
+    if (rc != 0) memcpy(c->cause, s->cause, sizeof c->cause);
+    pthread_mutex_unlock(&s->lock);
+    return rc;
+}
+
+void credentials_on_refused(struct credential_source *s)
+{
+    pthread_mutex_lock(&s->lock);
+    s->reload_ms = s->loaded_ms + RETRY_MS;
+    pthread_mutex_unlock(&s->lock);
+}
+
+static bool is_set(const char *text)
+{
+    return text != NULL && text[0] != '\0';
+}
+
+static char *copy_of(const char *text)
+{
+    if (!is_set(text)) return NULL;
+
+    char *copy = strdup(text);
+    CHECK(copy != NULL);
+    return copy;
+}
+
+/* The options' access key takes the place of the variables' one. */
+static void take_variables(const struct store_options *o, struct credential_settings *s)
+{
+    const char *values[VAR_COUNT] = {
+#define X(name) store_env(o->environment, #name),
+        AWS_VARIABLES(X)
+#undef X
+    };
+    if (is_set(o->access_key_id)) {
+        values[VAR_AWS_ACCESS_KEY_ID] = o->access_key_id;
+        values[VAR_AWS_SECRET_ACCESS_KEY] = o->secret_key;
+        values[VAR_AWS_SESSION_TOKEN] = NULL;
+    }
+    for (size_t i = 0; i < VAR_COUNT; i++) s->variables[i] = copy_of(values[i]);
+}
+
+/* Returns NULL, or why the options are invalid. */
+static const char *take_selection(const struct store_options *o, enum selection *out)
+{
+    *out = SELECT_AUTO;
+    if (is_set(o->access_key_id) != is_set(o->secret_key))
+        return "access.key.id and .secret.access.key must be set together";
+    if (!is_set(o->credentials) || strcasecmp(o->credentials, "auto") == 0) return NULL;
+
+    if (strcasecmp(o->credentials, "container") == 0) *out = SELECT_CONTAINER;
+    if (strcasecmp(o->credentials, "instance") == 0) *out = SELECT_INSTANCE;
+    if (*out == SELECT_AUTO) return "credentials must be auto, container or instance";
+    return is_set(o->access_key_id) ? "credentials must be auto if an access key is set" : NULL;
+}
+
+int credentials_open(const struct store_options *options, const char *region,
+                     struct credential_source **out, char why[STORE_CAUSE_SIZE])
+{
+    enum selection selection;
+    const char *refusal = take_selection(options, &selection);
+    if (refusal != NULL) {
+        (void)snprintf(why, STORE_CAUSE_SIZE, "remote.log.storage.s3.%s", refusal);
+        return -ERR_INVALID;
+    }
+
+    struct credential_source *s = *out = zeroed(sizeof *s);
+    s->selection = selection;
+    s->settings.region = copy_of(region);
+    s->settings.proxy = copy_of(options->proxy);
+    s->settings.truststore = copy_of(options->truststore);
+    take_variables(options, &s->settings);
+    CHECK(pthread_mutex_init(&s->loading, NULL) == 0);
+    CHECK(pthread_mutex_init(&s->lock, NULL) == 0);
+    return 0;
+}
+
+static void free_secret(char *text)
+{
+    if (text != NULL) crypto_wipe(text, strlen(text));
+    free(text);
+}
+
+void credentials_close(struct credential_source *s)
+{
+    if (s == NULL) return;
+
+    for (size_t i = 0; i < VAR_COUNT; i++) free_secret(s->settings.variables[i]);
+    free(s->settings.region);
+    free_secret(s->settings.proxy);
+    free(s->settings.truststore);
+    pthread_mutex_destroy(&s->loading);
+    pthread_mutex_destroy(&s->lock);
+    crypto_wipe(s, sizeof *s);
+    free(s);
+}
