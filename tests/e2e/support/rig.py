@@ -324,7 +324,7 @@ class Tally:
     """Counts claims, and prints the summary line for scripts/test."""
 
     def __init__(self):
-        self.passed = self.failed = 0
+        self.passed = self.failed = self.skipped = 0
 
     def ok(self, claim, condition, why=""):
         if condition:
@@ -335,6 +335,10 @@ class Tally:
             print(f"FAILED  {claim}{f': {why}' if why != '' else ''}")
         sys.stdout.flush()
         return condition
+
+    def skip(self, claim, why):
+        self.skipped += 1
+        print(f"skipped {claim}: {why}")
 
     def equal(self, claim, got, wanted):
         return self.ok(claim, got == wanted, f"got {got}, wanted {wanted}")
@@ -350,5 +354,5 @@ class Tally:
                 self.ok(test.__name__, False, f"{type(e).__name__} {e}")
 
     def end(self):
-        print(f"{self.passed} passed, {self.failed} failed")
-        return 0 if self.failed == 0 and self.passed > 0 else 1
+        print(f"{self.passed} passed, {self.failed} failed" + (f", {self.skipped} skipped" if self.skipped else ""))
+        return 0 if self.failed == 0 and self.passed + self.skipped > 0 else 1
