@@ -5,12 +5,14 @@
 #include <unistd.h>
 
 #include "broker/configure.h"
+#include "broker/configure_tier.h"
 #include "broker/controller_link/link.h"
 #include "broker/log_dirs/dirs.h"
 #include "broker/memory_budget.h"
 #include "broker/shard.h"
 #include "common/disk/fs_real.h"
 #include "common/loop/textlog.h"
+#include "common/store/store.h"
 #include "common/world/world.h"
 #include "proto/config/node_config.h"
 #include "proto/metrics/node_facts.h"
@@ -203,7 +205,8 @@ int main(int argc, char **argv)
     int status;
     if (!node_begin(&PROGRAM, argc, argv, environ, &config, &status)) return status;
     textlog_set_masks(&config.masks);
-    if (broker_configure(&config, &options) != 0 || configure_web(&config, &options, &web) != 0)
+    if (broker_configure(&config, &options) != 0 || configure_web(&config, &options, &web) != 0 ||
+        broker_configure_tier(&config, environ, &options.tier) != 0)
         return node_refused(&PROGRAM, &config);
 
     struct host_facts facts;
@@ -219,6 +222,7 @@ int main(int argc, char **argv)
     for (uint32_t i = 0; i < options.log_dir_count; i++)
         private_files_protect_rings(PROGRAM.name, options.log_dirs[i]);
     status = run(&options, &budget, &web);
+    store_close(options.tier.store);
     config_close(&config);
     return status;
 }

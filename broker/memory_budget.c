@@ -10,6 +10,8 @@
 #define REPLICA_BYTES 8192u               /* With the kernel's memory for an open file. */
 #define MALLOC_BYTES 32u                  /* Beside each partition of a session, with its bucket. */
 #define INCOMPLETE_MAX_BYTES (1024 * MIB) /* Per shard. */
+#define REMOTE_CACHE_MAX_BYTES (256 * MIB) /* The same. */
+#define UPLOADS_MAX_BYTES (128 * MIB)      /* The same. */
 #define STORED_MAX_BYTES (256 * MIB)
 #define SOCKETS 2048u /* The buffers of so many directions of clients fill the budget. */
 #define SOCKET_MIN_BYTES (128u * 1024) /* The default of Linux. */
@@ -125,6 +127,17 @@ static void limit_logs(const struct server_config *c, struct broker_options *o)
     m->limits[MEMORY_EVENT_RINGS] = o->node.ring_bytes * o->shard_count;
 }
 
+/* This memory comes from the page cache's share, and only if there is a bucket. */
+static void limit_tier(struct broker_options *o)
+{
+    if (o->tier.store == NULL) return;
+
+    uint64_t percent = o->memory.budget_bytes / 100;
+    o->memory.limits[MEMORY_REMOTE_CACHE] =
+        at_most(3 * percent, REMOTE_CACHE_MAX_BYTES * o->shard_count);
+    o->memory.limits[MEMORY_UPLOADS] = at_most(2 * percent, UPLOADS_MAX_BYTES * o->shard_count);
+}
+
 void memory_budget_divide(const struct memory_budget *budget, const struct server_config *c,
                           struct broker_options *o)
 {
@@ -137,6 +150,7 @@ void memory_budget_divide(const struct memory_budget *budget, const struct serve
     limit_clients(c, o);
     limit_dirty_pages(budget, c, o);
     limit_logs(c, o);
+    limit_tier(o);
 }
 
 uint32_t memory_budget_socket_bytes(const struct broker_options *o)

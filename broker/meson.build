@@ -31,7 +31,7 @@ subdir('telemetry')
 subdir('share')
 
 broker = static_library('broker', net_sources, metrics_sources, telemetry_sources, lag_sources, share_sources, files(
-  'configure.c', 'image.c', 'memory_budget.c', 'trim.c', 'base/options.c', 'base/peers.c', 'base/traffic.c', 'net/gate_metrics.c',
+  'configure.c', 'configure_tier.c', 'image.c', 'memory_budget.c', 'trim.c', 'base/options.c', 'base/peers.c', 'base/traffic.c', 'net/gate_metrics.c',
   'services.c', 'shard.c', 'state/state.c', 'unused_configs.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
   'controller_link/link.c', 'controller_link/loads.c', 'controller_link/metrics.c',

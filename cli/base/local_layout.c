@@ -14,6 +14,7 @@
 #include "common/fs.h"
 #include "proto/config/properties.h"
 #include "proto/config/server_keys.h"
+#include "proto/config/store_config.h"
 
 #define HOST "127.0.0.1"
 
@@ -254,7 +255,8 @@ static bool read_layout(struct layout *s, const char *path)
                              .port = values[2],
                              .first_id = values[3],
                              .made_dir = values[4] != 0,
-                             .is_secure = pairs_get(&p, "secure") != NULL};
+                             .is_secure = pairs_get(&p, "secure") != NULL,
+                             .is_tiered = pairs_get(&p, "tiered") != NULL};
         for (size_t i = 0; i < p.keys.count; i++) {
             if (strcmp(p.keys.items[i], "set") == 0) strings_add(&s->sets, p.values.items[i]);
             if (strcmp(p.keys.items[i], "rack") == 0) strings_add(&s->racks, p.values.items[i]);
@@ -297,6 +299,7 @@ int cluster_write_layout(const struct cluster *c)
     pairs_setf(&p, "first.id", "%lld", (long long)s->first_id);
     pairs_setf(&p, "made.dir", "%d", s->made_dir);
     if (s->is_secure) pairs_set(&p, "secure", "1");
+    if (s->is_tiered) pairs_set(&p, "tiered", "1");
     if (s->first_brokers > 0) pairs_setf(&p, "first.brokers", "%lld", (long long)s->first_brokers);
     for (size_t i = 0; i < s->racks.count; i++) {
         strings_add(&p.keys, "rack");
@@ -385,6 +388,13 @@ static void set_security(struct pairs *p, const struct cluster *c, const struct 
         pairs_setf(p, "sasl.bootstrap.users.file", "%s/" LOCAL_SECRETS "/" SECRETS_USERS, c->dir);
 }
 
+static int make_bucket(const struct cluster *c)
+{
+    char path[LOCAL_PATH_SIZE];
+    path_of(path, "%s" LOCAL_BUCKET_SUFFIX, c->dir);
+    return c->layout.is_tiered ? make_dirs(path, 0700) : 0;
+}
+
 static int write_node(const struct cluster *c, const struct node *n)
 {
     struct pairs p = {0};
@@ -399,6 +409,8 @@ static int write_node(const struct cluster *c, const struct node *n)
                   "INTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
         pairs_set(&p, "inter.broker.listener.name", "INTERNAL");
         pairs_setf(&p, "num.brokers.per.host", "%lld", (long long)c->layout.brokers);
+        if (c->layout.is_tiered)
+            pairs_setf(&p, STORE_KEY_URL, "file://%s" LOCAL_BUCKET_SUFFIX, c->dir);
         const struct strings *racks = &c->layout.racks;
         if (racks->count > 0) {
             pairs_set(&p, "broker.rack", racks->items[(size_t)(n - c->nodes) % racks->count]);
@@ -507,7 +519,7 @@ int make_dirs(const char *dir, unsigned mode)
 
 int cluster_repair(struct cluster *c)
 {
-    int rc = 0;
+    int rc = make_bucket(c);
     for (size_t i = 0; i < c->node_count && rc == 0; i++) {
         if (mkdir(c->nodes[i].home, FS_DIRECTORY_MODE) != 0 && errno != EEXIST) rc = -ERR_IO;
         if (rc == 0) rc = write_node(c, &c->nodes[i]);

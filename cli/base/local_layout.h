@@ -8,6 +8,7 @@
  *     DIR/NAME/log                 its standard output and error
  *     DIR/NAME/pid                 its process (local_process.h)
  *     DIR/NAME/data/               its data
+ *     DIR-bucket/                  with --tiered: the bucket, which outlives the cluster
  *
  * Broker i listens on port + i - first id, controller i on port + 100 + i. Brokers connect to each
  * other on port + 200 + i. Health, status and metrics are served on port + 300 + i and port + 400 +
@@ -22,6 +23,7 @@
 #include "common/base/err.h"
 
 #define LOCAL_DIR_DEFAULT "jackdaw-data"
+#define LOCAL_BUCKET_SUFFIX "-bucket"
 #define LOCAL_SECRETS "secrets"
 #define LOCAL_CLIENT_FILE "client.properties"
 #define LOCAL_KCAT_FILE "kcat.conf"
@@ -44,6 +46,7 @@ struct layout {
     int64_t first_id;
     bool made_dir; /* `up` created the directory, so --wipe may remove it. */
     bool is_secure;
+    bool is_tiered;
     bool is_private; /* Only the owner may read the files: `sets` may contain secrets. */
     struct strings sets;
     struct strings racks; /* The brokers get them in turn. */

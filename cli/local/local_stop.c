@@ -235,5 +235,9 @@ int cluster_wipe(const struct cluster *c)
     if (c->layout.made_dir && rmdir(c->dir) != 0 && errno != ENOENT) {
         fprintf(stderr, "jackdaw: not removing %s: it contains other files\n", c->dir);
     }
+    path_of(path, "%s" LOCAL_BUCKET_SUFFIX, c->dir);
+    if (c->layout.is_tiered && access(path, F_OK) == 0)
+        fprintf(stderr, "jackdaw: not removing the bucket %s; see `jackdaw restore --help`\n",
+                path);
     return EXIT_OK;
 }

@@ -8,6 +8,7 @@
 
 #include "cli/base/args.h"
 #include "cli/base/clock.h"
+#include "cli/base/display.h"
 #include "cli/base/json.h"
 #include "cli/base/local_layout.h"
 #include "cli/client/where.h"
@@ -18,6 +19,7 @@
 #include "cli/local/secrets.h"
 #include "cli/verbs.h"
 #include "proto/config/config.h"
+#include "proto/config/store_config.h"
 #include "proto/rpc.h"
 
 #define START_TIMEOUT_S 60
@@ -102,6 +104,10 @@ static int check_same_layout(const struct up_options *o, const struct cluster *c
     if (requested->is_secure && !is->is_secure)
         return fail("the cluster in %s was created without --secure; use another --dir, or delete "
                     "the cluster and all its records with `jackdaw down --wipe`",
+                    o->dir);
+    if (requested->is_tiered && !is->is_tiered)
+        return fail("the cluster in %s was created without --tiered; set " STORE_KEY_URL " in its "
+                    "broker-*/server.properties and restart the brokers, or use another --dir",
                     o->dir);
     if (requested->sets.count > 0 && !same_sets(&requested->sets, &is->sets)) {
         return fail("the cluster in %s was created with different --set options; edit its "
@@ -280,6 +286,14 @@ static void print_page(const struct cluster *c, const char *given_dir)
     printf("\n");
 }
 
+static void print_bucket(const struct cluster *c)
+{
+    char *url = node_get(&c->nodes[0], STORE_KEY_URL);
+    if (url != NULL)
+        display_line(stdout, "bucket %s (for topics with remote.storage.enable=true)", url);
+    free(url);
+}
+
 static int up(struct up_options *o)
 {
     struct cluster c = {0};
@@ -309,6 +323,7 @@ static int up(struct up_options *o)
         char *bootstrap = cluster_bootstrap(&c);
         printf("bootstrap %s (start took %.3f s)\n", bootstrap, (double)(clock_ms() - began) / 1e3);
         print_page(&c, o->dir);
+        print_bucket(&c);
         if (c.layout.is_secure) print_clients(&c, o->dir);
         if (o->added_count > 0) cluster_print_added(&c, o->added_count, o->dir);
         where_note_local("up", o->dir, &c, false);
@@ -318,6 +333,18 @@ static int up(struct up_options *o)
     }
     cluster_close(&c);
     return status;
+}
+
+/* Adds the settings that other options imply. */
+static void complete_layout(struct layout *s, int64_t shards)
+{
+    for (size_t i = 0; i < s->sets.count && !layout_sets(s, STORE_KEY_URL); i++)
+        s->is_tiered |= strcasecmp(s->sets.items[i], STORE_KEY_ENABLE "=true") == 0;
+    if (shards == 0) return;
+
+    char *set = format_text("num.shards=%lld", (long long)shards);
+    strings_add(&s->sets, set);
+    free(set);
 }
 
 int verb_up(int argc, char **argv)
@@ -347,6 +374,8 @@ int verb_up(int argc, char **argv)
                   "shards per broker; same as --set num.shards=N (default: CPUs / brokers)"),
         OPT_FLAG("secure", 0, &s->is_secure,
                  "use TLS, SCRAM and ACLs; creates a CA and the user admin"),
+        OPT_FLAG("tiered", 0, &s->is_tiered,
+                 "enable tiered storage, with the directory DIR-bucket as the bucket"),
         OPT_LIST("set", 0, &s->sets, "KEY=VALUE", "set a Kafka configuration key on every node"),
         ROW_TIMEOUT(&o.timeout_s, "time to wait for the brokers to be ready (default: 60)"),
     };
@@ -365,11 +394,7 @@ int verb_up(int argc, char **argv)
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);
-    if (result == ARGS_RUN && shards_given) {
-        char *set = format_text("num.shards=%lld", (long long)shards);
-        strings_add(&s->sets, set);
-        free(set);
-    }
+    if (result == ARGS_RUN) complete_layout(s, shards_given ? shards : 0);
     int status = result == ARGS_RUN ? parse_racks(&o) : args_status(result);
     if (result == ARGS_RUN && status == EXIT_OK) status = check_layout(s);
     if (result == ARGS_RUN && status == EXIT_OK) status = up(&o);

@@ -24,7 +24,11 @@
 #define NO_PURGATORY "delayed requests are removed when they complete"
 #define TASKS_AT_ONCE "tasks are assigned immediately"
 #define NO_WARMUP "streams groups assign no warm-up tasks, as in Kafka 4.4"
-#define NO_TIER "tiered storage is not supported yet"
+#define NO_SAMPLES "the quotas of tiered storage do not use samples"
+#define OWN_BACKOFF "requests to the bucket are retried with a built-in exponential backoff"
+#define OWN_CACHE "the memory budget limits the cache and the reads of tiered storage"
+#define OWN_TIER "tiered storage is built in; see remote.log.storage.url"
+#define SEE_COPIER "see remote.log.manager.copier.thread.pool.size"
 #define NO_WINDOWS "replication throttles do not use samples"
 #define OWN_LOGIN "nodes authenticate to each other with a certificate, a password or a keytab"
 #define OWN_TICKETS "a node gets Kerberos tickets with its keytab when it needs them"
@@ -159,7 +163,9 @@ X("fetch.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1024, INT32_MAX,
   "the client's fetch.max.bytes applies")
 X("fetch.purgatory.purge.interval.requests", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   NO_PURGATORY)
-X("follower.fetch.last.tiered.offset.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
+X("follower.fetch.last.tiered.offset.enable", FLAG, SUPPORTED, BROKER, "false", 0, 0,
+  "a new replica of a tiered topic copies only the segments that are not uploaded yet, in place "
+  "of the leader's whole local log")
 X("group.consumer.assignment.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
   AT_ONCE)
 X("group.consumer.assignor.offload.enable", FLAG, NO_EFFECT, BOTH, NULL, 0, 0, AT_ONCE)
@@ -505,46 +511,7 @@ X("queued.max.requests", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
 X("quota.window.num", NUMBER, SECURITY, BOTH, "11", 1, 1000, "number of samples for client quotas")
 X("quota.window.size.seconds", NUMBER, SECURITY, BOTH, "1", 1, 3600,
   "duration of a sample for client quotas")
-X("remote.fetch.max.wait.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TIER)
-X("remote.list.offsets.request.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, NO_TIER)
-X("remote.log.index.file.cache.total.size.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
-  NO_TIER)
-X("remote.log.index.file.cache.ttl.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX, NO_TIER)
-X("remote.log.manager.copier.thread.pool.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_TIER)
-X("remote.log.manager.copy.max.bytes.per.second", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
-  NO_TIER)
-X("remote.log.manager.copy.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TIER)
-X("remote.log.manager.copy.quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_TIER)
-X("remote.log.manager.expiration.thread.pool.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_TIER)
-X("remote.log.manager.fetch.max.bytes.per.second", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
-  NO_TIER)
-X("remote.log.manager.fetch.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TIER)
-X("remote.log.manager.fetch.quota.window.size.seconds", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_TIER)
-X("remote.log.manager.follower.thread.pool.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
-  NO_TIER)
-X("remote.log.manager.task.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, NO_TIER)
-X("remote.log.manager.task.retry.backoff.max.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX,
-  NO_TIER)
-X("remote.log.manager.task.retry.backoff.ms", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT64_MAX, NO_TIER)
-X("remote.log.manager.task.retry.jitter", RATIO, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.manager.thread.pool.size", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TIER)
-X("remote.log.metadata.custom.metadata.max.bytes", NUMBER, NO_EFFECT, BOTH, NULL, 0, INT32_MAX,
-  NO_TIER)
-X("remote.log.metadata.manager.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.metadata.manager.class.path", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.metadata.manager.impl.prefix", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.metadata.manager.listener.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.reader.max.pending.tasks", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TIER)
-X("remote.log.reader.threads", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX, NO_TIER)
-X("remote.log.storage.manager.class.name", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.storage.manager.class.path", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.storage.manager.impl.prefix", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("remote.log.storage.system.enable", FLAG, REFUSED, BOTH, "false", 0, 0,
-  "tiered storage is not supported yet; remove the key")
+#include "proto/config/server_keys_remote.h"
 X("replica.direct.io.enable", FLAG, SUPPORTED, BROKER, "true", 0, 0,
   "a follower's large writes to high-volume partitions bypass the page cache while the disk "
   "keeps up (ext4 and XFS)")
@@ -842,8 +809,8 @@ X("quota.consumer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
 X("quota.producer.default", TEXT, NO_EFFECT, BOTH, NULL, 0, 0,
   "quotas are stored in the metadata; set them with jackdaw quotas")
 X("reserved.broker.max.id", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, "node.id must always be set")
-X("rlmm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
-X("rsm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_TIER)
+X("rlmm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_TIER)
+X("rsm.config.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, OWN_TIER)
 X("zookeeper.*", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, NO_ZOOKEEPER)
 /* clang-format on */
 

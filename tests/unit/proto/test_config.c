@@ -139,7 +139,6 @@ Test(config, a_refusal_includes_a_hint)
         {"create.topic.policy.class.name", "org.Policy", "remove the key"},
         {"node.id", "${env:ID}", "refers to a config provider"},
         {"log.retention.ms", "${file:/a:b}", "refers to a config provider"},
-        {"remote.log.storage.system.enable", "true", "remove the key"},
     };
     for (size_t i = 0; i < COUNT(wrong); i++) {
         start();
@@ -222,7 +221,6 @@ Test(config, a_number_within_kafkas_bounds_is_taken)
 Test(config, a_flag_may_be_on_and_off)
 {
     static const char *const exceptions[][2] = {
-        {"remote.log.storage.system.enable=true", "there is no tiered storage yet"},
         {"unclean.leader.election.enable=true", "unclean elections happen on demand only"},
     };
     size_t flags = 0, refused = 0;
