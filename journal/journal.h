@@ -230,6 +230,20 @@ bool journal_spans_segments(const struct journal *j, int64_t from, int64_t to);
 /* Whether a read at `offset` must open a file first. */
 bool journal_must_open(const struct journal *j, int64_t offset);
 
+/* The segment that contains an offset; the first or the last one if none does. */
+struct journal_segment {
+    int64_t base;
+    int64_t end_offset; /* The base offset of the next one, or journal_assigned(). */
+    bool is_active;
+    uint64_t written_bytes;
+    int64_t max_timestamp_ms; /* -1: none. */
+    int64_t written_ms;       /* Of its last append, by the wall clock. */
+};
+struct journal_segment journal_segment_at(const struct journal *j, int64_t offset);
+
+/* Returns the size of the segments that begin at or past `offset`. */
+uint64_t journal_bytes_from(const struct journal *j, int64_t offset);
+
 /* Estimates the bytes between two offsets, from memory: for a fetch request's min_bytes. */
 uint64_t journal_bytes_between(const struct journal *j, int64_t from, int64_t to);
 
@@ -328,6 +342,7 @@ struct journal_cleaning {
     uint64_t map_bytes;   /* Memory for the key map. More keys need more passes. */
     /* Tombstones of any age are retained, because a reader is in the middle of the log. */
     bool keeps_tombstones;
+    int64_t keeps_from;          /* That applies only from this offset on. */
     uint64_t floor_bytes;        /* Disk space that must stay free; 0: no check. */
     struct clean_budget *budget; /* Must outlive the pass. NULL: no limit. */
 };

@@ -225,7 +225,7 @@ static bool is_retained(const struct compaction *x, const struct record_batch_he
     if (record->value.data != NULL) return true;
     /* An unreadable batch was copied before this one. It may contain a value that this tombstone
      * deletes. */
-    if (x->unreadable > 0 || x->keeps_tombstones) return true;
+    if (x->unreadable > 0 || (x->keeps_tombstones && record->offset >= x->keeps_from)) return true;
     int64_t horizon_ms = batch_delete_horizon(h);
     return !CANARY(drop_early) && (horizon_ms < 0 || x->wall_ms < horizon_ms);
 }

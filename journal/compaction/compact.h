@@ -51,6 +51,7 @@ struct compaction {
     int64_t wall_ms;
     int64_t delete_retention_ms;
     bool keeps_tombstones;
+    int64_t keeps_from;
     int64_t marker_limit;
     struct compact_txns txns;
     uint64_t floor_bytes; /* Disk space that must stay free; 0: no check. */

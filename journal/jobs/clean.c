@@ -304,6 +304,7 @@ bool journal_clean(struct journal *j, const struct journal_cleaning *how)
     x->wall_ms = how->wall_ms;
     x->delete_retention_ms = how->delete_retention_ms;
     x->keeps_tombstones = how->keeps_tombstones;
+    x->keeps_from = how->keeps_from;
     x->marker_limit = how->marker_limit;
     compact_txns_init(&x->txns, &j->ended.aborted, j->segments[count]->c.base);
     x->floor_bytes = how->floor_bytes;

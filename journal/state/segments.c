@@ -31,6 +31,30 @@ int64_t journal_active_base(const struct journal *j)
     return journal_active(j)->c.base;
 }
 
+struct journal_segment journal_segment_at(const struct journal *j, int64_t offset)
+{
+    CHECK(j->segment_count > 0);
+    uint32_t i = journal_segment_index(j, offset);
+    const struct segment *s = j->segments[i];
+    bool is_active = i + 1 == j->segment_count;
+    return (struct journal_segment){
+        .base = s->c.base,
+        .end_offset = is_active ? j->assigned : j->segments[i + 1]->c.base,
+        .is_active = is_active,
+        .written_bytes = journal_segment_written(j, s),
+        .max_timestamp_ms = s->c.max_timestamp,
+        .written_ms = s->written_ms,
+    };
+}
+
+uint64_t journal_bytes_from(const struct journal *j, int64_t offset)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = j->segment_count; i > 0 && j->segments[i - 1]->c.base >= offset; i--)
+        bytes += j->segments[i - 1]->c.size;
+    return bytes;
+}
+
 struct segment *journal_segment_of_base(const struct journal *j, int64_t base)
 {
     if (j->segment_count == 0) return NULL;
