@@ -63,6 +63,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'partition/read/batch_reader.c', 'partition/read/nearest.c', 'partition/read/position.c', 'partition/write/produce.c', 'partition/write/producer_lookup.c', 'partition/steps/proposal.c', 'partition/steps/recorder.c',
   'partition/write/markers.c', 'partition/read/reads.c', 'partition/write/verification.c',
   'partition/storage/shared_sync.c', 'partition/storage/space.c', 'partition/steps/stable.c', 'partition/steps/steps.c', 'partition/steps/throttling.c', 'partition/steps/tier_commit.c', 'partition/steps/waiters.c',
+  'partition/remote/cache.c', 'partition/remote/item.c', 'partition/remote/locate.c', 'partition/remote/records.c', 'partition/remote/search.c',
   'replication/fetcher.c', 'replication/throttles.c',
   'transactions/coordinator.c', 'transactions/entries.c',
   'transactions/marker_sender.c', 'transactions/requests.c', 'transactions/requests_admin.c',

@@ -6,6 +6,10 @@
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
 #include "broker/lag/lag.h"
+#include "broker/partition/read/fetch.h"
+#include "broker/partition/read/lookups.h"
+#include "broker/partition/remote/cache.h"
+#include "broker/partition/steps/waiters.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/transactions/coordinator.h"
@@ -63,6 +67,39 @@ static bool on_calls_event(struct shard *s, const struct env_event *e)
 static void on_calls_image(struct shard *s)
 {
     calls_on_image(&s->calls);
+}
+
+/* ---- Reads from the bucket ---- */
+
+static void wake_readers(struct partition *p)
+{
+    if (p->state != PARTITION_READY) return;
+
+    partition_continue_fetches(p);
+    partition_continue_lookups(p);
+    waiters_wake(p);
+}
+
+static void open_remote(struct shard *s)
+{
+    remote_cache_open(&s->host, &s->partitions, wake_readers);
+}
+
+static void close_remote(struct shard *s)
+{
+    remote_cache_close(&s->host);
+}
+
+static bool serve_remote(struct shard *s, uint64_t *next_ms)
+{
+    return remote_cache_turn(&s->host, next_ms);
+}
+
+/* For the requests of calls, which take their turn before it. */
+static uint64_t turn_remote(struct shard *s)
+{
+    uint64_t next_ms;
+    return remote_cache_turn(&s->host, &next_ms) ? env_now_ms(s->env) : next_ms;
 }
 
 /* ---- Transactions ---- */
@@ -219,6 +256,12 @@ static const struct service SERVICES[] = {
         .stop = stop_calls,
         .on_event = on_calls_event,
         .on_image = on_calls_image,
+    },
+    {
+        .open = open_remote,
+        .close = close_remote,
+        .turn = turn_remote,
+        .serve = serve_remote,
     },
     {
         .open = open_transactions,

@@ -33,6 +33,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/read/batch_reader.h"
 #include "broker/partition/read/loans.h"
+#include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/proposal.h"
@@ -371,6 +372,8 @@ static void on_job(struct shard *s, struct job *job)
         push_telemetry_on_job(s, job);
     } else if (job->link.kind == PARTITION_JOB_READ) {
         batch_readers_on_job(&s->host, job);
+    } else if (job->link.kind == PARTITION_JOB_REMOTE) {
+        remote_cache_on_job(job);
     } else if (job->link.kind == PARTITION_JOB_SYNC) {
         note_change(s);
         partitions_on_sync(&s->host, job);
@@ -631,7 +634,7 @@ static void maybe_finish_stop(struct shard *s)
 {
     if (s->stop_post == NULL || !checkpoint_is_idle(s)) return;
     if (s->posts_out > 0 || s->jobs_out > 0 || !TAILQ_EMPTY(&s->host.loans)) return;
-    if (!LIST_EMPTY(&s->host.waiters.read_jobs)) return;
+    if (!LIST_EMPTY(&s->host.waiters.read_jobs) || !remote_cache_is_idle(&s->host)) return;
     if (!node_jobs_finish(&s->node_auth.jobs)) return;
 
     struct partition *p, *next;

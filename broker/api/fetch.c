@@ -91,8 +91,7 @@ static void withhold(struct shard *s, struct op *op, int16_t error)
     op->error = error;
     op->leader_id = META_NOBODY;
     op->fetch.read_replica = META_NOBODY;
-    env_file_unref(s->env, op->fetch.range.file);
-    op->fetch.range = (struct journal_range){0};
+    op_drop_records(s->env, op);
     op->fetch.high_watermark = -1;
     op->fetch.last_stable = -1;
     op->fetch.start = -1;
@@ -157,7 +156,7 @@ static void set_records(struct shard *s, struct fetch_response_partition *out, s
     out->records = (struct records){.data = (const uint8_t *)"", .size_bytes = 0};
     if (range->size == 0) return;
 
-    if (range->size <= SMALL_RANGE_BYTES && range->size <= *copy_bytes) {
+    if (range->file != NULL && range->size <= SMALL_RANGE_BYTES && range->size <= *copy_bytes) {
         *copy_bytes -= range->size;
         uint8_t *copy = arena_take(&s->scratch, range->size, 1);
         if (copy != NULL && env_read_now(s->env, range->file, copy, range->size, range->at) == 0) {
@@ -167,7 +166,7 @@ static void set_records(struct shard *s, struct fetch_response_partition *out, s
             return;
         }
     }
-    out->records = (struct records){.size_bytes = range->size, .cookie = range};
+    out->records = (struct records){.size_bytes = range->size, .cookie = op};
 }
 
 /* Returns whether a consumer that sends no leader epoch reads here as from a follower. If it takes
@@ -313,10 +312,8 @@ static void apply_max_bytes(struct shard *s, const struct request *r, uint32_t t
             uint64_t offsets = (uint32_t)(range->end_offset - range->first_offset);
             range->end_offset = range->first_offset + (int64_t)(offsets * size / range->size);
             range->size = size;
-            if (range->size == 0) {
-                env_file_unref(s->env, range->file);
-                range->file = NULL;
-            }
+            if (op->fetch.remote != NULL) op->fetch.remote->size = size;
+            if (size == 0) op_drop_records(s->env, op);
         }
         left -= range->size < left ? range->size : left;
         is_first = false;

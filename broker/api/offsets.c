@@ -7,6 +7,8 @@
 #include "broker/api/handlers.h"
 #include "broker/net/router.h"
 #include "broker/partition/producers/producers.h"
+#include "broker/partition/remote/remote.h"
+#include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
 #include "proto/msg/data/delete_records.h"
@@ -16,6 +18,7 @@
 #include "proto/msg/data/offset_for_leader_epoch.h"
 
 #define WAIT_MS 30000
+#define LOOKUP_WAIT_MAX_MS (5 * 60 * 1000)
 #define FIRST_VERSION_WITH_NOT_AVAILABLE 5
 
 static void too_large(struct shard *s, struct request *r)
@@ -131,6 +134,23 @@ static bool refuse_repeated(struct shard *s, const struct route *route)
     return true;
 }
 
+/* As in Kafka, the request's timeout applies only if the bucket may be searched (KIP-1075). */
+static uint64_t list_wait_ms(const struct shard *s, const struct route *route, int32_t timeout_ms)
+{
+    for (uint32_t i = 0; s->options->tier.store != NULL && i < route->count; i++) {
+        const struct op *op = &route->ops[i];
+        const struct meta_partition *state =
+            meta_partition_find(&s->image, op->topic_id, op->partition);
+        if (state == NULL || state->tier == NULL || state->tier->is_copy) continue;
+        if (timeout_ms > LOOKUP_WAIT_MAX_MS) return LOOKUP_WAIT_MAX_MS;
+        if (timeout_ms > 0) return (uint64_t)timeout_ms;
+        return (uint64_t)broker_config_or(&s->image, s->options->id,
+                                          "remote.list.offsets.request.timeout.ms",
+                                          s->options->tier.lookup_timeout_ms);
+    }
+    return WAIT_MS;
+}
+
 bool handle_list_offsets(struct shard *s, struct request *r, struct slice body)
 {
     struct list_offsets_request q;
@@ -159,7 +179,8 @@ bool handle_list_offsets(struct shard *s, struct request *r, struct slice body)
     if (!refuse_repeated(s, &route)) return false;
     r->join = join_list;
     int32_t who = q.replica_id == OP_OF_DEBUGGER ? OP_OF_DEBUGGER : OP_OF_CONSUMER;
-    route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = who});
+    uint64_t wait_ms = list_wait_ms(s, &route, q.timeout_ms);
+    route_start(s, &route, &(struct route_limits){.wait_ms = wait_ms, .replica_id = who});
     return true;
 }
 
@@ -228,7 +249,9 @@ bool handle_offset_for_leader_epoch(struct shard *s, struct request *r, struct s
         }
     }
     r->join = join_epoch_end;
-    route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
+    /* Only a manifest can delay it. The client's fetches wait behind it, and it asks again. */
+    uint64_t wait_ms = s->options->tier.store != NULL ? remote_fetch_wait_ms(&s->host) : WAIT_MS;
+    route_start(s, &route, &(struct route_limits){.wait_ms = wait_ms, .replica_id = -1});
     return true;
 }
 

@@ -181,6 +181,7 @@ void gauges_update(struct shard *s)
     bytes[MEMORY_DIRTY_PAGES] = 0;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)
         bytes[MEMORY_DIRTY_PAGES] += s->host.dirs[i].dirty.bytes;
+    bytes[MEMORY_REMOTE_CACHE] = s->host.tier.counters.cache_bytes;
     bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image);
     bytes[MEMORY_CLIENT_METRICS] = telemetry_pending_bytes(s); /* The link adds its list. */
     bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;

@@ -352,6 +352,10 @@ static void finish(struct shard *s, struct request *r)
     s->gate->on_response(s, r);
     if (r->piece_count > 0 && r->pieces[0].buf != NULL)
         r->piece_bytes = r->pieces[0].buf->size + r->piece_count * sizeof *r->pieces;
+    for (uint32_t i = 1; i < r->piece_count; i++) {
+        const struct env_piece *piece = &r->pieces[i];
+        if (piece->buf != NULL && piece->buf != r->pieces[0].buf) r->piece_bytes += piece->size;
+    }
     s->response_bytes += r->piece_bytes;
     if (r->conn->is_unordered) {
         TAILQ_REMOVE(&r->conn->requests, r, link);
@@ -439,10 +443,13 @@ void request_answer_body(struct shard *s, struct request *r, struct slice body)
     end_response(s, r, body_at, 0, NULL);
 }
 
-/* Takes over the file reference of a struct journal_range. */
+/* Takes over the file reference of an op. */
 static struct env_piece piece_of_range(const void *cookie)
 {
-    const struct journal_range *range = cookie;
+    const struct op *op = cookie;
+    const struct journal_range *range = &op->fetch.range;
+    if (op->fetch.remote != NULL)
+        return (struct env_piece){.buf = buf_ref(op->fetch.remote), .size = range->size};
     return (struct env_piece){.file = range->file, .at = range->at, .size = range->size};
 }
 

@@ -90,7 +90,7 @@ MUST_USE bool request_decode_again(struct shard *s, struct request *r, void *out
 /* Encodes and queues the response. `message` is the API's response struct. */
 void request_answer(struct shard *s, struct request *r, const void *message);
 
-/* The same for a Fetch, with records in files: each cookie is the struct journal_range of an op.
+/* The same for a Fetch, with records in files or from the bucket: each cookie is an op.
  * Takes over the file references of the ranges, also if encoding fails. */
 void request_answer_spliced(struct shard *s, struct request *r, const void *message,
                             uint32_t splices_max);

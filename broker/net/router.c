@@ -8,6 +8,7 @@
 #include "broker/partition/read/fetch.h"
 #include "broker/partition/read/loans.h"
 #include "broker/partition/steps/followers.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/state/preferences.h"
 #include "common/base/check.h"
@@ -15,6 +16,8 @@
 #include "proto/kafka/kafka_errors.h"
 
 #define SMALL_FETCH_BYTES (16u * 1024)
+#define REMOTE_FETCH_BYTES (8u << 20)
+#define REMOTE_RESPONSES 4 /* So many responses with records from the bucket fill the limit. */
 
 bool route_begin(struct shard *s, struct request *r, enum op_kind kind, uint32_t capacity,
                  struct route *out)
@@ -152,9 +155,9 @@ struct op *route_op(const struct request *r, uint32_t slot)
 void route_drop_ranges(struct shard *s, const struct request *r)
 {
     for (uint32_t i = 0; i < r->group_count; i++) {
-        const struct op_group *g = r->groups[i];
+        struct op_group *g = r->groups[i];
         CHECK(g->is_home && g->kind == OP_FETCH);
-        for (uint32_t j = 0; j < g->count; j++) env_file_unref(s->env, g->ops[j].fetch.range.file);
+        for (uint32_t j = 0; j < g->count; j++) op_drop_records(s->env, &g->ops[j]);
     }
 }
 
@@ -164,8 +167,10 @@ void route_free(struct request *r)
         struct op_group *g = r->groups[i];
         for (uint32_t j = 0; j < g->count && g->kind == OP_PRODUCERS; j++)
             free(g->ops[j].producers.states);
-        for (uint32_t j = 0; j < g->count && g->kind == OP_FETCH; j++)
+        for (uint32_t j = 0; j < g->count && g->kind == OP_FETCH; j++) {
             free(g->ops[j].fetch.aborted);
+            buf_unref(g->ops[j].fetch.remote);
+        }
         validator_free(g);
         buf_unref(g->frame);
         free(g);
@@ -306,8 +311,16 @@ static bool read_range(struct shard *s, struct op *op, uint64_t max_bytes, bool 
 static bool must_skip_open(struct shard *s, const struct op *op)
 {
     CHECK(op->is_waiting);
-    return journal_must_open(op->replica->journal, op->fetch.offset) &&
+    return !partition_is_remote(op->replica, op->fetch.offset) &&
+           journal_must_open(op->replica->journal, op->fetch.offset) &&
            descriptors_at_limit(&s->host.descriptors);
+}
+
+/* Records from the bucket are copied. That takes the shard's time, and memory for responses. */
+static uint64_t remote_bytes_max(const struct shard *s)
+{
+    uint64_t bytes = broker_shard_limit(s->options, MEMORY_RESPONSES) / REMOTE_RESPONSES;
+    return bytes < REMOTE_FETCH_BYTES ? bytes : REMOTE_FETCH_BYTES;
 }
 
 /* Followers get small ranges first, so that busy partitions do not starve the others. */
@@ -321,6 +334,7 @@ static bool is_small(const struct op *op)
 /* In the order of the request. False: a read must wait for the disk. */
 static bool read_ranges(struct shard *s, struct op_group *g, bool only_small, uint64_t *used)
 {
+    uint64_t copied = 0;
     for (uint32_t i = 0; i < g->count; i++) {
         struct op *op = &g->ops[i];
         if (op->is_done || (only_small && (*used > g->max_bytes / 2 || !is_small(op)))) continue;
@@ -329,7 +343,12 @@ static bool read_ranges(struct shard *s, struct op_group *g, bool only_small, ui
         /* The first batch is returned whatever its size. A follower gets that of each partition;
          * otherwise, if it lags in several, it would catch up in none. */
         bool at_least_one = *used == 0 || (g->replica_id >= 0 && left > 0);
+        if (partition_is_remote(op->replica, op->fetch.offset)) {
+            uint64_t allowed = remote_bytes_max(s) > copied ? remote_bytes_max(s) - copied : 0;
+            if (left > allowed) left = allowed;
+        }
         if (!read_range(s, op, left, at_least_one)) return false;
+        if (op->fetch.remote != NULL) copied += op->fetch.range.size;
         *used += op->fetch.range.size;
     }
     return true;

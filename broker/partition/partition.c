@@ -8,6 +8,7 @@
 #include "broker/partition/read/loans.h"
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/read/nearest.h"
+#include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
@@ -611,7 +612,7 @@ static void on_journal_job(struct partition *p, struct job *job)
         partition_mark_changed(p); /* A follower withdraws or renews its offer (nearest.h). */
     }
     if ((events & JOURNAL_EVENT_READ) != 0) waiters_wake(p);
-    if ((events & JOURNAL_EVENT_FOUND) != 0) waiters_on_found(p);
+    if ((events & JOURNAL_EVENT_FOUND) != 0) partition_on_found(p);
     if ((events & JOURNAL_EVENT_SEARCHED) != 0) partition_on_searched(p);
     if ((events & JOURNAL_EVENT_TRUNCATED) != 0) on_truncated(p);
     if (p->state == PARTITION_READY && (events & JOURNAL_EVENT_OPENED) != 0) mover_resume(p);
@@ -874,6 +875,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     free(p->prepare);
     follow_drop_first_batch(&p->follow);
     idle_sessions_close(p);
+    remote_reads_close(p);
     markers_close(p);
     tier_commit_close(p);
     producers_close(&p->producers);

@@ -18,6 +18,14 @@ void throttles_begin(struct shard *s, struct throttle_pool *pools)
     }
 }
 
+static int64_t tier_fetch_rate(const struct shard *s)
+{
+    const struct broker_options *o = s->options;
+    if (o->tier.store == NULL) return INT64_MAX;
+    return broker_config_or(&s->image, o->id, "remote.log.manager.fetch.max.bytes.per.second",
+                            o->tier.fetch_bytes_per_s);
+}
+
 void throttles_on_image(struct shard *s)
 {
     int64_t automatic = balancer_rate(&s->image);
@@ -25,6 +33,7 @@ void throttles_on_image(struct shard *s)
         const char *key = rate_keys[i];
         int64_t rate =
             key != NULL ? broker_config_number(&s->image, s->options->id, key) : automatic;
+        if (i == THROTTLE_TIER_FETCH) rate = tier_fetch_rate(s);
         throttle_set(&s->host.throttles[i], (uint64_t)rate, env_now_ms(s->env));
     }
 }

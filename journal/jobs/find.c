@@ -2,9 +2,9 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "journal/format/batch_times.h"
 #include "journal/format/contents_files.h"
 #include "journal/jobs/jobs.h"
-#include "proto/kafka/kafka_compress.h"
 
 #define NEWEST (-3) /* KIP-734: the record with the largest timestamp. */
 
@@ -36,50 +36,12 @@ struct find_work {
     int64_t missing_base; /* The segment whose file is missing, after -ERR_ABSENT. */
 };
 
-/* ---- Inside a batch ---- */
-
-/* Finds the first record in [start, limit) that is not older than `timestamp_ms`. */
-static bool find_record(struct find_work *x, struct record_cursor cursor, int64_t timestamp_ms)
-{
-    struct record record;
-    while (kafka_record_next(&cursor, &record)) {
-        if (record.offset < x->start || record.timestamp_ms < timestamp_ms) continue;
-        if (record.offset >= x->limit) return false;
-        x->found.offset = record.offset;
-        x->found.timestamp_ms = record.timestamp_ms;
-        return true;
-    }
-    return false;
-}
-
-/* If a batch cannot be decompressed, the result is its first record: that may be too early, but
- * never too late. */
-static bool find_compressed(struct find_work *x, const struct record_batch_header *h,
-                            struct slice batch, int64_t timestamp_ms)
-{
-    struct slice compressed =
-        slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
-    struct writer plain = writer_with(x->plain_max_bytes);
-    bool found;
-    if (kafka_decompress(batch_codec(h), compressed, &plain)) {
-        found = find_record(x, kafka_records_of(writer_slice(&plain), h), timestamp_ms);
-    } else {
-        x->found.offset = h->base_offset > x->start ? h->base_offset : x->start;
-        x->found.timestamp_ms = h->max_timestamp;
-        found = x->found.offset < x->limit;
-    }
-    writer_close(&plain);
-    return found;
-}
-
-static bool find_in_batch(struct find_work *x, const struct record_batch_header *h,
-                          struct slice batch, int64_t timestamp_ms)
-{
-    if (batch_codec(h) != BATCH_CODEC_NONE) return find_compressed(x, h, batch, timestamp_ms);
-    return find_record(x, kafka_batch_records(batch), timestamp_ms);
-}
-
 /* ---- Inside a segment ---- */
+
+static struct time_search search_of(const struct find_work *x)
+{
+    return time_search_of(x->start, x->limit, x->plain_max_bytes);
+}
 
 /* Finds the first batch from `from` on that has a record not older than `timestamp_ms` and ends at
  * or after `offset_min`. 1: found. */
@@ -104,8 +66,11 @@ static int find_batch(struct find_work *x, struct fs *fs, const struct find_item
             continue;
         }
         s.reads_records = false;
-        if (!find_in_batch(x, &s.header, s.batch, timestamp_ms)) continue;
-        x->found.leader_epoch = s.header.partition_leader_epoch;
+        struct time_search search = search_of(x);
+        if (!batch_times_find(&search, &s.header, s.batch, timestamp_ms)) continue;
+        x->found.offset = search.offset;
+        x->found.timestamp_ms = search.timestamp_ms;
+        x->found.leader_epoch = search.leader_epoch;
         break;
     }
     scan_close(&s);
@@ -146,34 +111,6 @@ static int find_in_item(struct find_work *x, struct fs *fs, struct find_item *it
     return rc;
 }
 
-static int64_t newest_of(const struct find_work *x, struct record_cursor cursor)
-{
-    int64_t newest = -1;
-    struct record record;
-    while (kafka_record_next(&cursor, &record)) {
-        if (record.offset >= x->start && record.timestamp_ms > newest) newest = record.timestamp_ms;
-    }
-    return newest;
-}
-
-/* Returns the largest timestamp of the records at or after the log start offset, in a batch that
- * contains it. The header's value covers all records. */
-static int64_t newest_of_rest(const struct find_work *x, const struct record_batch_header *h,
-                              struct slice batch)
-{
-    if (batch_is_log_append_time(h)) return h->max_timestamp;
-    if (batch_codec(h) == BATCH_CODEC_NONE) return newest_of(x, kafka_batch_records(batch));
-
-    struct slice compressed =
-        slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
-    struct writer plain = writer_with(x->plain_max_bytes);
-    int64_t newest = h->max_timestamp; /* As in find_compressed(). */
-    if (kafka_decompress(batch_codec(h), compressed, &plain))
-        newest = newest_of(x, kafka_records_of(writer_slice(&plain), h));
-    writer_close(&plain);
-    return newest;
-}
-
 /* NEWEST: scans the rest of the segment for its largest timestamp. */
 static int measure(struct find_work *x, struct fs *fs, struct find_item *item)
 {
@@ -194,7 +131,8 @@ static int measure(struct find_work *x, struct fs *fs, struct find_item *item)
                 scan_reread(&s);
                 continue;
             }
-            newest = newest_of_rest(x, &s.header, s.batch);
+            struct time_search search = search_of(x);
+            newest = batch_times_newest(&search, &s.header, s.batch);
         }
         if (newest <= item->timestamp_ms) continue;
         item->timestamp_ms = newest;

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/remote/remote.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
@@ -119,14 +121,45 @@ static void on_journal(struct partition_watcher *watcher)
     r->wake(r->owner);
 }
 
+static void sort_aborted(struct batch_chunk *c)
+{
+    if (c->aborted_count > 1)
+        qsort(c->aborted, c->aborted_count, sizeof *c->aborted, compare_aborted);
+}
+
+/* Returns BATCH_READ_END if the next batch is in the local log. */
+static enum batch_read read_remote_chunk(struct batch_reader *r, int64_t offset)
+{
+    struct partition *p = r->partition;
+    struct batch_chunk *c = &r->chunk;
+    struct remote_request request = {offset, r->chunk_bytes, true, add_aborted, c};
+    struct journal_range range;
+    enum remote_result result = remote_read(p, &request, &c->bytes, &range);
+    if (result == REMOTE_WAIT) {
+        waiters_add_watcher(p, &r->watcher);
+        return BATCH_READ_WAIT;
+    }
+    if (result != REMOTE_OK) return result == REMOTE_END ? BATCH_READ_END : BATCH_READ_FAILED;
+
+    c->offset = offset;
+    c->read_ms = env_now_ms(p->host->env);
+    sort_aborted(c);
+    return BATCH_READ_OK;
+}
+
 static enum batch_read read_chunk(struct batch_reader *r, int64_t offset, int64_t limit)
 {
     struct partition *p = r->partition;
     struct batch_chunk *c = &r->chunk;
     struct journal_range range;
     chunk_close(c);
-    enum journal_read result =
-        journal_read(p->journal, offset, limit, r->chunk_bytes, true, &range);
+    int64_t from = offset;
+    if (partition_is_remote(p, offset)) {
+        enum batch_read remote = read_remote_chunk(r, offset);
+        from = journal_start(p->journal);
+        if (remote != BATCH_READ_END || from >= limit) return remote;
+    }
+    enum journal_read result = journal_read(p->journal, from, limit, r->chunk_bytes, true, &range);
     if (result == JOURNAL_READ_WAIT) {
         waiters_add_watcher(p, &r->watcher);
         return BATCH_READ_WAIT;
@@ -140,8 +173,7 @@ static enum batch_read read_chunk(struct batch_reader *r, int64_t offset, int64_
     c->read_ms = env_now_ms(p->host->env);
     int64_t end = range.end_offset >= 0 ? range.end_offset : limit;
     journal_visit_aborted(p->journal, range.first_offset, end, add_aborted, c);
-    if (c->aborted_count > 1)
-        qsort(c->aborted, c->aborted_count, sizeof *c->aborted, compare_aborted);
+    sort_aborted(c);
     int rc = env_read_now(p->host->env, range.file, c->bytes->data, range.size, range.at);
     if (rc == -ERR_AGAIN) {
         read_in_job(r, &range);
@@ -180,7 +212,7 @@ enum batch_read batch_reader_next(struct batch_reader *r, int64_t offset, int64_
         r->has_failed = false;
         return BATCH_READ_FAILED;
     }
-    if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
+    if (offset < partition_log_start(p)) offset = partition_log_start(p);
     if (offset >= limit) return BATCH_READ_END;
 
     bool is_recent = env_now_ms(p->host->env) - r->chunk.read_ms <= CHUNK_KEPT_MS;

@@ -1,6 +1,6 @@
 /* batch_reader.h -- reads the committed batches of a partition into memory, for services of the
- * shard that owns it. It never blocks: a job reads what is not in the page cache. It keeps the last
- * chunk, so that a caller can take batch after batch.
+ * shard that owns it. It never blocks: a job reads what is not in the page cache, or only in the
+ * bucket. It keeps the last chunk, so that a caller can take batch after batch.
  *
  * The owner closes the reader before the partition is freed, and when its leader epoch ends.
  */
@@ -11,7 +11,7 @@
 
 #define PARTITION_JOB_READ 0x50040000u
 
-/* Consecutive batches of one segment. */
+/* Consecutive batches. */
 struct batch_chunk {
     struct buf *bytes; /* NULL: none. */
     int64_t offset;    /* The log has no records between this and the batch at `at`. */
@@ -22,7 +22,7 @@ struct batch_chunk {
 };
 
 struct batch_reader {
-    struct partition_watcher watcher; /* While it waits for the journal. */
+    struct partition_watcher watcher; /* While it waits for the journal or the bucket. */
     struct partition *partition;
     uint32_t chunk_bytes; /* Of the next read. The owner may change it. */
     void (*wake)(void *owner);
@@ -36,7 +36,7 @@ enum batch_read {
     BATCH_READ_OK,
     BATCH_READ_END,    /* No batch that ends after `offset` ends at or before `limit`. */
     BATCH_READ_WAIT,   /* `wake` follows; then call again. */
-    BATCH_READ_FAILED, /* The log is corrupt or not open. */
+    BATCH_READ_FAILED, /* The log or an object is corrupt, or the log is not open. */
 };
 
 /* It is valid until the next call for the reader, or as long as the caller refers to `buf`. */

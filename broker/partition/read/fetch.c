@@ -9,6 +9,7 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/throttling.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
@@ -21,8 +22,9 @@ static bool is_follower(const struct op *op)
 }
 
 /* KIP-320, rule 3: the logs diverge where the reader's last epoch ends in this log. */
-static bool diverges(const struct partition *p, struct op *op)
+static bool diverges(struct partition *p, struct op *op)
 {
+    op->fetch.is_unchecked = false;
     if (op->fetch.last_epoch < 0) return false;
     bool is_served = CANARY(no_epoch_fence) && op->current_leader_epoch != p->replica.leader_epoch;
     if (is_served || CANARY(no_divergence)) return false;
@@ -32,14 +34,16 @@ static bool diverges(const struct partition *p, struct op *op)
         (void)epochs_end_of(journal_epochs(p->journal), op->fetch.last_epoch,
                             journal_assigned(p->journal), &epoch_end.epoch, &epoch_end.end_offset);
     } else {
-        epoch_end = partition_reported_end(p, op->fetch.last_epoch);
+        if (op->fetch.offset < partition_log_start(p)) return false; /* OFFSET_OUT_OF_RANGE */
+        enum remote_result result = partition_reported_end(p, op->fetch.last_epoch, &epoch_end);
+        op->fetch.is_unchecked = result != REMOTE_OK;
+        op->fetch.has_failed_check = result == REMOTE_FAILED;
+        if (op->fetch.is_unchecked) return false;
     }
     if (epoch_end.epoch == op->fetch.last_epoch && epoch_end.end_offset >= op->fetch.offset)
         return false;
-    /* A log that ends before our log start offset is outdated, not divergent. A consumer gets
-     * OFFSET_OUT_OF_RANGE. */
+    /* A log that ends before our log start offset is outdated, not divergent. */
     if (epoch_end.epoch < 0 && op->fetch.offset <= journal_start(p->journal)) return false;
-    if (!is_follower(op) && op->fetch.offset < journal_start(p->journal)) return false;
 
     op->fetch.diverging_epoch = epoch_end.epoch;
     op->fetch.diverging_end = epoch_end.end_offset;
@@ -89,7 +93,7 @@ static void fill_state(const struct partition *p, struct op *op)
 {
     op->fetch.high_watermark = p->replica.high_watermark;
     op->fetch.last_stable = partition_last_stable(p);
-    op->fetch.start = journal_start(p->journal);
+    op->fetch.start = partition_log_start(p);
     if (op->fetch.reported_watermark != op->fetch.high_watermark) op->fetch.has_update = true;
     if (op->fetch.reported_stable != op->fetch.last_stable) op->fetch.has_update = true;
     if (op->fetch.reported_start != op->fetch.start) op->fetch.has_update = true;
@@ -143,6 +147,59 @@ static bool maybe_redirect(struct partition *p, struct op *op)
     return true;
 }
 
+/* ---- Records in the bucket ---- */
+
+static bool reads_bucket(const struct partition *p, const struct op *op)
+{
+    return !is_follower(op) && partition_is_remote(p, op->fetch.read_from);
+}
+
+static struct remote_request remote_request_of(struct op *op, uint64_t max_bytes, bool at_least_one)
+{
+    return (struct remote_request){
+        .offset = op->fetch.read_from,
+        .max_bytes = op->fetch.max_bytes < max_bytes ? op->fetch.max_bytes : (uint32_t)max_bytes,
+        .at_least_one = at_least_one,
+        .visit = op->reads_committed ? op_add_aborted : NULL,
+        .arg = op,
+    };
+}
+
+/* A fetch that needs the store waits for at least remote.fetch.max.wait.ms, unless another
+ * partition has records. An error is sent after that time, so that its retries are slow. */
+static void watch_bucket(struct partition *p, struct op *op)
+{
+    struct op_group *g = op->group;
+    enum remote_result result = REMOTE_END;
+    if (op->fetch.is_unchecked) {
+        result = op->fetch.has_failed_check ? REMOTE_FAILED : REMOTE_WAIT;
+    } else if (reads_bucket(p, op)) {
+        struct remote_request request = remote_request_of(op, g->max_bytes, true);
+        result = remote_prepare(p, &request);
+    }
+    bool has_waited = op->fetch.waits_for_store;
+    op->fetch.waits_for_store = result == REMOTE_WAIT || result == REMOTE_FAILED;
+    if (!op->fetch.waits_for_store || (has_waited && result == REMOTE_WAIT)) return;
+
+    uint64_t until_ms = env_now_ms(p->host->env) + remote_fetch_wait_ms(p->host);
+    if (result == REMOTE_FAILED && g->deadline_ms > until_ms) g->deadline_ms = until_ms;
+    if (has_waited || g->is_repeated || (g->deadline_ms >= until_ms && g->min_bytes > 0)) return;
+    if (g->deadline_ms < until_ms) g->deadline_ms = until_ms;
+    g->min_bytes = 1;
+}
+
+/* It returns no records if they have not arrived. */
+static enum journal_read read_bucket(struct partition *p, struct op *op, uint64_t max_bytes,
+                                     bool at_least_one)
+{
+    struct remote_request request = remote_request_of(op, max_bytes, at_least_one);
+    enum remote_result result = remote_read(p, &request, &op->fetch.remote, &op->fetch.range);
+    if (result == REMOTE_END) op->fetch.read_from = journal_start(p->journal);
+    return result == REMOTE_FAILED ? JOURNAL_READ_FAILED : JOURNAL_READ_OK;
+}
+
+/* ---- Watching and reading ---- */
+
 void partition_watch(struct partition *p, struct op *op)
 {
     op->fetch.read_from = op->fetch.offset;
@@ -163,7 +220,8 @@ void partition_watch(struct partition *p, struct op *op)
         return;
     }
     int64_t end = is_follower(op) ? journal_assigned(p->journal) : journal_written(p->journal);
-    if (op->fetch.offset < journal_start(p->journal) || op->fetch.offset > end) {
+    int64_t start = is_follower(op) ? journal_start(p->journal) : partition_log_start(p);
+    if (op->fetch.offset < start || op->fetch.offset > end) {
         bool is_ahead = !is_follower(op) && op->fetch.offset > end;
         fail_fetch(p, op, is_ahead ? reads_error_past_end(p, op) : KAFKA_OFFSET_OUT_OF_RANGE);
         return;
@@ -183,7 +241,24 @@ void partition_watch(struct partition *p, struct op *op)
     fill_state(p, op);
     if (delays_deletion(p, op) || op_lacks_watermark(op, op->fetch.high_watermark))
         op->group->must_respond = true;
+    if (p->tier.committed != NULL || op->fetch.waits_for_store) watch_bucket(p, op);
     waiters_watch(p, op);
+}
+
+void partition_continue_fetches(struct partition *p)
+{
+    /* Those that go on waiting are appended again. */
+    struct op *last = TAILQ_LAST(&p->waiters.fetches, op_list), *op, *next;
+    OP_LIST_EACH_SAFE(op, &p->waiters.fetches, next)
+    {
+        bool is_last = op == last;
+        if (op->fetch.waits_for_store) {
+            waiters_wake_group(p->host, op->group);
+            waiters_remove(op);
+            partition_watch(p, op);
+        }
+        if (is_last) return;
+    }
 }
 
 /* For consumers, skips segments that compaction has emptied, except the last one. librdkafka
@@ -192,6 +267,10 @@ static enum journal_read read_records(struct partition *p, struct op *op, int64_
                                       uint32_t max_bytes, bool at_least_one)
 {
     struct journal_range *range = &op->fetch.range;
+    if (reads_bucket(p, op)) {
+        enum journal_read result = read_bucket(p, op, max_bytes, at_least_one);
+        if (reads_bucket(p, op) || op->fetch.read_from >= end) return result;
+    }
     for (uint32_t passed = 0;; passed++) {
         enum journal_read result =
             journal_read(p->journal, op->fetch.read_from, end, max_bytes, at_least_one, range);
@@ -268,21 +347,27 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     if (max_bytes > allowed) max_bytes = allowed;
     enum journal_read result = JOURNAL_READ_OK;
     bool wants_any = !op_follower_is_full(op) && (max_bytes > 0 || at_least_one);
-    if (op->fetch.offset < end && allowed > 0 && wants_any) {
+    if (!is_follower(op) && op->fetch.offset < op->fetch.start) {
+        result = JOURNAL_READ_OUT_OF_RANGE;
+    } else if (op->fetch.is_unchecked) {
+        result = op->fetch.has_failed_check ? JOURNAL_READ_FAILED : JOURNAL_READ_OK;
+    } else if (op->fetch.offset < end && allowed > 0 && wants_any) {
         uint64_t wanted = op->fetch.max_bytes < max_bytes ? op->fetch.max_bytes : max_bytes;
         result = read_records(p, op, end, (uint32_t)wanted, at_least_one);
     }
     if (result == JOURNAL_READ_WAIT) return result;
 
-    partition_list_aborted(p, op);
-    corruption_note_read(p, op->fetch.offset, &op->fetch.range);
+    if (op->fetch.remote == NULL) {
+        partition_list_aborted(p, op);
+        corruption_note_read(p, op->fetch.offset, &op->fetch.range);
+    }
     count_read(p, op, throttle);
     waiters_remove(op);
     int16_t error = result == JOURNAL_READ_OK             ? KAFKA_NONE
                     : result == JOURNAL_READ_OUT_OF_RANGE ? KAFKA_OFFSET_OUT_OF_RANGE
                                                           : KAFKA_KAFKA_STORAGE_ERROR;
     if (error != KAFKA_NONE) op->fetch.has_update = true;
-    if (error == KAFKA_NONE) maybe_become_idle(p, op);
+    if (error == KAFKA_NONE && !op->fetch.is_unchecked) maybe_become_idle(p, op);
     op_finish(p->host, op, error);
     return result;
 }

@@ -10,9 +10,12 @@
  * of a follower is recorded only if its leader epoch and its log match ours (rule 4). */
 void partition_watch(struct partition *p, struct op *op);
 
+/* Checks the ops again that wait for the bucket. */
+void partition_continue_fetches(struct partition *p);
+
 /* Reads at most max_bytes for a listed op. Every result except JOURNAL_READ_WAIT finishes the op
  * and removes it from the list. op->fetch.range then holds a file reference of the shard, or
- * none. */
+ * none; op->fetch.remote may hold records from the bucket instead. It never waits for the store. */
 enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_least_one);
 
 #endif

@@ -4,10 +4,117 @@
 #include "broker/partition/read/reads.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/mover.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/list_offsets.h"
+
+/* ---- ListOffsets ---- */
+
+static bool sees_all(const struct op *op)
+{
+    return op->list.is_follower || op_is_of_debugger(op);
+}
+
+static int64_t visible_end(const struct partition *p, const struct op *op)
+{
+    if (sees_all(op)) return p->replica.written;
+    return op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
+}
+
+/* Sets the result to an offset of the local log, or to the log start offset. */
+static void set_position(const struct partition *p, struct op *op, int64_t offset)
+{
+    op->list.offset = offset;
+    if (partition_is_remote(p, offset)) {
+        op->list.epoch = p->tier.committed->start_epoch;
+    } else if (offset == p->replica.written) {
+        op->list.epoch = p->replica.leader_epoch; /* The first record will have this one. */
+    } else {
+        op->list.epoch = epochs_of(journal_epochs(p->journal), offset);
+    }
+}
+
+/* KIP-1005 and KIP-1023. As in Kafka, an offset that the client may not read is no result. */
+static void set_tier_position(const struct partition *p, struct op *op)
+{
+    const struct meta_tier *t = partition_is_tiered(p) ? p->tier.committed : NULL;
+    if (!p->config.tier.is_enabled || p->config.is_compacted) return;
+
+    int64_t start = partition_log_start(p), end = visible_end(p, op);
+    bool has_objects = t != NULL && t->end > t->start;
+    if (op->list.timestamp_ms == LIST_OFFSETS_EARLIEST_PENDING_UPLOAD) {
+        int64_t pending = has_objects ? t->end : start;
+        if (pending < journal_start(p->journal)) pending = journal_start(p->journal);
+        if (pending < end) set_position(p, op, pending);
+    } else if (has_objects && t->end <= end) {
+        op->list.offset = t->end - 1;
+        op->list.epoch = t->end_epoch;
+    }
+}
+
+static void finish_remote(struct partition *p, struct op *op, enum remote_result result,
+                          const struct time_search *found)
+{
+    if (result == REMOTE_WAIT) {
+        op->list.cookie = 0;
+        waiters_add(p, op);
+        return;
+    }
+    if (result == REMOTE_OK) {
+        op->list.offset = found->offset;
+        op->list.found_ms = found->timestamp_ms;
+        op->list.epoch = found->leader_epoch;
+    }
+    op_finish(p->host, op, result == REMOTE_FAILED ? KAFKA_KAFKA_STORAGE_ERROR : KAFKA_NONE);
+}
+
+/* The local log was searched first, because it usually has the result. It wins a tie. */
+static void find_newest_in_bucket(struct partition *p, struct op *op)
+{
+    struct time_search found = {0};
+    int64_t known_ms = op->list.found_ms > -1 ? op->list.found_ms : -1;
+    finish_remote(p, op, remote_find_newest(p, known_ms, &found), &found);
+}
+
+static void find_time(struct partition *p, struct op *op)
+{
+    int64_t timestamp_ms = op->list.timestamp_ms;
+    struct time_search found = {0};
+    enum remote_result result =
+        timestamp_ms >= 0 ? remote_find_time(p, timestamp_ms, &found) : REMOTE_END;
+    if (result != REMOTE_END) {
+        finish_remote(p, op, result, &found);
+        return;
+    }
+    uint64_t cookie = waiters_add_time_lookup(p, op);
+    journal_find_time(p->journal, timestamp_ms, visible_end(p, op), cookie);
+}
+
+void partition_on_found(struct partition *p)
+{
+    struct journal_found found;
+    while (journal_found_time(p->journal, &found)) {
+        struct op *op;
+        TAILQ_FOREACH(op, &p->waiters.time_lookups, wait)
+        {
+            if (op->group->kind == OP_LIST_OFFSETS && op->list.cookie == found.cookie) break;
+        }
+        if (op == NULL) continue;
+        waiters_remove(op);
+        op->list.offset = found.offset;
+        op->list.found_ms = found.offset < 0 ? -1 : found.timestamp_ms;
+        op->list.epoch = found.leader_epoch;
+        if (found.rc == -ERR_AGAIN && partition_is_tiered(p)) {
+            partition_list_offsets(p, op); /* Local retention has removed a segment meanwhile. */
+        } else if (found.rc == 0 && op->list.timestamp_ms == LIST_OFFSETS_MAX_TIMESTAMP) {
+            find_newest_in_bucket(p, op);
+        } else {
+            op_finish(p->host, op, found.rc == 0 ? KAFKA_NONE : KAFKA_KAFKA_STORAGE_ERROR);
+        }
+    }
+}
 
 void partition_list_offsets(struct partition *p, struct op *op)
 {
@@ -19,40 +126,29 @@ void partition_list_offsets(struct partition *p, struct op *op)
         op_refuse(p->host, op, error);
         return;
     }
-    const struct epochs *epochs = journal_epochs(p->journal);
     const struct replica *r = &p->replica;
-    bool sees_all = op->list.is_follower || op_is_of_debugger(op);
-    int64_t end = sees_all ? r->written : r->high_watermark;
-    if (op->reads_committed && !sees_all) end = partition_last_stable(p);
-    if (op->list.timestamp_ms == LIST_OFFSETS_EARLIEST ||
-        op->list.timestamp_ms == LIST_OFFSETS_EARLIEST_LOCAL) {
-        op->list.offset = journal_start(p->journal);
-        /* The first record of an empty log will have the current epoch. */
-        bool is_empty = op->list.offset == r->written;
-        op->list.epoch = is_empty ? r->leader_epoch : epochs_of(epochs, op->list.offset);
-        op_finish(p->host, op, KAFKA_NONE);
-        return;
-    }
-    /* KIP-207: until the new leader's watermark has reached the start of its epoch, "latest" would
-     * go back in time. */
-    if (!sees_all && r->high_watermark < r->epoch_start) {
-        op_finish(p->host, op, KAFKA_OFFSET_NOT_AVAILABLE);
-        return;
-    }
-    if (op->list.timestamp_ms == LIST_OFFSETS_LATEST) {
-        op->list.offset = end;
+    int64_t wanted = op->list.timestamp_ms, start = partition_log_start(p);
+    if (wanted == LIST_OFFSETS_EARLIEST) {
+        set_position(p, op, start);
+    } else if (wanted == LIST_OFFSETS_EARLIEST_LOCAL) {
+        set_position(p, op, partition_is_remote(p, start) ? journal_start(p->journal) : start);
+    } else if (!sees_all(op) && r->high_watermark < r->epoch_start) {
+        /* KIP-207: until the new leader's watermark has reached the start of its epoch, "latest"
+         * would go back in time. */
+        error = KAFKA_OFFSET_NOT_AVAILABLE;
+    } else if (wanted == LIST_OFFSETS_LATEST) {
+        op->list.offset = visible_end(p, op);
         op->list.epoch = r->leader_epoch;
-        op_finish(p->host, op, KAFKA_NONE);
+    } else if (wanted < LIST_OFFSETS_EARLIEST_LOCAL) {
+        set_tier_position(p, op);
+    } else {
+        find_time(p, op);
         return;
     }
-    if (op->list.timestamp_ms < 0 && op->list.timestamp_ms != LIST_OFFSETS_MAX_TIMESTAMP) {
-        /* Tiered storage does not exist here: nothing is remote. */
-        op_finish(p->host, op, KAFKA_NONE);
-        return;
-    }
-    uint64_t cookie = waiters_add_time_lookup(p, op);
-    journal_find_time(p->journal, op->list.timestamp_ms, end, cookie);
+    op_finish(p->host, op, error);
 }
+
+/* ---- The others ---- */
 
 void partition_epoch_end(struct partition *p, struct op *op)
 {
@@ -63,10 +159,36 @@ void partition_epoch_end(struct partition *p, struct op *op)
         op_refuse(p->host, op, error);
         return;
     }
-    struct epoch_end end = partition_reported_end(p, op->epoch_end.asked);
+    struct epoch_end end = {-1, -1};
+    enum remote_result result = partition_reported_end(p, op->epoch_end.asked, &end);
+    if (result == REMOTE_WAIT) {
+        waiters_add(p, op);
+        return;
+    }
     op->epoch_end.epoch = end.epoch;
     op->epoch_end.end_offset = end.end_offset;
-    op_finish(p->host, op, KAFKA_NONE);
+    op_finish(p->host, op, result == REMOTE_OK ? KAFKA_NONE : KAFKA_KAFKA_STORAGE_ERROR);
+}
+
+void partition_continue_lookups(struct partition *p)
+{
+    /* Those that go on waiting are appended again. */
+    struct op *last = TAILQ_LAST(&p->waiters.time_lookups, op_list), *op, *next;
+    OP_LIST_EACH_SAFE(op, &p->waiters.time_lookups, next)
+    {
+        bool is_last = op == last;
+        if (op->group->kind == OP_EPOCH_END) {
+            waiters_remove(op);
+            partition_epoch_end(p, op);
+        } else if (op->list.cookie == 0 && op->list.timestamp_ms == LIST_OFFSETS_MAX_TIMESTAMP) {
+            waiters_remove(op);
+            find_newest_in_bucket(p, op);
+        } else if (op->list.cookie == 0) {
+            waiters_remove(op);
+            partition_list_offsets(p, op);
+        }
+        if (is_last) return;
+    }
 }
 
 void partition_delete_records(struct partition *p, struct op *op)

@@ -8,6 +8,10 @@
 void partition_list_offsets(struct partition *p, struct op *op);
 void partition_epoch_end(struct partition *p, struct op *op);
 
+/* These continue the two above: after JOURNAL_EVENT_FOUND, and after a request to the bucket. */
+void partition_on_found(struct partition *p);
+void partition_continue_lookups(struct partition *p);
+
 /* Finishes when every in-sync replica has deleted the records, or when the request times out. */
 void partition_delete_records(struct partition *p, struct op *op);
 

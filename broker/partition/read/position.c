@@ -1,5 +1,6 @@
 #include "broker/partition/read/position.h"
 
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 
 /* Returns the start of the current leader epoch, even if it has no records yet. */
@@ -14,10 +15,10 @@ static struct epoch_start current_epoch(const struct partition *p)
     return (struct epoch_start){.epoch = p->replica.leader_epoch, .start_offset = offset};
 }
 
-struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch)
+static struct epoch_end end_in(const struct partition *p, const struct epochs *epochs,
+                               int32_t epoch)
 {
     MAYBE(p->replica.role != REPLICA_LEADER); /* OP_OF_DEBUGGER reads any replica. */
-    const struct epochs *epochs = journal_epochs(p->journal);
     int64_t end = journal_written(p->journal);
 
     if (CANARY(forget_epochs) && epoch < p->replica.leader_epoch) {
@@ -26,4 +27,23 @@ struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch
         return found;
     }
     return epochs_reported(epochs, current_epoch(p), epoch, end);
+}
+
+enum remote_result partition_reported_end(struct partition *p, int32_t epoch, struct epoch_end *out)
+{
+    const struct epochs *local = journal_epochs(p->journal);
+    int64_t local_start = journal_start(p->journal);
+    bool is_empty = local->count == 0 || local_start == journal_written(p->journal);
+    int32_t first_local = is_empty ? p->replica.leader_epoch : local->items[0].epoch;
+    if (epoch < 0 || epoch >= first_local || !partition_is_remote(p, partition_log_start(p))) {
+        *out = end_in(p, local, epoch);
+        return REMOTE_OK;
+    }
+    struct epochs all = {0};
+    enum remote_result result = remote_note_epochs(p, epoch, first_local, &all);
+    CHECK(result != REMOTE_END);
+    if (!is_empty) epochs_note(&all, first_local, local_start);
+    if (result == REMOTE_OK) *out = end_in(p, &all, epoch);
+    epochs_close(&all);
+    return result;
 }

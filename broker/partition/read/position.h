@@ -7,9 +7,11 @@
 #ifndef BROKER_PARTITION_READ_POSITION_H
 #define BROKER_PARTITION_READ_POSITION_H
 
-#include "broker/partition/state/types.h"
+#include "broker/partition/remote/remote.h"
 
-/* Returns the end offset of the epoch in this replica's log (epochs_reported()). */
-struct epoch_end partition_reported_end(const struct partition *p, int32_t epoch);
+/* Finds the end offset of the epoch in this replica's log (epochs_reported()). An epoch below the
+ * local start may need the manifest. Does not return REMOTE_END. */
+enum remote_result partition_reported_end(struct partition *p, int32_t epoch,
+                                          struct epoch_end *out);
 
 #endif

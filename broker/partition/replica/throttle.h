@@ -31,6 +31,7 @@ enum throttle_kind {
     THROTTLE_AUTO_LEADING,
     THROTTLE_AUTO_FOLLOWING,
     THROTTLE_AUTO_MOVING,
+    THROTTLE_TIER_FETCH, /* Records from the bucket to clients; it has a setting. */
     THROTTLE_KINDS,
 };
 

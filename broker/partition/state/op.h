@@ -93,6 +93,9 @@ struct op {
             bool is_throttled;    /* Result: the range counts against ... */
             uint8_t throttle;     /* ... the throttle of this kind. */
             bool has_update;      /* An error, a divergence, or new offsets. */
+            bool waits_for_store; /* A consumer needs records or epochs from the bucket. */
+            bool is_unchecked;    /* Its last epoch is not validated yet, ... */
+            bool has_failed_check; /* ... because the manifest cannot be read. */
             /* What the fetch session has already sent to its client; -1: nothing. */
             int64_t reported_watermark;
             int64_t reported_stable;
@@ -107,8 +110,8 @@ struct op {
             int32_t diverging_epoch; /* -1: the logs do not diverge. */
             int64_t diverging_end;
             struct journal_range range;
-            struct buf
-                *remote; /* In place of range.file: records from the bucket. One reference. */
+            /* In place of range.file: records from the bucket. One reference. */
+            struct buf *remote;
             /* The aborted transactions of the range. The home shard frees them. */
             struct fetch_response_aborted_transaction *aborted;
             uint32_t aborted_count;
@@ -116,6 +119,7 @@ struct op {
         struct {
             int64_t timestamp_ms;
             bool is_follower;
+            uint64_t cookie; /* Of journal_find_time(); 0: it waits for the store. */
             /* Results. */
             int64_t offset;
             int64_t found_ms;
@@ -224,6 +228,15 @@ static inline uint8_t *op_batch(const struct op *op)
 {
     uint8_t *frame = op->group->frame->data;
     return op->produce.records.data == NULL ? NULL : frame + (op->produce.records.data - frame);
+}
+
+/* Releases the records of a fetch. `env` is that of the shard that has the group. */
+static inline void op_drop_records(struct env *env, struct op *op)
+{
+    env_file_unref(env, op->fetch.range.file);
+    buf_unref(op->fetch.remote);
+    op->fetch.range = (struct journal_range){0};
+    op->fetch.remote = NULL;
 }
 
 static inline bool op_is_of_debugger(const struct op *op)

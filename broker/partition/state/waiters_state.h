@@ -21,7 +21,7 @@ struct partition_waiters {
     struct op_list committed; /* acks=all, ordered by end offset. */
     struct op_list fetches;
     struct op_list producer_lookups; /* Produce (producer_lookup.h). */
-    struct op_list time_lookups; /* ListOffsets by time. */
+    struct op_list time_lookups;     /* ListOffsets by time; OffsetForLeaderEpoch. */
     struct op_list deletes;      /* DeleteRecords, until the whole ISR has deleted them. */
     uint64_t last_cookie;        /* Identifies the latest look-up by time. */
     uint64_t refused_ms;         /* When a batch last failed with a retriable error. */

@@ -53,7 +53,7 @@ static int compare_aborted(const void *a, const void *b)
     return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
 }
 
-static void add_aborted(void *arg, const struct aborted_txn *txn)
+void op_add_aborted(void *arg, const struct aborted_txn *txn)
 {
     struct op *op = arg;
     size_t count = op->fetch.aborted_count++;
@@ -73,7 +73,7 @@ void partition_list_aborted(const struct partition *p, struct op *op)
     if (!op->reads_committed || range->size == 0) return;
 
     int64_t end = range->end_offset >= 0 ? range->end_offset : op->fetch.last_stable;
-    journal_visit_aborted(p->journal, range->first_offset, end, add_aborted, op);
+    journal_visit_aborted(p->journal, range->first_offset, end, op_add_aborted, op);
     if (op->fetch.aborted_count < 2) return;
     /* Clients use the list in this order, and KafkaJS does not sort it. */
     qsort(op->fetch.aborted, op->fetch.aborted_count, sizeof *op->fetch.aborted, compare_aborted);

@@ -25,6 +25,9 @@ int64_t partition_visible_end(const struct partition *p, const struct op *op);
 /* Sets op->fetch.aborted for the range that was just read. */
 void partition_list_aborted(const struct partition *p, struct op *op);
 
+/* Appends to op->fetch.aborted. */
+void op_add_aborted(void *op, const struct aborted_txn *txn);
+
 /* Returns the offset below which this replica holds no aborted records (cleaned.h). */
 int64_t partition_cleaned(const struct partition *p);
 

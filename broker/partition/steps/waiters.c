@@ -4,6 +4,7 @@
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/throttling.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -73,9 +74,9 @@ static struct op_list *list_of(const struct op *op)
         if (op->produce.held_in != NULL) return op->produce.held_in;
         return op->group->acks >= 0 ? &p->waiters.written : &p->waiters.committed;
     case OP_FETCH: return &p->waiters.fetches;
+    case OP_EPOCH_END:
     case OP_LIST_OFFSETS: return &p->waiters.time_lookups;
     case OP_DELETE_RECORDS: return &p->waiters.deletes;
-    case OP_EPOCH_END:
     case OP_LOG_SIZE:
     case OP_PRODUCERS:
     case OP_MOVE_DIR: break;
@@ -108,7 +109,7 @@ void waiters_add_duplicate(struct partition *p, struct op *op)
 
 uint64_t waiters_add_time_lookup(struct partition *p, struct op *op)
 {
-    op->list.found_ms = (int64_t)++p->waiters.last_cookie; /* Until the result replaces it. */
+    op->list.cookie = ++p->waiters.last_cookie;
     waiters_add(p, op);
     return p->waiters.last_cookie;
 }
@@ -232,23 +233,6 @@ void waiters_on_follower(struct partition *p)
     }
 }
 
-void waiters_on_found(struct partition *p)
-{
-    struct journal_found found;
-    while (journal_found_time(p->journal, &found)) {
-        struct op *op, *next;
-        OP_LIST_EACH_SAFE(op, &p->waiters.time_lookups, next)
-        {
-            if ((uint64_t)op->list.found_ms != found.cookie) continue;
-            op->list.offset = found.offset;
-            op->list.found_ms = found.offset < 0 ? -1 : found.timestamp_ms;
-            op->list.epoch = found.leader_epoch;
-            finish(p, op, found.rc == 0 ? KAFKA_NONE : KAFKA_KAFKA_STORAGE_ERROR);
-            break;
-        }
-    }
-}
-
 static void fail_list(struct partition *p, struct op_list *list, int16_t error)
 {
     struct op *op;
@@ -325,13 +309,16 @@ static bool must_wait(struct partition *p, struct op *op)
 /* Updates the number of bytes that are available to this fetch. */
 static void recount(struct partition *p, struct op *op)
 {
+    if (op->fetch.waits_for_store) return;
+
     struct op_group *group = op->group;
     int64_t limit = partition_visible_end(p, op);
     uint64_t ready =
         op->fetch.offset < limit ? journal_bytes_between(p->journal, op->fetch.offset, limit) : 0;
     if (op->fetch.offset < limit && ready == 0) ready = 1; /* The estimate must not be 0. */
     /* A read stops at the end of the segment, so waiting would not add bytes. */
-    if (ready < group->min_bytes && journal_spans_segments(p->journal, op->fetch.offset, limit))
+    if (ready < group->min_bytes && (journal_spans_segments(p->journal, op->fetch.offset, limit) ||
+                                     partition_is_remote(p, op->fetch.offset)))
         ready = group->min_bytes;
     if (ready > 0 && (op_follower_is_full(op) || must_wait(p, op))) ready = 0;
     if (ready == op->fetch.ready_bytes) return;

@@ -34,7 +34,6 @@ void waiters_on_written(struct partition *p);   /* acks=1 */
 void waiters_on_assigned(struct partition *p);  /* For a canary: before the write completes. */
 void waiters_on_watermark(struct partition *p); /* acks=all */
 void waiters_on_follower(struct partition *p);  /* DeleteRecords */
-void waiters_on_found(struct partition *p);     /* ListOffsets by time */
 void waiters_fail_all(struct partition *p, int16_t error);
 void waiters_fail_fetches(struct partition *p, int16_t error);
 /* Fails the produce ops whose batches end above `end`, because they were not written. */

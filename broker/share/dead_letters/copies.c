@@ -1,5 +1,6 @@
 #include "broker/share/dead_letters/copies.h"
 
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_compress.h"
 
@@ -63,7 +64,7 @@ enum copies_result copies_continue(struct copies *c)
 {
     const struct partition *p = c->reader.partition;
     size_t parsed_bytes = 0;
-    skip_to(c, journal_start(p->journal)); /* The first batch may still have deleted records. */
+    skip_to(c, partition_log_start(p)); /* The first batch may still have deleted records. */
     while (c->done_count < c->letters.count) {
         int64_t offset = c->letters.records[c->done_count].offset;
         int64_t limit = p->replica.high_watermark;

@@ -2,6 +2,7 @@
 
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
@@ -119,7 +120,7 @@ static bool offer_batches(struct share_partition *sp, struct share_op *op, struc
                           struct budget *budget)
 {
     struct window *w = &sp->window;
-    int64_t end = delivery_end(sp), start = journal_start(sp->partition->journal), offset;
+    int64_t end = delivery_end(sp), start = partition_log_start(sp->partition), offset;
     uint64_t skipped_bytes = 0;
     bool is_copy = false;
     while ((offset = window_next(w, a)) >= 0 && offset < end) {
@@ -209,6 +210,7 @@ static bool has_min_bytes(struct share_work *work)
         if (sp == NULL || !delivery_is_ready(sp)) continue;
         int64_t first = window_first_available(&sp->window, &sp->group->settings);
         bytes += journal_bytes_between(sp->partition->journal, first, delivery_end(sp));
+        if (partition_is_remote(sp->partition, first)) bytes += order->min_bytes;
     }
     uint64_t all_bytes = count_add(&order->ready_bytes, bytes - work->ready_bytes);
     work->ready_bytes = bytes;

@@ -1,6 +1,7 @@
 #include "broker/share/leader/leaders.h"
 
 #include "broker/partition/steps/followers.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/share/leader/delivery.h"
 #include "broker/share/leader/storage.h"
 #include "common/base/canary.h"
@@ -312,7 +313,7 @@ static void expire(struct share_partition *sp, uint64_t now_ms)
     struct window *w = &sp->window;
     window_expire(w, &sp->group->settings, now_ms);
     if (sp->partition->state == PARTITION_READY)
-        window_archive_delayed(w, journal_start(sp->partition->journal));
+        window_archive_delayed(w, partition_log_start(sp->partition));
     /* Only a write shows that an administrator has discarded the letters that wait. */
     if (w->archiving_count > 0 && now_ms >= sp->used_ms + IDLE_MS) {
         sp->used_ms = now_ms;
@@ -442,7 +443,7 @@ void share_leaders_on_image(struct share_leaders *ls)
 static struct share_status status_of(const struct share_partition *sp)
 {
     const struct window *w = &sp->window;
-    int64_t end = delivery_end(sp), log_start = journal_start(sp->partition->journal);
+    int64_t end = delivery_end(sp), log_start = partition_log_start(sp->partition);
     int64_t unread = end - (w->end > log_start ? w->end : log_start);
     struct share_status status = {
         .key = sp->key,

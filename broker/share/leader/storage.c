@@ -1,6 +1,7 @@
 #include "broker/share/leader/storage.h"
 
 #include "broker/partition/read/position.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
@@ -73,7 +74,7 @@ static void attempt_reset(struct broker_call *call)
     }
     if (settings->reset != SHARE_RESET_BY_DURATION) {
         bool is_latest = settings->reset == SHARE_RESET_LATEST;
-        start_at(sp, is_latest ? p->replica.high_watermark : journal_start(p->journal));
+        start_at(sp, is_latest ? p->replica.high_watermark : partition_log_start(p));
         return;
     }
     sp->reset_offset = p->replica.high_watermark; /* If all records are older. */
@@ -145,14 +146,19 @@ static const struct dead_letter_ops LETTERS = {
 
 /* ---- Reading ---- */
 
-/* Returns the offset from which the log has lost committed records since the state was written, as
- * after an unclean election; -1: it has lost none. Other records take their offsets. */
-static int64_t truncated_at(const struct share_partition *sp, const struct share_leader_data *data)
+/* Finds the offset from which the log has lost committed records since the state was written, as
+ * after an unclean election; -1: it has lost none. Other records take their offsets. Returns false
+ * if that depends on a manifest that is not loaded yet. */
+static bool find_truncation(const struct share_partition *sp, const struct share_leader_data *data,
+                            int64_t *out)
 {
-    if (data->log_epoch < 0 || data->log_epoch >= sp->leader_epoch) return -1;
+    *out = -1;
+    if (data->log_epoch < 0 || data->log_epoch >= sp->leader_epoch) return true;
 
-    int64_t end = partition_reported_end(sp->partition, data->log_epoch).end_offset;
-    return end < data->log_end ? end : -1;
+    struct epoch_end end;
+    if (partition_reported_end(sp->partition, data->log_epoch, &end) != REMOTE_OK) return false;
+    if (end.end_offset < data->log_end) *out = end.end_offset;
+    return true;
 }
 
 /* Forgets the records from `end` on. A start offset past the old log is an administrator's. */
@@ -184,7 +190,8 @@ static void truncate_state(struct share_partition *sp, struct share_read_result 
     sp->version++;
 }
 
-static void load_leader_data(struct share_partition *sp, struct share_read_result *state)
+/* Returns false if it must be tried again. */
+static bool load_leader_data(struct share_partition *sp, struct share_read_result *state)
 {
     struct slice bytes = state->leader_data;
     struct share_leader_data data;
@@ -194,7 +201,13 @@ static void load_leader_data(struct share_partition *sp, struct share_read_resul
         kafka_decode(&schema_share_leader_data, LEADER_DATA_VERSION, bytes, &arena, &data) != 0)
         kafka_defaults(&schema_share_leader_data, &data);
 
-    int64_t end = truncated_at(sp, &data);
+    int64_t end;
+    if (!find_truncation(sp, &data, &end)) {
+        free(arena.base);
+        return false;
+    }
+    end_call(sp);
+    sp->state_epoch = state->state_epoch;
     if (end >= 0) truncate_state(sp, state, &data, end);
     sp->log_end = data.log_end;
     sp->truncation_count = data.truncation_count;
@@ -205,13 +218,15 @@ static void load_leader_data(struct share_partition *sp, struct share_read_resul
         dead_letters_open(&sp->host->letters, &sp->key, sp->partition, &data.letters, &LETTERS, sp);
     sp->dead_count = -1;
     free(arena.base);
+    return true;
 }
 
 static void load(struct share_partition *sp, struct share_read_result *state)
 {
-    end_call(sp);
-    sp->state_epoch = state->state_epoch;
-    load_leader_data(sp, state);
+    if (!load_leader_data(sp, state)) {
+        retry(sp, KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+        return;
+    }
     if (state->start_offset >= 0) sp->reset_offset = -1;
     int64_t start = state->start_offset >= 0 ? state->start_offset : sp->reset_offset;
     if (start < 0 && sp->is_for_letters) {

@@ -419,6 +419,7 @@ static void open_nodes(struct rig *r, uint32_t shard_count, uint32_t dir_count, 
     r->client_node = sim_node_add(r->sim, "client", "client");
     struct fs *fs = sim_node_fs(r->broker);
     for (uint32_t i = 0; i < dir_count; i++) cr_assert_eq(fs->ops->mkdir(fs, o->log_dirs[i]), 0);
+    if (r->prepare != NULL) r->prepare(r);
     sim_node_start(r->broker, shard_count + 1, open_broker, r);
 }
 
@@ -454,6 +455,14 @@ void rig_open_with_security(struct rig *r, struct security_options *security, ui
 {
     *r = (struct rig){.producer_id = -1, .security = security};
     open_nodes(r, 1, 1, seed);
+    await_service(r);
+    connect_client(r);
+}
+
+void rig_open_prepared(struct rig *r, uint32_t shard_count, void (*prepare)(struct rig *r))
+{
+    *r = (struct rig){.producer_id = -1, .prepare = prepare};
+    open_nodes(r, shard_count, 1, 1);
     await_service(r);
     connect_client(r);
 }

@@ -46,6 +46,7 @@ struct rig {
     struct throttle_pool throttles[THROTTLE_KINDS];
     struct broker_options options;
     struct security_options *security; /* May be NULL. */
+    void (*prepare)(struct rig *r);    /* Called before the broker starts; may be NULL. */
     struct env *link_env;
     bool link_has_begun;
     uint64_t session_due_ms;
@@ -79,6 +80,9 @@ void rig_open_with_two_dirs(struct rig *r, uint32_t shard_count, uint64_t seed);
 
 /* Like rig_open(), with one shard and these settings. The listener is named PLAINTEXT. */
 void rig_open_with_security(struct rig *r, struct security_options *security, uint64_t seed);
+
+/* Like rig_open(). `prepare` may change the options. */
+void rig_open_prepared(struct rig *r, uint32_t shard_count, void (*prepare)(struct rig *r));
 
 /* Like rig_open(), but the broker has no metadata until rig_send_metadata(). */
 void rig_open_without_metadata(struct rig *r, uint32_t shard_count, uint64_t seed);

@@ -1,0 +1,77 @@
+/* cache.h -- what a shard has read from the bucket, and the requests that load it.
+ *
+ * A reader asks for an item and never blocks. If it is not ready, the reader asks again when its
+ * partition is woken. Items refer to a partition only by its key, and to no other item.
+ *
+ *      remote_cache_add -> QUEUED -> LOADING -> READY -> evicted
+ *                            ^          |
+ *                            +-- BACKING_OFF
+ *
+ *   (1) Chunks take at most three quarters of the memory, and the other items the rest. A chunk
+ *       that is larger than that is loaded alone, and each running request keeps its metadata.
+ *   (2) Read-ahead evicts only chunks that were read to their end or are idle. Needed chunks wait
+ *       in order for memory, and evict one that was not read yet only if its reader is slower.
+ *   (3) An item that is not ready is dropped when no reader has asked for it for ten seconds.
+ *   (4) Only remote_cache_forget(), remote_cache_turn() and remote_cache_on_job() free an item.
+ */
+#ifndef BROKER_PARTITION_REMOTE_CACHE_H
+#define BROKER_PARTITION_REMOTE_CACHE_H
+
+#include "broker/partition/remote/item.h"
+
+#define REMOTE_STREAMS_MAX 8
+
+/* A reader that goes through a partition. It is recognized by its offset. */
+struct remote_stream {
+    int64_t offset; /* Of its last read, ... */
+    int64_t end;    /* ... which has ended here. */
+    uint64_t bytes; /* Read so far. */
+    uint64_t used_ms;
+    bool has_waited;
+};
+
+/* Of a partition. */
+struct remote_reads {
+    struct partition *partition;
+    struct timer timer; /* Wakes it. */
+    uint64_t gap_logged_ms;
+    struct remote_stream streams[REMOTE_STREAMS_MAX];
+};
+
+/* Returns NULL if the item is neither loaded nor requested. */
+struct item *remote_cache_find(struct remote_cache *c, const struct item_name *name);
+
+/* Notes that a reader needs the item now, or will need it soon. */
+void remote_cache_use(struct item *item, bool is_needed);
+
+/* Takes over a new item and requests it. Returns NULL if it is refused: there is no memory to read
+ * ahead, or too many requests wait. */
+struct item *remote_cache_add(struct remote_cache *c, struct item *item, bool is_needed);
+
+/* A reader has reached the end of the chunk, so it is evicted first. */
+void remote_cache_spend(struct item *chunk);
+void remote_cache_forget(struct item *item);
+
+/* Counts a reader whose last request was at `used_ms` (0: never). Returns how many bytes each
+ * reader may read ahead. */
+uint64_t remote_cache_share(struct remote_cache *c, uint64_t used_ms);
+
+struct remote_reads *remote_reads_of(struct partition *p);
+void remote_reads_wake_at(struct partition *p, uint64_t time_ms);
+void remote_reads_close(struct partition *p);
+
+/* ---- For the shard. Without a store, it has no cache, and these do nothing. ---- */
+
+/* `wake` is called only by remote_cache_turn() and remote_cache_on_job(). */
+void remote_cache_open(struct partition_host *host, struct partition *const *partitions,
+                       void (*wake)(struct partition *p));
+
+/* Starts requests. Returns whether it has woken a partition. *next_ms is the time of the next
+ * call. */
+bool remote_cache_turn(struct partition_host *host, uint64_t *next_ms);
+
+void remote_cache_on_job(struct job *job); /* PARTITION_JOB_REMOTE */
+bool remote_cache_is_idle(const struct partition_host *host);
+void remote_cache_close(struct partition_host *host); /* No job returns any more. */
+
+#endif
