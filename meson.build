@@ -59,6 +59,8 @@ test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,
     '--seconds', '30', '--jobs', '2'])
 test('sim_share', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--share', '--seed', '1', '--count', is_slow ? '1' : '6', '--seconds', '20', '--jobs', '2'])
+test('sim_tiered', sim, suite: 'sim', env: no_fill, timeout: 600,
+  args: ['--tiered', '--seed', '1', '--count', is_slow ? '2' : '16', '--jobs', '2'] + (is_slow ? [] : ['--all-faults']))
 if not is_slow
   # It keeps one core busy for the longest time, so it begins first.
   test('sim_canaries', sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800, args: ['--canaries', '--jobs', '2'])

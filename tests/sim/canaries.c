@@ -6,6 +6,7 @@
 #define DISK_SCRUB_MS 30000 /* Slow, so that recovery finds some of the corruption first. */
 #define SHUTDOWN_PAUSE_MS 10000
 #define SHARE_DURATION_MS 10000
+#define TIERED_DURATION_MS 10000
 
 #define X(name, scenario, seed, text) {#name, CANARY_##name, SCENARIO_##scenario, seed, text},
 const struct canary_case canary_cases[] = {CANARIES(X){.name = NULL}};
@@ -67,6 +68,38 @@ static void set_share_scenario(enum canary_scenario scenario, struct cluster_opt
     for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++) options->weights[k] = k == FAULT_kill_broker;
 }
 
+static void set_tiered_scenario(enum canary_scenario scenario, struct cluster_options *options)
+{
+    struct tier_run_options *t = &options->tier;
+    if (scenario == SCENARIO_TIERED_TRANSACTIONS) cluster_options_transactions(options);
+    cluster_options_no_faults(options);
+    cluster_options_tiered(options);
+    options->duration_ms = TIERED_DURATION_MS;
+    options->acked_min = 0;
+    options->admin_pause_ms = t->switch_pause_ms = 0;
+    options->topic_count = 1;
+    t->converges_in_outage = false;
+    t->damages_objects = scenario == SCENARIO_TIERED_DAMAGE;
+    t->elects_unclean = scenario == SCENARIO_TIERED_UNCLEAN;
+    t->outage_pause_ms = scenario <= SCENARIO_TIERED_COMPACTION ? 2000 : 0;
+    options->fault_length_ms = 5000;
+    options->topic_compacts[0] = scenario == SCENARIO_TIERED_COMPACTION;
+    if (scenario == SCENARIO_TIERED_COMPACTION) {
+        options->partition_count[0] = options->delete_retention_ms = 1;
+        options->broker.cleaner_backoff_ms = 500;
+        options->retention_bytes = 0;
+        t->retention_ms = 0;
+    }
+    if (scenario == SCENARIO_TIERED_DAMAGE)
+        options->broker.memory.limits[MEMORY_REMOTE_CACHE] = 20000;
+    if (scenario != SCENARIO_TIERED_FAILOVERS) return;
+
+    t->faults = (struct sim_s3_faults){.delay_max_ms = 300, .late_ppm = 50000, .late_max_ms = 3000};
+    options->duration_ms *= 2;
+    only_isolate_leaders(options);
+    options->weights[FAULT_kill_leader] = 1;
+}
+
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
@@ -106,4 +139,6 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
     if (scenario == SCENARIO_ISOLATED_ACLS) only_isolate_leaders(options);
     if (scenario >= SCENARIO_SHARE && scenario <= SCENARIO_SHARE_DEPOSED)
         set_share_scenario(scenario, options);
+    if (scenario >= SCENARIO_TIERED && scenario <= SCENARIO_TIERED_UNCLEAN)
+        set_tiered_scenario(scenario, options);
 }

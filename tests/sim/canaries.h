@@ -228,6 +228,28 @@
       1, "the session of a deleted user is still served") \
     X(keys_from_error_page, SECURITY, \
       1, "signing keys are taken from an HTTP response with any status") \
+    X(tier_deletes_before_commit, TIERED, \
+      1, "local retention deletes segments that are not in the bucket") \
+    X(tier_leaks_orphans, TIERED_FAILOVERS, \
+      1, "objects that no manifest lists are not collected") \
+    X(tier_collects_uncommitted, TIERED_FAILOVERS, \
+      1, "objects above the committed manifest are collected") \
+    X(tier_no_fence, TIERED_FAILOVERS, \
+      1, "the controller accepts the manifest of a former leader") \
+    X(tier_no_producers, TIERED_FAILOVERS, \
+      1, "a replica that starts at the leader's local start has no producer state") \
+    X(tier_uploads_unstable, TIERED_TRANSACTIONS, \
+      1, "records past the last stable offset are uploaded") \
+    X(tier_forgets_aborted, TIERED_TRANSACTIONS, \
+      1, "objects do not list their aborted transactions") \
+    X(tier_drops_tombstones, TIERED_COMPACTION, \
+      1, "compaction removes tombstones that are not in the bucket") \
+    X(tier_no_checksum, TIERED_DAMAGE, \
+      1, "blocks from the bucket are not verified") \
+    X(tier_skips_missing, TIERED_DAMAGE, \
+      1, "a fetch skips a missing object") \
+    X(tier_keeps_diverged, TIERED_UNCLEAN, \
+      1, "a new leader keeps a log that disagrees with the bucket") \
     X(count_undurable, RAFT, \
       1, "Raft: a leader counts its own entries before they are durable") \
     X(skip_prevote, RAFT, \
@@ -255,6 +277,12 @@ enum canary_scenario {
     SCENARIO_SHARE_TRANSACTIONS,
     SCENARIO_SHARE_FAILOVERS,
     SCENARIO_SHARE_DEPOSED, /* Brokers lose the controllers, but not the share coordinator. */
+    SCENARIO_TIERED,        /* Only the store has faults. */
+    SCENARIO_TIERED_TRANSACTIONS,
+    SCENARIO_TIERED_COMPACTION,
+    SCENARIO_TIERED_DAMAGE,
+    SCENARIO_TIERED_FAILOVERS,
+    SCENARIO_TIERED_UNCLEAN,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

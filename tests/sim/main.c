@@ -44,6 +44,7 @@ static const char USAGE[] =
     "  --no-security     do not draw them; the seeds of --seeds never do\n"
     "  --balancer        brokers join, stay away and return; the cluster must reach a balance\n"
     "  --share           run share groups instead of consumers and their groups\n"
+    "  --tiered          tier all topics to a simulated S3 server\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
@@ -72,6 +73,7 @@ struct flags {
     bool has_transactions;
     bool has_balancer;
     bool has_share;
+    bool has_tiers;
     bool has_security;
     bool draws_no_security;
     bool makes_table;
@@ -109,6 +111,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
             cluster_options_transactions(&o);
         if (f->has_security || draws_security(f, seed)) cluster_options_security(&o);
         if (f->has_share) cluster_options_share(&o);
+        if (f->has_tiers) cluster_options_tiered(&o);
     }
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
     if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
@@ -151,6 +154,7 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
     if (f->has_transactions) (void)fprintf(to, " --transactions");
     if (f->has_balancer) (void)fprintf(to, " --balancer");
     if (f->has_share) (void)fprintf(to, " --share");
+    if (f->has_tiers) (void)fprintf(to, " --tiered");
     if (f->has_security) (void)fprintf(to, " --security");
     if (draws_security(f, seed) != cluster_options_draws_security(seed))
         (void)fprintf(to, " --no-security");
@@ -195,6 +199,14 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(to, "\nshare:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->share.name);
     SHARE_COUNTS(X)
+#undef X
+    (void)fprintf(to, "\ntiers:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->tiers.name);
+    TIER_COUNTS(X)
+#undef X
+    (void)fprintf(to, "\nstore:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->store.name);
+    SIM_S3_COUNTS(X)
 #undef X
     (void)fprintf(to, "\nworld:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->world.name);
@@ -387,6 +399,12 @@ static void add_up(struct run_result *sum, const struct run_result *r)
 #define X(name) sum->share.name += r->share.name;
     SHARE_COUNTS(X)
 #undef X
+#define X(name) sum->tiers.name += r->tiers.name;
+    TIER_COUNTS(X)
+#undef X
+#define X(name) sum->store.name += r->store.name;
+    SIM_S3_COUNTS(X)
+#undef X
 #define X(name) sum->world.name += r->world.name;
     SIM_COUNTS(X)
 #undef X
@@ -520,8 +538,21 @@ static int check_share_events(const struct many *m)
     return has_all ? EXIT_SUCCESS : STATUS_VIOLATION;
 }
 
+static int check_tier_events(const struct many *m)
+{
+    bool has_all = true;
+#define X(name) has_all &= has_occurred(#name, m->sum.tiers.name);
+    TIER_COUNTS(X)
+#undef X
+#define X(name) has_all &= has_occurred(#name, m->sum.store.name);
+    SIM_S3_COUNTS(X)
+#undef X
+    return has_all ? EXIT_SUCCESS : STATUS_VIOLATION;
+}
+
 static int check_faults(const struct many *m)
 {
+    if (m->f->has_tiers) return check_tier_events(m);
     if (m->f->has_share) return check_share_events(m);
 
     int status = EXIT_SUCCESS;
@@ -674,6 +705,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--transactions", &f->has_transactions},
         {"--balancer", &f->has_balancer},
         {"--share", &f->has_share},
+        {"--tiered", &f->has_tiers},
         {"--security", &f->has_security},
         {"--no-security", &f->draws_no_security},
         {"--whole", &f->is_canary_disabled},

@@ -5,7 +5,8 @@ test('raft_sim', executable('test_raft_sim', 'scenarios/test_raft_sim.c', includ
 
 # A world behind common/env.h: processes, a network, disks, one seed.
 sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 'world/sim_fs.c', 'world/sim_http.c', 'world/sim_jobs.c',
-  'world/sim_net.c', 'world/sim_options.c', 'world/sim_pipe.c', 'world/sim_sched.c', include_directories: root)
+  'world/sim_net.c', 'world/sim_options.c', 'world/sim_pipe.c', 'world/sim_sched.c', 'world/sim_bucket.c', 'world/sim_s3.c',
+  include_directories: root)
 test('sim_world', executable('test_sim_world', 'scenarios/test_sim_world.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
 
@@ -21,7 +22,8 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'balance_phase.c', 'oracles/balancer.c',
   'security/access_admin.c', 'security/access_history.c', 'security/node_security.c',
   'security/token_user.c', 'security/user.c',
-  'share/share_admin.c', 'share/share_history.c', 'share/share_member.c', 'share/share_outcomes.c', 'share/member_session.c')
+  'share/share_admin.c', 'share/share_history.c', 'share/share_member.c', 'share/share_outcomes.c', 'share/member_session.c',
+  'tiered/bucket_check.c', 'tiered/store_faults.c', 'tiered/tier_client.c', 'tiered/tier_history.c', 'tiered/tier_phases.c')
 
 # meson makes malloc() fill its memory, to expose reads of uninitialised bytes. With a broker's large
 # buffers, that takes most of a test's time, so only some runs of the simulator keep it.

@@ -16,12 +16,16 @@
 #include "tests/sim/security/access_clients.h"
 #include "tests/sim/share/share_clients.h"
 #include "tests/sim/share/share_outcomes.h"
+#include "tests/sim/tiered/store_faults.h"
+#include "tests/sim/tiered/tier_client.h"
+#include "tests/sim/tiered/tier_phases.h"
 
 #define CLIENTS_MAX 16
 #define START_MAX_MS 60000u
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
-#define FULL_MAX_MS 180000u /* A single slow producer may need over a minute for all partitions. */
+#define FULL_MAX_MS 180000u /* A single slow producer may need over a minute for all partitions. \
+                             */
 #define FULL_BEGINS_MS 2000u
 #define ABORT_MAX_MS 5000u /* From a timeout until a client has seen the abort. */
 #define STEP_MS 50u
@@ -49,6 +53,8 @@ struct run {
     struct client *share_admin; /* NULL: the run has no share groups. */
     uint32_t worker_count;
     struct client *workers[CLIENTS_MAX];
+    struct client *tier_client; /* NULL: the run has no tiered storage. */
+    struct store_faults store_faults;
     struct group_history groups;
     struct rings rings;
     /* Of the liveness phase. */
@@ -286,6 +292,23 @@ static bool have_readers_caught_up(struct run *r)
     return true;
 }
 
+/* A consumer below the tier end may need the store. */
+static bool have_local_readers_caught_up(struct run *r)
+{
+    for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
+        if (!is_waited_for(&r->history, &r->history.parts[i])) continue;
+        int64_t tier_end = tier_history_part(&r->oracles.tiers, i)->end_max;
+        for (uint32_t k = 0; k < r->consumer_count; k++) {
+            int64_t position = consumer_position(r->consumers[k], i);
+            if (position < tier_end || position > r->settled_ends[i]) continue;
+            return waits(r, "consumer-%u stays at %lld of %s, whose tier end is %lld", k + 1,
+                         (long long)position, history_part_name(&r->history, i),
+                         (long long)tier_end);
+        }
+    }
+    return true;
+}
+
 static bool is_drained(struct run *r)
 {
     for (uint32_t i = 0; i < r->producer_count; i++) {
@@ -428,6 +451,10 @@ static bool safety(struct run *r)
     uint64_t begin = sim_now_us(r->cluster.sim);
     nemesis_open(&r->nemesis, &r->cluster, &r->oracles);
     if (o->first_broker_count > 0) balance_phase_add_brokers(&r->nemesis);
+    if (o->tier.is_on) {
+        r->tier_client = tier_client_open(&r->oracles.tiers);
+        store_faults_begin(&r->store_faults, &r->cluster);
+    }
     for (;;) {
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
@@ -479,6 +506,51 @@ static bool stop_workers(struct run *r)
     return sim_violated(r->cluster.sim) == NULL;
 }
 
+static void rewind_consumers(struct run *r, bool is_partial)
+{
+    for (uint32_t i = 0; i < r->consumer_count; i++) consumer_rewind(r->consumers[i], is_partial);
+}
+
+/* With tiered storage, the store may be down meanwhile. Each consumer then has partitions that need
+ * it, and others that do not. */
+static bool converge(struct run *r)
+{
+    bool is_down = r->cluster.options.tier.converges_in_outage;
+    if (r->tier_client != NULL) {
+        r->tier_client->is_slow = true;
+        store_faults_end(&r->store_faults, is_down);
+        rewind_consumers(r, is_down);
+    }
+    const char *what = is_down ? "[outage] convergence" : "[liveness] convergence";
+    if (!run_until(r, has_converged, CONVERGE_MAX_MS, what)) return false;
+    if (!is_down) return true;
+
+    if (!run_until(r, have_local_readers_caught_up, DRAIN_MAX_MS, "[outage] reading")) return false;
+    r->oracles.tiers.counts.outage_phases++;
+    store_faults_end(&r->store_faults, false);
+    rewind_consumers(r, false);
+    return true;
+}
+
+static bool drain(struct run *r)
+{
+    return run_until(r, is_drained, DRAIN_MAX_MS, "[liveness] draining");
+}
+
+static bool settle_tiers(struct run *r)
+{
+    if (r->tier_client == NULL) return true;
+
+    if (r->cluster.options.tier.elects_unclean) {
+        if (!tier_phases_elect_unclean(&r->nemesis, r->tier_client, r->producers,
+                                       r->producer_count))
+            return false;
+        rewind_consumers(r, false);
+        if (!drain(r)) return false;
+    }
+    return tier_phases_settle(&r->oracles) && drain(r);
+}
+
 static bool liveness(struct run *r)
 {
     nemesis_end(&r->nemesis);
@@ -492,14 +564,14 @@ static bool liveness(struct run *r)
     if (r->access_admin != NULL) r->access_admin->is_slow = r->token_user->is_slow = true;
     if (r->share_admin != NULL) r->share_admin->is_quiet = true;
     for (uint32_t i = 0; i < r->worker_count; i++) r->workers[i]->is_slow = true;
-    if (!run_until(r, has_converged, CONVERGE_MAX_MS, "[liveness] convergence")) return false;
+    if (!converge(r)) return false;
     if (r->access_admin != NULL) r->access_admin->is_quiet = r->token_user->is_quiet = true;
     for (uint32_t i = 0; i < r->user_count; i++) r->users[i]->is_quiet = true;
     if (r->cluster.options.first_broker_count > 0 && !balance_phase_run(&r->nemesis)) return false;
     if (!full_disk(r)) return false;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_quiet = true;
     if (!abandon_transactions(r)) return false;
-    return run_until(r, is_drained, DRAIN_MAX_MS, "[liveness] draining") && stop_workers(r);
+    return drain(r) && stop_workers(r) && settle_tiers(r);
 }
 
 static void start_nodes(struct cluster *c)
@@ -544,8 +616,11 @@ static struct run_result result_of(struct run *r)
         .txns = r->oracles.txns.counts,
         .access = r->oracles.access.counts,
         .share = r->oracles.share.counts,
+        .tiers = r->oracles.tiers.counts,
+        .store = r->cluster.s3.counts,
         .world = *sim_counts(r->cluster.sim),
     };
+    out.tiers.remote_reads = r->history.remote_reads;
     memcpy(out.faults, r->nemesis.done, sizeof out.faults);
     memcpy(out.actions, admin_actions(r->admin), sizeof out.actions);
     const char *violation = sim_violated(r->cluster.sim);
@@ -566,6 +641,7 @@ static void close_run(struct run *r)
     client_close(r->token_user);
     for (uint32_t i = 0; i < r->user_count; i++) client_close(r->users[i]);
     client_close(r->share_admin);
+    client_close(r->tier_client);
     for (uint32_t i = 0; i < r->worker_count; i++) client_close(r->workers[i]);
     access_history_close(&r->oracles.access);
     group_history_close(&r->groups);

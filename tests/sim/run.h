@@ -8,6 +8,7 @@
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/security/access_history.h"
 #include "tests/sim/share/share_history.h"
+#include "tests/sim/tiered/tier_history.h"
 
 #define RUN_VIOLATION_SIZE 1024
 
@@ -31,6 +32,8 @@ struct run_result {
     struct txn_counts txns;
     struct access_counts access;
     struct share_counts share;
+    struct tier_counts tiers;
+    struct sim_s3_counts store;
     struct sim_counts world;
 };
 

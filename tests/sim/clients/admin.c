@@ -69,8 +69,12 @@ static void create_topic(struct admin_client *a, const char *name, uint32_t part
     }
     char bytes[16];
     (void)snprintf(bytes, sizeof bytes, "%u", a->c.cluster->options.retention_bytes);
+    char ms[24];
+    int64_t retention_ms = a->c.cluster->options.tier.retention_ms;
+    (void)snprintf(ms, sizeof ms, "%lld", (long long)retention_ms);
     if (cluster_has_retention(a->c.cluster, name)) {
-        configs[config_count++] = config_of("retention.bytes", bytes);
+        configs[config_count++] =
+            retention_ms > 0 ? config_of("retention.ms", ms) : config_of("retention.bytes", bytes);
         configs[config_count++] = config_of("segment.bytes", "2000");
     }
     CHECK(config_count <= CONFIGS_MAX);

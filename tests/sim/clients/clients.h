@@ -25,6 +25,8 @@ struct client *txn_observer_open(struct cluster *cluster, struct txn_history *tx
 /* Reads every partition from its beginning, by assignment. */
 struct client *consumer_open(struct cluster *cluster, struct txn_history *txns, uint32_t number);
 int64_t consumer_position(const struct client *c, uint32_t part); /* -1: not started. */
+/* Reads all partitions again, or only every second one. */
+void consumer_rewind(struct client *c, bool is_partial);
 void consumer_print(const struct client *c, FILE *to);
 
 /* A group member that uses the classic protocol (group_history.h). */

@@ -9,12 +9,15 @@
  * In runs with transactions, most consumers use read_committed. These also restart from the
  * beginning, and so read old segments after compaction, recovery and leader changes.
  *
+ * In runs with tiered storage, all consumers often restart from the beginning.
+ *
  * In runs with racks, it follows redirects (KIP-392). It returns to the leader only after an error
  * or a lost connection, so a follower that holds it without records fails the liveness phase.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/state/types.h"
 #include "common/base/check.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/list_offsets.h"
@@ -30,7 +33,8 @@
 #define RACK_VERSION 11
 #define CHECK_VERSION 2 /* This OffsetForLeaderEpoch version has the leader epoch. */
 #define COMMIT_TURNS 50
-#define START_TURNS 2000          /* On average. */
+#define START_TURNS 2000 /* On average. */
+#define TIERED_START_TURNS 600
 #define CATCH_UP_BYTES (1u << 20) /* After the faults end. */
 
 /* A partition's state in a broker's fetch session. */
@@ -413,6 +417,15 @@ static void take_batches(struct consumer_client *s, struct read *r, uint32_t bro
     }
 }
 
+static bool is_remote(const struct consumer_client *s, const struct read *r, uint32_t broker)
+{
+    const struct cluster *cluster = s->c.cluster;
+    if (!cluster->options.tier.is_on) return false;
+
+    const struct partition *p = cluster_replica(&cluster->brokers[broker], r->topic_id, r->number);
+    return p != NULL && r->position.offset < journal_start(p->journal);
+}
+
 static void take_partition(struct consumer_client *s, struct read *r, uint32_t broker,
                            const struct fetch_response_partition *p)
 {
@@ -430,6 +443,7 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
     if (p->error_code == KAFKA_NONE) {
         if (p->preferred_read_replica >= 0) follow_redirect(s, r, broker, p);
         c->history->follower_reads += r->follower_id > 0 && p->records.size_bytes > 0;
+        c->history->remote_reads += p->records.size_bytes > 0 && is_remote(s, r, broker);
         if (p->records.data != NULL) take_batches(s, r, broker, p);
         struct txn_offsets offsets = {p->log_start_offset, p->last_stable_offset,
                                       p->high_watermark};
@@ -599,6 +613,16 @@ static void rewind_all(struct consumer_client *s)
     s->has_rewound = s->c.is_slow;
 }
 
+void consumer_rewind(struct client *c, bool is_partial)
+{
+    struct consumer_client *s = consumer_of(c);
+    for (uint32_t i = 0; i < s->read_count; i++) {
+        struct read *r = &s->reads[i];
+        r->committed = is_partial && i % 2 == 0 ? r->position : (struct place){0, -1};
+    }
+    start_again(s);
+}
+
 static void commit(struct consumer_client *s)
 {
     for (uint32_t i = 0; i < s->read_count; i++) s->reads[i].committed = s->reads[i].position;
@@ -610,9 +634,13 @@ static uint64_t turn(struct client *c)
     if (s->assigned_at != c->metadata_count) assign_all(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, COMMIT_TURNS)) commit(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, START_TURNS)) start_again(s);
-    if (s->reads_committed &&
-        (c->is_slow ? !s->has_rewound : prng_chance(&c->prng, 1, START_TURNS)))
+    if (c->cluster->options.tier.is_on) {
+        if (!c->is_slow && prng_chance(&c->prng, 1, TIERED_START_TURNS))
+            consumer_rewind(c, prng_chance(&c->prng, 1, 2));
+    } else if (s->reads_committed &&
+               (c->is_slow ? !s->has_rewound : prng_chance(&c->prng, 1, START_TURNS))) {
         rewind_all(s);
+    }
     for (uint32_t i = 0; i < s->read_count; i++) settle(s, &s->reads[i]);
     for (uint32_t i = 0; i < c->cluster->options.broker_count; i++) fetch(s, i);
     return env_now_ms(c->env) + RETRY_MS;

@@ -9,6 +9,8 @@
 #include "broker/state/state.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "common/store/store.h"
+#include "common/store/store_options.h"
 #include "controller/controller.h"
 
 const char *fault_name(enum fault_kind kind)
@@ -100,6 +102,20 @@ static void close_broker(void *process)
     }
     link_close(n->broker.link, true);
     n->broker.link = NULL;
+    if (n->cluster->options.tier.is_on) store_close(n->broker.options.tier.store);
+}
+
+static void open_store(struct cluster_node *n)
+{
+    struct tier_options *tier = &n->broker.options.tier;
+    struct store_options options = {.url = "s3://" SIM_S3_BUCKET,
+                                    .endpoint = SIM_S3_ENDPOINT,
+                                    .access_key_id = "sim",
+                                    .secret_key = "sim",
+                                    .timeout_ms = n->cluster->options.tier.timeout_ms};
+    char why[STORE_CAUSE_SIZE];
+    CHECK(store_open(&options, &tier->store, why) == 0);
+    sim_node_store_threads(n->node, tier->reader_threads, tier->copier_threads);
 }
 
 static void open_broker(void *arg, struct sim_node *node, struct env *const *envs,
@@ -136,6 +152,7 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
         (void)snprintf(options->log_dirs[i], sizeof options->log_dirs[i], "%s", dir_of(i));
     }
 
+    if (o->tier.is_on) open_store(n);
     *out = (struct sim_process){.process = n, .close = close_broker};
     n->broker.link = link_open(envs[0], options);
     out->turns[0] = link_turn;
@@ -188,6 +205,8 @@ void cluster_open(struct cluster *c, const struct cluster_options *options)
         c->options.broker.node.security = &c->security.broker;
     }
     c->sim = sim_open(&c->options.world);
+    if (options->tier.is_on) sim_s3_init(&c->s3, c->sim);
+    if (options->tier.page_keys > 0) c->s3.page_keys = options->tier.page_keys;
     for (uint32_t i = 0; i < options->controller_count; i++) {
         const char *host = controller_host(i);
         c->controllers[i] = (struct cluster_node){
@@ -204,6 +223,7 @@ void cluster_close(struct cluster *c)
 {
     sim_close(c->sim);
     c->sim = NULL;
+    sim_s3_close(&c->s3);
     free(c->brokers);
     c->brokers = NULL;
 }
@@ -237,7 +257,8 @@ bool cluster_compacts(const struct cluster *c, const char *topic)
 
 bool cluster_has_retention(const struct cluster *c, const char *topic)
 {
-    return c->options.retention_bytes > 0 && strcmp(topic, "t0") == 0;
+    bool has_limit = c->options.retention_bytes > 0 || c->options.tier.retention_ms > 0;
+    return has_limit && strcmp(topic, "t0") == 0;
 }
 
 static uint32_t live_dir(const struct cluster_node *n, const char *topic, struct uuid topic_id,
@@ -270,6 +291,17 @@ void cluster_directory(const struct cluster_node *n, const char *topic, struct u
         path = live != DIR_NONE ? paths[live] : duplicates_choose(fs, paths[0], paths[1]);
     }
     CHECK(snprintf(out, size, "%s", path) < (int)size);
+}
+
+const struct partition *cluster_replica(const struct cluster_node *n, struct uuid topic_id,
+                                        int32_t number)
+{
+    for (uint32_t i = 0; i < n->cluster->options.shard_count; i++) {
+        const struct shard *s = n->broker.shards[i];
+        const struct partition *p = s == NULL ? NULL : shard_partition(s, topic_id, number);
+        if (p != NULL && p->state == PARTITION_READY) return p;
+    }
+    return NULL;
 }
 
 bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, const char *topic,

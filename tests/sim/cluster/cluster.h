@@ -13,6 +13,7 @@
 #include "broker/base/options.h"
 #include "controller/controller.h"
 #include "tests/sim/security/node_security.h"
+#include "tests/sim/world/sim_s3.h"
 #include "tests/sim/world/sim_world.h"
 
 #define CLUSTER_BROKERS_MAX 5 /* Of a random run. Clients reach no further ones. */
@@ -30,6 +31,7 @@
 #define CLUSTER_SASL_PORT 9094
 #define CLUSTER_CONTROLLER_ID(index) (101 + (index))
 
+struct partition;
 struct run;
 
 /* The faults that the nemesis can inject. Each run draws their weights. */
@@ -103,6 +105,23 @@ struct share_group_options {
     bool copies_records;
 };
 
+struct tier_run_options {
+    bool is_on; /* The brokers have a store, and new topics are tiered. */
+    int64_t local_retention_bytes;
+    int64_t local_retention_ms;
+    int64_t upload_interval_ms;
+    int64_t retention_ms; /* Of t0, instead of retention_bytes; 0: no limit. */
+    uint32_t timeout_ms;  /* Of a request to the store. */
+    uint32_t page_keys;   /* Of a listing. */
+    struct sim_s3_faults faults;
+    uint32_t outage_pause_ms; /* Between outages of the store, on average; 0: none. */
+    uint32_t switch_pause_ms; /* Between switches of a topic's tiering; 0: none. */
+    bool damages_objects;
+    bool has_tombstones;
+    bool converges_in_outage; /* The store is down when the other faults end. */
+    bool elects_unclean;
+};
+
 struct cluster_options {
     uint64_t seed;
     struct sim_options world;
@@ -143,6 +162,7 @@ struct cluster_options {
     uint32_t share_member_count; /* Of all share groups together. */
     uint32_t share_admin_pause_ms;
     struct share_group_options share_groups[CLUSTER_SHARE_GROUPS_MAX];
+    struct tier_run_options tier;
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -174,6 +194,8 @@ bool cluster_options_draws_security(uint64_t seed);
 void cluster_options_security(struct cluster_options *o);
 /* Replaces the other groups with share groups. Call it last. */
 void cluster_options_share(struct cluster_options *o);
+/* Adds a store, and tiers all topics. Call it after all others. */
+void cluster_options_tiered(struct cluster_options *o);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
 void cluster_options_balancer(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
@@ -232,6 +254,7 @@ struct cluster {
     struct cluster_node controllers[CLUSTER_CONTROLLERS_MAX];
     struct cluster_node *brokers; /* At least CLUSTER_BROKERS_MAX. */
     struct node_security security;
+    struct sim_s3 s3;          /* Zeroed without tiered storage. */
     bool is_quorum_changing;   /* A voter is being removed: no other disk may be wiped. */
     uint32_t corruption_count; /* Corruptions that may still exist. */
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];
@@ -263,6 +286,10 @@ static inline bool topic_has_dead_letters(const char *topic)
  * same-name topic. Of two copies, it is the one that the broker uses, or else would keep. */
 void cluster_directory(const struct cluster_node *n, const char *topic, struct uuid topic_id,
                        int32_t number, char *out, size_t size);
+
+/* Returns NULL unless the replica is ready. */
+const struct partition *cluster_replica(const struct cluster_node *n, struct uuid topic_id,
+                                        int32_t number);
 
 /* True if the replica has an injected corruption. NULL: any replica. */
 bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, const char *topic,

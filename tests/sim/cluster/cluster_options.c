@@ -359,6 +359,98 @@ void cluster_options_share(struct cluster_options *o)
     }
 }
 
+static void draw_tier_broker(struct broker_options *b, struct prng *p)
+{
+    struct tier_options *t = &b->tier;
+    t->reader_threads = (uint32_t)PICK(p, 1, 4, 10);
+    t->copier_threads = (uint32_t)PICK(p, 2, 4, 10);
+    t->task_interval_ms = (uint32_t)PICK(p, 200, 1000);
+    t->fetch_wait_ms = (uint32_t)PICK(p, 100, 500);
+    t->lookup_timeout_ms = 2000;
+    t->follows_from_tier_end = prng_chance(p, 1, 3);
+    t->backup_interval_ms = 10000;
+    t->object_bytes = (uint32_t)PICK(p, 1500, 5000, 1 << 20);
+    t->part_bytes = (uint32_t)PICK(p, 700, 2000, 1 << 20);
+    t->block_bytes = (uint32_t)PICK(p, 1, 500, 4000);
+    t->page_entries = (uint32_t)PICK(p, 2, 5, 512);
+    t->read_bytes = t->block_bytes + (uint32_t)PICK(p, 500, 4000, 100000);
+    t->sweep_interval_ms = 10000;
+    if (prng_chance(p, 1, 6)) t->copy_bytes_per_s = t->fetch_bytes_per_s = 30000;
+    b->memory.limits[MEMORY_REMOTE_CACHE] = PICK(p, 20000, 200000, 64 << 20);
+    b->memory.limits[MEMORY_UPLOADS] = PICK(p, 20000, 64 << 20);
+    b->retention_first_ms = b->retention_check_ms = 1000;
+}
+
+static void draw_store_faults(struct tier_run_options *t, struct prng *p)
+{
+    t->faults = (struct sim_s3_faults){.late_max_ms = 8000};
+    t->faults.delay_max_ms = (uint32_t)PICK(p, 5, 50, 300);
+    t->faults.slow_ppm = (uint32_t)PICK(p, 0, 20000);
+    t->faults.error_ppm = (uint32_t)PICK(p, 0, 20000, 100000);
+    t->faults.lost_response_ppm = (uint32_t)PICK(p, 0, 10000, 50000);
+    t->faults.late_ppm = (uint32_t)PICK(p, 0, 10000, 50000);
+    t->outage_pause_ms = (uint32_t)PICK(p, 0, 5000, 15000);
+    t->damages_objects = prng_chance(p, 1, 4);
+}
+
+static void add_tier_seeds(struct cluster_options *o, struct prng *p)
+{
+    struct node_options *node = &o->broker.node;
+    const struct tier_run_options *t = &o->tier;
+    const struct {
+        const char *key;
+        int64_t value;
+    } seeds[] = {{"log.local.retention.bytes", t->local_retention_bytes},
+                 {"log.local.retention.ms", t->local_retention_ms},
+                 {"log.remote.upload.interval.ms", t->upload_interval_ms},
+                 {"log.segment.delete.delay.ms", (int64_t)PICK(p, 0, 1000, 5000)}};
+    for (size_t i = 0; i < sizeof seeds / sizeof seeds[0]; i++) {
+        (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0], "%s=%lld",
+                       seeds[i].key, (long long)seeds[i].value);
+    }
+    (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0],
+                   "log.remote.storage.enable=true");
+    for (uint32_t i = 0; i < node->seed_count; i++) {
+        if (strncmp(node->seeds[i], "log.segment.bytes=", 18) != 0) continue;
+        (void)snprintf(node->seeds[i], sizeof node->seeds[0], "log.segment.bytes=%u",
+                       o->segment_bytes);
+    }
+}
+
+void cluster_options_tiered(struct cluster_options *o)
+{
+    struct prng prng = prng_from_seed(o->seed ^ 0x74696572u);
+    struct prng *p = &prng;
+    struct tier_run_options *t = &o->tier;
+    bool has_share = o->share_group_count > 0;
+    *t = (struct tier_run_options){.is_on = true, .faults.delay_max_ms = 10};
+    draw_tier_broker(&o->broker, p);
+    if (o->fault_pause_ms > 0) draw_store_faults(t, p);
+    if (!has_share) o->duration_ms /= 2;
+    if (o->topic_count > 2) o->topic_count = 2;
+    o->segment_bytes = (uint32_t)PICK(p, 1000, 2000, 6000);
+
+    bool is_by_time = prng_chance(p, 1, 3);
+    t->local_retention_bytes = is_by_time ? -2 : (int64_t)PICK(p, 1, 1, 2000);
+    t->local_retention_ms = is_by_time ? (int64_t)PICK(p, 1, 1000, 4000) : -2;
+    t->upload_interval_ms = prng_chance(p, 1, 4) ? -1 : (int64_t)PICK(p, 1000, 3000);
+    t->timeout_ms = (uint32_t)PICK(p, 500, 2000);
+    t->page_keys = (uint32_t)PICK(p, 3, 1000);
+    t->switch_pause_ms = (uint32_t)PICK(p, 0, 0, 2000, 8000);
+    t->has_tombstones = !has_share;
+    t->converges_in_outage = prng_chance(p, 1, 2);
+    t->elects_unclean = prng_chance(p, 1, 2) && !has_share && o->first_broker_count == 0;
+    if (!has_share && o->txn_id_count == 0) {
+        o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2 + (o->topic_count == 1) * 2);
+        o->delete_retention_ms = (uint32_t)PICK(p, 1, 1000, 5000);
+        o->broker.cleaner_backoff_ms = PICK(p, 1000, 5000);
+    }
+    uint64_t retention = has_share || o->topic_compacts[0] ? 0 : PICK(p, 0, 0, 1, 2);
+    if (retention == 1) o->retention_bytes = (uint32_t)PICK(p, 5000, 20000);
+    if (retention == 2) t->retention_ms = (int64_t)PICK(p, 5000, 15000);
+    add_tier_seeds(o, p);
+}
+
 void cluster_options_bulk(struct cluster_options *o, bool is_on)
 {
     struct prng p = prng_from_seed(o->seed ^ 0x62756c6bu);
@@ -454,6 +546,27 @@ static void print_share(const struct cluster_options *o, FILE *to)
     }
 }
 
+static void print_tiers(const struct cluster_options *o, FILE *to)
+{
+    const struct tier_run_options *t = &o->tier;
+    const struct tier_options *b = &o->broker.tier;
+    (void)fprintf(
+        to,
+        "tiers: local retention %lld bytes, %lld ms; of t0 %u bytes, %lld ms; uploads "
+        "each %lld ms or %u bytes, parts %u, blocks %u, pages %u; a switch each %u ms%s\n",
+        (long long)t->local_retention_bytes, (long long)t->local_retention_ms, o->retention_bytes,
+        (long long)t->retention_ms, (long long)t->upload_interval_ms, b->object_bytes,
+        b->part_bytes, b->block_bytes, b->page_entries, t->switch_pause_ms,
+        b->follows_from_tier_end ? "; followers begin at the tier end" : "");
+    (void)fprintf(to,
+                  "store: <= %u ms, timeout %u ms; ppm: errors %u, lost responses %u, late %u; an "
+                  "outage each %u ms%s%s\n",
+                  t->faults.delay_max_ms, t->timeout_ms, t->faults.error_ppm,
+                  t->faults.lost_response_ppm, t->faults.late_ppm, t->outage_pause_ms,
+                  t->damages_objects ? "; damaged objects" : "",
+                  t->converges_in_outage ? "; down after the faults" : "");
+}
+
 static void print_faults(const struct cluster_options *o, FILE *to)
 {
     if (o->disk_pause_ms > 0) {
@@ -515,6 +628,7 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
     if (o->rack_count > 0) print_racks(o, to);
     if (o->txn_id_count > 0) print_transactions(o, to);
     if (o->share_group_count > 0) print_share(o, to);
+    if (o->tier.is_on) print_tiers(o, to);
     if (o->access_pause_ms > 0) {
         (void)fprintf(to, "security: a change each %u ms, staleness <= %u ms\n", o->access_pause_ms,
                       o->staleness_max_ms);

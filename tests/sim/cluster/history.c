@@ -97,12 +97,19 @@ uint8_t history_key(uint64_t id)
     return (uint8_t)((hash >> 32) % HISTORY_KEYS >> (hash >> 62));
 }
 
+bool history_is_tombstone(const struct history *h, uint64_t id)
+{
+    return h->cluster->options.tier.has_tombstones && id % 4 == 3 &&
+           h->parts[h->records[id].part].is_compacted;
+}
+
 struct writer history_build(const struct history *h, struct batch_spec spec, uint64_t first_id,
                             int64_t timestamp_ms)
 {
     uint8_t keys[HISTORY_BATCH_RECORDS_MAX];
     uint8_t values[HISTORY_BATCH_RECORDS_MAX][256];
     struct record_spec records[HISTORY_BATCH_RECORDS_MAX];
+    struct record_header headers[HISTORY_BATCH_RECORDS_MAX];
     CHECK(spec.record_count <= HISTORY_BATCH_RECORDS_MAX);
 
     for (int32_t i = 0; i < spec.record_count; i++) {
@@ -113,6 +120,12 @@ struct writer history_build(const struct history *h, struct batch_spec spec, uin
                                           .timestamp_ms = timestamp_ms};
         if (id % 3 == 0) records[i].key = slice_of(values[i], 8);
         if (h->parts[h->records[id].part].is_compacted) records[i].key = slice_of(&keys[i], 1);
+        if (!history_is_tombstone(h, id)) continue;
+
+        headers[i] = (struct record_header){.key = slice_of_text("id"), .value = records[i].value};
+        records[i].value = (struct slice){0};
+        records[i].headers = &headers[i];
+        records[i].header_count = 1;
     }
     spec.records = records;
     struct writer out = writer_with(64 * 1024);
@@ -262,6 +275,9 @@ uint64_t history_ids_of(struct slice batch, const char **why)
     uint64_t count = 0;
     while (kafka_record_next(&cursor, &record)) {
         uint64_t id;
+        struct record_header header;
+        if (record.value.data == NULL && kafka_record_header_next(&record, &header))
+            record.value = header.value;
         if (record.value.data == NULL || record.value.size < sizeof id) {
             *why = "a record has no id";
             return HISTORY_NO_ID;
@@ -373,6 +389,9 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
                                  .leader_epoch = header->partition_leader_epoch,
                                  .producer_id = header->producer_id,
                                  .producer_epoch = header->producer_epoch,
+                                 .base_sequence = header->base_sequence,
+                                 .timestamp_ms = header->max_timestamp,
+                                 .size = (uint32_t)batch.size,
                                  .first_id = first,
                                  .count = (uint32_t)header->record_count,
                                  .is_marker = is_marker,

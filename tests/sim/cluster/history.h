@@ -56,6 +56,9 @@ struct committed_batch {
     int32_t leader_epoch;
     int64_t producer_id;
     int16_t producer_epoch;
+    int32_t base_sequence;
+    int64_t timestamp_ms; /* Of all its records. */
+    uint32_t size;
     uint64_t first_id; /* HISTORY_NO_ID for a marker. */
     uint32_t count;
     bool is_marker;
@@ -122,6 +125,7 @@ struct history {
     uint64_t abandoned;
     uint64_t read;
     uint64_t follower_reads; /* Responses with records, after a redirect. */
+    uint64_t remote_reads;   /* Responses with records that the broker no longer has. */
     uint64_t leader_changes;
     uint64_t lost_explained; /* acks=1 records that a fault explains. */
     uint64_t acked_us;       /* Time of the last acknowledgement. */
@@ -151,6 +155,8 @@ void history_abandoned(struct history *h, uint64_t first_id, uint32_t count);
 struct writer history_build(const struct history *h, struct batch_spec spec, uint64_t first_id,
                             int64_t timestamp_ms);
 bool history_has_value(const struct record *record, uint64_t id);
+/* A tombstone has its id in a header. */
+bool history_is_tombstone(const struct history *h, uint64_t id);
 /* The key that a record of this id has in a compacted partition. */
 uint8_t history_key(uint64_t id);
 

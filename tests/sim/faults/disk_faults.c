@@ -201,17 +201,6 @@ static bool has_valid_copy(struct nemesis *n, const struct meta_topic *t,
     return has_one;
 }
 
-static const struct partition *find_replica(const struct cluster_node *n, struct uuid topic_id,
-                                            int32_t number)
-{
-    for (uint32_t i = 0; i < n->cluster->options.shard_count; i++) {
-        const struct shard *s = n->broker.shards[i];
-        const struct partition *p = s == NULL ? NULL : shard_partition(s, topic_id, number);
-        if (p != NULL && p->state == PARTITION_READY) return p;
-    }
-    return NULL;
-}
-
 /* A broker may have lost data that the metadata does not show. */
 static bool has_unreported_loss(const struct nemesis *n)
 {
@@ -243,7 +232,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
         }
     }
     if (chosen == NULL || cluster_is_corrupt(c, node, chosen->name, number)) return false;
-    const struct partition *p = find_replica(node, chosen->id, number);
+    const struct partition *p = cluster_replica(node, chosen->id, number);
     if (p == NULL || !has_valid_copy(n, chosen, &chosen->partitions[number], number, id))
         return false;
     struct cluster_corruption *corruption = &c->corruptions[c->corruption_count];

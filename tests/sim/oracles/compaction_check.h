@@ -2,7 +2,7 @@
  * check use it.
  *
  *   [compacted] A record is absent only if it was aborted, or if a later record has its key and is
- *               neither aborted nor in an open transaction.
+ *               neither aborted nor in an open transaction. A tombstone may expire.
  */
 #ifndef TESTS_SIM_ORACLES_COMPACTION_CHECK_H
 #define TESTS_SIM_ORACLES_COMPACTION_CHECK_H

@@ -106,6 +106,17 @@ static int64_t log_start_of(const struct cluster_node *n, struct uuid topic_id, 
     return 0;
 }
 
+/* bucket_check.h has compared the records below the local log with the committed log. */
+static void note_remote(struct validate *j)
+{
+    int64_t from = j->history->parts[j->part].delete_before;
+    while (from < j->log_start) {
+        const struct committed_batch *b = history_find(j->history, j->part, from);
+        if (b != NULL && b->last_offset < j->log_start) note_found(j, b);
+        from = b == NULL ? from + 1 : b->last_offset + 1;
+    }
+}
+
 static void read_replica(struct validate *j, const struct part_info *part, int32_t broker)
 {
     struct history *h = j->history;
@@ -117,10 +128,12 @@ static void read_replica(struct validate *j, const struct part_info *part, int32
     j->next = -1;
     j->log_start = log_start_of(n, h->topics[part->topic].id, part->number);
     memset(j->has_last_id, 0, sizeof j->has_last_id);
+    bool has_store = j->cluster->options.tier.is_on;
+    if (has_store && j->is_leader) note_remote(j);
     struct disk_log log = {0};
     (void)disk_log_read(&log, sim_node_fs(n->node), dir, INT64_MAX, visit_batch, j);
     if (sim_violated(h->sim) != NULL) return;
-    int64_t end = j->next < 0 ? 0 : j->next;
+    int64_t end = j->next >= 0 ? j->next : has_store ? j->log_start : 0;
     if (end >= part->committed_end || part->committed_end <= part->delete_before) return;
     sim_violation(
         h->sim, "[final] the log of %s on %s ends at %lld, but the committed log ends at %lld",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
@@ -11,6 +12,7 @@
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/oracles/oracles_meta.h"
 #include "tests/sim/share/share_outcomes.h"
+#include "tests/sim/tiered/bucket_check.h"
 
 #define SCRATCH_BYTES (8u * 1024 * 1024)
 
@@ -19,6 +21,11 @@ void oracles_open(struct oracles *o, struct cluster *cluster, struct history *hi
     *o = (struct oracles){.cluster = cluster, .history = history, .txns = {.history = history}};
     o->scratch = (struct arena){.base = malloc(SCRATCH_BYTES), .size = SCRATCH_BYTES};
     CHECK(o->scratch.base != NULL);
+    if (cluster->options.tier.is_on) {
+        o->tiers = (struct tier_history){
+            .history = history, .txns = &o->txns, .image = &o->committed_image};
+        bucket_check_open(&o->tiers);
+    }
     if (cluster->options.share_group_count == 0) return;
 
     o->share =
@@ -34,6 +41,7 @@ void oracles_close(struct oracles *o)
     }
     share_outcomes_close(&o->share);
     share_history_close(&o->share);
+    tier_history_close(&o->tiers);
     txn_history_close(&o->txns);
     meta_image_close(&o->committed_image);
     decision_log_close(&o->decision_log);
@@ -168,6 +176,8 @@ static void check_complete(struct oracles *o, struct cluster_node *n, const stru
 {
     int64_t end = o->history->parts[part].committed_end;
     if (p->replica.written >= end) return;
+    /* It resets its log to the tier end before it serves. */
+    if (tier_history_is_unclean(&o->tiers, part, (int32_t)n->index + 1)) return;
 
     sim_violation(o->cluster->sim,
                   "[complete] %s %s %s in epoch %d with log end offset %lld, but the committed log "
@@ -211,7 +221,7 @@ static void check_stable(struct oracles *o, struct cluster_node *n, const struct
 {
     if (p->replica.role != REPLICA_LEADER || p->state != PARTITION_READY) return;
 
-    struct txn_offsets now = {p->replica.log_start, partition_last_stable(p), view->watermark};
+    struct txn_offsets now = {partition_log_start(p), partition_last_stable(p), view->watermark};
     if (memcmp(&now, &view->checked, sizeof now) == 0) return;
     view->checked = now;
     txn_history_check_stable(&o->txns, part, now, sim_node_name(n->node));
@@ -251,16 +261,20 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     if (p->replica.written < view->log.next) view->log = (struct disk_log){0};
     view->watermark = p->replica.high_watermark;
     view->is_corrupt = journal_corruption(p->journal) != NULL;
+    bool is_new_leader = view->leader_epoch != p->replica.leader_epoch;
     view->leader_epoch = p->replica.role == REPLICA_LEADER ? p->replica.leader_epoch : -1;
     /* During a truncation the files still hold removed records. A leader that truncates after a
      * full disk does so at its log end, and keeps serving its followers. */
     bool is_as_written = p->state == PARTITION_READY || p->replica.role == REPLICA_LEADER;
     if (!is_as_written) return;
     struct part_info *log = &o->history->parts[part];
-    if (log->delete_before < p->replica.log_start && cluster_has_retention(o->cluster, p->topic))
+    if (o->tiers.history == NULL && log->delete_before < p->replica.log_start &&
+        cluster_has_retention(o->cluster, p->topic))
         log->delete_before = p->replica.log_start;
     if (view->watermark != view->read_up_to) read_committed(o, n, p, part, view);
     view->read_up_to = view->watermark;
+    if (o->tiers.history != NULL)
+        tier_history_check_replica(&o->tiers, part, p, is_new_leader, sim_node_name(n->node));
     if (!topic_is_internal(&o->history->topics[log->topic])) check_stable(o, n, p, part, view);
 }
 

@@ -11,6 +11,7 @@
 #include "tests/sim/oracles/balancer.h"
 #include "tests/sim/oracles/handovers.h"
 #include "tests/sim/oracles/leases.h"
+#include "tests/sim/tiered/bucket_check.h"
 
 /* ---- Terms. ---- */
 
@@ -139,6 +140,9 @@ static void check_succession(struct oracles *o, const struct meta_partition *fro
     }
     if (leader == META_NOBODY || id_set_has(&from->isr, leader)) return;
     if (id_set_has(&from->elr, leader)) return;
+    uint32_t part =
+        history_part(o->history, to->partition.topic_id, topic, to->partition.partition);
+    if (tier_history_is_unclean(&o->tiers, part, leader)) return;
     bool needs_last_known_elr = from->isr.count == 0 && from->elr.count == 0;
     if (needs_last_known_elr && is_most_up_to_date(o, from, to)) return;
     sim_violation(o->cluster->sim, "[isr] %s-%d: leader %d was neither in sync nor eligible", topic,
@@ -309,6 +313,7 @@ static void apply(struct oracles *o, uint64_t index, struct slice entry)
                                .size = (uint32_t)entry.size,
                                .image_hash = meta_image_hash(&o->committed_image)};
     note_deleted(o);
+    if (o->tiers.history != NULL) bucket_check_decision(&o->tiers);
 }
 
 static void check_committed(struct oracles *o, const struct cluster_node *n, struct node_view *view)

@@ -8,6 +8,7 @@
 #include "tests/sim/oracles/txn_history.h"
 #include "tests/sim/security/access_history.h"
 #include "tests/sim/share/share_history.h"
+#include "tests/sim/tiered/tier_history.h"
 
 /* The last observed state of a replica. */
 struct replica_view {
@@ -73,6 +74,7 @@ struct oracles {
     struct txn_history txns;
     struct access_history access; /* Zeroed in a run without security. */
     struct share_history share;
+    struct tier_history tiers; /* Zeroed in a run without tiered storage. */
     uint32_t term_count;
     uint32_t term_capacity;
     struct term_info *terms;

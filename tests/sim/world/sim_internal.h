@@ -312,7 +312,7 @@ static inline uint64_t sim_actor_now(const struct sim_actor *actor)
 
 static inline int64_t sim_host_wall_ms(const struct sim_host *host, uint64_t now_us)
 {
-    return 1700000000000 + (int64_t)(now_us / US_PER_MS) + host->wall_skew_ms;
+    return SIM_WALL_START_MS + (int64_t)(now_us / US_PER_MS) + host->wall_skew_ms;
 }
 
 /* sim_base.c */

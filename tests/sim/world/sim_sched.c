@@ -373,6 +373,11 @@ void sim_node_pause(struct sim_node *node)
     sim_world_line(node, "is paused");
 }
 
+void sim_node_wake(struct sim_node *node)
+{
+    sim_actor_wake(&node->actors[0], node->sim->now_us);
+}
+
 void sim_node_resume(struct sim_node *node)
 {
     if (node->state != SIM_PAUSED) return;

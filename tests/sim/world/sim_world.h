@@ -28,6 +28,7 @@
 
 #define SIM_ACTORS_MAX 16
 #define SIM_NODES_MAX 320
+#define SIM_WALL_START_MS 1700000000000 /* The true wall clock at time 0. */
 
 struct sim;
 struct sim_node;
@@ -179,6 +180,7 @@ void sim_node_boot(struct sim_node *node); /* Without a process yet: dials are r
 void sim_node_pause(struct sim_node *node); /* SIGSTOP */
 void sim_node_resume(struct sim_node *node);
 void sim_node_stop(struct sim_node *node); /* SIGTERM: ENV_STOP to each actor. */
+void sim_node_wake(struct sim_node *node); /* Its first actor gets a turn. */
 
 enum sim_state sim_node_state(const struct sim_node *node);
 const char *sim_node_name(const struct sim_node *node);

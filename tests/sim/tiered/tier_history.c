@@ -1,0 +1,196 @@
+#include "tests/sim/tiered/tier_history.h"
+
+#include <inttypes.h>
+
+#include "broker/partition/producers/producers.h"
+#include "broker/partition/steps/tier.h"
+#include "tests/sim/world/grown.h"
+
+#define RECORD_MAX_BYTES 220 /* With the header of its batch. */
+#define PRODUCERS_CHECKED 32
+
+void listing_close(struct listing *l)
+{
+    object_entries_close(&l->pages);
+    object_entries_close(&l->objects);
+    *l = (struct listing){0};
+}
+
+void tier_history_close(struct tier_history *t)
+{
+    for (uint32_t i = 0; i < t->part_count; i++) {
+        listing_close(&t->parts[i].of_committed);
+        listing_close(&t->parts[i].of_newest);
+    }
+    free(t->parts);
+    *t = (struct tier_history){0};
+}
+
+struct tier_part *tier_history_part(struct tier_history *t, uint32_t part)
+{
+    while (t->part_count <= part) {
+        t->parts = grown32(t->parts, t->part_count, &t->part_capacity, sizeof t->parts[0]);
+        t->parts[t->part_count++] = (struct tier_part){0};
+    }
+    return &t->parts[part];
+}
+
+const struct partition *tier_history_replica(const struct tier_history *t, uint32_t part,
+                                             int32_t broker_id)
+{
+    const struct history *h = t->history;
+    const struct part_info *log = &h->parts[part];
+    if (broker_id < 1) return NULL;
+    return cluster_replica(&h->cluster->brokers[broker_id - 1], h->topics[log->topic].id,
+                           log->number);
+}
+
+/* ---- Deleted records ---- */
+
+uint64_t tier_history_bytes_from(const struct tier_history *t, uint32_t part, int64_t offset)
+{
+    const struct part_info *log = &t->history->parts[part];
+    uint64_t bytes = 0;
+    for (uint32_t i = log->batch_count; i > 0 && log->batches[i - 1].last_offset >= offset; i--)
+        bytes += log->batches[i - 1].size;
+    return bytes;
+}
+
+static bool is_expired(const struct tier_history *t, uint32_t part, int64_t start)
+{
+    const struct cluster_options *o = &t->history->cluster->options;
+    const struct part_info *log = &t->history->parts[part];
+    if (o->weights[FAULT_wall_jump] > 0) return true;
+
+    int64_t now_ms = SIM_WALL_START_MS + (int64_t)(sim_now_us(t->history->sim) / 1000);
+    int64_t limit_ms = now_ms + 3 * o->world.wall_skew_max_ms - o->tier.retention_ms;
+    for (uint32_t i = 0; i < log->batch_count && log->batches[i].base_offset < start; i++) {
+        const struct committed_batch *b = &log->batches[i];
+        if (b->last_offset >= log->delete_before && b->timestamp_ms > limit_ms) return false;
+    }
+    return true;
+}
+
+/* As in Kafka, records above the high watermark count for the size. */
+static bool is_past_retention(struct tier_history *t, uint32_t part, int64_t start)
+{
+    const struct history *h = t->history;
+    const struct cluster_options *o = &h->cluster->options;
+    if (!cluster_has_retention(h->cluster, h->topics[h->parts[part].topic].name)) return false;
+    if (o->retention_bytes == 0) return is_expired(t, part, start);
+
+    uint64_t above = (uint64_t)tier_history_part(t, part)->uncommitted_max * RECORD_MAX_BYTES;
+    return tier_history_bytes_from(t, part, start) + above >= o->retention_bytes;
+}
+
+static bool may_delete(struct tier_history *t, uint32_t part, int64_t start)
+{
+    struct part_info *log = &t->history->parts[part];
+    const char *topic = t->history->topics[log->topic].name;
+    if (start <= log->delete_before) return true;
+
+    bool is_off = topic[0] == 't' && t->was_switched_off[topic[1] - '0'];
+    if (!is_off || start > tier_history_part(t, part)->local_start_max) {
+        if (!is_past_retention(t, part, start)) return false;
+        t->counts.retentions++;
+    }
+    log->delete_before = start;
+    return true;
+}
+
+void tier_history_deleted(struct tier_history *t, uint32_t part, int64_t start, const char *who)
+{
+    if (may_delete(t, part, start)) return;
+
+    sim_violation(t->history->sim,
+                  "[start] %s starts %s at %" PRId64 ", but records were deleted only below "
+                  "%" PRId64 "; %" PRIu64 " bytes remain",
+                  who, history_part_name(t->history, part), start,
+                  t->history->parts[part].delete_before, tier_history_bytes_from(t, part, start));
+}
+
+/* ---- Replicas ---- */
+
+static void check_start(struct tier_history *t, uint32_t part, const struct partition *p,
+                        const char *who)
+{
+    int64_t start = partition_log_start(p);
+    tier_history_deleted(t, part, start, who);
+    struct tier_part *seen = tier_history_part(t, part);
+    if (start < seen->start && p->replica.leader_epoch >= seen->start_epoch) {
+        sim_violation(t->history->sim,
+                      "[start] %s starts %s at %" PRId64 " in epoch %d, but it started at %" PRId64
+                      " in epoch %d",
+                      who, history_part_name(t->history, part), start, p->replica.leader_epoch,
+                      seen->start, seen->start_epoch);
+    }
+    if (start <= seen->start || !partition_is_tiered(p)) return;
+    seen->start = start;
+    seen->start_epoch = p->replica.leader_epoch;
+}
+
+static bool would_append_again(const struct partition *p, const struct committed_batch *b)
+{
+    struct record_batch_header header = {.producer_id = b->producer_id,
+                                         .producer_epoch = b->producer_epoch,
+                                         .base_sequence = b->base_sequence,
+                                         .last_offset_delta = (int32_t)b->count - 1,
+                                         .record_count = (int32_t)b->count};
+    struct span span;
+    struct producer_batch found;
+    return !producers_must_load(&p->producers, &header, journal_start(p->journal), &span) &&
+           producers_check(&p->producers, &header, &found) == PRODUCERS_NEXT;
+}
+
+static void check_producers(struct tier_history *t, uint32_t part, const struct partition *p,
+                            const char *who)
+{
+    const struct history *h = t->history;
+    const struct part_info *log = &h->parts[part];
+    if (log->is_compacted || tier_history_part(t, part)->unclean_leader != 0) return;
+
+    int64_t ids[PRODUCERS_CHECKED];
+    uint32_t count = 0;
+    for (uint32_t i = log->batch_count; i-- > 0 && count < PRODUCERS_CHECKED;) {
+        const struct committed_batch *b = &log->batches[i];
+        if (b->base_offset < log->delete_before) return;
+        if (b->producer_id < 0 || b->is_marker || h->records[b->first_id].txn != 0) continue;
+        if (b->last_offset >= p->replica.written) continue; /* It has been replaced as leader. */
+
+        uint32_t k = 0;
+        while (k < count && ids[k] != b->producer_id) k++;
+        if (k < count) continue;
+        ids[count++] = b->producer_id;
+        if (!would_append_again(p, b)) continue;
+        sim_violation(h->sim,
+                      "[producers] %s leads %s from local offset %" PRId64 ", and would append the "
+                      "batch at %" PRId64 " of producer %" PRId64 " again",
+                      who, history_part_name(h, part), journal_start(p->journal), b->base_offset,
+                      b->producer_id);
+    }
+}
+
+void tier_history_check_replica(struct tier_history *t, uint32_t part, const struct partition *p,
+                                bool is_new_leader, const char *who)
+{
+    const struct history *h = t->history;
+    if (topic_is_internal(&h->topics[h->parts[part].topic])) return;
+
+    struct tier_part *seen = tier_history_part(t, part);
+    int64_t local = journal_start(p->journal);
+    int64_t uncommitted = journal_assigned(p->journal) - p->replica.high_watermark;
+    if (uncommitted > seen->uncommitted_max) seen->uncommitted_max = uncommitted;
+    if (local > seen->end_max && !may_delete(t, part, local)) {
+        sim_violation(h->sim,
+                      "[local] %s has deleted %s below %" PRId64 ", but the tier end is %" PRId64,
+                      who, history_part_name(h, part), local, seen->end_max);
+    }
+    if (local > seen->local_start_max) {
+        seen->local_start_max = local;
+        t->counts.local_deletions += local > h->parts[part].delete_before;
+    }
+    if (p->replica.role != REPLICA_LEADER || p->state != PARTITION_READY) return;
+
+    check_start(t, part, p, who);
+    if (is_new_leader) check_producers(t, part, p, who);
+}

@@ -1,0 +1,44 @@
+/* sim_bucket.h -- the objects of the simulated S3 server (sim_s3.h). The oracles read them
+ * directly, without faults. */
+#ifndef TESTS_SIM_WORLD_SIM_BUCKET_H
+#define TESTS_SIM_WORLD_SIM_BUCKET_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/base/buf.h"
+
+#define SIM_KEY_SIZE 256
+
+enum sim_damage { DAMAGE_NONE, DAMAGE_LOST, DAMAGE_FLIPPED, DAMAGE_SHORT };
+
+/* It stays after its deletion, so that a second content of its key is noticed. */
+struct sim_object {
+    struct buf *bytes; /* NULL: deleted. */
+    uint32_t crc;
+    uint64_t written_us;
+    enum sim_damage damage; /* Only requests see it. */
+    uint64_t damaged_bit;
+    uint64_t mark; /* For the oracles. */
+    char key[];
+};
+
+/* A zeroed struct is empty. */
+struct sim_bucket {
+    struct sim_object **objects; /* By key. */
+    uint32_t count;
+    uint32_t capacity;
+};
+
+/* Returns NULL if the object does not exist now. */
+struct sim_object *sim_bucket_find(const struct sim_bucket *b, const char *key);
+/* Returns the index of the first key that is not below `key`. */
+uint32_t sim_bucket_seek(const struct sim_bucket *b, const char *key);
+
+/* Stores a copy. *was_different: the key has had another content. */
+struct sim_object *sim_bucket_put(struct sim_bucket *b, const char *key, struct slice bytes,
+                                  bool *was_different);
+void sim_object_delete(struct sim_object *object);
+void sim_bucket_close(struct sim_bucket *b);
+
+#endif
