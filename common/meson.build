@@ -24,7 +24,8 @@ http_curl = static_library('http_curl', files('http/http_curl.c'), include_direc
 # The object store. It sends its requests through fs.h. The wrapper of Expat is xml.c.
 store = static_library('store', files(
   'store/credential_sources.c', 'store/credentials.c', 'store/profile.c',
-  'store/store.c', 'store/store_dir.c', 'store/store_backend.c', 'store/store_time.c', 'store/xml.c',
+  'store/s3_bucket.c', 'store/s3_list.c', 'store/s3_request.c', 'store/sigv4.c', 'store/store_s3.c',
+  'store/dispatch.c', 'store/store_dir.c', 'store/store_backend.c', 'store/store_time.c', 'store/xml.c',
 ), include_directories: root, dependencies: [dependency('expat'), dependency('jansson'), threads], link_with: [crypto, common])
 
 # The real implementation of env.h and fs.h. The simulator has its own and links none of this.

@@ -2,6 +2,7 @@
 
 #include <limits.h>
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
@@ -98,6 +99,14 @@ void crypto_digest(enum crypto_hash hash, struct slice data, uint8_t *out)
     unsigned size = 0;
     CHECK(EVP_Digest(slice_or_empty(data).data, data.size, out, &size, method_of(hash), NULL) == 1);
     CHECK(size == crypto_hash_size(hash));
+}
+
+bool crypto_md5(struct slice data, uint8_t out[CRYPTO_MD5_BYTES])
+{
+    if (EVP_Digest(slice_or_empty(data).data, data.size, out, NULL, EVP_md5(), NULL) == 1)
+        return true;
+    ERR_clear_error();
+    return false;
 }
 
 void crypto_hmac(enum crypto_hash hash, struct slice key, struct slice data, uint8_t *out)

@@ -23,6 +23,10 @@ uint32_t crypto_hash_size(enum crypto_hash hash);
 void crypto_digest(enum crypto_hash hash, struct slice data, uint8_t *out);
 void crypto_hmac(enum crypto_hash hash, struct slice key, struct slice data, uint8_t *out);
 
+/* For protocols that use MD5 as a checksum. Returns false if OpenSSL does not offer it (FIPS). */
+#define CRYPTO_MD5_BYTES 16
+MUST_USE bool crypto_md5(struct slice data, uint8_t out[CRYPTO_MD5_BYTES]);
+
 /* PBKDF2 with HMAC (RFC 8018), for 1 to INT32_MAX iterations. It takes milliseconds: use a job. */
 void crypto_pbkdf2(enum crypto_hash hash, struct slice password, struct slice salt,
                    uint32_t iterations, uint8_t *out);

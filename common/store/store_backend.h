@@ -1,6 +1,6 @@
 /* store_backend.h -- what the kinds of stores implement and share. Private to common/store/.
  *
- * store.c checks the arguments, so each function has the rules of its namesake in store.h. */
+ * dispatch.c checks the arguments, so each function has the rules of its namesake in store.h. */
 #ifndef COMMON_STORE_STORE_BACKEND_H
 #define COMMON_STORE_STORE_BACKEND_H
 
@@ -34,6 +34,7 @@ struct store_ops {
 struct store {
     const struct store_ops *ops;
     char url[STORE_URL_SIZE];
+    uint32_t page_entries; /* Of a listing; at most STORE_PAGE_ENTRIES. */
     struct count requests[STORE_VERB_COUNT];
     struct count errors[STORE_VERB_COUNT];
     struct count sent_bytes;

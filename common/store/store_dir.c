@@ -332,7 +332,7 @@ static void on_entry(void *arg, const struct fs_entry *entry)
     struct walk *w = level->walk;
     size_t after_size = strcspn(level->after, "/");
     int order = slice_compare(slice_of_text(entry->name), slice_of(level->after, after_size));
-    if (w->rc != 0 || w->count > STORE_PAGE_ENTRIES || order < 0) return;
+    if (w->rc != 0 || w->count > w->call->store->page_entries || order < 0) return;
 
     struct found f = {.size_bytes = entry->is_dir ? 0 : entry->size_bytes,
                       .changed_ms = entry->is_dir ? 0 : entry->changed_ms};
@@ -375,8 +375,8 @@ static const struct found *find_page(struct walk *w, struct store_listing *l)
         return NULL;
     }
     const struct found *page = (const void *)w->found.base;
-    l->is_complete = w->count <= STORE_PAGE_ENTRIES;
-    if (!l->is_complete) w->count = STORE_PAGE_ENTRIES;
+    l->is_complete = w->count <= w->call->store->page_entries;
+    if (!l->is_complete) w->count = w->call->store->page_entries;
     if (w->count > 0) memcpy(l->position, page[w->count - 1].key, sizeof page->key);
     return page;
 }

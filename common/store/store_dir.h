@@ -11,7 +11,7 @@
 
 #include "common/store/store_backend.h"
 
-/* The caller sets the URL. */
+/* The caller sets the URL and the size of pages. */
 struct store *store_dir_open(void);
 
 #endif

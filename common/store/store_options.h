@@ -20,6 +20,7 @@ struct store_options {
     const char *access_key_id; /* s3.access.key.id */
     const char *secret_key;    /* s3.secret.access.key */
     uint32_t timeout_ms;       /* s3.timeout.ms: without progress; 0: 10,000 */
+    uint32_t page_entries;     /* No key. Tests have short listings; 0: 1,000 */
     /* The variables of the process, "NAME=value", up to a NULL. NULL: none. */
     char *const *environment;
 };

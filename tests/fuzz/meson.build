@@ -34,6 +34,7 @@ fuzzed = {
   'remote': [journal, store, proto, common],
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
+  's3': [store, common],
   'sasl': [sasl_signer, security, proto, crypto, common],
   'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <malloc.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -719,5 +720,65 @@ Test(world, an_actor_runs_the_job_itself_if_it_cannot_start_a_thread_for_batches
     run(w, &s, 1);
     cr_expect_eq(jobs[0].rc, gettid());
     cr_expect_neq(jobs[1].rc, gettid());
+    world_close(w);
+}
+
+#define POOL_THREADS 3
+#define POOL_JOBS 300 /* Per actor and lane: more than a mailbox holds. */
+
+struct pool_job {
+    struct job job;
+    uint32_t actor;
+};
+
+static struct count reads_begun, writes_done;
+
+/* The reads end only if POOL_THREADS of them run at once, and if the writes do not wait for them.
+ */
+static void run_read(struct fs *fs, struct job *job)
+{
+    (void)count_add(&reads_begun, 1);
+    while (count_get(&reads_begun) < POOL_THREADS || count_get(&writes_done) < 2 * POOL_JOBS)
+        (void)sched_yield();
+    note_thread(fs, job);
+}
+
+static void run_write(struct fs *fs, struct job *job)
+{
+    (void)count_add(&writes_done, 1);
+    note_thread(fs, job);
+}
+
+static void on_pool_job(struct shell *s, const struct env_event *e)
+{
+    if (e->kind != ENV_JOB_DONE) return;
+    CHECK(((struct pool_job *)e->job)->actor == s->env->actor);
+    if (++s->count == 2 * POOL_JOBS) env_stop(s->env);
+}
+
+Test(world, the_lanes_of_the_store_are_separate_pools_of_limited_size)
+{
+    static struct pool_job jobs[2][2 * POOL_JOBS]; /* Reads, writes. */
+    struct world *w = world_open(&(struct world_options){
+        .actor_count = 2, .store_reader_count = POOL_THREADS, .store_writer_count = 1});
+    struct shell shells[2] = {{.env = world_env(w, 0), .on = on_pool_job},
+                              {.env = world_env(w, 1), .on = on_pool_job}};
+    for (uint32_t lane = 0; lane < 2; lane++) {
+        for (uint32_t i = 0; i < 2 * POOL_JOBS; i++) {
+            jobs[lane][i] = (struct pool_job){
+                {.run = lane == 0 ? run_read : run_write, .lane = ENV_LANE_STORE_READS - lane},
+                i % 2};
+            env_submit(shells[i % 2].env, &jobs[lane][i].job);
+        }
+    }
+    run(w, shells, 2);
+    for (uint32_t lane = 0; lane < 2; lane++) {
+        uint32_t thread_count = 0;
+        for (uint32_t i = 0, earlier; i < 2 * POOL_JOBS; i++) {
+            for (earlier = 0; jobs[lane][earlier].job.rc != jobs[lane][i].job.rc;) earlier++;
+            thread_count += earlier == i;
+        }
+        cr_expect_eq(thread_count, lane == 0 ? POOL_THREADS : 1);
+    }
     world_close(w);
 }

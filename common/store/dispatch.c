@@ -1,11 +1,11 @@
-#include "common/store/store.h"
-
+/* The functions of store.h. They check keys, call the kind of store, and count the requests. */
 #include <stdio.h>
 
 #include "common/base/check.h"
 #include "common/store/store_backend.h"
 #include "common/store/store_dir.h"
 #include "common/store/store_options.h"
+#include "common/store/store_s3.h"
 
 #define BACKOFF_FIRST_MS 100u
 #define BACKOFF_MAX_MS 10000u
@@ -219,9 +219,15 @@ int store_open(const struct store_options *options, struct store **out, char why
     int rc = 0;
     if (strncmp(url, "file:///", 8) == 0)
         *out = store_dir_open();
+    else if (strncmp(url, "s3://", 5) == 0)
+        rc = store_s3_open(url + 5, options, out, why);
     else
         rc = store_fail(why, -ERR_INVALID,
                         "remote.log.storage.url must be s3://BUCKET[/PREFIX] or file:///DIRECTORY");
-    if (rc == 0) memcpy((*out)->url, url, sizeof url);
-    return rc;
+    if (rc != 0) return rc;
+
+    CHECK(options->page_entries <= STORE_PAGE_ENTRIES);
+    memcpy((*out)->url, url, sizeof url);
+    (*out)->page_entries = options->page_entries == 0 ? STORE_PAGE_ENTRIES : options->page_entries;
+    return 0;
 }

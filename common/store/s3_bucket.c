@@ -1,0 +1,158 @@
+#include "common/store/s3_bucket.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "common/store/store_backend.h"
+#include "common/text/text.h"
+
+#define KEY "remote.log.storage."
+#define DEFAULT_TIMEOUT_MS 10000
+#define LABEL_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789-"
+#define NAME_CHARACTERS LABEL_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._"
+
+bool s3_is_word(const char *text)
+{
+    while (*text > ' ' && *text <= '~') text++;
+    return *text == '\0';
+}
+
+static bool is_set(const char *text)
+{
+    return text != NULL && text[0] != '\0';
+}
+
+static bool has_only(const char *text, const char *characters)
+{
+    return text[strspn(text, characters)] == '\0';
+}
+
+/* Returns false if the text does not fit. */
+static bool copy(char *to, size_t size, const char *text)
+{
+    return (size_t)snprintf(to, size, "%s", is_set(text) ? text : "") < size;
+}
+
+static const char *option_or_variable(const struct store_options *o, const char *option,
+                                      const char *first, const char *second)
+{
+    if (is_set(option)) return option;
+    const char *value = store_env(o->environment, first);
+    return value != NULL ? value : store_env(o->environment, second);
+}
+
+/* Each of the following functions returns NULL, or what is wrong. */
+
+static const char *read_location(struct s3_bucket *b, const char *location)
+{
+    size_t size = strspn(location, NAME_CHARACTERS);
+    if (size < 3 || size >= sizeof b->name || (location[size] != '/' && location[size] != '\0'))
+        return KEY "url does not begin with s3:// and the name of a bucket";
+    memcpy(b->name, location, size);
+    if (location[size] == '\0') return NULL;
+
+    if ((size_t)snprintf(b->prefix, sizeof b->prefix, "%s/", location + size + 1) >=
+            sizeof b->prefix ||
+        !store_is_key(b->prefix, true))
+        return "the prefix in " KEY "url must have at most 254 letters, digits and \"._-\", with "
+               "single slashes between its names";
+    return NULL;
+}
+
+static const char *read_endpoint(struct s3_bucket *b, const char *endpoint, char host[S3_NAME_SIZE])
+{
+    static const char wrong[] = KEY "s3.endpoint (or AWS_ENDPOINT_URL) must be http://HOST[:PORT] "
+                                    "or https://HOST[:PORT], without the bucket";
+    b->uses_tls = strncasecmp(endpoint, "https://", 8) == 0;
+    if (!b->uses_tls && strncasecmp(endpoint, "http://", 7) != 0) return wrong;
+
+    const char *name = strchr(endpoint, '/') + 2;
+    size_t size = strspn(name, NAME_CHARACTERS);
+    if (*name == '[') {
+        size = 1 + strspn(name + 1, "0123456789abcdefABCDEF:.");
+        if (name[size++] != ']') return wrong;
+    }
+    size_t end = strcspn(name, "/");
+    int64_t usual = b->uses_tls ? 443 : 80, port = usual;
+    if (end > size &&
+        (name[size] != ':' || !text_to_i64(slice_of(name + size + 1, end - size - 1), &port)))
+        return wrong;
+    if (size == 0 || end >= S3_NAME_SIZE || port < 1 || port > UINT16_MAX ||
+        !has_only(name + end, "/"))
+        return wrong;
+
+    /* A proxy may remove the usual port, which would break the signature. */
+    memcpy(host, name, port == usual ? size : end);
+    return NULL;
+}
+
+static const char *read_address(struct s3_bucket *b, const struct store_options *o)
+{
+    const char *region = option_or_variable(o, o->region, "AWS_REGION", "AWS_DEFAULT_REGION");
+    if (!copy(b->region, sizeof b->region, region == NULL ? "us-east-1" : region) ||
+        !has_only(b->region, NAME_CHARACTERS))
+        return KEY "s3.region (or AWS_REGION) is not the name of a region";
+
+    char host[S3_NAME_SIZE] = {0};
+    const char *endpoint =
+        option_or_variable(o, o->endpoint, "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL");
+    if (endpoint != NULL) {
+        const char *problem = read_endpoint(b, endpoint, host);
+        if (problem != NULL) return problem;
+    } else {
+        b->uses_tls = true;
+        (void)snprintf(host, sizeof host, "s3.%s.amazonaws.com%s", b->region,
+                       strncmp(b->region, "cn-", 3) == 0 ? ".cn" : "");
+    }
+
+    /* Amazon's certificates do not cover a name with dots. */
+    const char *addressing = is_set(o->addressing) ? o->addressing : "auto";
+    if (strcmp(addressing, "auto") == 0) {
+        b->is_virtual = endpoint == NULL && has_only(b->name, LABEL_CHARACTERS);
+    } else if (strcmp(addressing, "virtual") == 0) {
+        b->is_virtual = true;
+        if (host[0] == '[' || has_only(host, "0123456789.:"))
+            return KEY "s3.addressing=virtual needs an endpoint with a host name";
+    } else if (strcmp(addressing, "path") != 0) {
+        return KEY "s3.addressing must be auto, path or virtual";
+    }
+    (void)snprintf(b->host, sizeof b->host, "%s%s%s", b->is_virtual ? b->name : "",
+                   b->is_virtual ? "." : "", host);
+    return NULL;
+}
+
+static const char *read_encryption(struct s3_bucket *b, const struct store_options *o)
+{
+    bool fits = copy(b->encryption, sizeof b->encryption, o->encryption);
+    bool uses_kms =
+        strcmp(b->encryption, "aws:kms") == 0 || strcmp(b->encryption, "aws:kms:dsse") == 0;
+    if (!fits || (is_set(b->encryption) && !uses_kms && strcmp(b->encryption, "AES256") != 0))
+        return KEY "s3.encryption must be AES256, aws:kms or aws:kms:dsse";
+    if (!copy(b->kms_key, sizeof b->kms_key, o->kms_key) || !s3_is_word(b->kms_key))
+        return KEY "s3.kms.key.id is not the ID, alias or ARN of a key";
+    if (is_set(b->kms_key) && !uses_kms)
+        return KEY "s3.kms.key.id needs " KEY "s3.encryption=aws:kms";
+    return NULL;
+}
+
+static const char *read_connection(struct s3_bucket *b, const struct store_options *o)
+{
+    b->timeout_ms = o->timeout_ms == 0 ? DEFAULT_TIMEOUT_MS : o->timeout_ms;
+    if (!copy(b->proxy, sizeof b->proxy, o->proxy) || !s3_is_word(b->proxy) ||
+        (is_set(b->proxy) && (strncasecmp(b->proxy, "http://", 7) != 0 || b->proxy[7] == '\0')))
+        return KEY "s3.proxy must be http://[USER:PASSWORD@]HOST:PORT";
+    if (!copy(b->truststore, sizeof b->truststore, o->truststore))
+        return KEY "s3.truststore.location is too long";
+    return NULL;
+}
+
+int s3_bucket_init(struct s3_bucket *b, const char *location, const struct store_options *options,
+                   char why[STORE_CAUSE_SIZE])
+{
+    *b = (struct s3_bucket){0};
+    const char *problem = read_location(b, location);
+    if (problem == NULL) problem = read_address(b, options);
+    if (problem == NULL) problem = read_encryption(b, options);
+    if (problem == NULL) problem = read_connection(b, options);
+    return problem == NULL ? 0 : store_fail(why, -ERR_INVALID, "%s", problem);
+}

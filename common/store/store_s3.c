@@ -1,0 +1,370 @@
+#include "common/store/store_s3.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "common/base/crc32c.h"
+#include "common/base/zeroed.h"
+#include "common/crypto/crypto.h"
+#include "common/store/credentials.h"
+#include "common/store/s3_list.h"
+#include "common/store/s3_request.h"
+#include "common/text/text.h"
+
+#define CRC_HEADER "x-amz-checksum-crc32c"
+#define CRC_TEXT_SIZE BASE64_TEXT_SIZE(4)
+#define NAMESPACE " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
+
+enum crc_support { CRC_UNKNOWN, CRC_CONFIRMED, CRC_REFUSED };
+
+static void crc_to_text(uint32_t crc, char out[CRC_TEXT_SIZE])
+{
+    uint32_t raw = htobe32(crc);
+    (void)base64_encode(BASE64_STANDARD, slice_of(&raw, sizeof raw), out);
+}
+
+static void add(struct writer *w, const char *markup)
+{
+    write_slice(w, slice_of_text(markup));
+}
+
+static void add_escaped(struct writer *w, const char *text)
+{
+    for (; *text != '\0'; text++) {
+        if (strchr("&<>", *text) == NULL)
+            write_u8(w, (uint8_t)*text);
+        else
+            add(w, *text == '&' ? "&amp;" : *text == '<' ? "&lt;" : "&gt;");
+    }
+}
+
+static int send_only(struct store_call *c, const struct s3_request *q)
+{
+    struct s3_response r;
+    int rc = s3_send(c, q, &r);
+    s3_response_close(&r);
+    return rc;
+}
+
+static bool is_unsupported(const struct s3_response *r, int rc)
+{
+    return rc == -ERR_DENIED && (r->http.status == 400 || r->http.status == 501);
+}
+
+/* The first header of the request is about CRC32C; a server that supports it sends it back. */
+static int send_with_crc(struct store_call *c, struct s3_request *q, struct count *support,
+                         struct s3_response *r)
+{
+    uint64_t known = count_get(support);
+    const char *value = q->headers[0].value;
+    q->wanted = q->headers[0].name;
+    q->is_body_unsigned = known == CRC_CONFIRMED && q->body.size > 0;
+    if (known != CRC_REFUSED) {
+        int rc = s3_send(c, q, r);
+        if (rc == 0) {
+            bool is_confirmed = strcmp(r->http.headers[S3_WANTED], value) == 0;
+            count_set(support, is_confirmed ? CRC_CONFIRMED : CRC_UNKNOWN);
+            if (is_confirmed || !q->is_body_unsigned) return 0;
+            return s3_fail_for_response(c, "does not confirm the checksum");
+        }
+        if (!is_unsupported(r, rc) || known == CRC_CONFIRMED) return rc;
+        s3_response_close(r);
+    }
+    q->headers[0].value = NULL;
+    int rc = s3_send(c, q, r);
+    if (rc == 0) count_set(support, CRC_REFUSED);
+    return rc;
+}
+
+/* ---- Objects ---- */
+
+/* Without it, any web server that responds with status 200 would seem to store objects. */
+static int require_etag(struct store_call *c, const struct s3_response *r, size_t size)
+{
+    const char *etag = r->http.headers[S3_ETAG];
+    bool is_valid = etag[0] != '\0' && strlen(etag) < size && s3_is_word(etag);
+    return is_valid ? 0 : s3_fail_for_response(c, "has no valid ETag");
+}
+
+static int s3_put(struct store_call *c, const char *key, struct slice bytes)
+{
+    char crc[CRC_TEXT_SIZE];
+    crc_to_text(bytes.size == 0 ? 0 : crc32c(bytes.data, bytes.size), crc);
+    struct s3_request q = {.method = "PUT",
+                           .key = key,
+                           .headers = {{CRC_HEADER, crc}},
+                           .body = bytes,
+                           .creates_object = true};
+    struct s3_response r;
+    int rc = send_with_crc(c, &q, &s3_of(c)->put_crc, &r);
+    if (rc == 0) rc = require_etag(c, &r, SIZE_MAX);
+    s3_response_close(&r);
+    return rc;
+}
+
+/* Reads a number that ends with `end`, and moves `at` behind that. */
+static bool next_number(const char **at, char end, uint64_t *out)
+{
+    const char *stop = strchr(*at, end);
+    int64_t value = 0;
+    if (stop == NULL || !text_to_i64(slice_of(*at, (size_t)(stop - *at)), &value)) return false;
+
+    *at = stop + 1;
+    *out = (uint64_t)value;
+    return value >= 0;
+}
+
+static int check_range(struct store_call *c, const struct s3_response *r, uint64_t at, size_t size)
+{
+    /* A server may respond with the whole object if the range covers it. */
+    if (r->http.status == 200 && at == 0) return r->http.into_size == size ? 0 : -ERR_CORRUPT;
+
+    const char *range = r->http.headers[S3_WANTED];
+    uint64_t first = 0, last = 0, total = 0;
+    bool is_valid = r->http.status == 206 && strncasecmp(range, "bytes ", 6) == 0;
+    range += 6;
+    if (!is_valid || !next_number(&range, '-', &first) || !next_number(&range, '/', &last) ||
+        first != at || last + 1 - first != r->http.into_size)
+        return s3_fail_for_response(c, "is not the requested range");
+    if (r->http.into_size == size) return 0;
+
+    bool is_end = next_number(&range, '\0', &total) && total == last + 1;
+    return is_end ? -ERR_CORRUPT : s3_fail_for_response(c, "is not the requested range");
+}
+
+static int s3_get_range(struct store_call *c, const char *key, uint64_t at, size_t size, void *to)
+{
+    char range[64];
+    (void)snprintf(range, sizeof range, "bytes=%llu-%llu", (unsigned long long)at,
+                   (unsigned long long)(at + size - 1));
+    const struct s3_request q = {.method = "GET",
+                                 .key = key,
+                                 .headers = {{"Range", range}},
+                                 .wanted = "Content-Range",
+                                 .size_max = size,
+                                 .into = to};
+    struct s3_response r;
+    int rc = s3_send(c, &q, &r);
+    if (rc == 0) rc = check_range(c, &r, at, size);
+    if (rc == -ERR_LIMIT) rc = s3_fail_for_response(c, "is larger than the requested range");
+    s3_response_close(&r);
+    return rc;
+}
+
+static int s3_get(struct store_call *c, const char *key, size_t size_max, struct writer *out)
+{
+    const struct s3_request q = {.method = "GET", .key = key, .size_max = size_max + !size_max};
+    struct s3_response r;
+    int rc = s3_send(c, &q, &r);
+    struct writer *body = &r.http.body;
+    if (rc == 0 && r.http.status != 200) rc = s3_fail_for_response(c, "is not the whole object");
+    if (rc == 0 && body->size > size_max) rc = -ERR_LIMIT;
+    if (rc == 0 && out->base == NULL && body->capacity <= out->size_max) {
+        body->size_max = out->size_max;
+        *out = *body;
+        *body = (struct writer){0};
+    } else if (rc == 0) {
+        write_slice(out, writer_slice(body));
+    }
+    s3_response_close(&r);
+    return rc;
+}
+
+static int s3_copy(struct store_call *c, const char *from, const char *to)
+{
+    const struct s3_bucket *b = &s3_of(c)->bucket;
+    char source[S3_NAME_SIZE + 2 * STORE_KEY_SIZE + 2];
+    (void)snprintf(source, sizeof source, "/%s/%s%s", b->name, b->prefix, from);
+    return send_only(c, &(struct s3_request){.method = "PUT",
+                                             .key = to,
+                                             .headers = {{"x-amz-copy-source", source}},
+                                             .creates_object = true,
+                                             .is_slow = true,
+                                             .root = "CopyObjectResult"});
+}
+
+/* ---- Deletions ---- */
+
+static int remove_singly(struct store_call *c, const char *const *keys, uint32_t count)
+{
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < count; i++) {
+        rc = send_only(c, &(struct s3_request){.method = "DELETE", .key = keys[i]});
+        if (rc == -ERR_ABSENT) rc = 0;
+    }
+    return rc;
+}
+
+static int remove_together(struct store_call *c, const char *const *keys, uint32_t count,
+                           struct s3_response *r)
+{
+    struct writer body = writer_with(SIZE_MAX);
+    add(&body, "<Delete" NAMESPACE "><Quiet>true</Quiet>");
+    for (uint32_t i = 0; i < count; i++) {
+        add(&body, "<Object><Key>");
+        add(&body, s3_of(c)->bucket.prefix);
+        add(&body, keys[i]);
+        add(&body, "</Key></Object>");
+    }
+    add(&body, "</Delete>");
+
+    /* This request needs a checksum. All servers accept MD5, but OpenSSL may not offer it. */
+    uint8_t md5[CRYPTO_MD5_BYTES];
+    char checksum[BASE64_TEXT_SIZE(CRYPTO_MD5_BYTES)];
+    bool has_md5 = crypto_md5(writer_slice(&body), md5);
+    if (has_md5)
+        (void)base64_encode(BASE64_STANDARD, slice_of(md5, sizeof md5), checksum);
+    else
+        crc_to_text(crc32c(body.base, body.size), checksum);
+    const struct s3_request q = {.method = "POST",
+                                 .parameters = {{"delete", ""}},
+                                 .headers = {{has_md5 ? "Content-MD5" : CRC_HEADER, checksum}},
+                                 .body = writer_slice(&body),
+                                 .is_slow = true,
+                                 .root = "DeleteResult"};
+    int rc = s3_send(c, &q, r);
+    writer_close(&body);
+    if (rc != 0) return rc == -ERR_ABSENT ? -ERR_AGAIN : rc;
+
+    for (const struct xml *e = r->document->child; rc == 0 && e != NULL; e = e->next) {
+        if (xml_is(e, "Error")) rc = s3_fail_for_error(c, r, e);
+        if (rc == -ERR_ABSENT) rc = 0;
+    }
+    return rc;
+}
+
+/* Some servers cannot delete several objects with one request. */
+static int s3_remove(struct store_call *c, const char *const *keys, uint32_t count)
+{
+    struct count *deletes_singly = &s3_of(c)->deletes_singly;
+    if (count == 1 || count_get(deletes_singly) != 0) return remove_singly(c, keys, count);
+
+    struct s3_response r;
+    int rc = remove_together(c, keys, count, &r);
+    if (is_unsupported(&r, rc)) {
+        bool is_lasting = strcmp(xml_text(r.document, "Code"), "NotImplemented") == 0;
+        rc = remove_singly(c, keys, count);
+        if (is_lasting) count_set(deletes_singly, 1);
+    }
+    s3_response_close(&r);
+    return rc;
+}
+
+/* ---- Multipart uploads ---- */
+
+static int s3_upload_begin(struct store_call *c, struct store_upload *upload)
+{
+    struct s3_request q = {.method = "POST",
+                           .key = upload->key,
+                           .parameters = {{"uploads", ""}},
+                           .headers = {{"x-amz-checksum-algorithm", "CRC32C"}},
+                           .creates_object = true,
+                           .root = "InitiateMultipartUploadResult"};
+    struct s3_response r;
+    int rc = send_with_crc(c, &q, &s3_of(c)->upload_crc, &r);
+    const char *id = xml_text(r.document, "UploadId");
+    if (rc == 0 && (id[0] == '\0' || strlen(id) >= sizeof upload->id))
+        rc = s3_fail_for_response(c, "has no valid UploadId");
+    if (rc == 0) {
+        memcpy(upload->id, id, strlen(id) + 1);
+        upload->has_crc = q.headers[0].value != NULL;
+    }
+    s3_response_close(&r);
+    return rc;
+}
+
+static int s3_upload_part(struct store_call *c, const struct store_upload *upload, uint32_t number,
+                          uint64_t at, struct slice bytes, struct store_part *out)
+{
+    (void)at;
+    char number_text[16], crc[CRC_TEXT_SIZE];
+    (void)snprintf(number_text, sizeof number_text, "%u", number);
+    if (upload->has_crc && bytes.size > 0) out->crc = crc32c(bytes.data, bytes.size);
+    crc_to_text(out->crc, crc);
+    const struct s3_request q = {
+        .method = "PUT",
+        .key = upload->key,
+        .parameters = {{"partNumber", number_text}, {"uploadId", upload->id}},
+        .headers = {{CRC_HEADER, upload->has_crc ? crc : NULL}},
+        .body = bytes,
+        .is_body_unsigned = upload->has_crc && count_get(&s3_of(c)->upload_crc) == CRC_CONFIRMED};
+    struct s3_response r;
+    int rc = s3_send(c, &q, &r);
+    if (rc == 0) rc = require_etag(c, &r, sizeof out->etag);
+    if (rc == 0) memcpy(out->etag, r.http.headers[S3_ETAG], sizeof out->etag);
+    s3_response_close(&r);
+    return rc;
+}
+
+static int s3_upload_complete(struct store_call *c, const struct store_upload *upload,
+                              const struct store_part *parts, uint32_t count)
+{
+    struct writer body = writer_with(SIZE_MAX);
+    add(&body, "<CompleteMultipartUpload" NAMESPACE ">");
+    for (uint32_t i = 0; i < count; i++) {
+        char text[64];
+        (void)snprintf(text, sizeof text, "<Part><PartNumber>%u</PartNumber><ETag>", i + 1);
+        add(&body, text);
+        add_escaped(&body, parts[i].etag);
+        add(&body, "</ETag>");
+        if (upload->has_crc) {
+            crc_to_text(parts[i].crc, text);
+            add(&body, "<ChecksumCRC32C>");
+            add(&body, text);
+            add(&body, "</ChecksumCRC32C>");
+        }
+        add(&body, "</Part>");
+    }
+    add(&body, "</CompleteMultipartUpload>");
+    int rc = send_only(c, &(struct s3_request){.method = "POST",
+                                               .key = upload->key,
+                                               .parameters = {{"uploadId", upload->id}},
+                                               .body = writer_slice(&body),
+                                               .is_slow = true,
+                                               .root = "CompleteMultipartUploadResult"});
+    writer_close(&body);
+    return rc;
+}
+
+static int s3_upload_abort(struct store_call *c, const struct store_upload *upload)
+{
+    return send_only(c, &(struct s3_request){.method = "DELETE",
+                                             .key = upload->key,
+                                             .parameters = {{"uploadId", upload->id}}});
+}
+
+/* ---- The store ---- */
+
+static void s3_close(struct store *store)
+{
+    struct s3 *s3 = (struct s3 *)store;
+    credentials_close(s3->credentials);
+    crypto_wipe(s3, sizeof *s3);
+    free(s3);
+}
+
+int store_s3_open(const char *location, const struct store_options *options, struct store **out,
+                  char why[STORE_CAUSE_SIZE])
+{
+    static const struct store_ops ops = {
+        .put = s3_put,
+        .get_range = s3_get_range,
+        .get = s3_get,
+        .copy = s3_copy,
+        .remove = s3_remove,
+        .list = s3_list,
+        .upload_begin = s3_upload_begin,
+        .upload_part = s3_upload_part,
+        .upload_complete = s3_upload_complete,
+        .upload_abort = s3_upload_abort,
+        .list_uploads = s3_list_uploads,
+        .close = s3_close,
+    };
+    struct s3 *s3 = zeroed(sizeof *s3);
+    s3->store.ops = &ops;
+    int rc = s3_bucket_init(&s3->bucket, location, options, why);
+    if (rc == 0) rc = credentials_open(options, s3->bucket.region, &s3->credentials, why);
+    if (rc != 0) s3_close(&s3->store);
+    *out = rc == 0 ? &s3->store : NULL;
+    return rc;
+}

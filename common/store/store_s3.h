@@ -1,0 +1,15 @@
+/* store_s3.h -- the store on S3 or a compatible server. Private to common/store/.
+ *
+ * The server verifies every body. CRC32C costs the least, but some servers ignore or refuse it. So
+ * a body is signed with its SHA-256 until the server has confirmed a CRC32C, and a request that is
+ * refused before that is sent once more without one. */
+#ifndef COMMON_STORE_STORE_S3_H
+#define COMMON_STORE_STORE_S3_H
+
+#include "common/store/store_backend.h"
+
+/* `location` is the URL after "s3://". The caller sets the store's URL and the size of pages. */
+MUST_USE int store_s3_open(const char *location, const struct store_options *options,
+                           struct store **out, char why[STORE_CAUSE_SIZE]);
+
+#endif
