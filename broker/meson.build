@@ -29,8 +29,9 @@ subdir('metrics')
 subdir('net')
 subdir('telemetry')
 subdir('share')
+subdir('tier')
 
-broker = static_library('broker', net_sources, metrics_sources, telemetry_sources, lag_sources, share_sources, files(
+broker = static_library('broker', net_sources, metrics_sources, telemetry_sources, lag_sources, share_sources, tier_sources, files(
   'configure.c', 'configure_tier.c', 'image.c', 'memory_budget.c', 'trim.c', 'base/options.c', 'base/peers.c', 'base/traffic.c', 'net/gate_metrics.c',
   'services.c', 'shard.c', 'state/state.c', 'unused_configs.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',

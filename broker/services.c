@@ -12,6 +12,7 @@
 #include "broker/partition/steps/waiters.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
+#include "broker/tier/upload.h"
 #include "broker/transactions/coordinator.h"
 
 /* The functions are those of services.h. All but open and close may be NULL. */
@@ -20,6 +21,8 @@ struct service {
     void (*close)(struct shard *s);
     uint64_t (*turn)(struct shard *s);
     void (*stop)(struct shard *s);
+    bool (*is_idle)(const struct shard *s);
+    bool (*on_job)(struct shard *s, struct job *job);
     bool (*on_event)(struct shard *s, const struct env_event *e);
     void (*on_image)(struct shard *s);
     void (*on_topics_changed)(struct shard *s);
@@ -100,6 +103,39 @@ static uint64_t turn_remote(struct shard *s)
 {
     uint64_t next_ms;
     return remote_cache_turn(&s->host, &next_ms) ? env_now_ms(s->env) : next_ms;
+}
+
+/* ---- Uploads to the bucket ---- */
+
+static void open_uploads(struct shard *s)
+{
+    tier_uploads_open(&s->host);
+}
+
+static void close_uploads(struct shard *s)
+{
+    tier_uploads_close(&s->host);
+}
+
+static uint64_t turn_uploads(struct shard *s)
+{
+    return tier_uploads_turn(&s->host);
+}
+
+static bool are_uploads_idle(const struct shard *s)
+{
+    return tier_uploads_is_idle(&s->host);
+}
+
+static bool on_uploads_job(struct shard *s, struct job *job)
+{
+    return tier_uploads_on_job(&s->host, job);
+}
+
+static void on_uploads_moved(struct shard *s, struct partition *p)
+{
+    (void)s;
+    tier_uploads_on_moved(p);
 }
 
 /* ---- Transactions ---- */
@@ -264,6 +300,14 @@ static const struct service SERVICES[] = {
         .serve = serve_remote,
     },
     {
+        .open = open_uploads,
+        .close = close_uploads,
+        .turn = turn_uploads,
+        .is_idle = are_uploads_idle,
+        .on_job = on_uploads_job,
+        .on_moved = on_uploads_moved,
+    },
+    {
         .open = open_transactions,
         .close = close_transactions,
         .on_topic_restored = on_transactions_restored,
@@ -375,11 +419,23 @@ bool services_on_event(struct shard *s, const struct env_event *e)
     return false;
 }
 
-bool services_on_job(struct job *job)
+bool services_on_job(struct shard *s, struct job *job)
 {
-    if (job->link.kind != COORDINATOR_JOB_LOAD) return false;
+    if (job->link.kind == COORDINATOR_JOB_LOAD) {
+        coordinators_on_job(job);
+        return true;
+    }
+    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+        if (SERVICES[i].on_job != NULL && SERVICES[i].on_job(s, job)) return true;
+    }
+    return false;
+}
 
-    coordinators_on_job(job);
+bool services_are_idle(const struct shard *s)
+{
+    for (size_t i = 0; i < SERVICE_COUNT; i++) {
+        if (SERVICES[i].is_idle != NULL && !SERVICES[i].is_idle(s)) return false;
+    }
     return true;
 }
 

@@ -18,7 +18,7 @@ uint64_t services_turn(struct shard *s);
 
 /* These return false if no service is concerned. A post is a request, or one that has returned. */
 bool services_on_post(struct shard *s, struct post *post);
-bool services_on_job(struct job *job);
+bool services_on_job(struct shard *s, struct job *job);
 bool services_on_event(struct shard *s, const struct env_event *e); /* Of a connection. */
 
 /* A partition's role, epoch or state has changed, or its disk was full. */
@@ -32,6 +32,9 @@ void services_on_topic_restored(struct shard *s, const char *topic);
 
 /* The link asks for the metrics. Before metrics_collect(). */
 void services_on_probe(struct shard *s, const struct metrics_report *report);
+
+/* Returns whether no job of a service is out. An orderly stop waits for that. */
+bool services_are_idle(const struct shard *s);
 
 void services_open(struct shard *s);  /* After the partition host and node_auth. */
 void services_stop(struct shard *s);  /* In an orderly stop, when the partitions are gone. */

@@ -377,7 +377,7 @@ static void on_job(struct shard *s, struct job *job)
     } else if (job->link.kind == PARTITION_JOB_SYNC) {
         note_change(s);
         partitions_on_sync(&s->host, job);
-    } else if (!services_on_job(job) && !gate_on_job(s, job)) {
+    } else if (!services_on_job(s, job) && !gate_on_job(s, job)) {
         note_change(s);
         partition_on_job(partition_of_job(job), job);
     }
@@ -632,7 +632,7 @@ static void tick(struct shard *s)
  * other shards, with errors, until the link reports that all have stopped (POST_END). */
 static void maybe_finish_stop(struct shard *s)
 {
-    if (s->stop_post == NULL || !checkpoint_is_idle(s)) return;
+    if (s->stop_post == NULL || !checkpoint_is_idle(s) || !services_are_idle(s)) return;
     if (s->posts_out > 0 || s->jobs_out > 0 || !TAILQ_EMPTY(&s->host.loans)) return;
     if (!LIST_EMPTY(&s->host.waiters.read_jobs) || !remote_cache_is_idle(&s->host)) return;
     if (!node_jobs_finish(&s->node_auth.jobs)) return;

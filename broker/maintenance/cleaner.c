@@ -3,6 +3,7 @@
 #include "broker/partition/replica/throttle.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/storage/space.h"
+#include "broker/tier/upload.h"
 #include "proto/config/topic_configs.h"
 
 /* Returns the dynamic configuration, or the value from the start of the broker. */
@@ -20,11 +21,13 @@ static uint64_t backoff_until_ms(const struct shard *s, uint64_t now_ms)
 
 static struct journal_cleaning cleaning_of(const struct shard *s, const struct partition *p)
 {
+    /* A tombstone may delete a value that has already been copied to another disk. */
+    int64_t keeps_from = p->mover.move != NULL ? 0 : tier_tombstones_from(p);
     return (struct journal_cleaning){
         .wall_ms = env_wall_ms(s->env),
         .delete_retention_ms = p->config.delete_retention_ms,
-        /* A tombstone may delete a value that has already been copied. */
-        .keeps_tombstones = p->mover.move != NULL,
+        .keeps_tombstones = keeps_from < INT64_MAX,
+        .keeps_from = keeps_from,
         .min_lag_ms = p->config.compaction_lag_min_ms,
         .max_lag_ms = p->config.compaction_lag_max_ms,
         .limit = partition_last_stable(p),

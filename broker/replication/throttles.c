@@ -18,12 +18,15 @@ void throttles_begin(struct shard *s, struct throttle_pool *pools)
     }
 }
 
-static int64_t tier_fetch_rate(const struct shard *s)
+static int64_t tier_rate(const struct shard *s, bool is_copy)
 {
     const struct broker_options *o = s->options;
     if (o->tier.store == NULL) return INT64_MAX;
-    return broker_config_or(&s->image, o->id, "remote.log.manager.fetch.max.bytes.per.second",
-                            o->tier.fetch_bytes_per_s);
+
+    const char *key = is_copy ? "remote.log.manager.copy.max.bytes.per.second"
+                              : "remote.log.manager.fetch.max.bytes.per.second";
+    return broker_config_or(&s->image, o->id, key,
+                            is_copy ? o->tier.copy_bytes_per_s : o->tier.fetch_bytes_per_s);
 }
 
 void throttles_on_image(struct shard *s)
@@ -33,7 +36,8 @@ void throttles_on_image(struct shard *s)
         const char *key = rate_keys[i];
         int64_t rate =
             key != NULL ? broker_config_number(&s->image, s->options->id, key) : automatic;
-        if (i == THROTTLE_TIER_FETCH) rate = tier_fetch_rate(s);
+        if (i == THROTTLE_TIER_FETCH) rate = tier_rate(s, false);
+        if (i == THROTTLE_TIER_COPY) rate = tier_rate(s, true);
         throttle_set(&s->host.throttles[i], (uint64_t)rate, env_now_ms(s->env));
     }
 }

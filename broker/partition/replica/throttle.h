@@ -22,12 +22,13 @@
 #define THROTTLE_NONE UINT64_MAX
 #define THROTTLE_STEP_MS 40
 
-/* The pools of a broker. Users set the rates of the first three, and balancer_rate() is that of
+/* The pools of a broker. Users set the rates of the first four, and balancer_rate() is that of
  * the others. */
 enum throttle_kind {
     THROTTLE_LEADING,   /* Bytes to followers that catch up. */
     THROTTLE_FOLLOWING, /* Bytes to replicas here that catch up. */
     THROTTLE_MOVING,    /* Moves between log directories. */
+    THROTTLE_TIER_COPY, /* Uploads to the bucket. */
     THROTTLE_AUTO_LEADING,
     THROTTLE_AUTO_FOLLOWING,
     THROTTLE_AUTO_MOVING,

@@ -1,0 +1,4 @@
+tier_sources = files(
+  'bucket.c', 'garbage.c', 'lag.c', 'parts.c', 'plan.c', 'request.c', 'revision.c', 'round.c',
+  'status.c', 'sweep.c', 'transfer.c', 'upload.c',
+)

@@ -1,0 +1,210 @@
+#include "broker/tier/plan.h"
+
+#include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/tier_commit.h"
+#include "common/base/canary.h"
+#include "proto/records/txn_records.h"
+
+#define COPY_GROWTH_MAX 2u     /* A copy is replaced at this multiple of the local size. */
+#define SMALL_OBJECT_SHARE 128 /* An object is small below this part of object_bytes. */
+
+enum tier_mode plan_mode(const struct partition *p)
+{
+    const struct partition_config *c = &p->config;
+    /* A tiered topic that becomes compacted stays tiered: some records are only in the bucket. */
+    if (c->tier.is_enabled && (!c->is_compacted || partition_is_tiered(p))) return TIER_TIERED;
+    if (!c->is_compacted || c->tier.is_copy_disabled) return TIER_OFF;
+
+    /* A restored cluster has no open transactions. */
+    return p->is_internal && strcmp(p->topic, TRANSACTIONS_TOPIC) == 0 ? TIER_OFF : TIER_COPY;
+}
+
+bool plan_uploads(const struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    if (p->config.tier.is_copy_disabled || (t != NULL && t->needs_download)) return false;
+    return plan_mode(p) == (partition_is_tiered(p) ? TIER_TIERED : TIER_COPY);
+}
+
+int64_t plan_upload_start(const struct partition *p)
+{
+    int64_t local = journal_start(p->journal);
+    const struct meta_tier *t = p->tier.committed;
+    return t != NULL && t->end > local ? t->end : local;
+}
+
+int64_t plan_upload_limit(const struct partition *p)
+{
+    return CANARY(tier_uploads_unstable) ? journal_written(p->journal) : partition_last_stable(p);
+}
+
+/* ---- When an upload is due ---- */
+
+static bool has_no_lag(const struct tier_config *c)
+{
+    return c->copy_lag_ms == 0 || c->copy_lag_bytes == 0;
+}
+
+/* Returns how much longer remote.copy.lag.* delays a closed segment (KIP-1241); -1: until the log
+ * grows. */
+static int64_t delay_ms(const struct partition *p, const struct journal_segment *s)
+{
+    const struct tier_config *c = &p->config.tier;
+    if (has_no_lag(c)) return 0;
+    if (c->copy_lag_bytes > 0 &&
+        journal_bytes_from(p->journal, s->end_offset) >= (uint64_t)c->copy_lag_bytes)
+        return 0;
+    if (c->copy_lag_ms < 0) return -1;
+
+    int64_t newest_ms = s->max_timestamp_ms >= 0 ? s->max_timestamp_ms : s->written_ms;
+    int64_t age_ms = env_wall_ms(p->host->env) - newest_ms;
+    return age_ms < 0 || age_ms >= c->copy_lag_ms ? 0 : c->copy_lag_ms - age_ms;
+}
+
+bool plan_is_due(const struct tier_upload *u, int64_t offset)
+{
+    const struct partition *p = u->partition;
+    const struct tier_config *c = &p->config.tier;
+    int64_t limit = plan_upload_limit(p);
+    if (offset >= limit || !plan_uploads(p)) return false;
+
+    struct journal_segment s = journal_segment_at(p->journal, offset);
+    if (!s.is_active && s.end_offset <= limit && delay_ms(p, &s) == 0) return true;
+    if (c->upload_interval_ms < 0) return false;
+    if (offset < u->due_end) return true;
+
+    if (limit > s.end_offset) limit = s.end_offset;
+    return has_no_lag(c) &&
+           journal_bytes_between(p->journal, offset, limit) >= p->host->options->tier.object_bytes;
+}
+
+uint64_t plan_due_ms(const struct tier_upload *u)
+{
+    const struct partition *p = u->partition;
+    uint64_t now_ms = env_now_ms(p->host->env), since_ms = upload_lag_since_ms(&u->lag);
+    if (since_ms == ENV_NEVER) return ENV_NEVER;
+
+    uint64_t due_ms = tier_after_ms(since_ms, p->config.tier.upload_interval_ms);
+    struct journal_segment s = journal_segment_at(p->journal, plan_upload_start(p));
+    uint64_t closed_ms = s.is_active ? ENV_NEVER : tier_after_ms(now_ms, delay_ms(p, &s));
+    if (closed_ms > now_ms && closed_ms < due_ms) due_ms = closed_ms;
+    return due_ms > now_ms ? due_ms : ENV_NEVER;
+}
+
+/* ---- Retention ---- */
+
+struct revision_limits plan_limits(const struct partition *p, int64_t end)
+{
+    const struct partition_config *c = &p->config;
+    const struct meta_tier *t = p->tier.committed;
+    struct revision_limits limits = {
+        .start = t != NULL ? t->start : 0, .expired_ms = INT64_MIN, .retention_bytes = UINT64_MAX};
+    if (plan_mode(p) != TIER_TIERED || (t != NULL && t->is_copy)) {
+        if (journal_start(p->journal) > limits.start) limits.start = journal_start(p->journal);
+        return limits;
+    }
+    if (!c->has_retention) return limits;
+
+    if (c->retention_ms >= 0) limits.expired_ms = env_wall_ms(p->host->env) - c->retention_ms;
+    if (c->retention_bytes >= 0) {
+        /* A record that is in both tiers counts once (KAFKA-20732). The segment that has `end` is
+         * left out, because the size of its rest is not known exactly. */
+        uint64_t local = journal_bytes_from(p->journal, end), most = (uint64_t)c->retention_bytes;
+        limits.retention_bytes = most > local ? most - local : 0;
+    }
+    return limits;
+}
+
+/* Returns whether the manifest must change although nothing is uploaded. */
+static bool is_outdated(const struct tier_upload *u)
+{
+    const struct meta_tier *t = u->partition->tier.committed;
+    if (t == NULL) return false;
+    if (u->needs_manifest || t->origin[0] != '\0') return true;
+    if (t->object_count == 0) return false;
+    if (t->manifest_start < t->start) return true;
+    if (t->is_copy) return t->start < journal_start(u->partition->journal);
+    if (!u->checks_retention) return false;
+
+    struct revision_limits limits = plan_limits(u->partition, t->end);
+    return revision_expires(&limits, t->bytes, t->first_bytes, t->first_age_ms);
+}
+
+/* ---- Copies ---- */
+
+/* After an unclean election or a download, the copy may have records that the log has not. */
+static bool has_diverged(const struct partition *p, const struct meta_tier *t)
+{
+    if (journal_assigned(p->journal) < t->end) return true;
+    if (t->end <= journal_start(p->journal) || t->end_epoch < 0) return false;
+
+    int32_t epoch = epochs_of(journal_epochs(p->journal), t->end - 1);
+    return epoch >= 0 && epoch != t->end_epoch;
+}
+
+static bool is_wasteful(const struct partition *p, const struct meta_tier *t)
+{
+    const struct tier_options *o = &p->host->options->tier;
+    if (t->bytes > COPY_GROWTH_MAX * journal_size_bytes(p->journal)) return true;
+
+    /* Many small objects make a restore slow. */
+    if (t->bytes / t->object_count >= o->object_bytes / SMALL_OBJECT_SHARE) return false;
+    return t->object_count > o->page_entries &&
+           t->object_count - o->page_entries >
+               COPY_GROWTH_MAX * (uint64_t)journal_memory(p->journal).segment_count;
+}
+
+/* ---- The decision ---- */
+
+static enum tier_work plan_objects(const struct tier_upload *u, bool is_due)
+{
+    const struct meta_tier *t = u->partition->tier.committed;
+    bool inherits = t != NULL && t->inherited_bytes > 0 && u->inherit_from < t->end;
+    if (is_outdated(u)) return WORK_APPEND;
+    if (inherits && (u->inherits_next || !is_due)) return WORK_INHERIT;
+    return is_due ? WORK_APPEND : WORK_NONE;
+}
+
+static enum tier_work plan_copy(const struct tier_upload *u)
+{
+    const struct partition *p = u->partition;
+    const struct meta_tier *t = p->tier.committed;
+    /* An earlier leader may have compacted records that are not stable here yet. */
+    if (p->replica.high_watermark < p->replica.epoch_start) return WORK_NONE;
+
+    bool is_due = plan_is_due(u, plan_upload_start(p));
+    if (t == NULL || t->object_count == 0) return is_due ? WORK_REPLACE : plan_objects(u, false);
+    if (has_diverged(p, t)) return WORK_REPLACE;
+    if ((is_due || u->checks_retention) && is_wasteful(p, t)) return WORK_REPLACE;
+    return plan_objects(u, is_due);
+}
+
+static enum tier_work plan_tiered(const struct tier_upload *u)
+{
+    const struct partition *p = u->partition;
+    const struct meta_tier *t = p->tier.committed;
+    bool has_gap = journal_start(p->journal) > (t != NULL ? t->end : 0);
+    if (has_gap && !u->has_searched) return WORK_ADOPT;
+    if (t == NULL || (has_gap && t->start == t->end)) return WORK_START;
+    if (journal_assigned(p->journal) < t->end) return WORK_NONE; /* The log is reset first. */
+
+    return plan_objects(u, plan_is_due(u, plan_upload_start(p)));
+}
+
+enum tier_work plan_work(const struct tier_upload *u)
+{
+    const struct partition *p = u->partition;
+    const struct meta_tier *t = p->tier.committed;
+    enum tier_mode mode = plan_mode(p);
+    CHECK(p->state == PARTITION_READY);
+    if (tier_commit_result(p) == TIER_COMMIT_PENDING || (t != NULL && t->needs_download))
+        return WORK_NONE;
+
+    if (partition_is_tiered(p)) return mode == TIER_TIERED ? plan_tiered(u) : WORK_TO_COPY;
+    if (mode == TIER_COPY) return plan_copy(u);
+    if (t == NULL) return mode == TIER_TIERED ? plan_tiered(u) : WORK_NONE;
+    /* Tiering begins with an empty list: a copy may differ from the log. */
+    if (t->object_count > 0 || t->origin[0] != '\0' || u->needs_manifest) return WORK_CLEAR;
+    return mode == TIER_TIERED ? WORK_TO_TIERED : WORK_NONE;
+}

@@ -1,0 +1,74 @@
+/* round.h -- one change of a partition's objects, from the committed manifest to the next. Runs on
+ * the thread of a shard.
+ *
+ *    LOADING --> UPLOADING or COPYING --> FINISHING --> STORING --> COMMITTING --> OVER
+ *
+ * It loads the committed manifest, uploads data objects or copies inherited ones, makes the next
+ * manifest, stores it, and waits until the controller has accepted it. Any stage may end it.
+ *
+ *   (1) The manifest is stored after its objects, and its name is higher than theirs.
+ *   (2) Objects become garbage only when the manifest is committed. Those of a round that fails are
+ *       left to a sweep.
+ *   (3) A copy never ends below a record for which compaction has removed an older one from it.
+ */
+#ifndef BROKER_TIER_ROUND_H
+#define BROKER_TIER_ROUND_H
+
+#include "broker/tier/plan.h"
+
+enum round_stage {
+    ROUND_LOADING,
+    ROUND_UPLOADING,
+    ROUND_COPYING,
+    ROUND_FINISHING,
+    ROUND_STORING,
+    ROUND_COMMITTING,
+    ROUND_ENDING, /* It waits for its requests. */
+    ROUND_OVER,
+};
+
+struct tier_round {
+    struct partition_host *host;
+    struct tier_upload *upload; /* NULL: it is cancelled. */
+    enum tier_work work;
+    enum tier_mode mode;
+    enum round_stage stage;
+    uint64_t began_ms;
+    uint64_t truncation_count; /* Of the partition at that time. */
+    struct object_id first_id; /* No name of this round is lower. */
+    struct tier_request request;
+    struct revision revision; /* A job has it while the request is active. */
+
+    TAILQ_HEAD(transfer_list, transfer) transfers; /* In offset order. */
+    struct transfer *reading;                      /* The last one, until it is read. */
+    LIST_HEAD(, object_copy) copies;
+    uint32_t copy_count;
+    uint32_t object_count; /* Those that were begun. */
+    int64_t next_offset;
+    int64_t must_reach; /* The manifest must not end below it. */
+    bool is_all_begun;
+
+    /* Results. A round may commit and still report an error. */
+    bool is_committed;
+    bool has_written; /* It may have left objects in the bucket. */
+    int rc;
+    char cause[STORE_CAUSE_SIZE];
+    TAILQ_ENTRY(tier_round) link;
+};
+
+/* Starts a round, and sets u->round. The bucket must be ready. */
+void round_open(struct tier_upload *u, enum tier_work work);
+
+/* Takes the steps that are possible now. Returns whether it has used memory or the quota. */
+bool round_advance(struct tier_round *r);
+
+/* The round no longer uses its partition, and ends soon. */
+void round_cancel(struct tier_round *r);
+
+/* It must be over, unless the shard closes. */
+void round_close(struct tier_round *r);
+
+/* Returns a name that is higher than all earlier ones of the partition. */
+struct object_id round_next_name(const struct tier_upload *u);
+
+#endif

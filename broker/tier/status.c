@@ -1,0 +1,38 @@
+#include "broker/tier/status.h"
+
+#include "broker/tier/plan.h"
+
+struct tier_status tier_status_of(const struct partition *p)
+{
+    const struct tier_upload *u = p->tier.upload;
+    struct tier_status status = {.cause = ""};
+    if (u == NULL || p->state != PARTITION_READY) return status;
+
+    status.is_failing = u->cause != NULL;
+    if (status.is_failing) status.cause = u->cause;
+    status.is_uploading = plan_uploads(p);
+    int64_t from = plan_upload_start(p), to = plan_upload_limit(p);
+    if (!status.is_uploading || from >= to) return status;
+
+    uint64_t now_ms = env_now_ms(p->host->env), since_ms = upload_lag_since_ms(&u->lag);
+    status.lag_bytes = journal_bytes_between(p->journal, from, to);
+    if (since_ms < now_ms) status.lag_ms = now_ms - since_ms;
+    if (u->due_since_ms != 0) status.overdue_ms = now_ms - u->due_since_ms;
+    return status;
+}
+
+struct tier_shard_status tier_shard_status(const struct partition_host *host)
+{
+    const struct tier_uploads *uploads = host->tier.uploads;
+    if (uploads == NULL) return (struct tier_shard_status){.cause = ""};
+
+    const struct tier_bucket *bucket = &uploads->bucket;
+    return (struct tier_shard_status){
+        .is_ready = bucket->verified_id != 0 && bucket->verified_id == host->image->bucket_id,
+        .is_marker_missing = bucket->is_missing,
+        .is_store_down = uploads->requests.is_down,
+        .cause = bucket->is_missing ? bucket->cause : uploads->requests.cause,
+        .failing_count = uploads->failing_count,
+        .garbage_count = uploads->garbage.count,
+    };
+}

@@ -1,0 +1,31 @@
+/* status.h -- the state of uploads, for metrics and tools. Runs on the thread of the shard. The
+ * functions change nothing, and also work without a store. */
+#ifndef BROKER_TIER_STATUS_H
+#define BROKER_TIER_STATUS_H
+
+#include "broker/partition/state/types.h"
+
+/* A partition's uploads on its leader. p->tier.committed has the rest. */
+struct tier_status {
+    bool is_uploading;   /* It leads, and its new records go to the bucket. Else there is no lag. */
+    bool is_failing;     /* The last attempt has failed. */
+    uint64_t lag_bytes;  /* An estimate of the stable records that are not in the bucket. */
+    uint64_t lag_ms;     /* How long the oldest of them has waited, at most since the election. */
+    uint64_t overdue_ms; /* How long an upload has been due without progress; 0: none is due. */
+    const char *cause;   /* Of the failure, or "". Valid until the turn ends. */
+};
+
+struct tier_status tier_status_of(const struct partition *p);
+
+struct tier_shard_status {
+    bool is_ready;          /* The marker was read: this shard may write. */
+    bool is_marker_missing; /* The store responds, but it is not the cluster's. */
+    bool is_store_down;     /* Requests fail repeatedly. */
+    const char *cause;      /* Of these two, or "". Valid until the turn ends. */
+    uint32_t failing_count; /* Partitions with is_failing. */
+    uint64_t garbage_count; /* Objects that wait for their deletion. */
+};
+
+struct tier_shard_status tier_shard_status(const struct partition_host *host);
+
+#endif

@@ -1,0 +1,144 @@
+/* types.h -- the data of uploads in a shard and in a partition that it leads. */
+#ifndef BROKER_TIER_TYPES_H
+#define BROKER_TIER_TYPES_H
+
+#include "broker/partition/state/types.h"
+#include "broker/tier/lag.h"
+#include "common/base/prng.h"
+#include "common/base/timers.h"
+#include "journal/remote/layout.h"
+
+/* ---- request.h ---- */
+
+/* What a request's success says about the store. TIER_LOCAL only reads a file. */
+enum tier_request_kind { TIER_READ, TIER_WRITE, TIER_LOCAL };
+
+/* A member of its owner's struct. Zeroed, it is ready for use. */
+struct tier_request {
+    struct job job;
+    struct store_call call;      /* For `run`. After a failure, it has the cause. */
+    enum tier_request_kind kind; /* The owner sets it. */
+    void *owner;
+    int (*run)(struct tier_request *r);
+    void (*done)(struct tier_request *r, int rc);
+
+    bool is_active; /* From the start until `done` is called. */
+    uint32_t failure_count;
+    struct count cancel;
+    struct timer retry;
+    LIST_ENTRY(tier_request) link;
+};
+
+struct tier_requests {
+    LIST_HEAD(, tier_request) active;
+    struct timers retries;
+    bool is_down;
+    bool is_write_failing;
+    bool is_logged;      /* This outage is in the log. */
+    uint64_t down_ms;    /* When it began. */
+    uint64_t log_due_ms; /* When the next one may be logged. */
+    char cause[STORE_CAUSE_SIZE];
+};
+
+/* ---- bucket.h ---- */
+
+struct tier_bucket {
+    struct tier_request request; /* Must be first. */
+    struct remote_key key;       /* Of the request. */
+    uint64_t requested_id;
+    uint64_t own_id; /* The ID that this shard has picked; 0: none. */
+    bool is_proposed;
+    uint64_t verified_id; /* Its marker exists; 0: none. */
+    uint64_t verified_ms;
+    bool is_wanted; /* The marker must be read. */
+    bool is_missing;
+    uint32_t failure_count;
+    uint64_t retry_due_ms;
+    char cause[STORE_CAUSE_SIZE]; /* While it is missing. */
+};
+
+/* ---- garbage.h ---- */
+
+struct tier_garbage {
+    struct tier_request request; /* Must be first. */
+    struct timers batches;
+    uint64_t count; /* Objects in the batches and in the request. */
+    uint64_t bytes; /* Memory of the batches. */
+    /* Of the request: keys, or an upload. */
+    struct remote_key *keys;
+    uint32_t key_count;
+    struct store_upload *upload;
+};
+
+/* ---- upload.h ---- */
+
+/* It exists for one leader epoch. */
+struct tier_upload {
+    struct partition_watcher watcher;
+    struct partition *partition;
+    int32_t leader_epoch;
+    struct timer check;
+    TAILQ_ENTRY(tier_upload) link;
+    bool is_waiting; /* In tier_uploads.waiting. */
+    TAILQ_ENTRY(tier_upload) waiting_link;
+    struct tier_round *round; /* NULL: none runs. */
+
+    struct upload_lag lag;
+    int64_t due_end;       /* The records below it have waited long enough. */
+    uint64_t due_since_ms; /* Since when an upload is due without progress; 0: none is. */
+    uint64_t retention_due_ms;
+    bool checks_retention; /* The next round is due if an object has expired. */
+    bool has_searched;     /* The bucket has no manifest that is newer than the committed one. */
+    bool is_replacing;     /* A round uploads the whole log. */
+    int64_t inherit_from;  /* Inherited objects below this offset cannot be copied. */
+    bool inherits_next;    /* Copies of inherited objects alternate with uploads. */
+    int64_t suspect;       /* The offset of a local batch that the journal must verify; -1: none. */
+
+    uint32_t failure_count; /* Of consecutive rounds. */
+    uint64_t retry_due_ms;
+    char *cause; /* Of the last round's failure; NULL: none. Owned. */
+
+    struct timer sweep;
+    bool needs_manifest; /* Orphans have higher names than the committed manifest. */
+};
+
+TAILQ_HEAD(tier_upload_list, tier_upload);
+
+/* It exists if the broker has a store. */
+struct tier_uploads {
+    struct tier_requests requests;
+    struct tier_bucket bucket;
+    struct tier_garbage garbage;
+    struct prng prng;
+    uint64_t sequence; /* Of the last name. */
+
+    struct tier_upload_list all;
+    struct timers checks;
+    struct tier_upload_list waiting; /* For a round, in the order of their arrival. */
+    uint32_t failing_count;
+
+    TAILQ_HEAD(, tier_round) rounds; /* The one that took a buffer last is at the end. */
+    uint32_t round_count;
+    bool is_memory_short; /* In this turn, a round waits for a buffer. */
+
+    struct timers sweeps;
+    struct tier_sweep *sweep; /* NULL: none runs. */
+};
+
+static inline struct throttle *tier_copy_quota(struct partition_host *host)
+{
+    return &host->throttles[THROTTLE_TIER_COPY];
+}
+
+static inline uint32_t tier_backoff_ms(struct tier_uploads *uploads, uint32_t failure_count)
+{
+    return store_backoff_ms(failure_count, (uint32_t)prng_next(&uploads->prng));
+}
+
+/* Returns the time `delay_ms` from now, or ENV_NEVER. */
+static inline uint64_t tier_after_ms(uint64_t now_ms, int64_t delay_ms)
+{
+    return delay_ms < 0 || delay_ms > INT64_MAX / 2 ? ENV_NEVER : now_ms + (uint64_t)delay_ms;
+}
+
+#endif
