@@ -10,12 +10,13 @@
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/replication/starts.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/tier/upload.h"
 #include "broker/transactions/coordinator.h"
 
-/* The functions are those of services.h. All but open and close may be NULL. */
+/* The functions are those of services.h. All but close may be NULL. */
 struct service {
     void (*open)(struct shard *s);
     void (*close)(struct shard *s);
@@ -308,6 +309,10 @@ static const struct service SERVICES[] = {
         .on_moved = on_uploads_moved,
     },
     {
+        .close = starts_close,
+        .on_moved = starts_on_moved,
+    },
+    {
         .open = open_transactions,
         .close = close_transactions,
         .on_topic_restored = on_transactions_restored,
@@ -353,7 +358,9 @@ static const struct service SERVICES[] = {
 
 void services_open(struct shard *s)
 {
-    for (size_t i = 0; i < SERVICE_COUNT; i++) SERVICES[i].open(s);
+    for (size_t i = 0; i < SERVICE_COUNT; i++) {
+        if (SERVICES[i].open != NULL) SERVICES[i].open(s);
+    }
 }
 
 void services_close(struct shard *s)

@@ -42,6 +42,7 @@
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/write/produce.h"
 #include "broker/replication/fetcher.h"
@@ -624,8 +625,7 @@ static void tick(struct shard *s)
     if (first_ms > interval_ms) first_ms = interval_ms;
     s->next_retention_ms = now_ms + (is_first ? first_ms : interval_ms);
     if (is_first) return;
-    for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
-        partition_apply_retention(p);
+    for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) retention_apply(p);
 }
 
 /* The shard has stopped when all its posts, jobs and loans have returned. It still responds to

@@ -148,6 +148,7 @@ enum journal_event {
     JOURNAL_EVENT_SCRUBBED = 512,  /* A scrub job has ended. */
     JOURNAL_EVENT_CORRUPT = 1024,  /* A corrupt batch was found or repaired (journal_corruption). */
     JOURNAL_EVENT_SEARCHED = 2048, /* A search is complete (search.h). */
+    JOURNAL_EVENT_SNAPSHOT = 4096, /* A snapshot is built (snapshot.h). */
 };
 
 /* Processes a finished job and frees it. Returns a set of enum journal_event. */
@@ -296,6 +297,10 @@ void journal_reset(struct journal *j, int64_t offset);
 /* Like journal_reset(), but keeps the segments with records past `keep_from` beside the log
  * (kept.h). */
 void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from);
+/* The same, and the observer continues from `snapshot` (jobs/snapshot.h), which is copied. It is
+ * durable before the new segment exists. */
+void journal_reset_to_snapshot(struct journal *j, int64_t offset, int64_t keep_from,
+                               struct slice snapshot);
 
 /* Advances the log start offset. It never moves back and is <= written. */
 void journal_set_start(struct journal *j, int64_t offset);
@@ -306,12 +311,17 @@ void journal_set_start(struct journal *j, int64_t offset);
  * with gaps between them. Only the start offset distinguishes such a gap from a lost segment. */
 void journal_remove_below(struct journal *j, int64_t offset);
 
+/* From now on, a removal first syncs the snapshot of the first remaining segment. For an owner that
+ * still needs the state of the removed batches. */
+void journal_keep_first_snapshot(struct journal *j);
+
 /* Retention: which whole segments at the beginning may be removed. */
 struct journal_retention {
     int64_t wall_ms;
     int64_t retention_ms;     /* Maximum age of a segment's newest record; negative: no limit. */
     uint64_t retention_bytes; /* Size that remains at least; UINT64_MAX: no limit. */
     int64_t limit;            /* No record at or past this offset is removed. */
+    int64_t expired_below;    /* Segments that begin below this offset count as too old. */
 };
 /* Returns the new log start offset, for journal_set_start(). If a segment's newest record has no
  * timestamp, or one in the future, the modification time of the segment's file counts. If all

@@ -1,13 +1,15 @@
 /* The first requests on a connection: ReplicaHello from a follower, and ForwardCertificate from
- * the page of a node. */
+ * the page of a node. Also ReplicaStart, with which a follower begins a log. */
 #include <stdio.h>
 
 #include "broker/api/handlers.h"
 #include "broker/net/authentication/forwarded.h"
 #include "broker/net/authorization/audit.h"
+#include "broker/net/router.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/forward_certificate.h"
 #include "proto/msg/cluster/replica_hello.h"
+#include "proto/msg/cluster/replica_start.h"
 #include "security/nodes/identity.h"
 
 static bool is_authentic(const struct meta_broker *broker, const struct replica_hello_request *q)
@@ -91,5 +93,36 @@ bool handle_forward_certificate(struct shard *s, struct request *r, struct slice
         response.error_message = slice_of_text(why);
     }
     request_answer(s, r, &response);
+    return true;
+}
+
+static void join_start(struct shard *s, struct request *r)
+{
+    const struct op *op = route_op(r, 0);
+    struct replica_start_response response;
+    kafka_defaults(&schema_replica_start_response, &response);
+    response.error_code = op->error;
+    if (op->error == KAFKA_NONE) {
+        response.offset = op->start.offset;
+        response.tier_end = op->start.tier_end;
+        response.producers = slice_of(op->start.snapshot, op->start.snapshot_size);
+    }
+    request_answer(s, r, &response);
+}
+
+bool handle_replica_start(struct shard *s, struct request *r, struct slice body)
+{
+    struct replica_start_request q;
+    struct route route;
+    if (request_decode(s, r, body, &q) != 0) return false;
+    if (!route_begin(s, r, OP_REPLICA_START, 1, &route)) return false;
+
+    struct op *op = route_add(&route, q.topic_id, q.partition);
+    op->current_leader_epoch = q.leader_epoch;
+    op->start.offset = q.offset;
+    int32_t id = r->conn->replica_id;
+    if (id < 0) op->error = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    r->join = join_start;
+    route_start(s, &route, &(struct route_limits){.wait_ms = CALL_RESPONSE_MS, .replica_id = id});
     return true;
 }

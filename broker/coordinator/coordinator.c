@@ -7,6 +7,7 @@
 #include "broker/coordinator/load.h"
 #include "broker/coordinator/requests.h"
 #include "broker/coordinator/writes.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/write/markers.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
@@ -76,7 +77,7 @@ void coordinators_on_moved(struct coordinators *cs, struct partition *p)
     if (strcmp(p->topic, cs->ops->topic) != 0) return;
 
     struct coordinator *c = coordinators_find(cs, &p->key);
-    bool leads = partition_leads(p);
+    bool leads = partition_leads(p) && !partition_needs_download(p);
     if (c != NULL && (!leads || c->leader_epoch != p->replica.leader_epoch)) {
         end(c, false);
         c = NULL;

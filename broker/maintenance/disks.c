@@ -9,6 +9,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
 #include "broker/state/directory_users.h"
@@ -275,6 +276,7 @@ static void send_reports(struct shard *s)
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)
         if (s->host.dirs[i].is_full) s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
+        if (p->state == PARTITION_READY && s->host.dirs[p->dir].is_full) retention_on_tier(p);
         struct rpc_replica_disk report;
         if (!needs_report(s, p, &report)) continue;
         s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;

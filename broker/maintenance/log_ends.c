@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 
 #define REPEAT_MS 1000
@@ -26,7 +27,7 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
     post->ends[post->count++] = (struct rpc_log_end){
         .topic_id = p->key.topic_id,
         .partition = p->key.partition,
-        .epoch = epochs_last(journal_epochs(p->journal)),
+        .epoch = partition_last_epoch(p),
         .end = journal_written(p->journal),
         .had_more = journal_dropped_valid(p->journal) || p->loss.is_detected,
     };

@@ -591,7 +591,7 @@ static bool may_use(const struct shard *s, const struct conn *c, const struct ka
 {
     if (!kafka_api_is_private(api) || is_inter_broker(s, c)) return true;
 
-    return api->key == KAFKA_API_REPLICA_HELLO && c->has_local_credential;
+    return api->key == KAFKA_API_REPLICA_HELLO ? c->has_local_credential : c->replica_id >= 0;
 }
 
 /* A follower logs in before it sends ReplicaHello. The gate handles the SASL requests. */

@@ -171,6 +171,8 @@ void route_free(struct request *r)
             free(g->ops[j].fetch.aborted);
             buf_unref(g->ops[j].fetch.remote);
         }
+        for (uint32_t j = 0; j < g->count && g->kind == OP_REPLICA_START; j++)
+            free(g->ops[j].start.snapshot);
         validator_free(g);
         buf_unref(g->frame);
         free(g);

@@ -8,6 +8,7 @@
 #include "broker/partition/read/loans.h"
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/read/nearest.h"
+#include "broker/partition/read/replica_start.h"
 #include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/followers.h"
@@ -24,6 +25,7 @@
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
@@ -141,6 +143,10 @@ void partition_assign(struct partition *p)
     struct journal_options options = {0};
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
+    if (retention_maybe_reset_leader(p, state)) {
+        p->assign_is_due = true;
+        return;
+    }
     partition_maybe_sync(p);
     produce_set_restored_epoch(p, state->restored_epoch);
     int32_t epoch_before = p->replica.leader_epoch;
@@ -155,6 +161,7 @@ void partition_assign(struct partition *p)
     if (id_set_has(&state->isr, p->host->options->id)) p->failure.is_rebuilding = false;
     throttling_on_assign(p);
     partition_step(p, &event);
+    retention_on_tier(p);
     if (p->replica.role == REPLICA_LEADER) count_isr(p, isr_before);
     /* The fetch offset depends on flush.messages. */
     if (p->replica.role == REPLICA_FOLLOWER) partition_mark_changed(p);
@@ -169,7 +176,16 @@ void partition_assign(struct partition *p)
 
 void partition_on_tier(struct partition *p)
 {
-    if (p->state == PARTITION_READY || p->state == PARTITION_TRUNCATING) partition_mark_changed(p);
+    if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING) return;
+
+    partition_mark_changed(p);
+    const struct meta_partition *state = image_state(p);
+    if (state == NULL || p->loss.is_detected) return;
+    if (p->state == PARTITION_TRUNCATING || retention_maybe_reset_leader(p, state)) {
+        p->assign_is_due = true;
+    } else {
+        retention_on_tier(p);
+    }
 }
 
 /* ---- Opening. ---- */
@@ -249,30 +265,6 @@ static bool is_log_complete(const struct partition *p, const struct prepare_job 
     return p->host->log_dirs->dirs[p->dir].is_complete && !prepare->is_restored;
 }
 
-static void log_directory(const struct partition *p, const struct prepare_job *prepare)
-{
-    struct env *env = p->host->env;
-    if (prepare->corrupt) {
-        bool is_repaired = prepare->repair_rc == 0;
-        log_warn(env,
-                 "%s-%d: %s was corrupt: the disk may be failing. The directory still belongs to "
-                 "this topic%s%s",
-                 p->topic, p->key.partition, prepare->metadata,
-                 is_repaired ? "; the file was rewritten" : "; the file cannot be written: ",
-                 is_repaired ? "" : err_text(prepare->repair_rc));
-    }
-    if (prepare->stray) {
-        log_burst(env, LOG_WARN,
-                  "%s-%d: renamed a stray directory of another topic with the same name", p->topic,
-                  p->key.partition);
-    }
-    if (prepare->is_restored) {
-        log_burst(env, LOG_INFO,
-                  "%s-%d: restored the directory because the topic's deletion was undone", p->topic,
-                  p->key.partition);
-    }
-}
-
 static void on_prepared(struct partition *p)
 {
     struct prepare_job *prepare = p->prepare;
@@ -291,7 +283,7 @@ static void on_prepared(struct partition *p)
         fail_replica(p, rc == -ERR_FULL ? rc : 0, why);
         return;
     }
-    log_directory(p, prepare);
+    directory_log_findings(p, prepare);
     /* The checkpoint of a new directory belongs to an earlier replica. */
     if (prepare->created) checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
     partition_config_update(p);
@@ -403,6 +395,14 @@ struct partition *partition_open(struct partition_host *host, struct uuid topic_
 
 /* ---- Completed jobs. ---- */
 
+static void maybe_assign(struct partition *p)
+{
+    if (!p->assign_is_due || p->state != PARTITION_READY) return;
+
+    p->assign_is_due = false;
+    partition_assign(p);
+}
+
 static void on_truncated(struct partition *p)
 {
     CHECK(p->state == PARTITION_TRUNCATING);
@@ -415,10 +415,7 @@ static void on_truncated(struct partition *p)
     } else if (p->host->is_stopping) {
         partition_stop(p);
     } else {
-        if (p->assign_is_due) {
-            p->assign_is_due = false;
-            partition_assign(p);
-        }
+        maybe_assign(p);
         if (p->state == PARTITION_READY) partition_append_first(p);
         partition_mark_changed(p);
     }
@@ -609,11 +606,13 @@ static void on_journal_job(struct partition *p, struct job *job)
     }
     if ((events & JOURNAL_EVENT_CORRUPT) != 0) {
         corruption_check(p);
+        retention_on_tier(p);
         partition_mark_changed(p); /* A follower withdraws or renews its offer (nearest.h). */
     }
     if ((events & JOURNAL_EVENT_READ) != 0) waiters_wake(p);
     if ((events & JOURNAL_EVENT_FOUND) != 0) partition_on_found(p);
     if ((events & JOURNAL_EVENT_SEARCHED) != 0) partition_on_searched(p);
+    if ((events & JOURNAL_EVENT_SNAPSHOT) != 0) replica_start_on_snapshot(p);
     if ((events & JOURNAL_EVENT_TRUNCATED) != 0) on_truncated(p);
     if (p->state == PARTITION_READY && (events & JOURNAL_EVENT_OPENED) != 0) mover_resume(p);
     mover_turn(p);
@@ -655,6 +654,7 @@ void partition_start_op(struct partition *p, struct op *op)
     case OP_DELETE_RECORDS: partition_delete_records(p, op); return;
     case OP_LOG_SIZE: partition_log_size(p, op); return;
     case OP_PRODUCERS: partition_producers(p, op); return;
+    case OP_REPLICA_START: replica_start_begin(p, op); return;
     case OP_MOVE_DIR: move_dir(p, op); return;
     }
     UNREACHABLE();
@@ -675,30 +675,6 @@ void partition_on_term(struct partition *p, uint64_t term)
 
     struct replica_event event = {.kind = REPLICA_TERM, .term = term};
     partition_step(p, &event);
-}
-
-void partition_apply_retention(struct partition *p)
-{
-    if (p->state != PARTITION_READY) return;
-    if (p->mover.is_swapping) return;
-    journal_roll_if_expired(p->journal);
-    if (!partition_leads(p)) return; /* Followers use the leader's log start offset. */
-
-    const struct partition_config *c = &p->config;
-    bool by_size = c->has_retention && c->retention_bytes >= 0;
-    struct journal_retention retention = {
-        .wall_ms = env_wall_ms(p->host->env),
-        .retention_ms = c->has_retention ? c->retention_ms : -1,
-        .retention_bytes = by_size ? (uint64_t)c->retention_bytes : UINT64_MAX,
-        .limit = p->replica.high_watermark,
-    };
-    int64_t before = journal_start(p->journal);
-    int64_t start = journal_apply_retention(p->journal, &retention);
-    if (start <= before) return;
-    log_burst(p->host->env, LOG_INFO,
-              "%s-%d: retention: log start offset advanced to %lld from %lld", p->topic,
-              p->key.partition, (long long)start, (long long)before);
-    partition_set_start(p, start);
 }
 
 /* The precision is one tick. */
@@ -795,6 +771,7 @@ void partition_tick(struct partition *p)
     if (p->state == PARTITION_READY) journal_purge_deleted(p->journal);
     if (p->state == PARTITION_READY) journal_tick(p->journal);
     mover_tick(p);
+    maybe_assign(p);
     if (!partition_leads(p)) return;
 
     /* A single replica has no followers to check. */

@@ -65,9 +65,6 @@ void partition_flush(struct partition *p);
 /* The metadata stream shows a new controller term. */
 void partition_on_term(struct partition *p, uint64_t term);
 
-/* Applies retention if this replica leads. Called every log.retention.check.interval.ms. */
-void partition_apply_retention(struct partition *p);
-
 /* Checks the lag of followers and lost proposals. Called a few times per second. */
 void partition_tick(struct partition *p);
 /* Whether an operation is in progress that a late tick would delay. */

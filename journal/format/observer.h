@@ -46,6 +46,7 @@ struct restore_target {
     int64_t log_base; /* Of its first segment. */
     /* The aborted transactions were loaded from files, so the snapshot must confirm them. */
     bool verifies_aborted;
+    bool is_read_only; /* Corrupt snapshots stay: another job may be writing them. */
     bool had_mismatch; /* Result: a snapshot did not confirm them. */
 };
 

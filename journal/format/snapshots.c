@@ -1,6 +1,7 @@
 #include "journal/format/snapshots.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/check.h"
 #include "journal/format/aborted_files.h"
@@ -21,6 +22,16 @@ struct snapshot_bytes snapshots_save(const struct observer *o)
     return s;
 }
 
+struct snapshot_bytes snapshots_copy(struct slice bytes)
+{
+    if (bytes.size == 0) return (struct snapshot_bytes){0};
+
+    struct snapshot_bytes s = {.bytes = malloc(bytes.size), .size = bytes.size};
+    CHECK(s.bytes != NULL);
+    memcpy(s.bytes, bytes.data, bytes.size);
+    return s;
+}
+
 void snapshots_free(struct snapshot_bytes *s)
 {
     free(s->bytes);
@@ -32,6 +43,13 @@ int snapshots_store(struct fs *fs, const char *dir, int64_t offset, const struct
     if (s->bytes == NULL) return 0;
     struct path path = files_segment(dir, offset, EXTENSION);
     return files_store(fs, &path, s->bytes, s->size, false);
+}
+
+int snapshots_sync(struct fs *fs, const char *dir, int64_t offset)
+{
+    struct path path = files_segment(dir, offset, EXTENSION);
+    int rc = files_sync(fs, &path);
+    return rc == 0 ? files_sync_names(fs, dir, false) : rc;
 }
 
 static void visit(void *arg, const struct fs_entry *entry)
@@ -88,7 +106,8 @@ static bool restore(struct fs *fs, const char *dir, const struct observer *o, in
     enum observer_restored result =
         rc == 0 ? observer_restore(o, slice_of(bytes, size), offset, target) : OBSERVER_CORRUPT;
     free(bytes);
-    if (result == OBSERVER_CORRUPT) (void)snapshots_remove(fs, dir, offset);
+    if (result == OBSERVER_CORRUPT && !target->is_read_only)
+        (void)snapshots_remove(fs, dir, offset);
     return result == OBSERVER_RESTORED;
 }
 
@@ -109,8 +128,9 @@ int64_t snapshots_restore(struct fs *fs, const char *dir, const struct observer 
     return found;
 }
 
+/* Observes the batches in [from, until) of a segment that ends at `end`. */
 static int observe_log(struct fs *fs, const char *dir, const struct observer *o,
-                       const struct observed_log *log, int64_t from, int64_t end)
+                       const struct observed_log *log, int64_t from, int64_t until, int64_t end)
 {
     struct path path = files_segment(dir, log->base, ".log");
     struct scan_source source = {.fs = fs};
@@ -118,7 +138,7 @@ static int observe_log(struct fs *fs, const char *dir, const struct observer *o,
     if (rc < 0) return rc;
 
     struct scan s = scan_of(source, log->base, 0, log->size, log->base);
-    while ((rc = scan_next(&s)) == 1) {
+    while ((rc = scan_next(&s)) == 1 && batch_last_offset(&s.header) < until) {
         if (s.header.base_offset < from) continue;
         bool must_validate = observer_must_validate(o, &s.header);
         if (!s.reads_records && (must_validate || batch_is_control(&s.header))) {
@@ -135,7 +155,7 @@ static int observe_log(struct fs *fs, const char *dir, const struct observer *o,
     }
     scan_close(&s);
     fs->ops->close(fs, source.file);
-    return rc;
+    return rc < 0 ? rc : 0;
 }
 
 int snapshots_store_aborted(struct fs *fs, const char *dir, const struct observer *o,
@@ -158,8 +178,24 @@ int snapshots_observe(struct fs *fs, const char *dir, const struct observer *o,
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         int64_t next = i + 1 < count ? logs[i + 1].base : end_offset;
-        if (next > from) rc = observe_log(fs, dir, o, &logs[i], from, next);
+        if (next > from) rc = observe_log(fs, dir, o, &logs[i], from, INT64_MAX, next);
     }
     if (rc < 0 || (!had_aborted && o->ended->aborted.count == 0)) return rc;
     return snapshots_store_aborted(fs, dir, o, logs, count, from);
+}
+
+int snapshots_observe_until(struct fs *fs, const char *dir, const struct observer *o,
+                            const struct observed_log *logs, uint32_t count, int64_t offset)
+{
+    CHECK(count > 0);
+
+    struct restore_target target = {.log_base = logs[0].base, .is_read_only = true};
+    int64_t from = snapshots_restore(fs, dir, o, offset, &target);
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < count; i++) {
+        int64_t next = i + 1 < count ? logs[i + 1].base : offset;
+        if (next > from && next > logs[i].base)
+            rc = observe_log(fs, dir, o, &logs[i], from, offset, next);
+    }
+    return rc;
 }

@@ -24,9 +24,12 @@ struct snapshot_bytes {
     size_t size;
 };
 struct snapshot_bytes snapshots_save(const struct observer *o);
+struct snapshot_bytes snapshots_copy(struct slice bytes);
 void snapshots_free(struct snapshot_bytes *s);
 MUST_USE int snapshots_store(struct fs *fs, const char *dir, int64_t offset,
                              const struct snapshot_bytes *s);
+/* Makes a snapshot and its name durable. It may be absent. */
+MUST_USE int snapshots_sync(struct fs *fs, const char *dir, int64_t offset);
 
 /* Lists the offsets of all snapshots, ascending. */
 MUST_USE int snapshots_list(struct fs *fs, const char *dir, struct bases *out);
@@ -53,6 +56,11 @@ struct observed_log {
  * and reads the batches after it. */
 MUST_USE int snapshots_observe(struct fs *fs, const char *dir, const struct observer *o,
                                const struct observed_log *logs, uint32_t count, int64_t end_offset);
+
+/* The same for an offset within the last segment. It changes no file, so the log may be in use. */
+MUST_USE int snapshots_observe_until(struct fs *fs, const char *dir, const struct observer *o,
+                                     const struct observed_log *logs, uint32_t count,
+                                     int64_t offset);
 
 /* Writes the .txnindex files again after a scan of the batches from offset `from` on. */
 MUST_USE int snapshots_store_aborted(struct fs *fs, const char *dir, const struct observer *o,

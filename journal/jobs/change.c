@@ -30,7 +30,8 @@ struct change_work {
     struct epochs epochs;
     bool keeps_checkpoint; /* The job has not stored `epochs`. */
     struct observer observer;
-    struct observed_log *kept; /* The segments that remain. */
+    struct snapshot_bytes snapshot; /* For a reset: the observer's state at the new start. */
+    struct observed_log *kept;      /* The segments that remain. */
     uint32_t kept_count;
     bool sync;
     bool sync_parent;
@@ -109,6 +110,18 @@ static int truncate_snapshots(struct change_work *x, struct fs *fs)
     return rc < 0 ? work_fail(&x->w, rc, "cannot remove the snapshots of %s", x->w.dir) : 0;
 }
 
+/* Precedes the new segment, so that no crash leaves the segment without its snapshot. */
+static int replace_snapshots(struct change_work *x, struct fs *fs)
+{
+    int rc = truncate_snapshots(x, fs);
+    if (rc < 0) return rc;
+
+    rc = snapshots_store(fs, x->w.dir, x->c.base, &x->snapshot);
+    if (rc == 0) rc = snapshots_sync(fs, x->w.dir, x->c.base);
+    x->is_disk_full = rc == -ERR_FULL;
+    return rc < 0 ? work_fail(&x->w, rc, "cannot write the snapshot of %s", x->w.dir) : 0;
+}
+
 /* Restores the observer's state at the new end of the log. */
 static int observe_again(struct change_work *x, struct fs *fs)
 {
@@ -151,7 +164,7 @@ static void keep_tail(struct change_work *x, struct fs *fs)
 static int truncate_files(struct change_work *x, struct fs *fs)
 {
     struct path path = files_segment(x->w.dir, x->c.base, ".log");
-    int rc = truncate_snapshots(x, fs);
+    int rc = x->snapshot.bytes == NULL ? truncate_snapshots(x, fs) : 0;
     if (rc < 0) return rc;
     /* Index entries past the end of the log would be trusted again once the log has grown past
      * them. */
@@ -196,6 +209,7 @@ static void change_run(struct fs *fs, struct job *job)
     if (rc == 0 && !x->keeps_checkpoint) rc = store_epochs(&x->w, fs, &x->epochs);
     if (rc == 0) rc = keep_segments(x, fs);
     if (rc == 0) rc = remove_segments(x, fs);
+    if (rc == 0 && x->snapshot.bytes != NULL) rc = replace_snapshots(x, fs);
     /* After the removals, because the first segment of a reset log may have the name of a removed
      * one. */
     if (rc == 0 && x->change.kind == CHANGE_RESET) rc = open_new_active(x, fs);
@@ -336,6 +350,7 @@ static void change_dispose(struct journal *j, struct work *w)
     env_file_unref(j->env, x->file);
     contents_close(&x->c);
     epochs_close(&x->epochs);
+    snapshots_free(&x->snapshot);
     free(x->removed);
     free(x->kept);
 }
@@ -393,6 +408,8 @@ void change_begin(struct journal *j)
     } else {
         x->c = contents_of(x->change.offset);
         x->keep_count = count_beyond(j, x->change.keep_from);
+        x->snapshot = j->reset_snapshot;
+        j->reset_snapshot = (struct snapshot_bytes){0};
     }
     x->removed = calloc(j->segment_count + 1, sizeof *x->removed);
     CHECK(x->removed != NULL);
@@ -416,6 +433,7 @@ struct remove_work {
     struct work w;
     int64_t *removed; /* Oldest first. */
     uint32_t removed_count;
+    int64_t kept_snapshot; /* The offset of a snapshot that is synced first; 0: none. */
 };
 
 static void remove_dispose(struct journal *j, struct work *w)
@@ -487,7 +505,9 @@ void journal_purge_deleted(struct journal *j)
 static void remove_run(struct fs *fs, struct job *job)
 {
     struct remove_work *x = (struct remove_work *)job;
-    int rc = 0;
+    int rc = x->kept_snapshot > 0 ? snapshots_sync(fs, x->w.dir, x->kept_snapshot) : 0;
+    if (rc == -ERR_FULL) rc = 0; /* The removal frees space. */
+    if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync a snapshot of %s", x->w.dir);
     for (uint32_t i = 0; rc == 0 && i < x->removed_count; i++) {
         rc = files_mark_deleted(fs, x->w.dir, x->removed[i], false);
         if (rc < 0) (void)work_fail(&x->w, rc, "cannot rename a segment of %s", x->w.dir);
@@ -548,6 +568,7 @@ void remove_begin(struct journal *j)
     CHECK(x->removed != NULL);
     for (uint32_t i = 0; i < count; i++) x->removed[x->removed_count++] = j->segments[i]->c.base;
     journal_drop_segments(j, 0, count);
+    if (j->keeps_first_snapshot) x->kept_snapshot = j->segments[0]->c.base;
     aborted_remove(&j->ended.aborted, 0, j->segments[0]->c.base);
     bool removes_extra = CANARY(remove_beyond) && j->segment_count > 1 &&
                          j->segments[0]->c.base < j->mark.contents.then.base;

@@ -6,6 +6,7 @@
 
 #include "common/base/check.h"
 #include "journal/jobs/jobs.h"
+#include "journal/jobs/snapshot.h"
 
 #define PLAIN_MAX_BYTES (256u * 1024 * 1024)
 
@@ -102,6 +103,8 @@ void journal_close(struct journal *j, bool world_is_gone)
     free(j->segments);
     free(j->lookups);
     free(j->searched);
+    built_snapshot_free(j->built);
+    snapshots_free(&j->reset_snapshot);
     free(j->deleted);
     if (j->cleaning != NULL) compact_close(j->cleaning);
     free(j->cleaning);
@@ -349,10 +352,13 @@ int64_t journal_truncate_discarding(struct journal *j, int64_t offset)
     return truncate_at(j, offset, true);
 }
 
-void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from)
+void journal_reset_to_snapshot(struct journal *j, int64_t offset, int64_t keep_from,
+                               struct slice snapshot)
 {
     CHECK(j->state == JOURNAL_OPEN);
     CHECK(offset >= 0);
+    snapshots_free(&j->reset_snapshot);
+    j->reset_snapshot = snapshots_copy(snapshot);
     const struct change *before = &j->change_wanted;
     int32_t epoch = before->kind == CHANGE_NONE ? epochs_last(&j->epochs) : before->last_epoch;
     if (before->kind == CHANGE_RESET && before->keep_from < keep_from) {
@@ -363,6 +369,11 @@ void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from)
     j->epochs.count = 0;
     j->epochs_dirty = true;
     advance(j);
+}
+
+void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from)
+{
+    journal_reset_to_snapshot(j, offset, keep_from, (struct slice){0});
 }
 
 void journal_reset(struct journal *j, int64_t offset)
@@ -396,6 +407,11 @@ void journal_remove_below(struct journal *j, int64_t offset)
     advance(j);
 }
 
+void journal_keep_first_snapshot(struct journal *j)
+{
+    j->keeps_first_snapshot = true;
+}
+
 void journal_set_options(struct journal *j, const struct journal_options *options)
 {
     take_limits(j, options);
@@ -410,6 +426,7 @@ void journal_set_options(struct journal *j, const struct journal_options *option
 
 static bool is_too_old(const struct segment *s, const struct journal_retention *r)
 {
+    if (s->c.base < r->expired_below) return true;
     if (r->retention_ms < 0) return false;
     int64_t newest_ms = s->c.max_timestamp;
     /* A record timestamp that is not in the future is used. Otherwise the time of the last write

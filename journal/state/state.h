@@ -290,6 +290,10 @@ struct journal {
     struct found_node *found_first;
     struct found_node *found_last;
     struct search_result *searched; /* Allocated at the first use. */
+    struct built_snapshot *built;   /* Until the owner takes it. */
+    bool is_building_snapshot;
+    bool keeps_first_snapshot;
+    struct snapshot_bytes reset_snapshot; /* For change_wanted. */
 };
 
 /* ---- lanes.c ---- */

@@ -120,7 +120,8 @@
     X(10007, DESCRIBE_SHARES, describe_shares, "DescribeShares", 0, 0, 0)                    \
     X(10008, DESCRIBE_CLIENT_METRICS, describe_client_metrics,                               \
       "DescribeClientMetrics", 0, 0, 0)                                                      \
-    X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)
+    X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)                          \
+    X(20001, REPLICA_START, replica_start, "ReplicaStart", 0, 0, 0)
 
 enum kafka_api_key {
 #define X(key, name, tag, text, version_min, version_max, flexible_since) KAFKA_API_##name = key,

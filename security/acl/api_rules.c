@@ -441,6 +441,9 @@ static const struct acl_api APIS[] = {
     API(SASL_AUTHENTICATE) = {OPEN},
     API(FORWARD_CERTIFICATE) = {OPEN},
     API(REPLICA_HELLO) = {OPEN},
+
+    /* The handler accepts only authenticated brokers. */
+    API(REPLICA_START) = {OPEN},
 };
 /* clang-format on */
 

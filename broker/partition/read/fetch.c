@@ -3,6 +3,7 @@
 #include "broker/partition/read/nearest.h"
 #include "broker/partition/read/position.h"
 #include "broker/partition/read/reads.h"
+#include "broker/partition/read/replica_start.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
@@ -31,8 +32,7 @@ static bool diverges(struct partition *p, struct op *op)
 
     struct epoch_end epoch_end = {-1, journal_start(p->journal)};
     if (is_follower(op)) {
-        (void)epochs_end_of(journal_epochs(p->journal), op->fetch.last_epoch,
-                            journal_assigned(p->journal), &epoch_end.epoch, &epoch_end.end_offset);
+        epoch_end = replica_start_epoch_end(p, op->fetch.last_epoch);
     } else {
         if (op->fetch.offset < partition_log_start(p)) return false; /* OFFSET_OUT_OF_RANGE */
         enum remote_result result = partition_reported_end(p, op->fetch.last_epoch, &epoch_end);
@@ -107,7 +107,8 @@ static void fail_fetch(struct partition *p, struct op *op, int16_t error)
     op->fetch.high_watermark = -1;
     op->fetch.last_stable = -1;
     op->fetch.start = -1;
-    if (error == KAFKA_OFFSET_OUT_OF_RANGE) fill_state(p, op);
+    if (error == KAFKA_OFFSET_OUT_OF_RANGE || error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE)
+        fill_state(p, op);
     op_refuse(p->host, op, error);
 }
 
@@ -207,6 +208,8 @@ void partition_watch(struct partition *p, struct op *op)
     op->fetch.diverging_end = -1;
     if (is_follower(op)) idle_sessions_remove(p, op->group->session_id);
     int16_t error = reads_check(p, op);
+    if (error == KAFKA_NONE && replica_start_is_needed(p, op))
+        error = KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE;
     if (error != KAFKA_NONE) {
         fail_fetch(p, op, error);
         return;
@@ -366,6 +369,8 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     int16_t error = result == JOURNAL_READ_OK             ? KAFKA_NONE
                     : result == JOURNAL_READ_OUT_OF_RANGE ? KAFKA_OFFSET_OUT_OF_RANGE
                                                           : KAFKA_KAFKA_STORAGE_ERROR;
+    if (error == KAFKA_OFFSET_OUT_OF_RANGE && replica_start_is_needed(p, op))
+        error = KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE;
     if (error != KAFKA_NONE) op->fetch.has_update = true;
     if (error == KAFKA_NONE && !op->fetch.is_unchecked) maybe_become_idle(p, op);
     op_finish(p->host, op, error);

@@ -7,6 +7,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/retention.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/list_offsets.h"
 
@@ -194,7 +195,7 @@ void partition_continue_lookups(struct partition *p)
 void partition_delete_records(struct partition *p, struct op *op)
 {
     op->delete_records.log_start = -1;
-    if (!partition_leads(p) || p->state != PARTITION_READY) {
+    if (!partition_leads(p) || p->state != PARTITION_READY || partition_needs_download(p)) {
         op_refuse(p->host, op, KAFKA_NOT_LEADER_OR_FOLLOWER);
         return;
     }
@@ -209,9 +210,7 @@ void partition_delete_records(struct partition *p, struct op *op)
         op_finish(p->host, op, KAFKA_OFFSET_OUT_OF_RANGE);
         return;
     }
-    waiters_on_log_start(p); /* First: idle sessions get only one notice. */
-    partition_set_start(p, before);
-    op->delete_records.log_start = journal_start(p->journal);
+    op->delete_records.log_start = retention_delete_below(p, before);
     waiters_add(p, op);
     waiters_on_follower(p);
 }
@@ -236,8 +235,8 @@ void partition_log_size(struct partition *p, struct op *op)
     op->log_size.truncated_ms = journal_truncated_ms(p->journal);
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);
     op->log_size.lag = lag > 0 ? lag : 0;
-    op->log_size.epoch = epochs_last(journal_epochs(p->journal));
-    op->log_size.start = journal_start(p->journal);
+    op->log_size.epoch = partition_last_epoch(p);
+    op->log_size.start = partition_log_start(p);
     op->log_size.end = journal_written(p->journal);
     op->log_size.high_watermark = r->high_watermark;
     op_finish(p->host, op, KAFKA_NONE);

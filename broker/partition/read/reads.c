@@ -3,6 +3,7 @@
 #include "broker/partition/read/nearest.h"
 #include "broker/partition/read/position.h"
 #include "broker/partition/steps/followers.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
@@ -72,11 +73,14 @@ static int16_t check_epoch_end(const struct partition *p, const struct op *op)
 int16_t reads_check(const struct partition *p, const struct op *op)
 {
     if (p->state != PARTITION_READY || !reads_has_role(p, op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (op->group->replica_id == OP_OF_CONSUMER && partition_needs_download(p))
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
     switch (op->group->kind) {
     case OP_FETCH: return check_fetch(p, op);
     case OP_LIST_OFFSETS: return check_leader_epoch(p, op, false);
     case OP_EPOCH_END: return check_epoch_end(p, op);
+    case OP_REPLICA_START: return check_leader_epoch(p, op, true);
     case OP_PRODUCERS: return KAFKA_NONE;
     case OP_PRODUCE:
     case OP_DELETE_RECORDS:

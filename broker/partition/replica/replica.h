@@ -80,7 +80,7 @@ struct replica {
     uint32_t min_isr;    /* min(replicas, min.insync.replicas) */
     bool counts_durable; /* flush.messages=1: the watermark counts what is synced. */
 
-    int64_t log_start;
+    int64_t log_start; /* Of the local log. Earlier records may be in the bucket. */
     int64_t written;
     int64_t durable;
     int64_t high_watermark;

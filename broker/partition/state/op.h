@@ -31,6 +31,7 @@ enum op_kind {
     OP_LOG_SIZE,  /* On leaders and followers. */
     OP_PRODUCERS, /* On leaders and followers. */
     OP_MOVE_DIR,  /* On leaders and followers: to another log directory. */
+    OP_REPLICA_START,
 };
 
 /* In place of a follower's high watermark: it needs no response for a new one (KIP-1166). */
@@ -162,6 +163,12 @@ struct op {
             uint64_t needs_bytes;
             uint64_t has_bytes;
         } move_dir;
+        struct {
+            int64_t offset; /* The lowest one that the follower wants, and the result. */
+            int64_t tier_end;
+            uint8_t *snapshot; /* Of the producers at `offset`. The home shard frees it. */
+            size_t snapshot_size;
+        } start;
     };
 };
 

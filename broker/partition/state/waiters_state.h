@@ -22,13 +22,14 @@ struct partition_waiters {
     struct op_list fetches;
     struct op_list producer_lookups; /* Produce (producer_lookup.h). */
     struct op_list time_lookups;     /* ListOffsets by time; OffsetForLeaderEpoch. */
-    struct op_list deletes;      /* DeleteRecords, until the whole ISR has deleted them. */
-    uint64_t last_cookie;        /* Identifies the latest look-up by time. */
-    uint64_t refused_ms;         /* When a batch last failed with a retriable error. */
+    struct op_list deletes;          /* DeleteRecords, until the whole ISR has deleted them. */
+    struct op_list starts;           /* ReplicaStart, until the snapshot is built. */
+    uint64_t last_cookie;            /* Identifies the latest look-up by time. */
+    uint64_t refused_ms;             /* When a batch last failed with a retriable error. */
 };
 
 struct host_waiters {
-    uint64_t full_reported_ms; /* When a refusal because of a full disk was last reported. */
+    uint64_t full_reported_ms;       /* When a refusal because of a full disk was last reported. */
     LIST_HEAD(, read_job) read_jobs; /* Of read/batch_reader.h. */
 };
 

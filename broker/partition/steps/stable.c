@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "journal/jobs/snapshot.h"
 #include "proto/msg/data/fetch.h"
 
 static int64_t open_since(const void *producers, int64_t id)
@@ -30,6 +32,21 @@ void partition_observer_options(struct producers *producers, struct journal_opti
     options->needed_spans = evicted;
     options->open_since = open_since;
     options->first_open = first_open;
+}
+
+static void free_producers(void *producers)
+{
+    producers_close(producers);
+    free(producers);
+}
+
+void partition_build_snapshot(struct partition *p, int64_t offset)
+{
+    if (journal_is_building_snapshot(p->journal)) return;
+
+    struct producers *producers = zeroed(sizeof *producers);
+    producers->limit = p->producers.limit;
+    journal_build_snapshot(p->journal, offset, producers, free_producers);
 }
 
 int64_t partition_cleaned(const struct partition *p)

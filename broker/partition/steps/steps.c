@@ -10,6 +10,7 @@
 #include "broker/partition/steps/recorder.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/ticks.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
@@ -158,19 +159,26 @@ void partition_truncate_corrupt(struct partition *p, int64_t offset)
     partition_offsets_changed(p);
 }
 
-void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_from)
+void partition_reset_to_snapshot(struct partition *p, int64_t offset, int64_t keep_from,
+                                 struct slice snapshot)
 {
     CHECK(p->state == PARTITION_READY);
-    log_burst(p->host->env, LOG_WARN, "%s-%d: resetting the log to offset %lld (had %lld to %lld)",
-              p->topic, p->key.partition, (long long)offset, (long long)journal_start(p->journal),
-              (long long)journal_assigned(p->journal));
 
     p->steps.truncation_count++;
     follow_drop_first_batch(&p->follow);
+    follow_on_reset(&p->follow, snapshot.size > 0);
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    journal_reset_keeping(p->journal, offset, keep_from);
+    journal_reset_to_snapshot(p->journal, offset, keep_from, snapshot);
     p->state = PARTITION_TRUNCATING;
     partition_offsets_changed(p);
+}
+
+void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_from)
+{
+    log_burst(p->host->env, LOG_WARN, "%s-%d: resetting the log to offset %lld (had %lld to %lld)",
+              p->topic, p->key.partition, (long long)offset, (long long)journal_start(p->journal),
+              (long long)journal_assigned(p->journal));
+    partition_reset_to_snapshot(p, offset, keep_from, (struct slice){0});
 }
 
 void partition_reset(struct partition *p, int64_t offset)
@@ -186,7 +194,7 @@ void partition_forget_producers(struct partition *p)
     int64_t expiry_ms = broker_config_or(p->host->image, o->id, "producer.id.expiration.ms",
                                          (int64_t)o->producer_expiry_ms);
     producers_forget(&p->producers, &(struct producers_age){
-                                        .log_start = journal_start(p->journal),
+                                        .log_start = partition_log_start(p),
                                         .is_compacted = p->config.is_compacted,
                                         .now_ms = env_now_ms(p->host->env),
                                         .wall_ms = env_wall_ms(p->host->env),

@@ -11,7 +11,7 @@ void partition_step(struct partition *p, struct replica_event *event);
 /* The journal's written or durable offset has changed. */
 void partition_offsets_changed(struct partition *p);
 
-/* Raises the log start offset to `offset`. */
+/* Raises the start of the local log to `offset`. */
 void partition_set_start(struct partition *p, int64_t offset);
 
 /* Forgets producers whose records have left the log and whose time has expired (producers.h). */
@@ -34,6 +34,9 @@ void partition_truncate_corrupt(struct partition *p, int64_t offset);
 /* Same as partition_reset(), but keeps the segments with records past `keep_from` beside the log
  * (journal/format/kept.h). */
 void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_from);
+/* The same without a log line. The producers continue from `snapshot`, unless it is empty. */
+void partition_reset_to_snapshot(struct partition *p, int64_t offset, int64_t keep_from,
+                                 struct slice snapshot);
 
 /* Add the partition to the host's lists, or remove it. All are idempotent. */
 void partition_mark_changed(struct partition *p);

@@ -32,4 +32,26 @@ static inline bool partition_is_remote(const struct partition *p, int64_t offset
            offset >= partition_log_start(p);
 }
 
+/* Returns whether the local log must get the records of its copy in the bucket before it serves
+ * clients: after a restore, or if it is empty although the copy is not. */
+static inline bool partition_needs_download(const struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    if (t == NULL || !t->is_copy) return false;
+    if (t->needs_download) return true;
+
+    return journal_assigned(p->journal) == 0 && t->object_count > 0 && t->end > t->start &&
+           p->config.is_compacted && !p->config.tier.is_copy_disabled;
+}
+
+/* Returns the leader epoch of the last record, which may be only in the bucket; -1: unknown. */
+static inline int32_t partition_last_epoch(const struct partition *p)
+{
+    int32_t epoch = epochs_last(journal_epochs(p->journal));
+    if (epoch >= 0 || !partition_is_tiered(p)) return epoch;
+
+    const struct meta_tier *t = p->tier.committed;
+    return journal_assigned(p->journal) == t->end ? t->end_epoch : -1;
+}
+
 #endif

@@ -43,6 +43,7 @@ void waiters_init(struct partition *p)
     TAILQ_INIT(&p->waiters.fetches);
     TAILQ_INIT(&p->waiters.time_lookups);
     TAILQ_INIT(&p->waiters.deletes);
+    TAILQ_INIT(&p->waiters.starts);
 }
 
 void waiters_add_watcher(struct partition *p, struct partition_watcher *watcher)
@@ -77,6 +78,7 @@ static struct op_list *list_of(const struct op *op)
     case OP_EPOCH_END:
     case OP_LIST_OFFSETS: return &p->waiters.time_lookups;
     case OP_DELETE_RECORDS: return &p->waiters.deletes;
+    case OP_REPLICA_START: return &p->waiters.starts;
     case OP_LOG_SIZE:
     case OP_PRODUCERS:
     case OP_MOVE_DIR: break;
@@ -229,7 +231,9 @@ void waiters_on_follower(struct partition *p)
     struct op *op, *next;
     OP_LIST_EACH_SAFE(op, &p->waiters.deletes, next)
     {
-        if (have_all_started_at(p, op->delete_records.log_start)) finish(p, op, KAFKA_NONE);
+        int64_t start = op->delete_records.log_start;
+        if (partition_log_start(p) >= start && have_all_started_at(p, start))
+            finish(p, op, KAFKA_NONE);
     }
 }
 
@@ -247,6 +251,7 @@ void waiters_fail_all(struct partition *p, int16_t error)
     fail_list(p, &p->waiters.committed, error);
     fail_list(p, &p->waiters.time_lookups, error);
     fail_list(p, &p->waiters.deletes, error);
+    fail_list(p, &p->waiters.starts, error);
     waiters_fail_fetches(p, error);
 }
 

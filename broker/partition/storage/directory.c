@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 #include "common/text/text.h"
 
 /* The IDs of two topics differ in about 64 bits. One flipped bit in the text changes up to 6 of
@@ -315,4 +316,28 @@ void directory_disk_options(const struct partition *p, uint32_t dir, struct jour
     out->plain_max_bytes = o->memory.stored_max_bytes;
     out->write_out_step = o->write_out_step;
     out->dirty = o->dirty_bytes_max < 0 ? NULL : &p->host->dirs[dir].dirty;
+}
+
+void directory_log_findings(const struct partition *p, const struct prepare_job *prepare)
+{
+    struct env *env = p->host->env;
+    if (prepare->corrupt) {
+        bool is_repaired = prepare->repair_rc == 0;
+        log_warn(env,
+                 "%s-%d: %s was corrupt: the disk may be failing. The directory still belongs to "
+                 "this topic%s%s",
+                 p->topic, p->key.partition, prepare->metadata,
+                 is_repaired ? "; the file was rewritten" : "; the file cannot be written: ",
+                 is_repaired ? "" : err_text(prepare->repair_rc));
+    }
+    if (prepare->stray) {
+        log_burst(env, LOG_WARN,
+                  "%s-%d: renamed a stray directory of another topic with the same name", p->topic,
+                  p->key.partition);
+    }
+    if (prepare->is_restored) {
+        log_burst(env, LOG_INFO,
+                  "%s-%d: restored the directory because the topic's deletion was undone", p->topic,
+                  p->key.partition);
+    }
 }

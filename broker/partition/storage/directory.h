@@ -58,4 +58,7 @@ uint32_t directory_hash(const char *topic, int32_t number);
 /* Sets the lanes of a journal in that directory and the limit of dirty bytes on that disk. */
 void directory_disk_options(const struct partition *p, uint32_t dir, struct journal_options *out);
 
+/* Logs what a successful job has repaired, renamed or restored. */
+void directory_log_findings(const struct partition *p, const struct prepare_job *prepare);
+
 #endif

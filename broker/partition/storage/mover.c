@@ -6,6 +6,7 @@
 
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
@@ -49,6 +50,7 @@ struct dir_move {
     uint64_t held_ms;        /* HOLDING: since when. */
     uint64_t reserved_bytes; /* Its part of log_dir.promised (dirs.h). */
     bool waits_for_space;
+    bool awaits_snapshot; /* The copy is reset when the producers at its start are known. */
     bool awaits_cleaning; /* Compaction that began before the move and drops tombstones. */
     char directory[FS_PATH_MAX];
 };
@@ -466,13 +468,38 @@ static void on_prepared(struct partition *p, const struct move_job *x)
 
 /* ---- Copying ---- */
 
-static void reset(struct partition *p, int64_t offset)
+static void reset_to_snapshot(struct partition *p, int64_t offset, struct slice snapshot)
 {
+    p->mover.move->awaits_snapshot = false;
     p->mover.move->phase = MOVE_RESETTING;
     p->mover.move->is_checked = true; /* It will be empty. */
     p->mover.move->has_reached_end = false;
     p->mover.move->truncations = p->steps.truncation_count;
-    journal_reset(p->mover.move->journal, offset);
+    journal_reset_to_snapshot(p->mover.move->journal, offset, INT64_MAX, snapshot);
+}
+
+/* The producers of records in the bucket cannot be derived from the copy's batches. */
+static void reset(struct partition *p, int64_t offset)
+{
+    if (offset != journal_start(p->journal) || offset <= partition_log_start(p)) {
+        reset_to_snapshot(p, offset, (struct slice){0});
+        return;
+    }
+    p->mover.move->awaits_snapshot = true;
+    if (p->state == PARTITION_READY) partition_build_snapshot(p, offset);
+}
+
+void mover_on_snapshot(struct partition *p, const struct built_snapshot *built)
+{
+    struct dir_move *m = p->mover.move;
+    if (m == NULL || m->is_cancelled || !m->awaits_snapshot) return;
+    if (built->rc == -ERR_AGAIN || built->offset != journal_start(p->journal)) return;
+
+    if (built->rc == 0) {
+        reset_to_snapshot(p, built->offset, slice_of(built->snapshot.bytes, built->snapshot.size));
+    } else {
+        mover_cancel(p, "the replica cannot be read");
+    }
 }
 
 /* Returns whether the copy is a prefix of the replica, which may have been truncated since the last
@@ -652,7 +679,7 @@ void mover_turn(struct partition *p)
     if (journal_written(copy) < journal_assigned(copy)) return;
     bool is_checked = m->is_checked && m->truncations == p->steps.truncation_count;
     int64_t from = journal_assigned(copy), to = journal_written(p->journal);
-    if (from > to || (!is_checked && from > 0 && !is_prefix(p))) {
+    if (m->awaits_snapshot || from > to || (!is_checked && from > 0 && !is_prefix(p))) {
         reset(p, journal_start(p->journal));
         return;
     }
@@ -663,7 +690,7 @@ void mover_turn(struct partition *p)
     if (from < to) {
         /* The log start offset may lie within the first batch of an empty copy. */
         bool is_empty = journal_start(copy) == from;
-        if (is_empty && from < journal_start(p->journal)) from = journal_start(p->journal);
+        if (is_empty && from < partition_log_start(p)) from = partition_log_start(p);
         copy_more(p, from, to);
         return;
     }

@@ -23,6 +23,7 @@
 #define BROKER_PARTITION_STORAGE_MOVER_H
 
 #include "broker/partition/state/types.h"
+#include "journal/jobs/snapshot.h"
 
 /* The space that a move needs and the space that is free. Both are 0 if space is not the
  * problem. */
@@ -78,5 +79,8 @@ bool mover_waits_for_space(const struct partition *p);
 
 /* For DescribeLogDirs. Returns false if the replica does not move. */
 bool mover_progress(const struct partition *p, uint32_t *dir, int64_t *size_bytes, int64_t *lag);
+
+/* Handles the replica's JOURNAL_EVENT_SNAPSHOT. mover_turn() follows. */
+void mover_on_snapshot(struct partition *p, const struct built_snapshot *built);
 
 #endif

@@ -5,8 +5,11 @@
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
+#include "common/log_bursts.h"
+#include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 
 struct partition_position partition_position(const struct partition *p)
@@ -19,7 +22,7 @@ struct partition_position partition_position(const struct partition *p)
     if (corruption >= 0 && corruption < offset) offset = corruption;
     return (struct partition_position){
         .offset = offset,
-        .log_start = journal_start(p->journal),
+        .log_start = partition_log_start(p),
         .cleaned = partition_cleaned(p),
         .watermark = nearest_offer(p),
         .last_epoch = offset > 0 ? epochs_of(epochs, offset - 1) : -1,
@@ -236,6 +239,74 @@ static bool repair_corruption(struct partition *p, const struct partition_fetch_
     return true;
 }
 
+/* ---- Starting above the log start offset ---- */
+
+/* Returns false, so that the fetcher ignores the responses that are still in flight. */
+static bool request_start(struct partition *p, int64_t offset)
+{
+    p->follow.wants_start = true;
+    p->follow.wanted_start = offset;
+    partition_mark_changed(p);
+    return false;
+}
+
+/* KIP-1023: a new replica copies only what is not in the bucket. */
+static bool starts_at_tier_end(const struct partition *p)
+{
+    if (!partition_is_tiered(p) || journal_assigned(p->journal) > 0 || p->follow.has_asked)
+        return false;
+
+    const struct broker_options *o = p->host->options;
+    return p->tier.committed->end > p->tier.committed->start &&
+           broker_config_or(p->host->image, o->id, "follower.fetch.last.tiered.offset.enable",
+                            o->tier.follows_from_tier_end) != 0;
+}
+
+static bool lacks_producers(const struct partition *p)
+{
+    int64_t start = journal_start(p->journal);
+    return p->follow.lacks_producers && start == journal_assigned(p->journal) &&
+           start > partition_log_start(p);
+}
+
+static bool on_moved_to_bucket(struct partition *p)
+{
+    /* The leader has rejected that offset. One from before a repair still counts. */
+    if (!p->fetcher.sent.is_for_corruption) p->follow.reported_end = 0;
+    return request_start(p, starts_at_tier_end(p) ? INT64_MAX : 0);
+}
+
+void follow_cancel_start(struct partition *p)
+{
+    p->follow.wants_start = false;
+}
+
+bool follow_on_start(struct partition *p, const struct replica_start_response *start)
+{
+    CHECK(p->state == PARTITION_READY);
+    CHECK(p->replica.role == REPLICA_FOLLOWER);
+
+    follow_cancel_start(p);
+    partition_mark_changed(p);
+    p->follow.has_asked |= start->error_code == KAFKA_KAFKA_STORAGE_ERROR;
+    if (start->error_code != KAFKA_NONE || start->offset < 0 || p->mover.is_swapping) return false;
+    /* With older metadata, this replica would take its local start for the log start offset. */
+    if (!partition_is_tiered(p) || p->tier.committed->end < start->tier_end) return false;
+
+    log_burst(p->host->env, LOG_INFO,
+              "%s-%d: replicating from offset %lld (had %lld to %lld): earlier records are in the "
+              "bucket",
+              p->topic, p->key.partition, (long long)start->offset,
+              (long long)journal_start(p->journal), (long long)journal_assigned(p->journal));
+    bool is_repair = corruption_refetch_offset(p) >= 0;
+    p->follow.has_asked = true;
+    p->follow.may_be_behind |= is_repair;
+    partition_reset_to_snapshot(p, start->offset, is_repair ? INT64_MAX : start->offset,
+                                CANARY(tier_no_producers) ? (struct slice){0} : start->producers);
+    p->follow.lacks_producers = false;
+    return true;
+}
+
 bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result)
 {
     if (p->state != PARTITION_READY || p->replica.role != REPLICA_FOLLOWER) return true;
@@ -243,6 +314,7 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
     if (result->leader_epoch != p->replica.leader_epoch)
         return true; /* The response is for an earlier epoch. */
     if (result->error == KAFKA_OFFSET_OUT_OF_RANGE) return on_out_of_range(p, result);
+    if (result->error == KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE) return on_moved_to_bucket(p);
     if (result->error != KAFKA_NONE) return false;
     if (result->diverging_end >= 0) {
         return on_divergence(p, result);
@@ -255,6 +327,8 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
             follow_start(p, result->log_start);
         return is_repaired;
     }
+    if (starts_at_tier_end(p)) return request_start(p, INT64_MAX);
+    if (lacks_producers(p)) return request_start(p, journal_start(p->journal));
     cleaned_on_response(&p->cleaned, result->leader_epoch, result->cleaned_by_all);
     bool is_valid = append_batches(p, result);
     if (p->state != PARTITION_READY) return is_valid;

@@ -4,6 +4,7 @@
 #define BROKER_PARTITION_WRITE_FOLLOW_H
 
 #include "broker/partition/state/types.h"
+#include "proto/msg/cluster/replica_start.h"
 
 /* Returns the position for the next fetch. Valid while the partition is READY and a follower. */
 struct partition_position partition_position(const struct partition *p);
@@ -24,6 +25,11 @@ void follow_on_written(struct partition *p);
 
 /* Applies the leader's response. Returns false on an error; the caller retries after a pause. */
 bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result);
+
+/* After a fetch has set follow.wants_start, one of these must follow (replication/starts.h). The
+ * first one resets the log as the leader says. It returns false if that is not possible now. */
+bool follow_on_start(struct partition *p, const struct replica_start_response *start);
+void follow_cancel_start(struct partition *p);
 
 /* After a reset: appends the batch that made the reset necessary as the first one of the log. */
 void partition_append_first(struct partition *p);

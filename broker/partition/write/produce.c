@@ -4,6 +4,7 @@
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/space.h"
@@ -21,6 +22,7 @@
 static int16_t check_replica(const struct partition *p, const struct op *op)
 {
     if (!partition_leads(p) || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (partition_needs_download(p)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
     bool may_use_reserve = p->is_internal || op->produce.marker != NULL;
     if (p->host->dirs[p->dir].is_full && !may_use_reserve) return KAFKA_KAFKA_STORAGE_ERROR;
@@ -328,7 +330,7 @@ static void append_twice(struct partition *p, const struct op *op,
 
 static void produce_validated(struct partition *p, struct op *op, struct validation *v)
 {
-    op->produce.log_start = journal_start(p->journal);
+    op->produce.log_start = partition_log_start(p);
     struct record_batch_header *header = &v->facts.header;
     int16_t error = refuse(op, v->error.code, v->error.why);
     if (error == KAFKA_NONE) error = check_time(p, op, v);

@@ -14,6 +14,7 @@
 #include "proto/msg/cluster/metadata.h"
 #include "proto/msg/cluster/raft_voters.h"
 #include "proto/msg/cluster/replica_hello.h"
+#include "proto/msg/cluster/replica_start.h"
 #include "proto/msg/cluster/unregister_broker.h"
 #include "proto/msg/cluster/unregister_controller.h"
 #include "proto/msg/cluster/update_features.h"
@@ -67,6 +68,8 @@ DEFINE(FORWARD_CERTIFICATE_RESPONSE, forward_certificate_response);
 
 DEFINE(REPLICA_HELLO_REQUEST, replica_hello_request);
 DEFINE(REPLICA_HELLO_RESPONSE, replica_hello_response);
+DEFINE(REPLICA_START_REQUEST, replica_start_request);
+DEFINE(REPLICA_START_RESPONSE, replica_start_response);
 
 DEFINE(ALTER_REASSIGNMENTS_REQUEST_PARTITION, alter_reassignments_request_partition);
 DEFINE(ALTER_REASSIGNMENTS_REQUEST_TOPIC, alter_reassignments_request_topic);

@@ -1,0 +1,182 @@
+#include "broker/partition/storage/retention.h"
+
+#include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/steps/waiters.h"
+#include "common/base/check.h"
+#include "common/log_bursts.h"
+
+static int64_t lower(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* KIP-101: logs with the same leader epoch at an offset are equal up to there. */
+static bool contradicts_bucket(const struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    if (t->end == t->start || t->end_epoch < 0 || t->end > journal_assigned(p->journal))
+        return false;
+
+    int32_t epoch = epochs_of(journal_epochs(p->journal), t->end - 1);
+    return epoch >= 0 && epoch != t->end_epoch;
+}
+
+bool retention_maybe_reset_leader(struct partition *p, const struct meta_partition *state)
+{
+    CHECK(p->state == PARTITION_READY);
+
+    const struct meta_tier *t = p->tier.committed;
+    if (t == NULL || state->leader != p->host->options->id || CANARY(tier_keeps_diverged))
+        return false;
+    if (partition_needs_download(p)) return false;
+
+    /* Within an epoch, followers could not detect that the leader has replaced records. */
+    bool is_new = !partition_leads(p) || state->leader_epoch != p->replica.leader_epoch;
+    int64_t end = journal_assigned(p->journal), offset = t->is_copy ? t->start : t->end;
+    if (end >= offset && !(is_new && !t->is_copy && contradicts_bucket(p))) return false;
+    if (p->mover.is_swapping) return true;
+
+    if (end > 0) {
+        log_burst(
+            p->host->env, LOG_WARN,
+            "%s-%d: the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
+            p->topic, p->key.partition, (long long)journal_start(p->journal), (long long)end,
+            (long long)offset);
+    }
+    bool is_prefix = end < offset && epochs_last(journal_epochs(p->journal)) == t->end_epoch;
+    int64_t keep_from = is_prefix || end <= t->start ? INT64_MAX : t->start;
+    partition_reset_to_snapshot(p, offset, keep_from, (struct slice){0});
+    return true;
+}
+
+/* ---- Local retention ---- */
+
+static struct journal_retention local_retention(const struct partition *p, int64_t limit)
+{
+    const struct tier_config *c = &p->config.tier;
+    return (struct journal_retention){
+        .wall_ms = env_wall_ms(p->host->env),
+        .retention_ms = c->local_retention_ms,
+        .retention_bytes =
+            c->local_retention_bytes >= 0 ? (uint64_t)c->local_retention_bytes : UINT64_MAX,
+        .limit = lower(limit, p->replica.high_watermark),
+    };
+}
+
+static bool has_local_retention(const struct partition *p)
+{
+    return partition_is_tiered(p) && p->config.tier.is_enabled && !p->config.is_compacted &&
+           !p->mover.is_swapping && !contradicts_bucket(p);
+}
+
+static void apply_local(struct partition *p)
+{
+    if (!has_local_retention(p)) return;
+
+    int64_t limit = CANARY(tier_deletes_before_commit) ? INT64_MAX : p->tier.committed->end;
+    struct journal_retention retention = local_retention(p, limit);
+    const struct journal_corruption *corruption = journal_corruption(p->journal);
+    const char *cause = "local retention";
+    if (p->host->dirs[p->dir].is_full) {
+        retention.expired_below = journal_active_base(p->journal);
+        cause = "full disk";
+    }
+    if (corruption != NULL && corruption->offset < retention.limit) {
+        if (corruption->offset >= retention.expired_below)
+            retention.expired_below = corruption->offset + 1;
+        cause = "corrupt batch";
+        /* The segment must end before the bucket can have all of it. */
+        if (corruption->offset >= journal_active_base(p->journal)) journal_maybe_roll(p->journal);
+    }
+    int64_t start = journal_apply_retention(p->journal, &retention);
+    if (start <= journal_start(p->journal)) return;
+
+    log_burst(p->host->env, LOG_INFO, "%s-%d: %s: records below offset %lld are only in the bucket",
+              p->topic, p->key.partition, cause, (long long)start);
+    journal_keep_first_snapshot(p->journal);
+    partition_set_start(p, start);
+}
+
+/* ---- The log start offset ---- */
+
+int64_t retention_delete_below(struct partition *p, int64_t offset)
+{
+    CHECK(partition_leads(p));
+    CHECK(offset <= p->replica.high_watermark);
+
+    if (!partition_is_tiered(p)) {
+        waiters_on_log_start(p); /* First: idle sessions get only one notice. */
+        partition_set_start(p, offset);
+    } else if (offset > partition_log_start(p)) {
+        bool is_local = offset >= journal_start(p->journal) && offset < p->replica.written;
+        tier_commit_start(p, offset, is_local ? epochs_of(journal_epochs(p->journal), offset) : -1);
+        return offset;
+    }
+    return partition_log_start(p);
+}
+
+/* Tiering may also have ended before the offset of a DeleteRecords was committed. */
+static void continue_deletions(struct partition *p)
+{
+    if (TAILQ_EMPTY(&p->waiters.deletes)) return;
+
+    int64_t offset = 0;
+    const struct op *op;
+    TAILQ_FOREACH(op, &p->waiters.deletes, wait)
+    {
+        if (op->delete_records.log_start > offset) offset = op->delete_records.log_start;
+    }
+    waiters_on_log_start(p);
+    if (!partition_is_tiered(p)) partition_set_start(p, lower(offset, p->replica.high_watermark));
+    waiters_on_follower(p);
+}
+
+void retention_on_tier(struct partition *p)
+{
+    if (p->state != PARTITION_READY || p->tier.committed == NULL) return;
+    if (p->loss.is_detected) return; /* Its checkpoint must not change. */
+
+    continue_deletions(p);
+    /* A follower's records above its high watermark may still be truncated. */
+    int64_t limit = partition_leads(p) ? p->replica.written : p->replica.high_watermark;
+    partition_set_start(p, lower(p->tier.committed->start, limit));
+    apply_local(p);
+}
+
+static void apply_total(struct partition *p)
+{
+    const struct partition_config *c = &p->config;
+    bool by_size = c->has_retention && c->retention_bytes >= 0;
+    struct journal_retention retention = {
+        .wall_ms = env_wall_ms(p->host->env),
+        .retention_ms = c->has_retention ? c->retention_ms : -1,
+        .retention_bytes = by_size ? (uint64_t)c->retention_bytes : UINT64_MAX,
+        .limit = p->replica.high_watermark,
+    };
+    int64_t before = journal_start(p->journal);
+    int64_t start = journal_apply_retention(p->journal, &retention);
+    if (start <= before) return;
+    log_burst(p->host->env, LOG_INFO,
+              "%s-%d: retention: log start offset advanced to %lld from %lld", p->topic,
+              p->key.partition, (long long)start, (long long)before);
+    partition_set_start(p, start);
+}
+
+void retention_apply(struct partition *p)
+{
+    if (p->state != PARTITION_READY || p->mover.is_swapping) return;
+
+    retention_on_tier(p);
+    journal_roll_if_expired(p->journal);
+    if (!partition_leads(p) || partition_needs_download(p)) return;
+
+    if (!partition_is_tiered(p)) {
+        apply_total(p);
+    } else if (has_local_retention(p) && !p->config.tier.is_copy_disabled) {
+        /* Rolls an active segment that is past the local retention, so that it is uploaded. */
+        struct journal_retention retention = local_retention(p, INT64_MAX);
+        (void)journal_apply_retention(p->journal, &retention);
+    }
+}

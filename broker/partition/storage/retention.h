@@ -1,0 +1,30 @@
+/* retention.h -- moves the start of a replica's local log. Runs on the shard that owns it.
+ *
+ * Without tiering, the leader applies the topic's retention, and followers use its log start
+ * offset. With tiering, the metadata have the log start offset (steps/tier.h), broker/tier/ applies
+ * the topic's retention, and each replica applies the local retention by itself.
+ *
+ *   (1) Local retention removes only records below the committed tier end.
+ *   (2) A leader's log reaches the tier end, and agrees with the bucket there.
+ */
+#ifndef BROKER_PARTITION_STORAGE_RETENTION_H
+#define BROKER_PARTITION_STORAGE_RETENTION_H
+
+#include "broker/partition/state/types.h"
+
+/* Called every log.retention.check.interval.ms. */
+void retention_apply(struct partition *p);
+
+/* DeleteRecords, on the leader. Returns the new log start offset, which may not be committed yet.
+ */
+int64_t retention_delete_below(struct partition *p, int64_t offset);
+
+/* Applies the committed log start offset and the local retention, without a wait for the next
+ * check. A full disk or a corrupt batch also removes segments that are in the bucket. */
+void retention_on_tier(struct partition *p);
+
+/* Rule 2, before a READY replica takes the role of `state`. Returns true if the role must wait:
+ * for the reset, or for the mover before it. */
+bool retention_maybe_reset_leader(struct partition *p, const struct meta_partition *state);
+
+#endif
