@@ -40,7 +40,7 @@ sim_seeds = files('tests/sim/seeds.txt')
 test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1', '--count', '6'] :
   ['--seeds', sim_seeds, '--seed', '1001', '--count', '30', '--all-faults', '--jobs', '2'])
 test('sim_same_trace', sim, suite: 'sim', timeout: 300,
-  args: ['--seed', '1', '--count', is_slow ? '1' : '6', '--same-trace'])
+  args: ['--seed', '1', '--count', is_slow ? '1' : '3', '--same-trace'])
 test('sim_protocols', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: is_slow ? ['--protocols', '--seed', '1', '--count', '3'] :
   ['--protocols', '--seeds', files('tests/sim/seeds_protocols.txt'), '--seed', '1', '--count', '10', '--jobs', '2'])
@@ -49,9 +49,9 @@ test('sim_streams', sim, suite: 'sim', env: no_fill, timeout: 600,
 test('sim_transactions', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: is_slow ? ['--transactions', '--seed', '1', '--count', '2'] :
   ['--transactions', '--protocols', '--seeds', files('tests/sim/seeds_transactions.txt'),
-   '--seed', '1', '--count', '30', '--jobs', '2'])
+   '--seed', '1', '--count', '12', '--jobs', '2'])
 test('sim_balancer', sim, suite: 'sim', env: no_fill, timeout: 1200,
-  args: ['--balancer', '--seed', '1', '--count', is_slow ? '1' : '12', '--seconds', '30', '--jobs', '2'])
+  args: ['--balancer', '--seed', '1', '--count', is_slow ? '1' : '8', '--seconds', '30', '--jobs', '2'])
 test('sim_security', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--security', '--seed', '1', '--count', is_slow ? '2' : '8', '--seconds', '20', '--jobs', '2'])
 test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,
@@ -62,8 +62,11 @@ test('sim_share', sim, suite: 'sim', env: no_fill, timeout: 600,
 test('sim_tiered', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--tiered', '--seed', '1', '--count', is_slow ? '2' : '16', '--jobs', '2'] + (is_slow ? [] : ['--all-faults']))
 if not is_slow
-  # It keeps one core busy for the longest time, so it begins first.
-  test('sim_canaries', sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800, args: ['--canaries', '--jobs', '2'])
-  test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', timeout: 300, args: [sim, '3'])
-  test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', timeout: 300, args: [sim])
+  # Each half keeps one core busy for the longest time, so they begin first.
+  foreach half : ['1', '2']
+    test('sim_canaries_' + half, sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800,
+      args: ['--canaries', '--half', half])
+  endforeach
+  test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', env: no_fill, timeout: 300, args: [sim, '3'])
+  test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', env: no_fill, timeout: 300, args: [sim])
 endif

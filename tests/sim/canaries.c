@@ -45,6 +45,25 @@ static void miss_recreations(struct cluster_options *options)
     for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++) options->weights[k] = k == FAULT_kill_broker;
 }
 
+static void only_cut_power(struct cluster_options *options)
+{
+    options->power = POWER_ANY;
+    for (uint32_t i = 0; i < options->topic_count; i++) options->topic_flushes[i] = true;
+    options->fault_pause_ms = 1000;
+    options->fault_length_ms = 5000;
+    for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++)
+        options->weights[k] = k == FAULT_power_cut_any || k == FAULT_kill_broker;
+}
+
+static void only_cut_handovers(struct cluster_options *options)
+{
+    options->admin_pause_ms = 300;
+    options->fault_pause_ms = 1000;
+    options->fault_length_ms = 2000;
+    for (uint32_t k = 0; k < FAULT_DISK_FIRST; k++)
+        options->weights[k] = k == FAULT_cut_in_handover || k == FAULT_stop_broker;
+}
+
 static void set_share_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     if (scenario == SCENARIO_SHARE_TRANSACTIONS) cluster_options_transactions(options);
@@ -124,6 +143,8 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         options->member_count = 0;
     }
     if (scenario == SCENARIO_RECREATIONS) miss_recreations(options);
+    if (scenario == SCENARIO_POWER_CUTS) only_cut_power(options);
+    if (scenario == SCENARIO_CUT_HANDOVERS) only_cut_handovers(options);
     if (scenario == SCENARIO_BALANCER) only_lose_brokers(options);
     if (scenario == SCENARIO_TRANSACTIONS) {
         cluster_options_transactions(options);

@@ -71,7 +71,7 @@
     X(balancer_ignores_empty, BALANCER, \
       3, "a broker without replicas gets none") \
     X(balancer_restless, BALANCER, \
-      2, "the brokers are emptied in turn") \
+      5, "the brokers are emptied in turn") \
     X(no_lease, DEFAULT, \
       3, "a leader acknowledges acks=1 after its lease has expired") \
     X(own_pace, SLOW_HEARTBEATS, \
@@ -82,8 +82,8 @@
       2, "the high watermark is the leader's log end offset") \
     X(hand_over_early, DEFAULT, \
       3, "a leader hands over to a successor that is missing the last records") \
-    X(reopen_early, DEFAULT, \
-      47, "a leader resumes appending without a response to its handover") \
+    X(reopen_early, CUT_HANDOVERS, \
+      2, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
@@ -116,8 +116,8 @@
       20, "a fenced broker may join an ISR (KIP-841)") \
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
-    X(any_last_known_elr, DEFAULT, \
-      501, "the first member of the last known ELR to return is elected") \
+    X(any_last_known_elr, POWER_CUTS, \
+      4, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \
@@ -208,8 +208,8 @@
       7, "Raft: a voter votes again in the same term") \
     X(never_truncate, DEFAULT, \
       3, "Raft: a follower keeps entries that conflict") \
-    X(ignore_prev, DEFAULT, \
-      275, "Raft: a follower accepts entries without checking the previous one") \
+    X(ignore_prev, RAFT, \
+      3, "Raft: a follower accepts entries without checking the previous one") \
     X(commit_old_term, RAFT, \
       570, "Raft: entries of older terms are committed by counting") \
     X(acl_no_wait, ISOLATED_ACLS, \
@@ -270,6 +270,8 @@ enum canary_scenario {
     SCENARIO_SECURITY,
     SCENARIO_ISOLATED_ACLS, /* Brokers lose the controllers, but not their users. */
     SCENARIO_SHUTDOWNS,
+    SCENARIO_POWER_CUTS,
+    SCENARIO_CUT_HANDOVERS,
     SCENARIO_BALANCER,
     SCENARIO_RECREATIONS, /* Topics are deleted and created again while brokers are down. */
     SCENARIO_SLOW_HEARTBEATS,

@@ -47,6 +47,7 @@ static const char USAGE[] =
     "  --tiered          tier all topics to a simulated S3 server\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
+    "  --half 1|2        with --canaries: only those with an odd, or an even, stored seed\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
     "  --same-trace      run each seed twice and compare the traces\n"
     "  --seconds S       length of the safety phase in simulated seconds (default: 60)\n"
@@ -81,6 +82,7 @@ struct flags {
     bool verbose;
     bool prints_logs;
     uint64_t seconds;
+    uint64_t half; /* 0: all canaries. */
     uint32_t jobs;
     const struct canary_case *canary; /* NULL: none. */
     bool is_canary_disabled;          /* The canary's scenario without its bug. */
@@ -630,6 +632,8 @@ static int canaries(const struct flags *f)
     int status = EXIT_SUCCESS;
     for (const struct canary_case *c = canary_cases; c->name != NULL; c++) {
         if (f->canary != NULL && f->canary != c) continue;
+        /* Split by seed, because canaries with the same seed share the run without the bug. */
+        if (f->half != 0 && c->seed % 2 != f->half % 2) continue;
         struct flags one = *f;
         one.canary = c;
         one.seed = one.canary->seed;
@@ -727,6 +731,8 @@ static bool take_value(const char *arg, const char *value, struct flags *f)
     uint64_t jobs = 0;
     if (strcmp(arg, "--seed") == 0) return take_number(value, &f->seed);
     if (strcmp(arg, "--seconds") == 0) return take_number(value, &f->seconds);
+    if (strcmp(arg, "--half") == 0)
+        return take_number(value, &f->half) && (f->half == 1 || f->half == 2);
     if (strcmp(arg, "--count") == 0) {
         f->has_count = true;
         return take_number(value, &f->count);
