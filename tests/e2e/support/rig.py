@@ -21,7 +21,7 @@ os.environ.setdefault("JACKDAW_NUM_BROKERS_PER_HOST", "1024")
 os.environ.update(XDG_CONFIG_HOME=os.devnull, JACKDAW_PROFILE="")
 
 TIMEOUT_S = 60
-POLL_S = 0.005
+POLL_S, POLL_MAX_S = 0.005, 0.1
 # A cluster's ports are within PORTS of its first. They are below the ephemeral range, so that an outgoing connection cannot take the port
 # of a node that is down.
 PORT_FIRST, PORTS = 22092, 600
@@ -30,15 +30,16 @@ BROKERS = [f"broker-{n}" for n in range(1, 91)]
 
 
 def until(what, condition, timeout=TIMEOUT_S):
-    """The first true value of `condition()`."""
-    end = time.monotonic() + timeout
+    """The first true value of `condition()`. Many conditions start a process, so the pauses grow to a tenth of the time waited."""
+    began = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        waited = time.monotonic() - began
+        if waited > timeout:
             raise AssertionError(f"timed out after {timeout} s waiting until: {what}")
-        time.sleep(POLL_S)
+        time.sleep(max(POLL_S, min(waited / 10, POLL_MAX_S)))
 
 
 def complaints(done):
