@@ -13,8 +13,8 @@ if get_option('b_sanitize') == 'address,undefined' and meson.get_compiler('c').g
                 '--param=asan-instrumentation-with-call-threshold=0']
 endif
 
-if get_option('b_sanitize') == 'thread'
-  # Without Criterion (unit/plain/criterion/criterion.h has the reason), and so without assertion messages.
+if get_option('b_sanitize') != 'none'
+  # Without Criterion (unit/plain/README.md has the reasons), and so without assertion messages.
   unit_args += ['-Wno-unused-parameter', '-Wno-unused-variable', '-Wno-unused-but-set-variable']
   plain = static_library('plain', files('unit/plain/plain.c'), include_directories: ['unit/plain'])
   criterion = declare_dependency(include_directories: ['unit/plain'], link_with: plain)

@@ -111,8 +111,9 @@ class MesonTests(Job):
 def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], environment: tuple[tuple[str, str], ...] = ()) -> Job:
     log = re.sub(r"\W+", "-", name)
     # Sanitizers that only print would let a test pass.
-    # A library of Criterion searches the CA certificates when a test starts; checking those calls takes a quarter of a short test.
-    strict = (("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1"), ("ASAN_OPTIONS", "detect_leaks=1:intercept_strstr=0"))
+    # With the threshold, ASan faults in the shadow of a large arena once, not twice.
+    strict = (("UBSAN_OPTIONS", "halt_on_error=1:print_stacktrace=1"),
+              ("ASAN_OPTIONS", f"detect_leaks=1:clear_shadow_mmap_threshold={16 << 20}"))
     command = ("meson", "test", "-C", build, "--logbase", log, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "6", *words)
     return MesonTests(name, command, after, (*strict, *environment), cores=CORES)
 
@@ -120,6 +121,8 @@ def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], envi
 BUILD = "build-gcc"
 VERSION = "0.1.0+9999.g0123abcd~test"  # In the form of a package's version.
 GCC = "gcc builds a release without a warning"
+CLANG = "clang builds the programs with ThreadSanitizer, without a warning"
+THREAD_TESTS = ("world", "world_sending", "world_short_jobs", "mailbox", "spread", "fs", "controller")
 INSTALLED = "real clients are installed"
 # A build links 170 programs. mold is faster still, but version 1.10 can hang.
 LINKER = (("LDFLAGS", "-fuse-ld=lld"),) if shutil.which("ld.lld") else ()
@@ -129,23 +132,18 @@ WITH_KUBERNETES = ("chart", "pods")
 WITH_JAVA = ("faults", "import")  # These use Apache's client.
 
 
-def build(name: str, directory: str, *options: str) -> Job:
-    """Warnings are errors here, and in no other build."""
-    return Job(name, ("scripts/build", directory, "-Dwerror=true", *options), environment=LINKER, cores=CORES)
+def build(name: str, directory: str, *words: str, environment: tuple[tuple[str, str], ...] = ()) -> Job:
+    return Job(name, ("scripts/build", directory, *words), environment=(*LINKER, *environment), cores=CORES)
 
 
-def sanitized(name: str, directory: str, sanitizers: str, level: int, targets: tuple[str, ...]) -> Job:
-    """Each level of optimization doubles the time to build. Warnings are not counted: gcc gives wrong ones with sanitizers."""
-    # The first report ends a test anyway, and ASan finds what UBSan's checks of pointers find, except misalignment. Without
-    # them, the build takes much less time. scripts/soak --sanitizers has all checks.
-    flags = "-g1 -fno-sanitize-recover=all -fno-sanitize=object-size,pointer-overflow,null,alignment"
-    options = (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", f"-Doptimization={level}", f"-Dc_args={flags}")
-    return Job(name, ("scripts/build", directory, *options, "--", *targets), environment=LINKER, cores=CORES)
+def sanitized(sanitizers: str, level: str, flags: str = "") -> tuple[str, ...]:
+    """Options of a build. Reports need only the line numbers of -g1."""
+    return (f"-Db_sanitize={sanitizers}", "-Db_lundef=false", f"-Doptimization={level}", "-Ddebug=false", f"-Dc_args=-g1 {flags}")
 
 
 def shared_jobs() -> Iterator[Job]:
     """What tests of several sections need."""
-    yield build(GCC, BUILD, "--buildtype=release", f"-Dbuild_version={VERSION}")
+    yield build(GCC, BUILD, "-Dwerror=true", "--buildtype=release", f"-Dbuild_version={VERSION}")
     yield Job(INSTALLED, ("tests/clients/run", BUILD, "--install"), cores=1, needs_network=True, counts=False)
 
 
@@ -168,28 +166,31 @@ def section_release() -> Iterator[Job]:
 
 
 def section_clang() -> Iterator[Job]:
-    yield Job("clang compiles it without a warning", ("python3", "tests/clang_warnings.py", "build-clang"), cores=CORES)
+    """Section tsan runs this build, too."""
+    options = sanitized("thread", "0", "-D__SANITIZE_THREAD__=1")  # gcc's name; clang 14 does not define it.
+    yield build(CLANG, "build-threads", "-Dwerror=true", *options, "--", "programs",
+                *(f"tests/unit/test_{test}" for test in THREAD_TESTS), environment=(("CC", "clang"), ("CXX", "clang++")))
 
 
 def section_asan() -> Iterator[Job]:
+    """Warnings are not counted: gcc gives wrong ones with sanitizers. scripts/soak --sanitizers has all checks and all tests."""
     built = "gcc builds it with sanitizers"
-    yield sanitized(built, "build-asan", "address,undefined", 1, ("meson-test-prereq",))
-    yield meson_tests("tests, ASan + UBSan", "build-asan", after=(built,))
+    # The first report ends a test anyway, and ASan finds what UBSan's checks of pointers find, except misalignment. Without
+    # them, and with -Og for -O1, the build takes much less time.
+    flags = "-fno-sanitize-recover=all -fno-sanitize=object-size,pointer-overflow,null,alignment"
+    yield build(built, "build-asan", *sanitized("address,undefined", "g", flags), "--", "meson-test-prereq")
+    yield meson_tests("tests, ASan + UBSan", "build-asan", "--no-suite", "long", after=(built,))
 
 
 def section_tsan() -> Iterator[Job]:
     """ThreadSanitizer: what threads share, alone (tests/unit) and in brokers of several shards (tests/e2e). The daemons are its own; the
     client that talks to them is not (librdkafka's threads are unknown to it)."""
-    built = "gcc builds it with ThreadSanitizer"
-    tests = ("world", "world_sending", "world_short_jobs", "mailbox", "spread", "fs", "controller")
-    programs = ("broker/jackdaw-broker", "controller/jackdaw-controller")
-    yield sanitized(built, "build-tsan", "thread", 0, (*programs, *(f"tests/unit/test_{test}" for test in tests)))
-    yield meson_tests("tests, TSan", "build-tsan", "--wrapper", "setarch -R", *tests, after=(built,),
+    yield meson_tests("tests, TSan", "build-threads", "--wrapper", "setarch -R", *THREAD_TESTS, after=(CLANG,),
                       environment=(("TSAN_OPTIONS", "exitcode=66"),))
     copied = "the command line is beside those daemons, which it starts"
-    yield Job(copied, ("cp", f"{BUILD}/cli/jackdaw", "build-tsan/cli/jackdaw"), (GCC, built), cores=1, counts=False)
+    yield Job(copied, ("cp", f"{BUILD}/cli/jackdaw", "build-threads/cli/jackdaw"), (GCC, CLANG), cores=1, counts=False)
     for name in ("replication/shards", "storage/scrub"):
-        yield Script(f"e2e/{name}/tsan", (f"tests/e2e/{name}", str(TOP / BUILD), str(TOP / "build-tsan")), (copied,))
+        yield Script(f"e2e/{name}/tsan", (f"tests/e2e/{name}", str(TOP / BUILD), str(TOP / "build-threads")), (copied,))
 
 
 def section_sim() -> Iterator[Job]:
@@ -340,6 +341,8 @@ def main() -> int:
             print(f"test: no section {section}; there are: {' '.join(SECTIONS)}", file=sys.stderr)
             return 2
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    if "tsan" in sections:
+        sections.append("clang")
     jobs = [job for section in SECTIONS if section in sections for job in globals()[f"section_{section}"]()]
     needed = {name for job in jobs for name in job.after}
     jobs = [job for job in shared_jobs() if job.name in needed] + sorted(jobs, key=lambda job: not job.is_alone)

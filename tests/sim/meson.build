@@ -1,7 +1,8 @@
 # Clusters in one thread, from a seed (criterion and unit_args: tests/meson.build).
+# Suite `long`: with sanitizers these take minutes, so only scripts/soak runs them there.
 raft_sim = static_library('raft_sim', 'scenarios/raft_sim.c', 'scenarios/raft_sim_net.c', include_directories: root)
 test('raft_sim', executable('test_raft_sim', 'scenarios/test_raft_sim.c', include_directories: root,
-  c_args: unit_args, dependencies: criterion, link_with: [raft_sim, raft, common]), timeout: 300)
+  c_args: unit_args, dependencies: criterion, link_with: [raft_sim, raft, common]), suite: 'long', timeout: 300)
 
 # A world behind common/env.h: processes, a network, disks, one seed.
 sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 'world/sim_fs.c', 'world/sim_http.c', 'world/sim_jobs.c',
@@ -43,7 +44,8 @@ foreach name : ['bulk', 'cordon', 'direct', 'failover', 'full_disk', 'idle', 'la
   test('cluster_' + name, executable('test_cluster_' + name, 'scenarios/test_cluster_@0@.c'.format(name),
     include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto,
-      security, common]), env: no_fill, timeout: 120)
+      security, common]), env: no_fill, timeout: 120,
+    suite: name in ['many', 'moves', 'restarts'] ? 'long' : [])
 endforeach
 
 # A journal that is compacted, under power cuts.
@@ -59,9 +61,9 @@ test('journal_life', executable('test_journal_life', 'scenarios/test_journal_lif
 # A journal with transactions, under all faults of its disk.
 test('journal_transactions', executable('test_journal_transactions', 'scenarios/test_journal_transactions.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
-  link_with: [sim_world, broker, replica, journal, proto, common]), timeout: 120)
+  link_with: [sim_world, broker, replica, journal, proto, common]), suite: 'long', timeout: 120)
 
 # The size bound of a compacted journal.
 test('compaction_bound', executable('test_compaction_bound', 'scenarios/test_compaction_bound.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
-  link_with: [sim_world, journal, proto, common]), timeout: 300)
+  link_with: [sim_world, journal, proto, common]), suite: 'long', timeout: 300)

@@ -812,6 +812,7 @@ Test(consumer, an_empty_group_keeps_its_epoch_across_a_protocol_change)
     a.epoch = 0;
     cr_assert_eq(beat(&a), KAFKA_NONE);
     cr_assert_gt(a.epoch, epoch);
+    part_set_close(&a.owned);
     end();
 }
 

@@ -65,7 +65,9 @@ Test(cli_local, a_created_cluster_can_be_opened, .init = make_dir)
     cr_assert_str_eq(found.layout.sets.items[0], "log.retention.hours=1");
     cr_assert_str_eq(found.nodes[0].address, made.nodes[0].address);
     cr_assert_eq(cluster_wipe(&found), EXIT_OK);
+    cluster_close(&found);
     cr_assert_eq(cluster_open(&found, dir), -ERR_ABSENT);
+    cluster_close(&found);
     cluster_close(&made);
     rmdir(dir);
 }

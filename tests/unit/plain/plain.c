@@ -1,6 +1,8 @@
 /* plain.c -- runs the tests of a program one after the other, each in a process of its own, and
- * counts as Criterion does (criterion.h beside it says why). */
+ * counts as Criterion does (README.md says why). */
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -8,6 +10,8 @@
 
 static struct plain_test *tests;
 static bool has_failed; /* In the test's own process. */
+static char *captured;
+static size_t captured_size;
 
 void plain_add(struct plain_test *test)
 {
@@ -19,9 +23,20 @@ void plain_add(struct plain_test *test)
 void plain_check(bool ok, bool is_fatal, const char *file, int line, const char *what)
 {
     if (ok) return;
-    (void)fprintf(stderr, "%s:%d: not true: %s\n", file, line, what);
+    (void)dprintf(STDERR_FILENO, "%s:%d: not true: %s\n", file, line, what);
     has_failed = true;
     if (is_fatal) _exit(EXIT_FAILURE);
+}
+
+void cr_redirect_stderr(void)
+{
+    stderr = open_memstream(&captured, &captured_size);
+    plain_check(stderr != NULL, true, __FILE__, __LINE__, "stderr is captured");
+}
+
+bool plain_stderr_is(const char *text)
+{
+    return fflush(stderr) == 0 && captured != NULL && strcmp(captured, text) == 0;
 }
 
 static const struct plain_test *suite_of(const struct plain_test *test)
@@ -54,12 +69,20 @@ static bool passes(const struct plain_test *test)
     return ok;
 }
 
-int main(void)
+static bool matches(const struct plain_test *test, const char *filter)
 {
+    char name[512];
+    (void)snprintf(name, sizeof name, "%s/%s", test->suite, test->name);
+    return fnmatch(filter, name, 0) == 0;
+}
+
+int main(int argc, char **argv)
+{
+    const char *filter = argc > 2 && strcmp(argv[1], "--filter") == 0 ? argv[2] : "*";
     unsigned count = 0;
     unsigned failed = 0;
     for (const struct plain_test *t = tests; t != NULL; t = t->next) {
-        if (t->name == NULL) continue;
+        if (t->name == NULL || t->disabled || !matches(t, filter)) continue;
         count++;
         if (!passes(t)) failed++;
     }

@@ -1,0 +1,14 @@
+/* redirect.h -- captures what a test writes to `stderr`. The descriptor stays as it is, so that the
+ * reports of a sanitizer remain visible. */
+#ifndef TESTS_UNIT_PLAIN_CRITERION_REDIRECT_H
+#define TESTS_UNIT_PLAIN_CRITERION_REDIRECT_H
+
+#include <criterion/criterion.h>
+
+void cr_redirect_stderr(void);
+bool plain_stderr_is(const char *text);
+
+#define cr_assert_stderr_eq_str(a, ...) PLAIN_CHECK(true, plain_stderr_is(a), "stderr reads " #a)
+#define cr_expect_stderr_eq_str(a, ...) PLAIN_CHECK(false, plain_stderr_is(a), "stderr reads " #a)
+
+#endif
