@@ -34,8 +34,10 @@ static int end(struct store_call *c, enum store_verb verb, const char *action, c
           rc == -ERR_CORRUPT || rc == -ERR_LIMIT);
 
     count_up(&c->store->requests[verb]);
-    if (rc == 0) return 0;
-
+    if (rc == 0) {
+        c->cause[0] = '\0'; /* An earlier attempt may have failed. */
+        return 0;
+    }
     count_up(&c->store->errors[verb]);
     return store_fail(c->cause, rc, "cannot %s %s/%s: %s", action, c->store->url, key, c->cause);
 }

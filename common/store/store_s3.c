@@ -13,9 +13,10 @@
 
 #define CRC_HEADER "x-amz-checksum-crc32c"
 #define CRC_TEXT_SIZE BASE64_TEXT_SIZE(4)
+#define MD5_TEXT_SIZE BASE64_TEXT_SIZE(CRYPTO_MD5_BYTES)
 #define NAMESPACE " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\""
 
-enum crc_support { CRC_UNKNOWN, CRC_CONFIRMED, CRC_REFUSED };
+enum crc_support { CRC_UNKNOWN, CRC_CONFIRMED, CRC_UNSUPPORTED };
 
 static void crc_to_text(uint32_t crc, char out[CRC_TEXT_SIZE])
 {
@@ -51,20 +52,42 @@ static bool is_unsupported(const struct s3_response *r, int rc)
     return rc == -ERR_DENIED && (r->http.status == 400 || r->http.status == 501);
 }
 
-/* The first header of the request is about CRC32C; a server that supports it sends it back. */
+static bool is_crc_confirmed(const struct s3_request *q, const struct s3_response *r)
+{
+    return q->headers[0].value != NULL &&
+           strcmp(r->http.headers[S3_WANTED], q->headers[0].value) == 0;
+}
+
+/* Returns false if OpenSSL does not offer MD5. */
+static bool md5_to_text(struct slice bytes, char out[MD5_TEXT_SIZE])
+{
+    uint8_t md5[CRYPTO_MD5_BYTES];
+    return crypto_md5(bytes, md5) &&
+           base64_encode(BASE64_STANDARD, slice_of(md5, sizeof md5), out) > 0;
+}
+
+/* The second header gets the MD5 of the body, unless its CRC32C protects it. */
+static void protect_body(struct s3_request *q, bool has_crc, char md5[MD5_TEXT_SIZE])
+{
+    bool has_md5 = q->body.size > 0 && !has_crc && md5_to_text(q->body, md5);
+    q->headers[1] = (struct s3_pair){"Content-MD5", has_md5 ? md5 : NULL};
+    q->is_body_unsigned = q->body.size > 0 && (has_crc || has_md5);
+}
+
+/* The first header of the request is about CRC32C; a server that supports it sends it back.
+ * Afterwards the request has that header only if the successful attempt had it. */
 static int send_with_crc(struct store_call *c, struct s3_request *q, struct count *support,
-                         struct s3_response *r)
+                         char md5[MD5_TEXT_SIZE], struct s3_response *r)
 {
     uint64_t known = count_get(support);
-    const char *value = q->headers[0].value;
     q->wanted = q->headers[0].name;
-    q->is_body_unsigned = known == CRC_CONFIRMED && q->body.size > 0;
-    if (known != CRC_REFUSED) {
+    protect_body(q, known == CRC_CONFIRMED, md5);
+    if (known != CRC_UNSUPPORTED) {
         int rc = s3_send(c, q, r);
         if (rc == 0) {
-            bool is_confirmed = strcmp(r->http.headers[S3_WANTED], value) == 0;
-            count_set(support, is_confirmed ? CRC_CONFIRMED : CRC_UNKNOWN);
-            if (is_confirmed || !q->is_body_unsigned) return 0;
+            bool is_confirmed = is_crc_confirmed(q, r);
+            count_set(support, is_confirmed ? CRC_CONFIRMED : CRC_UNSUPPORTED);
+            if (is_confirmed || known != CRC_CONFIRMED || q->body.size == 0) return 0;
             return s3_fail_for_response(c, "does not confirm the checksum");
         }
         if (!is_unsupported(r, rc) || known == CRC_CONFIRMED) return rc;
@@ -72,7 +95,7 @@ static int send_with_crc(struct store_call *c, struct s3_request *q, struct coun
     }
     q->headers[0].value = NULL;
     int rc = s3_send(c, q, r);
-    if (rc == 0) count_set(support, CRC_REFUSED);
+    if (rc == 0) count_set(support, CRC_UNSUPPORTED);
     return rc;
 }
 
@@ -88,7 +111,7 @@ static int require_etag(struct store_call *c, const struct s3_response *r, size_
 
 static int s3_put(struct store_call *c, const char *key, struct slice bytes)
 {
-    char crc[CRC_TEXT_SIZE];
+    char crc[CRC_TEXT_SIZE], md5[MD5_TEXT_SIZE];
     crc_to_text(bytes.size == 0 ? 0 : crc32c(bytes.data, bytes.size), crc);
     struct s3_request q = {.method = "PUT",
                            .key = key,
@@ -96,7 +119,7 @@ static int s3_put(struct store_call *c, const char *key, struct slice bytes)
                            .body = bytes,
                            .creates_object = true};
     struct s3_response r;
-    int rc = send_with_crc(c, &q, &s3_of(c)->put_crc, &r);
+    int rc = send_with_crc(c, &q, &s3_of(c)->put_crc, md5, &r);
     if (rc == 0) rc = require_etag(c, &r, SIZE_MAX);
     s3_response_close(&r);
     return rc;
@@ -175,12 +198,22 @@ static int s3_copy(struct store_call *c, const char *from, const char *to)
     const struct s3_bucket *b = &s3_of(c)->bucket;
     char source[S3_NAME_SIZE + 2 * STORE_KEY_SIZE + 2];
     (void)snprintf(source, sizeof source, "/%s/%s%s", b->name, b->prefix, from);
-    return send_only(c, &(struct s3_request){.method = "PUT",
-                                             .key = to,
-                                             .headers = {{"x-amz-copy-source", source}},
-                                             .creates_object = true,
-                                             .is_slow = true,
-                                             .root = "CopyObjectResult"});
+    const struct s3_request q = {.method = "PUT",
+                                 .key = to,
+                                 .headers = {{"x-amz-copy-source", source}},
+                                 .creates_object = true,
+                                 .is_slow = true,
+                                 .root = "CopyObjectResult"};
+    struct s3_response r;
+    int rc = s3_send(c, &q, &r);
+    /* SeaweedFS reports a missing source in this way. */
+    if (rc != 0 && strcmp(xml_text(r.document, "Code"), "InvalidArgument") == 0) {
+        struct store_call probe = *c;
+        if (s3_get_range(&probe, from, 0, 1, (char[1]){0}) == -ERR_ABSENT)
+            rc = store_fail(c->cause, -ERR_ABSENT, "%s", probe.cause);
+    }
+    s3_response_close(&r);
+    return rc;
 }
 
 /* ---- Deletions ---- */
@@ -209,13 +242,9 @@ static int remove_together(struct store_call *c, const char *const *keys, uint32
     add(&body, "</Delete>");
 
     /* This request needs a checksum. All servers accept MD5, but OpenSSL may not offer it. */
-    uint8_t md5[CRYPTO_MD5_BYTES];
-    char checksum[BASE64_TEXT_SIZE(CRYPTO_MD5_BYTES)];
-    bool has_md5 = crypto_md5(writer_slice(&body), md5);
-    if (has_md5)
-        (void)base64_encode(BASE64_STANDARD, slice_of(md5, sizeof md5), checksum);
-    else
-        crc_to_text(crc32c(body.base, body.size), checksum);
+    char checksum[MD5_TEXT_SIZE];
+    bool has_md5 = md5_to_text(writer_slice(&body), checksum);
+    if (!has_md5) crc_to_text(crc32c(body.base, body.size), checksum);
     const struct s3_request q = {.method = "POST",
                                  .parameters = {{"delete", ""}},
                                  .headers = {{has_md5 ? "Content-MD5" : CRC_HEADER, checksum}},
@@ -252,6 +281,13 @@ static int s3_remove(struct store_call *c, const char *const *keys, uint32_t cou
 
 /* ---- Multipart uploads ---- */
 
+static int s3_upload_abort(struct store_call *c, const struct store_upload *upload)
+{
+    return send_only(c, &(struct s3_request){.method = "DELETE",
+                                             .key = upload->key,
+                                             .parameters = {{"uploadId", upload->id}}});
+}
+
 static int s3_upload_begin(struct store_call *c, struct store_upload *upload)
 {
     struct s3_request q = {.method = "POST",
@@ -261,33 +297,34 @@ static int s3_upload_begin(struct store_call *c, struct store_upload *upload)
                            .creates_object = true,
                            .root = "InitiateMultipartUploadResult"};
     struct s3_response r;
-    int rc = send_with_crc(c, &q, &s3_of(c)->upload_crc, &r);
+    int rc = send_with_crc(c, &q, &s3_of(c)->upload_crc, (char[MD5_TEXT_SIZE]){0}, &r);
     const char *id = xml_text(r.document, "UploadId");
     if (rc == 0 && (id[0] == '\0' || strlen(id) >= sizeof upload->id))
         rc = s3_fail_for_response(c, "has no valid UploadId");
-    if (rc == 0) {
-        memcpy(upload->id, id, strlen(id) + 1);
-        upload->has_crc = q.headers[0].value != NULL;
-    }
+    if (rc == 0) memcpy(upload->id, id, strlen(id) + 1);
+    upload->has_crc = is_crc_confirmed(&q, &r);
     s3_response_close(&r);
-    return rc;
+    if (rc != 0 || upload->has_crc || q.headers[0].value == NULL) return rc;
+
+    /* The server may or may not expect the CRC32C of the parts. The next upload asks for none. */
+    rc = s3_upload_abort(c, upload);
+    return rc != 0 && rc != -ERR_ABSENT ? rc : s3_upload_begin(c, upload);
 }
 
 static int s3_upload_part(struct store_call *c, const struct store_upload *upload, uint32_t number,
                           uint64_t at, struct slice bytes, struct store_part *out)
 {
     (void)at;
-    char number_text[16], crc[CRC_TEXT_SIZE];
+    char number_text[16], crc[CRC_TEXT_SIZE], md5[MD5_TEXT_SIZE];
     (void)snprintf(number_text, sizeof number_text, "%u", number);
     if (upload->has_crc && bytes.size > 0) out->crc = crc32c(bytes.data, bytes.size);
     crc_to_text(out->crc, crc);
-    const struct s3_request q = {
-        .method = "PUT",
-        .key = upload->key,
-        .parameters = {{"partNumber", number_text}, {"uploadId", upload->id}},
-        .headers = {{CRC_HEADER, upload->has_crc ? crc : NULL}},
-        .body = bytes,
-        .is_body_unsigned = upload->has_crc && count_get(&s3_of(c)->upload_crc) == CRC_CONFIRMED};
+    struct s3_request q = {.method = "PUT",
+                           .key = upload->key,
+                           .parameters = {{"partNumber", number_text}, {"uploadId", upload->id}},
+                           .headers = {{CRC_HEADER, upload->has_crc ? crc : NULL}},
+                           .body = bytes};
+    protect_body(&q, upload->has_crc, md5);
     struct s3_response r;
     int rc = s3_send(c, &q, &r);
     if (rc == 0) rc = require_etag(c, &r, sizeof out->etag);
@@ -324,13 +361,6 @@ static int s3_upload_complete(struct store_call *c, const struct store_upload *u
                                                .root = "CompleteMultipartUploadResult"});
     writer_close(&body);
     return rc;
-}
-
-static int s3_upload_abort(struct store_call *c, const struct store_upload *upload)
-{
-    return send_only(c, &(struct s3_request){.method = "DELETE",
-                                             .key = upload->key,
-                                             .parameters = {{"uploadId", upload->id}}});
 }
 
 /* ---- The store ---- */

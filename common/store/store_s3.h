@@ -1,8 +1,8 @@
 /* store_s3.h -- the store on S3 or a compatible server. Private to common/store/.
  *
  * The server verifies every body. CRC32C costs the least, but some servers ignore or refuse it. So
- * a body is signed with its SHA-256 until the server has confirmed a CRC32C, and a request that is
- * refused before that is sent once more without one. */
+ * a body has its MD5 until the server has confirmed a CRC32C, and a request that is refused before
+ * that is sent once more without one. Without MD5 (FIPS), the body's SHA-256 is signed. */
 #ifndef COMMON_STORE_STORE_S3_H
 #define COMMON_STORE_STORE_S3_H
 

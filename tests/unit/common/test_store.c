@@ -1,5 +1,5 @@
 /* The rules of store.h. The suite `store` uses a directory, or the server that STORE_TEST_ENDPOINT
- * names (tests/e2e/tiered/stores). */
+ * names (tests/e2e/tiered/s3_rules). */
 #include <criterion/criterion.h>
 #include <pthread.h>
 #include <stdio.h>

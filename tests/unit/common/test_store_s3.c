@@ -10,6 +10,7 @@
 #define ERROR(code) "<Error><Code>" code "</Code><Message>Why\nnot</Message></Error>"
 #define ETAG "ETag: \"e&\"\n"
 #define CRC "x-amz-checksum-crc32c: 4waSgw==\n" /* Of DIGITS. */
+#define MD5 "Content-MD5: JfnnlDI7RTiF9RgfG2JNCw==\n"
 #define DIGITS slice_of_text("123456789")
 #define BEGUN \
     "<InitiateMultipartUploadResult><UploadId>a+b/c</UploadId></InitiateMultipartUploadResult>"
@@ -226,19 +227,33 @@ Test(s3, only_the_requested_range_is_accepted)
     SENT("Range: bytes=2-5\n");
 }
 
-Test(s3, a_body_is_signed_until_the_server_confirms_its_crc)
+Test(s3, a_body_has_its_md5_unless_the_server_confirms_its_crc)
 {
-    REPLY({200, ETAG}, {200, ETAG CRC}, {200, ETAG CRC}, {200, ETAG}, {200, ETAG}, {200, CRC});
+    REPLY({200, ETAG CRC}, {200, ETAG CRC}, {200, ETAG}, {200, ETAG}, {200, CRC});
     const struct {
         int rc;
-        bool is_signed;
-    } steps[] = {{0, true},           {0, true}, {0, false},
-                 {-ERR_AGAIN, false}, {0, true}, {-ERR_AGAIN, true}};
+        bool has_crc, has_md5;
+    } steps[] = {{0, true, true},
+                 {0, true, false},
+                 {-ERR_AGAIN, true, false},
+                 {0, false, true},
+                 {-ERR_AGAIN, false, true}};
     for (size_t i = 0; i < COUNT(steps); i++) {
         cr_expect_eq(store_put(&c, "a", DIGITS), steps[i].rc, "%zu", i);
-        SENT(CRC);
-        SENT(steps[i].is_signed ? "sha256: 15e2b0d3c33891eb" : "sha256: UNSIGNED-PAYLOAD");
+        cr_expect_eq(strstr(script.request, CRC) != NULL, steps[i].has_crc, "%zu", i);
+        cr_expect_eq(strstr(script.request, MD5) != NULL, steps[i].has_md5, "%zu", i);
+        SENT("sha256: UNSIGNED-PAYLOAD");
     }
+}
+
+Test(s3, an_upload_whose_checksum_is_not_confirmed_begins_again_without_it)
+{
+    REPLY({200, NULL, BEGUN}, {204}, {200, NULL, BEGUN});
+    struct store_upload u = {"a"};
+    for (int i = 0; i < 2; i++) OK(store_upload_begin(&c, &u));
+    cr_expect_eq(script.request_count, 4);
+    cr_expect_not(u.has_crc);
+    NOT_SENT("checksum");
 }
 
 Test(s3, a_server_that_refuses_a_feature_gets_requests_without_it)
@@ -247,14 +262,14 @@ Test(s3, a_server_that_refuses_a_feature_gets_requests_without_it)
     for (int i = 0; i < 2; i++) OK(store_put(&c, "a", DIGITS));
     cr_expect_eq(script.request_count, 3);
     NOT_SENT("checksum");
-    NOT_SENT("UNSIGNED");
+    SENT(MD5);
 
     REPLY({501, NULL, ERROR("NotImplemented")}, {200, ETAG, BEGUN}, {200, ETAG});
     struct store_upload u = {"a"};
     OK(store_upload_begin(&c, &u));
     OK(store_upload_part(&c, &u, 1, 0, DIGITS, &(struct store_part){0}));
     NOT_SENT("checksum");
-    NOT_SENT("UNSIGNED");
+    SENT(MD5);
 
     REPLY({400, NULL, ERROR("NotImplemented")}, {204}, {404, NULL, ERROR("NoSuchKey")});
     for (int i = 0; i < 2; i++) OK(store_delete(&c, (const char *[]){"a", "b"}, 2));
