@@ -88,7 +88,7 @@ class S3Server:
     def start(self):
         """Returns when an object can be written."""
         environment = {"PATH": os.environ["PATH"], "HOME": str(self.dir), "MINIO_UPDATE": "off", "MINIO_BROWSER": "off", "MINIO_CI_CD": "on",
-                       "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY}
+                       "MINIO_DOMAIN": "localhost", "MINIO_ROOT_USER": ACCESS_KEY, "MINIO_ROOT_PASSWORD": SECRET_KEY}
         with open(self.dir / "log", "a") as log:
             self.process = subprocess.Popen(self.command(), cwd=self.dir, env=environment, stdout=log, stderr=log)
         until(f"{self.kind} serves", self.is_ready, 180)
