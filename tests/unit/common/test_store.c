@@ -401,7 +401,7 @@ Test(store_dir, two_hosts_never_share_a_temporary_file)
     OK(store_upload_begin(&c, &first));
     reopen();
     OK(store_upload_begin(&c, &second));
-    cr_expect_str_neq(first.id, second.id);
+    cr_assert_str_neq(first.id, second.id);
 }
 
 /* Each deletion removes the directories that the other threads are about to use. */
