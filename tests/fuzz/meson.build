@@ -31,26 +31,28 @@ fuzzed = {
   'producers': [replica, proto, common],
   'providers': [security],
   'record_parse': [cli, common],
-  'remote': [journal, store, proto, common],
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
-  's3': [store, common],
   'sasl': [sasl_signer, security, proto, crypto, common],
   'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],
   'streams': [replica, meta, proto, common],
+  'tiered/remote': [journal, store, proto, common],
+  'tiered/s3': [store, common],
   'tls_hello': [tls, common],
   'tls_pem': [tls, common],
   'txn_records': [replica, proto, common],
   'web': web_libraries,
 }
 foreach what, libraries : fuzzed
-  name = 'fuzz_' + what
+  base = what.split('/')[-1]
+  name = 'fuzz_' + base
+  source = what.contains('/') ? what.split('/')[0] / name + '.c' : name + '.c'
   if get_option('fuzz')
-    executable(name, name + '.c', include_directories: root, link_with: libraries,
+    executable(name, source, include_directories: root, link_with: libraries,
       dependencies: [jansson, openssl], link_args: '-fsanitize=fuzzer')
   else
-    test(name, executable(name, name + '.c', 'replay.c', include_directories: root,
+    test(name, executable(name, source, 'replay.c', include_directories: root,
       dependencies: [jansson, openssl], link_with: libraries))
   endif
 endforeach
