@@ -399,6 +399,9 @@ static bool apply_batch(struct shard *s, struct meta_batch batch,
     if (term < s->image.term ||
         meta_apply(&s->image, (uint64_t)h->base_offset, term, &batch, &why) != 0)
         return halt_diverged(s, h, why);
+    for (uint32_t i = 0; i < batch.count; i++) {
+        if (batch.records[i].kind != META_TIER) s->roles_index = s->image.index;
+    }
     if (become_current(s) || !s->is_current) return true;
     /* The batch is atomic: no partition gets its new state with the old configuration. */
     bool has_config = false;
@@ -497,6 +500,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
     uint64_t term = s->image.term;
     meta_image_close(&s->image);
     s->image = image;
+    s->roles_index = image.index;
     if (!become_current(s) && s->is_current) {
         deleted_replicas_sweep(s);
         sync_all(s);

@@ -291,6 +291,7 @@ static void on_post_back(struct shard *s, struct post *post)
     case POST_OPS: router_on_post_back(s, (struct op_group *)(void *)post); return;
     case POST_QUOTAS: quotas_on_post(s, post); return;
     case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
+    case POST_TIER_STATUS: describe_tiers_on_post(s, post); return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
     case POST_LOG_ENDS:
     case POST_REPLICA_DISKS:
@@ -329,6 +330,7 @@ static void on_post(struct shard *s, struct post *post)
         fetch_reports_on_post(s, (struct post_fetch_report *)(void *)post);
         return;
     case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
+    case POST_TIER_STATUS: describe_tiers_on_post(s, post); return;
     case POST_END: on_end(s, post); return;
     case POST_OFFLINE_DIR: disks_on_offline(s, (struct post_offline_dir *)(void *)post); return;
     default:
@@ -731,6 +733,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     (void)log_bursts_turn(s->env, env_now_ms(s->env));
     s->host.stop_count = 0;
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);
+    uint64_t roles_index = s->roles_index;
     bool image_changed = apply_incoming(s);
     sessions_check(s);
     if (image_changed) {
@@ -749,7 +752,8 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     uint64_t gate_ms = gate_turn(s, image_changed);
     if (!TAILQ_EMPTY(&s->ready)) gate_ms = env_now_ms(s->env);
     gate_ms = earlier(gate_ms, pressure_turn(s));
-    uint64_t reports_ms = earlier(log_ends_turn(s, image_changed), disks_turn(s, image_changed));
+    bool roles_changed = s->roles_index != roles_index; /* These two then visit every partition. */
+    uint64_t reports_ms = earlier(log_ends_turn(s, roles_changed), disks_turn(s, roles_changed));
     reports_ms = earlier(reports_ms, movers_turn(&s->host));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
     uint64_t fetchers_ms = fetchers_turn(s);

@@ -18,6 +18,11 @@ static void log_listener_key(const struct shard *s, bool is_default, struct slic
     log_warn(s->env, "the dynamic setting %.*s has no effect: %s", SLICE_TEXT(name), why);
 }
 
+static const char *reason_of(const struct server_key *key)
+{
+    return key->verdict == CONFIG_NO_EFFECT ? key->text : "set it in the properties file";
+}
+
 void unused_configs_log(const struct shard *s, struct slice broker, struct slice name)
 {
     char id[16];
@@ -32,7 +37,7 @@ void unused_configs_log(const struct shard *s, struct slice broker, struct slice
         log_listener_key(s, broker.size == 0, name, &of_listener);
     else if (key != NULL && !key->has_effect)
         log_warn(s->env, "the dynamic setting %.*s has no effect: %s", SLICE_TEXT(name),
-                 config_key_find(key->name)->text);
+                 reason_of(config_key_find(key->name)));
 }
 
 void unused_configs_log_all(const struct shard *s)

@@ -97,6 +97,7 @@
     X(GET_TELEMETRY, get_telemetry)               /* telemetry.c */  \
     X(PUSH_TELEMETRY, push_telemetry)                                \
     X(DESCRIBE_CLIENT_METRICS, describe_client_metrics)              \
+    X(DESCRIBE_TIERS, describe_tiers)             /* tiers/describe.c */ \
     X(DESCRIBE_SHARES, describe_shares)           /* share/describe.c */ \
     X(FORWARD_CERTIFICATE, forward_certificate)   /* handshake.c */  \
     X(REPLICA_START, replica_start)               /* handshake.c */      \
@@ -124,6 +125,7 @@ void forward_on_back(struct shard *s, struct post_admin *post);
 void producer_ids_on_back(struct shard *s, struct post_producer_ids *post);
 
 void describe_shares_on_post(struct shard *s, struct post *post); /* In both directions. */
+void describe_tiers_on_post(struct shard *s, struct post *post);
 
 #define TLS_CHECK_JOB_KIND 0x54430000u
 void alter_configs_on_job(struct shard *s, struct job *job);

@@ -4,6 +4,7 @@
 
 #include "broker/controller_link/state.h"
 #include "broker/metrics/names.h"
+#include "broker/metrics/tiers.h"
 #include "broker/metrics/totals.h"
 #include "broker/net/authentication/counters.h"
 #include "broker/net/quotas/quotas.h"
@@ -414,6 +415,7 @@ static void write_all(struct link *l, bool with_names, struct writer *out)
     write_shards(out, l);
     write_link(out, l);
     write_gauges(out, t);
+    tier_metrics_write(t, l->options->tier.store, out);
     write_memory_limits(out, &l->options->memory);
     for (size_t i = 0; i < sizeof dir_ids / sizeof dir_ids[0]; i++) write_dirs(out, l, dir_ids[i]);
     write_apis(out, t, BROKER_METRIC_REQUESTS);

@@ -72,6 +72,8 @@ static void copy_gauges(struct shard *s, struct shard_gauges *to)
     memcpy(to->memory_bytes, from->memory_bytes, sizeof to->memory_bytes);
     to->send_queue_bytes = from->send_queue_bytes;
     to->transaction_age_ms = from->transaction_age_ms;
+    to->tier_partitions = from->tier_partitions;
+    to->tier_shard = from->tier_shard;
     writer_reset(&to->followers);
     write_slice(&to->followers, writer_slice(&from->followers));
     writer_reset(&to->dirs);

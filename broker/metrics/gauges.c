@@ -3,6 +3,7 @@
 #include "broker/groups/share/group.h"
 #include "broker/groups/streams/streams.h"
 #include "broker/metrics/record.h"
+#include "broker/metrics/tiers.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/telemetry/telemetry.h"
@@ -54,6 +55,7 @@ static void count_partition(struct shard *s, struct partition *p, uint64_t now_m
         /* Also on followers, which may lead later. */
         if (p->producers.open != NULL) open_ms = producers_note_open(&p->producers, now_ms);
     }
+    if (s->options->tier.store != NULL) tier_metrics_count(p, g);
     if (!partition_leads(p)) return;
 
     n->leaders++;
@@ -85,6 +87,7 @@ static void count_partitions(struct shard *s, uint64_t now_ms)
     n->corrupt = n->producers = n->scrubbed_bytes = 0;
     s->metrics->gauges.transaction_age_ms = 0;
     s->metrics->gauges.has_lagging = false;
+    s->metrics->gauges.tier_partitions = (struct tier_partition_metrics){0};
     writer_reset(&s->metrics->gauges.followers);
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
         count_partition(s, p, now_ms);
@@ -181,8 +184,8 @@ void gauges_update(struct shard *s)
     bytes[MEMORY_DIRTY_PAGES] = 0;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)
         bytes[MEMORY_DIRTY_PAGES] += s->host.dirs[i].dirty.bytes;
-    bytes[MEMORY_REMOTE_CACHE] = s->host.tier.counters.cache_bytes;
     bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image);
     bytes[MEMORY_CLIENT_METRICS] = telemetry_pending_bytes(s); /* The link adds its list. */
     bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;
+    if (s->options->tier.store != NULL) tier_metrics_update(&s->host, &s->metrics->gauges);
 }

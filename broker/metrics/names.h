@@ -123,6 +123,57 @@
       "Corrupt batches repaired from a replica, or deleted.")                                      \
     X(SCRUBBED, GAUGE, "scrubbed_bytes", "", "",                                                   \
       "Bytes that the scrub has read, of replicas here.")                                          \
+    X(TIER_LOCAL_BYTES, GAUGE, "tier_local_bytes", "", "",                                         \
+      "Size of the replicas here of tiered partitions. Only a broker with a store serves the "     \
+      "metrics of tiers and of the store.")                                                        \
+    X(TIER_REMOTE_BYTES, GAUGE, "tier_remote_bytes", "", "",                                       \
+      "Records in the bucket, of the tiered partitions led here.")                                 \
+    X(TIER_COPY_BYTES, GAUGE, "tier_copy_bytes", "", "",                                           \
+      "The same for the copies of compacted topics.")                                              \
+    X(TIER_INHERITED_BYTES, GAUGE, "tier_inherited_bytes", "", "",                                 \
+      "The part of both that is still read from the directory of a restore's source.")             \
+    X(TIER_OBJECTS, GAUGE, "tier_objects", "", "", "Data objects of the partitions led here.")     \
+    X(TIER_DOWNLOADS, GAUGE, "tier_downloading_partitions", "", "",                                \
+      "Restored partitions of compacted topics, led here, that are not downloaded yet.")           \
+    X(TIER_LAG_BYTES, GAUGE, "tier_upload_lag_bytes", "", "",                                      \
+      "Stable records of the partitions led here that are not in the bucket.")                     \
+    X(TIER_LAG_SECONDS, GAUGE, "tier_upload_lag_seconds", "", "",                                  \
+      "How long the oldest of them has waited, at most since the election.")                       \
+    X(TIER_OVERDUE, GAUGE, "tier_upload_overdue_seconds", "", "",                                  \
+      "The longest time for which an upload has been due without progress.")                       \
+    X(TIER_FAILING, GAUGE, "tier_failing_partitions", "", "",                                      \
+      "Partitions led here whose last upload has failed.")                                         \
+    X(TIER_UPLOADED_BYTES, COUNTER, "tier_uploaded_bytes_total", "", "",                           \
+      "Bytes of uploaded records.")                                                                \
+    X(TIER_UPLOADED, COUNTER, "tier_uploaded_objects_total", "", "", "Uploaded data objects.")     \
+    X(TIER_UPLOAD_ERRORS, COUNTER, "tier_upload_errors_total", "", "", "Failed uploads.")          \
+    X(TIER_GARBAGE, GAUGE, "tier_garbage_objects", "", "",                                         \
+      "Objects that wait for their deletion.")                                                     \
+    X(TIER_DELETED, COUNTER, "tier_deleted_objects_total", "", "", "Deleted objects.")             \
+    X(TIER_DELETE_ERRORS, COUNTER, "tier_delete_errors_total", "", "", "Failed deletions.")        \
+    X(TIER_READ_BYTES, COUNTER, "tier_read_bytes_total", "", "",                                   \
+      "Bytes of records from the bucket that were sent to clients.")                               \
+    X(TIER_READ_ERRORS, COUNTER, "tier_read_errors_total", "", "",                                 \
+      "Failed reads from the bucket.")                                                             \
+    X(TIER_CORRUPT_READS, COUNTER, "tier_corrupt_reads_total", "", "",                             \
+      "Reads that found an object missing, or with a wrong checksum.")                             \
+    X(TIER_CACHE_HITS, COUNTER, "tier_cache_hits_total", "", "",                                   \
+      "Reads that the cache has served.")                                                          \
+    X(TIER_CACHE_MISSES, COUNTER, "tier_cache_misses_total", "", "",                               \
+      "Reads that waited for the store.")                                                          \
+    X(TIER_BACKUP_AGE, GAUGE, "tier_backup_age_seconds", "", "",                                   \
+      "Age of the last backup of the metadata. Only the broker that writes them serves it.")       \
+    X(TIER_BACKUP_ERRORS, COUNTER, "tier_backup_errors_total", "", "",                             \
+      "Failed backups of the metadata.")                                                           \
+    X(TIER_STORE_DOWN, GAUGE, "store_down", "", "", "1 if requests to the store fail repeatedly.") \
+    X(TIER_MARKER_MISSING, GAUGE, "store_marker_missing", "", "",                                  \
+      "1 if the store responds, but does not have the cluster's marker.")                          \
+    X(TIER_REQUESTS, COUNTER, "store_requests_total", "operation", "",                             \
+      "Requests to the store: get, put (also parts and copies), list and delete.")                 \
+    X(TIER_ERRORS, COUNTER, "store_errors_total", "operation", "", "Those that have failed.")      \
+    X(TIER_SENT_BYTES, COUNTER, "store_sent_bytes_total", "", "", "Bytes sent to the store.")      \
+    X(TIER_RECEIVED_BYTES, COUNTER, "store_received_bytes_total", "", "",                          \
+      "Bytes received from it.")                                                                   \
     X(MEMORY, GAUGE, "memory_bytes", "class", "", "Memory by its use.")                            \
     X(MEMORY_LIMIT, GAUGE, "memory_limit_bytes", "class", "", "The limit of each use.")            \
     X(MEMORY_BUDGET, GAUGE, "memory_budget_bytes", "", "",                                         \

@@ -9,6 +9,7 @@
 #include "broker/base/options.h"
 #include "broker/base/traffic.h"
 #include "broker/lag/report.h"
+#include "broker/partition/state/tier_state.h"
 #include "journal/latency.h"
 
 /* clang-format off */
@@ -66,6 +67,28 @@ struct dir_metrics {
     struct histogram latencies[LATENCY_KINDS];
 };
 
+/* Sums and maxima over the partitions of a shard. */
+struct tier_partition_metrics {
+    uint64_t local_bytes;
+    uint64_t remote_bytes;
+    uint64_t copy_bytes;
+    uint64_t inherited_bytes;
+    uint64_t objects;
+    uint64_t downloads;
+    uint64_t lag_bytes;
+    uint64_t lag_ms;
+    uint64_t overdue_ms;
+};
+
+struct tier_shard_metrics {
+    struct tier_counters counters;
+    bool is_store_down;
+    bool is_marker_missing;
+    uint64_t failing_count;
+    uint64_t garbage_count;
+    int64_t backup_age_ms;
+};
+
 /* The current values of a shard. */
 struct shard_gauges {
     uint64_t memory_bytes[MEMORY_CLASS_COUNT];
@@ -75,6 +98,8 @@ struct shard_gauges {
     struct writer followers; /* struct follower_metrics */
     struct writer dirs;      /* struct dir_metrics */
     struct lag_report *lags[LAG_KIND_COUNT]; /* One reference each, or NULL. */
+    struct tier_partition_metrics tier_partitions;
+    struct tier_shard_metrics tier_shard;
 };
 
 struct metrics_report {

@@ -88,7 +88,7 @@ struct conn {
     uint64_t refused_ms;
     uint32_t in_flight;
     uint64_t in_flight_bytes;
-    struct request_list requests; /* In the order of arrival. */
+    struct request_list requests;                       /* In the order of arrival. */
     LIST_HEAD(, share_session) share_sessions;          /* Of api/share/, which also sets ... */
     void (*on_closed)(struct shard *s, struct conn *c); /* ... this. */
     UT_hash_handle hh;
@@ -212,6 +212,7 @@ struct shard {
     const struct broker_options *options;
     uint32_t number; /* From 1: its actor. */
     struct meta_image image;
+    uint64_t roles_index; /* The last decision with more than the objects of partitions. */
     struct partition_host host;
     struct log_bursts log_bursts;
     struct partition *partitions; /* uthash, by key. */

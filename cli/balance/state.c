@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "cli/doctor/message_json.h"
+#include "cli/client/message_json.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 

@@ -8,6 +8,7 @@
 #include "cli/base/table.h"
 #include "cli/configs/values.h"
 #include "cli/health/logs.h"
+#include "cli/health/tiers.h"
 
 #define RETRY_MS 2000 /* A broker that is down must not delay the change for long. */
 
@@ -110,6 +111,39 @@ static void count_log(json_t *row, const struct partition_log *log, struct tight
         add_to(row, "bytes", (int64_t)((long double)log->size_bytes * records / total));
 }
 
+/* The size of a tiered partition includes its records in the bucket. */
+static void add_remote_sizes(struct cli_session *s, const struct view *v,
+                             struct partition_log *logs)
+{
+    struct cli_session own; /* health_tiers() would take the errors of `s`. */
+    session_init(&own, s->bootstrap, s->timeout_ms);
+    (void)session_attempt(&own);
+    session_skip_hung(&own);
+    json_t *tiers = health_tiers(&own, NULL, 0), *sizes = json_object(), *row = NULL;
+    session_close(&own);
+    if (*text_in(tiers, "error") != 0) session_fail(s, "%s", text_in(tiers, "error"));
+    size_t i = 0;
+    json_array_foreach(json_object_get(tiers, "partitions"), i, row)
+    {
+        char *key = format_text("%lld %s", number_in(row, "partition"), text_in(row, "topic"));
+        if (!flag_in(row, "is_copy")) json_object_set(sizes, key, row);
+        free(key);
+    }
+    for (i = 0; json_object_size(sizes) > 0 && i < json_array_size(v->partitions); i++) {
+        char *key = format_text("%d %s", logs[i].partition, logs[i].topic);
+        row = json_object_get(sizes, key);
+        free(key);
+        int64_t size = 0;
+        if (row == NULL || logs[i].size_bytes < 0 ||
+            __builtin_add_overflow(number_in(row, "remote_bytes"), number_in(row, "lag_bytes"),
+                                   &size))
+            continue;
+        if (size > logs[i].size_bytes) logs[i].size_bytes = size;
+    }
+    json_decref(sizes);
+    json_decref(tiers);
+}
+
 static json_t *count_view(struct cli_session *s, const struct target *t, const struct view *v,
                           const json_t *before, const json_t *after, const json_t *of_topics)
 {
@@ -128,6 +162,7 @@ static json_t *count_view(struct cli_session *s, const struct target *t, const s
     }
     logs_require_leaders(s, logs, count);
     logs_read(s, logs, count, LOG_END | LOG_START | LOG_AT_TIME | LOG_SIZE);
+    add_remote_sizes(s, v, logs);
 
     json_t *rows = json_array(), *row = NULL;
     for (size_t i = 0; i < count; i++) {

@@ -4,8 +4,8 @@
 
 #include "cli/base/clock.h"
 #include "cli/client/command_config.h"
+#include "cli/client/message_json.h"
 #include "cli/doctor/checks.h"
-#include "cli/doctor/message_json.h"
 #include "cli/doctor/probe.h"
 #include "cli/doctor/survey.h"
 #include "cli/doctor/tasks.h"
@@ -226,6 +226,7 @@ static void add_surveys(json_t *facts, uint32_t timeout_ms)
     } surveys[] = {{"topics", survey_topics},
                    {"transactions", survey_transactions},
                    {"groups", survey_groups},
+                   {"tiers", survey_tiers},
                    {"replicas", survey_replicas}};
     const json_t *cluster = member(facts, "cluster");
     struct survey_target target = {text_in(cluster, "address"), timeout_ms};

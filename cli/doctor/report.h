@@ -31,6 +31,11 @@
     X(HANGING_TRANSACTION,  "hanging-transaction",  "error")       \
     X(SHARE_FAULT,          "share-fault",          "error")       \
     X(CORRUPT_REPLICA,      "corrupt-replica",      "error")       \
+    X(STORE_ACCESS,         "store-access",         "error")       \
+    X(STORE_MARKER,         "store-marker",         "error")       \
+    X(STORE_MISSING,        "store-missing",        "error")       \
+    X(UPLOADS,              "uploads",              "error")       \
+    X(CORRUPT_OBJECT,       "corrupt-object",       "error")       \
     X(CERTIFICATE_EXPIRED,  "certificate-expired",  "error")       \
     X(CERTIFICATE_EXPIRY,   "certificate-expiry",   "warning")     \
     X(CLOCK,                "clock",                "warning")     \

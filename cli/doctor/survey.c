@@ -3,9 +3,10 @@
 #include <stdlib.h>
 
 #include "cli/base/clock.h"
-#include "cli/doctor/message_json.h"
+#include "cli/client/message_json.h"
 #include "cli/doctor/tasks.h"
 #include "cli/health/health.h"
+#include "cli/health/tiers.h"
 #include "common/text/text.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
@@ -106,6 +107,22 @@ int survey_groups(const void *target)
     struct cli_session s;
     begin(&s, target);
     return end(&s, health_groups(&s, 2 * s.timeout_ms));
+}
+
+int survey_tiers(const void *target)
+{
+    struct cli_session s;
+    begin(&s, target);
+    /* The first result stays if the checks take too long. */
+    json_t *result = health_tiers(&s, NULL, TIERS_WITH_STORES);
+    if (!flag_in(result, "has_store")) return end(&s, result);
+
+    task_emit(result);
+    struct strings none = {0};
+    result = health_tiers(&s, &none, TIERS_WITH_STORES | TIERS_CHECK_STORES);
+    json_object_del(result, "partitions");
+    if (json_array_size(json_object_get(result, "brokers")) == 0) json_object_clear(result);
+    return end(&s, result);
 }
 
 int survey_replicas(const void *target)

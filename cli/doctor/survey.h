@@ -17,6 +17,7 @@ int survey_topics(const void *target);
 /* Emit the results of the functions of cli/health/health.h. */
 int survey_transactions(const void *target);
 int survey_groups(const void *target);
+int survey_tiers(const void *target);
 int survey_replicas(const void *target);
 
 #endif

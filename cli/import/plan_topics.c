@@ -236,7 +236,8 @@ static void plan_partition(struct plan *p, struct topic_plan *t, struct partitio
 
 static const char *why_left_out(const struct plan *p, const struct kafka_topic *t)
 {
-    if (strcmp(t->name, "__remote_log_metadata") == 0) return "there is no tiered storage here yet";
+    if (strcmp(t->name, "__remote_log_metadata") == 0)
+        return "Jackdaw's tiered storage does not use it";
     return strings_have(&p->options->without, t->name) ? "by --without" : NULL;
 }
 
@@ -260,8 +261,9 @@ static void plan_topic(struct plan *p, struct topic_plan *t)
     if (is_tiered(p, t->kafka)) {
         t->is_refused = true;
         plan_add(&p->errors,
-                 "topic %s has remote.storage.enable=true, so its older records are in tiered "
-                 "storage; skip the topic with --without %s",
+                 "topic %s has remote.storage.enable=true, so its older records are in the format "
+                 "of a plugin of Kafka, which Jackdaw cannot read; copy them with a client, and "
+                 "skip the topic with --without %s",
                  name, name);
         return;
     }

@@ -7,6 +7,7 @@
 #include "cli/base/clock.h"
 #include "cli/configs/settings.h"
 #include "cli/health/logs.h"
+#include "cli/health/tiers.h"
 
 #define TIMEOUT_MS_MAX 3000 /* The leaders and replicas matter more than these details. */
 #define NEW_LEADER_MS 1500
@@ -113,6 +114,48 @@ static void add_settings(struct cli_session *s, struct view *v, struct strings *
     json_decref(results);
 }
 
+static void add_fault(const json_t *tier, size_t count, struct strings *causes)
+{
+    char *more = count > 1 ? format_text(" and %zu more", count - 1) : copy_text("");
+    const char *fault = text_in(tier, "fault");
+    char *text = format_text("uploads of %s-%lld%s %s%s", text_in(tier, "topic"),
+                             number_in(tier, "partition"), more,
+                             *fault != 0 ? "fail: " : "are overdue; see `jackdaw doctor`", fault);
+    strings_add(causes, text);
+    free(text);
+    free(more);
+}
+
+static void add_tiers(struct cli_session *s, struct view *v, struct strings *causes)
+{
+    struct strings topics = {0};
+    for (size_t i = 0; i < json_array_size(v->partitions); i++) {
+        const char *topic = text_in(json_array_get(v->partitions, i), "topic");
+        if (i == 0 || strcmp(topic, topics.items[topics.count - 1]) != 0)
+            strings_add(&topics, topic);
+    }
+    json_t *result = health_tiers(s, &topics, 0), *tier = NULL, *failing = NULL;
+    size_t i = 0, failing_count = 0;
+    json_array_foreach(json_object_get(result, "partitions"), i, tier)
+    {
+        const json_t *row = view_partition(v, text_in(tier, "topic"), number_in(tier, "partition"));
+        if (row == NULL || number_in(row, "leader") != number_in(tier, "leader")) continue;
+        if (tier_has_problem(tier) && failing_count++ == 0) failing = tier;
+
+        json_t *own = json_copy(tier);
+        static const char *const repeated[] = {"topic", "partition", "leader", "start_offset",
+                                               "end_offset"};
+        for (size_t k = 0; k < sizeof repeated / sizeof repeated[0]; k++)
+            json_object_del(own, repeated[k]);
+        json_object_set_new((json_t *)(uintptr_t)row, "tier", own);
+    }
+    if (failing != NULL) add_fault(failing, failing_count, causes);
+    if (*text_in(result, "error") != 0) session_fail(s, "%s", text_in(result, "error"));
+    take_cause(s, "the sizes in the bucket", causes);
+    json_decref(result);
+    strings_close(&topics);
+}
+
 void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int64_t at_ms,
                  struct strings *causes)
 {
@@ -124,6 +167,7 @@ void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int
     session_skip_hung(&s);
     add_logs(&s, v, at_ms, causes);
     add_settings(&s, v, causes);
+    add_tiers(&s, v, causes);
     session_close(&s);
 }
 
@@ -142,10 +186,10 @@ const char *details_number(const json_t *row, const char *key, char out[VALUE_TE
     return out;
 }
 
-const char *details_size(const json_t *row, char out[VALUE_TEXT_SIZE])
+const char *details_size(const json_t *row, const char *key, char out[VALUE_TEXT_SIZE])
 {
-    if (!json_is_integer(json_object_get(row, "size_bytes"))) return "-";
-    (void)value_of_size(number_in(row, "size_bytes"), out);
+    if (!json_is_integer(json_object_get(row, key))) return "-";
+    (void)value_of_size(number_in(row, key), out);
     return as_word(out);
 }
 

@@ -7,7 +7,8 @@
 
 /* Adds {start_offset, end_offset, size_bytes, configs} to each partition of the view. What is
  * unknown is null, and `causes` receives why. It waits only briefly for a broker. Unless `at_ms` is
- * -1, it also adds offset_at_time: that of the first record from then on, or else the end. */
+ * -1, it also adds offset_at_time: that of the first record from then on, or else the end. A
+ * partition with objects or uploads also gets `tier`, with the fields of DescribeTiers. */
 void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int64_t at_ms,
                  struct strings *causes);
 
@@ -16,7 +17,7 @@ const char *details_number(const json_t *row, const char *key, char out[VALUE_TE
 
 /* Return the cells of such a partition: "1.5MiB" and "retention.ms=1d segment.bytes=1GiB", or "-".
  * The caller frees the latter. */
-const char *details_size(const json_t *row, char out[VALUE_TEXT_SIZE]);
+const char *details_size(const json_t *row, const char *key, char out[VALUE_TEXT_SIZE]);
 char *details_configs(const json_t *row);
 
 #endif

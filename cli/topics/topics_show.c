@@ -50,7 +50,7 @@ static bool is_changing(const json_t *row)
 
 /* A column that is not shown has the width 0. */
 struct widths {
-    int topic, elr, moves, start, end, at;
+    int topic, elr, moves, start, end, at, tier_offset;
 };
 
 static void widen(int *width, const char *text)
@@ -72,11 +72,27 @@ static struct widths widths_of(const struct view *v)
         widen(&w.moves, move_text(row, text));
         widen(&w.start, details_number(row, "start_offset", text));
         widen(&w.end, details_number(row, "end_offset", text));
+        const json_t *tier = json_object_get(row, "tier");
+        if (tier != NULL) widen(&w.tier_offset, "LOCAL-START");
+        if (tier != NULL) widen(&w.tier_offset, details_number(row, "end_offset", text));
         if (json_object_get(row, "offset_at_time") == NULL) continue;
         widen(&w.at, "AT-TIME");
         widen(&w.at, details_number(row, "offset_at_time", text));
     }
     return w;
+}
+
+#define TIER_CELLS "%-*s  %-*s  %-11s  %-10s  "
+
+/* The caller frees the text. */
+static char *tier_cells(const json_t *tier, int width)
+{
+    char start[VALUE_TEXT_SIZE], end[VALUE_TEXT_SIZE], size[VALUE_TEXT_SIZE], lag[VALUE_TEXT_SIZE];
+    if (width == 0) return copy_text("");
+    return format_text(TIER_CELLS, width, details_number(tier, "local_start_offset", start), width,
+                       details_number(tier, "remote_end_offset", end),
+                       details_size(tier, "remote_bytes", size),
+                       flag_in(tier, "is_uploading") ? details_size(tier, "lag_bytes", lag) : "-");
 }
 
 /* Returns the cells from ELR on, which the caller frees. A topic's settings are on its first line.
@@ -89,12 +105,14 @@ static char *last_cells(const json_t *row, struct widths w, bool has_details, bo
     if (!has_details) return format_text("%-*s  %s", w.elr, ids_text(row, "elr", elr), move);
 
     char *configs = is_first ? details_configs(row) : copy_text("");
-    char *text = format_text("%-*s  %-*s%-*s  %-*s  %-9s  %-*s%s", w.elr, ids_text(row, "elr", elr),
-                             w.moves > 0 ? w.moves + 2 : 0, move, w.start,
-                             details_number(row, "start_offset", start), w.end,
-                             details_number(row, "end_offset", end), details_size(row, size),
-                             w.at > 0 ? w.at + 2 : 0,
-                             w.at > 0 ? details_number(row, "offset_at_time", at) : "", configs);
+    char *tier = tier_cells(json_object_get(row, "tier"), w.tier_offset);
+    char *text = format_text(
+        "%-*s  %-*s%-*s  %-*s  %-9s  %-*s%s%s", w.elr, ids_text(row, "elr", elr),
+        w.moves > 0 ? w.moves + 2 : 0, move, w.start, details_number(row, "start_offset", start),
+        w.end, details_number(row, "end_offset", end), details_size(row, "size_bytes", size),
+        w.at > 0 ? w.at + 2 : 0, w.at > 0 ? details_number(row, "offset_at_time", at) : "", tier,
+        configs);
+    free(tier);
     free(configs);
     return text;
 }
@@ -108,9 +126,12 @@ static void print_rows(const struct view *v, bool is_terminal, bool has_details)
            "ISR", w.elr, "ELR");
     if (w.moves > 0) printf("  %-*s", w.moves, "MOVES");
     if (has_details)
-        printf("  %-*s  %-*s  SIZE       %-*sCONFIGS", w.start, "START", w.end, "END",
+        printf("  %-*s  %-*s  SIZE       %-*s", w.start, "START", w.end, "END",
                w.at > 0 ? w.at + 2 : 0, w.at > 0 ? "AT-TIME" : "");
-    putchar('\n');
+    if (has_details && w.tier_offset > 0)
+        printf(TIER_CELLS, w.tier_offset, "LOCAL-START", w.tier_offset, "REMOTE-END", "REMOTE-SIZE",
+               "UPLOAD-LAG");
+    puts(has_details ? "CONFIGS" : "");
     size_t i = 0;
     const json_t *row = NULL;
     json_array_foreach(v->partitions, i, row)

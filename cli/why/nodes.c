@@ -7,6 +7,7 @@
 #include "cli/why/health.h"
 #include "cli/why/replicas.h"
 #include "cli/why/subjects.h"
+#include "cli/why/tiers.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/describe_quorum.h"
@@ -100,6 +101,7 @@ static void explain_registered(struct why_report *r, json_t *broker, int32_t id)
     (void)why_partitions(r, "not_preferred", "prefers it, but has another leader",
                          "prefer it, but have another leader", prefers_in_vain, &id);
     explain_balance(r, NULL, ANY_NUMBER, id);
+    if (!r->is_last_known) explain_stores(r, id);
     json_object_update(r->facts, broker);
     json_set_text(r->facts, "state", broker_state_name(broker));
     json_object_set_new(r->facts, "state_event",
@@ -292,5 +294,6 @@ int explain_cluster(struct why_report *r)
     bool is_damaged = explain_health(r);
     if (count == 0 && has_controller && !is_damaged) why_say(r, "All replicas are in sync.");
     explain_balance(r, NULL, ANY_NUMBER, ANY_NUMBER);
+    if (!r->is_last_known) explain_stores(r, ANY_NUMBER);
     return finish(r, has_controller);
 }

@@ -127,7 +127,7 @@ static int16_t check_registration(const struct meta_image *image, const struct r
 
     *text = decision_text(d,
                           "topic %s has remote.storage.enable=true, but broker %d has no store; "
-                          "set remote.log.storage.system.enable and remote.log.storage.url",
+                          "set remote.log.storage.url",
                           tiered->name, id);
     return KAFKA_UNSUPPORTED_VERSION; /* The broker exits, as Kafka's does. */
 }

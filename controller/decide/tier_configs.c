@@ -104,8 +104,7 @@ static struct refusal check_stores(struct change *c)
     if (has_any) (void)snprintf(which, sizeof which, "broker %d", b->id);
     return REFUSE(c->d, KAFKA_INVALID_CONFIG,
                   "Tiered Storage functionality is disabled in the broker. Topic cannot be "
-                  "configured with remote log storage. Restart %s with "
-                  "remote.log.storage.system.enable=true and remote.log.storage.url.",
+                  "configured with remote log storage. Restart %s with remote.log.storage.url.",
                   which);
 }
 

@@ -149,6 +149,53 @@ groups:
             copy, use `jackdaw log repair`. Check the disk.
           manual: docs/operations.md#corruption
 
+  - name: jackdaw-tiered-storage
+    rules:
+      - alert: JackdawStoreDown
+        expr: jackdaw_broker_store_down == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The requests of {{ $labels.instance }} to the object store fail"
+          action: "`jackdaw doctor` has the cause. Until it is fixed, old records cannot be read, and new ones stay on the disks."
+          manual: docs/tiered-storage.md#failures
+
+      - alert: JackdawStoreMarkerMissing
+        expr: jackdaw_broker_store_marker_missing == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not find the cluster's marker in its bucket, so it uploads nothing"
+          action: "Check its remote.log.storage.url. A file:// directory must be mounted, and shared by all brokers."
+          manual: docs/tiered-storage.md#failures
+
+      - alert: JackdawUploadsStalled
+        expr: jackdaw_broker_tier_upload_overdue_seconds > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "An upload of {{ $labels.instance }} is overdue by {{ $value | humanizeDuration }}, so records stay past their local retention"
+          action: "`jackdaw why` names the partitions and the cause. Watch the free space of the disks."
+          manual: docs/tiered-storage.md#failures
+
+      - alert: JackdawCorruptObject
+        expr: increase(jackdaw_broker_tier_corrupt_reads_total[5m]) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read records, because an object in the bucket is missing or corrupt"
+          action: "The broker's log names the object. Put it back, or skip its records with `jackdaw topics trim`."
+          manual: docs/tiered-storage.md#failures
+
+      - alert: JackdawBackupFailing
+        expr: increase(jackdaw_broker_tier_backup_errors_total[5m]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot save the cluster's metadata to the bucket"
+          action: "The broker's log has the cause. A restore would miss the topics, settings and users since the last backup."
+          manual: docs/tiered-storage.md#failures
+
   - name: jackdaw-clients
     rules:
       # The excluded errors are part of a change of leader or of a transaction. Clients retry them.

@@ -12,6 +12,7 @@
 #include "proto/msg/data/init_producer_id.h"
 #include "proto/msg/data/produce.h"
 #include "proto/msg/groups/offset_fetch.h"
+#include "proto/msg/node/describe_tiers.h"
 #include "proto/msg/share/share_offsets.h"
 
 #define FIRST_VERSION_WITH_COORDINATOR_KEYS 4
@@ -76,6 +77,16 @@ static bool lists_all_offsets(const struct acl_request *q)
         if (groups[i].topics.count < 0) return true;
     }
     return q->version < FIRST_VERSION_WITH_GROUPS && request->topics.count < 0;
+}
+
+static bool includes_store(const struct acl_request *q)
+{
+    return ((const struct describe_tiers_request *)q->message)->include_store;
+}
+
+static bool checks_store(const struct acl_request *q)
+{
+    return ((const struct describe_tiers_request *)q->message)->check_store;
 }
 
 static bool lists_all_share_offsets(const struct acl_request *q)
@@ -405,6 +416,10 @@ static const struct acl_api APIS[] = {
     API(DESCRIBE_BALANCE) = {CLUSTER_DESCRIBE},
     API(DESCRIBE_NODE) = {CLUSTER_DESCRIBE},
     API(DESCRIBE_ACTIVITY) = {CLUSTER_DESCRIBE},
+    API(DESCRIBE_TIERS) = {RULES(
+        {DO(FAILS_REQUEST, DESCRIBE, CLUSTER), .when = includes_store, NEEDS("Describe")},
+        {DO(FAILS_REQUEST, ALTER, CLUSTER), .when = checks_store, NEEDS("Alter")},
+        {DO(HIDES_RESULT, DESCRIBE, TOPIC)})},
     API(DESCRIBE_CLIENT_METRICS) = {CLUSTER_DESCRIBE},
     API(ADD_RAFT_VOTER) = {CLUSTER_ALTER},
     API(REMOVE_RAFT_VOTER) = {CLUSTER_ALTER},

@@ -139,10 +139,27 @@ static struct meta_record draw_security(struct reader *r, enum meta_kind kind)
     return record;
 }
 
+static struct meta_record draw_tier(struct reader *r)
+{
+    struct meta_record record = {.kind = META_TIER};
+    struct meta_tier *t = &record.tier.state;
+    record.tier.topic_id.bytes[0] = read_u8(r) % 4;
+    record.tier.partition = read_u8(r) % 4 - 1;
+    t->version = read_u8(r) % 4;
+    t->start = read_u8(r) - 1;
+    t->end = read_u8(r);
+    t->is_copy = read_u8(r) % 2 == 0;
+    t->needs_download = read_u8(r) % 4 == 0;
+    t->manifest.sequence = read_u8(r);
+    size_t size = read_u8(r) % (sizeof t->origin + 1);
+    memset(t->origin, read_u8(r), size);
+    return record;
+}
+
 static struct meta_record draw(struct reader *r, const struct meta_image *image)
 {
     static const char *const names[] = {"a", "b", "", ".", "a b"};
-    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_QUOTA_REMOVED + 2))};
+    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_BUCKET + 2))};
     const struct meta_broker *broker;
 
     switch ((int)record.kind) {
@@ -174,6 +191,8 @@ static struct meta_record draw(struct reader *r, const struct meta_image *image)
         if (read_u8(r) % 2 == 0) record.config.value = slice_of_text("v");
         break;
     case META_PRODUCER_IDS: record.producer_ids.next = read_u8(r); break;
+    case META_TIER: return draw_tier(r);
+    case META_BUCKET: record.bucket.id = read_u8(r); break;
     case META_VOTERS:
         record.voters.count = read_u8(r) % 12;
         for (uint32_t i = 0; i < record.voters.count && i < META_VOTERS_MAX; i++)

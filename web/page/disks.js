@@ -69,5 +69,6 @@ function disksView(cluster) {
       ],
     }))),
     diskMovesCard(resource.data?.disks ?? []),
+    storesCard(),
   ];
 }

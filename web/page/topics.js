@@ -245,6 +245,7 @@ function topicView(cluster, name, tab) {
     head,
     partitionsCard(plural(topic.partitions.length, "partition"), topic.partitions,
       { topic, moves: movesOf(events.data?.events), reassignments: useReassignments(topic).data }),
+    topicTiersCard(topic),
     card(filter.partition < 0 ? "Events of this topic" : `Events of partition ${partition}`, anchor(["events"], { topic: name }, "All events"),
       loaded(events, data => eventList(data.events, filter))),
     h("div.pair", topicGroupsCard(topic), configCard(topic)),

@@ -264,6 +264,14 @@ DescribeShares
 DescribeClientMetrics
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =0
+DescribeTiers
+  none  0  =0
+DescribeTiers: with the store
+  none,deny-1  0  =31[error_message=<text>]
+  exact  0  =0
+DescribeTiers: with a check
+  none,deny-1  0  =31[error_message=<text>]
+  exact  0  =0
 GetTelemetrySubscriptions
   none  0  =0
 PushTelemetry

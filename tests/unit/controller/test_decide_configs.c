@@ -85,7 +85,9 @@ Test(alter_configs, a_key_without_effect_has_a_reason)
         const struct config_key *key = broker_config_at(i);
         if (key->has_effect) continue;
         const struct server_key *known = config_key_find(key->name);
-        cr_assert(known != NULL && known->verdict == CONFIG_NO_EFFECT, "%s", key->name);
+        cr_assert(known != NULL && (known->verdict == CONFIG_NO_EFFECT ||
+                                    strstr(key->doc, "use the properties file") != NULL),
+                  "%s", key->name);
     }
 }
 

@@ -17,7 +17,7 @@ static struct slice text(const char *s)
     return slice_of_text(s);
 }
 
-#define KINDS RPC_DIR_MOVES
+#define KINDS RPC_ALTER_TIERS_REPLY
 
 static struct rpc_isr_change changes[2];
 static struct rpc_isr_result results[2];
@@ -180,6 +180,18 @@ static void balancer_kinds(struct rpc_msg m[KINDS + 1])
     m[RPC_DIR_MOVES].dir_moves.moves = &move;
 }
 
+static void tier_kinds(struct rpc_msg *m)
+{
+    static struct rpc_tier_change change;
+    static struct rpc_tier_refusal refusal = {3};
+    change = (struct rpc_tier_change){
+        id_of(1), 2, 3, true, {1, 2, 3, 4, 5, true, true, {6, 7}, 8, 9, "a/", 1, 2, 3, 4, 5, 6, 7}};
+    m[RPC_ALTER_TIERS] =
+        (struct rpc_msg){RPC_ALTER_TIERS, .alter_tiers = {3, 12, 4, 5, 1, &change}};
+    m[RPC_ALTER_TIERS_REPLY] =
+        (struct rpc_msg){RPC_ALTER_TIERS_REPLY, .alter_tiers_reply = {4, 1, &refusal}};
+}
+
 /* One message of each kind, every field with a value; by kind. */
 static void each_kind(struct rpc_msg m[KINDS + 1])
 {
@@ -189,6 +201,7 @@ static void each_kind(struct rpc_msg m[KINDS + 1])
     session_kinds(m);
     request_kinds(m);
     balancer_kinds(m);
+    tier_kinds(m);
 }
 
 static struct slice after_length(const struct buf *b)

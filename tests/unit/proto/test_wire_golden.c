@@ -10,6 +10,7 @@
 #define TEXT(s) {(const uint8_t *)(s), sizeof(s) - 1}
 #define ID(n) {{n, [15] = 0xff}}
 #define BIG (1ll << 40)
+#define TIER {1, 2, 3, 4, 5, true, true, {6, 7}, 8, 9, "a/", 1, 2, 3, 4, 5, 6, 7}
 
 static struct rpc_isr_change changes[] = {
     {ID(1), 2, 3, 4, 2, {{5, BIG}, {6, -1}}, {1, {7}}, 8, {0}, 0, 0}, {.topic_id = ID(2)}};
@@ -18,6 +19,8 @@ static struct rpc_log_end log_ends[] = {{ID(1), 2, -1, BIG, true}};
 static struct rpc_replica_disk disks[] = {
     {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
     {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
+static struct rpc_tier_change tier_changes[] = {{ID(1), 2, 3, true, TIER}};
+static struct rpc_tier_refusal tier_refusals[] = {{2}};
 static struct rpc_dir_load dir_loads[] = {{TEXT("/"), 1, 2, true, true}};
 static struct rpc_replica_load replica_loads[] = {{ID(1), 2, 1, 3, 4, 5, true}};
 static struct rpc_dir_move dir_moves[] = {{ID(1), 2, 1}};
@@ -116,6 +119,12 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
      "0000000000000000000000ff1004180120062808300a3801"},
     {{RPC_DIR_MOVES, .dir_moves = {true, 1, dir_moves}},
      "0000002510d4fc280000001dba011a080112160a10010000000000000000000000000000ff10041802"},
+    {{RPC_ALTER_TIERS, .alter_tiers = {1, 2, 3, 4, 1, tier_changes}},
+     "0000006646735a310000005ec2015b0802100418032104000000000000002a4a0a1001000000000000000000"
+     "0000000000ff1004180620012a300801100418062008280a300138014204080c1007480855090000005a0261"
+     "2f600268027003780480010a88010690010e"},
+    {{RPC_ALTER_TIERS_REPLY, .alter_tiers_reply = {1, 1, tier_refusals}},
+     "000000111211c4f400000009ca0106080112020802"},
 };
 
 static struct { struct meta_record record; const char *hex; } records[] = {
@@ -185,6 +194,11 @@ static struct { struct meta_record record; const char *hex; } records[] = {
      "080410061a01632213aa01100a01751200200429000000000000f83f"},
     {{META_QUOTA_REMOVED, .quota_removed = {.ip = TEXT("::1"), .key = 4}},
      "080410061a0163220ab201071a033a3a312008"},
+    {{META_TIER, .tier = {ID(1), 2, TIER}},
+     "080410061a01632249ba01460a10010000000000000000000000000000ff10041a300801100418062008280a"
+     "300138014204080c1007480855090000005a02612f600268027003780480010a88010690010e"},
+    {{META_BUCKET, .bucket = {BIG}},
+     "080410061a0163220cc20109090000000000010000"},
 };
 
 static const char snapshot_hex[] =

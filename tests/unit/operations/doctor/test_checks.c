@@ -126,6 +126,12 @@ static char *examine(const char *changes, char **dump)
 #define GONE "brokers/1/fenced=true;nodes/1=;"
 #define SPARE "brokers/3={'id': 7, 'probe': {'address': 'x', 'cluster_id': 'c'}};"
 #define GROUP(state) "groups={'groups': [{'group': '-g', 'state': '" state "', 'age_ms': 330000}]}"
+#define TIERS                                                                                      \
+    "tiers={'has_store': true, 'partitions': [{'topic': 't', 'leader': 2, 'is_uploading': true}]," \
+    "'brokers': [{'id': 2, 'store': {'url': 's3://b', 'directory': 'd/'},"                         \
+    "'check': {'steps': [{'name': 'marker'}, {'name': 'delete'}]}}]};"
+#define STORE TIERS "tiers/brokers/0/"
+#define UPLOAD "tiers/partitions/0/"
 #define ONE_HOST                                                              \
     "nodes/5=;nodes/4=;nodes/3=;nodes/0/probe/node/host/name='h2';"           \
     "nodes/2/probe/node/host/name='h2';nodes/0/probe/node/host/boot_id='b2';" \
@@ -136,6 +142,19 @@ static const struct {
     const char *changes, *findings, *text;
 } cases[] = {
     {"", "", ""},
+    {STORE "backup_age_ms=5", "", ""},
+    {STORE "store=null", "store-missing", "broker 2"},
+    {STORE "is_marker_missing=true", "store-marker", "s3://b does not have"},
+    {STORE "check/steps/0/fault='absent'", "store-marker", "absent"},
+    {STORE "check/steps/1/fault='denied'", "store-access", "s3:DeleteObject"},
+    {STORE "check/clock_offset_ms=-90000", "clock", "behind that of the store"},
+    {STORE "check_error='that needs Alter'", "?", "the rights in the bucket"},
+    {STORE "corrupt_reads=2", "corrupt-object", "2 reads"},
+    {STORE "is_store_down=true;" UPLOAD "fault='503'", "store-access", "s3://b fail"},
+    {TIERS UPLOAD "fault='a corrupt batch'", "uploads", "a corrupt batch"},
+    {TIERS UPLOAD "overdue_ms=600000", "uploads", "jackdaw why t"},
+    {TIERS UPLOAD "overdue_ms=9000", "", ""},
+    {TIERS UPLOAD "is_uploading=false", "", "1 topic that is not uploaded: t"},
     {"bootstrap/0/problem='timeout'", "bootstrap-address", "firewall"},
     {"bootstrap/0/problem='refused';cluster=;brokers=;nodes=", "bootstrap-address ?", "lb:1"},
     {"bootstrap/0/cluster_id='d'", "wrong-cluster", "cluster d"},

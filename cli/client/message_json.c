@@ -1,4 +1,4 @@
-#include "cli/doctor/message_json.h"
+#include "cli/client/message_json.h"
 
 #include "common/text/text.h"
 

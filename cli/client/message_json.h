@@ -1,6 +1,6 @@
 /* message_json.h -- converts a decoded Kafka message to JSON, with the names of its fields. */
-#ifndef CLI_DOCTOR_MESSAGE_JSON_H
-#define CLI_DOCTOR_MESSAGE_JSON_H
+#ifndef CLI_CLIENT_MESSAGE_JSON_H
+#define CLI_CLIENT_MESSAGE_JSON_H
 
 #include "cli/base/json.h"
 #include "proto/kafka/kafka_schema.h"

@@ -1,0 +1,193 @@
+/* DescribeTiers: every shard lists the objects and uploads of the partitions that it leads. */
+#include <stdio.h>
+
+#include "broker/api/coordinated.h"
+#include "broker/api/handlers.h"
+#include "broker/api/tiers/store_check.h"
+#include "broker/coordinator/types.h"
+#include "broker/metrics/tiers.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/tier/bucket.h"
+#include "broker/tier/status.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/node/describe_tiers.h"
+
+static struct slice fault_of(const char *cause)
+{
+    return cause != NULL && cause[0] != '\0' ? slice_of_text(cause) : (struct slice){0};
+}
+
+static void add_partition(const struct partition *p, bool only_problems, struct writer *out)
+{
+    if (p == NULL || !partition_leads(p)) return;
+
+    struct tier_status status = tier_status_of(p);
+    if (p->tier.committed == NULL && !status.is_uploading) return;
+    if (only_problems && !status.is_failing && status.overdue_ms < TIER_OVERDUE_MS) return;
+
+    int64_t start = partition_log_start(p);
+    struct meta_tier t = p->tier.committed != NULL
+                             ? *p->tier.committed
+                             : meta_tier_empty(start, -1, p->config.is_compacted);
+    /* After remote.log.delete.on.disable, only the record is left. */
+    if (t.is_copy && t.object_count == 0 && !status.is_uploading) return;
+
+    int64_t local_start = journal_start(p->journal);
+    struct tier_partition row = {
+        .topic = slice_of_text(p->topic),
+        .partition = p->key.partition,
+        .is_copy = t.is_copy,
+        .is_uploading = status.is_uploading,
+        .needs_download = t.needs_download,
+        .start_offset = start,
+        .local_start_offset = local_start > start ? local_start : start,
+        .remote_end_offset = t.end,
+        .end_offset = p->replica.high_watermark,
+        .local_bytes = (int64_t)journal_size_bytes(p->journal),
+        .remote_bytes = (int64_t)t.bytes,
+        .inherited_bytes = (int64_t)t.inherited_bytes,
+        .object_count = (int64_t)t.object_count,
+        .lag_bytes = (int64_t)status.lag_bytes,
+        .lag_ms = (int64_t)status.lag_ms,
+        .overdue_ms = (int64_t)status.overdue_ms,
+        .fault = status.is_failing ? fault_of(status.cause) : (struct slice){0},
+    };
+    write_bytes(out, &row, sizeof row);
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return slice_compare(((const struct tier_topic *)a)->name,
+                         ((const struct tier_topic *)b)->name);
+}
+
+static void list_partitions(struct shard *s, const struct describe_tiers_request *q,
+                            struct writer *out)
+{
+    if (q->topics.count < 0) {
+        for (const struct partition *p = s->partitions; p != NULL; p = p->hh.next)
+            add_partition(p, q->only_problems, out);
+    }
+    /* A name that is repeated must not repeat the work. */
+    struct tier_topic *names = q->topics.items;
+    if (q->topics.count > 1) qsort(names, (size_t)q->topics.count, sizeof *names, by_name);
+    for (int32_t i = 0; i < q->topics.count; i++) {
+        if (i > 0 && by_name(&names[i - 1], &names[i]) == 0) continue;
+        const struct meta_topic *t = meta_topic_by_name(&s->image, names[i].name);
+        for (uint32_t k = 0; t != NULL && k < t->partition_count; k++)
+            add_partition(shard_partition(s, t->id, (int32_t)k), q->only_problems, out);
+    }
+}
+
+static struct tier_shard_state state_of(const struct shard *s)
+{
+    struct tier_shard_status status = tier_shard_status(&s->host);
+    return (struct tier_shard_state){
+        .is_store_down = status.is_store_down,
+        .is_marker_missing = status.is_marker_missing,
+        .fault = fault_of(status.cause),
+        .corrupt_reads = (int64_t)s->host.tier.counters.corrupt_reads,
+        .backup_age_ms = tier_backup_age_ms(&s->host),
+    };
+}
+
+struct store_facts {
+    struct tier_store store;
+    struct remote_dir dir;
+    struct tier_operation operations[STORE_VERB_COUNT];
+};
+
+static struct tier_store *describe_store(const struct shard *s, struct store_facts *f)
+{
+    struct store_counters counters;
+    store_counters(s->options->tier.store, &counters);
+    for (uint32_t i = 0; i < STORE_VERB_COUNT; i++)
+        f->operations[i] =
+            (struct tier_operation){slice_of_text(TIER_OPERATIONS[i]),
+                                    (int64_t)counters.requests[i], (int64_t)counters.errors[i]};
+    f->store = (struct tier_store){.url = slice_of_text(store_url(s->options->tier.store)),
+                                   .operations = {f->operations, STORE_VERB_COUNT}};
+    if (s->image.bucket_id != 0) {
+        f->dir = tier_bucket_dir(&s->host);
+        f->store.directory = slice_of_text(f->dir.text);
+    }
+    return &f->store;
+}
+
+static bool has_store(const struct meta_image *image)
+{
+    const struct meta_broker *b = image->brokers;
+    while (b != NULL && !b->has_store) b = b->hh.next;
+    return b != NULL;
+}
+
+static void respond(struct shard *s, struct coordinator_request *req)
+{
+    struct describe_tiers_request q;
+    s->scratch.used = 0;
+    if (kafka_decode(req->api->request, req->version, req->body, &s->scratch, &q) != 0) return;
+
+    struct writer rows = writer_with(s->scratch.size), out = writer_with(s->scratch.size);
+    struct tier_shard shard = {0};
+    struct tier_shard_state state;
+    struct store_facts facts;
+    struct describe_tiers_response response = {
+        .has_store = s->options->tier.store != NULL || has_store(&s->image), .shards = {&shard, 1}};
+    if (s->options->tier.store != NULL) list_partitions(s, &q, &rows);
+    if (s->options->tier.store != NULL && q.include_store) {
+        state = state_of(s);
+        shard.status = &state;
+        response.store = describe_store(s, &facts);
+    }
+    if (writer_ok(&rows))
+        shard.partitions =
+            (struct array){rows.base, (int32_t)(rows.size / sizeof(struct tier_partition))};
+    else
+        response.error_code = KAFKA_MESSAGE_TOO_LARGE;
+    if (kafka_encode(req->api->response, req->version, &response, &out) == 0 && writer_ok(&out))
+        req->response = buf_of(writer_slice(&out));
+    writer_close(&out);
+    writer_close(&rows);
+}
+
+static void start_here(struct shard *s, struct coordinator_request *req)
+{
+    respond(s, req);
+    coordinated_on_back(s, req);
+}
+
+/* conn -> every shard */
+void describe_tiers_on_post(struct shard *s, struct post *post)
+{
+    struct coordinator_request *req = (struct coordinator_request *)(void *)post;
+    if (post->is_back) {
+        coordinated_on_back(s, req);
+    } else {
+        respond(s, req);
+        env_give_back(s->env, post);
+    }
+}
+
+bool handle_describe_tiers(struct shard *s, struct request *r, struct slice body)
+{
+    static const struct coordinated_service service = {
+        .topic = "",
+        .request_size = sizeof(struct coordinator_request),
+        .post_kind = POST_TIER_STATUS,
+        .start = start_here,
+    };
+    struct describe_tiers_request q;
+    if (request_decode(s, r, body, &q) != 0) return false;
+
+    if (!q.check_store) {
+        const struct coordinated_scope scope = {
+            .is_all_shards = true,
+            .joined = JOINED_LIST_WITH_ERROR(describe_tiers_response, shards, tier_shard)};
+        coordinated_start(s, r, body, &service, &scope);
+    } else if (s->options->tier.store != NULL && s->image.bucket_id != 0 && r->conn != NULL) {
+        store_check_start(s, r);
+    } else {
+        request_answer(s, r, &(struct describe_tiers_response){.has_store = has_store(&s->image)});
+    }
+    return true;
+}
