@@ -154,9 +154,13 @@ void check_store(struct report *r, const json_t *facts)
     if (!flag_in(tiers, "has_store")) return;
 
     json_t *explained = json_array();
+    bool omits_users = false;
     FOR_EACH(broker, member(tiers, "brokers")) {
         if (check_broker(r, broker)) json_array_append(explained, member(broker, "id"));
+        omits_users |= flag_in(member(broker, "store"), "omits_users");
     }
+    if (omits_users)
+        report_note(r, "a restore would miss the users; set remote.backup.secret on all brokers");
     check_uploads(r, tiers, explained);
     json_decref(explained);
     if (has_text(tiers, "error", ""))

@@ -107,6 +107,8 @@ static struct tier_store *describe_store(const struct shard *s, struct store_fac
                                     (int64_t)counters.requests[i], (int64_t)counters.errors[i]};
     f->store = (struct tier_store){.url = slice_of_text(store_url(s->options->tier.store)),
                                    .operations = {f->operations, STORE_VERB_COUNT}};
+    f->store.omits_users =
+        s->image.security.users != NULL && s->options->tier.backup_secret[0] == '\0';
     if (s->image.bucket_id != 0) {
         f->dir = tier_bucket_dir(&s->host);
         f->store.directory = slice_of_text(f->dir.text);

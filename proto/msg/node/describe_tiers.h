@@ -6,7 +6,7 @@
  * and broker/tier/status.h describe the numbers.
  *
  * `include_store` adds `store` and `status`, and needs Describe on the cluster. Both are null if
- * this broker has no store.
+ * this broker has no store. `omits_users`: there are users, and it has no remote.backup.secret.
  *
  * `check_store` needs Alter on the cluster. The response then has only `check`: the broker reads
  * the marker, and writes, reads, lists and deletes a small object. It stops at an error that would
@@ -63,9 +63,10 @@
     F(T, I64, requests, 0, ANY, 0)       \
     F(T, I64, errors,   0, ANY, 0)
 
-#define TIER_STORE(T, F, A, P, S, N)   \
-    F(T, STR,  url,       0, ANY, 0)   \
-    F(T, NSTR, directory, 0, ANY, NIL) \
+#define TIER_STORE(T, F, A, P, S, N)     \
+    F(T, STR,  url,         0, ANY, 0)   \
+    F(T, NSTR, directory,   0, ANY, NIL) \
+    F(T, BOOL, omits_users, 0, ANY, 0)   \
     A(T, tier_operation, operations, 0, ANY)
 
 #define TIER_CHECK_STEP(T, F, A, P, S, N) \

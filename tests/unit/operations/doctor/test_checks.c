@@ -144,6 +144,7 @@ static const struct {
     {"", "", ""},
     {STORE "backup_age_ms=5", "", ""},
     {STORE "store=null", "store-missing", "broker 2"},
+    {STORE "store/omits_users=true", "", "would miss the users"},
     {STORE "is_marker_missing=true", "store-marker", "s3://b does not have"},
     {STORE "check/steps/0/fault='absent'", "store-marker", "absent"},
     {STORE "check/steps/1/fault='denied'", "store-access", "s3:DeleteObject"},
