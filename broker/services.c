@@ -13,6 +13,7 @@
 #include "broker/replication/starts.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
+#include "broker/tier/download.h"
 #include "broker/tier/upload.h"
 #include "broker/transactions/coordinator.h"
 
@@ -137,6 +138,24 @@ static void on_uploads_moved(struct shard *s, struct partition *p)
 {
     (void)s;
     tier_uploads_on_moved(p);
+}
+
+/* ---- Downloads from the bucket ---- */
+
+static void close_downloads(struct shard *s)
+{
+    tier_downloads_close(&s->host);
+}
+
+static uint64_t turn_downloads(struct shard *s)
+{
+    return tier_downloads_turn(&s->host);
+}
+
+static void on_downloads_moved(struct shard *s, struct partition *p)
+{
+    (void)s;
+    tier_downloads_on_moved(p);
 }
 
 /* ---- Transactions ---- */
@@ -307,6 +326,11 @@ static const struct service SERVICES[] = {
         .is_idle = are_uploads_idle,
         .on_job = on_uploads_job,
         .on_moved = on_uploads_moved,
+    },
+    {
+        .close = close_downloads,
+        .turn = turn_downloads,
+        .on_moved = on_downloads_moved,
     },
     {
         .close = starts_close,

@@ -22,8 +22,7 @@ enum tier_mode plan_mode(const struct partition *p)
 
 bool plan_uploads(const struct partition *p)
 {
-    const struct meta_tier *t = p->tier.committed;
-    if (p->config.tier.is_copy_disabled || (t != NULL && t->needs_download)) return false;
+    if (p->config.tier.is_copy_disabled || partition_needs_download(p)) return false;
     return plan_mode(p) == (partition_is_tiered(p) ? TIER_TIERED : TIER_COPY);
 }
 
@@ -198,7 +197,7 @@ enum tier_work plan_work(const struct tier_upload *u)
     const struct meta_tier *t = p->tier.committed;
     enum tier_mode mode = plan_mode(p);
     CHECK(p->state == PARTITION_READY);
-    if (tier_commit_result(p) == TIER_COMMIT_PENDING || (t != NULL && t->needs_download))
+    if (tier_commit_result(p) == TIER_COMMIT_PENDING || partition_needs_download(p))
         return WORK_NONE;
 
     if (partition_is_tiered(p)) return mode == TIER_TIERED ? plan_tiered(u) : WORK_TO_COPY;

@@ -1,5 +1,7 @@
 #include "proto/kafka/kafka_rebatch.h"
 
+#include <string.h>
+
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "proto/kafka/kafka_compress.h"
@@ -7,6 +9,8 @@
 #define OFFSET_LENGTH 8
 #define OFFSET_CRC 17
 #define OFFSET_ATTRIBUTES 21
+#define OFFSET_PRODUCER 43
+#define PRODUCER_SIZE 14 /* ID, epoch and sequence. */
 
 struct rebatch rebatch_begin(const struct record_batch_header *header, int64_t delete_horizon_ms,
                              size_t size_max)
@@ -135,4 +139,15 @@ void kafka_batch_build_hole(int64_t offset, int64_t end, int32_t leader_epoch, i
     struct rebatch r = rebatch_begin(&h, -1, BATCH_HEADER_SIZE);
     if (!rebatch_write(&r, out)) out->bad = true;
     rebatch_close(&r);
+}
+
+void kafka_batch_clear_producer(uint8_t *batch, size_t size)
+{
+    struct record_batch_header h;
+    CHECK(kafka_batch_peek(slice_of(batch, size), &h) == BATCH_OK);
+    CHECK(!batch_is_control(&h));
+
+    batch[OFFSET_ATTRIBUTES + 1] &= (uint8_t)~BATCH_TRANSACTIONAL;
+    memset(batch + OFFSET_PRODUCER, 0xff, PRODUCER_SIZE);
+    kafka_batch_set_max_timestamp(batch, size, h.max_timestamp);
 }

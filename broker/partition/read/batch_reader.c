@@ -7,6 +7,7 @@
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "journal/format/aborted_lookup.h"
 
 #define CHUNK_KEPT_MS 1000 /* Compaction may remove its records. */
 
@@ -36,27 +37,6 @@ static void add_aborted(void *arg, const struct aborted_txn *txn)
         CHECK(c->aborted != NULL);
     }
     c->aborted[count] = *txn;
-}
-
-static int compare_aborted(const void *a, const void *b)
-{
-    const struct aborted_txn *x = a, *y = b;
-    if (x->producer_id != y->producer_id) return x->producer_id < y->producer_id ? -1 : 1;
-    return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
-}
-
-static int compare_batch(const void *batch, const void *item)
-{
-    const struct record_batch_header *h = batch;
-    const struct aborted_txn *txn = item;
-    if (h->producer_id != txn->producer_id) return h->producer_id < txn->producer_id ? -1 : 1;
-    return h->base_offset < txn->first_offset ? -1 : h->base_offset > txn->last_offset;
-}
-
-static bool is_aborted(const struct batch_chunk *c, const struct record_batch_header *h)
-{
-    if (c->aborted_count == 0 || !batch_is_transactional(h) || batch_is_control(h)) return false;
-    return bsearch(h, c->aborted, c->aborted_count, sizeof *c->aborted, compare_batch) != NULL;
 }
 
 /* ---- Reading ---- */
@@ -123,8 +103,7 @@ static void on_journal(struct partition_watcher *watcher)
 
 static void sort_aborted(struct batch_chunk *c)
 {
-    if (c->aborted_count > 1)
-        qsort(c->aborted, c->aborted_count, sizeof *c->aborted, compare_aborted);
+    aborted_lookup_sort(c->aborted, c->aborted_count);
 }
 
 /* Returns BATCH_READ_END if the next batch is in the local log. */
@@ -193,7 +172,7 @@ static bool find_batch(struct batch_chunk *c, int64_t offset, struct read_batch 
     while (kafka_batch_next(&rest, &out->bytes, &out->header)) {
         if (batch_last_offset(&out->header) >= offset) {
             out->buf = c->bytes;
-            out->is_aborted = is_aborted(c, &out->header);
+            out->is_aborted = aborted_lookup_has(c->aborted, c->aborted_count, &out->header);
             return true;
         }
         c->offset = batch_last_offset(&out->header) + 1;

@@ -23,6 +23,16 @@ static bool contradicts_bucket(const struct partition *p)
     return epoch >= 0 && epoch != t->end_epoch;
 }
 
+/* The first batch may begin below the log start offset, and a leader's start cannot move back. */
+static bool maybe_reset_for_download(struct partition *p)
+{
+    int64_t end = journal_assigned(p->journal);
+    if (partition_leads(p) || end == 0 || journal_start(p->journal) < end) return false;
+
+    if (!p->mover.is_swapping) partition_reset_to_snapshot(p, 0, INT64_MAX, (struct slice){0});
+    return true;
+}
+
 bool retention_maybe_reset_leader(struct partition *p, const struct meta_partition *state)
 {
     CHECK(p->state == PARTITION_READY);
@@ -30,7 +40,7 @@ bool retention_maybe_reset_leader(struct partition *p, const struct meta_partiti
     const struct meta_tier *t = p->tier.committed;
     if (t == NULL || state->leader != p->host->options->id || CANARY(tier_keeps_diverged))
         return false;
-    if (partition_needs_download(p)) return false;
+    if (partition_needs_download(p)) return maybe_reset_for_download(p);
 
     /* Within an epoch, followers could not detect that the leader has replaced records. */
     bool is_new = !partition_leads(p) || state->leader_epoch != p->replica.leader_epoch;

@@ -173,7 +173,8 @@ static struct partition *find_leader(const struct share_leaders *ls,
 {
     struct partition *p = NULL;
     HASH_FIND(hh, *ls->partitions, key, sizeof *key, p);
-    return p != NULL && partition_leads(p) && !ls->host->is_stopping ? p : NULL;
+    bool serves = p != NULL && partition_leads(p) && !partition_needs_download(p);
+    return serves && !ls->host->is_stopping ? p : NULL;
 }
 
 /* ---- Starting ---- */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "journal/jobs/snapshot.h"
 #include "tests/unit/journal/journal_rig.h"
 
 /* The sum of the batches up to `end`; `seen` counts those since the last start. */
@@ -295,4 +296,92 @@ Test(journal_snapshots, after_a_power_failure_snapshots_past_the_end_are_not_tru
     fill(30, 2);
     kill_without_digest();
     (void)seen_by_opening();
+}
+
+static void begin_build(int64_t offset)
+{
+    journal_build_snapshot(r->j, offset, calloc(1, sizeof(struct tally)), free);
+}
+
+static struct built_snapshot *build(int64_t offset)
+{
+    begin_build(offset);
+    rig_run_all(r);
+    cr_assert_neq(rig_events(r) & JOURNAL_EVENT_SNAPSHOT, 0);
+    return journal_take_snapshot(r->j);
+}
+
+static struct slice bytes_of(const struct built_snapshot *built)
+{
+    cr_assert_eq(built->rc, 0);
+    return slice_of(built->snapshot.bytes, built->snapshot.size);
+}
+
+Test(journal_snapshots, a_snapshot_is_built_at_every_offset_and_includes_removed_segments)
+{
+    fill(60, 1);
+    journal_set_start(r->j, 100);
+    journal_remove_below(r->j, 100);
+    rig_run_all(r);
+    cr_assert_not(rig_exists(r, "00000000000000000000.log"));
+    for (int64_t offset = 100; offset <= 180; offset++) {
+        struct built_snapshot *built = build(offset);
+        struct tally t = {0};
+        cr_assert(restore(&t, bytes_of(built)));
+        cr_assert_eq(t.end, offset / 3 * 3);
+        cr_assert_eq(t.sum, expected[offset / 3]);
+        built_snapshot_free(built);
+    }
+}
+
+Test(journal_snapshots, a_snapshot_of_a_log_that_has_changed_is_not_used)
+{
+    fill(60, 1);
+    begin_build(150);
+    (void)journal_truncate(r->j, 90);
+    rig_run_all(r);
+    struct built_snapshot *built = journal_take_snapshot(r->j);
+    cr_assert_eq(built->rc, -ERR_AGAIN);
+    built_snapshot_free(built);
+}
+
+Test(journal_snapshots, a_log_continues_from_the_snapshot_of_its_reset)
+{
+    fill(60, 1);
+    struct built_snapshot *built = build(120);
+    journal_reset_to_snapshot(r->j, 120, INT64_MAX, bytes_of(built));
+    built_snapshot_free(built);
+    rig_run_all(r);
+    cr_assert_eq(tally.sum, expected[40]);
+    kill_without_digest();
+    cr_assert_eq(seen_by_opening(), 0);
+    cr_assert_eq(journal_start(r->j), 120);
+    fill(3, 2);
+    kill_without_digest();
+    cr_assert_eq(seen_by_opening(), 3);
+}
+
+Test(journal_snapshots, a_reset_creates_no_segment_before_its_snapshot_is_stored)
+{
+    fill(60, 1);
+    struct built_snapshot *built = build(120);
+    r->disk.create_rc = -ERR_IO;
+    journal_reset_to_snapshot(r->j, 120, INT64_MAX, bytes_of(built));
+    built_snapshot_free(built);
+    rig_run_all(r);
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
+    cr_assert(rig_exists(r, "00000000000000000120.snapshot"));
+    cr_assert_not(rig_exists(r, "00000000000000000120.log"));
+}
+
+Test(journal_snapshots, a_removal_can_wait_for_the_first_remaining_snapshot)
+{
+    fill(60, 1);
+    journal_keep_first_snapshot(r->j);
+    r->disk.sync_rc = -ERR_IO;
+    journal_set_start(r->j, 100);
+    journal_remove_below(r->j, 100);
+    rig_run_all(r);
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
+    cr_assert(rig_exists(r, "00000000000000000000.log"));
 }

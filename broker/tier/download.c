@@ -1,0 +1,363 @@
+#include "broker/tier/download.h"
+
+#include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/space.h"
+#include "broker/tier/bucket.h"
+#include "broker/tier/copy_reader.h"
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "common/log_bursts.h"
+#include "proto/kafka/kafka_rebatch.h"
+
+#define BUFFERS_MAX 4 /* Of a shard. */
+#define CHECK_MS 500  /* No event reports free space. */
+#define RETRY_MS 2000
+#define LOG_INTERVAL_MS 60000
+
+/* It exists for one leader epoch, and until its last request has ended. */
+struct tier_download {
+    struct partition_watcher watcher; /* Must be first. */
+    struct partition_host *host;
+    struct partition *partition; /* NULL: it has ended. */
+    int32_t leader_epoch;
+    LIST_ENTRY(tier_download) link;
+    struct timer check;
+    uint64_t retry_due_ms;
+    uint64_t log_due_ms;
+    bool has_buffer; /* From the request until its batches are appended. */
+    bool is_waiting; /* For a buffer. */
+    TAILQ_ENTRY(tier_download) waiting_link;
+    int64_t log_end; /* When `offset` was set. A full disk removes unwritten batches. */
+    /* An active request owns these. */
+    struct tier_request request;
+    struct copy_reader reader;
+    int64_t offset; /* The log has all records of the copy below it. */
+    struct copy_chunk chunk;
+};
+
+struct tier_downloads {
+    LIST_HEAD(, tier_download) all;
+    struct timers checks;
+    TAILQ_HEAD(, tier_download) waiting;
+    uint32_t buffer_count;
+};
+
+static void check_after(struct tier_download *d, uint32_t delay_ms)
+{
+    timers_set(&d->host->tier.downloads->checks, &d->check, env_now_ms(d->host->env) + delay_ms);
+}
+
+static void on_watermark(struct partition_watcher *watcher)
+{
+    check_after((struct tier_download *)(void *)watcher, 0);
+}
+
+/* ---- Buffers ---- */
+
+static void stop_waiting(struct tier_download *d)
+{
+    if (d->is_waiting) TAILQ_REMOVE(&d->host->tier.downloads->waiting, d, waiting_link);
+    d->is_waiting = false;
+}
+
+static bool take_buffer(struct tier_download *d)
+{
+    struct tier_downloads *all = d->host->tier.downloads;
+    CHECK(!d->has_buffer);
+    CHECK(!d->is_waiting);
+
+    d->is_waiting = all->buffer_count == BUFFERS_MAX;
+    if (d->is_waiting) {
+        TAILQ_INSERT_TAIL(&all->waiting, d, waiting_link);
+        return false;
+    }
+    d->has_buffer = true;
+    all->buffer_count++;
+    d->host->tier.counters.upload_bytes += d->host->options->tier.read_bytes;
+    return true;
+}
+
+static void release_buffer(struct tier_download *d)
+{
+    buf_unref(d->chunk.batches);
+    d->chunk = (struct copy_chunk){0};
+    if (!d->has_buffer) return;
+
+    d->has_buffer = false;
+    d->host->tier.downloads->buffer_count--;
+    d->host->tier.counters.upload_bytes -= d->host->options->tier.read_bytes;
+}
+
+/* ---- Beginning and end ---- */
+
+static void begin(struct partition *p)
+{
+    struct tier_downloads *all = p->host->tier.downloads;
+    if (all == NULL) {
+        all = p->host->tier.downloads = zeroed(sizeof *all);
+        TAILQ_INIT(&all->waiting);
+    }
+    struct tier_download *d = p->tier.download = zeroed(sizeof *d);
+    d->watcher.on_change = on_watermark;
+    d->host = p->host;
+    d->partition = p;
+    d->leader_epoch = p->replica.leader_epoch;
+    d->log_end = -1;
+    d->request.kind = TIER_READ;
+    LIST_INSERT_HEAD(&all->all, d, link);
+    waiters_add_watcher(p, &d->watcher);
+    log_burst(p->host->env, LOG_INFO,
+              "%s-%d: downloading the log from the bucket, up to offset %lld", p->topic,
+              p->key.partition, (long long)p->tier.committed->end);
+}
+
+static void detach(struct tier_download *d)
+{
+    if (d->partition == NULL) return;
+
+    waiters_remove_watcher(&d->watcher);
+    timers_cancel(&d->host->tier.downloads->checks, &d->check);
+    stop_waiting(d);
+    d->partition->tier.download = NULL;
+    d->partition = NULL;
+}
+
+static void destroy(struct tier_download *d)
+{
+    detach(d);
+    release_buffer(d);
+    copy_reader_close(&d->reader);
+    LIST_REMOVE(d, link);
+    free(d);
+}
+
+void tier_downloads_on_moved(struct partition *p)
+{
+    struct partition_host *host = p->host;
+    if (host->tier.uploads == NULL) return;
+
+    bool is_needed = partition_leads(p) && !host->is_stopping && !p->deletion.is_requested &&
+                     partition_needs_download(p);
+    struct tier_download *d = p->tier.download;
+    if (d != NULL && (!is_needed || d->leader_epoch != p->replica.leader_epoch)) {
+        detach(d);
+        tier_request_cancel(host, &d->request);
+        if (!d->request.is_active) destroy(d);
+    }
+    if (!is_needed) return;
+
+    if (p->tier.download == NULL) begin(p);
+    check_after(p->tier.download, 0);
+}
+
+/* ---- Reading ---- */
+
+static void fail(struct tier_download *d, const char *cause)
+{
+    const struct partition *p = d->partition;
+    uint64_t now_ms = env_now_ms(d->host->env);
+    release_buffer(d);
+    d->retry_due_ms = now_ms + RETRY_MS;
+    if (cause == NULL || now_ms < d->log_due_ms) return;
+
+    d->log_due_ms = now_ms + LOG_INTERVAL_MS;
+    log_burst(d->host->env, LOG_ERROR,
+              "%s-%d: cannot download offset %lld, so the partition is unavailable: %s", p->topic,
+              p->key.partition, (long long)d->offset, cause);
+}
+
+static int run_read(struct tier_request *r)
+{
+    struct tier_download *d = r->owner;
+    return copy_reader_next(&d->reader, &r->call, d->offset, &d->chunk);
+}
+
+static void on_read(struct tier_request *r, int rc)
+{
+    struct tier_download *d = r->owner;
+    if (d->partition == NULL) {
+        destroy(d);
+        return;
+    }
+    check_after(d, 0);
+    if (rc == 0) return;
+
+    d->host->tier.counters.read_errors++;
+    d->host->tier.counters.corrupt_reads += !tier_request_is_temporary(rc);
+    fail(d, r->call.cause);
+}
+
+static void maybe_read(struct tier_download *d)
+{
+    struct partition *p = d->partition;
+    const struct meta_tier *t = p->tier.committed;
+    uint32_t read_bytes = d->host->options->tier.read_bytes;
+    /* The followers stay in sync, and the unwritten batches are bounded. */
+    if (journal_bytes_between(p->journal, p->replica.high_watermark, d->log_end) > read_bytes)
+        return;
+    if (env_now_ms(d->host->env) < d->retry_due_ms || !take_buffer(d)) return;
+
+    if (!d->reader.has_manifest) {
+        d->reader = (struct copy_reader){.committed = *t, .read_bytes = read_bytes};
+        if (t->origin[0] == '\0') d->reader.dir = tier_partition_dir(p);
+    }
+    tier_request_start(d->host, &d->request, d, run_read, on_read);
+}
+
+/* ---- Appending ---- */
+
+static void append(struct tier_download *d, struct buf *batches)
+{
+    struct partition *p = d->partition;
+    bool is_restored = p->tier.committed->origin[0] != '\0';
+    struct slice rest = buf_slice(batches), batch;
+    struct record_batch_header header;
+    while (kafka_batch_next(&rest, &batch, &header)) {
+        int32_t epoch = header.partition_leader_epoch;
+        int32_t last = epochs_last(journal_epochs(p->journal));
+        if (!is_restored || epoch > d->leader_epoch || epoch < 0) epoch = d->leader_epoch;
+        header.partition_leader_epoch = epoch > last ? epoch : last;
+        uint32_t at = (uint32_t)(batch.data - batches->data);
+        kafka_batch_set_leader_epoch(batches->data + at, header.partition_leader_epoch);
+        journal_append(p->journal, batches, at, (uint32_t)batch.size, &header);
+        partition_note_batch(p, &header, batch);
+    }
+    space_consume(p->host, p->dir, batches->size);
+    partition_appended(p);
+    d->log_end = journal_assigned(p->journal);
+}
+
+/* Returns true if the log is empty, and is reset to `start`. */
+static bool maybe_reset(struct tier_download *d, int64_t start)
+{
+    struct partition *p = d->partition;
+    if (journal_start(p->journal) < d->log_end || start <= d->log_end) return false;
+
+    d->log_end = start;
+    partition_reset_to_snapshot(p, start, INT64_MAX, (struct slice){0});
+    return true;
+}
+
+static void append_chunk(struct tier_download *d)
+{
+    struct record_batch_header first;
+    if (kafka_batch_peek(buf_slice(d->chunk.batches), &first) == BATCH_OK) {
+        /* DeleteRecords may have split the first batch. */
+        int64_t start = d->partition->tier.committed->start;
+        if (maybe_reset(d, first.base_offset < start ? first.base_offset : start)) return;
+        if (first.base_offset < d->log_end) {
+            fail(d, "its batch begins before the end of the local log");
+            return;
+        }
+        append(d, d->chunk.batches);
+    }
+    d->offset = d->chunk.end;
+    release_buffer(d);
+}
+
+/* The copy ends with markers or aborted records. The next record still gets the next offset. */
+static void append_end(struct tier_download *d)
+{
+    const struct meta_tier *t = d->partition->tier.committed;
+    if (maybe_reset(d, t->start)) return;
+
+    struct writer out = writer_with(BATCH_HEADER_SIZE);
+    kafka_batch_build_hole(t->end - 1, t->end, t->end_epoch, t->max_timestamp_ms, &out);
+    CHECK(writer_ok(&out));
+    struct buf *batch = buf_of(writer_slice(&out));
+    writer_close(&out);
+    append(d, batch);
+    buf_unref(batch);
+}
+
+static void commit_flag(struct partition *p, bool needs_download)
+{
+    struct meta_tier next = *p->tier.committed;
+    next.needs_download = needs_download;
+    tier_commit_state(p, &next);
+}
+
+/* Returns false if the download may not go on. */
+static bool update_flag(struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    if (tier_commit_result(p) == TIER_COMMIT_PENDING) return false;
+
+    if (!t->needs_download) {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: the leader's log is empty, so it uses the copy in the bucket", p->topic,
+                  p->key.partition);
+        commit_flag(p, true);
+        return false;
+    }
+    bool is_given_up = t->origin[0] == '\0' && p->config.tier.is_copy_disabled;
+    if (p->replica.high_watermark < t->end && !is_given_up) return true;
+
+    log_burst(p->host->env, LOG_INFO, "%s-%d: the download has ended at offset %lld", p->topic,
+              p->key.partition, (long long)p->replica.high_watermark);
+    commit_flag(p, false);
+    return false;
+}
+
+static void advance(struct tier_download *d)
+{
+    struct partition *p = d->partition;
+    const struct meta_tier *t = p->tier.committed;
+    if (p->state != PARTITION_READY || p->replica.leader_epoch != d->leader_epoch) return;
+    if (!partition_leads(p) || !partition_needs_download(p) || !update_flag(p)) return;
+    if (d->request.is_active || d->is_waiting) return;
+    if (!replica_is_open(&p->replica) || p->mover.is_swapping || space_is_lacking(p)) return;
+
+    if (d->log_end != journal_assigned(p->journal)) {
+        release_buffer(d);
+        d->offset = d->log_end = journal_assigned(p->journal);
+    }
+    if (d->chunk.batches != NULL) append_chunk(d);
+    if (d->has_buffer) return;
+
+    if (d->offset < t->start) d->offset = t->start;
+    if (d->offset < t->end && t->object_count > 0) {
+        maybe_read(d);
+    } else if (d->log_end < t->end) {
+        append_end(d);
+    }
+}
+
+uint64_t tier_downloads_turn(struct partition_host *host)
+{
+    struct tier_downloads *all = host->tier.downloads;
+    if (all == NULL) return ENV_NEVER;
+
+    for (;;) {
+        /* Those that wait get a free buffer first. */
+        struct tier_download *d =
+            all->buffer_count < BUFFERS_MAX ? TAILQ_FIRST(&all->waiting) : NULL;
+        if (d != NULL) {
+            stop_waiting(d);
+        } else {
+            struct timer *timer = timers_due(&all->checks, env_now_ms(host->env));
+            if (timer == NULL) return timers_deadline(&all->checks);
+            d = TIMER_OWNER(timer, struct tier_download, check);
+        }
+        check_after(d, CHECK_MS);
+        advance(d);
+    }
+}
+
+void tier_downloads_close(struct partition_host *host)
+{
+    struct tier_downloads *all = host->tier.downloads;
+    if (all == NULL) return;
+
+    for (struct tier_download *d = LIST_FIRST(&all->all), *next; d != NULL; d = next) {
+        next = LIST_NEXT(d, link);
+        destroy(d);
+    }
+    timers_close(&all->checks);
+    free(all);
+    host->tier.downloads = NULL;
+}
