@@ -16,6 +16,8 @@
 #include "proto/kafka/kafka_errors.h"
 
 #define EMPTY_RANGES_MAX 100 /* Skipped in one read. */
+/* A request may list a partition any number of times. Further ops wait for the next event. */
+#define CONTINUED_MAX 1024
 
 static bool is_follower(const struct op *op)
 {
@@ -252,10 +254,12 @@ void partition_continue_fetches(struct partition *p)
 {
     /* Those that go on waiting are appended again. */
     struct op *last = TAILQ_LAST(&p->waiters.fetches, op_list), *op, *next;
+    uint32_t count = 0;
     OP_LIST_EACH_SAFE(op, &p->waiters.fetches, next)
     {
         bool is_last = op == last;
         if (op->fetch.waits_for_store) {
+            is_last |= ++count == CONTINUED_MAX;
             waiters_wake_group(p->host, op->group);
             waiters_remove(op);
             partition_watch(p, op);

@@ -11,6 +11,7 @@
 #define UNREAD_MS 1000               /* See is_overtaken(). */
 #define IDLE_MS 10000                /* Without use: a chunk counts as spent; a request ends. */
 #define KEPT_MS 60000
+#define COPIED_MAX_BYTES (16u << 20)
 #define FAILED_RETRY_MS 1000
 #define OUTAGE_LOGGED_MS 60000
 #define PERIOD_MS 2000 /* Readers are counted in such periods. */
@@ -45,6 +46,8 @@ struct remote_cache {
     uint32_t loading_count;
     uint32_t pending_count; /* Of the items that are not READY. */
 
+    uint64_t copied_ms;
+    uint64_t copied_bytes;
     uint64_t period;
     uint32_t reader_counts[2]; /* In this period, and in the one before. */
 };
@@ -218,6 +221,15 @@ uint64_t remote_cache_share(struct remote_cache *c, uint64_t used_ms)
     if (used_ms == 0 || used_ms / PERIOD_MS != period) counts[0]++;
     CHECK(counts[0] > 0);
     return ahead_limit(c) / (counts[0] > counts[1] ? counts[0] : counts[1]);
+}
+
+bool remote_cache_count_copy(struct remote_cache *c, uint64_t bytes)
+{
+    if (c->copied_ms != now_ms(c)) c->copied_bytes = 0;
+    c->copied_ms = now_ms(c);
+    c->copied_bytes += bytes;
+    return c->copied_bytes <= COPIED_MAX_BYTES &&
+           c->copied_bytes <= broker_shard_limit(c->host->options, MEMORY_RESPONSES) / 2;
 }
 
 struct remote_reads *remote_reads_of(struct partition *p)

@@ -56,6 +56,10 @@ void remote_cache_forget(struct item *item);
  * reader may read ahead. */
 uint64_t remote_cache_share(struct remote_cache *c, uint64_t used_ms);
 
+/* Counts bytes that were copied for readers. Returns false if those of this millisecond are enough:
+ * a turn is short, and the limit on responses applies only to later requests. */
+bool remote_cache_count_copy(struct remote_cache *c, uint64_t bytes);
+
 struct remote_reads *remote_reads_of(struct partition *p);
 void remote_reads_wake_at(struct partition *p, uint64_t time_ms);
 void remote_reads_close(struct partition *p);

@@ -231,12 +231,17 @@ enum remote_result remote_read(struct partition *p, const struct remote_request 
 
     struct throttle *throttle = &p->host->throttles[THROTTLE_TIER_FETCH];
     uint64_t now_ms = env_now_ms(p->host->env);
+    if (!remote_cache_count_copy(p->host->tier.cache, 0)) {
+        remote_reads_wake_at(p, now_ms + 1);
+        return REMOTE_WAIT;
+    }
     struct gathered g = {.max_bytes = smaller(q->max_bytes, throttle_allowance(throttle, now_ms))};
     gather(&g, q, &l);
     if (g.range.size == 0) return REMOTE_OK;
 
     *out = copy_of(&g);
     *range = g.range;
+    (void)remote_cache_count_copy(p->host->tier.cache, range->size);
     throttle_spend(throttle, range->size, now_ms);
     struct remote_stream *stream = pace.stream;
     p->host->tier.counters.read_bytes += range->size;

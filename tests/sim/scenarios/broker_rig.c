@@ -191,6 +191,7 @@ void rig_apply(struct rig *r, struct meta_record *records, uint32_t count)
     uint64_t index = r->shards[0]->image.index + 1;
     rig_decide_batch(r, index, 1, &batch);
     rig_run_ms(r, 5);
+    cr_assert_not_null(r->shards[0], "%s", sim_node_why_down(r->broker));
     cr_assert_eq(r->shards[0]->image.index, index);
 }
 
