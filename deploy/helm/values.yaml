@@ -42,6 +42,12 @@ replicationFactor: 3
 # Further keys of docs/configuration-reference.md, for all nodes. A change restarts the pods in turn.
 config: {}
 
+# Access to the bucket of tiered storage. `config` has its remote.log.storage.url.
+bucket:
+  # A Secret whose keys become variables of the brokers: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, JACKDAW_REMOTE_BACKUP_SECRET.
+  secret: ""
+  serviceAccountAnnotations: {} # For a role in place of keys, such as eks.amazonaws.com/role-arn.
+
 security:
   enabled: true # Fixed. TLS, SCRAM and ACLs. false: whoever reaches a pod may do everything.
   # A Secret with one key per user, whose value is the password. It must have "admin". Empty: the chart generates it.

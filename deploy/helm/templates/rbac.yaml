@@ -2,6 +2,9 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata: {{- include "jackdaw.metadata" (list . "account" "") | nindent 2 }}
+  {{- with (.Values.bucket).serviceAccountAnnotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
 automountServiceAccountToken: false
 {{- if eq (include "jackdaw.rackSource" .) "node" }}
 {{- $role := printf "%s:%s:rack" .Release.Namespace $name }}

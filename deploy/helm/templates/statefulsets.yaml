@@ -77,6 +77,9 @@ spec:
         - name: {{ $role }}
           {{- include "jackdaw.container" $ | nindent 10 }}
           command: [bash, /etc/jackdaw/chart/start, {{ $role }}]
+          {{- if and $isBroker ($.Values.bucket).secret }}
+          envFrom: [{secretRef: {name: {{ quote $.Values.bucket.secret }}}}]
+          {{- end }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_HOST, value: "$(POD_NAME).{{ include "jackdaw.podDomain" $this }}"}
