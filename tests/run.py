@@ -129,7 +129,7 @@ LINKER = (("LDFLAGS", "-fuse-ld=lld"),) if shutil.which("ld.lld") else ()
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
 WITH_KUBERNETES = ("chart", "pods")
-WITH_JAVA = ("faults", "import")  # These use Apache's client.
+WITH_JAVA = ("faults", "import", "load_s3")  # These use Apache's client.
 
 
 def build(name: str, directory: str, *words: str, environment: tuple[tuple[str, str], ...] = ()) -> Job:
@@ -204,11 +204,14 @@ def section_e2e() -> Iterator[Job]:
     yield Job(fetched, ("scripts/fetch-prometheus",), needs_network=True, counts=False)
     kubernetes = "Kubernetes is fetched"
     yield Job(kubernetes, ("scripts/fetch-kubernetes",), needs_network=True, counts=False)
+    servers = "the S3 servers are fetched"
+    yield Job(servers, ("sh", "-c", "scripts/fetch-s3-servers || echo their tests are skipped"), needs_network=True, counts=False)
     needs = {**dict.fromkeys(WITH_PROMETHEUS, fetched), **dict.fromkeys(WITH_KUBERNETES, kubernetes), **dict.fromkeys(WITH_JAVA, INSTALLED)}
     for script in sorted((TOP / "tests/e2e").glob("*/*"), key=lambda script: (script.name not in WITH_JAVA, script.name)):
         if script.parent.name == "fixtures" or not script.is_file() or not os.access(script, os.X_OK):
             continue
         after = (GCC, needs[script.name]) if script.name in needs else (GCC,)
+        after += (servers,) if script.parent.name == "tiered" else ()
         # The ports of containers are the machine's.
         yield Script(f"e2e/{script.parent.name}/{script.name}", (str(script), str(TOP / BUILD)), after,
                      needs_network=script.name == "compose", is_alone=script.name in ALONE)
