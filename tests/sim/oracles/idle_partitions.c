@@ -3,6 +3,7 @@
 #include "broker/api/fetch_sessions.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/write/follow.h"
 
 static bool is_current(const struct partition *p, const struct fetch_part *part)
@@ -13,7 +14,7 @@ static bool is_current(const struct partition *p, const struct fetch_part *part)
     return serves && is_same_epoch && knows_watermark && part->offset == p->replica.written &&
            part->reported_watermark == p->replica.high_watermark &&
            part->reported_stable == partition_last_stable(p) &&
-           part->reported_start == journal_start(p->journal);
+           part->reported_start == partition_log_start(p);
 }
 
 /* A session that the partition still remembers has had no notice. */
