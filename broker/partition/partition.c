@@ -179,6 +179,7 @@ void partition_on_tier(struct partition *p)
     if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING) return;
 
     partition_mark_changed(p);
+    (void)idle_sessions_notify(p, false); /* The log start offset may have changed. */
     const struct meta_partition *state = image_state(p);
     if (state == NULL || p->loss.is_detected) return;
     if (p->state == PARTITION_TRUNCATING || retention_maybe_reset_leader(p, state)) {

@@ -217,7 +217,10 @@ static const char *check_position(struct tier_client *t,
         if (seen->local_start_max > max) max = seen->local_start_max;
     } else if (t->timestamp != LIST_OFFSETS_EARLIEST) {
         bool is_off = t->tiers->was_switched_off[t->c.history->topics[log->topic].name[1] - '0'];
-        if (offset < 0) return is_off || t->known.tier_end <= max ? NULL : "records are uploaded";
+        /* As in Kafka, an offset from the high watermark on is not returned. */
+        bool may_lack =
+            is_off || t->known.tier_end <= max || seen->end_max >= t->known.high_watermark;
+        if (offset < 0) return may_lack ? NULL : "records are uploaded";
         offset += t->timestamp == LIST_OFFSETS_LATEST_TIERED;
         if (!is_off) min = t->known.tier_end;
         if (seen->end_max > max) max = seen->end_max;

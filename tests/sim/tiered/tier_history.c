@@ -138,7 +138,7 @@ static bool would_append_again(const struct partition *p, const struct committed
                                          .record_count = (int32_t)b->count};
     struct span span;
     struct producer_batch found;
-    return !producers_must_load(&p->producers, &header, journal_start(p->journal), &span) &&
+    return !producers_must_load(&p->producers, &header, 0, &span) &&
            producers_check(&p->producers, &header, &found) == PRODUCERS_NEXT;
 }
 

@@ -4,7 +4,8 @@
  *   [start]     The log start offset rises only by DeleteRecords, by retention, or when tiering is
  *               switched off. Once a leader has taken it from the metadata, it never decreases.
  *   [local]     A replica deletes only records that are committed in the bucket.
- *   [producers] A new leader recognizes the last batch of each idempotent producer.
+ *   [producers] A new leader recognizes the last batch of each idempotent producer, unless it
+ *               has evicted the producer.
  */
 #ifndef TESTS_SIM_TIERED_TIER_HISTORY_H
 #define TESTS_SIM_TIERED_TIER_HISTORY_H
