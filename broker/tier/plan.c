@@ -154,6 +154,19 @@ static bool is_wasteful(const struct partition *p, const struct meta_tier *t)
                COPY_GROWTH_MAX * (uint64_t)journal_memory(p->journal).segment_count;
 }
 
+bool plan_has_old_values(const struct partition *p, const struct manifest *m)
+{
+    const struct meta_tier *t = p->tier.committed;
+    const struct object_entries *first = m->pages.count > 0 ? &m->pages : &m->objects;
+    if (t == NULL || !t->is_copy || first->count == 0) return false;
+
+    /* A name is about the time of the upload. */
+    int64_t age_ms = env_wall_ms(p->host->env) - (int64_t)(first->items[0].id.sequence / 1000);
+    uint64_t newer = journal_bytes_between(p->journal, t->end, journal_assigned(p->journal));
+    return age_ms > p->config.compaction_lag_max_ms &&
+           t->bytes + newer > journal_size_bytes(p->journal);
+}
+
 /* ---- The decision ---- */
 
 static enum tier_work plan_objects(const struct tier_upload *u, bool is_due)
@@ -174,7 +187,7 @@ static enum tier_work plan_copy(const struct tier_upload *u)
 
     bool is_due = plan_is_due(u, plan_upload_start(p));
     if (t == NULL || t->object_count == 0) return is_due ? WORK_REPLACE : plan_objects(u, false);
-    if (has_diverged(p, t)) return WORK_REPLACE;
+    if (has_diverged(p, t) || u->has_old_values) return WORK_REPLACE;
     if ((is_due || u->checks_retention) && is_wasteful(p, t)) return WORK_REPLACE;
     return plan_objects(u, is_due);
 }

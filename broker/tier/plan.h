@@ -47,6 +47,10 @@ bool plan_is_due(const struct tier_upload *u, int64_t offset);
  * is due. */
 uint64_t plan_due_ms(const struct tier_upload *u);
 
+/* Returns whether the copy with this manifest may have values that compaction has removed, and was
+ * begun longer ago than max.compaction.lag.ms allows. */
+bool plan_has_old_values(const struct partition *p, const struct manifest *m);
+
 /* Returns the limits for a manifest that ends at `end`. */
 struct revision_limits plan_limits(const struct partition *p, int64_t end);
 

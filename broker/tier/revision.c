@@ -27,7 +27,7 @@ static bool contradicts_log(const struct revision *r, const struct meta_tier *t)
     return epoch >= 0 && t->end_epoch >= 0 && epoch != t->end_epoch;
 }
 
-/* An older manifest helps only if the local log has all records after it. */
+/* An older manifest is never adopted: its pages and objects may be garbage already. */
 static int maybe_adopt(struct revision *r, struct store_call *c)
 {
     struct manifest newest;
@@ -37,8 +37,8 @@ static int maybe_adopt(struct revision *r, struct store_call *c)
 
     bool is_newer = object_id_compare(summary.manifest, r->base.manifest) > 0;
     if (is_newer) r->loaded_id = summary.manifest;
-    bool is_useful = summary.object_count > 0 && newest.end > r->base.start && !newest.is_copy &&
-                     (is_newer || (r->is_lost && newest.end >= r->local_start));
+    bool is_useful =
+        is_newer && summary.object_count > 0 && newest.end > r->base.start && !newest.is_copy;
     if (!is_useful || contradicts_log(r, &summary) ||
         (!r->is_lost && newest.end < r->manifest.end)) {
         manifest_close(&newest);

@@ -90,6 +90,7 @@ struct tier_upload {
     bool checks_retention; /* The next round is due if an object has expired. */
     bool has_searched;     /* The bucket has no manifest that is newer than the committed one. */
     bool is_replacing;     /* A round uploads the whole log. */
+    bool has_old_values;   /* The copy has kept them for longer than max.compaction.lag.ms. */
     int64_t inherit_from;  /* Inherited objects below this offset cannot be copied. */
     bool inherits_next;    /* Copies of inherited objects alternate with uploads. */
     int64_t suspect;       /* The offset of a local batch that the journal must verify; -1: none. */

@@ -269,6 +269,7 @@ static void on_round_over(struct tier_upload *u, const struct tier_round *r)
         if (v->needs_sweep || u->needs_manifest) timers_set(&uploads->sweeps, &u->sweep, now_of(u));
         if (v->added.objects.count > 0) u->due_since_ms = 0;
         u->needs_manifest = u->has_searched = false;
+        if (v->replaces) u->has_old_values = false;
         u->inherits_next = r->work != WORK_INHERIT;
     } else if (r->has_written) {
         sweep_soon(u);
@@ -334,6 +335,9 @@ static void on_sweep_over(struct tier_upload *u, const struct tier_sweep *s)
     if (s->rc != 0 && is_current && !s->is_manifest_lost && !tier_request_is_temporary(s->rc))
         log_burst(s->host->env, LOG_ERROR, "%s-%d: cannot search for orphans: %s",
                   u->partition->topic, u->partition->key.partition, s->request.call.cause);
+    /* Here, because it needs the manifest, and must not cause frequent uploads. */
+    if (is_usable(u->partition) && !u->is_replacing && s->base.is_copy)
+        u->has_old_values = plan_has_old_values(u->partition, &s->manifest);
     u->inherit_from = 0; /* The source of a restore may be back. */
     check_at(u, now_of(u));
 }

@@ -1,0 +1,205 @@
+#include "tests/sim/scenarios/upload_rig.h"
+
+#include <criterion/criterion.h>
+
+#include "broker/tier/bucket.h"
+#include "proto/config/topic_configs.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/data/delete_records.h"
+#include "proto/msg/data/produce.h"
+
+#define SETTINGS_MAX 8
+
+struct cluster_options upload_rig_options(uint32_t broker_count)
+{
+    struct cluster_options o = cluster_rig_options(broker_count, 2);
+    o.tier = (struct tier_run_options){.is_on = true, .timeout_ms = 2000, .page_keys = 7};
+    o.broker.retention_first_ms = o.broker.retention_check_ms = UPLOAD_CHECK_MS;
+    o.broker.cleaner_backoff_ms = 200;
+    o.broker.scrub_bytes_per_s = 0;
+    struct tier_options *t = &o.broker.tier;
+    t->task_interval_ms = 100;
+    t->object_bytes = 3000;
+    t->part_bytes = 700;
+    t->block_bytes = 1000;
+    t->page_entries = 4;
+    t->sweep_interval_ms = UPLOAD_SWEEP_MS;
+    struct node_options *node = &o.broker.node;
+    (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0], "log.segment.bytes=%d",
+                   UPLOAD_SEGMENT_BYTES);
+    return o;
+}
+
+void upload_rig_open(struct cluster_rig *r, const struct cluster_options *o, uint32_t partitions)
+{
+    cluster_rig_open(r, o);
+    cluster_rig_create_topic(r, partitions);
+    upload_rig_set(r, "remote.upload.interval.ms=-1 file.delete.delay.ms=1000");
+    cr_assert_neq(cluster_rig_owner(r, 0)->image.bucket_id, 0);
+}
+
+void upload_rig_set(struct cluster_rig *r, const char *settings)
+{
+    struct incremental_alter_configs_request_config configs[SETTINGS_MAX];
+    int32_t count = 0;
+    for (const char *at = settings; *at != '\0'; at += strspn(at, " ")) {
+        size_t key_size = strcspn(at, "="), size = strcspn(at, " ");
+        cr_assert(count < SETTINGS_MAX && key_size < size);
+        configs[count++] = (struct incremental_alter_configs_request_config){
+            .name = slice_of(at, key_size),
+            .value = slice_of(at + key_size + 1, size - key_size - 1)};
+        at += size;
+    }
+    struct incremental_alter_configs_request_resource resource = {
+        .resource_type = CONFIG_RESOURCE_TOPIC,
+        .resource_name = slice_of_text(CLUSTER_RIG_TOPIC),
+        .configs = {configs, count}};
+    struct incremental_alter_configs_request q = {.resources = {&resource, 1}};
+    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE, "%s", settings);
+    cluster_rig_run_ms(r, 50);
+}
+
+void upload_rig_put(struct cluster_rig *r, int32_t partition, int key, bool is_tombstone)
+{
+    const struct partition *p = cluster_rig_partition(r, partition);
+    int64_t value[UPLOAD_VALUE_BYTES / sizeof(int64_t)] = {journal_assigned(p->journal)};
+    uint8_t key_byte = (uint8_t)key;
+    struct record_spec record = {.timestamp_ms = env_wall_ms(p->host->env)};
+    if (key >= 0) record.key = slice_of(&key_byte, 1);
+    if (!is_tombstone) record.value = slice_of(value, sizeof value);
+    struct batch_spec spec = batch_spec_of(&record, 1);
+    struct writer batch = writer_with(2 * UPLOAD_VALUE_BYTES);
+    kafka_batch_build(&spec, &batch);
+    struct produce_request_partition part = {
+        .index = partition, .records = {.data = batch.base, .size_bytes = batch.size}};
+    struct produce_request_topic topic = {.topic_id = r->topic_id, .partition_data = {&part, 1}};
+    struct produce_request q = {.acks = -1, .timeout_ms = 10000, .topic_data = {&topic, 1}};
+    cluster_rig_send(r, KAFKA_API_PRODUCE, &q);
+    writer_close(&batch);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+void upload_rig_fill(struct cluster_rig *r, int32_t partition, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) upload_rig_put(r, partition, -1, false);
+}
+
+void upload_rig_delete_records(struct cluster_rig *r, int64_t offset)
+{
+    struct delete_records_request_partition part = {.offset = offset};
+    struct delete_records_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                 .partitions = {&part, 1}};
+    struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 10000};
+    cluster_rig_send(r, KAFKA_API_DELETE_RECORDS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+const struct meta_tier *upload_rig_tier(struct cluster_rig *r, int32_t partition)
+{
+    const struct meta_tier *t = cluster_rig_partition(r, partition)->tier.committed;
+    cr_assert_not_null(t);
+    return t;
+}
+
+struct remote_dir upload_rig_dir(struct cluster_rig *r, int32_t partition)
+{
+    return tier_partition_dir(cluster_rig_partition(r, partition));
+}
+
+/* ---- The bucket ---- */
+
+static struct slice bytes_of(struct cluster_rig *r, struct remote_key key)
+{
+    const struct sim_object *object = sim_bucket_find(&r->cluster.s3.bucket, key.text);
+    cr_assert_not_null(object, "%s", key.text);
+    return buf_slice(object->bytes);
+}
+
+static void read_batches(struct slice rest, struct bucket_log *log)
+{
+    struct slice batch;
+    struct record_batch_header h;
+    while (kafka_batch_next(&rest, &batch, &h)) {
+        cr_assert_eq(kafka_batch_check_crc(batch), BATCH_OK);
+        struct record_cursor cursor = kafka_records_of(
+            slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE), &h);
+        struct record record;
+        while (kafka_record_next(&cursor, &record)) {
+            int64_t offset = -1;
+            if (record.value.data != NULL) memcpy(&offset, record.value.data, sizeof offset);
+            cr_assert(offset == -1 || offset == record.offset);
+            log->record_count += record.offset >= log->start;
+            if (record.key.data != NULL) log->latest[record.key.data[0]] = offset;
+        }
+    }
+    cr_assert_eq(rest.size, 0);
+}
+
+static void read_objects(struct cluster_rig *r, const struct manifest *m,
+                         const struct object_entries *list, struct bucket_log *log)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct object_entry *e = &list->items[i];
+        struct slice all = bytes_of(r, manifest_key_of(m, OBJECT_DATA, e));
+        struct object_index index;
+        cr_assert_eq(all.size, e->bytes + e->size);
+        cr_assert_eq(object_index_decode(e, slice_of(all.data + e->bytes, e->size), &index), 0);
+        for (const struct object_block *b = index.blocks; b < index.blocks + index.block_count; b++)
+            cr_assert(object_block_is_valid(b, slice_of(all.data + b->at, b->size)));
+        object_index_close(&index);
+        cr_assert(e->base_offset <= log->end && e->end_offset > log->end);
+        log->end = e->end_offset;
+        log->key_count++;
+        read_batches(slice_of(all.data, e->bytes), log);
+    }
+}
+
+struct bucket_log upload_rig_read(struct cluster_rig *r, const char *dir, struct slice manifest)
+{
+    struct manifest m;
+    cr_assert_eq(manifest_decode(manifest, dir, NULL, &m), 0);
+    struct bucket_log log = {.start = m.start, .end = m.start, .key_count = 1 + m.pages.count};
+    memset(log.latest, 0xff, sizeof log.latest);
+    for (uint32_t i = 0; i < m.pages.count; i++) {
+        const struct object_entry *page = &m.pages.items[i];
+        struct object_entries list;
+        struct slice bytes = bytes_of(r, manifest_key_of(&m, OBJECT_PAGE, page));
+        cr_assert_eq(manifest_page_decode(&m, page, bytes, &list), 0);
+        read_objects(r, &m, &list, &log);
+        object_entries_close(&list);
+    }
+    read_objects(r, &m, &m.objects, &log);
+    cr_assert_eq(log.end, m.end);
+    manifest_close(&m);
+    return log;
+}
+
+struct bucket_log upload_rig_committed(struct cluster_rig *r, int32_t partition)
+{
+    struct remote_dir dir = upload_rig_dir(r, partition);
+    struct object_id id = upload_rig_tier(r, partition)->manifest;
+    return upload_rig_read(r, dir.text, bytes_of(r, layout_object(dir.text, OBJECT_MANIFEST, id)));
+}
+
+uint32_t upload_rig_count_keys(struct cluster_rig *r, const char *prefix)
+{
+    const struct sim_bucket *b = &r->cluster.s3.bucket;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < b->count; i++) {
+        const struct sim_object *object = b->objects[i];
+        count += object->bytes != NULL && strncmp(object->key, prefix, strlen(prefix)) == 0;
+    }
+    return count;
+}
+
+void upload_rig_expect(struct cluster_rig *r, int32_t partition, int64_t start, int64_t end)
+{
+    cluster_rig_run_ms(r, UPLOAD_DELETE_DELAY_MS + 1000);
+    struct bucket_log log = upload_rig_committed(r, partition);
+    cr_assert(log.start == start && log.end == end, "%lld to %lld, not %lld to %lld",
+              (long long)log.start, (long long)log.end, (long long)start, (long long)end);
+    cr_assert_eq(log.record_count, end - start);
+    cr_assert_eq(upload_rig_count_keys(r, upload_rig_dir(r, partition).text), log.key_count);
+    cr_assert(TAILQ_EMPTY(&r->cluster.s3.uploads));
+}

@@ -1,0 +1,50 @@
+/* upload_rig.h -- a cluster_rig with the simulated S3 server and small objects. It reads the bucket
+ * directly, without the store's client. */
+#ifndef TESTS_SIM_SCENARIOS_UPLOAD_RIG_H
+#define TESTS_SIM_SCENARIOS_UPLOAD_RIG_H
+
+#include "journal/remote/manifest.h"
+#include "tests/sim/scenarios/cluster_rig.h"
+
+#define UPLOAD_VALUE_BYTES 400
+#define UPLOAD_SEGMENT_BYTES 5000 /* Ten records. */
+#define UPLOAD_KEYS_MAX 64
+#define UPLOAD_CHECK_MS 1000 /* Of retention. */
+#define UPLOAD_DELETE_DELAY_MS 1000
+#define UPLOAD_SWEEP_MS 60000
+
+/* The records of a manifest. Each value begins with its offset. */
+struct bucket_log {
+    int64_t start;
+    int64_t end;
+    uint32_t record_count;           /* From `start` on. */
+    uint32_t key_count;              /* Of the manifest, its pages and its objects. */
+    int64_t latest[UPLOAD_KEYS_MAX]; /* By record key: the offset of its value; -1: none. */
+};
+
+struct cluster_options upload_rig_options(uint32_t broker_count);
+
+/* Creates the topic, which uploads only closed segments once a test enables it. */
+void upload_rig_open(struct cluster_rig *r, const struct cluster_options *o, uint32_t partitions);
+
+/* Sets keys of the topic: "key=value key=value". */
+void upload_rig_set(struct cluster_rig *r, const char *settings);
+
+/* Appends a record. A negative key is none. */
+void upload_rig_put(struct cluster_rig *r, int32_t partition, int key, bool is_tombstone);
+void upload_rig_fill(struct cluster_rig *r, int32_t partition, uint32_t count);
+void upload_rig_delete_records(struct cluster_rig *r, int64_t offset);
+
+const struct meta_tier *upload_rig_tier(struct cluster_rig *r, int32_t partition);
+struct remote_dir upload_rig_dir(struct cluster_rig *r, int32_t partition);
+
+/* Verifies and reads a manifest with all its objects. */
+struct bucket_log upload_rig_read(struct cluster_rig *r, const char *dir, struct slice manifest);
+struct bucket_log upload_rig_committed(struct cluster_rig *r, int32_t partition);
+
+uint32_t upload_rig_count_keys(struct cluster_rig *r, const char *prefix);
+
+/* Expects every record of [start, end) in the bucket, and after the delay nothing else. */
+void upload_rig_expect(struct cluster_rig *r, int32_t partition, int64_t start, int64_t end);
+
+#endif
