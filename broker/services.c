@@ -13,6 +13,7 @@
 #include "broker/replication/starts.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
+#include "broker/tier/backups.h"
 #include "broker/tier/download.h"
 #include "broker/tier/upload.h"
 #include "broker/transactions/coordinator.h"
@@ -156,6 +157,28 @@ static void on_downloads_moved(struct shard *s, struct partition *p)
 {
     (void)s;
     tier_downloads_on_moved(p);
+}
+
+/* ---- Backups, and the objects of deleted topics ---- */
+
+static void open_backups(struct shard *s)
+{
+    backups_open(&s->host);
+}
+
+static void close_backups(struct shard *s)
+{
+    backups_close(&s->host);
+}
+
+static uint64_t turn_backups(struct shard *s)
+{
+    return backups_turn(&s->host, s->is_current);
+}
+
+static void on_backups_topic_deleted(struct shard *s, struct uuid topic_id)
+{
+    backups_on_topic_deleted(&s->host, topic_id);
 }
 
 /* ---- Transactions ---- */
@@ -335,6 +358,12 @@ static const struct service SERVICES[] = {
     {
         .close = starts_close,
         .on_moved = starts_on_moved,
+    },
+    {
+        .open = open_backups,
+        .close = close_backups,
+        .turn = turn_backups,
+        .on_topic_deleted = on_backups_topic_deleted,
     },
     {
         .open = open_transactions,

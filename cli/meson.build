@@ -28,10 +28,11 @@ subdir('configs')
 subdir('doctor')
 subdir('health')
 subdir('manual')
+subdir('restore')
 subdir('why')
 subdir('worker')
 
-jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, why_sources, worker_sources, files(
+jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, restore_sources, why_sources, worker_sources, files(
   'security/acls.c', 'security/admin.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'client/group_wire.c', 'groups/groups.c', 'groups/groups_client.c', 'groups/groups_change.c',
   'redrive/positions.c', 'redrive/reader.c', 'redrive/redrive.c',

@@ -1,6 +1,6 @@
 /* verbs.h -- the table of all verbs of `jackdaw`. main.c calls a verb with argv from the verb's own
- * name on; the verb returns the exit status. Verbs run on the main thread. Only `bench` and
- * librdkafka start threads. */
+ * name on; the verb returns the exit status. Verbs run on the main thread. Only `bench`,
+ * `restore` and librdkafka start threads. */
 #ifndef CLI_VERBS_H
 #define CLI_VERBS_H
 
@@ -33,6 +33,7 @@ struct verb {
     X(consume,   "any cluster",       "read records")                                            \
     X(bench,     "any cluster",       "measure throughput, latency, CPU and memory")             \
     X(groups,    "any cluster",       "list, describe, reset and delete consumer groups")        \
+    X(restore,   "any cluster",       "restore a cluster or topics from its bucket")             \
     X(txn,       "any cluster",       "list, describe and abort transactions")                   \
     X(users,     "any cluster",       "list, set and delete SCRAM users")                        \
     X(acls,      "any cluster",       "list, add and remove access rules")                       \

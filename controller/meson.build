@@ -13,7 +13,7 @@ decide = static_library('decide', files(
   'decide/leader_election.c', 'decide/partitions.c', 'decide/subscriptions.c', 'decide/tier_configs.c', 'decide/tiers.c',
   'decide/topics/capacity.c', 'decide/topics/reassign.c', 'decide/topics/deleted_topics.c', 'decide/seeds.c', 'decide/topics/topics.c',
   'decide/security/acls.c', 'decide/security/credentials.c', 'decide/security/quotas.c', 'decide/security/security.c',
-  'decide/security/tokens.c',
+  'decide/security/tokens.c', 'decide/restore_backup.c',
 ), include_directories: root, link_with: [security, meta, proto, common])
 
 # Replays a controller's event ring with the same cores (replay.h).

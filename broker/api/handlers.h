@@ -40,6 +40,7 @@
     X(DESCRIBE_EVENTS, forward)                                      \
     X(DESCRIBE_BALANCE, forward)                                     \
     X(RESTORE_TOPICS, forward)                                       \
+    X(RESTORE_BACKUP, forward)                                       \
     X(UPDATE_FEATURES, forward)                                      \
     X(CREATE_ACLS, forward)                                          \
     X(DELETE_ACLS, forward)                                          \

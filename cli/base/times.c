@@ -262,3 +262,13 @@ bool moment_of(const char *text, int64_t now_ms, int64_t *ms)
     if (is_relative) *ms = span < now_ms ? now_ms - span : 0;
     return good;
 }
+
+const char *time_to_text(int64_t ms, char out[TIME_TEXT_SIZE])
+{
+    time_t seconds = (time_t)(ms / SECOND_MS);
+    struct tm parts;
+    if (ms < 0 || gmtime_r(&seconds, &parts) == NULL ||
+        strftime(out, TIME_TEXT_SIZE, "%FT%TZ", &parts) == 0)
+        memcpy(out, "-", sizeof "-");
+    return out;
+}

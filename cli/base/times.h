@@ -11,6 +11,11 @@
  * since 1970. False: the text has another format, or the date does not exist. */
 bool time_of(const char *text, int64_t *ms);
 
+#define TIME_TEXT_SIZE 32
+
+/* Writes and returns "2026-12-24T09:00:00Z", or "-" for a negative or impossible time. */
+const char *time_to_text(int64_t ms, char out[TIME_TEXT_SIZE]);
+
 /* Returns whether the number is probably in seconds, not in milliseconds. */
 bool time_looks_like_seconds(const char *text);
 

@@ -12,8 +12,6 @@
 #include "cli/client/profile.h"
 #include "common/base/check.h"
 
-#define BOOTSTRAP_DEFAULT "127.0.0.1:9092"
-
 /* Addresses, and the option or variable that has them. NULL: nothing names any. */
 struct setting {
     const char *addresses;
@@ -347,6 +345,12 @@ static void note_profile(const char *command, const struct cluster *c, bool is_d
                                                 : "unless you give --dir");
     profile_close(&p);
     free(in_use);
+}
+
+bool where_is_named(const struct where *w)
+{
+    return select_profile(w) != EXIT_OK || selected.profile.name[0] != 0 ||
+           first_variable() != NULL;
 }
 
 /* ---- Naming the cluster. ---- */

@@ -10,6 +10,8 @@
 #include "cli/base/args.h"
 #include "cli/base/local_layout.h"
 
+#define BOOTSTRAP_DEFAULT "127.0.0.1:9092"
+
 struct where {
     const char *bootstrap;   /* --bootstrap-server */
     const char *dir;         /* --dir */
@@ -59,6 +61,9 @@ char *where_bootstrap(const struct where *w);
 /* The same. It also opens `local` if that is the selected cluster or the one in --dir, even after
  * an error. The caller closes it. */
 char *where_open(const struct where *w, struct cluster *local);
+
+/* Returns whether a variable or a profile names a cluster, even an invalid one. */
+bool where_is_named(const struct where *w);
 
 /* After where_bootstrap(): the variable or the profile that has selected the brokers, or NULL. */
 const char *where_variable(void);

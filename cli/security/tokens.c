@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "cli/base/times.h"
 #include "cli/security/admin.h"
@@ -75,11 +74,8 @@ static json_t *principal_of(struct slice type, struct slice name)
 /* Sets row[key] to the time as text, and row[key_ms] to the number. */
 static void set_time(json_t *row, const char *key, int64_t ms)
 {
-    char text[32] = "-", *key_ms = format_text("%s_ms", key);
-    time_t seconds = (time_t)(ms / 1000);
-    struct tm parts;
-    if (gmtime_r(&seconds, &parts) != NULL) (void)strftime(text, sizeof text, "%FT%TZ", &parts);
-    json_object_set_new(row, key, json_string(text));
+    char text[TIME_TEXT_SIZE], *key_ms = format_text("%s_ms", key);
+    json_object_set_new(row, key, json_string(time_to_text(ms, text)));
     json_object_set_new(row, key_ms, json_integer(ms));
     free(key_ms);
 }

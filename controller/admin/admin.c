@@ -11,6 +11,7 @@
 #include "controller/decide/configs.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/features.h"
+#include "controller/decide/restore_backup.h"
 #include "controller/decide/security/acls.h"
 #include "controller/decide/security/credentials.h"
 #include "controller/decide/security/quotas.h"
@@ -28,9 +29,9 @@
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/voter_ids.h"
-#include "proto/msg/cluster/unregister_controller.h"
 #include "proto/msg/cluster/describe_quorum.h"
 #include "proto/msg/cluster/raft_voters.h"
+#include "proto/msg/cluster/unregister_controller.h"
 #include "security/acl/audit_request.h"
 #include "security/acl/error_response.h"
 #include "security/describe/loggers.h"
@@ -82,6 +83,14 @@ static struct uuid random_id(struct controller *c)
     return id;
 }
 
+/* Returns an ID for each topic. NULL: the arena is full. */
+static const struct uuid *random_ids(struct call *call, struct array topics)
+{
+    struct uuid *ids = decision_alloc(&call->d, security_count_of(topics), sizeof *ids);
+    for (int32_t i = 0; ids != NULL && i < topics.count; i++) ids[i] = random_id(call->c);
+    return ids;
+}
+
 /* Gives the decision the limits that the brokers have reported. False: the arena is full. */
 static bool add_capacities(struct call *call)
 {
@@ -107,10 +116,8 @@ static bool add_capacities(struct call *call)
 static int create_topics(struct call *call)
 {
     const struct create_topics_request *request = call->request;
-    uint32_t count = request->topics.count < 0 ? 0 : (uint32_t)request->topics.count;
-    struct uuid *ids = decision_alloc(&call->d, count, sizeof *ids);
+    const struct uuid *ids = random_ids(call, request->topics);
     if (ids == NULL || !add_capacities(call)) return -ERR_LIMIT;
-    for (uint32_t i = 0; i < count; i++) ids[i] = random_id(call->c);
     call->timeout_ms = request->timeout_ms;
     return decide_create_topics(decision_image(call->c), request, ids, &call->d, call->response);
 }
@@ -200,6 +207,19 @@ static int alter_configs(struct call *call)
     if (rc == 0 && call->conn->client != NULL)
         describe_read_only_nodes(call->c, response->responses);
     return rc;
+}
+
+static int restore_backup(struct call *call)
+{
+    const struct restore_backup_request *request = call->request;
+    struct config_context context;
+    const struct uuid *ids = random_ids(call, request->topics);
+    if (ids == NULL || !add_capacities(call) || find_context(call, &context) != 0)
+        return -ERR_LIMIT;
+    call->timeout_ms = request->timeout_ms;
+    call->is_strict = request->credentials.count > 0;
+    return decide_restore_backup(decision_image(call->c), &context, request, ids, &call->d,
+                                 call->response);
 }
 
 /* The partition is the controllers' own log: the active controller resigns. */
@@ -636,6 +656,7 @@ static const struct {
     {KAFKA_API_CREATE_TOPICS, create_topics},
     {KAFKA_API_DELETE_TOPICS, delete_topics},
     {KAFKA_API_RESTORE_TOPICS, deleted_topics},
+    {KAFKA_API_RESTORE_BACKUP, restore_backup},
     {KAFKA_API_CREATE_PARTITIONS, create_partitions},
     {KAFKA_API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs},
     {KAFKA_API_ALTER_CONFIGS, alter_configs},

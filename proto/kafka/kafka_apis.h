@@ -121,6 +121,7 @@
     X(10008, DESCRIBE_CLIENT_METRICS, describe_client_metrics,                               \
       "DescribeClientMetrics", 0, 0, 0)                                                      \
     X(10009, DESCRIBE_TIERS, describe_tiers, "DescribeTiers", 0, 0, 0)                       \
+    X(10010, RESTORE_BACKUP, restore_backup, "RestoreBackup", 0, 0, 0)                       \
     X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)                          \
     X(20001, REPLICA_START, replica_start, "ReplicaStart", 0, 0, 0)
 

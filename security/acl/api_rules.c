@@ -216,7 +216,7 @@ static bool is_cluster_config(const struct acl_request *q, const struct acl_reso
 
 /* clang-format off */
 #define OWN_ROW 100 /* Above Kafka's keys. */
-#define PRIVATE_ROW (OWN_ROW + 10)
+#define PRIVATE_ROW (OWN_ROW + 32)
 #define ROW(key) \
     ((key) >= KAFKA_API_PRIVATE ? (key) - KAFKA_API_PRIVATE + PRIVATE_ROW : \
      (key) >= KAFKA_API_OURS    ? (key) - KAFKA_API_OURS + OWN_ROW : (key))
@@ -424,6 +424,8 @@ static const struct acl_api APIS[] = {
     API(ADD_RAFT_VOTER) = {CLUSTER_ALTER},
     API(REMOVE_RAFT_VOTER) = {CLUSTER_ALTER},
     API(UPDATE_FEATURES) = {CLUSTER_ALTER},
+    /* That right also creates ACLs and users, so it can give itself any other. */
+    API(RESTORE_BACKUP) = {CLUSTER_ALTER},
     /* ApiVersions shows the features to anyone. */
     API(DESCRIBE_FEATURES) = {RULES(
         {DO(FAILS_REQUEST, DESCRIBE, CLUSTER), .when = includes_nodes, NEEDS("Describe")})},

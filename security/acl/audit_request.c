@@ -6,6 +6,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/alter_configs.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/update_features.h"
 #include "proto/msg/security/alter_client_quotas.h"
 #include "proto/msg/security/alter_scram.h"
@@ -91,9 +92,10 @@ static bool print_filter(const struct acl_request *q, int32_t index, struct strb
     return true;
 }
 
+static const char *const MECHANISMS[] = {NULL, "SCRAM-SHA-256", "SCRAM-SHA-512"};
+
 static bool print_credential(const struct acl_request *q, int32_t index, struct strbuf *out)
 {
-    static const char *const MECHANISMS[] = {NULL, "SCRAM-SHA-256", "SCRAM-SHA-512"};
     const struct alter_scram_request *request = q->message;
     const struct alter_scram_request_deletion *deleted = request->deletions.items;
     const struct alter_scram_request_upsertion *set = request->upsertions.items;
@@ -226,6 +228,51 @@ static void print_config_changes(const struct acl_request *q, const void *entry,
     print_owner(r->resource_type, r->resource_name, out);
 }
 
+static void print_saved_configs(const struct saved_configs *r, struct strbuf *out)
+{
+    const struct create_topics_request_config *configs = r->configs.items;
+    for (int32_t i = 0; i < r->configs.count; i++)
+        print_config(r->resource_type, configs[i].name, configs[i].value, out);
+    print_owner(r->resource_type, r->resource_name, out);
+    if (r->resource_type == CONFIG_RESOURCE_GROUP)
+        strbuf_printf(out, " for group=%.*s", SLICE_TEXT(r->resource_name));
+}
+
+static void print_saved_quota(const struct saved_quota *q, struct strbuf *out)
+{
+    const struct slice names[] = {q->user, q->client_id, q->ip};
+    bool is_known = q->key >= 0 && q->key < META_QUOTA_KEY_COUNT;
+    strbuf_printf(out, " %s=%.15g for", is_known ? META_QUOTA_KEYS[q->key] : "?", q->value);
+    for (size_t i = 0; i < META_QUOTA_TYPE_COUNT; i++) {
+        struct slice name = names[i].size > 0 ? names[i] : slice_of_text("<default>");
+        if (names[i].data != NULL)
+            strbuf_printf(out, " %s=%.*s", META_QUOTA_TYPES[i], SLICE_TEXT(name));
+    }
+}
+
+/* A request with entries in several lists is refused. */
+static bool print_restored(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct restore_backup_request *r = q->message;
+    const struct saved_topic *topics = r->topics.items;
+    const struct saved_credential *users = r->credentials.items;
+    if (index >= r->topics.count && index >= r->configs.count && index >= r->credentials.count &&
+        index >= r->quotas.count)
+        return false;
+
+    strbuf_printf(out, "%s", r->validate_only ? "validate" : "restore");
+    if (index < r->topics.count)
+        strbuf_printf(out, " topic=%.*s", SLICE_TEXT(topics[index].name));
+    else if (index < r->configs.count)
+        print_saved_configs((const struct saved_configs *)r->configs.items + index, out);
+    else if (index < r->credentials.count)
+        strbuf_printf(out, " %s user=%.*s", NAME_OF(MECHANISMS, users[index].mechanism),
+                      SLICE_TEXT(users[index].user));
+    else
+        print_saved_quota((const struct saved_quota *)r->quotas.items + index, out);
+    return true;
+}
+
 static void print_validation(const struct acl_request *q, const void *entry, struct strbuf *out)
 {
     (void)entry;
@@ -243,6 +290,7 @@ static const struct change {
     {KAFKA_API_CREATE_TOPICS,                 NULL,             print_validation},
     {KAFKA_API_DELETE_TOPICS,                 NULL,             NULL},
     {KAFKA_API_RESTORE_TOPICS,                NULL,             NULL},
+    {KAFKA_API_RESTORE_BACKUP,                print_restored,   NULL},
     {KAFKA_API_CREATE_PARTITIONS,             NULL,             print_validation},
     {KAFKA_API_DELETE_RECORDS,                NULL,             NULL},
     {KAFKA_API_ALTER_CONFIGS,                 NULL,             print_configs},

@@ -76,6 +76,10 @@ foreach name : ['brokers', 'configs', 'deleted_topics', 'disks', 'drain', 'featu
     link_with: [decide_fixture, controller_replay, raft, decide, meta, proto, common]))
 endforeach
 
+test('decide_restore_backup', executable('test_decide_restore_backup', 'controller/test_decide_restore_backup.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [decide_fixture, decide, journal, meta, proto, common]))
+
 test('decide_balancer', executable('test_decide_balancer', 'controller/test_decide_balancer.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [decide_fixture, controller, decide, meta, proto, common]))

@@ -8,6 +8,7 @@
 #include "proto/msg/admin/describe_transactions.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/list_transactions.h"
+#include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/admin/restore_topics.h"
 
 DEFINE(CREATE_TOPICS_REQUEST_ASSIGNMENT, create_topics_request_assignment);
@@ -64,3 +65,15 @@ DEFINE(DESCRIBE_TRANSACTIONS_RESPONSE, describe_transactions_response);
 DEFINE(LIST_TRANSACTIONS_REQUEST, list_transactions_request);
 DEFINE(LIST_TRANSACTIONS_RESPONSE_STATE, list_transactions_response_state);
 DEFINE(LIST_TRANSACTIONS_RESPONSE, list_transactions_response);
+
+DEFINE(SAVED_TIER, saved_tier);
+DEFINE(SAVED_PARTITION, saved_partition);
+DEFINE(SAVED_TOPIC, saved_topic);
+DEFINE(SAVED_CONFIGS, saved_configs);
+DEFINE(SAVED_CREDENTIAL, saved_credential);
+DEFINE(SAVED_QUOTA, saved_quota);
+DEFINE(SAVED_CLUSTER, saved_cluster);
+DEFINE(SAVED_SECRETS, saved_secrets);
+DEFINE(RESTORE_BACKUP_REQUEST, restore_backup_request);
+DEFINE(RESTORE_RESULT, restore_result);
+DEFINE(RESTORE_BACKUP_RESPONSE, restore_backup_response);

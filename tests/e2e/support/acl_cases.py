@@ -310,6 +310,7 @@ for title, action, needs in (("restore", 1, ["Create topic x"]), ("purge", 2, ["
 for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivity"):
     case(api, "", ["Describe cluster"], {})
 mixed("DescribeEvents", "of a topic", ["Describe cluster"], dict(topic="b"), others={"exact": ["Describe cluster", "Describe topic b"]})
+case("RestoreBackup", "", ["Alter cluster"], {})
 case("DescribeClientMetrics", "", ["Describe cluster"], {})
 case("DescribeTiers", "", [], {})
 case("DescribeTiers", "with the store", ["Describe cluster"], dict(include_store=True))

@@ -3,6 +3,7 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/store/profile.h"
+#include "journal/remote/backup.h"
 #include "journal/remote/manifest.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -68,6 +69,25 @@ static void decode_parts(struct slice input)
         &(struct object_block){.end_offset = 9, .size = entry.size, .crc = entry.crc}, input);
 }
 
+/* The input is the contents of a backup, and also its encrypted part. */
+static void decode_backup(struct slice input)
+{
+    struct backup b;
+    struct writer bytes = writer_with(BACKUP_MAX_BYTES);
+    write_slice(&bytes, slice_of("JDBK\0\1", 6));
+    write_i32(&bytes, (int32_t)input.size);
+    write_slice(&bytes, input);
+    write_i32(&bytes, 1);
+    write_slice(&bytes, input);
+    write_i32(&bytes, (int32_t)crc32c(bytes.base, bytes.size));
+    if (backup_decode(writer_slice(&bytes), &b) == 0) {
+        CHECK(b.cluster.topics.count >= 0);
+        CHECK(backup_decrypt(&b, slice_of_text("secret")) != 0);
+    }
+    backup_close(&b);
+    writer_close(&bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice input = slice_of(data, size);
@@ -77,6 +97,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     decode_parts(writer_slice(&bytes));
     decode_manifest(&bytes);
     change_manifest(input);
+    decode_backup(input);
 
     enum object_kind kind;
     struct object_id id;

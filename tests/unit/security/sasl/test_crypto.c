@@ -4,6 +4,7 @@
 
 #include "common/base/prng.h"
 #include "common/crypto/crypto.h"
+#include "common/crypto/seal.h"
 
 #define TEXT slice_of_text
 
@@ -28,6 +29,21 @@ Test(crypto, hashes_match_the_published_vectors)
     cr_expect_str_eq(hex_of(out, 16), "164b7a7bfcf819e2e395fbe73b56e0a3");
     crypto_pbkdf2(CRYPTO_SHA_256, TEXT("passwd"), TEXT("salt"), 1, out);
     cr_expect_str_eq(hex_of(out, 16), "55ac046e56e3089fec1691c22544b605");
+}
+
+/* Test case 14 of the specification of GCM. */
+Test(crypto, encryption_matches_the_published_vector_and_detects_changes)
+{
+    uint8_t zeros[SEAL_KEY_SIZE] = {0}, sealed[16 + SEAL_TAG_SIZE], plain[16];
+    struct seal seal = {.key = zeros, .nonce = zeros};
+    seal_encrypt(&seal, slice_of(zeros, 16), sealed);
+    cr_expect_str_eq(hex_of(sealed, sizeof sealed),
+                     "cea7403d4d606b6e074ec5d3baf39d18d0d1c8a799996bf0265b98b5d48ab919");
+    cr_expect(seal_decrypt(&seal, slice_of(sealed, sizeof sealed), plain));
+    cr_expect_arr_eq(plain, zeros, sizeof plain);
+    cr_expect_not(seal_decrypt(&seal, slice_of(sealed, SEAL_TAG_SIZE - 1), plain));
+    seal.associated = TEXT("a");
+    cr_expect_not(seal_decrypt(&seal, slice_of(sealed, sizeof sealed), plain));
 }
 
 Test(crypto, an_absent_slice_is_an_empty_one)

@@ -1,0 +1,236 @@
+#include "broker/tier/backups.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/tier/bucket.h"
+#include "broker/tier/deleted_topics.h"
+#include "common/base/check.h"
+#include "common/crypto/crypto.h"
+#include "journal/remote/backup.h"
+
+#define CHECK_INTERVAL_MS 1000
+#define ITEMS_PER_MS 10 /* With more metadata, checks are rarer: each may encode them all. */
+#define WRITES_PER_CLEANUP 10
+#define DELETIONS_MAX 100
+#define BUCKET_POLL_MS 250 /* While the bucket's marker is being read, or is missing. */
+
+struct tier_backup {
+    struct partition_host *host;
+    struct tier_request request;
+    struct deleted_topics *deleted_topics;
+    bool is_writer;
+    uint64_t writer_index; /* Of the image from which is_writer is. */
+
+    uint64_t checked_index; /* Of the image that was last compared with saved_hash. */
+    uint64_t check_due_ms;
+    uint64_t write_due_ms;
+    uint32_t saved_hash;
+    uint32_t failure_count;
+    uint64_t write_count;
+    bool has_warned; /* Of secrets that are not saved. */
+
+    /* An active request owns these. */
+    struct remote_dir dir;
+    struct backup_name name;
+    struct backup_draft draft;
+    bool is_finished;
+    bool has_key;
+    struct backup_key key;
+    uint8_t nonce[SEAL_NONCE_SIZE];
+};
+
+/* ---- In jobs ---- */
+
+static int run_write(struct tier_request *r)
+{
+    struct tier_backup *b = r->owner;
+    if (b->draft.secrets.size > 0 && !b->has_key) {
+        backup_key_derive(&b->key, slice_of_text(b->host->options->tier.backup_secret));
+        b->has_key = true;
+    }
+    if (!b->is_finished && !backup_draft_finish(&b->draft, &b->key, b->nonce)) {
+        (void)snprintf(r->call.cause, sizeof r->call.cause, "the metadata exceed %u bytes",
+                       BACKUP_MAX_BYTES);
+        return -ERR_LIMIT;
+    }
+    b->is_finished = true;
+    return store_put(&r->call, backup_key_of(b->dir.text, b->name).text,
+                     writer_slice(&b->draft.bytes));
+}
+
+static int run_cleanup(struct tier_request *r)
+{
+    const struct tier_backup *b = r->owner;
+    struct backup_names names;
+    int rc = backup_names_load(&r->call, b->dir.text, &names);
+    backup_names_keep_expired(&names);
+
+    struct remote_key keys[DELETIONS_MAX];
+    const char *texts[DELETIONS_MAX];
+    uint32_t count = names.count < DELETIONS_MAX ? names.count : DELETIONS_MAX;
+    for (uint32_t i = 0; i < count; i++) {
+        keys[i] = backup_key_of(b->dir.text, names.items[i]);
+        texts[i] = keys[i].text;
+    }
+    if (count > 0) rc = store_delete(&r->call, texts, count);
+    backup_names_close(&names);
+    return rc;
+}
+
+/* ---- On the shard ---- */
+
+static void on_cleaned(struct tier_request *r, int rc)
+{
+    struct tier_backup *b = r->owner;
+    if (rc != 0) b->host->tier.counters.delete_errors++;
+}
+
+static void on_failed(struct tier_backup *b, int rc)
+{
+    struct env *env = b->host->env;
+    uint32_t random;
+    env_random(env, &random, sizeof random);
+    b->host->tier.counters.backup_errors++;
+    b->write_due_ms = env_now_ms(env) + store_backoff_ms(++b->failure_count, random);
+    if (b->write_due_ms < b->check_due_ms) b->write_due_ms = b->check_due_ms;
+    /* request.h logs an outage. */
+    if (b->failure_count == 1 && !tier_request_is_temporary(rc))
+        log_error(env, "cannot save the metadata to the bucket: %s", b->request.call.cause);
+}
+
+static void on_written(struct tier_request *r, int rc)
+{
+    struct tier_backup *b = r->owner;
+    struct partition_host *host = b->host;
+    backup_draft_close(&b->draft);
+    if (host->is_stopping) return;
+    if (rc != 0) {
+        on_failed(b, rc);
+        return;
+    }
+    b->failure_count = 0;
+    if (b->is_writer) host->tier.counters.backup_ms = b->name.wall_ms;
+    r->kind = TIER_READ;
+    if (++b->write_count % WRITES_PER_CLEANUP == 1)
+        tier_request_start(host, r, b, run_cleanup, on_cleaned);
+}
+
+static void postpone_check(struct tier_backup *b)
+{
+    const struct meta_image *image = b->host->image;
+    uint64_t count =
+        (uint64_t)image->partition_count + image->security.acl_count + HASH_COUNT(image->configs);
+    b->checked_index = image->index;
+    b->check_due_ms = env_now_ms(b->host->env) + CHECK_INTERVAL_MS + count / ITEMS_PER_MS;
+}
+
+static void start_write(struct tier_backup *b)
+{
+    struct partition_host *host = b->host;
+    const struct meta_image *image = host->image;
+    bool has_secret = host->options->tier.backup_secret[0] != '\0';
+    if (!has_secret && image->security.users != NULL && !b->has_warned) {
+        b->has_warned = true;
+        log_warn(host->env, "the backups in the bucket have no SCRAM users; to save them, set "
+                            "remote.backup.secret on all brokers");
+    }
+    int64_t wall_ms = env_wall_ms(host->env);
+    b->dir = tier_bucket_dir(host);
+    b->name = (struct backup_name){image->term, image->index, wall_ms > 0 ? wall_ms : 0, 0};
+    env_random(host->env, &b->name.random, sizeof b->name.random);
+    env_random(host->env, b->nonce, sizeof b->nonce);
+    backup_draft_init(&b->draft, image, b->name.wall_ms, has_secret);
+    b->is_finished = false;
+
+    b->saved_hash = backup_settings_hash(image);
+    b->write_due_ms = env_now_ms(host->env) + host->options->tier.backup_interval_ms;
+    postpone_check(b);
+    b->request.kind = TIER_WRITE;
+    tier_request_start(host, &b->request, b, run_write, on_written);
+}
+
+static void choose_writer(struct tier_backup *b)
+{
+    const struct meta_image *image = b->host->image;
+    int32_t lowest = META_NOBODY;
+    for (const struct meta_broker *x = image->brokers; x != NULL; x = x->hh.next) {
+        if (x->has_store && !x->fenced && (lowest == META_NOBODY || x->id < lowest)) lowest = x->id;
+    }
+    bool is_writer = lowest == b->host->options->id && image->bucket_id != 0;
+    if (is_writer != b->is_writer) {
+        b->write_due_ms = 0;
+        b->host->tier.counters.backup_ms = 0;
+    }
+    deleted_topics_set_active(b->deleted_topics, is_writer);
+    b->is_writer = is_writer;
+    b->writer_index = image->index;
+}
+
+/* Returns when the next backup, or the next comparison of the image with the last one, is due. */
+static uint64_t check_image(struct tier_backup *b)
+{
+    const struct meta_image *image = b->host->image;
+    uint64_t now_ms = env_now_ms(b->host->env);
+    if (b->request.is_active) return ENV_NEVER;
+    if (b->checked_index == image->index || b->failure_count > 0) return b->write_due_ms;
+    if (now_ms < b->check_due_ms)
+        return b->check_due_ms < b->write_due_ms ? b->check_due_ms : b->write_due_ms;
+
+    postpone_check(b);
+    if (backup_settings_hash(image) != b->saved_hash) b->write_due_ms = now_ms;
+    return b->write_due_ms;
+}
+
+uint64_t backups_turn(struct partition_host *host, bool is_current)
+{
+    struct tier_backup *b = host->tier.backup;
+    if (b == NULL || !is_current || host->is_stopping) return ENV_NEVER;
+    if (b->writer_index != host->image->index) choose_writer(b);
+    if (!b->is_writer) return ENV_NEVER;
+
+    uint64_t now_ms = env_now_ms(host->env);
+    uint64_t write_ms = check_image(b), search_ms = deleted_topics_due_ms(b->deleted_topics);
+    if ((write_ms <= now_ms || search_ms <= now_ms) && !tier_bucket_is_ready(host))
+        return now_ms + BUCKET_POLL_MS;
+
+    if (write_ms <= now_ms) {
+        start_write(b);
+        write_ms = ENV_NEVER;
+    }
+    if (search_ms <= now_ms) {
+        deleted_topics_search(b->deleted_topics);
+        search_ms = ENV_NEVER;
+    }
+    return write_ms < search_ms ? write_ms : search_ms;
+}
+
+void backups_on_topic_deleted(struct partition_host *host, struct uuid topic_id)
+{
+    struct tier_backup *b = host->tier.backup;
+    if (b != NULL) deleted_topics_on_deleted(b->deleted_topics, topic_id);
+}
+
+void backups_open(struct partition_host *host)
+{
+    if (host->options->tier.store == NULL || host->env->actor != 1) return;
+
+    struct tier_backup *b = host->tier.backup = calloc(1, sizeof *b);
+    CHECK(b != NULL);
+    b->host = host;
+    b->deleted_topics = deleted_topics_open(host);
+    b->key.iterations = BACKUP_ITERATIONS;
+    env_random(host->env, b->key.salt, sizeof b->key.salt);
+}
+
+void backups_close(struct partition_host *host)
+{
+    struct tier_backup *b = host->tier.backup;
+    if (b == NULL) return;
+
+    deleted_topics_close(b->deleted_topics);
+    backup_draft_close(&b->draft);
+    crypto_wipe(&b->key, sizeof b->key);
+    free(b);
+    host->tier.backup = NULL;
+}

@@ -1,0 +1,25 @@
+/* backups.h -- saves the cluster's metadata to the bucket (journal/remote/backup.h). Runs on the
+ * thread of shard 1 of a broker with a store.
+ *
+ * The unfenced broker with a store and the lowest ID writes a backup soon after a topic, a setting,
+ * an ACL, a user or a quota has changed, and every remote.backup.interval.ms. It also deletes the
+ * objects of deleted topics (deleted_topics.h).
+ *
+ *   (1) Two brokers may write at once: no name is used twice, and newer metadata have higher names.
+ *   (2) A backup is deleted only after a listing has shown ten with higher names.
+ */
+#ifndef BROKER_TIER_BACKUPS_H
+#define BROKER_TIER_BACKUPS_H
+
+#include "broker/partition/state/types.h"
+
+/* Returns the time of the next call. `is_current`: the image has this broker's registration. */
+uint64_t backups_turn(struct partition_host *host, bool is_current);
+
+/* The deletion is final. */
+void backups_on_topic_deleted(struct partition_host *host, struct uuid topic_id);
+
+void backups_open(struct partition_host *host);
+void backups_close(struct partition_host *host);
+
+#endif

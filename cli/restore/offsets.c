@@ -1,0 +1,300 @@
+#include "cli/restore/offsets.h"
+
+#include <stdlib.h>
+
+#include "cli/restore/plan.h"
+#include "journal/remote/load.h"
+#include "proto/kafka/kafka_compress.h"
+#include "proto/meta/topic_names.h"
+#include "proto/msg/share/share_state_records.h"
+#include "proto/records/group_records.h"
+
+#define ARENA_BYTES ((size_t)4 << 20)
+#define PLAIN_MAX_BYTES ((size_t)256 << 20)
+#define READ_BYTES (4u << 20)
+
+/* Reads one partition of an internal topic, on a thread of its own. */
+struct replay {
+    const struct restore *restore;
+    const struct saved_topic *topic;
+    int32_t number;
+    bool is_share;
+
+    struct store_call call;
+    struct manifest manifest;
+    struct arena arena;
+    struct group_offset *offsets; /* uthash */
+    char *damage;
+    char *error; /* Of the store. */
+};
+
+/* ---- Records ---- */
+
+/* A negative offset removes the entry. */
+static void set_offset(struct replay *p, struct group_offset next, struct slice metadata)
+{
+    if (next.topic == NULL || next.partition < 0) return;
+    if (next.partition >= next.topic->saved->partitions.count) return;
+
+    struct writer key = writer_with(SIZE_MAX / 2);
+    write_slice(&key, next.group);
+    write_uuid(&key, next.topic->saved->topic_id);
+    write_i32(&key, next.partition);
+    struct group_offset *o;
+    HASH_FIND(hh, p->offsets, key.base, key.size, o);
+    if (o == NULL) {
+        size_t size;
+        o = get_memory(sizeof *o);
+        *o = next;
+        o->is_share = p->is_share;
+        o->key = writer_take(&key, &size);
+        o->group.data = o->key;
+        HASH_ADD_KEYPTR(hh, p->offsets, o->key, size, o);
+    }
+    writer_close(&key);
+    free(o->metadata);
+    o->metadata = copy_slice(slice_or_empty(metadata));
+    o->offset = next.offset;
+}
+
+static int apply_commit(struct replay *p, const struct record *record)
+{
+    /* The types 0 and 1 are offsets. Members are not restored. */
+    if (record->key.size < 2 || record->key.data[0] != 0 || record->key.data[1] > 1) return 0;
+
+    struct group_record g;
+    int rc = group_record_decode(record->key, record->value, &p->arena, &g);
+    if (rc != 0 || g.kind != GROUP_RECORD_OFFSET) return rc;
+
+    struct topic_plan *t;
+    struct slice name = slice_or_empty(g.offset.key.topic);
+    HASH_FIND(by_name, p->restore->topics_by_name, name.data, name.size, t);
+    struct group_offset next = {
+        .group = g.offset.key.group, .topic = t, .partition = g.offset.key.partition, .offset = -1};
+    const struct offset_commit_value *value = &g.offset.value;
+    /* Another ID is that of a deleted topic with the same name. */
+    bool counts =
+        t != NULL && !g.is_tombstone &&
+        (uuid_is_zero(value->topic_id) || uuid_equal(value->topic_id, t->saved->topic_id));
+    if (counts) next.offset = value->offset;
+    set_offset(p, next, counts ? value->metadata : (struct slice){0});
+    return 0;
+}
+
+/* The records after the start offset are delivered again, also if some were acknowledged. */
+static int apply_share_state(struct replay *p, const struct record *record)
+{
+    static const struct group_record_format FORMAT = {SHARE_LOG_SNAPSHOT, &schema_share_log_key,
+                                                      &schema_share_snapshot};
+    struct reader type = reader_of(record->key);
+    if (read_i16(&type) != SHARE_LOG_SNAPSHOT) return 0;
+
+    struct share_log_key key;
+    struct share_snapshot snapshot = {.start_offset = -1};
+    int rc =
+        group_record_decode_as(&FORMAT, record->key, record->value, &p->arena, &key, &snapshot);
+    if (rc != 0) return rc;
+
+    struct topic_plan *t;
+    HASH_FIND(by_id, p->restore->topics_by_id, &key.topic_id, sizeof key.topic_id, t);
+    struct group_offset next = {.group = key.group_id,
+                                .topic = t,
+                                .partition = key.partition,
+                                .offset = snapshot.start_offset};
+    set_offset(p, next, (struct slice){0});
+    return 0;
+}
+
+/* Only transactions that have ended are uploaded, so all others are committed. */
+static bool is_aborted(const struct object_index *index, const struct record_batch_header *h)
+{
+    for (uint32_t i = 0; batch_is_transactional(h) && i < index->aborted_count; i++) {
+        const struct aborted_txn *t = &index->aborted[i];
+        if (t->first_offset > batch_last_offset(h)) break;
+        if (t->producer_id == h->producer_id && h->base_offset <= t->last_offset) return true;
+    }
+    return false;
+}
+
+static int apply_batch(struct replay *p, const struct record_batch_header *h, struct slice batch)
+{
+    int rc = 0;
+    struct writer plain = writer_with(PLAIN_MAX_BYTES);
+    struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
+    if (batch_codec(h) != BATCH_CODEC_NONE) {
+        if (!kafka_decompress(batch_codec(h), records, &plain)) rc = -ERR_MALFORMED;
+        records = writer_slice(&plain);
+    }
+    struct record_cursor cursor = kafka_records_of(records, h);
+    for (struct record record; rc == 0 && kafka_record_next(&cursor, &record);) {
+        p->arena.used = 0;
+        rc = p->is_share ? apply_share_state(p, &record) : apply_commit(p, &record);
+    }
+    if (rc == 0 && !record_cursor_ok(&cursor)) rc = -ERR_MALFORMED;
+    writer_close(&plain);
+    if (rc == 0) return 0;
+
+    (void)snprintf(p->call.cause, sizeof p->call.cause, "the batch at offset %lld: %s",
+                   (long long)h->base_offset, err_text(rc));
+    return -ERR_CORRUPT;
+}
+
+/* ---- Objects ---- */
+
+/* Reads the blocks from *at on with one request, and advances *at. */
+static int read_blocks(struct replay *p, const char *key, const struct object_index *index,
+                       uint32_t *at)
+{
+    const struct object_block *first = &index->blocks[*at];
+    uint32_t count = 0, failures = 0;
+    size_t size = 0;
+    while (*at + count < index->block_count && size < READ_BYTES) size += first[count++].size;
+    *at += count;
+
+    int rc;
+    uint8_t *bytes = grow_memory(NULL, size);
+    do {
+        rc = remote_load_blocks(&p->call, key, first, count, bytes);
+    } while (restore_retries(rc, &failures));
+
+    struct slice rest = slice_of(bytes, size), batch;
+    for (struct record_batch_header h; rc == 0 && kafka_batch_next(&rest, &batch, &h);) {
+        if (!batch_is_control(&h) && h.record_count > 0 && !is_aborted(index, &h))
+            rc = apply_batch(p, &h, batch);
+    }
+    free(bytes);
+    return rc;
+}
+
+static int read_object(struct replay *p, const struct object_entry *entry)
+{
+    int rc;
+    uint32_t failures = 0;
+    struct object_index index;
+    struct remote_key key = manifest_key_of(&p->manifest, OBJECT_DATA, entry);
+    do {
+        rc = remote_load_index(&p->call, key.text, entry, &index);
+    } while (restore_retries(rc, &failures));
+    for (uint32_t at = 0; rc == 0 && at < index.block_count;)
+        rc = read_blocks(p, key.text, &index, &at);
+    object_index_close(&index);
+    return rc;
+}
+
+/* Damage is noted, and later objects still count: they have the newer offsets. */
+static int note_damage(struct replay *p, int rc)
+{
+    if (rc != -ERR_ABSENT && rc != -ERR_CORRUPT) return rc;
+    if (p->damage == NULL) p->damage = copy_text(p->call.cause);
+    return 0;
+}
+
+static int read_objects(struct replay *p, const struct object_entries *list)
+{
+    int rc = 0;
+    for (uint32_t i = 0; rc == 0 && i < list->count; i++)
+        rc = note_damage(p, read_object(p, &list->items[i]));
+    return rc;
+}
+
+static int read_page(struct replay *p, const struct object_entry *page)
+{
+    int rc;
+    uint32_t failures = 0;
+    struct object_entries list;
+    do {
+        rc = remote_load_page(&p->call, &p->manifest, page, &list);
+    } while (restore_retries(rc, &failures));
+    rc = rc == 0 ? read_objects(p, &list) : note_damage(p, rc);
+    object_entries_close(&list);
+    return rc;
+}
+
+static void run_replay(void *replays, size_t index)
+{
+    struct replay *p = (struct replay *)replays + index;
+    struct partition_plan plan = {0};
+    struct remote_dir dir =
+        layout_topic(&p->restore->source, p->topic->topic_id, (uint64_t)p->topic->created_index);
+    p->call = restore_call(p->restore);
+    p->arena = (struct arena){.base = grow_memory(NULL, ARENA_BYTES), .size = ARENA_BYTES};
+
+    int rc = plan_partition(&p->call, &dir, p->topic, p->number, &plan, &p->manifest);
+    p->damage = plan.damage;
+    for (uint32_t i = 0; rc == 0 && i < p->manifest.pages.count; i++)
+        rc = read_page(p, &p->manifest.pages.items[i]);
+    if (rc == 0) rc = read_objects(p, &p->manifest.objects);
+    if (rc != 0) p->error = copy_text(p->call.cause);
+    manifest_close(&p->manifest);
+    free(p->arena.base);
+}
+
+/* ---- All partitions ---- */
+
+static void take_offsets(struct restore *r, struct replay *p)
+{
+    size_t count = r->offset_count + HASH_COUNT(p->offsets) + 1;
+    r->offsets = grow_memory(r->offsets, count * sizeof *r->offsets);
+    for (struct group_offset *o = p->offsets; o != NULL; o = o->hh.next) {
+        r->offsets[r->offset_count++] = o;
+        /* A group that has read a record shows that it existed. */
+        struct partition_plan *partition = &o->topic->partitions[o->partition];
+        if (o->offset > partition->known_end) partition->known_end = o->offset;
+    }
+    HASH_CLEAR(hh, p->offsets);
+}
+
+static int load_topic(struct restore *r, const struct saved_topic *topic, bool is_share)
+{
+    int status = EXIT_OK;
+    size_t count = (size_t)topic->partitions.count, before = r->offset_count;
+    struct replay *all = get_memory((count + 1) * sizeof *all);
+    for (size_t i = 0; i < count; i++) {
+        all[i] = (struct replay){
+            .restore = r, .topic = topic, .number = (int32_t)i, .is_share = is_share};
+    }
+    restore_in_parallel(count, run_replay, all);
+
+    for (struct replay *p = all; p < all + count; p++) {
+        take_offsets(r, p);
+        if (p->error != NULL && status == EXIT_OK) status = fail("restore: %s", p->error);
+        if (p->damage != NULL && r->options.accept_loss)
+            restore_warn(r, "some groups get older offsets, or none: %.*s-%d: %s",
+                         SLICE_TEXT(topic->name), p->number, p->damage);
+        else if (p->damage != NULL && status == EXIT_OK)
+            status = fail("restore: %.*s-%d: %s; with --accept-loss, some groups get older "
+                          "offsets, or none",
+                          SLICE_TEXT(topic->name), p->number, p->damage);
+        free(p->error);
+        free(p->damage);
+    }
+    free(all);
+    if (r->offset_count == before && r->options.topics.count == 0)
+        restore_warn(r, "the bucket has no offsets of %s groups", is_share ? "share" : "consumer");
+    return status;
+}
+
+static int compare_offsets(const void *left, const void *right)
+{
+    const struct group_offset *a = *(void *const *)left, *b = *(void *const *)right;
+    int order =
+        a->is_share != b->is_share ? a->is_share - b->is_share : slice_compare(a->group, b->group);
+    if (order == 0) order = strcmp(a->topic->name, b->topic->name);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+int offsets_load(struct restore *r)
+{
+    if (r->skips[PART_OFFSETS] || r->topic_count == 0) return EXIT_OK;
+
+    int status = EXIT_OK;
+    const struct saved_topic *t = r->backup.cluster.topics.items;
+    for (int32_t i = 0; i < r->backup.cluster.topics.count && status == EXIT_OK; i++, t++) {
+        bool is_share = slice_equal(t->name, slice_of_text(SHARE_STATE_TOPIC));
+        if (is_share || slice_equal(t->name, slice_of_text(OFFSETS_TOPIC)))
+            status = load_topic(r, t, is_share);
+    }
+    if (r->offset_count > 1)
+        qsort(r->offsets, r->offset_count, sizeof *r->offsets, compare_offsets);
+    return status;
+}

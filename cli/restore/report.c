@@ -1,0 +1,166 @@
+#include "cli/restore/report.h"
+
+#include <stdlib.h>
+
+#include "cli/base/display.h"
+#include "cli/base/table.h"
+#include "cli/base/times.h"
+
+#define OMITTED_MAX 20
+
+static const char *const OUTCOMES[OUTCOME_COUNT] = {
+    [OUTCOME_RESTORED] = "restored",
+    [OUTCOME_EXISTED] = "existed",
+    [OUTCOME_KEPT] = "kept",
+    [OUTCOME_FAILED] = "failed",
+};
+
+static long long missing_of(const struct partition_plan *p)
+{
+    return p->known_end > p->tier.end ? p->known_end - p->tier.end : 0;
+}
+
+static int64_t newest_of(const struct partition_plan *p)
+{
+    return p->tier.bytes > 0 ? p->tier.max_timestamp_ms : -1;
+}
+
+static bool has_records(const struct topic_plan *t)
+{
+    for (int32_t i = 0; i < t->saved->partitions.count; i++) {
+        if (t->partitions[i].tier.bytes > 0) return true;
+    }
+    return false;
+}
+
+static void add_warnings(struct restore *r)
+{
+    for (const struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
+        if (t->outcome == OUTCOME_RESTORED && !has_records(t))
+            restore_warn(r, "%s is empty: the bucket has none of its records", t->name);
+    }
+    if (r->options.topics.count > 0) return;
+
+    const struct slice *omitted = r->backup.cluster.omitted.items;
+    int32_t count = r->backup.cluster.omitted.count;
+    int32_t shown = r->admin.json || count < OMITTED_MAX ? count : OMITTED_MAX;
+    for (int32_t i = 0; i < shown; i++)
+        restore_warn(r, "the backup does not have %.*s", SLICE_TEXT(omitted[i]));
+    if (shown < count) restore_warn(r, "--json lists %d more that it does not have", count - shown);
+}
+
+/* ---- JSON ---- */
+
+static json_t *json_of_lines(const struct strings *lines)
+{
+    json_t *all = json_array();
+    for (size_t i = 0; i < lines->count; i++)
+        json_array_append_new(all, json_readable(lines->items[i], strlen(lines->items[i])));
+    return all;
+}
+
+static json_t *json_of_topic(const struct topic_plan *t)
+{
+    json_t *partitions = json_array();
+    for (int32_t i = 0; i < t->saved->partitions.count; i++) {
+        const struct partition_plan *p = &t->partitions[i];
+        json_t *newest = newest_of(p) >= 0 ? json_integer(newest_of(p)) : json_null();
+        json_array_append_new(
+            partitions, json_pack("{s:i, s:I, s:I, s:I, s:o, s:I}", "partition", i, "start_offset",
+                                  (json_int_t)p->tier.start, "end_offset", (json_int_t)p->tier.end,
+                                  "bytes", (json_int_t)p->tier.bytes, "max_timestamp_ms", newest,
+                                  "known_missing", (json_int_t)missing_of(p)));
+    }
+    return json_pack("{s:o, s:o, s:s, s:i, s:o}", "topic", json_readable(t->name, strlen(t->name)),
+                     "source_topic", admin_text(t->saved->name), "state", OUTCOMES[t->outcome],
+                     "replication_factor", t->replication_factor, "partitions", partitions);
+}
+
+static void print_json(const struct restore *r, const char *cluster, const char *backup)
+{
+    json_t *topics = json_array(), *counts = json_object();
+    for (size_t i = 0; i < r->topic_count; i++)
+        json_array_append_new(topics, json_of_topic(&r->topics[i]));
+    for (size_t part = 0; part < PART_COUNT; part++) {
+        json_t *row = json_object();
+        for (size_t i = 0; i < OUTCOME_COUNT; i++)
+            json_object_set_new(row, OUTCOMES[i], json_integer((json_int_t)r->counts[part][i]));
+        json_object_set_new(counts, RESTORE_PARTS[part], row);
+    }
+    json_t *all =
+        json_pack("{s:s, s:s, s:I, s:b, s:o, s:o, s:o, s:o}", "cluster", cluster, "backup", backup,
+                  "time_ms", (json_int_t)r->backup.cluster.written_ms, "dry_run",
+                  r->options.dry_run, "topics", topics, "counts", counts, "warnings",
+                  json_of_lines(&r->warnings), "errors", json_of_lines(&r->errors));
+    json_print(all);
+    json_decref(all);
+}
+
+/* ---- Text ---- */
+
+static void print_topic(const struct topic_plan *t, int width)
+{
+    bool is_shown = has_records(t);
+    for (int32_t i = 0; t->outcome != OUTCOME_FAILED && i < t->saved->partitions.count; i++) {
+        const struct partition_plan *p = &t->partitions[i];
+        if (!is_shown && missing_of(p) == 0) continue;
+
+        char time[TIME_TEXT_SIZE], *name = format_text("%s-%d", t->name, i);
+        table_printf("%-*s  %-12lld  %-12lld  %-14llu  %-20s  %lld\n", width, name,
+                     (long long)p->tier.start, (long long)p->tier.end,
+                     (unsigned long long)p->tier.bytes, time_to_text(newest_of(p), time),
+                     missing_of(p));
+        free(name);
+    }
+}
+
+static void print_partitions(const struct restore *r)
+{
+    int width = (int)strlen("PARTITION");
+    for (const struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
+        int size = snprintf(NULL, 0, "%s-%d", t->name, t->saved->partitions.count - 1);
+        if (size > width) width = size;
+    }
+    printf("\n%-*s  %-12s  %-12s  %-14s  %-20s  %s\n", width, "PARTITION", "START-OFFSET",
+           "END-OFFSET", "BYTES", "NEWEST-RECORD", "KNOWN-MISSING");
+    for (size_t i = 0; i < r->topic_count; i++) print_topic(&r->topics[i], width);
+    puts("Records after END-OFFSET were not uploaded. There may be more than KNOWN-MISSING.");
+}
+
+static void print_text(const struct restore *r, const char *cluster)
+{
+    char time[TIME_TEXT_SIZE];
+    table_printf("cluster %s, backup of %s%s\n", cluster,
+                 time_to_text(r->backup.cluster.written_ms, time),
+                 r->options.dry_run ? "; a dry run changes nothing" : "");
+    if (r->topic_count > 0) print_partitions(r);
+
+    printf("\n%-8s  %-8s  %-8s  %-8s  %s\n", "PART", "RESTORED", "EXISTED", "KEPT", "FAILED");
+    for (size_t part = 0; part < PART_COUNT; part++) {
+        if (r->skips[part]) continue;
+        printf("%-8s", RESTORE_PARTS[part]);
+        for (size_t i = 0; i < OUTCOME_COUNT; i++)
+            printf("  %-*llu", i + 1 < OUTCOME_COUNT ? 8 : 0,
+                   (unsigned long long)r->counts[part][i]);
+        putchar('\n');
+    }
+    if (r->warnings.count > 0) putchar('\n');
+    for (size_t i = 0; i < r->warnings.count; i++)
+        display_line(stdout, "warning: %s", r->warnings.items[i]);
+    (void)fflush(stdout);
+}
+
+int report_restore(struct restore *r)
+{
+    struct remote_key key = backup_key_of(r->source.text, r->backup_name);
+    char *cluster = copy_slice(slice_of(r->source.text, strlen(r->source.text) - 1));
+    add_warnings(r);
+    if (r->admin.json)
+        print_json(r, cluster, strrchr(key.text, '/') + 1);
+    else
+        print_text(r, cluster);
+    free(cluster);
+
+    for (size_t i = 0; i < r->errors.count; i++) (void)fail("restore: %s", r->errors.items[i]);
+    return r->errors.count > 0 ? EXIT_FAILED : EXIT_OK;
+}

@@ -1,0 +1,131 @@
+/* restore.h -- the state of `jackdaw restore`, which its steps share. Main thread, unless a
+ * function says otherwise. */
+#ifndef CLI_RESTORE_RESTORE_H
+#define CLI_RESTORE_RESTORE_H
+
+#include <uthash.h>
+
+#include "cli/security/admin.h"
+#include "journal/remote/backup.h"
+#include "proto/config/config.h"
+
+/* What --without can name. */
+enum restore_part {
+    PART_TOPICS,
+    PART_OFFSETS,
+    PART_CONFIGS,
+    PART_ACLS,
+    PART_USERS,
+    PART_QUOTAS,
+    PART_COUNT
+};
+
+extern const char *const RESTORE_PARTS[PART_COUNT];
+
+struct restore_options {
+    const char *from;
+    const char *config;
+    const char *endpoint;
+    const char *secret_file;
+    const char *cluster;
+    const char *backup;
+    struct strings sets;
+    struct strings topics; /* OLD or OLD=NEW */
+    struct strings without;
+    int64_t replication_factor; /* 0: as in the source. */
+    int64_t port;
+    bool has_port;
+    bool list;
+    bool dry_run;
+    bool accept_loss;
+    bool keep_retention;
+};
+
+struct partition_plan {
+    struct meta_tier tier; /* Zeroed: the partition begins empty, at offset 0. */
+    struct saved_tier saved;
+    int64_t known_end; /* The source had at least the records below it. */
+    char *damage;      /* What is missing or corrupt in the bucket; or NULL. */
+};
+
+enum outcome { OUTCOME_RESTORED, OUTCOME_EXISTED, OUTCOME_KEPT, OUTCOME_FAILED, OUTCOME_COUNT };
+
+struct topic_plan {
+    const struct saved_topic *saved;
+    char *name; /* In the new cluster. */
+    struct remote_dir dir;
+    bool has_objects;
+    struct partition_plan *partitions;
+    struct array configs;  /* Owns its items. */
+    char retention_ms[24]; /* The value, if it is extended. */
+    int16_t replication_factor;
+    enum outcome outcome;
+    UT_hash_handle by_name; /* That of the source. */
+    UT_hash_handle by_id;
+};
+
+/* Where a group continues in a partition. */
+struct group_offset {
+    bool is_share;
+    struct slice group;
+    const struct topic_plan *topic;
+    int32_t partition;
+    int64_t offset;
+    char *metadata;
+    uint8_t *key; /* Owned; `group` points into it. */
+    UT_hash_handle hh;
+};
+
+/* The cluster that gets the backup. */
+struct target {
+    bool is_connected;
+    bool has_authorizer;
+    int32_t broker_count;
+    struct remote_dir dir; /* Empty: it has not used its store yet. */
+};
+
+struct restore {
+    struct restore_options options;
+    bool skips[PART_COUNT];
+    struct admin_client admin;
+    struct target target;
+
+    struct server_config *config;
+    char *secret;
+    bool has_local_bucket; /* That of `jackdaw up --tiered`. */
+    struct store *store;
+    struct remote_dir source;
+    struct backup_name backup_name;
+    struct writer backup_bytes;
+    struct backup backup;
+
+    struct topic_plan *topics;
+    size_t topic_count;
+    struct topic_plan *topics_by_name;
+    struct topic_plan *topics_by_id;
+    struct group_offset **offsets; /* By group, topic and partition. */
+    size_t offset_count;
+
+    uint64_t counts[PART_COUNT][OUTCOME_COUNT];
+    struct strings warnings;
+    struct strings errors;
+};
+
+/* Add a line to the report. After an error, the exit status is 1. */
+void restore_warn(struct restore *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void restore_error(struct restore *r, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Calls `run` with each index below `count`, on several threads. */
+void restore_in_parallel(size_t count, void (*run)(void *arg, size_t index), void *arg);
+
+/* Any thread. Returns a call to the store. */
+struct store_call restore_call(const struct restore *r);
+
+/* Any thread. Returns whether to send a request again, after a pause. *failure_count begins at 0.
+ */
+bool restore_retries(int rc, uint32_t *failure_count);
+
+void restore_close(struct restore *r);
+
+#endif

@@ -1,0 +1,352 @@
+#include "cli/restore/source.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/base/clock.h"
+#include "cli/base/password.h"
+#include "cli/base/table.h"
+#include "cli/base/times.h"
+#include "proto/config/store_config.h"
+#include "proto/meta/topic_names.h"
+#include "security/config/image_variables.h"
+
+#define CLUSTER_DIR_SIZE (META_CLUSTER_ID_SIZE + 1 + 16 + 1)
+#define RECENT_MS (2 * 60 * 1000)
+
+/* ---- The store ---- */
+
+static void add_setting(struct strings *args, const char *key, const char *value)
+{
+    if (value == NULL) return;
+
+    char *pair = format_text("%s=%s", key, value);
+    strings_add(args, "--set");
+    strings_add(args, pair);
+    free(pair);
+}
+
+static int load_settings(struct restore *r)
+{
+    const struct restore_options *o = &r->options;
+    struct strings args = {0};
+    strings_add(&args, "restore");
+    if (o->config != NULL) {
+        strings_add(&args, "--config");
+        strings_add(&args, o->config);
+    }
+    for (size_t i = 0; i < o->sets.count; i++) {
+        strings_add(&args, "--set");
+        strings_add(&args, o->sets.items[i]);
+    }
+    add_setting(&args, STORE_KEY_URL, o->from);
+    add_setting(&args, "remote.log.storage.s3.endpoint", o->endpoint);
+
+    r->config = get_memory(sizeof *r->config);
+    r->config->resolve = image_variables_resolve;
+    int rc = config_load_command_line(r->config, (int)args.count, args.items, environ, NULL);
+    strings_close(&args);
+    return rc == 0 ? EXIT_OK : fail("restore: %s", r->config->error);
+}
+
+/* The bucket of `jackdaw up --tiered` outlives its cluster. */
+static void use_local_bucket(struct restore *r)
+{
+    const char *dir = r->admin.where.dir != NULL ? r->admin.where.dir : LOCAL_DIR_DEFAULT;
+    size_t size = strlen(dir);
+    while (size > 1 && dir[size - 1] == '/') size--;
+    char *given = format_text("%.*s" LOCAL_BUCKET_SUFFIX, (int)size, dir);
+    char *path = realpath(given, NULL);
+    char *url = path != NULL ? format_text("file://%s", path) : NULL;
+    r->has_local_bucket = url != NULL && config_set(r->config, STORE_KEY_URL, url) == 0;
+    free(url);
+    free(path);
+    free(given);
+}
+
+int source_open_store(struct restore *r)
+{
+    if (load_settings(r) != EXIT_OK) return EXIT_FAILED;
+    if (!config_is_set(r->config, STORE_KEY_URL)) use_local_bucket(r);
+    if (!config_is_set(r->config, STORE_KEY_URL))
+        return usage_error("restore: name the bucket with --from URL, or a broker's properties "
+                           "file with --config");
+
+    if (r->options.secret_file != NULL) {
+        r->secret = password_read_known(r->options.secret_file);
+        if (r->secret == NULL) return EXIT_FAILED;
+    } else if (config_is_set(r->config, RESTORE_KEY_SECRET)) {
+        r->secret = copy_text(config_text(r->config, RESTORE_KEY_SECRET));
+    }
+    char why[STORE_CAUSE_SIZE];
+    struct store_options options = store_config_read(r->config, environ);
+    return store_open(&options, &r->store, why) == 0 ? EXIT_OK : fail("restore: %s", why);
+}
+
+static void add_directory(void *names, const struct store_entry *entry)
+{
+    size_t size = strlen(entry->key);
+    if (size > 0 && entry->key[size - 1] == '/') strings_add(names, entry->key);
+}
+
+static int compare_texts(const void *left, const void *right)
+{
+    return strcmp(*(char *const *)left, *(char *const *)right);
+}
+
+int source_directories(struct restore *r, const char *prefix, struct strings *out)
+{
+    struct store_call call = restore_call(r);
+    struct store_listing listing = {.prefix = prefix, .is_shallow = true};
+    while (!listing.is_complete) {
+        int rc;
+        uint32_t failures = 0;
+        do {
+            rc = store_list(&call, &listing, add_directory, out);
+        } while (restore_retries(rc, &failures));
+        if (rc != 0) return fail("restore: %s", call.cause);
+    }
+    if (out->count > 1) qsort(out->items, out->count, sizeof *out->items, compare_texts);
+    return EXIT_OK;
+}
+
+/* ---- The clusters in the bucket ---- */
+
+struct candidate {
+    struct remote_dir dir;
+    struct backup_names names;
+    struct backup_name name; /* Of `backup`. */
+    struct writer bytes;
+    struct backup backup;
+    char *skipped; /* Why newer backups cannot be used; or NULL. */
+    bool is_loaded;
+};
+
+struct candidates {
+    struct candidate *items;
+    size_t count;
+};
+
+static const char *name_in(const struct remote_key *key)
+{
+    return strrchr(key->text, '/') + 1;
+}
+
+static int load_backup(struct store_call *call, const char *key, struct candidate *c)
+{
+    int rc;
+    uint32_t failures = 0;
+    do {
+        writer_close(&c->bytes);
+        c->bytes = writer_with(BACKUP_MAX_BYTES);
+        rc = store_get(call, key, BACKUP_MAX_BYTES, &c->bytes);
+    } while (restore_retries(rc, &failures));
+    if (rc != 0) return rc;
+
+    rc = backup_decode(writer_slice(&c->bytes), &c->backup);
+    (void)snprintf(call->cause, sizeof call->cause, "%s %s", key,
+                   rc == -ERR_UNSUPPORTED ? "has the format of a later release" : "is corrupt");
+    return rc;
+}
+
+/* Loads the backup that --backup names, or else the newest one that is intact. */
+static int load_candidate(struct restore *r, struct candidate *c)
+{
+    int rc;
+    uint32_t failures = 0;
+    struct store_call call = restore_call(r);
+    do {
+        rc = backup_names_load(&call, c->dir.text, &c->names);
+    } while (restore_retries(rc, &failures));
+    if (rc != 0) return fail("restore: %s", call.cause);
+
+    for (uint32_t i = 0; i < c->names.count && !c->is_loaded; i++) {
+        c->name = c->names.items[i];
+        struct remote_key key = backup_key_of(c->dir.text, c->name);
+        if (r->options.backup != NULL && strcmp(name_in(&key), r->options.backup) != 0) continue;
+        rc = load_backup(&call, key.text, c);
+        if (rc == -ERR_AGAIN || rc == -ERR_DENIED) return fail("restore: %s", call.cause);
+
+        c->is_loaded = rc == 0;
+        if (rc != 0 && c->skipped == NULL) c->skipped = copy_text(call.cause);
+        if (rc == -ERR_UNSUPPORTED) break;
+    }
+    return EXIT_OK;
+}
+
+/* --cluster has the cluster ID, which may be used twice, or the whole name of the directory. */
+static bool is_named(const char *dir, const char *name)
+{
+    if (strlen(dir) != CLUSTER_DIR_SIZE || dir[META_CLUSTER_ID_SIZE] != '.') return false;
+    if (name == NULL) return true;
+
+    size_t size = strlen(name);
+    return (size == META_CLUSTER_ID_SIZE || size >= CLUSTER_DIR_SIZE - 1) &&
+           strncmp(dir, name, size) == 0;
+}
+
+static int load_candidates(struct restore *r, struct candidates *all)
+{
+    struct strings dirs = {0};
+    int status = source_directories(r, "", &dirs);
+    all->items = get_memory((dirs.count + 1) * sizeof *all->items);
+    for (size_t i = 0; i < dirs.count && status == EXIT_OK; i++) {
+        if (!is_named(dirs.items[i], r->options.cluster)) continue;
+        struct candidate *c = &all->items[all->count++];
+        (void)snprintf(c->dir.text, sizeof c->dir.text, "%s", dirs.items[i]);
+        status = load_candidate(r, c);
+    }
+    strings_close(&dirs);
+    if (status != EXIT_OK || all->count > 0 || r->options.cluster == NULL) return status;
+    return fail("restore: %s has no cluster %s; see `jackdaw restore --list`", store_url(r->store),
+                r->options.cluster);
+}
+
+static void close_candidates(struct candidates *all)
+{
+    for (struct candidate *c = all->items; c < all->items + all->count; c++) {
+        backup_close(&c->backup);
+        writer_close(&c->bytes);
+        backup_names_close(&c->names);
+        free(c->skipped);
+    }
+    free(all->items);
+}
+
+/* Counts the topics of users, or only the one with this name. */
+static int32_t count_topics(const struct backup *b, struct slice name)
+{
+    int32_t count = 0;
+    const struct saved_topic *t = b->cluster.topics.items;
+    for (int32_t i = 0; i < b->cluster.topics.count; i++, t++)
+        count += name.data != NULL ? slice_equal(t->name, name) : !topic_name_is_internal(t->name);
+    return count;
+}
+
+/* ---- --list ---- */
+
+static json_t *row_of(const struct candidate *c, struct backup_name name)
+{
+    char time[TIME_TEXT_SIZE];
+    struct remote_key key = backup_key_of(c->dir.text, name);
+    return json_pack("{s:s%, s:s, s:s, s:I}", "cluster", c->dir.text, (size_t)CLUSTER_DIR_SIZE - 1,
+                     "backup", name_in(&key), "time", time_to_text(name.wall_ms, time), "time_ms",
+                     (json_int_t)name.wall_ms);
+}
+
+static void print_rows(const struct restore *r, const json_t *rows)
+{
+    bool are_backups = r->options.cluster != NULL;
+    if (r->admin.json) {
+        json_print(rows);
+        return;
+    }
+    printf("%-39s  %-20s  %s\n", "CLUSTER", are_backups ? "TIME" : "LAST-BACKUP",
+           are_backups ? "BACKUP" : "TOPICS");
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        table_printf("%-39s  %-20s  ", json_string_value(json_object_get(row, "cluster")),
+                     json_string_value(json_object_get(row, "time")));
+        if (are_backups)
+            table_printf("%s\n", json_string_value(json_object_get(row, "backup")));
+        else
+            printf("%lld\n", (long long)json_integer_value(json_object_get(row, "topics")));
+    }
+}
+
+int source_list(struct restore *r)
+{
+    struct candidates all = {0};
+    json_t *rows = json_array();
+    int status = load_candidates(r, &all);
+    for (const struct candidate *c = all.items; c < all.items + all.count; c++) {
+        if (c->skipped != NULL) (void)fail("restore: %s", c->skipped);
+        for (uint32_t i = 0; r->options.cluster != NULL && i < c->names.count; i++)
+            json_array_append_new(rows, row_of(c, c->names.items[i]));
+        if (r->options.cluster != NULL || !c->is_loaded) continue;
+
+        json_t *row = row_of(c, c->name);
+        int32_t count = count_topics(&c->backup, (struct slice){0});
+        json_object_set_new(row, "topics", json_integer(count));
+        json_array_append_new(rows, row);
+    }
+    if (status == EXIT_OK) print_rows(r, rows);
+    json_decref(rows);
+    close_candidates(&all);
+    return status;
+}
+
+/* ---- The choice ---- */
+
+/* The target has backups, too. It is the source only of a topic that gets a new name. */
+static bool may_be_source(const struct restore *r, const struct candidate *c)
+{
+    const struct restore_options *o = &r->options;
+    if (!c->is_loaded) return false;
+    if (o->cluster != NULL || o->backup != NULL) return true;
+
+    const char *topic = o->topics.count > 0 ? o->topics.items[0] : NULL;
+    bool is_renamed = topic != NULL && strchr(topic, '=') != NULL;
+    if (strcmp(c->dir.text, r->target.dir.text) == 0 && !is_renamed) return false;
+    struct slice name = topic != NULL ? slice_of(topic, strcspn(topic, "=")) : (struct slice){0};
+    return count_topics(&c->backup, name) > 0;
+}
+
+static int choose(struct restore *r, struct candidates *all)
+{
+    struct candidate *chosen = NULL;
+    const char *url = store_url(r->store);
+    for (struct candidate *c = all->items; c < all->items + all->count; c++) {
+        /* It may be the one that is meant. */
+        if (!c->is_loaded && c->skipped != NULL) return fail("restore: %s", c->skipped);
+        if (!may_be_source(r, c)) continue;
+        if (chosen != NULL)
+            return fail("restore: %s has several clusters, such as %.39s and %.39s; choose one "
+                        "from `jackdaw restore --list` with --cluster",
+                        url, chosen->dir.text, c->dir.text);
+        chosen = c;
+    }
+    if (chosen == NULL && (r->options.backup != NULL || r->options.cluster != NULL))
+        return fail("restore: %s has no such backup; see `jackdaw restore --list`", url);
+    if (chosen == NULL)
+        return fail("restore: %s has no backup of another cluster with %s; see `jackdaw restore "
+                    "--list`",
+                    url, r->options.topics.count > 0 ? "that topic" : "topics");
+
+    if (chosen->skipped != NULL) restore_warn(r, "%s; an older backup is used", chosen->skipped);
+    r->source = chosen->dir;
+    r->backup_name = chosen->name;
+    r->backup_bytes = chosen->bytes;
+    r->backup = chosen->backup;
+    chosen->bytes = (struct writer){0};
+    chosen->backup = (struct backup){0};
+    return EXIT_OK;
+}
+
+static int decrypt(struct restore *r)
+{
+    if (!r->backup.has_secrets || r->skips[PART_USERS]) return EXIT_OK;
+    if (r->secret == NULL)
+        return fail("restore: the backup has encrypted users or TLS settings; pass the "
+                    "source's " RESTORE_KEY_SECRET " with --secret-file, or use --without users");
+
+    int rc = backup_decrypt(&r->backup, config_trim(slice_of_text(r->secret)));
+    if (rc == -ERR_DENIED)
+        return fail("restore: " RESTORE_KEY_SECRET " is wrong, or the backup was changed");
+    return rc == 0 ? EXIT_OK : fail("restore: the encrypted part of the backup is corrupt");
+}
+
+int source_load(struct restore *r)
+{
+    struct candidates all = {0};
+    int status = load_candidates(r, &all);
+    if (status == EXIT_OK) status = choose(r, &all);
+    close_candidates(&all);
+    if (status != EXIT_OK) return status;
+
+    bool is_recent = clock_wall_ms() - r->backup.cluster.written_ms < RECENT_MS;
+    if (is_recent && strcmp(r->source.text, r->target.dir.text) != 0)
+        restore_warn(r, "the backup is less than two minutes old. If the source still runs, its "
+                        "retention may delete objects before they are copied");
+    return decrypt(r);
+}

@@ -1,0 +1,22 @@
+/* source.h -- opens the store, and finds the cluster and the backup to restore. The functions
+ * print their errors and return an exit status. */
+#ifndef CLI_RESTORE_SOURCE_H
+#define CLI_RESTORE_SOURCE_H
+
+#include "cli/restore/restore.h"
+
+#define RESTORE_KEY_SECRET "remote.backup.secret"
+
+/* Reads the settings, and sets r->config, r->secret and r->store. */
+MUST_USE int source_open_store(struct restore *r);
+
+/* Prints the clusters in the bucket, or the backups of --cluster. */
+MUST_USE int source_list(struct restore *r);
+
+/* Sets r->source and r->backup, with its secrets if they are needed. */
+MUST_USE int source_load(struct restore *r);
+
+/* Adds the names of the directories below `prefix` to `out`. */
+MUST_USE int source_directories(struct restore *r, const char *prefix, struct strings *out);
+
+#endif

@@ -1,0 +1,175 @@
+#include "cli/restore/target.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "cli/base/clock.h"
+#include "cli/client/tcp.h"
+#include "cli/restore/source.h"
+#include "cli/verbs.h"
+#include "proto/config/store_config.h"
+#include "proto/kafka/kafka_apis.h"
+#include "proto/kafka/kafka_errors.h"
+
+#define POLL_US 50000
+#define DIAL_MS 1000
+#define MARKER_MAX_BYTES 65536
+#define STORE_KEY_PREFIX "remote.log.storage."
+
+int target_call(struct restore *r, struct restore_backup_request *q, int32_t count,
+                struct restore_backup_response *a)
+{
+    uint64_t end_ms = clock_ms() + (uint64_t)r->admin.timeout_s * 1000;
+    q->timeout_ms = (int32_t)r->admin.timeout_s * 500;
+    q->validate_only = r->options.dry_run;
+    for (;; pause_us(POLL_US)) {
+        if (admin_call(&r->admin, KAFKA_API_RESTORE_BACKUP, 0, q, a) != EXIT_OK) return EXIT_FAILED;
+        bool may_pass =
+            a->error_code == KAFKA_NOT_CONTROLLER || a->error_code == KAFKA_REQUEST_TIMED_OUT;
+        if (!may_pass || clock_ms() >= end_ms) break;
+    }
+    if (a->error_code == KAFKA_UNSUPPORTED_VERSION)
+        return fail("restore: the active controller runs an older release; upgrade it");
+    if (admin_check(&r->admin, a->error_code, a->error_message) != EXIT_OK) return EXIT_FAILED;
+    return a->results.count == count ? EXIT_OK : fail("restore: the response is malformed");
+}
+
+/* A new cluster needs a moment to create its directory in the bucket. */
+static int describe(struct restore *r)
+{
+    struct restore_backup_request q = {0};
+    struct restore_backup_response a;
+    uint64_t end_ms = clock_ms() + (uint64_t)r->admin.timeout_s * 1000;
+    for (;; pause_us(POLL_US)) {
+        if (target_call(r, &q, 0, &a) != EXIT_OK) return EXIT_FAILED;
+        if (a.bucket_id != 0 || !a.has_store || clock_ms() >= end_ms) break;
+    }
+    if (!a.has_store)
+        return fail("restore: the brokers at %s have no object store; set " STORE_KEY_URL
+                    "=%s in their properties files, and restart them",
+                    r->admin.bootstrap, store_url(r->store));
+    if (a.bucket_id == 0 || a.cluster_id.size != META_CLUSTER_ID_SIZE)
+        return fail("restore: the brokers at %s cannot write to their object store; see `jackdaw "
+                    "doctor`",
+                    r->admin.bootstrap);
+
+    char *id = copy_slice(a.cluster_id);
+    r->target = (struct target){.is_connected = true,
+                                .has_authorizer = a.has_authorizer,
+                                .broker_count = a.broker_count,
+                                .dir = layout_cluster(id, (uint64_t)a.bucket_id)};
+    free(id);
+    return EXIT_OK;
+}
+
+/* ---- A new local cluster ---- */
+
+/* Returns whether nothing names an existing cluster. */
+static bool needs_local_cluster(const struct where *w)
+{
+    struct cluster c = {0};
+    if (w->bootstrap != NULL || w->profile != NULL || w->command_config != NULL) return false;
+    int rc = cluster_open(&c, w->dir != NULL ? w->dir : LOCAL_DIR_DEFAULT);
+    cluster_close(&c);
+    if (rc != -ERR_ABSENT || w->dir != NULL) return rc == -ERR_ABSENT;
+    if (where_is_named(w)) return false;
+
+    int fd = tcp_dial(BOOTSTRAP_DEFAULT, DIAL_MS);
+    if (fd >= 0) close(fd);
+    return fd == -ERR_ABSENT;
+}
+
+static void add_option(struct strings *args, const char *name, char *value)
+{
+    strings_add(args, name);
+    strings_add(args, value);
+    free(value);
+}
+
+static int start_local_cluster(struct restore *r)
+{
+    struct strings args = {0};
+    strings_add(&args, "up");
+    if (r->admin.where.dir != NULL) add_option(&args, "--dir", copy_text(r->admin.where.dir));
+    if (r->options.has_port)
+        add_option(&args, "--port", format_text("%lld", (long long)r->options.port));
+    if (r->backup.cluster.acls.count > 0 && !r->skips[PART_ACLS]) strings_add(&args, "--secure");
+    if (r->secret != NULL)
+        add_option(&args, "--set", format_text(RESTORE_KEY_SECRET "=%s", r->secret));
+    if (r->has_local_bucket) strings_add(&args, "--tiered");
+    for (uint32_t i = 0; i < r->config->count; i++) {
+        const struct server_value *v = &r->config->values[i];
+        if (r->has_local_bucket && strcmp(v->name, STORE_KEY_URL) == 0) continue;
+        if (strncmp(v->name, STORE_KEY_PREFIX, strlen(STORE_KEY_PREFIX)) == 0)
+            add_option(&args, "--set", format_text("%s=%s", v->name, v->text));
+    }
+    /* Standard output has only the report. */
+    int out = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    (void)dup2(STDERR_FILENO, STDOUT_FILENO);
+    int status = verb_up((int)args.count, args.items);
+    (void)fflush(stdout);
+    (void)dup2(out, STDOUT_FILENO);
+    close(out);
+    strings_close(&args);
+    return status == EXIT_OK ? describe(r) : status;
+}
+
+int target_find(struct restore *r)
+{
+    return needs_local_cluster(&r->admin.where) ? EXIT_OK : describe(r);
+}
+
+/* ---- Checks ---- */
+
+/* The brokers must find the source's objects under the same keys. */
+static int check_store(struct restore *r)
+{
+    int rc;
+    uint32_t failures = 0;
+    struct store_call call = restore_call(r);
+    char *key = format_text("%smarker", r->target.dir.text);
+    do {
+        struct writer marker = writer_with(MARKER_MAX_BYTES);
+        rc = store_get(&call, key, MARKER_MAX_BYTES, &marker);
+        writer_close(&marker);
+    } while (restore_retries(rc, &failures));
+    free(key);
+    if (rc != -ERR_ABSENT) return rc == 0 ? EXIT_OK : fail("restore: %s", call.cause);
+    return fail("restore: the brokers at %s use another bucket or prefix than %s; a restore needs "
+                "a cluster with that " STORE_KEY_URL,
+                r->admin.bootstrap, store_url(r->store));
+}
+
+static void choose_replication_factors(struct restore *r)
+{
+    size_t lowered_count = 0;
+    int32_t max = r->target.is_connected ? r->target.broker_count : 0;
+    for (struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
+        if (r->options.replication_factor > 0) {
+            t->replication_factor = (int16_t)r->options.replication_factor;
+        } else if (max > 0 && t->replication_factor > max) {
+            t->replication_factor = (int16_t)max;
+            lowered_count++;
+        }
+    }
+    if (lowered_count > 0)
+        restore_warn(r,
+                     "the replication factor of %zu of the topics is lowered to %d, the number of "
+                     "brokers",
+                     lowered_count, max);
+}
+
+int target_prepare(struct restore *r)
+{
+    if (!r->target.is_connected && !r->options.dry_run && start_local_cluster(r) != EXIT_OK)
+        return EXIT_FAILED;
+    choose_replication_factors(r);
+    if (!r->target.is_connected) return EXIT_OK;
+
+    if (r->backup.cluster.acls.count > 0 && !r->skips[PART_ACLS] && !r->target.has_authorizer)
+        return fail("restore: the backup has ACLs, but the cluster has no authorizer, so everyone "
+                    "could read the records; set authorizer.class.name on all nodes, or use "
+                    "--without acls");
+    return check_store(r);
+}

@@ -1,0 +1,137 @@
+/* `jackdaw restore`: restores a cluster or some topics from the bucket of tiered storage. */
+#include <stdlib.h>
+
+#include "cli/base/interrupt.h"
+#include "cli/restore/apply.h"
+#include "cli/restore/groups.h"
+#include "cli/restore/offsets.h"
+#include "cli/restore/plan.h"
+#include "cli/restore/report.h"
+#include "cli/restore/source.h"
+#include "cli/restore/target.h"
+#include "cli/verbs.h"
+#include "proto/meta/topic_names.h"
+
+static int skip_part(struct restore *r, const char *name)
+{
+    for (size_t part = 0; part < PART_COUNT; part++) {
+        if (strcmp(name, RESTORE_PARTS[part]) != 0) continue;
+        r->skips[part] = true;
+        return EXIT_OK;
+    }
+    return usage_error("restore: --without takes topics, offsets, configs, acls, users and quotas, "
+                       "not %s",
+                       name);
+}
+
+static int check_options(struct restore *r)
+{
+    const struct restore_options *o = &r->options;
+    int status = EXIT_OK;
+    struct strings names = {0};
+    for (size_t i = 0; i < o->without.count; i++) strings_list(&names, o->without.items[i]);
+    for (size_t i = 0; i < names.count && status == EXIT_OK; i++)
+        status = skip_part(r, names.items[i]);
+    strings_close(&names);
+
+    for (size_t i = 0; i < o->topics.count && status == EXIT_OK; i++) {
+        const char *equals = strchr(o->topics.items[i], '=');
+        const char *fault =
+            topic_name_fault(slice_of_text(equals != NULL ? equals + 1 : o->topics.items[i]));
+        if (fault != NULL)
+            status = usage_error("restore: --topic %s: %s", o->topics.items[i], fault);
+    }
+    if (status == EXIT_OK && o->topics.count > 0 && r->skips[PART_TOPICS])
+        return usage_error("restore: --topic contradicts --without topics");
+    for (size_t part = PART_CONFIGS; o->topics.count > 0 && part < PART_COUNT; part++)
+        r->skips[part] = true;
+    return status;
+}
+
+static int run(struct restore *r)
+{
+    int status = check_options(r);
+    if (status == EXIT_OK) status = source_open_store(r);
+    if (status == EXIT_OK && r->options.list) return source_list(r);
+
+    if (status == EXIT_OK) status = target_find(r);
+    if (status == EXIT_OK) status = source_load(r);
+    /* The groups of this cluster read the original topic. */
+    r->skips[PART_OFFSETS] |= strcmp(r->source.text, r->target.dir.text) == 0;
+    if (status == EXIT_OK) status = plan_restore(r);
+    if (status == EXIT_OK) status = offsets_load(r);
+    if (status == EXIT_OK) status = target_prepare(r);
+    if (status != EXIT_OK) return status;
+
+    static const char ADVICE[] = "the restore is incomplete; run the command again to continue";
+    if (!r->options.dry_run) interrupt_note(ADVICE);
+    status = apply_backup(r);
+    bool has_result = status == EXIT_OK;
+    if (has_result) status = groups_restore(r);
+    interrupt_note(NULL);
+    if (has_result && report_restore(r) != EXIT_OK) return EXIT_FAILED;
+    return status == EXIT_OK || r->options.dry_run ? status : fail("%s", ADVICE);
+}
+
+static const char SUMMARY[] =
+    "Restores a cluster, or some of its topics, from the bucket of tiered storage.\n\n"
+    "The records keep their offsets, and are not downloaded first. Topics' settings, the\n"
+    "offsets of groups, ACLs, users, quotas and dynamic settings are restored, too. The report\n"
+    "shows where each partition ends.\n\n"
+    "The target is a running cluster with the same remote.log.storage.url. If no cluster is\n"
+    "named or found, a local one is created. Nothing in the target is overwritten, so the\n"
+    "command can be repeated. Start the clients after it has ended.";
+
+int verb_restore(int argc, char **argv)
+{
+    struct restore r = {.admin = ADMIN_CLIENT("restore")};
+    struct restore_options *o = &r.options;
+    const struct option_row rows[] = {
+        OPT_TEXT("from", 0, &o->from, "URL",
+                 "the bucket: s3://BUCKET[/PREFIX] or file:///DIRECTORY (default: that of "
+                 "--config, or of `jackdaw up --tiered`)"),
+        OPT_TEXT("endpoint", 0, &o->endpoint, "URL", "a server that is compatible with S3"),
+        OPT_TEXT("config", 0, &o->config, "FILE",
+                 "a broker's properties file, for remote.log.storage.* and remote.backup.secret"),
+        OPT_LIST("set", 0, &o->sets, "KEY=VALUE", "set one of these keys"),
+        OPT_TEXT("secret-file", 0, &o->secret_file, "FILE",
+                 "a file with the source's remote.backup.secret; -: standard input",
+                 .excludes = "list"),
+        OPT_FLAG("list", 0, &o->list,
+                 "list the clusters in the bucket, or the backups of --cluster"),
+        OPT_TEXT("cluster", 0, &o->cluster, "ID", "the source, if the bucket has several clusters"),
+        OPT_TEXT("backup", 0, &o->backup, "NAME", "an older backup of the metadata",
+                 .excludes = "list"),
+        OPT_LIST("topic", 0, &o->topics, "NAME[=NEW]",
+                 "restore only this topic and its groups' offsets, perhaps under a new name",
+                 .excludes = "list"),
+        OPT_LIST("without", 0, &o->without, "PART,...",
+                 "leave out topics, offsets, configs, acls, users or quotas", .excludes = "list"),
+        OPT_NUMBER("replication-factor", 0, &o->replication_factor, "N", 1, META_REPLICAS_MAX,
+                   "of all topics (default: as in the source, at most the number of brokers)",
+                   .excludes = "list"),
+        OPT_FLAG("keep-retention", 0, &o->keep_retention,
+                 "do not add the age of an old backup to retention.ms", .excludes = "list"),
+        OPT_FLAG("accept-loss", 0, &o->accept_loss,
+                 "continue if a manifest or the offsets of groups are missing or corrupt",
+                 .excludes = "list"),
+        OPT_FLAG("dry-run", 0, &o->dry_run, "only check and report", .excludes = "list"),
+        OPT_GIVEN("port", &o->port, "PORT", 1, 65535, &o->has_port,
+                  "port of the first broker of a new local cluster (default: 9092)",
+                  .excludes = "list bootstrap-server profile"),
+        ROWS_ADMIN(&r.admin),
+    };
+    const struct usage usage = {
+        .verb = "restore",
+        .summary = SUMMARY,
+        ROWS(rows),
+        .example = "jackdaw restore --from s3://logs/prod --list\n"
+                   "  jackdaw restore --config broker.properties -b host-1:9092\n"
+                   "  jackdaw restore --from s3://logs/prod --topic orders=orders-old",
+        .statuses = "0 everything is restored, 1 something is not, 2 usage error",
+    };
+    enum args_result result = args_parse_alone(&usage, argc, argv);
+    int status = result == ARGS_RUN ? run(&r) : args_status(result);
+    restore_close(&r);
+    return status;
+}
