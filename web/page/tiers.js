@@ -36,7 +36,7 @@ function useStores() {
 // ---- A topic.
 
 function uploadStatus(p) {
-  if (p.fault != null) return [state("bad", "Uploads fail"), h("div.muted", p.fault)];
+  if (p.fault != null) return [state("bad", "Uploads fail"), h("div.muted.fault", p.fault)];
   if (p.overdue_ms >= TIER_OVERDUE_MS) return state("warn", `Upload overdue for ${duration(p.overdue_ms)}`);
   if (p.needs_download) return state("warn", "Downloading after a restore");
   if (!p.is_uploading) return state("info", "New records are not uploaded");
@@ -75,7 +75,7 @@ function topicTiersCard(topic) {
 function storeStatus(s) {
   if (!s.store) return state("bad", "No store is configured");
   if (s.isMarkerMissing) return [state("bad", "Not the cluster's bucket"), h("div.muted", "The marker is missing. Check remote.log.storage.url.")];
-  if (s.isDown) return [state("bad", "Requests fail"), h("div.muted", s.fault)];
+  if (s.isDown) return [state("bad", "Requests fail"), h("div.muted.fault", s.fault)];
   return s.corruptReads > 0 ? [state("bad", "Missing or corrupt objects"), h("div.muted", "The broker's log names them.")] : state("good", "Available");
 }
 

@@ -9,21 +9,43 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/status.h"
+#include "proto/config/config.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/node/describe_tiers.h"
 
-static struct slice fault_of(const char *cause)
+/* Returns the text without the values of config.providers; absent if it is empty. */
+static struct slice shown(struct shard *s, const char *text)
 {
-    return cause != NULL && cause[0] != '\0' ? slice_of_text(cause) : (struct slice){0};
+    if (text[0] == '\0') return (struct slice){0};
+
+    char *masked = arena_take(&s->scratch, STORE_CAUSE_SIZE, 1);
+    if (masked == NULL) return slice_of_text("");
+    return slice_of_text(
+        masks_text(config_masks(s->options->config), text, masked, STORE_CAUSE_SIZE));
 }
 
-static void add_partition(const struct partition *p, bool only_problems, struct writer *out)
+/* An upload counts as failed only after its retries. The shard's cause may name another topic. */
+static struct slice fault_of(struct shard *s, const struct tier_status *status)
+{
+    if (status->is_failing) return shown(s, status->cause);
+    if (status->overdue_ms == 0) return (struct slice){0};
+
+    struct tier_shard_status shard = tier_shard_status(&s->host);
+    if (shard.is_marker_missing)
+        return slice_of_text("the cluster's marker is missing in the bucket");
+    return shard.is_store_down ? slice_of_text("requests to the object store fail")
+                               : (struct slice){0};
+}
+
+static void add_partition(struct shard *s, const struct partition *p, bool only_problems,
+                          struct writer *out)
 {
     if (p == NULL || !partition_leads(p)) return;
 
     struct tier_status status = tier_status_of(p);
     if (p->tier.committed == NULL && !status.is_uploading) return;
-    if (only_problems && !status.is_failing && status.overdue_ms < TIER_OVERDUE_MS) return;
+    struct slice fault = fault_of(s, &status);
+    if (only_problems && fault.data == NULL && status.overdue_ms < TIER_OVERDUE_MS) return;
 
     int64_t start = partition_log_start(p);
     struct meta_tier t = p->tier.committed != NULL
@@ -50,7 +72,7 @@ static void add_partition(const struct partition *p, bool only_problems, struct 
         .lag_bytes = (int64_t)status.lag_bytes,
         .lag_ms = (int64_t)status.lag_ms,
         .overdue_ms = (int64_t)status.overdue_ms,
-        .fault = status.is_failing ? fault_of(status.cause) : (struct slice){0},
+        .fault = fault,
     };
     write_bytes(out, &row, sizeof row);
 }
@@ -66,7 +88,7 @@ static void list_partitions(struct shard *s, const struct describe_tiers_request
 {
     if (q->topics.count < 0) {
         for (const struct partition *p = s->partitions; p != NULL; p = p->hh.next)
-            add_partition(p, q->only_problems, out);
+            add_partition(s, p, q->only_problems, out);
     }
     /* A name that is repeated must not repeat the work. */
     struct tier_topic *names = q->topics.items;
@@ -75,17 +97,17 @@ static void list_partitions(struct shard *s, const struct describe_tiers_request
         if (i > 0 && by_name(&names[i - 1], &names[i]) == 0) continue;
         const struct meta_topic *t = meta_topic_by_name(&s->image, names[i].name);
         for (uint32_t k = 0; t != NULL && k < t->partition_count; k++)
-            add_partition(shard_partition(s, t->id, (int32_t)k), q->only_problems, out);
+            add_partition(s, shard_partition(s, t->id, (int32_t)k), q->only_problems, out);
     }
 }
 
-static struct tier_shard_state state_of(const struct shard *s)
+static struct tier_shard_state state_of(struct shard *s)
 {
     struct tier_shard_status status = tier_shard_status(&s->host);
     return (struct tier_shard_state){
         .is_store_down = status.is_store_down,
         .is_marker_missing = status.is_marker_missing,
-        .fault = fault_of(status.cause),
+        .fault = shown(s, status.cause),
         .corrupt_reads = (int64_t)s->host.tier.counters.corrupt_reads,
         .backup_age_ms = tier_backup_age_ms(&s->host),
     };
@@ -97,7 +119,7 @@ struct store_facts {
     struct tier_operation operations[STORE_VERB_COUNT];
 };
 
-static struct tier_store *describe_store(const struct shard *s, struct store_facts *f)
+static struct tier_store *describe_store(struct shard *s, struct store_facts *f)
 {
     struct store_counters counters;
     store_counters(s->options->tier.store, &counters);
@@ -105,7 +127,7 @@ static struct tier_store *describe_store(const struct shard *s, struct store_fac
         f->operations[i] =
             (struct tier_operation){slice_of_text(TIER_OPERATIONS[i]),
                                     (int64_t)counters.requests[i], (int64_t)counters.errors[i]};
-    f->store = (struct tier_store){.url = slice_of_text(store_url(s->options->tier.store)),
+    f->store = (struct tier_store){.url = shown(s, store_url(s->options->tier.store)),
                                    .operations = {f->operations, STORE_VERB_COUNT}};
     f->store.omits_users =
         s->image.security.users != NULL && s->options->tier.backup_secret[0] == '\0';

@@ -7,6 +7,7 @@
 #include "broker/tier/bucket.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "proto/config/config.h"
 #include "proto/msg/node/describe_tiers.h"
 
 #define STEPS_MAX 6
@@ -112,6 +113,12 @@ static void on_done(struct tier_request *request, int rc)
     if (r->conn == NULL || rc != 0) {
         request_answer_nothing(x->shard, r, r->conn != NULL);
         return;
+    }
+    char masked[STEPS_MAX][STORE_CAUSE_SIZE];
+    for (int32_t i = 0; i < x->step_count; i++) {
+        if (x->steps[i].fault.data == NULL) continue;
+        x->steps[i].fault = slice_of_text(masks_text(config_masks(x->shard->options->config),
+                                                     x->faults[i], masked[i], sizeof masked[i]));
     }
     struct tier_check check = {{x->steps, x->step_count}, x->clock_offset_ms};
     conn_resume(x->shard, r->conn, CONN_PAUSE_CHECK);
