@@ -104,6 +104,10 @@ test('journal_aborted', executable('test_journal_aborted', 'journal/test_journal
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [journal_rig, broker, replica, journal, world, proto, common]))
 
+test('retention', executable('test_retention', 'broker/test_retention.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [journal_rig, broker, replica, journal, world, proto, common]))
+
 test('cleaned', executable('test_cleaned', 'broker/test_cleaned.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [replica, meta, common]))
 

@@ -42,6 +42,16 @@ static enum producers_verdict check_sequence(const struct producer *known,
     return PRODUCERS_OUT_OF_ORDER;
 }
 
+/* The producer was evicted, and its last batch is only in the bucket. A marker gave its epoch. */
+static bool has_unknown_sequence(const struct producers *p, const struct producer *known,
+                                 const struct record_batch_header *batch)
+{
+    if (known->count > 0 || batch->producer_epoch != known->epoch) return false;
+
+    const struct span *span = spans_find(&p->evicted, known->id);
+    return span != NULL && span->first_offset <= known->unread_offset;
+}
+
 enum producers_verdict producers_check(const struct producers *p,
                                        const struct record_batch_header *batch,
                                        struct producer_batch *found)
@@ -49,7 +59,7 @@ enum producers_verdict producers_check(const struct producers *p,
     if (batch->producer_id == NO_PRODUCER) return PRODUCERS_NEXT;
 
     const struct producer *known = producers_find(p, batch->producer_id);
-    if (known == NULL || known->epoch < 0) {
+    if (known == NULL || known->epoch < 0 || has_unknown_sequence(p, known, batch)) {
         return refusals_precede(&p->refusals, batch) ? PRODUCERS_OUT_OF_ORDER : PRODUCERS_NEXT;
     }
     if (batch->producer_epoch < known->epoch) return PRODUCERS_FENCED;

@@ -116,6 +116,15 @@ static int16_t gap_error(struct partition *p, const struct record_batch_header *
     return KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
 }
 
+/* Returns whether no batch of this producer epoch is known. */
+static bool expects_first(const struct partition *p, const struct record_batch_header *header)
+{
+    struct record_batch_header first = *header;
+    struct producer_batch found;
+    first.base_sequence = 0;
+    return producers_check(&p->producers, &first, &found) == PRODUCERS_NEXT;
+}
+
 /* Checks a batch whose sequence is valid against the producer's transaction. */
 static int16_t check_transaction(struct partition *p, struct op *op,
                                  const struct record_batch_header *header)
@@ -128,8 +137,7 @@ static int16_t check_transaction(struct partition *p, struct op *op,
                       "the batch is not transactional, but its producer has an open transaction");
     }
     /* In version 2, the sequences of every transaction begin with 0. */
-    bool is_new = producers_transaction(&p->producers, header->producer_id).epoch < 0;
-    if (op->produce.adds_partition && is_new && header->base_sequence != 0)
+    if (op->produce.adds_partition && header->base_sequence != 0 && expects_first(p, header))
         return gap_error(p, header);
     return KAFKA_NONE;
 }

@@ -461,6 +461,26 @@ Test(producers, none_is_evicted_while_it_is_in_use_or_unwritten)
     producers_close(&p);
 }
 
+Test(producers, the_sequence_of_an_evicted_batch_that_cannot_be_read_is_unknown)
+{
+    struct producers p = {.limit = 1};
+    struct producer_batch found;
+    struct span span;
+    struct record_batch_header next = batch(9, 0, 5, 1, 0);
+    note(&p, batch(9, 0, 4, 1, 100));
+    note(&p, batch(8, 0, 0, 1, 101));
+    (void)mark(&p, 9, 0, 200);
+    cr_assert_not(producers_must_load(&p, &next, 150, &span));
+    cr_assert_eq(check(&p, next, &found), PRODUCERS_NEXT);
+    cr_assert_eq(check(&p, batch(9, 1, 5, 1, 0), &found), PRODUCERS_OUT_OF_ORDER);
+
+    /* If the log can be read and has no batch, the first sequence is 0. */
+    producers_begin_load(&p, 9);
+    producers_end_load(&p, 9, 100);
+    cr_assert_eq(check(&p, next, &found), PRODUCERS_OUT_OF_ORDER);
+    producers_close(&p);
+}
+
 Test(producers, many_producers_need_little_memory_and_short_searches)
 {
     enum { COUNT = 10000 };
