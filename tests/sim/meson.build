@@ -48,8 +48,8 @@ foreach name : ['bulk', 'cordon', 'direct', 'failover', 'full_disk', 'idle', 'la
     suite: name in ['many', 'moves', 'restarts'] ? 'long' : [])
 endforeach
 
-test('cluster_uploads', executable('test_cluster_uploads', 'scenarios/test_cluster_uploads.c',
-  'scenarios/test_upload_lists.c', 'scenarios/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
+test('cluster_uploads', executable('test_cluster_uploads', 'scenarios/uploads/test_cluster_uploads.c',
+  'scenarios/uploads/test_upload_lists.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
 # A journal that is compacted, under power cuts.

@@ -1,4 +1,4 @@
-#include "tests/sim/scenarios/upload_rig.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
 
 #include <criterion/criterion.h>
 
@@ -72,7 +72,7 @@ void upload_rig_put(struct cluster_rig *r, int32_t partition, int key, bool is_t
     struct writer batch = writer_with(2 * UPLOAD_VALUE_BYTES);
     kafka_batch_build(&spec, &batch);
     struct produce_request_partition part = {
-        .index = partition, .records = {.data = batch.base, .size_bytes = batch.size}};
+        .index = partition, .records = {.data = batch.base, .size_bytes = (uint32_t)batch.size}};
     struct produce_request_topic topic = {.topic_id = r->topic_id, .partition_data = {&part, 1}};
     struct produce_request q = {.acks = -1, .timeout_ms = 10000, .topic_data = {&topic, 1}};
     cluster_rig_send(r, KAFKA_API_PRODUCE, &q);

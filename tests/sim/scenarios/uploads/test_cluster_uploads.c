@@ -5,7 +5,7 @@
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/status.h"
-#include "tests/sim/scenarios/upload_rig.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
 
 #define ENABLE "remote.storage.enable=true"
 #define RETRIED_MS 45000 /* Longer than any pause between attempts. */

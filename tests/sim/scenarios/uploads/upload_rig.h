@@ -1,7 +1,7 @@
 /* upload_rig.h -- a cluster_rig with the simulated S3 server and small objects. It reads the bucket
  * directly, without the store's client. */
-#ifndef TESTS_SIM_SCENARIOS_UPLOAD_RIG_H
-#define TESTS_SIM_SCENARIOS_UPLOAD_RIG_H
+#ifndef TESTS_SIM_SCENARIOS_UPLOADS_UPLOAD_RIG_H
+#define TESTS_SIM_SCENARIOS_UPLOADS_UPLOAD_RIG_H
 
 #include "journal/remote/manifest.h"
 #include "tests/sim/scenarios/cluster_rig.h"
