@@ -231,7 +231,8 @@ static int assume_role(const struct credential_settings *s, struct store_call *c
     /* A private CA of the S3 server says nothing about Amazon's STS. */
     bool is_own = s->variables[VAR_AWS_ENDPOINT_URL_STS] != NULL ||
                   s->variables[VAR_AWS_ENDPOINT_URL] != NULL;
-    struct tls_settings tls = {.name = "STS", .truststore_location = s->truststore};
+    struct tls_settings tls = {
+        .name = "STS", .truststore_location = s->truststore, .is_client_only = true};
     struct http_client_response r;
     struct http_client_request q = {
         .method = "POST",
@@ -268,7 +269,7 @@ struct profile {
     struct secret_file files[2]; /* The first takes precedence. */
 };
 
-/* A file in the default place need not exist, and a service may have no access to a home. */
+/* As in Amazon's SDKs, a file need not exist. A service may have no access to a home. */
 static int read_profiles(const struct credential_settings *s, struct store_call *c,
                          enum aws_variable variable, const char *name, struct secret_file *out)
 {
@@ -280,7 +281,8 @@ static int read_profiles(const struct credential_settings *s, struct store_call 
     int rc = fs_read_file(c->fs, path != NULL ? path : standard, FILE_MAX_BYTES, &out->bytes,
                           &out->size);
     if (rc != 0) *out = (struct secret_file){0};
-    if (rc != 0 && path != NULL) return fail(c, -ERR_DENIED, "%s: %s", path, err_text(rc));
+    if (rc != 0 && rc != -ERR_ABSENT && path != NULL)
+        return fail(c, -ERR_DENIED, "%s: %s", path, err_text(rc));
     if (out->size > 0 && memchr(out->bytes, 0, out->size) != NULL)
         return fail(c, -ERR_DENIED, "%s is not UTF-8", path != NULL ? path : standard);
     return 0;
@@ -314,7 +316,8 @@ static int use_profile(const struct credential_settings *s, struct store_call *c
     if (values[0].size > 0 || values[1].size > 0)
         return take_keys(c, "the profile", values, &out->keys);
     if (s->variables[VAR_AWS_PROFILE] == NULL) return -ERR_ABSENT;
-    return fail(c, -ERR_DENIED, "profile %s of AWS_PROFILE has no aws_access_key_id", p->name);
+    return fail(c, -ERR_DENIED, "profile %s of AWS_PROFILE is missing, or has no aws_access_key_id",
+                p->name);
 }
 
 int credentials_of_profile(const struct credential_settings *s, struct store_call *c,

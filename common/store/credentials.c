@@ -6,6 +6,7 @@
 
 #include "common/base/zeroed.h"
 #include "common/crypto/crypto.h"
+#include "common/store/store_backend.h"
 
 #define RELOAD_MS 60000 /* Credentials without an expiry: a file may have changed. */
 #define EARLY_MS 300000 /* Amazon's endpoints have new credentials this long before the expiry. */
@@ -39,6 +40,12 @@ static int load(const struct credential_source *source, struct store_call *c,
     if (rc == -ERR_ABSENT) rc = credentials_of_container(s, c, out);
     if (rc != -ERR_ABSENT) return rc;
 
+    const char *path = s->variables[VAR_AWS_SHARED_CREDENTIALS_FILE];
+    if (path != NULL && source->selection == SELECT_AUTO)
+        return store_fail(c->cause, -ERR_DENIED,
+                          "there are no credentials for S3: %s is missing, or has no access key "
+                          "in the profile default",
+                          path);
     (void)snprintf(c->cause, sizeof c->cause, "there are no credentials for S3: %s",
                    source->selection == SELECT_CONTAINER
                        ? "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI and _FULL_URI are not set"

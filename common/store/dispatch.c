@@ -1,5 +1,6 @@
 /* The functions of store.h. They check keys, call the kind of store, and count the requests. */
 #include <stdio.h>
+#include <strings.h>
 
 #include "common/base/check.h"
 #include "common/store/store_backend.h"
@@ -219,9 +220,9 @@ int store_open(const struct store_options *options, struct store **out, char why
     char url[STORE_URL_SIZE] = {0};
     memcpy(url, given, size);
     int rc = 0;
-    if (strncmp(url, "file:///", 8) == 0)
+    if (strncasecmp(url, "file:///", 8) == 0)
         *out = store_dir_open();
-    else if (strncmp(url, "s3://", 5) == 0)
+    else if (strncasecmp(url, "s3://", 5) == 0)
         rc = store_s3_open(url + 5, options, out, why);
     else
         rc = store_fail(why, -ERR_INVALID,

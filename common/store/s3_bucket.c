@@ -107,13 +107,13 @@ static const char *read_address(struct s3_bucket *b, const struct store_options 
 
     /* Amazon's certificates do not cover a name with dots. */
     const char *addressing = is_set(o->addressing) ? o->addressing : "auto";
-    if (strcmp(addressing, "auto") == 0) {
+    if (strcasecmp(addressing, "auto") == 0) {
         b->is_virtual = endpoint == NULL && has_only(b->name, LABEL_CHARACTERS);
-    } else if (strcmp(addressing, "virtual") == 0) {
+    } else if (strcasecmp(addressing, "virtual") == 0) {
         b->is_virtual = true;
         if (host[0] == '[' || has_only(host, "0123456789.:"))
             return KEY "s3.addressing=virtual needs an endpoint with a host name";
-    } else if (strcmp(addressing, "path") != 0) {
+    } else if (strcasecmp(addressing, "path") != 0) {
         return KEY "s3.addressing must be auto, path or virtual";
     }
     (void)snprintf(b->host, sizeof b->host, "%s%s%s", b->is_virtual ? b->name : "",
@@ -123,11 +123,15 @@ static const char *read_address(struct s3_bucket *b, const struct store_options 
 
 static const char *read_encryption(struct s3_bucket *b, const struct store_options *o)
 {
-    bool fits = copy(b->encryption, sizeof b->encryption, o->encryption);
-    bool uses_kms =
-        strcmp(b->encryption, "aws:kms") == 0 || strcmp(b->encryption, "aws:kms:dsse") == 0;
-    if (!fits || (is_set(b->encryption) && !uses_kms && strcmp(b->encryption, "AES256") != 0))
+    static const char *const KINDS[] = {"AES256", "aws:kms", "aws:kms:dsse"};
+    for (size_t i = 0; is_set(o->encryption) && i < sizeof KINDS / sizeof KINDS[0]; i++) {
+        if (strcasecmp(o->encryption, KINDS[i]) == 0)
+            (void)copy(b->encryption, sizeof b->encryption, KINDS[i]);
+    }
+    if (is_set(o->encryption) && !is_set(b->encryption))
         return KEY "s3.encryption must be AES256, aws:kms or aws:kms:dsse";
+
+    bool uses_kms = strstr(b->encryption, "kms") != NULL;
     if (!copy(b->kms_key, sizeof b->kms_key, o->kms_key) || !s3_is_word(b->kms_key))
         return KEY "s3.kms.key.id is not the ID, alias or ARN of a key";
     if (is_set(b->kms_key) && !uses_kms)

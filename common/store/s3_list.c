@@ -110,6 +110,10 @@ int s3_list(struct store_call *c, struct store_listing *l, store_visit_fn *visit
                        {"prefix", p.prefix}},
         .root = "ListBucketResult"};
     int rc = s3_send(c, &q, &p.response);
+    if (rc == -ERR_ABSENT)
+        rc = store_fail(c->cause, -ERR_DENIED,
+                        "the server takes the bucket for an object; remove the bucket's name from "
+                        "remote.log.storage.s3.endpoint");
     const struct xml *document = p.response.document;
     for (const struct xml *e = rc == 0 ? document->child : NULL; e != NULL; e = e->next) {
         if (xml_is(e, "Contents") && !read_facts(e, &(struct store_entry){0}))

@@ -10,8 +10,9 @@
 #include "common/store/store_time.h"
 
 #define KEY "remote.log.storage."
-#define DOCUMENT_MAX_BYTES (8u << 20) /* A page of 1,000 keys with 1,024 encoded bytes each fits. \
-                                       */
+#define DOCUMENT_MAX_BYTES                                                 \
+    (8u << 20) /* A page of 1,000 keys with 1,024 encoded bytes each fits. \
+                */
 #define ERROR_MAX_BYTES (64u << 10)
 #define SKEW_MAX_MS (15 * 60 * 1000)
 #define SLOW_TIMEOUT_FACTOR 6
@@ -66,6 +67,15 @@ static struct known_error classify(int status, const char *code)
     if (code[0] == '\0' && e.rc == -ERR_DENIED)
         e.advice = "the response is not one of S3; check " KEY "s3.endpoint and the proxy";
     return e;
+}
+
+bool s3_is_unsupported(const struct s3_response *r, int rc)
+{
+    int status = r->http.status;
+    if (rc != -ERR_DENIED || (status != 400 && status != 501)) return false;
+
+    /* Amazon also reports an expired token with status 400. */
+    return !classify(status, xml_text(r->document, "Code")).is_about_credentials;
 }
 
 /* Finds the causes of a refusal that servers report under various codes. */

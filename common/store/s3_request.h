@@ -63,6 +63,9 @@ void s3_response_close(struct s3_response *r);
 /* Explains an element with the children Code and Message, which may be NULL. */
 int s3_fail_for_error(struct store_call *c, const struct s3_response *r, const struct xml *error);
 
+/* Returns whether a request that has failed with `rc` may succeed without an optional feature. */
+bool s3_is_unsupported(const struct s3_response *r, int rc);
+
 /* For a response that breaks the protocol. Returns -ERR_AGAIN. */
 int s3_fail_for_response(struct store_call *c, const char *problem);
 

@@ -47,11 +47,6 @@ static int send_only(struct store_call *c, const struct s3_request *q)
     return rc;
 }
 
-static bool is_unsupported(const struct s3_response *r, int rc)
-{
-    return rc == -ERR_DENIED && (r->http.status == 400 || r->http.status == 501);
-}
-
 static bool is_crc_confirmed(const struct s3_request *q, const struct s3_response *r)
 {
     return q->headers[0].value != NULL &&
@@ -90,7 +85,7 @@ static int send_with_crc(struct store_call *c, struct s3_request *q, struct coun
             if (is_confirmed || known != CRC_CONFIRMED || q->body.size == 0) return 0;
             return s3_fail_for_response(c, "does not confirm the checksum");
         }
-        if (!is_unsupported(r, rc) || known == CRC_CONFIRMED) return rc;
+        if (!s3_is_unsupported(r, rc) || known == CRC_CONFIRMED) return rc;
         s3_response_close(r);
     }
     q->headers[0].value = NULL;
@@ -270,7 +265,7 @@ static int s3_remove(struct store_call *c, const char *const *keys, uint32_t cou
 
     struct s3_response r;
     int rc = remove_together(c, keys, count, &r);
-    if (is_unsupported(&r, rc)) {
+    if (s3_is_unsupported(&r, rc)) {
         bool is_lasting = strcmp(xml_text(r.document, "Code"), "NotImplemented") == 0;
         rc = remove_singly(c, keys, count);
         if (is_lasting) count_set(deletes_singly, 1);

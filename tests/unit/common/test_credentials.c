@@ -27,7 +27,8 @@ static struct {
     int status;
     const char *bodies[3]; /* Of the next responses, in turn. */
     uint32_t request_count;
-    char requests[4096]; /* A line each. */
+    char requests[4096];     /* A line each. */
+    struct tls_settings tls; /* Of the last request that had any. */
     char *environment[8];
     char variables[8][256];
     char path[64];
@@ -51,6 +52,7 @@ static int respond(struct fs *fs, const struct http_client_request *q,
                    (const char *)body.data, q->may_use_proxy ? "proxy" : "direct");
     const char *text = rig.bodies[rig.bodies[1] != NULL ? rig.request_count % 3 : 0];
     rig.request_count++;
+    if (q->tls != NULL) rig.tls = *q->tls;
     *r = (struct http_client_response){.status = rig.status, .body = writer_with(q->size_max)};
     write_slice(&r->body, slice_of_text(text != NULL ? text : ""));
     return 0;
@@ -190,6 +192,32 @@ Test(credentials, a_web_identity_is_exchanged_with_its_current_token)
         "<ErrorResponse><Error><Code>ExpiredTokenException</Code></Error></ErrorResponse>";
     cr_assert(strstr(get(-ERR_DENIED), "ExpiredTokenException") != NULL);
     cr_assert(strstr(rig.requests, "WebIdentityToken=renewed") != NULL);
+    end();
+}
+
+Test(credentials, a_private_sts_needs_the_truststore_and_no_certificate_of_the_client)
+{
+    begin((struct store_options){.truststore = "ca.pem"},
+          "AWS_WEB_IDENTITY_TOKEN_FILE=@ AWS_ROLE_ARN=r AWS_ENDPOINT_URL=https://sts.invalid");
+    write_file("token");
+    (void)get(-ERR_DENIED);
+    cr_assert_str_eq(rig.tls.truststore_location, "ca.pem");
+    cr_assert(rig.tls.is_client_only);
+    end();
+}
+
+/* Charts and images often set these variables whether or not the files are mounted. */
+Test(credentials, a_missing_profile_file_does_not_hide_the_next_source)
+{
+    begin((struct store_options){0}, "AWS_CONFIG_FILE=/nonexistent AWS_SHARED_CREDENTIALS_FILE=@");
+    write_file("[default]\naws_access_key_id=file\naws_secret_access_key=s\n");
+    cr_assert_str_eq(get(0), "file");
+    begin((struct store_options){0}, "AWS_SHARED_CREDENTIALS_FILE=/nonexistent "
+                                     "AWS_CONTAINER_CREDENTIALS_FULL_URI=http://127.0.0.1:1/");
+    rig.bodies[0] = JSON("container", "01:00:00");
+    cr_assert_str_eq(get(0), "container");
+    begin((struct store_options){0}, "AWS_SHARED_CREDENTIALS_FILE=/nonexistent");
+    cr_assert(strstr(get(-ERR_DENIED), "/nonexistent") != NULL);
     end();
 }
 

@@ -117,6 +117,8 @@ Test(s3, the_options_give_the_address)
         {{.endpoint = "https://h:443/"}, "https://h/bucket/p/k\nHost: h\n"},
         {{.endpoint = "http://[::1]:9000"}, "http://[::1]:9000/bucket/p/k\n"},
         {{.endpoint = "http://h:443", .addressing = "virtual"}, "http://bucket.h:443/p/k\n"},
+        {{.url = "S3://bucket/P//", .endpoint = "HTTP://h", .addressing = "Path"},
+         "http://h/bucket/P/k\n"},
     };
     REPLY({204});
     for (size_t i = 0; i < COUNT(cases); i++) {
@@ -276,6 +278,31 @@ Test(s3, a_server_that_refuses_a_feature_gets_requests_without_it)
     cr_expect_eq(script.request_count, 5);
 }
 
+/* Amazon reports it with status 400, as other servers report a feature that they lack. */
+Test(s3, an_expired_token_turns_no_feature_off)
+{
+    REPLY({400, NULL, ERROR("ExpiredToken")}, {200, ETAG CRC});
+    cr_expect_eq(store_put(&c, "a", DIGITS), -ERR_DENIED);
+    OK(store_put(&c, "a", DIGITS));
+    SENT(CRC);
+
+    REPLY({400, NULL, ERROR("ExpiredToken")}, {204});
+    cr_expect_eq(store_delete(&c, (const char *[]){"a", "b"}, 2), -ERR_DENIED);
+    cr_expect_eq(script.request_count, 1);
+}
+
+Test(s3, the_encryption_may_have_any_letter_case)
+{
+    REPLY({200, ETAG});
+    OK(open_with((struct store_options){.endpoint = "http://h", .encryption = "aes256"}));
+    OK(store_put(&c, "a", DIGITS));
+    SENT("encryption: AES256\n");
+    OK(open_with(
+        (struct store_options){.endpoint = "http://h", .encryption = "AWS:KMS", .kms_key = "k"}));
+    OK(store_put(&c, "a", DIGITS));
+    SENT("encryption: aws:kms\n");
+}
+
 Test(s3, an_upload_has_checksums_and_only_new_objects_have_encryption_headers)
 {
     const char *encryption = "x-amz-server-side-encryption: aws:kms\n"
@@ -376,6 +403,15 @@ Test(s3, a_listing_has_only_valid_keys_below_its_prefix_and_a_clear_end)
         cr_expect_str_eq(l.position, i == 1 ? "y" : "x=");
     }
     SENT("?continuation-token=x%3D&encoding-type=url&list-type=2&max-keys=1000&prefix=p%2Ft%2F\n");
+}
+
+/* The server then takes the name in the path for a key. All other requests seem to work. */
+Test(s3, an_endpoint_with_the_name_of_the_bucket_does_not_look_like_an_empty_bucket)
+{
+    REPLY({404, NULL, ERROR("NoSuchKey")});
+    struct store_listing l = {.prefix = "t/"};
+    cr_expect_eq(store_list(&c, &l, note_object, NULL), -ERR_DENIED);
+    cr_expect_not_null(strstr(c.cause, "s3.endpoint"), "%s", c.cause);
 }
 
 Test(s3, xml_has_limits_and_no_entities_of_its_own)
