@@ -290,6 +290,14 @@ static bool fill_topics(struct shard *s, struct request *r, struct fetch_respons
     return true;
 }
 
+/* A send queue counts only the buffers that it sends to their end. */
+static void shorten_remote(struct op *op)
+{
+    struct buf *all = op->fetch.remote;
+    op->fetch.remote = buf_of(slice_of(all->data, op->fetch.range.size));
+    buf_unref(all);
+}
+
 /* Each owner has read up to max_bytes. This applies the limit to the whole response, in request
  * order. A range may end with a partial batch, as in Kafka, but its first batch is complete. */
 static void apply_max_bytes(struct shard *s, const struct request *r, uint32_t total)
@@ -312,8 +320,8 @@ static void apply_max_bytes(struct shard *s, const struct request *r, uint32_t t
             uint64_t offsets = (uint32_t)(range->end_offset - range->first_offset);
             range->end_offset = range->first_offset + (int64_t)(offsets * size / range->size);
             range->size = size;
-            if (op->fetch.remote != NULL) op->fetch.remote->size = size;
             if (size == 0) op_drop_records(s->env, op);
+            if (op->fetch.remote != NULL) shorten_remote(op);
         }
         left -= range->size < left ? range->size : left;
         is_first = false;

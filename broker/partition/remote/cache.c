@@ -41,6 +41,7 @@ struct remote_cache {
     uint64_t limit_bytes;
     uint64_t chunk_bytes;  /* Of chunks that are LOADING or READY. */
     uint64_t active_bytes; /* Of all chunks that are not spent. */
+    uint64_t spent_bytes;
     uint64_t index_bytes;
     uint32_t index_count;
     uint32_t loading_count;
@@ -88,7 +89,7 @@ static void count_item(struct remote_cache *c, const struct item *item, int sign
     }
     if (item->kind == ITEM_CHUNK) {
         if (item->records != NULL) c->chunk_bytes += bytes;
-        if (list != &c->spent) c->active_bytes += bytes;
+        *(list == &c->spent ? &c->spent_bytes : &c->active_bytes) += bytes;
     }
     c->host->tier.counters.cache_bytes =
         c->chunk_bytes + c->index_bytes + c->pending_count * sizeof *item;
@@ -329,7 +330,9 @@ static void expire(struct remote_cache *c)
     struct item *item;
     while ((item = TAILQ_FIRST(&c->unread)) != NULL && now_ms(c) - item->used_ms >= IDLE_MS)
         remote_cache_spend(item);
-    while ((item = TAILQ_FIRST(&c->spent)) != NULL && now_ms(c) - item->used_ms >= KEPT_MS)
+    /* Few readers follow each other closely, and a buffer that is used again has no page faults. */
+    while ((item = TAILQ_FIRST(&c->spent)) != NULL &&
+           (c->spent_bytes > c->limit_bytes / 8 || now_ms(c) - item->used_ms >= KEPT_MS))
         remote_cache_forget(item);
     while ((item = TAILQ_FIRST(&c->indexes)) != NULL) {
         bool is_full = c->index_bytes > c->limit_bytes / 8 &&

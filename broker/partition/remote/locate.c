@@ -248,9 +248,9 @@ static uint32_t count_blocks(const struct locator *l, struct item_name name, uin
     const struct object_block *first = l->block, *end = l->index->blocks + l->index->block_count;
     const struct object_block *next = first + 1;
     int64_t local_start = journal_start(l->partition->journal);
-    for (; next < end && next->at - first->at < size && next[-1].end_offset < local_start; next++) {
+    for (; next < end && next[-1].end_offset < local_start; next++) {
         name.at = (int64_t)next->at;
-        if (find(l, &name) != NULL) break;
+        if (next->at + next->size - first->at > size || find(l, &name) != NULL) break;
     }
     return (uint32_t)(next - first);
 }

@@ -34,8 +34,8 @@ struct locator {
  * *offset to its start. Returns REMOTE_END if it is not below the local start. */
 enum remote_result locate_block(struct locator *l, int64_t *offset, int64_t timestamp_ms);
 
-/* Finds the chunk with l->block. A new one has about `size` bytes. *out may be set after
- * REMOTE_WAIT, too. */
+/* Finds the chunk with l->block. A new one has at most `size` bytes, or one block. *out may be set
+ * after REMOTE_WAIT, too. */
 enum remote_result locate_chunk(struct locator *l, uint64_t size, struct item **out);
 
 /* Searches the records of l->block from `offset` on. timestamp_ms may be ITEM_NEWEST. */

@@ -24,6 +24,8 @@ struct gathered {
     struct slice parts[PARTS_MAX];
     uint32_t part_count;
     uint64_t max_bytes;
+    bool is_at_local_start;
+    struct buf *whole; /* The only part is all of this chunk. */
     struct journal_range range;
 };
 
@@ -157,7 +159,8 @@ static bool take_block(struct gathered *g, const struct remote_request *q, struc
         if (batch_last_offset(&h) < q->offset) continue;
         bool is_first = range->size == 0;
         /* A follower's high watermark may be below the end of the object. */
-        if (h.base_offset >= local_start) return false;
+        g->is_at_local_start = h.base_offset >= local_start;
+        if (g->is_at_local_start) return false;
         if (range->size + batch.size > g->max_bytes && !(is_first && q->at_least_one)) return false;
         if (is_first) range->first_offset = h.base_offset;
         if (is_first) range->first_size = (uint32_t)batch.size;
@@ -189,7 +192,14 @@ static bool take_object(struct gathered *g, const struct remote_request *q, stru
         if (g->part_count == PARTS_MAX || locate_chunk(l, 0, &chunk) != REMOTE_OK) return false;
         const uint8_t *data = chunk->records->data + (l->block->at - chunk->blocks[0].at);
         if (!take_block(g, q, slice_of(data, l->block->size), l->block, local_start)) return false;
-        if (l->block->at == chunk->blocks[chunk->slot_count - 1].at) remote_cache_spend(chunk);
+        if (l->block->at != chunk->blocks[chunk->slot_count - 1].at) continue;
+        remote_cache_spend(chunk);
+        /* A large chunk is a response of its own, without a copy. */
+        bool is_whole = g->part_count == 1 && g->range.size == chunk->records->size;
+        if (is_whole && g->range.size >= l->partition->host->options->tier.read_bytes / 2) {
+            g->whole = chunk->records;
+            return false;
+        }
     }
     return true;
 }
@@ -206,8 +216,8 @@ static void gather(struct gathered *g, const struct remote_request *q, struct lo
     }
 }
 
-/* A response gets a copy. A client that does not read would otherwise keep whole chunks, which the
- * limit on responses does not count. */
+/* Parts of chunks are copied. A client that does not read would otherwise keep whole chunks, which
+ * the limit on responses does not count. */
 static struct buf *copy_of(const struct gathered *g)
 {
     struct buf *b = buf_new(g->range.size);
@@ -237,9 +247,10 @@ enum remote_result remote_read(struct partition *p, const struct remote_request 
     }
     struct gathered g = {.max_bytes = smaller(q->max_bytes, throttle_allowance(throttle, now_ms))};
     gather(&g, q, &l);
-    if (g.range.size == 0) return REMOTE_OK;
+    /* Compaction may have left no record between the offset and the local start. */
+    if (g.range.size == 0) return g.is_at_local_start ? REMOTE_END : REMOTE_OK;
 
-    *out = copy_of(&g);
+    *out = g.whole != NULL ? buf_ref(g.whole) : copy_of(&g);
     *range = g.range;
     (void)remote_cache_count_copy(p->host->tier.cache, range->size);
     throttle_spend(throttle, range->size, now_ms);

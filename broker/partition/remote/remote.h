@@ -30,8 +30,9 @@ struct remote_request {
 /* Requests the records at q->offset. Returns REMOTE_OK if remote_read() has some. */
 enum remote_result remote_prepare(struct partition *p, const struct remote_request *q);
 
-/* Returns whole batches in a new buffer, as far as they are in the cache, and reads ahead. *out is
- * NULL if the first batch is too large. `range` describes them, without a file. */
+/* Returns whole batches in a buffer that must not be changed, as far as they are in the cache, and
+ * reads ahead. *out is NULL if the first batch is too large. `range` describes them, without a
+ * file. */
 enum remote_result remote_read(struct partition *p, const struct remote_request *q,
                                struct buf **out, struct journal_range *range);
 

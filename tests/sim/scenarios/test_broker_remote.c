@@ -128,6 +128,25 @@ static void add_object(struct manifest *m, int32_t partition, int64_t number, st
     object_builder_close(&b);
 }
 
+/* Its only batch is the first local one. Compaction has removed the others. */
+static void add_compacted_object(struct manifest *m, struct writer *out)
+{
+    struct record_spec record = {.value = slice_of_text("v")};
+    struct batch_spec spec = batch_spec_of(&record, 1);
+    spec.base_offset = END;
+    spec.partition_leader_epoch = LEADER_EPOCH;
+    kafka_batch_build(&spec, out);
+    struct record_batch_header header;
+    cr_assert_eq(kafka_batch_peek(writer_slice(out), &header), BATCH_OK);
+    struct object_builder b;
+    object_builder_init(&b, m->end, BLOCK_BYTES);
+    cr_assert(object_builder_add(&b, &header, writer_slice(out)));
+    struct object_entry entry = object_builder_finish(&b, next_id(), 1000000, out);
+    (void)put(m, OBJECT_DATA, entry.id, out);
+    manifest_append(m, &entry, &b.epochs);
+    object_builder_close(&b);
+}
+
 static void commit(int32_t partition)
 {
     struct meta_record record = {.kind = META_TIER};
@@ -137,7 +156,8 @@ static void commit(int32_t partition)
     rig_apply(&rig, &record, 1);
 }
 
-/* Writes all objects of the partition under new names, except the one with the number `gap`. */
+/* Writes all objects of the partition under new names, except the one with the number `gap`. In
+ * place of the last one, there is a compacted object. */
 static void upload(int32_t partition, int64_t gap)
 {
     const struct meta_image *image = &rig.shards[0]->image;
@@ -148,6 +168,7 @@ static void upload(int32_t partition, int64_t gap)
     for (int64_t i = 0; i < OBJECTS; i++) {
         if (i != gap) add_object(&m, partition, i, &out);
     }
+    if (gap == OBJECTS - 1) add_compacted_object(&m, &out);
     for (int i = 0; i < PAGES; i++) {
         struct object_entry page =
             manifest_page_encode(m.objects.items, PAGE_OBJECTS, next_id(), &out);
@@ -409,16 +430,31 @@ Test(remote, a_fetch_begins_at_any_offset_from_the_log_start_on)
     end();
 }
 
+Test(remote, a_fetch_passes_compacted_offsets_just_below_the_local_start)
+{
+    begin(1);
+    fill(0, NO_GAP);
+    produce(0);
+    upload(0, OBJECTS - 1);
+    const struct fetch_response_partition *p = fetch_at(END - OBJECT_RECORDS, ANY_SIZE);
+    struct record_batch_header header;
+    cr_assert_eq(kafka_batch_peek(slice_of(p->records.data, p->records.size_bytes), &header),
+                 BATCH_OK);
+    cr_expect_eq(header.base_offset, END);
+    end();
+}
+
 Test(remote, each_aborted_transaction_of_a_response_is_listed_once)
 {
     begin(1);
     fill(0, NO_GAP);
     (void)consume(1, 5000, 0); /* So that a response spans objects. */
+    int spanning = 0;
     for (int64_t offset = 0; offset < 700; offset += 21) {
         const struct fetch_response_partition *p =
             fetch((struct fetch){&offset, 1, 25000, .reads_committed = true});
         int64_t next = verify(p, offset);
-        cr_assert_gt(next - offset, 2 * OBJECT_RECORDS);
+        spanning += next - offset > 2 * OBJECT_RECORDS;
         const struct fetch_response_aborted_transaction *listed = p->aborted_transactions.items;
         int32_t count = 0;
         for (const struct aborted_txn *t = ABORTED; t < ABORTED + ABORTED_COUNT; t++) {
@@ -429,6 +465,7 @@ Test(remote, each_aborted_transaction_of_a_response_is_listed_once)
         }
         cr_assert_eq(count, p->aborted_transactions.count);
     }
+    cr_expect_gt(spanning, 20);
     end();
 }
 
