@@ -12,6 +12,7 @@
 
 #include "common/base/check.h"
 #include "common/fs.h"
+#include "proto/config/config.h"
 #include "proto/config/properties.h"
 #include "proto/config/server_keys.h"
 #include "proto/config/store_config.h"
@@ -528,12 +529,28 @@ int cluster_repair(struct cluster *c)
     return rc;
 }
 
+static bool sets_secret(const struct layout *s)
+{
+    bool is_secret = false;
+    for (size_t i = 0; i < s->sets.count && !is_secret; i++) {
+        const char *set = s->sets.items[i];
+        char *key = format_text("%.*s", (int)strcspn(set, "="), set);
+        is_secret = config_is_secret(NULL, properties_trim(key));
+        free(key);
+    }
+    return is_secret;
+}
+
 int cluster_create(struct cluster *c, const char *dir, const struct layout *layout)
 {
     int rc = make_dirs(dir, FS_DIRECTORY_MODE);
     if (rc != 0) return rc;
 
     cluster_plan(c, dir, layout);
+    c->layout.is_private |= sets_secret(layout);
+    rc = make_bucket(c); /* The parent directory may be read-only. */
+    if (rc != 0) return rc;
+
     /* cluster.properties is written first: after an interruption the directory is known to be
      * jackdaw's. */
     rc = cluster_write_layout(c);

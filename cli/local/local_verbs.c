@@ -210,7 +210,8 @@ static int open_or_create(struct up_options *o, struct cluster *c, int *lock_fd,
 
     *is_new = true;
     if (cluster_create(c, o->dir, &o->layout) != 0) {
-        return fail("cannot create the cluster in %s: %s", o->dir, strerror(errno));
+        return fail("cannot create the cluster in %s%s: %s", o->dir,
+                    o->layout.is_tiered ? ", or its bucket beside it" : "", strerror(errno));
     }
     *lock_fd = cluster_lock(c->dir);
     return *lock_fd < 0 ? -*lock_fd : EXIT_OK;

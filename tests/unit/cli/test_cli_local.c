@@ -72,6 +72,40 @@ Test(cli_local, a_created_cluster_can_be_opened, .init = make_dir)
     rmdir(dir);
 }
 
+Test(cli_local, only_the_owner_reads_files_with_a_secret_setting, .init = make_dir)
+{
+    const char *sets[] = {"remote.log.storage.s3.region=r",
+                          "remote.log.storage.s3.secret.access.key=s"};
+    umask(022);
+    for (int is_secret = 0; is_secret < 2; is_secret++) {
+        struct cluster c = {0};
+        create(&c, sets[is_secret]);
+        const char *names[] = {"cluster.properties", "broker-0/server.properties"};
+        for (size_t i = 0; i < 2; i++) {
+            char path[LOCAL_PATH_SIZE];
+            struct stat st;
+            path_of(path, "%s/%s", dir, names[i]);
+            cr_assert_eq(stat(path, &st), 0);
+            cr_expect_eq(st.st_mode & ACCESSPERMS, is_secret ? 0600 : 0640, "%s", path);
+        }
+        cr_assert_eq(cluster_wipe(&c), EXIT_OK);
+        cluster_close(&c);
+    }
+    rmdir(dir);
+}
+
+Test(cli_local, no_cluster_remains_if_its_bucket_cannot_be_created, .init = make_dir)
+{
+    char path[LOCAL_PATH_SIZE];
+    path_of(path, "%s/%0255d", dir, 0); /* The bucket's name is too long. */
+    struct cluster c = {0};
+    struct layout layout = {.brokers = 1, .controllers = 1, .port = 19092, .is_tiered = true};
+    cr_assert_neq(cluster_create(&c, path, &layout), 0);
+    cluster_close(&c);
+    cr_expect_eq(rmdir(path), 0);
+    rmdir(dir);
+}
+
 /* A file in the directory, or in a directory in it. */
 static void make_in(const char *data, const char *name, const char *file)
 {
