@@ -37,8 +37,8 @@ static int maybe_adopt(struct revision *r, struct store_call *c)
 
     bool is_newer = object_id_compare(summary.manifest, r->base.manifest) > 0;
     if (is_newer) r->loaded_id = summary.manifest;
-    bool is_useful =
-        is_newer && summary.object_count > 0 && newest.end > r->base.start && !newest.is_copy;
+    bool is_useful = is_newer && !r->base.is_copy && summary.object_count > 0 &&
+                     newest.end > r->base.start && !newest.is_copy;
     if (!is_useful || contradicts_log(r, &summary) ||
         (!r->is_lost && newest.end < r->manifest.end)) {
         manifest_close(&newest);
@@ -66,7 +66,7 @@ int revision_load(struct revision *r, struct store_call *c)
     } else {
         manifest_inherit(&r->manifest, &r->dir);
     }
-    return r->searches || (r->is_lost && !base->is_copy) ? maybe_adopt(r, c) : 0;
+    return r->searches || r->is_lost ? maybe_adopt(r, c) : 0;
 }
 
 static int load_page(struct revision *r, struct store_call *c, const struct object_entry *page,

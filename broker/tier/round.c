@@ -55,6 +55,15 @@ static struct object_id take_names(struct tier_round *r, uint32_t count)
     return id;
 }
 
+static struct object_id begin_object(struct tier_round *r)
+{
+    struct object_id id = take_names(r, 1);
+    object_names_add(&r->written, OBJECT_DATA, id);
+    r->object_count++;
+    r->has_written = true;
+    return id;
+}
+
 /* ---- Ending ---- */
 
 static void note_error(struct tier_round *r, int rc, const char *cause)
@@ -122,6 +131,8 @@ void round_close(struct tier_round *r)
         next = LIST_NEXT(copy, link);
         free(copy);
     }
+    if (!r->has_manifest) tier_garbage_add(r->host, &r->revision.dir, &r->written, 0);
+    object_names_close(&r->written);
     revision_close(&r->revision);
     TAILQ_REMOVE(&uploads->rounds, r, link);
     uploads->round_count--;
@@ -158,7 +169,8 @@ static void start(struct tier_round *r, enum round_stage stage, int (*run)(struc
 {
     r->stage = stage;
     r->request.kind = stage == ROUND_STORING ? TIER_WRITE : TIER_READ;
-    r->has_written |= stage == ROUND_STORING;
+    r->has_manifest |= stage == ROUND_STORING;
+    r->has_written |= r->has_manifest;
     tier_request_start(r->host, &r->request, r, run, on_request);
 }
 
@@ -267,7 +279,7 @@ static void maybe_open_transfer(struct tier_round *r)
     }
     const struct journal_corruption *corruption = journal_corruption(p->journal);
     bool is_before = corruption != NULL && corruption->offset >= from && corruption->offset < limit;
-    if (is_before) limit = corruption->offset;
+    if (is_before) limit = corruption->offset < r->must_reach ? from : corruption->offset;
     struct journal_range range;
     enum journal_read result = journal_read(p->journal, from, limit, 1, true, &range);
     if (result == JOURNAL_READ_WAIT) return;
@@ -277,10 +289,8 @@ static void maybe_open_transfer(struct tier_round *r)
     } else if (range.size == 0) {
         r->is_all_begun = true; /* Compaction has removed the rest. */
     } else {
-        r->reading = transfer_open(p, &r->revision.dir, take_names(r, 1), from, limit, &range);
+        r->reading = transfer_open(p, &r->revision.dir, begin_object(r), from, limit, &range);
         TAILQ_INSERT_TAIL(&r->transfers, r->reading, link);
-        r->object_count++;
-        r->has_written = true;
     }
 }
 
@@ -348,11 +358,13 @@ static void on_copied(struct tier_request *request, int rc)
         copy->entry->origin = 0;
         copy->entry->inherited_bytes = 0;
         r->revision.has_changes = true;
-    } else if (rc != -ERR_ABSENT) {
-        fail(r, rc, request->call.cause);
+    } else if (rc == -ERR_AGAIN) {
+        note_error(r, rc, request->call.cause);
+        r->is_all_begun = true;
     } else if (r->upload != NULL) {
         const struct partition *p = r->upload->partition;
         r->host->tier.counters.upload_errors++;
+        r->has_skipped |= rc != -ERR_ABSENT;
         log_burst(r->host->env, LOG_ERROR,
                   "%s-%d: offsets %lld to %lld cannot be copied from the source of the restore: %s",
                   p->topic, p->key.partition, (long long)copy->entry->base_offset,
@@ -368,14 +380,12 @@ static void start_copy(struct tier_round *r, struct object_entry *entry)
     struct object_copy *copy = zeroed(sizeof *copy);
     copy->round = r;
     copy->entry = entry;
-    copy->id = take_names(r, 1);
+    copy->id = begin_object(r);
     copy->from = manifest_key_of(&r->revision.manifest, OBJECT_DATA, entry);
     copy->to = layout_object(r->revision.dir.text, OBJECT_DATA, copy->id);
     copy->request.kind = TIER_WRITE;
     LIST_INSERT_HEAD(&r->copies, copy, link);
     r->copy_count++;
-    r->object_count++;
-    r->has_written = true;
     throttle_spend(tier_copy_quota(r->host), entry->bytes, env_now_ms(r->host->env));
     tier_request_start(r->host, &copy->request, copy, copy_object, on_copied);
 }
@@ -460,7 +470,7 @@ static void choose_range(struct tier_round *r)
     r->next_offset = local;
 }
 
-static void on_loaded(struct tier_round *r)
+static void begin_work(struct tier_round *r)
 {
     const struct partition *p = r->upload->partition;
     const struct revision *v = &r->revision;
@@ -481,6 +491,34 @@ static void on_loaded(struct tier_round *r)
     if (r->stage == ROUND_UPLOADING) choose_range(r);
 }
 
+/* Rule 4. The proposal changes nothing, or creates an empty record. */
+static void on_loaded(struct tier_round *r)
+{
+    struct partition *p = r->upload->partition;
+    struct revision *v = &r->revision;
+    if (object_id_compare(r->upload->foreign, v->loaded_id) > 0) v->loaded_id = r->upload->foreign;
+    int32_t epoch = v->loaded_id.leader_epoch;
+    if (epoch <= r->upload->leader_epoch || epoch <= v->base.manifest.leader_epoch) {
+        begin_work(r);
+    } else if (tier_commit_result(p) == TIER_COMMIT_PENDING) {
+        end(r);
+    } else {
+        struct meta_tier empty = meta_tier_empty(0, -1, r->mode == TIER_COPY);
+        r->stage = ROUND_CONFIRMING;
+        tier_commit_state(p, p->tier.committed != NULL ? p->tier.committed : &empty);
+    }
+}
+
+static void await_confirmation(struct tier_round *r)
+{
+    enum tier_commit_result result = tier_commit_result(r->upload->partition);
+    if (result == TIER_COMMIT_DONE) {
+        begin_work(r);
+    } else if (result != TIER_COMMIT_PENDING) {
+        fail(r, -ERR_AGAIN, "the controller has not confirmed this leader");
+    }
+}
+
 /* ---- The stages ---- */
 
 static bool step(struct tier_round *r)
@@ -493,6 +531,7 @@ static bool step(struct tier_round *r)
     }
     switch (r->stage) {
     case ROUND_LOADING: on_loaded(r); return false;
+    case ROUND_CONFIRMING: await_confirmation(r); return false;
     case ROUND_UPLOADING: return upload_more(r);
     case ROUND_COPYING: return copy_more(r);
     case ROUND_FINISHING:

@@ -7,9 +7,12 @@
  * manifest, stores it, and waits until the controller has accepted it. Any stage may end it.
  *
  *   (1) The manifest is stored after its objects, and its name is higher than theirs.
- *   (2) Objects become garbage only when the manifest is committed. Those of a round that fails are
- *       left to a sweep.
+ *   (2) Objects become garbage only when the manifest is committed. A round that fails deletes its
+ *       own only if it has not begun to store the manifest, and else leaves them to a sweep.
  *   (3) A copy never ends below a record for which compaction has removed an older one from it.
+ *   (4) Names have a higher epoch than the leader's only if the bucket has such a name, and the
+ *       controller has accepted a state from this leader since it was seen (CONFIRMING). The
+ *       metadata were lost then. Otherwise the name is that of a later leader.
  */
 #ifndef BROKER_TIER_ROUND_H
 #define BROKER_TIER_ROUND_H
@@ -18,6 +21,7 @@
 
 enum round_stage {
     ROUND_LOADING,
+    ROUND_CONFIRMING,
     ROUND_UPLOADING,
     ROUND_COPYING,
     ROUND_FINISHING,
@@ -43,14 +47,17 @@ struct tier_round {
     struct transfer *reading;                      /* The last one, until it is read. */
     LIST_HEAD(, object_copy) copies;
     uint32_t copy_count;
-    uint32_t object_count; /* Those that were begun. */
+    uint32_t object_count;       /* Those that were begun. */
+    struct object_names written; /* Their names. */
     int64_t next_offset;
     int64_t must_reach; /* The manifest must not end below it. */
     bool is_all_begun;
 
     /* Results. A round may commit and still report an error. */
     bool is_committed;
-    bool has_written; /* It may have left objects in the bucket. */
+    bool has_written;  /* It may have left objects in the bucket. */
+    bool has_manifest; /* It has begun to store one. */
+    bool has_skipped;  /* The store has refused to copy an inherited object. */
     int rc;
     char cause[STORE_CAUSE_SIZE];
     TAILQ_ENTRY(tier_round) link;

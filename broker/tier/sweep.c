@@ -75,6 +75,8 @@ static void visit_object(void *arg, const struct store_entry *entry)
         object_names_add(&s->garbage, kind, id);
     } else if (object_id_compare(id, s->running) < 0) {
         s->has_higher = true;
+    } else if (id.leader_epoch > s->running.leader_epoch && object_id_compare(id, s->foreign) > 0) {
+        s->foreign = id;
     }
 }
 

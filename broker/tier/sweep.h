@@ -37,7 +37,8 @@ struct tier_sweep {
     /* Results. */
     int rc;
     bool is_manifest_lost;
-    bool has_higher; /* It has found orphans with higher names than the manifest's. */
+    struct object_id foreign; /* The highest name with a later epoch than `running`. */
+    bool has_higher;          /* It has found orphans with higher names than the manifest's. */
 };
 
 /* The partition must have a committed state without an origin, and the bucket must be ready. */

@@ -100,7 +100,8 @@ struct tier_upload {
     char *cause; /* Of the last round's failure; NULL: none. Owned. */
 
     struct timer sweep;
-    bool needs_manifest; /* Orphans have higher names than the committed manifest. */
+    struct object_id foreign; /* The highest name of a later epoch that a sweep has found. */
+    bool needs_manifest;      /* Orphans have higher names than the committed manifest. */
 };
 
 TAILQ_HEAD(tier_upload_list, tier_upload);

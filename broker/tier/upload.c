@@ -16,6 +16,7 @@
 #define SOON_SHARE                                                            \
     24 /* After an election or a failure, a sweep follows within this part of \
         * its interval. */
+#define PAUSE_MAX_MS 3600000u
 #define CHECKS_PER_TURN 1000u
 #define VERIFY_BYTES (1024u * 1024)
 
@@ -66,8 +67,10 @@ static void sweep_soon(struct tier_upload *u)
 int64_t tier_tombstones_from(const struct partition *p)
 {
     const struct meta_tier *t = p->tier.committed;
-    if (p->host->tier.uploads == NULL || p->host->image->bucket_id == 0) return INT64_MAX;
-    if (CANARY(tier_drops_tombstones)) return INT64_MAX;
+    if (p->host->image->bucket_id == 0 || CANARY(tier_drops_tombstones)) return INT64_MAX;
+    /* The store may come back, and the copy is then continued. */
+    if (p->host->tier.uploads == NULL)
+        return t != NULL && t->object_count > 0 && plan_mode(p) != TIER_OFF ? t->end : INT64_MAX;
     /* A round may have read a value, and not yet its tombstone. */
     if (p->tier.upload != NULL && p->tier.upload->is_replacing) return 0;
     if (t != NULL && t->object_count > 0) return t->end;
@@ -259,6 +262,16 @@ static void note_failure(struct tier_upload *u, const struct tier_round *r)
     set_cause(u, r->cause);
 }
 
+/* A round that uploads in vain for a lasting reason is repeated less and less often. */
+static uint64_t pause_ms(struct tier_upload *u, const struct tier_round *r)
+{
+    uint64_t backoff_ms = tier_backoff_ms(uploads_of(u), u->failure_count);
+    if (r->rc == 0 || tier_request_is_temporary(r->rc) || r->is_committed || !r->has_written)
+        return backoff_ms;
+
+    return earlier((backoff_ms + now_of(u) - r->began_ms) * u->failure_count, PAUSE_MAX_MS);
+}
+
 static void on_round_over(struct tier_upload *u, const struct tier_round *r)
 {
     struct tier_uploads *uploads = uploads_of(u);
@@ -270,7 +283,6 @@ static void on_round_over(struct tier_upload *u, const struct tier_round *r)
         if (v->added.objects.count > 0) u->due_since_ms = 0;
         u->needs_manifest = u->has_searched = false;
         if (v->replaces) u->has_old_values = false;
-        u->inherits_next = r->work != WORK_INHERIT;
     } else if (r->has_written) {
         sweep_soon(u);
     }
@@ -278,13 +290,14 @@ static void on_round_over(struct tier_upload *u, const struct tier_round *r)
         has_advanced = true;
         if (r->is_committed || v->output_count == 0) u->inherit_from = r->next_offset;
     }
+    u->inherits_next = r->work != WORK_INHERIT;
+    if (r->has_skipped) sweep_soon(u); /* It lets the copies begin again. */
     if (r->rc == 0 || r->is_committed) u->checks_retention = false;
     if (r->rc != 0) note_failure(u, r);
     if (r->rc == 0) set_cause(u, NULL);
     /* Without a pause, a round that changes nothing would be repeated at once. */
     u->failure_count = r->rc == 0 && has_advanced ? 0 : u->failure_count + 1;
-    if (u->failure_count > 0)
-        u->retry_due_ms = now_of(u) + tier_backoff_ms(uploads, u->failure_count);
+    if (u->failure_count > 0) u->retry_due_ms = now_of(u) + pause_ms(u, r);
     check_at(u, now_of(u));
 }
 
@@ -330,6 +343,11 @@ static void on_sweep_over(struct tier_upload *u, const struct tier_sweep *s)
     const struct meta_tier *t = u->partition->tier.committed;
     bool is_current = t != NULL && object_id_compare(t->manifest, s->base.manifest) == 0;
     if (is_current && (s->has_higher || s->is_manifest_lost)) u->needs_manifest = true;
+    /* A restore would take the manifest of a history that the metadata have lost. */
+    if (t != NULL && s->foreign.leader_epoch > t->manifest.leader_epoch) {
+        u->foreign = s->foreign;
+        u->needs_manifest = true;
+    }
     if (s->rc != 0 || s->has_higher) sweep_soon(u);
     if (s->rc != 0) s->host->tier.counters.delete_errors++;
     if (s->rc != 0 && is_current && !s->is_manifest_lost && !tier_request_is_temporary(s->rc))

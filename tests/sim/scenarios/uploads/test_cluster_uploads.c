@@ -53,6 +53,12 @@ static void rename_manifest(struct object_id id)
     sim_object_delete(old);
 }
 
+static void flip_record_14(void)
+{
+    const char *path = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/00000000000000000010.log";
+    cr_assert_eq(sim_disk_flip(r->cluster.brokers[0].node, path, 4 * 470 + 200, 1), 0);
+}
+
 static void plant(const char *key)
 {
     bool was_different;
@@ -236,7 +242,7 @@ Test(uploads, an_outage_is_reported_and_uploads_go_on_afterwards)
     cr_expect(tier_shard_status(first()->host).is_store_down);
     cr_expect(status.is_failing && status.overdue_ms > 110000);
     cr_expect_eq(journal_start(first()->journal), 50);
-    cr_expect_lt(s3->counts.outage_requests, 250);
+    cr_expect_lt(s3->counts.outage_requests, 5 * 120, "a few requests per second");
 
     s3->outage = OUTAGE_NONE;
     cluster_rig_run_ms(r, RETRIED_MS);
@@ -283,19 +289,39 @@ Test(uploads, an_orphan_above_the_manifest_stays_until_another_manifest_is_commi
     struct object_id id = tier()->manifest;
     struct remote_key higher =
         layout_object(dir.text, OBJECT_DATA, (struct object_id){id.leader_epoch, id.sequence + 1});
-    struct remote_key future = layout_object(dir.text, OBJECT_DATA, (struct object_id){9, 1});
     plant(higher.text);
-    plant(future.text);
     plant(layout_object(dir.text, OBJECT_PAGE, (struct object_id){0, 1}).text);
     for (uint32_t ms = 0; sim_bucket_find(&s3->bucket, higher.text) != NULL; ms += 100) {
         cr_assert_lt(ms, 2 * UPLOAD_SWEEP_MS);
         cluster_rig_run_ms(r, 100);
     }
     cr_expect_gt(object_id_compare(tier()->manifest, id), 0);
-    struct sim_object *kept = sim_bucket_find(&s3->bucket, future.text);
-    cr_assert_not_null(kept, "a later leader may have uploaded it");
-    sim_object_delete(kept);
     upload_rig_expect(r, 0, 0, 50);
+}
+
+Test(uploads, a_manifest_of_a_lost_history_does_not_stay_the_newest)
+{
+    open_with_remote_records();
+    plant(layout_object(upload_rig_dir(r, 0).text, OBJECT_MANIFEST, (struct object_id){9, 1}).text);
+    cluster_rig_run_ms(r, UPLOAD_SWEEP_MS + 1000);
+    upload_rig_expect(r, 0, 0, 50);
+    cr_expect_eq(tier()->manifest.leader_epoch, 9);
+}
+
+Test(uploads, a_leader_without_a_controller_writes_nothing_in_a_later_epoch)
+{
+    open_with_remote_records();
+    upload_rig_set(r, "remote.upload.interval.ms=20000");
+    cluster_rig_run_ms(r, 25000);
+    upload_rig_fill(r, 0, 1);
+    sim_node_kill(r->cluster.controllers[0].node);
+    rename_manifest((struct object_id){1, 1});
+    uint32_t count = upload_rig_count_keys(r, upload_rig_dir(r, 0).text);
+    uint64_t lists = s3->counts.lists;
+    cluster_rig_run_ms(r, 25000);
+    cr_assert_gt(s3->counts.lists, lists, "it has searched");
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect_eq(upload_rig_count_keys(r, upload_rig_dir(r, 0).text), count);
 }
 
 Test(uploads, nothing_is_uploaded_without_the_marker)
@@ -368,8 +394,7 @@ Test(uploads, uploads_stop_before_a_corrupt_batch_which_the_journal_reports)
 {
     open_with("remote.upload.interval.ms=-1");
     upload_rig_fill(r, 0, 35);
-    const char *path = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/00000000000000000010.log";
-    cr_assert_eq(sim_disk_flip(r->cluster.brokers[0].node, path, 4 * 470 + 200, 1), 0);
+    flip_record_14();
     upload_rig_set(r, ENABLE);
     cluster_rig_run_ms(r, 10000);
     cr_assert_not_null(journal_corruption(first()->journal));
@@ -470,6 +495,33 @@ Test(uploads, the_maximum_compaction_lag_also_removes_old_values_from_the_copy)
     uint64_t puts = s3->counts.multiparts;
     cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
     cr_expect_eq(s3->counts.multiparts, puts);
+}
+
+Test(uploads, a_first_copy_that_is_disabled_on_its_way_leaves_nothing)
+{
+    struct cluster_options o = upload_rig_options(1);
+    o.broker.tier.copy_bytes_per_s = 2000;
+    upload_rig_open(r, &o, 1);
+    put_keys(0, KEY_COUNT);
+    upload_rig_set(r, COMPACT);
+    cluster_rig_run_ms(r, 5000);
+    cr_assert_gt(upload_rig_count_keys(r, upload_rig_dir(r, 0).text), 0);
+    upload_rig_set(r, "remote.log.copy.disable=true");
+    cluster_rig_run_ms(r, 1000);
+    cr_expect_eq(upload_rig_count_keys(r, upload_rig_dir(r, 0).text), 0);
+    cr_expect(TAILQ_EMPTY(&s3->uploads));
+}
+
+Test(uploads, a_copy_that_cannot_pass_a_corrupt_batch_is_not_uploaded_again_and_again)
+{
+    open_with("remote.upload.interval.ms=-1");
+    put_keys(0, 35);
+    flip_record_14();
+    upload_rig_set(r, "cleanup.policy=compact min.compaction.lag.ms=10000000");
+    cluster_rig_run_ms(r, 120000);
+    cr_expect(tier_status_of(first()).is_failing);
+    cr_expect(s3->counts.multiparts > 0 && s3->counts.multiparts < 8);
+    cr_expect_eq(upload_rig_count_keys(r, upload_rig_dir(r, 0).text), 0);
 }
 
 static uint32_t checked_count;
