@@ -117,6 +117,7 @@ static void set_tiered_scenario(enum canary_scenario scenario, struct cluster_op
     options->duration_ms *= 2;
     only_isolate_leaders(options);
     options->weights[FAULT_kill_leader] = 1;
+    options->weights[FAULT_pause_broker] = 1;
 }
 
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)

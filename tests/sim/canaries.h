@@ -245,11 +245,11 @@
     X(tier_drops_tombstones, TIERED_COMPACTION, \
       1, "compaction removes tombstones that are not in the bucket") \
     X(tier_no_checksum, TIERED_DAMAGE, \
-      1, "blocks from the bucket are not verified") \
+      3, "blocks from the bucket are not verified") \
     X(tier_skips_missing, TIERED_DAMAGE, \
-      1, "a fetch skips a missing object") \
+      3, "a fetch skips a missing object") \
     X(tier_keeps_diverged, TIERED_UNCLEAN, \
-      1, "a new leader keeps a log that disagrees with the bucket") \
+      8, "a new leader keeps a log that disagrees with the bucket") \
     X(count_undurable, RAFT, \
       1, "Raft: a leader counts its own entries before they are durable") \
     X(skip_prevote, RAFT, \

@@ -261,7 +261,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     if (p->replica.written < view->log.next) view->log = (struct disk_log){0};
     view->watermark = p->replica.high_watermark;
     view->is_corrupt = journal_corruption(p->journal) != NULL;
-    bool is_new_leader = view->leader_epoch != p->replica.leader_epoch;
+    int32_t led_epoch = view->leader_epoch;
     view->leader_epoch = p->replica.role == REPLICA_LEADER ? p->replica.leader_epoch : -1;
     /* During a truncation the files still hold removed records. A leader that truncates after a
      * full disk does so at its log end, and keeps serving its followers. */
@@ -273,8 +273,10 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
         log->delete_before = p->replica.log_start;
     if (view->watermark != view->read_up_to) read_committed(o, n, p, part, view);
     view->read_up_to = view->watermark;
+    bool has_changed = view->leader_epoch != led_epoch || view->local_start != p->replica.log_start;
+    view->local_start = p->replica.log_start;
     if (o->tiers.history != NULL)
-        tier_history_check_replica(&o->tiers, part, p, is_new_leader, sim_node_name(n->node));
+        tier_history_check_replica(&o->tiers, part, p, has_changed, sim_node_name(n->node));
     if (!topic_is_internal(&o->history->topics[log->topic])) check_stable(o, n, p, part, view);
 }
 

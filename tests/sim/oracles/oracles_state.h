@@ -16,6 +16,7 @@ struct replica_view {
     int64_t watermark;
     struct txn_offsets checked; /* As a leader. */
     int64_t read_up_to; /* The log is compared below it. */
+    int64_t local_start;
     int32_t leader_epoch;
     bool is_corrupt; /* It found a corrupt or unreadable batch, and may truncate there. */
     struct disk_log log;

@@ -287,8 +287,9 @@ void bucket_check_open(struct tier_history *t)
 
 /* ---- Decisions ---- */
 
-static void check_commit(struct tier_history *t, uint32_t part, const struct meta_tier *now)
+static void check_commit(struct tier_history *t, uint32_t part, const struct meta_partition *state)
 {
+    const struct meta_tier *now = state->tier;
     const struct history *h = t->history;
     struct tier_part *seen = &t->parts[part];
     t->counts.commits++;
@@ -297,6 +298,11 @@ static void check_commit(struct tier_history *t, uint32_t part, const struct met
     if (now->start < seen->committed.start) {
         sim_violation(h->sim, "[start] the metadata lower the start of %s to %" PRId64,
                       history_part_name(h, part), now->start);
+    }
+    if (now->manifest.leader_epoch != state->leader_epoch &&
+        object_id_compare(now->manifest, seen->committed.manifest) != 0) {
+        sim_violation(h->sim, "[fenced] %s commits a manifest of epoch %d in epoch %d",
+                      history_part_name(h, part), now->manifest.leader_epoch, state->leader_epoch);
     }
     if (!topic_is_internal(&h->topics[h->parts[part].topic]))
         tier_history_deleted(t, part, now->start, "the controller");
@@ -326,7 +332,7 @@ static void check_topic(struct tier_history *t, const struct meta_topic *topic)
         const struct meta_tier *now = topic->partitions[i].tier;
         if (now == NULL) continue;
         if (now->version != seen->committed.version || now->start != seen->committed.start)
-            check_commit(t, part, now);
+            check_commit(t, part, &topic->partitions[i]);
     }
 }
 

@@ -2,6 +2,7 @@
  * its newest one, which a restore reads.
  *
  *   [rewritten] No key gets two contents.
+ *   [fenced]    Only the current leader commits a manifest.
  *   [missing]   All objects of both manifests exist, until the deletion of the topic is final.
  *   [bucket]    The objects equal the committed log, without gaps. They have no record of an open
  *               transaction, and their indexes list exactly the aborted ones.

@@ -155,7 +155,7 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
         const struct committed_batch *b = &log->batches[i];
         if (b->base_offset < log->delete_before) return;
         if (b->producer_id < 0 || b->is_marker || h->records[b->first_id].txn != 0) continue;
-        if (b->last_offset >= p->replica.written) continue; /* It has been replaced as leader. */
+        if (b->last_offset >= p->replica.high_watermark) continue;
 
         uint32_t k = 0;
         while (k < count && ids[k] != b->producer_id) k++;
@@ -163,7 +163,7 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
         ids[count++] = b->producer_id;
         if (!would_append_again(p, b)) continue;
         sim_violation(h->sim,
-                      "[producers] %s leads %s from local offset %" PRId64 ", and would append the "
+                      "[producers] %s has %s from local offset %" PRId64 ", and would append the "
                       "batch at %" PRId64 " of producer %" PRId64 " again",
                       who, history_part_name(h, part), journal_start(p->journal), b->base_offset,
                       b->producer_id);
@@ -171,7 +171,7 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
 }
 
 void tier_history_check_replica(struct tier_history *t, uint32_t part, const struct partition *p,
-                                bool is_new_leader, const char *who)
+                                bool has_changed, const char *who)
 {
     const struct history *h = t->history;
     if (topic_is_internal(&h->topics[h->parts[part].topic])) return;
@@ -189,8 +189,8 @@ void tier_history_check_replica(struct tier_history *t, uint32_t part, const str
         seen->local_start_max = local;
         t->counts.local_deletions += local > h->parts[part].delete_before;
     }
-    if (p->replica.role != REPLICA_LEADER || p->state != PARTITION_READY) return;
+    if (p->state != PARTITION_READY) return;
 
-    check_start(t, part, p, who);
-    if (is_new_leader) check_producers(t, part, p, who);
+    if (p->replica.role == REPLICA_LEADER) check_start(t, part, p, who);
+    if (has_changed) check_producers(t, part, p, who);
 }

@@ -4,7 +4,7 @@
  *   [start]     The log start offset rises only by DeleteRecords, by retention, or when tiering is
  *               switched off. Once a leader has taken it from the metadata, it never decreases.
  *   [local]     A replica deletes only records that are committed in the bucket.
- *   [producers] A new leader recognizes the last batch of each idempotent producer, unless it
+ *   [producers] A replica recognizes the last batch of each idempotent producer, unless it
  *               has evicted the producer.
  */
 #ifndef TESTS_SIM_TIERED_TIER_HISTORY_H
@@ -67,9 +67,9 @@ static inline bool tier_history_is_unclean(const struct tier_history *t, uint32_
     return part < t->part_count && t->parts[part].unclean_leader == id;
 }
 
-/* After each turn of the replica's shard. */
+/* After each turn of the replica's shard. has_changed: its leadership or its local start. */
 void tier_history_check_replica(struct tier_history *t, uint32_t part, const struct partition *p,
-                                bool is_new_leader, const char *who);
+                                bool has_changed, const char *who);
 
 /* `who` has deleted the records below `start` from both tiers. */
 void tier_history_deleted(struct tier_history *t, uint32_t part, int64_t start, const char *who);
