@@ -237,7 +237,7 @@
     X(tier_no_fence, TIERED_FAILOVERS, \
       1, "the controller accepts the manifest of a former leader") \
     X(tier_no_producers, TIERED_FAILOVERS, \
-      1, "a replica that starts at the leader's local start has no producer state") \
+      11, "a replica that starts at the leader's local start has no producer state") \
     X(tier_uploads_unstable, TIERED_TRANSACTIONS, \
       1, "records past the last stable offset are uploaded") \
     X(tier_forgets_aborted, TIERED_TRANSACTIONS, \
