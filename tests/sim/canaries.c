@@ -97,7 +97,8 @@ static void set_tiered_scenario(enum canary_scenario scenario, struct cluster_op
     options->acked_min = 0;
     options->admin_pause_ms = t->switch_pause_ms = 0;
     options->topic_count = 1;
-    t->converges_in_outage = false;
+    t->converges_in_outage = t->restores = t->moves_dirs = false;
+    options->log_dir_count = 1;
     t->damages_objects = scenario == SCENARIO_TIERED_DAMAGE;
     t->elects_unclean = scenario == SCENARIO_TIERED_UNCLEAN;
     t->outage_pause_ms = scenario <= SCENARIO_TIERED_COMPACTION ? 2000 : 0;

@@ -16,6 +16,7 @@
 #include "tests/sim/security/access_clients.h"
 #include "tests/sim/share/share_clients.h"
 #include "tests/sim/share/share_outcomes.h"
+#include "tests/sim/tiered/restore_client.h"
 #include "tests/sim/tiered/store_faults.h"
 #include "tests/sim/tiered/tier_client.h"
 #include "tests/sim/tiered/tier_phases.h"
@@ -24,8 +25,9 @@
 #define START_MAX_MS 60000u
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
-#define FULL_MAX_MS 180000u /* A single slow producer may need over a minute for all partitions. \
-                             */
+#define FULL_MAX_MS                                                              \
+    180000u /* A single slow producer may need over a minute for all partitions. \
+             */
 #define FULL_BEGINS_MS 2000u
 #define ABORT_MAX_MS 5000u /* From a timeout until a client has seen the abort. */
 #define STEP_MS 50u
@@ -53,7 +55,8 @@ struct run {
     struct client *share_admin; /* NULL: the run has no share groups. */
     uint32_t worker_count;
     struct client *workers[CLIENTS_MAX];
-    struct client *tier_client; /* NULL: the run has no tiered storage. */
+    struct client *tier_client;    /* NULL: the run has no tiered storage. */
+    struct client *restore_client; /* NULL: nothing is restored. */
     struct store_faults store_faults;
     struct group_history groups;
     struct rings rings;
@@ -453,6 +456,7 @@ static bool safety(struct run *r)
     if (o->first_broker_count > 0) balance_phase_add_brokers(&r->nemesis);
     if (o->tier.is_on) {
         r->tier_client = tier_client_open(&r->oracles.tiers);
+        if (o->tier.restores) r->restore_client = restore_client_open(&r->oracles.tiers);
         store_faults_begin(&r->store_faults, &r->cluster);
     }
     for (;;) {
@@ -537,9 +541,17 @@ static bool drain(struct run *r)
     return run_until(r, is_drained, DRAIN_MAX_MS, "[liveness] draining");
 }
 
+static bool is_restored(struct run *r)
+{
+    const char *left =
+        r->restore_client == NULL ? NULL : restore_client_what_is_left(r->restore_client);
+    return left == NULL || waits(r, "%s", left);
+}
+
 static bool settle_tiers(struct run *r)
 {
     if (r->tier_client == NULL) return true;
+    if (!run_until(r, is_restored, DRAIN_MAX_MS, "[restored] the restore")) return false;
 
     if (r->cluster.options.tier.elects_unclean) {
         if (!tier_phases_elect_unclean(&r->nemesis, r->tier_client, r->producers,
@@ -642,6 +654,7 @@ static void close_run(struct run *r)
     for (uint32_t i = 0; i < r->user_count; i++) client_close(r->users[i]);
     client_close(r->share_admin);
     client_close(r->tier_client);
+    client_close(r->restore_client);
     for (uint32_t i = 0; i < r->worker_count; i++) client_close(r->workers[i]);
     access_history_close(&r->oracles.access);
     group_history_close(&r->groups);

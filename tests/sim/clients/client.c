@@ -177,6 +177,7 @@ static void take_topic(struct client *c, const struct metadata_response_topic *f
 {
     if (from->error_code != KAFKA_NONE || c->topic_count == CLIENT_TOPICS_MAX) return;
     if (from->is_internal || topic_has_dead_letters((const char *)from->name.data)) return;
+    if (topic_is_restored((const char *)from->name.data)) return;
 
     struct client_topic *to = &c->topics[c->topic_count++];
     *to = (struct client_topic){.id = from->topic_id};

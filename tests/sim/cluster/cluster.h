@@ -120,6 +120,8 @@ struct tier_run_options {
     bool has_tombstones;
     bool converges_in_outage; /* The store is down when the other faults end. */
     bool elects_unclean;
+    bool restores;
+    bool moves_dirs;
 };
 
 struct cluster_options {
@@ -280,6 +282,12 @@ bool cluster_has_retention(const struct cluster *c, const char *topic);
 static inline bool topic_has_dead_letters(const char *topic)
 {
     return topic[0] == 'd';
+}
+
+/* Only restore_client.h uses it. */
+static inline bool topic_is_restored(const char *topic)
+{
+    return topic[0] == 'r';
 }
 
 /* The path of a replica's directory, whether or not it exists. Another log directory may hold a

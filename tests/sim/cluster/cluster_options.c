@@ -449,6 +449,10 @@ void cluster_options_tiered(struct cluster_options *o)
     if (retention == 1) o->retention_bytes = (uint32_t)PICK(p, 5000, 20000);
     if (retention == 2) t->retention_ms = (int64_t)PICK(p, 5000, 15000);
     add_tier_seeds(o, p);
+    t->restores = prng_chance(p, 1, 2) && o->first_broker_count == 0;
+    /* A corruption is known by the path of its file. */
+    t->moves_dirs = prng_chance(p, 1, 3) && o->weights[FAULT_corruption] == 0;
+    if (t->moves_dirs) o->log_dir_count = 2;
 }
 
 void cluster_options_bulk(struct cluster_options *o, bool is_on)

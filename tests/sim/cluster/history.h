@@ -101,10 +101,10 @@ struct topic_info {
     uint32_t parts[CLUSTER_PARTITIONS_MAX];
 };
 
-/* Internal and dead-letter topics hold no records of the producers. */
+/* Internal, dead-letter and restored topics hold no records of the producers. */
 static inline bool topic_is_internal(const struct topic_info *t)
 {
-    return t->name[0] == '_' || topic_has_dead_letters(t->name);
+    return t->name[0] == '_' || topic_has_dead_letters(t->name) || topic_is_restored(t->name);
 }
 
 struct history {

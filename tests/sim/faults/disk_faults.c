@@ -223,7 +223,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
     for (const struct meta_topic *t = n->oracles->committed_image.topics_by_name; t != NULL;
          t = t->by_name.next) {
         if (cluster_compacts(c, t->name)) continue; /* Compaction moves bytes within the files. */
-        if (topic_has_dead_letters(t->name)) continue;
+        if (topic_has_dead_letters(t->name) || topic_is_restored(t->name)) continue;
         for (uint32_t i = 0; i < t->partition_count && t->name[0] != '_'; i++) {
             if (!id_set_has(&t->partitions[i].isr, id) || t->partitions[i].isr.count < 2) continue;
             if (prng_range(&n->disk_prng, 0, seen++) > 0) continue;

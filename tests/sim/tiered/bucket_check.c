@@ -28,6 +28,11 @@ static bool has_prefix(const char *key, const char *prefix)
     return prefix[0] != '\0' && strncmp(key, prefix, strlen(prefix)) == 0;
 }
 
+bool bucket_check_is_foreign(const char *key)
+{
+    return has_prefix(key, BUCKET_OTHER_CLUSTER);
+}
+
 /* Returns NO_PART also if the deletion of the topic is final. */
 static uint32_t part_of(const struct tier_history *t, const char *key)
 {
@@ -48,7 +53,8 @@ static bool is_listed(const struct listing *l, enum object_kind kind, struct obj
 
     const struct object_entries *list = kind == OBJECT_PAGE ? &l->pages : &l->objects;
     for (uint32_t i = 0; i < list->count; i++) {
-        if (object_id_compare(list->items[i].id, id) == 0) return true;
+        if (list->items[i].origin == 0 && object_id_compare(list->items[i].id, id) == 0)
+            return true;
     }
     return false;
 }
@@ -147,33 +153,37 @@ static void note_copied(struct checking *c, const struct object_entry *entry, in
     }
 }
 
-static void check_copy(struct checking *c)
+void bucket_check_values(struct tier_history *t, uint32_t part, const int64_t last[HISTORY_KEYS],
+                         int64_t end, const char *who)
 {
-    const struct history *h = c->t->history;
-    const struct part_info *log = &h->parts[c->part];
-    int64_t copied[HISTORY_KEYS];
+    const struct history *h = t->history;
+    int64_t start = h->parts[part].delete_before;
     bool is_checked[HISTORY_KEYS] = {false};
-    for (uint32_t i = 0; i < HISTORY_KEYS; i++) copied[i] = -1;
-    for (uint32_t i = 0; i < c->listing.objects.count; i++)
-        note_copied(c, &c->listing.objects.items[i], copied);
-
-    for (int64_t offset = c->manifest.end - 1; offset >= log->delete_before; offset--) {
-        const struct committed_batch *b = history_find(h, c->part, offset);
+    for (int64_t offset = end - 1; offset >= start; offset--) {
+        const struct committed_batch *b = history_find(h, part, offset);
         if (b == NULL || b->is_marker) continue;
         uint64_t id = b->first_id + (uint64_t)(offset - b->base_offset);
         uint8_t key = history_key(id);
-        if (is_checked[key] || txn_history_outcome(c->t->txns, c->part, b) != OUTCOME_COMMITTED)
-            continue;
+        if (is_checked[key] || txn_history_outcome(t->txns, part, b) != OUTCOME_COMMITTED) continue;
 
         is_checked[key] = true;
         bool is_tombstone = history_is_tombstone(h, id);
-        if (copied[key] == offset || (is_tombstone && copied[key] < log->delete_before)) continue;
-        sim_violation(c->sim,
-                      "[copy] the %s copy of %s ends at %" PRId64 " and has key %u at %" PRId64
+        if (last[key] == offset || (is_tombstone && last[key] < start)) continue;
+        sim_violation(h->sim,
+                      "[copy] a copy of %s ends at %" PRId64 " and has key %u at %" PRId64
                       ", but its last %s is at %" PRId64 "; see %s",
-                      c->role, history_part_name(h, c->part), c->manifest.end, key, copied[key],
-                      is_tombstone ? "tombstone" : "value", offset, c->key.text);
+                      history_part_name(h, part), end, key, last[key],
+                      is_tombstone ? "tombstone" : "value", offset, who);
     }
+}
+
+static void check_copy(struct checking *c)
+{
+    int64_t last[HISTORY_KEYS];
+    for (uint32_t i = 0; i < HISTORY_KEYS; i++) last[i] = -1;
+    for (uint32_t i = 0; i < c->listing.objects.count; i++)
+        note_copied(c, &c->listing.objects.items[i], last);
+    bucket_check_values(c->t, c->part, last, c->manifest.end, c->key.text);
 }
 
 /* ---- Manifests ---- */
@@ -218,7 +228,8 @@ static void check_objects(struct checking *c, int64_t start, int64_t end)
 static void check_manifest(struct tier_history *t, uint32_t part, struct object_id id,
                            const struct meta_tier *committed, struct listing *out)
 {
-    const char *dir = t->parts[part].dir.text;
+    bool has_origin = committed != NULL && committed->origin[0] != '\0';
+    const char *dir = has_origin ? committed->origin : t->parts[part].dir.text;
     struct checking c = {.t = t,
                          .sim = t->history->sim,
                          .part = part,
@@ -249,6 +260,8 @@ static void check_manifest(struct tier_history *t, uint32_t part, struct object_
 static void on_put(void *history, struct sim_object *object, bool was_different)
 {
     struct tier_history *t = history;
+    if (bucket_check_is_foreign(object->key))
+        sim_violation(t->history->sim, "[foreign] %s is written", object->key);
     if (was_different)
         sim_violation(t->history->sim, "[rewritten] %s gets a second content", object->key);
 
@@ -265,6 +278,9 @@ static void on_put(void *history, struct sim_object *object, bool was_different)
 static void on_delete(void *history, struct sim_object *object)
 {
     struct tier_history *t = history;
+    if (bucket_check_is_foreign(object->key))
+        sim_violation(t->history->sim, "[foreign] %s is deleted", object->key);
+
     enum object_kind kind;
     struct object_id id;
     uint32_t part = part_of(t, object->key);
@@ -299,7 +315,7 @@ static void check_commit(struct tier_history *t, uint32_t part, const struct met
         sim_violation(h->sim, "[start] the metadata lower the start of %s to %" PRId64,
                       history_part_name(h, part), now->start);
     }
-    if (now->manifest.leader_epoch != state->leader_epoch &&
+    if (now->origin[0] == '\0' && now->manifest.leader_epoch != state->leader_epoch &&
         object_id_compare(now->manifest, seen->committed.manifest) != 0) {
         sim_violation(h->sim, "[fenced] %s commits a manifest of epoch %d in epoch %d",
                       history_part_name(h, part), now->manifest.leader_epoch, state->leader_epoch);

@@ -2,6 +2,7 @@
  * its newest one, which a restore reads.
  *
  *   [rewritten] No key gets two contents.
+ *   [foreign]   Nothing is written or deleted in the directory of another cluster.
  *   [fenced]    Only the current leader commits a manifest.
  *   [missing]   All objects of both manifests exist, until the deletion of the topic is final.
  *   [bucket]    The objects equal the committed log, without gaps. They have no record of an open
@@ -14,11 +15,19 @@
 
 #include "tests/sim/tiered/tier_history.h"
 
+#define BUCKET_OTHER_CLUSTER "AAAAAAAAAAAAAAAAAAAAAA"
+
 /* Sets the hooks of the cluster's S3 server. */
 void bucket_check_open(struct tier_history *t);
 
 /* After each committed decision. */
 void bucket_check_decision(struct tier_history *t);
+
+/* `who` has a compacted partition up to `end`. `last` has the last offset of each key, or -1. */
+void bucket_check_values(struct tier_history *t, uint32_t part, const int64_t last[HISTORY_KEYS],
+                         int64_t end, const char *who);
+
+bool bucket_check_is_foreign(const char *key);
 
 /* Returns the key of an object or an upload from before `since_us` that nothing needs, or NULL. */
 const char *bucket_check_find_orphan(struct tier_history *t, uint64_t since_us);

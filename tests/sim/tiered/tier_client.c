@@ -7,6 +7,7 @@
 #include "common/base/zeroed.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/cluster/alter_log_dirs.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "proto/msg/data/list_offsets.h"
 #include "proto/msg/data/offset_for_leader_epoch.h"
@@ -42,7 +43,7 @@ static struct tier_client *tier_client_of(struct client *c)
     return (struct tier_client *)c;
 }
 
-/* ---- Switches and elections ---- */
+/* ---- Switches, moves and elections ---- */
 
 enum mode { MODE_ON, MODE_READ_ONLY, MODE_OFF };
 
@@ -89,6 +90,19 @@ static void on_switched(struct tier_client *t, const struct incremental_alter_co
     if (r->error_code != KAFKA_INVALID_CONFIG) return;
     sim_violation(t->c.cluster->sim, "[answers] a switch of tiering is refused: %.*s",
                   (int)r->error_message.size, (const char *)r->error_message.data);
+}
+
+static bool send_move(struct tier_client *t)
+{
+    struct client *c = &t->c;
+    int32_t number = (int32_t)prng_range(&c->prng, 0, c->cluster->options.partition_count[0] - 1);
+    struct alter_log_dirs_request_topic topic = {.name = slice_of_text("t0"),
+                                                 .partitions = {&number, 1}};
+    const char *path = prng_chance(&c->prng, 1, 2) ? CLUSTER_LOG_DIR : CLUSTER_LOG_DIR_2;
+    struct alter_log_dirs_request_dir dir = {.path = slice_of_text(path), .topics = {&topic, 1}};
+    struct alter_log_dirs_request q = {.dirs = {&dir, 1}};
+    t->tiers->counts.dir_moves++;
+    return client_send(c, client_any_broker(c), KAFKA_API_ALTER_REPLICA_LOG_DIRS, &q, NULL, true);
 }
 
 static bool send_election(struct tier_client *t)
@@ -300,6 +314,8 @@ static uint64_t turn(struct client *c)
     } else if (switch_pause_ms > 0 && now >= t->switch_ms) {
         t->is_waiting = t->switch_ms > 0 && send_switch(t);
         t->switch_ms = now + prng_range(&c->prng, 1, 2 * switch_pause_ms);
+    } else if (c->cluster->options.tier.moves_dirs && !c->is_slow && prng_chance(&c->prng, 1, 8)) {
+        t->is_waiting = send_move(t);
     } else {
         t->is_waiting = send_lookup(t);
     }

@@ -1,5 +1,6 @@
 /* tier_client.h -- the client of a run with tiered storage. It switches the tiering of topics
- * between on, read-only and off, and looks up offsets in both tiers. run.c owns it.
+ * between on, read-only and off, moves replicas between log directories, and looks up offsets in
+ * both tiers. run.c owns it.
  *
  *   [lookup]    ListOffsets and OffsetForLeaderEpoch return what the committed log says.
  */
@@ -9,7 +10,7 @@
 #include "tests/sim/clients/client.h"
 #include "tests/sim/tiered/tier_history.h"
 
-/* Once it is slow, it switches no more. */
+/* Once it is slow, it only looks up offsets. */
 struct client *tier_client_open(struct tier_history *tiers);
 
 /* Requests an unclean election of the partition's unclean_leader, until that broker leads. */

@@ -17,7 +17,7 @@
 #define TIER_COUNTS(X)                                                                        \
     X(commits) X(pages) X(copies) X(copies_compacted) X(remote_reads) X(remote_lookups)       \
     X(remote_epochs) X(retentions) X(switches) X(local_deletions) X(outage_phases)            \
-    X(unclean_elections)
+    X(unclean_elections) X(restored_tiers) X(restored_copies) X(dir_moves)
 /* clang-format on */
 
 struct tier_counts {

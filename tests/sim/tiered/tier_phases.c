@@ -163,6 +163,18 @@ static bool keeps_expired_segment(struct oracles *o, uint32_t part, int32_t id)
            s.second_base <= p->tier.committed->end && s.later_bytes > (uint64_t)limit;
 }
 
+static bool keeps_expired_object(struct oracles *o, uint32_t part, const struct partition *p)
+{
+    const struct meta_tier *tier = p->tier.committed;
+    if (tier->object_count == 0 || p->config.retention_bytes < 0) return false;
+
+    uint64_t limit = tier->first_bytes + (uint64_t)p->config.retention_bytes;
+    /* The leader does not count the rest of a segment that is uploaded in part. */
+    if (tier->end < journal_written(p->journal))
+        limit += journal_segment_at(p->journal, tier->end).written_bytes;
+    return tier_history_bytes_from(&o->tiers, part, tier->start) > limit;
+}
+
 /* Returns NULL if nothing is left to do. */
 static const char *what_is_left(struct oracles *o, uint32_t part)
 {
@@ -183,10 +195,7 @@ static const char *what_is_left(struct oracles *o, uint32_t part)
 
     if (tier->object_count > 0 && tier->manifest_start < tier->start && uploads(p))
         return "has a manifest with deleted records";
-    if (tier->object_count > 0 && p->config.retention_bytes >= 0 &&
-        tier_history_bytes_from(&o->tiers, part, tier->start) >
-            tier->first_bytes + (uint64_t)p->config.retention_bytes)
-        return "has an object past retention.bytes";
+    if (keeps_expired_object(o, part, p)) return "has an object past retention.bytes";
     for (uint32_t i = 0; i < state->replicas.count; i++) {
         if (keeps_expired_segment(o, part, state->replicas.ids[i]))
             return "has a segment past local.retention.bytes";
