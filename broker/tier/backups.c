@@ -13,6 +13,7 @@
 #define ITEMS_PER_MS 10 /* With more metadata, checks are rarer: each may encode them all. */
 #define WRITES_PER_CLEANUP 10
 #define DELETIONS_MAX 100
+#define CONTACT_MS 5000    /* With a heartbeat this recent, the image is not a stale one. */
 #define BUCKET_POLL_MS 250 /* While the bucket's marker is being read, or is missing. */
 
 struct tier_backup {
@@ -28,11 +29,13 @@ struct tier_backup {
     uint32_t saved_hash;
     uint32_t failure_count;
     uint64_t write_count;
-    bool has_warned; /* Of secrets that are not saved. */
+    uint64_t term_min; /* Of its names. */
+    bool has_warned;   /* Of secrets that are not saved. */
 
     /* An active request owns these. */
     struct remote_dir dir;
     struct backup_name name;
+    struct backup_name highest; /* In the last listing. */
     struct backup_draft draft;
     bool is_finished;
     bool has_key;
@@ -61,9 +64,10 @@ static int run_write(struct tier_request *r)
 
 static int run_cleanup(struct tier_request *r)
 {
-    const struct tier_backup *b = r->owner;
+    struct tier_backup *b = r->owner;
     struct backup_names names;
     int rc = backup_names_load(&r->call, b->dir.text, &names);
+    b->highest = names.count > 0 ? names.items[0] : b->name;
     backup_names_keep_expired(&names);
 
     struct remote_key keys[DELETIONS_MAX];
@@ -84,6 +88,17 @@ static void on_cleaned(struct tier_request *r, int rc)
 {
     struct tier_backup *b = r->owner;
     if (rc != 0) b->host->tier.counters.delete_errors++;
+    if (b->highest.term < b->name.term ||
+        (b->highest.term == b->name.term && b->highest.index <= b->name.index))
+        return;
+
+    /* The controllers were started from a copy of their files, or this broker is cut off. */
+    b->write_count = 0;
+    if (env_now_ms(b->host->env) > b->host->session_ms + CONTACT_MS) return;
+    if (b->highest.term == UINT64_MAX) return;
+
+    b->term_min = b->highest.term + 1;
+    b->write_due_ms = b->check_due_ms < b->write_due_ms ? b->check_due_ms : b->write_due_ms;
 }
 
 static void on_failed(struct tier_backup *b, int rc)
@@ -138,6 +153,8 @@ static void start_write(struct tier_backup *b)
     int64_t wall_ms = env_wall_ms(host->env);
     b->dir = tier_bucket_dir(host);
     b->name = (struct backup_name){image->term, image->index, wall_ms > 0 ? wall_ms : 0, 0};
+    if (b->name.term < b->term_min) b->name.term = b->term_min;
+    b->highest = b->name;
     env_random(host->env, &b->name.random, sizeof b->name.random);
     env_random(host->env, b->nonce, sizeof b->nonce);
     backup_draft_init(&b->draft, image, b->name.wall_ms, has_secret);
@@ -159,7 +176,7 @@ static void choose_writer(struct tier_backup *b)
     }
     bool is_writer = lowest == b->host->options->id && image->bucket_id != 0;
     if (is_writer != b->is_writer) {
-        b->write_due_ms = 0;
+        b->write_due_ms = b->write_count = 0;
         b->host->tier.counters.backup_ms = 0;
     }
     deleted_topics_set_active(b->deleted_topics, is_writer);
@@ -172,7 +189,7 @@ static uint64_t check_image(struct tier_backup *b)
 {
     const struct meta_image *image = b->host->image;
     uint64_t now_ms = env_now_ms(b->host->env);
-    if (b->request.is_active) return ENV_NEVER;
+    if (!b->is_writer || b->request.is_active) return ENV_NEVER;
     if (b->checked_index == image->index || b->failure_count > 0) return b->write_due_ms;
     if (now_ms < b->check_due_ms)
         return b->check_due_ms < b->write_due_ms ? b->check_due_ms : b->write_due_ms;
@@ -187,7 +204,6 @@ uint64_t backups_turn(struct partition_host *host, bool is_current)
     struct tier_backup *b = host->tier.backup;
     if (b == NULL || !is_current || host->is_stopping) return ENV_NEVER;
     if (b->writer_index != host->image->index) choose_writer(b);
-    if (!b->is_writer) return ENV_NEVER;
 
     uint64_t now_ms = env_now_ms(host->env);
     uint64_t write_ms = check_image(b), search_ms = deleted_topics_due_ms(b->deleted_topics);

@@ -6,6 +6,8 @@
  * objects of deleted topics (deleted_topics.h).
  *
  *   (1) Two brokers may write at once: no name is used twice, and newer metadata have higher names.
+ *       If the controllers went back to older metadata, the writer finds a name above its own. It
+ *       then uses a higher term in its names, but only while a controller answers it.
  *   (2) A backup is deleted only after a listing has shown ten with higher names.
  */
 #ifndef BROKER_TIER_BACKUPS_H

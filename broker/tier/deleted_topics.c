@@ -40,7 +40,7 @@ struct deleted_topics {
     struct partition_host *host;
     struct tier_request request;
     bool is_active;
-    struct absent *absent; /* uthash, oldest first. */
+    struct absent *absent; /* uthash */
     struct search *search; /* NULL: none is running. */
     uint64_t search_count;
     uint64_t due_ms;
@@ -179,10 +179,11 @@ static void forget(struct deleted_topics *d, struct absent *a)
     free(a);
 }
 
-static bool is_old(const struct deleted_topics *d, const struct absent *a, uint64_t search_count)
+/* No late upload is expected any more. */
+static bool is_old(const struct deleted_topics *d, const struct absent *a)
 {
     uint64_t age_ms = env_now_ms(d->host->env) - a->since_ms;
-    return age_ms >= search_count * d->host->options->tier.sweep_interval_ms;
+    return age_ms >= 2 * (uint64_t)d->host->options->tier.sweep_interval_ms;
 }
 
 static bool inherits(const struct meta_topic *t)
@@ -210,6 +211,8 @@ static const struct meta_topic *find_inheriting(const struct meta_image *image)
 
 static void search_within(struct deleted_topics *d, uint64_t delay_ms)
 {
+    uint32_t interval_ms = d->host->options->tier.sweep_interval_ms;
+    if (delay_ms > interval_ms) delay_ms = interval_ms;
     uint64_t due_ms = env_now_ms(d->host->env) + delay_ms;
     if (due_ms < d->due_ms) d->due_ms = due_ms;
 }
@@ -227,14 +230,13 @@ static bool is_garbage(struct deleted_topics *d, const struct directory *dir,
     if (a->listed_in == d->search_count) return false;
     a->listed_in = d->search_count;
     struct remote_dir name = layout_topic(&d->search->cluster, dir->id, dir->created_index);
-    bool was_recovered = image->next_producer_id >= META_PRODUCER_IDS_GAP;
-    if (!a->is_deleted && (was_recovered || !is_old(d, a, 1))) {
-        if (!a->is_logged)
-            log_warn(env, "the bucket has objects of a topic that the metadata lack, in %s; %s",
-                     name.text,
-                     was_recovered ? "they stay, because the quorum was recovered"
-                                   : "they will be deleted in a day");
-        a->is_logged = true;
+    if (!a->is_deleted) {
+        if (!a->is_logged && d->is_active)
+            log_warn(env,
+                     "the bucket has objects of a topic that the metadata lack, in %s; restore the "
+                     "topic, or delete that directory",
+                     name.text);
+        a->is_logged |= d->is_active;
         return false;
     }
     search_within(d, AGAIN_MS);
@@ -259,7 +261,7 @@ static void end_search(struct deleted_topics *d)
 /* Returns whether the search continues after a request. */
 static bool continues(struct deleted_topics *d, int rc)
 {
-    if (rc == 0 && !d->host->is_stopping && d->is_active) {
+    if (rc == 0 && !d->host->is_stopping) {
         d->failure_count = 0;
         return true;
     }
@@ -317,7 +319,7 @@ static void on_listed(struct tier_request *r, int rc)
     struct absent *a, *next;
     HASH_ITER(hh, d->absent, a, next)
     {
-        if (a->listed_in != d->search_count && (!a->is_deleted || is_old(d, a, 2))) forget(d, a);
+        if (a->listed_in != d->search_count && (!a->is_deleted || is_old(d, a))) forget(d, a);
     }
     delete_next_directory(d);
 }
@@ -329,28 +331,27 @@ uint64_t deleted_topics_due_ms(const struct deleted_topics *d)
 
 void deleted_topics_search(struct deleted_topics *d)
 {
-    CHECK(d->is_active);
     CHECK(d->search == NULL);
 
     struct search *s = d->search = calloc(1, sizeof *s);
     CHECK(s != NULL);
     s->cluster = tier_bucket_dir(d->host);
     (void)snprintf(s->prefix.text, sizeof s->prefix.text, "%stopics/", s->cluster.text);
-    d->due_ms = env_now_ms(d->host->env) + d->host->options->tier.sweep_interval_ms;
+    d->due_ms = ENV_NEVER;
+    if (d->is_active) search_within(d, ENV_NEVER);
     tier_request_start(d->host, &d->request, d, run_list, on_listed);
 }
 
 void deleted_topics_set_active(struct deleted_topics *d, bool is_active)
 {
-    if (is_active != d->is_active) d->due_ms = 0;
+    if (is_active && !d->is_active) d->due_ms = 0;
     d->is_active = is_active;
 }
 
 void deleted_topics_on_deleted(struct deleted_topics *d, struct uuid topic_id)
 {
-    while (!d->is_active && d->absent != NULL && is_old(d, d->absent, 2)) forget(d, d->absent);
     find_or_add(d, topic_id)->is_deleted = true;
-    search_within(d, GATHER_MS);
+    search_within(d, d->is_active ? GATHER_MS : AGAIN_MS);
 }
 
 struct deleted_topics *deleted_topics_open(struct partition_host *host)
@@ -358,6 +359,7 @@ struct deleted_topics *deleted_topics_open(struct partition_host *host)
     struct deleted_topics *d = calloc(1, sizeof *d);
     CHECK(d != NULL);
     d->host = host;
+    d->due_ms = ENV_NEVER;
     return d;
 }
 

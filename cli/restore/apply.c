@@ -154,7 +154,12 @@ static int apply_defaults(struct restore *r, struct array all)
     bool *is_done = get_memory((size_t)all.count + 1);
     for (int32_t n = 0; n < all.count * 2 && status == EXIT_OK; n++) {
         struct saved_configs *c = &saved[n % all.count];
-        if (!is_default(c) || is_done[c - saved] || needs_more_brokers(r, c)) continue;
+        if (!is_default(c) || is_done[c - saved]) continue;
+        if (needs_more_brokers(r, c)) {
+            restore_warn(r, "default.replication.factor is not restored: it needs more brokers");
+            is_done[c - saved] = true;
+            continue;
+        }
 
         const struct restore_result *result;
         status = send(r, &(struct restore_backup_request){.configs = {c, 1}}, 1, &result);

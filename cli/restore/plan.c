@@ -7,11 +7,13 @@
 #include "cli/restore/source.h"
 #include "common/text/text.h"
 #include "journal/remote/load.h"
+#include "proto/config/key_names.h"
 #include "proto/meta/saved_tier.h"
 #include "proto/meta/topic_names.h"
 
 #define RETENTION "retention.ms"
 #define LOCAL_RETENTION "local.retention.ms"
+#define ADDED_KEYS_MAX 3 /* These two, and TOPIC_TIERED. */
 
 /* ---- A partition ---- */
 
@@ -146,7 +148,8 @@ static int add_topic(struct restore *r, const struct saved_topic *saved, struct 
     t->replication_factor = saved->replication_factor;
 
     size_t size = (size_t)saved->configs.count * sizeof(struct create_topics_request_config);
-    t->configs.items = get_memory(size + 2 * sizeof(struct create_topics_request_config));
+    t->configs.items =
+        get_memory(size + ADDED_KEYS_MAX * sizeof(struct create_topics_request_config));
     t->configs.count = saved->configs.count;
     if (size > 0) memcpy(t->configs.items, saved->configs.items, size);
     HASH_ADD_KEYPTR(by_name, r->topics_by_name, saved->name.data, saved->name.size, t);
@@ -221,7 +224,7 @@ static void report_damage(struct restore *r, struct topic_plan *t)
     }
 }
 
-/* ---- Retention ---- */
+/* ---- Settings ---- */
 
 static struct create_topics_request_config *find_config(struct array configs, const char *key)
 {
@@ -240,11 +243,21 @@ static struct slice value_of(const struct restore *r, const struct topic_plan *t
     return slice_or_empty(c != NULL ? c->value : (struct slice){0});
 }
 
-static void set_retention(struct topic_plan *t, const char *key)
+static void set_config(struct topic_plan *t, const char *key, const char *value)
 {
     struct create_topics_request_config *c = find_config(t->configs, key);
     if (c == NULL) c = (struct create_topics_request_config *)t->configs.items + t->configs.count++;
-    *c = (struct create_topics_request_config){slice_of_text(key), slice_of_text(t->retention_ms)};
+    *c = (struct create_topics_request_config){slice_of_text(key), slice_of_text(value)};
+}
+
+/* The backup may be from before tiering was enabled. Without the key, the leaders would drop the
+ * records in the bucket. */
+static void keep_tiered(struct topic_plan *t)
+{
+    for (int32_t i = 0; i < t->saved->partitions.count; i++) {
+        const struct meta_tier *tier = &t->partitions[i].tier;
+        if (tier->bytes > 0 && !tier->is_copy) set_config(t, TOPIC_TIERED, "true");
+    }
 }
 
 /* The records get the time that they had left when the source stopped. */
@@ -261,8 +274,9 @@ static void extend_retention(struct restore *r, struct topic_plan *t, int64_t no
     if (!has_records) return;
 
     (void)snprintf(t->retention_ms, sizeof t->retention_ms, "%" PRId64, retention_ms + age_ms);
-    if (slice_equal(value_of(r, t, LOCAL_RETENTION), old)) set_retention(t, LOCAL_RETENTION);
-    set_retention(t, RETENTION);
+    if (slice_equal(value_of(r, t, LOCAL_RETENTION), old))
+        set_config(t, LOCAL_RETENTION, t->retention_ms);
+    set_config(t, RETENTION, t->retention_ms);
     restore_warn(r,
                  "%s gets " RETENTION "=%s in place of %" PRId64 ", so that its records do not "
                  "expire because the backup is old; change it with `jackdaw configs`",
@@ -279,6 +293,7 @@ int plan_restore(struct restore *r)
     int64_t now_ms = clock_wall_ms();
     for (size_t i = 0; i < r->topic_count && status == EXIT_OK; i++) {
         report_damage(r, &r->topics[i]);
+        keep_tiered(&r->topics[i]);
         if (!r->options.keep_retention) extend_retention(r, &r->topics[i], now_ms);
     }
     return status;

@@ -6,7 +6,7 @@
 #include "cli/base/table.h"
 #include "cli/base/times.h"
 
-#define OMITTED_MAX 20
+#define NAMES_MAX 20 /* Of one kind of warning, without --json. */
 
 static const char *const OUTCOMES[OUTCOME_COUNT] = {
     [OUTCOME_RESTORED] = "restored",
@@ -35,15 +35,19 @@ static bool has_records(const struct topic_plan *t)
 
 static void add_warnings(struct restore *r)
 {
+    size_t empty_count = 0;
     for (const struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
-        if (t->outcome == OUTCOME_RESTORED && !has_records(t))
+        if (t->outcome != OUTCOME_RESTORED || has_records(t)) continue;
+        if (++empty_count <= NAMES_MAX || r->admin.json)
             restore_warn(r, "%s is empty: the bucket has none of its records", t->name);
     }
+    if (empty_count > NAMES_MAX && !r->admin.json)
+        restore_warn(r, "--json lists %zu more empty topics", empty_count - NAMES_MAX);
     if (r->options.topics.count > 0) return;
 
     const struct slice *omitted = r->backup.cluster.omitted.items;
     int32_t count = r->backup.cluster.omitted.count;
-    int32_t shown = r->admin.json || count < OMITTED_MAX ? count : OMITTED_MAX;
+    int32_t shown = r->admin.json || count < NAMES_MAX ? count : NAMES_MAX;
     for (int32_t i = 0; i < shown; i++)
         restore_warn(r, "the backup does not have %.*s", SLICE_TEXT(omitted[i]));
     if (shown < count) restore_warn(r, "--json lists %d more that it does not have", count - shown);

@@ -344,8 +344,7 @@ int source_load(struct restore *r)
     close_candidates(&all);
     if (status != EXIT_OK) return status;
 
-    bool is_recent = clock_wall_ms() - r->backup.cluster.written_ms < RECENT_MS;
-    if (is_recent && strcmp(r->source.text, r->target.dir.text) != 0)
+    if (clock_wall_ms() - r->backup.cluster.written_ms < RECENT_MS && !r->skips[PART_TOPICS])
         restore_warn(r, "the backup is less than two minutes old. If the source still runs, its "
                         "retention may delete objects before they are copied");
     return decrypt(r);

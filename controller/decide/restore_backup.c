@@ -266,8 +266,17 @@ static int restore_topics(const struct restoring *r, const struct uuid *ids, uin
 
 /* ---- Configurations ---- */
 
-/* Returns the value that is set, or an absent one. That of a topic's default may have another
- * unit. */
+static bool has_topic_with_default(const struct meta_image *image, const struct config_key *key)
+{
+    for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next) {
+        if (topic_name_is_internal(slice_of_text(t->name))) continue;
+        if (meta_config_find(image, CONFIG_RESOURCE_TOPIC, t->name, key->name) == NULL) return true;
+    }
+    return false;
+}
+
+/* Returns the value that must stay, or an absent one. A default of topics may be set in another
+ * unit. A built-in one stays, too, if a topic uses it: a shorter retention would delete records. */
 static struct slice value_of(const struct restoring *r, const struct saved_configs *saved,
                              struct slice name)
 {
@@ -284,7 +293,8 @@ static struct slice value_of(const struct restoring *r, const struct saved_confi
         return (struct slice){0};
     struct config_value value;
     topic_config_value(r->image, NULL, known, &value);
-    if (value.source != CONFIG_FROM_CLUSTER) return (struct slice){0};
+    if (value.source != CONFIG_FROM_CLUSTER && !has_topic_with_default(r->image, known))
+        return (struct slice){0};
     return decision_text(r->d, "%s", value.text);
 }
 
@@ -298,10 +308,11 @@ static bool list_changes(const struct restoring *r, const struct saved_configs *
     *out = (struct array){.items = changes};
     if (changes == NULL) return false;
 
-    bool is_for_all = saved->resource_name.size == 0;
+    /* The check of a default visits all topics, so a request has only one. */
+    bool is_default = saved->resource_name.size == 0 && count == 1 && result == r->results;
     if (saved->resource_type == CONFIG_RESOURCE_TOPIC ||
-        (saved->resource_type == CONFIG_RESOURCE_BROKER && !is_for_all))
-        set_result(result, REFUSE(r->d, KAFKA_INVALID_REQUEST, "a backup has no such resource"));
+        (saved->resource_type == CONFIG_RESOURCE_BROKER && !is_default))
+        set_result(result, REFUSE(r->d, KAFKA_INVALID_REQUEST, "this resource cannot be restored"));
     const struct create_topics_request_config *c = saved->configs.items;
     for (uint32_t i = 0; i < count && result->error_code == KAFKA_NONE; i++, c++) {
         struct slice ours = value_of(r, saved, c->name);

@@ -4,7 +4,7 @@
  *      CLUSTER_ID.BUCKET_ID/backups/TERM-INDEX-TIME-RANDOM
  *
  * The term and the index are those of the image, so a broker with old metadata cannot write the
- * highest name. A backup is
+ * highest name. broker/tier/backups.h has an exception. A backup is
  *
  *      magic u32, version i16 (1), size u32, struct saved_cluster
  *      only with secrets:  iterations u32, salt, nonce, encrypted struct saved_secrets, tag

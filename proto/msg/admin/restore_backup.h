@@ -2,6 +2,7 @@
  *
  * ApiVersions does not list it. At most one of the lists topics, configs, credentials and quotas
  * has entries; each gets a result, in the same order. A request without any describes the cluster.
+ * A default of the cluster must be the first entry of `configs`, with one key.
  *
  * Nothing is overwritten, so a request can be repeated. An entry that the cluster has already
  * succeeds with `existed`. If the cluster has another value, the error is DUPLICATE_RESOURCE, or

@@ -54,7 +54,8 @@ static const struct restore_result *restore(struct restore_backup_request q)
 {
     static struct restore_result results[8];
     static uint8_t count;
-    const struct uuid ids[] = {{{++count, 1}}, {{count, 2}}};
+    count++;
+    const struct uuid ids[] = {{{count, 1}}, {{count, 2}}};
     q.next_producer_id = backup.cluster.next_producer_id;
     q.topic_defaults = backup.cluster.topic_defaults;
     cr_assert_eq(
@@ -249,6 +250,19 @@ Test(restore, a_topic_keeps_the_retention_that_it_had_by_default)
     cr_expect_eq(topic_config_number(&target->image, "t", "retention.ms"), 1000 * HOUR_MS);
     cr_expect_eq(topic_config_number(&target->image, NULL, "retention.ms"), 60000);
     cr_expect_null(meta_config_find(&target->image, 2, "t", "retention.bytes"));
+}
+
+Test(restore, a_default_does_not_change_the_topics_that_the_target_has)
+{
+    fixture_config(source, 4, "", "log.retention.ms", "1");
+    save(NULL);
+    (void)fixture_topic(target, "own", "1");
+    cr_expect_eq(RESTORE(.configs = backup.cluster.configs)->error_code, KAFKA_DUPLICATE_RESOURCE);
+    cr_expect_eq(topic_config_number(&target->image, "own", "retention.ms"), 7 * 24 * HOUR_MS);
+
+    fixture_config(target, 2, "own", "retention.ms", "-1");
+    cr_expect_eq(RESTORE(.configs = backup.cluster.configs)->error_code, 0);
+    cr_expect_eq(topic_config_number(&target->image, NULL, "retention.ms"), 1);
 }
 
 Test(restore, invalid_partitions_create_nothing)
