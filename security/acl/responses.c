@@ -22,7 +22,8 @@ static void hide_results(const struct acl_request *q, const struct acl_rule *rul
 {
     struct entries results = entries_of(parent);
     enum resource_kind kind = entries_kind(&results);
-    if (kind == RESOURCE_NONE || results.count == 0) return;
+    MAYBE(kind == RESOURCE_NONE); /* Their own entries may name resources. */
+    if (results.count <= 0) return;
 
     int32_t kept = 0;
     for (int32_t i = 0; i < results.count; i++) {
