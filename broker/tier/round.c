@@ -579,7 +579,9 @@ void round_open(struct tier_upload *u, enum tier_work work)
     r->revision.local_start = journal_start(p->journal);
     r->revision.local_end = journal_assigned(p->journal);
     epochs_copy(&r->revision.local_epochs, journal_epochs(p->journal));
-    r->revision.searches = work == WORK_ADOPT;
+    /* A later history may have records that the log has not, and a sweep would delete them. */
+    r->revision.searches =
+        work == WORK_ADOPT || object_id_compare(u->foreign, r->revision.base.manifest) > 0;
     TAILQ_INSERT_TAIL(&uploads->rounds, r, link);
     uploads->round_count++;
     start(r, ROUND_LOADING, load);

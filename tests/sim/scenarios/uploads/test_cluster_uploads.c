@@ -390,6 +390,34 @@ Test(uploads, the_newest_manifest_is_adopted_if_the_committed_one_is_gone)
     cr_expect_gt(object_id_compare(tier()->manifest, newer), 0);
 }
 
+/* All nodes have started from old files, and the manifest of that time still exists. */
+Test(uploads, a_later_history_with_more_records_is_adopted_and_not_swept)
+{
+    open_with_remote_records();
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    struct manifest m;
+    cr_assert_eq(manifest_decode(buf_slice(committed_manifest()->bytes), dir.text, NULL, &m), 0);
+    struct object_entry later = m.objects.items[m.objects.count - 1];
+    later.id = (struct object_id){9, 1};
+    later.base_offset = m.end;
+    later.end_offset = 100;
+    manifest_append(&m, &later, &(struct epochs){0});
+    struct writer bytes = writer_with(MANIFEST_MAX_BYTES);
+    manifest_encode(&m, &bytes);
+    manifest_close(&m);
+    struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, (struct object_id){9, 2});
+    bool was_different;
+    (void)sim_bucket_put(&s3->bucket, key.text, writer_slice(&bytes), &was_different);
+    writer_close(&bytes);
+    key = layout_object(dir.text, OBJECT_DATA, later.id);
+    plant(key.text);
+
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect_not_null(sim_bucket_find(&s3->bucket, key.text));
+    cr_expect_eq(tier()->end, 100);
+    cr_expect_eq(journal_assigned(first()->journal), 100);
+}
+
 Test(uploads, uploads_stop_before_a_corrupt_batch_which_the_journal_reports)
 {
     open_with("remote.upload.interval.ms=-1");
