@@ -311,10 +311,6 @@ void journal_set_start(struct journal *j, int64_t offset);
  * with gaps between them. Only the start offset distinguishes such a gap from a lost segment. */
 void journal_remove_below(struct journal *j, int64_t offset);
 
-/* From now on, a removal first syncs the snapshot of the first remaining segment. For an owner that
- * still needs the state of the removed batches. */
-void journal_keep_first_snapshot(struct journal *j);
-
 /* Retention: which whole segments at the beginning may be removed. */
 struct journal_retention {
     int64_t wall_ms;

@@ -13,9 +13,17 @@ static const struct object_entry *find_entry(const struct object_entries *list, 
     return at < list->count && list->items[at].base_offset <= offset ? &list->items[at] : NULL;
 }
 
-static int load_index(struct copy_reader *r, struct store_call *c, int64_t offset)
+static void end_at_next(const struct object_entries *list, int64_t offset, int64_t *end)
+{
+    uint32_t at = object_entries_find(list, offset);
+    if (at < list->count && list->items[at].base_offset < *end) *end = list->items[at].base_offset;
+}
+
+/* Lowers *end to the end of the page, object or gap at `offset`. */
+static int load_index(struct copy_reader *r, struct store_call *c, int64_t offset, int64_t *end)
 {
     const struct object_entry *page = find_entry(&r->manifest.pages, offset);
+    if (page != NULL) *end = page->end_offset;
     if (page != NULL && find_entry(&r->page, offset) == NULL) {
         object_entries_close(&r->page);
         int rc = remote_load_page(c, &r->manifest, page, &r->page);
@@ -24,10 +32,13 @@ static int load_index(struct copy_reader *r, struct store_call *c, int64_t offse
     const struct object_entry *entry =
         find_entry(page != NULL ? &r->page : &r->manifest.objects, offset);
     if (entry == NULL) {
+        if (page == NULL) end_at_next(&r->manifest.pages, offset, end);
+        end_at_next(page != NULL ? &r->page : &r->manifest.objects, offset, end);
         (void)snprintf(c->cause, sizeof c->cause, "%s has no object for offset %lld",
                        r->manifest.dir.text, (long long)offset);
         return -ERR_CORRUPT;
     }
+    *end = entry->end_offset;
     object_index_close(&r->index);
     r->object = (struct object_entry){0};
     struct remote_key key = manifest_key_of(&r->manifest, OBJECT_DATA, entry);
@@ -73,7 +84,13 @@ static int read_blocks(struct copy_reader *r, struct store_call *c, int64_t offs
     batches->size = size;
     struct remote_key key = manifest_key_of(&r->manifest, OBJECT_DATA, &r->object);
     int rc = remote_load_blocks(c, key.text, &blocks[first], end - first, batches->data);
+    if (rc == -ERR_CORRUPT && end > first + 1) { /* The first block may be intact. */
+        end = first + 1;
+        batches->size = blocks[first].size;
+        rc = remote_load_blocks(c, key.text, &blocks[first], 1, batches->data);
+    }
     if (rc != 0) {
+        out->end = blocks[end - 1].end_offset;
         buf_unref(batches);
         return rc;
     }
@@ -88,13 +105,14 @@ int copy_reader_next(struct copy_reader *r, struct store_call *c, int64_t offset
     CHECK(offset >= r->committed.start);
     CHECK(offset < r->committed.end);
 
+    *out = (struct copy_chunk){.end = r->committed.end};
     if (!r->has_manifest) {
         int rc = remote_load_manifest(c, r->dir.text, &r->committed, &r->manifest);
         if (rc != 0) return rc;
         r->has_manifest = true;
     }
     bool has_index = offset >= r->object.base_offset && offset < r->object.end_offset;
-    int rc = has_index ? 0 : load_index(r, c, offset);
+    int rc = has_index ? 0 : load_index(r, c, offset, &out->end);
     return rc == 0 ? read_blocks(r, c, offset, out) : rc;
 }
 

@@ -29,7 +29,8 @@ struct copy_chunk {
 };
 
 /* Reads the next batches that end after `offset`, which is in the committed range. Returns the
- * errors of load.h; a gap in the manifest is -ERR_CORRUPT. */
+ * errors of load.h; a gap in the manifest is -ERR_CORRUPT. out->end is then the end of what cannot
+ * be read. */
 MUST_USE int copy_reader_next(struct copy_reader *r, struct store_call *c, int64_t offset,
                               struct copy_chunk *out);
 

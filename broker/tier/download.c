@@ -162,12 +162,35 @@ static void fail(struct tier_download *d, const char *cause)
     uint64_t now_ms = env_now_ms(d->host->env);
     release_buffer(d);
     d->retry_due_ms = now_ms + RETRY_MS;
-    if (cause == NULL || now_ms < d->log_due_ms) return;
+    if (now_ms < d->log_due_ms) return;
 
     d->log_due_ms = now_ms + LOG_INTERVAL_MS;
     log_burst(d->host->env, LOG_ERROR,
-              "%s-%d: cannot download offset %lld, so the partition is unavailable: %s", p->topic,
-              p->key.partition, (long long)d->offset, cause);
+              "%s-%d: cannot download offset %lld, so the partition is unavailable: %s. With "
+              "remote.log.copy.disable=true, lost records are skipped",
+              p->topic, p->key.partition, (long long)d->offset, cause);
+}
+
+static struct buf *empty_batch(const struct partition *p, int64_t offset, int32_t epoch)
+{
+    struct writer out = writer_with(BATCH_HEADER_SIZE);
+    kafka_batch_build_hole(offset, offset + 1, epoch, p->tier.committed->max_timestamp_ms, &out);
+    CHECK(writer_ok(&out));
+    struct buf *batch = buf_of(writer_slice(&out));
+    writer_close(&out);
+    return batch;
+}
+
+/* A batch of this leader's epoch marks the place, because a follower may have those records. */
+static void skip(struct tier_download *d, const char *cause)
+{
+    const struct partition *p = d->partition;
+    CHECK(d->chunk.batches == NULL);
+    CHECK(d->chunk.end > d->offset);
+
+    log_burst(d->host->env, LOG_ERROR, "%s-%d: skipping the lost offsets %lld to %lld: %s",
+              p->topic, p->key.partition, (long long)d->offset, (long long)d->chunk.end - 1, cause);
+    d->chunk.batches = empty_batch(p, d->offset, d->leader_epoch);
 }
 
 static int run_read(struct tier_request *r)
@@ -188,7 +211,11 @@ static void on_read(struct tier_request *r, int rc)
 
     d->host->tier.counters.read_errors++;
     d->host->tier.counters.corrupt_reads += !tier_request_is_temporary(rc);
-    fail(d, r->call.cause);
+    if (!tier_request_is_temporary(rc) && d->partition->config.tier.is_copy_disabled) {
+        skip(d, r->call.cause);
+    } else {
+        fail(d, r->call.cause);
+    }
 }
 
 static void maybe_read(struct tier_download *d)
@@ -213,13 +240,15 @@ static void maybe_read(struct tier_download *d)
 static void append(struct tier_download *d, struct buf *batches)
 {
     struct partition *p = d->partition;
-    bool is_restored = p->tier.committed->origin[0] != '\0';
+    const struct meta_tier *t = p->tier.committed;
     struct slice rest = buf_slice(batches), batch;
     struct record_batch_header header;
     while (kafka_batch_next(&rest, &batch, &header)) {
         int32_t epoch = header.partition_leader_epoch;
         int32_t last = epochs_last(journal_epochs(p->journal));
-        if (!is_restored || epoch > d->leader_epoch || epoch < 0) epoch = d->leader_epoch;
+        /* After a skip, the log is no longer the same for every leader. */
+        bool is_original = t->origin[0] != '\0' && (t->end_epoch < 0 || last <= t->end_epoch);
+        if (!is_original || epoch > d->leader_epoch || epoch < 0) epoch = d->leader_epoch;
         header.partition_leader_epoch = epoch > last ? epoch : last;
         uint32_t at = (uint32_t)(batch.data - batches->data);
         kafka_batch_set_leader_epoch(batches->data + at, header.partition_leader_epoch);
@@ -265,11 +294,7 @@ static void append_end(struct tier_download *d)
     const struct meta_tier *t = d->partition->tier.committed;
     if (maybe_reset(d, t->start)) return;
 
-    struct writer out = writer_with(BATCH_HEADER_SIZE);
-    kafka_batch_build_hole(t->end - 1, t->end, t->end_epoch, t->max_timestamp_ms, &out);
-    CHECK(writer_ok(&out));
-    struct buf *batch = buf_of(writer_slice(&out));
-    writer_close(&out);
+    struct buf *batch = empty_batch(d->partition, t->end - 1, t->end_epoch);
     append(d, batch);
     buf_unref(batch);
 }

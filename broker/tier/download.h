@@ -7,6 +7,9 @@
  * A new leader continues at its log end. The batches of a restored copy keep their leader epochs,
  * because every leader appends the same ones, and consumers' positions stay valid. A replica that
  * has lost its log uses its own epoch: other replicas may have the original batches.
+ *
+ * A missing or corrupt object stops the download. With remote.log.copy.disable=true, a restored
+ * copy skips it, and any other download ends.
  */
 #ifndef BROKER_TIER_DOWNLOAD_H
 #define BROKER_TIER_DOWNLOAD_H

@@ -185,12 +185,13 @@ int snapshots_observe(struct fs *fs, const char *dir, const struct observer *o,
 }
 
 int snapshots_observe_until(struct fs *fs, const char *dir, const struct observer *o,
-                            const struct observed_log *logs, uint32_t count, int64_t offset)
+                            const struct observed_log *logs, uint32_t count, int64_t offset,
+                            int64_t *restored)
 {
     CHECK(count > 0);
 
     struct restore_target target = {.log_base = logs[0].base, .is_read_only = true};
-    int64_t from = snapshots_restore(fs, dir, o, offset, &target);
+    int64_t from = *restored = snapshots_restore(fs, dir, o, offset, &target);
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         int64_t next = i + 1 < count ? logs[i + 1].base : offset;

@@ -57,10 +57,11 @@ struct observed_log {
 MUST_USE int snapshots_observe(struct fs *fs, const char *dir, const struct observer *o,
                                const struct observed_log *logs, uint32_t count, int64_t end_offset);
 
-/* The same for an offset within the last segment. It changes no file, so the log may be in use. */
+/* The same for an offset within the last segment. It changes no file, so the log may be in use.
+ * *restored is the offset of the snapshot that it has used, or -1. */
 MUST_USE int snapshots_observe_until(struct fs *fs, const char *dir, const struct observer *o,
                                      const struct observed_log *logs, uint32_t count,
-                                     int64_t offset);
+                                     int64_t offset, int64_t *restored);
 
 /* Writes the .txnindex files again after a scan of the batches from offset `from` on. */
 MUST_USE int snapshots_store_aborted(struct fs *fs, const char *dir, const struct observer *o,

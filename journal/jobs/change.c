@@ -433,7 +433,6 @@ struct remove_work {
     struct work w;
     int64_t *removed; /* Oldest first. */
     uint32_t removed_count;
-    int64_t kept_snapshot; /* The offset of a snapshot that is synced first; 0: none. */
 };
 
 static void remove_dispose(struct journal *j, struct work *w)
@@ -505,9 +504,7 @@ void journal_purge_deleted(struct journal *j)
 static void remove_run(struct fs *fs, struct job *job)
 {
     struct remove_work *x = (struct remove_work *)job;
-    int rc = x->kept_snapshot > 0 ? snapshots_sync(fs, x->w.dir, x->kept_snapshot) : 0;
-    if (rc == -ERR_FULL) rc = 0; /* The removal frees space. */
-    if (rc < 0) (void)work_fail(&x->w, rc, "cannot sync a snapshot of %s", x->w.dir);
+    int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < x->removed_count; i++) {
         rc = files_mark_deleted(fs, x->w.dir, x->removed[i], false);
         if (rc < 0) (void)work_fail(&x->w, rc, "cannot rename a segment of %s", x->w.dir);
@@ -568,7 +565,6 @@ void remove_begin(struct journal *j)
     CHECK(x->removed != NULL);
     for (uint32_t i = 0; i < count; i++) x->removed[x->removed_count++] = j->segments[i]->c.base;
     journal_drop_segments(j, 0, count);
-    if (j->keeps_first_snapshot) x->kept_snapshot = j->segments[0]->c.base;
     aborted_remove(&j->ended.aborted, 0, j->segments[0]->c.base);
     bool removes_extra = CANARY(remove_beyond) && j->segment_count > 1 &&
                          j->segments[0]->c.base < j->mark.contents.then.base;

@@ -17,22 +17,28 @@ static void snapshot_run(struct fs *fs, struct job *job)
 {
     struct snapshot_work *x = (struct snapshot_work *)job;
     struct ended ended = {.committed = INT64_MAX};
+    int64_t offset = x->built->offset, restored = -1;
     x->observer.ended = &ended;
-    job->rc = snapshots_observe_until(fs, x->w.dir, &x->observer, x->logs, x->log_count,
-                                      x->built->offset);
-    /* The other log has none of these markers, so its snapshot needs no trailer. */
+    job->rc = snapshots_observe_until(fs, x->w.dir, &x->observer, x->logs, x->log_count, offset,
+                                      &restored);
+    /* A log that starts here has none of these markers, so it needs no trailer. */
     ended_close(&ended);
     if (job->rc == 0) x->built->snapshot = snapshots_save(&x->observer);
     if (job->rc == 0 && x->built->snapshot.bytes == NULL) job->rc = -ERR_LIMIT;
     x->observer.ended = NULL;
+    if (job->rc != 0 || !x->built->is_stored) return;
+
+    if (restored != offset) job->rc = snapshots_store(fs, x->w.dir, offset, &x->built->snapshot);
+    if (job->rc == 0) job->rc = snapshots_sync(fs, x->w.dir, offset);
 }
 
 static unsigned snapshot_finish(struct journal *j, struct work *w)
 {
     struct snapshot_work *x = (struct snapshot_work *)w;
-    /* If a segment was removed meanwhile, the job may have missed its snapshot. */
-    bool is_current = work_is_current(j, w) && x->logs[0].base == j->segments[0]->c.base &&
-                      j->changing.kind == CHANGE_NONE && j->change_wanted.kind == CHANGE_NONE;
+    /* A job in the background may have missed the snapshot of a segment that was removed. */
+    bool has_seen_all = x->built->is_stored || x->logs[0].base == j->segments[0]->c.base;
+    bool is_current = has_seen_all && work_is_current(j, w) && j->changing.kind == CHANGE_NONE &&
+                      j->change_wanted.kind == CHANGE_NONE;
     x->built->rc = is_current && x->built->offset >= j->start ? w->job.rc : -ERR_AGAIN;
     built_snapshot_free(j->built);
     j->built = x->built;
@@ -65,12 +71,13 @@ struct built_snapshot *journal_take_snapshot(struct journal *j)
     return built;
 }
 
-bool journal_is_building_snapshot(const struct journal *j)
+bool journal_may_build_snapshot(const struct journal *j, int64_t offset, bool stores)
 {
-    return j->is_building_snapshot;
+    if (j->is_building_snapshot) return false;
+    return !stores || j->segments[journal_segment_index(j, offset)]->snapshot.bytes == NULL;
 }
 
-void journal_build_snapshot(struct journal *j, int64_t offset, void *observer,
+void journal_build_snapshot(struct journal *j, int64_t offset, bool stores, void *observer,
                             void (*release)(void *observer))
 {
     static const struct work_kind kind = {.finish = snapshot_finish, .dispose = snapshot_dispose};
@@ -85,6 +92,7 @@ void journal_build_snapshot(struct journal *j, int64_t offset, void *observer,
     x->release = release;
     x->built = zeroed(sizeof *x->built);
     x->built->offset = offset;
+    x->built->is_stored = stores;
     x->log_count = journal_segment_index(j, offset) + 1;
     x->logs = zeroed(x->log_count * sizeof *x->logs);
     for (uint32_t i = 0; i < x->log_count; i++) {
@@ -92,7 +100,8 @@ void journal_build_snapshot(struct journal *j, int64_t offset, void *observer,
         x->logs[i] =
             (struct observed_log){.base = s->c.base, .size = journal_segment_written(j, s)};
     }
-    x->w.job.lane = j->background_lane;
+    /* A change of files must be in order with truncations and removals. */
+    if (!stores) x->w.job.lane = j->background_lane;
     j->is_building_snapshot = true;
     work_submit(j, &x->w);
 }

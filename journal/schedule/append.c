@@ -407,11 +407,6 @@ void journal_remove_below(struct journal *j, int64_t offset)
     advance(j);
 }
 
-void journal_keep_first_snapshot(struct journal *j)
-{
-    j->keeps_first_snapshot = true;
-}
-
 void journal_set_options(struct journal *j, const struct journal_options *options)
 {
     take_limits(j, options);

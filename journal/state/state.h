@@ -292,7 +292,6 @@ struct journal {
     struct search_result *searched; /* Allocated at the first use. */
     struct built_snapshot *built;   /* Until the owner takes it. */
     bool is_building_snapshot;
-    bool keeps_first_snapshot;
     struct snapshot_bytes reset_snapshot; /* For change_wanted. */
 };
 

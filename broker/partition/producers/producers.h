@@ -13,6 +13,7 @@
  * Above a limit, the least recently used producers without an open transaction are evicted. Only
  * the approximate position of their last batch stays in memory. Appends need no more than that.
  * Before a leader validates a batch, it loads what is missing from the log (producer_lookup.h).
+ * It does not read the bucket, so a producer whose last batch is only there may use any sequence.
  */
 #ifndef BROKER_PARTITION_PRODUCERS_PRODUCERS_H
 #define BROKER_PARTITION_PRODUCERS_PRODUCERS_H

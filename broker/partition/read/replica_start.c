@@ -5,6 +5,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/retention.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "proto/kafka/kafka_errors.h"
@@ -41,7 +42,7 @@ static int64_t tier_end(const struct partition *p)
 static void build_for(struct partition *p, const struct op *op)
 {
     int64_t start = journal_start(p->journal);
-    partition_build_snapshot(p, op->start.offset > start ? op->start.offset : start);
+    partition_build_snapshot(p, op->start.offset > start ? op->start.offset : start, false);
 }
 
 void replica_start_begin(struct partition *p, struct op *op)
@@ -77,9 +78,10 @@ void replica_start_on_snapshot(struct partition *p)
 {
     struct built_snapshot *built = journal_take_snapshot(p->journal);
     if (built->rc != 0 && built->rc != -ERR_AGAIN) {
-        log_burst(p->host->env, LOG_ERROR, "%s-%d: cannot read the producers at offset %lld: %s",
+        log_burst(p->host->env, LOG_ERROR, "%s-%d: cannot save the producers at offset %lld: %s",
                   p->topic, p->key.partition, (long long)built->offset, err_text(built->rc));
     }
+    retention_on_snapshot(p, built);
     mover_on_snapshot(p, built);
 
     struct op *op, *next;
@@ -92,4 +94,5 @@ void replica_start_on_snapshot(struct partition *p)
         }
     }
     built_snapshot_free(built);
+    retention_on_tier(p);
 }

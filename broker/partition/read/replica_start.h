@@ -18,7 +18,7 @@ struct epoch_end replica_start_epoch_end(const struct partition *p, int32_t epoc
 /* Starts an OP_REPLICA_START. */
 void replica_start_begin(struct partition *p, struct op *op);
 
-/* Handles JOURNAL_EVENT_SNAPSHOT, also for the mover. */
+/* Handles JOURNAL_EVENT_SNAPSHOT, also for the mover and the local retention. */
 void replica_start_on_snapshot(struct partition *p);
 
 #endif

@@ -40,13 +40,13 @@ static void free_producers(void *producers)
     free(producers);
 }
 
-void partition_build_snapshot(struct partition *p, int64_t offset)
+void partition_build_snapshot(struct partition *p, int64_t offset, bool stores)
 {
-    if (journal_is_building_snapshot(p->journal)) return;
+    if (!journal_may_build_snapshot(p->journal, offset, stores)) return;
 
     struct producers *producers = zeroed(sizeof *producers);
     producers->limit = p->producers.limit;
-    journal_build_snapshot(p->journal, offset, producers, free_producers);
+    journal_build_snapshot(p->journal, offset, stores, producers, free_producers);
 }
 
 int64_t partition_cleaned(const struct partition *p)

@@ -34,9 +34,9 @@ int64_t partition_cleaned(const struct partition *p);
 /* Returns the offset below which compaction may remove markers. */
 int64_t partition_marker_limit(const struct partition *p);
 
-/* Starts to build the snapshot of the producers at `offset`, unless another one is being built
+/* Starts to build the snapshot of the producers at `offset`, unless the journal cannot do that now
  * (journal/jobs/snapshot.h). */
-void partition_build_snapshot(struct partition *p, int64_t offset);
+void partition_build_snapshot(struct partition *p, int64_t offset, bool stores);
 
 /* Makes `producers` the observer of a journal. */
 void partition_observer_options(struct producers *producers, struct journal_options *options);

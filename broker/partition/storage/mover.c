@@ -486,7 +486,7 @@ static void reset(struct partition *p, int64_t offset)
         return;
     }
     p->mover.move->awaits_snapshot = true;
-    if (p->state == PARTITION_READY) partition_build_snapshot(p, offset);
+    if (p->state == PARTITION_READY) partition_build_snapshot(p, offset, false);
 }
 
 void mover_on_snapshot(struct partition *p, const struct built_snapshot *built)
@@ -494,6 +494,7 @@ void mover_on_snapshot(struct partition *p, const struct built_snapshot *built)
     struct dir_move *m = p->mover.move;
     if (m == NULL || m->is_cancelled || !m->awaits_snapshot) return;
     if (built->rc == -ERR_AGAIN || built->offset != journal_start(p->journal)) return;
+    if (built->rc != 0 && built->is_stored) return;
 
     if (built->rc == 0) {
         reset_to_snapshot(p, built->offset, slice_of(built->snapshot.bytes, built->snapshot.size));

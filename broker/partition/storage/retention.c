@@ -1,5 +1,6 @@
 #include "broker/partition/storage/retention.h"
 
+#include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
@@ -81,32 +82,41 @@ static bool has_local_retention(const struct partition *p)
            !p->mover.is_swapping && !contradicts_bucket(p);
 }
 
+static int64_t local_limit(const struct partition *p)
+{
+    int64_t end = CANARY(tier_deletes_before_commit) ? INT64_MAX : p->tier.committed->end;
+    return lower(end, p->replica.high_watermark);
+}
+
 static void apply_local(struct partition *p)
 {
     if (!has_local_retention(p)) return;
 
-    int64_t limit = CANARY(tier_deletes_before_commit) ? INT64_MAX : p->tier.committed->end;
-    struct journal_retention retention = local_retention(p, limit);
+    struct journal_retention retention = local_retention(p, local_limit(p));
     const struct journal_corruption *corruption = journal_corruption(p->journal);
-    const char *cause = "local retention";
-    if (p->host->dirs[p->dir].is_full) {
-        retention.expired_below = journal_active_base(p->journal);
-        cause = "full disk";
-    }
+    if (p->host->dirs[p->dir].is_full) retention.expired_below = journal_active_base(p->journal);
     if (corruption != NULL && corruption->offset < retention.limit) {
         if (corruption->offset >= retention.expired_below)
             retention.expired_below = corruption->offset + 1;
-        cause = "corrupt batch";
         /* The segment must end before the bucket can have all of it. */
         if (corruption->offset >= journal_active_base(p->journal)) journal_maybe_roll(p->journal);
     }
     int64_t start = journal_apply_retention(p->journal, &retention);
-    if (start <= journal_start(p->journal)) return;
+    if (start > journal_start(p->journal)) partition_build_snapshot(p, start, true);
+}
 
+void retention_on_snapshot(struct partition *p, const struct built_snapshot *built)
+{
+    if (!built->is_stored || built->rc == -ERR_AGAIN || p->state != PARTITION_READY) return;
+    if (!has_local_retention(p) || built->offset > local_limit(p)) return;
+    if (built->offset <= journal_start(p->journal)) return;
+
+    const struct journal_corruption *corruption = journal_corruption(p->journal);
+    const char *cause = p->host->dirs[p->dir].is_full ? "full disk" : "local retention";
+    if (corruption != NULL && corruption->offset < built->offset) cause = "corrupt batch";
     log_burst(p->host->env, LOG_INFO, "%s-%d: %s: records below offset %lld are only in the bucket",
-              p->topic, p->key.partition, cause, (long long)start);
-    journal_keep_first_snapshot(p->journal);
-    partition_set_start(p, start);
+              p->topic, p->key.partition, cause, (long long)built->offset);
+    partition_set_start(p, built->offset);
 }
 
 /* ---- The log start offset ---- */

@@ -6,11 +6,13 @@
  *
  *   (1) Local retention removes only records below the committed tier end.
  *   (2) A leader's log reaches the tier end, and agrees with the bucket there.
+ *   (3) The snapshot of the producers at a new local start is durable first, unless that fails.
  */
 #ifndef BROKER_PARTITION_STORAGE_RETENTION_H
 #define BROKER_PARTITION_STORAGE_RETENTION_H
 
 #include "broker/partition/state/types.h"
+#include "journal/jobs/snapshot.h"
 
 /* Called every log.retention.check.interval.ms. */
 void retention_apply(struct partition *p);
@@ -22,6 +24,9 @@ int64_t retention_delete_below(struct partition *p, int64_t offset);
 /* Applies the committed log start offset and the local retention, without a wait for the next
  * check. A full disk or a corrupt batch also removes segments that are in the bucket. */
 void retention_on_tier(struct partition *p);
+
+/* Raises the local start, if the snapshot was stored for that. */
+void retention_on_snapshot(struct partition *p, const struct built_snapshot *built);
 
 /* Rule 2, before a READY replica takes the role of `state`. Returns true if the role must wait:
  * for the reset, or for the mover before it. */

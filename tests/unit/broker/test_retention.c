@@ -2,6 +2,8 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/partition.h"
+#include "broker/partition/read/replica_start.h"
+#include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/retention.h"
@@ -21,6 +23,7 @@ static void begin(void)
 {
     rig_begin();
     r->options.segment_bytes = 100;
+    partition_observer_options(&p.producers, &r->options);
     rig_open(r);
     rig_fill(r, END / 3, EPOCH, 50);
     broker_options_default(&options);
@@ -43,7 +46,9 @@ TestSuite(retention, .init = begin, .fini = rig_end);
 static int64_t local_start(void)
 {
     retention_apply(&p);
-    rig_run_all(r);
+    while (rig_run_one(r)) {
+        if ((rig_events(r) & JOURNAL_EVENT_SNAPSHOT) != 0) replica_start_on_snapshot(&p);
+    }
     return journal_start(r->j);
 }
 

@@ -298,14 +298,14 @@ Test(journal_snapshots, after_a_power_failure_snapshots_past_the_end_are_not_tru
     (void)seen_by_opening();
 }
 
-static void begin_build(int64_t offset)
+static void begin_build(int64_t offset, bool stores)
 {
-    journal_build_snapshot(r->j, offset, calloc(1, sizeof(struct tally)), free);
+    journal_build_snapshot(r->j, offset, stores, calloc(1, sizeof(struct tally)), free);
 }
 
 static struct built_snapshot *build(int64_t offset)
 {
-    begin_build(offset);
+    begin_build(offset, false);
     rig_run_all(r);
     cr_assert_neq(rig_events(r) & JOURNAL_EVENT_SNAPSHOT, 0);
     return journal_take_snapshot(r->j);
@@ -337,7 +337,7 @@ Test(journal_snapshots, a_snapshot_is_built_at_every_offset_and_includes_removed
 Test(journal_snapshots, a_snapshot_of_a_log_that_has_changed_is_not_used)
 {
     fill(60, 1);
-    begin_build(150);
+    begin_build(150, false);
     (void)journal_truncate(r->j, 90);
     rig_run_all(r);
     struct built_snapshot *built = journal_take_snapshot(r->j);
@@ -374,14 +374,20 @@ Test(journal_snapshots, a_reset_creates_no_segment_before_its_snapshot_is_stored
     cr_assert_not(rig_exists(r, "00000000000000000120.log"));
 }
 
-Test(journal_snapshots, a_removal_can_wait_for_the_first_remaining_snapshot)
+Test(journal_snapshots, a_torn_snapshot_is_stored_again_before_earlier_segments_are_removed)
 {
     fill(60, 1);
-    journal_keep_first_snapshot(r->j);
-    r->disk.sync_rc = -ERR_IO;
-    journal_set_start(r->j, 100);
-    journal_remove_below(r->j, 100);
+    int64_t base = journal_active_base(r->j);
+    char name[64];
+    snprintf(name, sizeof name, "%020ld.snapshot", (long)base);
+    rig_truncate(r, name, 5);
+    uint32_t syncs = r->disk.syncs;
+    begin_build(base, true);
     rig_run_all(r);
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
-    cr_assert(rig_exists(r, "00000000000000000000.log"));
+    cr_assert_gt(r->disk.syncs, syncs);
+    journal_set_start(r->j, base);
+    journal_remove_below(r->j, base);
+    rig_run_all(r);
+    kill_without_digest();
+    cr_assert_eq(seen_by_opening(), (180 - base) / 3);
 }
