@@ -16,6 +16,7 @@
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
 #include "broker/telemetry/telemetry.h"
+#include "broker/tier/backups.h"
 #include "broker/unused_configs.h"
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
@@ -498,6 +499,7 @@ void image_on_snapshot(struct shard *s, struct post_snapshot *post)
         return;
     }
     uint64_t term = s->image.term;
+    backups_on_snapshot(&s->host, &image);
     meta_image_close(&s->image);
     s->image = image;
     s->roles_index = image.index;

@@ -227,6 +227,22 @@ void backups_on_topic_deleted(struct partition_host *host, struct uuid topic_id)
     if (b != NULL) deleted_topics_on_deleted(b->deleted_topics, topic_id);
 }
 
+static void note_if_gone(struct partition_host *host, const struct meta_image *next, struct uuid id)
+{
+    if (meta_topic_by_id(next, id) == NULL && meta_deleted_find(next, id) == NULL)
+        backups_on_topic_deleted(host, id);
+}
+
+void backups_on_snapshot(struct partition_host *host, const struct meta_image *next)
+{
+    if (host->tier.backup == NULL) return;
+
+    for (const struct meta_topic *t = host->image->topics_by_id; t != NULL; t = t->by_id.next)
+        note_if_gone(host, next, t->id);
+    for (const struct meta_deleted *x = host->image->deleted; x != NULL; x = x->hh.next)
+        note_if_gone(host, next, x->id);
+}
+
 void backups_open(struct partition_host *host)
 {
     if (host->options->tier.store == NULL || host->env->actor != 1) return;

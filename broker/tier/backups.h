@@ -21,6 +21,9 @@ uint64_t backups_turn(struct partition_host *host, bool is_current);
 /* The deletion is final. */
 void backups_on_topic_deleted(struct partition_host *host, struct uuid topic_id);
 
+/* `next` is a later image of the same log, and is about to replace the current one. */
+void backups_on_snapshot(struct partition_host *host, const struct meta_image *next);
+
 void backups_open(struct partition_host *host);
 void backups_close(struct partition_host *host);
 
