@@ -171,6 +171,21 @@ Test(uploads, retention_by_size_counts_a_record_in_both_tiers_once)
     upload_rig_expect(r, 0, 30, 50);
 }
 
+/* KAFKA-17062: requests take effect but fail, so the bucket has objects that no manifest lists. */
+Test(uploads, retention_by_size_does_not_count_unfinished_uploads)
+{
+    open_with(ENABLE " retention.bytes=30000");
+    s3->faults = (struct sim_s3_faults){.delay_max_ms = 1, .lost_response_ppm = 800000};
+    upload_rig_fill(r, 0, 55);
+    cluster_rig_run_ms(r, 120000);
+    cr_assert_gt(first()->host->tier.counters.upload_errors, 0);
+    cr_assert_eq(partition_log_start(first()), 0);
+
+    s3->faults = (struct sim_s3_faults){.delay_max_ms = 1};
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    upload_rig_expect(r, 0, 0, 50);
+}
+
 /* KAFKA-16511: a partition without new records loses its last objects, too. */
 Test(uploads, retention_by_time_empties_the_bucket_of_an_idle_partition)
 {
