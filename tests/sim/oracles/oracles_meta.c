@@ -236,7 +236,7 @@ static void check_alarm(const struct oracles *o, struct slice cause)
     const struct cluster_options *c = &o->cluster->options;
     bool is_fault_free =
         c->fault_pause_ms == 0 && c->disk_pause_ms == 0 && c->shutdown_pause_ms == 0;
-    if (!is_fault_free || cause.data == NULL) return;
+    if (!is_fault_free || c->tier.elects_unclean || cause.data == NULL) return;
     if (memmem(cause.data, cause.size, words, sizeof words - 1) == NULL) return;
     sim_violation(o->cluster->sim, "[alarm] a session expired in a run without faults: %.*s",
                   (int)cause.size, (const char *)cause.data);

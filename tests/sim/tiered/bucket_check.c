@@ -33,18 +33,19 @@ bool bucket_check_is_foreign(const char *key)
     return has_prefix(key, BUCKET_OTHER_CLUSTER);
 }
 
+static uint32_t any_part_of(const struct tier_history *t, const char *key)
+{
+    for (uint32_t part = 0; part < t->part_count; part++) {
+        if (has_prefix(key, t->parts[part].dir.text)) return part;
+    }
+    return NO_PART;
+}
+
 /* Returns NO_PART also if the deletion of the topic is final. */
 static uint32_t part_of(const struct tier_history *t, const char *key)
 {
-    uint32_t part = 0;
-    while (part < t->part_count && !has_prefix(key, t->parts[part].dir.text)) part++;
-    if (part == t->part_count) return NO_PART;
-
-    struct uuid id = t->history->topics[t->history->parts[part].topic].id;
-    for (const struct meta_deleted *x = t->image->deleted; x != NULL; x = x->hh.next) {
-        if (uuid_equal(x->id, id)) return part;
-    }
-    return meta_topic_by_id(t->image, id) != NULL ? part : NO_PART;
+    uint32_t part = any_part_of(t, key);
+    return part != NO_PART && t->parts[part].gone_index == 0 ? part : NO_PART;
 }
 
 static bool is_listed(const struct listing *l, enum object_kind kind, struct object_id id)
@@ -356,6 +357,22 @@ void bucket_check_decision(struct tier_history *t)
 {
     for (const struct meta_topic *x = t->image->topics_by_name; x != NULL; x = x->by_name.next)
         check_topic(t, x);
+    for (uint32_t i = 0; i < t->part_count; i++) {
+        struct uuid id = t->history->topics[t->history->parts[i].topic].id;
+        bool is_gone =
+            meta_topic_by_id(t->image, id) == NULL && meta_deleted_find(t->image, id) == NULL;
+        if (is_gone && t->parts[i].gone_index == 0) t->parts[i].gone_index = t->image->index;
+    }
+}
+
+void bucket_check_applied(struct tier_history *t, uint32_t broker, uint64_t index)
+{
+    for (uint32_t i = 0; i < t->part_count; i++) {
+        if (index == 0)
+            t->parts[i].witnesses &= ~(1u << broker);
+        else if (index == t->parts[i].gone_index)
+            t->parts[i].witnesses |= 1u << broker;
+    }
 }
 
 /* ---- Orphans ---- */
@@ -367,8 +384,9 @@ static bool is_orphan(const struct tier_history *t, const char *cluster_dir, con
 
     enum object_kind kind;
     struct object_id id;
-    uint32_t part = part_of(t, key);
+    uint32_t part = any_part_of(t, key);
     if (part == NO_PART || !layout_parse_object(key, &kind, &id)) return true;
+    if (t->parts[part].gone_index > 0) return t->parts[part].witnesses != 0;
     return !is_listed(&t->parts[part].of_committed, kind, id);
 }
 
@@ -386,7 +404,8 @@ const char *bucket_check_find_orphan(struct tier_history *t, uint64_t since_us)
     const struct sim_upload *u;
     TAILQ_FOREACH(u, &s3->uploads, link)
     {
-        bool is_done = sim_bucket_find(&s3->bucket, u->key) != NULL;
+        bool is_done =
+            sim_bucket_find(&s3->bucket, u->key) != NULL && part_of(t, u->key) != NO_PART;
         if (u->begun_us < since_us && (is_done || is_orphan(t, dir.text, u->key))) return u->key;
     }
     return NULL;

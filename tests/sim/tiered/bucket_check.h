@@ -23,13 +23,18 @@ void bucket_check_open(struct tier_history *t);
 /* After each committed decision. */
 void bucket_check_decision(struct tier_history *t);
 
+/* A broker's first shard has applied only the decision at `index`; or, if that is 0, it has ended.
+ */
+void bucket_check_applied(struct tier_history *t, uint32_t broker, uint64_t index);
+
 /* `who` has a compacted partition up to `end`. `last` has the last offset of each key, or -1. */
 void bucket_check_values(struct tier_history *t, uint32_t part, const int64_t last[HISTORY_KEYS],
                          int64_t end, const char *who);
 
 bool bucket_check_is_foreign(const char *key);
 
-/* Returns the key of an object or an upload from before `since_us` that nothing needs, or NULL. */
+/* Returns the key of an object or an upload from before `since_us` that nothing needs, or NULL.
+ * A deleted topic counts only if a running broker has seen its deletion. */
 const char *bucket_check_find_orphan(struct tier_history *t, uint64_t since_us);
 
 #endif

@@ -10,6 +10,8 @@
 
 #define SETTLE_MAX_MS 120000u
 #define ELECTION_MAX_MS 60000u
+#define ISOLATION_MS 7000u /* Until it is fenced, so that its last proposals do not count. */
+#define QUIET_MS 8000u
 #define STEP_MS 250u
 #define FOREVER_US (3600ull * 1000 * 1000)
 
@@ -86,7 +88,7 @@ static bool stop_candidate(struct nemesis *n, struct election *e)
 {
     struct cluster_node *node = &n->cluster->brokers[e->id - 1];
     if (oracles_partition(e->o, e->part)->leader == e->id) {
-        nemesis_inject(n, FAULT_isolate_leader, node, NULL, 1500 * 1000);
+        nemesis_inject(n, FAULT_isolate_leader, node, NULL, ISOLATION_MS * 1000);
         if (!sim_run_for_ms(n->cluster->sim, 1400)) return false;
     }
     nemesis_inject(n, FAULT_kill_broker, node, NULL, FOREVER_US);
@@ -110,7 +112,7 @@ bool tier_phases_elect_unclean(struct nemesis *n, struct client *tier_client,
     if (!stop_candidate(n, &e)) return false;
     set_quiet(producers, producer_count, true);
     /* The new leader cannot recognize a retry of a batch that it has never had. */
-    if (!sim_run_for_ms(n->cluster->sim, 8000) || !await(&e, is_uploaded, "is not uploaded"))
+    if (!sim_run_for_ms(n->cluster->sim, QUIET_MS) || !await(&e, is_uploaded, "is not uploaded"))
         return false;
 
     for (uint32_t i = 0; i < replicas.count; i++) {
