@@ -104,11 +104,11 @@ static void set_tiered_scenario(enum canary_scenario scenario, struct cluster_op
     t->outage_pause_ms = scenario <= SCENARIO_TIERED_COMPACTION ? 2000 : 0;
     options->fault_length_ms = 5000;
     options->topic_compacts[0] = scenario == SCENARIO_TIERED_COMPACTION;
+    options->retention_bytes = 0;
+    t->retention_ms = 0;
     if (scenario == SCENARIO_TIERED_COMPACTION) {
         options->partition_count[0] = options->delete_retention_ms = 1;
         options->broker.cleaner_backoff_ms = 500;
-        options->retention_bytes = 0;
-        t->retention_ms = 0;
     }
     if (scenario == SCENARIO_TIERED_DAMAGE)
         options->broker.memory.limits[MEMORY_REMOTE_CACHE] = 20000;

@@ -387,6 +387,12 @@ static bool is_orphan(const struct tier_history *t, const char *cluster_dir, con
     uint32_t part = any_part_of(t, key);
     if (part == NO_PART || !layout_parse_object(key, &kind, &id)) return true;
     if (t->parts[part].gone_index > 0) return t->parts[part].witnesses != 0;
+
+    const struct part_info *log = &t->history->parts[part];
+    const struct meta_partition *state =
+        meta_partition_find(t->image, t->history->topics[log->topic].id, log->number);
+    /* A deleted topic that can be restored has no leader. Sweeps begin with the first commit. */
+    if (state == NULL || state->tier == NULL) return false;
     return !is_listed(&t->parts[part].of_committed, kind, id);
 }
 

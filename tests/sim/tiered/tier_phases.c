@@ -30,13 +30,15 @@ struct election {
     int64_t left_end; /* The committed log ended here when it stopped. */
 };
 
-/* The other replicas must be able to commit without one. */
+/* The other replicas must be able to commit without one. The bucket must keep their records. */
 static bool is_suitable(struct oracles *o, uint32_t part)
 {
     const struct part_info *log = &o->history->parts[part];
     const struct meta_partition *state = oracles_partition(o, part);
     if (state == NULL || log->is_compacted || o->history->topics[log->topic].name[0] != 't')
         return false;
+    if (cluster_has_retention(o->cluster, o->history->topics[log->topic].name)) return false;
+
     const struct partition *p = tier_history_replica(&o->tiers, part, state->leader);
     return p != NULL && uploads(p) && p->config.tier.upload_interval_ms >= 0 &&
            state->isr.count == state->replicas.count && state->isr.count > p->config.min_isr;
