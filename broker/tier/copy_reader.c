@@ -62,7 +62,8 @@ static void filter(const struct copy_reader *r, int64_t offset, struct buf *batc
 
         uint8_t *to = batches->data + batches->size;
         memmove(to, batch.data, batch.size);
-        if (header.producer_id >= 0) kafka_batch_clear_producer(to, batch.size);
+        if (header.producer_id >= 0 || batch_delete_horizon(&header) >= 0)
+            kafka_batch_make_plain(to, batch.size);
         batches->size += (uint32_t)batch.size;
     }
 }

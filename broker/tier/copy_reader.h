@@ -2,7 +2,9 @@
  * order. Its functions block, so they run in jobs; one job uses a reader at a time.
  *
  * It leaves out markers and aborted or empty batches, and removes the producer from the others: a
- * restored cluster knows nothing of those transactions. The result depends only on the manifest.
+ * restored cluster knows nothing of those transactions. It also removes delete horizons: a copy may
+ * have the value of an expired tombstone, and a consumer that reads the one must get the other.
+ * The result depends only on the manifest.
  */
 #ifndef BROKER_TIER_COPY_READER_H
 #define BROKER_TIER_COPY_READER_H

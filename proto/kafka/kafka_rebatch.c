@@ -141,13 +141,13 @@ void kafka_batch_build_hole(int64_t offset, int64_t end, int32_t leader_epoch, i
     rebatch_close(&r);
 }
 
-void kafka_batch_clear_producer(uint8_t *batch, size_t size)
+void kafka_batch_make_plain(uint8_t *batch, size_t size)
 {
     struct record_batch_header h;
     CHECK(kafka_batch_peek(slice_of(batch, size), &h) == BATCH_OK);
     CHECK(!batch_is_control(&h));
 
-    batch[OFFSET_ATTRIBUTES + 1] &= (uint8_t)~BATCH_TRANSACTIONAL;
+    batch[OFFSET_ATTRIBUTES + 1] &= (uint8_t) ~(BATCH_TRANSACTIONAL | BATCH_DELETE_HORIZON);
     memset(batch + OFFSET_PRODUCER, 0xff, PRODUCER_SIZE);
     kafka_batch_set_max_timestamp(batch, size, h.max_timestamp);
 }

@@ -43,7 +43,7 @@ void rebatch_close(struct rebatch *r);
 void kafka_batch_build_hole(int64_t offset, int64_t end, int32_t leader_epoch, int64_t time_ms,
                             struct writer *out);
 
-/* Makes it a batch without a producer or a transaction, in place. Updates the checksum. */
-void kafka_batch_clear_producer(uint8_t *batch, size_t size);
+/* Removes its producer, transaction and delete horizon, in place. Updates the checksum. */
+void kafka_batch_make_plain(uint8_t *batch, size_t size);
 
 #endif

@@ -166,3 +166,20 @@ Test(kafka_rebatch, codecs_take_every_size_of_incompressible_data)
     }
     free(data);
 }
+
+Test(kafka_rebatch, a_plain_batch_has_no_producer_and_no_horizon_but_the_same_times)
+{
+    struct writer out = writer_with(4096);
+    struct record_batch_header h = keep(4, BATCH_CODEC_NONE, 5000, &out);
+    cr_assert_eq(batch_delete_horizon(&h), 5000);
+
+    kafka_batch_make_plain(out.base, out.size);
+    cr_assert_eq(kafka_batch_check_crc(writer_slice(&out)), BATCH_OK);
+    struct record_cursor cursor = kafka_batch_records(writer_slice(&out));
+    struct record record;
+    cr_expect_eq(batch_delete_horizon(&cursor.header), -1);
+    cr_expect_eq(cursor.header.producer_id, -1);
+    cr_assert(kafka_record_next(&cursor, &record));
+    cr_expect_eq(record.timestamp_ms, 1020);
+    writer_close(&out);
+}
