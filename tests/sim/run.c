@@ -300,7 +300,7 @@ static bool have_local_readers_caught_up(struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count && i < 256; i++) {
         if (!is_waited_for(&r->history, &r->history.parts[i])) continue;
-        int64_t tier_end = tier_history_part(&r->oracles.tiers, i)->end_max;
+        int64_t tier_end = r->history.parts[i].tier_end;
         for (uint32_t k = 0; k < r->consumer_count; k++) {
             int64_t position = consumer_position(r->consumers[k], i);
             if (position < tier_end || position > r->settled_ends[i]) continue;

@@ -376,7 +376,7 @@ static void draw_tier_broker(struct broker_options *b, struct prng *p)
     t->read_bytes = t->block_bytes + (uint32_t)PICK(p, 500, 4000, 100000);
     t->sweep_interval_ms = 10000;
     if (prng_chance(p, 1, 6)) t->copy_bytes_per_s = t->fetch_bytes_per_s = 30000;
-    b->memory.limits[MEMORY_REMOTE_CACHE] = PICK(p, 2000, 20000, 200000, 64 << 20);
+    b->memory.limits[MEMORY_REMOTE_CACHE] = PICK(p, 10000, 20000, 200000, 64 << 20);
     b->memory.limits[MEMORY_UPLOADS] = PICK(p, 20000, 64 << 20);
     b->retention_first_ms = b->retention_check_ms = 1000;
 }

@@ -17,7 +17,8 @@ bool replica_scan_is_required(const struct replica_scan *c, uint64_t id)
 {
     const struct record_info *r = &c->history->records[id];
     if (r->part != c->part || r->outcome != OUTCOME_ACKED || r->offset < 0) return false;
-    return r->offset >= c->history->parts[c->part].delete_before;
+    const struct part_info *log = &c->history->parts[c->part];
+    return r->offset >= log->delete_before && r->offset >= log->tier_end;
 }
 
 bool replica_scan_has(const struct replica_scan *c, uint64_t id, uint32_t broker_index)

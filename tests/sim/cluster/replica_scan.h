@@ -37,7 +37,7 @@ struct replica_scan {
 void replica_scan_read(struct replica_scan *c, const struct history *history, uint32_t part);
 void replica_scan_close(struct replica_scan *c);
 
-/* True if the record was acknowledged at an offset that has not been deleted. */
+/* True if the record was acknowledged at an offset that is neither deleted nor in the bucket. */
 bool replica_scan_is_required(const struct replica_scan *c, uint64_t id);
 /* True if the broker has the record at its acknowledged offset, on disk and in memory. */
 bool replica_scan_has(const struct replica_scan *c, uint64_t id, uint32_t broker_index);

@@ -25,6 +25,16 @@ struct validate {
 
 /* ---- Log contents. ---- */
 
+/* A leader does not recognize the retry of an evicted producer whose batches are only in the
+ * bucket. */
+static bool is_deduplicated(const struct validate *j, const struct record_info *r)
+{
+    const struct cluster_options *o = &j->cluster->options;
+    bool evicts = o->broker.producers_max < HISTORY_PRODUCERS_MAX ||
+                  o->broker.memory.limits[MEMORY_PRODUCERS] != MEMORY_UNLIMITED;
+    return r->is_idempotent && !(o->tier.is_on && evicts && r->attempts > 1);
+}
+
 /* The records of an idempotent producer are stored in the order of their creation. */
 static void validate_order(struct validate *j, uint64_t id, int64_t offset)
 {
@@ -33,7 +43,7 @@ static void validate_order(struct validate *j, uint64_t id, int64_t offset)
     CHECK(r->producer < HISTORY_PRODUCERS_MAX);
     /* An abandoned record may have been in flight while later ones were written. */
     if (r->outcome != OUTCOME_ACKED) return;
-    if (r->is_idempotent && j->has_last_id[r->producer] && id <= j->last_id[r->producer]) {
+    if (is_deduplicated(j, r) && j->has_last_id[r->producer] && id <= j->last_id[r->producer]) {
         sim_violation(
             h->sim,
             "[order] record %llu of idempotent producer-%u is at %lld of %s, after its record %llu",
@@ -204,7 +214,7 @@ static void validate_record(struct validate *j, uint64_t id)
     const struct part_info *part = &h->parts[r->part];
     if (oracles_partition(j->oracles, r->part) == NULL) return;
 
-    uint32_t times_max = r->is_idempotent ? 1 : r->attempts;
+    uint32_t times_max = is_deduplicated(j, r) ? 1 : r->attempts;
     if (r->found > times_max) {
         sim_violation(
             h->sim,

@@ -324,7 +324,7 @@ static void check_commit(struct tier_history *t, uint32_t part, const struct met
     if (!topic_is_internal(&h->topics[h->parts[part].topic]))
         tier_history_deleted(t, part, now->start, "the controller");
     seen->committed = *now;
-    if (!now->is_copy && now->end > seen->end_max) seen->end_max = now->end;
+    if (!now->is_copy && now->end > h->parts[part].tier_end) h->parts[part].tier_end = now->end;
     if (now->manifest_size > 0) {
         check_manifest(t, part, now->manifest, now, &seen->of_committed);
         return;

@@ -233,11 +233,11 @@ static const char *check_position(struct tier_client *t,
         bool is_off = t->tiers->was_switched_off[t->c.history->topics[log->topic].name[1] - '0'];
         /* As in Kafka, an offset from the high watermark on is not returned. */
         bool may_lack =
-            is_off || t->known.tier_end <= max || seen->end_max >= t->known.high_watermark;
+            is_off || t->known.tier_end <= max || log->tier_end >= t->known.high_watermark;
         if (offset < 0) return may_lack ? NULL : "records are uploaded";
         offset += t->timestamp == LIST_OFFSETS_LATEST_TIERED;
         if (!is_off) min = t->known.tier_end;
-        if (seen->end_max > max) max = seen->end_max;
+        if (log->tier_end > max) max = log->tier_end;
     }
     if (offset < min) return "that is too low";
     if (offset > max) return "that is too high";

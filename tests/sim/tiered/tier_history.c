@@ -180,10 +180,10 @@ void tier_history_check_replica(struct tier_history *t, uint32_t part, const str
     int64_t local = journal_start(p->journal);
     int64_t uncommitted = journal_assigned(p->journal) - p->replica.high_watermark;
     if (uncommitted > seen->uncommitted_max) seen->uncommitted_max = uncommitted;
-    if (local > seen->end_max && !may_delete(t, part, local)) {
+    if (local > h->parts[part].tier_end && !may_delete(t, part, local)) {
         sim_violation(h->sim,
                       "[local] %s has deleted %s below %" PRId64 ", but the tier end is %" PRId64,
-                      who, history_part_name(h, part), local, seen->end_max);
+                      who, history_part_name(h, part), local, h->parts[part].tier_end);
     }
     if (local > seen->local_start_max) {
         seen->local_start_max = local;

@@ -38,7 +38,6 @@ struct tier_part {
     struct meta_tier committed; /* Zeroed: none. */
     struct listing of_committed;
     struct listing of_newest; /* The highest name that was ever written. */
-    int64_t end_max;          /* The highest tier end, other than that of a copy. */
     int64_t local_start_max;  /* Of all replicas. */
     int64_t uncommitted_max;  /* The most records that a replica had above its high watermark. */
     int64_t start;            /* The highest log start offset of a tiered leader, ... */
