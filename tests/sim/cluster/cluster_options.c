@@ -439,13 +439,16 @@ void cluster_options_tiered(struct cluster_options *o)
     t->switch_pause_ms = (uint32_t)PICK(p, 0, 0, 2000, 8000);
     t->has_tombstones = !has_share;
     t->converges_in_outage = prng_chance(p, 1, 2);
-    t->elects_unclean = prng_chance(p, 1, 2) && !has_share && o->first_broker_count == 0;
+    t->elects_unclean = prng_chance(p, 1, 3) && !has_share && o->first_broker_count == 0;
+    if (t->elects_unclean) t->switch_pause_ms = 0;
+    if (t->elects_unclean && t->upload_interval_ms < 0) t->upload_interval_ms = 1000;
     if (!has_share && o->txn_id_count == 0) {
         o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2 + (o->topic_count == 1) * 2);
         o->delete_retention_ms = (uint32_t)PICK(p, 1, 1000, 5000);
         o->broker.cleaner_backoff_ms = PICK(p, 1000, 5000);
     }
     uint64_t retention = has_share || o->topic_compacts[0] ? 0 : PICK(p, 0, 0, 1, 2);
+    if (t->elects_unclean) retention = 0;
     if (retention == 1) o->retention_bytes = (uint32_t)PICK(p, 5000, 20000);
     if (retention == 2) t->retention_ms = (int64_t)PICK(p, 5000, 15000);
     add_tier_seeds(o, p);
