@@ -65,7 +65,7 @@ static json_t *sorted(json_t *rows)
 }
 
 /* A store that is known to fail would only delay the result. */
-static void check_store(struct wire *w, json_t *broker)
+static void request_store_check(struct wire *w, json_t *broker)
 {
     if (!json_is_object(json_object_get(broker, "store")) || flag_in(broker, "is_store_down"))
         return;
@@ -116,7 +116,7 @@ json_t *health_tiers(struct cli_session *s, const struct strings *topics, unsign
         add_partitions(partitions, id, &a);
         if (!q.include_store) continue;
         json_t *row = broker_row(id, &a);
-        if (flags & TIERS_CHECK_STORES) check_store(&s->wires[i], row);
+        if (flags & TIERS_CHECK_STORES) request_store_check(&s->wires[i], row);
         json_array_append_new(brokers, row);
     }
     free(names);
