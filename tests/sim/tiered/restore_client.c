@@ -12,6 +12,7 @@
 
 #define TOPIC "r0"
 #define PAUSE_MAX_MS 200
+#define LAST_PAUSE_MAX_MS 20
 
 struct restored {
     uint32_t source; /* Its part. */
@@ -273,7 +274,8 @@ static uint64_t turn(struct client *c)
     const struct meta_topic *topic = find_topic(r, TOPIC);
     if (topic != NULL && !r->is_source_removed) maybe_remove_source(r, topic);
     r->is_waiting = topic == NULL ? send_restore(r) : send_fetch(r, topic);
-    r->next_ms = now + prng_range(&c->prng, 1, PAUSE_MAX_MS);
+    r->next_ms =
+        now + prng_range(&c->prng, 1, r->is_source_removed ? LAST_PAUSE_MAX_MS : PAUSE_MAX_MS);
     return restore_client_what_is_left(c) != NULL ? r->next_ms : ENV_NEVER;
 }
 
