@@ -122,7 +122,7 @@ static void close_uploads(struct shard *s)
 
 static uint64_t turn_uploads(struct shard *s)
 {
-    return tier_uploads_turn(&s->host);
+    return tier_uploads_turn(&s->host, s->is_current);
 }
 
 static bool are_uploads_idle(const struct shard *s)

@@ -302,7 +302,8 @@ MESSAGE(alter_tiers,
     PB_NUMBER(epoch),
     PB_NUMBER(correlation),
     PB_NUMBER(bucket_id),
-    PB_LIST(changes, count, tier_change))
+    PB_LIST(changes, count, tier_change),
+    PB_STRUCT(generation, generation))
 
 PB_TABLE(tier_refusal, struct rpc_tier_refusal, Pb__TierRefusal,
     PB_NUMBER(position))

@@ -373,7 +373,8 @@ struct rpc_msg {
             uint64_t correlation;
             uint64_t bucket_id; /* Not 0: a proposal for it. */
             uint32_t count;
-            struct rpc_tier_change *changes; /* In the arena. At most one for each partition. */
+            struct rpc_tier_change *changes;   /* In the arena. At most one for each partition. */
+            struct meta_generation generation; /* Not zeroed: a proposal for it. */
         } alter_tiers;
         struct {
             uint64_t correlation;

@@ -280,6 +280,7 @@ struct post_isr {
 struct post_tiers {
     struct post post;
     uint64_t bucket_id;
+    struct meta_generation generation;
     uint32_t count;
     bool is_refused[POST_TIERS_MAX];
     struct rpc_tier_change changes[POST_TIERS_MAX];

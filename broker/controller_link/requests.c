@@ -70,6 +70,7 @@ static void send_request(struct link *l, struct pending *a)
         msg.alter_tiers.epoch = l->epoch;
         msg.alter_tiers.correlation = a->correlation;
         msg.alter_tiers.bucket_id = post->bucket_id;
+        msg.alter_tiers.generation = post->generation;
         msg.alter_tiers.count = post->count;
         msg.alter_tiers.changes = post->changes;
     } else {

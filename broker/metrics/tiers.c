@@ -47,7 +47,7 @@ void tier_metrics_update(const struct partition_host *host, struct shard_gauges 
     g->tier_shard = (struct tier_shard_metrics){
         .counters = host->tier.counters,
         .is_store_down = status.is_store_down,
-        .is_marker_missing = status.is_marker_missing,
+        .is_marker_missing = status.is_marker_missing || status.is_foreign,
         .failing_count = status.failing_count,
         .garbage_count = status.garbage_count,
         .backup_age_ms = tier_backup_age_ms(host),

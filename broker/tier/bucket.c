@@ -1,14 +1,33 @@
 #include "broker/tier/bucket.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/tier/generation.h"
 #include "common/base/check.h"
+#include "proto/config/topic_configs.h"
+#include "proto/msg/node/describe_tiers.h"
 
 /* Only the existence of the marker counts, so that an operator can create it again. */
 #define MARKER_TEXT "This directory belongs to a Jackdaw cluster. Do not change its objects.\n"
 #define MARKER_MAX_BYTES 4096
-#define VERIFIED_MS 60000
+#define INTERVAL_MIN_MS 1000u
+#define INTERVAL_MAX_MS 60000u
+#define CONTACT_MS 2000 /* After heartbeats for this long, the image has all that was committed. \
+                         */
+
+/* Between two generations, and between two checks of a shard that writes. */
+static uint64_t interval_ms(const struct partition_host *host)
+{
+    uint32_t ms = host->options->tier.backup_interval_ms;
+    return ms < INTERVAL_MIN_MS ? INTERVAL_MIN_MS : ms < INTERVAL_MAX_MS ? ms : INTERVAL_MAX_MS;
+}
+
+static bool is_behind(const struct partition_host *host)
+{
+    return meta_generation_compare(host->tier.uploads->bucket.highest, host->image->generation) > 0;
+}
 
 struct remote_dir tier_bucket_dir(const struct partition_host *host)
 {
@@ -30,9 +49,10 @@ bool tier_bucket_is_ready(struct partition_host *host)
     if (host->tier.uploads == NULL || host->image->bucket_id == 0) return false;
 
     struct tier_bucket *b = &host->tier.uploads->bucket;
-    bool is_ready = b->verified_id == host->image->bucket_id;
-    b->is_wanted |= !is_ready || env_now_ms(host->env) - b->verified_ms >= VERIFIED_MS;
-    return is_ready;
+    bool is_ready = b->verified_id == host->image->bucket_id && b->is_owner && !is_behind(host);
+    uint64_t age_ms = env_now_ms(host->env) - b->verified_ms;
+    b->is_wanted |= !is_ready || age_ms >= interval_ms(host);
+    return is_ready && age_ms < interval_ms(host) + INTERVAL_MAX_MS;
 }
 
 static int put_marker(struct tier_request *r)
@@ -41,13 +61,13 @@ static int put_marker(struct tier_request *r)
     return store_put(&r->call, b->key.text, slice_of_text(MARKER_TEXT));
 }
 
-static int get_marker(struct tier_request *r)
+static int check(struct tier_request *r)
 {
-    const struct tier_bucket *b = (struct tier_bucket *)(void *)r;
+    struct tier_bucket *b = (struct tier_bucket *)(void *)r;
     struct writer text = writer_with(MARKER_MAX_BYTES);
     int rc = store_get(&r->call, b->key.text, MARKER_MAX_BYTES, &text);
     writer_close(&text);
-    return rc == -ERR_LIMIT ? 0 : rc;
+    return rc == 0 || rc == -ERR_LIMIT ? generation_check_run(&b->check, r) : rc;
 }
 
 static int delete_marker(struct tier_request *r)
@@ -85,16 +105,120 @@ static void on_deleted(struct tier_request *r, int rc)
     host->tier.uploads->bucket.own_id = 0;
 }
 
-static void on_got(struct tier_request *r, int rc)
+/* ---- Generations ---- */
+
+/* Returns whether the bucket's generation is this cluster's, or the operator has given it up. */
+static bool may_advance(const struct partition_host *host)
+{
+    const struct tier_bucket *b = &host->tier.uploads->bucket;
+    return !is_behind(host) || meta_generation_compare(b->highest, b->file.highest) <= 0 ||
+           b->highest.number == (uint64_t)cluster_config_number(host->image, REMOTE_TAKEOVER);
+}
+
+/* Rule 3. */
+static bool waits_for_original(struct partition_host *host)
+{
+    struct tier_bucket *b = &host->tier.uploads->bucket;
+    const struct meta_broker *self = meta_broker_find(host->image, host->options->id);
+    if (b->is_owner || b->highest.number == 0) return false;
+    if (self != NULL && self->intact_since < self->epoch) return false;
+
+    if (b->wait_end_ms == 0) {
+        b->wait_end_ms = env_now_ms(host->env) + 2 * interval_ms(host);
+        log_info(host->env,
+                 "uploads wait for up to %" PRIu64 " s, in case this broker's files are a copy "
+                 "of a cluster that still runs",
+                 2 * interval_ms(host) / 1000);
+    }
+    return b->verified_ms < b->wait_end_ms;
+}
+
+static uint64_t advance_due_ms(const struct partition_host *host)
+{
+    const struct tier_bucket *b = &host->tier.uploads->bucket;
+    const struct meta_image *image = host->image;
+    if (host->env->actor != 1 || b->proposed.number > image->generation.number) return ENV_NEVER;
+    return image->generation.term != image->term || is_behind(host) ? 0 : b->advance_ms;
+}
+
+/* It follows a check at once. */
+static void maybe_advance(struct partition_host *host)
+{
+    struct tier_bucket *b = &host->tier.uploads->bucket;
+    const struct meta_image *image = host->image;
+    if (advance_due_ms(host) > env_now_ms(host->env) || host->is_stopping) return;
+    if (!may_advance(host) || waits_for_original(host)) return;
+
+    uint64_t number = is_behind(host) ? b->highest.number : image->generation.number;
+    b->proposed = (struct meta_generation){.number = number + 1, .term = image->term};
+    env_random(host->env, &b->proposed.random, sizeof b->proposed.random);
+    tier_commit_generation(host, b->proposed);
+}
+
+static void follow_image(struct partition_host *host)
+{
+    struct tier_uploads *uploads = host->tier.uploads;
+    struct tier_bucket *b = &uploads->bucket;
+    if (b->seen_term != host->image->term) b->pause_end_ms = 0;
+    b->seen_term = host->image->term;
+    if (b->advance_ms != 0 && b->seen.number == host->image->generation.number) return;
+
+    b->seen = host->image->generation;
+    b->behind_ms = b->pause_end_ms = 0;
+    /* The first broker whose time has come advances it for all. */
+    uint64_t most_ms = interval_ms(host);
+    b->advance_ms = env_now_ms(host->env) + prng_range(&uploads->prng, most_ms * 3 / 4, most_ms);
+    b->is_wanted |= b->proposed.number != 0 && meta_generation_compare(b->proposed, b->seen) == 0;
+}
+
+static void report_foreign(struct partition_host *host)
+{
+    struct tier_bucket *b = &host->tier.uploads->bucket;
+    if (!is_behind(host)) {
+        if (b->is_foreign) log_info(host->env, "this cluster owns its directory in the bucket now");
+        b->is_foreign = false;
+        b->behind_ms = 0;
+        return;
+    }
+    if (b->behind_ms == 0) b->behind_ms = env_now_ms(host->env);
+    if (b->is_missing || host->session_ms < b->behind_ms + CONTACT_MS || may_advance(host)) return;
+
+    (void)snprintf(b->cause, sizeof b->cause,
+                   "another cluster with the same ID has written generation %" PRIu64
+                   " to %s in %.200s; one of the two was started from a copy of the other's files",
+                   b->highest.number, tier_bucket_dir(host).text,
+                   store_url(host->options->tier.store));
+    if (!b->is_foreign)
+        log_error(host->env, "this cluster writes and deletes nothing in the bucket: %s. %s",
+                  b->cause, TIER_FOREIGN_ADVICE);
+    b->is_foreign = true;
+}
+
+/* ---- Checks ---- */
+
+static void on_verified(struct partition_host *host)
+{
+    struct tier_bucket *b = &host->tier.uploads->bucket;
+    const struct meta_image *image = host->image;
+    b->verified_id = b->requested_id;
+    b->verified_ms = b->requested_ms;
+    b->highest = b->check.highest;
+    b->is_owner |= image->generation.term == image->term &&
+                   meta_generation_compare(b->highest, image->generation) == 0;
+    b->is_wanted = b->check.own.number != image->generation.number;
+    b->pause_end_ms = b->is_wanted ? 0 : env_now_ms(host->env) + interval_ms(host) / 4;
+    maybe_advance(host);
+}
+
+static void on_checked(struct tier_request *r, int rc)
 {
     struct partition_host *host = r->owner;
     struct tier_bucket *b = &host->tier.uploads->bucket;
     const char *url = store_url(host->options->tier.store);
     if (note_result(host, rc)) {
         if (b->is_missing) log_info(host->env, "found the marker %s in %s", b->key.text, url);
-        b->verified_id = b->requested_id;
-        b->verified_ms = env_now_ms(host->env);
-        b->is_wanted = b->is_missing = false;
+        b->is_missing = false;
+        on_verified(host);
     }
     if (rc != -ERR_ABSENT || b->is_missing) return;
 
@@ -114,6 +238,8 @@ static void start(struct partition_host *host, uint64_t id, int (*run)(struct ti
     struct remote_dir dir = layout_cluster(host->image->cluster_id, id);
     (void)snprintf(b->key.text, sizeof b->key.text, "%smarker", dir.text);
     b->requested_id = id;
+    b->requested_ms = env_now_ms(host->env);
+    b->check = (struct generation_check){dir, host->image->generation, !b->is_owner, {0}};
     b->request.kind = run == put_marker ? TIER_WRITE : TIER_READ;
     tier_request_start(host, &b->request, host, run, done);
 }
@@ -129,27 +255,45 @@ static void maybe_create(struct partition_host *host)
     start(host, b->own_id, put_marker, on_put);
 }
 
-uint64_t tier_bucket_turn(struct partition_host *host)
+/* Returns the time of the next check. */
+static uint64_t check_due_ms(const struct partition_host *host)
+{
+    const struct tier_bucket *b = &host->tier.uploads->bucket;
+    /* Without another request, the store would count as down for ever. */
+    const struct tier_requests *all = &host->tier.uploads->requests;
+    if (all->is_down && !all->is_write_failing && LIST_EMPTY(&all->active)) return 0;
+
+    bool is_due = b->is_wanted || (host->env->actor == 1 && !b->is_owner);
+    uint64_t due_ms = is_due ? 0 : advance_due_ms(host);
+    return due_ms > b->pause_end_ms ? due_ms : b->pause_end_ms;
+}
+
+uint64_t tier_bucket_turn(struct partition_host *host, bool is_current)
 {
     struct tier_bucket *b = &host->tier.uploads->bucket;
-    if (b->request.is_active || host->is_stopping) return ENV_NEVER;
-    if (b->retry_due_ms > env_now_ms(host->env)) return b->retry_due_ms;
-
-    uint64_t id = host->image->bucket_id;
+    uint64_t id = host->image->bucket_id, now_ms = env_now_ms(host->env);
     bool is_first = host->env->actor == 1;
+    if (host->is_stopping || (id != 0 && !is_current)) return ENV_NEVER;
+
+    if (id != 0) follow_image(host);
+    if (id != 0 && is_first) {
+        generation_file_update(host, &b->file);
+        if (!b->file.is_loaded) return ENV_NEVER;
+        report_foreign(host);
+    }
+    if (b->request.is_active) return ENV_NEVER;
+    if (b->retry_due_ms > now_ms) return b->retry_due_ms;
     if (id == 0) {
         if (is_first) maybe_create(host);
         return ENV_NEVER;
     }
     b->is_proposed = false;
     if (b->own_id == id) b->own_id = 0;
-    /* Without another request, the store would count as down for ever. */
-    const struct tier_requests *all = &host->tier.uploads->requests;
-    bool probes = all->is_down && !all->is_write_failing && LIST_EMPTY(&all->active);
-    if (b->is_wanted || probes || (is_first && b->verified_id != id)) {
-        start(host, id, get_marker, on_got);
+    uint64_t due_ms = check_due_ms(host);
+    if (due_ms <= now_ms) {
+        start(host, id, check, on_checked);
     } else if (b->own_id != 0) {
         start(host, b->own_id, delete_marker, on_deleted);
     }
-    return ENV_NEVER;
+    return b->request.is_active ? ENV_NEVER : due_ms;
 }

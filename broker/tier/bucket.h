@@ -3,6 +3,20 @@
  * If the metadata have no bucket ID, shard 1 picks one, writes the marker, and proposes the ID. It
  * deletes that marker if another broker's ID wins. A shard writes only after it has read the
  * marker. It reads it again at intervals while it writes, because a file system can be unmounted.
+ *
+ * A cluster that starts from a copy of another's files has the same directory. The *generation* in
+ * the metadata tells the two apart. Shard 1 of any broker proposes the next one in each term of the
+ * controllers, and at intervals. A *check* reads the marker and the bucket's highest generation,
+ * and writes the image's if that is higher.
+ *
+ *   (1) A shard begins to write when a check finds the image's generation, and that is of the
+ *       current term. Controllers that start from a copy have a new term.
+ *   (2) While the bucket has a higher generation, a shard writes and deletes nothing, and proposes
+ *       none. Exceptions: this broker has had that generation, before a recovery of the quorum
+ *       lost it; or REMOTE_TAKEOVER has its number. Of two equal numbers, the random part decides.
+ *   (3) Files without a valid boot mark may be a copy of a cluster that still runs. Unless it has
+ *       passed rule 1, their broker proposes only after two intervals, in which that cluster would
+ *       advance.
  */
 #ifndef BROKER_TIER_BUCKET_H
 #define BROKER_TIER_BUCKET_H
@@ -20,7 +34,7 @@ struct remote_dir tier_partition_dir(const struct partition *p);
 
 /* ---- For the service ---- */
 
-/* Returns the time of the next call. */
-uint64_t tier_bucket_turn(struct partition_host *host);
+/* Returns the time of the next call. `is_current`: the image has this broker's registration. */
+uint64_t tier_bucket_turn(struct partition_host *host, bool is_current);
 
 #endif

@@ -1,5 +1,6 @@
 #include "broker/tier/garbage.h"
 
+#include "broker/tier/bucket.h"
 #include "common/base/zeroed.h"
 
 #define FULL_BYTES (4u << 20)
@@ -117,6 +118,8 @@ uint64_t tier_garbage_turn(struct partition_host *host)
 {
     struct tier_garbage *g = &host->tier.uploads->garbage;
     if (g->request.is_active || host->is_stopping) return ENV_NEVER;
+    if (timers_due(&g->batches, env_now_ms(host->env)) != NULL && !tier_bucket_is_ready(host))
+        return ENV_NEVER;
 
     struct timer *due;
     while (g->upload == NULL && g->key_count < STORE_DELETE_KEYS_MAX &&

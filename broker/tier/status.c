@@ -28,10 +28,10 @@ struct tier_shard_status tier_shard_status(const struct partition_host *host)
 
     const struct tier_bucket *bucket = &uploads->bucket;
     return (struct tier_shard_status){
-        .is_ready = bucket->verified_id != 0 && bucket->verified_id == host->image->bucket_id,
         .is_marker_missing = bucket->is_missing,
+        .is_foreign = bucket->is_foreign,
         .is_store_down = uploads->requests.is_down,
-        .cause = bucket->is_missing ? bucket->cause : uploads->requests.cause,
+        .cause = bucket->is_missing || bucket->is_foreign ? bucket->cause : uploads->requests.cause,
         .failing_count = uploads->failing_count,
         .garbage_count = uploads->garbage.count,
     };

@@ -18,10 +18,10 @@ struct tier_status {
 struct tier_status tier_status_of(const struct partition *p);
 
 struct tier_shard_status {
-    bool is_ready;          /* The marker was read: this shard may write. */
     bool is_marker_missing; /* The store responds, but it is not the cluster's. */
+    bool is_foreign;        /* Another cluster owns the directory. Only shard 1 reports it. */
     bool is_store_down;     /* Requests fail repeatedly. */
-    const char *cause;      /* Of these two, or "". Valid until the turn ends. */
+    const char *cause;      /* Of these three, or "". Valid until the turn ends. */
     uint32_t failing_count; /* Partitions with is_failing. */
     uint64_t garbage_count; /* Objects that wait for their deletion. */
 };

@@ -40,6 +40,27 @@ struct tier_requests {
     char cause[STORE_CAUSE_SIZE];
 };
 
+/* ---- generation.h ---- */
+
+struct generation_check {
+    struct remote_dir cluster;
+    struct meta_generation own;
+    bool lists_again;               /* After it has written `own`. */
+    struct meta_generation highest; /* Result. */
+};
+
+struct generation_file {
+    struct tier_request request;    /* Must be first. */
+    struct meta_generation highest; /* That any metadata of this broker have had. */
+    uint64_t own_number;            /* Of the last request. */
+    bool is_loaded;
+
+    /* An active request owns these. */
+    const char *log_dir;
+    struct remote_dir cluster;
+    struct meta_generation stored;
+};
+
 /* ---- bucket.h ---- */
 
 struct tier_bucket {
@@ -49,12 +70,28 @@ struct tier_bucket {
     uint64_t own_id; /* The ID that this shard has picked; 0: none. */
     bool is_proposed;
     uint64_t verified_id; /* Its marker exists; 0: none. */
-    uint64_t verified_ms;
-    bool is_wanted; /* The marker must be read. */
+    uint64_t verified_ms; /* When the last successful check began. */
+    uint64_t requested_ms;
+    bool is_wanted; /* A check is needed. */
     bool is_missing;
     uint32_t failure_count;
     uint64_t retry_due_ms;
-    char cause[STORE_CAUSE_SIZE]; /* While it is missing. */
+    char cause[STORE_CAUSE_SIZE]; /* While is_missing or is_foreign. */
+
+    struct generation_check check;  /* Of the request. */
+    struct meta_generation highest; /* In the bucket, at the last check. */
+    struct meta_generation seen;    /* In the image, in the last turn. */
+    uint64_t seen_term;
+    bool is_owner;         /* Since its start, the shard has passed rule 1. */
+    uint64_t pause_end_ms; /* A check before this time would find nothing new. */
+
+    /* Only shard 1 uses these. */
+    struct generation_file file;
+    struct meta_generation proposed;
+    uint64_t advance_ms;  /* When the next generation is due. */
+    uint64_t wait_end_ms; /* Of rule 3; 0: it has not begun. */
+    uint64_t behind_ms;   /* Since when the bucket has a higher generation; 0: it has none. */
+    bool is_foreign;      /* That generation is another cluster's. */
 };
 
 /* ---- garbage.h ---- */

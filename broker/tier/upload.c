@@ -453,7 +453,7 @@ void tier_uploads_on_moved(struct partition *p)
 
 /* ---- The service ---- */
 
-uint64_t tier_uploads_turn(struct partition_host *host)
+uint64_t tier_uploads_turn(struct partition_host *host, bool is_current)
 {
     struct tier_uploads *uploads = host->tier.uploads;
     if (uploads == NULL) return ENV_NEVER;
@@ -480,7 +480,7 @@ uint64_t tier_uploads_turn(struct partition_host *host)
         next_ms = throttle_retry_ms(tier_copy_quota(host), host->env->actor, now_ms);
     next_ms = earlier(next_ms, advance_sweeps(host));
     next_ms = earlier(next_ms, tier_garbage_turn(host));
-    next_ms = earlier(next_ms, tier_bucket_turn(host));
+    next_ms = earlier(next_ms, tier_bucket_turn(host, is_current));
     next_ms = earlier(next_ms, timers_deadline(&uploads->checks));
     return earlier(next_ms, timers_deadline(&uploads->requests.retries));
 }

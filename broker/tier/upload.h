@@ -19,7 +19,8 @@ int64_t tier_tombstones_from(const struct partition *p);
 void tier_uploads_open(struct partition_host *host);
 void tier_uploads_close(struct partition_host *host); /* After the other users of request.h. */
 
-uint64_t tier_uploads_turn(struct partition_host *host); /* Returns the time of the next call. */
+uint64_t tier_uploads_turn(struct partition_host *host,
+                           bool is_current); /* Returns the time of the next call. */
 void tier_uploads_on_moved(struct partition *p);
 bool tier_uploads_on_job(struct partition_host *host, struct job *job); /* False: not its kind. */
 bool tier_uploads_is_idle(const struct partition_host *host);           /* No request is active. */

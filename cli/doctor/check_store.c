@@ -72,6 +72,10 @@ static bool check_broker(struct report *r, const json_t *b)
                        say(r, "it uploads nothing, because %s does not have the cluster's marker",
                            text_in(store, "url")),
                        CHECK_THE_URL);
+    else if (flag_in(b, "is_foreign"))
+        report_finding(r, DOCTOR_STORE_MARKER, object,
+                       say(r, "it uploads nothing, because %s", text_in(b, "fault")),
+                       TIER_FOREIGN_ADVICE);
     else if (flag_in(b, "is_store_down"))
         report_finding(
             r, DOCTOR_STORE_ACCESS, object,

@@ -15,7 +15,8 @@ static json_t *broker_row(int32_t id, const struct describe_tiers_response *a)
         if (one == NULL) continue;
         all.is_store_down |= one->is_store_down;
         all.is_marker_missing |= one->is_marker_missing;
-        if (all.fault.data == NULL) all.fault = one->fault;
+        all.is_foreign |= one->is_foreign;
+        if (all.fault.data == NULL || one->is_foreign) all.fault = one->fault;
         if (one->corrupt_reads > 0 && one->corrupt_reads < INT64_MAX - all.corrupt_reads)
             all.corrupt_reads += one->corrupt_reads;
         if (one->backup_age_ms > all.backup_age_ms) all.backup_age_ms = one->backup_age_ms;

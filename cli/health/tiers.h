@@ -16,8 +16,9 @@ enum tiers_flag {
  *
  *   has_store    false also for a cluster of another product, or of an earlier release
  *   partitions   the rows of DescribeTiers, with `leader`
- *   brokers      [{id, store, is_store_down, is_marker_missing, fault, corrupt_reads,
- *                backup_age_ms, check, check_error}]; `store` is null if that broker has none */
+ *   brokers      [{id, store, is_store_down, is_marker_missing, is_foreign, fault,
+ *                corrupt_reads, backup_age_ms, check, check_error}]; `store` is null if that
+ *                broker has none */
 json_t *health_tiers(struct cli_session *s, const struct strings *topics, unsigned flags);
 
 /* Returns whether the uploads of a row of `partitions` fail or are overdue. */

@@ -119,6 +119,9 @@ static void explain_store(struct why_report *r, const json_t *b)
     else if (flag_in(b, "is_marker_missing"))
         why_say(r, "Broker %lld uploads nothing, because %s does not have the cluster's marker.",
                 id, text_in(store, "url"));
+    else if (flag_in(b, "is_foreign"))
+        why_say(r, "Broker %lld uploads nothing, because %s. " TIER_FOREIGN_ADVICE, id,
+                text_in(b, "fault"));
     else if (flag_in(b, "is_store_down"))
         why_say(r, "The requests of broker %lld to the store fail: %s.", id, text_in(b, "fault"));
     if (corrupt > 0)

@@ -57,6 +57,12 @@ uint32_t decide_alter_tiers(const struct meta_image *image, const struct rpc_msg
     }
     decision_cause(d, "broker %d changed the objects of %u partition%s", sender, d->count,
                    d->count == 1 ? "" : "s");
+    struct meta_generation generation = request->alter_tiers.generation;
+    if (image->bucket_id != 0 && generation.number > image->generation.number) {
+        *decision_add(d, META_BUCKET) =
+            (struct meta_record){META_BUCKET, .bucket = {image->bucket_id, generation}};
+        if (d->count == 1) decision_cause(d, "broker %d advanced the generation", sender);
+    }
     d->is_routine = request->alter_tiers.bucket_id == 0 || image->bucket_id != 0;
     if (d->is_routine) return refusal_count;
 

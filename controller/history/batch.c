@@ -310,6 +310,8 @@ static void on_record(struct reading *r, uint32_t position)
     case META_NOOP: note_node(r, HISTORY_CONTROLLER, controller, HISTORY_ACTIVE); return;
     case META_VOTERS: note_node(r, HISTORY_CONTROLLER, controller, HISTORY_STATE_NONE); return;
     case META_BUCKET:
+        if (to->bucket.generation.number == 0) note_other(r, HISTORY_OTHER);
+        return;
     case META_CLUSTER: note_other(r, HISTORY_OTHER); return;
     case META_FEATURE: note_other(r, HISTORY_CONFIG); return;
     case META_BROKER: note_node(r, HISTORY_BROKER, to->broker.id, HISTORY_REGISTERED); return;

@@ -165,8 +165,8 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not find the cluster's marker in its bucket, so it uploads nothing"
-          action: "Check its remote.log.storage.url. A file:// directory must be mounted, and shared by all brokers."
+          summary: "{{ $labels.instance }} does not find the cluster's marker in its bucket, or another cluster owns the directory, so it uploads nothing"
+          action: "`jackdaw doctor` has the cause. Check the broker's remote.log.storage.url. A file:// directory must be mounted, and shared by all brokers."
           manual: docs/tiered-storage.md#failures
 
       - alert: JackdawUploadsStalled

@@ -29,12 +29,13 @@ static const char *const RETENTION_KEYS[] = {
     CONFIG_MAX_LAG,   CONFIG_MIN_LAG,        "retention.bytes",       "retention.ms",
 };
 
-/* These name brokers, or concern the moves in progress. */
+/* These name brokers, or concern the moves in progress or the cluster's own directory. */
 static const char *const TRANSIENT_KEYS[] = {
     "follower.replication.throttled.replicas",
     "leader.replication.throttled.replicas",
     BALANCER_APPLY,
     BALANCER_PAUSED,
+    REMOTE_TAKEOVER,
 };
 
 /* ---- The contents ---- */

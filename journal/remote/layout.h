@@ -2,6 +2,7 @@
  *
  *      CLUSTER_ID.BUCKET_ID/
  *          marker                              shows that a broker uses the right bucket
+ *          generations/NUMBER-RANDOM           shows which cluster has run last
  *          backups/...                         the cluster's metadata
  *          topics/TOPIC_ID.CREATED_INDEX/PARTITION/
  *              data/EPOCH-SEQUENCE             record batches, and their index (object.h)

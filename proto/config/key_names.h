@@ -26,6 +26,9 @@
 #define TOPIC_UPLOAD_INTERVAL "remote.upload.interval.ms"
 #define CLUSTER_TIERED "log.remote.storage.enable"
 
+/* A cluster key of tiered storage (broker/tier/bucket.h). */
+#define REMOTE_TAKEOVER "remote.log.storage.takeover.generation"
+
 /* Cluster keys of the balancer (controller/balancer/README.md). */
 #define BALANCER_APPLY "balancer.apply.bytes.per.second"
 #define BALANCER_RATE "balancer.bytes.per.second"

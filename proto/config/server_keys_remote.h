@@ -81,6 +81,8 @@ X("remote.log.storage.s3.truststore.location", TEXT, SUPPORTED, BROKER, NULL, 0,
   "PEM file with the certificates that the server's must be signed by; default: the system's")
 X("remote.log.storage.system.enable", FLAG, SUPPORTED, BROKER, NULL, 0, 0,
   "enables tiered storage; default: true if remote.log.storage.url is set")
+X("remote.log.storage.takeover.generation", TEXT, REFUSED, BOTH, "", 0, 0,
+  "it is set at run time, with jackdaw configs set cluster; remove the key")
 X("remote.log.storage.url", TEXT, SUPPORTED, BROKER, NULL, 0, 0,
   "the bucket for tiered storage: s3://BUCKET[/PREFIX], or file:///DIRECTORY if all brokers share "
   "that directory")

@@ -153,6 +153,9 @@ static const struct config_key cluster_keys[] = {
      3600000, true, "segment.jitter.ms in hours; log.roll.jitter.ms takes precedence"},
     {"num.partitions", CONFIG_INT, "1", 1, INT32_MAX, NULL, NULL, 1, true,
      "default number of partitions of new topics"},
+    {REMOTE_TAKEOVER, CONFIG_LONG, "0", 0, INT64_MAX, NULL, NULL, 1, true,
+     "the cluster takes over its directory in the bucket if another cluster has left it at this "
+     "generation"},
 };
 
 #define SHARDS "it has no effect; see num.shards"

@@ -124,7 +124,7 @@ enum meta_kind {
     META_QUOTA = 21, /* One value of an entity, new or changed. */
     META_QUOTA_REMOVED = 22,
     META_TIER = 23,   /* The complete state of a partition's objects. Level 6. */
-    META_BUCKET = 24, /* The bucket ID, once. Level 6. */
+    META_BUCKET = 24, /* The bucket ID, and a higher generation. Level 6. */
 };
 
 /* Why replicas move. The values are stored. */
@@ -265,6 +265,7 @@ struct meta_record {
         } tier;
         struct {
             uint64_t id;
+            struct meta_generation generation;
         } bucket;
     };
 };
@@ -471,6 +472,7 @@ struct meta_image {
     struct meta_security security;
     int64_t next_producer_id;
     uint64_t bucket_id; /* Random; part of the name of its directory in the bucket. 0: none. */
+    struct meta_generation generation;
     uint32_t voter_count;
     struct meta_image_voter voters[META_VOTERS_MAX];
     uint32_t topic_count;

@@ -470,6 +470,14 @@ static const char *fail_partition(const struct meta_topic *topic, int32_t number
     return fail("partition %s-%d: %s", topic->name, number, what);
 }
 
+static const char *check_bucket(const struct meta_image *image, const struct meta_record *r)
+{
+    if (image->bucket_id == 0) return NULL;
+    if (image->bucket_id != r->bucket.id) return fail("the cluster has a bucket id");
+    if (r->bucket.generation.number > image->generation.number) return NULL;
+    return fail("the generation does not rise");
+}
+
 static const char *check_next(const struct meta_image *image, const struct meta_record *r)
 {
     const char *fault;
@@ -490,7 +498,7 @@ static const char *check_next(const struct meta_image *image, const struct meta_
         fault = check_tier(image, r);
         if (fault == NULL) return NULL;
         return fail_partition(meta_topic_by_id(image, r->tier.topic_id), r->tier.partition, fault);
-    case META_BUCKET: return image->bucket_id == 0 ? NULL : fail("the cluster has a bucket id");
+    case META_BUCKET: return check_bucket(image, r);
     case META_PRODUCER_IDS:
         if (r->producer_ids.next > image->next_producer_id) return NULL;
         return fail("producer ids below %lld are already allocated",

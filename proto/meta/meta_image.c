@@ -377,7 +377,10 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
     case META_PRODUCER_IDS: image->next_producer_id = r->producer_ids.next; return;
     case META_VOTERS: apply_voters(image, r); return;
     case META_TIER: apply_tier(image, r); return;
-    case META_BUCKET: image->bucket_id = r->bucket.id; return;
+    case META_BUCKET:
+        image->bucket_id = r->bucket.id;
+        image->generation = r->bucket.generation;
+        return;
     case META_SECURITY_KINDS: meta_security_apply(&image->security, index, r); return;
     }
     UNREACHABLE();

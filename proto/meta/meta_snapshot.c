@@ -127,7 +127,8 @@ static void visit_cluster(const struct meta_image *image, const struct visitor *
         v->visit(v->context, 0, &r);
     }
     if (image->bucket_id != 0) {
-        r = (struct meta_record){.kind = META_BUCKET, .bucket.id = image->bucket_id};
+        r = (struct meta_record){.kind = META_BUCKET,
+                                 .bucket = {image->bucket_id, image->generation}};
         v->visit(v->context, 0, &r);
     }
 }

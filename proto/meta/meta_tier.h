@@ -22,6 +22,20 @@ static inline int object_id_compare(struct object_id a, struct object_id b)
     return (a.sequence > b.sequence) - (a.sequence < b.sequence);
 }
 
+/* It rises while a cluster runs, so a copy of the cluster's files stays behind
+ * (broker/tier/bucket.h). Zeroed: none. */
+struct meta_generation {
+    uint64_t number;
+    uint64_t random;
+    uint64_t term; /* Of the metadata from which it was proposed. */
+};
+
+static inline int meta_generation_compare(struct meta_generation a, struct meta_generation b)
+{
+    if (a.number != b.number) return a.number < b.number ? -1 : 1;
+    return (a.random > b.random) - (a.random < b.random);
+}
+
 struct meta_tier {
     /* Counts the changes, except those that only raise `start`. 0 also stands for no record. */
     uint64_t version;

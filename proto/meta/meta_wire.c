@@ -151,7 +151,8 @@ RECORD(tier,
     PB_STRUCT(state, tier_state))
 
 RECORD(bucket,
-    PB_NUMBER(id))
+    PB_NUMBER(id),
+    PB_STRUCT(generation, generation))
 
 PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     PB_NUMBER(level),

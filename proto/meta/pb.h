@@ -226,6 +226,12 @@ PB_TABLE(tier_state, struct meta_tier, Pb__TierState,
     PB_NUMBER(max_timestamp_ms),
     PB_NUMBER(first_bytes),
     PB_NUMBER(first_age_ms))
+
+/* Both RPC_ALTER_TIERS and META_BUCKET contain it. */
+PB_TABLE(generation, struct meta_generation, Pb__Generation,
+    PB_NUMBER(number),
+    PB_NUMBER(random),
+    PB_NUMBER(term))
 /* clang-format on */
 
 #endif

@@ -192,7 +192,10 @@ static struct meta_record draw(struct reader *r, const struct meta_image *image)
         break;
     case META_PRODUCER_IDS: record.producer_ids.next = read_u8(r); break;
     case META_TIER: return draw_tier(r);
-    case META_BUCKET: record.bucket.id = read_u8(r); break;
+    case META_BUCKET:
+        record.bucket.id = read_u8(r);
+        record.bucket.generation.number = read_u8(r);
+        break;
     case META_VOTERS:
         record.voters.count = read_u8(r) % 12;
         for (uint32_t i = 0; i < record.voters.count && i < META_VOTERS_MAX; i++)

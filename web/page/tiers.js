@@ -20,7 +20,7 @@ async function loadTiers(brokers, request) {
   const stores = responses.map(({ broker, store, shards }) => {
     const states = shards.map(shard => shard.status).filter(Boolean);
     return { broker, store, isDown: states.some(s => s.is_store_down), isMarkerMissing: states.some(s => s.is_marker_missing),
-      fault: states.find(s => s.fault)?.fault, corruptReads: sum(states, s => s.corrupt_reads),
+      isForeign: states.some(s => s.is_foreign), fault: states.find(s => s.fault)?.fault, corruptReads: sum(states, s => s.corrupt_reads),
       backupAgeMs: greatest(states, s => (s.backup_age_ms >= 0 ? s.backup_age_ms : null)) };
   });
   // During a change of leader, two brokers may list a partition.
@@ -75,6 +75,7 @@ function topicTiersCard(topic) {
 function storeStatus(s) {
   if (!s.store) return state("bad", "No store is configured");
   if (s.isMarkerMissing) return [state("bad", "Not the cluster's bucket"), h("div.muted", "The marker is missing. Check remote.log.storage.url.")];
+  if (s.isForeign) return [state("bad", "Another cluster owns the directory"), h("div.muted.fault", s.fault)];
   if (s.isDown) return [state("bad", "Requests fail"), h("div.muted.fault", s.fault)];
   return s.corruptReads > 0 ? [state("bad", "Missing or corrupt objects"), h("div.muted", "The broker's log names them.")] : state("good", "Available");
 }
@@ -107,10 +108,11 @@ function storeFindings({ stores = [], partitions = [] } = {}) {
     const ids = stores.filter(test).map(s => s.broker);
     return ids.length > 0 && ["bad", ids.length === 1 ? `Broker ${ids[0]} ${ofOne}` : `Brokers ${some(ids)} ${ofMany}`, ["disks"]];
   };
-  const late = partitions.filter(p => !stores.some(s => s.broker === p.leader && (s.isDown || s.isMarkerMissing)));
+  const late = partitions.filter(p => !stores.some(s => s.broker === p.leader && (s.isDown || s.isMarkerMissing || s.isForeign)));
   return [
     finding(s => !s.store, "has no object store", "have no object store"),
     finding(s => s.isMarkerMissing, "does not use the cluster's bucket", "do not use the cluster's bucket"),
+    finding(s => s.isForeign, "finds another cluster in its bucket directory", "find another cluster in their bucket directory"),
     finding(s => s.isDown && !s.isMarkerMissing, "cannot use the object store", "cannot use the object store"),
     finding(s => s.corruptReads > 0, "has found missing or corrupt objects", "have found missing or corrupt objects"),
     late.length > 0 && ["bad", `Uploads of ${some(late.map(p => p.key))} fail or are overdue`, ["topics", late[0].topic]],

@@ -33,6 +33,7 @@ static struct slice fault_of(struct shard *s, const struct tier_status *status)
     struct tier_shard_status shard = tier_shard_status(&s->host);
     if (shard.is_marker_missing)
         return slice_of_text("the cluster's marker is missing in the bucket");
+    if (shard.is_foreign) return slice_of_text("another cluster owns the directory in the bucket");
     return shard.is_store_down ? slice_of_text("requests to the object store fail")
                                : (struct slice){0};
 }
@@ -107,6 +108,7 @@ static struct tier_shard_state state_of(struct shard *s)
     return (struct tier_shard_state){
         .is_store_down = status.is_store_down,
         .is_marker_missing = status.is_marker_missing,
+        .is_foreign = status.is_foreign,
         .fault = shown(s, status.cause),
         .corrupt_reads = (int64_t)s->host.tier.counters.corrupt_reads,
         .backup_age_ms = tier_backup_age_ms(&s->host),

@@ -5,6 +5,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/tier/bucket.h"
+#include "broker/tier/generation.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/config/config.h"
@@ -19,6 +20,8 @@ struct store_check {
     struct tier_request request;
     struct shard *shard;
     struct request *client;
+    struct remote_dir cluster;
+    struct meta_generation generation;
     struct remote_key marker;
     struct remote_key dir; /* Of this broker's checks. */
     struct remote_key key;
@@ -87,12 +90,20 @@ static void skip_upload(void *arg, const struct store_upload *upload)
     (void)upload;
 }
 
+/* A failed listing is reported by a later step. */
+static bool is_foreign(struct store_check *x)
+{
+    struct meta_generation highest;
+    return generation_find_highest(&x->request.call, &x->cluster, &highest) == 0 &&
+           meta_generation_compare(highest, x->generation) > 0;
+}
+
 /* It returns 0, so that nothing is repeated. Without the marker, this may be another bucket. */
 static int run_steps(struct tier_request *r)
 {
     struct store_check *x = r->owner;
     struct store_call *c = &r->call;
-    if (note(x, "marker", read_marker(x)) != 0) return 0;
+    if (note(x, "marker", read_marker(x)) != 0 || is_foreign(x)) return 0;
 
     int put_rc = note(x, "put", store_put(c, x->key.text, slice_of_text(CONTENT)));
     if (put_rc == -ERR_AGAIN) return 0;
@@ -143,6 +154,8 @@ void store_check_start(struct shard *s, struct request *r)
     (void)snprintf(x->key.text, sizeof x->key.text, "%schecks/%d/%016" PRIx64, dir.text,
                    s->options->id, id);
     x->request.kind = TIER_LOCAL; /* Its result says nothing about the store. */
+    x->cluster = dir;
+    x->generation = s->image.generation;
     x->shard = s;
     x->client = r;
     r->state = x;

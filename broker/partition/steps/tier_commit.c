@@ -29,7 +29,8 @@ struct tier_commits {
     struct tier_commit_list unsent;
     struct tier_commit_list sent; /* By resend_ms. */
     uint64_t bucket_id;
-    uint64_t bucket_due_ms;
+    struct meta_generation generation;
+    uint64_t bucket_due_ms; /* For both. */
     uint64_t paused_until_ms;
     bool is_out;                                 /* One request is in flight at a time. */
     struct partition *proposers[POST_TIERS_MAX]; /* Of its changes; NULL: closed. */
@@ -142,6 +143,13 @@ void tier_commit_bucket(struct partition_host *host, uint64_t bucket_id)
     commits_of(host)->bucket_id = bucket_id;
 }
 
+void tier_commit_generation(struct partition_host *host, struct meta_generation generation)
+{
+    CHECK(generation.number > host->image->generation.number);
+    commits_of(host)->generation = generation;
+    commits_of(host)->bucket_due_ms = 0;
+}
+
 bool tier_commit_refresh(struct partition *p)
 {
     const struct meta_partition *state = image_state(p);
@@ -190,7 +198,8 @@ static struct rpc_tier_change change_of(const struct tier_commit *c)
 
 static uint64_t due_ms_of(const struct tier_commits *all)
 {
-    uint64_t due_ms = all->bucket_id != 0 ? all->bucket_due_ms : ENV_NEVER;
+    bool is_pending = all->bucket_id != 0 || all->generation.number != 0;
+    uint64_t due_ms = is_pending ? all->bucket_due_ms : ENV_NEVER;
     const struct tier_commit *oldest = TAILQ_FIRST(&all->sent);
     if (oldest != NULL && oldest->resend_ms < due_ms) due_ms = oldest->resend_ms;
     if (!TAILQ_EMPTY(&all->unsent)) due_ms = 0;
@@ -215,6 +224,7 @@ static void fill(struct tier_commits *all, struct post_tiers *post, uint64_t now
         move_to(c, &all->sent);
     }
     post->bucket_id = all->bucket_id;
+    post->generation = all->generation;
     all->bucket_due_ms = now_ms + RESEND_MS;
 }
 
@@ -228,6 +238,8 @@ struct post *tier_commits_take(struct partition_host *host, uint64_t *next_ms,
 
     uint64_t now_ms = env_now_ms(host->env);
     if (host->image->bucket_id != 0) all->bucket_id = 0;
+    if (host->image->generation.number >= all->generation.number)
+        all->generation = (struct meta_generation){0};
     *next_ms = due_ms_of(all);
     if (*next_ms > now_ms) return NULL;
 

@@ -44,6 +44,9 @@ int64_t tier_commit_pending_start(const struct partition *p);
  * 0. The first proposal of any broker wins. */
 void tier_commit_bucket(struct partition_host *host, uint64_t bucket_id);
 
+/* Proposes a higher generation. It is done when the image has one with at least its number. */
+void tier_commit_generation(struct partition_host *host, struct meta_generation generation);
+
 /* ---- For the shard ---- */
 
 struct post;

@@ -18,6 +18,12 @@
 
 #define TIER_OVERDUE_MS 600000 /* As in the alert JackdawUploadsStalled. */
 
+/* For `is_foreign`: another cluster owns the directory. `fault` then has its generation. */
+#define TIER_FOREIGN_ADVICE                                                                      \
+    "Use `jackdaw restore` in a new cluster, or give this one a copy of the directory, without " \
+    "generations/, at another URL. If the other cluster is gone for good, run `jackdaw configs " \
+    "set cluster remote.log.storage.takeover.generation=N` with its last generation."
+
 /* clang-format off */
 #define TIER_TOPIC(T, F, A, P, S, N) \
     F(T, STR, name, 0, ANY, 0)
@@ -50,6 +56,7 @@
 #define TIER_SHARD_STATE(T, F, A, P, S, N)     \
     F(T, BOOL, is_store_down,     0, ANY, 0)   \
     F(T, BOOL, is_marker_missing, 0, ANY, 0)   \
+    F(T, BOOL, is_foreign,        0, ANY, 0)   \
     F(T, NSTR, fault,             0, ANY, NIL) \
     F(T, I64,  corrupt_reads,     0, ANY, 0)   \
     F(T, I64,  backup_age_ms,     0, ANY, -1)

@@ -36,7 +36,7 @@ static enum outcome propose(struct fixture *f, int32_t sender, struct rpc_tier_c
     change.topic_id = meta_topic_by_name(&f->image, slice_of_text("t"))->id;
     struct rpc_msg m = {RPC_ALTER_TIERS,
                         .alter_tiers = {sender, meta_broker_find(&f->image, sender)->epoch, 1,
-                                        bucket_id, bucket_id == 0, &change}};
+                                        bucket_id, bucket_id == 0, &change, {0}}};
     struct rpc_tier_refusal refusal;
     if (decide_alter_tiers(&f->image, &m, &f->d, &refusal) > 0) {
         cr_assert_eq(f->d.count, 0);

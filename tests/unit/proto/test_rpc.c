@@ -187,7 +187,7 @@ static void tier_kinds(struct rpc_msg *m)
     change = (struct rpc_tier_change){
         id_of(1), 2, 3, true, {1, 2, 3, 4, 5, true, true, {6, 7}, 8, 9, "a/", 1, 2, 3, 4, 5, 6, 7}};
     m[RPC_ALTER_TIERS] =
-        (struct rpc_msg){RPC_ALTER_TIERS, .alter_tiers = {3, 12, 4, 5, 1, &change}};
+        (struct rpc_msg){RPC_ALTER_TIERS, .alter_tiers = {3, 12, 4, 5, 1, &change, {6, 7, 8}}};
     m[RPC_ALTER_TIERS_REPLY] =
         (struct rpc_msg){RPC_ALTER_TIERS_REPLY, .alter_tiers_reply = {4, 1, &refusal}};
 }

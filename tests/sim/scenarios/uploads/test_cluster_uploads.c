@@ -355,6 +355,26 @@ Test(uploads, nothing_is_uploaded_without_the_marker)
     upload_rig_expect(r, 0, 0, 60);
 }
 
+Test(uploads, nothing_is_written_or_deleted_below_the_generation_of_another_cluster)
+{
+    open_with_remote_records();
+    struct remote_dir dir = tier_bucket_dir(first()->host);
+    char key[STORE_KEY_SIZE];
+    (void)snprintf(key, sizeof key, "%sgenerations/%016x-%016x", dir.text, 1000, 1);
+    plant(key);
+    cluster_rig_run_ms(r, 130000);
+    uint32_t count = upload_rig_count_keys(r, dir.text);
+    upload_rig_fill(r, 0, 10);
+    upload_rig_delete_records(r, 30);
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect_eq(upload_rig_count_keys(r, dir.text), count);
+    cr_expect(tier()->end == 50 && journal_start(first()->journal) == 50);
+
+    sim_object_delete(sim_bucket_find(&s3->bucket, key));
+    cluster_rig_run_ms(r, 20000);
+    upload_rig_expect(r, 0, 30, 60);
+}
+
 Test(uploads, only_one_of_the_brokers_markers_stays)
 {
     struct cluster_options o = upload_rig_options(3);
@@ -563,7 +583,8 @@ Test(uploads, a_copy_that_cannot_pass_a_corrupt_batch_is_not_uploaded_again_and_
     upload_rig_set(r, "cleanup.policy=compact min.compaction.lag.ms=10000000");
     cluster_rig_run_ms(r, 120000);
     cr_expect(tier_status_of(first()).is_failing);
-    cr_expect(s3->counts.multiparts > 0 && s3->counts.multiparts < 8);
+    /* The first round may fail before it has completed an object. */
+    cr_expect(s3->counts.multiparts + s3->counts.aborts > 0 && s3->counts.multiparts < 8);
     cr_expect_eq(upload_rig_count_keys(r, upload_rig_dir(r, 0).text), 0);
 }
 
