@@ -249,8 +249,8 @@ bool handle_offset_for_leader_epoch(struct shard *s, struct request *r, struct s
         }
     }
     r->join = join_epoch_end;
-    /* Only a manifest can delay it. The client's fetches wait behind it, and it asks again. */
-    uint64_t wait_ms = s->options->tier.store != NULL ? remote_fetch_wait_ms(&s->host) : WAIT_MS;
+    uint64_t wait_ms = WAIT_MS;
+    if (s->options->tier.store != NULL) wait_ms += remote_fetch_wait_ms(&s->host); /* A manifest. */
     route_start(s, &route, &(struct route_limits){.wait_ms = wait_ms, .replica_id = -1});
     return true;
 }

@@ -37,7 +37,9 @@ static bool diverges(struct partition *p, struct op *op)
         epoch_end = replica_start_epoch_end(p, op->fetch.last_epoch);
     } else {
         if (op->fetch.offset < partition_log_start(p)) return false; /* OFFSET_OUT_OF_RANGE */
-        enum remote_result result = partition_reported_end(p, op->fetch.last_epoch, &epoch_end);
+        bool is_local = !partition_is_remote(p, op->fetch.offset);
+        enum remote_result result =
+            partition_reported_end(p, op->fetch.last_epoch, is_local, &epoch_end);
         op->fetch.is_unchecked = result != REMOTE_OK;
         op->fetch.has_failed_check = result == REMOTE_FAILED;
         if (op->fetch.is_unchecked) return false;

@@ -161,14 +161,14 @@ void partition_epoch_end(struct partition *p, struct op *op)
         return;
     }
     struct epoch_end end = {-1, -1};
-    enum remote_result result = partition_reported_end(p, op->epoch_end.asked, &end);
+    enum remote_result result = partition_reported_end(p, op->epoch_end.asked, true, &end);
     if (result == REMOTE_WAIT) {
         waiters_add(p, op);
         return;
     }
     op->epoch_end.epoch = end.epoch;
     op->epoch_end.end_offset = end.end_offset;
-    op_finish(p->host, op, result == REMOTE_OK ? KAFKA_NONE : KAFKA_KAFKA_STORAGE_ERROR);
+    op_finish(p->host, op, KAFKA_NONE);
 }
 
 void partition_continue_lookups(struct partition *p)

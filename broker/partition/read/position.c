@@ -29,7 +29,8 @@ static struct epoch_end end_in(const struct partition *p, const struct epochs *e
     return epochs_reported(epochs, current_epoch(p), epoch, end);
 }
 
-enum remote_result partition_reported_end(struct partition *p, int32_t epoch, struct epoch_end *out)
+enum remote_result partition_reported_end(struct partition *p, int32_t epoch, bool may_be_local,
+                                          struct epoch_end *out)
 {
     const struct epochs *local = journal_epochs(p->journal);
     int64_t local_start = journal_start(p->journal);
@@ -42,6 +43,9 @@ enum remote_result partition_reported_end(struct partition *p, int32_t epoch, st
     struct epochs all = {0};
     enum remote_result result = remote_note_epochs(p, epoch, first_local, &all);
     CHECK(result != REMOTE_END);
+    if (may_be_local && result != REMOTE_OK &&
+        (result == REMOTE_FAILED || remote_manifest_is_late(p)))
+        result = REMOTE_OK;
     if (!is_empty) epochs_note(&all, first_local, local_start);
     if (result == REMOTE_OK) *out = end_in(p, &all, epoch);
     epochs_close(&all);

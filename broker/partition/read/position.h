@@ -10,8 +10,12 @@
 #include "broker/partition/remote/remote.h"
 
 /* Finds the end offset of the epoch in this replica's log (epochs_reported()). An epoch below the
- * local start may need the manifest. Does not return REMOTE_END. */
-enum remote_result partition_reported_end(struct partition *p, int32_t epoch,
+ * local start may need the manifest. Does not return REMOTE_END.
+ *
+ * may_be_local: the client's position may be in the local log, so it must not depend on the store.
+ * If the manifest is late or unreadable, such an epoch ends at the local start, like one whose
+ * records are deleted. */
+enum remote_result partition_reported_end(struct partition *p, int32_t epoch, bool may_be_local,
                                           struct epoch_end *out);
 
 #endif

@@ -138,7 +138,7 @@ static void insert(struct remote_cache *c, struct item *item, bool is_needed)
 {
     item->cache = c;
     item->is_needed = is_needed;
-    item->used_ms = now_ms(c);
+    item->added_ms = item->used_ms = now_ms(c);
     item->bytes = item_memory(item);
     item->call.store = c->host->options->tier.store;
     item->call.cancel = &c->cancel;

@@ -59,6 +59,7 @@ struct item {
     int error;         /* Of the last attempt, unless that was -ERR_AGAIN. */
     uint32_t failure_count;
     uint64_t bytes;
+    uint64_t added_ms;
     uint64_t used_ms;
     uint64_t loaded_ms;
     struct timer timer;

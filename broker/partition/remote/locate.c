@@ -146,6 +146,19 @@ enum remote_result locate_manifest(struct locator *l, int64_t offset)
     return result;
 }
 
+bool remote_manifest_is_late(struct partition *p)
+{
+    struct locator l = {.partition = p};
+    struct item_name name = name_of(&l, ITEM_MANIFEST, NULL);
+    const struct item *item = find(&l, &name);
+    if (item == NULL) return true; /* Too many requests wait. */
+
+    uint64_t due_ms = item->added_ms + remote_fetch_wait_ms(p->host);
+    if (due_ms <= env_now_ms(p->host->env)) return true;
+    remote_reads_wake_at(p, due_ms);
+    return false;
+}
+
 static enum remote_result locate_page(struct locator *l, const struct object_entry *entry)
 {
     struct item_name name = name_of(l, ITEM_PAGE, entry);

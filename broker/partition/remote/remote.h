@@ -49,6 +49,10 @@ enum remote_result remote_find_newest(struct partition *p, int64_t known_ms,
 enum remote_result remote_note_epochs(struct partition *p, int32_t requested, int32_t first_local,
                                       struct epochs *out);
 
+/* After REMOTE_WAIT from the former: returns whether the manifest has taken longer than
+ * remote.fetch.max.wait.ms. If not, the partition is woken at that time. */
+bool remote_manifest_is_late(struct partition *p);
+
 /* Returns remote.fetch.max.wait.ms. */
 uint64_t remote_fetch_wait_ms(const struct partition_host *host);
 

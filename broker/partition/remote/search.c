@@ -11,7 +11,7 @@ enum remote_result remote_find_time(struct partition *p, int64_t timestamp_ms,
     int64_t offset = partition_log_start(p);
     if (!partition_is_remote(p, offset)) return REMOTE_END;
     const struct meta_tier *t = p->tier.committed;
-    if (t->max_timestamp_ms < timestamp_ms && t->end >= journal_start(p->journal))
+    if (partition_remote_max_timestamp(p) < timestamp_ms && t->end >= journal_start(p->journal))
         return REMOTE_END;
 
     struct locator l = {.partition = p, .mode = LOCATE_NEEDED};
@@ -63,7 +63,7 @@ enum remote_result remote_find_newest(struct partition *p, int64_t known_ms,
 {
     CHECK(known_ms >= -1);
     if (!partition_is_remote(p, partition_log_start(p))) return REMOTE_END;
-    if (p->tier.committed->max_timestamp_ms <= known_ms) return REMOTE_END;
+    if (partition_remote_max_timestamp(p) <= known_ms) return REMOTE_END;
 
     int64_t newest_ms = known_ms;
     enum remote_result result = measure_newest(p, &newest_ms);

@@ -19,7 +19,14 @@ struct tier_config {
     int64_t upload_interval_ms; /* remote.upload.interval.ms; -1: only closed segments. */
 };
 
+/* No record below `end` has a timestamp above max_timestamp_ms (steps/tier.h). */
+struct tier_times {
+    int64_t end;
+    int64_t max_timestamp_ms;
+};
+
 struct partition_tier {
+    struct tier_times times;
     struct meta_tier *committed;    /* A copy from the image (steps/tier.h). */
     struct tier_commit *commit;     /* steps/tier_commit.h */
     struct remote_reads *reads;     /* remote/ */

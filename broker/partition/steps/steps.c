@@ -169,6 +169,7 @@ void partition_reset_to_snapshot(struct partition *p, int64_t offset, int64_t ke
     follow_on_reset(&p->follow, snapshot.size > 0);
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     journal_reset_to_snapshot(p->journal, offset, keep_from, snapshot);
+    partition_reset_times(p);
     p->state = PARTITION_TRUNCATING;
     partition_offsets_changed(p);
 }

@@ -32,6 +32,24 @@ static inline bool partition_is_remote(const struct partition *p, int64_t offset
            offset >= partition_log_start(p);
 }
 
+/* Returns an upper bound of the timestamps in the bucket below the local start. The bucket's own
+ * maximum also counts the records that are still local. */
+static inline int64_t partition_remote_max_timestamp(const struct partition *p)
+{
+    const struct tier_times *known = &p->tier.times;
+    int64_t of_bucket = p->tier.committed->max_timestamp_ms;
+    bool is_lower = known->end >= journal_start(p->journal) && known->max_timestamp_ms < of_bucket;
+    return is_lower ? known->max_timestamp_ms : of_bucket;
+}
+
+/* Takes that bound from the metadata. Local retention extends it by the segments it removes. */
+static inline void partition_reset_times(struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    p->tier.times = partition_is_tiered(p) ? (struct tier_times){t->end, t->max_timestamp_ms}
+                                           : (struct tier_times){0, -1};
+}
+
 /* Returns whether the local log must get the records of its copy in the bucket before it serves
  * clients: after a restore, or if it is empty although the copy is not. */
 static inline bool partition_needs_download(const struct partition *p)

@@ -1,6 +1,7 @@
 #include "broker/partition/steps/tier_commit.h"
 
 #include "broker/base/posts.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
@@ -156,8 +157,11 @@ bool tier_commit_refresh(struct partition *p)
     const struct meta_tier *new = state != NULL ? state->tier : NULL, *old = p->tier.committed;
     bool is_changed =
         new != NULL && (old == NULL || old->version != new->version || old->start != new->start);
+    bool is_new_history =
+        is_changed && (old == NULL || old->is_copy != new->is_copy || old->end > new->end);
     if (is_changed && old == NULL) p->tier.committed = zeroed(sizeof *p->tier.committed);
     if (is_changed) *p->tier.committed = *new;
+    if (is_new_history) partition_reset_times(p);
     return settle(p->tier.commit) || is_changed;
 }
 

@@ -105,6 +105,27 @@ static void apply_local(struct partition *p)
     if (start > journal_start(p->journal)) partition_build_snapshot(p, start, true);
 }
 
+/* Notes the timestamps of the segments below `offset`, if they surely equal the bucket's. */
+static void note_times(struct partition *p, int64_t offset)
+{
+    struct tier_times *known = &p->tier.times;
+    int64_t local_start = journal_start(p->journal);
+    if (known->end < local_start && partition_log_start(p) >= local_start)
+        *known = (struct tier_times){local_start, -1};
+    if (known->end < local_start || p->tier.committed->end > journal_assigned(p->journal) ||
+        journal_corruption(p->journal) != NULL) {
+        partition_reset_times(p);
+        return;
+    }
+    while (known->end < offset) {
+        struct journal_segment s = journal_segment_at(p->journal, known->end);
+        CHECK(s.end_offset > known->end);
+        if (s.max_timestamp_ms > known->max_timestamp_ms)
+            known->max_timestamp_ms = s.max_timestamp_ms;
+        known->end = lower(s.end_offset, offset);
+    }
+}
+
 void retention_on_snapshot(struct partition *p, const struct built_snapshot *built)
 {
     if (!built->is_stored || built->rc == -ERR_AGAIN || p->state != PARTITION_READY) return;
@@ -116,6 +137,7 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
     if (corruption != NULL && corruption->offset < built->offset) cause = "corrupt batch";
     log_burst(p->host->env, LOG_INFO, "%s-%d: %s: records below offset %lld are only in the bucket",
               p->topic, p->key.partition, cause, (long long)built->offset);
+    note_times(p, built->offset);
     partition_set_start(p, built->offset);
 }
 

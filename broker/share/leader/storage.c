@@ -150,13 +150,15 @@ static const struct dead_letter_ops LETTERS = {
  * after an unclean election; -1: it has lost none. Other records take their offsets. Returns false
  * if that depends on a manifest that is not loaded yet. */
 static bool find_truncation(const struct share_partition *sp, const struct share_leader_data *data,
-                            int64_t *out)
+                            int64_t start_offset, int64_t *out)
 {
     *out = -1;
     if (data->log_epoch < 0 || data->log_epoch >= sp->leader_epoch) return true;
 
     struct epoch_end end;
-    if (partition_reported_end(sp->partition, data->log_epoch, &end) != REMOTE_OK) return false;
+    bool is_local = !partition_is_remote(sp->partition, start_offset);
+    if (partition_reported_end(sp->partition, data->log_epoch, is_local, &end) != REMOTE_OK)
+        return false;
     if (end.end_offset < data->log_end) *out = end.end_offset;
     return true;
 }
@@ -202,7 +204,7 @@ static bool load_leader_data(struct share_partition *sp, struct share_read_resul
         kafka_defaults(&schema_share_leader_data, &data);
 
     int64_t end;
-    if (!find_truncation(sp, &data, &end)) {
+    if (!find_truncation(sp, &data, state->start_offset, &end)) {
         free(arena.base);
         return false;
     }

@@ -1,6 +1,7 @@
 /* Reads from the bucket (broker/partition/remote/). The test writes the objects, so it knows every
  * byte, timestamp and epoch that a response must have. */
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +15,7 @@
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/list_offsets.h"
 #include "proto/msg/data/offset_for_leader_epoch.h"
+#include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/broker_rig.h"
 #include "tests/sim/world/sim_s3.h"
 
@@ -396,6 +398,21 @@ static void produce(int32_t partition)
     (void)rig_answer(&rig, id, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION);
 }
 
+static void produce_at(int64_t timestamp_ms)
+{
+    struct record_spec record = {.value = slice_of_text("v"), .timestamp_ms = timestamp_ms};
+    struct batch_spec spec = batch_spec_of(&record, 1);
+    struct writer batch = writer_with(ANY_SIZE);
+    kafka_batch_build(&spec, &batch);
+    struct produce_request_partition part = {
+        .records = {.data = batch.base, .size_bytes = batch.size}};
+    struct produce_request_topic topic = {.name = slice_of_text("t"), .partition_data = {&part, 1}};
+    struct produce_request q = {.acks = 1, .timeout_ms = 60000, .topic_data = {&topic, 1}};
+    uint32_t id = rig_send(&rig, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION, &q);
+    (void)rig_answer(&rig, id, KAFKA_API_PRODUCE, RIG_PRODUCE_VERSION);
+    writer_close(&batch);
+}
+
 /* ---- Fetches ---- */
 
 Test(remote, a_consumer_reads_all_partitions_within_its_limits_despite_errors_of_the_store)
@@ -706,11 +723,60 @@ Test(remote, only_lookups_below_the_local_start_wait_for_the_store)
     cr_expect_eq(end_of(epoch_of(END - 1)).end_offset, END);
     cr_expect_lt(now_ms() - began_ms, 100);
 
-    cr_expect_eq(end_of(epoch_of(0)).error_code, KAFKA_REQUEST_TIMED_OUT);
     cr_expect_eq(list(2000, 700).error_code, KAFKA_REQUEST_TIMED_OUT);
-    cr_expect_lt(now_ms() - began_ms, 100 + WAIT_MS + 700);
+    cr_expect_lt(now_ms() - began_ms, 100 + 700);
     s3.outage = OUTAGE_NONE;
     expect_time(0, 2000);
+    end();
+}
+
+Test(remote, a_consumer_resumes_at_the_local_start_while_the_store_hangs)
+{
+    for (int fetches_first = 0; fetches_first < 2; fetches_first++) {
+        begin(1);
+        fill(0, NO_GAP);
+        produce(0);
+        upload(0, OBJECTS - 1); /* The bucket now ends after the local start. */
+        s3.outage = OUTAGE_HANGS;
+        int32_t epoch = epoch_of(END - 1);
+        int64_t offset = END;
+        struct fetch f = {&offset, 1, ANY_SIZE, .wait_ms = 10 * WAIT_MS, .last_epoch = epoch};
+        uint64_t began_ms = now_ms();
+        if (fetches_first) cr_expect_gt(fetch(f)->records.size_bytes, 0);
+        struct offset_for_leader_epoch_response_partition found = end_of(epoch);
+        cr_expect_eq(found.error_code, KAFKA_NONE);
+        cr_expect(found.leader_epoch == epoch && found.end_offset == END);
+        cr_expect_gt(fetch(f)->records.size_bytes, 0);
+        cr_expect_lt(now_ms() - began_ms, WAIT_MS + 100);
+        end();
+    }
+}
+
+Test(remote, a_lookup_of_a_local_time_needs_no_store_although_the_bucket_has_it_too)
+{
+    begin(1);
+    fill(0, NO_GAP);
+    s3.outage = OUTAGE_HANGS;
+    rig_configure(&rig, CONFIG_RESOURCE_TOPIC, "t", "segment.bytes", "100");
+    const int64_t times_ms[] = {2000000, 1500000, 3000000, 4000000};
+    for (int i = 0; i < 4; i++) produce_at(times_ms[i]);
+    tier.end = END + 4;
+    tier.end_epoch = LEADER_EPOCH;
+    tier.max_timestamp_ms = times_ms[3];
+    tier.version++;
+    commit(0);
+    expect_list(1000000, END, LEADER_EPOCH);
+    expect_list(LIST_OFFSETS_MAX_TIMESTAMP, END + 3, LEADER_EPOCH);
+
+    char bytes[24];
+    (void)snprintf(bytes, sizeof bytes, "%d", (int)journal_size_bytes(replica_of(0)->journal) / 2);
+    rig_configure(&rig, CONFIG_RESOURCE_TOPIC, "t", "local.retention.bytes", bytes);
+    tier.version++;
+    commit(0);
+    rig_run_ms(&rig, 500);
+    cr_assert_eq(journal_start(replica_of(0)->journal), END + 2);
+    expect_list(times_ms[0] + 1, END + 2, LEADER_EPOCH);
+    cr_expect_eq(list(times_ms[0], 100).error_code, KAFKA_REQUEST_TIMED_OUT);
     end();
 }
 

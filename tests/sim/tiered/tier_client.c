@@ -279,6 +279,11 @@ static void on_epoch_end(struct tier_client *t, uint32_t broker,
     if (end <= log->delete_before || end >= t->known.high_watermark) return;
     t->tiers->counts.remote_epochs += end < t->known.local_start;
     if (r->leader_epoch == t->epoch && r->end_offset == end) return;
+    /* Without the manifest, the epoch ends at the broker's local start. */
+    if (r->leader_epoch == t->epoch && r->end_offset > end &&
+        r->end_offset >= t->known.local_start &&
+        r->end_offset <= tier_history_part(t->tiers, t->part)->local_start_max)
+        return;
     sim_violation(t->c.cluster->sim,
                   "[lookup] epoch %d of %s ends at %" PRId64 ", but broker-%u returns epoch %d and "
                   "offset %" PRId64 " (local start %" PRId64 ")",
