@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
@@ -21,6 +22,8 @@ static const char *const BROKER_KEYS[] = {"log.cleanup.policy", "log.retention.m
 struct tightening {
     int64_t ms, bytes; /* The new limits; -1: not stricter. */
     bool compacts;
+    bool disables_tiering;
+    int64_t local_start; /* For the former; -1: unknown. */
 };
 
 /* -1: there is none. */
@@ -37,6 +40,12 @@ static int64_t lower_limit(const char *const *before, const char *const *after, 
     return old < 0 || new < old ? new : -1;
 }
 
+static bool is_tiered(const json_t *settings)
+{
+    const char *value = setting_value(json_object_get(settings, "remote.storage.enable"));
+    return value != NULL && strcasecmp(value, "true") == 0;
+}
+
 /* `own`: the settings of a topic that inherits from the target, or NULL. */
 static struct tightening tightening_of(const struct target *t, const json_t *before,
                                        const json_t *after, const json_t *own)
@@ -49,14 +58,18 @@ static struct tightening tightening_of(const struct target *t, const json_t *bef
         old[i] = setting_value(is_own ? setting : json_object_get(before, keys[i]));
         new[i] = setting_value(is_own ? setting : json_object_get(after, keys[i]));
     }
-    return (struct tightening){lower_limit(old, new, BY_TIME), lower_limit(old, new, BY_SIZE),
-                               setting_list_has(new[POLICY], "compact") &&
-                                   !setting_list_has(old[POLICY], "compact")};
+    bool was_compacted = setting_list_has(old[POLICY], "compact");
+    return (struct tightening){
+        .ms = lower_limit(old, new, BY_TIME),
+        .bytes = lower_limit(old, new, BY_SIZE),
+        .compacts = setting_list_has(new[POLICY], "compact") && !was_compacted,
+        .disables_tiering = is_tiered(before) && !is_tiered(after) && !was_compacted,
+    };
 }
 
 static bool has_lower_limit(struct tightening x)
 {
-    return x.ms >= 0 || x.bytes >= 0;
+    return x.ms >= 0 || x.bytes >= 0 || x.disables_tiering;
 }
 
 /* A default that is harmless beside the other defaults may not be so beside a topic's own value. */
@@ -93,7 +106,7 @@ static void add_to(json_t *row, const char *key, int64_t amount)
 static void count_log(json_t *row, const struct partition_log *log, struct tightening x)
 {
     if (log->start < 0 || log->end < 0 || (x.ms >= 0 && log->at_time < 0) ||
-        (x.bytes >= 0 && log->size_bytes < 0)) {
+        (x.bytes >= 0 && log->size_bytes < 0) || (x.disables_tiering && x.local_start < 0)) {
         add_to(row, "uncounted_partitions", 1);
         return;
     }
@@ -103,6 +116,8 @@ static void count_log(json_t *row, const struct partition_log *log, struct tight
         int64_t kept = (int64_t)((long double)total * x.bytes / log->size_bytes);
         if (total - kept > records) records = total - kept;
     }
+    if (x.disables_tiering && x.local_start - log->start > records)
+        records = x.local_start - log->start;
     add_to(row, "total_records", total);
     add_to(row, "records", records);
     if (log->size_bytes < 0)
@@ -111,9 +126,20 @@ static void count_log(json_t *row, const struct partition_log *log, struct tight
         add_to(row, "bytes", (int64_t)((long double)log->size_bytes * records / total));
 }
 
+/* Returns the size of the records that are not in the bucket. Without uploads, there is no lag. */
+static int64_t only_local_bytes(const json_t *tier)
+{
+    if (flag_in(tier, "is_uploading")) return number_in(tier, "lag_bytes");
+
+    long double end = number_in(tier, "end_offset"), bytes = number_in(tier, "local_bytes");
+    long double local = end - number_in(tier, "local_start_offset");
+    long double rest = end - number_in(tier, "remote_end_offset");
+    return rest <= 0 ? 0 : (int64_t)(rest < local ? bytes * rest / local : bytes);
+}
+
 /* The size of a tiered partition includes its records in the bucket. */
 static void add_remote_sizes(struct cli_session *s, const struct view *v,
-                             struct partition_log *logs)
+                             struct partition_log *logs, struct tightening *changes)
 {
     struct cli_session own; /* health_tiers() would take the errors of `s`. */
     session_init(&own, s->bootstrap, s->timeout_ms);
@@ -121,7 +147,8 @@ static void add_remote_sizes(struct cli_session *s, const struct view *v,
     session_skip_hung(&own);
     json_t *tiers = health_tiers(&own, NULL, 0), *sizes = json_object(), *row = NULL;
     session_close(&own);
-    if (*text_in(tiers, "error") != 0) session_fail(s, "%s", text_in(tiers, "error"));
+    bool has_failed = *text_in(tiers, "error") != 0;
+    if (has_failed) session_fail(s, "%s", text_in(tiers, "error"));
     size_t i = 0;
     json_array_foreach(json_object_get(tiers, "partitions"), i, row)
     {
@@ -129,14 +156,15 @@ static void add_remote_sizes(struct cli_session *s, const struct view *v,
         if (!flag_in(row, "is_copy")) json_object_set(sizes, key, row);
         free(key);
     }
-    for (i = 0; json_object_size(sizes) > 0 && i < json_array_size(v->partitions); i++) {
+    for (i = 0; i < json_array_size(v->partitions); i++) {
         char *key = format_text("%d %s", logs[i].partition, logs[i].topic);
         row = json_object_get(sizes, key);
         free(key);
+        changes[i].local_start =
+            row == NULL && has_failed ? -1 : number_in(row, "local_start_offset");
         int64_t size = 0;
         if (row == NULL || logs[i].size_bytes < 0 ||
-            __builtin_add_overflow(number_in(row, "remote_bytes"), number_in(row, "lag_bytes"),
-                                   &size))
+            __builtin_add_overflow(number_in(row, "remote_bytes"), only_local_bytes(row), &size))
             continue;
         if (size > logs[i].size_bytes) logs[i].size_bytes = size;
     }
@@ -155,20 +183,22 @@ static json_t *count_view(struct cli_session *s, const struct target *t, const s
         const json_t *replicas = json_object_get(json_array_get(v->partitions, i), "replicas");
         changes[i] = tightening_of(t, before, after, settings_in(of_topics, logs[i].topic));
         if (t->kind == TARGET_BROKER && !ids_have(replicas, atoll(t->name)))
-            changes[i] = (struct tightening){-1, -1, false};
+            changes[i] = (struct tightening){.ms = -1, .bytes = -1};
         logs[i].is_wanted = has_lower_limit(changes[i]);
         if (changes[i].ms >= 0)
             logs[i].time_ms = changes[i].ms < now_ms ? now_ms - changes[i].ms : 0;
     }
     logs_require_leaders(s, logs, count);
     logs_read(s, logs, count, LOG_END | LOG_START | LOG_AT_TIME | LOG_SIZE);
-    add_remote_sizes(s, v, logs);
+    add_remote_sizes(s, v, logs, changes);
 
     json_t *rows = json_array(), *row = NULL;
     for (size_t i = 0; i < count; i++) {
         if (!logs[i].is_wanted && !changes[i].compacts) continue;
         if (strcmp(text_in(row, "topic"), logs[i].topic) != 0) {
             row = new_row(logs[i].topic, logs[i].is_wanted, changes[i].compacts);
+            if (changes[i].disables_tiering)
+                json_object_set_new(row, "disables_tiering", json_true());
             json_array_append_new(rows, row);
         }
         if (logs[i].is_wanted) count_log(row, &logs[i], changes[i]);
@@ -238,15 +268,16 @@ static bool print_retention(const json_t *row, const char *deletes)
     char size[VALUE_TEXT_SIZE];
     const char *topic = text_in(row, "topic");
     long long records = number_in(row, "records"), rest = number_in(row, "uncounted_partitions");
+    const char *cause = flag_in(row, "disables_tiering") ? "the change" : "retention";
     if (records > 0) {
         bool has_size = json_is_integer(json_object_get(row, "bytes"));
-        table_printf("%s: retention %s up to %lld of %lld records, %s%s\n", topic, deletes, records,
+        table_printf("%s: %s %s up to %lld of %lld records, %s%s\n", topic, cause, deletes, records,
                      number_in(row, "total_records"), has_size ? "about " : "of unknown size",
                      has_size ? value_of_size(number_in(row, "bytes"), size) : "");
     }
     if (rest > 0)
-        table_printf("%s: retention may delete records of %lld %s that could not be counted\n",
-                     topic, rest, rest == 1 ? "partition" : "partitions");
+        table_printf("%s: %s may delete records of %lld %s that could not be counted\n", topic,
+                     cause, rest, rest == 1 ? "partition" : "partitions");
     return records > 0 || rest > 0;
 }
 
@@ -259,8 +290,9 @@ void losses_print(const json_t *losses, bool is_dry_run)
     json_array_foreach(losses, i, row)
     {
         bool is_counted = json_is_integer(json_object_get(row, "records"));
-        has_limits |= is_counted;
-        has_excess |= print_retention(row, deletes);
+        bool is_retention = !flag_in(row, "disables_tiering");
+        has_limits |= is_counted && is_retention;
+        has_excess |= print_retention(row, deletes) && is_retention;
         if (flag_in(row, "compacts"))
             table_printf("%s: compaction %s all but the last record of each key, and records "
                          "without a key; their number is not known in advance\n",
