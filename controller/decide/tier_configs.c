@@ -122,7 +122,8 @@ static struct refusal check_unit(struct change *c, const struct unit *u, bool is
 {
     long long total = number_after(c, u->total), local = number_after(c, u->local);
     long long lag = number_after(c, u->lag);
-    if (local == -2) local = total;
+    /* Local retention does not apply to a compacted topic. */
+    if (local == -2 || (c->topic != NULL && is_compacted_after(c))) local = total;
 
     if (total >= 0 && local == -1)
         return REFUSE(c->d, KAFKA_INVALID_CONFIG,
