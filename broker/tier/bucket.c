@@ -14,8 +14,9 @@
 #define MARKER_MAX_BYTES 4096
 #define INTERVAL_MIN_MS 1000u
 #define INTERVAL_MAX_MS 60000u
-#define CONTACT_MS 2000 /* After heartbeats for this long, the image has all that was committed. \
-                         */
+#define CONTACT_MS                                                                \
+    2000 /* After heartbeats for this long, the image has all that was committed. \
+          */
 
 /* Between two generations, and between two checks of a shard that writes. */
 static uint64_t interval_ms(const struct partition_host *host)
@@ -55,19 +56,39 @@ bool tier_bucket_is_ready(struct partition_host *host)
     return is_ready && age_ms < interval_ms(host) + INTERVAL_MAX_MS;
 }
 
+void tier_bucket_recheck(struct partition_host *host)
+{
+    struct tier_bucket *b = &host->tier.uploads->bucket;
+    b->verified_id = b->pause_end_ms = 0;
+    b->is_wanted = true;
+}
+
+static struct remote_key marker_of(const struct remote_dir *dir)
+{
+    struct remote_key key;
+    (void)snprintf(key.text, sizeof key.text, "%smarker", dir->text);
+    return key;
+}
+
 static int put_marker(struct tier_request *r)
 {
     const struct tier_bucket *b = (struct tier_bucket *)(void *)r;
     return store_put(&r->call, b->key.text, slice_of_text(MARKER_TEXT));
 }
 
+int tier_bucket_read_marker(struct store_call *call, const struct remote_dir *dir)
+{
+    struct writer text = writer_with(MARKER_MAX_BYTES);
+    int rc = store_get(call, marker_of(dir).text, MARKER_MAX_BYTES, &text);
+    writer_close(&text);
+    return rc == -ERR_LIMIT ? 0 : rc;
+}
+
 static int check(struct tier_request *r)
 {
     struct tier_bucket *b = (struct tier_bucket *)(void *)r;
-    struct writer text = writer_with(MARKER_MAX_BYTES);
-    int rc = store_get(&r->call, b->key.text, MARKER_MAX_BYTES, &text);
-    writer_close(&text);
-    return rc == 0 || rc == -ERR_LIMIT ? generation_check_run(&b->check, r) : rc;
+    int rc = tier_bucket_read_marker(&r->call, &b->check.cluster);
+    return rc == 0 ? generation_check_run(&b->check, r) : rc;
 }
 
 static int delete_marker(struct tier_request *r)
@@ -236,7 +257,7 @@ static void start(struct partition_host *host, uint64_t id, int (*run)(struct ti
 {
     struct tier_bucket *b = &host->tier.uploads->bucket;
     struct remote_dir dir = layout_cluster(host->image->cluster_id, id);
-    (void)snprintf(b->key.text, sizeof b->key.text, "%smarker", dir.text);
+    b->key = marker_of(&dir);
     b->requested_id = id;
     b->requested_ms = env_now_ms(host->env);
     b->check = (struct generation_check){dir, host->image->generation, !b->is_owner, {0}};

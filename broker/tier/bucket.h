@@ -32,6 +32,12 @@ bool tier_bucket_is_ready(struct partition_host *host);
 struct remote_dir tier_bucket_dir(const struct partition_host *host);
 struct remote_dir tier_partition_dir(const struct partition *p);
 
+/* In a job: reads the marker of the cluster's directory `dir`. */
+MUST_USE int tier_bucket_read_marker(struct store_call *call, const struct remote_dir *dir);
+
+/* That has found none. The shard begins no more writes until a check succeeds. */
+void tier_bucket_recheck(struct partition_host *host);
+
 /* ---- For the service ---- */
 
 /* Returns the time of the next call. `is_current`: the image has this broker's registration. */

@@ -145,6 +145,11 @@ static int load(struct tier_request *request)
 {
     struct tier_round *r = request->owner;
     int rc = revision_load(&r->revision, &request->call);
+    if (rc == 0 && r->revision.is_lost) {
+        /* An unmounted file system lacks every object, but none is lost. */
+        rc = tier_bucket_read_marker(&request->call, &r->cluster_dir);
+        r->lacks_marker = rc == -ERR_ABSENT;
+    }
     if (rc != 0 || r->work != WORK_INHERIT) return rc;
 
     return revision_open_inherited(&r->revision, &request->call, r->next_offset);
@@ -162,7 +167,13 @@ static int store(struct tier_request *request)
 
 static void on_request(struct tier_request *request, int rc)
 {
-    if (rc != 0) fail(request->owner, rc, request->call.cause);
+    struct tier_round *r = request->owner;
+    if (r->lacks_marker) {
+        tier_bucket_recheck(r->host);
+        fail(r, -ERR_ABSENT, "the cluster's marker is missing in the bucket");
+    } else if (rc != 0) {
+        fail(r, rc, request->call.cause);
+    }
 }
 
 static void start(struct tier_round *r, enum round_stage stage, int (*run)(struct tier_request *))
@@ -574,6 +585,7 @@ void round_open(struct tier_upload *u, enum tier_work work)
     r->first_id = round_next_name(u);
     r->next_offset = u->inherit_from;
     TAILQ_INIT(&r->transfers);
+    r->cluster_dir = tier_bucket_dir(p->host);
     r->revision.dir = tier_partition_dir(p);
     if (p->tier.committed != NULL) r->revision.base = *p->tier.committed;
     r->revision.local_start = journal_start(p->journal);

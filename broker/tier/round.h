@@ -40,6 +40,8 @@ struct tier_round {
     uint64_t began_ms;
     uint64_t truncation_count; /* Of the partition at that time. */
     struct object_id first_id; /* No name of this round is lower. */
+    struct remote_dir cluster_dir;
+    bool lacks_marker; /* Set by a job. */
     struct tier_request request;
     struct revision revision; /* A job has it while the request is active. */
 

@@ -413,6 +413,34 @@ Test(uploads, a_lost_manifest_of_remote_records_stops_uploads_and_deletes_nothin
     upload_rig_expect(r, 0, 50, 60);
 }
 
+/* As when a file system is unmounted. */
+Test(uploads, a_manifest_does_not_count_as_lost_while_the_marker_is_missing_too)
+{
+    open_with_remote_records();
+    struct object_id id = tier()->manifest;
+    struct remote_key key = layout_object(upload_rig_dir(r, 0).text, OBJECT_MANIFEST, id);
+    struct writer saved = writer_with(100000);
+    write_slice(&saved, buf_slice(committed_manifest()->bytes));
+    sim_object_delete(committed_manifest());
+    char marker[STORE_KEY_SIZE];
+    (void)snprintf(marker, sizeof marker, "%smarker", tier_bucket_dir(first()->host).text);
+    sim_object_delete(sim_bucket_find(&s3->bucket, marker));
+    upload_rig_fill(r, 0, 10);
+    for (int i = 0; i < 200 && !tier_shard_status(first()->host).is_marker_missing; i++) {
+        cr_assert_null(strstr(tier_status_of(first()).cause, "delete the records"));
+        cluster_rig_run_ms(r, 10);
+    }
+    cr_expect(tier_shard_status(first()->host).is_marker_missing);
+    cr_expect_not_null(strstr(tier_status_of(first()).cause, "marker"));
+
+    bool was_different;
+    (void)sim_bucket_put(&s3->bucket, key.text, writer_slice(&saved), &was_different);
+    writer_close(&saved);
+    plant(marker);
+    cluster_rig_run_ms(r, RETRIED_MS);
+    upload_rig_expect(r, 0, 0, 60);
+}
+
 /* The metadata name a manifest that a later one has replaced, as after a recovery of the quorum. */
 Test(uploads, the_newest_manifest_is_adopted_if_the_committed_one_is_gone)
 {
