@@ -48,7 +48,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'api/activity.c', 'api/node.c', 'api/alter_configs.c', 'api/coordinated.c',
   'api/acls.c', 'api/credentials.c', 'api/quotas.c', 'api/telemetry.c', 'api/tiers/describe.c', 'api/tiers/store_check.c', 'api/tokens.c',
   'api/share/describe.c', 'api/share/requests.c', 'api/share/responses.c', 'api/share/sessions.c', 'api/share/stages.c',
-  'calls/calls.c',
+  'calls/calls.c', 'calls/end_offsets.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',
   'groups/responses.c', 'groups/consumer_responses.c', 'groups/consumer_settings.c', 'groups/coordinator.c', 'groups/entries.c', 'groups/expiry.c', 'groups/replay.c',

@@ -163,7 +163,7 @@ static void on_downloads_moved(struct shard *s, struct partition *p)
 
 static void open_backups(struct shard *s)
 {
-    backups_open(&s->host);
+    backups_open(&s->host, &s->calls);
 }
 
 static void close_backups(struct shard *s)

@@ -1,7 +1,7 @@
 #include "broker/lag/lag.h"
 
+#include "broker/calls/end_offsets.h"
 #include "broker/groups/entries.h"
-#include "broker/lag/end_offsets.h"
 #include "broker/lag/shares.h"
 #include "common/base/zeroed.h"
 

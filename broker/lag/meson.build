@@ -1,1 +1,1 @@
-lag_sources = files('end_offsets.c', 'lag.c', 'report.c', 'shares.c')
+lag_sources = files('lag.c', 'report.c', 'shares.c')

@@ -5,7 +5,7 @@
 #ifndef BROKER_LAG_SHARES_H
 #define BROKER_LAG_SHARES_H
 
-#include "broker/lag/end_offsets.h"
+#include "broker/calls/end_offsets.h"
 #include "broker/lag/report.h"
 #include "broker/state/state.h"
 

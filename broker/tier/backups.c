@@ -3,14 +3,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/calls/end_offsets.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/deleted_topics.h"
 #include "common/base/check.h"
 #include "common/crypto/crypto.h"
 #include "journal/remote/backup.h"
+#include "proto/meta/topic_names.h"
 
 #define CHECK_INTERVAL_MS 1000
-#define ITEMS_PER_MS 10 /* With more metadata, checks are rarer: each may encode them all. */
+#define ITEMS_PER_MS 10   /* With more metadata, checks are rarer: each may encode them all. */
+#define ENDS_WAIT_MS 2000 /* A backup does not wait longer for a leader. */
+#define ENDS_PER_TURN 2000
 #define WRITES_PER_CLEANUP 10
 #define DELETIONS_MAX 100
 #define CONTACT_MS 5000    /* With a heartbeat this recent, the image is not a stale one. */
@@ -31,6 +35,11 @@ struct tier_backup {
     uint64_t write_count;
     uint64_t term_min; /* Of its names. */
     bool has_warned;   /* Of secrets that are not saved. */
+
+    /* Before each write. */
+    struct end_offsets ends;
+    uint64_t ends_due_ms; /* 0: the leaders are not being asked. */
+    int64_t ends_wall_ms;
 
     /* An active request owns these. */
     struct remote_dir dir;
@@ -140,6 +149,35 @@ static void postpone_check(struct tier_backup *b)
     b->check_due_ms = env_now_ms(b->host->env) + CHECK_INTERVAL_MS + count / ITEMS_PER_MS;
 }
 
+static int64_t find_end(const void *ends, struct uuid topic_id, uint32_t partition)
+{
+    const struct topic_ends *t = end_offsets_find(ends, topic_id);
+    return t != NULL && partition < t->count ? t->offsets[partition] : -1;
+}
+
+static void forget_ends(struct tier_backup *b)
+{
+    end_offsets_clear(&b->ends);
+    b->ends_due_ms = 0;
+}
+
+/* Returns when to call it again, or 0 if the write can start. */
+static uint64_t ask_for_ends(struct tier_backup *b, uint64_t now_ms)
+{
+    if (b->ends_due_ms == 0) {
+        b->ends_due_ms = now_ms + ENDS_WAIT_MS;
+        b->ends_wall_ms = env_wall_ms(b->host->env);
+        for (const struct meta_topic *t = b->host->image->topics_by_id; t != NULL;
+             t = t->by_id.next) {
+            if (!topic_name_is_internal(slice_of_text(t->name)))
+                (void)end_offsets_want(&b->ends, t);
+        }
+    }
+    enum end_offsets_state state = end_offsets_step(&b->ends, ENDS_PER_TURN);
+    if (state == END_OFFSETS_DONE || now_ms >= b->ends_due_ms) return 0;
+    return state == END_OFFSETS_BUSY ? now_ms : b->ends_due_ms;
+}
+
 static void start_write(struct tier_backup *b)
 {
     struct partition_host *host = b->host;
@@ -157,7 +195,9 @@ static void start_write(struct tier_backup *b)
     b->highest = b->name;
     env_random(host->env, &b->name.random, sizeof b->name.random);
     env_random(host->env, b->nonce, sizeof b->nonce);
-    backup_draft_init(&b->draft, image, b->name.wall_ms, has_secret);
+    backup_draft_init(&b->draft, image, b->name.wall_ms, has_secret,
+                      &(struct backup_ends){b->ends_wall_ms, find_end, &b->ends});
+    forget_ends(b);
     b->is_finished = false;
 
     b->saved_hash = backup_settings_hash(image);
@@ -176,6 +216,7 @@ static void choose_writer(struct tier_backup *b)
     }
     bool is_writer = lowest == b->host->options->id && image->bucket_id != 0;
     if (is_writer != b->is_writer) {
+        forget_ends(b);
         b->write_due_ms = b->write_count = 0;
         b->host->tier.counters.backup_ms = 0;
     }
@@ -210,7 +251,7 @@ uint64_t backups_turn(struct partition_host *host, bool is_current)
     if ((write_ms <= now_ms || search_ms <= now_ms) && !tier_bucket_is_ready(host))
         return now_ms + BUCKET_POLL_MS;
 
-    if (write_ms <= now_ms) {
+    if (write_ms <= now_ms && (write_ms = ask_for_ends(b, now_ms)) == 0) {
         start_write(b);
         write_ms = ENV_NEVER;
     }
@@ -243,13 +284,14 @@ void backups_on_snapshot(struct partition_host *host, const struct meta_image *n
         note_if_gone(host, next, x->id);
 }
 
-void backups_open(struct partition_host *host)
+void backups_open(struct partition_host *host, struct calls *calls)
 {
     if (host->options->tier.store == NULL || host->env->actor != 1) return;
 
     struct tier_backup *b = host->tier.backup = calloc(1, sizeof *b);
     CHECK(b != NULL);
     b->host = host;
+    b->ends.calls = calls;
     b->deleted_topics = deleted_topics_open(host);
     b->key.iterations = BACKUP_ITERATIONS;
     env_random(host->env, b->key.salt, sizeof b->key.salt);
@@ -260,6 +302,7 @@ void backups_close(struct partition_host *host)
     struct tier_backup *b = host->tier.backup;
     if (b == NULL) return;
 
+    end_offsets_close(&b->ends);
     deleted_topics_close(b->deleted_topics);
     backup_draft_close(&b->draft);
     crypto_wipe(&b->key, sizeof b->key);

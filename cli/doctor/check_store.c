@@ -92,11 +92,13 @@ static bool check_broker(struct report *r, const json_t *b)
     bool has_fault = report_count(r) > count;
 
     if (amount_in(b, "corrupt_reads") > 0)
-        report_finding(r, DOCTOR_CORRUPT_OBJECT, object,
-                       say(r, "%s since its start found an object missing or corrupt",
-                           say_count(r, amount_in(b, "corrupt_reads"), "read")),
-                       "Its log names the object. Put it back, or skip its records with `jackdaw "
-                       "topics trim`. Check that no lifecycle rule expires objects.");
+        report_finding(
+            r, DOCTOR_CORRUPT_OBJECT, object,
+            say(r, "%s since its start found an object missing or corrupt",
+                say_count(r, amount_in(b, "corrupt_reads"), "read")),
+            "Its log names the object. Put it back, or skip its records with `jackdaw "
+            "topics trim`; in a restored compacted topic, with remote.log.copy.disable=true. Check "
+            "that no lifecycle rule expires objects.");
     return has_fault;
 }
 
@@ -118,6 +120,18 @@ static void check_uploads(struct report *r, const json_t *tiers, const json_t *e
             say(r, "See the leader's log, and: jackdaw why %s%s",
                 operand_prefix(text_in(first, "topic")), text_in(first, "topic")));
     json_decref(late);
+}
+
+static void note_downloads(struct report *r, const json_t *tiers)
+{
+    json_t *rows = json_array();
+    FOR_EACH(p, member(tiers, "partitions")) {
+        if (flag_in(p, "needs_download")) json_array_append(rows, p);
+    }
+    if (json_array_size(rows) > 0)
+        report_note(r, say(r, "%s: no clients are served until the download from the bucket ends",
+                           say_partitions(r, rows)));
+    json_decref(rows);
 }
 
 /* A topic counts as saved if a leader uploads it, or if none can say. */
@@ -166,6 +180,7 @@ void check_store(struct report *r, const json_t *facts)
     if (omits_users)
         report_note(r, "a restore would miss the users; set remote.backup.secret on all brokers");
     check_uploads(r, tiers, explained);
+    note_downloads(r, tiers);
     json_decref(explained);
     if (has_text(tiers, "error", ""))
         note_missed_topics(r, facts, tiers);

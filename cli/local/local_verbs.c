@@ -644,6 +644,7 @@ int verb_down(int argc, char **argv)
     where_note_local(wipe ? "down --wipe" : "down", dir, &c, wipe);
     int status = EXIT_OK, lock_fd = cluster_lock(c.dir);
     if (lock_fd < 0) status = -lock_fd;
+    if (status == EXIT_OK) cluster_await_uploads(&c);
     if (status == EXIT_OK) status = stop_all(&c, (uint32_t)timeout_s * 1000);
     if (status == EXIT_OK && wipe) status = cluster_wipe(&c);
     if (lock_fd >= 0) close(lock_fd);

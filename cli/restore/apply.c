@@ -207,8 +207,9 @@ static void add_to_batch(struct batch *b, struct topic_plan *t, int32_t first, i
     struct saved_partition *to = &b->partitions[b->partition_count];
     for (int32_t i = 0; i < count; i++) {
         struct partition_plan *p = &t->partitions[first + i];
-        to[i] = (struct saved_partition){saved[first + i].leader_epoch,
-                                         p->tier.end > 0 ? &p->saved : NULL};
+        to[i] = (struct saved_partition){.leader_epoch = saved[first + i].leader_epoch,
+                                         .tier = p->tier.end > 0 ? &p->saved : NULL,
+                                         .end_offset = -1};
     }
     const struct create_topics_request_config *configs = t->configs.items;
     for (int32_t i = 0; i < t->configs.count; i++)
@@ -240,7 +241,9 @@ static void on_topic_result(struct restore *r, struct topic_plan *t, const struc
     const int64_t *ends = result->ends.items;
     for (int32_t i = 0; i < result->ends.count && i < sent->partitions.count; i++) {
         struct meta_tier *tier = &t->partitions[sent->first_partition + i].tier;
-        if (ends[i] >= 0 && ends[i] < tier->end) tier->end = ends[i];
+        if (ends[i] < 0 || ends[i] >= tier->end) continue;
+        tier->end = ends[i];
+        tier->max_timestamp_ms = -1;
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "cli/base/clock.h"
 #include "cli/restore/source.h"
@@ -64,6 +65,8 @@ int plan_partition(struct store_call *call, const struct remote_dir *topic_dir,
         if (had_records || rc == -ERR_CORRUPT) out->damage = copy_text(call->cause);
         out->tier = meta_tier_empty(saved.end, -1, saved.is_copy);
     }
+    out->manifest_ms = manifest->written_ms;
+    out->manifest_high_watermark = manifest->high_watermark;
     out->known_end = manifest->high_watermark > saved.end ? manifest->high_watermark : saved.end;
     out->tier.is_copy |= saved.is_copy && !had_records && out->tier.end <= saved.start;
     raise_start(&out->tier, manifest, saved.start);
@@ -170,7 +173,7 @@ static int add_named_topic(struct restore *r, const char *operand)
     for (int32_t i = 0; i < r->backup.cluster.topics.count; i++) {
         if (slice_equal(saved[i].name, old)) return add_topic(r, &saved[i], name);
     }
-    return fail("restore: the backup has no topic %.*s", SLICE_TEXT(old));
+    return fail("restore: the backup has no topic %.*s; " RESTORE_OLDER_BACKUPS, SLICE_TEXT(old));
 }
 
 static int select_topics(struct restore *r)
@@ -243,11 +246,30 @@ static struct slice value_of(const struct restore *r, const struct topic_plan *t
     return slice_or_empty(c != NULL ? c->value : (struct slice){0});
 }
 
+static bool is_true(struct slice value)
+{
+    value = config_trim(value);
+    return value.size == 4 && strncasecmp((const char *)value.data, "true", 4) == 0;
+}
+
 static void set_config(struct topic_plan *t, const char *key, const char *value)
 {
     struct create_topics_request_config *c = find_config(t->configs, key);
     if (c == NULL) c = (struct create_topics_request_config *)t->configs.items + t->configs.count++;
     *c = (struct create_topics_request_config){slice_of_text(key), slice_of_text(value)};
+}
+
+/* Takes from the backup what tells which records are missing, and why. */
+static void note_ends(struct restore *r, struct topic_plan *t)
+{
+    const struct saved_partition *saved = t->saved->partitions.items;
+    t->was_tiered = t->has_objects || is_true(value_of(r, t, TOPIC_TIERED));
+    for (int32_t i = 0; i < t->saved->partitions.count; i++) {
+        struct partition_plan *p = &t->partitions[i];
+        if (saved[i].end_offset > p->known_end) p->known_end = saved[i].end_offset;
+        t->was_tiered |= saved[i].tier != NULL;
+    }
+    t->is_copy_disabled = is_true(value_of(r, t, TOPIC_COPY_DISABLE));
 }
 
 /* The backup may be from before tiering was enabled. Without the key, the leaders would drop the
@@ -293,6 +315,7 @@ int plan_restore(struct restore *r)
     int64_t now_ms = clock_wall_ms();
     for (size_t i = 0; i < r->topic_count && status == EXIT_OK; i++) {
         report_damage(r, &r->topics[i]);
+        note_ends(r, &r->topics[i]);
         keep_tiered(&r->topics[i]);
         if (!r->options.keep_retention) extend_retention(r, &r->topics[i], now_ms);
     }

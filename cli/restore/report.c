@@ -5,6 +5,7 @@
 #include "cli/base/display.h"
 #include "cli/base/table.h"
 #include "cli/base/times.h"
+#include "proto/config/key_names.h"
 
 #define NAMES_MAX 20 /* Of one kind of warning, without --json. */
 
@@ -25,6 +26,33 @@ static int64_t newest_of(const struct partition_plan *p)
     return p->tier.bytes > 0 ? p->tier.max_timestamp_ms : -1;
 }
 
+/* Returns the time until which the partition has all records; -1: none is known. */
+static int64_t complete_until(const struct restore *r, const struct topic_plan *t, int32_t number)
+{
+    const struct partition_plan *p = &t->partitions[number];
+    const struct saved_partition *saved = t->saved->partitions.items;
+    if (p->damage != NULL) return -1;
+
+    /* A producer's clock may be ahead. */
+    int64_t ms = newest_of(p) < p->manifest_ms ? newest_of(p) : p->manifest_ms;
+    if (p->manifest_ms > 0 && p->manifest_high_watermark <= p->tier.end) ms = p->manifest_ms;
+    bool was_complete = saved[number].end_offset >= 0 && saved[number].end_offset <= p->tier.end;
+    return was_complete && r->backup.cluster.ends_ms > ms ? r->backup.cluster.ends_ms : ms;
+}
+
+static const char *why_empty(const struct topic_plan *t)
+{
+    bool was_empty = true, lacks_records = false;
+    const struct saved_partition *saved = t->saved->partitions.items;
+    for (int32_t i = 0; i < t->saved->partitions.count; i++) {
+        was_empty &= saved[i].end_offset >= 0 && t->partitions[i].damage == NULL;
+        lacks_records |= missing_of(&t->partitions[i]) > 0;
+    }
+    if (was_empty && !lacks_records) return "it had no records at the time of the backup";
+    if (!t->was_tiered) return "it was not tiered";
+    return lacks_records ? "its records were not uploaded" : "the bucket has none of its records";
+}
+
 static bool has_records(const struct topic_plan *t)
 {
     for (int32_t i = 0; i < t->saved->partitions.count; i++) {
@@ -37,9 +65,13 @@ static void add_warnings(struct restore *r)
 {
     size_t empty_count = 0;
     for (const struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
-        if (t->outcome != OUTCOME_RESTORED || has_records(t)) continue;
+        if (t->outcome != OUTCOME_RESTORED) continue;
+        if (t->is_copy_disabled)
+            restore_warn(r, "uploads of %s were off, and stay off: " TOPIC_COPY_DISABLE "=true",
+                         t->name);
+        if (has_records(t)) continue;
         if (++empty_count <= NAMES_MAX || r->admin.json)
-            restore_warn(r, "%s is empty: the bucket has none of its records", t->name);
+            restore_warn(r, "%s is empty: %s", t->name, why_empty(t));
     }
     if (empty_count > NAMES_MAX && !r->admin.json)
         restore_warn(r, "--json lists %zu more empty topics", empty_count - NAMES_MAX);
@@ -63,17 +95,21 @@ static json_t *json_of_lines(const struct strings *lines)
     return all;
 }
 
-static json_t *json_of_topic(const struct topic_plan *t)
+static json_t *json_of_topic(const struct restore *r, const struct topic_plan *t)
 {
     json_t *partitions = json_array();
     for (int32_t i = 0; i < t->saved->partitions.count; i++) {
         const struct partition_plan *p = &t->partitions[i];
         json_t *newest = newest_of(p) >= 0 ? json_integer(newest_of(p)) : json_null();
-        json_array_append_new(
-            partitions, json_pack("{s:i, s:I, s:I, s:I, s:o, s:I}", "partition", i, "start_offset",
-                                  (json_int_t)p->tier.start, "end_offset", (json_int_t)p->tier.end,
-                                  "bytes", (json_int_t)p->tier.bytes, "max_timestamp_ms", newest,
-                                  "known_missing", (json_int_t)missing_of(p)));
+        int64_t after_ms = complete_until(r, t, i);
+        json_t *after = after_ms >= 0 ? json_integer(after_ms) : json_null();
+        json_t *missing = missing_of(p) > 0 ? json_integer(missing_of(p)) : json_null();
+        json_array_append_new(partitions,
+                              json_pack("{s:i, s:I, s:I, s:I, s:o, s:o, s:o}", "partition", i,
+                                        "start_offset", (json_int_t)p->tier.start, "end_offset",
+                                        (json_int_t)p->tier.end, "bytes", (json_int_t)p->tier.bytes,
+                                        "max_timestamp_ms", newest, "missing_after_ms", after,
+                                        "known_missing", missing));
     }
     return json_pack("{s:o, s:o, s:s, s:i, s:o}", "topic", json_readable(t->name, strlen(t->name)),
                      "source_topic", admin_text(t->saved->name), "state", OUTCOMES[t->outcome],
@@ -84,7 +120,7 @@ static void print_json(const struct restore *r, const char *cluster, const char 
 {
     json_t *topics = json_array(), *counts = json_object();
     for (size_t i = 0; i < r->topic_count; i++)
-        json_array_append_new(topics, json_of_topic(&r->topics[i]));
+        json_array_append_new(topics, json_of_topic(r, &r->topics[i]));
     for (size_t part = 0; part < PART_COUNT; part++) {
         json_t *row = json_object();
         for (size_t i = 0; i < OUTCOME_COUNT; i++)
@@ -102,18 +138,20 @@ static void print_json(const struct restore *r, const char *cluster, const char 
 
 /* ---- Text ---- */
 
-static void print_topic(const struct topic_plan *t, int width)
+static void print_topic(const struct restore *r, const struct topic_plan *t, int width)
 {
-    bool is_shown = has_records(t);
     for (int32_t i = 0; t->outcome != OUTCOME_FAILED && i < t->saved->partitions.count; i++) {
         const struct partition_plan *p = &t->partitions[i];
-        if (!is_shown && missing_of(p) == 0) continue;
-
-        char time[TIME_TEXT_SIZE], *name = format_text("%s-%d", t->name, i);
-        table_printf("%-*s  %-12lld  %-12lld  %-14llu  %-20s  %lld\n", width, name,
+        int64_t after_ms = complete_until(r, t, i);
+        char time[TIME_TEXT_SIZE], after[TIME_TEXT_SIZE], *name = format_text("%s-%d", t->name, i);
+        table_printf("%-*s  %-12lld  %-12lld  %-14llu  %-20s  %-20s  ", width, name,
                      (long long)p->tier.start, (long long)p->tier.end,
                      (unsigned long long)p->tier.bytes, time_to_text(newest_of(p), time),
-                     missing_of(p));
+                     after_ms >= 0 ? time_to_text(after_ms, after) : "any time");
+        if (missing_of(p) > 0)
+            printf("at least %lld\n", missing_of(p));
+        else
+            puts("unknown");
         free(name);
     }
 }
@@ -125,10 +163,10 @@ static void print_partitions(const struct restore *r)
         int size = snprintf(NULL, 0, "%s-%d", t->name, t->saved->partitions.count - 1);
         if (size > width) width = size;
     }
-    printf("\n%-*s  %-12s  %-12s  %-14s  %-20s  %s\n", width, "PARTITION", "START-OFFSET",
-           "END-OFFSET", "BYTES", "NEWEST-RECORD", "KNOWN-MISSING");
-    for (size_t i = 0; i < r->topic_count; i++) print_topic(&r->topics[i], width);
-    puts("Records after END-OFFSET were not uploaded. There may be more than KNOWN-MISSING.");
+    printf("\n%-*s  %-12s  %-12s  %-14s  %-20s  %-20s  %s\n", width, "PARTITION", "START-OFFSET",
+           "END-OFFSET", "BYTES", "NEWEST-RECORD", "MISSING-AFTER", "MISSING");
+    for (size_t i = 0; i < r->topic_count; i++) print_topic(r, &r->topics[i], width);
+    puts("Records that were written after MISSING-AFTER may be missing.");
 }
 
 static void print_text(const struct restore *r, const char *cluster)

@@ -8,6 +8,7 @@
 #include "cli/security/admin.h"
 #include "journal/remote/backup.h"
 #include "proto/config/config.h"
+#include "proto/msg/admin/restore_backup.h"
 
 /* What --without can name. */
 enum restore_part {
@@ -44,8 +45,10 @@ struct restore_options {
 struct partition_plan {
     struct meta_tier tier; /* Zeroed: the partition begins empty, at offset 0. */
     struct saved_tier saved;
-    int64_t known_end; /* The source had at least the records below it. */
-    char *damage;      /* What is missing or corrupt in the bucket; or NULL. */
+    int64_t known_end;               /* The source had at least the records below it. */
+    int64_t manifest_ms;             /* When the manifest was written, ... */
+    int64_t manifest_high_watermark; /* ... and where the source ended then. */
+    char *damage;                    /* What is missing or corrupt in the bucket; or NULL. */
 };
 
 enum outcome { OUTCOME_RESTORED, OUTCOME_EXISTED, OUTCOME_KEPT, OUTCOME_FAILED, OUTCOME_COUNT };
@@ -55,6 +58,8 @@ struct topic_plan {
     char *name; /* In the new cluster. */
     struct remote_dir dir;
     bool has_objects;
+    bool was_tiered; /* Or copied, if it is compacted. */
+    bool is_copy_disabled;
     struct partition_plan *partitions;
     struct array configs;  /* Owns its items. */
     char retention_ms[24]; /* The value, if it is extended. */
@@ -81,7 +86,10 @@ struct target {
     bool is_connected;
     bool has_authorizer;
     int32_t broker_count;
-    struct remote_dir dir; /* Empty: it has not used its store yet. */
+    struct remote_dir dir;                    /* Empty: it has not used its store yet. */
+    struct uuid topic_ids[RESTORE_ITEMS_MAX]; /* Of the topics of users. */
+    int32_t topic_count;
+    bool has_more_topics;
 };
 
 struct restore {

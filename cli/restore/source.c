@@ -12,6 +12,7 @@
 #include "security/config/image_variables.h"
 
 #define CLUSTER_DIR_SIZE (META_CLUSTER_ID_SIZE + 1 + 16 + 1)
+#define LISTED_MAX 3 /* Names of topics in a row of --list, without --json. */
 #define RECENT_MS (2 * 60 * 1000)
 
 /* ---- The store ---- */
@@ -234,6 +235,32 @@ static json_t *row_of(const struct candidate *c, struct backup_name name)
                      (json_int_t)name.wall_ms);
 }
 
+/* Adds what tells the clusters apart. */
+static void describe_row(json_t *row, const struct saved_cluster *cluster)
+{
+    json_t *names = json_array(), *brokers = json_array();
+    const struct saved_topic *t = cluster->topics.items;
+    for (int32_t i = 0; i < cluster->topics.count; i++) {
+        if (!topic_name_is_internal(t[i].name)) json_array_append_new(names, admin_text(t[i].name));
+    }
+    const struct slice *addresses = cluster->brokers.items;
+    for (int32_t i = 0; i < cluster->brokers.count; i++)
+        json_array_append_new(brokers, admin_text(addresses[i]));
+    json_object_set_new(row, "topics", json_integer((json_int_t)json_array_size(names)));
+    json_object_set_new(row, "topic_names", names);
+    json_object_set_new(row, "brokers", brokers);
+}
+
+static void print_description(const json_t *row)
+{
+    const char *broker = json_string_value(json_array_get(json_object_get(row, "brokers"), 0));
+    const json_t *names = json_object_get(row, "topic_names");
+    table_printf("%-24s  %zu", broker != NULL ? broker : "-", json_array_size(names));
+    for (size_t i = 0; i < json_array_size(names) && i < LISTED_MAX; i++)
+        table_printf("%s%s", i == 0 ? ": " : ", ", json_string_value(json_array_get(names, i)));
+    puts(json_array_size(names) > LISTED_MAX ? ", ..." : "");
+}
+
 static void print_rows(const struct restore *r, const json_t *rows)
 {
     bool are_backups = r->options.cluster != NULL;
@@ -242,7 +269,7 @@ static void print_rows(const struct restore *r, const json_t *rows)
         return;
     }
     printf("%-39s  %-20s  %s\n", "CLUSTER", are_backups ? "TIME" : "LAST-BACKUP",
-           are_backups ? "BACKUP" : "TOPICS");
+           are_backups ? "BACKUP" : "A-BROKER                  TOPICS");
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         table_printf("%-39s  %-20s  ", json_string_value(json_object_get(row, "cluster")),
@@ -250,7 +277,7 @@ static void print_rows(const struct restore *r, const json_t *rows)
         if (are_backups)
             table_printf("%s\n", json_string_value(json_object_get(row, "backup")));
         else
-            printf("%lld\n", (long long)json_integer_value(json_object_get(row, "topics")));
+            print_description(row);
     }
 }
 
@@ -266,8 +293,7 @@ int source_list(struct restore *r)
         if (r->options.cluster != NULL || !c->is_loaded) continue;
 
         json_t *row = row_of(c, c->name);
-        int32_t count = count_topics(&c->backup, (struct slice){0});
-        json_object_set_new(row, "topics", json_integer(count));
+        describe_row(row, &c->backup.cluster);
         json_array_append_new(rows, row);
     }
     if (status == EXIT_OK) print_rows(r, rows);
@@ -292,6 +318,20 @@ static bool may_be_source(const struct restore *r, const struct candidate *c)
     return count_topics(&c->backup, name) > 0;
 }
 
+/* Returns whether the target has topics that an earlier run has not restored from this backup. */
+static bool has_own_topics(const struct target *target, const struct backup *b)
+{
+    const struct saved_topic *saved = b->cluster.topics.items;
+    for (int32_t i = 0; i < target->topic_count; i++) {
+        int32_t k = 0;
+        while (k < b->cluster.topics.count &&
+               !restore_id_is_from(target->topic_ids[i], saved[k].topic_id))
+            k++;
+        if (k == b->cluster.topics.count) return true;
+    }
+    return target->has_more_topics;
+}
+
 static int choose(struct restore *r, struct candidates *all)
 {
     struct candidate *chosen = NULL;
@@ -308,10 +348,23 @@ static int choose(struct restore *r, struct candidates *all)
     }
     if (chosen == NULL && (r->options.backup != NULL || r->options.cluster != NULL))
         return fail("restore: %s has no such backup; see `jackdaw restore --list`", url);
+    if (chosen == NULL && r->options.topics.count > 0)
+        return fail("restore: in %s, no other cluster has that topic in its newest "
+                    "backup; " RESTORE_OLDER_BACKUPS,
+                    url);
     if (chosen == NULL)
-        return fail("restore: %s has no backup of another cluster with %s; see `jackdaw restore "
-                    "--list`",
-                    url, r->options.topics.count > 0 ? "that topic" : "topics");
+        return fail("restore: %s has no backup of another cluster with topics; see `jackdaw "
+                    "restore --list`",
+                    url);
+
+    /* The only other cluster in the bucket may be a neighbour, and a restore cannot be undone. */
+    bool is_other = strcmp(chosen->dir.text, r->target.dir.text) != 0;
+    if (is_other && r->options.cluster == NULL && r->options.backup == NULL &&
+        has_own_topics(&r->target, &chosen->backup))
+        return fail("restore: the cluster at %s (%.39s) has %s; choose the source "
+                    "from `jackdaw restore --list` with --cluster",
+                    r->admin.bootstrap, r->target.dir.text,
+                    r->target.has_more_topics ? "many topics" : "topics of its own");
 
     if (chosen->skipped != NULL) restore_warn(r, "%s; an older backup is used", chosen->skipped);
     r->source = chosen->dir;

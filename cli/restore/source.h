@@ -6,6 +6,9 @@
 #include "cli/restore/restore.h"
 
 #define RESTORE_KEY_SECRET "remote.backup.secret"
+#define RESTORE_OLDER_BACKUPS                                                                 \
+    "if it was deleted, choose an older one from `jackdaw restore --list --cluster ID` with " \
+    "--backup"
 
 /* Reads the settings, and sets r->config, r->secret and r->store. */
 MUST_USE int source_open_store(struct restore *r);

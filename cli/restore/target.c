@@ -60,6 +60,10 @@ static int describe(struct restore *r)
                                 .broker_count = a.broker_count,
                                 .dir = layout_cluster(id, (uint64_t)a.bucket_id)};
     free(id);
+    const struct uuid *ids = a.topic_ids.items;
+    r->target.has_more_topics = a.topic_ids.count > RESTORE_ITEMS_MAX;
+    for (int32_t i = 0; i < a.topic_ids.count && i < RESTORE_ITEMS_MAX; i++)
+        r->target.topic_ids[r->target.topic_count++] = ids[i];
     return EXIT_OK;
 }
 
@@ -117,6 +121,8 @@ static int start_local_cluster(struct restore *r)
 
 int target_find(struct restore *r)
 {
+    /* --port means a local cluster, whatever else the environment names or port 9092 has. */
+    if (r->options.has_port && r->admin.where.dir == NULL) r->admin.where.dir = LOCAL_DIR_DEFAULT;
     return needs_local_cluster(&r->admin.where) ? EXIT_OK : describe(r);
 }
 
@@ -168,8 +174,10 @@ int target_prepare(struct restore *r)
     if (!r->target.is_connected) return EXIT_OK;
 
     if (r->backup.cluster.acls.count > 0 && !r->skips[PART_ACLS] && !r->target.has_authorizer)
-        return fail("restore: the backup has ACLs, but the cluster has no authorizer, so everyone "
-                    "could read the records; set authorizer.class.name on all nodes, or use "
-                    "--without acls");
+        return fail(
+            "restore: the backup has ACLs, but the cluster at %s has no authorizer, so "
+            "everyone could read the records; set authorizer.class.name on all nodes, or use "
+            "--without acls",
+            r->admin.bootstrap);
     return check_store(r);
 }

@@ -99,7 +99,9 @@ int verb_restore(int argc, char **argv)
                  .excludes = "list"),
         OPT_FLAG("list", 0, &o->list,
                  "list the clusters in the bucket, or the backups of --cluster"),
-        OPT_TEXT("cluster", 0, &o->cluster, "ID", "the source, if the bucket has several clusters"),
+        OPT_TEXT(
+            "cluster", 0, &o->cluster, "ID",
+            "the source, if the bucket has several clusters or the target has topics of its own"),
         OPT_TEXT("backup", 0, &o->backup, "NAME", "an older backup of the metadata",
                  .excludes = "list"),
         OPT_LIST("topic", 0, &o->topics, "NAME[=NEW]",

@@ -37,12 +37,16 @@ static json_t *known(int64_t number)
 
 /* A new leader needs a moment until it serves offsets. A broker that has failed is not asked again.
  */
-static void read_offsets(struct cli_session *s, struct partition_log *logs, size_t count)
+static void read_offsets(struct cli_session *s, const struct view *v, struct partition_log *logs,
+                         size_t count)
 {
     for (uint64_t end_ms = clock_ms() + NEW_LEADER_MS;; pause_us(RETRY_BACKOFF_US)) {
-        for (size_t i = 0; i < count; i++)
-            logs[i].is_wanted = logs[i].start < 0 || logs[i].end < 0 ||
-                                (logs[i].time_ms >= 0 && logs[i].at_time < 0);
+        for (size_t i = 0; i < count; i++) {
+            const json_t *tier = json_object_get(json_array_get(v->partitions, i), "tier");
+            logs[i].is_wanted =
+                !flag_in(tier, "needs_download") && (logs[i].start < 0 || logs[i].end < 0 ||
+                                                     (logs[i].time_ms >= 0 && logs[i].at_time < 0));
+        }
         logs_read(s, logs, count, LOG_END | LOG_START | LOG_AT_TIME);
         bool may_help =
             s->error != NULL && s->brokers != NULL && !s->is_final && clock_ms() < end_ms;
@@ -59,7 +63,7 @@ static void add_logs(struct cli_session *s, struct view *v, int64_t at_ms, struc
     size_t count = json_array_size(v->partitions);
     struct partition_log *logs = logs_of_view(v);
     for (size_t i = 0; i < count; i++) logs[i].time_ms = at_ms;
-    read_offsets(s, logs, count);
+    read_offsets(s, v, logs, count);
     take_cause(s, "offsets and sizes", causes);
 
     for (size_t i = 0; i < count; i++) logs[i].is_wanted = logs[i].start >= 0;
@@ -134,13 +138,14 @@ static void add_tiers(struct cli_session *s, struct view *v, struct strings *cau
         if (i == 0 || strcmp(topic, topics.items[topics.count - 1]) != 0)
             strings_add(&topics, topic);
     }
-    json_t *result = health_tiers(s, &topics, 0), *tier = NULL, *failing = NULL;
-    size_t i = 0, failing_count = 0;
+    json_t *result = health_tiers(s, &topics, 0), *tier = NULL, *failing = NULL, *download = NULL;
+    size_t i = 0, failing_count = 0, download_count = 0;
     json_array_foreach(json_object_get(result, "partitions"), i, tier)
     {
         const json_t *row = view_partition(v, text_in(tier, "topic"), number_in(tier, "partition"));
         if (row == NULL || number_in(row, "leader") != number_in(tier, "leader")) continue;
         if (tier_has_problem(tier) && failing_count++ == 0) failing = tier;
+        if (flag_in(tier, "needs_download") && download_count++ == 0) download = tier;
 
         json_t *own = json_copy(tier);
         static const char *const repeated[] = {"topic", "partition", "leader", "start_offset",
@@ -150,6 +155,13 @@ static void add_tiers(struct cli_session *s, struct view *v, struct strings *cau
         json_object_set_new((json_t *)(uintptr_t)row, "tier", own);
     }
     if (failing != NULL) add_fault(failing, failing_count, causes);
+    if (download != NULL) {
+        char *text = format_text("%s-%lld%s no clients until the download from the bucket ends",
+                                 text_in(download, "topic"), number_in(download, "partition"),
+                                 download_count > 1 ? " and other partitions serve" : " serves");
+        strings_add(causes, text);
+        free(text);
+    }
     if (*text_in(result, "error") != 0) session_fail(s, "%s", text_in(result, "error"));
     take_cause(s, "the sizes in the bucket", causes);
     json_decref(result);
@@ -165,9 +177,9 @@ void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int
     session_init(&s, bootstrap, timeout_ms < TIMEOUT_MS_MAX ? timeout_ms : TIMEOUT_MS_MAX);
     (void)session_attempt(&s);
     session_skip_hung(&s);
+    add_tiers(&s, v, causes);
     add_logs(&s, v, at_ms, causes);
     add_settings(&s, v, causes);
-    add_tiers(&s, v, causes);
     session_close(&s);
 }
 

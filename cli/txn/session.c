@@ -67,7 +67,11 @@ bool session_check(struct cli_session *s, int16_t error, const char *format, ...
     va_start(args, format);
     (void)vsnprintf(object, sizeof object, format, args);
     va_end(args);
-    session_fail(s, "%s: %s", object, kafka_error_text(error));
+    /* The leader of a restored partition gives this error, too. */
+    session_fail(s, "%s: %s", object,
+                 error == KAFKA_NOT_LEADER_OR_FOLLOWER
+                     ? "the broker is not its leader, or does not serve it yet"
+                     : kafka_error_text(error));
     if (!kafka_error_is_retriable(error)) s->is_final = true;
     return false;
 }

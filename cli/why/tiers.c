@@ -129,6 +129,23 @@ static void explain_store(struct why_report *r, const json_t *b)
                 id, corrupt, plural((size_t)corrupt));
 }
 
+static void explain_downloads(struct why_report *r, const json_t *rows)
+{
+    const json_t *first = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (flag_in(json_array_get(rows, i), "needs_download") && count++ == 0)
+            first = json_array_get(rows, i);
+    }
+    if (first == NULL) return;
+
+    why_say(r,
+            "%s-%lld is restored, and serves no clients until its download from the bucket ends.",
+            text_in(first, "topic"), number_in(first, "partition"));
+    if (count > 1)
+        why_say(r, "  The same applies to %zu more partition%s.", count - 1, plural(count - 1));
+}
+
 void explain_stores(struct why_report *r, int32_t broker)
 {
     const json_t *result =
@@ -139,4 +156,5 @@ void explain_stores(struct why_report *r, int32_t broker)
         if (broker == ANY_NUMBER || number_in(b, "id") == broker) explain_store(r, b);
     }
     explain_uploads(r, json_object_get(result, "partitions"));
+    explain_downloads(r, json_object_get(result, "partitions"));
 }

@@ -12,7 +12,6 @@
 #include "proto/meta/saved_tier.h"
 #include "proto/meta/topic_names.h"
 
-#define ID_MARK_SIZE 6
 #define LEADER_EPOCH_MAX (INT32_MAX / 2)
 
 struct restoring {
@@ -38,7 +37,7 @@ static struct refusal has_other_value(struct decision *d)
 
 static struct uuid with_mark(struct uuid id, struct uuid old)
 {
-    memcpy(id.bytes + sizeof id.bytes - ID_MARK_SIZE, old.bytes, ID_MARK_SIZE);
+    memcpy(id.bytes + sizeof id.bytes - RESTORE_MARK_SIZE, old.bytes, RESTORE_MARK_SIZE);
     return id;
 }
 
@@ -195,7 +194,7 @@ static int add_topic(const struct restoring *r, uint32_t index, struct uuid id, 
     const struct saved_topic *t = (const struct saved_topic *)r->request->topics.items + index;
     const struct meta_topic *old = meta_topic_by_name(r->image, t->name);
     struct refusal refusal = check_topic(r, t);
-    if (refusal.error == 0 && old != NULL && uuid_equal(old->id, with_mark(old->id, t->topic_id)))
+    if (refusal.error == 0 && old != NULL && restore_id_is_from(old->id, t->topic_id))
         return continue_topic(r, t, old, &r->results[index]);
     if (refusal.error == 0 && old != NULL)
         refusal = REFUSE(r->d, KAFKA_TOPIC_ALREADY_EXISTS, "the cluster has a topic of this name");
@@ -430,6 +429,19 @@ static void describe_cluster(const struct restoring *r, struct restore_backup_re
     }
 }
 
+static int list_topics(const struct restoring *r, struct array *out)
+{
+    struct uuid *ids = decision_alloc(r->d, RESTORE_ITEMS_MAX + 1, sizeof *ids);
+    if (ids == NULL) return -ERR_LIMIT;
+
+    *out = (struct array){ids, 0};
+    const struct meta_topic *t = r->image->topics_by_id;
+    for (; t != NULL && out->count <= RESTORE_ITEMS_MAX; t = t->by_id.next) {
+        if (!topic_name_is_internal(slice_of_text(t->name))) ids[out->count++] = t->id;
+    }
+    return 0;
+}
+
 /* `count` is the number of entries in all lists. */
 static struct refusal check_request(const struct restoring *r, uint32_t count)
 {
@@ -470,7 +482,7 @@ int decide_restore_backup(const struct meta_image *image, const struct config_co
                      security_count_of(request->credentials) + security_count_of(request->quotas);
     struct restoring r = {.image = image, .context = context, .request = request, .d = d};
     describe_cluster(&r, reply);
-    if (count == 0) return 0;
+    if (count == 0) return list_topics(&r, &reply->topic_ids);
 
     struct refusal refusal = check_request(&r, count);
     reply->error_code = refusal.error;

@@ -48,6 +48,7 @@ struct block {
 struct builder {
     const struct meta_image *image;
     bool has_key;
+    const struct backup_ends *ends;
     struct saved_cluster cluster;
     struct saved_secrets secrets;
     struct block *blocks;
@@ -124,6 +125,7 @@ static void add_topic(struct builder *b, const struct meta_topic *t)
         int16_t factor = (int16_t)meta_replication_factor(p);
         if (factor > out->replication_factor) out->replication_factor = factor;
         partitions[i].leader_epoch = p->leader_epoch;
+        partitions[i].end_offset = b->ends != NULL ? b->ends->find(b->ends->arg, t->id, i) : -1;
         if (p->tier == NULL) continue;
 
         struct saved_tier *tier = take(b, 1, sizeof *tier);
@@ -239,14 +241,31 @@ static void add_quotas(struct builder *b, const struct meta_quota *q)
     }
 }
 
+static void add_broker(struct builder *b, const struct meta_broker *broker)
+{
+    if (broker->listener_count == 0) return;
+
+    char text[META_HOST_MAX + sizeof "[]:65535"];
+    const struct meta_image_listener *l = &broker->listeners[0];
+    /* People know the address for clients. */
+    if (broker->listener_count > 1 && strcmp(l->name, broker->replication_listener) == 0) l++;
+    const char *host = l->host[0] != '\0' ? l->host : "127.0.0.1";
+    bool is_ipv6 = strchr(host, ':') != NULL;
+    (void)snprintf(text, sizeof text, is_ipv6 ? "[%s]:%u" : "%s:%u", host, l->port);
+    struct slice *item = add(b, &b->cluster.brokers, sizeof *item);
+    *item = copy(b, text);
+}
+
 /* ---- Writing ---- */
 
 void backup_draft_init(struct backup_draft *d, const struct meta_image *image, int64_t wall_ms,
-                       bool has_key)
+                       bool has_key, const struct backup_ends *ends)
 {
     const struct meta_security *security = &image->security;
-    struct builder b = {.image = image, .has_key = has_key};
+    struct builder b = {.image = image, .has_key = has_key, .ends = ends};
     b.cluster.written_ms = wall_ms;
+    b.cluster.ends_ms = ends != NULL ? ends->wall_ms : 0;
+    for (const struct meta_broker *x = image->brokers; x != NULL; x = x->hh.next) add_broker(&b, x);
     b.cluster.next_producer_id = image->next_producer_id;
     for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next)
         add_topic(&b, t);

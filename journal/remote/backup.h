@@ -38,9 +38,17 @@ struct backup_key {
     uint8_t key[SEAL_KEY_SIZE];
 };
 
-/* Encodes what a restore needs of the image. Without `has_key`, the secrets are only named. */
+/* The high watermarks of the partitions, from which a restore tells what is missing. */
+struct backup_ends {
+    int64_t wall_ms; /* Before the leaders were asked. */
+    int64_t (*find)(const void *arg, struct uuid topic_id, uint32_t partition); /* -1: unknown. */
+    const void *arg;
+};
+
+/* Encodes what a restore needs of the image. Without `has_key`, the secrets are only named. `ends`
+ * may be NULL. */
 void backup_draft_init(struct backup_draft *d, const struct meta_image *image, int64_t wall_ms,
-                       bool has_key);
+                       bool has_key, const struct backup_ends *ends);
 
 /* Completes d->bytes. `key` and `nonce` are used if there are secrets. False: it is too large. */
 MUST_USE bool backup_draft_finish(struct backup_draft *d, const struct backup_key *key,

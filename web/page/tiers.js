@@ -108,7 +108,8 @@ function storeFindings({ stores = [], partitions = [] } = {}) {
     const ids = stores.filter(test).map(s => s.broker);
     return ids.length > 0 && ["bad", ids.length === 1 ? `Broker ${ids[0]} ${ofOne}` : `Brokers ${some(ids)} ${ofMany}`, ["disks"]];
   };
-  const late = partitions.filter(p => !stores.some(s => s.broker === p.leader && (s.isDown || s.isMarkerMissing || s.isForeign)));
+  const downloads = partitions.filter(p => p.needs_download);
+  const late = partitions.filter(p => !p.needs_download && !stores.some(s => s.broker === p.leader && (s.isDown || s.isMarkerMissing || s.isForeign)));
   return [
     finding(s => !s.store, "has no object store", "have no object store"),
     finding(s => s.isMarkerMissing, "does not use the cluster's bucket", "do not use the cluster's bucket"),
@@ -116,5 +117,6 @@ function storeFindings({ stores = [], partitions = [] } = {}) {
     finding(s => s.isDown && !s.isMarkerMissing, "cannot use the object store", "cannot use the object store"),
     finding(s => s.corruptReads > 0, "has found missing or corrupt objects", "have found missing or corrupt objects"),
     late.length > 0 && ["bad", `Uploads of ${some(late.map(p => p.key))} fail or are overdue`, ["topics", late[0].topic]],
+    downloads.length > 0 && ["warn", `Clients of ${some(downloads.map(p => p.key))} wait for a download from the bucket`, ["topics", downloads[0].topic]],
   ];
 }

@@ -46,7 +46,8 @@ static void add_partition(struct shard *s, const struct partition *p, bool only_
     struct tier_status status = tier_status_of(p);
     if (p->tier.committed == NULL && !status.is_uploading) return;
     struct slice fault = fault_of(s, &status);
-    if (only_problems && fault.data == NULL && status.overdue_ms < TIER_OVERDUE_MS) return;
+    bool has_problem = fault.data != NULL || status.overdue_ms >= TIER_OVERDUE_MS;
+    if (only_problems && !has_problem && !partition_needs_download(p)) return;
 
     int64_t start = partition_log_start(p);
     struct meta_tier t = p->tier.committed != NULL

@@ -28,9 +28,11 @@
     F(T, I64,  first_bytes,       0, ANY, 0) \
     F(T, I64,  first_age_ms,      0, ANY, 0)
 
+/* end_offset: the high watermark at ends_ms or later; -1: unknown. */
 #define SAVED_PARTITION(T, F, A, P, S, N)     \
     F(T, I32,        leader_epoch, 0, ANY, 0) \
-    N(T, saved_tier, tier,         0, ANY)
+    N(T, saved_tier, tier,         0, ANY)    \
+    F(T, I64,        end_offset,   0, ANY, -1, TAG(0))
 
 /* `partitions` are those from first_partition on, which is 0 in a backup. */
 #define SAVED_TOPIC(T, F, A, P, S, N)                                 \
@@ -66,7 +68,7 @@
     F(T, F64,  value,     0, ANY, 0)
 
 /* topic_defaults has the values in effect of the keys that decide which records a topic keeps.
- * `omitted` describes what the backup does not have. */
+ * `omitted` describes what the backup does not have. `brokers` has one address of each. */
 #define SAVED_CLUSTER(T, F, A, P, S, N)                             \
     F(T, I64,                          written_ms,       0, ANY, 0) \
     F(T, I64,                          next_producer_id, 0, ANY, 0) \
@@ -75,7 +77,9 @@
     A(T, saved_configs,                configs,          0, ANY)    \
     A(T, create_acls_request_creation, acls,             0, ANY)    \
     A(T, saved_quota,                  quotas,           0, ANY)    \
-    P(T, STR,                          omitted,          0, ANY)
+    P(T, STR,                          omitted,          0, ANY)    \
+    F(T, I64,                          ends_ms,          0, ANY, 0, TAG(0)) \
+    P(T, STR,                          brokers,          0, ANY, TAG(1))
 
 /* The part that is encrypted. */
 #define SAVED_SECRETS(T, F, A, P, S, N)         \

@@ -34,7 +34,9 @@
     F(T, BOOL, existed,       0, ANY, 0)   \
     P(T, I64,  ends,          0, ANY)
 
-/* broker_count: those that take new replicas. bucket_id 0: no broker has used a store yet. */
+/* broker_count: those that take new replicas. bucket_id 0: no broker has used a store yet.
+ * topic_ids: for a request without entries, those of users' topics, but at most one more than
+ * RESTORE_ITEMS_MAX. */
 #define RESTORE_BACKUP_RESPONSE(T, F, A, P, S, N)       \
     F(T, I32,            throttle_time_ms, 0, ANY, 0)   \
     F(T, I16,            error_code,       0, ANY, 0)   \
@@ -44,8 +46,18 @@
     F(T, I32,            broker_count,     0, ANY, 0)   \
     F(T, BOOL,           has_store,        0, ANY, 0)   \
     F(T, BOOL,           has_authorizer,   0, ANY, 0)   \
-    A(T, restore_result, results,          0, ANY)
+    A(T, restore_result, results,          0, ANY)      \
+    P(T, UUID,           topic_ids,        0, ANY)
 /* clang-format on */
+
+/* The ID of a restored topic ends with the first bytes of the source's ID. */
+#define RESTORE_MARK_SIZE 6
+
+static inline bool restore_id_is_from(struct uuid id, struct uuid old)
+{
+    return memcmp(id.bytes + sizeof id.bytes - RESTORE_MARK_SIZE, old.bytes, RESTORE_MARK_SIZE) ==
+           0;
+}
 
 DECLARE(RESTORE_BACKUP_REQUEST, restore_backup_request);
 DECLARE(RESTORE_RESULT, restore_result);

@@ -2,7 +2,8 @@
  *
  * `has_store` says whether any broker of the cluster has a store. Each shard lists the partitions
  * that it leads, if they have objects or upload records. A null `topics` selects all. With
- * `only_problems`, it lists only those whose uploads fail or are overdue. proto/meta/meta_tier.h
+ * `only_problems`, it lists only those whose uploads fail or are overdue, or that need a download.
+ * proto/meta/meta_tier.h
  * and broker/tier/status.h describe the numbers.
  *
  * `include_store` adds `store` and `status`, and needs Describe on the cluster. Both are null if

@@ -44,7 +44,7 @@ static void save(const char *secret)
     if (secret != NULL) backup_key_derive(&key, TEXT(secret));
     backup_close(&backup);
     backup_draft_close(&draft);
-    backup_draft_init(&draft, &source->image, 1000, secret != NULL);
+    backup_draft_init(&draft, &source->image, 1000, secret != NULL, NULL);
     cr_assert(backup_draft_finish(&draft, &key, (uint8_t[SEAL_NONCE_SIZE]){2}));
     cr_assert_eq(backup_decode(writer_slice(&draft.bytes), &backup), 0);
 }

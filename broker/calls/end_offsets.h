@@ -5,8 +5,8 @@
  *
  *   end_offsets_want()... -> end_offsets_step()... -> end_offsets_find()... -> end_offsets_clear()
  */
-#ifndef BROKER_LAG_END_OFFSETS_H
-#define BROKER_LAG_END_OFFSETS_H
+#ifndef BROKER_CALLS_END_OFFSETS_H
+#define BROKER_CALLS_END_OFFSETS_H
 
 #include "broker/calls/calls.h"
 

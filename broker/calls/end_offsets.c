@@ -1,8 +1,7 @@
-#include "broker/lag/end_offsets.h"
+#include "broker/calls/end_offsets.h"
 
 #include <utlist.h>
 
-#include "broker/coordinator/grow.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/list_offsets.h"
@@ -25,7 +24,7 @@ struct leader_call {
     struct broker_call call;
     struct end_offsets *ends;
     int32_t broker_id;
-    struct wanted *wanted;
+    struct writer wanted; /* Of struct wanted. */
     uint32_t count;
     uint32_t sent_count; /* The request in flight ends here. */
     bool is_asking;
@@ -100,7 +99,7 @@ static void attempt(struct broker_call *call)
     int32_t topic_count = 0, partition_count = 0;
     const struct meta_topic *last = NULL;
     while (c->sent_count < c->count && partition_count < REQUEST_PARTITIONS_MAX) {
-        const struct wanted *w = &c->wanted[c->sent_count++];
+        const struct wanted *w = (const struct wanted *)(void *)c->wanted.base + c->sent_count++;
         const struct meta_topic *topic = meta_topic_by_id(call->calls->image, w->topic->id);
         if (topic == NULL) continue;
         if (topic != last) {
@@ -164,11 +163,13 @@ static void assign_topic(struct end_offsets *ends, struct topic_ends *t)
         if (c == NULL) {
             c = zeroed(sizeof *c);
             c->ends = ends;
+            c->wanted = writer_with(INT32_MAX);
             c->broker_id = leader;
             HASH_ADD(hh, ends->leaders, broker_id, sizeof c->broker_id, c);
         }
-        c->wanted = grow_for_one(c->wanted, c->count, sizeof *c->wanted);
-        c->wanted[c->count++] = (struct wanted){t, (int32_t)i};
+        write_bytes(&c->wanted, &(struct wanted){t, (int32_t)i}, sizeof(struct wanted));
+        CHECK(writer_ok(&c->wanted));
+        c->count++;
     }
 }
 
@@ -213,7 +214,7 @@ void end_offsets_clear(struct end_offsets *ends)
     for (struct leader_call *next; c != NULL; c = next) {
         next = c->hh.next;
         finish(c);
-        free(c->wanted);
+        writer_close(&c->wanted);
         free(c);
     }
     struct topic_ends *t = ends->topics;
