@@ -235,7 +235,7 @@
     X(tier_collects_uncommitted, TIERED_FAILOVERS, \
       1, "objects above the committed manifest are collected") \
     X(tier_no_fence, TIERED_FAILOVERS, \
-      1, "the controller accepts the manifest of a former leader") \
+      11, "the controller accepts the manifest of a former leader") \
     X(tier_no_producers, TIERED_FAILOVERS, \
       11, "a replica that starts at the leader's local start has no producer state") \
     X(tier_uploads_unstable, TIERED_TRANSACTIONS, \
@@ -247,7 +247,7 @@
     X(tier_no_checksum, TIERED_DAMAGE, \
       3, "blocks from the bucket are not verified") \
     X(tier_skips_missing, TIERED_DAMAGE, \
-      3, "a fetch skips a missing object") \
+      1, "a fetch skips a missing object") \
     X(tier_keeps_diverged, TIERED_UNCLEAN, \
       8, "a new leader keeps a log that disagrees with the bucket") \
     X(count_undurable, RAFT, \
