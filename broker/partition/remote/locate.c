@@ -5,9 +5,17 @@
 
 #include "common/base/check.h"
 #include "common/log_bursts.h"
+#include "proto/config/topic_configs.h"
 
 #define REFUSED_RETRY_MS 100
 #define GAP_LOGGED_MS 60000
+
+uint64_t remote_fetch_wait_ms(const struct partition_host *host)
+{
+    const struct broker_options *o = host->options;
+    return (uint64_t)broker_config_or(host->image, o->id, "remote.fetch.max.wait.ms",
+                                      o->tier.fetch_wait_ms);
+}
 
 static struct item_name name_of(const struct locator *l, enum item_kind kind,
                                 const struct object_entry *entry)

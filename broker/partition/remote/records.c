@@ -4,7 +4,6 @@
 #include "broker/partition/remote/locate.h"
 #include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
-#include "proto/config/topic_configs.h"
 
 #define PARTS_MAX 64   /* A read takes records from so many chunks. */
 #define AHEAD_CHUNKS 8 /* Of the largest size. */
@@ -80,13 +79,6 @@ static void read_ahead(struct partition *p, int64_t offset, const struct pace *p
 }
 
 /* ---- Reading ---- */
-
-uint64_t remote_fetch_wait_ms(const struct partition_host *host)
-{
-    const struct broker_options *o = host->options;
-    return (uint64_t)broker_config_or(host->image, o->id, "remote.fetch.max.wait.ms",
-                                      o->tier.fetch_wait_ms);
-}
 
 static bool is_throttled(struct partition *p)
 {
