@@ -44,7 +44,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'topics/topics_elect.c', 'topics/topics_show.c',
   'topics/details.c', 'topics/topics_trim.c',
   'records/produce_topic.c', 'records/produce_transaction.c',
-  'local/local_grow.c',
+  'local/local_grow.c', 'local/local_uploads.c',
   'balance/show.c', 'balance/state.c', 'balance/verb.c', 'base/interrupt.c', 'cluster/plan_facts.c', 'cluster/remove.c', 'topics/mover.c',
   'topics/topics_replicas.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',

@@ -9,10 +9,6 @@
  * message. Returns EXIT_FAILED if a node was killed or could not be. */
 MUST_USE int nodes_stop(const struct node *const *nodes, size_t count, uint32_t timeout_ms);
 
-/* For a cluster of `up --tiered`: waits a few seconds until the bucket has all records, and warns
- * if it does not. */
-void cluster_await_uploads(const struct cluster *c);
-
 /* Removes the files that `up` and the nodes created, and nothing else. Prints what remains. All
  * nodes must be down. */
 MUST_USE int cluster_wipe(const struct cluster *c);

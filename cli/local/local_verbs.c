@@ -16,6 +16,7 @@
 #include "cli/local/local_process.h"
 #include "cli/local/local_start.h"
 #include "cli/local/local_stop.h"
+#include "cli/local/local_uploads.h"
 #include "cli/local/secrets.h"
 #include "cli/verbs.h"
 #include "proto/config/config.h"
