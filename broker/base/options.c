@@ -1,5 +1,6 @@
 #include "broker/base/options.h"
 
+#include "journal/remote/manifest.h"
 #include <string.h>
 
 static const struct transactions_options TRANSACTIONS_DEFAULT = {
@@ -60,8 +61,8 @@ static const struct tier_options TIER_DEFAULT = {
     .backup_interval_ms = 60000,
     .object_bytes = 128u << 20,
     .part_bytes = 8u << 20,
-    .block_bytes = 256u << 10,
-    .page_entries = 512,
+    .block_bytes = OBJECT_BLOCK_BYTES,
+    .page_entries = MANIFEST_PAGE_ENTRIES,
     .read_bytes = 4u << 20,
     .sweep_interval_ms = 24 * 3600 * 1000,
 };

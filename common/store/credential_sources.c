@@ -10,6 +10,7 @@
 #include "common/crypto/crypto.h"
 #include "common/http/http_client.h"
 #include "common/store/profile.h"
+#include "common/store/sigv4.h"
 #include "common/store/store_time.h"
 #include "common/store/xml.h"
 #include "common/text/strbuf.h"
@@ -178,16 +179,7 @@ static void join_url(char out[URL_SIZE], const char *base, const char *path)
 static void write_field(struct writer *form, const char *name, const char *value)
 {
     write_slice(form, slice_of_text(name));
-    for (const uint8_t *at = (const uint8_t *)value; *at != 0; at++) {
-        uint8_t letter = *at | 0x20;
-        char code[4];
-        if ((letter >= 'a' && letter <= 'z') || strchr("0123456789-._~", *at) != NULL) {
-            write_u8(form, *at);
-        } else {
-            (void)snprintf(code, sizeof code, "%%%02X", *at);
-            write_bytes(form, code, 3);
-        }
-    }
+    sigv4_encode(form, value);
 }
 
 static void sts_url(const struct credential_settings *s, char out[URL_SIZE])
