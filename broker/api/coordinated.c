@@ -209,3 +209,15 @@ void coordinated_start(struct shard *s, struct request *r, struct slice body,
     CHECK(parts->count == count);
     if (local != NULL) service->start(s, local);
 }
+
+void coordinated_respond_to_post(struct shard *s, struct post *post,
+                                 void (*respond)(struct shard *s, struct coordinator_request *req))
+{
+    struct coordinator_request *req = (struct coordinator_request *)(void *)post;
+    if (post->is_back) {
+        coordinated_on_back(s, req);
+    } else {
+        respond(s, req);
+        env_give_back(s->env, post);
+    }
+}

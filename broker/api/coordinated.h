@@ -62,4 +62,9 @@ void coordinated_send_again(struct shard *s, struct request *r);
 /* A request has returned from its owner. */
 void coordinated_on_back(struct shard *s, struct coordinator_request *req);
 
+/* For a service that responds at once: passes a request to `respond` and returns it, or takes one
+ * that has returned. */
+void coordinated_respond_to_post(struct shard *s, struct post *post,
+                                 void (*respond)(struct shard *s, struct coordinator_request *req));
+
 #endif

@@ -186,13 +186,7 @@ static void start_here(struct shard *s, struct coordinator_request *req)
 /* conn -> every shard */
 void describe_tiers_on_post(struct shard *s, struct post *post)
 {
-    struct coordinator_request *req = (struct coordinator_request *)(void *)post;
-    if (post->is_back) {
-        coordinated_on_back(s, req);
-    } else {
-        respond(s, req);
-        env_give_back(s->env, post);
-    }
+    coordinated_respond_to_post(s, post, respond);
 }
 
 bool handle_describe_tiers(struct shard *s, struct request *r, struct slice body)
