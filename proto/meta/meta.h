@@ -28,6 +28,7 @@
 #include "common/base/arena.h"
 #include "common/base/bytes.h"
 #include "common/base/err.h"
+#include "proto/meta/meta_mirror.h"
 #include "proto/meta/meta_security.h"
 #include "proto/meta/meta_tier.h"
 
@@ -369,7 +370,8 @@ struct meta_topic {
     /* Element n: the partitions whose ISR has n members, and is smaller than their replication
      * factor. meta_apply() counts. */
     uint32_t short_isr_counts[META_REPLICAS_MAX];
-    uint64_t folded_hash; /* topic_name_folded_hash() */
+    struct meta_mirror_topic *mirror; /* Owned. NULL: it was never mirrored. Level 7. */
+    uint64_t folded_hash;             /* topic_name_folded_hash() */
     UT_hash_handle by_id;
     UT_hash_handle by_name;
     UT_hash_handle by_folded;
@@ -470,6 +472,7 @@ struct meta_image {
     struct meta_deleted *deleted; /* uthash, by the topic's id. */
     struct meta_feature *features;
     struct meta_security security;
+    struct meta_mirror *mirrors; /* uthash, by name. */
     int64_t next_producer_id;
     uint64_t bucket_id; /* Random; part of the name of its directory in the bucket. 0: none. */
     struct meta_generation generation;
@@ -487,6 +490,15 @@ struct meta_topic *meta_topic_by_id(const struct meta_image *image, struct uuid 
 struct meta_partition *meta_partition_find(const struct meta_image *image, struct uuid topic_id,
                                            int32_t partition);
 struct meta_deleted *meta_deleted_find(const struct meta_image *image, struct uuid topic_id);
+struct meta_mirror *meta_mirror_by_name(const struct meta_image *image, struct slice name);
+struct meta_mirror *meta_mirror_by_id(const struct meta_image *image, struct uuid id);
+
+/* Returns whether only a mirror writes to the topic. */
+static inline bool meta_topic_is_mirrored(const struct meta_topic *topic)
+{
+    return topic->mirror != NULL && topic->mirror->state != MIRROR_PROMOTED;
+}
+
 /* Returns the finalized level; 0: none. */
 int32_t meta_feature_level(const struct meta_image *image, const char *name);
 /* Whether transactions may begin: every node supports them. It never becomes false again.

@@ -206,3 +206,17 @@ const char *meta_move_reason_text(int32_t reason)
 {
     return MOVE_REASONS[reason > 0 && reason < META_MOVE_REASON_COUNT ? reason : 0].text;
 }
+
+struct meta_mirror *meta_mirror_by_name(const struct meta_image *image, struct slice name)
+{
+    struct meta_mirror *found = NULL;
+    if (name.size > 0) HASH_FIND(hh, image->mirrors, name.data, name.size, found);
+    return found;
+}
+
+struct meta_mirror *meta_mirror_by_id(const struct meta_image *image, struct uuid id)
+{
+    struct meta_mirror *m = image->mirrors;
+    while (m != NULL && !uuid_equal(m->id, id)) m = m->hh.next;
+    return m;
+}

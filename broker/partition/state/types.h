@@ -34,6 +34,7 @@
 #include "broker/partition/state/loss_state.h"
 #include "broker/partition/state/maintenance_state.h"
 #include "broker/partition/state/markers_state.h"
+#include "broker/partition/state/mirror_state.h"
 #include "broker/partition/state/mover_state.h"
 #include "broker/partition/state/op.h"
 #include "broker/partition/state/produce_state.h"
@@ -164,6 +165,7 @@ struct partition {
     struct partition_shared_sync shared_sync;
     struct partition_cleaner cleaner;
     struct partition_tier tier;
+    struct partition_mirror mirror;
     struct cleaned cleaned;
     struct partition_log_ends log_ends;
     struct partition_load load;
@@ -244,6 +246,7 @@ struct partition_host {
     struct host_followers followers;
     struct host_mover mover;
     struct host_tier tier;
+    struct host_mirror mirror;
     struct fetch_notices notices; /* idle_sessions.h */
 };
 

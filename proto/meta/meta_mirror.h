@@ -1,0 +1,92 @@
+/* meta_mirror.h -- what the metadata hold about mirrors and mirrored topics (DESIGN 17).
+ *
+ * A *mirror* copies topics from another cluster, its *source*. The states of a topic:
+ *
+ *   (new) -------------------> COPYING <---> STOPPED
+ *                                 ^  \          |
+ *   (existing) -> REWINDING ------+   +---------+--> PROMOTED
+ *
+ * REWINDING can follow any state, and any state but PROMOTED can lead to STOPPED or PROMOTED.
+ */
+#ifndef PROTO_META_META_MIRROR_H
+#define PROTO_META_META_MIRROR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <uthash.h>
+
+#include "common/base/bytes.h"
+
+#define META_MIRRORS_MAX 16
+#define META_MIRROR_NAME_MAX 63 /* Its characters are those of a topic's name. */
+#define META_MIRROR_SETTINGS_MAX 64
+#define META_MIRROR_MESSAGE_MAX 255
+#define META_SOURCE_ID_MAX 63 /* Of a source's cluster ID. */
+
+/* Leader epochs here start this far above the source's. They are raised again when the source's are
+ * within half of it. So no epoch is used by both clusters. */
+#define MIRROR_EPOCH_GAP 1000000
+
+/* The values of these enums are stored. */
+enum mirror_state {
+    MIRROR_COPYING = 1,
+    MIRROR_STOPPED = 2,   /* It needs an operator's decision. */
+    MIRROR_REWINDING = 3, /* Each partition removes the records that the source does not have. */
+    MIRROR_PROMOTED = 4,  /* An ordinary topic, which remembers its source. */
+};
+
+/* clang-format off */
+#define MIRROR_STOPS(X)                                                                            \
+    X(1, DELETED,     "deleted",     "the source has deleted the topic")                           \
+    X(2, RECREATED,   "recreated",   "the source has deleted the topic and created it again")      \
+    X(3, TRUNCATED,   "truncated",   "the source no longer has records that were copied")          \
+    X(4, OLD_FORMAT,  "old_format",  "the source has records in a format before Kafka 0.11")       \
+    X(5, CORRUPT,     "corrupt",     "the source returns an invalid batch")                        \
+    X(6, LOST_MARKER, "lost_marker", "the source compacted the end of a transaction before it was " \
+                                     "copied")
+
+enum mirror_stop {
+    MIRROR_STOP_NONE = 0,
+#define X(number, name, label, text) MIRROR_STOP_##name = number,
+    MIRROR_STOPS(X)
+#undef X
+};
+/* clang-format on */
+
+/* A setting of proto/mirror/settings.h. Both texts are owned. */
+struct meta_mirror_setting {
+    char *key;
+    char *value;
+};
+
+struct meta_mirror {
+    char name[META_MIRROR_NAME_MAX + 1];
+    struct uuid id;
+    char source_cluster_id[META_SOURCE_ID_MAX + 1];
+    bool is_promoted;       /* As a whole. It no longer contacts the source. */
+    uint64_t changed_index; /* The decision that last changed it. */
+    uint32_t setting_count;
+    struct meta_mirror_setting *settings; /* Ordered by key. Some values are secrets. */
+    UT_hash_handle hh;
+};
+
+/* In a REWINDING topic. The leader commits the offset, and a new leader epoch begins. */
+#define MIRROR_REWIND_UNKNOWN (-1)
+#define MIRROR_REWIND_DONE (-2) /* No in-sync replica has diverged records. */
+
+/* A topic that is mirrored, or was. */
+struct meta_mirror_topic {
+    struct uuid mirror_id; /* The mirror of a PROMOTED topic may be deleted. */
+    char source_cluster_id[META_SOURCE_ID_MAX + 1];
+    struct uuid source_topic_id; /* Zero: the source has no topic IDs. */
+    enum mirror_state state;
+    enum mirror_stop stop;
+    char message[META_MIRROR_MESSAGE_MAX + 1]; /* STOPPED: the partition and the offsets. */
+    int64_t since_ms;       /* When it entered the state, by the controller's wall clock. */
+    int64_t began_ms;       /* When it last became read-only. */
+    uint64_t changed_index; /* The decision that last changed its state. */
+    uint32_t rewind_count;  /* REWINDING: of rewind_offsets. Later partitions are done. */
+    int64_t *rewind_offsets;
+};
+
+#endif

@@ -1,0 +1,53 @@
+/* settings.h -- the settings of a mirror. Pure.
+ *
+ * A mirror's own keys begin with "mirror.". The others are those of Kafka's clients:
+ * bootstrap.servers, client.id, security.protocol, ssl.* and sasl.*. No key names a file; the
+ * command line converts stores to PEM texts.
+ *
+ *   mirror.topics, mirror.topics.exclude   patterns, as in MirrorMaker 2: regular expressions for
+ *   mirror.groups, mirror.groups.exclude   the whole name, separated by commas
+ *   mirror.configs.exclude                 topic settings that are not copied
+ *   mirror.acls                            false
+ *   mirror.replication.factor              -1: the default of this cluster
+ *   mirror.rate.bytes                      per second and broker; 0: no limit
+ *   mirror.sync.interval.ms                5000
+ *   mirror.paused                          false
+ */
+#ifndef PROTO_MIRROR_SETTINGS_H
+#define PROTO_MIRROR_SETTINGS_H
+
+#include "common/base/err.h"
+#include "proto/meta/meta_mirror.h"
+
+#define MIRROR_WHY_SIZE 512
+
+struct mirror_settings {
+    const struct meta_mirror_setting *items;
+    uint32_t count;
+};
+
+static inline struct mirror_settings mirror_settings_of(const struct meta_mirror *mirror)
+{
+    return (struct mirror_settings){mirror->settings, mirror->setting_count};
+}
+
+/* Return the value or the default; NULL or 0 if there is neither. A boolean is 0 or 1. */
+const char *mirror_setting(struct mirror_settings settings, const char *key);
+int64_t mirror_setting_number(struct mirror_settings settings, const char *key);
+
+bool mirror_key_is_known(const char *key);
+bool mirror_key_is_secret(const char *key); /* Also true for an unknown key. */
+
+/* Returns 0, or -ERR_INVALID with a text that names the key and contains no secret. */
+MUST_USE int mirror_settings_check(struct mirror_settings settings, char why[MIRROR_WHY_SIZE]);
+
+/* The names that a pair of patterns selects. */
+struct mirror_filter;
+
+/* `key` is mirror.topics or mirror.groups. Internal topics are never selected. Returns NULL if a
+ * pattern is invalid. */
+struct mirror_filter *mirror_filter_open(struct mirror_settings settings, const char *key);
+bool mirror_filter_selects(const struct mirror_filter *filter, struct slice name);
+void mirror_filter_close(struct mirror_filter *filter);
+
+#endif

@@ -1,0 +1,85 @@
+/* alter_mirror.h -- Jackdaw's API 10011: changes a mirror or its topics. The controller decides.
+ *
+ * It needs Alter on the cluster. A request can be repeated. A `mirror_id`, a `topic_id` or a
+ * `changed_index` that is not zero must be the current one. Each topic gets a result, in order. */
+#ifndef PROTO_MSG_MIRROR_ALTER_MIRROR_H
+#define PROTO_MSG_MIRROR_ALTER_MIRROR_H
+
+#include "proto/msg/security/create_acls.h"
+
+#define MIRROR_ITEMS_MAX 4000 /* Of the partitions or ACLs that one request changes. */
+
+enum mirror_action {
+    /* Of administrators. */
+    MIRROR_CREATE = 0, /* With source_cluster_id and settings. */
+    MIRROR_ALTER = 1,  /* Sets the given settings; a null value removes one. */
+    MIRROR_DELETE = 2, /* Only if all its topics are promoted. */
+    MIRROR_RESUME = 3, /* STOPPED topics copy again. */
+    /* Existing topics become REWINDING: with source_topic_id and source_epoch. */
+    MIRROR_REWIND = 4,
+    MIRROR_PROMOTE = 5, /* The given topics. */
+    MIRROR_FINISH = 6,  /* Promotes the mirror itself, and the rest of its topics. */
+
+    /* Of the mirror's coordinator. It creates a topic, adds partitions, sets `configs` (a null
+     * value removes one), and keeps the leader epochs above source_epoch. */
+    MIRROR_FOLLOW = 7,
+    MIRROR_FOLLOW_ACLS = 8, /* It removes only ACLs that this mirror has added. */
+
+    /* Of the coordinator, or of leaders, which add their partition and leader epoch. */
+    MIRROR_STOP = 9,
+    MIRROR_REWIND_TO = 10, /* With the offset, and later with MIRROR_REWIND_DONE. */
+};
+
+/* clang-format off */
+#define MIRROR_SETTING(T, F, A, P, S, N) \
+    F(T, STR,  key,   0, ANY, 0)         \
+    F(T, NSTR, value, 0, ANY, NIL)
+
+#define ALTER_MIRROR_PARTITION(T, F, A, P, S, N) \
+    F(T, I32, partition,    0, ANY, 0)           \
+    F(T, I32, leader_epoch, 0, ANY, -1)          \
+    F(T, I64, offset,       0, ANY, -1)
+
+#define ALTER_MIRROR_TOPIC(T, F, A, P, S, N) \
+    F(T, STR,  name,            0, ANY, 0)   \
+    F(T, UUID, topic_id,        0, ANY, 0)   \
+    F(T, I64,  changed_index,   0, ANY, 0)   \
+    F(T, UUID, source_topic_id, 0, ANY, 0)   \
+    F(T, I32,  source_epoch,    0, ANY, 0)   \
+    F(T, I32,  partition_count, 0, ANY, 0)   \
+    F(T, I8,   stop,            0, ANY, 0)   \
+    F(T, STR,  message,         0, ANY, 0)   \
+    A(T, mirror_setting_entry,   configs,    0, ANY) \
+    A(T, alter_mirror_partition, partitions, 0, ANY)
+
+#define ALTER_MIRROR_REQUEST(T, F, A, P, S, N)              \
+    F(T, I32,  timeout_ms,        0, ANY, 0)                \
+    F(T, BOOL, validate_only,     0, ANY, 0)                \
+    F(T, I8,   action,            0, ANY, 0)                \
+    F(T, STR,  name,              0, ANY, 0)                \
+    F(T, UUID, mirror_id,         0, ANY, 0)                \
+    F(T, STR,  source_cluster_id, 0, ANY, 0)                \
+    A(T, mirror_setting_entry,         settings,     0, ANY) \
+    A(T, alter_mirror_topic,           topics,       0, ANY) \
+    A(T, create_acls_request_creation, added_acls,   0, ANY) \
+    A(T, create_acls_request_creation, removed_acls, 0, ANY)
+
+#define ALTER_MIRROR_RESULT(T, F, A, P, S, N) \
+    F(T, I16,  error_code,    0, ANY, 0)      \
+    F(T, NSTR, error_message, 0, ANY, NIL)
+
+#define ALTER_MIRROR_RESPONSE(T, F, A, P, S, N) \
+    F(T, I32,  throttle_time_ms, 0, ANY, 0)     \
+    F(T, I16,  error_code,       0, ANY, 0)     \
+    F(T, NSTR, error_message,    0, ANY, NIL)   \
+    A(T, alter_mirror_result, results, 0, ANY)
+/* clang-format on */
+
+DECLARE(MIRROR_SETTING, mirror_setting_entry);
+DECLARE(ALTER_MIRROR_PARTITION, alter_mirror_partition);
+DECLARE(ALTER_MIRROR_TOPIC, alter_mirror_topic);
+DECLARE(ALTER_MIRROR_REQUEST, alter_mirror_request);
+DECLARE(ALTER_MIRROR_RESULT, alter_mirror_result);
+DECLARE(ALTER_MIRROR_RESPONSE, alter_mirror_response);
+
+#endif

@@ -1,0 +1,91 @@
+/* describe_mirrors.h -- Jackdaw's API 10012: the mirrors, and their progress at this broker.
+ *
+ * It needs Describe on the cluster. A null `name` selects all mirrors, and also lists the promoted
+ * topics of deleted ones. The values of secrets are null. With `include_progress`, each shard lists
+ * the mirrored partitions that it leads, and the rounds of the mirrors that it coordinates. */
+#ifndef PROTO_MSG_MIRROR_DESCRIBE_MIRRORS_H
+#define PROTO_MSG_MIRROR_DESCRIBE_MIRRORS_H
+
+#include "proto/msg/mirror/alter_mirror.h"
+
+/* clang-format off */
+#define DESCRIBE_MIRRORS_REQUEST(T, F, A, P, S, N) \
+    F(T, NSTR, name,             0, ANY, NIL)      \
+    F(T, BOOL, include_progress, 0, ANY, 0)
+
+#define DESCRIBED_MIRROR(T, F, A, P, S, N)    \
+    F(T, STR,  name,              0, ANY, 0)  \
+    F(T, UUID, mirror_id,         0, ANY, 0)  \
+    F(T, STR,  source_cluster_id, 0, ANY, 0)  \
+    F(T, BOOL, is_promoted,       0, ANY, 0)  \
+    F(T, I32,  coordinator_id,    0, ANY, -1) \
+    A(T, mirror_setting_entry, settings, 0, ANY)
+
+#define MIRRORED_TOPIC(T, F, A, P, S, N)     \
+    F(T, STR,  name,              0, ANY, 0) \
+    F(T, UUID, topic_id,          0, ANY, 0) \
+    F(T, UUID, mirror_id,         0, ANY, 0) \
+    F(T, STR,  source_cluster_id, 0, ANY, 0) \
+    F(T, UUID, source_topic_id,   0, ANY, 0) \
+    F(T, I32,  partition_count,   0, ANY, 0) \
+    F(T, I8,   state,             0, ANY, 0) \
+    F(T, I8,   stop,              0, ANY, 0) \
+    F(T, STR,  message,           0, ANY, 0) \
+    F(T, I64,  since_ms,          0, ANY, 0)
+
+/* end_offset is the high watermark here. source_end_offset is the source's at the last response,
+ * which is contact_age_ms old. lag_ms is the age of the oldest record that is not committed here.
+ * -1: unknown. */
+#define MIRRORED_PARTITION(T, F, A, P, S, N)    \
+    F(T, UUID, topic_id,           0, ANY, 0)   \
+    F(T, I32,  partition,          0, ANY, 0)   \
+    F(T, I64,  start_offset,       0, ANY, 0)   \
+    F(T, I64,  stable_offset,      0, ANY, 0)   \
+    F(T, I64,  end_offset,         0, ANY, 0)   \
+    F(T, I64,  last_timestamp_ms,  0, ANY, -1)  \
+    F(T, I64,  source_end_offset,  0, ANY, -1)  \
+    F(T, I64,  contact_age_ms,     0, ANY, -1)  \
+    F(T, I64,  lag_ms,             0, ANY, -1)  \
+    F(T, I64,  copied_bytes,       0, ANY, 0)   \
+    F(T, NSTR, fault,              0, ANY, NIL)
+
+/* Something of the source that is not copied. kind: "topic", "setting", "group" or "acl". */
+#define MIRROR_OMISSION(T, F, A, P, S, N) \
+    F(T, STR, kind,  0, ANY, 0)           \
+    F(T, STR, name,  0, ANY, 0)           \
+    F(T, STR, cause, 0, ANY, 0)
+
+/* The coordinator's last round. age_ms: since the last complete one; -1: none. behind_groups have
+ * offsets at the source that are past what is mirrored; active_groups have members here. */
+#define MIRROR_ROUND(T, F, A, P, S, N)        \
+    F(T, UUID, mirror_id,     0, ANY, 0)      \
+    F(T, I64,  age_ms,        0, ANY, -1)     \
+    F(T, NSTR, fault,         0, ANY, NIL)    \
+    F(T, I32,  group_count,   0, ANY, 0)      \
+    F(T, I32,  acl_count,     0, ANY, 0)      \
+    P(T, STR,  behind_groups, 0, ANY)         \
+    P(T, STR,  active_groups, 0, ANY)         \
+    A(T, mirror_omission, omissions, 0, ANY)
+
+#define MIRROR_SHARD(T, F, A, P, S, N)           \
+    A(T, mirror_round,       rounds,     0, ANY) \
+    A(T, mirrored_partition, partitions, 0, ANY)
+
+#define DESCRIBE_MIRRORS_RESPONSE(T, F, A, P, S, N) \
+    F(T, I16,  error_code,    0, ANY, 0)            \
+    F(T, NSTR, error_message, 0, ANY, NIL)          \
+    A(T, described_mirror, mirrors, 0, ANY)         \
+    A(T, mirrored_topic,   topics,  0, ANY)         \
+    A(T, mirror_shard,     shards,  0, ANY)
+/* clang-format on */
+
+DECLARE(DESCRIBE_MIRRORS_REQUEST, describe_mirrors_request);
+DECLARE(DESCRIBED_MIRROR, described_mirror);
+DECLARE(MIRRORED_TOPIC, mirrored_topic);
+DECLARE(MIRRORED_PARTITION, mirrored_partition);
+DECLARE(MIRROR_OMISSION, mirror_omission);
+DECLARE(MIRROR_ROUND, mirror_round);
+DECLARE(MIRROR_SHARD, mirror_shard);
+DECLARE(DESCRIBE_MIRRORS_RESPONSE, describe_mirrors_response);
+
+#endif
