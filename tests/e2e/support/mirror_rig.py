@@ -1,0 +1,111 @@
+"""mirror_rig.py -- two local clusters, and the comparison of their logs. It reads any cluster that speaks Kafka's protocol."""
+
+import collections
+import contextlib
+import json
+import struct
+
+import kafka_wire as wire
+from rig import PORT_FIRST, PORTS, Cluster, until
+from txn_wire import Client, checked
+
+SETTINGS = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "group.initial.rebalance.delay.ms=0"]
+EARLIEST = -2
+
+RawBatch = collections.namedtuple("RawBatch", "offset last_offset data")
+
+
+def bootstrap(cluster):
+    return ",".join(f"127.0.0.1:{cluster.client_port(node)}" for node in cluster.brokers)
+
+
+def raw_batches(records):
+    at = 0
+    while at + 61 <= len(records):
+        offset, size, last_delta = struct.unpack_from(">qi11xi", records, at)
+        if at + 12 + size > len(records):
+            return
+        yield RawBatch(offset, offset + last_delta, records[at:at + 12 + size])
+        at += 12 + size
+
+
+def raw_log(client, topic, partition):
+    """All batches from the log start offset to the high watermark."""
+    offset, found = client.list_offset(topic, partition, EARLIEST, read_committed=False), []
+    end = end_offset(client, topic, partition)
+    while offset < end:
+        error, _, records = fetch(client, topic, partition, offset)
+        assert error == 0, f"a fetch of {topic}-{partition} at offset {offset} fails with error {error}"
+        batches = list(raw_batches(records or b""))
+        assert batches, f"{topic}-{partition} has no batch at offset {offset}, and ends at {end}"
+        found += batches
+        offset = batches[-1].last_offset + 1
+    return found
+
+
+def fetch(client, topic, partition, offset):
+    """With a version that may return zstd."""
+    host, port = client.leader(topic, partition).rsplit(":", 1)
+    with wire.Connection(int(port), host=host) as connection:
+        return connection.fetch(topic, partition, offset)
+
+
+def end_offset(client, topic, partition):
+    return client.list_offset(topic, partition, read_committed=False)
+
+
+def partition_count(client, topic):
+    """0 if the cluster does not have the topic."""
+    with wire.Connection(int(client.any().rsplit(":", 1)[1])) as connection:
+        error, partitions = connection.metadata(topic)
+    return 0 if error else len(partitions)
+
+
+def await_copy(source, target, topic):
+    """Waits until the target has committed all that the source has now. Both are clients."""
+    count = until(f"the source has {topic}", lambda: partition_count(source, topic))
+    until(f"the mirror has {count} partitions of {topic}", lambda: partition_count(target, topic) == count)
+    for partition in range(count):
+        end = end_offset(source, topic, partition)
+        until(f"{topic}-{partition} is copied up to offset {end}", lambda p=partition, end=end: end_offset(target, topic, p) >= end)
+
+
+def commit(client, group, topic, partition, offset, leader_epoch=-1):
+    row = dict(partition_index=partition, committed_offset=offset, committed_leader_epoch=leader_epoch, committed_metadata="")
+    checked(client.ask(lambda: client.coordinator(group, 0), "OffsetCommit", 8, group_id=group, generation_id=-1, member_id="",
+                       group_instance_id=None, topics=[dict(name=topic, partitions=[row])]))
+
+
+class Pair(contextlib.ExitStack):
+    """The clusters `source` and `target`, with the clients `at_source` and `at_target`. Each has one controller."""
+
+    def __init__(self, build, source_brokers=1, target_brokers=1, settings=(), source_settings=(), target_settings=()):
+        super().__init__()
+        self.source = Cluster(build, PORT_FIRST, [*SETTINGS, *settings, *source_settings], source_brokers, 1)
+        self.target = Cluster(build, PORT_FIRST + 5 * PORTS, [*SETTINGS, *settings, *target_settings], target_brokers, 1)
+
+    def __enter__(self):
+        with contextlib.ExitStack() as stack:
+            for cluster in (self.source, self.target):
+                stack.enter_context(cluster)
+            self.at_source, self.at_target = (stack.enter_context(Client.of(c)) for c in (self.source, self.target))
+            self.push(stack.pop_all())
+        return self
+
+    def mirror(self, *words, check=True):
+        """Runs `jackdaw mirror` on the target."""
+        return self.target.run("mirror", *map(str, words), check=check)
+
+    def create(self, name, topics, *words):
+        return self.mirror("create", name, "--from", bootstrap(self.source), "--topics", topics, *words)
+
+    def describe(self, name):
+        return json.loads(self.mirror("describe", name, "--json", check=False).stdout)
+
+    def await_copy(self, topic):
+        await_copy(self.at_source, self.at_target, topic)
+
+    def are_equal(self, topic):
+        """Whether all partitions have the same batches, byte for byte."""
+        return all(raw_log(self.at_source, topic, p) == raw_log(self.at_target, topic, p)
+                   for p in range(partition_count(self.at_source, topic)))
