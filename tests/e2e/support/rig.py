@@ -47,6 +47,12 @@ def complaints(done):
     return [line for line in done.stderr.splitlines() if " acts on the cluster " not in line]
 
 
+def process_cpu_s(pid):
+    with open(f"/proc/{pid}/stat") as f:
+        fields = f.read().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
 def is_stopped(pid):
     def state(thread):
         with open(f"/proc/{pid}/task/{thread}/stat") as f:
