@@ -37,3 +37,8 @@ config = static_library('config',
   files('config/config.c', 'config/config_lists.c', 'config/config_page.c', 'config/node_config.c', 'config/properties.c',
         'config/server_keys.c', 'config/store_config.c'),
   include_directories: root, link_with: [meta, common])
+
+# The settings of mirrors.
+mirror_settings = static_library('mirror-settings', files(
+  'mirror/settings.c',
+), include_directories: root, link_with: [config, meta, proto, pattern, common])

@@ -7,4 +7,4 @@ subdir('config')
 subdir('nodes')
 subdir('describe')
 security = static_library('security', security_sources, include_directories: root,
-  dependencies: [dependency('jansson'), threads, kerberos], link_with: [config, meta, proto, crypto, tls, pattern, common])
+  dependencies: [dependency('jansson'), threads, kerberos], link_with: [mirror_settings, config, meta, proto, crypto, tls, pattern, common])

@@ -1,8 +1,7 @@
 /* settings.h -- the settings of a mirror. Pure.
  *
- * A mirror's own keys begin with "mirror.". The others are those of Kafka's clients:
- * bootstrap.servers, client.id, security.protocol, ssl.* and sasl.*. No key names a file; the
- * command line converts stores to PEM texts.
+ * A mirror's own keys begin with "mirror.". The others are those of Kafka's clients; settings.c
+ * has the table. No key names a file; the command line converts stores to PEM texts.
  *
  *   mirror.topics, mirror.topics.exclude   patterns, as in MirrorMaker 2: regular expressions for
  *   mirror.groups, mirror.groups.exclude   the whole name, separated by commas
@@ -20,6 +19,8 @@
 #include "proto/meta/meta_mirror.h"
 
 #define MIRROR_WHY_SIZE 512
+#define MIRROR_SETTINGS_MAX_BYTES (512u * 1024) /* Of all values. Java's trust store fits. */
+#define MIRROR_HOST_SIZE 256
 
 struct mirror_settings {
     const struct meta_mirror_setting *items;
@@ -37,17 +38,32 @@ int64_t mirror_setting_number(struct mirror_settings settings, const char *key);
 
 bool mirror_key_is_known(const char *key);
 bool mirror_key_is_secret(const char *key); /* Also true for an unknown key. */
+bool mirror_key_is_client(const char *key); /* It concerns the connections to the source. */
+const char *mirror_key_at(uint32_t index);  /* All known keys, then NULL. */
 
-/* Returns 0, or -ERR_INVALID with a text that names the key and contains no secret. */
+/* Returns 0, or -ERR_INVALID with a text that names the key and contains no secret. The login is
+ * checked by security/sasl/mirror_login.h. */
 MUST_USE int mirror_settings_check(struct mirror_settings settings, char why[MIRROR_WHY_SIZE]);
+
+struct mirror_address {
+    char host[MIRROR_HOST_SIZE];
+    uint16_t port;
+};
+
+/* Removes the first address from a value of bootstrap.servers. Returns 0, -ERR_ABSENT at the end,
+ * or -ERR_INVALID. */
+MUST_USE int mirror_address_next(struct slice *list, struct mirror_address *out);
+
+/* Returns false unless these are a host name or an IP address, and a port. */
+MUST_USE bool mirror_address_of(struct slice host, int64_t port, struct mirror_address *out);
 
 /* The names that a pair of patterns selects. */
 struct mirror_filter;
 
-/* `key` is mirror.topics or mirror.groups. Internal topics are never selected. Returns NULL if a
- * pattern is invalid. */
+/* `key` is mirror.topics, mirror.groups or mirror.configs. Internal topics are never selected.
+ * Returns NULL if a pattern is invalid. */
 struct mirror_filter *mirror_filter_open(struct mirror_settings settings, const char *key);
 bool mirror_filter_selects(const struct mirror_filter *filter, struct slice name);
-void mirror_filter_close(struct mirror_filter *filter);
+void mirror_filter_close(struct mirror_filter *filter); /* NULL is allowed. */
 
 #endif

@@ -32,8 +32,8 @@ enum mirror_action {
 
 /* clang-format off */
 #define MIRROR_SETTING(T, F, A, P, S, N) \
-    F(T, STR,  key,   0, ANY, 0)         \
-    F(T, NSTR, value, 0, ANY, NIL)
+    F(T, STR,    key,   0, ANY, 0)       \
+    F(T, NBYTES, value, 0, ANY, NIL) /* Text. A trust store can be longer than a string. */
 
 #define ALTER_MIRROR_PARTITION(T, F, A, P, S, N) \
     F(T, I32, partition,    0, ANY, 0)           \
