@@ -43,7 +43,7 @@ static void halt(struct shard *s, const char *what, int rc)
 static bool is_recovered(const struct shard *s, const struct meta_image *image)
 {
     if (image->index < s->image.index) return image->term > s->image.term;
-    int64_t ids = image->next_producer_id - s->image.next_producer_id;
+    int64_t ids = meta_producer_ids_used(image) - meta_producer_ids_used(&s->image);
     return s->is_current && ids >= META_PRODUCER_IDS_GAP / 2;
 }
 
@@ -336,6 +336,21 @@ static void on_tier(struct shard *s, const struct meta_record *record)
     if (p != NULL && tier_commit_refresh(p)) partition_on_tier(p);
 }
 
+static void on_mirror(struct shard *s, const struct meta_record *record, bool has_new_config)
+{
+    const struct meta_topic *topic = NULL;
+    if (record->kind == META_MIRROR_REWIND) {
+        topic = meta_topic_by_id(&s->image, record->mirror_rewind.topic_id);
+        if (topic != NULL)
+            sync_partition(s, topic, record->mirror_rewind.partition, has_new_config);
+        return;
+    }
+    if (record->kind == META_MIRROR_TOPIC)
+        topic = meta_topic_by_id(&s->image, record->mirror_topic.topic_id);
+    if (topic != NULL) sync_topic(s, topic);
+    services_on_topics_changed(s);
+}
+
 /* Updates the local partitions after the record's batch has been applied. */
 static void on_record(struct shard *s, const struct meta_record *record, bool has_new_config)
 {
@@ -380,6 +395,7 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
     case META_BROKER_REMOVED:
     case META_TOPIC: services_on_topics_changed(s); return;
     case META_TIER: on_tier(s, record); return;
+    case META_MIRROR_KINDS: on_mirror(s, record, has_new_config); return;
     case META_BUCKET:
     case META_PRODUCER_IDS:
     case META_SECURITY_KINDS:

@@ -173,7 +173,7 @@ bool surplus_replicas_add(struct shard *s, const char *topic, int32_t number)
     struct dir_entry *e = log_dirs_find(s->host.log_dirs, topic, number);
     const struct meta_topic *t = meta_topic_by_name(&s->image, slice_of_text(topic));
     /* A recovery of the quorum may have lost the decision that moved a replica here. */
-    bool was_recovered = s->image.next_producer_id >= META_PRODUCER_IDS_GAP;
+    bool was_recovered = meta_producer_ids_used(&s->image) >= META_PRODUCER_IDS_GAP;
     if (was_recovered || !is_removal_enabled(&s->image)) return false;
     if (t == NULL || (uint32_t)number >= t->partition_count) return false;
     if (e == NULL || e->dir == DIR_NONE || e->duplicate != DIR_NONE || e->future != DIR_NONE)

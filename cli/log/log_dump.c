@@ -86,8 +86,8 @@ static void print_json(const struct scan *s, struct record record)
     json_decref(all);
 }
 
-/* A decision of the metadata log may contain SCRAM keys or a broker's secret. It is recognized by
- * its content, because the file may be a copy. */
+/* A decision of the metadata log may contain SCRAM keys, or the secret of a broker or a mirror. It
+ * is recognized by its content, because the file may be a copy. */
 static void print_record(const struct log_dump *d, const struct scan *s,
                          const struct record *record)
 {
@@ -100,8 +100,9 @@ static void print_record(const struct log_dump *d, const struct scan *s,
     bool has_secret = false;
     if (arena.base != NULL && meta_batch_decode(record->value, &arena, &batch) == 0) {
         for (uint32_t i = 0; i < batch.count; i++)
-            has_secret |=
-                batch.records[i].kind == META_SCRAM || batch.records[i].kind == META_BROKER;
+            has_secret |= batch.records[i].kind == META_SCRAM ||
+                          batch.records[i].kind == META_BROKER ||
+                          batch.records[i].kind == META_MIRROR_SETTING;
     }
     if (d->prints_json) {
         if (has_secret)

@@ -293,6 +293,15 @@ static void on_config(struct reading *r, const struct meta_record *to)
         r->event->facts.node_id = id;
 }
 
+/* The topic may be a new one. */
+static void on_mirror_topic(struct reading *r, uint32_t position)
+{
+    if (!select_topic(r, r->batch->records[position].mirror_topic.topic_id, position)) return;
+
+    note_kind(r, HISTORY_TOPIC);
+    if (r->known != NULL) (void)note_topic(r, slice_of_text(r->known->name));
+}
+
 static void on_record(struct reading *r, uint32_t position)
 {
     const struct meta_record *to = &r->batch->records[position];
@@ -325,6 +334,11 @@ static void on_record(struct reading *r, uint32_t position)
     case META_TOPIC_RESTORED: on_restored(r, to->topic_restored.id); return;
     case META_PARTITION: on_partition(r, position); return;
     case META_CONFIG: on_config(r, to); return;
+    case META_MIRROR:
+    case META_MIRROR_REMOVED:
+    case META_MIRROR_SETTING: note_other(r, HISTORY_CONFIG); return;
+    case META_MIRROR_TOPIC: on_mirror_topic(r, position); return;
+    case META_MIRROR_REWIND:
     case META_TIER:
     case META_PRODUCER_IDS: return;
     case META_SECURITY_KINDS: note_other(r, HISTORY_SECURITY); return;

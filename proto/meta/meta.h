@@ -57,7 +57,8 @@
 #define META_FEATURE_STREAMS "streams.version" /* 1: streams groups (KIP-1071). */
 #define META_STREAMS_LEVEL 1
 #define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
-#define META_LEVEL 6          /* The highest metadata.version that this program supports. */
+#define META_LEVEL 7          /* The highest metadata.version that this program supports. */
+#define META_LEVEL_MIRROR 7   /* From this level on: the records of mirrors. */
 #define META_LEVEL_TIER 6     /* From this level on: the records of tiered storage. */
 #define META_LEVEL_SHARE 5    /* From this level on: share and streams groups, client metrics. */
 #define META_LEVEL_SECURITY 4 /* From this level on: the records of meta_security.h. */
@@ -68,6 +69,10 @@
  * The gap also shows that the metadata log has lost its end
  * (controller/quorum/quorum_recovery.h). */
 #define META_PRODUCER_IDS_GAP ((int64_t)1 << 40)
+/* The first mirror moves the producer ids into this range, away from those of its source. It skips
+ * a multiple of the gap, which does not count as a recovery. */
+#define META_MIRROR_IDS_MIN ((int64_t)1 << 48)
+#define META_MIRROR_IDS_MAX ((int64_t)1 << 52)
 
 /* The features and the highest levels that this program supports, which a new cluster gets. */
 struct meta_known_feature {
@@ -126,6 +131,11 @@ enum meta_kind {
     META_QUOTA_REMOVED = 22,
     META_TIER = 23,   /* The complete state of a partition's objects. Level 6. */
     META_BUCKET = 24, /* The bucket ID, and a higher generation. Level 6. */
+    META_MIRROR = 25, /* A mirror, new or changed. This and the following kinds: level 7. */
+    META_MIRROR_REMOVED = 26,
+    META_MIRROR_SETTING = 27,
+    META_MIRROR_TOPIC = 28,  /* The complete state of a mirrored topic, without its offsets. */
+    META_MIRROR_REWIND = 29, /* The rewind offset of one partition. */
 };
 
 /* Why replicas move. The values are stored. */
@@ -230,6 +240,7 @@ struct meta_record {
             struct id_set successor; /* The target of a handover, or empty. */
             struct id_set offline;   /* Their disks have failed or do not respond. */
             int32_t restored_epoch;  /* Only in snapshots; 0: unchanged. */
+            int32_t promoted_epoch;  /* The same. */
             int32_t move_reason;     /* As in struct meta_partition. */
             int64_t assigned_ms;
         } partition;
@@ -240,7 +251,8 @@ struct meta_record {
             struct slice value; /* Absent: the default value again. */
         } config;
         struct {
-            int64_t next; /* The first id that is not allocated yet. */
+            int64_t next;    /* The first id that is not allocated yet. */
+            int64_t skipped; /* As in the image; 0: unchanged. Level 7. */
         } producer_ids;
         struct {
             uint32_t count;
@@ -268,6 +280,37 @@ struct meta_record {
             uint64_t id;
             struct meta_generation generation;
         } bucket;
+        struct {
+            struct uuid id;
+            struct slice name;
+            struct slice source_cluster_id;
+            bool is_promoted;
+        } mirror;
+        struct {
+            struct uuid id;
+        } mirror_removed;
+        struct {
+            struct uuid mirror_id;
+            struct slice key;
+            struct slice value; /* Absent: it is removed. It may be a secret. */
+        } mirror_setting;
+        struct {
+            struct uuid topic_id;
+            struct uuid mirror_id; /* These are as in struct meta_mirror_topic. */
+            struct slice source_cluster_id;
+            struct uuid source_topic_id;
+            int8_t state;
+            int8_t stop;
+            struct slice message;
+            int64_t since_ms;
+            int64_t began_ms;
+            uint32_t rewind_count;
+        } mirror_topic;
+        struct {
+            struct uuid topic_id;
+            int32_t partition;
+            int64_t offset;
+        } mirror_rewind;
     };
 };
 
@@ -276,6 +319,9 @@ struct meta_record {
 #define META_SECURITY_KINDS                                                          \
     META_ACL: case META_ACL_REMOVED: case META_SCRAM: case META_SCRAM_REMOVED:       \
     case META_TOKEN: case META_TOKEN_REMOVED: case META_QUOTA: case META_QUOTA_REMOVED
+#define META_MIRROR_KINDS                                            \
+    META_MIRROR: case META_MIRROR_REMOVED: case META_MIRROR_SETTING: \
+    case META_MIRROR_TOPIC: case META_MIRROR_REWIND
 /* clang-format on */
 
 struct meta_batch {
@@ -321,6 +367,8 @@ struct meta_partition {
     struct id_set offline;
     /* The first leader epoch after the topic was last restored; 0: never. Level 3. */
     int32_t restored_epoch;
+    /* The same for its last promotion. Both are 0 while the topic is mirrored. Level 7. */
+    int32_t promoted_epoch;
     /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */
     int32_t move_reason;    /* Of the balancer's reassignment in progress; 0: none, or a user's. */
     int64_t assigned_ms;    /* When a user last chose its replicas, by the wall clock; 0: never. */
@@ -474,6 +522,7 @@ struct meta_image {
     struct meta_security security;
     struct meta_mirror *mirrors; /* uthash, by name. */
     int64_t next_producer_id;
+    int64_t skipped_producer_ids; /* By the first mirror: 0, or at least META_MIRROR_IDS_MIN. */
     uint64_t bucket_id; /* Random; part of the name of its directory in the bucket. 0: none. */
     struct meta_generation generation;
     uint32_t voter_count;
@@ -499,6 +548,25 @@ static inline bool meta_topic_is_mirrored(const struct meta_topic *topic)
     return topic->mirror != NULL && topic->mirror->state != MIRROR_PROMOTED;
 }
 
+/* Returns the offset of a partition of a REWINDING topic, or else MIRROR_REWIND_DONE. */
+static inline int64_t meta_mirror_rewind_offset(const struct meta_topic *topic, int32_t partition)
+{
+    const struct meta_mirror_topic *m = topic->mirror;
+    bool has_offset = m != NULL && (uint32_t)partition < m->rewind_count;
+    return has_offset ? m->rewind_offsets[partition] : MIRROR_REWIND_DONE;
+}
+
+/* Returns the record that keeps the state of a topic that is mirrored, or was. Its texts point into
+ * the image. */
+struct meta_record meta_mirror_topic_record(const struct meta_topic *topic);
+
+/* Returns the number of producer ids that were allocated, or skipped by recoveries of the quorum.
+ */
+static inline int64_t meta_producer_ids_used(const struct meta_image *image)
+{
+    return image->next_producer_id - image->skipped_producer_ids;
+}
+
 /* Returns the finalized level; 0: none. */
 int32_t meta_feature_level(const struct meta_image *image, const char *name);
 /* Whether transactions may begin: every node supports them. It never becomes false again.
@@ -522,7 +590,8 @@ const struct meta_image_listener *meta_listener_find(const struct meta_broker *b
  * An ISR may be empty; then there is no leader. TOPIC_DELETED also deletes the topic's
  * configuration. TOPIC_SOFT_DELETED keeps both restorable. TOPIC_RESTORED restores both,
  * without leaders and with empty ISRs; the replicas that had all records are in last_known_elr.
- * PARTITION records may follow. */
+ * PARTITION records may follow. The MIRROR_TOPIC that promotes a topic comes before the PARTITIONs
+ * that raise its leader epochs. */
 MUST_USE int meta_check(const struct meta_image *image, const struct meta_record *record,
                         const char **why);
 

@@ -287,11 +287,14 @@ const char *meta_record_fault(const struct meta_record *r)
     case META_PRODUCER_IDS:
         if (r->producer_ids.next < 0)
             return fail("producer id %lld is negative", (long long)r->producer_ids.next);
+        if (r->producer_ids.skipped < 0 || r->producer_ids.skipped > r->producer_ids.next)
+            return fail("the number of skipped producer ids is out of range");
         return NULL;
     case META_VOTERS: return voters_fault(r);
     case META_TIER: return tier_fault(r);
     case META_BUCKET: return r->bucket.id != 0 ? NULL : fail("the bucket id is 0");
     case META_SECURITY_KINDS: return meta_security_record_fault(r);
+    case META_MIRROR_KINDS: return meta_mirror_record_fault(r);
     }
     return fail("a record of the unknown kind %d", (int)r->kind);
 }
@@ -347,6 +350,7 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
         return fail("topic id %s has no partition %d", id_text(&r->tier.topic_id).text,
                     r->tier.partition);
     case META_SECURITY_KINDS: return meta_security_conflict(&image->security, r);
+    case META_MIRROR_KINDS: return meta_mirror_conflict(image, r);
     case META_BUCKET:
     case META_NOOP:
     case META_CLUSTER:
@@ -499,6 +503,7 @@ static const char *check_next(const struct meta_image *image, const struct meta_
         if (fault == NULL) return NULL;
         return fail_partition(meta_topic_by_id(image, r->tier.topic_id), r->tier.partition, fault);
     case META_BUCKET: return check_bucket(image, r);
+    case META_MIRROR_KINDS: return meta_mirror_next_fault(image, r);
     case META_PRODUCER_IDS:
         if (r->producer_ids.next > image->next_producer_id) return NULL;
         return fail("producer ids below %lld are already allocated",
@@ -554,7 +559,8 @@ const char *meta_image_fault(const struct meta_image *image)
         return fail("%u topics are counted as %u", topic_count, image->topic_count);
     if (partition_count != image->partition_count)
         return fail("%u partitions are counted as %u", partition_count, image->partition_count);
-    return meta_security_fault(image);
+    const char *fault = meta_mirror_fault(image);
+    return fault != NULL ? fault : meta_security_fault(image);
 }
 
 static void check_counts_of(const struct meta_image *image, const struct meta_broker *b)

@@ -11,27 +11,24 @@
 
 /* ---- Applying records. One function per kind; each assumes a validated record. ---- */
 
-static void *allocate(size_t size)
+void *meta_allocate(size_t size)
 {
     void *at = calloc(1, size);
     CHECK(at != NULL); /* The image grows with the cluster; out of memory is fatal. */
     return at;
 }
 
-/* Copies text into an array, which must be large enough for it and the NUL. */
-#define COPY_TEXT(to, from) copy_text((to), sizeof(to), (from))
-
-static void copy_text(char *to, size_t capacity, struct slice from)
+void meta_copy_text(char *to, size_t capacity, struct slice from)
 {
     CHECK(from.size < capacity);
 
-    if (from.size > 0) memcpy(to, from.data, from.size);
+    if (from.size > 0) memmove(to, from.data, from.size); /* A record may repeat the text. */
     memset(to + from.size, 0, capacity - from.size);
 }
 
-static char *duplicate_text(struct slice from)
+char *meta_duplicate_text(struct slice from)
 {
-    char *to = allocate(from.size + 1);
+    char *to = meta_allocate(from.size + 1);
     if (from.size > 0) memcpy(to, from.data, from.size);
     return to;
 }
@@ -41,7 +38,7 @@ static void apply_feature(struct meta_image *image, const struct meta_record *r)
     struct meta_feature *feature = NULL;
     HASH_FIND(hh, image->features, r->feature.name.data, r->feature.name.size, feature);
     if (feature == NULL) {
-        feature = allocate(sizeof *feature);
+        feature = meta_allocate(sizeof *feature);
         COPY_TEXT(feature->name, r->feature.name);
         HASH_ADD_KEYPTR(hh, image->features, feature->name, r->feature.name.size, feature);
     }
@@ -98,7 +95,7 @@ static void apply_broker(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_broker *broker = meta_broker_find(image, r->broker.id);
     if (broker == NULL) {
-        broker = allocate(sizeof *broker);
+        broker = meta_allocate(sizeof *broker);
         broker->id = r->broker.id;
         HASH_ADD(hh, image->brokers, id, sizeof broker->id, broker);
         count_replicas_of_new(image, broker);
@@ -165,7 +162,7 @@ static void attach_topic(struct meta_image *image, struct meta_topic *topic)
 
 static void apply_topic(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
-    struct meta_topic *topic = allocate(sizeof *topic);
+    struct meta_topic *topic = meta_allocate(sizeof *topic);
     topic->id = r->topic.id;
     COPY_TEXT(topic->name, r->topic.name);
     topic->created_index = index;
@@ -180,6 +177,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     CHECK(number <= topic->partition_count);
 
     int32_t restored_epoch = r->partition.restored_epoch;
+    int32_t promoted_epoch = r->partition.promoted_epoch;
     struct meta_tier *tier = NULL;
     if (number == topic->partition_count) {
         if (number == topic->partition_capacity) {
@@ -195,10 +193,12 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     } else {
         count_partition(image, topic, &topic->partitions[number], -1);
         restored_epoch = topic->partitions[number].restored_epoch;
+        promoted_epoch = topic->partitions[number].promoted_epoch;
         tier = topic->partitions[number].tier;
     }
     topic->partitions[number] = meta_partition_of(r, index);
     topic->partitions[number].restored_epoch = restored_epoch;
+    topic->partitions[number].promoted_epoch = promoted_epoch;
     topic->partitions[number].tier = tier;
     count_partition(image, topic, &topic->partitions[number], 1);
 }
@@ -206,7 +206,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
 static void apply_tier(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_partition *p = meta_partition_find(image, r->tier.topic_id, r->tier.partition);
-    if (p->tier == NULL) p->tier = allocate(sizeof *p->tier);
+    if (p->tier == NULL) p->tier = meta_allocate(sizeof *p->tier);
     *p->tier = r->tier.state;
 }
 
@@ -223,6 +223,8 @@ static void free_config(struct meta_config **configs, struct meta_config *config
 static void free_topic(struct meta_topic *topic)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].tier);
+    if (topic->mirror != NULL) free(topic->mirror->rewind_offsets);
+    free(topic->mirror);
     free(topic->partitions);
     free(topic);
 }
@@ -273,7 +275,7 @@ static void apply_topic_deleted(struct meta_image *image, const struct meta_reco
 static void apply_topic_soft_deleted(struct meta_image *image, uint64_t index,
                                      const struct meta_record *r)
 {
-    struct meta_deleted *deleted = allocate(sizeof *deleted);
+    struct meta_deleted *deleted = meta_allocate(sizeof *deleted);
     deleted->id = r->topic_soft_deleted.id;
     deleted->index = index;
     deleted->wall_ms = r->topic_soft_deleted.wall_ms;
@@ -301,7 +303,9 @@ static void apply_topic_restored(struct meta_image *image, uint64_t index,
         p->last_known_elr = known;
         p->isr = p->elr = p->successor = (struct id_set){0};
         p->leader = META_NOBODY;
-        if (meta_has_transactions(image) && p->leader_epoch < INT32_MAX)
+        /* The source ends the transactions of a mirrored topic. */
+        if (meta_has_transactions(image) && !meta_topic_is_mirrored(topic) &&
+            p->leader_epoch < INT32_MAX)
             p->restored_epoch = p->leader_epoch + 1;
         p->changed_index = index;
     }
@@ -330,18 +334,18 @@ static void apply_config(struct meta_image *image, const struct meta_record *r)
         return;
     }
     if (config == NULL) {
-        config = allocate(sizeof *config);
+        config = meta_allocate(sizeof *config);
         config->type = r->config.type;
-        config->name = duplicate_text(r->config.name);
-        config->key = duplicate_text(r->config.key);
-        config->id = allocate(META_CONFIG_ID_MAX + 1);
+        config->name = meta_duplicate_text(r->config.name);
+        config->key = meta_duplicate_text(r->config.key);
+        config->id = meta_allocate(META_CONFIG_ID_MAX + 1);
         int size = snprintf(config->id, META_CONFIG_ID_MAX + 1, "%d/%s/%s", config->type,
                             config->name, config->key);
         HASH_ADD_KEYPTR(hh, image->configs, config->id, (size_t)size, config);
         if (topic != NULL) DL_APPEND(topic->configs, config);
     }
     free(config->value);
-    config->value = duplicate_text(r->config.value);
+    config->value = meta_duplicate_text(r->config.value);
 }
 
 static void apply_voters(struct meta_image *image, const struct meta_record *r)
@@ -374,7 +378,10 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
     case META_TOPIC_RESTORED: apply_topic_restored(image, index, r); return;
     case META_PARTITION: apply_partition(image, index, r); return;
     case META_CONFIG: apply_config(image, r); return;
-    case META_PRODUCER_IDS: image->next_producer_id = r->producer_ids.next; return;
+    case META_PRODUCER_IDS:
+        image->next_producer_id = r->producer_ids.next;
+        if (r->producer_ids.skipped != 0) image->skipped_producer_ids = r->producer_ids.skipped;
+        return;
     case META_VOTERS: apply_voters(image, r); return;
     case META_TIER: apply_tier(image, r); return;
     case META_BUCKET:
@@ -382,6 +389,7 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
         image->generation = r->bucket.generation;
         return;
     case META_SECURITY_KINDS: meta_security_apply(&image->security, index, r); return;
+    case META_MIRROR_KINDS: meta_mirror_apply(image, index, r); return;
     }
     UNREACHABLE();
 }
@@ -435,5 +443,6 @@ void meta_image_close(struct meta_image *image)
         free(feature);
     }
     meta_security_close(&image->security);
+    meta_mirrors_close(image);
     *image = (struct meta_image){0};
 }

@@ -1,6 +1,6 @@
 /* meta_internal.h -- declarations shared by the files that implement meta.h: meta_lookup.c
  * (lookups), meta_check.c (validation), meta_image.c (changes), meta_wire.c (encoding),
- * meta_snapshot.c (snapshots) and meta_security*.c. No other file includes it. */
+ * meta_snapshot.c (snapshots), meta_security*.c and meta_mirror*.c. No other file includes it. */
 #ifndef PROTO_META_META_INTERNAL_H
 #define PROTO_META_META_INTERNAL_H
 
@@ -20,6 +20,13 @@ struct meta_config *meta_config_entry(const struct meta_image *image, int8_t typ
                                       struct slice name, struct slice key);
 
 /* ---- meta_image.c; meta_visit() is in meta_snapshot.c ---- */
+
+void *meta_allocate(size_t size); /* Zeroed. */
+char *meta_duplicate_text(struct slice from);
+
+/* Copies text into an array, which must be large enough for it and the NUL. */
+#define COPY_TEXT(to, from) meta_copy_text((to), sizeof(to), (from))
+void meta_copy_text(char *to, size_t capacity, struct slice from);
 
 /* Applies one record, which must pass meta_record_fault() and meta_conflict(). The caller checks
  * whether it is a legal next record, because a snapshot has no history. */
@@ -58,6 +65,21 @@ const char *meta_security_record_fault(const struct meta_record *record);
 const char *meta_security_conflict(const struct meta_security *security,
                                    const struct meta_record *record);
 const char *meta_security_fault(const struct meta_image *image);
+
+/* ---- meta_mirror_image.c and meta_mirror_check.c: the same for META_MIRROR_KINDS ---- */
+
+void meta_mirror_apply(struct meta_image *image, uint64_t index, const struct meta_record *record);
+void meta_mirrors_close(struct meta_image *image);
+
+/* Returns the index of the key, or that of the first greater one. */
+uint32_t meta_mirror_setting_index(const struct meta_mirror *mirror, struct slice key,
+                                   bool *is_found);
+
+const char *meta_mirror_record_fault(const struct meta_record *record);
+const char *meta_mirror_conflict(const struct meta_image *image, const struct meta_record *record);
+const char *meta_mirror_next_fault(const struct meta_image *image,
+                                   const struct meta_record *record);
+const char *meta_mirror_fault(const struct meta_image *image);
 
 /* ---- meta_wire.c ---- */
 

@@ -20,12 +20,18 @@
 #define META_MIRRORS_MAX 16
 #define META_MIRROR_NAME_MAX 63 /* Its characters are those of a topic's name. */
 #define META_MIRROR_SETTINGS_MAX 64
+#define META_MIRROR_VALUE_MAX (512 * 1024) /* Of a setting: it may list many certificates. */
 #define META_MIRROR_MESSAGE_MAX 255
 #define META_SOURCE_ID_MAX 63 /* Of a source's cluster ID. */
 
 /* Leader epochs here start this far above the source's. They are raised again when the source's are
  * within half of it. So no epoch is used by both clusters. */
 #define MIRROR_EPOCH_GAP 1000000
+
+static inline bool meta_mirror_epoch_is_low(int32_t epoch, int32_t source_epoch)
+{
+    return (int64_t)epoch - source_epoch < MIRROR_EPOCH_GAP / 2;
+}
 
 /* The values of these enums are stored. */
 enum mirror_state {
@@ -43,7 +49,8 @@ enum mirror_state {
     X(4, OLD_FORMAT,  "old_format",  "the source has records in a format before Kafka 0.11")       \
     X(5, CORRUPT,     "corrupt",     "the source returns an invalid batch")                        \
     X(6, LOST_MARKER, "lost_marker", "the source compacted the end of a transaction before it was " \
-                                     "copied")
+                                     "copied")                                                     \
+    X(7, RECOVERED,   "recovered",   "a recovery of the quorum may have lost the topic's promotion")
 
 enum mirror_stop {
     MIRROR_STOP_NONE = 0,
@@ -70,6 +77,13 @@ struct meta_mirror {
     UT_hash_handle hh;
 };
 
+/* Returns the mark of the ACLs that the mirror adds. It is not 0. */
+static inline uint64_t meta_mirror_mark(const struct meta_mirror *mirror)
+{
+    struct reader in = reader_of(slice_of(mirror->id.bytes, sizeof mirror->id.bytes));
+    return read_u64(&in) | 1;
+}
+
 /* In a REWINDING topic. The leader commits the offset, and a new leader epoch begins. */
 #define MIRROR_REWIND_UNKNOWN (-1)
 #define MIRROR_REWIND_DONE (-2) /* No in-sync replica has diverged records. */
@@ -88,5 +102,11 @@ struct meta_mirror_topic {
     uint32_t rewind_count;  /* REWINDING: of rewind_offsets. Later partitions are done. */
     int64_t *rewind_offsets;
 };
+
+/* Return "copying", "deleted" and "the source has deleted the topic". A value that this release
+ * does not know is "unknown". */
+const char *meta_mirror_state_name(int32_t state);
+const char *meta_mirror_stop_name(int32_t stop);
+const char *meta_mirror_stop_text(int32_t stop);
 
 #endif

@@ -62,6 +62,7 @@ struct meta_acl_binding {
     struct slice host;
     int8_t operation;
     int8_t permission;
+    uint64_t mirror_mark; /* As in struct meta_acl. It is not part of the ACL's identity. */
 };
 
 struct meta_acl {
@@ -69,6 +70,7 @@ struct meta_acl {
     char *host;       /* An address, a range of addresses ("10.0.0.0/8"), or "*". */
     int8_t operation; /* The number of its bit in acl_operations.h; 2: all. */
     int8_t permission;
+    uint64_t mirror_mark;         /* Of the mirror that added it; 0: a user did. Level 7. */
     struct meta_acl *prev, *next; /* utlist */
     UT_hash_handle hh;            /* In meta_security.acls. */
 };

@@ -156,7 +156,8 @@ struct meta_acl_binding meta_acl_binding_of(const struct meta_acl_resource *reso
                                      .principal = slice_of_text(acl->principal),
                                      .host = slice_of_text(acl->host),
                                      .operation = acl->operation,
-                                     .permission = acl->permission};
+                                     .permission = acl->permission,
+                                     .mirror_mark = acl->mirror_mark};
 }
 
 static struct meta_user *find_user(const struct meta_security *security, struct slice name)
@@ -322,13 +323,6 @@ bool meta_ip_text(struct slice address, char out[META_IP_SIZE])
 
 /* ---- Applying records. Each function assumes a validated record. ---- */
 
-static void *allocate(size_t size)
-{
-    void *at = calloc(1, size);
-    CHECK(at != NULL); /* The image grows with the cluster; out of memory is fatal. */
-    return at;
-}
-
 /* Copies the bytes to *next, and advances it beyond them and a NUL. */
 static struct slice append(char **next, struct slice from)
 {
@@ -343,7 +337,7 @@ static struct meta_acl_resource *add_resource(struct meta_security *security,
 {
     struct key key;
     resource_key(&key, b->type, b->pattern, b->name);
-    struct meta_acl_resource *resource = allocate(sizeof *resource + key.size);
+    struct meta_acl_resource *resource = meta_allocate(sizeof *resource + key.size);
     char *stored = memcpy(resource + 1, key.bytes, key.size);
     resource->type = b->type;
     resource->pattern = b->pattern;
@@ -352,7 +346,7 @@ static struct meta_acl_resource *add_resource(struct meta_security *security,
     if (b->pattern != ACL_PATTERN_PREFIXED) return resource;
 
     if (security->prefix_counts == NULL)
-        security->prefix_counts = allocate(sizeof *security->prefix_counts);
+        security->prefix_counts = meta_allocate(sizeof *security->prefix_counts);
     security->prefix_counts->of[b->type][b->name.size]++;
     return resource;
 }
@@ -364,12 +358,13 @@ static void apply_acl(struct meta_security *security, const struct meta_acl_bind
 
     struct key key;
     acl_key(&key, b);
-    struct meta_acl *acl = allocate(sizeof *acl + key.size);
+    struct meta_acl *acl = meta_allocate(sizeof *acl + key.size);
     char *stored = memcpy(acl + 1, key.bytes, key.size);
     acl->host = stored + key.size - 1 - b->host.size;
     acl->principal = acl->host - 1 - b->principal.size;
     acl->operation = b->operation;
     acl->permission = b->permission;
+    acl->mirror_mark = b->mirror_mark;
     HASH_ADD_KEYPTR(hh, security->acls, stored, key.size, acl);
     DL_APPEND(resource->acls, acl);
     security->acl_count++;
@@ -410,7 +405,7 @@ static void apply_scram(struct meta_security *security, uint64_t index,
 {
     struct meta_user *user = find_user(security, from->user);
     if (user == NULL) {
-        user = allocate(sizeof *user + from->user.size + 1);
+        user = meta_allocate(sizeof *user + from->user.size + 1);
         user->name = memcpy(user + 1, from->user.data, from->user.size);
         HASH_ADD_KEYPTR(hh, security->users, user->name, from->user.size, user);
     }
@@ -418,7 +413,7 @@ static void apply_scram(struct meta_security *security, uint64_t index,
         user->created_indexes[from->mechanism - 1] = index;
     if (CANARY(scram_keeps_old) && user->credentials[from->mechanism - 1] != NULL) return;
 
-    struct meta_scram *c = allocate(scram_size(from));
+    struct meta_scram *c = meta_allocate(scram_size(from));
     char *next = (char *)(c + 1);
     *c = *from;
     c->user = slice_of(user->name, from->user.size);
@@ -457,7 +452,7 @@ static void apply_token(struct meta_security *security, const struct meta_token 
     size_t size = from->id.size + 1 + from->owner.size + 1 + from->requester.size + 1;
     for (uint32_t i = 0; i < from->renewer_count; i++) size += from->renewers[i].size + 1;
 
-    struct meta_token_entry *entry = allocate(sizeof *entry + size);
+    struct meta_token_entry *entry = meta_allocate(sizeof *entry + size);
     struct meta_token *token = &entry->token;
     char *next = (char *)(entry + 1);
     *token = *from;
@@ -475,7 +470,7 @@ static struct meta_quota *add_quota(struct meta_security *security,
 {
     struct key key;
     quota_key(&key, entity);
-    struct meta_quota *quota = allocate(sizeof *quota + key.size);
+    struct meta_quota *quota = meta_allocate(sizeof *quota + key.size);
     char *stored = memcpy(quota + 1, key.bytes, key.size);
     const char *name = stored + META_QUOTA_TYPE_COUNT;
     for (size_t i = 0; i < META_QUOTA_TYPE_COUNT; i++) {

@@ -20,10 +20,10 @@
 #define SNAPSHOT_VERSION 2
 #define SNAPSHOT_HEADER_SIZE 24
 #define SNAPSHOT_CRC_SIZE 4
-#define ITEM_MAX_BYTES (128 * 1024) /* Twice the largest record, a configuration. */
+#define ITEM_MAX_BYTES (1024 * 1024) /* Twice the largest record, a mirror's setting. */
 #define ITEM_ARENA_SIZE (2 * ITEM_MAX_BYTES)
 
-_Static_assert(ITEM_MAX_BYTES > META_VALUE_MAX + META_KEY_MAX + META_NAME_MAX + 256, "it fits");
+_Static_assert(ITEM_MAX_BYTES > META_MIRROR_VALUE_MAX + META_KEY_MAX + 256, "it fits");
 
 /* ---- The image as records. ---- */
 
@@ -92,6 +92,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.successor = p->successor;
     r.partition.offline = p->offline;
     r.partition.restored_epoch = p->restored_epoch;
+    r.partition.promoted_epoch = p->promoted_epoch;
     r.partition.move_reason = p->move_reason;
     r.partition.assigned_ms = p->assigned_ms;
     return r;
@@ -124,6 +125,7 @@ static void visit_cluster(const struct meta_image *image, const struct visitor *
     if (image->next_producer_id > 0) {
         r = (struct meta_record){.kind = META_PRODUCER_IDS};
         r.producer_ids.next = image->next_producer_id;
+        r.producer_ids.skipped = image->skipped_producer_ids;
         v->visit(v->context, 0, &r);
     }
     if (image->bucket_id != 0) {
@@ -149,6 +151,33 @@ static void visit_brokers(const struct meta_image *image, const struct visitor *
     }
 }
 
+static void visit_mirrors(const struct meta_image *image, const struct visitor *v)
+{
+    for (const struct meta_mirror *m = image->mirrors; m != NULL; m = m->hh.next) {
+        struct meta_record r = {META_MIRROR,
+                                .mirror = {m->id, slice_of_text(m->name),
+                                           slice_of_text(m->source_cluster_id), m->is_promoted}};
+        v->visit(v->context, m->changed_index, &r);
+        for (uint32_t i = 0; i < m->setting_count; i++) {
+            r = (struct meta_record){META_MIRROR_SETTING,
+                                     .mirror_setting = {m->id, slice_of_text(m->settings[i].key),
+                                                        slice_of_text(m->settings[i].value)}};
+            v->visit(v->context, m->changed_index, &r);
+        }
+    }
+}
+
+static void visit_mirror_topic(const struct meta_topic *t, const struct visitor *v)
+{
+    struct meta_record r = meta_mirror_topic_record(t);
+    v->visit(v->context, t->mirror->changed_index, &r);
+    for (uint32_t i = 0; i < t->mirror->rewind_count; i++) {
+        int64_t offset = t->mirror->rewind_offsets[i];
+        r = (struct meta_record){META_MIRROR_REWIND, .mirror_rewind = {t->id, (int32_t)i, offset}};
+        if (offset != MIRROR_REWIND_UNKNOWN) v->visit(v->context, 0, &r);
+    }
+}
+
 static void visit_topic(const struct meta_topic *t, const struct visitor *v)
 {
     struct meta_record r = {.kind = META_TOPIC};
@@ -163,6 +192,7 @@ static void visit_topic(const struct meta_topic *t, const struct visitor *v)
         r = (struct meta_record){META_TIER, .tier = {t->id, (int32_t)i, *t->partitions[i].tier}};
         v->visit(v->context, 0, &r);
     }
+    if (t->mirror != NULL) visit_mirror_topic(t, v);
 }
 
 static void visit_topics(const struct meta_image *image, const struct visitor *v)
@@ -207,6 +237,7 @@ void meta_visit(const struct meta_image *image,
     const struct visitor v = {.visit = visit, .context = context};
     visit_cluster(image, &v);
     visit_brokers(image, &v);
+    visit_mirrors(image, &v);
     visit_deleted_topics(image, &v);
     visit_topics(image, &v);
     visit_configs(image->configs, 0, &v);

@@ -69,6 +69,7 @@ RECORD(partition,
     PB_ID_SET(successor),
     PB_ID_SET(offline),
     PB_NUMBER(restored_epoch),
+    PB_NUMBER(promoted_epoch),
     PB_NUMBER(move_reason),
     PB_NUMBER(assigned_ms))
 
@@ -79,7 +80,8 @@ RECORD(config,
     PB_OPTIONAL_TEXT(value, META_VALUE_MAX))
 
 RECORD(producer_ids,
-    PB_NUMBER(next))
+    PB_NUMBER(next),
+    PB_NUMBER(skipped))
 
 PB_TABLE(voter, struct meta_voter, Pb__Voter,
     PB_NUMBER(id),
@@ -106,7 +108,8 @@ RECORD(topic_restored,
     PB_TEXT(principal, META_PRINCIPAL_MAX), \
     PB_TEXT(host, META_ACL_HOST_MAX),       \
     PB_RANGE(operation, 0, INT8_MAX),       \
-    PB_RANGE(permission, 0, INT8_MAX)
+    PB_RANGE(permission, 0, INT8_MAX),      \
+    PB_NUMBER(mirror_mark)
 
 RECORD(acl, ACL_ROWS)
 RECORD(acl_removed, ACL_ROWS)
@@ -154,6 +157,37 @@ RECORD(bucket,
     PB_NUMBER(id),
     PB_STRUCT(generation, generation))
 
+RECORD(mirror,
+    PB_UUID(id),
+    PB_TEXT(name, META_MIRROR_NAME_MAX),
+    PB_TEXT(source_cluster_id, META_SOURCE_ID_MAX),
+    PB_BOOL(is_promoted))
+
+RECORD(mirror_removed,
+    PB_UUID(id))
+
+RECORD(mirror_setting,
+    PB_UUID(mirror_id),
+    PB_TEXT(key, META_KEY_MAX),
+    PB_OPTIONAL_TEXT(value, META_MIRROR_VALUE_MAX))
+
+RECORD(mirror_topic,
+    PB_UUID(topic_id),
+    PB_UUID(mirror_id),
+    PB_TEXT(source_cluster_id, META_SOURCE_ID_MAX),
+    PB_UUID(source_topic_id),
+    PB_RANGE(state, 0, INT8_MAX),
+    PB_RANGE(stop, 0, INT8_MAX),
+    PB_TEXT(message, META_MIRROR_MESSAGE_MAX),
+    PB_NUMBER(since_ms),
+    PB_NUMBER(began_ms),
+    PB_NUMBER(rewind_count))
+
+RECORD(mirror_rewind,
+    PB_UUID(topic_id),
+    PB_RANGE(partition, 0, INT32_MAX),
+    PB_NUMBER(offset))
+
 PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     PB_NUMBER(level),
     PB_NUMBER(wall_ms),
@@ -183,7 +217,12 @@ PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     X(QUOTA,          quota)          \
     X(QUOTA_REMOVED,  quota_removed)  \
     X(TIER,           tier)           \
-    X(BUCKET,         bucket)
+    X(BUCKET,         bucket)         \
+    X(MIRROR,         mirror)         \
+    X(MIRROR_REMOVED, mirror_removed) \
+    X(MIRROR_SETTING, mirror_setting) \
+    X(MIRROR_TOPIC,   mirror_topic)   \
+    X(MIRROR_REWIND,  mirror_rewind)
 
 #define X(NAME, m) \
     _Static_assert((int)META_##NAME == (int)PB__RECORD__BODY_##NAME, "a kind is its field number");
@@ -204,6 +243,10 @@ static const struct pb_field *fields_of(enum meta_kind kind)
 
 static int32_t level_of_record(const struct meta_record *r)
 {
+    if ((r->kind >= META_MIRROR && r->kind <= META_MIRROR_REWIND) ||
+        (r->kind == META_PRODUCER_IDS && r->producer_ids.skipped != 0) ||
+        (r->kind == META_ACL && r->acl.mirror_mark != 0))
+        return META_LEVEL_MIRROR;
     if (r->kind == META_TOPIC_SOFT_DELETED || r->kind == META_TOPIC_RESTORED)
         return META_LEVEL_RESTORE;
     if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;

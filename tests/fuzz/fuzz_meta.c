@@ -121,7 +121,8 @@ static struct meta_record draw_security(struct reader *r, enum meta_kind kind)
     struct slice a = draw_text(r), b = draw_text(r), c = draw_text(r);
     int8_t number = (int8_t)(read_u8(r) % 6);
     struct slice bytes = slice_of(key, sizeof key);
-    struct meta_acl_binding acl = {number, ACL_PATTERN_PREFIXED, a, b, c, 3, ACL_PERMISSION_DENY};
+    struct meta_acl_binding acl = {number, ACL_PATTERN_PREFIXED, a, b, c,
+                                   3,      ACL_PERMISSION_DENY,  0};
 
     switch ((int)kind) {
     case META_ACL: record.acl = acl; break;

@@ -33,9 +33,9 @@ static int apply(struct meta_record r)
 
 static struct meta_acl_binding acl(int8_t pattern, const char *name, const char *principal)
 {
-    return (struct meta_acl_binding){ACL_RESOURCE_TOPIC,  pattern,   text(name),
-                                     text(principal),     text("*"), 3,
-                                     ACL_PERMISSION_ALLOW};
+    return (struct meta_acl_binding){ACL_RESOURCE_TOPIC,   pattern,   text(name),
+                                     text(principal),      text("*"), 3,
+                                     ACL_PERMISSION_ALLOW, 0};
 }
 
 static int add_acl(struct meta_acl_binding b)
