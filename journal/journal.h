@@ -60,6 +60,8 @@ struct journal_options {
     uint32_t segment_index_bytes;  /* segment.index.bytes */
     /* Size of the zeros after the last batch; needs sync_writes (allocate.h) */
     uint32_t allocate_bytes;
+    /* Old batches arrive in bulk, so segment_ms rolls at most one segment per second. */
+    bool has_old_timestamps;
     bool sync_writes; /* Each write job includes a sync (metadata log; flush.messages=1). */
     bool create_only; /* The directory must be new or empty; there is no recovery. */
     /* Same boot and same device (DESIGN 6.10): the log is complete; only its end is validated. */
@@ -496,8 +498,8 @@ void descriptors_turn(struct descriptors *d);
 /* Whether a job that opens a file now must wait until another file is closed. */
 bool descriptors_at_limit(struct descriptors *d);
 
-/* Applies new values of segment_* and index_interval_bytes (to future segments), delete_delay_ms
- * and sync_writes. Ignores the other options. */
+/* Applies new values of segment_* and index_interval_bytes (to future segments), delete_delay_ms,
+ * has_old_timestamps and sync_writes. Ignores the other options. */
 void journal_set_options(struct journal *j, const struct journal_options *options);
 
 /* Syncs the log, writes the active segment's indexes and the epoch checkpoint, and closes the

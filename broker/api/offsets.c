@@ -246,6 +246,7 @@ bool handle_offset_for_leader_epoch(struct shard *s, struct request *r, struct s
             struct op *op = add_op(s, &route, topics[i].topic, parts[j].partition);
             op->current_leader_epoch = parts[j].current_leader_epoch;
             op->epoch_end.asked = parts[j].leader_epoch;
+            op->epoch_end.is_exact = r->version.number >= 3 && q.replica_id == OP_OF_DEBUGGER;
         }
     }
     r->join = join_epoch_end;

@@ -1,4 +1,7 @@
 #include "proto/msg/data/produce.h"
+
+#include <stdio.h>
+
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
 #include "broker/metrics/record.h"
@@ -12,6 +15,8 @@
 #define FIRST_VERSION_WITH_ABORTABLE 11
 #define FIRST_VERSION_WITH_LEADERS 10
 #define FIRST_VERSION_WITH_ZSTD 7
+#define READ_ONLY_TEXT "the topic is read-only until it is promoted: mirror %s copies it"
+#define READ_ONLY_TEXT_SIZE (sizeof READ_ONLY_TEXT + META_MIRROR_NAME_MAX)
 
 static int16_t unknown_topic(const struct request *r)
 {
@@ -58,6 +63,21 @@ static void name_records(struct shard *s, const struct op *op,
     out->record_errors = (struct array){errors, count > 0 ? count : 0};
 }
 
+/* Only a mirrored partition refuses with this error. */
+static void name_mirror(struct shard *s, const struct op *op,
+                        struct produce_response_partition *out)
+{
+    if (op->error != KAFKA_POLICY_VIOLATION) return;
+    const struct meta_topic *topic = meta_topic_by_id(&s->image, op->topic_id);
+    if (topic == NULL || topic->mirror == NULL) return;
+    const struct meta_mirror *mirror = meta_mirror_by_id(&s->image, topic->mirror->mirror_id);
+    char *text = arena_take(&s->scratch, READ_ONLY_TEXT_SIZE, 1);
+    if (mirror == NULL || text == NULL) return;
+
+    (void)snprintf(text, READ_ONLY_TEXT_SIZE, READ_ONLY_TEXT, mirror->name);
+    out->error_message = slice_of_text(text);
+}
+
 static void fill_partition(struct shard *s, struct produce_response_partition *out,
                            const struct op *op)
 {
@@ -69,6 +89,7 @@ static void fill_partition(struct shard *s, struct produce_response_partition *o
     out->log_start_offset = op->error == 0 ? op->produce.log_start : -1;
     if (op->produce.why != NULL) out->error_message = slice_of_text(op->produce.why);
     name_records(s, op, out);
+    name_mirror(s, op, out);
     set_leader(out, op);
 }
 

@@ -121,7 +121,14 @@ void disks_on_probe(struct shard *s, struct job *job)
     d->space = probe->space;
     if (probe->appended_bytes > d->known_bytes) d->known_bytes = probe->appended_bytes;
     if (probe->released_bytes > d->probed_release) d->probed_release = probe->released_bytes;
+    bool was_full = d->is_full;
     space_update(&s->host, probe->dir);
+    if (!was_full || d->is_full) return;
+
+    for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
+        /* A mirror copies again, and a promoted partition aborts the source's transactions. */
+        if (p->mirror.state != 0 && p->dir == probe->dir) partition_mark_changed(p);
+    }
 }
 
 /* ---- Failed disks ---- */
@@ -240,6 +247,7 @@ static int32_t better_leader(const struct shard *s, const struct partition *p,
     bool is_full = partition_leads(p) && space_is_lacking(p);
     bool refuses =
         p->waiters.refused_ms != 0 && env_now_ms(s->env) - p->waiters.refused_ms < REFUSES_MS;
+    refuses |= p->mirror.state == MIRROR_COPYING;
     if (!is_full || !refuses || state->successor.count > 0) return META_NOBODY;
     if (p->fetch.leader_epoch != p->replica.leader_epoch) return META_NOBODY;
     if (CANARY(full_leads_on)) return META_NOBODY;

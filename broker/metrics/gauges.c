@@ -52,8 +52,9 @@ static void count_partition(struct shard *s, struct partition *p, uint64_t now_m
     if (p->journal != NULL) n->scrubbed_bytes += journal_scrubbed_bytes(p->journal);
     if (p->state == PARTITION_READY) {
         n->producers += HASH_COUNT(p->producers.by_id);
-        /* Also on followers, which may lead later. */
-        if (p->producers.open != NULL) open_ms = producers_note_open(&p->producers, now_ms);
+        /* Also on followers, which may lead later. A mirror's transactions are the source's. */
+        if (p->producers.open != NULL && !partition_is_mirrored(p))
+            open_ms = producers_note_open(&p->producers, now_ms);
     }
     if (s->options->tier.store != NULL) tier_metrics_count(p, g);
     if (!partition_leads(p)) return;

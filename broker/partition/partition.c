@@ -30,6 +30,7 @@
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
 #include "broker/partition/write/markers.h"
+#include "broker/partition/write/mirror_roles.h"
 #include "broker/partition/write/produce.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
@@ -143,7 +144,7 @@ void partition_assign(struct partition *p)
     struct journal_options options = {0};
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
-    if (retention_maybe_reset_leader(p, state)) {
+    if (retention_maybe_reset_leader(p, state) || !mirror_roles_on_assign(p, state)) {
         p->assign_is_due = true;
         return;
     }
@@ -307,6 +308,7 @@ static void on_prepared(struct partition *p)
         .descriptors = &p->host->descriptors,
         .owner = p,
     };
+    p->producers.promoted_epoch = image_state(p) != NULL ? image_state(p)->promoted_epoch : 0;
     partition_observer_options(&p->producers, &options);
     directory_disk_options(p, p->dir, &options);
     partition_journal_options(&p->config, &options);
@@ -752,7 +754,8 @@ void partition_rebuild(struct partition *p, uint32_t dir)
 bool partition_awaits_tick(const struct partition *p)
 {
     return p->unsynced_ms != 0 || p->replica.is_proposing || p->replica.handover != HANDOVER_NONE ||
-           p->mover.move != NULL;
+           p->mover.move != NULL ||
+           (p->assign_is_due && partition_is_rewinding(p) && p->state == PARTITION_READY);
 }
 
 bool partition_needs_tick(const struct partition *p)

@@ -61,10 +61,11 @@ static void attempt(struct broker_call *call)
     CHECK(txn_is_prepared(txn));
 
     /* A missing topic is deleted, not yet to come: this image is at least as new as that of the
-     * coordinator that added the partition. */
+     * coordinator that added the partition. A mirrored topic gets its markers from its source. */
     struct txn_topic named = {txn_partition_topic(m->partition), {&m->partition->number, 1}};
     const struct meta_topic *topic = meta_topic_by_name(c->host->image, named.name);
-    if (topic == NULL || (uint32_t)m->partition->number >= topic->partition_count) {
+    if (topic == NULL || (uint32_t)m->partition->number >= topic->partition_count ||
+        meta_topic_is_mirrored(topic)) {
         finish(m);
         return;
     }

@@ -110,13 +110,13 @@ static void start_add_offsets(struct transactions *ts, struct txn_request *r,
     start_op(ts, op);
 }
 
-/* Creates a result for each partition. Returns false if one of them does not exist. */
+/* Creates a result for each partition. Returns false if one of them is missing or read-only. */
 static bool prepare_results(const struct meta_image *image, struct txn_op *op)
 {
     const struct txn_topic *named = op->event.topics.items;
     struct txn_topic_result *topics = take(op->request, op->event.topics.count, sizeof *topics);
     op->topics = (struct array){topics, op->event.topics.count};
-    bool all_exist = true;
+    bool are_writable = true;
     for (int32_t i = 0; i < op->topics.count; i++) {
         const struct meta_topic *topic = meta_topic_by_name(image, named[i].name);
         const int32_t *numbers = named[i].partitions.items;
@@ -127,10 +127,12 @@ static bool prepare_results(const struct meta_image *image, struct txn_op *op)
             bool exists = topic != NULL && (uint32_t)numbers[j] < topic->partition_count;
             results[j].partition_index = numbers[j];
             results[j].error_code = exists ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-            all_exist &= exists;
+            if (exists && meta_topic_is_mirrored(topic))
+                results[j].error_code = KAFKA_POLICY_VIOLATION;
+            are_writable &= results[j].error_code == KAFKA_NONE;
         }
     }
-    return all_exist;
+    return are_writable;
 }
 
 static void start_add(struct transactions *ts, struct txn_request *r,

@@ -9,6 +9,7 @@
 #include "journal/jobs/snapshot.h"
 
 #define PLAIN_MAX_BYTES (256u * 1024 * 1024)
+#define OLD_SEGMENT_MIN_MS 1000 /* has_old_timestamps */
 
 /* ---- Opening and closing ---- */
 
@@ -33,6 +34,7 @@ static void take_limits(struct journal *j, const struct journal_options *o)
     j->limits.index_interval_bytes = o->index_interval_bytes;
     j->limits.segment_index_bytes = o->segment_index_bytes;
     j->delete_delay_ms = o->delete_delay_ms;
+    j->has_old_timestamps = o->has_old_timestamps;
     if (j->segment_ms == o->segment_ms && j->segment_jitter_ms == o->segment_jitter_ms) return;
     j->segment_ms = o->segment_ms;
     j->segment_jitter_ms = o->segment_jitter_ms;
@@ -203,7 +205,17 @@ static void roll(struct journal *j, int64_t base)
     contents_seal(&journal_active(j)->c);
     struct segment *s = journal_push_segment(j, contents_of(base));
     s->snapshot = snapshots_save(&j->observer);
+    j->rolled_ms = env_now_ms(j->env);
     draw_jitter(j);
+}
+
+static bool must_roll(const struct journal *j, const struct record_batch_header *header,
+                      uint32_t size)
+{
+    struct segment_limits limits = j->limits;
+    if (j->has_old_timestamps && env_now_ms(j->env) - j->rolled_ms < OLD_SEGMENT_MIN_MS)
+        limits.segment_ms = INT64_MAX;
+    return contents_must_roll(&journal_active(j)->c, &limits, header, size);
 }
 
 void journal_roll(struct journal *j)
@@ -247,7 +259,7 @@ void journal_append(struct journal *j, struct buf *buf, uint32_t at, uint32_t si
     CHECK(size == batch_size(header));
     CHECK((uint64_t)at + size <= buf->size);
 
-    if (contents_must_roll(&journal_active(j)->c, &j->limits, header, size)) {
+    if (must_roll(j, header, size)) {
         /* A follower of a compacted log may have to skip offsets. */
         bool skips_offsets = batch_last_offset(header) - j->assigned > INT32_MAX;
         roll(j, skips_offsets ? header->base_offset : j->assigned);

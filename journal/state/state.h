@@ -169,6 +169,8 @@ struct journal {
     int64_t segment_ms;
     int64_t segment_jitter_ms;
     int64_t delete_delay_ms;
+    uint64_t rolled_ms;
+    bool has_old_timestamps;
     bool sync_writes;
     void *owner;
     struct observer observer;

@@ -214,9 +214,41 @@ void producers_forget(struct producers *p, const struct producers_age *age)
     spans_remove_below(&p->evicted, age->log_start);
 }
 
+static void clear_entry(struct producer *known)
+{
+    CHECK(producer_is_in_use(known));
+
+    known->epoch = known->txn_first_offset >= 0 ? 0 : -1;
+    known->count = 0;
+    known->first_sequence = known->coordinator_epoch = -1;
+    known->last_offset = known->unread_offset = -1;
+}
+
+void producers_clear_mirrored(struct producers *p)
+{
+    if (p->cleared_epoch >= p->promoted_epoch || CANARY(mirror_keeps_producers)) return;
+
+    struct producer *known, *next;
+    HASH_ITER(hh, p->by_id, known, next)
+    {
+        if (producer_is_in_use(known)) {
+            clear_entry(known);
+        } else {
+            producers_remove(p, known);
+        }
+    }
+    spans_close(&p->evicted);
+    p->cleared_epoch = p->promoted_epoch;
+}
+
 void producers_observe(void *producers, const struct record_batch_header *header,
                        struct slice batch)
 {
+    struct producers *p = producers;
+    /* A leader clears early. Its successor may have more of the source's batches. */
+    if (header->partition_leader_epoch < p->cleared_epoch) p->cleared_epoch = 0;
+    if (header->partition_leader_epoch >= p->promoted_epoch) producers_clear_mirrored(p);
+
     struct txn_marker marker;
     if (batch_is_control(header) && txn_marker_read(batch, &marker))
         (void)producers_note_marker(producers, header, &marker);
@@ -262,6 +294,7 @@ void producers_clear(struct producers *p)
     spans_close(&p->evicted);
     p->open = NULL;
     p->is_writing = false;
+    p->cleared_epoch = 0;
 }
 
 void producers_close(struct producers *p)

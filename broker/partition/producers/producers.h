@@ -14,6 +14,10 @@
  * the approximate position of their last batch stays in memory. Appends need no more than that.
  * Before a leader validates a batch, it loads what is missing from the log (producer_lookup.h).
  * It does not read the bucket, so a producer whose last batch is only there may use any sequence.
+ *
+ * The producer IDs in a mirrored log are another cluster's. So the state is cleared before the
+ * first batch of promoted_epoch or later. That depends only on the log, and each replica and each
+ * recovery gets the same result.
  */
 #ifndef BROKER_PARTITION_PRODUCERS_PRODUCERS_H
 #define BROKER_PARTITION_PRODUCERS_PRODUCERS_H
@@ -72,6 +76,10 @@ void producers_note(struct producers *p, const struct record_batch_header *batch
 /* The marker was appended. Returns the first offset of the transaction that it ends, or -1. */
 int64_t producers_note_marker(struct producers *p, const struct record_batch_header *batch,
                               const struct txn_marker *marker);
+
+/* Forgets the producers from before promoted_epoch, unless that is done. Their open transactions
+ * stay, with producer epoch 0 and no coordinator epoch, so their abort markers fence nobody. */
+void producers_clear_mirrored(struct producers *p);
 
 struct producer_txn {
     int16_t epoch;             /* -1: the producer is unknown or evicted. */
@@ -137,10 +145,11 @@ void producers_observe(void *producers, const struct record_batch_header *header
  *      6  count    i32     coordinator epoch i32 (-1: none),
  *                          first offset of its transaction i64 (-1: none)
  *
- * Three sections follow, which Kafka neither writes nor reads:
+ * These sections follow, which Kafka neither writes nor reads:
  *
  *      the first sequence (i32) of each producer
  *      last_offset and seen_offset (i64) of each that has a coordinator epoch or no batch
+ *      cleared_epoch (i32), unless it is 0
  *      the spans of evicted producers
  *
  * The checksum is a CRC32C of all bytes after it.
@@ -155,7 +164,7 @@ void producers_needs(void *producers, void (*add)(void *arg, int64_t last_offset
  * false if the snapshot is invalid; the state is empty then. */
 bool producers_restore(void *producers, struct slice snapshot);
 
-/* The limit and the refusals stay. */
+/* The limit, promoted_epoch and the refusals stay. */
 void producers_clear(struct producers *p);
 
 /* Changes the number of producers in memory, and evicts those above it. */

@@ -87,6 +87,10 @@ void producers_load(struct producers *p, const struct record_batch_header *batch
     CHECK(known->is_loading);
     int64_t offset = batch_last_offset(batch);
     if (offset > known->unread_offset || !producers_is_tracked(batch)) return;
+    if (p->promoted_epoch > 0 && batch->partition_leader_epoch < p->promoted_epoch) {
+        known->unread_offset = -1; /* A producer of the mirror's source had the same ID. */
+        return;
+    }
 
     if (offset > known->seen_offset) {
         known->seen_offset = offset;

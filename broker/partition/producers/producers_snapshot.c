@@ -9,6 +9,7 @@
 #define SNAPSHOT_CRC_AT 2
 #define SNAPSHOT_COUNT_AT 6
 #define SNAPSHOT_ENTRY_SIZE 46
+#define SNAPSHOT_SPAN_SIZE 32
 
 /* Returns whether Kafka's entry lacks the producer's offsets. */
 static bool has_extra_offsets(const struct producer *known)
@@ -50,6 +51,7 @@ void producers_save(void *producers, struct writer *out)
         write_i64(out, known->last_offset);
         write_i64(out, known->seen_offset);
     }
+    if (p->cleared_epoch > 0) write_i32(out, p->cleared_epoch);
     spans_write(&p->evicted, out);
     if (!writer_ok(out)) return;
 
@@ -139,6 +141,8 @@ bool producers_restore(void *producers, struct slice snapshot)
     struct sections in = {0};
     bool ok = split(snapshot, &in);
     while (ok && reader_left(&in.entries) > 0) ok = restore_one(p, &in);
+    if (ok && reader_left(&in.rest) % SNAPSHOT_SPAN_SIZE == sizeof(int32_t))
+        p->cleared_epoch = read_i32(&in.rest);
     if (!ok || !spans_read(&p->evicted, &in.rest)) {
         producers_clear(p);
         return false;

@@ -52,6 +52,9 @@ struct producers {
     struct spans evicted; /* Where the last batches of evicted producers are. */
     bool is_writing;      /* False: all batches are written, and a job may be the caller. */
     int64_t written;
+    /* Batches of earlier leader epochs are a mirror's; 0: none is. The owner sets it. */
+    int32_t promoted_epoch;
+    int32_t cleared_epoch;    /* The entries have nothing from before this epoch; 0: unknown. */
     struct refusals refusals; /* Always owned by the shard, never by a job. */
 };
 

@@ -205,6 +205,18 @@ static enum journal_read read_bucket(struct partition *p, struct op *op, uint64_
 
 /* ---- Watching and reading ---- */
 
+/* The fetch waits until the log passes its offset. If it names an epoch, it then returns no
+ * records, and the next one validates that. */
+static void watch_mirror(struct partition *p, struct op *op)
+{
+    op->fetch.is_from_follower = reads_is_from_follower(p, op);
+    if (op->fetch.is_from_follower) p->fetch.follower_read_ms = env_now_ms(p->host->env);
+    op->fetch.is_unchecked = op->fetch.last_epoch >= 0;
+    op->fetch.has_failed_check = op->fetch.waits_for_store = false;
+    fill_state(p, op);
+    waiters_watch(p, op);
+}
+
 void partition_watch(struct partition *p, struct op *op)
 {
     op->fetch.read_from = op->fetch.offset;
@@ -216,6 +228,10 @@ void partition_watch(struct partition *p, struct op *op)
         error = KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE;
     if (error != KAFKA_NONE) {
         fail_fetch(p, op, error);
+        return;
+    }
+    if (reads_awaits_mirror(p, op)) {
+        watch_mirror(p, op);
         return;
     }
     if (diverges(p, op)) {

@@ -24,6 +24,14 @@ static int64_t visible_end(const struct partition *p, const struct op *op)
     return op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
 }
 
+/* Returns the leader epoch that goes with an end offset. In a mirrored log, the next records have
+ * an epoch below the current one, and clients order positions by their epochs. */
+static int32_t epoch_at_end(const struct partition *p, int64_t offset)
+{
+    if (!partition_is_mirrored(p)) return p->replica.leader_epoch;
+    return epochs_of(journal_epochs(p->journal), offset - 1);
+}
+
 /* Sets the result to an offset of the local log, or to the log start offset. */
 static void set_position(const struct partition *p, struct op *op, int64_t offset)
 {
@@ -31,7 +39,7 @@ static void set_position(const struct partition *p, struct op *op, int64_t offse
     if (partition_is_remote(p, offset)) {
         op->list.epoch = p->tier.committed->start_epoch;
     } else if (offset == p->replica.written) {
-        op->list.epoch = p->replica.leader_epoch; /* The first record will have this one. */
+        op->list.epoch = epoch_at_end(p, offset);
     } else {
         op->list.epoch = epochs_of(journal_epochs(p->journal), offset);
     }
@@ -139,7 +147,7 @@ void partition_list_offsets(struct partition *p, struct op *op)
         error = KAFKA_OFFSET_NOT_AVAILABLE;
     } else if (wanted == LIST_OFFSETS_LATEST) {
         op->list.offset = visible_end(p, op);
-        op->list.epoch = r->leader_epoch;
+        op->list.epoch = epoch_at_end(p, op->list.offset);
     } else if (wanted < LIST_OFFSETS_EARLIEST_LOCAL) {
         set_tier_position(p, op);
     } else {
@@ -160,8 +168,11 @@ void partition_epoch_end(struct partition *p, struct op *op)
         op_refuse(p->host, op, error);
         return;
     }
-    struct epoch_end end = {-1, -1};
-    enum remote_result result = partition_reported_end(p, op->epoch_end.asked, true, &end);
+    /* No position is past the end of an epoch that may go on at the source. */
+    struct epoch_end end = {op->epoch_end.asked, INT64_MAX};
+    enum remote_result result = REMOTE_OK;
+    if (!reads_awaits_mirror(p, op))
+        result = partition_reported_end(p, op->epoch_end.asked, true, &end);
     if (result == REMOTE_WAIT) {
         waiters_add(p, op);
         return;
@@ -200,7 +211,7 @@ void partition_delete_records(struct partition *p, struct op *op)
         return;
     }
     /* DeleteRecords is rejected for cleanup.policy=compact, but allowed for an empty policy. */
-    if (p->config.is_compacted && !p->config.has_retention) {
+    if (partition_is_mirrored(p) || (p->config.is_compacted && !p->config.has_retention)) {
         op_finish(p->host, op, KAFKA_POLICY_VIOLATION);
         return;
     }

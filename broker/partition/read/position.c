@@ -6,9 +6,10 @@
 /* Returns the start of the current leader epoch, even if it has no records yet. */
 static struct epoch_start current_epoch(const struct partition *p)
 {
-    /* Only the leader knows the start. Elsewhere, an epoch without records starts at the end. */
-    bool is_leader = p->replica.role == REPLICA_LEADER;
-    int64_t offset = is_leader ? p->replica.epoch_start : journal_written(p->journal);
+    /* Only the leader knows the start. Elsewhere, an epoch without records starts at the end. So
+     * does that of a mirrored log, whose batches have the source's epochs. */
+    bool is_known = p->replica.role == REPLICA_LEADER && !partition_is_mirrored(p);
+    int64_t offset = is_known ? p->replica.epoch_start : journal_written(p->journal);
     /* Appends that were in flight when the epoch began may have failed on a full disk. */
     if (offset > journal_assigned(p->journal)) offset = journal_assigned(p->journal);
     if (offset < journal_start(p->journal)) offset = journal_start(p->journal);

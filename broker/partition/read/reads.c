@@ -8,6 +8,30 @@
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
+static bool is_of_consumer(const struct op *op)
+{
+    enum op_kind kind = op->group->kind;
+    if (op->group->replica_id != OP_OF_CONSUMER) return false;
+    if (kind == OP_EPOCH_END) return !op->epoch_end.is_exact;
+    return kind == OP_FETCH || kind == OP_LIST_OFFSETS;
+}
+
+bool reads_awaits_mirror(const struct partition *p, const struct op *op)
+{
+    if (!partition_is_mirrored(p) || !is_of_consumer(op) || CANARY(mirror_reports_truncation))
+        return false;
+
+    /* The last epoch in the log may go on at the source. Earlier ones have ended. */
+    int32_t last = partition_last_epoch(p);
+    if (op->group->kind == OP_EPOCH_END)
+        return op->epoch_end.asked >= 0 && op->epoch_end.asked >= last;
+
+    CHECK(op->group->kind == OP_FETCH);
+    int64_t end = journal_written(p->journal);
+    if (op->fetch.last_epoch < 0 || op->fetch.last_epoch == last) return op->fetch.offset > end;
+    return op->fetch.last_epoch > last && op->fetch.offset >= end;
+}
+
 bool reads_has_role(const struct partition *p, const struct op *op)
 {
     if (reads_is_from_follower(p, op)) return nearest_serves(p);
@@ -47,6 +71,7 @@ static int16_t check_fetch_epochs(const struct partition *p, const struct op *op
 
     /* A reader that has seen a later leader epoch must not get a divergence from this leader. */
     if (reads_is_from_follower(p, op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (!is_follower && reads_awaits_mirror(p, op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     return is_follower ? KAFKA_UNKNOWN_LEADER_EPOCH : reads_error_past_end(p, op);
 }
 
@@ -75,6 +100,8 @@ int16_t reads_check(const struct partition *p, const struct op *op)
     if (p->state != PARTITION_READY || !reads_has_role(p, op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (op->group->replica_id == OP_OF_CONSUMER && partition_needs_download(p))
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    /* The log may still have records that the source does not have. */
+    if (partition_is_rewinding(p) && is_of_consumer(op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
     switch (op->group->kind) {
     case OP_FETCH: return check_fetch(p, op);

@@ -25,6 +25,10 @@ bool reads_has_role(const struct partition *p, const struct op *op);
 /* Returns the error for a consumer whose position is past the log end. */
 int16_t reads_error_past_end(const struct partition *p, const struct op *op);
 
+/* For Fetch and OffsetForLeaderEpoch. Returns whether the consumer's position may be one that the
+ * mirror has not copied yet. It is then neither out of range nor truncated. */
+bool reads_awaits_mirror(const struct partition *p, const struct op *op);
+
 /* Returns whether the op is a consumer's fetch from a follower. */
 static inline bool reads_is_from_follower(const struct partition *p, const struct op *op)
 {

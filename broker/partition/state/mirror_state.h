@@ -7,12 +7,14 @@
 #include <stdint.h>
 
 struct partition_mirror {
-    /* Owned by write/mirrored.h. */
-    uint8_t state;          /* enum mirror_state, from the image; 0: never mirrored. */
-    int32_t promoted_epoch; /* Batches of earlier epochs are the source's; 0: none. */
-    int64_t rewind_offset;  /* REWINDING: from the image. */
-    int64_t source_end;     /* The source's high watermark, as the leader last saw it. */
+    /* Owned by write/mirror_roles.h and write/mirrored.h. */
+    uint8_t state;         /* enum mirror_state, from the image; 0: never mirrored. */
+    int64_t rewind_offset; /* REWINDING: from the image. */
+    int64_t source_end;    /* The source's high watermark, as the leader last saw it. */
     int64_t source_start;
+    int64_t skip_offset; /* If above the log end: the copy continues here. */
+    int64_t gap_offset;  /* The end of the last gap that the source's compaction has left. */
+    int64_t stale_end;   /* Records below it were copied more than delete.retention.ms ago. */
 
     struct mirror_fetch *fetch; /* broker/mirror/fetch/ */
 };

@@ -82,20 +82,20 @@ struct op {
         } produce;
         struct {
             int64_t offset;
-            int64_t read_from;    /* There are no records between `offset` and this. */
-            int64_t log_start;    /* A follower's; -1 for consumers. */
-            int64_t cleaned;      /* A follower's (cleaned.h). */
-            int64_t watermark;    /* A follower's, or FETCH_NO_WATERMARK. */
-            int32_t last_epoch;   /* -1: not specified. */
-            uint32_t max_bytes;   /* Of a follower: 0 if its disk has no free space. */
-            uint64_t ready_bytes; /* Counted in group->all_ready. */
-            bool may_be_idle;     /* The partition may become idle in the group's session. */
-            bool is_idle;         /* Result: it has, and sends a notice (idle_sessions.h). */
-            bool is_throttled;    /* Result: the range counts against ... */
-            uint8_t throttle;     /* ... the throttle of this kind. */
-            bool has_update;      /* An error, a divergence, or new offsets. */
-            bool waits_for_store; /* A consumer needs records or epochs from the bucket. */
-            bool is_unchecked;    /* Its last epoch is not validated yet, ... */
+            int64_t read_from;     /* There are no records between `offset` and this. */
+            int64_t log_start;     /* A follower's; -1 for consumers. */
+            int64_t cleaned;       /* A follower's (cleaned.h). */
+            int64_t watermark;     /* A follower's, or FETCH_NO_WATERMARK. */
+            int32_t last_epoch;    /* -1: not specified. */
+            uint32_t max_bytes;    /* Of a follower: 0 if its disk has no free space. */
+            uint64_t ready_bytes;  /* Counted in group->all_ready. */
+            bool may_be_idle;      /* The partition may become idle in the group's session. */
+            bool is_idle;          /* Result: it has, and sends a notice (idle_sessions.h). */
+            bool is_throttled;     /* Result: the range counts against ... */
+            uint8_t throttle;      /* ... the throttle of this kind. */
+            bool has_update;       /* An error, a divergence, or new offsets. */
+            bool waits_for_store;  /* A consumer needs records or epochs from the bucket. */
+            bool is_unchecked;     /* Its last epoch is not validated yet, ... */
             bool has_failed_check; /* ... because the manifest cannot be read. */
             /* What the fetch session has already sent to its client; -1: nothing. */
             int64_t reported_watermark;
@@ -128,6 +128,7 @@ struct op {
         } list;
         struct {
             int32_t asked;
+            bool is_exact; /* For tools: a mirrored partition reports what it has so far. */
             int32_t epoch;
             int64_t end_offset;
         } epoch_end;

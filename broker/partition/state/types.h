@@ -76,6 +76,7 @@ struct partition_config {
     int64_t flush_ms;          /* flush.ms: the longest time until written records are synced. */
     int64_t flush_messages;    /* flush.messages: the most records that may be unsynced. */
     bool is_compacted;
+    bool is_mirrored;
     bool flush_each;          /* flush.messages == 1 */
     bool throttles_leading;   /* This replica is in leader.replication.throttled.replicas. */
     bool throttles_following; /* This replica is in follower.replication.throttled.replicas. */
@@ -261,6 +262,17 @@ static inline bool partition_leads(const struct partition *p)
 {
     return (p->state == PARTITION_READY || p->state == PARTITION_TRUNCATING) &&
            p->replica.role == REPLICA_LEADER;
+}
+
+/* Returns whether only a mirror writes to the partition. */
+static inline bool partition_is_mirrored(const struct partition *p)
+{
+    return p->mirror.state != 0 && p->mirror.state != MIRROR_PROMOTED;
+}
+
+static inline bool partition_is_rewinding(const struct partition *p)
+{
+    return p->mirror.state == MIRROR_REWINDING;
 }
 
 /* The part of a leader's fetch response that concerns one partition. `records` point into

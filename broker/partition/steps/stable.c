@@ -46,6 +46,7 @@ void partition_build_snapshot(struct partition *p, int64_t offset, bool stores)
 
     struct producers *producers = zeroed(sizeof *producers);
     producers->limit = p->producers.limit;
+    producers->promoted_epoch = p->producers.promoted_epoch;
     journal_build_snapshot(p->journal, offset, stores, producers, free_producers);
 }
 

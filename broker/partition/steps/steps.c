@@ -70,6 +70,16 @@ static void maybe_request_checkpoint(struct partition *p)
     if (!is_covered && p->replica.high_watermark > base) p->host->has_new_segment = true;
 }
 
+/* Returns whether the step may have ended a wait of the mirror's fetcher (write/mirrored.h). */
+static bool concerns_mirror(const struct partition *p, const struct replica_event *event,
+                            const struct replica_effects *effects)
+{
+    if (!partition_is_mirrored(p) || !partition_leads(p)) return false;
+    if (partition_is_rewinding(p) && event->kind == REPLICA_FETCHED) return true;
+    return effects->watermark_moved || event->kind == REPLICA_ASSIGN ||
+           event->kind == REPLICA_ANSWERED;
+}
+
 /* Carries out the effects of a step. */
 static void carry_out(struct partition *p, const struct replica_effects *effects)
 {
@@ -101,6 +111,7 @@ void partition_step(struct partition *p, struct replica_event *event)
     recorder_after_step(p, event, &effects);
     journal_set_committed(p->journal, p->replica.high_watermark);
     carry_out(p, &effects);
+    if (concerns_mirror(p, event, &effects)) partition_mark_changed(p);
     if (event->kind == REPLICA_ASSIGN) maybe_wake_cleaner(p); /* cleanup.policy may be new. */
 }
 
@@ -134,7 +145,13 @@ void partition_truncate(struct partition *p, int64_t offset)
     CHECK(p->state == PARTITION_READY);
 
     p->steps.truncation_count++;
-    if (offset < p->replica.high_watermark) {
+    if (partition_is_mirrored(p) && offset < p->replica.high_watermark) {
+        log_burst(
+            p->host->env, LOG_WARN,
+            "%s-%d: rewinding from %lld to %lld for the mirror; the removed records are saved "
+            "in a .kept file",
+            p->topic, p->key.partition, (long long)journal_assigned(p->journal), (long long)offset);
+    } else if (offset < p->replica.high_watermark) {
         log_error(p->host->env,
                   "%s-%d: truncating to %lld, below the high watermark %lld: the leader of epoch "
                   "%d is missing committed records",
@@ -148,6 +165,24 @@ void partition_truncate(struct partition *p, int64_t offset)
     (void)journal_truncate(p->journal, offset);
     p->state = PARTITION_TRUNCATING;
     partition_offsets_changed(p);
+}
+
+bool partition_may_have_compacted(const struct partition *p, int64_t offset)
+{
+    if (offset < journal_cleaned(p->journal)) return true;
+
+    /* A pass that is running or was interrupted has not raised that offset. */
+    return p->config.is_compacted && offset < journal_active_base(p->journal) &&
+           offset < partition_last_stable(p);
+}
+
+void partition_log_recopy(const struct partition *p, int64_t offset)
+{
+    log_burst(p->host->env, LOG_WARN,
+              "%s-%d: rewinding from %lld to %lld for the mirror: the whole log is copied again, "
+              "and the segments with later records are saved as .log.kept files",
+              p->topic, p->key.partition, (long long)journal_assigned(p->journal),
+              (long long)offset);
 }
 
 void partition_truncate_corrupt(struct partition *p, int64_t offset)

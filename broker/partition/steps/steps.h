@@ -38,6 +38,11 @@ void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_f
 void partition_reset_to_snapshot(struct partition *p, int64_t offset, int64_t keep_from,
                                  struct slice snapshot);
 
+/* Returns whether records from `offset` on may have replaced earlier ones of their keys. A
+ * truncation would lose those keys, so a mirrored log is copied again, with this log line. */
+bool partition_may_have_compacted(const struct partition *p, int64_t offset);
+void partition_log_recopy(const struct partition *p, int64_t offset);
+
 /* Add the partition to the host's lists, or remove it. All are idempotent. */
 void partition_mark_changed(struct partition *p);
 void partition_mark_dirty(struct partition *p);

@@ -143,6 +143,9 @@ static void fill_cache(const struct partition *p, struct host_config *c)
     c->image_index = image->index;
     c->partition_count = count;
     read_topic(image, p->topic, &c->values);
+    c->values.is_mirrored = topic != NULL && meta_topic_is_mirrored(topic);
+    /* The log start offset follows the source's. The local retention of a tiered topic stays. */
+    if (c->values.is_mirrored) c->values.retention_ms = c->values.retention_bytes = -1;
     c->throttles_leading = read_throttled(p, "leader.replication.throttled.replicas", count);
     c->throttles_following = read_throttled(p, "follower.replication.throttled.replicas", count);
 }
@@ -175,5 +178,6 @@ void partition_journal_options(const struct partition_config *c, struct journal_
     out->delete_delay_ms = c->file_delete_delay_ms;
     out->index_interval_bytes = c->index_interval_bytes;
     out->segment_index_bytes = c->segment_index_bytes;
+    out->has_old_timestamps = c->is_mirrored;
     out->sync_writes = c->flush_each;
 }

@@ -457,6 +457,7 @@ static void on_prepared(struct partition *p, const struct move_job *x)
         .owner = p,
     };
     m->producers.limit = p->producers.limit;
+    m->producers.promoted_epoch = p->producers.promoted_epoch;
     partition_observer_options(&m->producers, &options);
     directory_disk_options(p, m->dir, &options);
     partition_journal_options(&p->config, &options);
@@ -580,6 +581,7 @@ static void on_read(struct partition *p, struct move_job *x)
     struct slice batch;
     struct record_batch_header header;
     bool any = false;
+    m->producers.promoted_epoch = p->producers.promoted_epoch;
     journal_set_committed(m->journal, p->replica.high_watermark);
     while (kafka_batch_next(&rest, &batch, &header)) {
         int64_t end = journal_assigned(m->journal);

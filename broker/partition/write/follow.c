@@ -89,7 +89,15 @@ static bool on_divergence(struct partition *p, const struct partition_fetch_resu
         reset_keeping_segments(p, result, end);
         return true;
     }
-    if (end < journal_assigned(p->journal)) partition_truncate(p, end);
+    if (end >= journal_assigned(p->journal)) return true;
+
+    if (partition_is_mirrored(p) && partition_may_have_compacted(p, end)) {
+        partition_log_recopy(p, end);
+        partition_reset_to_snapshot(p, result->log_start >= 0 ? result->log_start : 0, end,
+                                    (struct slice){0});
+    } else {
+        partition_truncate(p, end);
+    }
     return true;
 }
 

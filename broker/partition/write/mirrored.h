@@ -9,11 +9,6 @@
 
 #include "broker/partition/state/types.h"
 
-static inline bool partition_is_mirrored(const struct partition *p)
-{
-    return p->mirror.state != 0 && p->mirror.state != MIRROR_PROMOTED;
-}
-
 /* Returns whether this replica leads and takes batches now. It waits during a handover, on a full
  * disk, and while its followers or its writes are too far behind. */
 bool mirrored_can_append(const struct partition *p);
@@ -36,7 +31,7 @@ struct mirrored_records {
 
 enum mirrored_result {
     MIRRORED_OK,   /* Also if it took only some batches; the position tells. */
-    MIRRORED_WAIT, /* Nothing is wrong; fetch the rest again later. */
+    MIRRORED_WAIT, /* Fetch the rest again later. With a `message`, the wait may be long. */
     MIRRORED_STOP, /* `stop` and `message` say why. */
 };
 
@@ -50,16 +45,27 @@ struct mirrored_outcome {
 void mirrored_append(struct partition *p, const struct mirrored_records *records,
                      struct mirrored_outcome *out);
 
-/* The source's log starts above the end of this one, which then starts there, too. */
+/* The source's log starts above the end of this one. The position moves there. The next
+ * mirrored_append(), also one without records, resets the log. */
 void mirrored_skip_to(struct partition *p, int64_t source_start);
+
+/* Raises the log start offset to the source's, as far as the records are committed here. */
+void mirrored_follow_start(struct partition *p);
+
+/* Like partition_reset_keeping(), but `offset` may be below a leader's log start offset. */
+void mirrored_reset(struct partition *p, int64_t offset, int64_t keep_from);
 
 /* ---- REWINDING ---- */
 
 /* One step of KIP-279, which changes nothing. `at` is the position that the source has rejected
- * with this diverging epoch. Returns the lower position to validate next. */
+ * with this diverging epoch. Returns the lower position to validate next. If that has no epoch,
+ * nothing is left to validate. */
 struct mirrored_position mirrored_position_before(const struct partition *p,
                                                   struct mirrored_position at,
                                                   int32_t diverging_epoch, int64_t diverging_end);
+
+/* Returns false, with the reason, if the bucket has records from `offset` on. */
+bool mirrored_can_rewind(const struct partition *p, int64_t offset, struct mirrored_outcome *out);
 
 /* A leader truncates to the committed rewind offset by itself, and saves the tail. Returns whether
  * all in-sync replicas have followed, so that MIRROR_REWIND_DONE may be proposed. */

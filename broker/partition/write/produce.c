@@ -9,6 +9,7 @@
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/markers.h"
+#include "broker/partition/write/mirrored.h"
 #include "broker/partition/write/producer_lookup.h"
 #include "broker/partition/write/verification.h"
 #include "common/base/check.h"
@@ -22,6 +23,7 @@
 static int16_t check_replica(const struct partition *p, const struct op *op)
 {
     if (!partition_leads(p) || p->state != PARTITION_READY) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (partition_is_mirrored(p) && !CANARY(mirror_accepts_writes)) return KAFKA_POLICY_VIOLATION;
     if (partition_needs_download(p)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 
     bool may_use_reserve = p->is_internal || op->produce.marker != NULL;
@@ -260,8 +262,8 @@ static void append_marker(struct partition *p, const struct marker_request *requ
     partition_appended(p);
 }
 
-/* Returns the offset below which records were appended before the topic was restored. */
-static int64_t restored_offset(const struct partition *p)
+/* Returns the offset below which records were appended before this leader epoch. */
+static int64_t offset_of_epoch(const struct partition *p, int32_t leader_epoch)
 {
     /* An empty log has no epochs. An abort affects no record there. */
     int64_t end = journal_assigned(p->journal);
@@ -269,27 +271,34 @@ static int64_t restored_offset(const struct partition *p)
 
     int32_t epoch;
     int64_t offset;
-    bool has_older = epochs_end_of(journal_epochs(p->journal), p->produce.restored_epoch - 1, end,
-                                   &epoch, &offset);
+    bool has_older =
+        epochs_end_of(journal_epochs(p->journal), leader_epoch - 1, end, &epoch, &offset);
     return has_older ? offset : 0;
 }
 
 /* Coordinators send no markers to a deleted topic, so the transactions that were open in it are
  * aborted when it is restored. Every leader does this before it appends anything else. The producer
- * epoch stays, so that a marker from the coordinator is still accepted. */
+ * epoch stays, so that a marker from the coordinator is still accepted. The same holds for the
+ * source's transactions in a promoted topic. */
 static void maybe_abort_restored(struct partition *p)
 {
-    if (p->produce.restored_epoch == 0 || producers_first_open(&p->producers) < 0) return;
+    bool is_promoted = p->producers.promoted_epoch > p->produce.restored_epoch;
+    int32_t epoch = is_promoted ? p->producers.promoted_epoch : p->produce.restored_epoch;
+    if (epoch == 0) return;
+    producers_clear_mirrored(&p->producers);
+    if (producers_first_open(&p->producers) < 0) return;
+    if (is_promoted && CANARY(mirror_keeps_open)) return;
 
-    int64_t limit = restored_offset(p), id;
+    int64_t limit = offset_of_epoch(p, epoch), id;
     while ((id = producers_first_open_id(&p->producers)) >= 0) {
         struct producer_txn open = producers_transaction(&p->producers, id);
         if (open.first_offset >= limit) return;
 
         log_warn(p->host->env,
                  "%s-%d: aborting the transaction of producer %lld at offset %lld: it was open "
-                 "when the topic was deleted",
-                 p->topic, p->key.partition, (long long)id, (long long)open.first_offset);
+                 "when the topic was %s",
+                 p->topic, p->key.partition, (long long)id, (long long)open.first_offset,
+                 is_promoted ? "promoted" : "deleted");
         struct marker_request request = {.marker = {.producer_id = id,
                                                     .producer_epoch = open.epoch,
                                                     .coordinator_epoch = open.coordinator_epoch}};
@@ -305,6 +314,7 @@ void produce_set_restored_epoch(struct partition *p, int32_t leader_epoch)
 void partition_resume(struct partition *p)
 {
     verification_on_changed(p);
+    mirrored_follow_start(p);
     if (may_append(p) && !p->host->dirs[p->dir].is_full) maybe_abort_restored(p);
     if (TAILQ_EMPTY(&p->waiters.held) || !replica_is_open(&p->replica) || p->mover.is_swapping)
         return;
@@ -435,6 +445,10 @@ static void refuse_for_now(struct partition *p, struct op *op, int16_t error)
 static void produce(struct partition *p, struct op *op, bool is_verified)
 {
     int16_t error = check_leader(p, op);
+    if (error == KAFKA_POLICY_VIOLATION) {
+        op_finish(p->host, op, error); /* The client does not send it again. */
+        return;
+    }
     if (error != KAFKA_NONE) {
         refuse_for_now(p, op, error);
         return;

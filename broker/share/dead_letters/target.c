@@ -11,7 +11,8 @@ enum target_verdict target_check(const struct broker_options *o, const struct me
                                  const char *name, char fault[TARGET_FAULT_SIZE])
 {
     const char *prefix = o->share.dead_letters.prefix;
-    bool exists = meta_topic_by_name(image, slice_of_text(name)) != NULL;
+    const struct meta_topic *topic = meta_topic_by_name(image, slice_of_text(name));
+    bool exists = topic != NULL;
     if (strncmp(name, "__", 2) == 0) {
         (void)snprintf(fault, TARGET_FAULT_SIZE,
                        "the dead-letter topic %s has the name of an internal topic; change the "
@@ -29,6 +30,12 @@ enum target_verdict target_check(const struct broker_options *o, const struct me
             "the dead-letter topic %s does not exist; create it with " TOPIC_TAKES_DEAD_LETTERS
             "=true",
             name);
+    } else if (exists && meta_topic_is_mirrored(topic)) {
+        const struct meta_mirror *mirror = meta_mirror_by_id(image, topic->mirror->mirror_id);
+        (void)snprintf(fault, TARGET_FAULT_SIZE,
+                       "the dead-letter topic %s is read-only: mirror %s copies it; promote it, or "
+                       "change the group's " DEAD_LETTER_TOPIC,
+                       name, mirror != NULL ? mirror->name : "");
     } else if (exists && topic_config_number(image, name, TOPIC_TAKES_DEAD_LETTERS) == 0) {
         (void)snprintf(fault, TARGET_FAULT_SIZE,
                        "topic %s does not take dead letters; set " TOPIC_TAKES_DEAD_LETTERS

@@ -1,0 +1,11 @@
+/* mirror_roles.h -- keeps p->mirror equal to the metadata, and truncates the log of a leader whose
+ * topic is REWINDING (DESIGN 17). Runs on the thread of the shard. */
+#ifndef BROKER_PARTITION_WRITE_MIRROR_ROLES_H
+#define BROKER_PARTITION_WRITE_MIRROR_ROLES_H
+
+#include "broker/partition/state/types.h"
+
+/* Precedes each REPLICA_ASSIGN. Returns false if the role must wait for a truncation. */
+bool mirror_roles_on_assign(struct partition *p, const struct meta_partition *state);
+
+#endif

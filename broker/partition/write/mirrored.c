@@ -1,0 +1,396 @@
+#include "broker/partition/write/mirrored.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "broker/partition/steps/recorder.h"
+#include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/storage/retention.h"
+#include "broker/partition/storage/space.h"
+#include "common/base/check.h"
+#include "common/log_bursts.h"
+
+#define UNCOMMITTED_MAX_BYTES (16u * 1024 * 1024)
+#define ROLLS_MAX 32 /* In one call. Each large gap between offsets needs a segment. */
+
+__attribute__((format(printf, 4, 5))) static void report(const struct partition *p,
+                                                         struct mirrored_outcome *out,
+                                                         enum mirror_stop stop, const char *format,
+                                                         ...)
+{
+    out->result = stop == MIRROR_STOP_NONE ? MIRRORED_WAIT : MIRRORED_STOP;
+    out->stop = stop;
+    int used = snprintf(out->message, sizeof out->message, "partition %d: ", p->key.partition);
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(out->message + used, sizeof out->message - (size_t)used, format, args);
+    va_end(args);
+}
+
+/* ---- Waiting ---- */
+
+static bool is_copying(const struct partition *p)
+{
+    return p->mirror.state == MIRROR_COPYING && p->state == PARTITION_READY && partition_leads(p);
+}
+
+static bool is_writable(const struct partition *p)
+{
+    if (!is_copying(p) || !replica_is_open(&p->replica) || p->mover.is_swapping) return false;
+    if (space_is_lacking(p) || partition_needs_download(p)) return false;
+    return tier_commit_pending_start(p) <= journal_assigned(p->journal);
+}
+
+/* A follower leaves the ISR unless it reaches the log end now and then (DESIGN 6.9). */
+static bool has_late_follower(const struct replica *r, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct replica_peer *peer = &r->peers[i];
+        if (!id_set_has(&r->isr, peer->id) || peer->end >= replica_local_end(r)) continue;
+        if (now_ms - peer->caught_up_ms > r->options.lag_max_ms / 4) return true;
+    }
+    return false;
+}
+
+bool mirrored_can_append(const struct partition *p)
+{
+    const struct replica *r = &p->replica;
+    if (!is_writable(p) || !replica_has_min_isr(r) || r->handover != HANDOVER_NONE) return false;
+
+    int64_t end = journal_assigned(p->journal);
+    if (r->high_watermark == end) return true;
+    return journal_bytes_between(p->journal, r->high_watermark, end) < UNCOMMITTED_MAX_BYTES &&
+           !has_late_follower(r, env_now_ms(p->host->env));
+}
+
+/* ---- The position and the log start offset ---- */
+
+struct mirrored_position mirrored_position(const struct partition *p)
+{
+    int64_t end = journal_assigned(p->journal);
+    if (p->mirror.skip_offset > end) return (struct mirrored_position){p->mirror.skip_offset, -1};
+
+    /* The source may have compacted the marker of an open transaction, so it is copied again. */
+    bool may_be_stale =
+        partition_is_rewinding(p) && p->config.is_compacted && p->state == PARTITION_READY;
+    int64_t open = may_be_stale ? producers_first_open(&p->producers) : -1;
+    if (open < journal_start(p->journal))
+        return (struct mirrored_position){end, partition_last_epoch(p)};
+    return (struct mirrored_position){open, epochs_of(journal_epochs(p->journal), open - 1)};
+}
+
+void mirrored_skip_to(struct partition *p, int64_t source_start)
+{
+    if (!is_copying(p) || source_start <= journal_assigned(p->journal)) return;
+    /* No batch could begin there (kafka_batch_peek()). */
+    if (source_start > INT64_MAX - INT32_MAX) return;
+
+    p->mirror.skip_offset = source_start;
+}
+
+void mirrored_follow_start(struct partition *p)
+{
+    if (!is_copying(p) || partition_needs_download(p)) return;
+
+    int64_t start = p->mirror.source_start;
+    if (start > p->replica.high_watermark) start = p->replica.high_watermark;
+    if (start > partition_log_start(p)) (void)retention_delete_below(p, start);
+}
+
+static void restart_higher(struct partition *p, int64_t offset)
+{
+    int64_t end = journal_assigned(p->journal);
+    CHECK(offset > end);
+
+    if (end > 0) {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: the source has deleted offsets %lld to %lld before they were copied: "
+                  "continuing after them",
+                  p->topic, p->key.partition, (long long)end, (long long)offset - 1);
+    }
+    if (partition_is_tiered(p)) {
+        tier_commit_start(p, offset, -1); /* The log is reset when that is committed. */
+    } else {
+        partition_reset_to_snapshot(p, offset, INT64_MAX, (struct slice){0});
+    }
+}
+
+void mirrored_reset(struct partition *p, int64_t offset, int64_t keep_from)
+{
+    CHECK(partition_is_mirrored(p));
+
+    /* A leader's log start offset cannot decrease, so the core takes its role again afterwards. */
+    if (offset < p->replica.log_start) {
+        replica_resign(&p->replica);
+        recorder_on_new_core(p);
+        p->assign_is_due = true;
+        partition_mark_changed(p);
+    }
+    partition_reset_to_snapshot(p, offset, keep_from, (struct slice){0});
+}
+
+/* DeleteRecords can split a batch, but the source sends complete ones. So the log starts with the
+ * batch, and its start offset rises when that is committed. Returns true if the log is reset. */
+static bool maybe_restart(struct partition *p, const struct mirrored_records *records)
+{
+    int64_t end = journal_assigned(p->journal), offset = mirrored_position(p).offset;
+    struct record_batch_header first;
+    if (kafka_batch_peek(records->records, &first) != BATCH_OK) {
+        if (records->high_watermark > offset) return false; /* The batch is still to come. */
+    } else if (first.base_offset >= 0 && first.base_offset < offset &&
+               batch_last_offset(&first) >= offset) {
+        offset = first.base_offset;
+    }
+    if (offset > end) {
+        restart_higher(p, offset);
+        return true;
+    }
+    if (offset == end || journal_start(p->journal) < end) return false;
+    if (partition_is_tiered(p) && p->tier.committed->end > offset) return false;
+
+    /* The core must not forget a proposal. */
+    if (!p->replica.is_proposing) mirrored_reset(p, offset, INT64_MAX);
+    return true;
+}
+
+/* ---- Markers that the source has compacted ----
+ *
+ * Compaction removes the records of an aborted transaction, and its marker delete.retention.ms
+ * later. If the records were copied before that, the producer's next commit would expose them. */
+
+static void report_lost_marker(const struct partition *p, struct mirrored_outcome *out, int64_t id,
+                               int64_t first_offset)
+{
+    report(p, out, MIRROR_STOP_LOST_MARKER,
+           "the transaction of producer %lld at offset %lld is open here, and the source may have "
+           "compacted its marker; a rewind copies it again",
+           (long long)id, (long long)first_offset);
+}
+
+/* Returns whether the batch may belong to a later transaction than `open`. */
+static bool may_follow_lost_marker(const struct partition *p, const struct record_batch_header *h,
+                                   struct slice batch, struct producer_txn open)
+{
+    if (batch_is_control(h) && h->record_count == 0) return true;
+    if (p->mirror.gap_offset <= open.first_offset) return false;
+
+    struct txn_marker marker;
+    bool is_stale = open.first_offset < p->mirror.stale_end;
+    if (!txn_marker_read(batch, &marker)) return is_stale || h->producer_epoch > open.epoch;
+    /* An abort exposes nothing. KIP-890: only its own marker has the next epoch. */
+    return marker.is_commit && is_stale && marker.producer_epoch != open.epoch + 1;
+}
+
+/* At the source's end, both sides must have the same open transactions. */
+static void check_open_at_end(const struct partition *p, const struct mirrored_records *records,
+                              struct mirrored_outcome *out)
+{
+    int64_t open = producers_first_open(&p->producers), end = journal_assigned(p->journal);
+    if (open < 0 || end < records->high_watermark || end < records->last_stable) return;
+    if (records->last_stable <= open || records->last_stable <= records->log_start) return;
+    if (open < records->log_start) return; /* The source may have forgotten it. */
+
+    report_lost_marker(p, out, producers_first_open_id(&p->producers), open);
+}
+
+/* Returns whether the source had the time to remove tombstones and markers since the last batch. */
+static bool is_after_long_pause(const struct partition *p)
+{
+    int64_t end = journal_assigned(p->journal);
+    if (!p->config.is_compacted || end == journal_start(p->journal)) return false;
+
+    int64_t written_ms = journal_segment_at(p->journal, end - 1).written_ms;
+    return env_wall_ms(p->host->env) - written_ms > p->config.delete_retention_ms;
+}
+
+static void warn_of_tombstones(const struct partition *p)
+{
+    log_burst(p->host->env, LOG_WARN,
+              "%s-%d: the source has compacted records after offset %lld, and the copy was "
+              "interrupted for longer than delete.retention.ms: deleted keys may remain here; run "
+              "`jackdaw mirror verify`",
+              p->topic, p->key.partition, (long long)p->mirror.stale_end - 1);
+}
+
+/* ---- Appending ---- */
+
+/* Compaction leaves fewer records than offsets. The records themselves are not read. */
+static enum batch_fault check_bytes(const struct record_batch_header *h, struct slice batch)
+{
+    enum batch_fault fault = kafka_batch_check_crc(batch);
+    if (fault != BATCH_OK) return fault;
+    if (h->record_count - 1 > h->last_offset_delta) return BATCH_BAD_COUNT;
+    if (batch_codec(h) > BATCH_CODEC_ZSTD) return BATCH_BAD_CODEC;
+    if (!batch_is_transactional(h)) return BATCH_OK;
+    if (!producers_is_tracked(h)) return BATCH_BAD_PRODUCER;
+
+    struct txn_marker marker;
+    bool needs_marker = batch_is_control(h) && h->record_count > 0;
+    return needs_marker && !txn_marker_read(batch, &marker) ? BATCH_BAD_RECORD : BATCH_OK;
+}
+
+static void report_fault(const struct partition *p, struct mirrored_outcome *out,
+                         enum batch_fault fault)
+{
+    report(p, out, fault == BATCH_OLD_MAGIC ? MIRROR_STOP_OLD_FORMAT : MIRROR_STOP_CORRUPT,
+           "offset %lld: %s", (long long)mirrored_position(p).offset, batch_fault_text(fault));
+}
+
+/* Changes `out` unless the batch may be appended. */
+static void check_batch(struct partition *p, const struct record_batch_header *h,
+                        struct slice batch, struct mirrored_outcome *out)
+{
+    int64_t end = journal_assigned(p->journal);
+    enum batch_fault fault = check_bytes(h, batch);
+    if (fault != BATCH_OK) {
+        report_fault(p, out, fault);
+    } else if (h->base_offset < end) {
+        report(p, out, MIRROR_STOP_TRUNCATED,
+               "the log ends at offset %lld, within the source's batch of offsets %lld to %lld",
+               (long long)end, (long long)h->base_offset, (long long)batch_last_offset(h));
+    } else if (h->partition_leader_epoch >= p->replica.leader_epoch) {
+        report(p, out, MIRROR_STOP_NONE,
+               "the source's leader epoch %d at offset %lld is not below the local one, %d; "
+               "waiting for the mirror's coordinator to raise that",
+               h->partition_leader_epoch, (long long)h->base_offset, p->replica.leader_epoch);
+    }
+    if (out->result != MIRRORED_OK) return;
+
+    if (h->base_offset > end) p->mirror.gap_offset = h->base_offset;
+    if (!batch_is_transactional(h)) return;
+    struct producer_txn open = producers_transaction(&p->producers, h->producer_id);
+    if (open.first_offset >= 0 && may_follow_lost_marker(p, h, batch, open))
+        report_lost_marker(p, out, h->producer_id, open.first_offset);
+}
+
+static void append_batch(struct partition *p, struct buf *frame, struct record_batch_header *h,
+                         struct slice batch)
+{
+    CHECK(h->partition_leader_epoch < p->replica.leader_epoch);
+    uint32_t at = (uint32_t)(batch.data - frame->data);
+
+    /* Without an epoch in each batch, followers could not find a divergence (KIP-101). */
+    int32_t lowest = partition_last_epoch(p) > 0 ? partition_last_epoch(p) : 0;
+    if (h->partition_leader_epoch < lowest) {
+        h->partition_leader_epoch = lowest;
+        kafka_batch_set_leader_epoch(frame->data + at, lowest);
+    }
+    journal_append(p->journal, frame, at, (uint32_t)batch.size, h);
+    partition_note_batch(p, h, batch);
+}
+
+static void count_appended(struct partition *p, uint64_t record_count, uint64_t size_bytes)
+{
+    p->host->mirror.copied_records += record_count;
+    p->host->mirror.copied_bytes += size_bytes;
+    p->load.in.bytes += size_bytes;
+    uint64_t *traffic = traffic_of(&p->host->traffic, &p->key.topic_id);
+    traffic[TRAFFIC_RECORDS_IN] += record_count;
+    traffic[TRAFFIC_BYTES_IN] += size_bytes;
+    space_consume(p->host, p->dir, size_bytes);
+    partition_appended(p);
+}
+
+static void append_batches(struct partition *p, const struct mirrored_records *records,
+                           struct mirrored_outcome *out)
+{
+    struct slice rest = records->records, batch;
+    struct record_batch_header h;
+    uint64_t record_count = 0, size_bytes = 0;
+    uint32_t roll_count = 0;
+    while (roll_count < ROLLS_MAX && kafka_batch_next(&rest, &batch, &h)) {
+        if (batch_last_offset(&h) < mirrored_position(p).offset) continue;
+        if (CANARY(mirror_skips_batch) && h.base_offset % 16 == 5 && rest.size > 0) continue;
+        check_batch(p, &h, batch, out);
+        if (out->result != MIRRORED_OK) break;
+
+        int64_t base = journal_active_base(p->journal);
+        append_batch(p, records->frame, &h, batch);
+        roll_count += journal_active_base(p->journal) != base;
+        record_count += (uint64_t)h.record_count;
+        size_bytes += batch.size;
+    }
+    if (size_bytes > 0) count_appended(p, record_count, size_bytes);
+    if (out->result != MIRRORED_OK) return;
+
+    enum batch_fault fault = kafka_batch_peek(rest, &h);
+    if (fault != BATCH_OK && fault != BATCH_TOO_SHORT) report_fault(p, out, fault);
+}
+
+void mirrored_append(struct partition *p, const struct mirrored_records *records,
+                     struct mirrored_outcome *out)
+{
+    CHECK(IMPLIES(records->records.size > 0, records->frame != NULL));
+
+    *out = (struct mirrored_outcome){.result = MIRRORED_WAIT};
+    if (!is_copying(p)) return;
+    if (records->high_watermark >= 0) p->mirror.source_end = records->high_watermark;
+    if (records->log_start >= 0) p->mirror.source_start = records->log_start;
+    if (!is_writable(p) || maybe_restart(p, records)) return;
+
+    out->result = MIRRORED_OK;
+    int64_t end = journal_assigned(p->journal);
+    bool was_paused = is_after_long_pause(p);
+    if (was_paused) p->mirror.stale_end = end;
+    append_batches(p, records, out);
+    /* Kafka reads its high watermark before the records. */
+    if (journal_assigned(p->journal) > end && journal_assigned(p->journal) > p->mirror.source_end)
+        p->mirror.source_end = journal_assigned(p->journal);
+    if (was_paused && p->mirror.gap_offset > end) warn_of_tombstones(p);
+    if (out->result == MIRRORED_OK) check_open_at_end(p, records, out);
+    mirrored_follow_start(p);
+}
+
+/* ---- REWINDING ---- */
+
+struct mirrored_position mirrored_position_before(const struct partition *p,
+                                                  struct mirrored_position at,
+                                                  int32_t diverging_epoch, int64_t diverging_end)
+{
+    const struct epochs *epochs = journal_epochs(p->journal);
+    /* Each step goes back, whatever the source says. */
+    if (diverging_epoch >= at.last_epoch && diverging_end >= at.offset)
+        diverging_epoch = at.last_epoch - 1;
+
+    int32_t epoch;
+    int64_t start = journal_start(p->journal), offset = partition_log_start(p);
+    (void)epochs_end_of(epochs, diverging_epoch, at.offset, &epoch, &offset);
+    if (offset > at.offset) offset = at.offset;
+    if (diverging_end >= 0 && diverging_end < offset) offset = diverging_end;
+    return (struct mirrored_position){offset, offset > start ? epochs_of(epochs, offset - 1) : -1};
+}
+
+bool mirrored_can_rewind(const struct partition *p, int64_t offset, struct mirrored_outcome *out)
+{
+    CHECK(offset >= 0);
+
+    *out = (struct mirrored_outcome){.result = MIRRORED_OK};
+    const struct meta_tier *t = p->tier.committed;
+    if (t == NULL || t->end <= offset) return true;
+
+    report(p, out, MIRROR_STOP_TRUNCATED,
+           "the logs diverge at offset %lld, but the bucket has the records up to %lld and cannot "
+           "be rewound; delete the topic here, and the mirror copies it again",
+           (long long)offset, (long long)t->end - 1);
+    return false;
+}
+
+bool mirrored_is_rewound(const struct partition *p)
+{
+    const struct replica *r = &p->replica;
+    if (!partition_is_rewinding(p) || p->state != PARTITION_READY || !partition_leads(p))
+        return false;
+    if (p->mirror.rewind_offset < 0 || p->assign_is_due) return false;
+    /* Otherwise an eligible leader replica could still have the tail. */
+    if (!replica_has_min_isr(r)) return false;
+
+    /* The core learns of a fetch only if the follower's log does not diverge. */
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct replica_peer *peer = &r->peers[i];
+        if (id_set_has(&r->isr, peer->id) && !peer->has_fetched) return false;
+    }
+    return true;
+}
