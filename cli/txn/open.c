@@ -8,7 +8,9 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/describe_transactions.h"
 #include "proto/msg/data/describe_producers.h"
+#include "proto/msg/data/offset_for_leader_epoch.h"
 
+#define EPOCH_VERSION 4
 #define PARTITIONS_PER_REQUEST 100
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
@@ -150,6 +152,40 @@ static void remove_ended(struct cli_session *s, struct open_txns *list)
     open_txns_close(&now);
 }
 
+/* Only in a mirrored partition does a future leader epoch have an end. Unlike DescribeMirrors, this
+ * needs no right on the cluster, and brokers of any release answer it. */
+static enum open_status status_without_coordinator(struct cli_session *s, const struct open_txn *t)
+{
+    struct offset_for_leader_epoch_request_partition one = {
+        .partition = t->partition, .current_leader_epoch = -1, .leader_epoch = INT32_MAX};
+    struct offset_for_leader_epoch_request_topic topic = {slice_of_text(t->topic), {&one, 1}};
+    struct offset_for_leader_epoch_request q = {.replica_id = -1, .topics = {&topic, 1}};
+    struct offset_for_leader_epoch_response a;
+    if (!session_call(s, t->leader, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, EPOCH_VERSION, &q, &a))
+        return OPEN_UNKNOWN;
+
+    const struct offset_for_leader_epoch_response_topic *result = a.topics.items;
+    struct offset_for_leader_epoch_response_partition p = {.error_code =
+                                                               KAFKA_UNKNOWN_SERVER_ERROR};
+    if (a.topics.count == 1 && result->partitions.count == 1)
+        p = *(const struct offset_for_leader_epoch_response_partition *)result->partitions.items;
+    if (!session_check(s, p.error_code, "%s-%d", t->topic, t->partition)) return OPEN_UNKNOWN;
+    return p.end_offset == INT64_MAX ? OPEN_MIRRORED : OPEN_HANGING;
+}
+
+static void mark_mirrored(struct cli_session *s, struct open_txns *list)
+{
+    const struct open_txn *asked = NULL;
+    for (size_t i = 0; i < list->count; i++) {
+        struct open_txn *t = &list->items[i];
+        if (t->status != OPEN_HANGING) continue;
+        bool is_known = asked != NULL && strcmp(asked->topic, t->topic) == 0;
+        t->status = is_known ? asked->status : status_without_coordinator(s, t);
+        if (t->status == OPEN_MIRRORED) t->owner = NULL; /* The ID is another cluster's. */
+        asked = t;
+    }
+}
+
 /* Coordinators omit the IDs that the user may not describe, so their transactions seem to hang. The
  * rights for an arbitrary ID show whether that is possible. */
 static bool may_hide_ids(struct cli_session *s)
@@ -207,5 +243,6 @@ void open_txns_find(struct cli_session *s, const struct open_scope *scope, struc
     view_scope(s, scope, &out->view);
     ask_leaders(s, out->view.partitions, out);
     if (out->count > 0 && ask_coordinators(s, out)) remove_ended(s, out);
+    mark_mirrored(s, out);
     mark_hidden(s, out);
 }

@@ -12,6 +12,7 @@ enum open_status {
     OPEN_UNKNOWN,     /* A coordinator could not be asked. */
     OPEN_COORDINATED, /* Its coordinator will end it. */
     OPEN_HANGING,
+    OPEN_MIRRORED, /* Its marker comes from the source of a mirror. */
 };
 
 struct open_txn {

@@ -138,6 +138,9 @@ static char *plain_advice(const struct open_txn *t)
 {
     if (t->status == OPEN_UNKNOWN)
         return copy_text("Its state is unknown, because not all coordinators are available.");
+    if (t->status == OPEN_MIRRORED)
+        return copy_text("The topic is mirrored: the transaction ends when its marker is copied "
+                         "from the source, or when the topic is promoted.");
     if (t->may_be_hidden)
         return copy_text("It is hanging, or this user may not describe its transactional ID. "
                          "Check with Describe on all transactional IDs before you abort it.");
@@ -169,8 +172,10 @@ char *txn_advice(const struct open_txn *t)
 
 static json_t *open_json(const struct open_txn *t)
 {
-    static const char *const statuses[] = {
-        [OPEN_UNKNOWN] = "unknown", [OPEN_COORDINATED] = "coordinated", [OPEN_HANGING] = "hanging"};
+    static const char *const statuses[] = {[OPEN_UNKNOWN] = "unknown",
+                                           [OPEN_COORDINATED] = "coordinated",
+                                           [OPEN_HANGING] = "hanging",
+                                           [OPEN_MIRRORED] = "mirrored"};
     const struct described_txn *o = t->owner;
     json_t *row = json_pack("{s:s, s:i}", "topic", t->topic, "partition", t->partition);
     json_object_set_new(row, "start_offset", json_integer(t->start_offset));
