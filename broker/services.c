@@ -1,11 +1,13 @@
 #include "broker/services.h"
 
 #include "broker/api/coordinated.h"
+#include "broker/api/mirror/query_source.h"
 #include "broker/api/share/sessions.h"
 #include "broker/api/share/stages.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
 #include "broker/lag/lag.h"
+#include "broker/mirror/source/source.h"
 #include "broker/partition/read/fetch.h"
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/remote/cache.h"
@@ -73,6 +75,28 @@ static bool on_calls_event(struct shard *s, const struct env_event *e)
 static void on_calls_image(struct shard *s)
 {
     calls_on_image(&s->calls);
+}
+
+/* ---- The sources of mirrors. The shard calls their turn after all others. ---- */
+
+static void close_sources(struct shard *s)
+{
+    sources_close(&s->host);
+}
+
+static bool are_sources_idle(const struct shard *s)
+{
+    return sources_are_idle(&s->host);
+}
+
+static bool on_sources_job(struct shard *s, struct job *job)
+{
+    return sources_on_job(&s->host, job);
+}
+
+static bool on_sources_event(struct shard *s, const struct env_event *e)
+{
+    return sources_on_event(&s->host, e);
 }
 
 /* ---- Reads from the bucket ---- */
@@ -335,6 +359,16 @@ static const struct service SERVICES[] = {
         .stop = stop_calls,
         .on_event = on_calls_event,
         .on_image = on_calls_image,
+    },
+    {
+        .close = close_sources,
+        .is_idle = are_sources_idle,
+        .on_job = on_sources_job,
+        .on_event = on_sources_event,
+    },
+    {
+        .close = source_queries_close,
+        .turn = source_queries_turn,
     },
     {
         .open = open_remote,

@@ -90,9 +90,17 @@ static struct slice software_version(void)
     return release.size > 0 && release.data[0] != '.' ? release : slice_of_text("unknown");
 }
 
+/* A client ID may have characters that the name of a software may not. */
+static struct slice software_name(const char *id)
+{
+    size_t size = strspn(id, "abcdefghijklmnopqrstuvwxyz-");
+    bool is_valid = size > 0 && id[size] == '\0' && id[0] != '-' && id[size - 1] != '-';
+    return slice_of_text(is_valid ? id : "jackdaw");
+}
+
 static enum sasl_state ask_versions(struct kafka_session *c, int16_t version)
 {
-    struct api_versions_request q = {slice_of_text(c->id), software_version(), {0}, c->node_id};
+    struct api_versions_request q = {software_name(c->id), software_version(), {0}, c->node_id};
     if (c->cluster_id != NULL) q.cluster_id = slice_of_text(c->cluster_id);
     return ask(c, KAFKA_API_API_VERSIONS, version, &q);
 }

@@ -100,6 +100,7 @@
     X(DESCRIBE_CLIENT_METRICS, describe_client_metrics)              \
     X(DESCRIBE_TIERS, describe_tiers)             /* tiers/describe.c */ \
     X(DESCRIBE_SHARES, describe_shares)           /* share/describe.c */ \
+    X(QUERY_SOURCE, query_source)                 /* mirror/ */ \
     X(FORWARD_CERTIFICATE, forward_certificate)   /* handshake.c */  \
     X(REPLICA_START, replica_start)               /* handshake.c */      \
     X(REPLICA_HELLO, replica_hello)               /* handshake.c */

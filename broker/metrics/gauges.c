@@ -1,4 +1,5 @@
 #include "broker/metrics/gauges.h"
+#include "broker/mirror/source/source.h"
 
 #include "broker/groups/share/group.h"
 #include "broker/groups/streams/streams.h"
@@ -181,7 +182,8 @@ void gauges_update(struct shard *s)
     env_counters(s->env, &counters);
     bytes[MEMORY_INCOMPLETE] = counters.incomplete_bytes;
     bytes[MEMORY_BUFFERS] = counters.cached_bytes + share_leaders_batch_bytes(s->share_leaders);
-    bytes[MEMORY_RESPONSES] = shard_response_bytes(s) + s->out.capacity;
+    bytes[MEMORY_RESPONSES] =
+        shard_response_bytes(s) + s->out.capacity + sources_memory_bytes(&s->host);
     bytes[MEMORY_DIRTY_PAGES] = 0;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)
         bytes[MEMORY_DIRTY_PAGES] += s->host.dirs[i].dirty.bytes;

@@ -64,12 +64,13 @@ static void maybe_end_windows(struct socks *s)
     maybe_end_window(s->env, &s->tls->untrusted, "no longer trusted");
 }
 
-void sock_tls_report(const struct sock *c, const struct tls_context *context, bool is_handshake,
+void sock_tls_report(const struct sock *c, struct tls_context *context, bool is_handshake,
                      const struct tls_failure *failure)
 {
     struct socks *s = c->socks;
     CHECK(failure->cause < TLS_CAUSE_COUNT);
 
+    tls_context_note_failure(context, failure);
     s->counters->tls_failures[failure->cause]++;
     if (!log_limit_allows(&s->tls->failures[failure->cause], s->env->now_ms, FAILURE_LINES_MAX))
         return;

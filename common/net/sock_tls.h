@@ -19,7 +19,7 @@ void sock_tls_on_open(struct sock *c);
 bool sock_tls_recheck(struct sock *c);
 
 /* Counts a failure and logs it. Each cause has a limit on its log lines. */
-void sock_tls_report(const struct sock *c, const struct tls_context *context, bool is_handshake,
+void sock_tls_report(const struct sock *c, struct tls_context *context, bool is_handshake,
                      const struct tls_failure *failure);
 
 /* Returns the time of the next call. */

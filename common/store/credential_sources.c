@@ -1,4 +1,5 @@
 #include "common/store/credential_sources.h"
+#include "common/text/escape.h"
 
 #include <arpa/inet.h>
 #include <jansson.h>
@@ -179,7 +180,7 @@ static void join_url(char out[URL_SIZE], const char *base, const char *path)
 static void write_field(struct writer *form, const char *name, const char *value)
 {
     write_slice(form, slice_of_text(name));
-    sigv4_encode(form, value);
+    escape_for_url(form, value);
 }
 
 static void sts_url(const struct credential_settings *s, char out[URL_SIZE])

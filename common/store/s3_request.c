@@ -8,6 +8,7 @@
 #include "common/store/credentials.h"
 #include "common/store/sigv4.h"
 #include "common/store/store_time.h"
+#include "common/text/escape.h"
 
 #define KEY "remote.log.storage."
 #define DOCUMENT_MAX_BYTES                                                 \
@@ -187,7 +188,7 @@ static void draft_url(struct draft *d, const struct s3_bucket *b, const struct s
         if (d->query.size > 0) add(&d->query, "&");
         add(&d->query, p->name);
         add(&d->query, "=");
-        sigv4_encode(&d->query, p->value);
+        escape_for_url(&d->query, p->value);
     }
     write_u8(&d->query, 0);
 

@@ -31,20 +31,6 @@ void sigv4_hash(struct slice bytes, char out[SIGV4_HASH_SIZE])
     to_hex(digest, out);
 }
 
-void sigv4_encode(struct writer *w, const char *text)
-{
-    for (const uint8_t *at = (const uint8_t *)text; *at != '\0'; at++) {
-        bool is_letter = (*at | 0x20) >= 'a' && (*at | 0x20) <= 'z';
-        if (is_letter || strchr("0123456789-._~", *at) != NULL) {
-            write_u8(w, *at);
-        } else {
-            char code[4];
-            (void)snprintf(code, sizeof code, "%%%02X", *at);
-            write_bytes(w, code, 3);
-        }
-    }
-}
-
 static struct header header_of(const char *line)
 {
     struct header h = {0};

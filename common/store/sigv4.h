@@ -31,7 +31,4 @@ void sigv4_sign(const struct sigv4_request *q, char out[SIGV4_AUTHORIZATION_SIZE
 /* Returns SHA-256 in hexadecimal. */
 void sigv4_hash(struct slice bytes, char out[SIGV4_HASH_SIZE]);
 
-/* Appends the value of a query parameter, percent-encoded. */
-void sigv4_encode(struct writer *w, const char *text);
-
 #endif

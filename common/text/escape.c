@@ -90,3 +90,17 @@ size_t escape_text(struct slice text, enum escape_mode mode, char *to, size_t si
     to[used] = 0;
     return used;
 }
+
+void escape_for_url(struct writer *w, const char *text)
+{
+    for (const uint8_t *at = (const uint8_t *)text; *at != '\0'; at++) {
+        bool is_letter = (*at | 0x20) >= 'a' && (*at | 0x20) <= 'z';
+        if (is_letter || strchr("0123456789-._~", *at) != NULL) {
+            write_u8(w, *at);
+        } else {
+            char code[4];
+            (void)snprintf(code, sizeof code, "%%%02X", *at);
+            write_bytes(w, code, 3);
+        }
+    }
+}

@@ -27,4 +27,7 @@ enum escape_mode {
  */
 size_t escape_text(struct slice text, enum escape_mode mode, char *to, size_t size);
 
+/* Appends the value of a query parameter or a form field, percent-encoded. */
+void escape_for_url(struct writer *w, const char *text);
+
 #endif

@@ -66,6 +66,7 @@ struct tls_context {
     SSL_CTX *ssl;
     struct tls_trust *trust;
     struct tls_settings flags;
+    struct tls_failure failure; /* It needs only use_lock. */
 };
 
 /* ---- Settings. ---- */
@@ -363,6 +364,20 @@ void tls_context_set_current(struct tls_context *c)
 bool tls_context_is_current(const struct tls_context *c)
 {
     return count_get(&c->is_current) != 0;
+}
+
+void tls_context_note_failure(struct tls_context *c, const struct tls_failure *failure)
+{
+    CHECK(CRYPTO_THREAD_write_lock(c->use_lock) == 1);
+    if (c->flags.is_client_only) c->failure = *failure;
+    CHECK(CRYPTO_THREAD_unlock(c->use_lock) == 1);
+}
+
+void tls_context_last_failure(struct tls_context *c, struct tls_failure *out)
+{
+    CHECK(CRYPTO_THREAD_read_lock(c->use_lock) == 1);
+    if (c->failure.text[0] != '\0') *out = c->failure;
+    CHECK(CRYPTO_THREAD_unlock(c->use_lock) == 1);
 }
 
 const char *tls_context_name(const struct tls_context *c)

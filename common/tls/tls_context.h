@@ -5,6 +5,7 @@
 #include "common/tls/tls.h"
 
 struct ssl_st;
+struct tls_failure;
 struct tls_trust;
 
 enum tls_reload_result { TLS_RELOAD_NONE, TLS_RELOAD_DONE, TLS_RELOAD_FAILED };
@@ -44,6 +45,11 @@ struct tls_link_change {
  * the old or the new ones. It blocks. */
 MUST_USE int tls_context_validate_link(struct tls_context *context, struct tls_link_change *change,
                                        char error[TLS_ERROR_MAX]);
+
+/* A client's context remembers why a connection last failed, so that its owner can tell a user.
+ * `out` is unchanged if none has. */
+void tls_context_note_failure(struct tls_context *context, const struct tls_failure *failure);
+void tls_context_last_failure(struct tls_context *context, struct tls_failure *out);
 
 const char *tls_context_name(const struct tls_context *context);
 

@@ -171,7 +171,8 @@ static enum sasl_state send_first(struct sasl_client *c, const struct sasl_login
         if (!bearer_is_token(password))
             return fail(c, "the token is empty, or has a blank or another invalid character");
 
-        SASL_JOIN(&c->output, TEXT("n,,\1auth=Bearer "), password, TEXT("\1\1"));
+        SASL_JOIN(&c->output, TEXT("n,,\1auth=Bearer "), password,
+                  slice_or_empty(login->extensions), TEXT("\1\1"));
         return SASL_CONTINUE;
     }
     if (name.size == 0 || name.size > SASL_NAME_MAX || memchr(name.data, 0, name.size) != NULL)

@@ -39,6 +39,7 @@ struct sasl_login {
     /* Optional. If it matches the password and what the server sends, no step needs a job. */
     const struct scram_cache *cache;
     struct kerberos *kerberos; /* GSSAPI. It is not copied. */
+    struct slice extensions;   /* OAUTHBEARER: "\1name=value" for each (KIP-342). */
 };
 
 struct sasl_client {

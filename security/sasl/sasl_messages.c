@@ -221,6 +221,12 @@ bool bearer_is_token(struct slice text)
     return consists_of(text, is_token_byte);
 }
 
+bool bearer_is_extension(struct slice name, struct slice value)
+{
+    return consists_of(name, is_letter) && !slice_equal(name, slice_of_text("auth")) &&
+           consists_of(value, is_bearer_value_byte);
+}
+
 bool bearer_parse(struct slice message, struct bearer_message *out)
 {
     *out = (struct bearer_message){0};

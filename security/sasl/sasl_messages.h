@@ -72,6 +72,9 @@ MUST_USE bool bearer_parse(struct slice message, struct bearer_message *out);
 /* Returns true if the text has only the characters of a token (RFC 6750, section 2.1). */
 bool bearer_is_token(struct slice text);
 
+/* Returns true if a client may send this extension (KIP-342). */
+bool bearer_is_extension(struct slice name, struct slice value);
+
 /* Replaces "=2C" and "=3D" in a name that a parser has accepted. Returns false if the name has more
  * than SASL_NAME_MAX bytes. */
 MUST_USE bool sasl_unescape_name(struct slice escaped, char out[SASL_NAME_MAX + 1]);
