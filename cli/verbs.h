@@ -33,6 +33,7 @@ struct verb {
     X(consume,   "any cluster",       "read records")                                            \
     X(bench,     "any cluster",       "measure throughput, latency, CPU and memory")             \
     X(groups,    "any cluster",       "list, describe, reset and delete consumer groups")        \
+    X(mirror,    "any cluster",       "copy topics from another cluster, with their offsets")    \
     X(restore,   "any cluster",       "restore a cluster or topics from its bucket")             \
     X(txn,       "any cluster",       "list, describe and abort transactions")                   \
     X(users,     "any cluster",       "list, set and delete SCRAM users")                        \

@@ -7,6 +7,7 @@
 #include "cli/base/clock.h"
 #include "cli/client/command_config.h"
 #include "cli/client/diagnose.h"
+#include "cli/client/tcp.h"
 #include "cli/client/wire.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
@@ -116,11 +117,8 @@ static char *active_of(const struct describe_cluster_response *response)
 {
     const struct describe_cluster_response_broker *nodes = response->brokers.items;
     for (int32_t i = 0; i < response->brokers.count; i++) {
-        if (nodes[i].broker_id != response->controller_id) continue;
-        bool is_ipv6 =
-            nodes[i].host.size > 0 && memchr(nodes[i].host.data, ':', nodes[i].host.size);
-        return format_text("%s%.*s%s:%d", is_ipv6 ? "[" : "", SLICE_TEXT(nodes[i].host),
-                           is_ipv6 ? "]" : "", nodes[i].port);
+        if (nodes[i].broker_id == response->controller_id)
+            return tcp_join_address(nodes[i].host, nodes[i].port);
     }
     return NULL;
 }

@@ -13,6 +13,15 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
+
+char *tcp_join_address(struct slice host, int32_t port)
+{
+    bool is_ipv6 = host.size > 0 && memchr(host.data, ':', host.size) != NULL;
+    return format_text("%s%.*s%s:%d", is_ipv6 ? "[" : "", SLICE_TEXT(host), is_ipv6 ? "]" : "",
+                       port);
+}
+
 bool tcp_split_address(const char *address, char *host, size_t host_size, const char **port)
 {
     const char *scheme = strstr(address, "://");

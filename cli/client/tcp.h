@@ -6,10 +6,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/base/bytes.h"
 #include "common/base/err.h"
 
 /* Copies the host of "host:port" or "[host]:port", and points *port to the port. */
 bool tcp_split_address(const char *address, char *host, size_t host_size, const char **port);
+
+/* Returns such an address, which the caller frees. */
+char *tcp_join_address(struct slice host, int32_t port);
 
 /* Connects to "host:port". Returns a blocking descriptor whose reads and writes have the same
  * timeout, or -ERR_ABSENT, -ERR_AGAIN. */

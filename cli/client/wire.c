@@ -130,12 +130,11 @@ static int send_all(struct wire *w, struct slice bytes)
     return 0;
 }
 
-/* Sends a request to the connected broker and receives the response into w->response. */
-static int exchange(struct wire *w, struct slice request, struct slice *frame)
+/* Receives a response into w->response. */
+static int receive_frame(struct wire *w, struct slice *frame)
 {
     uint8_t length_bytes[4];
-    int rc = send_all(w, request);
-    rc = rc != 0 ? rc : receive(w, length_bytes, sizeof length_bytes);
+    int rc = receive(w, length_bytes, sizeof length_bytes);
     if (rc != 0) return rc;
 
     struct reader r = reader_of(slice_of(length_bytes, sizeof length_bytes));
@@ -145,6 +144,12 @@ static int exchange(struct wire *w, struct slice request, struct slice *frame)
     w->response = grow_memory(w->response, length);
     *frame = slice_of(w->response, length);
     return receive(w, w->response, length);
+}
+
+static int exchange(struct wire *w, struct slice request, struct slice *frame)
+{
+    int rc = send_all(w, request);
+    return rc != 0 ? rc : receive_frame(w, frame);
 }
 
 /* ---- Opening. ---- */
@@ -323,6 +328,36 @@ static int call(struct wire *w, int16_t api_key, int16_t version, const void *re
     sasl_wipe(&out);
     w->arena.used = 0;
     if (rc == 0) rc = kafka_session_decode(&pending, frame, &w->arena, response);
+    if (rc != 0) disconnect(w);
+    return rc;
+}
+
+void wire_set_timeout(struct wire *w, uint32_t timeout_ms)
+{
+    if (w->fd != 0 && w->timeout_ms != timeout_ms) set_timeout(w, timeout_ms);
+    w->timeout_ms = timeout_ms;
+}
+
+int wire_send(struct wire *w, int16_t api_key, int16_t version, const void *request,
+              struct kafka_pending *pending)
+{
+    if (w->fd == 0 || withholds(w, api_key)) return -ERR_ABSENT;
+
+    struct writer out = writer_with(FRAME_SIZE_MAX);
+    int rc = kafka_session_encode(&w->client, api_key, version, request, &out, pending);
+    if (rc == 0) rc = send_all(w, writer_slice(&out));
+    sasl_wipe(&out);
+    if (rc != 0) disconnect(w);
+    return rc;
+}
+
+int wire_receive(struct wire *w, const struct kafka_pending *pending, void *response)
+{
+    CHECK(w->fd != 0);
+    struct slice frame;
+    int rc = receive_frame(w, &frame);
+    w->arena.used = 0;
+    if (rc == 0) rc = kafka_session_decode(pending, frame, &w->arena, response);
     if (rc != 0) disconnect(w);
     return rc;
 }

@@ -43,6 +43,14 @@ void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms);
 MUST_USE int wire_call(struct wire *w, int16_t api_key, int16_t version, const void *request,
                        void *response);
 
+/* The two halves of wire_call(), for requests on several wires at the same time. They use only an
+ * open connection, and return -ERR_ABSENT if there is none or it ends. */
+MUST_USE int wire_send(struct wire *w, int16_t api_key, int16_t version, const void *request,
+                       struct kafka_pending *pending);
+MUST_USE int wire_receive(struct wire *w, const struct kafka_pending *pending, void *response);
+
+void wire_set_timeout(struct wire *w, uint32_t timeout_ms);
+
 /* Returns whether the brokers are those of another product, such as Apache Kafka; false if that is
  * unknown. It sends a request until it knows. After one of Jackdaw's own APIs, wire_call() has done
  * that if necessary: it returns -ERR_INVALID with the cause WIRE_FOREIGN. */

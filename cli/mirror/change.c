@@ -1,0 +1,236 @@
+/* `jackdaw mirror alter`, `pause`, `resume` and `delete`. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/mirror/control.h"
+#include "cli/mirror/ends.h"
+#include "cli/mirror/rewind.h"
+#include "cli/mirror/show.h"
+
+static void say_done(const struct mirror_command *c, const char *what)
+{
+    if (c->dry_run)
+        control_say(c, "dry run: mirror %s was not %s", c->name, what);
+    else
+        control_say(c, "%s mirror %s", what, c->name);
+}
+
+static bool set_paused(struct mirror_command *c, bool is_paused)
+{
+    struct mirror_setting_entry entry = {.key = slice_of_text("mirror.paused")};
+    if (is_paused) entry.value = slice_of_text("true");
+    return control_alter(
+        c, (struct alter_mirror_request){.action = MIRROR_ALTER, .settings = {&entry, 1}});
+}
+
+int mirror_pause(struct mirror_command *c)
+{
+    if (!set_paused(c, true)) return command_fail_at(c, &c->here);
+    say_done(c, "paused");
+    control_print(c, json_object());
+    return EXIT_OK;
+}
+
+int mirror_delete(struct mirror_command *c)
+{
+    struct mirrors m = {0};
+    if (!control_read(c, &m, false)) return command_fail_at(c, &c->here);
+
+    struct alter_mirror_request request = {.action = MIRROR_DELETE, .mirror_id = m.items[0].id};
+    mirrors_close(&m);
+    /* After a lost response, the repeated request finds no mirror. */
+    if (!control_alter(c, request) && c->here.error != KAFKA_RESOURCE_NOT_FOUND)
+        return command_fail_at(c, &c->here);
+    say_done(c, "deleted");
+    control_print(c, json_object());
+    return EXIT_OK;
+}
+
+/* ---- alter ---- */
+
+/* A file replaces all settings of the connection, so that no old credential remains. */
+static void unset_replaced(struct mirror_command *c, const struct pairs *old)
+{
+    for (size_t i = 0; i < old->keys.count && c->has_source_config; i++) {
+        const char *key = old->keys.items[i];
+        if (mirror_key_is_client(key) && strcmp(key, "bootstrap.servers") != 0 &&
+            pairs_get(&c->settings, key) == NULL && !strings_have(&c->unset, key))
+            strings_add(&c->unset, key);
+    }
+}
+
+/* Returns whether the connection changes. */
+static bool merge(const struct mirror_command *c, struct pairs *settings)
+{
+    bool is_changed = false;
+    for (size_t i = 0; i < c->unset.count; i++) {
+        pairs_remove(settings, c->unset.items[i]);
+        is_changed |= mirror_key_is_client(c->unset.items[i]);
+    }
+    for (size_t i = 0; i < c->settings.keys.count; i++) {
+        pairs_set(settings, c->settings.keys.items[i], c->settings.values.items[i]);
+        is_changed |= mirror_key_is_client(c->settings.keys.items[i]);
+    }
+    return is_changed;
+}
+
+static int test_connection(const struct mirror_command *c, const struct known_mirror *m)
+{
+    for (size_t i = 0; i < m->settings.keys.count; i++) {
+        const char *key = m->settings.keys.items[i];
+        if (mirror_key_is_secret(key) && pairs_get(&c->settings, key) == NULL)
+            return command_fail(c, "the test of the new connection needs the credentials; add "
+                                   "--source-config, or skip the test with --force");
+    }
+    struct side s;
+    struct catalog l = {0};
+    int status = EXIT_OK;
+    side_init_source(&s, c->bootstrap, c->source.timeout_ms, NULL, &m->settings);
+    if (!catalog_read(&l, &s, &(struct strings){0}))
+        status = command_fail(c, "%s; nothing was changed (--force skips this test)", s.cause);
+    else if (strcmp(l.cluster_id, m->source_cluster_id) != 0)
+        status = command_fail(c,
+                              "these brokers are of cluster %s, but the mirror copies cluster "
+                              "%s; nothing was changed",
+                              l.cluster_id, m->source_cluster_id);
+    catalog_close(&l);
+    side_close(&s);
+    return status;
+}
+
+static int alter(struct mirror_command *c, struct uuid id)
+{
+    struct array entries = side_setting_entries(&c->settings);
+    size_t count = (size_t)entries.count;
+    struct mirror_setting_entry *all =
+        grow_memory(entries.items, (count + c->unset.count) * sizeof *all);
+    for (size_t i = 0; i < c->unset.count; i++)
+        all[count++] = (struct mirror_setting_entry){.key = slice_of_text(c->unset.items[i])};
+
+    json_t *keys = json_array();
+    for (size_t i = 0; i < count; i++)
+        json_array_append_new(keys, json_readable((const char *)all[i].key.data, all[i].key.size));
+    bool is_done = control_alter(
+        c, (struct alter_mirror_request){
+               .action = MIRROR_ALTER, .mirror_id = id, .settings = {all, (int32_t)count}});
+    free(all);
+    if (is_done) say_done(c, "changed");
+    if (is_done) control_print(c, json_pack("{s:O}", "keys", keys));
+    json_decref(keys);
+    return is_done ? EXIT_OK : command_fail_at(c, &c->here);
+}
+
+int mirror_alter(struct mirror_command *c)
+{
+    for (size_t i = 0; i < c->unset.count; i++) {
+        if (pairs_get(&c->settings, c->unset.items[i]) != NULL)
+            return usage_error("mirror alter: %s is both set and unset", c->unset.items[i]);
+    }
+    struct mirrors m = {0};
+    if (!control_read(c, &m, false)) return command_fail_at(c, &c->here);
+
+    unset_replaced(c, &m.items[0].settings);
+    bool reconnects = merge(c, &m.items[0].settings);
+    int status = reconnects && !c->force ? test_connection(c, m.items) : EXIT_OK;
+    if (status == EXIT_OK) status = alter(c, m.items[0].id);
+    mirrors_close(&m);
+    return status;
+}
+
+/* ---- resume ---- */
+
+/* Whether the same request to the source may succeed now. */
+static bool may_pass(enum mirror_stop stop)
+{
+    return stop == MIRROR_STOP_OLD_FORMAT || stop == MIRROR_STOP_CORRUPT;
+}
+
+/* Without operands, it leaves the topics that would only stop again. */
+static void select_topics(const struct mirror_command *c, const struct mirrors *m,
+                          struct strings *names)
+{
+    for (size_t i = 0; i < m->topic_count; i++) {
+        const struct copied_topic *t = &m->topics[i];
+        bool fits = c->rewind ? stop_needs_rewind(t->stop) : may_pass(t->stop);
+        if (c->names.count > 0 ? strings_have(&c->names, t->name)
+                               : t->state == MIRROR_STOPPED && fits) {
+            strings_add(names, t->name);
+        } else if (c->names.count == 0 && t->state == MIRROR_STOPPED) {
+            char *stop = show_stop(c->name, t);
+            control_say(c, "%s", stop);
+            free(stop);
+        }
+    }
+}
+
+static bool resume_topics(struct mirror_command *c, const struct mirrors *m,
+                          const struct strings *names)
+{
+    struct alter_mirror_topic *topics = get_memory(names->count * sizeof *topics);
+    for (size_t i = 0; i < names->count; i++) {
+        const struct copied_topic *t = mirrors_topic(m, names->items[i]);
+        topics[i] = (struct alter_mirror_topic){.name = slice_of_text(t->name),
+                                                .topic_id = t->id,
+                                                .partition_count = t->partition_count};
+    }
+    struct alter_mirror_request request = {.action = MIRROR_RESUME,
+                                           .mirror_id = m->items[0].id,
+                                           .topics = {topics, (int32_t)names->count}};
+    bool is_done = names->count == 0 || control_alter(c, request);
+    free(topics);
+    return is_done;
+}
+
+static int resume(struct mirror_command *c, const struct mirrors *m, const struct strings *names,
+                  const struct rewind_plan *plan, json_t *result)
+{
+    bool is_paused = m->items[0].is_paused;
+    bool unpauses = is_paused && c->names.count == 0;
+    if (!(c->rewind ? rewind_plan_apply(plan, c) : resume_topics(c, m, names)) ||
+        (unpauses && !set_paused(c, false)))
+        return command_fail_at(c, &c->here);
+
+    json_t *topics = json_object_get(result, "topics");
+    for (size_t i = 0; i < names->count; i++)
+        json_array_append_new(topics, json_string(names->items[i]));
+    char *text = names_text(topics);
+    if (names->count > 0)
+        control_say(c, "%s%s: %s", c->dry_run ? "dry run: not " : "",
+                    c->rewind ? "rewinding" : "resumed", text);
+    free(text);
+    if (unpauses) say_done(c, "resumed");
+    if (is_paused && !unpauses)
+        control_say(c, "the mirror is still paused; `jackdaw mirror resume %s` continues", c->name);
+    if (!is_paused && names->count == 0)
+        control_say(c, "mirror %s is not paused, and no topic was %s", c->name,
+                    c->rewind ? "rewound" : "resumed");
+    return c->wait && !c->dry_run ? ends_wait(c) : EXIT_OK;
+}
+
+int mirror_resume(struct mirror_command *c)
+{
+    struct mirrors m = {0};
+    if (!control_read(c, &m, false)) return command_fail_at(c, &c->here);
+
+    struct strings names = {0};
+    struct rewind_plan plan = {0};
+    int status = control_check_topics(c, &m);
+    if (status == EXIT_OK && m.items[0].is_promoted)
+        status = command_fail(c,
+                              "mirror %s is promoted; to follow the source again, use `jackdaw "
+                              "mirror create --reverse` with a new name",
+                              c->name);
+    if (status == EXIT_OK) select_topics(c, &m, &names);
+    if (status == EXIT_OK && c->rewind) status = rewind_plan_open(&plan, c, &names);
+    if (status == EXIT_OK) {
+        json_t *result = json_pack("{s:[], s:o}", "topics", "cuts",
+                                   c->rewind ? json_incref(plan.cuts) : json_array());
+        status = rewind_plan_confirm(&plan, c);
+        if (status == EXIT_OK) status = resume(c, &m, &names, &plan, result);
+        control_print(c, result);
+    }
+    rewind_plan_close(&plan);
+    strings_close(&names);
+    mirrors_close(&m);
+    return status;
+}

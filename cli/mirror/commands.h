@@ -1,0 +1,49 @@
+/* commands.h -- the subcommands of `jackdaw mirror`. Each prints its result and its errors, and
+ * returns the exit status. */
+#ifndef CLI_MIRROR_COMMANDS_H
+#define CLI_MIRROR_COMMANDS_H
+
+#include "cli/mirror/catalog.h"
+#include "cli/mirror/state.h"
+
+struct mirror_command {
+    const char *subcommand;
+    const char *name;      /* NULL: none is given. */
+    struct strings names;  /* The operands after it: topics, or groups. */
+    struct pairs settings; /* Of --source-config, --from, --topics and the like. */
+    struct strings unset;
+    bool has_source_config;
+    int64_t quiet_ms;
+    bool json;
+    bool dry_run;
+    bool force;
+    bool yes;
+    bool wait;
+    bool watch;
+    bool rewind; /* Also --reverse. */
+    bool shows_partitions;
+
+    const char *bootstrap;
+    bool has_timeout;
+    uint64_t end_ms; /* Of --timeout. */
+    struct side here;
+    struct side source; /* Of `name`; of `settings` for `create`, or without a name. */
+};
+
+int mirror_list(struct mirror_command *c);
+int mirror_describe(struct mirror_command *c);
+int mirror_create(struct mirror_command *c);
+int mirror_alter(struct mirror_command *c);
+int mirror_pause(struct mirror_command *c);
+int mirror_resume(struct mirror_command *c);
+int mirror_delete(struct mirror_command *c);
+int mirror_sync(struct mirror_command *c);
+int mirror_promote(struct mirror_command *c);
+int mirror_failover(struct mirror_command *c);
+
+/* Prints "mirror SUBCOMMAND: " and the text, or the side's failure. They return EXIT_FAILED. */
+int command_fail(const struct mirror_command *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+int command_fail_at(const struct mirror_command *c, const struct side *s);
+
+#endif

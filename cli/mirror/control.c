@@ -1,0 +1,204 @@
+#include "cli/mirror/control.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/base/display.h"
+#include "cli/client/advice.h"
+#include "cli/client/view.h"
+#include "common/base/check.h"
+#include "proto/msg/mirror/sync_mirror.h"
+
+#define ROUND_MS_MAX 600000
+#define NAMES_SHOWN_MAX 8
+#define OMISSIONS_SHOWN_MAX 20
+#define FIRST_NOTICE_MS 1500
+#define NOTICE_MS 5000
+
+/* ---- Requests. ---- */
+
+bool control_read(struct mirror_command *c, struct mirrors *m, bool with_progress)
+{
+    uint64_t end_ms = clock_ms() + c->here.timeout_ms;
+    while (!mirrors_read(m, &c->here, c->name, with_progress)) {
+        if (!side_may_retry(&c->here, end_ms)) return false;
+    }
+    CHECK(c->name == NULL || m->count > 0);
+    return true;
+}
+
+uint32_t control_left_ms(const struct mirror_command *c)
+{
+    uint64_t now_ms = clock_ms(), left_ms = c->end_ms > now_ms ? c->end_ms - now_ms : 0;
+    if (left_ms < c->here.timeout_ms) return c->here.timeout_ms;
+    return left_ms < ROUND_MS_MAX ? (uint32_t)left_ms : ROUND_MS_MAX;
+}
+
+static bool alter_once(struct side *s, const struct alter_mirror_request *request)
+{
+    struct alter_mirror_response response;
+    if (!side_call(s, SIDE_ANY, KAFKA_API_ALTER_MIRROR, 0, request, &response)) return false;
+    if (!side_check(s, response.error_code, response.error_message)) return false;
+
+    const struct alter_mirror_topic *topics = request->topics.items;
+    const struct alter_mirror_result *results = response.results.items;
+    for (int32_t i = 0; i < response.results.count && i < request->topics.count; i++) {
+        if (!side_check(s, results[i].error_code, results[i].error_message))
+            return side_fail(s, s->error, "%.*s: %s", SLICE_TEXT(topics[i].name), s->cause);
+    }
+    return true;
+}
+
+bool control_alter(struct mirror_command *c, struct alter_mirror_request request)
+{
+    struct array left = request.topics;
+    request.name = slice_of_text(c->name);
+    request.timeout_ms = (int32_t)c->here.timeout_ms;
+    request.validate_only = c->dry_run;
+    do {
+        struct alter_mirror_topic *topics = left.items;
+        int32_t count = 0;
+        for (int64_t size = 0; count < left.count; count++) {
+            size += topics[count].partition_count;
+            if (size > MIRROR_ITEMS_MAX && count > 0) break;
+        }
+        request.topics = (struct array){topics, count};
+        uint64_t end_ms = clock_ms() + control_left_ms(c);
+        while (!alter_once(&c->here, &request)) {
+            if (!side_may_retry(&c->here, end_ms)) return false;
+        }
+        if (count > 0) left = (struct array){topics + count, left.count - count};
+    } while (left.count > 0);
+    return true;
+}
+
+json_t *control_sync(struct mirror_command *c, uint32_t timeout_ms)
+{
+    struct side *s = &c->here;
+    struct mirrors m = {0};
+    if (!control_read(c, &m, false)) return NULL;
+    int32_t coordinator = m.items[0].coordinator;
+    mirrors_close(&m);
+    if (coordinator < 0) {
+        side_fail(s, KAFKA_COORDINATOR_NOT_AVAILABLE, "the mirror has no coordinator");
+        return NULL;
+    }
+    struct sync_mirror_request request = {slice_of_text(c->name), (int32_t)timeout_ms};
+    struct sync_mirror_response response;
+    uint32_t usual_ms = s->timeout_ms;
+    s->timeout_ms = timeout_ms;
+    bool is_answered = side_call(s, coordinator, KAFKA_API_SYNC_MIRROR, 0, &request, &response);
+    s->timeout_ms = usual_ms;
+    if (!is_answered) return NULL;
+
+    /* The coordinator may not have applied the decision that created the mirror. */
+    if (response.error_code == KAFKA_RESOURCE_NOT_FOUND)
+        response.error_code = KAFKA_NOT_COORDINATOR;
+    if (!side_check(s, response.error_code, response.error_message)) return NULL;
+    if (response.round != NULL && response.round->fault.size == 0)
+        return round_json(response.round);
+
+    struct slice fault = response.round != NULL ? response.round->fault : (struct slice){0};
+    (void)side_check(s, KAFKA_REQUEST_TIMED_OUT, fault);
+    return NULL;
+}
+
+/* ---- Operands. ---- */
+
+bool control_selects(const struct mirror_command *c, const char *topic)
+{
+    return c->names.count == 0 || strings_have(&c->names, topic);
+}
+
+int control_check_topics(const struct mirror_command *c, const struct mirrors *m)
+{
+    for (size_t i = 0; i < c->names.count; i++) {
+        if (mirrors_topic(m, c->names.items[i]) == NULL)
+            return command_fail(c, "the mirror has no topic %s; see `jackdaw mirror describe %s`",
+                                c->names.items[i], c->name);
+    }
+    return EXIT_OK;
+}
+
+/* ---- Output. ---- */
+
+void control_say(const struct mirror_command *c, const char *format, ...)
+{
+    if (c->json) return;
+
+    char *text = NULL;
+    va_list args;
+    va_start(args, format);
+    int size = vasprintf(&text, format, args);
+    va_end(args);
+    CHECK(size >= 0);
+
+    char *advice = advice_copy(text);
+    display_line(stdout, "%s", advice);
+    (void)fflush(stdout);
+    free(advice);
+    free(text);
+}
+
+void control_print(const struct mirror_command *c, json_t *result)
+{
+    json_set_text(result, "name", c->name);
+    json_object_set_new(result, "dry_run", json_boolean(c->dry_run));
+    if (c->json) json_print(result);
+    json_decref(result);
+}
+
+void control_say_omissions(const struct mirror_command *c, const json_t *round)
+{
+    const json_t *omissions = json_object_get(round, "omissions");
+    size_t count = json_array_size(omissions);
+    for (size_t i = 0; i < count && i < OMISSIONS_SHOWN_MAX; i++) {
+        const json_t *o = json_array_get(omissions, i);
+        control_say(c, "not copied: %s %s: %s", text_in(o, "kind"), text_in(o, "name"),
+                    text_in(o, "cause"));
+    }
+    if (count > OMISSIONS_SHOWN_MAX)
+        control_say(c, "not copied: %zu more; `jackdaw mirror describe %s --json` lists them",
+                    count - OMISSIONS_SHOWN_MAX, c->name);
+}
+
+char *names_text(const json_t *names)
+{
+    struct slice shown[NAMES_SHOWN_MAX];
+    size_t count = json_array_size(names), size = 0;
+    for (; size < count && size < NAMES_SHOWN_MAX; size++) {
+        const json_t *name = json_array_get(names, size);
+        shown[size] = slice_of(json_string_value(name), json_string_length(name));
+    }
+    char *text = join_slices(shown, (int32_t)size);
+    if (size == count) return text;
+
+    char *longer = format_text("%s and %zu more", text, count - size);
+    free(text);
+    return longer;
+}
+
+void control_say_names(const struct mirror_command *c, const json_t *names, const char *label)
+{
+    char *text = names_text(names);
+    if (json_array_size(names) > 0) control_say(c, "%s: %s", label, text);
+    free(text);
+}
+
+bool waiting_on(struct waiting *w, const struct mirror_command *c, char *reason, uint64_t pause_ms)
+{
+    uint64_t now_ms = clock_ms();
+    free(w->reason);
+    w->reason = reason;
+    if (now_ms >= c->end_ms) return false;
+
+    if (w->notice_ms == 0) w->notice_ms = now_ms + FIRST_NOTICE_MS;
+    if (now_ms >= w->notice_ms) {
+        display_line(stderr, "jackdaw: waiting: %s", reason);
+        w->notice_ms = now_ms + NOTICE_MS;
+    }
+    pause_us((uint32_t)(pause_ms * 1000));
+    return true;
+}

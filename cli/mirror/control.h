@@ -1,0 +1,60 @@
+/* control.h -- the requests that change a mirror, and the output that its subcommands share. A
+ * function that returns false has recorded the failure in c->here. */
+#ifndef CLI_MIRROR_CONTROL_H
+#define CLI_MIRROR_CONTROL_H
+
+#include "cli/mirror/commands.h"
+
+#define POLL_MS 50
+
+/* Reads the command's mirror, which is then m->items[0]. It repeats a request that has failed
+ * temporarily. */
+bool control_read(struct mirror_command *c, struct mirrors *m, bool with_progress);
+
+/* Sends AlterMirror, with validate_only in a dry run. Many topics need several requests, whose size
+ * is from their partition_count. */
+bool control_alter(struct mirror_command *c, struct alter_mirror_request request);
+
+/* Runs a round of the coordinator. Returns it as round_json() does, or NULL. */
+json_t *control_sync(struct mirror_command *c, uint32_t timeout_ms);
+
+/* Returns the time until --timeout is over, but at least that of one request. */
+uint32_t control_left_ms(const struct mirror_command *c);
+
+/* Returns whether the command names this topic, or none. */
+bool control_selects(const struct mirror_command *c, const char *topic);
+
+/* Prints an error unless the mirror has all topics that the command names. */
+int control_check_topics(const struct mirror_command *c, const struct mirrors *m);
+
+/* Prints a line on standard output, unless the command prints JSON. */
+void control_say(const struct mirror_command *c, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Prints the result with --json, and releases it. */
+void control_print(const struct mirror_command *c, json_t *result);
+
+/* Says the label and the names, if there are any. */
+void control_say_names(const struct mirror_command *c, const json_t *names, const char *label);
+
+/* Says what a round has left out. */
+void control_say_omissions(const struct mirror_command *c, const json_t *round);
+
+/* Returns "a, b and 7 more" for an array of strings. The caller frees it. */
+char *names_text(const json_t *names);
+
+static inline const char *plural(int64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+/* What a command waits for. Zeroed memory is the start of the wait. */
+struct waiting {
+    char *reason;
+    uint64_t notice_ms; /* Of the next line on standard error. */
+};
+
+/* Takes the reason, prints it now and then, and pauses. False: --timeout is over. */
+bool waiting_on(struct waiting *w, const struct mirror_command *c, char *reason, uint64_t pause_ms);
+
+#endif

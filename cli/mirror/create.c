@@ -1,0 +1,143 @@
+/* `jackdaw mirror create`. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/mirror/control.h"
+#include "cli/mirror/ends.h"
+#include "cli/mirror/rewind.h"
+
+struct creation {
+    struct catalog source; /* Only the selected topics. */
+    struct catalog here;
+    struct mirrors mirrors;
+    struct strings existing; /* Selected topics that exist here, and are not of this mirror. */
+    struct rewind_plan rewind;
+    json_t *result;
+};
+
+/* A repeated command finds the topics that it has created or rewound. */
+static bool is_followed(const struct creation *n, const struct mirror_command *c, const char *topic)
+{
+    const struct copied_topic *t = mirrors_topic(&n->mirrors, topic);
+    for (size_t i = 0; i < n->mirrors.count && t != NULL; i++) {
+        const struct known_mirror *m = &n->mirrors.items[i];
+        if (strcmp(m->name, c->name) == 0 && uuid_equal(m->id, t->mirror_id))
+            return t->state != MIRROR_PROMOTED;
+    }
+    return false;
+}
+
+static int read_sides(struct creation *n, struct mirror_command *c)
+{
+    if (!mirrors_read(&n->mirrors, &c->here, NULL, false) ||
+        !catalog_read(&n->here, &c->here, NULL))
+        return command_fail_at(c, &c->here);
+    if (!catalog_read(&n->source, &c->source, NULL))
+        return command_fail(c, "%s; nothing was changed", c->source.cause);
+    if (strcmp(n->source.cluster_id, n->here.cluster_id) == 0)
+        return command_fail(c,
+                            "the source has the ID of this cluster, %s; a cluster cannot mirror "
+                            "itself, and --bootstrap-server names the one that receives the copy",
+                            n->here.cluster_id);
+
+    struct mirror_filter *filter = settings_filter(&c->settings, "mirror.topics");
+    catalog_keep(&n->source, filter_keeps, filter);
+    mirror_filter_close(filter);
+    return EXIT_OK;
+}
+
+static void plan_topics(struct creation *n, const struct mirror_command *c)
+{
+    json_t *copied = json_array(), *existing = json_array();
+    long long partitions = 0, brokers = (long long)n->source.broker_count;
+    for (size_t i = 0; i < n->source.topic_count; i++) {
+        const char *name = n->source.topics[i].name;
+        bool exists = catalog_find(&n->here, slice_of_text(name)) && !is_followed(n, c, name);
+        if (exists) strings_add(&n->existing, name);
+        if (!exists) partitions += n->source.topics[i].partition_count;
+        json_array_append_new(exists ? existing : copied, json_readable(name, strlen(name)));
+    }
+    control_say(c, "the source is cluster %s, with %lld broker%s", n->source.cluster_id, brokers,
+                plural(brokers));
+    long long count = (long long)json_array_size(copied);
+    char *label = format_text("%lld topic%s with %lld partition%s to copy", count, plural(count),
+                              partitions, plural(partitions));
+    control_say_names(c, copied, label);
+    control_say_names(c, existing,
+                      c->rewind
+                          ? "existing topics that become read-only and follow the source"
+                          : "not copied, because they exist here (see --reverse and --exclude)");
+    if (n->source.topic_count == 0)
+        control_say(c, "no topic matches yet, or the source's user may not describe any");
+    free(label);
+
+    n->result = json_pack("{s:o, s:o, s:o, s:I}", "topics", copied, "reversed",
+                          c->rewind ? existing : json_array(), "conflicts",
+                          c->rewind ? json_array() : existing, "partition_count", partitions);
+    json_set_text(n->result, "source_cluster_id", n->source.cluster_id);
+}
+
+/* The first round creates the topics, so that they exist when the command ends. */
+static int start(struct creation *n, struct mirror_command *c)
+{
+    json_t *round = NULL;
+    uint64_t end_ms = clock_ms() + c->here.timeout_ms;
+    bool is_paused = pairs_number(&c->settings, "mirror.paused") != 0;
+    while (!is_paused && (round = control_sync(c, control_left_ms(c))) == NULL) {
+        if (c->here.error == KAFKA_RESOURCE_NOT_FOUND) c->here.error = KAFKA_NOT_COORDINATOR;
+        if (!side_may_retry(&c->here, end_ms))
+            return command_fail(c,
+                                "the mirror exists and keeps trying, but its first sync failed: "
+                                "%s; see `jackdaw mirror describe %s`",
+                                c->here.cause, c->name);
+    }
+    control_say_omissions(c, round);
+    json_object_set_new(n->result, "round", round != NULL ? round : json_null());
+    if (c->wait) return ends_wait(c);
+
+    control_say(c, "`jackdaw mirror describe %s --watch` shows the progress", c->name);
+    return EXIT_OK;
+}
+
+static int create(struct creation *n, struct mirror_command *c)
+{
+    struct alter_mirror_request request = {.action = MIRROR_CREATE,
+                                           .source_cluster_id = slice_of_text(n->source.cluster_id),
+                                           .settings = side_setting_entries(&c->settings)};
+    bool is_created = control_alter(c, request);
+    free(request.settings.items);
+    if (!is_created) return command_fail_at(c, &c->here);
+
+    json_object_set_new(n->result, "created", json_boolean(!c->dry_run));
+    control_say(c, c->dry_run ? "dry run: mirror %s was not created" : "created mirror %s",
+                c->name);
+    if (c->dry_run) return EXIT_OK;
+    if (!rewind_plan_apply(&n->rewind, c))
+        return command_fail(c, "%s; the mirror exists, but not all topics are reversed",
+                            c->here.cause);
+    return start(n, c);
+}
+
+int mirror_create(struct mirror_command *c)
+{
+    struct creation n = {0};
+    int status = read_sides(&n, c);
+    if (status == EXIT_OK) plan_topics(&n, c);
+    if (status == EXIT_OK && c->rewind) status = rewind_plan_open(&n.rewind, c, &n.existing);
+    if (status == EXIT_OK) {
+        json_object_set_new(n.result, "cuts",
+                            c->rewind ? json_incref(n.rewind.cuts) : json_array());
+        json_object_set_new(n.result, "created", json_false());
+        status = rewind_plan_confirm(&n.rewind, c);
+        if (status == EXIT_OK) status = create(&n, c);
+        control_print(c, json_incref(n.result));
+    }
+    json_decref(n.result);
+    rewind_plan_close(&n.rewind);
+    strings_close(&n.existing);
+    mirrors_close(&n.mirrors);
+    catalog_close(&n.here);
+    catalog_close(&n.source);
+    return status;
+}

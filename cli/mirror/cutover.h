@@ -1,0 +1,39 @@
+/* cutover.h -- the steps that `promote` and `failover` share:
+ *
+ *   cutover_open -> [checks] -> cutover_apply -> cutover_wait -> cutover_finish
+ *
+ * Nothing changes before cutover_apply(), and a dry run changes nothing at all. Functions that
+ * return an exit status have printed their error. */
+#ifndef CLI_MIRROR_CUTOVER_H
+#define CLI_MIRROR_CUTOVER_H
+
+#include "cli/mirror/commands.h"
+
+struct cutover {
+    struct mirror_command *command;
+    struct mirrors mirrors; /* With progress, from before the promotion. */
+    json_t *result;         /* For --json. */
+    bool is_applied;
+};
+
+int cutover_open(struct cutover *x, struct mirror_command *c);
+
+/* Returns whether the command promotes this topic. */
+bool cutover_takes(const struct cutover *x, const struct copied_topic *t);
+
+/* Reads `mirrors` again. Returns an exit status. */
+int cutover_refresh(struct cutover *x);
+
+/* Lists the open transactions, and promotes the topics. */
+int cutover_apply(struct cutover *x);
+
+/* Waits until the leaders accept writes, and says what was done. */
+int cutover_wait(struct cutover *x);
+
+/* Ends the mirror, unless the command names topics. The source cannot be queried after that. */
+int cutover_finish(struct cutover *x);
+
+/* Prints the result with --json. */
+void cutover_close(struct cutover *x);
+
+#endif

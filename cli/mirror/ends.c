@@ -1,0 +1,206 @@
+#include "cli/mirror/ends.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/base/interrupt.h"
+#include "cli/client/view.h"
+#include "cli/mirror/control.h"
+#include "cli/mirror/show.h"
+
+#define SHOW_AFTER_MS 1000
+#define SLOW_POLL_MS 500
+
+struct selection {
+    const struct mirrors *mirrors;
+    const struct mirror_filter *filter;
+};
+
+static bool is_selected(const void *context, const char *topic)
+{
+    const struct selection *s = context;
+    const struct copied_topic *t = mirrors_topic(s->mirrors, topic);
+    return t != NULL ? t->state != MIRROR_PROMOTED : filter_keeps(s->filter, topic);
+}
+
+void ends_close(struct ends *e)
+{
+    catalog_close(&e->catalog);
+    free(e->offsets);
+    *e = (struct ends){0};
+}
+
+bool ends_read(struct ends *e, struct mirror_command *c, const struct mirrors *m, uint64_t end_ms)
+{
+    ends_close(e);
+    while (!catalog_read(&e->catalog, &c->source, c->names.count > 0 ? &c->names : NULL)) {
+        if (!side_may_retry(&c->source, end_ms)) return false;
+    }
+    struct mirror_filter *filter = settings_filter(&m->items[0].settings, "mirror.topics");
+    catalog_keep(&e->catalog, is_selected, &(struct selection){m, filter});
+    mirror_filter_close(filter);
+
+    e->offsets = get_memory(e->catalog.partition_count * sizeof *e->offsets);
+    return catalog_offsets(&e->catalog, &c->source, CATALOG_END, e->offsets, end_ms);
+}
+
+int64_t ends_find(const struct ends *e, const char *topic, int32_t partition)
+{
+    int64_t index = catalog_index(&e->catalog, slice_of_text(topic), partition);
+    return index >= 0 ? e->offsets[index] : -1;
+}
+
+/* ---- Changes at the source. ---- */
+
+static void add_change(json_t *changes, const char *topic, int32_t partition, int64_t from,
+                       int64_t to, char *text)
+{
+    json_array_append_new(changes,
+                          json_pack("{s:o, s:o, s:o, s:o, s:o}", "topic",
+                                    json_readable(topic, strlen(topic)), "partition",
+                                    json_known(partition), "from", json_known(from), "to",
+                                    json_known(to), "text", json_readable(text, strlen(text))));
+    free(text);
+}
+
+static void compare_partitions(json_t *changes, const struct ends *before, const struct ends *now,
+                               const struct catalog_topic *t)
+{
+    for (int32_t i = 0; i < t->partition_count; i++) {
+        long long from = ends_find(before, t->name, i), to = now->offsets[t->first + (size_t)i];
+        if (from == to) continue;
+        add_change(changes, t->name, i, from, to,
+                   from < 0 ? format_text("%s-%d is new", t->name, i)
+                            : format_text("the end of %s-%d moved from %lld to %lld", t->name, i,
+                                          from, to));
+    }
+}
+
+json_t *ends_changes(const struct ends *before, const struct ends *now)
+{
+    json_t *changes = json_array();
+    for (size_t i = 0; i < now->catalog.topic_count; i++) {
+        const struct catalog_topic *t = &now->catalog.topics[i];
+        const struct catalog_topic *old = catalog_find(&before->catalog, slice_of_text(t->name));
+        if (t->partition_count == 0) continue;
+        if (old != NULL && uuid_equal(old->id, t->id))
+            compare_partitions(changes, before, now, t);
+        else
+            add_change(changes, t->name, -1, -1, -1, format_text("the topic %s is new", t->name));
+    }
+    for (size_t i = 0; i < before->catalog.topic_count; i++) {
+        const struct catalog_topic *old = &before->catalog.topics[i];
+        const struct catalog_topic *t = catalog_find(&now->catalog, slice_of_text(old->name));
+        if ((t != NULL ? t->partition_count : 0) < old->partition_count)
+            add_change(changes, old->name, -1, -1, -1,
+                       format_text("the topic %s is gone", old->name));
+    }
+    return changes;
+}
+
+/* ---- The copy. ---- */
+
+char *ends_backlog(const struct ends *e, const struct catalog_topic *t, const struct mirrors *m)
+{
+    const struct copied_topic *here = mirrors_topic(m, t->name);
+    if (here == NULL) return format_text("%s does not exist here yet", t->name);
+    if (here->state == MIRROR_REWINDING) return format_text("%s is still rewinding", t->name);
+    if (here->partition_count < t->partition_count)
+        return format_text("%s has %d of its %d partitions", t->name, here->partition_count,
+                           t->partition_count);
+
+    for (int32_t i = 0; i < t->partition_count; i++) {
+        const struct copied_partition *p = &here->partitions[i];
+        long long end = e->offsets[t->first + (size_t)i];
+        if (p->leader < 0) return format_text("no leader here reports %s-%d", t->name, i);
+        if (p->status.end_offset < end)
+            return format_text("%s-%d is at offset %lld of %lld%s%s", t->name, i,
+                               (long long)p->status.end_offset, end, p->fault ? ": " : "",
+                               p->fault ? p->fault : "");
+    }
+    return NULL;
+}
+
+const char *omission_of(const json_t *round, const char *topic)
+{
+    const json_t *omissions = json_object_get(round, "omissions");
+    for (size_t i = 0; i < json_array_size(omissions); i++) {
+        const json_t *o = json_array_get(omissions, i);
+        if (strcmp(text_in(o, "kind"), "topic") == 0 && strcmp(text_in(o, "name"), topic) == 0)
+            return text_in(o, "cause");
+    }
+    return NULL;
+}
+
+/* ---- --wait ---- */
+
+/* Returns what is still missing, or NULL. *is_final: waiting does not help. */
+static char *find_backlog(const struct mirror_command *c, const struct ends *e,
+                          const struct mirrors *m, bool *is_final)
+{
+    char *first = NULL;
+    for (size_t i = 0; i < e->catalog.topic_count; i++) {
+        const struct catalog_topic *t = &e->catalog.topics[i];
+        const struct copied_topic *here = mirrors_topic(m, t->name);
+        if (here != NULL && here->state == MIRROR_STOPPED) {
+            *is_final = true;
+            free(first);
+            return show_stop(c->name, here);
+        }
+        bool is_copied = here != NULL ? here->state != MIRROR_PROMOTED
+                                      : omission_of(m->items[0].round, t->name) == NULL;
+        if (first == NULL && is_copied) first = ends_backlog(e, t, m);
+    }
+    *is_final = first != NULL && m->items[0].is_paused;
+    if (!*is_final) return first;
+    free(first);
+    return format_text("the mirror is paused; `jackdaw mirror resume %s` continues", c->name);
+}
+
+static int wait_for(struct mirror_command *c, const struct ends *e, struct mirrors *m)
+{
+    struct copy_meter meter = {0};
+    uint64_t show_ms = clock_ms() + SHOW_AFTER_MS;
+    char *backlog = NULL;
+    bool is_final = false, is_read = true;
+    while ((is_read = control_read(c, m, true))) {
+        free(backlog);
+        backlog = find_backlog(c, e, m, &is_final);
+        if (backlog == NULL || is_final || (c->has_timeout && clock_ms() >= c->end_ms)) break;
+        bool is_slow = clock_ms() >= show_ms;
+        if (is_slow && !c->json) copy_meter_show(&meter, m, &c->names);
+        pause_us((is_slow ? SLOW_POLL_MS : POLL_MS) * 1000);
+    }
+    progress_close(&meter.bar);
+
+    int status = EXIT_OK;
+    if (!is_read)
+        status = command_fail_at(c, &c->here);
+    else if (is_final)
+        status = command_fail(c, "%s", backlog);
+    else if (backlog != NULL)
+        status = command_fail(c, "timed out: %s; the copy continues", backlog);
+    else
+        control_say(c, "mirror %s has caught up", c->name);
+    free(backlog);
+    return status;
+}
+
+int ends_wait(struct mirror_command *c)
+{
+    struct mirrors m = {0};
+    struct ends e = {0};
+    int status;
+    interrupt_note("the copy continues; `jackdaw mirror describe` shows its progress");
+    if (!control_read(c, &m, false))
+        status = command_fail_at(c, &c->here);
+    else if (!ends_read(&e, c, &m, clock_ms() + control_left_ms(c)))
+        status = command_fail(c, "%s; the copy continues", c->source.cause);
+    else
+        status = wait_for(c, &e, &m);
+    interrupt_note(NULL);
+    ends_close(&e);
+    mirrors_close(&m);
+    return status;
+}

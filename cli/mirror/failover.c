@@ -1,0 +1,171 @@
+/* `jackdaw mirror failover`: the cut-over without the source. */
+#include <stdlib.h>
+
+#include "cli/base/clock.h"
+#include "cli/base/table.h"
+#include "cli/base/times.h"
+#include "cli/client/view.h"
+#include "cli/mirror/control.h"
+#include "cli/mirror/cutover.h"
+#include "cli/mirror/ends.h"
+#include "cli/mirror/show.h"
+
+#define PROBE_MS 3000
+#define ROWS_SHOWN_MAX 50
+
+/* Returns whether the source runs. A refused login is a sign of life, too. */
+static bool probe(struct cutover *x, struct ends *ends)
+{
+    struct mirror_command *c = x->command;
+    if (x->mirrors.items[0].is_promoted) return false;
+    if (c->source.timeout_ms > PROBE_MS) c->source.timeout_ms = PROBE_MS;
+    if (ends_read(ends, c, &x->mirrors, 0) || ends->offsets != NULL) return true;
+
+    int16_t error = c->source.error;
+    return error == KAFKA_SASL_AUTHENTICATION_FAILED || error == KAFKA_UNSUPPORTED_SASL_MECHANISM;
+}
+
+/* `complete_until_ms`: every record that the source had committed by then is here. */
+static json_t *partition_row(const struct copied_topic *t, int32_t number, const struct ends *ends,
+                             int64_t now_ms)
+{
+    const struct mirrored_partition *s = &t->partitions[number].status;
+    json_t *row = show_partition(t, number);
+    /* The source's log of a stopped topic may be another one. */
+    int64_t end = t->state == MIRROR_COPYING ? ends_find(ends, t->name, number) : -1;
+    int64_t age_ms = s->lag_ms > s->contact_age_ms ? s->lag_ms : s->contact_age_ms;
+    if (end >= 0 && end <= s->end_offset) age_ms = 0;
+    if (end < s->source_end_offset) end = s->source_end_offset;
+
+    int64_t missing = end > s->end_offset ? end - s->end_offset : 0;
+    bool is_known = end >= 0 && s->end_offset >= 0;
+    json_object_set_new(row, "source_end_offset", json_known(end));
+    json_object_set_new(row, "missing_records", json_known(is_known ? missing : -1));
+    bool has_time = is_known && age_ms >= 0 && (missing == 0 || s->lag_ms > 0);
+    json_object_set_new(row, "complete_until_ms", json_known(has_time ? now_ms - age_ms : -1));
+    return row;
+}
+
+static json_t *find_losses(const struct cutover *x, const struct ends *ends)
+{
+    json_t *rows = json_array();
+    int64_t now_ms = clock_wall_ms();
+    for (size_t i = 0; i < x->mirrors.topic_count; i++) {
+        const struct copied_topic *t = &x->mirrors.topics[i];
+        for (int32_t k = 0; k < t->partition_count && cutover_takes(x, t); k++)
+            json_array_append_new(rows, partition_row(t, k, ends, now_ms));
+    }
+    return rows;
+}
+
+static int64_t known_in(const json_t *row, const char *key)
+{
+    return json_is_integer(json_object_get(row, key)) ? number_in(row, key) : -1;
+}
+
+/* Of many partitions, it prints only those that are not known to be caught up. */
+static void print_losses(const struct mirror_command *c, const json_t *rows)
+{
+    size_t count = json_array_size(rows), shown = 0;
+    bool shows_all = c->shows_partitions || count <= ROWS_SHOWN_MAX;
+    int width = column_width(rows, "topic", "TOPIC") + 4;
+    for (size_t i = 0; i < count; i++) {
+        const json_t *row = json_array_get(rows, i);
+        if (!shows_all && known_in(row, "missing_records") == 0) continue;
+        if (shown++ == 0)
+            table_printf("\n%-*s  %12s  %12s  %12s  %-20s  %s\n", width, "PARTITION", "END",
+                         "SOURCE-END", "MISSING", "COMPLETE-UNTIL", "LAST-RECORD");
+        char cells[3][VALUE_TEXT_SIZE], times[2][TIME_TEXT_SIZE];
+        char *name = format_text("%s-%lld", text_in(row, "topic"), number_in(row, "partition"));
+        table_printf("%-*s  %12s  %12s  %12s  %-20s  %s\n", width, name,
+                     number_cell(row, "end_offset", cells[0]),
+                     number_cell(row, "source_end_offset", cells[1]),
+                     number_cell(row, "missing_records", cells[2]),
+                     time_to_text(known_in(row, "complete_until_ms"), times[0]),
+                     time_to_text(known_in(row, "last_timestamp_ms"), times[1]));
+        free(name);
+    }
+    if (shown > 0) putchar('\n');
+    if (shown < count)
+        control_say(c, "%zu partitions were caught up at their last contact", count - shown);
+}
+
+static void report_losses(struct cutover *x, json_t *rows, int64_t round_ms)
+{
+    const struct mirror_command *c = x->command;
+    long long missing = 0, unknown = 0, until_ms = INT64_MAX;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        int64_t records = known_in(row, "missing_records"), ms = known_in(row, "complete_until_ms");
+        if (records > 0) missing = records < INT64_MAX - missing ? missing + records : INT64_MAX;
+        if (ms >= 0 && ms < until_ms) until_ms = ms;
+        unknown += ms < 0;
+    }
+    bool has_time = until_ms != INT64_MAX;
+    json_object_update_new(x->result,
+                           json_pack("{s:O, s:I, s:o, s:o}", "partitions", rows, "missing_records",
+                                     missing, "complete_until_ms",
+                                     json_known(has_time && unknown == 0 ? until_ms : -1),
+                                     "group_offsets_ms", json_known(round_ms)));
+    if (c->json || json_array_size(rows) == 0) return;
+
+    char time[TIME_TEXT_SIZE];
+    print_losses(c, rows);
+    control_say(c, "known to be missing: %lld record%s", missing, plural(missing));
+    if (has_time)
+        control_say(c, "may be missing: what the source received after %s",
+                    time_to_text(until_ms, time));
+    if (unknown > 0)
+        control_say(c,
+                    "for %lld partition%s that time is unknown; LAST-RECORD is the timestamp of "
+                    "the newest record here",
+                    unknown, plural(unknown));
+    if (round_ms >= 0)
+        control_say(c, "the group offsets are those of %s", time_to_text(round_ms, time));
+    else
+        control_say(c, "the age of the group offsets is unknown");
+}
+
+static int fail_over(struct cutover *x, const struct ends *ends)
+{
+    int status = cutover_refresh(x); /* The probe may have taken seconds. */
+    if (status != EXIT_OK) return status;
+
+    int64_t age_ms = known_in(x->mirrors.items[0].round, "age_ms");
+    int64_t round_ms = age_ms >= 0 ? clock_wall_ms() - age_ms : -1;
+    json_t *rows = find_losses(x, ends);
+    status = cutover_apply(x);
+    if (status == EXIT_OK) {
+        /* The report comes first: a partition without a leader delays the rest. */
+        report_losses(x, rows, round_ms);
+        status = cutover_wait(x);
+        if (cutover_finish(x) != EXIT_OK) status = EXIT_FAILED;
+    }
+    json_decref(rows);
+    return status;
+}
+
+int mirror_failover(struct mirror_command *c)
+{
+    struct cutover x;
+    struct ends ends = {0};
+    int status = cutover_open(&x, c);
+    bool runs = status == EXIT_OK && probe(&x, &ends);
+    json_object_set_new(x.result, "source_answers", json_boolean(runs));
+    if (runs && !c->force)
+        status = command_fail(c,
+                              "the source still answers%s%s%s, so both clusters would accept "
+                              "writes; nothing was promoted. `jackdaw mirror promote %s` loses "
+                              "no record; --force fails over anyway",
+                              c->source.error ? " (" : "", c->source.error ? c->source.cause : "",
+                              c->source.error ? ")" : "", c->name);
+    else if (status == EXIT_OK && !runs && c->source.cause != NULL)
+        control_say(c, "%s", c->source.cause);
+
+    if (status == EXIT_OK && ends.offsets != NULL && !c->dry_run)
+        json_decref(control_sync(c, PROBE_MS));
+    if (status == EXIT_OK) status = fail_over(&x, &ends);
+    ends_close(&ends);
+    cutover_close(&x);
+    return status;
+}

@@ -1,0 +1,4 @@
+mirror_sources = files(
+  'catalog.c', 'change.c', 'control.c', 'create.c', 'cutover.c', 'ends.c', 'failover.c', 'groups.c', 'promote.c', 'rewind.c', 'show.c',
+  'side.c', 'state.c', 'verb.c',
+)

@@ -1,0 +1,295 @@
+/* `jackdaw mirror promote`: the planned cut-over.
+ *
+ *   read the source's ends -> unchanged for --quiet-ms, and copied? -> SyncMirror -> read them
+ * again ^                         | no                                              | changed
+ *            +-------------------------+-------------------------------------------------+
+ *
+ * The source cannot be locked. So the ends are read once more after the promotion. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/client/view.h"
+#include "cli/mirror/control.h"
+#include "cli/mirror/cutover.h"
+#include "cli/mirror/ends.h"
+#include "cli/mirror/groups.h"
+#include "cli/mirror/show.h"
+
+#define CHANGES_SHOWN_MAX 20
+#define IDLE_POLL_MS 250
+
+struct promotion {
+    struct cutover cutover;
+    struct ends ends;
+    bool has_ends;
+    uint64_t quiet_since_ms; /* When these ends were first read. */
+    char *change;            /* The last one at the source, or NULL. */
+    json_t *round;           /* The last one since then, or NULL. */
+    bool is_synced;          /* It began when everything was quiet and copied. */
+};
+
+/* What one step has found. */
+struct verdict {
+    char *reason; /* NULL: the topics may be promoted. */
+    bool is_final;
+    uint64_t pause_ms;
+};
+
+static struct verdict waits(char *reason)
+{
+    return (struct verdict){.reason = reason, .pause_ms = POLL_MS};
+}
+
+static struct verdict refuses(char *reason)
+{
+    return (struct verdict){.reason = reason, .is_final = true};
+}
+
+static struct verdict after_failure(const struct side *s)
+{
+    return side_may_retry(s, UINT64_MAX) ? waits(copy_text(s->cause))
+                                         : refuses(copy_text(s->cause));
+}
+
+/* A stopped topic is promoted as it is, but only by name. */
+static bool follows_source(const struct cutover *x, const struct copied_topic *t)
+{
+    return t != NULL && cutover_takes(x, t) && t->state != MIRROR_STOPPED;
+}
+
+static bool needs_source(const struct cutover *x)
+{
+    if (x->command->names.count == 0) return !x->mirrors.items[0].is_promoted;
+    for (size_t i = 0; i < x->mirrors.topic_count; i++) {
+        if (follows_source(x, &x->mirrors.topics[i])) return true;
+    }
+    return false;
+}
+
+static struct verdict check_states(const struct cutover *x)
+{
+    const struct mirror_command *c = x->command;
+    for (size_t i = 0; i < x->mirrors.topic_count && c->names.count == 0; i++) {
+        if (x->mirrors.topics[i].state == MIRROR_STOPPED)
+            return refuses(show_stop(c->name, &x->mirrors.topics[i]));
+    }
+    if (!x->mirrors.items[0].is_paused) return (struct verdict){0};
+    return refuses(
+        format_text("the mirror is paused; `jackdaw mirror resume %s` continues", c->name));
+}
+
+/* Removes the changes of stopped topics. */
+static json_t *find_changes(const struct promotion *p, const struct ends *now)
+{
+    json_t *all = ends_changes(&p->ends, now), *changes = json_array();
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        json_t *change = json_array_get(all, i);
+        const struct copied_topic *t = mirrors_topic(&p->cutover.mirrors, text_in(change, "topic"));
+        if (t == NULL || follows_source(&p->cutover, t)) json_array_append(changes, change);
+    }
+    json_decref(all);
+    return changes;
+}
+
+static bool read_source(struct promotion *p)
+{
+    struct ends now = {0};
+    if (!ends_read(&now, p->cutover.command, &p->cutover.mirrors, 0)) {
+        ends_close(&now);
+        return false;
+    }
+    json_t *changes = find_changes(p, &now);
+    if (!p->has_ends || json_array_size(changes) > 0) {
+        free(p->change);
+        json_decref(p->round);
+        p->change = p->has_ends ? copy_text(text_in(json_array_get(changes, 0), "text")) : NULL;
+        p->round = NULL;
+        p->is_synced = false;
+        p->quiet_since_ms = clock_ms();
+    }
+    json_decref(changes);
+    ends_close(&p->ends);
+    p->ends = now;
+    p->has_ends = true;
+    return true;
+}
+
+/* Returns how a topic here contradicts the source, or NULL. The brokers stop such a topic soon. */
+static char *find_conflict(const struct promotion *p, const struct copied_topic *t)
+{
+    const struct catalog_topic *there = catalog_find(&p->ends.catalog, slice_of_text(t->name));
+    if (there == NULL || there->partition_count < t->partition_count)
+        return format_text("the source does not list all partitions of %s", t->name);
+    if (!uuid_is_zero(t->source_topic_id) && !uuid_equal(t->source_topic_id, there->id))
+        return format_text("the source has created %s again", t->name);
+
+    for (int32_t i = 0; i < t->partition_count && t->state == MIRROR_COPYING; i++) {
+        if (t->partitions[i].status.end_offset > ends_find(&p->ends, t->name, i))
+            return format_text("%s-%d has more records here than at the source", t->name, i);
+    }
+    return NULL;
+}
+
+/* *needs_round: the coordinator has to create a topic or partitions. */
+static struct verdict check_copy(const struct promotion *p, bool *needs_round)
+{
+    const struct cutover *x = &p->cutover;
+    for (size_t i = 0; i < p->ends.catalog.topic_count; i++) {
+        const struct catalog_topic *t = &p->ends.catalog.topics[i];
+        const struct copied_topic *here = mirrors_topic(&x->mirrors, t->name);
+        const char *omission = here == NULL ? omission_of(p->round, t->name) : NULL;
+        if (omission != NULL)
+            return refuses(
+                format_text("the topic %s is not copied: %s; to go on without it, add it "
+                            "to the patterns of `jackdaw mirror alter %s --exclude`",
+                            t->name, omission, x->command->name));
+        if (here != NULL && !follows_source(x, here)) continue;
+
+        char *backlog = ends_backlog(&p->ends, t, &x->mirrors);
+        *needs_round = here == NULL || here->partition_count < t->partition_count;
+        if (backlog != NULL) return waits(backlog);
+    }
+    for (size_t i = 0; i < x->mirrors.topic_count; i++) {
+        const struct copied_topic *t = &x->mirrors.topics[i];
+        char *conflict = follows_source(x, t) ? find_conflict(p, t) : NULL;
+        if (conflict != NULL) return waits(conflict);
+    }
+    return (struct verdict){0};
+}
+
+static bool run_round(struct promotion *p)
+{
+    json_decref(p->round);
+    p->round = control_sync(p->cutover.command, control_left_ms(p->cutover.command));
+    return p->round != NULL;
+}
+
+/* The progress is older than the ends, so that it is above them only after a truncation. */
+static struct verdict step(struct promotion *p)
+{
+    struct mirror_command *c = p->cutover.command;
+    struct verdict v = check_states(&p->cutover);
+    if (v.reason != NULL) return v;
+
+    uint64_t asked_ms = clock_ms();
+    if (!read_source(p)) return after_failure(&c->source);
+
+    uint64_t quiet_ms = p->quiet_since_ms + (uint64_t)c->quiet_ms, now_ms = clock_ms();
+    bool needs_round = false;
+    v = check_copy(p, &needs_round);
+    if (v.is_final) return v;
+    if (v.reason == NULL && p->is_synced && asked_ms >= quiet_ms) return v;
+    if (v.reason != NULL && needs_round && !run_round(p)) {
+        free(v.reason);
+        return after_failure(&c->here);
+    }
+    if (p->change != NULL && now_ms < quiet_ms) {
+        free(v.reason);
+        v = waits(
+            format_text("the source still receives writes (%s); stop its producers", p->change));
+    }
+    p->is_synced = false;
+    if (v.reason == NULL && now_ms >= quiet_ms) {
+        if (!(p->is_synced = run_round(p))) return after_failure(&c->here);
+        return (struct verdict){.reason = copy_text("the source's ends are read once more")};
+    }
+    if (v.reason == NULL)
+        v = waits(format_text("the source must be idle for %lld ms", (long long)c->quiet_ms));
+    if (now_ms < quiet_ms)
+        v.pause_ms = quiet_ms - now_ms < IDLE_POLL_MS ? quiet_ms - now_ms : IDLE_POLL_MS;
+    return v;
+}
+
+static int wait_until_ready(struct promotion *p)
+{
+    struct mirror_command *c = p->cutover.command;
+    struct waiting w = {0};
+    int status = EXIT_OK;
+    if (!c->has_timeout) c->end_ms += (uint64_t)c->quiet_ms;
+    while (status == EXIT_OK && needs_source(&p->cutover)) {
+        struct verdict v = step(p);
+        if (v.reason == NULL) break;
+        if (v.is_final) {
+            status = command_fail(c, "%s; nothing was promoted", v.reason);
+            free(v.reason);
+        } else if (!waiting_on(&w, c, v.reason, v.pause_ms)) {
+            status =
+                command_fail(c, "timed out: %s; nothing was promoted%s", w.reason,
+                             p->has_ends ? "" : " (`jackdaw mirror failover` needs no source)");
+        } else {
+            status = cutover_refresh(&p->cutover);
+        }
+    }
+    free(w.reason);
+    return status;
+}
+
+/* ---- After the promotion. ---- */
+
+static int check_source(struct promotion *p)
+{
+    struct mirror_command *c = p->cutover.command;
+    struct ends now = {0};
+    bool is_read = ends_read(&now, c, &p->cutover.mirrors, clock_ms() + c->source.timeout_ms);
+    json_t *changes = is_read ? find_changes(p, &now) : json_null();
+    json_object_set_new(p->cutover.result, "source_changes", changes);
+    ends_close(&now);
+    if (!is_read)
+        return command_fail(c,
+                            "the topics are promoted, but it is unknown whether the source "
+                            "stayed idle: %s; `jackdaw mirror verify %s` compares both sides",
+                            c->source.cause, c->name);
+
+    size_t count = json_array_size(changes);
+    for (size_t i = 0; i < count && i < CHANGES_SHOWN_MAX; i++)
+        command_fail(c, "at the source, %s", text_in(json_array_get(changes, i), "text"));
+    if (count == 0) return EXIT_OK;
+    return command_fail(c,
+                        "THE SOURCE CHANGED DURING THE PROMOTION, in %zu place%s; its new "
+                        "records are missing here. Before any producer moves, `jackdaw mirror "
+                        "resume %s TOPIC... --rewind` copies them; then promote again",
+                        count, plural((int64_t)count), c->name);
+}
+
+static void report_groups(struct promotion *p)
+{
+    struct mirror_command *c = p->cutover.command;
+    json_t *groups =
+        groups_at_source(c, p->cutover.mirrors.items, &p->ends.catalog, c->names.count > 0);
+    json_t *active = groups != NULL ? groups_with_members(groups) : json_null();
+    long long count = number_in(p->round, "group_count");
+    control_say(c, "copied the offsets of %lld group%s", count, plural(count));
+    control_say_omissions(c, p->round);
+    if (c->names.count == 0)
+        control_say_names(c, json_object_get(p->round, "behind_groups"),
+                          "groups whose offsets were past the end, and are lowered to it");
+    control_say_names(c, active,
+                      "groups that are still active at the source, and may repeat records here");
+    if (groups == NULL)
+        control_say(c, "the source's active groups are unknown: %s", c->source.cause);
+    json_object_set_new(p->cutover.result, "active_at_source", active);
+    json_object_set(p->cutover.result, "round", p->round);
+    json_decref(groups);
+}
+
+int mirror_promote(struct mirror_command *c)
+{
+    struct promotion p = {0};
+    int status = cutover_open(&p.cutover, c);
+    json_object_update_new(p.cutover.result, json_pack("{s:[], s:[], s:n}", "source_changes",
+                                                       "active_at_source", "round"));
+    if (status == EXIT_OK) status = wait_until_ready(&p);
+    if (status == EXIT_OK) status = cutover_apply(&p.cutover);
+    if (status == EXIT_OK) {
+        status = cutover_wait(&p.cutover);
+        if (p.is_synced) report_groups(&p);
+        if (p.is_synced && !c->dry_run && check_source(&p) != EXIT_OK) status = EXIT_FAILED;
+    }
+    if (status == EXIT_OK) status = cutover_finish(&p.cutover);
+    cutover_close(&p.cutover);
+    ends_close(&p.ends);
+    json_decref(p.round);
+    free(p.change);
+    return status;
+}

@@ -1,0 +1,281 @@
+#include "cli/mirror/rewind.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/mirror/control.h"
+#include "cli/mirror/show.h"
+#include "common/base/check.h"
+#include "proto/msg/data/offset_for_leader_epoch.h"
+
+#define DEBUGGING_REPLICA (-2) /* It is told of a truncation even on a mirrored partition. */
+#define STEPS_MAX 32
+#define CUTS_SHOWN_MAX 50
+
+void rewind_plan_close(struct rewind_plan *p)
+{
+    catalog_close(&p->here);
+    catalog_close(&p->source);
+    json_decref(p->cuts);
+    *p = (struct rewind_plan){0};
+}
+
+/* ---- The common history. ---- */
+
+static bool is_copy_of(const struct copied_topic *copy, const struct catalog *cluster,
+                       const struct catalog_topic *original)
+{
+    return copy != NULL && strcmp(copy->source_cluster_id, cluster->cluster_id) == 0 &&
+           uuid_equal(copy->source_topic_id, original->id);
+}
+
+/* Returns why the topic cannot follow the source, or NULL. */
+static const char *find_obstacle(const struct rewind_plan *p, const struct mirrors *ours,
+                                 const struct mirrors *theirs, struct slice name)
+{
+    const struct catalog_topic *here = catalog_find(&p->here, name);
+    const struct catalog_topic *there = catalog_find(&p->source, name);
+    if (here == NULL || here->partition_count == 0) return "this cluster does not have it";
+    if (there == NULL || there->partition_count == 0) return "the source does not have it";
+
+    const struct copied_topic *our_copy = mirrors_topic(ours, here->name);
+    const struct copied_topic *their_copy = mirrors_topic(theirs, here->name);
+    if (is_copy_of(their_copy, &p->here, here)) {
+        if (their_copy->state != MIRROR_PROMOTED)
+            return "the source still mirrors it from this cluster; promote it there first";
+    } else if (!is_copy_of(our_copy, &p->source, there)) {
+        return "neither cluster has mirrored it from the other, so their records are unrelated";
+    }
+    if (here->partition_count > there->partition_count)
+        return "it has more partitions here; add partitions at the source first";
+    return NULL;
+}
+
+static int check_history(const struct rewind_plan *p, struct mirror_command *c,
+                         const struct strings *names)
+{
+    struct mirrors ours = {0}, theirs = {0};
+    if (!mirrors_read(&ours, &c->here, NULL, false)) return command_fail_at(c, &c->here);
+    bool is_unread = side_is_jackdaw(&c->source) && !mirrors_read(&theirs, &c->source, NULL, false);
+
+    int status = EXIT_OK;
+    for (size_t i = 0; i < names->count && status == EXIT_OK; i++) {
+        const char *obstacle = find_obstacle(p, &ours, &theirs, slice_of_text(names->items[i]));
+        if (obstacle == NULL) continue;
+        status = command_fail(c, "%s cannot follow the source: %s; nothing was changed%s",
+                              names->items[i], obstacle,
+                              c->source.mirror == NULL ? " (--exclude leaves out a topic)" : "");
+        if (is_unread)
+            command_fail(c,
+                         "the source's mirrors are unknown, which needs Describe on its "
+                         "cluster: %s",
+                         c->source.cause);
+    }
+    mirrors_close(&ours);
+    mirrors_close(&theirs);
+    return status;
+}
+
+/* ---- The divergence (KIP-279). ---- */
+
+/* By the index in the catalog of this cluster. */
+struct search {
+    const struct catalog *here;
+    int32_t *epochs;  /* To ask for; the response replaces it. */
+    int64_t *offsets; /* The lowest end so far; -1: unknown. */
+};
+
+static size_t search_index(const struct catalog_question *q, size_t index)
+{
+    const struct catalog_partition *p = &q->catalog->partitions[index];
+    int64_t found = catalog_index(((const struct search *)q->context)->here,
+                                  slice_of_text(q->catalog->topics[p->topic].name), p->number);
+    CHECK(found >= 0);
+    return (size_t)found;
+}
+
+static const void *build_epochs(struct catalog_question *q, const size_t *indexes, size_t count)
+{
+    const struct catalog *l = q->catalog;
+    struct offset_for_leader_epoch_request *request = catalog_take(q, 1, sizeof *request);
+    struct offset_for_leader_epoch_request_topic *topics = catalog_take(q, count, sizeof *topics);
+    struct offset_for_leader_epoch_request_partition *all = catalog_take(q, count, sizeof *all);
+    *request = (struct offset_for_leader_epoch_request){DEBUGGING_REPLICA, {topics, 0}};
+    for (size_t i = 0; i < count; i++)
+        all[i] = (struct offset_for_leader_epoch_request_partition){
+            .partition = l->partitions[indexes[i]].number,
+            .current_leader_epoch = l->partitions[indexes[i]].leader_epoch,
+            .leader_epoch = ((struct search *)q->context)->epochs[search_index(q, indexes[i])]};
+    for (size_t i = 0, size = 0; i < count; i += size) {
+        size = catalog_run(l, indexes + i, count - i);
+        topics[request->topics.count++] = (struct offset_for_leader_epoch_request_topic){
+            slice_of_text(l->topics[l->partitions[indexes[i]].topic].name),
+            {all + i, (int32_t)size}};
+    }
+    return request;
+}
+
+static void read_epochs(struct catalog_question *q, const void *response)
+{
+    struct search *s = q->context;
+    struct array topics = ((const struct offset_for_leader_epoch_response *)response)->topics;
+    const struct offset_for_leader_epoch_response_topic *t = topics.items;
+    for (int32_t i = 0; i < topics.count; i++) {
+        const struct offset_for_leader_epoch_response_partition *p = t[i].partitions.items;
+        for (int32_t k = 0; k < t[i].partitions.count; k++) {
+            int64_t index = catalog_answer(q, t[i].topic, p[k].partition, p[k].error_code);
+            if (index < 0) continue;
+            size_t at = search_index(q, (size_t)index);
+            s->epochs[at] = p[k].leader_epoch;
+            if (p[k].end_offset < s->offsets[at]) s->offsets[at] = p[k].end_offset;
+        }
+    }
+}
+
+static bool ask_side(struct search *s, struct catalog *l, struct side *side, const bool *is_open,
+                     uint64_t end_ms)
+{
+    bool *asks = get_memory(l->partition_count * sizeof *asks);
+    for (size_t i = 0; i < s->here->partition_count; i++) {
+        const struct catalog_partition *p = &s->here->partitions[i];
+        asks[catalog_index(l, slice_of_text(s->here->topics[p->topic].name), p->number)] =
+            is_open[i];
+    }
+    struct catalog_question q = {.api_key = KAFKA_API_OFFSET_FOR_LEADER_EPOCH,
+                                 .version_min = 3,
+                                 .version_max = 4,
+                                 .build = build_epochs,
+                                 .read = read_epochs,
+                                 .context = s};
+    bool is_complete = catalog_ask(l, side, &q, asks, end_ms);
+    free(asks);
+    return is_complete;
+}
+
+/* Asks the sides in turn for their last epoch up to the other's, until both have it. `offsets` has
+ * the ends here. Returns the side that has failed, or NULL. */
+static struct side *find_divergence(struct rewind_plan *p, struct mirror_command *c,
+                                    int64_t *offsets, uint64_t end_ms)
+{
+    size_t count = p->here.partition_count, open_count = count;
+    struct search s = {&p->here, get_memory(count * sizeof *s.epochs), offsets};
+    int32_t *asked = get_memory(count * sizeof *asked);
+    bool *is_open = get_memory(count * sizeof *is_open);
+    for (size_t i = 0; i < count; i++) {
+        const struct catalog_partition *h = &p->here.partitions[i];
+        int64_t at =
+            catalog_index(&p->source, slice_of_text(p->here.topics[h->topic].name), h->number);
+        int32_t theirs = p->source.partitions[at].leader_epoch;
+        s.epochs[i] = theirs < h->leader_epoch ? theirs : h->leader_epoch;
+        is_open[i] = true;
+    }
+    struct side *failed = NULL;
+    for (int step = 0; step < STEPS_MAX && open_count > 0 && failed == NULL; step++) {
+        struct side *side = step % 2 == 0 ? &c->source : &c->here;
+        memcpy(asked, s.epochs, count * sizeof *asked);
+        if (!ask_side(&s, step % 2 == 0 ? &p->source : &p->here, side, is_open, end_ms))
+            failed = side;
+        open_count = 0;
+        for (size_t i = 0; i < count; i++) {
+            is_open[i] &= s.epochs[i] >= 0 && (step == 0 || s.epochs[i] != asked[i]);
+            open_count += is_open[i];
+        }
+    }
+    for (size_t i = 0; i < count; i++) offsets[i] = is_open[i] ? -1 : offsets[i];
+    free(is_open);
+    free(asked);
+    free(s.epochs);
+    return failed;
+}
+
+/* ---- The plan. ---- */
+
+static void add_cut(struct rewind_plan *p, const struct mirror_command *c, size_t index,
+                    long long offset, long long end)
+{
+    const char *topic = p->here.topics[p->here.partitions[index].topic].name;
+    int32_t number = p->here.partitions[index].number;
+    json_array_append_new(p->cuts,
+                          json_pack("{s:s, s:i, s:o, s:I}", "topic", topic, "partition", number,
+                                    "offset", json_known(offset), "end_offset", (json_int_t)end));
+    if (json_array_size(p->cuts) > CUTS_SHOWN_MAX) return;
+    if (offset < 0)
+        control_say(c, "%s-%d: no common leader epoch is known; all its records may be cut", topic,
+                    number);
+    else
+        control_say(c, "%s-%d: the source lacks the offsets %lld to %lld (%lld record%s)", topic,
+                    number, offset, end - 1, end - offset, plural(end - offset));
+}
+
+static int find_cuts(struct rewind_plan *p, struct mirror_command *c)
+{
+    size_t count = p->here.partition_count;
+    int64_t *starts = get_memory(3 * count * sizeof *starts), *ends = starts + count;
+    int64_t *offsets = ends + count;
+    uint64_t end_ms = clock_ms() + control_left_ms(c);
+    struct side *failed = &c->here;
+    if (catalog_offsets(&p->here, &c->here, CATALOG_START, starts, end_ms) &&
+        catalog_offsets(&p->here, &c->here, CATALOG_END, ends, end_ms))
+        failed = find_divergence(p, c, memcpy(offsets, ends, count * sizeof *ends), end_ms);
+
+    for (size_t i = 0; i < count && failed == NULL; i++) {
+        if (offsets[i] >= 0 && offsets[i] < starts[i]) offsets[i] = starts[i];
+        if (offsets[i] < ends[i] && starts[i] < ends[i]) add_cut(p, c, i, offsets[i], ends[i]);
+    }
+    free(starts);
+    return failed == NULL ? EXIT_OK : command_fail(c, "%s; nothing was changed", failed->cause);
+}
+
+int rewind_plan_open(struct rewind_plan *p, struct mirror_command *c, const struct strings *names)
+{
+    p->cuts = json_array();
+    if (names->count == 0) return EXIT_OK;
+    if (!catalog_read(&p->here, &c->here, names)) return command_fail_at(c, &c->here);
+    if (!catalog_read(&p->source, &c->source, names)) return command_fail_at(c, &c->source);
+
+    int status = check_history(p, c, names);
+    if (status == EXIT_OK) status = find_cuts(p, c);
+    if (status != EXIT_OK) return status;
+
+    size_t count = json_array_size(p->cuts);
+    if (count > CUTS_SHOWN_MAX)
+        control_say(c, "and %zu more partitions; --json lists all", count - CUTS_SHOWN_MAX);
+    if (count == 0) control_say(c, "the source has all records of this cluster; nothing is cut");
+    return EXIT_OK;
+}
+
+int rewind_plan_confirm(const struct rewind_plan *p, const struct mirror_command *c)
+{
+    size_t count = json_array_size(p->cuts);
+    if (count == 0 || c->yes || c->dry_run) return EXIT_OK;
+    return command_fail(c,
+                        "%zu partition%s would lose records that the source lacks; nothing was "
+                        "changed. With --yes, the leaders save them in files and cut them",
+                        count, plural((int64_t)count));
+}
+
+bool rewind_plan_apply(const struct rewind_plan *p, struct mirror_command *c)
+{
+    size_t count = p->here.topic_count;
+    if (count == 0) return true;
+
+    struct alter_mirror_topic *topics = get_memory(count * sizeof *topics);
+    for (size_t i = 0; i < count; i++) {
+        const struct catalog_topic *here = &p->here.topics[i];
+        const struct catalog_topic *there = catalog_find(&p->source, slice_of_text(here->name));
+        topics[i] = (struct alter_mirror_topic){.name = slice_of_text(here->name),
+                                                .topic_id = here->id,
+                                                .source_topic_id = there->id,
+                                                .partition_count = there->partition_count};
+        for (size_t k = 0; k < (size_t)there->partition_count; k++) {
+            int32_t epoch = p->source.partitions[there->first + k].leader_epoch;
+            if (epoch > topics[i].source_epoch) topics[i].source_epoch = epoch;
+        }
+    }
+    bool is_done =
+        control_alter(c, (struct alter_mirror_request){.action = MIRROR_REWIND,
+                                                       .topics = {topics, (int32_t)count}});
+    free(topics);
+    return is_done;
+}

@@ -1,0 +1,27 @@
+/* rewind.h -- makes existing topics follow the source again: `create --reverse` and `resume
+ * --rewind`. It checks that each topic has a common history with the source's, and finds where the
+ * logs diverge. The leaders repeat that search when they rewind. */
+#ifndef CLI_MIRROR_REWIND_H
+#define CLI_MIRROR_REWIND_H
+
+#include "cli/mirror/commands.h"
+
+/* Zeroed memory is an empty plan. */
+struct rewind_plan {
+    struct catalog here;
+    struct catalog source;
+    json_t *cuts; /* [{topic, partition, offset, end_offset}]; a null offset is unknown. */
+};
+
+/* Plans the rewind of the named topics, and says what it cuts. Returns an exit status. */
+int rewind_plan_open(struct rewind_plan *p, struct mirror_command *c, const struct strings *names);
+
+/* Refuses a plan that cuts records, unless the command has --yes or is a dry run. */
+int rewind_plan_confirm(const struct rewind_plan *p, const struct mirror_command *c);
+
+/* False: c->here has the failure. */
+bool rewind_plan_apply(const struct rewind_plan *p, struct mirror_command *c);
+
+void rewind_plan_close(struct rewind_plan *p);
+
+#endif

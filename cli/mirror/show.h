@@ -1,0 +1,34 @@
+/* show.h -- the state of mirrors as JSON and as text. */
+#ifndef CLI_MIRROR_SHOW_H
+#define CLI_MIRROR_SHOW_H
+
+#include "cli/mirror/state.h"
+#include "cli/topics/progress.h"
+
+/* Returns null for a negative number, which means that it is unknown. */
+json_t *json_known(int64_t number);
+
+/* Returns the number at `key`, or "-" for null. */
+const char *number_cell(const json_t *row, const char *key, char out[VALUE_TEXT_SIZE]);
+
+/* Returns the row of `describe --json`, with the keys of lag and offsets. */
+json_t *show_partition(const struct copied_topic *t, int32_t number);
+
+/* Returns why a topic is stopped, and the next steps. The caller frees it. */
+char *show_stop(const char *mirror, const struct copied_topic *t);
+
+/* Returns the width of a column of texts, which is at least that of its heading. */
+int column_width(const json_t *rows, const char *key, const char *heading);
+
+/* The progress of a copy over time. Zeroed memory is its start. */
+struct copy_meter {
+    struct progress_bar bar;
+    int64_t bytes, records; /* The counters at the first call. */
+    uint64_t line_ms;       /* Of the next line, if the bar is not drawn. */
+};
+
+/* Shows the lag of the named topics, or of all. */
+void copy_meter_show(struct copy_meter *meter, const struct mirrors *m,
+                     const struct strings *names);
+
+#endif

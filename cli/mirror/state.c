@@ -1,0 +1,268 @@
+#include "cli/mirror/state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/mirror/catalog.h"
+#include "common/base/check.h"
+
+/* ---- Settings. ---- */
+
+struct mirror_settings settings_of_pairs(const struct pairs *pairs)
+{
+    struct meta_mirror_setting *items = get_memory(pairs->keys.count * sizeof *items);
+    for (size_t i = 0; i < pairs->keys.count; i++) {
+        size_t at = i;
+        for (; at > 0 && strcmp(items[at - 1].key, pairs->keys.items[i]) > 0; at--)
+            items[at] = items[at - 1];
+        items[at] = (struct meta_mirror_setting){pairs->keys.items[i], pairs->values.items[i]};
+    }
+    return (struct mirror_settings){items, (uint32_t)pairs->keys.count};
+}
+
+void settings_release(struct mirror_settings settings)
+{
+    free((void *)(uintptr_t)settings.items);
+}
+
+struct mirror_filter *settings_filter(const struct pairs *pairs, const char *key)
+{
+    struct mirror_settings settings = settings_of_pairs(pairs);
+    struct mirror_filter *filter = mirror_filter_open(settings, key);
+    settings_release(settings);
+    return filter;
+}
+
+int64_t pairs_number(const struct pairs *pairs, const char *key)
+{
+    struct mirror_settings settings = settings_of_pairs(pairs);
+    int64_t number = mirror_setting_number(settings, key);
+    settings_release(settings);
+    return number;
+}
+
+bool filter_keeps(const void *filter, const char *topic)
+{
+    return filter != NULL && mirror_filter_selects(filter, slice_of_text(topic));
+}
+
+/* ---- Rounds. ---- */
+
+static json_t *json_of(struct slice text)
+{
+    return text.data != NULL ? json_readable((const char *)text.data, text.size) : json_null();
+}
+
+static json_t *json_of_all(struct array texts)
+{
+    json_t *list = json_array();
+    for (int32_t i = 0; i < texts.count; i++)
+        json_array_append_new(list, json_of(((const struct slice *)texts.items)[i]));
+    return list;
+}
+
+json_t *round_json(const struct mirror_round *r)
+{
+    const struct mirror_omission *o = r->omissions.items;
+    json_t *omissions = json_array();
+    for (int32_t i = 0; i < r->omissions.count; i++)
+        json_array_append_new(omissions,
+                              json_pack("{s:o, s:o, s:o}", "kind", json_of(o[i].kind), "name",
+                                        json_of(o[i].name), "cause", json_of(o[i].cause)));
+    return json_pack("{s:o, s:o, s:i, s:i, s:o, s:o, s:o}", "age_ms",
+                     r->age_ms >= 0 ? json_integer(r->age_ms) : json_null(), "fault",
+                     json_of(r->fault), "group_count", r->group_count, "acl_count", r->acl_count,
+                     "behind_groups", json_of_all(r->behind_groups), "active_groups",
+                     json_of_all(r->active_groups), "omissions", omissions);
+}
+
+/* ---- The metadata. ---- */
+
+void mirrors_close(struct mirrors *m)
+{
+    for (size_t i = 0; i < m->count; i++) {
+        free(m->items[i].name);
+        free(m->items[i].source_cluster_id);
+        pairs_close(&m->items[i].settings);
+        json_decref(m->items[i].round);
+    }
+    for (size_t i = 0; i < m->topic_count; i++) {
+        struct copied_topic *t = &m->topics[i];
+        for (int32_t k = 0; t->partitions != NULL && k < t->partition_count; k++)
+            free(t->partitions[k].fault);
+        free(t->partitions);
+        free(t->name);
+        free(t->source_cluster_id);
+        free(t->message);
+    }
+    free(m->items);
+    free(m->topics);
+    *m = (struct mirrors){0};
+}
+
+/* Each of the structs begins with its name. */
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+const struct copied_topic *mirrors_topic(const struct mirrors *m, const char *name)
+{
+    if (m->topic_count == 0) return NULL;
+    return bsearch(&name, m->topics, m->topic_count, sizeof *m->topics, compare_names);
+}
+
+static struct known_mirror mirror_of(const struct described_mirror *d)
+{
+    struct known_mirror m = {.name = copy_slice(d->name),
+                             .id = d->mirror_id,
+                             .source_cluster_id = copy_slice(d->source_cluster_id),
+                             .is_promoted = d->is_promoted,
+                             .coordinator = d->coordinator_id};
+    const struct mirror_setting_entry *e = d->settings.items;
+    for (int32_t i = 0; i < d->settings.count && i < META_MIRROR_SETTINGS_MAX; i++) {
+        char *key = copy_slice(e[i].key);
+        char *value = copy_slice(e[i].value.data ? e[i].value : slice_of_text(HIDDEN_VALUE));
+        pairs_set(&m.settings, key, value);
+        free(key);
+        free(value);
+    }
+    m.is_paused = pairs_number(&m.settings, "mirror.paused") != 0;
+    return m;
+}
+
+static void take_metadata(struct mirrors *m, const struct describe_mirrors_response *response)
+{
+    const struct described_mirror *d = response->mirrors.items;
+    m->count = (size_t)response->mirrors.count;
+    m->items = get_memory(m->count * sizeof *m->items);
+    for (size_t i = 0; i < m->count; i++) m->items[i] = mirror_of(&d[i]);
+    qsort(m->items, m->count, sizeof *m->items, compare_names);
+
+    const struct mirrored_topic *t = response->topics.items;
+    m->topic_count = (size_t)response->topics.count;
+    m->topics = get_memory(m->topic_count * sizeof *m->topics);
+    for (size_t i = 0; i < m->topic_count; i++)
+        m->topics[i] = (struct copied_topic){
+            .name = copy_slice(t[i].name),
+            .id = t[i].topic_id,
+            .mirror_id = t[i].mirror_id,
+            .source_cluster_id = copy_slice(t[i].source_cluster_id),
+            .source_topic_id = t[i].source_topic_id,
+            .state = (enum mirror_state)t[i].state,
+            .stop = (enum mirror_stop)t[i].stop,
+            .message = copy_slice(t[i].message),
+            .since_ms = t[i].since_ms,
+            .partition_count = t[i].partition_count,
+        };
+    qsort(m->topics, m->topic_count, sizeof *m->topics, compare_names);
+}
+
+/* ---- Progress. ---- */
+
+struct topic_key {
+    struct uuid id;
+    struct copied_topic *topic;
+};
+
+static int compare_ids(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct uuid));
+}
+
+/* Adds unreported partitions. Returns the topics, ordered by ID. */
+static struct topic_key *prepare_topics(struct mirrors *m)
+{
+    struct topic_key *keys = get_memory(m->topic_count * sizeof *keys);
+    struct copied_partition unreported = {.leader = -1};
+    kafka_defaults(&schema_mirrored_partition, &unreported.status);
+    unreported.status.start_offset = unreported.status.stable_offset = -1;
+    unreported.status.end_offset = -1;
+    for (size_t i = 0; i < m->topic_count; i++) {
+        struct copied_topic *t = &m->topics[i];
+        t->partitions = get_memory((size_t)t->partition_count * sizeof *t->partitions);
+        for (int32_t k = 0; k < t->partition_count; k++) t->partitions[k] = unreported;
+        keys[i] = (struct topic_key){t->id, t};
+    }
+    qsort(keys, m->topic_count, sizeof *keys, compare_ids);
+    return keys;
+}
+
+static void take_shard(struct mirrors *m, const struct topic_key *keys, int32_t broker,
+                       const struct mirror_shard *shard)
+{
+    const struct mirror_round *rounds = shard->rounds.items;
+    for (int32_t i = 0; i < shard->rounds.count; i++) {
+        for (size_t k = 0; k < m->count; k++) {
+            if (m->items[k].round == NULL && uuid_equal(m->items[k].id, rounds[i].mirror_id))
+                m->items[k].round = round_json(&rounds[i]);
+        }
+    }
+    const struct mirrored_partition *p = shard->partitions.items;
+    for (int32_t i = 0; i < shard->partitions.count; i++) {
+        const struct topic_key *key =
+            bsearch(&p[i].topic_id, keys, m->topic_count, sizeof *keys, compare_ids);
+        if (key == NULL || p[i].partition < 0 || p[i].partition >= key->topic->partition_count)
+            continue;
+
+        /* During a leader change, two brokers may report it. */
+        struct copied_partition *to = &key->topic->partitions[p[i].partition];
+        if (p[i].end_offset < to->status.end_offset) continue;
+        free(to->fault);
+        *to = (struct copied_partition){broker, p[i], NULL};
+        if (p[i].fault.size > 0) to->fault = copy_slice(p[i].fault);
+        to->status.fault = (struct slice){0};
+    }
+}
+
+static bool add_progress(struct mirrors *m, struct side *s, struct describe_mirrors_request request)
+{
+    CHECK(!s->is_source);
+    struct catalog l = {0};
+    if (!catalog_read(&l, s, &(struct strings){0})) return false;
+
+    struct side_request *requests = get_memory(l.broker_count * sizeof *requests);
+    struct describe_mirrors_response *responses = get_memory(l.broker_count * sizeof *responses);
+    request.include_progress = true;
+    for (size_t i = 0; i < l.broker_count; i++)
+        requests[i] = (struct side_request){l.brokers[i].id, &request, &responses[i], KAFKA_NONE};
+    (void)side_call_all(s, KAFKA_API_DESCRIBE_MIRRORS, 0, requests, l.broker_count);
+
+    struct topic_key *keys = prepare_topics(m);
+    for (size_t i = 0; i < l.broker_count; i++) {
+        if (requests[i].error != KAFKA_NONE) continue;
+        const struct mirror_shard *shards = responses[i].shards.items;
+        for (int32_t k = 0; k < responses[i].shards.count; k++)
+            take_shard(m, keys, l.brokers[i].id, &shards[k]);
+    }
+    free(keys);
+    free(responses);
+    free(requests);
+    catalog_close(&l);
+    return true;
+}
+
+bool mirrors_read(struct mirrors *m, struct side *s, const char *name, bool with_progress)
+{
+    struct describe_mirrors_request request = {0};
+    struct describe_mirrors_response response;
+    if (name != NULL) request.name = slice_of_text(name);
+    if (!side_call(s, SIDE_ANY, KAFKA_API_DESCRIBE_MIRRORS, 0, &request, &response)) return false;
+
+    bool is_absent = response.error_code == KAFKA_RESOURCE_NOT_FOUND ||
+                     (response.error_code == KAFKA_NONE && response.mirrors.count == 0);
+    if (name != NULL && is_absent)
+        return side_fail(s, KAFKA_RESOURCE_NOT_FOUND,
+                         "there is no mirror %s; `jackdaw mirror list` shows all", name);
+    if (!side_check(s, response.error_code, response.error_message)) return false;
+
+    struct mirrors now = {0};
+    take_metadata(&now, &response);
+    if (with_progress && !add_progress(&now, s, request)) {
+        mirrors_close(&now);
+        return false;
+    }
+    mirrors_close(m);
+    *m = now;
+    return true;
+}

@@ -1,0 +1,78 @@
+/* state.h -- the mirrors of a cluster and their topics, as DescribeMirrors reports them. */
+#ifndef CLI_MIRROR_STATE_H
+#define CLI_MIRROR_STATE_H
+
+#include "cli/base/json.h"
+#include "cli/mirror/side.h"
+#include "proto/mirror/settings.h"
+#include "proto/msg/mirror/describe_mirrors.h"
+
+#define HIDDEN_VALUE "(hidden)"
+
+struct copied_partition {
+    int32_t leader;                   /* -1: no broker reports it; its offsets are then -1. */
+    struct mirrored_partition status; /* Its fault is in `fault`. */
+    char *fault;
+};
+
+struct copied_topic {
+    char *name;
+    struct uuid id;
+    struct uuid mirror_id;
+    char *source_cluster_id;
+    struct uuid source_topic_id;
+    enum mirror_state state;
+    enum mirror_stop stop;
+    char *message;
+    int64_t since_ms;
+    int32_t partition_count;
+    struct copied_partition *partitions; /* With progress. */
+};
+
+struct known_mirror {
+    char *name;
+    struct uuid id;
+    char *source_cluster_id;
+    bool is_promoted;
+    bool is_paused;
+    int32_t coordinator;
+    struct pairs settings; /* A secret is HIDDEN_VALUE. */
+    json_t *round;         /* With progress, as from round_json(). NULL: unknown. */
+};
+
+/* Zeroed memory has no mirrors. */
+struct mirrors {
+    struct known_mirror *items; /* By name. */
+    size_t count;
+    struct copied_topic *topics; /* By name. */
+    size_t topic_count;
+};
+
+/* Replaces `m` with one mirror, or all if `name` is NULL. False: the side has the failure, for
+ * example that there is no such mirror. Progress is only of this cluster; a broker that does not
+ * answer leaves its partitions unreported. */
+bool mirrors_read(struct mirrors *m, struct side *s, const char *name, bool with_progress);
+void mirrors_close(struct mirrors *m);
+
+const struct copied_topic *mirrors_topic(const struct mirrors *m, const char *name); /* Or NULL. */
+
+static inline bool stop_needs_rewind(enum mirror_stop stop)
+{
+    return stop == MIRROR_STOP_TRUNCATED || stop == MIRROR_STOP_LOST_MARKER;
+}
+
+/* Returns {age_ms, fault, group_count, acl_count, behind_groups, active_groups, omissions}. */
+json_t *round_json(const struct mirror_round *round);
+
+/* Returns settings that point into the pairs. settings_release() frees the list. */
+struct mirror_settings settings_of_pairs(const struct pairs *pairs);
+void settings_release(struct mirror_settings settings);
+
+/* As mirror_filter_open() and mirror_setting_number(). */
+struct mirror_filter *settings_filter(const struct pairs *pairs, const char *key);
+int64_t pairs_number(const struct pairs *pairs, const char *key);
+
+/* For catalog_keep(), with a struct mirror_filter. */
+bool filter_keeps(const void *filter, const char *topic);
+
+#endif

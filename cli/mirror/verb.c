@@ -1,0 +1,309 @@
+/* The entry point: `jackdaw mirror` with its options. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/amounts.h"
+#include "cli/base/clock.h"
+#include "cli/client/advice.h"
+#include "cli/client/reach.h"
+#include "cli/mirror/commands.h"
+#include "cli/mirror/source_file.h"
+#include "cli/verbs.h"
+#include "common/base/check.h"
+
+#define REQUEST_TIMEOUT_S 15
+#define RATE_MAX 1e15
+
+/* The subcommands that take the settings of a mirror. */
+#define OF_SETTINGS .of = "create alter"
+
+struct mirror_options {
+    struct where where;
+    int64_t timeout_s;
+    const char *from;
+    const char *source_config;
+    const char *rate;
+    struct strings topics, exclude, groups, exclude_groups, set;
+    bool acls;
+    struct mirror_command command;
+};
+
+#define A_NAME "the name of a mirror"
+
+static const struct subcommand {
+    struct subcommand_row row;
+    int (*run)(struct mirror_command *c);
+    bool is_destructive;
+} subcommands[] = {
+    {{"list", 0, 0, NULL}, mirror_list, false},
+    {{"describe", 1, SIZE_MAX, A_NAME}, mirror_describe, false},
+    {{"create", 1, 1, A_NAME}, mirror_create, false},
+    {{"alter", 1, 1, A_NAME}, mirror_alter, false},
+    {{"pause", 1, 1, A_NAME}, mirror_pause, false},
+    {{"resume", 1, SIZE_MAX, A_NAME}, mirror_resume, false},
+    {{"sync", 1, SIZE_MAX, A_NAME}, mirror_sync, false},
+    {{"promote", 1, SIZE_MAX, A_NAME}, mirror_promote, true},
+    {{"failover", 1, SIZE_MAX, A_NAME}, mirror_failover, true},
+    {{"delete", 1, 1, A_NAME}, mirror_delete, true},
+};
+
+static const char summary[] =
+    "Copies topics from another cluster, the source, with the same offsets. Mirrored topics are\n"
+    "read-only until they are promoted.\n\n"
+    "  list                   list the mirrors and their lag (default)\n"
+    "  describe NAME [TOPIC...]\n"
+    "                         show the state, lag and settings of a mirror\n"
+    "  create NAME            start to copy topics, their settings and group offsets\n"
+    "  alter NAME             change the selection, the rate or the credentials\n"
+    "  pause NAME             stop copying until `resume`\n"
+    "  resume NAME [TOPIC...]\n"
+    "                         continue a paused mirror and its stopped topics\n"
+    "  sync NAME [GROUP...]   copy the group offsets now, and wait until they are complete\n"
+    "  promote NAME [TOPIC...]\n"
+    "                         wait until the source is idle and copied, then make the topics\n"
+    "                         writable\n"
+    "  failover NAME [TOPIC...]\n"
+    "                         make the topics writable without the source, and report what may be\n"
+    "                         missing\n"
+    "  delete NAME            delete a mirror whose topics are promoted; the topics remain\n\n"
+    "A PATTERN is a list of regular expressions for the whole name, separated by commas.";
+
+int command_fail(const struct mirror_command *c, const char *format, ...)
+{
+    char *text = NULL;
+    va_list args;
+    va_start(args, format);
+    int size = vasprintf(&text, format, args);
+    va_end(args);
+    CHECK(size >= 0);
+
+    char *advice = advice_copy(text);
+    (void)fflush(stdout); /* The error follows a partial result. */
+    int status = fail("mirror %s: %s", c->subcommand, advice);
+    free(advice);
+    free(text);
+    return status;
+}
+
+int command_fail_at(const struct mirror_command *c, const struct side *s)
+{
+    CHECK(s->cause != NULL);
+    return command_fail(c, "%s", s->cause);
+}
+
+/* ---- Settings. ---- */
+
+static void set_patterns(struct pairs *settings, const char *key, const struct strings *patterns)
+{
+    for (size_t i = 0; i < patterns->count; i++) {
+        char *all = i == 0 ? copy_text(patterns->items[0])
+                           : format_text("%s,%s", pairs_get(settings, key), patterns->items[i]);
+        pairs_set(settings, key, all);
+        free(all);
+    }
+}
+
+static int check_key(const char *subcommand, const char *key)
+{
+    if (mirror_key_is_known(key)) return EXIT_OK;
+
+    const char *names[META_MIRROR_SETTINGS_MAX];
+    size_t count = 0;
+    while (count < META_MIRROR_SETTINGS_MAX &&
+           (names[count] = mirror_key_at((uint32_t)count)) != NULL)
+        count++;
+    const char *near = nearest_name(key, names, count);
+    return usage_error("mirror %s: no such setting: %s%s%s%s", subcommand, key,
+                       near ? "; did you mean " : "", near ? near : "", near ? "?" : "");
+}
+
+static int take_pair(struct mirror_command *c, char *text)
+{
+    char *key = NULL, *value = NULL;
+    if (!split_pair(text, '=', &key, &value))
+        return usage_error("mirror %s: --set expects KEY=VALUE", c->subcommand);
+    if (check_key(c->subcommand, key) != EXIT_OK) return EXIT_USAGE;
+    if (mirror_key_is_secret(key))
+        return usage_error("mirror %s: other users can see a command line; put %s into the file "
+                           "of --source-config",
+                           c->subcommand, key);
+    pairs_set(&c->settings, key, value);
+    return EXIT_OK;
+}
+
+static int take_rate(struct mirror_command *c, const char *text)
+{
+    double rate = 0;
+    if (!usage_lists("0 unlimited", text) && (!amount_of_bytes(text, &rate) || rate > RATE_MAX))
+        return usage_error("mirror %s: --rate expects bytes per second such as 50MB, or 0: %s",
+                           c->subcommand, text);
+    pairs_setf(&c->settings, "mirror.rate.bytes", "%.0f", rate);
+    return EXIT_OK;
+}
+
+static int take_settings(struct mirror_options *o)
+{
+    struct mirror_command *c = &o->command;
+    c->has_source_config = o->source_config != NULL;
+    int status = c->has_source_config ? fail("cannot read %s", o->source_config) : EXIT_OK;
+    for (size_t i = 0; i < o->set.count && status == EXIT_OK; i++)
+        status = take_pair(c, o->set.items[i]);
+    for (size_t i = 0; i < c->unset.count && status == EXIT_OK; i++)
+        status = check_key(c->subcommand, c->unset.items[i]);
+    if (status == EXIT_OK && o->rate != NULL) status = take_rate(c, o->rate);
+
+    if (o->from != NULL) pairs_set(&c->settings, "bootstrap.servers", o->from);
+    if (o->acls) pairs_set(&c->settings, "mirror.acls", "true");
+    set_patterns(&c->settings, "mirror.topics", &o->topics);
+    set_patterns(&c->settings, "mirror.topics.exclude", &o->exclude);
+    set_patterns(&c->settings, "mirror.groups", &o->groups);
+    set_patterns(&c->settings, "mirror.groups.exclude", &o->exclude_groups);
+    return status;
+}
+
+/* The settings must describe a source by themselves. */
+static int check_complete(const struct mirror_command *c)
+{
+    if (pairs_get(&c->settings, "bootstrap.servers") == NULL)
+        return usage_error("mirror %s: name the source with --from HOST:PORT, or with "
+                           "bootstrap.servers in the file of --source-config",
+                           c->subcommand);
+
+    char why[MIRROR_WHY_SIZE];
+    struct mirror_settings settings = settings_of_pairs(&c->settings);
+    int rc = mirror_settings_check(settings, why);
+    settings_release(settings);
+    return rc == 0 ? EXIT_OK : usage_error("mirror %s: %s", c->subcommand, why);
+}
+
+/* ---- The command. ---- */
+
+static int dispatch(struct mirror_options *o, const struct subcommand *s,
+                    const struct strings *operands)
+{
+    struct mirror_command *c = &o->command;
+    c->subcommand = s->row.name;
+    c->name = operands->count > 0 ? operands->items[0] : NULL;
+    for (size_t i = 1; i < operands->count; i++) {
+        if (!strings_have(&c->names, operands->items[i]))
+            strings_add(&c->names, operands->items[i]);
+    }
+    bool is_new = s->run == mirror_create || (c->name == NULL && s->run != mirror_list);
+    int status = take_settings(o);
+    if (status == EXIT_OK && is_new) status = check_complete(c);
+    if (status != EXIT_OK) return status;
+    if (s->run == mirror_alter && c->settings.keys.count + c->unset.count == 0 &&
+        !c->has_source_config)
+        return usage_error("mirror alter: nothing to change (jackdaw mirror alter --help)");
+
+    if ((s->is_destructive || c->rewind) && !c->dry_run)
+        where_set_destructive(&o->where, "mirror", s->row.name);
+    int64_t request_s = o->timeout_s < REQUEST_TIMEOUT_S ? o->timeout_s : REQUEST_TIMEOUT_S;
+    char *bootstrap = reach_bootstrap(&o->where, request_s, REACH_RUNNING);
+    if (bootstrap == NULL) return EXIT_FAILED;
+
+    c->bootstrap = bootstrap;
+    c->end_ms = clock_ms() + (uint64_t)o->timeout_s * 1000;
+    side_init_here(&c->here, bootstrap, (uint32_t)request_s * 1000);
+    side_init_source(&c->source, bootstrap, (uint32_t)request_s * 1000, is_new ? NULL : c->name,
+                     &c->settings);
+    status = s->run(c);
+    side_close(&c->source);
+    side_close(&c->here);
+    free(bootstrap);
+    return status;
+}
+
+static void options_close(struct mirror_options *o)
+{
+    struct strings *lists[] = {&o->topics, &o->exclude,       &o->groups,       &o->exclude_groups,
+                               &o->set,    &o->command.names, &o->command.unset};
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) strings_close(lists[i]);
+    pairs_close(&o->command.settings);
+}
+
+/* clang-format off */
+#define SETTINGS_ROWS(o)                                                                           \
+    OPT_TEXT("from", 0, &(o)->from, "HOST:PORT,...",                                               \
+             "the source's brokers, as the brokers of this cluster reach them", OF_SETTINGS),      \
+    OPT_TEXT("source-config", 0, &(o)->source_config, "FILE",                                      \
+             "client.properties with the TLS and SASL settings for the source", OF_SETTINGS),      \
+    OPT_LIST("topics", 0, &(o)->topics, "PATTERN",                                                 \
+             "the topics to copy (default: all but the internal ones)", OF_SETTINGS),              \
+    OPT_LIST("exclude", 0, &(o)->exclude, "PATTERN", "topics to leave out", OF_SETTINGS),          \
+    OPT_LIST("groups", 0, &(o)->groups, "PATTERN",                                                 \
+             "the groups whose offsets are copied (default: all)", OF_SETTINGS),                   \
+    OPT_LIST("exclude-groups", 0, &(o)->exclude_groups, "PATTERN", "groups to leave out",          \
+             OF_SETTINGS),                                                                         \
+    OPT_FLAG("acls", 0, &(o)->acls, "also copy the ACLs of these topics and groups", OF_SETTINGS), \
+    OPT_TEXT("rate", 0, &(o)->rate, "SIZE",                                                        \
+             "bytes per second for each broker, such as 50MB; 0: no limit", OF_SETTINGS),          \
+    OPT_LIST("set", 0, &(o)->set, "KEY=VALUE",                                                     \
+             "another setting, such as mirror.replication.factor=3", OF_SETTINGS),                 \
+    OPT_LIST("unset", 0, &(o)->command.unset, "KEY", "return a setting to its default",            \
+             .of = "alter")
+
+#define COMMAND_ROWS(c)                                                                            \
+    OPT_FLAG("reverse", 0, &(c)->rewind,                                                           \
+             "also follow the topics that exist on both sides because one was mirrored from the "  \
+             "other; records that the source lacks are cut and saved", .of = "create"),            \
+    OPT_FLAG("rewind", 0, &(c)->rewind,                                                            \
+             "cut and save the records that the source lacks, then copy again", .of = "resume"),   \
+    OPT_FLAG("yes", 0, &(c)->yes, "agree to the cuts of --reverse or --rewind",                    \
+             .of = "create resume", .harmless = EVERY),                                            \
+    OPT_FLAG("wait", 0, &(c)->wait, "wait until the source's present records are copied",          \
+             .of = "create resume", .excludes = "dry-run", .harmless = "create resume"),           \
+    OPT_NUMBER("quiet-ms", 0, &(c)->quiet_ms, "MS", 0, 3600000,                                    \
+               "how long the source must be idle (default: 1000)", .of = "promote"),               \
+    OPT_FLAG("force", 0, &(c)->force,                                                              \
+             "alter: do not test the connection; failover: although the source answers",           \
+             .of = "alter failover"),                                                              \
+    OPT_FLAG("dry-run", 0, &(c)->dry_run, "only check and report",                                 \
+             .of = "create alter pause resume promote failover delete"),                           \
+    OPT_FLAG("partitions", 0, &(c)->shows_partitions, "show each partition",                       \
+             .of = "describe failover"),                                                           \
+    OPT_FLAG("watch", 'w', &(c)->watch, "show the progress until the mirror is promoted",          \
+             .of = "describe"),                                                                    \
+    OPT_FLAG("json", 0, &(c)->json, "print JSON", .of = EVERY)
+/* clang-format on */
+
+int verb_mirror(int argc, char **argv)
+{
+    struct mirror_options o = {.timeout_s = 60, .command.quiet_ms = 1000};
+    const struct option_row rows[] = {
+        ROW_BOOTSTRAP(&o.where),
+        ROW_WHERE_DIR(&o.where),
+        ROW_COMMAND_CONFIG(&o.where),
+        SETTINGS_ROWS(&o),
+        COMMAND_ROWS(&o.command),
+        OPT_GIVEN("timeout", &o.timeout_s, "SECONDS", 1, 30 * 86400, &o.command.has_timeout,
+                  "how long to wait (default: 60, and no limit for --wait and --watch)",
+                  .of = EVERY),
+    };
+    size_t chosen = 0;
+    const struct usage usage = {
+        .verb = "mirror",
+        .operands = "[SUBCOMMAND] [NAME] [ARGUMENT...]",
+        SUBCOMMANDS(subcommands, &chosen),
+        .defaults = "list",
+        .summary = summary,
+        ROWS(rows),
+        .example = "jackdaw mirror create old --from kafka-1:9092 --topics 'orders.*' --wait\n"
+                   "  jackdaw mirror describe old --watch\n"
+                   "  jackdaw mirror alter old --rate 50MB\n"
+                   "  jackdaw mirror sync old billing\n"
+                   "  jackdaw mirror promote old\n"
+                   "  jackdaw mirror failover old --dry-run\n"
+                   "  jackdaw mirror create back --from standby-1:9092 --reverse",
+        .statuses = "0 success, 1 refused, failed or timed out, 2 usage error",
+    };
+    struct strings operands = {0};
+    enum args_result result = args_parse(&usage, argc, argv, &operands);
+    int status =
+        result == ARGS_RUN ? dispatch(&o, &subcommands[chosen], &operands) : args_status(result);
+    strings_close(&operands);
+    options_close(&o);
+    return status;
+}
