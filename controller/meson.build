@@ -14,6 +14,7 @@ decide = static_library('decide', files(
   'decide/topics/capacity.c', 'decide/topics/reassign.c', 'decide/topics/deleted_topics.c', 'decide/seeds.c', 'decide/topics/topics.c',
   'decide/security/acls.c', 'decide/security/credentials.c', 'decide/security/quotas.c', 'decide/security/security.c',
   'decide/security/tokens.c', 'decide/restore_backup.c',
+  'decide/mirrors/follow.c', 'decide/mirrors/mirrors.c', 'decide/mirrors/states.c',
 ), include_directories: root, link_with: [security, meta, proto, common])
 
 # Replays a controller's event ring with the same cores (replay.h).
@@ -25,7 +26,7 @@ jansson = dependency('jansson')
 subdir('clients')
 subdir('history')
 controller = static_library('controller', clients_sources, history_sources, files(
-  'admin/admin.c', 'configure.c', 'net/conns.c', 'state/files.c', 'quorum/handovers.c', 'state/internal.c',
+  'admin/admin.c', 'admin/describe_quorum.c', 'configure.c', 'net/conns.c', 'state/files.c', 'quorum/handovers.c', 'state/internal.c',
   'brokers/leader_recovery.c', 'net/levels.c', 'state/liveness.c', 'net/members.c', 'state/metalog.c', 'net/peers.c', 'brokers/periodic.c',
   'quorum/quorum.c', 'state/recorder.c', 'quorum/quorum_recovery.c', 'state/reserve.c', 'brokers/sessions.c', 'shutdown.c',
   'quorum/snapshot.c', 'metrics/status.c', 'brokers/stream.c', 'turn.c', 'quorum/voters.c', 'admin/waiters.c',

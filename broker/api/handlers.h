@@ -41,6 +41,7 @@
     X(DESCRIBE_BALANCE, forward)                                     \
     X(RESTORE_TOPICS, forward)                                       \
     X(RESTORE_BACKUP, forward)                                       \
+    X(ALTER_MIRROR, forward)                                         \
     X(UPDATE_FEATURES, forward)                                      \
     X(CREATE_ACLS, forward)                                          \
     X(DELETE_ACLS, forward)                                          \

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/check.h"
+#include "controller/admin/describe_quorum.h"
 #include "controller/admin/mutations.h"
 #include "controller/admin/waiters.h"
 #include "controller/balancer/describe.h"
@@ -11,6 +12,7 @@
 #include "controller/decide/configs.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/decide/features.h"
+#include "controller/decide/mirrors/mirrors.h"
 #include "controller/decide/restore_backup.h"
 #include "controller/decide/security/acls.h"
 #include "controller/decide/security/credentials.h"
@@ -23,20 +25,17 @@
 #include "controller/history/history.h"
 #include "controller/net/conns.h"
 #include "controller/net/levels.h"
-#include "controller/net/members.h"
 #include "controller/quorum/quorum.h"
 #include "controller/quorum/voters.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/voter_ids.h"
-#include "proto/msg/cluster/describe_quorum.h"
 #include "proto/msg/cluster/raft_voters.h"
 #include "proto/msg/cluster/unregister_controller.h"
 #include "security/acl/audit_request.h"
 #include "security/acl/error_response.h"
 #include "security/describe/loggers.h"
 
-#define METADATA_TOPIC "__cluster_metadata"
 #define LEARNER_WAIT_MAX_MS 28000 /* Brokers wait for 30 s. */
 #define REPLY_MAX_BYTES (12u * 1024 * 1024)
 /* Replies are larger than requests: CreateTopics returns every configuration. */
@@ -68,6 +67,7 @@ struct call {
     uint32_t successor; /* The active controller after the reply; RAFT_NOBODY: no change. */
     /* The reply says that every broker enforces the result, even if the request changes nothing. */
     bool is_strict;
+    bool awaits_earlier; /* A reply without a decision waits for those in flight. */
     struct mutation_quota mutations;
 };
 
@@ -220,6 +220,22 @@ static int restore_backup(struct call *call)
     call->is_strict = request->credentials.count > 0;
     return decide_restore_backup(decision_image(call->c), &context, request, ids, &call->d,
                                  call->response);
+}
+
+static int alter_mirror(struct call *call)
+{
+    const struct alter_mirror_request *request = call->request;
+    struct mirror_context context = {.id = random_id(call->c),
+                                     .topic_ids = random_ids(call, request->topics)};
+    if (context.topic_ids == NULL || !add_capacities(call) ||
+        find_context(call, &context.configs) != 0 ||
+        levels_of_nodes(call->c, &call->d, &context.nodes) != 0)
+        return -ERR_LIMIT;
+    call->timeout_ms = request->timeout_ms;
+    /* A repeated request changes nothing, but the first one may not be committed yet. */
+    call->awaits_earlier = true;
+    decide_alter_mirror(decision_image(call->c), &context, request, &call->d, call->response);
+    return 0;
 }
 
 /* The partition is the controllers' own log: the active controller resigns. */
@@ -495,132 +511,11 @@ static int expire_token(struct call *call)
     return rc;
 }
 
-/* ---- DescribeQuorum: reads the state of Raft, and changes nothing. ---- */
-
-static int64_t wall_of(struct controller *c, uint64_t then_ms)
-{
-    uint64_t now_ms = env_now_ms(c->env);
-    if (then_ms == 0 || then_ms > now_ms) return -1;
-    return env_wall_ms(c->env) - (int64_t)(now_ms - then_ms);
-}
-
-static void describe_member(struct controller *c, const struct raft_member *member,
-                            struct describe_quorum_response_replica *out)
-{
-    const struct raft_peer *peer = raft_peer(&c->raft, member->id);
-    uint64_t last = raft_last_index(&c->raft);
-
-    out->replica_id = (int32_t)node_of_voter(member->id);
-    /* The disk in the log: a new disk counts only once it is in the set. */
-    memcpy(out->replica_directory_id.bytes, member->disk, sizeof member->disk);
-    if (member->id == c->options.node_id) {
-        out->log_end_offset = (int64_t)last + 1;
-        out->last_fetch_timestamp = env_wall_ms(c->env);
-        out->last_caught_up_timestamp = out->last_fetch_timestamp;
-        return;
-    }
-    out->last_caught_up_timestamp = -1;
-    if (peer == NULL) return;
-    out->log_end_offset = (int64_t)peer->match_index + 1;
-    out->last_fetch_timestamp = wall_of(c, peer->heard_ms);
-    if (peer->match_index == last) out->last_caught_up_timestamp = out->last_fetch_timestamp;
-}
-
-static int describe_replicas(struct call *call, struct describe_quorum_response_partition *out)
-{
-    struct controller *c = call->c;
-    if (!c->is_leading) {
-        char text[CLIENT_MESSAGE_SIZE];
-        out->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
-        out->error_message =
-            decision_text(&call->d, "%s", (const char *)client_not_active(c, text).data);
-        return 0;
-    }
-    const struct raft_members *set = raft_members(&c->raft);
-    struct describe_quorum_response_replica *voters =
-        decision_alloc(&call->d, set->count, sizeof *voters);
-    struct describe_quorum_response_replica *observers =
-        decision_alloc(&call->d, HASH_COUNT(c->committed.brokers) + set->count, sizeof *observers);
-    if (voters == NULL || observers == NULL) return -ERR_LIMIT;
-
-    int32_t voter_count = 0;
-    int32_t count = 0;
-    for (uint32_t i = 0; i < set->count; i++) {
-        bool is_voter = set->items[i].voter;
-        describe_member(c, &set->items[i], is_voter ? &voters[voter_count++] : &observers[count++]);
-    }
-    for (const struct meta_broker *b = c->committed.brokers; b != NULL; b = b->hh.next) {
-        const struct liveness_broker *seen = liveness_find(&c->liveness, b->id);
-        struct describe_quorum_response_replica *o = &observers[count++];
-        o->replica_id = b->id;
-        o->log_end_offset = seen == NULL ? 0 : (int64_t)seen->applied_index + 1;
-        o->last_fetch_timestamp = seen == NULL ? -1 : wall_of(c, seen->heard_ms);
-        o->last_caught_up_timestamp = -1;
-    }
-    out->current_voters = (struct array){.items = voters, .count = voter_count};
-    out->observers = (struct array){.items = observers, .count = count};
-    out->leader_id = (int32_t)node_of_voter(c->options.node_id);
-    out->leader_epoch = (int32_t)c->raft.vote.term;
-    out->high_watermark = (int64_t)c->committed.index + 1;
-    return 0;
-}
-
-static int describe_nodes(struct call *call, struct describe_quorum_response *response)
-{
-    struct controller *c = call->c;
-    const struct raft_members *set = raft_members(&c->raft);
-    struct describe_quorum_response_node *nodes =
-        decision_alloc(&call->d, set->count, sizeof *nodes);
-    struct describe_quorum_response_listener *listeners =
-        decision_alloc(&call->d, set->count, sizeof *listeners);
-    if (nodes == NULL || listeners == NULL) return -ERR_LIMIT;
-
-    int32_t count = 0;
-    for (uint32_t i = 0; i < set->count; i++) {
-        const struct node_voter *at = members_address(c, set->items[i].id);
-        if (at == NULL) continue;
-        listeners[count].name = slice_of_text("CONTROLLER");
-        listeners[count].host = slice_of_text(at->host);
-        listeners[count].port = at->port;
-        nodes[count].node_id = (int32_t)node_of_voter(at->id);
-        nodes[count].listeners = (struct array){.items = &listeners[count], .count = 1};
-        count++;
-    }
-    response->nodes = (struct array){.items = nodes, .count = count};
-    return 0;
-}
+/* ---- Requests that change nothing. ---- */
 
 static int describe_quorum(struct call *call)
 {
-    const struct describe_quorum_request *request = call->request;
-    struct describe_quorum_response *response = call->response;
-    const struct describe_quorum_request_topic *topics = request->topics.items;
-    int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
-    struct describe_quorum_response_topic *results =
-        decision_alloc(&call->d, (uint32_t)count, sizeof *results);
-    if (results == NULL) return -ERR_LIMIT;
-    *response = (struct describe_quorum_response){.topics = {.items = results, .count = count}};
-
-    for (int32_t i = 0; i < count; i++) {
-        const struct describe_quorum_request_partition *requested = topics[i].partitions.items;
-        int32_t requested_count = topics[i].partitions.count < 0 ? 0 : topics[i].partitions.count;
-        struct describe_quorum_response_partition *partitions =
-            decision_alloc(&call->d, (uint32_t)requested_count, sizeof *partitions);
-        if (partitions == NULL) return -ERR_LIMIT;
-        results[i].topic_name = topics[i].topic_name;
-        results[i].partitions = (struct array){.items = partitions, .count = requested_count};
-        bool is_ours = slice_equal(topics[i].topic_name, slice_of_text(METADATA_TOPIC));
-        for (int32_t j = 0; j < requested_count; j++) {
-            partitions[j].partition_index = requested[j].partition_index;
-            int rc = 0;
-            if (is_ours && requested[j].partition_index == 0)
-                rc = describe_replicas(call, &partitions[j]);
-            else
-                partitions[j].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-            if (rc != 0) return rc;
-        }
-    }
-    return describe_nodes(call, response);
+    return admin_describe_quorum(call->c, call->request, &call->d, call->response);
 }
 
 /* Returns NULL if the client may describe every topic. */
@@ -657,6 +552,7 @@ static const struct {
     {KAFKA_API_DELETE_TOPICS, delete_topics},
     {KAFKA_API_RESTORE_TOPICS, deleted_topics},
     {KAFKA_API_RESTORE_BACKUP, restore_backup},
+    {KAFKA_API_ALTER_MIRROR, alter_mirror},
     {KAFKA_API_CREATE_PARTITIONS, create_partitions},
     {KAFKA_API_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs},
     {KAFKA_API_ALTER_CONFIGS, alter_configs},
@@ -872,6 +768,9 @@ void admin_on_request(struct controller *c, struct controller_conn *conn, const 
     }
     if (reply.admin_reply.error == KAFKA_NONE) reply.admin_reply.body = writer_slice(&body);
     /* Without records, the reply may still depend on a decision in flight. */
+    if (reply.admin_reply.error == KAFKA_NONE && index == 0 && call.awaits_earlier &&
+        c->tentative.index > c->committed.index)
+        index = c->tentative.index;
     if (reply.admin_reply.error == KAFKA_NONE && call.is_strict)
         wait_for_all_brokers_strictly(c, conn, index != 0 ? index : c->tentative.index,
                                       wait_ms(&call), &reply);

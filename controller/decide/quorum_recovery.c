@@ -1,11 +1,13 @@
 #include "controller/decide/quorum_recovery.h"
 
 #include "common/base/check.h"
+#include "controller/decide/mirrors/states.h"
 #include "controller/decide/partitions.h"
 
 #define PARTITIONS_MAX 10000 /* Per decision: a few MiB, and an entry can have 16. */
 
-static void reset_partition(const struct meta_topic *topic, int32_t number, struct decision *d)
+static void reset_partition(const struct meta_topic *topic, int32_t number, int32_t epoch_gap,
+                            struct decision *d)
 {
     struct meta_partition p = topic->partitions[number];
     p.leader = META_NOBODY;
@@ -13,7 +15,7 @@ static void reset_partition(const struct meta_topic *topic, int32_t number, stru
     p.last_known_elr = p.replicas;
     p.offline = (struct id_set){0}; /* Brokers report their disks again until the metadata are
                                      * correct. */
-    p.leader_epoch += RECOVERY_LEADER_EPOCH_GAP;
+    p.leader_epoch += epoch_gap;
     p.partition_epoch++;
     partition_write(d, topic->id, number, &p);
 }
@@ -35,12 +37,14 @@ bool decide_quorum_recovery(const struct meta_image *image, uint64_t since, stru
     CHECK(d->count == 0);
     CHECK(since <= image->index);
 
+    int32_t gap = RECOVERY_LEADER_EPOCH_GAP + (image->mirrors != NULL ? 2 * MIRROR_EPOCH_GAP : 0);
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (uint32_t i = 0; i < t->partition_count; i++) {
             if (t->partitions[i].changed_index > since) continue;
-            if (d->count == PARTITIONS_MAX) return false;
-            reset_partition(t, (int32_t)i, d);
+            if (d->count >= PARTITIONS_MAX) return false;
+            reset_partition(t, (int32_t)i, gap, d);
         }
+        mirror_stop_recovered(t, d);
     }
     /* After the partitions: a fenced broker must not be in an ISR. */
     fence_all_brokers(image, d);

@@ -19,6 +19,8 @@
  *     taken for duplicates.
  *   - Deleted topics that are restored (deleted_topics.h) are handled in the same way: no broker is
  *     known to have kept complete logs until now.
+ *   - Mirrored topics stop: they may have been promoted. In a cluster with mirrors, leader epochs
+ *     also skip those of a lost rewind.
  *   - All brokers are fenced. A broker epoch is the index of a registration, so it may be assigned
  *     a second time, to another process. Wherever a broker epoch is compared, the incarnation or
  *     the leader epoch is compared too.

@@ -304,12 +304,14 @@ struct meta_record {
             struct slice message;
             int64_t since_ms;
             int64_t began_ms;
-            uint32_t rewind_count;
+            uint32_t cut_count;
         } mirror_topic;
         struct {
             struct uuid topic_id;
             int32_t partition;
-            int64_t offset;
+            int64_t offset; /* It counts only while the topic is REWINDING. */
+            int64_t cut_offset;
+            int64_t wall_ms;
         } mirror_rewind;
     };
 };

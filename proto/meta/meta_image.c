@@ -224,6 +224,7 @@ static void free_topic(struct meta_topic *topic)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].tier);
     if (topic->mirror != NULL) free(topic->mirror->rewind_offsets);
+    if (topic->mirror != NULL) free(topic->mirror->cut_offsets);
     free(topic->mirror);
     free(topic->partitions);
     free(topic);

@@ -48,9 +48,9 @@ enum mirror_state {
     X(3, TRUNCATED,   "truncated",   "the source no longer has records that were copied")          \
     X(4, OLD_FORMAT,  "old_format",  "the source has records in a format before Kafka 0.11")       \
     X(5, CORRUPT,     "corrupt",     "the source returns an invalid batch")                        \
-    X(6, LOST_MARKER, "lost_marker", "the source compacted the end of a transaction before it was " \
-                                     "copied")                                                     \
-    X(7, RECOVERED,   "recovered",   "a recovery of the quorum may have lost the topic's promotion")
+    X(6, LOST_MARKER, "lost_marker", "the source compacted the end of a transaction before it "   \
+                                     "was copied")                                                 \
+    X(7, RECOVERED,   "recovered",   "a recovery of the quorum may have lost a promotion")
 
 enum mirror_stop {
     MIRROR_STOP_NONE = 0,
@@ -101,6 +101,10 @@ struct meta_mirror_topic {
     uint64_t changed_index; /* The decision that last changed its state. */
     uint32_t rewind_count;  /* REWINDING: of rewind_offsets. Later partitions are done. */
     int64_t *rewind_offsets;
+    /* The last rewind, also after its end: group offsets may still point past it. */
+    uint32_t cut_count;
+    int64_t *cut_offsets; /* The lowest offset that each partition has committed; -1: none. */
+    int64_t cut_ms;       /* The time of its last step; 0: none. */
 };
 
 /* Return "copying", "deleted" and "the source has deleted the topic". A value that this release

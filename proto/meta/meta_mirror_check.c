@@ -48,8 +48,8 @@ static const char *topic_fault(const struct meta_record *r)
         return "a mirrored topic has an unknown state";
     if (r->mirror_topic.stop < 0 || (state == MIRROR_STOPPED) != (r->mirror_topic.stop != 0))
         return "a stopped topic needs a reason, and no other topic has one";
-    if ((state == MIRROR_REWINDING) != (r->mirror_topic.rewind_count > 0))
-        return "a rewinding topic needs offsets, and no other topic has any";
+    if (state == MIRROR_REWINDING && r->mirror_topic.cut_count == 0)
+        return "a rewinding topic needs offsets";
     if (!is_printable(r->mirror_topic.message, 0, META_MIRROR_MESSAGE_MAX))
         return "a mirrored topic has an invalid message";
     return source_fault(r->mirror_topic.source_cluster_id);
@@ -63,7 +63,8 @@ const char *meta_mirror_record_fault(const struct meta_record *r)
     case META_MIRROR_SETTING: return setting_fault(r);
     case META_MIRROR_TOPIC: return topic_fault(r);
     case META_MIRROR_REWIND:
-        if (r->mirror_rewind.partition >= 0 && r->mirror_rewind.offset >= MIRROR_REWIND_DONE)
+        if (r->mirror_rewind.partition >= 0 && r->mirror_rewind.offset >= MIRROR_REWIND_DONE &&
+            r->mirror_rewind.cut_offset >= -1)
             return NULL;
         return "a rewind has an invalid partition or offset";
     default: UNREACHABLE();
@@ -109,14 +110,14 @@ const char *meta_mirror_conflict(const struct meta_image *image, const struct me
     case META_MIRROR_TOPIC:
         topic = meta_topic_by_id(image, r->mirror_topic.topic_id);
         if (topic == NULL) return "a mirrored topic does not exist";
-        if (r->mirror_topic.rewind_count <= topic->partition_count) return NULL;
+        if (r->mirror_topic.cut_count <= topic->partition_count) return NULL;
         return "a topic has more rewind offsets than partitions";
     case META_MIRROR_REWIND:
         topic = meta_topic_by_id(image, r->mirror_rewind.topic_id);
         if (topic != NULL && topic->mirror != NULL &&
-            (uint32_t)r->mirror_rewind.partition < topic->mirror->rewind_count)
+            (uint32_t)r->mirror_rewind.partition < topic->mirror->cut_count)
             return NULL;
-        return "the partition is not rewinding";
+        return "the partition has not been rewound";
     default: UNREACHABLE();
     }
 }

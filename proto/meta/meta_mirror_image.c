@@ -49,7 +49,7 @@ struct meta_record meta_mirror_topic_record(const struct meta_topic *topic)
     r.mirror_topic.message = slice_of_text(m->message);
     r.mirror_topic.since_ms = m->since_ms;
     r.mirror_topic.began_ms = m->began_ms;
-    r.mirror_topic.rewind_count = m->rewind_count;
+    r.mirror_topic.cut_count = m->cut_count;
     return r;
 }
 
@@ -137,21 +137,29 @@ static void set_epochs(struct meta_topic *topic, enum mirror_state state)
     }
 }
 
-/* The offsets stay while their number does. */
-static void set_rewind_count(struct meta_mirror_topic *m, uint32_t count)
+static void reset_offsets(int64_t **offsets, uint32_t count)
 {
-    if (count == m->rewind_count) return;
+    free(*offsets);
+    *offsets = count > 0 ? meta_allocate(count * sizeof **offsets) : NULL;
+    for (uint32_t i = 0; i < count; i++) (*offsets)[i] = MIRROR_REWIND_UNKNOWN;
+}
 
-    free(m->rewind_offsets);
-    m->rewind_count = count;
-    m->rewind_offsets = count > 0 ? meta_allocate(count * sizeof *m->rewind_offsets) : NULL;
-    for (uint32_t i = 0; i < count; i++) m->rewind_offsets[i] = MIRROR_REWIND_UNKNOWN;
+static void set_offsets(struct meta_mirror_topic *m, bool is_rewinding, uint32_t count)
+{
+    bool is_new = count != m->cut_count || (is_rewinding && m->rewind_count == 0);
+    if (is_new) {
+        m->cut_count = count;
+        m->cut_ms = 0;
+        reset_offsets(&m->cut_offsets, count);
+    }
+    m->rewind_count = is_rewinding ? count : 0;
+    if (is_new || !is_rewinding) reset_offsets(&m->rewind_offsets, m->rewind_count);
 }
 
 static void apply_topic(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
     struct meta_topic *topic = meta_topic_by_id(image, r->mirror_topic.topic_id);
-    CHECK(r->mirror_topic.rewind_count <= topic->partition_count);
+    CHECK(r->mirror_topic.cut_count <= topic->partition_count);
 
     set_epochs(topic, (enum mirror_state)r->mirror_topic.state);
     if (topic->mirror == NULL) topic->mirror = meta_allocate(sizeof *topic->mirror);
@@ -159,20 +167,24 @@ static void apply_topic(struct meta_image *image, uint64_t index, const struct m
     m->mirror_id = r->mirror_topic.mirror_id;
     COPY_TEXT(m->source_cluster_id, r->mirror_topic.source_cluster_id);
     m->source_topic_id = r->mirror_topic.source_topic_id;
+    if ((int8_t)m->state != r->mirror_topic.state) m->changed_index = index;
     m->state = (enum mirror_state)r->mirror_topic.state;
     m->stop = (enum mirror_stop)r->mirror_topic.stop;
     COPY_TEXT(m->message, r->mirror_topic.message);
     m->since_ms = r->mirror_topic.since_ms;
     m->began_ms = r->mirror_topic.began_ms;
-    m->changed_index = index;
-    set_rewind_count(m, r->mirror_topic.rewind_count);
+    set_offsets(m, m->state == MIRROR_REWINDING, r->mirror_topic.cut_count);
 }
 
 static void apply_rewind(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_mirror_topic *m = meta_topic_by_id(image, r->mirror_rewind.topic_id)->mirror;
-    CHECK((uint32_t)r->mirror_rewind.partition < m->rewind_count);
-    m->rewind_offsets[r->mirror_rewind.partition] = r->mirror_rewind.offset;
+    CHECK((uint32_t)r->mirror_rewind.partition < m->cut_count);
+
+    m->cut_offsets[r->mirror_rewind.partition] = r->mirror_rewind.cut_offset;
+    m->cut_ms = r->mirror_rewind.wall_ms;
+    if (m->rewind_count > 0)
+        m->rewind_offsets[r->mirror_rewind.partition] = r->mirror_rewind.offset;
 }
 
 void meta_mirror_apply(struct meta_image *image, uint64_t index, const struct meta_record *r)

@@ -171,10 +171,11 @@ static void visit_mirror_topic(const struct meta_topic *t, const struct visitor 
 {
     struct meta_record r = meta_mirror_topic_record(t);
     v->visit(v->context, t->mirror->changed_index, &r);
-    for (uint32_t i = 0; i < t->mirror->rewind_count; i++) {
-        int64_t offset = t->mirror->rewind_offsets[i];
-        r = (struct meta_record){META_MIRROR_REWIND, .mirror_rewind = {t->id, (int32_t)i, offset}};
-        if (offset != MIRROR_REWIND_UNKNOWN) v->visit(v->context, 0, &r);
+    for (int32_t i = 0; (uint32_t)i < t->mirror->cut_count; i++) {
+        r = (struct meta_record){META_MIRROR_REWIND,
+                                 .mirror_rewind = {t->id, i, meta_mirror_rewind_offset(t, i),
+                                                   t->mirror->cut_offsets[i], t->mirror->cut_ms}};
+        v->visit(v->context, 0, &r);
     }
 }
 

@@ -181,12 +181,14 @@ RECORD(mirror_topic,
     PB_TEXT(message, META_MIRROR_MESSAGE_MAX),
     PB_NUMBER(since_ms),
     PB_NUMBER(began_ms),
-    PB_NUMBER(rewind_count))
+    PB_NUMBER(cut_count))
 
 RECORD(mirror_rewind,
     PB_UUID(topic_id),
     PB_RANGE(partition, 0, INT32_MAX),
-    PB_NUMBER(offset))
+    PB_NUMBER(offset),
+    PB_NUMBER(cut_offset),
+    PB_NUMBER(wall_ms))
 
 PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     PB_NUMBER(level),

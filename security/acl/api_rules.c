@@ -426,6 +426,10 @@ static const struct acl_api APIS[] = {
     API(UPDATE_FEATURES) = {CLUSTER_ALTER},
     /* That right also creates ACLs and users, so it can give itself any other. */
     API(RESTORE_BACKUP) = {CLUSTER_ALTER},
+    API(ALTER_MIRROR) = {CLUSTER_ALTER},
+    API(SYNC_MIRROR) = {CLUSTER_ALTER},
+    API(QUERY_SOURCE) = {CLUSTER_ALTER},
+    API(DESCRIBE_MIRRORS) = {CLUSTER_DESCRIBE},
     /* ApiVersions shows the features to anyone. */
     API(DESCRIBE_FEATURES) = {RULES(
         {DO(FAILS_REQUEST, DESCRIBE, CLUSTER), .when = includes_nodes, NEEDS("Describe")})},

@@ -1,13 +1,18 @@
 #include "security/acl/audit_request.h"
 
+#include <stdio.h>
+
 #include "common/base/check.h"
 #include "proto/config/subscription_configs.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/mirror/settings.h"
 #include "proto/msg/admin/alter_configs.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/update_features.h"
+#include "proto/msg/mirror/query_source.h"
+#include "proto/msg/mirror/sync_mirror.h"
 #include "proto/msg/security/alter_client_quotas.h"
 #include "proto/msg/security/alter_scram.h"
 #include "proto/msg/security/create_acls.h"
@@ -56,11 +61,10 @@ static void print_binding(const struct meta_acl_binding *b, struct strbuf *out)
     print_or_any("name", b->name, out);
 }
 
-static bool print_creation(const struct acl_request *q, int32_t index, struct strbuf *out)
+static bool print_acl(struct array creations, int32_t index, struct strbuf *out)
 {
-    const struct create_acls_request *request = q->message;
-    const struct create_acls_request_creation *c = request->creations.items;
-    if (index >= request->creations.count) return false;
+    const struct create_acls_request_creation *c = creations.items;
+    if (index >= creations.count) return false;
 
     c += index;
     print_binding(&(struct meta_acl_binding){.type = c->resource_type,
@@ -72,6 +76,12 @@ static bool print_creation(const struct acl_request *q, int32_t index, struct st
                                              .permission = c->permission_type},
                   out);
     return true;
+}
+
+static bool print_creation(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct create_acls_request *request = q->message;
+    return print_acl(request->creations, index, out);
 }
 
 static bool print_filter(const struct acl_request *q, int32_t index, struct strbuf *out)
@@ -273,6 +283,69 @@ static bool print_restored(const struct acl_request *q, int32_t index, struct st
     return true;
 }
 
+static void print_mirror_settings(struct array settings, struct strbuf *out)
+{
+    const struct mirror_setting_entry *e = settings.items;
+    for (int32_t i = 0; i < settings.count; i++, e++) {
+        char key[META_KEY_MAX + 1];
+        (void)snprintf(key, sizeof key, "%.*s", SLICE_TEXT(e->key));
+        struct slice value = e->value.data == NULL       ? slice_of_text("<none>")
+                             : mirror_key_is_secret(key) ? slice_of_text("<hidden>")
+                                                         : e->value;
+        strbuf_printf(out, " %s=%.*s", key, SLICE_TEXT(value));
+    }
+}
+
+/* The first item is the mirror. Its topics or ACLs follow. */
+static bool print_mirror(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    static const char *const ACTIONS[] = {"create",      "alter",   "delete",   "resume",
+                                          "rewind",      "promote", "finish",   "follow",
+                                          "follow-acls", "stop",    "rewind-to"};
+    const struct alter_mirror_request *r = q->message;
+    strbuf_printf(out, "%s%s mirror=%.*s", r->validate_only ? "validate " : "",
+                  NAME_OF(ACTIONS, r->action), SLICE_TEXT(r->name));
+    if (index-- == 0) {
+        if (r->source_cluster_id.size > 0) print_or_any("source", r->source_cluster_id, out);
+        print_mirror_settings(r->settings, out);
+        return true;
+    }
+    if (r->action == MIRROR_FOLLOW_ACLS) {
+        int32_t added_count = r->added_acls.count > 0 ? r->added_acls.count : 0;
+        bool is_added = index < added_count;
+        strbuf_printf(out, is_added ? " create " : " delete ");
+        return is_added ? print_acl(r->added_acls, index, out)
+                        : print_acl(r->removed_acls, index - added_count, out);
+    }
+    if (index >= r->topics.count) return false;
+
+    const struct alter_mirror_topic *t = (const struct alter_mirror_topic *)r->topics.items + index;
+    const struct meta_topic *known = meta_topic_by_id(q->image, t->topic_id);
+    print_or_any("topic", known != NULL ? slice_of_text(known->name) : t->name, out);
+    return true;
+}
+
+static bool print_sync(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct sync_mirror_request *r = q->message;
+    strbuf_printf(out, "sync mirror=%.*s", SLICE_TEXT(r->name));
+    return index == 0;
+}
+
+/* It changes nothing, but the broker connects to a host that the client chooses. */
+static bool print_query(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct query_source_request *r = q->message;
+    const struct kafka_api *api = kafka_api_find(r->api_key);
+    strbuf_printf(out, "query api=%s", api != NULL ? api->name : "invalid");
+    const struct mirror_setting_entry *e = r->settings.items;
+    for (int32_t i = 0; i < r->settings.count; i++, e++) {
+        if (slice_equal(e->key, slice_of_text("bootstrap.servers")))
+            print_or_any("bootstrap.servers", e->value, out);
+    }
+    return index == 0;
+}
+
 static void print_validation(const struct acl_request *q, const void *entry, struct strbuf *out)
 {
     (void)entry;
@@ -291,6 +364,9 @@ static const struct change {
     {KAFKA_API_DELETE_TOPICS,                 NULL,             NULL},
     {KAFKA_API_RESTORE_TOPICS,                NULL,             NULL},
     {KAFKA_API_RESTORE_BACKUP,                print_restored,   NULL},
+    {KAFKA_API_ALTER_MIRROR,                  print_mirror,     NULL},
+    {KAFKA_API_SYNC_MIRROR,                   print_sync,       NULL},
+    {KAFKA_API_QUERY_SOURCE,                  print_query,      NULL},
     {KAFKA_API_CREATE_PARTITIONS,             NULL,             print_validation},
     {KAFKA_API_DELETE_RECORDS,                NULL,             NULL},
     {KAFKA_API_ALTER_CONFIGS,                 NULL,             print_configs},
@@ -375,6 +451,9 @@ void audit_on_decision(const struct acl_request *q, const struct acl_decision *d
     const struct change *change = find_change(q->api->key);
     /* Metadata needs Create only if it creates a topic. */
     if (change == NULL && q->api->key != KAFKA_API_METADATA) return;
+    if (q->api->key == KAFKA_API_QUERY_SOURCE &&
+        ((const struct query_source_request *)q->message)->name.data != NULL)
+        return; /* It reads from the source of a mirror. */
 
     int32_t count = 0;
     char text[DETAIL_MAX_BYTES];

@@ -50,11 +50,13 @@ static bool is_repeated(const struct item *items, uint32_t i)
     return i > 0 && compare_bindings(&items[i - 1].acl, &items[i].acl) == 0;
 }
 
-static void write_cause(const struct security_context *context, const char *verb,
+static void write_cause(const struct security_context *context, enum meta_kind kind,
                         struct decision *d)
 {
-    decision_cause(d, "%u ACL%s %s by %.*s", d->count, d->count == 1 ? "" : "s", verb,
-                   SLICE_TEXT(context->principal));
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < d->count; i++) count += d->records[i].kind == kind;
+    decision_cause(d, "%u ACL%s %s by %.*s", count, count == 1 ? "" : "s",
+                   kind == META_ACL ? "created" : "deleted", SLICE_TEXT(context->principal));
 }
 
 /* ---- CreateAcls ---- */
@@ -105,8 +107,12 @@ static struct refusal create_acl(const struct meta_image *image, const struct me
                                  struct decision *d)
 {
     struct refusal refusal = check_acl(b, d);
-    if (refusal.error != KAFKA_NONE || meta_acl_find(&image->security, b) != NULL) return refusal;
-    if (image->security.acl_count + d->count >= ACLS_MAX)
+    if (refusal.error != KAFKA_NONE) return refusal;
+
+    const struct meta_acl *old = meta_acl_find(&image->security, b);
+    if (old != NULL && (old->mirror_mark == 0 || b->mirror_mark != 0)) return GRANTED;
+    if (old != NULL) decision_add(d, META_ACL_REMOVED)->acl_removed = *b;
+    if (old == NULL && image->security.acl_count + d->count >= ACLS_MAX)
         return REFUSE(d, KAFKA_POLICY_VIOLATION,
                       "the cluster has the maximum of %d ACLs; delete some, or use prefixes",
                       ACLS_MAX);
@@ -116,13 +122,14 @@ static struct refusal create_acl(const struct meta_image *image, const struct me
 }
 
 /* Returns the ACLs of the request in sorted order. NULL: the arena is full. */
-static struct item *sorted_creations(const struct create_acls_request *request, struct decision *d)
+static struct item *sorted_creations(struct array creations, uint64_t mirror_mark,
+                                     struct decision *d)
 {
-    uint32_t count = security_count_of(request->creations);
+    uint32_t count = security_count_of(creations);
     struct item *items = decision_alloc(d, count, sizeof *items);
     if (items == NULL) return NULL;
 
-    const struct create_acls_request_creation *c = request->creations.items;
+    const struct create_acls_request_creation *c = creations.items;
     for (uint32_t i = 0; i < count; i++, c++) {
         items[i].index = i;
         items[i].acl = (struct meta_acl_binding){.type = c->resource_type,
@@ -131,7 +138,8 @@ static struct item *sorted_creations(const struct create_acls_request *request, 
                                                  .principal = c->principal,
                                                  .host = c->host,
                                                  .operation = c->operation,
-                                                 .permission = c->permission_type};
+                                                 .permission = c->permission_type,
+                                                 .mirror_mark = mirror_mark};
     }
     qsort(items, count, sizeof *items, compare_items);
     return items;
@@ -157,14 +165,29 @@ int decide_create_acls(const struct meta_image *image, const struct security_con
             results[i] = (struct create_acls_response_result){refusal.error, refusal.text};
         return 0;
     }
-    const struct item *items = sorted_creations(request, d);
+    const struct item *items = sorted_creations(request->creations, context->mirror_mark, d);
     if (items == NULL) return -ERR_LIMIT;
 
     for (uint32_t i = 0; i < count; i++) {
         if (!is_repeated(items, i)) refusal = create_acl(image, &items[i].acl, d);
         results[items[i].index] = (struct create_acls_response_result){refusal.error, refusal.text};
     }
-    write_cause(context, "created", d);
+    write_cause(context, META_ACL, d);
+    return 0;
+}
+
+int decide_remove_marked_acls(const struct meta_image *image, uint64_t mirror_mark,
+                              struct array creations, struct decision *d)
+{
+    CHECK(mirror_mark != 0);
+    const struct item *items = sorted_creations(creations, 0, d);
+    if (items == NULL) return -ERR_LIMIT;
+
+    for (uint32_t i = 0; i < security_count_of(creations); i++) {
+        const struct meta_acl *acl = meta_acl_find(&image->security, &items[i].acl);
+        if (acl != NULL && acl->mirror_mark == mirror_mark && !is_repeated(items, i))
+            decision_add(d, META_ACL_REMOVED)->acl_removed = items[i].acl;
+    }
     return 0;
 }
 
@@ -285,6 +308,6 @@ int decide_delete_acls(const struct meta_image *image, const struct security_con
         results[i].matching_acls.items = listed;
         listed += results[i].matching_acls.count;
     }
-    write_cause(context, "deleted", d);
+    write_cause(context, META_ACL_REMOVED, d);
     return 0;
 }

@@ -1,6 +1,6 @@
 /* acls.h -- decisions on ACLs (CreateAcls, DeleteAcls). Pure.
  *
- * Both return 0, or -ERR_LIMIT if the arena is too small.
+ * All return 0, or -ERR_LIMIT if the arena is too small.
  */
 #ifndef CONTROLLER_DECIDE_SECURITY_ACLS_H
 #define CONTROLLER_DECIDE_SECURITY_ACLS_H
@@ -18,11 +18,16 @@
 /* The arena that DeleteAcls needs for the ACLs that it finds. */
 #define ACLS_DELETE_BYTES (8u * 1024 * 1024)
 
-/* An ACL that exists already counts as created. */
+/* An ACL that exists already counts as created. If a mirror has added it and a user creates it,
+ * it becomes the user's. */
 MUST_USE int decide_create_acls(const struct meta_image *image,
                                 const struct security_context *context,
                                 const struct create_acls_request *request, struct decision *d,
                                 struct create_acls_response *reply);
+
+/* Removes those of the ACLs that have the mirror's mark. */
+MUST_USE int decide_remove_marked_acls(const struct meta_image *image, uint64_t mirror_mark,
+                                       struct array creations, struct decision *d);
 
 /* Each filter lists all ACLs that it selects, also if another one selects them. A request beyond a
  * limit deletes nothing. */

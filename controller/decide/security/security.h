@@ -22,6 +22,7 @@ struct security_context {
     enum rpc_origin origin;
     struct slice principal; /* Of the client. */
     int64_t wall_ms;
+    uint64_t mirror_mark; /* Of the mirror that creates ACLs; 0: a user does. */
 };
 
 /* Refuses unless the cluster has META_LEVEL_SECURITY. `what` is a plural: "ACLs". */

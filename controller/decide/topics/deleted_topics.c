@@ -4,6 +4,7 @@
 
 #include "common/base/check.h"
 #include "controller/decide/leader_election.h"
+#include "controller/decide/mirrors/states.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/refusal.h"
 #include "proto/config/topic_configs.h"
@@ -110,7 +111,7 @@ static struct refusal check_restorable(const struct meta_image *image, const str
         return REFUSE(d, KAFKA_INVALID_TOPIC_EXCEPTION,
                       "topic %s collides with %s: they differ in '.' and '_' only", x->topic->name,
                       colliding->name);
-    return GRANTED;
+    return *newer != NULL ? mirror_check_deletion(image, *newer, d) : GRANTED;
 }
 
 static struct refusal restore(const struct meta_image *image, const struct meta_deleted *x,
@@ -123,6 +124,7 @@ static struct refusal restore(const struct meta_image *image, const struct meta_
     uint32_t before = d->count, waiting = 0;
     if (newer != NULL) decide_topic_deletion(image, newer, wall_ms, d);
     decision_add(d, META_TOPIC_RESTORED)->topic_restored.id = x->id;
+    bool is_promoted = mirror_maybe_promote_restored(image, x->topic, d);
     for (uint32_t i = 0; i < x->topic->partition_count; i++) {
         struct meta_partition p = restored_partition(image, x, i);
         if (p.replicas.count == 0) {
@@ -136,6 +138,8 @@ static struct refusal restore(const struct meta_image *image, const struct meta_
     }
     decision_cause(d, "deleted topic %s restored%s", x->topic->name,
                    newer == NULL ? "" : "; the topic with the same name is deleted");
+    if (waiting == 0 && newer == NULL && is_promoted)
+        return REFUSE(d, KAFKA_NONE, "its mirror has ended, so the topic is now writable");
     if (waiting == 0 && newer == NULL) return GRANTED;
     if (waiting == 0)
         return REFUSE(d, KAFKA_NONE,

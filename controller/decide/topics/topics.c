@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "common/text/text.h"
+#include "controller/decide/mirrors/states.h"
 #include "controller/decide/partitions.h"
 #include "controller/decide/refusal.h"
 #include "controller/decide/tier_configs.h"
@@ -523,7 +524,8 @@ static struct refusal delete_topic(const struct meta_image *image, const struct 
 
     out->name = decision_text(d, "%s", x->topic->name);
     out->topic_id = x->topic->id;
-    struct refusal refusal = charge(d, x->topic->partition_count);
+    struct refusal refusal = mirror_check_deletion(image, x->topic, d);
+    if (refusal.error == 0) refusal = charge(d, x->topic->partition_count);
     if (refusal.error != 0) return refusal;
     decide_topic_deletion(image, x->topic, wall_ms, d);
     decision_cause(d, "topic %s deleted", x->topic->name);
@@ -590,6 +592,7 @@ struct growth {
     struct decision *d;
     struct placement placement;
     uint32_t partition_count; /* New ones, of the request so far. */
+    bool is_of_mirror;
 };
 
 /* During a reassignment the replicas include those to be removed. */
@@ -637,6 +640,11 @@ static struct refusal grow(struct growth *g,
                       "the partition count of %s cannot change: transactional IDs would move to "
                       "coordinators that do not know their transactions",
                       topic->name);
+    if (meta_topic_is_mirrored(topic) && !g->is_of_mirror)
+        return REFUSE(
+            g->d, KAFKA_POLICY_VIOLATION,
+            "topic %s is read-only: mirror %s copies it; add the partitions at the source",
+            topic->name, meta_mirror_by_id(g->image, topic->mirror->mirror_id)->name);
 
     int32_t first = (int32_t)topic->partition_count;
     if (requested->count <= first)
@@ -660,14 +668,14 @@ static struct refusal grow(struct growth *g,
     return GRANTED;
 }
 
-int decide_create_partitions(const struct meta_image *image,
-                             const struct create_partitions_request *request, struct decision *d,
-                             struct create_partitions_response *reply)
+static int create_partitions(const struct meta_image *image,
+                             const struct create_partitions_request *request, bool is_of_mirror,
+                             struct decision *d, struct create_partitions_response *reply)
 {
     CHECK(d->count == 0);
     const struct create_partitions_request_topic *topics = request->topics.items;
     int32_t count = request->topics.count < 0 ? 0 : request->topics.count;
-    struct growth g = {.image = image, .d = d};
+    struct growth g = {.image = image, .d = d, .is_of_mirror = is_of_mirror};
     struct create_partitions_response_topic *results =
         decision_alloc(d, (uint32_t)count, sizeof *results);
     struct decision_key *keys = decision_alloc(d, (uint32_t)count, sizeof *keys);
@@ -695,4 +703,18 @@ int decide_create_partitions(const struct meta_image *image,
     if (request->validate_only) decision_truncate(d, 0);
     *reply = (struct create_partitions_response){.results = {.items = results, .count = count}};
     return 0;
+}
+
+int decide_create_partitions(const struct meta_image *image,
+                             const struct create_partitions_request *request, struct decision *d,
+                             struct create_partitions_response *reply)
+{
+    return create_partitions(image, request, false, d, reply);
+}
+
+int decide_mirrored_partitions(const struct meta_image *image,
+                               const struct create_partitions_request *request, struct decision *d,
+                               struct create_partitions_response *reply)
+{
+    return create_partitions(image, request, true, d, reply);
 }

@@ -28,4 +28,10 @@ MUST_USE int decide_create_partitions(const struct meta_image *image,
                                       const struct create_partitions_request *request,
                                       struct decision *d, struct create_partitions_response *reply);
 
+/* The same for a mirror, which alone adds partitions to its topics. */
+MUST_USE int decide_mirrored_partitions(const struct meta_image *image,
+                                        const struct create_partitions_request *request,
+                                        struct decision *d,
+                                        struct create_partitions_response *reply);
+
 #endif

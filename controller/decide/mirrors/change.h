@@ -1,0 +1,27 @@
+/* change.h -- one AlterMirror request, for the files of this directory. */
+#ifndef CONTROLLER_DECIDE_MIRRORS_CHANGE_H
+#define CONTROLLER_DECIDE_MIRRORS_CHANGE_H
+
+#include "controller/decide/mirrors/mirrors.h"
+#include "controller/decide/refusal.h"
+
+struct mirror_change {
+    const struct meta_image *image;
+    const struct mirror_context *context;
+    const struct alter_mirror_request *request;
+    const struct meta_mirror *mirror;
+    struct decision *d;
+    uint32_t topic_count;
+    const struct alter_mirror_topic *requested;
+    const struct meta_topic **topics;    /* Of each requested one; NULL: there is none. */
+    struct alter_mirror_result *results; /* A topic with an error is left alone. */
+};
+
+static inline void mirror_change_refuse(const struct mirror_change *c, uint32_t index,
+                                        struct refusal refusal)
+{
+    if (c->results[index].error_code == 0)
+        c->results[index] = (struct alter_mirror_result){refusal.error, refusal.text};
+}
+
+#endif

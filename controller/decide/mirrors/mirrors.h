@@ -1,0 +1,26 @@
+/* mirrors.h -- decides AlterMirror (proto/msg/mirror/alter_mirror.h). Pure.
+ *
+ *   (1) The mirror of a topic that is not promoted exists, and is not promoted.
+ *   (2) No cause and no message contains the value of a secret.
+ *   (3) The first mirror raises metadata.version, and moves the producer IDs.
+ */
+#ifndef CONTROLLER_DECIDE_MIRRORS_MIRRORS_H
+#define CONTROLLER_DECIDE_MIRRORS_MIRRORS_H
+
+#include "controller/decide/configs.h"
+#include "proto/msg/mirror/alter_mirror.h"
+
+/* What the decision depends on besides the image. */
+struct mirror_context {
+    struct config_context configs;
+    struct array nodes;           /* Of struct feature_node. */
+    struct uuid id;               /* Random. */
+    const struct uuid *topic_ids; /* Random; one for each topic of the request. */
+};
+
+/* A request for which the arena is too small is refused. */
+void decide_alter_mirror(const struct meta_image *image, const struct mirror_context *context,
+                         const struct alter_mirror_request *request, struct decision *d,
+                         struct alter_mirror_response *reply);
+
+#endif
