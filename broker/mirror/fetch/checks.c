@@ -1,0 +1,215 @@
+#include "broker/mirror/fetch/checks.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/mirror/fetch/results.h"
+#include "broker/mirror/fetch/retries.h"
+#include "broker/mirror/fetch/session.h"
+#include "broker/partition/steps/tier.h"
+#include "common/base/canary.h"
+#include "common/base/check.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/data/list_offsets.h"
+
+enum fetch_check checks_needed(const struct mirror_fetch *f, const struct fetch_result *result)
+{
+    const struct fetch_response_partition *a = &result->fields;
+    if (a->error_code != KAFKA_NONE && a->error_code != KAFKA_OFFSET_OUT_OF_RANGE)
+        return FETCH_CHECK_NONE;
+    if (CANARY(mirror_ignores_topic_id)) return FETCH_CHECK_NONE;
+
+    bool is_regular = a->error_code == KAFKA_NONE && a->diverging_epoch.end_offset < 0 &&
+                      a->high_watermark >= f->source_end;
+    if (is_regular && f->checked_run == f->fetcher->run) return FETCH_CHECK_NONE;
+    if (!uuid_is_zero(f->topic->source_id)) return FETCH_CHECK_ID;
+    return fetch_is_rewinding(f) ? FETCH_CHECK_NONE : FETCH_CHECK_TIME;
+}
+
+static void take_held(struct mirror_fetch *f)
+{
+    struct fetch_result result = *f->held;
+    (void)buf_ref(result.frame);
+    source_session_end_check(f);
+    f->checked_run = f->fetcher->run;
+    (void)results_take(f, &result);
+    source_session_touch(f);
+    buf_unref(result.frame);
+}
+
+static void end_request(struct source_fetcher *x)
+{
+    for (struct mirror_fetch *f = TAILQ_FIRST(&x->checks), *next; f != NULL; f = next) {
+        next = TAILQ_NEXT(f, check_link);
+        if (f->is_asked) retries_add(f, "the source does not report the partition");
+    }
+    x->is_busy = false;
+}
+
+/* ---- The topic ID. A broker learns of a deletion before it has the log of a new topic. ---- */
+
+static const void *build_metadata(struct source_request *r, int16_t version, struct arena *arena)
+{
+    (void)version;
+    struct source_fetcher *x = fetcher_of_request(r);
+    struct metadata_request *q = arena_take(arena, 1, sizeof *q);
+    struct metadata_request_topic *topics = arena_take(arena, x->check_count + 1, sizeof *topics);
+    if (q == NULL || topics == NULL) return NULL;
+
+    *q = (struct metadata_request){.topics = {topics, 0}, .allow_auto_topic_creation = false};
+    uint64_t mark = ++x->mirror->mark;
+    struct mirror_fetch *f;
+    TAILQ_FOREACH(f, &x->checks, check_link)
+    {
+        f->is_asked = f->check == FETCH_CHECK_ID;
+        if (!f->is_asked || f->topic->mark == mark) continue;
+        f->topic->mark = mark;
+        topics[q->topics.count++] =
+            (struct metadata_request_topic){.name = slice_of_text(f->topic->name)};
+    }
+    return q;
+}
+
+static void on_metadata(struct source_request *r, const void *response, struct buf *frame)
+{
+    (void)frame;
+    struct source_fetcher *x = fetcher_of_request(r);
+    const struct metadata_response *a = response;
+    const struct metadata_response_topic *topics = a->topics.items;
+    uint64_t mark = ++x->mirror->mark;
+    for (int32_t i = 0; i < a->topics.count; i++) {
+        char text[FETCH_TEXT_SIZE];
+        struct fetch_topic *t = fetch_topic_by_name(x->mirror, topics[i].name);
+        if (t != NULL && retries_topic_fault(t, &topics[i], text) == NULL) t->mark = mark;
+    }
+    for (struct mirror_fetch *f = TAILQ_FIRST(&x->checks), *next; f != NULL; f = next) {
+        next = TAILQ_NEXT(f, check_link);
+        if (f->is_asked && f->topic->mark == mark) take_held(f);
+    }
+    end_request(x);
+}
+
+/* ---- Offsets ---- */
+
+static int64_t max_timestamp_ms(const struct partition *p)
+{
+    if (p->state != PARTITION_READY) return -1;
+
+    int64_t max_ms = partition_is_tiered(p) ? p->tier.committed->max_timestamp_ms : -1;
+    for (int64_t offset = journal_start(p->journal); offset < journal_assigned(p->journal);) {
+        struct journal_segment segment = journal_segment_at(p->journal, offset);
+        if (segment.max_timestamp_ms > max_ms) max_ms = segment.max_timestamp_ms;
+        if (segment.end_offset <= offset) break;
+        offset = segment.end_offset;
+    }
+    return max_ms;
+}
+
+static int64_t asked_timestamp(const struct mirror_fetch *f)
+{
+    if (f->check == FETCH_CHECK_START) return LIST_OFFSETS_EARLIEST;
+    if (f->check == FETCH_CHECK_END) return LIST_OFFSETS_LATEST;
+
+    int64_t max_ms = max_timestamp_ms(f->partition);
+    return max_ms < 0 || max_ms == INT64_MAX ? INT64_MAX : max_ms + 1;
+}
+
+static const void *build_offsets(struct source_request *r, int16_t version, struct arena *arena)
+{
+    (void)version;
+    struct source_fetcher *x = fetcher_of_request(r);
+    struct list_offsets_request *q = arena_take(arena, 1, sizeof *q);
+    struct list_offsets_request_topic *topics =
+        arena_take(arena, x->check_count + 1, sizeof *topics);
+    struct list_offsets_request_partition *part =
+        arena_take(arena, x->check_count + 1, sizeof *part);
+    if (q == NULL || topics == NULL || part == NULL) return NULL;
+
+    *q = (struct list_offsets_request){.replica_id = -1, .topics = {topics, 0}};
+    const struct fetch_topic *last = NULL;
+    struct mirror_fetch *f;
+    TAILQ_FOREACH(f, &x->checks, check_link)
+    {
+        f->is_asked = f->check != FETCH_CHECK_ID;
+        if (!f->is_asked) continue;
+        if (f->topic != last)
+            topics[q->topics.count++] = (struct list_offsets_request_topic){
+                .name = slice_of_text(f->topic->name), .partitions = {part, 0}};
+        last = f->topic;
+        topics[q->topics.count - 1].partitions.count++;
+        *part++ = (struct list_offsets_request_partition){
+            .partition_index = f->partition->key.partition,
+            .current_leader_epoch = f->sent.source_epoch,
+            .timestamp = asked_timestamp(f),
+        };
+    }
+    return q;
+}
+
+static void on_newer_record(struct mirror_fetch *f, int64_t offset)
+{
+    const struct partition *p = f->partition;
+    if (offset < partition_log_start(p) || offset >= journal_assigned(p->journal)) {
+        take_held(f);
+        return;
+    }
+    char text[FETCH_TEXT_SIZE];
+    (void)snprintf(text, sizeof text,
+                   "partition %d has a record at offset %" PRId64
+                   " of the source that is newer than all that were copied",
+                   p->key.partition, offset);
+    results_suspect(f, MIRROR_STOP_RECREATED, text);
+}
+
+static void on_offset(struct mirror_fetch *f, const struct list_offsets_response_partition *a)
+{
+    enum fetch_check check = f->check;
+    if (a->error_code != KAFKA_NONE) {
+        retries_on_error(f, a->error_code);
+    } else if (f->partition->state != PARTITION_READY ||
+               !fetch_same_position(mirrored_position(f->partition), f->sent.log)) {
+        source_session_leave(f);
+    } else if (check == FETCH_CHECK_TIME) {
+        on_newer_record(f, a->offset);
+    } else if (check == FETCH_CHECK_START && a->offset > f->sent.asked.offset) {
+        results_on_start(f, a->offset);
+    } else if (check == FETCH_CHECK_START) {
+        f->check = FETCH_CHECK_END;
+        f->is_asked = false;
+    } else if (a->offset >= 0 && a->offset < f->sent.asked.offset) {
+        results_on_end(f, a->offset);
+    } else {
+        /* Kafka also responds so if it cannot find a segment in its remote storage. */
+        retries_on_error(f, KAFKA_OFFSET_OUT_OF_RANGE);
+    }
+}
+
+static void on_offsets(struct source_request *r, const void *response, struct buf *frame)
+{
+    (void)frame;
+    struct source_fetcher *x = fetcher_of_request(r);
+    const struct list_offsets_response *a = response;
+    const struct list_offsets_response_topic *topics = a->topics.items;
+    for (int32_t i = 0; i < a->topics.count; i++) {
+        const struct fetch_topic *t = fetch_topic_by_name(x->mirror, topics[i].name);
+        const struct list_offsets_response_partition *parts = topics[i].partitions.items;
+        for (int32_t k = 0; k < topics[i].partitions.count; k++) {
+            struct mirror_fetch *f = fetch_partition_of(t, parts[k].partition_index);
+            if (f != NULL && f->fetcher == x && f->is_asked) on_offset(f, &parts[k]);
+        }
+    }
+    end_request(x);
+}
+
+const struct source_ops *checks_request(const struct source_fetcher *x)
+{
+    static const struct source_ops metadata = {KAFKA_API_METADATA, FETCH_METADATA_MIN,
+                                               FETCH_METADATA_MAX, build_metadata,
+                                               on_metadata,        retries_on_failure};
+    /* From version 5 on, a new leader withholds its end until its high watermark is current. */
+    static const struct source_ops offsets = {
+        KAFKA_API_LIST_OFFSETS, 5, 7, build_offsets, on_offsets, retries_on_failure};
+    CHECK(x->check_count > 0);
+
+    return TAILQ_FIRST(&x->checks)->check == FETCH_CHECK_ID ? &metadata : &offsets;
+}

@@ -1,0 +1,107 @@
+#include "broker/mirror/fetch/progress.h"
+
+#include "broker/mirror/fetch/status.h"
+#include "common/base/check.h"
+
+/* A partition that had everything this recently has no lag. Long polls are shorter. */
+#define CURRENT_MS 1000
+
+/* An incremental response leaves out the partitions that have not changed. */
+static uint64_t contact_ms(const struct mirror_fetch *f)
+{
+    bool is_implied = f->is_listed && f->fetcher->answered_ms > f->contact_ms;
+    return is_implied ? f->fetcher->answered_ms : f->contact_ms;
+}
+
+static uint64_t complete_ms(const struct mirror_fetch *f)
+{
+    int64_t committed = f->partition->replica.high_watermark;
+    if (f->source_end >= 0 && committed >= f->source_end) return contact_ms(f);
+    return f->sample_ms > 0 && committed >= f->sample_end ? f->sample_ms : f->complete_ms;
+}
+
+void progress_on_source_end(struct mirror_fetch *f, int64_t source_end)
+{
+    CHECK(source_end >= 0);
+
+    uint64_t now_ms = fetch_now_ms(f->topic->mirror);
+    f->complete_ms = complete_ms(f);
+    if (f->sample_ms == 0 || f->partition->replica.high_watermark >= f->sample_end) {
+        f->sample_end = source_end;
+        f->sample_ms = now_ms;
+    }
+    f->source_end = source_end;
+    f->contact_ms = now_ms;
+    f->is_listed = true;
+}
+
+void progress_on_unlisted(struct mirror_fetch *f)
+{
+    f->contact_ms = contact_ms(f);
+    f->is_listed = false;
+}
+
+void progress_set_fault(char **fault, const char *text)
+{
+    if (*fault == NULL && text == NULL) return;
+
+    char *copy = text != NULL ? strdup(text) : NULL;
+    CHECK(IMPLIES(text != NULL, copy != NULL));
+    free(*fault);
+    *fault = copy;
+}
+
+static int64_t last_timestamp_ms(const struct partition *p)
+{
+    if (p->state != PARTITION_READY) return -1;
+
+    int64_t end = journal_assigned(p->journal);
+    if (end == journal_start(p->journal)) return -1;
+    return journal_segment_at(p->journal, end - 1).max_timestamp_ms;
+}
+
+/* Both the time since the copy was complete and the age of the last copied record are upper bounds.
+ * The first is too high while it catches up, the second after a time without records. */
+static int64_t lag_ms(const struct mirror_fetch *f, const struct mirror_status *status)
+{
+    struct env *env = f->partition->host->env;
+    uint64_t now_ms = env_now_ms(env), complete = complete_ms(f);
+    if (status->contact_age_ms < 0) return (int64_t)(now_ms - f->began_ms);
+    if (status->lag_records == 0)
+        return status->contact_age_ms <= CURRENT_MS ? 0 : status->contact_age_ms;
+
+    int64_t lag = (int64_t)(now_ms - (complete > 0 ? complete : f->began_ms));
+    int64_t age_ms =
+        status->last_timestamp_ms > 0 ? env_wall_ms(env) - status->last_timestamp_ms : -1;
+    bool is_better = age_ms >= 0 && (complete == 0 ? age_ms > lag : age_ms < lag);
+    if (is_better) lag = age_ms;
+    return lag > status->contact_age_ms ? lag : status->contact_age_ms;
+}
+
+static const char *fault_of(const struct mirror_fetch *f)
+{
+    if (!fetch_is_active(f)) return f->proposal == FETCH_PROPOSAL_STOP ? f->fault : NULL;
+    if (f->fetcher != NULL && f->fetcher->fault != NULL) return f->fetcher->fault;
+
+    const char *of_lookup = f->topic->mirror->lookup.fault;
+    return f->awaits_lookup && of_lookup != NULL ? of_lookup : f->fault;
+}
+
+bool mirror_status_of(const struct partition *p, struct mirror_status *out)
+{
+    const struct mirror_fetch *f = p->mirror.fetch;
+    if (f == NULL || !partition_leads(p) || !partition_is_mirrored(p)) return false;
+
+    uint64_t contact = contact_ms(f);
+    int64_t missing = f->source_end - p->replica.high_watermark;
+    *out = (struct mirror_status){
+        .source_end = f->source_end,
+        .contact_age_ms = contact > 0 ? (int64_t)(env_now_ms(p->host->env) - contact) : -1,
+        .lag_records = f->source_end < 0 ? -1 : (missing > 0 ? missing : 0),
+        .last_timestamp_ms = last_timestamp_ms(p),
+        .copied_bytes = f->copied_bytes,
+        .fault = fault_of(f),
+    };
+    out->lag_ms = lag_ms(f, out);
+    return true;
+}

@@ -1,0 +1,16 @@
+/* progress.h -- records what status.h reports. */
+#ifndef BROKER_MIRROR_FETCH_PROGRESS_H
+#define BROKER_MIRROR_FETCH_PROGRESS_H
+
+#include "broker/mirror/fetch/types.h"
+
+/* A response has the source's high watermark. Call it before the fetcher's answered_ms changes. */
+void progress_on_source_end(struct mirror_fetch *f, int64_t source_end);
+
+/* The following responses say nothing about the partition. */
+void progress_on_unlisted(struct mirror_fetch *f);
+
+/* Replaces an owned text; NULL removes it. */
+void progress_set_fault(char **fault, const char *text);
+
+#endif

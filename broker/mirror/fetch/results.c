@@ -1,0 +1,271 @@
+#include "broker/mirror/fetch/results.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/mirror/fetch/progress.h"
+#include "broker/mirror/fetch/proposals.h"
+#include "broker/mirror/fetch/retries.h"
+#include "broker/mirror/fetch/session.h"
+#include "broker/partition/steps/tier.h"
+#include "common/base/canary.h"
+#include "common/base/check.h"
+#include "proto/kafka/kafka_errors.h"
+
+#define FINDINGS_MIN 3
+#define FINDINGS_CORRUPT_MIN 9 /* The source has some seconds to repair the batch. */
+
+void results_suspect(struct mirror_fetch *f, enum mirror_stop stop, const char *message)
+{
+    CHECK(stop != MIRROR_STOP_NONE);
+
+    f->stop_count = f->stop == stop ? f->stop_count + 1 : 1;
+    f->stop = stop;
+    f->stop_epoch = f->sent.source_epoch;
+    f->has_probe = false;
+    if (f->stop_count < (stop == MIRROR_STOP_CORRUPT ? FINDINGS_CORRUPT_MIN : FINDINGS_MIN)) {
+        retries_add(f, message);
+        return;
+    }
+    progress_set_fault(&f->fault, message);
+    proposals_add(f, FETCH_PROPOSAL_STOP, -1);
+}
+
+static void suspect_truncation(struct mirror_fetch *f, int64_t common_end)
+{
+    char text[FETCH_TEXT_SIZE];
+    (void)snprintf(text, sizeof text,
+                   "partition %d is copied up to offset %" PRId64
+                   ", but the source's log differs from offset %" PRId64 " or earlier",
+                   f->partition->key.partition, f->sent.log.offset, common_end);
+    results_suspect(f, MIRROR_STOP_TRUNCATED, text);
+}
+
+static void on_success(struct mirror_fetch *f)
+{
+    f->failure_count = 0;
+    f->stop = MIRROR_STOP_NONE;
+    progress_set_fault(&f->fault, NULL);
+}
+
+/* ---- Rewinding ---- */
+
+static void propose_rewind(struct mirror_fetch *f, int64_t offset)
+{
+    struct mirrored_outcome outcome;
+    if (!mirrored_can_rewind(f->partition, offset, &outcome)) {
+        results_suspect(f, outcome.stop, outcome.message);
+        return;
+    }
+    on_success(f);
+    proposals_add(f, FETCH_PROPOSAL_REWIND, offset);
+}
+
+/* The source has deleted the records that could be compared. Any of ours may be missing there, so
+ * all that are only local are saved. */
+static void rewind_unchecked(struct mirror_fetch *f)
+{
+    const struct partition *p = f->partition;
+    int64_t offset = journal_start(p->journal);
+    if (p->tier.committed != NULL && p->tier.committed->end > offset)
+        offset = p->tier.committed->end;
+    propose_rewind(f, offset < f->probe.offset ? offset : f->probe.offset);
+}
+
+static void set_probe(struct mirror_fetch *f, struct mirrored_position probe)
+{
+    f->has_probe = true;
+    f->probe = probe;
+    source_session_leave(f);
+    if (probe.last_epoch < 0 && fetch_is_rewinding(f)) propose_rewind(f, probe.offset);
+}
+
+void results_maybe_search(struct mirror_fetch *f)
+{
+    const struct partition *p = f->partition;
+    if (!fetch_is_rewinding(f) || f->has_probe || f->awaits_lookup) return;
+    if (!fetch_is_active(f) || p->state != PARTITION_READY) return;
+
+    /* The source cannot compare an epoch that is later than its own, and has no such records. */
+    struct mirrored_position at = mirrored_position(p);
+    if (f->source_epoch >= 0 && at.last_epoch > f->source_epoch)
+        at = mirrored_position_before(p, at, f->source_epoch, at.offset);
+    set_probe(f, at);
+}
+
+void results_on_leader(struct mirror_fetch *f, int32_t broker_id, int32_t epoch)
+{
+    CHECK(fetch_is_active(f));
+
+    bool is_new = epoch != f->source_epoch;
+    f->source_epoch = epoch;
+    f->awaits_lookup = false;
+    source_session_attach(f, broker_id);
+    if (is_new && f->has_probe) source_session_leave(f);
+    if (is_new) f->has_probe = false; /* The new leader may have another log. */
+    results_maybe_search(f);
+    source_session_touch(f);
+}
+
+/* The source has accepted the probe. */
+static void on_common_position(struct mirror_fetch *f, const struct fetch_response_partition *a)
+{
+    if (a->high_watermark < f->probe.offset) {
+        retries_add(f, "the source has not committed the records that both sides have");
+    } else if (a->log_start_offset >= f->probe.offset) {
+        rewind_unchecked(f);
+    } else {
+        propose_rewind(f, f->probe.offset);
+    }
+}
+
+/* ---- Logs that differ ---- */
+
+void results_on_start(struct mirror_fetch *f, int64_t source_start)
+{
+    CHECK(source_start > f->sent.asked.offset);
+
+    if (fetch_is_rewinding(f)) {
+        rewind_unchecked(f);
+        return;
+    }
+    if (f->has_probe && source_start <= f->sent.log.offset) {
+        set_probe(f, (struct mirrored_position){source_start, -1});
+        return;
+    }
+    f->has_probe = false;
+    if (mirrored_can_append(f->partition)) mirrored_skip_to(f->partition, source_start);
+    source_session_leave(f);
+}
+
+void results_on_end(struct mirror_fetch *f, int64_t source_end)
+{
+    CHECK(source_end < f->sent.asked.offset);
+
+    if (fetch_is_rewinding(f) || CANARY(mirror_ignores_divergence)) {
+        retries_on_error(f, KAFKA_OFFSET_OUT_OF_RANGE);
+    } else {
+        suspect_truncation(f, source_end);
+    }
+}
+
+/* KIP-279. */
+static void on_divergence(struct mirror_fetch *f, int32_t epoch, int64_t end)
+{
+    struct mirrored_position at = f->sent.asked;
+    if (epoch > at.last_epoch || (epoch == at.last_epoch && end >= at.offset) ||
+        at.last_epoch < 0) {
+        retries_add(f, "the source reports an invalid diverging epoch");
+        return;
+    }
+    /* A replica that was copied from a compacted log does not know the epochs whose records were
+     * all removed. The probe shows whether it has other records in their place. */
+    bool may_be_compacted = f->partition->config.is_compacted && end >= f->sent.log.offset;
+    struct mirrored_position before = mirrored_position_before(f->partition, at, epoch, end);
+    if (fetch_is_rewinding(f) || may_be_compacted) {
+        set_probe(f, before);
+    } else {
+        suspect_truncation(f, before.offset);
+    }
+}
+
+static void on_error(struct mirror_fetch *f, const struct fetch_response_partition *a)
+{
+    bool has_moved =
+        a->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER || a->error_code == KAFKA_FENCED_LEADER_EPOCH;
+    bool names_leader = has_moved && a->current_leader.leader_id >= 0 &&
+                        a->current_leader.leader_epoch > f->source_epoch;
+    if (names_leader && f->failure_count < FINDINGS_MIN) { /* KIP-951 */
+        f->failure_count++;
+        source_session_leave(f);
+        results_on_leader(f, a->current_leader.leader_id, a->current_leader.leader_epoch);
+    } else if (a->error_code != KAFKA_OFFSET_OUT_OF_RANGE) {
+        retries_on_error(f, a->error_code);
+    } else if (a->log_start_offset > f->sent.asked.offset) {
+        results_on_start(f, a->log_start_offset);
+    } else {
+        source_session_leave(f); /* Kafka reports no offsets with an error. */
+        source_session_await_check(f, FETCH_CHECK_START, NULL);
+    }
+}
+
+/* ---- Copying ---- */
+
+static bool begins_at_or_after(struct slice records, int64_t offset)
+{
+    struct reader in = reader_of(records);
+    return records.size >= sizeof(int64_t) && (int64_t)read_u64(&in) >= offset;
+}
+
+static bool append(struct mirror_fetch *f, const struct fetch_result *result)
+{
+    struct partition *p = f->partition;
+    const struct fetch_response_partition *a = &result->fields;
+    struct mirrored_records records = {
+        .records = slice_of(a->records.data, a->records.size_bytes),
+        .frame = result->frame,
+        .high_watermark = a->high_watermark,
+        .last_stable = a->last_stable_offset,
+        .log_start = a->log_start_offset,
+    };
+    if (f->has_probe && records.records.size == 0) return false;
+    if (f->has_probe && !begins_at_or_after(records.records, f->sent.log.offset)) {
+        suspect_truncation(f, f->probe.offset);
+        return false;
+    }
+    struct mirrored_outcome outcome;
+    uint64_t bytes_before = p->host->mirror.copied_bytes;
+    mirrored_append(p, &records, &outcome);
+    uint64_t bytes = p->host->mirror.copied_bytes - bytes_before;
+    f->copied_bytes += bytes;
+    if (bytes > 0) {
+        f->has_probe = false;
+        on_success(f);
+        source_session_on_appended(f);
+    }
+    if (outcome.result == MIRRORED_STOP) {
+        results_suspect(f, outcome.stop, outcome.message);
+    } else if (outcome.result == MIRRORED_WAIT && outcome.message[0] != '\0') {
+        retries_add(f, outcome.message);
+    } else if (outcome.result == MIRRORED_WAIT && records.records.size == 0) {
+        source_session_leave(f);
+    } else if (records.records.size > 0 || a->high_watermark <= f->sent.log.offset) {
+        on_success(f);
+    }
+    source_session_touch(f);
+    return bytes > 0;
+}
+
+bool results_take(struct mirror_fetch *f, const struct fetch_result *result)
+{
+    CHECK(fetch_is_active(f));
+    CHECK(f->in_session);
+
+    const struct partition *p = f->partition;
+    const struct fetch_response_partition *a = &result->fields;
+    if (p->state != PARTITION_READY || !partition_leads(p) ||
+        p->replica.leader_epoch != f->basis.leader_epoch ||
+        !fetch_same_position(mirrored_position(p), f->sent.log)) {
+        f->has_probe &= fetch_is_rewinding(f);
+        source_session_leave(f);
+    } else if (a->error_code != KAFKA_NONE) {
+        on_error(f, a);
+    } else if (a->diverging_epoch.end_offset >= 0) {
+        on_divergence(f, a->diverging_epoch.epoch, a->diverging_epoch.end_offset);
+    } else if (a->preferred_read_replica >= 0 || a->high_watermark < 0) {
+        retries_add(f, "the leader at the source does not serve the partition itself");
+    } else if (f->stop == MIRROR_STOP_TRUNCATED && f->stop_epoch == f->sent.source_epoch &&
+               !f->has_probe) {
+        /* That leader has not got the lost records back; it has appended others. */
+        suspect_truncation(f, f->sent.log.offset);
+    } else if (fetch_is_rewinding(f)) {
+        on_common_position(f, a);
+    } else {
+        progress_on_source_end(f, a->high_watermark);
+        if (mirrored_can_append(p)) return append(f, result);
+        /* The source sends records again by itself, but not a new log start offset. */
+        if (a->records.size_bytes == 0) source_session_leave(f);
+        source_session_touch(f);
+    }
+    return false;
+}

@@ -1,0 +1,23 @@
+/* status.h -- the progress of a mirrored partition at its leader. Runs on the partition's shard. */
+#ifndef BROKER_MIRROR_FETCH_STATUS_H
+#define BROKER_MIRROR_FETCH_STATUS_H
+
+#include "broker/partition/state/types.h"
+
+/* -1: unknown. */
+struct mirror_status {
+    int64_t source_end;     /* The source's high watermark, contact_age_ms ago. */
+    int64_t contact_age_ms; /* Since the source last reported on this partition. */
+    int64_t lag_records;    /* From the high watermark here to source_end. */
+    /* Records that the source has committed in this time may be missing here. It is never unknown,
+     * and rises while nothing is fetched. */
+    int64_t lag_ms;
+    int64_t last_timestamp_ms; /* The highest timestamp of the last segment. */
+    uint64_t copied_bytes;     /* Since this replica became the leader. */
+    const char *fault;         /* Why it is not fetched; NULL: none. Valid until the turn ends. */
+};
+
+/* Returns false unless this replica leads a mirrored partition. */
+bool mirror_status_of(const struct partition *p, struct mirror_status *out);
+
+#endif

@@ -1,0 +1,272 @@
+/* types.h -- the data of this directory. All of it belongs to one shard.
+ *
+ *   mirror_fetchers -> fetch_mirror -> fetch_topic ---> mirror_fetch (one per partition)
+ *                                  \-> source_fetcher -/
+ *
+ *   (1) A partition has a mirror_fetch exactly while it is mirrored and this replica leads.
+ *   (2) It belongs to the fetcher of its leader at the source, if that is known and it is active.
+ *   (3) A fetcher has at most one request in flight, so a response refers to `sent`.
+ */
+#ifndef BROKER_MIRROR_FETCH_TYPES_H
+#define BROKER_MIRROR_FETCH_TYPES_H
+
+#include "broker/mirror/fetch/fetch.h"
+#include "broker/mirror/source/source.h"
+#include "broker/partition/write/mirrored.h"
+#include "proto/msg/data/fetch.h"
+
+#define FETCH_OWNER(pointer, type, member) TIMER_OWNER(pointer, type, member)
+#define FETCH_METADATA_MIN 9 /* Leader epochs are reliable from this version on. */
+#define FETCH_METADATA_MAX 13
+#define FETCH_BROKERS_MAX 32
+#define FETCH_TEXT_SIZE (META_MIRROR_MESSAGE_MAX + 1)
+
+TAILQ_HEAD(mirror_fetch_list, mirror_fetch);
+TAILQ_HEAD(fetch_topic_list, fetch_topic);
+
+/* What a fetcher asks the source before it fetches again. */
+enum fetch_check {
+    FETCH_CHECK_NONE,
+    FETCH_CHECK_ID,    /* Has the topic still the same ID? */
+    FETCH_CHECK_TIME,  /* Has it, below our end, a record that is newer than all of ours? */
+    FETCH_CHECK_START, /* After OFFSET_OUT_OF_RANGE. */
+    FETCH_CHECK_END,
+};
+
+enum fetch_proposal { FETCH_PROPOSAL_NONE, FETCH_PROPOSAL_STOP, FETCH_PROPOSAL_REWIND };
+
+/* A partition's part of a response. */
+struct fetch_result {
+    struct fetch_response_partition fields; /* Without aborted transactions. */
+    struct buf *frame;
+};
+
+struct fetch_sent {
+    struct mirrored_position log;   /* Of our log. */
+    struct mirrored_position asked; /* The same, or the probe. */
+    int32_t source_epoch;
+};
+
+/* The metadata under which a partition is fetched. It starts again when they change. */
+struct fetch_basis {
+    uint64_t changed_index;
+    int64_t rewind_offset;
+    int32_t leader_epoch;
+    uint8_t state;
+};
+
+struct mirror_fetch {
+    struct partition *partition;
+    struct fetch_topic *topic;
+    struct fetch_basis basis;
+    TAILQ_ENTRY(mirror_fetch) topic_link;
+
+    /* leaders.c */
+    int32_t source_epoch; /* The leader epoch at the source; -1: unknown. */
+    uint32_t failure_count;
+    bool awaits_lookup;
+    uint64_t lookup_number; /* Of the last Metadata response that has listed it. */
+    char *fault;            /* Owned. */
+
+    /* session.c */
+    struct source_fetcher *fetcher;
+    struct fetch_sent sent;
+    bool is_ready;
+    bool is_changed;
+    bool is_writing;
+    bool in_session;
+    bool is_listed;  /* A response has had a result since it entered the session. */
+    bool must_leave; /* It is left out of one request. The source then reports on it again. */
+    TAILQ_ENTRY(mirror_fetch) fetcher_link;
+    TAILQ_ENTRY(mirror_fetch) changed_link;
+    TAILQ_ENTRY(mirror_fetch) writing_link;
+
+    /* checks.c */
+    enum fetch_check check;
+    bool is_asked;
+    struct fetch_result *held; /* Owned, with a reference to the frame. */
+    uint64_t checked_run;      /* source_fetcher.run when the topic was found to be the same. */
+    TAILQ_ENTRY(mirror_fetch) check_link;
+
+    /* results.c */
+    bool has_probe; /* It is fetched from `probe`, to find where the logs diverge. */
+    struct mirrored_position probe;
+    enum mirror_stop stop; /* Suspected, with `fault` as the message. */
+    uint32_t stop_count;
+    int32_t stop_epoch; /* source_epoch at that time. */
+
+    /* proposals.c */
+    enum fetch_proposal proposal;
+    int64_t proposed_offset;
+    struct mirror_fetch_list *proposal_list;
+    TAILQ_ENTRY(mirror_fetch) proposal_link;
+
+    /* progress.c. Times are 0 if unknown. */
+    int64_t source_end;
+    uint64_t began_ms;
+    uint64_t contact_ms;
+    uint64_t complete_ms; /* All that the source had at this time is committed here. */
+    int64_t sample_end;   /* An earlier source_end, which the high watermark has not reached. */
+    uint64_t sample_ms;
+    uint64_t copied_bytes;
+};
+
+struct fetch_topic {
+    struct fetch_mirror *mirror;
+    struct uuid id;
+    struct uuid source_id; /* Zero: none. */
+    uint64_t changed_index;
+    struct mirror_fetch_list partitions;
+    uint32_t partition_count; /* At all brokers. */
+    struct timer timer;       /* Its next lookup. */
+    bool is_asked;
+    TAILQ_ENTRY(fetch_topic) asked_link;
+    uint64_t mark; /* checks.c */
+    UT_hash_handle by_name;
+    UT_hash_handle by_source_id;
+    char name[];
+};
+
+/* A partition that the next request removes from the session. */
+struct fetch_forgotten {
+    struct uuid source_id;
+    int32_t partition;
+    char *name; /* Owned. */
+};
+
+struct source_fetcher {
+    struct source_request request;
+    struct fetch_mirror *mirror;
+    int32_t broker_id;
+    bool is_busy;
+    struct mirror_fetch_list partitions; /* Those that last had records are at the end. */
+    struct mirror_fetch_list changed;    /* The next request visits only these. */
+    struct mirror_fetch_list writing;    /* They may have records that are not written. */
+    struct mirror_fetch_list checks;
+    uint32_t changed_count;
+    uint32_t ready_count;
+    uint32_t check_count;
+    struct writer forgotten; /* Of struct fetch_forgotten. */
+    int32_t session_id;
+    int32_t session_epoch;
+    int16_t session_version;
+    bool lacks_session; /* The source has refused one. */
+    uint32_t wait_ms;   /* Of the request in flight. */
+    uint32_t asked_bytes;
+    uint32_t max_bytes;
+    uint32_t failure_count;
+    uint32_t timeout_count;
+    /* It changes when fetches were so far apart that a deletion may have gone unnoticed. */
+    uint64_t run;
+    uint64_t round_trip_ms; /* The shortest. */
+    uint64_t sent_ms;
+    uint64_t last_sent_ms; /* Of the fetch before. */
+    uint64_t answered_ms;
+    uint64_t unsettled_ms; /* When a partition last joined, or had to wait. */
+    uint64_t retry_ms;
+    uint64_t late_ms; /* If it is still busy then, the leaders may have changed. */
+    char *fault;      /* Owned. */
+    UT_hash_handle hh;
+};
+
+struct fetch_lookup {
+    struct source_request request;
+    bool is_busy;
+    struct timers timers; /* Of the topics. */
+    struct fetch_topic_list asked;
+    uint32_t asked_count;
+    uint64_t number;
+    uint64_t retry_ms;
+    bool tries_another; /* The last response may have been stale. */
+    uint32_t next_broker;
+    uint32_t broker_count;
+    int32_t brokers[FETCH_BROKERS_MAX];
+    char *fault; /* Owned. */
+};
+
+struct fetch_proposals {
+    struct broker_call call;
+    bool is_started;
+    bool is_pausing;
+    struct mirror_fetch_list unsent;
+    struct mirror_fetch_list sent;
+};
+
+struct fetch_mirror {
+    struct mirror_fetchers *all;
+    struct partition_host *host;
+    struct uuid id;
+    char name[META_MIRROR_NAME_MAX + 1];
+    uint64_t changed_index;
+    struct source *source; /* NULL: paused. */
+    struct throttle throttle;
+    struct fetch_topic *topics;      /* uthash, by name. */
+    struct fetch_topic *source_ids;  /* uthash. */
+    struct source_fetcher *fetchers; /* uthash, by broker. */
+    struct fetch_lookup lookup;
+    struct fetch_proposals proposals;
+    uint64_t mark;
+    LIST_ENTRY(fetch_mirror) link;
+};
+
+struct mirror_fetchers {
+    struct mirror_fetch_shard shard;
+    LIST_HEAD(, fetch_mirror) mirrors;
+    uint32_t fetcher_count;
+    bool must_read_image;
+};
+
+static inline uint64_t fetch_now_ms(const struct fetch_mirror *m)
+{
+    return env_now_ms(m->host->env);
+}
+
+static inline struct source_fetcher *fetcher_of_request(struct source_request *r)
+{
+    return FETCH_OWNER(r, struct source_fetcher, request);
+}
+
+static inline uint64_t fetch_earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline bool fetch_same_position(struct mirrored_position a, struct mirrored_position b)
+{
+    return a.offset == b.offset && a.last_epoch == b.last_epoch;
+}
+
+static inline bool fetch_is_rewinding(const struct mirror_fetch *f)
+{
+    return f->basis.state == MIRROR_REWINDING;
+}
+
+/* Returns whether the partition needs the source. */
+static inline bool fetch_is_active(const struct mirror_fetch *f)
+{
+    if (f->topic->mirror->source == NULL || f->proposal != FETCH_PROPOSAL_NONE) return false;
+    if (fetch_is_rewinding(f)) return f->basis.rewind_offset == MIRROR_REWIND_UNKNOWN;
+    return f->basis.state == MIRROR_COPYING;
+}
+
+static inline struct fetch_topic *fetch_topic_by_name(const struct fetch_mirror *m,
+                                                      struct slice name)
+{
+    struct fetch_topic *found = NULL;
+    if (name.size > 0) HASH_FIND(by_name, m->topics, name.data, name.size, found);
+    return found;
+}
+
+/* `t` may be NULL. */
+static inline struct mirror_fetch *fetch_partition_of(const struct fetch_topic *t, int32_t number)
+{
+    if (t == NULL) return NULL;
+
+    struct partition_key key = {.topic_id = t->id, .partition = number};
+    struct partition *p = NULL;
+    HASH_FIND(hh, *t->mirror->all->shard.partitions, &key, sizeof key, p);
+    return p != NULL && p->mirror.fetch != NULL && p->mirror.fetch->topic == t ? p->mirror.fetch
+                                                                               : NULL;
+}
+
+#endif
