@@ -48,6 +48,8 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'api/activity.c', 'api/node.c', 'api/alter_configs.c', 'api/coordinated.c',
   'api/acls.c', 'api/credentials.c', 'api/mirror/query_source.c', 'api/quotas.c', 'api/telemetry.c', 'api/tiers/describe.c', 'api/tiers/store_check.c', 'api/tokens.c',
   'api/share/describe.c', 'api/share/requests.c', 'api/share/responses.c', 'api/share/sessions.c', 'api/share/stages.c',
+  'mirror/fetch/checks.c', 'mirror/fetch/fetch.c', 'mirror/fetch/fetcher.c', 'mirror/fetch/leaders.c', 'mirror/fetch/progress.c',
+  'mirror/fetch/proposals.c', 'mirror/fetch/results.c', 'mirror/fetch/retries.c', 'mirror/fetch/session.c',
   'mirror/source/addresses.c', 'mirror/source/causes.c', 'mirror/source/credentials.c',
   'mirror/source/exchanges.c', 'mirror/source/link.c', 'mirror/source/sources.c',
   'calls/calls.c', 'calls/end_offsets.c',

@@ -7,12 +7,14 @@
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
 #include "broker/lag/lag.h"
+#include "broker/mirror/fetch/fetch.h"
 #include "broker/mirror/source/source.h"
 #include "broker/partition/read/fetch.h"
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/replication/starts.h"
+#include "broker/replication/throttles.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/tier/backups.h"
@@ -97,6 +99,26 @@ static bool on_sources_job(struct shard *s, struct job *job)
 static bool on_sources_event(struct shard *s, const struct env_event *e)
 {
     return sources_on_event(&s->host, e);
+}
+
+/* ---- Fetches from the sources. The shard calls their turn before that of the sources. ---- */
+
+static void close_mirror_fetchers(struct shard *s)
+{
+    mirror_fetchers_close(&s->host);
+}
+
+static void on_mirror_fetchers_topics_changed(struct shard *s)
+{
+    mirror_fetchers_on_topics_changed(&s->host);
+}
+
+static void on_mirror_fetchers_moved(struct shard *s, struct partition *p)
+{
+    if (p->mirror.state == 0) return;
+
+    struct mirror_fetch_shard shard = {&s->calls, &s->partitions, throttles_of_mirrors(s)};
+    mirror_fetchers_on_moved(&shard, p);
 }
 
 /* ---- Reads from the bucket ---- */
@@ -369,6 +391,11 @@ static const struct service SERVICES[] = {
     {
         .close = source_queries_close,
         .turn = source_queries_turn,
+    },
+    {
+        .close = close_mirror_fetchers,
+        .on_topics_changed = on_mirror_fetchers_topics_changed,
+        .on_moved = on_mirror_fetchers_moved,
     },
     {
         .open = open_remote,

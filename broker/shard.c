@@ -19,6 +19,7 @@
 #include "broker/maintenance/surplus_replicas.h"
 #include "broker/metrics/collect.h"
 #include "broker/metrics/record.h"
+#include "broker/mirror/fetch/fetch.h"
 #include "broker/mirror/source/source.h"
 #include "broker/net/authentication/authentication.h"
 #include "broker/net/authentication/sessions.h"
@@ -758,6 +759,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     reports_ms = earlier(reports_ms, movers_turn(&s->host));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
     uint64_t fetchers_ms = fetchers_turn(s);
+    fetchers_ms = earlier(fetchers_ms, mirror_fetchers_turn(&s->host));
     fetchers_ms = earlier(fetchers_ms, sources_turn(&s->host));
     flush_dirty(s);
     shared_sync_turn(&s->host);

@@ -173,7 +173,7 @@ struct link {
     struct link_shard *shards;     /* By actor number, from 1. */
     struct metrics_totals *totals; /* See link_totals(). */
     struct link_loads loads;
-    struct throttle_pool throttles[THROTTLE_KINDS]; /* Lent to the shards. */
+    struct throttle_pool throttles[THROTTLE_KINDS + META_MIRRORS_MAX]; /* Lent to the shards. */
     bool is_stopping;
     bool stop_was_sent;
     bool end_was_sent;

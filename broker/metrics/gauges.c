@@ -107,7 +107,7 @@ static uint64_t count_logs(const struct shard *s, uint64_t *bytes)
         bytes[MEMORY_PARTITIONS] += memory.fixed_bytes;
         bytes[MEMORY_INDEXES] += memory.index_bytes;
         bytes[MEMORY_COMPACTION] += memory.map_bytes;
-        if (p->replica.role == REPLICA_FOLLOWER)
+        if (p->replica.role == REPLICA_FOLLOWER || partition_is_mirrored(p))
             bytes[MEMORY_REPLICATION] += journal_unwritten_bytes(p->journal);
         bytes[MEMORY_PRODUCERS] += HASH_COUNT(p->producers.by_id) * sizeof(struct producer) +
                                    p->producers.evicted.count * sizeof(struct span);

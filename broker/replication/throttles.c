@@ -18,6 +18,12 @@ void throttles_begin(struct shard *s, struct throttle_pool *pools)
     }
 }
 
+struct throttle_pool *throttles_of_mirrors(const struct shard *s)
+{
+    struct throttle_pool *pools = s->host.throttles[0].pool;
+    return pools != NULL ? pools + THROTTLE_KINDS : NULL;
+}
+
 static int64_t tier_rate(const struct shard *s, bool is_copy)
 {
     const struct broker_options *o = s->options;

@@ -6,8 +6,9 @@
 
 #include "broker/state/state.h"
 
-/* The link owns the pools, one for each enum throttle_kind. */
+/* The link owns the pools, one for each enum throttle_kind, and then META_MIRRORS_MAX. */
 void throttles_begin(struct shard *s, struct throttle_pool *pools);
+struct throttle_pool *throttles_of_mirrors(const struct shard *s);
 
 /* Call this after the metadata have changed. It visits no partition. */
 void throttles_on_image(struct shard *s);

@@ -43,7 +43,7 @@ struct rig {
     struct sim_node *broker;
     struct sim_node *client_node;
     struct log_dirs *dirs;
-    struct throttle_pool throttles[THROTTLE_KINDS];
+    struct throttle_pool throttles[THROTTLE_KINDS + META_MIRRORS_MAX];
     struct broker_options options;
     struct security_options *security; /* May be NULL. */
     void (*prepare)(struct rig *r);    /* Called before the broker starts; may be NULL. */
