@@ -14,6 +14,7 @@
 #include "proto/msg/data/produce.h"
 #include "proto/msg/groups/offset_commit.h"
 #include "proto/msg/groups/offset_fetch.h"
+#include "proto/msg/mirror/alter_mirror.h"
 
 #define LIMIT_MS 60000
 #define SETTLE_MS 1000
@@ -40,6 +41,11 @@ static int16_t take_admin_response(int16_t api, const void *message)
         if (a->error_code != KAFKA_NONE) return a->error_code;
         const struct alter_reassignments_response_partition *part = topic->partitions.items;
         return part->error_code;
+    }
+    if (api == KAFKA_API_ALTER_MIRROR) {
+        const struct alter_mirror_response *a = message;
+        if (a->error_code != KAFKA_NONE || a->results.count == 0) return a->error_code;
+        return ((const struct alter_mirror_result *)a->results.items)->error_code;
     }
     cr_assert_eq(api, KAFKA_API_ALTER_REPLICA_LOG_DIRS);
     const struct alter_log_dirs_response *a = message;
@@ -120,7 +126,7 @@ static const struct client_kind kind = {
 
 void cluster_rig_send(struct cluster_rig *r, int16_t api, const void *message)
 {
-    r->client.versions[api] = kafka_api_find(api)->version_max;
+    if (api < CLIENT_APIS_MAX) r->client.versions[api] = kafka_api_find(api)->version_max;
     cr_assert(client_send(&r->client, r->leader, api, message, NULL, true));
     r->pending++;
 }

@@ -1,0 +1,237 @@
+/* A mirrored partition with three replicas. */
+#include <criterion/criterion.h>
+
+#include "broker/partition/steps/stable.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/mirror/alter_mirror.h"
+#include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/scenarios/mirrored/source_batches.h"
+
+#define BROKER_COUNT 3
+#define SETTLE_MS 700
+
+static struct cluster_rig rig;
+
+static struct partition *leader(void)
+{
+    return cluster_rig_partition(&rig, 0);
+}
+
+static const struct partition *replica(uint32_t broker)
+{
+    return cluster_replica(&rig.cluster.brokers[broker], rig.topic_id, 0);
+}
+
+static struct sim_node *node(uint32_t broker)
+{
+    return rig.cluster.brokers[broker].node;
+}
+
+/* The tests call the partition between the turns of its shard, so a request starts one. */
+static void settle_for(uint64_t ms)
+{
+    cluster_rig_produce(&rig, 0);
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_POLICY_VIOLATION);
+    cluster_rig_run_ms(&rig, ms);
+}
+
+static void alter(enum mirror_action action, int64_t offset)
+{
+    struct mirror_setting_entry settings[] = {
+        {slice_of_text("bootstrap.servers"), slice_of_text("source:9092")},
+        {slice_of_text("mirror.topics"), slice_of_text(CLUSTER_RIG_TOPIC)},
+        {slice_of_text("mirror.paused"), slice_of_text("true")}};
+    struct alter_mirror_partition part = {0, leader()->replica.leader_epoch, offset};
+    struct alter_mirror_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                       .partitions = {&part, action == MIRROR_REWIND_TO}};
+    struct alter_mirror_request q = {.timeout_ms = 100,
+                                     .action = (int8_t)action,
+                                     .name = slice_of_text("old"),
+                                     .source_cluster_id = slice_of_text("source"),
+                                     .settings = {settings, action == MIRROR_CREATE ? 3 : 0},
+                                     .topics = {&topic, action != MIRROR_CREATE}};
+    cluster_rig_send(&rig, KAFKA_API_ALTER_MIRROR, &q);
+    int16_t error = cluster_rig_await(&rig);
+    cr_assert(error == KAFKA_NONE || error == KAFKA_REQUEST_TIMED_OUT, "action %d: error %d",
+              action, error);
+    cluster_rig_run_ms(&rig, 100);
+}
+
+static void finish_rewind(void)
+{
+    if (partition_is_rewinding(leader())) alter(MIRROR_REWIND_TO, MIRROR_REWIND_DONE);
+    cr_assert_eq(leader()->mirror.state, MIRROR_COPYING);
+}
+
+static void open_mirror(void)
+{
+    struct cluster_options o = cluster_rig_options(BROKER_COUNT, 1);
+    o.broker.replica_lag_max_ms = 2000;
+    cluster_rig_open(&rig, &o);
+    cluster_rig_create_topic(&rig, 1);
+    alter(MIRROR_CREATE, 0);
+    alter(MIRROR_REWIND, 0);
+    alter(MIRROR_REWIND_TO, 0);
+    finish_rewind();
+}
+
+static void close_mirror(void)
+{
+    cluster_rig_close(&rig);
+}
+
+TestSuite(mirrored_replicas, .init = open_mirror, .fini = close_mirror);
+
+static void copy(int64_t from, int64_t to, int32_t epoch)
+{
+    for (int64_t i = from; i < to; i++) SOURCE_COPY(leader(), .offset = i, .epoch = epoch);
+}
+
+static void expect_logs(int64_t start, int64_t end, int32_t last_epoch)
+{
+    for (uint32_t i = 0; i < BROKER_COUNT; i++) {
+        const struct journal *j = replica(i)->journal;
+        cr_expect_eq(journal_start(j), start, "broker %u: %ld", i, (long)journal_start(j));
+        cr_expect_eq(journal_written(j), end, "broker %u: %ld", i, (long)journal_written(j));
+        cr_expect_eq(epochs_last(journal_epochs(j)), last_epoch, "broker %u", i);
+    }
+    cr_expect_eq(leader()->replica.high_watermark, end);
+    cr_expect_eq(leader()->replica.isr.count, BROKER_COUNT);
+}
+
+/* Broker 0 dies with the offsets 10 to 19, which no other has. */
+static void lose_leader_with_tail(void)
+{
+    copy(0, 10, 3);
+    settle_for(SETTLE_MS);
+    for (uint32_t i = 1; i < BROKER_COUNT; i++) sim_block(node(0), node(i), true);
+    copy(10, 20, 3);
+    settle_for(50);
+    cr_assert_eq(journal_written(leader()->journal), 20);
+    sim_node_kill(node(0));
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    for (uint32_t i = 1; i < BROKER_COUNT; i++) sim_reset_connections(node(0), node(i));
+    sim_heal_all(rig.cluster.sim);
+    rig.leader = partition_leads(replica(1)) ? 1 : 2;
+    cr_assert_eq(mirrored_position(leader()).offset, 10);
+}
+
+static void restart(uint32_t broker)
+{
+    cluster_start(&rig.cluster.brokers[broker]);
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+}
+
+Test(mirrored_replicas, an_uncommitted_tail_follows_the_epochs_of_the_source)
+{
+    lose_leader_with_tail();
+    copy(10, 14, 3);
+    copy(14, 25, 4);
+    settle_for(SETTLE_MS);
+    restart(0);
+    expect_logs(0, 25, 4);
+    cr_expect_eq(epochs_of(journal_epochs(replica(0)->journal), 14), 4);
+}
+
+Test(mirrored_replicas, an_uncommitted_tail_does_not_survive_a_promotion)
+{
+    lose_leader_with_tail();
+    alter(MIRROR_PROMOTE, 0);
+    for (int i = 0; i < 15; i++) cluster_rig_write(&rig, 0);
+    restart(0);
+    int32_t epoch = leader()->producers.promoted_epoch;
+    expect_logs(0, 25, epoch);
+    cr_expect_eq(epochs_of(journal_epochs(replica(0)->journal), 10), epoch);
+}
+
+Test(mirrored_replicas, followers_forget_the_producers_of_the_source)
+{
+    SOURCE_COPY(leader(), 0, .producer_id = 7, .producer_epoch = 9, .kind = SOURCE_TRANSACTIONAL);
+    SOURCE_COPY(leader(), 1, .producer_id = 8, .producer_epoch = 9);
+    settle_for(SETTLE_MS);
+    alter(MIRROR_PROMOTE, 0);
+    sim_node_kill(node(2));
+    restart(2);
+    for (uint32_t i = 0; i < BROKER_COUNT; i++) {
+        cr_expect_eq(partition_last_stable(replica(i)), 3);
+        cr_expect_eq(producers_transaction(&replica(i)->producers, 7).epoch, 0);
+        cr_expect_eq(producers_transaction(&replica(i)->producers, 8).epoch, -1);
+    }
+}
+
+Test(mirrored_replicas, followers_skip_what_the_source_has_deleted)
+{
+    copy(0, 10, 3);
+    settle_for(SETTLE_MS);
+    mirrored_skip_to(leader(), 105);
+    struct writer out = writer_with(1000);
+    source_batch_write((struct source_batch){.offset = 100, .count = 10, .epoch = 3}, &out);
+    struct mirrored_records response = {.high_watermark = 110, .log_start = 105};
+    for (int i = 0; i < 2; i++) {
+        (void)source_respond(leader(), writer_slice(&out), response);
+        cluster_rig_produce(&rig, 0);
+        (void)cluster_rig_await(&rig);
+        cluster_rig_run_ms(&rig, 2 * SETTLE_MS);
+    }
+    writer_close(&out);
+    expect_logs(105, 110, 3);
+}
+
+Test(mirrored_replicas, the_copy_waits_for_slow_followers)
+{
+    sim_node_pause(node(1));
+    int64_t count = 0;
+    for (; mirrored_can_append(leader()); count++) {
+        cr_assert_lt(count, 20);
+        SOURCE_COPY(leader(), .offset = count, .value_size = 1 << 20);
+    }
+    settle_for(50);
+    cr_expect(!mirrored_can_append(leader()));
+    sim_node_resume(node(1));
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    cr_expect(mirrored_can_append(leader()));
+
+    /* It would otherwise leave the ISR without ever reaching the end. */
+    sim_node_pause(node(1));
+    copy(count, count + 1, 0);
+    settle_for(50);
+    cr_expect(mirrored_can_append(leader()));
+    settle_for(500);
+    cr_expect(!mirrored_can_append(leader()));
+    sim_node_resume(node(1));
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    expect_logs(0, count + 1, 0);
+}
+
+static bool has_kept_file(uint32_t broker, const char *name)
+{
+    char path[FS_PATH_MAX];
+    (void)snprintf(path, sizeof path, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/%s", name);
+    struct fs *fs = sim_node_fs(node(broker));
+    struct file *file = NULL;
+    if (fs->ops->open(fs, path, FS_READ, &file) != 0) return false;
+    fs->ops->close(fs, file);
+    return true;
+}
+
+Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_saved_its_tail)
+{
+    copy(0, 20, 3);
+    settle_for(SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    sim_block(node(2), node(0), true);
+    alter(MIRROR_REWIND_TO, 12);
+    cr_expect_eq(journal_assigned(leader()->journal), 12);
+    cr_expect(partition_is_rewinding(leader()));
+    cr_expect(!mirrored_is_rewound(leader()));
+    sim_heal_all(rig.cluster.sim);
+    cluster_rig_run_ms(&rig, 2 * SETTLE_MS);
+    cr_expect(!partition_is_rewinding(leader()) || mirrored_is_rewound(leader()));
+
+    finish_rewind();
+    copy(12, 30, 5);
+    settle_for(SETTLE_MS);
+    expect_logs(0, 30, 5);
+    for (uint32_t i = 0; i < BROKER_COUNT; i++)
+        cr_expect(has_kept_file(i, "00000000000000000012-3.kept"), "broker %u", i);
+}
