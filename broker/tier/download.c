@@ -248,7 +248,12 @@ static void append(struct tier_download *d, struct buf *batches)
         int32_t last = epochs_last(journal_epochs(p->journal));
         /* After a skip, the log is no longer the same for every leader. */
         bool is_original = t->origin[0] != '\0' && (t->end_epoch < 0 || last <= t->end_epoch);
-        if (!is_original || epoch > d->leader_epoch || epoch < 0) epoch = d->leader_epoch;
+        if (partition_is_mirrored(p)) {
+            /* The mirror validates its position with the source's epochs. */
+            if (epoch >= d->leader_epoch || epoch < 0) epoch = 0;
+        } else if (!is_original || epoch > d->leader_epoch || epoch < 0) {
+            epoch = d->leader_epoch;
+        }
         header.partition_leader_epoch = epoch > last ? epoch : last;
         uint32_t at = (uint32_t)(batch.data - batches->data);
         kafka_batch_set_leader_epoch(batches->data + at, header.partition_leader_epoch);
