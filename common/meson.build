@@ -12,7 +12,7 @@ openssl = dependency('openssl', version: '>=3.0')
 # Certificates, TLS sessions and a blocking client; the wrappers of OpenSSL's libssl.
 tls = static_library('tls', files(
   'tls/tls_client.c', 'tls/tls_context.c', 'tls/tls_explain.c', 'tls/tls_hello.c', 'tls/tls_https.c', 'tls/tls_identity.c',
-  'tls/tls_issue.c', 'tls/tls_name.c', 'tls/tls_peer.c', 'tls/tls_pem.c', 'tls/tls_session.c', 'tls/tls_store.c',
+  'tls/tls_issue.c', 'tls/tls_jks.c', 'tls/tls_name.c', 'tls/tls_peer.c', 'tls/tls_pem.c', 'tls/tls_session.c', 'tls/tls_store.c',
   'tls/tls_suites.c', 'tls/tls_trust.c',
 ), include_directories: root, dependencies: openssl, link_with: common)
 subdir('crypto')

@@ -61,6 +61,7 @@ static const enum key rivals[][2] = {
 };
 
 struct reading {
+    struct command_config *to; /* Of the path and the TLS settings. */
     const char *values[K_COUNT];
     bool is_override[K_COUNT];
     struct providers *providers;
@@ -84,9 +85,9 @@ static const char *keep_and_free(char *text)
     return kept;
 }
 
-static const char *origin(void)
+static const char *origin(const struct reading *r)
 {
-    return config.path != NULL ? config.path : "-X";
+    return r->to->path != NULL ? r->to->path : "-X";
 }
 
 static enum key key_of(const char *name)
@@ -158,24 +159,24 @@ static void override(struct reading *r, const char *pair)
 /* librdkafka may support what this module does not, but it gets only -X options unchanged. */
 static int refuse(const struct reading *r, enum key k, const char *why)
 {
-    if (!r->is_override[k]) return fail("%s: %s: %s", origin(), names[k][0], why);
+    if (!r->is_override[k]) return fail("%s: %s: %s", origin(r), names[k][0], why);
     config.unsupported = keep_and_free(format_text("-X %s: %s", names[k][0], why));
     return EXIT_OK;
 }
 
 /* ---- TLS. ---- */
 
-static int read_text(const char *key, const char *path, const char **out)
+static int read_text(const struct reading *r, const char *key, const char *path, const char **out)
 {
     char *text = NULL, why[PROPERTIES_WHY_SIZE];
     if (properties_read_text(path, &text, why) != 0)
-        return fail("%s: %s: %s: %s", origin(), key, path, why);
+        return fail("%s: %s: %s: %s", origin(r), key, path, why);
     *out = keep_and_free(text);
     return EXIT_OK;
 }
 
 /* As in OpenSSL, only the files that are named after the hash of their subject count. */
-static int read_ca_directory(const char *dir)
+static int read_ca_directory(const struct reading *r, const char *dir)
 {
     char *pattern = format_text("%s/????????.[0-9]", dir), *all = NULL;
     size_t size = 0;
@@ -184,7 +185,7 @@ static int read_ca_directory(const char *dir)
     if (glob(pattern, 0, NULL, &found) != 0)
         status = fail("%s: ssl.ca.location: the directory %s has no certificates with hashed "
                       "names; run `openssl rehash` on it, or name a file",
-                      origin(), dir);
+                      origin(r), dir);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         char *text = NULL, why[PROPERTIES_WHY_SIZE];
         if (properties_read_text(found.gl_pathv[i], &text, why) != 0) continue;
@@ -193,8 +194,8 @@ static int read_ca_directory(const char *dir)
         size += (size_t)snprintf(all + size, more + 2, "%s\n", text);
         free(text);
     }
-    if (status == EXIT_OK) config.tls.truststore_certificates = keep(all != NULL ? all : "none");
-    config.tls.truststore_location = NULL;
+    if (status == EXIT_OK) r->to->tls.truststore_certificates = keep(all != NULL ? all : "none");
+    r->to->tls.truststore_location = NULL;
     globfree(&found);
     free(pattern);
     free(all);
@@ -203,7 +204,7 @@ static int read_ca_directory(const char *dir)
 
 static int read_stores(const struct reading *r)
 {
-    struct tls_settings *t = &config.tls;
+    struct tls_settings *t = &r->to->tls;
     const char *key = value_of(r, K_KEY_FILE), *chain = value_of(r, K_CHAIN_FILE);
     const char *trust = value_of(r, K_TRUST_FILE);
     struct stat st;
@@ -218,11 +219,11 @@ static int read_stores(const struct reading *r)
     /* librdkafka's word for the system's trust store. */
     if (trust != NULL && strcmp(trust, "probe") != 0) t->truststore_location = trust;
     if (t->truststore_location != NULL && stat(trust, &st) == 0 && S_ISDIR(st.st_mode))
-        status = read_ca_directory(trust);
+        status = read_ca_directory(r, trust);
     if (status == EXIT_OK && key != NULL)
-        status = read_text(names[K_KEY_FILE][0], key, &t->keystore_key);
+        status = read_text(r, names[K_KEY_FILE][0], key, &t->keystore_key);
     if (status == EXIT_OK && chain != NULL)
-        status = read_text(names[K_CHAIN_FILE][0], chain, &t->keystore_certificate_chain);
+        status = read_text(r, names[K_CHAIN_FILE][0], chain, &t->keystore_certificate_chain);
     return status;
 }
 
@@ -231,8 +232,8 @@ static int read_tls(const struct reading *r)
     const char *algorithm = r->values[K_IDENTIFICATION], *ciphers = value_of(r, K_CIPHERS);
     const char *verifies = value_of(r, K_VERIFICATION);
     bool is_java = ciphers != NULL && strncmp(ciphers, "TLS_", 4) == 0;
-    config.openssl_ciphers = is_java ? NULL : ciphers;
-    config.tls = (struct tls_settings){
+    r->to->openssl_ciphers = is_java ? NULL : ciphers;
+    r->to->tls = (struct tls_settings){
         .name = "TLS",
         .crl_location = value_of(r, K_CRL_FILE),
         .enabled_protocols = value_of(r, K_VERSIONS),
@@ -241,16 +242,33 @@ static int read_tls(const struct reading *r)
         .is_client_only = true,
         .disables_kernel_tls = true,
     };
-    if (!config.tls.verifies_host_name && *algorithm != 0 && strcasecmp(algorithm, "none") != 0)
-        return fail("%s: %s must be https, none or empty", origin(), names[K_IDENTIFICATION][0]);
+    if (!r->to->tls.verifies_host_name && *algorithm != 0 && strcasecmp(algorithm, "none") != 0)
+        return fail("%s: %s must be https, none or empty", origin(r), names[K_IDENTIFICATION][0]);
     if (verifies != NULL && strchr("fF0", verifies[0]) != NULL)
         return refuse(r, K_VERIFICATION,
                       "certificates are always verified; set ssl.ca.location to the CA's file");
+    return read_stores(r);
+}
 
+static int open_tls(const struct reading *r)
+{
     char error[TLS_ERROR_MAX];
-    int status = read_stores(r);
-    if (status == EXIT_OK && tls_open(&config.tls, &config.context, error) != 0)
-        status = fail("%s: %s", origin(), error);
+    int status = read_tls(r);
+    if (status != EXIT_OK || config.unsupported != NULL) return status;
+    if (tls_open(&config.tls, &config.context, error) == 0) return EXIT_OK;
+    return fail("%s: %s", origin(r), error);
+}
+
+int command_config_read_tls(const char *path, const struct pairs *pairs, struct tls_settings *out)
+{
+    struct command_config other = {.path = path};
+    struct reading r = {.to = &other};
+    for (size_t i = 0; i < pairs->keys.count; i++) {
+        enum key k = key_of(pairs->keys.items[i]);
+        if (k < K_COUNT) r.values[k] = pairs->values.items[i];
+    }
+    int status = read_tls(&r);
+    *out = other.tls;
     return status;
 }
 
@@ -267,7 +285,7 @@ static int read_jaas(const struct reading *r, struct jaas *j, const struct jaas_
     *count = 0;
     if (value != NULL) {
         if (jaas_parse_value(value, j, why) != 0)
-            return fail("%s: sasl.jaas.config: %s", origin(), why);
+            return fail("%s: sasl.jaas.config: %s", origin(r), why);
         *first = j->entries;
         *count = j->count;
     } else if (value_of(r, K_USERNAME) == NULL &&
@@ -297,7 +315,7 @@ static int read_password(const struct reading *r, const struct jaas_entry *entry
     if (config.username != NULL && config.password != NULL) return EXIT_OK;
     return fail("%s: %s needs a user name and a password; set sasl.jaas.config, or "
                 "sasl.username and sasl.password",
-                origin(), security_mechanism_name(config.mechanism));
+                origin(r), security_mechanism_name(config.mechanism));
 }
 
 /* Without a keytab, it uses the tickets of `kinit`. `entry` may be NULL. */
@@ -308,7 +326,7 @@ static int read_kerberos(const struct reading *r, const struct jaas_entry *entry
 
     struct kerberos_settings s = {.service = value_of(r, K_SERVICE)};
     const char *problem = entry != NULL ? login_module_read(entry, &s) : NULL;
-    if (problem != NULL) return fail("%s: the JAAS entry is refused: %s", origin(), problem);
+    if (problem != NULL) return fail("%s: the JAAS entry is refused: %s", origin(r), problem);
 
     if (value_of(r, K_PRINCIPAL) != NULL) s.principal = value_of(r, K_PRINCIPAL);
     if (value_of(r, K_KEYTAB) != NULL) s.keytab = value_of(r, K_KEYTAB);
@@ -316,7 +334,7 @@ static int read_kerberos(const struct reading *r, const struct jaas_entry *entry
     char why[KERBEROS_WHY_SIZE];
     kerberos_take_java_options(getenv("KAFKA_OPTS"));
     config.kerberos = kerberos_open(&s, why);
-    return config.kerberos != NULL ? EXIT_OK : fail("%s: %s", origin(), why);
+    return config.kerberos != NULL ? EXIT_OK : fail("%s: %s", origin(r), why);
 }
 
 static int read_token_url(const struct reading *r)
@@ -329,7 +347,7 @@ static int read_token_url(const struct reading *r)
 
     config.token_path = url + (strncmp(url + 5, "///", 3) == 0 ? 7 : 5);
     char error[TLS_ERROR_MAX], *token = command_config_token(error);
-    if (token == NULL) return fail("%s: %s", origin(), error);
+    if (token == NULL) return fail("%s: %s", origin(r), error);
     free(token);
     return EXIT_OK;
 }
@@ -382,13 +400,13 @@ static int interpret(const struct reading *r)
         p++;
     if (p == SECURITY_PROTOCOL_COUNT)
         return fail("%s: security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
-                    origin());
+                    origin(r));
 
     config.bootstrap = value_of(r, K_BOOTSTRAP);
     config.client_id = value_of(r, K_CLIENT_ID);
     config.has_tls = p == SECURITY_SSL || p == SECURITY_SASL_SSL;
     config.has_sasl = p == SECURITY_SASL_PLAINTEXT || p == SECURITY_SASL_SSL;
-    int status = config.has_tls ? read_tls(r) : EXIT_OK;
+    int status = config.has_tls ? open_tls(r) : EXIT_OK;
     return status == EXIT_OK && config.has_sasl ? read_sasl(r) : status;
 }
 
@@ -443,7 +461,7 @@ void command_config_close(void)
 int command_config_load_pairs(const char *path, const struct pairs *pairs,
                               const struct strings *overrides)
 {
-    struct reading r = {0};
+    struct reading r = {.to = &config};
     command_config_close();
     config.path = keep(path);
     int status = path != NULL ? read_file(&r, pairs) : EXIT_OK;

@@ -39,6 +39,11 @@ MUST_USE int command_config_load(const char *path, const struct strings *overrid
 MUST_USE int command_config_load_pairs(const char *path, const struct pairs *pairs,
                                        const struct strings *overrides);
 
+/* Reads the TLS keys for another cluster, and changes no global setting. The texts are valid while
+ * `pairs` is, and until the next load. */
+MUST_USE int command_config_read_tls(const char *path, const struct pairs *pairs,
+                                     struct tls_settings *out);
+
 const struct command_config *command_config(void);
 
 /* Whether command_config_load() has handled this key, so that librdkafka must not get it. */

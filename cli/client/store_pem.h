@@ -1,4 +1,4 @@
-/* store_pem.h -- converts key stores and trust stores to the PEM files that librdkafka reads.
+/* store_pem.h -- converts key stores and trust stores to PEM, for librdkafka and mirrors.
  *
  * The files are in memory and stay open until the process exits. The functions return a path, which
  * the caller frees, or print an error and return NULL. */
@@ -11,5 +11,9 @@
 char *store_pem_identity(const struct tls_settings *settings);
 
 char *store_pem_trust(const struct tls_settings *settings);
+
+/* The same as texts. */
+char *store_pem_identity_text(const struct tls_settings *settings);
+char *store_pem_trust_text(const struct tls_settings *settings);
 
 #endif

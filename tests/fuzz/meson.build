@@ -25,6 +25,7 @@ fuzzed = {
   'kafka_compress': [proto, common],
   'kafka_session': [sasl_signer, security, proto, crypto, common],
   'meta': [meta, common],
+  'mirror_login': [security],
   'partition_name': [cli, common],
   'move_file': [cli, common],
   'principal_rules': [security],
