@@ -148,7 +148,7 @@ int bearer_token_request(struct fs *fs, const struct token_endpoint *e, const st
         write_slice(&body, slice_of_text("&scope="));
         write_value(&body, e, e->scope);
     }
-    struct tls_settings tls = {.truststore_certificates = e->certificates};
+    struct tls_settings tls = {.truststore_certificates = e->certificates, .is_client_only = true};
     struct http_client_request request = {
         .method = "POST",
         .url = e->url,
