@@ -147,7 +147,7 @@ static int take_settings(struct mirror_options *o)
 {
     struct mirror_command *c = &o->command;
     c->has_source_config = o->source_config != NULL;
-    int status = c->has_source_config ? fail("cannot read %s", o->source_config) : EXIT_OK;
+    int status = c->has_source_config ? source_file_read(o->source_config, &c->settings) : EXIT_OK;
     for (size_t i = 0; i < o->set.count && status == EXIT_OK; i++)
         status = take_pair(c, o->set.items[i]);
     for (size_t i = 0; i < c->unset.count && status == EXIT_OK; i++)

@@ -51,9 +51,10 @@ static struct source_failure of_handshake(const struct source_link *l)
     struct tls_context *context = l->source->credentials.tls;
     struct tls_failure f = {.cause = TLS_CAUSE_CLOSED, .text = "see the broker's log"};
     if (context != NULL) tls_context_last_failure(context, &f);
-    bool is_lost = f.cause == TLS_CAUSE_CLOSED || f.cause == TLS_CAUSE_TIMEOUT;
-    return failure_of(l, is_lost ? KAFKA_NETWORK_EXCEPTION : KAFKA_SASL_AUTHENTICATION_FAILED,
-                      "the TLS handshake failed: %s", f.text);
+    int16_t error = f.cause == TLS_CAUSE_CLOSED    ? KAFKA_NETWORK_EXCEPTION
+                    : f.cause == TLS_CAUSE_TIMEOUT ? KAFKA_REQUEST_TIMED_OUT
+                                                   : KAFKA_SASL_AUTHENTICATION_FAILED;
+    return failure_of(l, error, "the TLS handshake failed: %s", f.text);
 }
 
 /* A broker responds to the wrong protocol by closing the connection. */
@@ -90,7 +91,8 @@ struct source_failure failure_of_close(const struct source_link *l, enum env_rea
     case ENV_REASON_HANDSHAKE:
     case ENV_REASON_UNTRUSTED: return of_handshake(l);
     case ENV_REASON_REFUSED: text = "the connection is refused"; break;
-    case ENV_REASON_TIMEOUT: text = "the connection has timed out"; break;
+    case ENV_REASON_TIMEOUT:
+        return failure_of(l, KAFKA_REQUEST_TIMED_OUT, "the connection has timed out%s", advice);
     case ENV_REASON_NAME: text = "the host name is unknown"; break;
     case ENV_REASON_LOCAL: text = "this broker is out of file descriptors or memory"; break;
     case ENV_REASON_TOO_LARGE:

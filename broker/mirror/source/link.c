@@ -12,7 +12,7 @@
 
 #define SENT_MAX 128
 #define STEP_MS 10000
-#define FIRST_STEP_MS 1500 /* If there is another address to try. It doubles with each failure. */
+#define FIRST_STEP_MS 2000 /* If there is another address to try. It doubles with each failure. */
 #define LOOKUP_MS 30000
 #define BACKOFF_MIN_MS 25u
 #define BACKOFF_MAX_MS 1000u
@@ -29,6 +29,13 @@ static const struct metadata_request NO_TOPICS = {0};
 static uint64_t now_of(const struct source_link *l)
 {
     return env_now_ms(l->source->env);
+}
+
+static uint32_t step_timeout_ms(const struct source_link *l)
+{
+    bool has_choice = l->broker_id == SOURCE_ANY && addresses_round_count(l->source) > 1;
+    return has_choice && l->failure_count < 3 ? (uint32_t)FIRST_STEP_MS << l->failure_count
+                                              : STEP_MS;
 }
 
 /* ---- Ending ---- */
@@ -99,6 +106,7 @@ static void fail(struct source_link *l, struct source_failure f)
     bool keeps_cause = l->tried_count > 0 && is_unreachable(f.error) &&
                        l->failure.error != KAFKA_NONE && !is_unreachable(l->failure.error);
     if (!keeps_cause) l->failure = f;
+    l->was_hurried |= f.error == KAFKA_REQUEST_TIMED_OUT && step_timeout_ms(l) < STEP_MS;
     bool had_sent = !TAILQ_EMPTY(&l->sent);
     source_exchanges_fail(&l->sent, &f);
     disconnect(l);
@@ -108,10 +116,11 @@ static void fail(struct source_link *l, struct source_failure f)
         if (!had_sent && !is_refusal(f.error) && ++l->tried_count < addresses_round_count(s))
             return;
     }
-    /* If the connection has worked, the next one may, too. */
-    if (!had_sent) source_exchanges_fail(&l->queued, &l->failure);
+    /* The next connection may work if this one has, or if it gets more time. */
+    if (!had_sent && !l->was_hurried) source_exchanges_fail(&l->queued, &l->failure);
     l->resume_ms = now_of(l) + backoff_ms(l, f.error);
     l->tried_count = 0;
+    l->was_hurried = false;
     l->failure_count++;
     if (!had_sent || l->failure_count > 1) causes_log(l);
 }
@@ -184,13 +193,6 @@ struct source_link *source_link_find_or_add(struct source *s, int32_t broker_id)
 }
 
 /* ---- Opening ---- */
-
-static uint32_t step_timeout_ms(const struct source_link *l)
-{
-    bool has_choice = l->broker_id == SOURCE_ANY && addresses_round_count(l->source) > 1;
-    return has_choice && l->failure_count < 3 ? (uint32_t)FIRST_STEP_MS << l->failure_count
-                                              : STEP_MS;
-}
 
 static void send_step(struct source_link *l, struct slice frame)
 {
@@ -330,6 +332,7 @@ static void on_verified(struct source_link *l, struct slice frame)
     l->state = LINK_READY;
     l->ready_ms = now_of(l);
     l->tried_count = 0;
+    l->was_hurried = false;
     l->failure.error = KAFKA_NONE;
     source_wake(s); /* Others may wait for their addresses. */
 }

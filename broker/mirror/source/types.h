@@ -82,6 +82,7 @@ struct source_link {
     uint64_t resume_ms;            /* The end of a backoff, or of the source's throttling. */
     uint32_t failure_count;        /* Since the last response. */
     uint32_t tried_count;          /* SOURCE_ANY: the addresses that have failed in this round. */
+    bool was_hurried;              /* One of them has missed a shortened timeout. */
     struct source_failure failure; /* The last one, until the next connection is READY. */
     int16_t logged_error;          /* KAFKA_NONE: the log does not say that it has failed. */
     uint64_t logged_ms;

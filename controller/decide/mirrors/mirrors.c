@@ -8,11 +8,12 @@
 #include "controller/decide/topics/topics.h"
 #include "proto/kafka/acl_operations.h"
 #include "proto/kafka/kafka_errors.h"
-#include "proto/mirror/settings.h"
+#include "security/sasl/mirror_login.h"
 
 #define UPDATE_FEATURES_VERSION 2
-#define SOURCE_EPOCH_MAX (INT32_MAX / 2 - 2 * MIRROR_EPOCH_GAP) /* Backups can still be restored. \
-                                                                 */
+#define SOURCE_EPOCH_MAX                                                     \
+    (INT32_MAX / 2 - 2 * MIRROR_EPOCH_GAP) /* Backups can still be restored. \
+                                            */
 
 _Static_assert(META_MIRROR_IDS_MIN % META_PRODUCER_IDS_GAP == 0, "whole gaps are skipped");
 
@@ -78,7 +79,7 @@ static struct refusal check_settings(const struct mirror_change *c, const struct
     if (m->count > META_MIRROR_SETTINGS_MAX)
         return REFUSE(c->d, KAFKA_INVALID_CONFIG, "a mirror can have %d settings",
                       META_MIRROR_SETTINGS_MAX);
-    if (mirror_settings_check(settings, why) != 0)
+    if (mirror_login_check(settings, why) != 0)
         return REFUSE(c->d, KAFKA_INVALID_CONFIG, "%s", why);
 
     /* What was valid stays so: it must be possible to pause a mirror in any case. */
