@@ -1,14 +1,17 @@
 #include "broker/services.h"
 
 #include "broker/api/coordinated.h"
+#include "broker/api/handlers.h"
 #include "broker/api/mirror/query_source.h"
 #include "broker/api/share/sessions.h"
 #include "broker/api/share/stages.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/coordinator.h"
+#include "broker/groups/mirrored.h"
 #include "broker/lag/lag.h"
 #include "broker/mirror/fetch/fetch.h"
 #include "broker/mirror/source/source.h"
+#include "broker/mirror/sync/sync.h"
 #include "broker/partition/read/fetch.h"
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/remote/cache.h"
@@ -327,6 +330,11 @@ static void close_groups(struct shard *s)
     groups_close(&s->groups);
 }
 
+static void on_groups_image(struct shard *s)
+{
+    mirrored_offsets_on_image(&s->groups);
+}
+
 static void on_groups_topics_changed(struct shard *s)
 {
     groups_on_topics_changed(&s->groups);
@@ -345,6 +353,13 @@ static struct coordinators *groups_of(struct shard *s)
 static uint64_t run_groups(struct shard *s)
 {
     return groups_turn(&s->groups);
+}
+
+/* ---- The coordinators of mirrors ---- */
+
+static void close_syncs(struct shard *s)
+{
+    mirror_syncs_close(&s->host);
 }
 
 /* ---- Lag ---- */
@@ -454,11 +469,17 @@ static const struct service SERVICES[] = {
     {
         .open = open_groups,
         .close = close_groups,
+        .on_image = on_groups_image,
         .on_topics_changed = on_groups_topics_changed,
         .on_topic_deleted = on_groups_topic_deleted,
         .coordinators = groups_of,
         .run = run_groups,
         .post_kind = POST_GROUP_REQUEST,
+    },
+    {
+        .close = close_syncs,
+        .turn = sync_mirror_turn,
+        .on_post = sync_mirror_on_post,
     },
     {
         .open = open_lag,

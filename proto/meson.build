@@ -40,5 +40,6 @@ config = static_library('config',
 
 # The settings of mirrors.
 mirror_settings = static_library('mirror-settings', files(
+  'mirror/acls.c', 'mirror/topic_settings.c',
   'mirror/settings.c',
 ), include_directories: root, link_with: [config, meta, proto, pattern, common])

@@ -164,7 +164,7 @@ static uint32_t mark_owners(const struct shard *s, const struct coordinated_scop
         owners[coordinator_owner_at(s->options, topic->name, numbers[i])] = true;
     uint32_t count = 0;
     for (uint32_t n = 1; n <= s->options->shard_count; n++) {
-        owners[n] = owners[n] || scope->is_all_shards;
+        owners[n] = owners[n] || scope->is_all_shards || n == scope->owner;
         count += owners[n];
     }
     if (count > 0) return count;

@@ -42,6 +42,7 @@ struct coordinated_scope {
     struct array keys;       /* With `joined`: struct slice. */
     struct array partitions; /* With `joined`, instead of keys: int32_t, of the internal topic. */
     bool is_all_shards;      /* With `joined`, instead of keys. */
+    uint32_t owner;          /* Instead of all the above: this shard; 0: none. */
     struct joined_list joined;
 };
 

@@ -23,6 +23,7 @@
 #include "proto/msg/groups/offset_delete.h"
 #include "proto/msg/groups/offset_fetch.h"
 #include "proto/msg/groups/sync_group.h"
+#include "proto/msg/mirror/copy_offsets.h"
 #include "proto/msg/share/share_describe.h"
 #include "proto/msg/share/share_heartbeat.h"
 #include "proto/msg/share/share_offsets.h"
@@ -182,7 +183,7 @@ static void init_request(struct coordinator_request *base)
     CHECK(is_open); /* The header has selected the handler. */
     req->client_id = h.client_id;
     if (base->request->access != NULL) req->client = authorization_client(base->request);
-    write_host(base->request->conn, req->client_host);
+    if (!base->request->is_local) write_host(base->request->conn, req->client_host);
 }
 
 static void close_request(struct coordinator_request *base)
@@ -231,6 +232,25 @@ bool handle_streams_group(struct shard *s, struct request *r, struct slice body)
     struct coordinated_scope scope;
     if (!read_streams_scope(s, r, body, &scope)) return false;
 
+    coordinated_start(s, r, body, &SERVICE, &scope);
+    return true;
+}
+
+bool handle_copy_offsets(struct shard *s, struct request *r, struct slice body)
+{
+    struct copy_offsets_request q;
+    struct coordinated_scope scope = {
+        .joined = JOINED_LIST(copy_offsets_response, results, copy_offsets_result)};
+    if (!r->is_local && r->conn->replica_id < 0) return false;
+    if (request_decode(s, r, body, &q) != 0) return false;
+    if (!COPY_IDS(s, q.groups, copied_group, &scope.keys)) return false;
+
+    const struct copied_group *groups = q.groups.items;
+    bool has_shares = false;
+    for (int32_t i = 0; i < q.groups.count; i++) has_shares |= groups[i].is_share;
+    if (has_shares) prepare_share_groups(s);
+    if (meta_topic_by_name(&s->image, slice_of_text(OFFSETS_TOPIC)) == NULL)
+        auto_create_offsets_topic(s);
     coordinated_start(s, r, body, &SERVICE, &scope);
     return true;
 }

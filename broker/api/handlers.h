@@ -77,6 +77,8 @@
     X(DESCRIBE_SHARE_OFFSETS, share_group)                           \
     X(ALTER_SHARE_OFFSETS, share_group)                              \
     X(DELETE_SHARE_OFFSETS, share_group)                             \
+    X(COPY_OFFSETS, copy_offsets)                                    \
+    X(SYNC_MIRROR, sync_mirror)                   /* mirror/ */ \
     X(SASL_HANDSHAKE, sasl_handshake)             /* sasl.c */     \
     X(SASL_AUTHENTICATE, sasl_authenticate)                          \
     X(DESCRIBE_ACLS, describe_acls)               /* acls.c */       \
@@ -129,6 +131,10 @@ void producer_ids_on_back(struct shard *s, struct post_producer_ids *post);
 
 void describe_shares_on_post(struct shard *s, struct post *post); /* In both directions. */
 void describe_tiers_on_post(struct shard *s, struct post *post);
+
+/* mirror/sync_mirror.c: the functions of a service (services.c). */
+bool sync_mirror_on_post(struct shard *s, struct post *post);
+uint64_t sync_mirror_turn(struct shard *s);
 
 #define TLS_CHECK_JOB_KIND 0x54430000u
 void alter_configs_on_job(struct shard *s, struct job *job);

@@ -54,6 +54,7 @@ enum post_kind {
     POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
     POST_SHARE_STATE,   /* shard -> shard: requests for its share coordinators (share/state/). */
     POST_SHARE_WORK,    /* shard -> owner: a member's fetch or acknowledgements (share/leader/). */
+    POST_MIRROR_SYNC,   /* shard -> shard 1: SyncMirror. Back: after a round. */
     POST_SHARE_RECALL,  /* shard -> owner: finish a waiting POST_SHARE_WORK. */
 };
 

@@ -5,6 +5,7 @@
 #include "broker/coordinator/coordinator.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/expiry.h"
+#include "broker/groups/mirrored.h"
 #include "broker/groups/replay.h"
 #include "broker/groups/requests.h"
 #include "broker/groups/responses.h"
@@ -81,6 +82,7 @@ static void on_loaded(struct coordinator *base)
         activate_entry(e);
         count++;
     }
+    mirrored_offsets_lower(c);
     if (count == 0 && c->base.loaded_records == 0) return;
     log_info(gs->env, "%s-%d: loaded %u groups from %llu records in %llu ms", OFFSETS_TOPIC,
              c->base.key.partition, count, (unsigned long long)c->base.loaded_records,
@@ -185,6 +187,7 @@ void groups_start(struct groups *gs, struct group_request *req)
     case KAFKA_API_LIST_GROUPS: request_list_groups(gs, req); return;
     case KAFKA_API_DESCRIBE_GROUPS: request_describe_groups(gs, req); return;
     case KAFKA_API_DELETE_GROUPS: request_delete_groups(gs, req); return;
+    case KAFKA_API_COPY_OFFSETS: request_copy_offsets(gs, req); return;
     default: UNREACHABLE();
     }
 }
@@ -211,6 +214,7 @@ static void run_expiry(struct groups *gs)
         if (c->base.state != COORDINATOR_ACTIVE) continue;
         if (c->next_cleanup_ms <= now_ms) {
             c->next_cleanup_ms = now_ms + gs->options->groups.retention_check_ms;
+            mirrored_offsets_lower(c); /* A write may have failed. */
             expiry_clean(c);
         }
         earlier(&gs->cleanup_ms, c->next_cleanup_ms);

@@ -9,6 +9,7 @@ static bool is_expired(const struct groups *gs, const struct group_entry *e, str
     int64_t now_ms = env_wall_ms(gs->env);
     int64_t since_ms = entry_kind(e)->unused_since(e, topic, v);
     if (since_ms == OFFSET_IN_USE) return false;
+    if (v->is_mirrored && v->commit_wall_ms > since_ms) since_ms = v->commit_wall_ms;
     if (v->expire_wall_ms >= 0) return now_ms >= v->expire_wall_ms;
 
     return now_ms - since_ms >= (int64_t)gs->options->groups.retention_minutes * 60000;

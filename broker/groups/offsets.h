@@ -25,6 +25,7 @@
 struct offset_value {
     int64_t offset;
     int32_t leader_epoch;  /* -1: unknown. */
+    bool is_mirrored;      /* A mirror has written it, and may replace it. */
     struct slice metadata; /* Never absent in the table. */
     int64_t commit_wall_ms;
     int64_t expire_wall_ms; /* -1: offsets.retention.minutes decides. */

@@ -13,6 +13,7 @@ static void apply_offset(struct group_coordinator *c, const struct record_batch_
     struct offset_value value = {
         .offset = v->offset,
         .leader_epoch = v->leader_epoch,
+        .is_mirrored = v->is_mirrored,
         .metadata = v->metadata,
         .commit_wall_ms = v->commit_timestamp_ms,
         .expire_wall_ms = v->expire_timestamp_ms,

@@ -8,6 +8,7 @@
 #include "proto/msg/groups/delete_groups.h"
 #include "proto/msg/groups/offset_commit.h"
 #include "proto/msg/groups/offset_delete.h"
+#include "proto/msg/mirror/copy_offsets.h"
 #include "proto/msg/transactions/txn_offset_commit.h"
 
 void results_begin(struct group_request *req, uint32_t count)
@@ -127,6 +128,21 @@ static bool answer_delete_groups(struct groups *gs, struct group_request *req)
     return true;
 }
 
+static bool answer_copy(struct groups *gs, struct group_request *req)
+{
+    gs->responses.used = 0;
+    struct copy_offsets_result *results =
+        arena_take(&gs->responses, (size_t)req->error_count + 1, sizeof *results);
+    if (results == NULL) return false;
+    int32_t count = 0;
+    for (uint32_t i = 0; i < req->error_count; i++) {
+        if (req->errors[i] != RESULT_OTHER_SHARD)
+            results[count++] = (struct copy_offsets_result){(int32_t)i, req->errors[i]};
+    }
+    respond(gs, req, &(struct copy_offsets_response){.results = {results, count}});
+    return true;
+}
+
 void results_respond(struct groups *gs, struct group_request *req)
 {
     CHECK(req->pending == 0);
@@ -137,6 +153,7 @@ void results_respond(struct groups *gs, struct group_request *req)
     case KAFKA_API_TXN_OFFSET_COMMIT: is_answered = answer_txn_commit(gs, req); break;
     case KAFKA_API_OFFSET_DELETE: is_answered = answer_delete(gs, req); break;
     case KAFKA_API_DELETE_GROUPS: is_answered = answer_delete_groups(gs, req); break;
+    case KAFKA_API_COPY_OFFSETS: is_answered = answer_copy(gs, req); break;
     default: UNREACHABLE();
     }
     free(req->errors);

@@ -1,6 +1,6 @@
 /* results.h -- responses with one error code per partition or group: OffsetCommit, TxnOffsetCommit,
- * OffsetDelete and DeleteGroups. Request handlers and steps.c call it on the group's shard.
- * The request owns the error codes, and is answered when its last write completes. */
+ * OffsetDelete, DeleteGroups and CopyOffsets. Request handlers and steps.c call it on the group's
+ * shard. The request owns the error codes, and is answered when its last write completes. */
 #ifndef BROKER_GROUPS_RESULTS_H
 #define BROKER_GROUPS_RESULTS_H
 

@@ -126,6 +126,7 @@ struct groups {
     const struct group_kind *const *kinds; /* kind.h, by enum group_type. */
     struct group_options group_options;
     uint64_t cleanup_ms;             /* The first coordinator's next_cleanup_ms, or earlier. */
+    uint64_t cuts_hash;              /* Of the rewinds in the image (mirrored.h); 0: none. */
     struct waiting_request *waiting; /* uthash, by number; excludes `newest`. */
     struct group_request *newest;    /* Most are answered before the next one. Or NULL. */
     uint64_t last_number;

@@ -144,6 +144,7 @@ void write_add_commit(struct group_write *w, struct slice topic, int32_t partiti
         .commit_timestamp_ms = value->commit_wall_ms,
         .expire_timestamp_ms = value->expire_wall_ms,
         .topic_id = value->topic_id,
+        .is_mirrored = value->is_mirrored,
     };
     add_record(w, &record);
     struct group_change *change = add_change(w, topic, partition);

@@ -5,6 +5,7 @@
 #include "broker/groups/streams/streams.h"
 #include "broker/metrics/record.h"
 #include "broker/metrics/tiers.h"
+#include "broker/mirror/sync/sync.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/telemetry/telemetry.h"
@@ -187,7 +188,7 @@ void gauges_update(struct shard *s)
     bytes[MEMORY_DIRTY_PAGES] = 0;
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)
         bytes[MEMORY_DIRTY_PAGES] += s->host.dirs[i].dirty.bytes;
-    bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image);
+    bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image) + mirror_syncs_bytes(&s->host);
     bytes[MEMORY_CLIENT_METRICS] = telemetry_pending_bytes(s); /* The link adds its list. */
     bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;
     if (s->options->tier.store != NULL) tier_metrics_update(&s->host, &s->metrics->gauges);

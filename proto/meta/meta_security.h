@@ -218,6 +218,9 @@ const struct meta_acl_resource *meta_acl_resource_find(const struct meta_securit
 const struct meta_acl_resource *meta_acl_prefix_next(const struct meta_security *security,
                                                      int8_t type, struct slice name, size_t *size);
 
+/* Returns why no record can hold the ACL, or NULL. */
+const char *meta_acl_fault(const struct meta_acl_binding *b);
+
 /* Finds exactly this ACL. */
 const struct meta_acl *meta_acl_find(const struct meta_security *security,
                                      const struct meta_acl_binding *binding);

@@ -18,7 +18,7 @@ static bool is_principal(struct slice s)
 
 /* ---- A record by itself. ---- */
 
-static const char *acl_fault(const struct meta_acl_binding *b)
+const char *meta_acl_fault(const struct meta_acl_binding *b)
 {
     if (b->type < ACL_RESOURCE_TOPIC || b->type > ACL_RESOURCE_USER)
         return "an ACL has an invalid resource type";
@@ -93,8 +93,8 @@ static const char *quota_fault(const struct meta_quota_value *v, bool is_removal
 const char *meta_security_record_fault(const struct meta_record *r)
 {
     switch ((int)r->kind) {
-    case META_ACL: return acl_fault(&r->acl);
-    case META_ACL_REMOVED: return acl_fault(&r->acl_removed);
+    case META_ACL: return meta_acl_fault(&r->acl);
+    case META_ACL_REMOVED: return meta_acl_fault(&r->acl_removed);
     case META_SCRAM: return scram_fault(&r->scram);
     case META_SCRAM_REMOVED: return user_fault(r->scram_removed.user, r->scram_removed.mechanism);
     case META_TOKEN: return token_fault(&r->token);

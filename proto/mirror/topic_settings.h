@@ -3,20 +3,35 @@
 #ifndef PROTO_MIRROR_TOPIC_SETTINGS_H
 #define PROTO_MIRROR_TOPIC_SETTINGS_H
 
+#include "proto/meta/meta.h"
 #include "proto/mirror/settings.h"
-#include "proto/msg/admin/describe_configs.h"
 
 enum mirror_setting_use {
     MIRROR_SETTING_COPIED,
-    MIRROR_SETTING_DEFAULT,     /* Neither the topic nor the source's brokers set it. */
+    MIRROR_SETTING_DEFAULT,     /* The topic does not set it, and it is the built-in value. */
     MIRROR_SETTING_LOCAL,       /* It concerns a cluster's own brokers, or is excluded. */
     MIRROR_SETTING_UNSUPPORTED, /* Jackdaw does not have the key or the value. */
 };
 
-/* `source` is the entry's config_source in DescribeConfigs. With LOCAL and UNSUPPORTED, `why` gets
- * the reason. */
-enum mirror_setting_use mirror_topic_setting_use(struct mirror_settings settings, struct slice key,
+/* `keys` is the filter of mirror.configs. `source` is the entry's config_source in DescribeConfigs.
+ * With LOCAL and UNSUPPORTED, `why` gets the reason. */
+enum mirror_setting_use mirror_topic_setting_use(const struct mirror_filter *keys, struct slice key,
                                                  struct slice value, int8_t source,
                                                  char why[MIRROR_WHY_SIZE]);
+
+enum mirror_setting_change {
+    MIRROR_SETTING_STAYS,
+    MIRROR_SETTING_IS_SET,
+    MIRROR_SETTING_IS_REMOVED
+};
+
+/* Returns how the topic here must change to follow that entry; it need not exist yet. A default of
+ * the source is set only if this cluster's default differs. `why` is "", or says why the entry is
+ * UNSUPPORTED. */
+enum mirror_setting_change mirror_topic_setting_change(const struct meta_image *image,
+                                                       const char *topic,
+                                                       const struct mirror_filter *keys,
+                                                       struct slice key, struct slice value,
+                                                       int8_t source, char why[MIRROR_WHY_SIZE]);
 
 #endif

@@ -465,6 +465,7 @@ static const struct acl_api APIS[] = {
 
     /* The handler accepts only authenticated brokers. */
     API(REPLICA_START) = {OPEN},
+    API(COPY_OFFSETS) = {OPEN},
 };
 /* clang-format on */
 

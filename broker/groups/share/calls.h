@@ -26,8 +26,9 @@ struct share_calls_item {
     int32_t complete_count; /* Finished records after the start offset. -1: unknown. */
     int64_t redelivered_count;
     int64_t dead_count;
-    int64_t reset_offset; /* The result of share.auto.offset.reset. -1: none. */
-    int64_t end_offset;   /* -1: unknown. */
+    int64_t reset_offset;  /* The result of share.auto.offset.reset. -1: none. */
+    int64_t end_offset;    /* -1: unknown. */
+    int64_t copied_offset; /* The start offset at a mirror's source. */
 };
 
 /* Zeroed is empty. The owner sets the members up to on_done before share_calls_start(). */

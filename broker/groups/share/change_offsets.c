@@ -1,10 +1,11 @@
 /* AlterShareGroupOffsets and DeleteShareGroupOffsets. Each starts a task, and decodes its request
- * again for the response. */
+ * again for the response. Also the start offsets that a mirror copies. */
 #include "broker/groups/responses.h"
 #include "broker/groups/share/kind.h"
 #include "broker/groups/share/requests.h"
 #include "broker/groups/share/tasks.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/mirror/copy_offsets.h"
 #include "proto/msg/share/share_offsets.h"
 
 static struct slice message_of(int16_t error)
@@ -201,4 +202,29 @@ void request_delete_share_offsets(struct groups *gs, struct group_request *req)
     task->req = req;
     task->answer = answer_delete;
     share_task_start(task);
+}
+
+/* ---- CopyOffsets ---- */
+
+int16_t share_copy_offsets(struct groups *gs, struct group_request *req, uint32_t index,
+                           const struct copied_group *g)
+{
+    struct share_lookup found = find_empty(gs, req, g->group_id, SHARE_ACCESS_CREATE);
+    if (found.entry == NULL) return found.error;
+
+    struct share_task *task = share_task_new(found.entry, SHARE_TASK_COPY_OFFSETS);
+    const struct copied_topic *topics = g->topics.items;
+    for (int32_t i = 0; i < g->topics.count; i++) {
+        const struct copied_offset *p = topics[i].partitions.items;
+        for (int32_t n = 0; n < topics[i].partitions.count; n++) {
+            share_calls_add(&task->calls, (struct part){topics[i].topic_id, p[n].partition}, -1);
+            task->calls.items[task->calls.count - 1].copied_offset = p[n].offset;
+        }
+    }
+    task->req = req;
+    task->index = index;
+    task->answer = share_task_answer_index;
+    req->pending++;
+    share_task_start(task);
+    return KAFKA_NONE;
 }

@@ -3,7 +3,6 @@
 #include "broker/groups/consumer_settings.h"
 #include "broker/groups/entries.h"
 #include "broker/groups/responses.h"
-#include "broker/groups/results.h"
 #include "broker/groups/share/records.h"
 #include "broker/groups/share/tasks.h"
 #include "broker/groups/steps.h"
@@ -117,16 +116,6 @@ static void on_classic_request(struct group_entry *e, struct group_request *req,
     response_finish(gs, req);
 }
 
-static void answer_delete(struct share_task *task, int16_t error)
-{
-    struct group_request *req = task->req;
-    CHECK(error != KAFKA_NONE);
-    CHECK(req->pending > 0);
-
-    req->errors[task->index] = error;
-    if (--req->pending == 0) results_respond(task->calls.groups, req);
-}
-
 static int16_t on_delete(struct group_entry *e, struct group_request *req, uint32_t index)
 {
     if (share_task_blocks(e)) return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -136,7 +125,7 @@ static int16_t on_delete(struct group_entry *e, struct group_request *req, uint3
         share_task_add_deletion(task, t->name, t->id);
     task->req = req;
     task->index = index;
-    task->answer = answer_delete;
+    task->answer = share_task_answer_index;
     req->pending++;
     share_task_start(task);
     return KAFKA_NONE;

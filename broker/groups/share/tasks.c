@@ -1,6 +1,7 @@
 #include "broker/groups/share/tasks.h"
 
 #include "broker/groups/entries.h"
+#include "broker/groups/results.h"
 #include "broker/groups/share/group.h"
 #include "broker/groups/steps.h"
 #include "broker/groups/writes.h"
@@ -32,6 +33,15 @@ static void finish(struct share_task *task, int16_t error)
     entry_set_timer(e);
 }
 
+void share_task_answer_index(struct share_task *task, int16_t error)
+{
+    struct group_request *req = task->req;
+    CHECK(req->pending > 0);
+
+    if (error != KAFKA_NONE) req->errors[task->index] = error;
+    if (--req->pending == 0) results_respond(task->calls.groups, req);
+}
+
 void share_task_abort(struct group_entry *e, int16_t error)
 {
     if (e->share_task != NULL) finish(e->share_task, error);
@@ -54,6 +64,24 @@ static void store_and_wait(struct share_task *task, enum share_task_phase phase)
     entry_store(task->entry);
     task->store = g->last_store;
     task->phase = phase;
+}
+
+/* Kafka uses the group epoch, which begins again when a group is deleted. A leader that still has
+ * the state of the deleted group would then not be fenced. The clock serves where compaction has
+ * removed all records of that group. */
+static int32_t next_state_epoch(struct group_coordinator *c)
+{
+    int64_t clock = env_wall_ms(c->host->env) / 1000 - CLOCK_ORIGIN_S;
+    if (c->state_epoch < INT32_MAX) c->state_epoch++;
+    if (clock > c->state_epoch && clock < CLOCK_EPOCH_MAX) c->state_epoch = (int32_t)clock;
+    return c->state_epoch;
+}
+
+static void store_intent(struct share_task *task)
+{
+    struct group_entry *e = task->entry;
+    task->calls.state_epoch = e->share->state_epoch = next_state_epoch(e->coordinator);
+    store_and_wait(task, SHARE_TASK_STORING_INTENT);
 }
 
 /* ---- Results ---- */
@@ -130,6 +158,51 @@ static void delete_group(struct share_task *task)
     finish(task, KAFKA_NONE);
 }
 
+/* A state that a leader here has read has its epoch, and is only raised (../mirrored.h). */
+static bool needs_copy(const struct share_group *g, const struct share_calls_item *item)
+{
+    if (item->leader_epoch >= 0 && item->start_offset >= item->copied_offset) return false;
+
+    return item->start_offset != item->copied_offset ||
+           share_group_stage_of(g, item->part) < SHARE_STAGE_INITIALIZED;
+}
+
+static void keep_needed_copies(struct share_task *task)
+{
+    struct share_calls *calls = &task->calls;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < calls->count; i++) {
+        struct share_calls_item item = calls->items[i];
+        const struct meta_topic *topic = meta_topic_by_id(calls->groups->image, item.part.topic);
+        if (topic == NULL || !meta_topic_is_mirrored(topic)) continue;
+        if (!needs_copy(task->entry->share, &item)) continue;
+        (void)share_group_add(task->entry->share, slice_of_text(topic->name), item.part);
+        item.start_offset = item.copied_offset;
+        calls->items[kept++] = item;
+    }
+    calls->count = kept;
+}
+
+static void continue_copy(struct share_task *task)
+{
+    struct group_entry *e = task->entry;
+    const struct share_calls_item *failed = find_failed(&task->calls, 0, task->calls.count);
+    if (task->calls.kind == SHARE_CALLS_INITIALIZE) {
+        if (failed != NULL) task->req->errors[task->index] = failed->error;
+        apply_initialized(task);
+        store_and_wait(task, SHARE_TASK_STORING_RESULT);
+        return;
+    }
+    if (failed == NULL) keep_needed_copies(task);
+    if (failed != NULL || task->calls.count == 0) {
+        finish(task, failed != NULL ? failed->error : KAFKA_NONE);
+        entry_drop_if_unused(e);
+        return;
+    }
+    share_group_bump_empty(e->share);
+    store_intent(task);
+}
+
 static void on_calls_done(struct share_calls *calls)
 {
     struct share_task *task = (struct share_task *)(void *)calls;
@@ -138,6 +211,7 @@ static void on_calls_done(struct share_calls *calls)
     case SHARE_TASK_ALTER_OFFSETS: apply_initialized(task); break;
     case SHARE_TASK_DELETE_OFFSETS: apply_deleted(task); break;
     case SHARE_TASK_DELETE_GROUP: delete_group(task); return;
+    case SHARE_TASK_COPY_OFFSETS: continue_copy(task); return;
     }
     store_and_wait(task, SHARE_TASK_STORING_RESULT);
 }
@@ -176,25 +250,18 @@ struct share_task *share_task_new(struct group_entry *e, enum share_task_kind ki
     return task;
 }
 
-/* Kafka uses the group epoch, which begins again when a group is deleted. A leader that still has
- * the state of the deleted group would then not be fenced. The clock serves where compaction has
- * removed all records of that group. */
-static int32_t next_state_epoch(struct group_coordinator *c)
-{
-    int64_t clock = env_wall_ms(c->host->env) / 1000 - CLOCK_ORIGIN_S;
-    if (c->state_epoch < INT32_MAX) c->state_epoch++;
-    if (clock > c->state_epoch && clock < CLOCK_EPOCH_MAX) c->state_epoch = (int32_t)clock;
-    return c->state_epoch;
-}
-
 void share_task_start(struct share_task *task)
 {
     struct group_entry *e = task->entry;
     CHECK((task->req == NULL) == (task->kind == SHARE_TASK_INITIALIZE));
 
     share_calls_sort(&task->calls);
-    task->calls.state_epoch = e->share->state_epoch = next_state_epoch(e->coordinator);
-    store_and_wait(task, SHARE_TASK_STORING_INTENT);
+    if (task->kind == SHARE_TASK_COPY_OFFSETS) {
+        task->phase = SHARE_TASK_CALLING;
+        share_calls_start(&task->calls, SHARE_CALLS_SUMMARIZE);
+    } else {
+        store_intent(task);
+    }
     entry_set_timer(e);
 }
 

@@ -18,6 +18,7 @@ enum share_task_kind {
     SHARE_TASK_ALTER_OFFSETS,
     SHARE_TASK_DELETE_OFFSETS,
     SHARE_TASK_DELETE_GROUP,
+    SHARE_TASK_COPY_OFFSETS, /* It first reads the states, and ends if none must change. */
 };
 
 enum share_task_phase { SHARE_TASK_STORING_INTENT, SHARE_TASK_CALLING, SHARE_TASK_STORING_RESULT };
@@ -30,7 +31,7 @@ struct share_task {
     uint64_t store; /* The store that it waits for. */
     uint64_t began_ms;
     struct group_request *req;
-    uint32_t index; /* Of the group in a DeleteGroups request. */
+    uint32_t index; /* Of the group in a DeleteGroups or CopyOffsets request. */
     /* Answers `req`, unless the group's deletion does. `error` is that of the whole task. */
     void (*answer)(struct share_task *task, int16_t error);
 };
@@ -39,6 +40,9 @@ struct share_task {
  * request and the answer, and starts it. */
 struct share_task *share_task_new(struct group_entry *e, enum share_task_kind kind);
 void share_task_start(struct share_task *task);
+
+/* The `answer` of a request for several groups. It has counted the task in req->pending. */
+void share_task_answer_index(struct share_task *task, int16_t error);
 
 /* Adds all partitions of a topic to a deletion. */
 void share_task_add_deletion(struct share_task *task, struct slice name, struct uuid topic_id);

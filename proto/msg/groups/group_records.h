@@ -4,7 +4,8 @@
  * version number and the struct in that version; both values are flexible from 4 on. A record
  * without a value is a tombstone.
  *
- * topic_id distinguishes a recreated topic from a deleted one with the same name (KAFKA-19141). */
+ * topic_id distinguishes a recreated topic from a deleted one with the same name (KAFKA-19141).
+ * is_mirrored is Jackdaw's own field: a mirror has written the offset. */
 #ifndef PROTO_MSG_GROUPS_GROUP_RECORDS_H
 #define PROTO_MSG_GROUPS_GROUP_RECORDS_H
 
@@ -22,7 +23,8 @@
     F(T, STR,  metadata,            0, ANY, 0)             \
     F(T, I64,  commit_timestamp_ms, 0, ANY, 0)             \
     F(T, I64,  expire_timestamp_ms, 1, 1, -1, IGNORABLE)   \
-    F(T, UUID, topic_id,            4, ANY, 0, IGNORABLE, TAG(0))
+    F(T, UUID, topic_id,            4, ANY, 0, IGNORABLE, TAG(0)) \
+    F(T, BOOL, is_mirrored,         4, ANY, 0, IGNORABLE, TAG(10000))
 
 #define GROUP_METADATA_KEY(T, F, A, P, S, N) \
     F(T, STR, group, 0, ANY, 0)

@@ -1,5 +1,6 @@
 /* The tables of the APIs of mirrors. */
 #include "proto/msg/mirror/alter_mirror.h"
+#include "proto/msg/mirror/copy_offsets.h"
 #include "proto/msg/mirror/describe_mirrors.h"
 #include "proto/msg/mirror/query_source.h"
 #include "proto/msg/mirror/sync_mirror.h"
@@ -19,6 +20,13 @@ DEFINE(MIRROR_OMISSION, mirror_omission);
 DEFINE(MIRROR_ROUND, mirror_round);
 DEFINE(MIRROR_SHARD, mirror_shard);
 DEFINE(DESCRIBE_MIRRORS_RESPONSE, describe_mirrors_response);
+
+DEFINE(COPIED_OFFSET, copied_offset);
+DEFINE(COPIED_TOPIC, copied_topic);
+DEFINE(COPIED_GROUP, copied_group);
+DEFINE(COPY_OFFSETS_REQUEST, copy_offsets_request);
+DEFINE(COPY_OFFSETS_RESULT, copy_offsets_result);
+DEFINE(COPY_OFFSETS_RESPONSE, copy_offsets_response);
 
 DEFINE(SYNC_MIRROR_REQUEST, sync_mirror_request);
 DEFINE(SYNC_MIRROR_RESPONSE, sync_mirror_response);

@@ -20,7 +20,7 @@ OWN_KEYS = 10000  # Apache Kafka has no API from this key on.
 # Their responses are in OWN, too. Kafka serves the first two only with a plugin, and its controllers register.
 UNRECORDED = {"GetTelemetrySubscriptions", "PushTelemetry", "UnregisterController"}
 # Each login sends the first two. Only nodes send the others.
-WITHOUT_CASE = {"SaslHandshake", "SaslAuthenticate", "ReplicaHello", "ReplicaStart", "ForwardCertificate"}
+WITHOUT_CASE = {"SaslHandshake", "SaslAuthenticate", "ReplicaHello", "ReplicaStart", "CopyOffsets", "ForwardCertificate"}
 WITHOUT_CASE |= {"ShareFetch", "ShareAcknowledge"}  # They need a session: protocol/share_delivery tests their ACLs.
 EXPRESSION = "ConsumerGroupHeartbeat: the assignment of [ab], by some"
 CLUSTER_AUTHORIZATION_FAILED = 31

@@ -1,0 +1,241 @@
+#include "broker/groups/mirrored.h"
+
+#include "broker/groups/entries.h"
+#include "broker/groups/responses.h"
+#include "broker/groups/results.h"
+#include "broker/groups/share/requests.h"
+#include "broker/groups/writes.h"
+#include "common/base/canary.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/mirror/copy_offsets.h"
+
+#define WRITE_BYTES (256u << 10) /* Of one write; a large group takes several. */
+#define RENEWALS 4               /* Of an unchanged offset, per offsets.retention.minutes. */
+
+/* The offsets that a group gets. */
+struct copy {
+    struct group_entry *entry;
+    struct group_request *req; /* NULL: none waits. */
+    uint32_t index;            /* Of the group in the request. */
+    struct group_write *write; /* NULL: nothing is left to queue. */
+};
+
+static void flush(struct copy *copy)
+{
+    if (copy->write == NULL) return;
+
+    if (copy->req != NULL) {
+        copy->write->error_first = copy->index;
+        copy->write->error_count = 1;
+        copy->req->pending++;
+    }
+    write_queue(copy->write);
+    copy->write = NULL;
+}
+
+static void add(struct copy *copy, const struct meta_topic *topic, int32_t partition,
+                const struct offset_value *value)
+{
+    if (copy->write == NULL) copy->write = write_new(copy->entry, copy->req);
+    write_add_commit(copy->write, slice_of_text(topic->name), partition, value);
+    if (copy->write->base.bytes.size >= WRITE_BYTES) flush(copy);
+}
+
+/* The clocks of two nodes are compared only where an offset can be older than the mirror. */
+static bool is_replaceable(const struct offset_value *v, const struct meta_mirror_topic *mirror)
+{
+    if (v->is_mirrored || CANARY(mirror_rewinds_groups)) return true;
+
+    bool may_be_older = mirror->cut_ms != 0 || uuid_is_zero(v->topic_id);
+    return may_be_older && v->commit_wall_ms < mirror->began_ms;
+}
+
+/* The new offset must not look older than the one that it replaces. */
+static int64_t commit_time(const struct groups *gs, const struct offset_value *old)
+{
+    int64_t now_ms = env_wall_ms(gs->env);
+    return old != NULL && old->commit_wall_ms > now_ms ? old->commit_wall_ms : now_ms;
+}
+
+/* ---- CopyOffsets ---- */
+
+/* An unchanged offset is written again in time, so that it does not expire while the source has it,
+ * or soon after a failover. */
+static bool is_current(const struct groups *gs, const struct offset_value *v,
+                       const struct copied_offset *from)
+{
+    int64_t renewal_ms = (int64_t)gs->options->groups.retention_minutes * 60000 / RENEWALS;
+    return v->is_mirrored && v->offset == from->offset && v->leader_epoch == from->leader_epoch &&
+           slice_equal(v->metadata, from->metadata) &&
+           env_wall_ms(gs->env) - v->commit_wall_ms < renewal_ms;
+}
+
+static int16_t copy_offset(struct copy *copy, const struct meta_topic *topic,
+                           const struct copied_offset *from)
+{
+    const struct groups *gs = copy->entry->coordinator->host;
+    const struct offset_partition *o =
+        offsets_find(&copy->entry->offsets, slice_of_text(topic->name), from->partition);
+    const struct offset_value *old =
+        o != NULL && offset_is_of_topic(o, &topic->id) ? &o->value : NULL;
+    bool is_of_client = old != NULL && !is_replaceable(old, topic->mirror);
+    if (is_of_client && old->offset >= from->offset) return KAFKA_NONE;
+    /* The rule needs the result of the pending commit. */
+    if (o != NULL && offset_is_unstable(o, topic->id)) return KAFKA_NON_EMPTY_GROUP;
+    if (o != NULL && o->pending > 0) return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    if (old != NULL && is_current(gs, old, from)) return KAFKA_NONE;
+
+    struct offset_value value = {
+        .offset = from->offset,
+        .leader_epoch = from->leader_epoch,
+        .is_mirrored = !is_of_client,
+        .metadata = from->metadata,
+        .commit_wall_ms = commit_time(gs, old),
+        .expire_wall_ms = -1,
+        .topic_id = topic->id,
+    };
+    add(copy, topic, from->partition, &value);
+    return KAFKA_NONE;
+}
+
+/* The sender repeats the request with the topics that are current in its own image. */
+static int16_t check_topics(const struct groups *gs, const struct copied_group *g)
+{
+    const struct copied_topic *topics = g->topics.items;
+    for (int32_t i = 0; i < g->topics.count; i++) {
+        const struct meta_topic *topic = meta_topic_by_id(gs->image, topics[i].topic_id);
+        if (topic == NULL || !meta_topic_is_mirrored(topic) ||
+            topic->mirror->changed_index != (uint64_t)topics[i].changed_index)
+            return KAFKA_UNKNOWN_TOPIC_ID;
+
+        const struct copied_offset *parts = topics[i].partitions.items;
+        for (int32_t n = 0; n < topics[i].partitions.count; n++) {
+            if ((uint32_t)parts[n].partition >= topic->partition_count)
+                return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            if (parts[n].offset < 0) return KAFKA_INVALID_REQUEST;
+        }
+    }
+    return KAFKA_NONE;
+}
+
+static int16_t copy_topics(struct copy *copy, const struct copied_group *g)
+{
+    const struct meta_image *image = copy->entry->coordinator->host->image;
+    const struct copied_topic *topics = g->topics.items;
+    int16_t result = KAFKA_NONE;
+    for (int32_t i = 0; i < g->topics.count; i++) {
+        const struct meta_topic *topic = meta_topic_by_id(image, topics[i].topic_id);
+        const struct copied_offset *parts = topics[i].partitions.items;
+        for (int32_t n = 0; n < topics[i].partitions.count; n++) {
+            int16_t error = copy_offset(copy, topic, &parts[n]);
+            if (result == KAFKA_NONE) result = error;
+        }
+    }
+    flush(copy);
+    return result;
+}
+
+static int16_t copy_group(struct groups *gs, struct group_request *req, uint32_t index,
+                          const struct copied_group *g)
+{
+    int16_t error = KAFKA_NONE;
+    struct group_coordinator *c = request_coordinator(gs, req, g->group_id, &error);
+    if (c == NULL) return error;
+    error = check_topics(gs, g);
+    if (error != KAFKA_NONE) return error;
+
+    struct group_entry *e = entry_find(c, g->group_id);
+    if (e != NULL && g->is_share != (entry_type(e) == GROUP_TYPE_SHARE))
+        return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    if (e != NULL && !entry_is_empty(e)) return KAFKA_NON_EMPTY_GROUP;
+    if (g->is_share) return share_copy_offsets(gs, req, index, g);
+    if (!entry_is_available(gs, e)) return KAFKA_COORDINATOR_NOT_AVAILABLE;
+
+    struct copy copy = {.entry = entry_find_or_add(c, g->group_id), .req = req, .index = index};
+    error = copy_topics(&copy, g);
+    entry_drop_if_unused(copy.entry);
+    return error;
+}
+
+void request_copy_offsets(struct groups *gs, struct group_request *req)
+{
+    struct copy_offsets_request q;
+    if (!group_request_decode(gs, req, &q)) {
+        respond_nothing(gs, req);
+        return;
+    }
+    results_begin(req, (uint32_t)q.groups.count);
+    const struct copied_group *groups = q.groups.items;
+    for (uint32_t i = 0; i < req->error_count; i++) {
+        req->errors[i] = coordinator_request_owns(&gs->base, &req->base, groups[i].group_id)
+                             ? copy_group(gs, req, i, &groups[i])
+                             : RESULT_OTHER_SHARD;
+    }
+    if (req->pending == 0) results_respond(gs, req);
+}
+
+/* ---- Rewinds ---- */
+
+static bool lower_offset(struct copy *copy, const struct meta_topic *topic,
+                         const struct offset_partition *o)
+{
+    const struct meta_mirror_topic *mirror = topic->mirror;
+    if (!offset_is_of_topic(o, &topic->id) || !offset_is_idle(o)) return false;
+
+    int64_t cut =
+        (uint32_t)o->partition < mirror->cut_count ? mirror->cut_offsets[o->partition] : -1;
+    if (cut < 0 || o->value.offset <= cut || o->value.commit_wall_ms > mirror->cut_ms) return false;
+
+    struct offset_value value = o->value;
+    value.offset = cut;
+    value.leader_epoch = -1;
+    value.is_mirrored = is_replaceable(&o->value, mirror);
+    value.commit_wall_ms = commit_time(copy->entry->coordinator->host, &o->value);
+    add(copy, topic, o->partition, &value);
+    return true;
+}
+
+static void lower_group(struct group_entry *e)
+{
+    const struct groups *gs = e->coordinator->host;
+    struct copy copy = {.entry = e};
+    for (const struct offset_topic *t = e->offsets.topics; t != NULL; t = t->hh.next) {
+        const struct meta_topic *topic = meta_topic_by_name(gs->image, t->name);
+        if (topic == NULL || topic->mirror == NULL || topic->mirror->cut_ms == 0) continue;
+
+        uint32_t count = 0;
+        for (const struct offset_partition *o = t->partitions; o != NULL; o = o->hh.next)
+            count += lower_offset(&copy, topic, o);
+        if (count == 0) continue;
+        log_info(gs->env, "group %.*s: %u offsets of %s go back to where the topic was rewound",
+                 SLICE_TEXT(e->group->id), count, topic->name);
+    }
+    flush(&copy);
+}
+
+void mirrored_offsets_lower(struct group_coordinator *c)
+{
+    if (c->host->cuts_hash == 0) return;
+
+    for (struct group_entry *e = c->entries; e != NULL; e = e->hh.next) {
+        if (!e->is_deleting) lower_group(e);
+    }
+}
+
+void mirrored_offsets_on_image(struct groups *gs)
+{
+    if (gs->image->mirrors == NULL) return;
+
+    uint64_t hash = 0;
+    for (const struct meta_topic *t = gs->image->topics_by_id; t != NULL; t = t->by_id.next) {
+        if (t->mirror != NULL && t->mirror->cut_ms != 0)
+            hash += (uint64_t)t->mirror->cut_ms + t->mirror->changed_index;
+    }
+    if (hash == gs->cuts_hash) return;
+
+    gs->cuts_hash = hash;
+    struct group_coordinator *c;
+    for (c = group_coordinator_of(gs->base.table); c != NULL; c = c->base.hh.next) {
+        if (c->base.state == COORDINATOR_ACTIVE) mirrored_offsets_lower(c);
+    }
+}

@@ -1,0 +1,23 @@
+/* mirrored.h -- the offsets of mirrored topics (DESIGN 17). Runs on the group's shard.
+ *
+ * A mirror's coordinator sends the source's offsets with CopyOffsets. They are stored only if the
+ * group has no members here, and the topic is still mirrored.
+ *
+ *   (1) An offset is replaced if a mirror has written it, or if it is from before a reversal.
+ *   (2) Any other offset was committed by a client. It is only raised, and remains the client's.
+ *   (3) An offset in a tail that a rewind has removed is lowered to the start of that tail.
+ */
+#ifndef BROKER_GROUPS_MIRRORED_H
+#define BROKER_GROUPS_MIRRORED_H
+
+#include "broker/groups/types.h"
+
+void request_copy_offsets(struct groups *gs, struct group_request *req);
+
+/* Applies (3) to the groups of a coordinator. */
+void mirrored_offsets_lower(struct group_coordinator *c);
+
+/* Applies (3) to all groups if the image has a new rewind. */
+void mirrored_offsets_on_image(struct groups *gs);
+
+#endif

@@ -1,0 +1,55 @@
+#include "proto/mirror/acls.h"
+
+#include "proto/kafka/acl_operations.h"
+
+static bool is_wildcard(const struct meta_acl_binding *acl)
+{
+    return acl->pattern == ACL_PATTERN_LITERAL && slice_equal(acl->name, slice_of_text("*"));
+}
+
+bool mirror_acl_is_pattern(const struct meta_acl_binding *acl)
+{
+    return acl->pattern == ACL_PATTERN_PREFIXED || is_wildcard(acl);
+}
+
+static bool has_prefix(const struct mirror_acl_names *names, struct slice prefix)
+{
+    uint32_t low = 0, high = names->count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (slice_compare(names->sorted[middle], prefix) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    if (low == names->count || names->sorted[low].size < prefix.size) return false;
+    return slice_equal(slice_of(names->sorted[low].data, prefix.size), prefix);
+}
+
+static bool is_selected(const struct mirror_acl_names *names, const struct meta_acl_binding *acl)
+{
+    if (mirror_filter_selects(names->filter, acl->name)) return true;
+    if (!mirror_acl_is_pattern(acl)) return false;
+    /* Without it, a wider pattern would allow more here than at the source. */
+    if (acl->permission == ACL_PERMISSION_DENY) return true;
+
+    return is_wildcard(acl) ? names->count > 0 : has_prefix(names, acl->name);
+}
+
+enum mirror_acl_use mirror_acl_use(const struct mirror_acl_scope *scope,
+                                   const struct meta_acl_binding *acl)
+{
+    if (meta_acl_fault(acl) != NULL) return MIRROR_ACL_INVALID;
+
+    switch (acl->type) {
+    case ACL_RESOURCE_TOPIC:
+        return is_selected(&scope->topics, acl) ? MIRROR_ACL_COPIED : MIRROR_ACL_NOT_SELECTED;
+    case ACL_RESOURCE_GROUP:
+        return is_selected(&scope->groups, acl) ? MIRROR_ACL_COPIED : MIRROR_ACL_NOT_SELECTED;
+    case ACL_RESOURCE_TRANSACTIONAL_ID: return MIRROR_ACL_COPIED;
+    case ACL_RESOURCE_CLUSTER:
+        return 1 << acl->operation == ACL_IDEMPOTENT_WRITE ? MIRROR_ACL_COPIED : MIRROR_ACL_LOCAL;
+    default: return MIRROR_ACL_LOCAL;
+    }
+}
