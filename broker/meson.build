@@ -52,6 +52,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'mirror/fetch/proposals.c', 'mirror/fetch/results.c', 'mirror/fetch/retries.c', 'mirror/fetch/session.c',
   'mirror/source/addresses.c', 'mirror/source/causes.c', 'mirror/source/credentials.c',
   'mirror/source/exchanges.c', 'mirror/source/link.c', 'mirror/source/sources.c',
+  'api/mirror/describe.c',
   'calls/calls.c', 'calls/end_offsets.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',

@@ -294,6 +294,7 @@ static void on_post_back(struct shard *s, struct post *post)
     case POST_QUOTAS: quotas_on_post(s, post); return;
     case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
     case POST_TIER_STATUS: describe_tiers_on_post(s, post); return;
+    case POST_MIRROR_STATUS: describe_mirrors_on_post(s, post); return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
     case POST_LOG_ENDS:
     case POST_REPLICA_DISKS:
@@ -333,6 +334,7 @@ static void on_post(struct shard *s, struct post *post)
         return;
     case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
     case POST_TIER_STATUS: describe_tiers_on_post(s, post); return;
+    case POST_MIRROR_STATUS: describe_mirrors_on_post(s, post); return;
     case POST_END: on_end(s, post); return;
     case POST_OFFLINE_DIR: disks_on_offline(s, (struct post_offline_dir *)(void *)post); return;
     default:

@@ -102,6 +102,7 @@
     X(PUSH_TELEMETRY, push_telemetry)                                \
     X(DESCRIBE_CLIENT_METRICS, describe_client_metrics)              \
     X(DESCRIBE_TIERS, describe_tiers)             /* tiers/describe.c */ \
+    X(DESCRIBE_MIRRORS, describe_mirrors)         /* mirror/describe.c */ \
     X(DESCRIBE_SHARES, describe_shares)           /* share/describe.c */ \
     X(QUERY_SOURCE, query_source)                 /* mirror/ */ \
     X(FORWARD_CERTIFICATE, forward_certificate)   /* handshake.c */  \
@@ -131,6 +132,7 @@ void producer_ids_on_back(struct shard *s, struct post_producer_ids *post);
 
 void describe_shares_on_post(struct shard *s, struct post *post); /* In both directions. */
 void describe_tiers_on_post(struct shard *s, struct post *post);
+void describe_mirrors_on_post(struct shard *s, struct post *post);
 
 /* mirror/sync_mirror.c: the functions of a service (services.c). */
 bool sync_mirror_on_post(struct shard *s, struct post *post);

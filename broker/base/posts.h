@@ -50,6 +50,7 @@ enum post_kind {
     POST_SUSPECT, /* shard -> shard: lost a connection to a leader, or restored it. */
     POST_SHARE_STATUS,  /* shard -> shard: DescribeShares, for its share-partitions. */
     POST_TIER_STATUS,   /* shard -> shard: DescribeTiers, for its partitions. */
+    POST_MIRROR_STATUS, /* shard -> shard: DescribeMirrors, for its partitions. */
     POST_FETCH_NOTICES, /* owner -> shard: idle partitions of its fetch sessions have changed. */
     POST_FETCH_REPORT,  /* shard -> owner: a follower has fetched in its session. */
     POST_SHARE_STATE,   /* shard -> shard: requests for its share coordinators (share/state/). */

@@ -5,14 +5,7 @@
 #ifndef BROKER_MIRROR_FETCH_FETCH_H
 #define BROKER_MIRROR_FETCH_FETCH_H
 
-#include "broker/calls/calls.h"
-#include "broker/partition/state/types.h"
-
-struct mirror_fetch_shard {
-    struct calls *calls;
-    struct partition *const *partitions; /* The shard's table. */
-    struct throttle_pool *pools;         /* META_MIRRORS_MAX, for all shards; NULL: none. */
-};
+#include "broker/mirror/fetch/shard.h"
 
 /* Sends the requests that are due. It follows the last mirror_fetchers_on_moved() of a turn.
  * Returns the time of the next turn. */

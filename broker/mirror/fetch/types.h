@@ -10,7 +10,7 @@
 #ifndef BROKER_MIRROR_FETCH_TYPES_H
 #define BROKER_MIRROR_FETCH_TYPES_H
 
-#include "broker/mirror/fetch/fetch.h"
+#include "broker/mirror/fetch/shard.h"
 #include "broker/mirror/source/source.h"
 #include "broker/partition/write/mirrored.h"
 #include "proto/msg/data/fetch.h"
