@@ -94,6 +94,8 @@ static enum names_kind kind_of(const char *token, const char *after, const char 
         {"GROUP", EVERY, NAMES_GROUPS},
         {"NAME", "topic", NAMES_TOPICS},
         {"NAME", "group", NAMES_GROUPS},
+        {"NAME", "create", NAMES_NONE},
+        {"NAME", "mirror", NAMES_MIRRORS},
         {"ID", "broker brokers logger", NAMES_BROKERS},
         {"ID", "quorum", NAMES_CONTROLLERS},
     };

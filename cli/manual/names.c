@@ -8,6 +8,7 @@
 #include "cli/cluster/from_brokers.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/msg/groups/list_groups.h"
+#include "proto/msg/mirror/describe_mirrors.h"
 
 #define STEP_MS 900 /* There is time for another broker if one hangs. */
 
@@ -79,6 +80,16 @@ static void list_controllers(const char *bootstrap, names_fn *take)
     reported_close(&r);
 }
 
+static void list_mirrors(struct wire *w, names_fn *take)
+{
+    struct describe_mirrors_request request = {0};
+    struct describe_mirrors_response response;
+    if (wire_call(w, KAFKA_API_DESCRIBE_MIRRORS, 0, &request, &response) != 0) return;
+
+    const struct described_mirror *mirrors = response.mirrors.items;
+    for (int32_t i = 0; i < response.mirrors.count; i++) take(mirrors[i].name);
+}
+
 static void list_of_files(enum names_kind kind, const char *dir, names_fn *take)
 {
     struct strings names = {0};
@@ -107,6 +118,8 @@ void names_list(enum names_kind kind, const struct where *where, bool with_inter
         list_topics(&w, kind == NAMES_PARTITIONS, with_internal, take);
     else if (kind == NAMES_CONTROLLERS)
         list_controllers(bootstrap, take);
+    else if (kind == NAMES_MIRRORS)
+        list_mirrors(&w, take);
     else
         list_of_brokers(&w, kind, take);
     wire_close(&w);

@@ -83,8 +83,7 @@ static int start(struct creation *n, struct mirror_command *c)
 {
     json_t *round = NULL;
     uint64_t end_ms = clock_ms() + c->here.timeout_ms;
-    bool is_paused = pairs_number(&c->settings, "mirror.paused") != 0;
-    while (!is_paused && (round = control_sync(c, control_left_ms(c))) == NULL) {
+    while ((round = control_sync(c, control_left_ms(c))) == NULL) {
         if (c->here.error == KAFKA_RESOURCE_NOT_FOUND) c->here.error = KAFKA_NOT_COORDINATOR;
         if (!side_may_retry(&c->here, end_ms))
             return command_fail(c,
@@ -93,7 +92,7 @@ static int start(struct creation *n, struct mirror_command *c)
                                 c->here.cause, c->name);
     }
     control_say_omissions(c, round);
-    json_object_set_new(n->result, "round", round != NULL ? round : json_null());
+    json_object_set_new(n->result, "round", round);
     if (c->wait) return ends_wait(c);
 
     control_say(c, "`jackdaw mirror describe %s --watch` shows the progress", c->name);

@@ -11,6 +11,7 @@
 
 #define SHOW_AFTER_MS 1000
 #define SLOW_POLL_MS 500
+#define OMISSIONS_MAX 200 /* A round lists no more. */
 
 struct selection {
     const struct mirrors *mirrors;
@@ -130,7 +131,7 @@ const char *omission_of(const json_t *round, const char *topic)
         if (strcmp(text_in(o, "kind"), "topic") == 0 && strcmp(text_in(o, "name"), topic) == 0)
             return text_in(o, "cause");
     }
-    return NULL;
+    return json_array_size(omissions) < OMISSIONS_MAX ? NULL : "it is one of many omissions";
 }
 
 /* ---- --wait ---- */

@@ -26,7 +26,7 @@ json_t *ends_changes(const struct ends *before, const struct ends *now);
  * these ends. `m` has the progress. */
 char *ends_backlog(const struct ends *e, const struct catalog_topic *t, const struct mirrors *m);
 
-/* Returns why a round has left out the topic, or NULL. */
+/* Returns why a round has left out a topic that is missing here, or NULL. */
 const char *omission_of(const json_t *round, const char *topic);
 
 /* --wait: waits until the present ends are copied. Returns an exit status. */

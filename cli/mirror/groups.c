@@ -145,9 +145,6 @@ static int check_groups(struct mirror_command *c, const struct known_mirror *m, 
 {
     if (m->is_promoted)
         return command_fail(c, "mirror %s is promoted, and copies nothing", c->name);
-    if (m->is_paused)
-        return command_fail(c, "the mirror is paused; `jackdaw mirror resume %s` continues",
-                            c->name);
 
     struct catalog source = {0};
     json_t *groups = NULL;
@@ -186,8 +183,11 @@ static json_t *sync_in_full(struct mirror_command *c)
         char *behind = selected_text(c, json_object_get(round, "behind_groups"));
         if (round != NULL && behind == NULL) break;
 
-        char *reason = round == NULL ? copy_text(c->here.cause)
-                                     : format_text("groups are ahead of the copy: %s", behind);
+        char *reason =
+            round == NULL
+                ? copy_text(c->here.cause)
+                : format_text("groups are ahead of the copy, or in an open transaction: %s",
+                              behind);
         free(behind);
         json_decref(round);
         round = NULL;

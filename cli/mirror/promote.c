@@ -74,9 +74,7 @@ static struct verdict check_states(const struct cutover *x)
         if (x->mirrors.topics[i].state == MIRROR_STOPPED)
             return refuses(show_stop(c->name, &x->mirrors.topics[i]));
     }
-    if (!x->mirrors.items[0].is_paused) return (struct verdict){0};
-    return refuses(
-        format_text("the mirror is paused; `jackdaw mirror resume %s` continues", c->name));
+    return (struct verdict){0};
 }
 
 /* Removes the changes of stopped topics. */
@@ -148,7 +146,14 @@ static struct verdict check_copy(const struct promotion *p, bool *needs_round)
 
         char *backlog = ends_backlog(&p->ends, t, &x->mirrors);
         *needs_round = here == NULL || here->partition_count < t->partition_count;
-        if (backlog != NULL) return waits(backlog);
+        if (backlog == NULL) continue;
+        if (!x->mirrors.items[0].is_paused) return waits(backlog);
+
+        char *text =
+            format_text("%s, and the mirror is paused; `jackdaw mirror resume %s` continues",
+                        backlog, x->command->name);
+        free(backlog);
+        return refuses(text);
     }
     for (size_t i = 0; i < x->mirrors.topic_count; i++) {
         const struct copied_topic *t = &x->mirrors.topics[i];
@@ -263,7 +268,8 @@ static void report_groups(struct promotion *p)
     control_say_omissions(c, p->round);
     if (c->names.count == 0)
         control_say_names(c, json_object_get(p->round, "behind_groups"),
-                          "groups whose offsets were past the end, and are lowered to it");
+                          "groups whose newest offsets are past the end or in an open transaction, "
+                          "and are not copied");
     control_say_names(c, active,
                       "groups that are still active at the source, and may repeat records here");
     if (groups == NULL)

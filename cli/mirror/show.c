@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/display.h"
 #include "cli/base/table.h"
 #include "cli/base/times.h"
 #include "cli/client/view.h"
@@ -20,6 +21,7 @@ struct lag {
     int64_t partitions, caught_up, unknown;
     int64_t records, ms;
     int64_t copied_records, copied_bytes;
+    const char *fault;                   /* The first one. */
     int64_t topics[MIRROR_PROMOTED + 1]; /* By state. */
 };
 
@@ -44,6 +46,7 @@ static void lag_add(struct lag *lag, const struct copied_topic *t)
         lag->partitions++;
         lag->unknown += behind < 0;
         lag->caught_up += behind == 0 && t->state == MIRROR_COPYING && !t->partitions[i].fault;
+        if (lag->fault == NULL) lag->fault = t->partitions[i].fault;
         if (s->lag_ms > lag->ms) lag->ms = s->lag_ms;
         if (behind < 0) continue;
         lag->records = sum_of(lag->records, behind);
@@ -109,10 +112,13 @@ void copy_meter_show(struct copy_meter *meter, const struct mirrors *m, const st
     double records = (double)(lag.copied_records - meter->records);
     double size = records > 0 ? (double)(lag.copied_bytes - meter->bytes) / records : 0;
     double left = size * (double)lag.records;
-    char *text = lag_text(&lag);
+    char *numbers = lag_text(&lag);
+    char *text = format_text("%s%s%s", numbers, lag.fault != NULL ? "; " : "",
+                             lag.fault != NULL ? display_name(lag.fault) : "");
     progress_show(&meter->bar,
                   (struct progress){text, lag_percent(&lag), left < 1e18 ? (int64_t)left : 0});
     free(text);
+    free(numbers);
 }
 
 /* ---- States. ---- */
@@ -356,7 +362,8 @@ static void print_round(const struct mirror_command *c, const struct known_mirro
     else if (!k->is_promoted)
         control_say(c, "last sync: %s", r != NULL ? "none yet" : "unknown");
     if (text_in(r, "fault")[0] != 0) control_say(c, "the sync fails: %s", text_in(r, "fault"));
-    control_say_names(c, json_object_get(r, "behind_groups"), "groups that are ahead of the copy");
+    control_say_names(c, json_object_get(r, "behind_groups"),
+                      "groups that are ahead of the copy, or in an open transaction");
     control_say_names(c, json_object_get(r, "active_groups"), "groups that are active here");
     control_say_omissions(c, r);
 }

@@ -253,7 +253,7 @@ bool mirrors_read(struct mirrors *m, struct side *s, const char *name, bool with
                      (response.error_code == KAFKA_NONE && response.mirrors.count == 0);
     if (name != NULL && is_absent)
         return side_fail(s, KAFKA_RESOURCE_NOT_FOUND,
-                         "there is no mirror %s; `jackdaw mirror list` shows all", name);
+                         "mirror %s does not exist; `jackdaw mirror list` shows all", name);
     if (!side_check(s, response.error_code, response.error_message)) return false;
 
     struct mirrors now = {0};
