@@ -15,13 +15,13 @@
 static void print_peer(struct strbuf *w, const struct source_link *l)
 {
     const struct mirror_address *a = &l->address;
+    bool is_known = a->port != 0;
     if (l->broker_id != SOURCE_ANY)
-        strbuf_printf(w, "the source's broker %d", l->broker_id);
-    else
+        strbuf_printf(w, "the source's broker %d%s", l->broker_id, is_known ? " at " : "");
+    else if (!is_known)
         strbuf_printf(w, "the source");
-    if (a->port != 0)
-        strbuf_printf(w, strchr(a->host, ':') != NULL ? " at [%s]:%u" : " at %s:%u", a->host,
-                      a->port);
+    if (is_known)
+        strbuf_printf(w, strchr(a->host, ':') != NULL ? "[%s]:%u" : "%s:%u", a->host, a->port);
 }
 
 struct source_failure failure_of(const struct source_link *l, int16_t error, const char *format,
