@@ -40,6 +40,8 @@ int mirror_delete(struct mirror_command *c);
 int mirror_sync(struct mirror_command *c);
 int mirror_promote(struct mirror_command *c);
 int mirror_failover(struct mirror_command *c);
+int mirror_check(struct mirror_command *c);
+int mirror_verify(struct mirror_command *c);
 
 /* Prints "mirror SUBCOMMAND: " and the text, or the side's failure. They return EXIT_FAILED. */
 int command_fail(const struct mirror_command *c, const char *format, ...)

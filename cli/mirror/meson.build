@@ -1,4 +1,5 @@
-mirror_sources = files(
+subdir('check')
+mirror_sources = mirror_check_sources + files(
   'catalog.c', 'change.c', 'control.c', 'create.c', 'cutover.c', 'ends.c', 'failover.c', 'groups.c', 'promote.c', 'rewind.c', 'show.c',
   'side.c', 'state.c', 'verb.c',
 )

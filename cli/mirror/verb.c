@@ -17,7 +17,8 @@
 #define RATE_MAX 1e15
 
 /* The subcommands that take the settings of a mirror. */
-#define OF_SETTINGS .of = "create alter"
+#define OF_SETTINGS .of = "check create alter"
+#define OF_TOPICS .of = "check create alter verify"
 
 struct mirror_options {
     struct where where;
@@ -39,11 +40,13 @@ static const struct subcommand {
 } subcommands[] = {
     {{"list", 0, 0, NULL}, mirror_list, false},
     {{"describe", 1, SIZE_MAX, A_NAME}, mirror_describe, false},
+    {{"check", 0, 1, A_NAME}, mirror_check, false},
     {{"create", 1, 1, A_NAME}, mirror_create, false},
     {{"alter", 1, 1, A_NAME}, mirror_alter, false},
     {{"pause", 1, 1, A_NAME}, mirror_pause, false},
     {{"resume", 1, SIZE_MAX, A_NAME}, mirror_resume, false},
     {{"sync", 1, SIZE_MAX, A_NAME}, mirror_sync, false},
+    {{"verify", 1, SIZE_MAX, A_NAME}, mirror_verify, false},
     {{"promote", 1, SIZE_MAX, A_NAME}, mirror_promote, true},
     {{"failover", 1, SIZE_MAX, A_NAME}, mirror_failover, true},
     {{"delete", 1, 1, A_NAME}, mirror_delete, true},
@@ -55,12 +58,16 @@ static const char summary[] =
     "  list                   list the mirrors and their lag (default)\n"
     "  describe NAME [TOPIC...]\n"
     "                         show the state, lag and settings of a mirror\n"
+    "  check [NAME]           report what a mirror does not carry over; without NAME, one that\n"
+    "                         `create` would start with the same options\n"
     "  create NAME            start to copy topics, their settings and group offsets\n"
     "  alter NAME             change the selection, the rate or the credentials\n"
     "  pause NAME             stop copying until `resume`\n"
     "  resume NAME [TOPIC...]\n"
     "                         continue a paused mirror and its stopped topics\n"
     "  sync NAME [GROUP...]   copy the group offsets now, and wait until they are complete\n"
+    "  verify NAME [TOPIC...]\n"
+    "                         compare the records, settings and group offsets of both clusters\n"
     "  promote NAME [TOPIC...]\n"
     "                         wait until the source is idle and copied, then make the topics\n"
     "                         writable\n"
@@ -194,6 +201,9 @@ static int dispatch(struct mirror_options *o, const struct subcommand *s,
     int status = take_settings(o);
     if (status == EXIT_OK && is_new) status = check_complete(c);
     if (status != EXIT_OK) return status;
+    if (s->run == mirror_check && !is_new && (c->settings.keys.count > 0 || c->has_source_config))
+        return usage_error("mirror check: give either the name of a mirror, or --from and the "
+                           "other options of a new one");
     if (s->run == mirror_alter && c->settings.keys.count + c->unset.count == 0 &&
         !c->has_source_config)
         return usage_error("mirror alter: nothing to change (jackdaw mirror alter --help)");
@@ -231,8 +241,8 @@ static void options_close(struct mirror_options *o)
     OPT_TEXT("source-config", 0, &(o)->source_config, "FILE",                                      \
              "client.properties with the TLS and SASL settings for the source", OF_SETTINGS),      \
     OPT_LIST("topics", 0, &(o)->topics, "PATTERN",                                                 \
-             "the topics to copy (default: all but the internal ones)", OF_SETTINGS),              \
-    OPT_LIST("exclude", 0, &(o)->exclude, "PATTERN", "topics to leave out", OF_SETTINGS),          \
+             "the topics to copy or compare (default: all but the internal ones)", OF_TOPICS),     \
+    OPT_LIST("exclude", 0, &(o)->exclude, "PATTERN", "topics to leave out", OF_TOPICS),            \
     OPT_LIST("groups", 0, &(o)->groups, "PATTERN",                                                 \
              "the groups whose offsets are copied (default: all)", OF_SETTINGS),                   \
     OPT_LIST("exclude-groups", 0, &(o)->exclude_groups, "PATTERN", "groups to leave out",          \
@@ -279,7 +289,8 @@ int verb_mirror(int argc, char **argv)
         SETTINGS_ROWS(&o),
         COMMAND_ROWS(&o.command),
         OPT_GIVEN("timeout", &o.timeout_s, "SECONDS", 1, 30 * 86400, &o.command.has_timeout,
-                  "how long to wait (default: 60, and no limit for --wait and --watch)",
+                  "how long to wait (default: 60, and no limit for --wait and --watch); check and "
+                  "verify wait this long for each request",
                   .of = EVERY),
     };
     size_t chosen = 0;
@@ -290,14 +301,17 @@ int verb_mirror(int argc, char **argv)
         .defaults = "list",
         .summary = summary,
         ROWS(rows),
-        .example = "jackdaw mirror create old --from kafka-1:9092 --topics 'orders.*' --wait\n"
+        .example = "jackdaw mirror check --from kafka-1:9092 --source-config client.properties\n"
+                   "  jackdaw mirror create old --from kafka-1:9092 --topics 'orders.*' --wait\n"
                    "  jackdaw mirror describe old --watch\n"
                    "  jackdaw mirror alter old --rate 50MB\n"
                    "  jackdaw mirror sync old billing\n"
+                   "  jackdaw mirror verify old --json\n"
                    "  jackdaw mirror promote old\n"
                    "  jackdaw mirror failover old --dry-run\n"
                    "  jackdaw mirror create back --from standby-1:9092 --reverse",
-        .statuses = "0 success, 1 refused, failed or timed out, 2 usage error",
+        .statuses = "0 success, 1 refused, failed or timed out, or check or verify has found an "
+                    "error or a difference, 2 usage error",
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

@@ -69,6 +69,14 @@ static void add_row(json_t *rows, const struct create_acls_request_creation *r)
                         NAME_OF(permissions, r->permission_type), "host", admin_text(r->host)));
 }
 
+char *acls_text(const struct meta_acl_binding *acl)
+{
+    return format_text(
+        "%s %.*s %s on %s %.*s (%s) from %.*s", NAME_OF(permissions, acl->permission),
+        SLICE_TEXT(acl->principal), NAME_OF(operations, acl->operation), NAME_OF(types, acl->type),
+        SLICE_TEXT(acl->name), NAME_OF(patterns, acl->pattern), SLICE_TEXT(acl->host));
+}
+
 /* ---- From options to rules. ---- */
 
 /* DescribeConfigs, describe-configs and DESCRIBE_CONFIGS are the same. */

@@ -43,6 +43,7 @@ fuzzed = {
   'tls_hello': [tls, common],
   'tls_pem': [tls, common],
   'txn_records': [replica, proto, common],
+  'verify': [mirror_compare, cli, crypto, proto, common],
   'web': web_libraries,
 }
 foreach what, libraries : fuzzed

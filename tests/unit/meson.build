@@ -38,6 +38,8 @@ foreach name : ['args', 'lines', 'local', 'partition_name', 'plan', 'progress', 
     include_directories: root, c_args: unit_args, dependencies: [criterion, jansson, rdkafka],
     link_with: [cli, proto, common]))
 endforeach
+test('cli_verify', executable('test_cli_verify', 'cli/test_cli_verify.c', include_directories: root, c_args: unit_args,
+  dependencies: criterion, link_with: [mirror_compare, cli, crypto, proto, common]))
 foreach name : ['consume', 'produce']
   test('cli_' + name, executable('test_cli_' + name, 'cli/test_cli_@0@.c'.format(name), include_directories: root, c_args: unit_args,
     dependencies: [criterion, jansson, rdkafka], link_with: [consume_text, cli, proto, common]))

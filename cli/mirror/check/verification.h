@@ -1,0 +1,70 @@
+/* verification.h -- the state of `jackdaw mirror verify`, for the files verify*.c.
+ *
+ * A finding is an error if the sides differ, and a warning if something could not be compared. What
+ * the mirror has yet to copy is a note. */
+#ifndef CLI_MIRROR_CHECK_VERIFICATION_H
+#define CLI_MIRROR_CHECK_VERIFICATION_H
+
+#include "cli/mirror/check/compare.h"
+#include "cli/mirror/check/findings.h"
+#include "cli/mirror/commands.h"
+
+struct verified_topic {
+    const struct copied_topic *copy;
+    bool is_compacted;           /* On either side, or its settings are unknown. */
+    int64_t delete_retention_ms; /* The lower one. */
+};
+
+struct verified_partition {
+    size_t topic;
+    int32_t number;
+    size_t indexes[SIDE_COUNT]; /* In the catalogs. */
+    int64_t start[SIDE_COUNT];
+    int64_t end[SIDE_COUNT];
+    int64_t stable[SIDE_COUNT];
+    int64_t copied_end; /* Later records were written here, after the promotion. */
+    bool is_due;        /* It is yet to be compared. */
+    char *fault;        /* Why it could not be compared; NULL: it was. */
+    struct comparison_result result;
+};
+
+struct verification {
+    struct mirror_command *command;
+    struct side *sides[SIDE_COUNT];
+    struct mirrors mirrors;
+    const struct known_mirror *mirror;
+    struct catalog catalogs[SIDE_COUNT]; /* Both have the same topics. */
+    struct verified_topic *topics;
+    struct verified_partition *partitions; /* Those that both sides have. */
+    size_t partition_count;
+    struct findings findings;
+    bool is_behind;
+    int64_t began_ms;
+};
+
+static inline bool verified_is_promoted(const struct verification *v, size_t topic)
+{
+    return v->topics[topic].copy->state == MIRROR_PROMOTED;
+}
+
+/* The end of the compared offsets. */
+static inline int64_t verified_end(const struct verified_partition *p)
+{
+    return p->copied_end < p->end[SOURCE] ? p->copied_end : p->end[SOURCE];
+}
+
+/* Lets a running mirror copy topics, settings and group offsets now, so that what differs
+ * afterwards is not merely late. False: it does not run, or the round has failed. */
+bool verify_after_round(struct verification *v);
+
+void verify_settings(struct verification *v); /* It also completes v->topics. */
+void verify_logs(struct verification *v);
+void verify_groups(struct verification *v); /* After verify_logs(). */
+
+/* Adds the findings of the partitions. */
+void verify_explain_logs(struct verification *v);
+
+/* Prints the report, and returns the exit status. */
+int verify_report(const struct verification *v);
+
+#endif

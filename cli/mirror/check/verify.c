@@ -1,0 +1,188 @@
+/* `jackdaw mirror verify`: selects the topics that both sides have, and runs the comparisons. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/base/clock.h"
+#include "cli/mirror/check/queries.h"
+#include "cli/mirror/check/verification.h"
+#include "common/base/check.h"
+
+#define ROUND_COUNT_MAX 2
+
+struct selection {
+    struct verification *v;
+    struct mirror_filter *of_mirror;
+    struct mirror_filter *of_options;
+    bool *is_compared; /* For each topic of the mirror. */
+};
+
+static bool is_wanted(const struct selection *s, const char *topic)
+{
+    const struct strings *names = &s->v->command->names;
+    return (names->count == 0 || strings_have(names, topic)) && filter_keeps(s->of_options, topic);
+}
+
+static bool keeps_compared(const void *context, const char *topic)
+{
+    const struct selection *s = context;
+    const struct copied_topic *t = mirrors_topic(&s->v->mirrors, topic);
+    return t != NULL && s->is_compared[t - s->v->mirrors.topics];
+}
+
+/* Adds the source's topics and partitions that the mirror should have, but has not. */
+static void find_uncopied(const struct selection *s, struct strings *out)
+{
+    const struct verification *v = s->v;
+    for (size_t i = 0; i < v->catalogs[SOURCE].topic_count; i++) {
+        const struct catalog_topic *there = &v->catalogs[SOURCE].topics[i];
+        const struct copied_topic *t = mirrors_topic(&v->mirrors, there->name);
+        const struct catalog_topic *here =
+            catalog_find(&v->catalogs[HERE], slice_of_text(there->name));
+        if (!is_wanted(s, there->name)) continue;
+        if (t == NULL && filter_keeps(s->of_mirror, there->name))
+            names_addf(out, "%s%s", there->name,
+                       here != NULL ? " (another topic here has its name)" : "");
+        else if (t != NULL && here == NULL)
+            names_addf(out, "%s", there->name);
+        else if (t != NULL && here->partition_count < there->partition_count)
+            names_addf(out, "%s has %d partitions at the source, and %d here", there->name,
+                       there->partition_count, here->partition_count);
+    }
+}
+
+/* Returns whether its logs can be compared. */
+static bool check_topic(struct verification *v, const struct copied_topic *t)
+{
+    struct findings *f = &v->findings;
+    const struct catalog_topic *there = catalog_find(&v->catalogs[SOURCE], slice_of_text(t->name));
+    const struct catalog_topic *here = catalog_find(&v->catalogs[HERE], slice_of_text(t->name));
+    if (t->state == MIRROR_STOPPED)
+        finding_set_fix(
+            findings_add(f, FINDING_ERROR, "topics", "%s is stopped: %s", t->name, t->message),
+            "see `jackdaw mirror describe %s`", v->mirror->name);
+
+    if (there == NULL)
+        findings_add(f, FINDING_WARNING, "topics",
+                     "the source does not have %s, or its user may not describe it", t->name);
+    else if (!uuid_is_zero(t->source_topic_id) && !uuid_is_zero(there->id) &&
+             !uuid_equal(t->source_topic_id, there->id))
+        findings_add(f, FINDING_ERROR, "topics", "the source has deleted %s and created it again",
+                     t->name);
+    else if (there->error != KAFKA_NONE)
+        findings_add(f, FINDING_WARNING, "topics", "%s at the source: %s", t->name,
+                     kafka_error_text(there->error));
+    else if (here == NULL || here->error != KAFKA_NONE)
+        findings_add(f, FINDING_WARNING, "topics", "%s cannot be described here", t->name);
+    else if (t->state == MIRROR_REWINDING)
+        findings_add(f, FINDING_WARNING, "topics", "%s is being rewound", t->name);
+    else
+        return true;
+    return false;
+}
+
+static bool read_here(struct verification *v)
+{
+    if (!mirrors_read(&v->mirrors, v->sides[HERE], v->command->name, false)) return false;
+
+    CHECK(v->mirrors.count == 1);
+    v->mirror = &v->mirrors.items[0];
+    return query_catalog(&v->catalogs[HERE], v->sides[HERE], NULL);
+}
+
+/* Returns an exit status. */
+static int select_topics(struct selection *s)
+{
+    struct verification *v = s->v;
+    struct strings uncopied = {0};
+    find_uncopied(s, &uncopied);
+    for (int i = 0; i < ROUND_COUNT_MAX && uncopied.count > 0 && verify_after_round(v); i++) {
+        strings_close(&uncopied);
+        if (!read_here(v)) return command_fail_at(v->command, v->sides[HERE]);
+        find_uncopied(s, &uncopied);
+    }
+    findings_add_list(&v->findings, FINDING_ERROR, "topics",
+                      "topics or partitions of the source are not mirrored", &uncopied);
+
+    const struct strings *names = &v->command->names;
+    for (size_t i = 0; i < names->count; i++) {
+        if (mirrors_topic(&v->mirrors, names->items[i]) == NULL)
+            return command_fail(v->command, "mirror %s has no topic %s", v->mirror->name,
+                                names->items[i]);
+    }
+    size_t count = 0;
+    s->is_compared = get_memory(v->mirrors.topic_count * sizeof *s->is_compared);
+    for (size_t i = 0; i < v->mirrors.topic_count; i++) {
+        if (!is_wanted(s, v->mirrors.topics[i].name)) continue;
+        s->is_compared[i] = check_topic(v, &v->mirrors.topics[i]);
+        count++;
+    }
+    if (count == 0 && v->findings.rows == NULL)
+        return command_fail(v->command, "mirror %s has no topic to compare", v->mirror->name);
+
+    catalog_keep(&v->catalogs[SOURCE], keeps_compared, s);
+    catalog_keep(&v->catalogs[HERE], keeps_compared, s);
+    return EXIT_OK;
+}
+
+static void list_partitions(struct verification *v)
+{
+    const struct catalog *source = &v->catalogs[SOURCE], *here = &v->catalogs[HERE];
+    CHECK(source->topic_count == here->topic_count);
+    v->topics = get_memory(here->topic_count * sizeof *v->topics);
+    v->partitions = get_memory(here->partition_count * sizeof *v->partitions);
+    for (size_t i = 0; i < here->topic_count; i++) {
+        const struct catalog_topic *a = &source->topics[i], *b = &here->topics[i];
+        v->topics[i] = (struct verified_topic){.copy = mirrors_topic(&v->mirrors, b->name),
+                                               .delete_retention_ms = INT64_MAX};
+        for (int32_t k = 0; k < a->partition_count && k < b->partition_count; k++)
+            v->partitions[v->partition_count++] =
+                (struct verified_partition){.topic = i,
+                                            .number = k,
+                                            .indexes = {a->first + (size_t)k, b->first + (size_t)k},
+                                            .is_due = true};
+    }
+}
+
+static int run(struct selection *s)
+{
+    struct verification *v = s->v;
+    struct mirror_command *c = v->command;
+    if (!read_here(v)) return command_fail_at(c, &c->here);
+    if (!query_catalog(&v->catalogs[SOURCE], &c->source, NULL))
+        return command_fail_at(c, &c->source);
+
+    s->of_mirror = settings_filter(&v->mirror->settings, "mirror.topics");
+    s->of_options = settings_filter(&c->settings, "mirror.topics");
+    if (s->of_mirror == NULL || s->of_options == NULL)
+        return usage_error("mirror verify: a pattern of topics is invalid");
+
+    int status = select_topics(s);
+    if (status != EXIT_OK) return status;
+
+    list_partitions(v);
+    verify_settings(v);
+    verify_logs(v);
+    verify_explain_logs(v);
+    verify_groups(v);
+    return verify_report(v);
+}
+
+int mirror_verify(struct mirror_command *c)
+{
+    struct verification v = {
+        .command = c, .sides = {&c->source, &c->here}, .began_ms = clock_wall_ms()};
+    struct selection s = {.v = &v};
+    int status = run(&s);
+
+    mirror_filter_close(s.of_mirror);
+    mirror_filter_close(s.of_options);
+    free(s.is_compared);
+    for (size_t i = 0; i < v.partition_count; i++) free(v.partitions[i].fault);
+    free(v.partitions);
+    free(v.topics);
+    findings_close(&v.findings);
+    catalog_close(&v.catalogs[SOURCE]);
+    catalog_close(&v.catalogs[HERE]);
+    mirrors_close(&v.mirrors);
+    return status;
+}

@@ -1,0 +1,244 @@
+/* Compares the settings of topics and the offsets of groups. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/mirror/check/queries.h"
+#include "cli/mirror/check/verification.h"
+#include "common/base/check.h"
+#include "common/text/text.h"
+#include "proto/mirror/topic_settings.h"
+#include "proto/msg/mirror/sync_mirror.h"
+
+#define ROUND_COUNT_MAX 2
+
+bool verify_after_round(struct verification *v)
+{
+    const struct known_mirror *m = v->mirror;
+    if (m->is_promoted || pairs_number(&m->settings, "mirror.paused") != 0) return false;
+
+    struct side *here = v->sides[HERE];
+    struct sync_mirror_request request = {.name = slice_of_text(m->name),
+                                          .timeout_ms = (int32_t)here->timeout_ms};
+    struct sync_mirror_response response;
+    return query_call(here, m->coordinator, KAFKA_API_SYNC_MIRROR, 0, &request, &response) &&
+           response.error_code == KAFKA_NONE;
+}
+
+/* ---- Settings ---- */
+
+struct setting_lists {
+    struct strings different;
+    struct strings changed; /* In topics that no longer follow the source. */
+    struct strings unknown;
+};
+
+static void close_setting_lists(struct setting_lists *l)
+{
+    strings_close(&l->different);
+    strings_close(&l->changed);
+    strings_close(&l->unknown);
+}
+
+static void learn_compaction(struct verified_topic *t,
+                             const struct describe_configs_response_result *result)
+{
+    int64_t retention_ms;
+    struct slice policy = config_value_in(result, "cleanup.policy");
+    t->is_compacted |= memmem(policy.data, policy.size, "compact", strlen("compact")) != NULL;
+    if (text_to_i64(config_value_in(result, "delete.retention.ms"), &retention_ms) &&
+        retention_ms < t->delete_retention_ms)
+        t->delete_retention_ms = retention_ms;
+}
+
+static void compare_settings(struct verified_topic *t, const struct mirror_filter *keys,
+                             const struct describe_configs_response_result *const r[SIDE_COUNT],
+                             struct setting_lists *out)
+{
+    t->is_compacted = false;
+    for (enum side_index side = 0; side < SIDE_COUNT; side++) {
+        learn_compaction(t, r[side]);
+        if (r[side] != NULL && r[side]->error_code == KAFKA_NONE) continue;
+        t->is_compacted = true;
+        names_addf(&out->unknown, "%s, %s: %s", t->copy->name,
+                   side == HERE ? "here" : "at the source",
+                   r[side] != NULL ? kafka_error_text(r[side]->error_code) : "no response");
+        return;
+    }
+    const struct describe_configs_response_config *there = r[SOURCE]->configs.items;
+    for (int32_t i = 0; i < r[SOURCE]->configs.count; i++) {
+        char why[MIRROR_WHY_SIZE];
+        const struct describe_configs_response_config *here = config_in(r[HERE], there[i].name);
+        if (here == NULL || config_values_equal(here->value, there[i].value)) continue;
+        /* A mirror follows default values, too. */
+        if (mirror_topic_setting_use(keys, there[i].name, there[i].value, CONFIG_SOURCE_TOPIC,
+                                     why) != MIRROR_SETTING_COPIED)
+            continue;
+        names_addf(t->copy->state == MIRROR_COPYING ? &out->different : &out->changed,
+                   "%s: %.*s is %.*s at the source, and %.*s here", t->copy->name,
+                   SLICE_TEXT(here->name), SLICE_TEXT(there[i].value), SLICE_TEXT(here->value));
+    }
+}
+
+static void read_settings(struct verification *v, struct setting_lists *out)
+{
+    struct mirror_filter *keys = settings_filter(&v->mirror->settings, "mirror.configs");
+    CHECK(keys != NULL); /* The controller has validated the patterns. */
+    size_t count = v->catalogs[HERE].topic_count;
+    for (size_t first = 0; first < count; first += CONFIGS_PER_REQUEST) {
+        const struct describe_configs_response_result *all[SIDE_COUNT][CONFIGS_PER_REQUEST];
+        for (enum side_index side = 0; side < SIDE_COUNT; side++)
+            (void)query_configs(v->sides[side], &v->catalogs[side], first, all[side]);
+        for (size_t i = 0; i < CONFIGS_PER_REQUEST && first + i < count; i++) {
+            const struct describe_configs_response_result *both[] = {all[SOURCE][i], all[HERE][i]};
+            compare_settings(&v->topics[first + i], keys, both, out);
+        }
+    }
+    mirror_filter_close(keys);
+}
+
+void verify_settings(struct verification *v)
+{
+    struct setting_lists l = {0};
+    read_settings(v, &l);
+    for (int i = 0; i < ROUND_COUNT_MAX && l.different.count > 0 && verify_after_round(v); i++) {
+        close_setting_lists(&l);
+        read_settings(v, &l);
+    }
+    findings_add_list(&v->findings, FINDING_ERROR, "settings", "settings of topics differ",
+                      &l.different);
+    findings_add_list(&v->findings, FINDING_WARNING, "settings", "settings cannot be read",
+                      &l.unknown);
+    findings_add_list(&v->findings, FINDING_NOTE, "settings",
+                      "settings differ in topics that no longer follow the source", &l.changed);
+}
+
+/* ---- Groups ---- */
+
+struct group_lists {
+    struct strings lower;
+    struct strings higher;
+    struct strings active;
+    struct strings unknown;
+    size_t same_count;
+};
+
+/* The partitions are indexes in the source's catalog. */
+struct group_state {
+    struct listed_groups first; /* The source's, before this cluster's are read. */
+    struct listed_groups here;
+    struct listed_groups last; /* The source's afterwards. */
+    int64_t *copied_ends;      /* -1: the partition's offsets are not compared. */
+};
+
+static void close_group_lists(struct group_lists *l)
+{
+    strings_close(&l->lower);
+    strings_close(&l->higher);
+    strings_close(&l->active);
+    strings_close(&l->unknown);
+    l->same_count = 0;
+}
+
+static void add_offsets(struct strings *list, const struct catalog *l, struct slice group,
+                        size_t partition, int64_t there, int64_t here)
+{
+    const struct catalog_partition *p = &l->partitions[partition];
+    char *offset = here >= 0 ? format_text("%lld", (long long)here) : copy_text("none");
+    names_addf(list, "%.*s in %s-%d: %lld at the source, %s here", SLICE_TEXT(group),
+               l->topics[p->topic].name, p->number, (long long)there, offset);
+    free(offset);
+}
+
+/* A consumer may commit at the source meanwhile. So any offset between the two that were read there
+ * is correct. */
+static void compare_group(const struct verification *v, const struct group_state *s,
+                          const struct listed_group *first, struct group_lists *out)
+{
+    const struct listed_group *here = listed_group_find(&s->here, first->id);
+    const struct listed_group *last = listed_group_find(&s->last, first->id);
+    int16_t error = first->error != KAFKA_NONE || here == NULL ? first->error : here->error;
+    if (error != KAFKA_NONE) {
+        names_addf(&out->unknown, "%.*s: %s", SLICE_TEXT(first->id), kafka_error_text(error));
+        return;
+    }
+    if (first->offset_count == 0) return;
+    if (here != NULL && here->has_members) {
+        names_addf(&out->active, "%.*s", SLICE_TEXT(first->id));
+        return;
+    }
+    size_t before = out->lower.count + out->higher.count;
+    for (size_t i = 0; i < first->offset_count; i++) {
+        struct listed_offset o = s->first.offsets[first->first + i];
+        int64_t later = listed_offset_find(&s->last, last, o.partition);
+        int64_t copy = listed_offset_find(&s->here, here, o.partition);
+        int64_t end = s->copied_ends[o.partition];
+        if (later < 0 || end < 0) continue;
+        if (copy < o.offset && copy < later && copy < end)
+            add_offsets(&out->lower, &v->catalogs[SOURCE], first->id, o.partition, later, copy);
+        if (copy > o.offset && copy > later)
+            add_offsets(&out->higher, &v->catalogs[SOURCE], first->id, o.partition, later, copy);
+    }
+    out->same_count += out->lower.count + out->higher.count == before;
+}
+
+/* Returns the side that has failed, or NULL. */
+static const struct side *read_groups(struct verification *v, struct group_state *s,
+                                      const struct mirror_filter *filter, struct group_lists *out)
+{
+    const struct catalog *source = &v->catalogs[SOURCE];
+    if (!query_groups(&s->first, v->sides[SOURCE], source, source, filter)) return v->sides[SOURCE];
+    if (s->first.count == 0) return NULL;
+
+    for (int round = 0;; round++) {
+        if (!query_groups(&s->here, v->sides[HERE], &v->catalogs[HERE], source, filter))
+            return v->sides[HERE];
+        if (!query_groups(&s->last, v->sides[SOURCE], source, source, filter))
+            return v->sides[SOURCE];
+        close_group_lists(out);
+        for (size_t i = 0; i < s->first.count; i++) compare_group(v, s, &s->first.items[i], out);
+        if (out->lower.count + out->higher.count == 0 || round == ROUND_COUNT_MAX ||
+            !verify_after_round(v))
+            return NULL;
+    }
+}
+
+void verify_groups(struct verification *v)
+{
+    size_t count = v->catalogs[SOURCE].partition_count;
+    struct group_state s = {.copied_ends = get_memory(count * sizeof *s.copied_ends)};
+    struct group_lists l = {0};
+    for (size_t i = 0; i < count; i++) s.copied_ends[i] = -1;
+    for (size_t i = 0; i < v->partition_count; i++) {
+        const struct verified_partition *p = &v->partitions[i];
+        if (p->fault == NULL && v->topics[p->topic].copy->state != MIRROR_STOPPED)
+            s.copied_ends[p->indexes[SOURCE]] = p->copied_end;
+    }
+    struct mirror_filter *filter = settings_filter(&v->mirror->settings, "mirror.groups");
+    const struct side *failed = filter != NULL ? read_groups(v, &s, filter, &l) : NULL;
+    if (failed != NULL) {
+        close_group_lists(&l);
+        findings_add(&v->findings, FINDING_WARNING, "groups", "group offsets cannot be read: %s",
+                     failed->cause);
+    }
+    bool is_paused =
+        !v->mirror->is_promoted && pairs_number(&v->mirror->settings, "mirror.paused") != 0;
+    v->is_behind |= is_paused && l.lower.count > 0;
+    if (l.same_count > 0)
+        findings_add(&v->findings, FINDING_OK, "groups", "the offsets of %zu group%s are copied",
+                     l.same_count, plural_s(l.same_count));
+    findings_add_list(&v->findings, is_paused ? FINDING_NOTE : FINDING_ERROR, "groups",
+                      "group offsets are lower here, so consumers would repeat records", &l.lower);
+    findings_add_list(&v->findings, FINDING_WARNING, "groups", "group offsets cannot be read",
+                      &l.unknown);
+    findings_add_list(&v->findings, FINDING_NOTE, "groups",
+                      "group offsets are higher here; that is correct only if the group has moved",
+                      &l.higher);
+    findings_add_list(&v->findings, FINDING_NOTE, "groups",
+                      "groups with members here are not compared", &l.active);
+
+    mirror_filter_close(filter);
+    listed_groups_close(&s.first);
+    listed_groups_close(&s.here);
+    listed_groups_close(&s.last);
+    free(s.copied_ends);
+}
