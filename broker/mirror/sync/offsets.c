@@ -38,9 +38,10 @@ enum sync_step sync_want_ends(struct sync *sync)
 }
 
 /* An offset whose high watermark is unknown is left out. */
-static void limit_topic(const struct sync *sync, struct sync_group *g, struct copied_topic *t)
+static void limit_topic(struct sync *sync, struct sync_group *g, struct copied_topic *t)
 {
     const struct topic_ends *ends = end_offsets_find(&sync->ends, t->topic_id);
+    const struct meta_topic *here = current_topic(sync, t);
     struct copied_offset *offsets = t->partitions.items;
     int32_t kept = 0;
     for (int32_t i = 0; i < t->partitions.count; i++) {
@@ -48,6 +49,11 @@ static void limit_topic(const struct sync *sync, struct sync_group *g, struct co
         bool exists = ends != NULL && (uint32_t)o.partition < ends->count;
         int64_t end = exists ? ends->offsets[o.partition] : -1;
         g->is_behind |= o.offset > end;
+        if (exists && end < 0 && here != NULL) {
+            sync_fault(sync, KAFKA_LEADER_NOT_AVAILABLE,
+                       "%s-%d has no leader here that knows its high watermark", here->name,
+                       o.partition);
+        }
         if (end < 0) continue;
         if (o.offset > end && !CANARY(mirror_offsets_ahead)) {
             o.offset = end;
