@@ -14,13 +14,17 @@
 
 #define MAGIC 0x4a44424b /* "JDBK" */
 #define VERSION 1
+#define VERSION_WITH_PREFIXES 2 /* Of ACLs. Its contents have version 1. */
 #define HEADER_SIZE 10
 #define CRC_SIZE 4
 #define SEALED_HEADER_SIZE (4 + BACKUP_SALT_SIZE + SEAL_NONCE_SIZE)
 #define ITERATIONS_MAX (10 * BACKUP_ITERATIONS)
 #define BLOCK_BYTES ((size_t)64 * 1024)
 
-static const struct kafka_version CONTENTS = {.number = 0, .flexible = true};
+static struct kafka_version contents_of(int16_t version)
+{
+    return (struct kafka_version){.number = (int16_t)(version - VERSION), .flexible = true};
+}
 
 /* A topic that follows the cluster's defaults must not lose records because the new cluster has
  * others. */
@@ -271,20 +275,23 @@ void backup_draft_init(struct backup_draft *d, const struct meta_image *image, i
         add_topic(&b, t);
     add_topic_defaults(&b);
     add_configs(&b);
-    for (const struct meta_acl_resource *r = security->resources; r != NULL; r = r->hh.next)
+    int16_t version = VERSION;
+    for (const struct meta_acl_resource *r = security->resources; r != NULL; r = r->hh.next) {
         add_acls(&b, r);
+        if (r->pattern == ACL_PATTERN_PREFIXED) version = VERSION_WITH_PREFIXES;
+    }
     for (const struct meta_user *u = security->users; u != NULL; u = u->hh.next) add_user(&b, u);
     for (const struct meta_quota *q = security->quotas; q != NULL; q = q->hh.next)
         add_quotas(&b, q);
 
     *d = (struct backup_draft){writer_with(BACKUP_MAX_BYTES), writer_with(BACKUP_MAX_BYTES)};
     write_i32(&d->bytes, MAGIC);
-    write_i16(&d->bytes, VERSION);
+    write_i16(&d->bytes, version);
     write_i32(&d->bytes, 0);
-    int rc = kafka_encode(&schema_saved_cluster, CONTENTS, &b.cluster, &d->bytes);
+    int rc = kafka_encode(&schema_saved_cluster, contents_of(version), &b.cluster, &d->bytes);
     if (rc == 0) writer_patch_i32(&d->bytes, 6, (int32_t)(d->bytes.size - HEADER_SIZE));
     if (rc == 0 && b.secrets.credentials.count + b.secrets.configs.count > 0)
-        rc = kafka_encode(&schema_saved_secrets, CONTENTS, &b.secrets, &d->secrets);
+        rc = kafka_encode(&schema_saved_secrets, contents_of(VERSION), &b.secrets, &d->secrets);
     if (rc != 0) d->bytes.bad = true;
 
     for (struct block *next; b.blocks != NULL; b.blocks = next) {
@@ -344,7 +351,8 @@ uint32_t backup_settings_hash(const struct meta_image *image)
 /* ---- Reading ---- */
 
 /* The arena grows until the message fits. No item is 128 times larger than its encoding. */
-static int decode(const struct schema *schema, struct slice bytes, struct arena *arena, void *out)
+static int decode(const struct schema *schema, int16_t version, struct slice bytes,
+                  struct arena *arena, void *out)
 {
     int rc = -ERR_LIMIT;
     for (size_t factor = 4; rc == -ERR_LIMIT && factor <= 256; factor *= 4) {
@@ -352,7 +360,7 @@ static int decode(const struct schema *schema, struct slice bytes, struct arena 
         *arena = (struct arena){.size = bytes.size * factor + 1024};
         arena->base = malloc(arena->size);
         CHECK(arena->base != NULL);
-        rc = kafka_decode(schema, CONTENTS, bytes, arena, out);
+        rc = kafka_decode(schema, contents_of(version), bytes, arena, out);
     }
     return rc == 0 ? 0 : -ERR_CORRUPT;
 }
@@ -367,14 +375,16 @@ int backup_decode(struct slice bytes, struct backup *out)
     struct reader in = reader_of(checked);
     if (read_u32(&tail) != crc32c(checked.data, checked.size)) return -ERR_CORRUPT;
     if (read_i32(&in) != MAGIC) return -ERR_CORRUPT;
-    if (read_i16(&in) != VERSION) return -ERR_UNSUPPORTED;
+    int16_t version = read_i16(&in);
+    if (version != VERSION && version != VERSION_WITH_PREFIXES) return -ERR_UNSUPPORTED;
 
     struct slice contents = read_slice(&in, read_u32(&in));
     out->bytes = checked;
     out->secrets_at = HEADER_SIZE + contents.size;
     out->has_secrets = reader_left(&in) > 0;
     int rc = -ERR_CORRUPT;
-    if (reader_ok(&in)) rc = decode(&schema_saved_cluster, contents, &out->arena, &out->cluster);
+    if (reader_ok(&in))
+        rc = decode(&schema_saved_cluster, version, contents, &out->arena, &out->cluster);
     if (rc == 0 && out->cluster.written_ms < 0) rc = -ERR_CORRUPT;
     if (rc != 0) backup_close(out);
     return rc;
@@ -404,8 +414,8 @@ int backup_decrypt(struct backup *b, struct slice secret)
     crypto_wipe(&key, sizeof key);
     if (!is_authentic) return -ERR_DENIED;
 
-    int rc =
-        decode(&schema_saved_secrets, writer_slice(&b->decrypted), &b->secrets_arena, &b->secrets);
+    int rc = decode(&schema_saved_secrets, VERSION, writer_slice(&b->decrypted), &b->secrets_arena,
+                    &b->secrets);
     if (rc != 0) b->secrets = (struct saved_secrets){0};
     return rc;
 }

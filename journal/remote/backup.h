@@ -6,7 +6,7 @@
  * The term and the index are those of the image, so a broker with old metadata cannot write the
  * highest name. broker/tier/backups.h has an exception. A backup is
  *
- *      magic u32, version i16 (1), size u32, struct saved_cluster
+ *      magic u32, version i16 (1; with prefixed ACLs, 2), size u32, struct saved_cluster
  *      only with secrets:  iterations u32, salt, nonce, encrypted struct saved_secrets, tag
  *      CRC32C u32
  *

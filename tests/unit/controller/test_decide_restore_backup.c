@@ -117,6 +117,25 @@ Test(restore, secrets_are_encrypted_or_only_named)
     cr_expect(backup.secrets.credentials.count == 1 && backup.secrets.configs.count == 1);
 }
 
+Test(restore, a_prefixed_acl_is_saved_and_only_it_needs_version_2)
+{
+    for (int8_t pattern = ACL_PATTERN_LITERAL; pattern <= ACL_PATTERN_PREFIXED; pattern++) {
+        decision_add(&source->d, META_ACL)->acl =
+            (struct meta_acl_binding){.type = ACL_RESOURCE_TOPIC,
+                                      .pattern = pattern,
+                                      .name = TEXT("t"),
+                                      .principal = TEXT("User:alice"),
+                                      .host = TEXT("*"),
+                                      .operation = META_ACL_OPERATION_ALL,
+                                      .permission = ACL_PERMISSION_ALLOW};
+        (void)fixture_commit(source);
+        save(NULL);
+        const struct create_acls_request_creation *acls = backup.cluster.acls.items;
+        cr_expect_eq(acls[backup.cluster.acls.count - 1].resource_pattern_type, pattern);
+        cr_expect_eq(draft.bytes.base[5], pattern == ACL_PATTERN_PREFIXED ? 2 : 1);
+    }
+}
+
 Test(restore, no_changed_byte_passes_even_with_a_new_checksum)
 {
     add_user(source, META_SCRAM_SHA_256, STORED_KEY);
