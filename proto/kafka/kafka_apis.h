@@ -122,7 +122,7 @@
       "DescribeClientMetrics", 0, 0, 0)                                                      \
     X(10009, DESCRIBE_TIERS, describe_tiers, "DescribeTiers", 0, 0, 0)                       \
     X(10010, RESTORE_BACKUP, restore_backup, "RestoreBackup", 0, 0, 0)                       \
-    X(10011, ALTER_MIRROR, alter_mirror, "AlterMirror", 0, 0, 0)                             \
+    X(10011, ALTER_MIRROR, alter_mirror, "AlterMirror", 0, 1, 0)                             \
     X(10012, DESCRIBE_MIRRORS, describe_mirrors, "DescribeMirrors", 0, 0, 0)                 \
     X(10013, SYNC_MIRROR, sync_mirror, "SyncMirror", 0, 0, 0)                                \
     X(10014, QUERY_SOURCE, query_source, "QuerySource", 0, 0, 0)                             \

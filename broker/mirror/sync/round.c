@@ -207,6 +207,7 @@ struct sync_call *sync_call(struct sync *sync, int16_t api_key, int32_t broker_i
     struct sync_call *c = zeroed(sizeof *c);
     c->ops = (struct call_ops){
         .api_key = api_key,
+        .version = kafka_api_find(api_key)->version_max,
         .attempt = attempt,
         .on_response = on_call_response,
         .arena_bytes = 1024 + result_count * sizeof(struct alter_mirror_result), /* The largest. */

@@ -1,7 +1,8 @@
 /* alter_mirror.h -- Jackdaw's API 10011: changes a mirror or its topics. The controller decides.
  *
  * It needs Alter on the cluster. A request can be repeated. A `mirror_id`, a `topic_id` or a
- * `changed_index` that is not zero must be the current one. Each topic gets a result, in order. */
+ * `changed_index` that is not zero must be the current one. Each topic gets a result, in order.
+ * Only version 1 can carry prefixed ACLs. */
 #ifndef PROTO_MSG_MIRROR_ALTER_MIRROR_H
 #define PROTO_MSG_MIRROR_ALTER_MIRROR_H
 
