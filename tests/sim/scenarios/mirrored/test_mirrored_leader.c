@@ -3,6 +3,7 @@
 
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/share/dead_letters/target.h"
 #include "broker/state/state.h"
 #include "common/base/prng.h"
 #include "proto/kafka/kafka_errors.h"
@@ -59,7 +60,7 @@ static void set_state(enum mirror_state state)
 static void rewind_to(int64_t offset)
 {
     struct meta_record both[2] = {
-        {META_MIRROR_REWIND, .mirror_rewind = {rig.topic_id, 0, offset, offset}}, next_epoch()};
+        {META_MIRROR_REWIND, .mirror_rewind = {rig.topic_id, 0, offset, offset, 0}}, next_epoch()};
     rig_apply(&rig, both, 2);
     settle();
 }
@@ -407,6 +408,11 @@ Test(mirrored, writes_are_refused_with_the_name_of_the_mirror)
     cr_expect_eq(result->error_code, KAFKA_POLICY_VIOLATION);
     cr_expect_eq(journal_start(p->journal), 0);
     cr_expect_eq(journal_assigned(p->journal), 5);
+
+    char fault[TARGET_FAULT_SIZE];
+    rig.options.share.dead_letters.prefix[0] = '\0';
+    cr_expect_eq(target_check(&rig.options, p->host->image, "t", fault), TARGET_REFUSED);
+    cr_expect_not_null(strstr(fault, "mirror old"), "%s", fault);
 }
 
 Test(mirrored, a_consumer_that_is_ahead_waits_until_the_promotion)
