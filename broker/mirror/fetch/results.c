@@ -175,8 +175,7 @@ static void on_error(struct mirror_fetch *f, const struct fetch_response_partiti
         a->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER || a->error_code == KAFKA_FENCED_LEADER_EPOCH;
     bool names_leader = has_moved && a->current_leader.leader_id >= 0 &&
                         a->current_leader.leader_epoch > f->source_epoch;
-    if (names_leader && f->failure_count < FINDINGS_MIN) { /* KIP-951 */
-        f->failure_count++;
+    if (names_leader) { /* KIP-951 */
         source_session_leave(f);
         results_on_leader(f, a->current_leader.leader_id, a->current_leader.leader_epoch);
     } else if (a->error_code != KAFKA_OFFSET_OUT_OF_RANGE) {
