@@ -110,7 +110,7 @@ class Source(contextlib.ExitStack):
                 connection.sendall(octets(head + codec.encode(codec.api.response, response)))
 
     def _ApiVersions(self, *_):
-        versions = dict(ApiVersions=3, Metadata=11, ListOffsets=6, Fetch=self.fetch_version)
+        versions = dict(ApiVersions=3, Metadata=11, ListOffsets=6, ListGroups=4, Fetch=self.fetch_version)
         return dict(api_keys=[dict(api_key=APIS[name].key, min_version=0, max_version=last) for name, last in versions.items()])
 
     def _Metadata(self, _broker, _version, request):
@@ -119,7 +119,10 @@ class Source(contextlib.ExitStack):
         leaders = [self.stale_leaders.get(p, (log.leader, log.epoch)) for p, log in enumerate(self.logs)]
         rows = [dict(partition_index=p, leader_id=leader, leader_epoch=epoch) for p, (leader, epoch) in enumerate(leaders)]
         return dict(cluster_id=self.topic, brokers=[dict(node_id=b, host="127.0.0.1", port=port) for b, port in self.ports.items()],
-                    topics=[dict(name=self.topic, topic_id=self.topic_id, partitions=rows)] if request["topics"] else [])
+                    topics=[dict(name=self.topic, topic_id=self.topic_id, partitions=rows)] if request["topics"] != [] else [])
+
+    def _ListGroups(self, *_):
+        return {}
 
     @staticmethod
     def _error(log, broker, epoch):
