@@ -18,6 +18,9 @@
 #include "common/base/arena.h"
 #include "proto/meta/meta.h"
 
+/* Per request: a batch must stay far below the maximum frame size of the cluster's protocol. */
+#define DECIDE_PARTITIONS_MAX 10000
+
 struct decision {
     struct arena *arena; /* Owned by the caller; holds replies and texts. */
     uint32_t count;

@@ -235,13 +235,23 @@ static int create_topics(const struct restoring *r, const struct creations *c)
     return 0;
 }
 
-/* The multiples of META_PRODUCER_IDS_GAP count this cluster's quorum recoveries, and stay. */
+/* The multiples of META_PRODUCER_IDS_GAP count this cluster's quorum recoveries, and stay. After
+ * a mirror, logs have the IDs of a third cluster, so this one takes the range that avoids them. */
 static void skip_producer_ids(const struct restoring *r)
 {
     int64_t ours = r->image->next_producer_id;
     int64_t used = r->request->next_producer_id % META_PRODUCER_IDS_GAP;
     int64_t next = ours - ours % META_PRODUCER_IDS_GAP + used + RESTORE_PRODUCER_IDS_GAP;
-    if (next > ours) decision_add(r->d, META_PRODUCER_IDS)->producer_ids.next = next;
+    int64_t skipped = r->request->next_producer_id - used;
+    if (ours >= META_MIRROR_IDS_MIN || skipped < META_MIRROR_IDS_MIN ||
+        skipped >= META_MIRROR_IDS_MAX ||
+        meta_feature_level(r->image, META_FEATURE_METADATA) < META_LEVEL_MIRROR)
+        skipped = 0;
+    if (next <= ours && skipped == 0) return;
+
+    struct meta_record *record = decision_add(r->d, META_PRODUCER_IDS);
+    record->producer_ids.next = (next > ours ? next : ours) + skipped;
+    record->producer_ids.skipped = skipped;
 }
 
 static int restore_topics(const struct restoring *r, const struct uuid *ids, uint32_t count)

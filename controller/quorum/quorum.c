@@ -515,7 +515,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
         rebuild_tentative(c);
         return -ERR_LIMIT;
     }
-    recorder_add_decision(c, next, term, buf);
+    recorder_add_decision(c, next, term, &batch, buf);
     if (!d->is_routine && ring_is_on(&c->ring)) c->ring.is_urgent = true;
     controller_metrics_on_decision(c, next, elections, d->may_lose_data);
     struct metalog_entry entry = {.buf = buf, .term = term};

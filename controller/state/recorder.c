@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "controller/raft/raft_serialize.h"
+#include "proto/meta/meta_ring.h"
 
 /* Space for an event with a clock entry; the size of images is determined separately. */
 #define STEP_BYTES (2u * RAFT_RECORD_MAX_BYTES)
@@ -15,7 +16,7 @@ static void put_image(struct controller *c)
 {
     struct serializer p = ring_begin(&c->ring, c->is_leading ? RECORD_IMAGE : RECORD_NO_IMAGE);
     bool may_fit = c->tentative.partition_count <= ring_entry_max(&c->ring) / PARTITION_MIN_BYTES;
-    if (c->is_leading && may_fit) meta_snapshot_write(&c->tentative, p.to);
+    if (c->is_leading && may_fit) meta_snapshot_write_for_ring(&c->tentative, p.to);
     bool fits = writer_ok(p.to) && p.to->size <= ring_entry_max(&c->ring);
     if (!fits) (void)ring_begin(&c->ring, RECORD_IMAGE);
     CHECK(ring_put(&c->ring));
@@ -109,7 +110,7 @@ void recorder_set_message(struct controller *c, enum record_request request,
 }
 
 void recorder_add_decision(struct controller *c, uint64_t index, uint64_t term,
-                           const struct buf *entry)
+                           const struct meta_batch *batch, const struct buf *entry)
 {
     if (!ring_is_on(&c->ring)) return;
     struct record_decision d = c->deciding;
@@ -120,10 +121,12 @@ void recorder_add_decision(struct controller *c, uint64_t index, uint64_t term,
     d.now_ms = env_now_ms(c->env);
     d.index = index;
     d.term = term;
-    d.batch = record.value;
+    struct writer reduced = writer_with(RPC_FRAME_MAX_BYTES);
+    d.batch = meta_batch_encode_for_ring(batch, &reduced) ? writer_slice(&reduced) : record.value;
 
     struct serializer p = ring_begin(&c->ring, RECORD_DECISION);
     record_serialize_decision(&p, &d);
+    writer_close(&reduced);
     bool fits = writer_ok(p.to) && p.to->size <= ring_entry_max(&c->ring);
     if (fits && ring_put(&c->ring)) return;
     /* The new bank begins with an image that already includes the decision. */

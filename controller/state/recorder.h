@@ -30,6 +30,6 @@ void recorder_set_request(struct controller *c, const struct record_decision *d)
 void recorder_set_message(struct controller *c, enum record_request request,
                           const struct rpc_msg *msg);
 void recorder_add_decision(struct controller *c, uint64_t index, uint64_t term,
-                           const struct buf *entry);
+                           const struct meta_batch *batch, const struct buf *entry);
 
 #endif

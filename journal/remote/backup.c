@@ -283,6 +283,9 @@ void backup_draft_init(struct backup_draft *d, const struct meta_image *image, i
     for (const struct meta_user *u = security->users; u != NULL; u = u->hh.next) add_user(&b, u);
     for (const struct meta_quota *q = security->quotas; q != NULL; q = q->hh.next)
         add_quotas(&b, q);
+    for (const struct meta_mirror *m = image->mirrors; m != NULL; m = m->hh.next)
+        omit(&b, "the mirror %s%s", m->name,
+             m->is_promoted ? "" : " (its topics are restored as writable ones)");
 
     *d = (struct backup_draft){writer_with(BACKUP_MAX_BYTES), writer_with(BACKUP_MAX_BYTES)};
     write_i32(&d->bytes, MAGIC);
@@ -343,6 +346,8 @@ uint32_t backup_settings_hash(const struct meta_image *image)
         hash = mix(hash, t->id.bytes, sizeof t->id.bytes);
         hash = mix(hash, &t->partition_count, sizeof t->partition_count);
     }
+    for (const struct meta_mirror *m = image->mirrors; m != NULL; m = m->hh.next)
+        hash = mix(hash, &m->changed_index, sizeof m->changed_index);
     for (const struct meta_config *c = image->configs; c != NULL; c = c->hh.next)
         hash = mix(mix(hash, c->id, strlen(c->id)), c->value, strlen(c->value));
     return hash;

@@ -14,6 +14,7 @@
 #include "common/base/crc32c.h"
 #include "proto/meta/meta.h"
 #include "proto/meta/meta_internal.h"
+#include "proto/meta/meta_ring.h"
 
 #define SNAPSHOT_MAGIC 0x4a444157 /* "JDAW" */
 #define SNAPSHOT_VERSION_OLD 1
@@ -312,18 +313,33 @@ static void visit_write(void *context, uint64_t index, const struct meta_record 
     writer_patch_i32(out, at, (int32_t)size);
 }
 
-void meta_snapshot_write(const struct meta_image *image, struct writer *out)
+static void visit_write_for_ring(void *context, uint64_t index, const struct meta_record *record)
+{
+    if (record->kind != META_MIRROR_SETTING) visit_write(context, index, record);
+}
+
+static void write_snapshot(const struct meta_image *image, bool is_for_ring, struct writer *out)
 {
     size_t start = out->size;
     write_i32(out, SNAPSHOT_MAGIC);
     write_i32(out, meta_has_transactions(image) ? SNAPSHOT_VERSION : SNAPSHOT_VERSION_OLD);
     write_i64(out, (int64_t)image->index);
     write_i64(out, (int64_t)image->term);
-    meta_visit(image, visit_write, out);
+    meta_visit(image, is_for_ring ? visit_write_for_ring : visit_write, out);
     if (!writer_ok(out)) return;
 
     CHECK(out->size - start >= SNAPSHOT_HEADER_SIZE);
     write_i32(out, (int32_t)crc32c(out->base + start, out->size - start));
+}
+
+void meta_snapshot_write(const struct meta_image *image, struct writer *out)
+{
+    write_snapshot(image, false, out);
+}
+
+void meta_snapshot_write_for_ring(const struct meta_image *image, struct writer *out)
+{
+    write_snapshot(image, true, out);
 }
 
 int meta_import(struct meta_image *image, uint64_t index, const struct meta_record *record,

@@ -4,6 +4,7 @@
 #include "common/base/check.h"
 #include "proto/meta/meta.h"
 #include "proto/meta/meta_internal.h"
+#include "proto/meta/meta_ring.h"
 #include "proto/meta/pb.h"
 
 static const struct pb_field *noop_fields(void)
@@ -286,7 +287,7 @@ static Pb__Record *encode_record(const struct meta_record *r, struct pb_scratch 
     return to;
 }
 
-void meta_batch_encode(const struct meta_batch *batch, struct writer *out)
+static void encode_batch(const struct meta_batch *batch, bool is_for_ring, struct writer *out)
 {
     CHECK(batch->level >= 1);
     CHECK(batch->level <= META_LEVEL);
@@ -299,6 +300,7 @@ void meta_batch_encode(const struct meta_batch *batch, struct writer *out)
     /* Protobuf merges messages that follow each other. Each record is written as a batch of its
      * own, so that memory does not grow with the number of records. */
     for (uint32_t i = 0; i < batch->count; i++) {
+        if (is_for_ring && batch->records[i].kind == META_MIRROR_SETTING) continue;
         pb_scratch_init(&scratch);
         Pb__Record *record = encode_record(&batch->records[i], &scratch);
         Pb__Batch part;
@@ -308,6 +310,21 @@ void meta_batch_encode(const struct meta_batch *batch, struct writer *out)
         pb_serialize(&part.base, out);
         pb_scratch_close(&scratch);
     }
+}
+
+void meta_batch_encode(const struct meta_batch *batch, struct writer *out)
+{
+    encode_batch(batch, false, out);
+}
+
+bool meta_batch_encode_for_ring(const struct meta_batch *batch, struct writer *out)
+{
+    for (uint32_t i = 0; i < batch->count; i++) {
+        if (batch->records[i].kind != META_MIRROR_SETTING) continue;
+        encode_batch(batch, true, out);
+        return true;
+    }
+    return false;
 }
 
 void meta_item_encode(uint64_t index, const struct meta_record *record, struct writer *out)

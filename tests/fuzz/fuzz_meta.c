@@ -157,15 +157,37 @@ static struct meta_record draw_tier(struct reader *r)
     return record;
 }
 
+static struct meta_record draw_mirror(struct reader *r, enum meta_kind kind)
+{
+    static const char *const texts[] = {"a", "b", "c", "", "\n"};
+    struct uuid id = {{read_u8(r) % 3}}, topic_id = {{read_u8(r) % 4}};
+    struct slice a = slice_of_text(texts[read_u8(r) % 5]), b = slice_of_text(texts[read_u8(r) % 5]);
+    int8_t x = (int8_t)(read_u8(r) % 6), y = (int8_t)(read_u8(r) % 3);
+    uint32_t count = read_u8(r) % 3;
+
+    switch ((int)kind) {
+    case META_MIRROR: return (struct meta_record){kind, .mirror = {id, a, b, x == 0}};
+    case META_MIRROR_REMOVED: return (struct meta_record){kind, .mirror_removed = {id}};
+    case META_MIRROR_SETTING:
+        return (struct meta_record){kind,
+                                    .mirror_setting = {id, a, x == 0 ? (struct slice){0} : b}};
+    case META_MIRROR_TOPIC:
+        return (struct meta_record){kind,
+                                    .mirror_topic = {topic_id, id, a, id, x, y, b, x, y, count}};
+    default: return (struct meta_record){kind, .mirror_rewind = {topic_id, y, x - 3, y - 1, x}};
+    }
+}
+
 static struct meta_record draw(struct reader *r, const struct meta_image *image)
 {
     static const char *const names[] = {"a", "b", "", ".", "a b"};
-    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_BUCKET + 2))};
+    struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_MIRROR_REWIND + 2))};
     const struct meta_broker *broker;
 
     switch ((int)record.kind) {
     case META_BROKER: return draw_broker(r, image);
     case META_SECURITY_KINDS: return draw_security(r, record.kind);
+    case META_MIRROR_KINDS: return draw_mirror(r, record.kind);
     case META_PARTITION: return draw_partition(r, image);
     case META_BROKER_STATE:
         record.broker_state.id = read_u8(r) % 4;

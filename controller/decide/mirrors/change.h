@@ -1,9 +1,18 @@
-/* change.h -- one AlterMirror request, for the files of this directory. */
+/* change.h -- one AlterMirror request while it is decided. */
 #ifndef CONTROLLER_DECIDE_MIRRORS_CHANGE_H
 #define CONTROLLER_DECIDE_MIRRORS_CHANGE_H
 
-#include "controller/decide/mirrors/mirrors.h"
+#include "controller/decide/configs.h"
 #include "controller/decide/refusal.h"
+#include "proto/msg/mirror/alter_mirror.h"
+
+/* What the decision depends on besides the image. */
+struct mirror_context {
+    struct config_context configs;
+    struct array nodes;           /* Of struct feature_node. */
+    struct uuid id;               /* Random. */
+    const struct uuid *topic_ids; /* Random; one for each topic of the request. */
+};
 
 struct mirror_change {
     const struct meta_image *image;

@@ -5,7 +5,6 @@
 #include "controller/decide/mirrors/follow.h"
 #include "controller/decide/mirrors/states.h"
 #include "controller/decide/security/acls.h"
-#include "controller/decide/topics/topics.h"
 #include "proto/kafka/acl_operations.h"
 #include "proto/kafka/kafka_errors.h"
 #include "security/sasl/mirror_login.h"

@@ -7,16 +7,7 @@
 #ifndef CONTROLLER_DECIDE_MIRRORS_MIRRORS_H
 #define CONTROLLER_DECIDE_MIRRORS_MIRRORS_H
 
-#include "controller/decide/configs.h"
-#include "proto/msg/mirror/alter_mirror.h"
-
-/* What the decision depends on besides the image. */
-struct mirror_context {
-    struct config_context configs;
-    struct array nodes;           /* Of struct feature_node. */
-    struct uuid id;               /* Random. */
-    const struct uuid *topic_ids; /* Random; one for each topic of the request. */
-};
+#include "controller/decide/mirrors/change.h"
 
 /* A request for which the arena is too small is refused. */
 void decide_alter_mirror(const struct meta_image *image, const struct mirror_context *context,

@@ -2,7 +2,6 @@
 
 #include "common/base/check.h"
 #include "controller/decide/partitions.h"
-#include "controller/decide/topics/topics.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
 #include "proto/mirror/settings.h"

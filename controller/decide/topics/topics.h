@@ -7,9 +7,6 @@
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
 
-/* Per request: a batch must stay far below the maximum frame size of the cluster's protocol. */
-#define DECIDE_PARTITIONS_MAX 10000
-
 /* Creates the topics that are valid; each of the others gets its error. `ids` has the id of each
  * new topic, one per topic of the request. With validate_only the reply is complete but there are
  * no records. Returns 0, or -ERR_LIMIT if the arena is too small for the reply. */

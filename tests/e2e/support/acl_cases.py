@@ -311,6 +311,9 @@ for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivi
     case(api, "", ["Describe cluster"], {})
 mixed("DescribeEvents", "of a topic", ["Describe cluster"], dict(topic="b"), others={"exact": ["Describe cluster", "Describe topic b"]})
 case("RestoreBackup", "", ["Alter cluster"], {})
+case("DescribeMirrors", "", ["Describe cluster"], {})
+for api in ("AlterMirror", "SyncMirror", "QuerySource"):
+    case(api, "", ["Alter cluster"], dict(name="x", action=2, api_key=18))
 case("DescribeClientMetrics", "", ["Describe cluster"], {})
 case("DescribeTiers", "", [], {})
 case("DescribeTiers", "with the store", ["Describe cluster"], dict(include_store=True))

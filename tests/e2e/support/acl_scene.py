@@ -282,7 +282,13 @@ PushTelemetry
 UnregisterController
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =136
-"""
+DescribeMirrors
+  none,deny-1  0  =31[error_message=<text>]
+  exact  0  =0
+""" + "".join(f"""{api}
+  none,deny-1  0  =31[error_message=<text>]
+  exact  0  =91
+""" for api in ("AlterMirror", "SyncMirror", "QuerySource"))
 
 
 def expected():

@@ -203,6 +203,27 @@ Test(restore, the_history_stays_bounded_and_reaches_back_a_week)
 
 /* ---- Topics ---- */
 
+Test(restore, a_mirror_is_left_out_and_its_range_of_producer_ids_is_kept)
+{
+    struct uuid id = {{1}};
+    int64_t skipped = META_MIRROR_IDS_MIN + 5 * META_PRODUCER_IDS_GAP;
+    *decision_add(&source->d, META_MIRROR) =
+        (struct meta_record){META_MIRROR, .mirror = {id, TEXT("m"), TEXT("other"), false}};
+    *decision_add(&source->d, META_MIRROR_SETTING) = (struct meta_record){
+        META_MIRROR_SETTING, .mirror_setting = {id, TEXT("sasl.password"), TEXT("hunter2")}};
+    *decision_add(&source->d, META_PRODUCER_IDS) =
+        (struct meta_record){META_PRODUCER_IDS, .producer_ids = {skipped + 3000, skipped}};
+    (void)fixture_commit(source);
+    save(NULL);
+    cr_expect_null(memmem(draft.bytes.base, draft.bytes.size, "hunter2", 7));
+    cr_expect_not_null(memmem(draft.bytes.base, draft.bytes.size, "the mirror m", 12));
+
+    cr_assert_eq(RESTORE(.topics = backup.cluster.topics)->error_code, 0);
+    cr_expect_null(target->image.mirrors);
+    cr_expect_eq(target->image.next_producer_id, skipped + 3000 + RESTORE_PRODUCER_IDS_GAP);
+    cr_expect_eq(meta_producer_ids_used(&target->image), 3000 + RESTORE_PRODUCER_IDS_GAP);
+}
+
 Test(restore, a_topic_inherits_its_objects_above_the_old_epochs_and_producers)
 {
     add_tier(true);

@@ -1,0 +1,535 @@
+/* Decisions on mirrors. Each one also passes through the wire format and a snapshot. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "common/base/prng.h"
+#include "controller/decide/features.h"
+#include "controller/decide/mirrors/mirrors.h"
+#include "controller/decide/quorum_recovery.h"
+#include "controller/decide/security/acls.h"
+#include "controller/decide/topics/deleted_topics.h"
+#include "controller/decide/topics/topics.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_ring.h"
+#include "proto/mirror/settings.h"
+#include "tests/unit/controller/decide_fixture.h"
+
+#define TEXT slice_of_text
+#define GAP MIRROR_EPOCH_GAP
+#define PASSWORD "hunter2"
+#define LIST(type, ...) \
+    ((struct array){(type[]){__VA_ARGS__}, sizeof((type[]){__VA_ARGS__}) / sizeof(type)})
+#define SETTINGS(...) LIST(struct mirror_setting_entry, __VA_ARGS__)
+#define SET(key, value)        \
+    {                          \
+        TEXT(key), TEXT(value) \
+    }
+#define AT(...) LIST(struct alter_mirror_partition, __VA_ARGS__)
+#define ACLS(...) LIST(struct create_acls_request_creation, __VA_ARGS__)
+#define ALTER(...) alter((struct alter_mirror_request){__VA_ARGS__})
+#define TOPIC(what, text, ...) \
+    ALTER(.action = what,      \
+          .topics = LIST(struct alter_mirror_topic, {.name = TEXT(text), __VA_ARGS__}))
+
+static struct fixture *f;
+static struct feature_node nodes[] = {{101, true, META_LEVEL}, {1, false, META_LEVEL}};
+static struct security_options security = {.authorizer.is_enabled = true};
+static char message[512];
+static uint32_t record_count; /* Of the last decision. */
+
+static const struct meta_topic *topic(const char *name)
+{
+    return meta_topic_by_name(&f->image, TEXT(name));
+}
+
+static void expect_same_topic(const struct meta_topic *t, const struct meta_topic *u)
+{
+    cr_assert_eq(t->mirror == NULL, u->mirror == NULL);
+    if (t->mirror == NULL) return;
+
+    const struct meta_mirror_topic *a = t->mirror, *b = u->mirror;
+    bool is_same = a->state == b->state && a->stop == b->stop && a->since_ms == b->since_ms &&
+                   a->began_ms == b->began_ms && a->changed_index == b->changed_index &&
+                   a->rewind_count == b->rewind_count && a->cut_count == b->cut_count &&
+                   a->cut_ms == b->cut_ms && uuid_equal(a->source_topic_id, b->source_topic_id) &&
+                   strcmp(a->message, b->message) == 0;
+    for (uint32_t i = 0; is_same && i < t->partition_count; i++) {
+        is_same =
+            t->partitions[i].promoted_epoch == u->partitions[i].promoted_epoch &&
+            t->partitions[i].restored_epoch == u->partitions[i].restored_epoch &&
+            meta_mirror_rewind_offset(t, (int32_t)i) == meta_mirror_rewind_offset(u, (int32_t)i) &&
+            (i >= a->cut_count || a->cut_offsets[i] == b->cut_offsets[i]);
+    }
+    cr_assert(is_same, "a snapshot changes topic %s", t->name);
+}
+
+static void check_snapshot(void)
+{
+    struct writer out = writer_with(64u << 20);
+    struct meta_image copy = {0};
+    meta_snapshot_write(&f->image, &out);
+    cr_assert_eq(meta_snapshot_read(writer_slice(&out), &copy), 0);
+    cr_assert_eq(meta_image_hash(&copy), meta_image_hash(&f->image));
+    cr_assert_eq(copy.skipped_producer_ids, f->image.skipped_producer_ids);
+    for (const struct meta_topic *t = f->image.topics_by_id; t != NULL; t = t->by_id.next)
+        expect_same_topic(t, meta_topic_by_id(&copy, t->id));
+    meta_image_close(&copy);
+    writer_close(&out);
+}
+
+/* As the controller does, it encodes the records after it has applied them. */
+static void commit(void)
+{
+    struct meta_batch batch = {.level = meta_level_of(f->d.records, f->d.count),
+                               .count = f->d.count,
+                               .records = f->d.records};
+    record_count = f->d.count;
+    f->d.wall_ms += 1000;
+    if (record_count == 0) {
+        fixture_drop(f);
+        return;
+    }
+    (void)fixture_commit(f);
+    struct writer out = writer_with(16u << 20);
+    meta_batch_encode(&batch, &out);
+    cr_assert(writer_ok(&out));
+    writer_close(&out);
+    check_snapshot();
+}
+
+/* Returns the first error of the response. The mirror is "m" unless the request has a name. */
+static int16_t alter(struct alter_mirror_request q)
+{
+    static uint32_t count;
+    struct uuid ids[4] = {0};
+    count++;
+    for (uint8_t i = 0; i < 4; i++)
+        ids[i] = (struct uuid){{0xee, (uint8_t)(count >> 8), (uint8_t)count, i}};
+    struct mirror_context context = {f->context, {nodes, 2}, ids[0], ids};
+    struct alter_mirror_response reply;
+    if (q.name.data == NULL) q.name = TEXT("m");
+    decide_alter_mirror(&f->image, &context, &q, &f->d, &reply);
+
+    struct alter_mirror_result result = {reply.error_code, reply.error_message};
+    for (int32_t i = 0; i < reply.results.count && result.error_code == 0; i++)
+        result = ((const struct alter_mirror_result *)reply.results.items)[i];
+    (void)snprintf(message, sizeof message, "%.*s", SLICE_TEXT(result.error_message));
+    cr_assert(strstr(message, PASSWORD) == NULL && strstr(f->d.cause, PASSWORD) == NULL);
+    commit();
+    return result.error_code;
+}
+
+static int16_t create(const char *name, const char *source, const char *factor)
+{
+    return ALTER(.action = MIRROR_CREATE, .name = TEXT(name), .source_cluster_id = TEXT(source),
+                 .settings =
+                     SETTINGS(SET("security.protocol", "SASL_PLAINTEXT"),
+                              SET("sasl.mechanism", "PLAIN"), SET("sasl.username", "ann"),
+                              SET("sasl.password", PASSWORD), SET("bootstrap.servers", "old:9092"),
+                              SET("mirror.replication.factor", factor)));
+}
+
+static int16_t set(const char *key, const char *value)
+{
+    return ALTER(.action = MIRROR_ALTER, .settings = SETTINGS(SET(key, value)));
+}
+
+/* Three brokers, the ordinary topic "t", and the mirror "m" with the topic "a". */
+static void open_mirror(void)
+{
+    f = fixture_with(3, "1,2,3");
+    f->context.security = &security;
+    cr_assert_eq(create("m", "source", "3"), 0, "%s", message);
+    cr_assert_eq(TOPIC(MIRROR_FOLLOW, "a", .partition_count = 2, .source_epoch = 7,
+                       .source_topic_id = {{5}},
+                       .configs = SETTINGS(SET("cleanup.policy", "compact"))),
+                 0, "%s", message);
+}
+
+static void close_fixture(void)
+{
+    fixture_close(f);
+}
+
+TestSuite(mirrors, .init = open_mirror, .fini = close_fixture);
+
+static int32_t epoch_of(const char *name, int32_t partition)
+{
+    return fixture_partition(f, name, partition)->leader_epoch;
+}
+
+static int16_t delete_topic(const char *name)
+{
+    struct delete_topics_request q = {.topic_names = LIST(struct slice, TEXT(name))};
+    struct delete_topics_response reply;
+    cr_assert_eq(decide_delete_topics(&f->image, &q, 0, &f->d, &reply), 0);
+    int16_t error =
+        ((const struct delete_topics_response_topic *)reply.responses.items)->error_code;
+    commit();
+    return error;
+}
+
+static int16_t undelete(const char *name, int8_t action)
+{
+    struct restore_topics_request q = {
+        .action = action,
+        .topics = LIST(struct restore_topics_request_topic, {.name = TEXT(name)})};
+    struct restore_topics_response reply;
+    cr_assert_eq(decide_restore_topics(&f->image, &q, 0, &f->d, &reply), 0);
+    int16_t error = ((const struct restore_topics_response_topic *)reply.topics.items)->error_code;
+    commit();
+    return error;
+}
+
+static int16_t grow(const char *name, int32_t count)
+{
+    struct create_partitions_request q = {
+        .topics = LIST(struct create_partitions_request_topic, {TEXT(name), count, {.count = -1}})};
+    struct create_partitions_response reply;
+    cr_assert_eq(decide_create_partitions(&f->image, &q, &f->d, &reply), 0);
+    int16_t error =
+        ((const struct create_partitions_response_topic *)reply.results.items)->error_code;
+    commit();
+    return error;
+}
+
+static void recover_quorum(void)
+{
+    cr_assert(decide_quorum_recovery(&f->image, f->image.index, &f->d));
+    commit();
+}
+
+Test(mirrors, creation_can_be_repeated_and_is_validated)
+{
+    cr_expect(create("m", "source", "3") == 0 && record_count == 0);
+    cr_expect_eq(create("m", "source", "2"), KAFKA_DUPLICATE_RESOURCE);
+    cr_expect_eq(create("m", "other", "3"), KAFKA_DUPLICATE_RESOURCE);
+    cr_expect_eq(create("n", f->image.cluster_id, "3"), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(create("n", "line\n", "3"), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(create("a b", "other", "3"), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(create("n", "other", "4"), KAFKA_INVALID_REPLICATION_FACTOR);
+    cr_expect_eq(HASH_COUNT(f->image.mirrors), 1);
+    for (int i = 1; i <= META_MIRRORS_MAX; i++) {
+        char name[] = {'n', (char)('a' + i), 0};
+        cr_expect_eq(create(name, "other", "1"), i < META_MIRRORS_MAX ? 0 : KAFKA_POLICY_VIOLATION);
+    }
+}
+
+Test(mirrors, settings_change_together_or_not_at_all)
+{
+    cr_expect_eq(
+        ALTER(.action = MIRROR_ALTER, .settings = SETTINGS(SET("mirror.paused", "true"),
+                                                           SET("sasl.jaas.config", PASSWORD))),
+        KAFKA_INVALID_CONFIG);
+    cr_expect_eq(ALTER(.action = MIRROR_ALTER,
+                       .settings = SETTINGS(SET("client.id", "a"), SET("client.id", "b"))),
+                 KAFKA_INVALID_CONFIG);
+    cr_expect_eq(ALTER(.action = MIRROR_ALTER,
+                       .settings = SETTINGS({TEXT("client.id"), slice_of("a\0b", 3)})),
+                 KAFKA_INVALID_CONFIG);
+    cr_expect_eq(set("passwort", PASSWORD), KAFKA_INVALID_CONFIG);
+    cr_expect_eq(ALTER(.action = MIRROR_ALTER, .mirror_id = {{9}}), KAFKA_RESOURCE_NOT_FOUND);
+    cr_expect_eq(ALTER(.action = MIRROR_ALTER, .validate_only = true,
+                       .settings = SETTINGS(SET("client.id", "a"))),
+                 0);
+    cr_assert_eq(f->image.mirrors->setting_count, 6);
+
+    cr_expect_eq(ALTER(.action = MIRROR_ALTER,
+                       .settings = SETTINGS(SET("client.id", "a"),
+                                            {TEXT("mirror.replication.factor"), {0}})),
+                 0, "%s", message);
+    cr_expect_str_eq(f->image.mirrors->settings[1].key, "client.id");
+    cr_expect_eq(
+        mirror_setting_number(mirror_settings_of(f->image.mirrors), "mirror.replication.factor"),
+        -1);
+    cr_expect(set("client.id", "a") == 0 && record_count == 0);
+}
+
+Test(mirrors, an_event_ring_gets_no_setting)
+{
+    struct writer out = writer_with(1u << 20);
+    struct meta_record r = {META_MIRROR_SETTING,
+                            .mirror_setting = {{{1}}, TEXT("k"), TEXT(PASSWORD)}};
+    struct meta_batch batch = {.level = META_LEVEL, .count = 1, .records = &r};
+    cr_assert(meta_batch_encode_for_ring(&batch, &out));
+    cr_expect_eq(meta_batch_decode(writer_slice(&out), &f->arena, &batch), 0);
+    meta_snapshot_write_for_ring(&f->image, &out);
+    cr_expect_null(memmem(out.base, out.size, PASSWORD, strlen(PASSWORD)));
+    meta_snapshot_write(&f->image, &out);
+    cr_expect_not_null(memmem(out.base, out.size, PASSWORD, strlen(PASSWORD)));
+    writer_close(&out);
+}
+
+Test(mirrors, the_first_one_raises_the_level_if_every_node_supports_it)
+{
+    fixture_close(f);
+    f = fixture_with(3, "1,2,3");
+    for (struct meta_feature *x = f->image.features; x != NULL; x = x->hh.next)
+        x->level = strcmp(x->name, META_FEATURE_METADATA) == 0 ? META_LEVEL_SECURITY : 0;
+    nodes[1].level_max = META_LEVEL_MIRROR - 1;
+    cr_expect_eq(create("m", "source", "3"), KAFKA_INVALID_UPDATE_VERSION);
+    cr_expect_not_null(strstr(message, "broker 1 runs an older release"));
+    nodes[1].level_max = META_LEVEL;
+    cr_expect_eq(create("m", "source", "9"), KAFKA_INVALID_REPLICATION_FACTOR);
+    cr_expect_eq(meta_feature_level(&f->image, META_FEATURE_METADATA), META_LEVEL_SECURITY);
+
+    cr_assert_eq(create("m", "source", "3"), 0);
+    cr_expect_eq(meta_feature_level(&f->image, META_FEATURE_METADATA), META_LEVEL_MIRROR);
+    cr_expect_eq(meta_feature_level(&f->image, META_FEATURE_SHARE), META_SHARE_LEVEL);
+    cr_expect_eq(meta_feature_level(&f->image, META_FEATURE_TRANSACTIONS), 0,
+                 "an operator's choice");
+}
+
+Test(mirrors, producer_ids_move_once_and_not_as_by_a_recovery)
+{
+    int64_t next = f->image.next_producer_id;
+    cr_expect(next >= META_MIRROR_IDS_MIN && next < META_MIRROR_IDS_MAX);
+    cr_expect_eq(meta_producer_ids_used(&f->image), 0);
+    cr_expect(create("n", "other", "1") == 0 && f->image.next_producer_id == next);
+    recover_quorum();
+    cr_expect_eq(meta_producer_ids_used(&f->image), META_PRODUCER_IDS_GAP);
+}
+
+Test(mirrors, a_topic_follows_partitions_settings_and_epochs)
+{
+    uint64_t index = topic("a")->mirror->changed_index;
+    cr_expect(topic("a")->mirror->state == MIRROR_COPYING && epoch_of("a", 1) == GAP + 7);
+    cr_expect_eq(fixture_partition(f, "a", 0)->replicas.count, 3);
+    cr_expect_eq(
+        TOPIC(MIRROR_FOLLOW, "a", .partition_count = 1, .source_epoch = GAP / 2,
+              .configs = SETTINGS(SET("cleanup.policy", "compact"), {TEXT("segment.ms"), {0}})),
+        0);
+    cr_expect_eq(record_count, 0);
+
+    /* The new minimum and the new epoch change the same partition. */
+    fixture_config(f, 2, "a", "min.insync.replicas", "3");
+    fixture_fence(f, 3);
+    cr_assert_eq(fixture_partition(f, "a", 0)->elr.count, 1);
+    cr_expect_eq(
+        TOPIC(MIRROR_FOLLOW, "a", .partition_count = 3, .source_epoch = GAP,
+              .configs = SETTINGS(SET("min.insync.replicas", "2"), {TEXT("cleanup.policy"), {0}})),
+        0);
+    for (int32_t i = 0; i < 3; i++) cr_expect_eq(epoch_of("a", i), 2 * GAP);
+    cr_expect_eq(fixture_partition(f, "a", 0)->elr.count, 0);
+    cr_expect_null(meta_config_find(&f->image, 2, "a", "cleanup.policy"));
+
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "a", .partition_count = 4,
+                       .configs = SETTINGS(SET("segment.ms", "x"))),
+                 KAFKA_INVALID_CONFIG);
+    cr_expect(topic("a")->partition_count == 4 && topic("a")->mirror->changed_index == index);
+}
+
+Test(mirrors, other_topics_are_never_mixed_in)
+{
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "t", .partition_count = 2), KAFKA_TOPIC_ALREADY_EXISTS);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "a", .partition_count = 3, .source_topic_id = {{6}}),
+                 KAFKA_INCONSISTENT_TOPIC_ID);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "b", .partition_count = 1, .topic_id = {{6}}),
+                 KAFKA_UNKNOWN_TOPIC_ID);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "__consumer_offsets", .partition_count = 1),
+                 KAFKA_INVALID_TOPIC_EXCEPTION);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "b", .partition_count = 1, .source_epoch = INT32_MAX),
+                 KAFKA_INVALID_REQUEST);
+    cr_expect_eq(TOPIC(MIRROR_PROMOTE, "t"), KAFKA_INVALID_REQUEST);
+    cr_assert_eq(create("n", "other", "1"), 0);
+    struct array a = LIST(struct alter_mirror_topic, {.name = TEXT("a"), .partition_count = 3});
+    cr_expect_eq(ALTER(.action = MIRROR_FOLLOW, .name = TEXT("n"), .topics = a),
+                 KAFKA_TOPIC_ALREADY_EXISTS);
+    cr_expect_eq(ALTER(.action = MIRROR_REWIND, .name = TEXT("n"), .topics = a),
+                 KAFKA_INVALID_REQUEST);
+    cr_expect(f->image.topic_count == 2 && f->image.partition_count == 3);
+
+    cr_assert_eq(TOPIC(MIRROR_FOLLOW, "b", .partition_count = 1), 0);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "b", .source_topic_id = {{8}}), 0);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "b", .source_topic_id = {{9}}), KAFKA_INCONSISTENT_TOPIC_ID);
+}
+
+Test(mirrors, only_a_current_report_stops_a_topic)
+{
+    int64_t before = (int64_t)topic("a")->mirror->changed_index;
+    cr_expect_eq(
+        TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_TRUNCATED, .partitions = AT({0, GAP, -1})),
+        KAFKA_FENCED_LEADER_EPOCH);
+    cr_expect_eq(TOPIC(MIRROR_STOP, "a", .stop = 99), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_TRUNCATED, .message = TEXT("at\n5"),
+                       .partitions = AT({0, GAP, -1}, {1, GAP + 7, -1})),
+                 0);
+    cr_expect_str_eq(topic("a")->mirror->message, "at?5");
+    cr_expect(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_DELETED) == 0 && record_count == 0);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "a", .partition_count = 3), KAFKA_INVALID_REQUEST);
+
+    cr_expect(TOPIC(MIRROR_RESUME, "a") == 0 && topic("a")->mirror->state == MIRROR_COPYING);
+    cr_expect_eq(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_DELETED, .changed_index = before),
+                 KAFKA_INVALID_UPDATE_VERSION);
+    cr_expect_eq(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_DELETED), 0);
+    cr_expect_eq(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_RECREATED), 0);
+    cr_expect_eq(TOPIC(MIRROR_RESUME, "a"), KAFKA_INCONSISTENT_TOPIC_ID);
+    cr_expect_eq(TOPIC(MIRROR_REWIND, "a"), KAFKA_INCONSISTENT_TOPIC_ID);
+}
+
+Test(mirrors, a_promotion_is_one_decision_with_new_epochs)
+{
+    cr_expect_eq(grow("a", 3), KAFKA_POLICY_VIOLATION);
+    cr_expect_eq(ALTER(.action = MIRROR_DELETE), KAFKA_POLICY_VIOLATION);
+    int32_t leader = fixture_partition(f, "a", 1)->leader;
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a"), 0);
+    const struct meta_partition *p = fixture_partition(f, "a", 1);
+    cr_expect(p->leader == leader && p->leader_epoch == GAP + 8 && p->promoted_epoch == GAP + 8);
+    cr_expect(TOPIC(MIRROR_PROMOTE, "a") == 0 && record_count == 0);
+    cr_expect_eq(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_DELETED), KAFKA_INVALID_REQUEST);
+    cr_expect_eq(grow("a", 3), 0);
+
+    cr_assert_eq(TOPIC(MIRROR_FOLLOW, "b", .partition_count = 1), 0);
+    cr_expect(ALTER(.action = MIRROR_FINISH) == 0 && !meta_topic_is_mirrored(topic("b")));
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "c", .partition_count = 1), KAFKA_INVALID_REQUEST);
+    cr_expect(ALTER(.action = MIRROR_DELETE) == 0 && f->image.mirrors == NULL);
+    cr_expect_str_eq(topic("a")->mirror->source_cluster_id, "source");
+    cr_expect_eq(fixture_partition(f, "a", 1)->promoted_epoch, GAP + 8);
+}
+
+Test(mirrors, large_changes_take_several_requests)
+{
+    struct array big = LIST(struct alter_mirror_topic,
+                            {.name = TEXT("big"), .partition_count = DECIDE_PARTITIONS_MAX + 1},
+                            {.name = TEXT("b"), .partition_count = 1});
+    cr_expect_eq(ALTER(.action = MIRROR_FOLLOW, .topics = big), KAFKA_THROTTLING_QUOTA_EXCEEDED);
+    cr_expect(topic("big")->partition_count == DECIDE_PARTITIONS_MAX && topic("b") == NULL);
+    cr_expect_eq(ALTER(.action = MIRROR_FOLLOW, .topics = big), 0);
+    cr_expect(topic("big")->partition_count == DECIDE_PARTITIONS_MAX + 1 && topic("b") != NULL);
+    cr_expect_eq(ALTER(.action = MIRROR_FINISH), KAFKA_THROTTLING_QUOTA_EXCEEDED);
+    cr_expect(!f->image.mirrors->is_promoted && !meta_topic_is_mirrored(topic("b")));
+    cr_expect(ALTER(.action = MIRROR_FINISH) == 0 && f->image.mirrors->is_promoted);
+}
+
+Test(mirrors, a_rewind_commits_each_offset_before_it_copies)
+{
+    const int32_t epoch = 3 * GAP;
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a"), 0);
+    cr_expect_eq(TOPIC(MIRROR_REWIND, "a", .partition_count = 1), KAFKA_INVALID_PARTITIONS);
+    cr_assert_eq(TOPIC(MIRROR_REWIND, "a", .source_epoch = 2 * GAP, .source_topic_id = {{6}}), 0);
+    const struct meta_topic *t = topic("a");
+    cr_expect(epoch_of("a", 0) == epoch && t->partitions[0].promoted_epoch == 0);
+    cr_expect_eq(meta_mirror_rewind_offset(t, 1), MIRROR_REWIND_UNKNOWN);
+
+    cr_expect_eq(TOPIC(MIRROR_REWIND_TO, "a", .partitions = AT({0, epoch, 50}, {1, epoch - 1, 9})),
+                 KAFKA_FENCED_LEADER_EPOCH);
+    cr_expect(meta_mirror_rewind_offset(t, 0) == 50 && epoch_of("a", 0) == epoch + 1);
+    cr_expect(TOPIC(MIRROR_REWIND_TO, "a", .partitions = AT({0, epoch, 50}, {0, epoch + 1, 60})) ==
+                  0 &&
+              record_count == 0);
+    cr_expect(TOPIC(MIRROR_REWIND, "a") == 0 && record_count == 0);
+    cr_expect_eq(TOPIC(MIRROR_REWIND_TO, "a", .partitions = AT({0, epoch, MIRROR_REWIND_DONE})),
+                 KAFKA_FENCED_LEADER_EPOCH);
+    cr_expect_eq(TOPIC(MIRROR_REWIND_TO, "a", .partitions = AT({0, epoch + 1, MIRROR_REWIND_DONE})),
+                 0);
+    cr_expect_eq(t->mirror->state, MIRROR_REWINDING);
+    cr_expect_eq(TOPIC(MIRROR_REWIND_TO, "a", .partitions = AT({1, epoch, MIRROR_REWIND_DONE})), 0);
+    cr_expect(t->mirror->state == MIRROR_COPYING && t->mirror->rewind_count == 0);
+    cr_expect(t->mirror->cut_offsets[0] == 50 && t->mirror->cut_offsets[1] == -1);
+
+    cr_assert_eq(TOPIC(MIRROR_REWIND, "a"), 0);
+    cr_expect(t->mirror->cut_offsets[0] == -1 &&
+              meta_mirror_rewind_offset(t, 0) == MIRROR_REWIND_UNKNOWN);
+}
+
+Test(mirrors, a_topic_is_deleted_only_if_it_would_not_return)
+{
+    cr_expect_eq(delete_topic("a"), KAFKA_POLICY_VIOLATION);
+    cr_assert_eq(set("mirror.topics.exclude", "a"), 0);
+    cr_assert_eq(delete_topic("a"), 0);
+    cr_assert_eq(undelete("a", DELETED_RESTORE), 0);
+    cr_expect(meta_topic_is_mirrored(topic("a")) &&
+              fixture_partition(f, "a", 0)->restored_epoch == 0);
+
+    cr_assert_eq(delete_topic("a"), 0);
+    cr_assert_eq(set("mirror.topics.exclude", "b"), 0);
+    cr_assert_eq(TOPIC(MIRROR_FOLLOW, "a", .partition_count = 1), 0);
+    cr_expect_eq(undelete("a", DELETED_REPLACE), KAFKA_POLICY_VIOLATION);
+    cr_assert_eq(set("mirror.paused", "true"), 0);
+    cr_assert_eq(delete_topic("a"), 0);
+    cr_assert_eq(ALTER(.action = MIRROR_DELETE), 0);
+    cr_assert_eq(undelete("a", DELETED_RESTORE), 0);
+    cr_expect_eq(topic("a")->mirror->state, MIRROR_PROMOTED);
+    cr_expect_eq(fixture_partition(f, "a", 0)->promoted_epoch, epoch_of("a", 0));
+}
+
+Test(mirrors, a_recovery_of_the_quorum_stops_the_topics)
+{
+    recover_quorum();
+    cr_expect_eq(topic("a")->mirror->stop, MIRROR_STOP_RECOVERED);
+    cr_expect_gt(epoch_of("t", 0), 2 * GAP);
+}
+
+Test(mirrors, a_mirror_removes_only_its_own_acls)
+{
+    struct create_acls_request_creation ann = {ACL_RESOURCE_TOPIC,  TEXT("a"), ACL_PATTERN_LITERAL,
+                                               TEXT("User:ann"),    TEXT("*"), 3,
+                                               ACL_PERMISSION_ALLOW};
+    struct create_acls_request_creation bob = ann, admin = ann;
+    bob.principal = TEXT("User:bob");
+    admin.resource_type = ACL_RESOURCE_CLUSTER;
+    admin.resource_name = TEXT(ACL_CLUSTER_NAME);
+    admin.operation = META_ACL_OPERATION_ALL;
+    cr_expect_eq(ALTER(.action = MIRROR_FOLLOW_ACLS, .added_acls = ACLS(ann)),
+                 KAFKA_INVALID_REQUEST);
+    f->context.security = NULL;
+    cr_expect_eq(set("mirror.acls", "true"), KAFKA_SECURITY_DISABLED);
+    f->context.security = &security;
+    cr_assert_eq(set("mirror.acls", "true"), 0);
+    cr_expect_eq(ALTER(.action = MIRROR_FOLLOW_ACLS, .added_acls = ACLS(admin)),
+                 KAFKA_INVALID_REQUEST);
+    cr_assert_eq(ALTER(.action = MIRROR_FOLLOW_ACLS, .added_acls = ACLS(ann, bob, ann)), 0);
+    cr_expect_eq(f->image.security.acls->mirror_mark, meta_mirror_mark(f->image.mirrors));
+
+    struct create_acls_response reply;
+    cr_assert_eq(decide_create_acls(&f->image, &(struct security_context){.options = &security},
+                                    &(struct create_acls_request){ACLS(bob)}, &f->d, &reply),
+                 0);
+    commit();
+    cr_expect(ALTER(.action = MIRROR_FOLLOW_ACLS, .added_acls = ACLS(bob)) == 0 &&
+              record_count == 0);
+    cr_assert_eq(ALTER(.action = MIRROR_FOLLOW_ACLS, .removed_acls = ACLS(ann, bob, ann)), 0);
+    cr_assert_eq(f->image.security.acl_count, 1);
+    cr_expect_str_eq(f->image.security.acls->principal, "User:bob");
+}
+
+static void alter_randomly(struct prng *p, const char *name, int8_t action)
+{
+    const struct meta_topic *t = topic(name);
+    struct alter_mirror_partition at[3];
+    for (size_t i = 0; i < 3; i++) {
+        int32_t number = (int32_t)prng_range(p, 0, 4) - 1;
+        bool is_known = t != NULL && (uint32_t)number < t->partition_count;
+        at[i] = (struct alter_mirror_partition){number, is_known ? epoch_of(name, number) : 0,
+                                                (int64_t)prng_range(p, 0, 4) - 3};
+    }
+    struct alter_mirror_topic topics[2] = {{.name = TEXT(name), .partitions = {at, 3}}};
+    topics[0].source_epoch = (int32_t)prng_range(p, 0, 3) * GAP;
+    topics[0].partition_count = (int32_t)prng_range(p, 0, 4) - 1;
+    topics[0].stop = (int8_t)(1 + 2 * prng_range(p, 0, 1));
+    topics[1] = topics[0];
+    topics[1].name = TEXT("a");
+    (void)ALTER(.action = action, .topics = {topics, 2});
+}
+
+Test(mirrors, any_sequence_of_requests_gives_valid_decisions)
+{
+    static const char *const names[] = {"a", "t", "b.c", "b_c"};
+    struct prng p = prng_from_seed(44);
+    uint32_t states = 0;
+    for (int i = 0; i < 2000; i++) {
+        const char *name = names[prng_range(&p, 0, 3)];
+        int8_t action = (int8_t)prng_range(&p, 0, 15);
+        if (action == MIRROR_CREATE)
+            (void)create("m", "source", "2");
+        else if (action == 12)
+            (void)delete_topic(name);
+        else if (action == 13)
+            (void)undelete(name, DELETED_REPLACE);
+        else if (action != MIRROR_FINISH || i % 8 == 0)
+            alter_randomly(&p, name, action > 13 ? MIRROR_REWIND_TO : action);
+        if (topic(name) != NULL && topic(name)->mirror != NULL)
+            states |= 1u << topic(name)->mirror->state;
+    }
+    cr_expect_eq(states, 0x1e);
+}
