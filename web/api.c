@@ -206,7 +206,7 @@ static const struct kafka_api *find_api(struct slice name)
         KAFKA_API_DESCRIBE_SHARES,    KAFKA_API_STREAMS_DESCRIBE,
         KAFKA_API_DESCRIBE_BALANCE,   KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS,
         KAFKA_API_LIST_CONFIG_RESOURCES, KAFKA_API_DESCRIBE_CLIENT_METRICS,
-        KAFKA_API_DESCRIBE_TIERS,
+        KAFKA_API_DESCRIBE_TIERS,     KAFKA_API_DESCRIBE_MIRRORS,
     };
     /* clang-format on */
     for (size_t i = 0; i < sizeof read_only / sizeof read_only[0]; i++) {

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/controller_link/state.h"
+#include "broker/metrics/mirrors.h"
 #include "broker/metrics/names.h"
 #include "broker/metrics/tiers.h"
 #include "broker/metrics/totals.h"
@@ -416,6 +417,7 @@ static void write_all(struct link *l, bool with_names, struct writer *out)
     write_link(out, l);
     write_gauges(out, t);
     tier_metrics_write(t, l->options->tier.store, out);
+    mirror_metrics_write(t, out);
     write_memory_limits(out, &l->options->memory);
     for (size_t i = 0; i < sizeof dir_ids / sizeof dir_ids[0]; i++) write_dirs(out, l, dir_ids[i]);
     write_apis(out, t, BROKER_METRIC_REQUESTS);

@@ -74,6 +74,10 @@ static void copy_gauges(struct shard *s, struct shard_gauges *to)
     to->transaction_age_ms = from->transaction_age_ms;
     to->tier_partitions = from->tier_partitions;
     to->tier_shard = from->tier_shard;
+    to->mirrored_bytes = from->mirrored_bytes;
+    to->mirrored_records = from->mirrored_records;
+    writer_reset(&to->mirrors);
+    write_slice(&to->mirrors, writer_slice(&from->mirrors));
     writer_reset(&to->followers);
     write_slice(&to->followers, writer_slice(&from->followers));
     writer_reset(&to->dirs);

@@ -3,6 +3,7 @@
 
 #include "broker/groups/share/group.h"
 #include "broker/groups/streams/streams.h"
+#include "broker/metrics/mirrors.h"
 #include "broker/metrics/record.h"
 #include "broker/metrics/tiers.h"
 #include "broker/mirror/sync/sync.h"
@@ -62,6 +63,7 @@ static void count_partition(struct shard *s, struct partition *p, uint64_t now_m
     if (!partition_leads(p)) return;
 
     n->leaders++;
+    if (g->mirrors.size > 0) mirror_metrics_count(p, g);
     if (p->replica.isr.count < p->replica.replicas.count) {
         g->has_lagging = true;
         n->under_replicated +=
@@ -76,7 +78,7 @@ static bool is_count_due(const struct shard *s, uint64_t now_ms)
 {
     const struct metrics *m = s->metrics;
     bool is_changing = s->changes != m->partitions_changes || m->gauges.has_lagging ||
-                       m->gauges.transaction_age_ms > 0;
+                       m->gauges.transaction_age_ms > 0 || m->gauges.mirrors.size > 0;
     uint32_t pause_ms = s->partition_count / (is_changing ? PARTITIONS_PER_MS : 1);
     return now_ms >= m->partitions_counted_ms + pause_ms;
 }
@@ -92,6 +94,7 @@ static void count_partitions(struct shard *s, uint64_t now_ms)
     s->metrics->gauges.has_lagging = false;
     s->metrics->gauges.tier_partitions = (struct tier_partition_metrics){0};
     writer_reset(&s->metrics->gauges.followers);
+    mirror_metrics_begin(&s->host, &s->metrics->gauges);
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
         count_partition(s, p, now_ms);
 }
@@ -191,5 +194,6 @@ void gauges_update(struct shard *s)
     bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image) + mirror_syncs_bytes(&s->host);
     bytes[MEMORY_CLIENT_METRICS] = telemetry_pending_bytes(s); /* The link adds its list. */
     bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;
+    mirror_metrics_update(&s->host, &s->metrics->gauges);
     if (s->options->tier.store != NULL) tier_metrics_update(&s->host, &s->metrics->gauges);
 }

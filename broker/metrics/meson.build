@@ -1,3 +1,3 @@
 metrics_sources = files(
-  'activity.c', 'collect.c', 'gauges.c', 'names.c', 'record.c', 'report.c', 'tiers.c', 'topics.c', 'totals.c',
+  'activity.c', 'collect.c', 'gauges.c', 'mirrors.c', 'names.c', 'record.c', 'report.c', 'tiers.c', 'topics.c', 'totals.c',
 )

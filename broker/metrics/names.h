@@ -174,6 +174,24 @@
     X(TIER_SENT_BYTES, COUNTER, "store_sent_bytes_total", "", "", "Bytes sent to the store.")      \
     X(TIER_RECEIVED_BYTES, COUNTER, "store_received_bytes_total", "", "",                          \
       "Bytes received from it.")                                                                   \
+    X(MIRROR_PARTITIONS, GAUGE, "mirror_partitions", "mirror", "",                                 \
+      "Partitions led here that the mirror copies, without those of stopped topics. The metrics "  \
+      "of mirrors are served while one exists that is not promoted.")                              \
+    X(MIRROR_FAILING, GAUGE, "mirror_failing_partitions", "mirror", "",                            \
+      "Those that cannot be fetched from the source.")                                             \
+    X(MIRROR_LAG_RECORDS, GAUGE, "mirror_lag_records", "mirror", "",                               \
+      "Records that they lack, as of the source's last response.")                                 \
+    X(MIRROR_LAG_SECONDS, GAUGE, "mirror_lag_seconds", "mirror", "",                               \
+      "The longest time whose records one of them may lack. It rises while nothing is fetched.")   \
+    X(MIRROR_SYNC_AGE, GAUGE, "mirror_sync_age_seconds", "mirror", "",                             \
+      "Time since topics, settings and group offsets were last copied. Only on the mirror's "      \
+      "coordinator, as is the following.")                                                         \
+    X(MIRROR_SYNC_FAILING, GAUGE, "mirror_sync_failing", "mirror", "",                             \
+      "1 if the last attempt to copy them has failed.")                                            \
+    X(MIRROR_BYTES, COUNTER, "mirror_copied_bytes_total", "", "",                                  \
+      "Bytes of batches that leaders here have copied from sources.")                              \
+    X(MIRROR_RECORDS, COUNTER, "mirror_copied_records_total", "", "",                              \
+      "Their records.")                                                                            \
     X(MEMORY, GAUGE, "memory_bytes", "class", "", "Memory by its use.")                            \
     X(MEMORY_LIMIT, GAUGE, "memory_limit_bytes", "class", "", "The limit of each use.")            \
     X(MEMORY_BUDGET, GAUGE, "memory_budget_bytes", "", "",                                         \

@@ -55,13 +55,15 @@ void follower_metrics_add(struct writer *followers, struct follower_metrics f)
 void shard_gauges_init(struct shard_gauges *g)
 {
     *g = (struct shard_gauges){.followers = writer_with(ITEMS_MAX_BYTES),
-                               .dirs = writer_with(ITEMS_MAX_BYTES)};
+                               .dirs = writer_with(ITEMS_MAX_BYTES),
+                               .mirrors = writer_with(ITEMS_MAX_BYTES)};
 }
 
 void shard_gauges_close(struct shard_gauges *g)
 {
     writer_close(&g->followers);
     writer_close(&g->dirs);
+    writer_close(&g->mirrors);
     for (enum lag_kind kind = 0; kind < LAG_KIND_COUNT; kind++) lag_report_unref(g->lags[kind]);
     *g = (struct shard_gauges){0};
 }

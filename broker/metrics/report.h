@@ -11,6 +11,7 @@
 #include "broker/lag/report.h"
 #include "broker/partition/state/tier_state.h"
 #include "journal/latency.h"
+#include "proto/meta/meta_mirror.h"
 
 /* clang-format off */
 #define REQUEST_PHASES(X) \
@@ -89,6 +90,19 @@ struct tier_shard_metrics {
     int64_t backup_age_ms;
 };
 
+/* Of one mirror on a shard. */
+struct mirror_metrics {
+    struct uuid id;
+    char name[META_MIRROR_NAME_MAX + 1];
+    uint64_t partition_count;
+    uint64_t failing_count;
+    uint64_t lag_records;
+    uint64_t lag_ms;
+    bool is_coordinator;
+    bool is_sync_failing;
+    int64_t sync_age_ms; /* -1: unknown. */
+};
+
 /* The current values of a shard. */
 struct shard_gauges {
     uint64_t memory_bytes[MEMORY_CLASS_COUNT];
@@ -100,6 +114,9 @@ struct shard_gauges {
     struct lag_report *lags[LAG_KIND_COUNT]; /* One reference each, or NULL. */
     struct tier_partition_metrics tier_partitions;
     struct tier_shard_metrics tier_shard;
+    struct writer mirrors; /* struct mirror_metrics */
+    uint64_t mirrored_bytes;
+    uint64_t mirrored_records;
 };
 
 struct metrics_report {

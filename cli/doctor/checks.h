@@ -18,6 +18,7 @@ void check_versions(struct report *r, const json_t *facts);
 void check_topics(struct report *r, const json_t *facts);
 void check_consumers(struct report *r, const json_t *facts);
 void check_balance(struct report *r, const json_t *facts);
+void check_mirrors(struct report *r, const json_t *facts);
 void check_store(struct report *r, const json_t *facts);
 
 /* ---- Reading the facts. ---- */

@@ -20,5 +20,6 @@ void checks_run(struct report *r, const json_t *facts)
     check_topics(r, facts);
     check_consumers(r, facts);
     check_store(r, facts);
+    check_mirrors(r, facts);
     check_balance(r, facts);
 }

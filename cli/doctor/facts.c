@@ -223,11 +223,9 @@ static void add_surveys(json_t *facts, uint32_t timeout_ms)
     static const struct {
         const char *key;
         int (*run)(const void *target);
-    } surveys[] = {{"topics", survey_topics},
-                   {"transactions", survey_transactions},
-                   {"groups", survey_groups},
-                   {"tiers", survey_tiers},
-                   {"replicas", survey_replicas}};
+    } surveys[] = {{"topics", survey_topics},   {"transactions", survey_transactions},
+                   {"groups", survey_groups},   {"tiers", survey_tiers},
+                   {"mirrors", survey_mirrors}, {"replicas", survey_replicas}};
     const json_t *cluster = member(facts, "cluster");
     struct survey_target target = {text_in(cluster, "address"), timeout_ms};
     struct task tasks[sizeof surveys / sizeof surveys[0]];

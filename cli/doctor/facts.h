@@ -12,7 +12,7 @@
  *                  at any address. Without it, `is_refused` tells that no connection was accepted.
  *                  `inter_broker_probe` is that of a broker's advertised inter-broker address
  *   topics         the result of survey_topics() (survey.h)
- *   transactions, groups, tiers, replicas   the results of the other surveys
+ *   transactions, groups, tiers, mirrors, replicas   the results of the other surveys
  *
  * Where a part could not be read, it has a text `error`. */
 #ifndef CLI_DOCTOR_FACTS_H

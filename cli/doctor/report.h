@@ -36,8 +36,10 @@
     X(STORE_MISSING,        "store-missing",        "error")       \
     X(UPLOADS,              "uploads",              "error")       \
     X(CORRUPT_OBJECT,       "corrupt-object",       "error")       \
+    X(MIRROR_STOPPED,       "mirror-stopped",       "error")       \
     X(CERTIFICATE_EXPIRED,  "certificate-expired",  "error")       \
     X(CERTIFICATE_EXPIRY,   "certificate-expiry",   "warning")     \
+    X(MIRROR_FAILING,       "mirror-failing",       "warning")     \
     X(CLOCK,                "clock",                "warning")     \
     X(DISK_SPACE,           "disk-space",           "warning")     \
     X(DISK_INODES,          "disk-inodes",          "warning")     \

@@ -6,6 +6,7 @@
 #include "cli/client/message_json.h"
 #include "cli/doctor/tasks.h"
 #include "cli/health/health.h"
+#include "cli/health/mirrors.h"
 #include "cli/health/tiers.h"
 #include "common/text/text.h"
 #include "proto/kafka/kafka_apis.h"
@@ -122,6 +123,24 @@ int survey_tiers(const void *target)
     result = health_tiers(&s, &none, TIERS_WITH_STORES | TIERS_CHECK_STORES);
     json_object_del(result, "partitions");
     if (json_array_size(json_object_get(result, "brokers")) == 0) json_object_clear(result);
+    return end(&s, result);
+}
+
+int survey_mirrors(const void *target)
+{
+    struct cli_session s;
+    begin(&s, target);
+    if (wire_is_foreign(&s.any)) return end(&s, json_object());
+
+    json_t *result = health_mirrors(s.bootstrap, s.timeout_ms), *stopped = json_array(),
+           *row = NULL;
+    const char *name = NULL;
+    json_object_foreach(json_object_get(result, "topics"), name, row) {
+        json_object_del(row, "partitions");
+        if (*text_in(row, "stop") != 0) json_array_append(stopped, row);
+    }
+    json_object_del(result, "topics");
+    json_object_set_new(result, "stopped", stopped);
     return end(&s, result);
 }
 

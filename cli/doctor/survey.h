@@ -18,6 +18,7 @@ int survey_topics(const void *target);
 int survey_transactions(const void *target);
 int survey_groups(const void *target);
 int survey_tiers(const void *target);
+int survey_mirrors(const void *target); /* With the list `stopped` instead of `topics`. */
 int survey_replicas(const void *target);
 
 #endif

@@ -7,6 +7,7 @@
 #include "cli/base/clock.h"
 #include "cli/configs/settings.h"
 #include "cli/health/logs.h"
+#include "cli/health/mirrors.h"
 #include "cli/health/tiers.h"
 
 #define TIMEOUT_MS_MAX 3000 /* The leaders and replicas matter more than these details. */
@@ -168,6 +169,52 @@ static void add_tiers(struct cli_session *s, struct view *v, struct strings *cau
     strings_close(&topics);
 }
 
+static json_t *mirror_of(const json_t *topic, const json_t *progress)
+{
+    static const char *const keys[] = {"source_end_offset", "lag_records", "lag_ms", "fault"};
+    const char *state = text_in(topic, "state");
+    if (flag_in(topic, "is_paused") && strcmp(state, "copying") == 0) state = "paused";
+    json_t *own = json_pack("{s:s, s:s}", "name", text_in(topic, "mirror"), "state", state);
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        json_t *value = json_object_get(progress, keys[i]);
+        json_object_set(own, keys[i], value != NULL ? value : json_null());
+    }
+    return own;
+}
+
+static void add_cause(struct strings *causes, const char *prefix, const char *cause)
+{
+    if (*cause == 0) return;
+    char *text = format_text("%s%s", prefix, cause);
+    strings_add(causes, text);
+    free(text);
+}
+
+static void add_mirrors(const struct cli_session *s, struct view *v, struct strings *causes)
+{
+    if (!health_may_be_mirrored(v)) return;
+
+    json_t *result = health_mirrors(s->bootstrap, s->timeout_ms), *sum = json_object(), *row = NULL;
+    const char *stop = "";
+    size_t i = 0;
+    json_array_foreach(v->partitions, i, row)
+    {
+        const json_t *topic =
+            json_object_get(json_object_get(result, "topics"), text_in(row, "topic"));
+        if (topic == NULL) continue;
+        const json_t *progress = json_array_get(json_object_get(topic, "partitions"),
+                                                (size_t)number_in(row, "partition"));
+        json_object_set_new(row, "mirror", mirror_of(topic, progress));
+        health_add_mirrored(sum, progress);
+        if (*stop == 0) stop = text_in(topic, "stop");
+    }
+    add_cause(causes, "it is unknown which topics are mirrored: ", text_in(result, "error"));
+    add_cause(causes, "the mirrored topic ", stop);
+    add_cause(causes, "the mirror cannot copy ", text_in(sum, "fault"));
+    json_decref(sum);
+    json_decref(result);
+}
+
 void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int64_t at_ms,
                  struct strings *causes)
 {
@@ -178,6 +225,7 @@ void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int
     (void)session_attempt(&s);
     session_skip_hung(&s);
     add_tiers(&s, v, causes);
+    add_mirrors(&s, v, causes);
     add_logs(&s, v, at_ms, causes);
     add_settings(&s, v, causes);
     session_close(&s);

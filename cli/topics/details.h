@@ -8,7 +8,8 @@
 /* Adds {start_offset, end_offset, size_bytes, configs} to each partition of the view. What is
  * unknown is null, and `causes` receives why. It waits only briefly for a broker. Unless `at_ms` is
  * -1, it also adds offset_at_time: that of the first record from then on, or else the end. A
- * partition with objects or uploads also gets `tier`, with the fields of DescribeTiers. */
+ * partition with objects or uploads also gets `tier`, with the fields of DescribeTiers. A
+ * mirrored one gets `mirror`: {name, state, source_end_offset, lag_records, lag_ms, fault}. */
 void details_add(struct view *v, const char *bootstrap, uint32_t timeout_ms, int64_t at_ms,
                  struct strings *causes);
 

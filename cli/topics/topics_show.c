@@ -50,7 +50,7 @@ static bool is_changing(const json_t *row)
 
 /* A column that is not shown has the width 0. */
 struct widths {
-    int topic, elr, moves, start, end, at, tier_offset;
+    int topic, epoch, elr, moves, start, end, at, tier_offset, mirror, mirror_lag;
 };
 
 static void widen(int *width, const char *text)
@@ -61,12 +61,13 @@ static void widen(int *width, const char *text)
 static struct widths widths_of(const struct view *v)
 {
     char text[IDS_SIZE];
-    struct widths w = {.topic = 5, .elr = 3, .start = 5, .end = 3};
+    struct widths w = {.topic = 5, .epoch = 5, .elr = 3, .start = 5, .end = 3};
     size_t i = 0;
     const json_t *row = NULL;
     json_array_foreach(v->partitions, i, row)
     {
         widen(&w.topic, text_in(row, "topic"));
+        widen(&w.epoch, details_number(row, "leader_epoch", text));
         widen(&w.elr, ids_text(row, "elr", text));
         if (is_changing(row)) widen(&w.moves, "MOVES");
         widen(&w.moves, move_text(row, text));
@@ -75,6 +76,13 @@ static struct widths widths_of(const struct view *v)
         const json_t *tier = json_object_get(row, "tier");
         if (tier != NULL) widen(&w.tier_offset, "LOCAL-START");
         if (tier != NULL) widen(&w.tier_offset, details_number(row, "end_offset", text));
+        const json_t *mirror = json_object_get(row, "mirror");
+        if (mirror != NULL) {
+            widen(&w.mirror, "MIRROR");
+            widen(&w.mirror, text_in(mirror, "name"));
+            widen(&w.mirror_lag, "MIRROR-LAG");
+            widen(&w.mirror_lag, details_number(mirror, "lag_records", text));
+        }
         if (json_object_get(row, "offset_at_time") == NULL) continue;
         widen(&w.at, "AT-TIME");
         widen(&w.at, details_number(row, "offset_at_time", text));
@@ -95,6 +103,18 @@ static char *tier_cells(const json_t *tier, int width)
                        flag_in(tier, "is_uploading") ? details_size(tier, "lag_bytes", lag) : "-");
 }
 
+#define MIRROR_CELLS "%-*s  %-12s  %-*s  "
+
+/* The caller frees the text. */
+static char *mirror_cells(const json_t *mirror, struct widths w)
+{
+    char lag[VALUE_TEXT_SIZE];
+    if (w.mirror == 0) return copy_text("");
+    return format_text(MIRROR_CELLS, w.mirror, mirror != NULL ? text_in(mirror, "name") : "-",
+                       mirror != NULL ? text_in(mirror, "state") : "-", w.mirror_lag,
+                       details_number(mirror, "lag_records", lag));
+}
+
 /* Returns the cells from ELR on, which the caller frees. A topic's settings are on its first line.
  */
 static char *last_cells(const json_t *row, struct widths w, bool has_details, bool is_first)
@@ -106,12 +126,14 @@ static char *last_cells(const json_t *row, struct widths w, bool has_details, bo
 
     char *configs = is_first ? details_configs(row) : copy_text("");
     char *tier = tier_cells(json_object_get(row, "tier"), w.tier_offset);
+    char *mirror = mirror_cells(json_object_get(row, "mirror"), w);
     char *text = format_text(
-        "%-*s  %-*s%-*s  %-*s  %-9s  %-*s%s%s", w.elr, ids_text(row, "elr", elr),
+        "%-*s  %-*s%-*s  %-*s  %-9s  %-*s%s%s%s", w.elr, ids_text(row, "elr", elr),
         w.moves > 0 ? w.moves + 2 : 0, move, w.start, details_number(row, "start_offset", start),
         w.end, details_number(row, "end_offset", end), details_size(row, "size_bytes", size),
         w.at > 0 ? w.at + 2 : 0, w.at > 0 ? details_number(row, "offset_at_time", at) : "", tier,
-        configs);
+        mirror, configs);
+    free(mirror);
     free(tier);
     free(configs);
     return text;
@@ -122,8 +144,8 @@ static void print_rows(const struct view *v, bool is_terminal, bool has_details)
 {
     char replicas[IDS_SIZE], isr[IDS_SIZE];
     struct widths w = widths_of(v);
-    printf("%-*s  PARTITION  LEADER  EPOCH  %-12s  %-12s  %-*s", w.topic, "TOPIC", "REPLICAS",
-           "ISR", w.elr, "ELR");
+    printf("%-*s  PARTITION  LEADER  %-*s  %-12s  %-12s  %-*s", w.topic, "TOPIC", w.epoch, "EPOCH",
+           "REPLICAS", "ISR", w.elr, "ELR");
     if (w.moves > 0) printf("  %-*s", w.moves, "MOVES");
     if (has_details)
         printf("  %-*s  %-*s  SIZE       %-*s", w.start, "START", w.end, "END",
@@ -131,6 +153,8 @@ static void print_rows(const struct view *v, bool is_terminal, bool has_details)
     if (has_details && w.tier_offset > 0)
         printf(TIER_CELLS, w.tier_offset, "LOCAL-START", w.tier_offset, "REMOTE-END", "REMOTE-SIZE",
                "UPLOAD-LAG");
+    if (has_details && w.mirror > 0)
+        printf(MIRROR_CELLS, w.mirror, "MIRROR", "MIRROR-STATE", w.mirror_lag, "MIRROR-LAG");
     puts(has_details ? "CONFIGS" : "");
     size_t i = 0;
     const json_t *row = NULL;
@@ -140,9 +164,9 @@ static void print_rows(const struct view *v, bool is_terminal, bool has_details)
             i == 0 || strcmp(text_in(row, "topic"),
                              text_in(json_array_get(v->partitions, i - 1), "topic")) != 0;
         char *rest = last_cells(row, w, has_details, is_first);
-        table_row(colour_of(row, is_terminal), "%-*s  %-9lld  %-6lld  %-5lld  %-12s  %-12s  %s",
+        table_row(colour_of(row, is_terminal), "%-*s  %-9lld  %-6lld  %-*lld  %-12s  %-12s  %s",
                   w.topic, text_in(row, "topic"), number_in(row, "partition"),
-                  number_in(row, "leader"), number_in(row, "leader_epoch"),
+                  number_in(row, "leader"), w.epoch, number_in(row, "leader_epoch"),
                   ids_text(row, "replicas", replicas), ids_text(row, "isr", isr), trim(rest));
         free(rest);
     }

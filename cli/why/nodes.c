@@ -5,6 +5,7 @@
 #include "cli/why/balance.h"
 #include "cli/why/events.h"
 #include "cli/why/health.h"
+#include "cli/why/mirrors.h"
 #include "cli/why/replicas.h"
 #include "cli/why/subjects.h"
 #include "cli/why/tiers.h"
@@ -295,5 +296,6 @@ int explain_cluster(struct why_report *r)
     if (count == 0 && has_controller && !is_damaged) why_say(r, "All replicas are in sync.");
     explain_balance(r, NULL, ANY_NUMBER, ANY_NUMBER);
     if (!r->is_last_known) explain_stores(r, ANY_NUMBER);
+    if (!r->is_last_known) explain_mirrors(r);
     return finish(r, has_controller);
 }

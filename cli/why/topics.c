@@ -7,6 +7,7 @@
 #include "cli/why/balance.h"
 #include "cli/why/events.h"
 #include "cli/why/health.h"
+#include "cli/why/mirrors.h"
 #include "cli/why/replicas.h"
 #include "cli/why/subjects.h"
 #include "cli/why/tiers.h"
@@ -49,6 +50,7 @@ int explain_partition(struct why_report *r, char *topic, int32_t partition)
         replicas_explain(r, row, r->events, replicas_min_isr(r, topic), r->facts);
         explain_balance(r, topic, partition, ANY_NUMBER);
         if (!r->is_last_known) explain_tiers(r, topic, partition);
+        if (!r->is_last_known) explain_mirrored(r, topic, partition);
         if (!has_events) (void)explain_damage(r, topic, partition);
         partition_txns_json(&txns, r->facts);
         why_print_answer(r);
@@ -165,6 +167,7 @@ static void explain_partitions(struct why_report *r, char *topic)
                     : "All replicas are in sync, and the preferred leaders lead.");
     explain_balance(r, topic, ANY_NUMBER, ANY_NUMBER);
     if (!r->is_last_known) explain_tiers(r, topic, ANY_NUMBER);
+    if (!r->is_last_known) explain_mirrored(r, topic, ANY_NUMBER);
     explain_transactions(r, topic);
 
     json_t *facts = worst != NULL ? json_object() : json_null();

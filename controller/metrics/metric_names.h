@@ -54,6 +54,10 @@
       "Times that this controller gave an existing partition a new leader.")                       \
     X(UNCLEAN, COUNTER, "unclean_leader_elections_total", "", "",                                  \
       "Those of them that may have lost acknowledged records.")                                    \
+    X(MIRROR_TOPICS, GAUGE, "mirror_topics", "mirror,state", "",                                   \
+      "Topics of a mirror that are copying, stopped, rewinding or promoted.")                      \
+    X(MIRROR_PAUSED, GAUGE, "mirror_paused", "mirror", "",                                         \
+      "1 if the mirror is paused.")                                                                \
     X(BALANCER_STATE, GAUGE, "balancer_state", "state", "",                                        \
       "1 for the state of the balancer: off, idle, proposing, paused, waiting or moving. "         \
       "Only on the leader, as are the following.")                                                 \

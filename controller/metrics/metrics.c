@@ -8,6 +8,7 @@
 #include "proto/config/topic_configs.h"
 #include "proto/meta/voter_ids.h"
 #include "proto/metrics/metrics_process.h"
+#include "proto/mirror/settings.h"
 #include "security/nodes/metrics.h"
 
 #define TIMED_MAX 256 /* Uncommitted decisions. Further ones are not timed. */
@@ -212,6 +213,31 @@ static void write_partitions(struct writer *out, const struct meta_image *image)
     WRITE(out, IMBALANCE, totals->not_preferred);
 }
 
+static void write_mirrors(struct writer *out, const struct meta_image *image)
+{
+    if (image->mirrors == NULL) return;
+
+    struct metric_out o = BEGIN(out, MIRROR_TOPICS);
+    for (const struct meta_mirror *m = image->mirrors; m != NULL; m = m->hh.next) {
+        uint64_t counts[MIRROR_PROMOTED + 1] = {0};
+        for (const struct meta_topic *t = image->topics_by_id; t != NULL; t = t->by_id.next) {
+            if (t->mirror != NULL && uuid_equal(t->mirror->mirror_id, m->id))
+                counts[t->mirror->state]++;
+        }
+        for (int32_t state = MIRROR_COPYING; state <= MIRROR_PROMOTED; state++)
+            metric_put(
+                &o,
+                METRIC_LABELS(slice_of_text(m->name), slice_of_text(meta_mirror_state_name(state))),
+                counts[state]);
+    }
+    metric_end(&o);
+    o = BEGIN(out, MIRROR_PAUSED);
+    for (const struct meta_mirror *m = image->mirrors; m != NULL; m = m->hh.next)
+        metric_put_named(&o, m->name,
+                         mirror_setting_number(mirror_settings_of(m), "mirror.paused") != 0);
+    metric_end(&o);
+}
+
 static void write_unsolved(struct writer *out, const struct planner_unsolved *u)
 {
     struct metric_out o = BEGIN(out, BALANCER_UNSOLVED);
@@ -309,6 +335,7 @@ void controller_metrics_write(struct controller *c, struct writer *out)
     write_partitions(out, &c->committed);
     WRITE(out, ELECTIONS, m->elections);
     WRITE(out, UNCLEAN, m->unclean_elections);
+    write_mirrors(out, &c->committed);
     write_balancer(out, c);
     write_memory(out, c);
     write_network(out, c);

@@ -196,6 +196,39 @@ groups:
           action: "The broker's log has the cause. A restore would miss the topics, settings and users since the last backup."
           manual: docs/tiered-storage.md#failures
 
+  - name: jackdaw-mirrors
+    rules:
+      - alert: JackdawMirrorStopped
+        expr: >-
+          max by (cluster, mirror) (
+            jackdaw_controller_mirror_topics{state="stopped"} and on (job, instance) jackdaw_controller_leader == 1
+          ) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Topics that the mirror {{ $labels.mirror }} no longer copies: {{ $value }}"
+          action: "`jackdaw mirror describe NAME` has the cause for each topic, and the commands to resume, promote or delete it."
+          manual: docs/monitoring.md#mirrors
+
+      - alert: JackdawMirrorFailing
+        expr: max by (cluster, mirror) (jackdaw_broker_mirror_failing_partitions > 0 or jackdaw_broker_mirror_sync_failing > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} cannot copy records, topics or group offsets"
+          action: "`jackdaw mirror describe NAME` has the cause. If the source is lost, see `jackdaw mirror failover`."
+          manual: docs/monitoring.md#mirrors
+
+      # A mirror that is catching up does not count. One that is paused does.
+      - alert: JackdawMirrorLag
+        expr: max by (cluster, mirror) (jackdaw_broker_mirror_lag_seconds > 10 and delta(jackdaw_broker_mirror_lag_seconds[5m]) >= 0)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is {{ $value | humanizeDuration }} behind its source and does not catch up"
+          action: "`jackdaw mirror describe NAME` shows the lag of each topic. Check whether it is paused, its rate, and the source's quotas."
+          manual: docs/monitoring.md#mirrors
+
   - name: jackdaw-clients
     rules:
       # The excluded errors are part of a change of leader or of a transaction. Clients retry them.

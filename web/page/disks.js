@@ -28,8 +28,7 @@ async function loadDisks() {
 function usageBar(disk) {
   if (disk.used == null) return UNKNOWN;
   const percent = Math.round(100 * disk.used);
-  return h("span.usage", h("svg", { viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
-    h("rect", { width: percent, height: 6, class: disk.health === "full" ? "bad" : percent >= 85 ? "warn" : null })), `${percent}\u00a0%`);
+  return percentBar(percent, disk.health === "full" ? "bad" : percent >= 85 ? "warn" : null);
 }
 
 function diskMovesCard(disks) {

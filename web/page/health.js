@@ -126,12 +126,13 @@ function useHealth(mayDescribeCluster) {
   const [damage, elections, certificates] = !mayDescribeCluster ? [] : [use("damage", loadDamage, { ...slow, coversAll: true }),
     use("lossy elections", loadLossyElections, { ...slow, needsController: true }), use("certificates", loadCertificates, { everyMs: 60000 })];
   const stores = mayDescribeCluster ? useStores() : undefined;
+  const mirrors = mayDescribeCluster && currentCluster().topics.some(mayBeMirrored) ? useMirrors(5000) : undefined;
   const parts = [["groups", groups], ["transactions", transactions], ["replicas", damage], ["lost records", elections],
-    ["certificates", certificates], ["the object store", stores]].filter(([, resource]) => resource);
+    ["certificates", certificates], ["the object store", stores], ["mirrors", mirrors]].filter(([, resource]) => resource);
   const lateGroups = (groups.data?.groups ?? []).map(g => ({ id: g.id, ...groupLateness(g) }));
   return {
     found: [...damageFindings(damage?.data?.replicas ?? [], elections?.data ?? []), ...storeFindings(stores?.data),
-      ...transactionFindings(transactions.data?.open ?? []),
+      ...mirrorFindings(mirrors?.data), ...transactionFindings(transactions.data?.open ?? []),
       shareFinding(groups.data?.groups ?? []), ...groupFindings(lateGroups), certificateFinding(certificates?.data?.certificates ?? [])].filter(Boolean),
     unchecked: parts.map(([what, { failure, data }]) => [what, failure ?? data?.problems?.[0]]).filter(([, cause]) => cause)
       .map(([what, cause]) => `${what} (${cause.message})`),

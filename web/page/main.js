@@ -1,7 +1,7 @@
 // main.js -- the header, the choice of the view, and the timers.
 
 const SESSION_EVERY_MS = 250;
-const SECTIONS = [["", "Overview", "brokers"], ["topics", "Topics", "partitions"], ["groups", "Groups"],
+const SECTIONS = [["", "Overview", "brokers"], ["topics", "Topics", "partitions", "mirrors"], ["groups", "Groups"],
   ["transactions", "Transactions"], ["clients", "Clients", "client-metrics"], ["disks", "Disks"], ["balance", "Balance"], ["users", "Security", "acls", "quotas"],
   ["settings", "Settings"], ["events", "Events"]];
 const THEMES = ["auto", "light", "dark"];
@@ -62,6 +62,7 @@ function currentView() {
     brokers: cluster => (name == null ? overviewView(cluster) : brokerView(cluster, name)),
     topics: cluster => (name ? topicView(cluster, name, tab) : topicsView(cluster)),
     partitions: partitionsView,
+    mirrors: () => (name ? mirrorView(name) : mirrorsView()),
     groups: () => (name == null ? groupsView() : groupView(name)),
     transactions: transactionsView,
     clients: () => (name ? clientView(name) : clientsView()),

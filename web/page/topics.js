@@ -23,7 +23,7 @@ function topicStatus(topic) {
 }
 
 function topicTabs(current) {
-  return tabs("Topics or partitions", [["Topics", ["topics"], current === "topics"], ["Partitions", ["partitions"], current === "partitions"]]);
+  return tabs("Topics, partitions or mirrors", ["topics", "partitions", "mirrors"].map(path => [capitalized(path), [path], current === path]));
 }
 
 function leaderCounts(topic) {
@@ -49,7 +49,8 @@ function topicsView(cluster) {
       label: "Topics", rows, keyOf: topic => topic.name,
       none: cluster.topics.length > 0 ? "No topic matches." : ["There are no topics. To create one:", createTopicCommand()],
       columns: [
-        { title: "Topic", class: "name", cell: t => [topicLink(t.name), t.isInternal && [" ", h("span.tag", "internal")]], sortBy: t => t.name },
+        { title: "Topic", class: "name", cell: t => [topicLink(t.name), t.isInternal && [" ", h("span.tag", "internal")], mirrorTag(t)],
+          sortBy: t => t.name },
         { title: "State", class: "text", cell: topicStatus, sortBy: t => -(t.leaderless * 1e6 + t.underReplicated) },
         { title: "Leaders", cell: leaderCounts },
         numberColumn("Partitions", t => t.partitions.length),
@@ -233,7 +234,7 @@ function topicView(cluster, name, tab) {
       notice("warn", session.login === "none" ? "This topic does not exist." : "This topic does not exist, or you need Describe on it.")];
   }
   const head = [
-    heading(named(name), parent, topicStatus(topic), session.login !== "none" && anchor(["acls"], { type: TOPIC, name }, "ACLs")),
+    heading(named(name), parent, topicStatus(topic), mirrorTag(topic), session.login !== "none" && anchor(["acls"], { type: TOPIC, name }, "ACLs")),
     tabs("Parts of the topic", [["Partitions", ["topics", name], tab !== "records"], ["Records", ["topics", name, "records"], tab === "records"]]),
   ];
   if (tab === "records") return [head, recordsCard(topic)];
@@ -245,7 +246,7 @@ function topicView(cluster, name, tab) {
     head,
     partitionsCard(plural(topic.partitions.length, "partition"), topic.partitions,
       { topic, moves: movesOf(events.data?.events), reassignments: useReassignments(topic).data }),
-    topicTiersCard(topic),
+    topicMirrorCard(topic), topicTiersCard(topic),
     card(filter.partition < 0 ? "Events of this topic" : `Events of partition ${partition}`, anchor(["events"], { topic: name }, "All events"),
       loaded(events, data => eventList(data.events, filter))),
     h("div.pair", topicGroupsCard(topic), configCard(topic)),

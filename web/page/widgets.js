@@ -72,6 +72,11 @@ function facts(pairs) {
   return h("dl.facts", pairs.filter(Boolean).map(([label, value]) => h("div", { key: label }, h("dt", label), h("dd", value))));
 }
 
+function percentBar(percent, level = null) {
+  return h("span.usage", h("svg", { viewBox: "0 0 100 6", preserveAspectRatio: "none", "aria-hidden": "true" },
+    h("rect", { width: percent, height: 6, class: level })), `${percent}\u00a0%`);
+}
+
 function notice(level, ...text) {
   return h("p.notice", { class: level }, icon(level), h("span", text));
 }
