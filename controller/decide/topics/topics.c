@@ -668,6 +668,19 @@ static struct refusal grow(struct growth *g,
     return GRANTED;
 }
 
+/* The former source of a topic may add the same partitions, at epoch 0. A rewind finds the
+ * divergence only if the epochs differ. The new partitions are the records from `first` on. */
+static void continue_epochs(const struct meta_topic *topic, uint32_t first, struct decision *d)
+{
+    if (topic->mirror == NULL) return;
+
+    int32_t epoch = 0;
+    for (uint32_t i = 0; i < topic->partition_count; i++) {
+        if (topic->partitions[i].leader_epoch > epoch) epoch = topic->partitions[i].leader_epoch;
+    }
+    for (uint32_t i = first; i < d->count; i++) d->records[i].partition.leader_epoch = epoch;
+}
+
 static int create_partitions(const struct meta_image *image,
                              const struct create_partitions_request *request, bool is_of_mirror,
                              struct decision *d, struct create_partitions_response *reply)
@@ -692,6 +705,8 @@ static int create_partitions(const struct meta_image *image,
                                                      : grow(&g, &topics[i]);
         if (refusal.error == 0) refusal = capacity_take(image, topics[i].name, before, d);
         if (refusal.error == 0 && !request->validate_only) refusal = charge(d, d->count - before);
+        if (refusal.error == 0)
+            continue_epochs(meta_topic_by_name(image, topics[i].name), before, d);
         if (refusal.error != 0) decision_truncate(d, before);
         results[i] = (struct create_partitions_response_topic){
             .name = topics[i].name, .error_code = refusal.error, .error_message = refusal.text};

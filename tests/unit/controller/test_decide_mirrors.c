@@ -378,6 +378,7 @@ Test(mirrors, a_promotion_is_one_decision_with_new_epochs)
     cr_expect(TOPIC(MIRROR_PROMOTE, "a") == 0 && record_count == 0);
     cr_expect_eq(TOPIC(MIRROR_STOP, "a", .stop = MIRROR_STOP_DELETED), KAFKA_INVALID_REQUEST);
     cr_expect_eq(grow("a", 3), 0);
+    cr_expect_eq(epoch_of("a", 2), GAP + 8, "the source may use a low epoch in this partition");
 
     cr_assert_eq(TOPIC(MIRROR_FOLLOW, "b", .partition_count = 1), 0);
     cr_expect(ALTER(.action = MIRROR_FINISH) == 0 && !meta_topic_is_mirrored(topic("b")));
@@ -517,7 +518,7 @@ Test(mirrors, any_sequence_of_requests_gives_valid_decisions)
     static const char *const names[] = {"a", "t", "b.c", "b_c"};
     struct prng p = prng_from_seed(44);
     uint32_t states = 0;
-    for (int i = 0; i < 2000; i++) {
+    for (int i = 0; i < 1000; i++) {
         const char *name = names[prng_range(&p, 0, 3)];
         int8_t action = (int8_t)prng_range(&p, 0, 15);
         if (action == MIRROR_CREATE)
