@@ -11,18 +11,41 @@
 #include "cli/mirror/show.h"
 
 #define PROBE_MS 3000
+#define CONTACT_SLACK_MS 500 /* The last responses of a dead source may be read late. */
 #define ROWS_SHOWN_MAX 50
 
-/* Returns whether the source runs. A refused login is a sign of life, too. */
-static bool probe(struct cutover *x, struct ends *ends)
+/* The broker that probes may be the only one without a route to the source. */
+static bool has_contact(const struct cutover *x, uint64_t within_ms)
+{
+    for (size_t i = 0; i < x->mirrors.topic_count; i++) {
+        const struct copied_topic *t = &x->mirrors.topics[i];
+        for (int32_t k = 0; k < t->partition_count; k++) {
+            int64_t age_ms = t->partitions[k].status.contact_age_ms;
+            if (age_ms >= 0 && (uint64_t)age_ms + CONTACT_SLACK_MS < within_ms) return true;
+        }
+    }
+    return false;
+}
+
+/* Finds whether the source runs, and then reads the progress again. Returns an exit status. */
+static int probe(struct cutover *x, struct ends *ends, bool *runs)
 {
     struct mirror_command *c = x->command;
-    if (x->mirrors.items[0].is_promoted) return false;
-    if (c->source.timeout_ms > PROBE_MS) c->source.timeout_ms = PROBE_MS;
-    if (ends_read(ends, c, &x->mirrors, 0) || ends->offsets != NULL) return true;
+    struct side *s = &c->source;
+    if (x->mirrors.items[0].is_promoted) return EXIT_OK;
 
-    int16_t error = c->source.error;
-    return error == KAFKA_SASL_AUTHENTICATION_FAILED || error == KAFKA_UNSUPPORTED_SASL_MECHANISM;
+    uint64_t began_ms = clock_ms();
+    if (s->timeout_ms > PROBE_MS) s->timeout_ms = PROBE_MS;
+    *runs = ends_read(ends, c, &x->mirrors, 0) || ends->offsets != NULL;
+    if (!*runs && s->has_failed_here && !c->force) return command_fail_at(c, s);
+    if (*runs && c->force && !c->dry_run) json_decref(control_sync(c, PROBE_MS));
+
+    uint64_t passed_ms = clock_ms() - began_ms;
+    int status = cutover_refresh(x);
+    /* A refused login is a sign of life, too. */
+    *runs |= s->error == KAFKA_SASL_AUTHENTICATION_FAILED ||
+             s->error == KAFKA_UNSUPPORTED_SASL_MECHANISM || has_contact(x, passed_ms);
+    return status;
 }
 
 /* `complete_until_ms`: every record that the source had committed by then is here. */
@@ -128,13 +151,10 @@ static void report_losses(struct cutover *x, json_t *rows, int64_t round_ms)
 
 static int fail_over(struct cutover *x, const struct ends *ends)
 {
-    int status = cutover_refresh(x); /* The probe may have taken seconds. */
-    if (status != EXIT_OK) return status;
-
     int64_t age_ms = known_in(x->mirrors.items[0].round, "age_ms");
     int64_t round_ms = age_ms >= 0 ? clock_wall_ms() - age_ms : -1;
     json_t *rows = find_losses(x, ends);
-    status = cutover_apply(x);
+    int status = cutover_apply(x);
     if (status == EXIT_OK) {
         /* The report comes first: a partition without a leader delays the rest. */
         report_losses(x, rows, round_ms);
@@ -150,9 +170,10 @@ int mirror_failover(struct mirror_command *c)
     struct cutover x;
     struct ends ends = {0};
     int status = cutover_open(&x, c);
-    bool runs = status == EXIT_OK && probe(&x, &ends);
+    bool runs = false;
+    if (status == EXIT_OK) status = probe(&x, &ends, &runs);
     json_object_set_new(x.result, "source_answers", json_boolean(runs));
-    if (runs && !c->force)
+    if (status == EXIT_OK && runs && !c->force)
         status = command_fail(c,
                               "the source still answers%s%s%s, so both clusters would accept "
                               "writes; nothing was promoted. `jackdaw mirror promote %s` loses "
@@ -162,8 +183,6 @@ int mirror_failover(struct mirror_command *c)
     else if (status == EXIT_OK && !runs && c->source.cause != NULL)
         control_say(c, "%s", c->source.cause);
 
-    if (status == EXIT_OK && ends.offsets != NULL && !c->dry_run)
-        json_decref(control_sync(c, PROBE_MS));
     if (status == EXIT_OK) status = fail_over(&x, &ends);
     ends_close(&ends);
     cutover_close(&x);

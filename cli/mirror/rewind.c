@@ -204,8 +204,8 @@ static void add_cut(struct rewind_plan *p, const struct mirror_command *c, size_
         control_say(c, "%s-%d: no common leader epoch is known; all its records may be cut", topic,
                     number);
     else
-        control_say(c, "%s-%d: the source lacks the offsets %lld to %lld (%lld record%s)", topic,
-                    number, offset, end - 1, end - offset, plural(end - offset));
+        control_say(c, "%s-%d: the source lacks %lld record%s from offset %lld on", topic, number,
+                    end - offset, plural(end - offset), offset);
 }
 
 static int find_cuts(struct rewind_plan *p, struct mirror_command *c)

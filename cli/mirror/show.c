@@ -73,7 +73,8 @@ static const char *span_text(int64_t ms, char out[VALUE_TEXT_SIZE])
     return out;
 }
 
-static char *lag_text(const struct lag *lag)
+/* The brief form leaves room for the estimate of a bar. */
+static char *lag_text(const struct lag *lag, bool is_brief)
 {
     char span[VALUE_TEXT_SIZE], stopped[48] = "", unknown[48] = "";
     long long count = lag->topics[MIRROR_STOPPED];
@@ -81,6 +82,9 @@ static char *lag_text(const struct lag *lag)
         snprintf(stopped, sizeof stopped, "; %lld topic%s stopped", count, plural(count));
     if (lag->unknown > 0)
         snprintf(unknown, sizeof unknown, ", %lld unknown", (long long)lag->unknown);
+    if (is_brief)
+        return format_text("lag: %lld record%s%s", (long long)lag->records, plural(lag->records),
+                           stopped);
     return format_text("%lld of %lld partitions caught up%s; lag: %lld record%s, %s%s",
                        (long long)lag->caught_up, (long long)lag->partitions, unknown,
                        (long long)lag->records, plural(lag->records), span_text(lag->ms, span),
@@ -112,7 +116,7 @@ void copy_meter_show(struct copy_meter *meter, const struct mirrors *m, const st
     double records = (double)(lag.copied_records - meter->records);
     double size = records > 0 ? (double)(lag.copied_bytes - meter->bytes) / records : 0;
     double left = size * (double)lag.records;
-    char *numbers = lag_text(&lag);
+    char *numbers = lag_text(&lag, progress_is_drawn() && lag.unknown == 0);
     char *text = format_text("%s%s%s", numbers, lag.fault != NULL ? "; " : "",
                              lag.fault != NULL ? display_name(lag.fault) : "");
     progress_show(&meter->bar,
@@ -387,7 +391,7 @@ static void print_description(const struct mirror_command *c, const struct mirro
     control_say(c, "mirror %s: %s; the source is %s (cluster %s)", c->name, text_in(row, "state"),
                 text_in(row, "source"), text_in(row, "source_cluster_id"));
     if (lag->partitions > 0) {
-        char *text = lag_text(lag);
+        char *text = lag_text(lag, false);
         char *line = progress_line(&(struct progress_bar){0},
                                    (struct progress){text, lag_percent(lag), 0}, 0);
         puts(line);

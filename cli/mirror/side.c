@@ -200,7 +200,7 @@ static bool unwrap(struct side *s, const struct kafka_api *api, int16_t version,
 {
     if (!side_check(s, answer->error_code, answer->error_message)) {
         s->has_failed_here = s->error == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-        if (s->has_failed_here) return false;
+        if (s->has_failed_here || strncmp(s->cause, s->name, strlen(s->name)) == 0) return false;
         if (r->broker == SIDE_ANY) return side_fail(s, s->error, "the source: %s", s->cause);
         return side_fail(s, s->error, "broker %d of the source: %s", r->broker, s->cause);
     }
