@@ -26,6 +26,7 @@ static bool set_paused(struct mirror_command *c, bool is_paused)
 int mirror_pause(struct mirror_command *c)
 {
     if (!set_paused(c, true)) return command_fail_at(c, &c->here);
+    control_await(c, (struct expected){.is_paused = true});
     say_done(c, "paused");
     control_print(c, json_object());
     return EXIT_OK;
@@ -189,6 +190,7 @@ static int resume(struct mirror_command *c, const struct mirrors *m, const struc
     if (!(c->rewind ? rewind_plan_apply(plan, c) : resume_topics(c, m, names)) ||
         (unpauses && !set_paused(c, false)))
         return command_fail_at(c, &c->here);
+    control_await(c, (struct expected){m, names, is_paused && !unpauses});
 
     json_t *topics = json_object_get(result, "topics");
     for (size_t i = 0; i < names->count; i++)

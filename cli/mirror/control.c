@@ -11,6 +11,7 @@
 #include "common/base/check.h"
 #include "proto/msg/mirror/sync_mirror.h"
 
+#define APPLY_MS 2000 /* For each broker. */
 #define ROUND_MS_MAX 600000
 #define NAMES_SHOWN_MAX 8
 #define OMISSIONS_SHOWN_MAX 20
@@ -72,6 +73,40 @@ bool control_alter(struct mirror_command *c, struct alter_mirror_request request
         if (count > 0) left = (struct array){topics + count, left.count - count};
     } while (left.count > 0);
     return true;
+}
+
+static bool is_applied(const struct mirrors *m, struct expected e)
+{
+    for (size_t i = 0; e.topics != NULL && i < e.topics->count; i++) {
+        const struct copied_topic *now = mirrors_topic(m, e.topics->items[i]);
+        const struct copied_topic *old = mirrors_topic(e.before, e.topics->items[i]);
+        if (now == NULL) return false;
+        /* A request may change nothing in a topic that already follows the source. */
+        bool was_idle =
+            old != NULL && (old->state == MIRROR_STOPPED || old->state == MIRROR_PROMOTED);
+        if (was_idle && now->state == old->state && now->since_ms == old->since_ms) return false;
+    }
+    return m->items[0].is_paused == e.is_paused;
+}
+
+void control_await(struct mirror_command *c, struct expected expected)
+{
+    struct catalog here = {0};
+    struct mirrors m = {0};
+    if (c->dry_run || !catalog_read(&here, &c->here, &(struct strings){0})) return;
+
+    for (size_t i = 0; i < here.broker_count; i++) {
+        struct side s;
+        side_init_here(&s, here.brokers[i].address, APPLY_MS);
+        for (uint64_t end_ms = clock_ms() + APPLY_MS; clock_ms() < end_ms;) {
+            bool is_read = mirrors_read(&m, &s, c->name, false);
+            if (is_read ? is_applied(&m, expected) : s.error != KAFKA_RESOURCE_NOT_FOUND) break;
+            pause_us(APPLY_POLL_MS * 1000);
+        }
+        side_close(&s);
+    }
+    mirrors_close(&m);
+    catalog_close(&here);
 }
 
 json_t *control_sync(struct mirror_command *c, uint32_t timeout_ms)

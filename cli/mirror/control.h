@@ -6,6 +6,7 @@
 #include "cli/mirror/commands.h"
 
 #define POLL_MS 50
+#define APPLY_POLL_MS 5
 
 /* Reads the command's mirror, which is then m->items[0]. It repeats a request that has failed
  * temporarily. */
@@ -14,6 +15,17 @@ bool control_read(struct mirror_command *c, struct mirrors *m, bool with_progres
 /* Sends AlterMirror, with validate_only in a dry run. Many topics need several requests, whose size
  * is from their partition_count. */
 bool control_alter(struct mirror_command *c, struct alter_mirror_request request);
+
+/* What a decision has changed. */
+struct expected {
+    const struct mirrors *before;
+    const struct strings *topics; /* They have entered another state since `before`. May be NULL. */
+    bool is_paused;
+};
+
+/* The controller responds before the brokers have applied a decision. This waits briefly for each
+ * broker that answers, so that later requests find the change. */
+void control_await(struct mirror_command *c, struct expected expected);
 
 /* Runs a round of the coordinator. Returns it as round_json() does, or NULL. */
 json_t *control_sync(struct mirror_command *c, uint32_t timeout_ms);

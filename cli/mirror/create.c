@@ -115,6 +115,8 @@ static int create(struct creation *n, struct mirror_command *c)
     if (!rewind_plan_apply(&n->rewind, c))
         return command_fail(c, "%s; the mirror exists, but not all topics are reversed",
                             c->here.cause);
+    control_await(c, (struct expected){&n->mirrors, c->rewind ? &n->existing : NULL,
+                                       pairs_number(&c->settings, "mirror.paused") != 0});
     return start(n, c);
 }
 

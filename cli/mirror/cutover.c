@@ -11,7 +11,6 @@
 #include "proto/msg/data/describe_producers.h"
 
 #define TRANSACTIONS_SHOWN_MAX 20
-#define APPLY_POLL_MS 5
 
 bool cutover_takes(const struct cutover *x, const struct copied_topic *t)
 {
@@ -153,21 +152,23 @@ int cutover_apply(struct cutover *x)
     struct catalog l = {0};
     if (!read_catalog(x, &l)) return command_fail_at(c, &c->here);
     list_transactions(x, &l);
-    json_object_set_new(x->result, "partition_count", json_integer((json_int_t)l.partition_count));
     catalog_close(&l);
 
     struct alter_mirror_topic *topics = get_memory(x->mirrors.topic_count * sizeof *topics);
     struct alter_mirror_request request = {
         .action = MIRROR_PROMOTE, .mirror_id = x->mirrors.items[0].id, .topics = {topics, 0}};
+    int64_t partition_count = 0;
     for (size_t i = 0; i < x->mirrors.topic_count; i++) {
         const struct copied_topic *t = &x->mirrors.topics[i];
         if (!cutover_takes(x, t)) continue;
+        partition_count += t->partition_count;
         topics[request.topics.count++] =
             (struct alter_mirror_topic){.name = slice_of_text(t->name),
                                         .topic_id = t->id,
                                         .partition_count = t->partition_count};
         json_array_append_new(json_object_get(x->result, "topics"), json_string(t->name));
     }
+    json_object_set_new(x->result, "partition_count", json_integer(partition_count));
     if (!c->dry_run) interrupt_note("topics may be promoted; repeat the command");
     x->is_applied = request.topics.count == 0 || control_alter(c, request);
     free(topics);
@@ -176,16 +177,26 @@ int cutover_apply(struct cutover *x)
                         c->here.cause, c->name);
 }
 
+/* Leaders report only mirrored partitions. This also covers topics that the user may not describe.
+ */
+static bool is_still_mirrored(const struct copied_topic *t)
+{
+    for (int32_t i = 0; i < t->partition_count; i++) {
+        if (t->partitions[i].leader >= 0) return true;
+    }
+    return t->state != MIRROR_PROMOTED;
+}
+
 /* A broker that has applied the promotion names the new leader epochs. A leader accepts such an
  * epoch only when it has applied it, too. */
 static bool are_writable(const struct cutover *x)
 {
     struct mirror_command *c = x->command;
     struct mirrors m = {0};
-    bool is_ready = control_read(c, &m, false);
+    bool is_ready = control_read(c, &m, true);
     for (size_t i = 0; i < m.topic_count && is_ready; i++) {
         const struct copied_topic *old = mirrors_topic(&x->mirrors, m.topics[i].name);
-        if (old != NULL && cutover_takes(x, old) && m.topics[i].state != MIRROR_PROMOTED)
+        if (old != NULL && cutover_takes(x, old) && is_still_mirrored(&m.topics[i]))
             is_ready = side_fail(&c->here, KAFKA_REQUEST_TIMED_OUT,
                                  "a broker has not applied the promotion of %s", old->name);
     }

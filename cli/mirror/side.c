@@ -80,6 +80,7 @@ bool side_fail(struct side *s, int16_t error, const char *format, ...)
 bool side_check(struct side *s, int16_t error, struct slice message)
 {
     if (error == KAFKA_NONE) return true;
+    if (message.size > 0 && message.data[message.size - 1] == '.') message.size--;
     if (message.size == 0) return side_fail(s, error, "%s", kafka_error_text(error));
     if (error != KAFKA_CLUSTER_AUTHORIZATION_FAILED)
         return side_fail(s, error, "%.*s", (int)message.size, (const char *)message.data);
