@@ -21,6 +21,7 @@
 
 struct promotion {
     struct cutover cutover;
+    json_t *stopped; /* {topic: cause} for the named topics that were stopped at the start. */
     struct ends ends;
     bool has_ends;
     uint64_t quiet_since_ms; /* When these ends were first read. */
@@ -67,12 +68,25 @@ static bool needs_source(const struct cutover *x)
     return false;
 }
 
-static struct verdict check_states(const struct cutover *x)
+static void accept_stopped(struct promotion *p)
 {
-    const struct mirror_command *c = x->command;
-    for (size_t i = 0; i < x->mirrors.topic_count && c->names.count == 0; i++) {
-        if (x->mirrors.topics[i].state == MIRROR_STOPPED)
-            return refuses(show_stop(c->name, &x->mirrors.topics[i]));
+    const struct cutover *x = &p->cutover;
+    for (size_t i = 0; i < x->mirrors.topic_count && x->command->names.count > 0; i++) {
+        const struct copied_topic *t = &x->mirrors.topics[i];
+        if (cutover_takes(x, t) && t->state == MIRROR_STOPPED)
+            json_object_set_new(p->stopped, t->name,
+                                json_string(meta_mirror_stop_text((int32_t)t->stop)));
+    }
+}
+
+static struct verdict check_states(const struct promotion *p)
+{
+    const struct cutover *x = &p->cutover;
+    for (size_t i = 0; i < x->mirrors.topic_count; i++) {
+        const struct copied_topic *t = &x->mirrors.topics[i];
+        if (cutover_takes(x, t) && t->state == MIRROR_STOPPED &&
+            json_object_get(p->stopped, t->name) == NULL)
+            return refuses(show_stop(x->command->name, t));
     }
     return (struct verdict){0};
 }
@@ -174,8 +188,8 @@ static bool run_round(struct promotion *p)
 static struct verdict step(struct promotion *p)
 {
     struct mirror_command *c = p->cutover.command;
-    struct verdict v = check_states(&p->cutover);
-    if (v.reason != NULL) return v;
+    struct verdict v = check_states(p);
+    if (v.reason != NULL || !needs_source(&p->cutover)) return v;
 
     uint64_t asked_ms = clock_ms();
     if (!read_source(p)) return after_failure(&c->source);
@@ -212,7 +226,7 @@ static int wait_until_ready(struct promotion *p)
     struct waiting w = {0};
     int status = EXIT_OK;
     if (!c->has_timeout) c->end_ms += (uint64_t)c->quiet_ms;
-    while (status == EXIT_OK && needs_source(&p->cutover)) {
+    while (status == EXIT_OK) {
         struct verdict v = step(p);
         if (v.reason == NULL) break;
         if (v.is_final) {
@@ -266,10 +280,11 @@ static void report_groups(struct promotion *p)
     long long count = number_in(p->round, "group_count");
     control_say(c, "copied the offsets of %lld group%s", count, plural(count));
     control_say_omissions(c, p->round);
-    if (c->names.count == 0)
-        control_say_names(c, json_object_get(p->round, "behind_groups"),
-                          "groups whose newest offsets are past the end or in an open transaction, "
-                          "and are not copied");
+    control_say_names(c, json_object_get(p->round, "active_groups"),
+                      "not copied, because they have members here");
+    control_say_names(c, json_object_get(p->round, "behind_groups"),
+                      "groups whose newest offsets are past the end or in an open transaction, "
+                      "and are not copied");
     control_say_names(c, active,
                       "groups that are still active at the source, and may repeat records here");
     if (groups == NULL)
@@ -279,16 +294,30 @@ static void report_groups(struct promotion *p)
     json_decref(groups);
 }
 
+static void report_stopped(const struct promotion *p)
+{
+    const char *topic = NULL;
+    json_t *cause = NULL;
+    json_object_foreach(p->stopped, topic, cause)
+    {
+        control_say(p->cutover.command, "%s had stopped because %s; it may differ from the source",
+                    topic, json_string_value(cause));
+    }
+}
+
 int mirror_promote(struct mirror_command *c)
 {
-    struct promotion p = {0};
+    struct promotion p = {.stopped = json_object()};
     int status = cutover_open(&p.cutover, c);
     json_object_update_new(p.cutover.result, json_pack("{s:[], s:[], s:n}", "source_changes",
                                                        "active_at_source", "round"));
+    json_object_set_new(p.cutover.result, "stopped", p.stopped);
+    if (status == EXIT_OK) accept_stopped(&p);
     if (status == EXIT_OK) status = wait_until_ready(&p);
     if (status == EXIT_OK) status = cutover_apply(&p.cutover);
     if (status == EXIT_OK) {
         status = cutover_wait(&p.cutover);
+        report_stopped(&p);
         if (p.is_synced) report_groups(&p);
         if (p.is_synced && !c->dry_run && check_source(&p) != EXIT_OK) status = EXIT_FAILED;
     }

@@ -86,13 +86,18 @@ struct search {
     int64_t *offsets; /* The lowest end so far; -1: unknown. */
 };
 
-static size_t search_index(const struct catalog_question *q, size_t index)
+/* Returns the index in `l` of a partition of `other`, which `l` must have. */
+static size_t index_in(const struct catalog *l, const struct catalog *other, size_t index)
 {
-    const struct catalog_partition *p = &q->catalog->partitions[index];
-    int64_t found = catalog_index(((const struct search *)q->context)->here,
-                                  slice_of_text(q->catalog->topics[p->topic].name), p->number);
+    const struct catalog_partition *p = &other->partitions[index];
+    int64_t found = catalog_index(l, slice_of_text(other->topics[p->topic].name), p->number);
     CHECK(found >= 0);
     return (size_t)found;
+}
+
+static size_t search_index(const struct catalog_question *q, size_t index)
+{
+    return index_in(((const struct search *)q->context)->here, q->catalog, index);
 }
 
 static const void *build_epochs(struct catalog_question *q, const size_t *indexes, size_t count)
@@ -137,11 +142,8 @@ static bool ask_side(struct search *s, struct catalog *l, struct side *side, con
                      uint64_t end_ms)
 {
     bool *asks = get_memory(l->partition_count * sizeof *asks);
-    for (size_t i = 0; i < s->here->partition_count; i++) {
-        const struct catalog_partition *p = &s->here->partitions[i];
-        asks[catalog_index(l, slice_of_text(s->here->topics[p->topic].name), p->number)] =
-            is_open[i];
-    }
+    for (size_t i = 0; i < s->here->partition_count; i++)
+        asks[index_in(l, s->here, i)] = is_open[i];
     struct catalog_question q = {.api_key = KAFKA_API_OFFSET_FOR_LEADER_EPOCH,
                                  .version_min = 3,
                                  .version_max = 4,
@@ -164,9 +166,7 @@ static struct side *find_divergence(struct rewind_plan *p, struct mirror_command
     bool *is_open = get_memory(count * sizeof *is_open);
     for (size_t i = 0; i < count; i++) {
         const struct catalog_partition *h = &p->here.partitions[i];
-        int64_t at =
-            catalog_index(&p->source, slice_of_text(p->here.topics[h->topic].name), h->number);
-        int32_t theirs = p->source.partitions[at].leader_epoch;
+        int32_t theirs = p->source.partitions[index_in(&p->source, &p->here, i)].leader_epoch;
         s.epochs[i] = theirs < h->leader_epoch ? theirs : h->leader_epoch;
         is_open[i] = true;
     }
@@ -201,8 +201,8 @@ static void add_cut(struct rewind_plan *p, const struct mirror_command *c, size_
                                     "offset", json_known(offset), "end_offset", (json_int_t)end));
     if (json_array_size(p->cuts) > CUTS_SHOWN_MAX) return;
     if (offset < 0)
-        control_say(c, "%s-%d: no common leader epoch is known; all its records may be cut", topic,
-                    number);
+        control_say(c, "%s-%d: its records cannot be compared with the source's; all may be cut",
+                    topic, number);
     else
         control_say(c, "%s-%d: the source lacks %lld record%s from offset %lld on", topic, number,
                     end - offset, plural(end - offset), offset);
@@ -213,16 +213,23 @@ static int find_cuts(struct rewind_plan *p, struct mirror_command *c)
     size_t count = p->here.partition_count;
     int64_t *starts = get_memory(3 * count * sizeof *starts), *ends = starts + count;
     int64_t *offsets = ends + count;
+    int64_t *theirs = get_memory(p->source.partition_count * sizeof *theirs);
     uint64_t end_ms = clock_ms() + control_left_ms(c);
     struct side *failed = &c->here;
     if (catalog_offsets(&p->here, &c->here, CATALOG_START, starts, end_ms) &&
         catalog_offsets(&p->here, &c->here, CATALOG_END, ends, end_ms))
         failed = find_divergence(p, c, memcpy(offsets, ends, count * sizeof *ends), end_ms);
+    if (failed == NULL && !catalog_offsets(&p->source, &c->source, CATALOG_START, theirs, end_ms))
+        failed = &c->source;
 
     for (size_t i = 0; i < count && failed == NULL; i++) {
+        /* A leader keeps only records whose end it can compare. */
+        int64_t source_start = theirs[index_in(&p->source, &p->here, i)];
+        if (source_start > 0 && source_start >= offsets[i]) offsets[i] = -1;
         if (offsets[i] >= 0 && offsets[i] < starts[i]) offsets[i] = starts[i];
         if (offsets[i] < ends[i] && starts[i] < ends[i]) add_cut(p, c, i, offsets[i], ends[i]);
     }
+    free(theirs);
     free(starts);
     return failed == NULL ? EXIT_OK : command_fail(c, "%s; nothing was changed", failed->cause);
 }
