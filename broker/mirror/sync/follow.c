@@ -10,6 +10,7 @@
 #define STEP_TOPICS 5000   /* That a step visits. */
 #define TIMED_TOPICS 1000  /* A round that nobody waits for reads about this many settings. */
 #define CHANGES_MAX 64     /* More than there are keys. */
+#define DEFAULTS_MAX 64
 #define OMITTED_SIZE 256
 
 static const struct meta_topic *topic_here(const struct sync *sync, const struct sync_topic *t)
@@ -22,7 +23,7 @@ static const struct meta_topic *topic_here(const struct sync *sync, const struct
 static void set_omitted(struct sync_topic *t, const char *text)
 {
     free(t->omitted);
-    t->omitted = text[0] != '\0' ? strndup(text, OMITTED_SIZE) : NULL;
+    t->omitted = text[0] != '\0' ? strdup(text) : NULL;
 }
 
 static void set_changes(struct sync *sync, struct sync_topic *t,
@@ -40,16 +41,45 @@ static void set_changes(struct sync *sync, struct sync_topic *t,
     t->configs = (struct array){to, count};
 }
 
-static void read_configs(struct sync *sync, struct sync_topic *t, struct array configs)
+/* The entries of a response that change nothing in a topic without its own value, by position. Most
+ * topics have the same ones. */
+struct defaults {
+    const struct describe_configs_response_config *at[DEFAULTS_MAX];
+};
+
+static bool is_known(const struct defaults *known, int32_t index,
+                     const struct describe_configs_response_config *c)
 {
+    const struct describe_configs_response_config *other =
+        index < DEFAULTS_MAX ? known->at[index] : NULL;
+    return other != NULL && other->config_source == c->config_source &&
+           slice_equal(other->name, c->name) && slice_equal(other->value, c->value);
+}
+
+static bool has_own_value(const struct meta_topic *here, struct slice key)
+{
+    const struct meta_config *c = here != NULL ? here->configs : NULL;
+    while (c != NULL && !slice_equal(slice_of_text(c->key), key)) c = c->next;
+    return c != NULL;
+}
+
+static void read_configs(struct sync *sync, struct sync_topic *t, struct array configs,
+                         struct defaults *known)
+{
+    const struct meta_topic *here = topic_here(sync, t);
     struct mirror_setting_entry changes[CHANGES_MAX];
     int32_t count = 0;
     char omitted[OMITTED_SIZE] = "", why[MIRROR_WHY_SIZE];
     const struct describe_configs_response_config *c = configs.items;
     for (int32_t i = 0; i < configs.count && count < CHANGES_MAX; i++) {
+        bool has_own = has_own_value(here, c[i].name);
+        if (!has_own && is_known(known, i, &c[i])) continue;
+
         enum mirror_setting_change change =
             mirror_topic_setting_change(sync->host->image, t->name, sync->key_filter, c[i].name,
                                         c[i].value, c[i].config_source, why);
+        if (change == MIRROR_SETTING_STAYS && why[0] == '\0' && !has_own && i < DEFAULTS_MAX)
+            known->at[i] = &c[i];
         if (change == MIRROR_SETTING_IS_SET)
             changes[count++] = (struct mirror_setting_entry){c[i].name, c[i].value};
         if (change == MIRROR_SETTING_IS_REMOVED)
@@ -81,6 +111,7 @@ static void on_configs(struct sync_request *r, const void *message)
     const struct describe_configs_response *response = message;
     const struct describe_configs_response_result *results = response->results.items;
     struct sync_topic **topics = r->items.items;
+    struct defaults known = {0};
     for (int32_t i = 0; i < response->results.count && i < r->items.count; i++) {
         struct sync_topic *t = sync_topic_by_name(r->sync, results[i].resource_name);
         int32_t at = 0;
@@ -88,7 +119,7 @@ static void on_configs(struct sync_request *r, const void *message)
         if (at == r->items.count || t->is_described) continue;
 
         if (results[i].error_code == KAFKA_NONE) {
-            read_configs(r->sync, t, results[i].configs);
+            read_configs(r->sync, t, results[i].configs, &known);
         } else if (results[i].error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
             read_denial(r->sync, t);
         } else {
@@ -284,6 +315,11 @@ enum sync_step sync_follow_topics(struct sync *sync)
         sync_send_change(sync, q, on_followed)->items = (struct array){topics, count};
         return SYNC_FOLLOW_TOPICS;
     }
-    for (uint32_t i = 0; i < sync->batch_count; i++) report_omitted(sync, sync->batch[i]);
+    for (uint32_t i = 0; i < sync->batch_count; i++) {
+        report_omitted(sync, sync->batch[i]);
+        if (sync->batch[i]->is_described) continue;
+        sync_fault(sync, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                   "the source has not returned the settings of %s", sync->batch[i]->name);
+    }
     return sync->next_topic != NULL ? SYNC_DESCRIBE_TOPICS : SYNC_LIST_GROUPS;
 }

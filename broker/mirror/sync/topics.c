@@ -236,7 +236,8 @@ static void check_mirrored(struct sync *sync, const struct meta_topic *here)
         t->listed_round != sync->round || is_other_topic(here, t->source_id, t->partition_count);
     if (!t->is_missing || here->mirror->state == MIRROR_STOPPED) {
         t->missing_since_ms = 0;
-    } else if (sync->batch_count < MISSING_MAX) {
+    } else if (sync->batch_count < (t->is_hidden ? MISSING_MAX / 2 : MISSING_MAX)) {
+        /* Hidden topics stay missing, and must leave room for others. */
         t->deleted_votes = t->recreated_votes = 0;
         t->is_vetoed = t->is_hidden = false;
         sync->batch[sync->batch_count++] = t;

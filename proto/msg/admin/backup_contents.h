@@ -1,7 +1,8 @@
 /* backup_contents.h -- the metadata in a backup (journal/remote/backup.h). RestoreBackup has the
  * same structs.
  *
- * They are stored in version 0, or 1 with prefixed ACLs. Both are flexible: add only fields with tags. */
+ * They are stored in version 0, or 1 with prefixed ACLs. Both are flexible: add only fields with
+ * tags. */
 #ifndef PROTO_MSG_ADMIN_BACKUP_CONTENTS_H
 #define PROTO_MSG_ADMIN_BACKUP_CONTENTS_H
 
