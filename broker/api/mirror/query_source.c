@@ -298,7 +298,7 @@ bool handle_query_source(struct shard *s, struct request *r, struct slice body)
     struct query_source_request m;
     if (request_decode(s, r, body, &m) != 0) return false;
 
-    bool has_name = m.name.size > 0;
+    bool has_name = m.name.data != NULL; /* As in the audit log. */
     const struct meta_mirror *mirror = has_name ? meta_mirror_by_name(&s->image, m.name) : NULL;
     if (!is_allowed(m.api_key))
         refuse(s, r, KAFKA_INVALID_REQUEST, "only requests that change nothing are passed on");
