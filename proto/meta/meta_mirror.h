@@ -97,7 +97,7 @@ struct meta_mirror_topic {
     enum mirror_stop stop;
     char message[META_MIRROR_MESSAGE_MAX + 1]; /* STOPPED: the partition and the offsets. */
     int64_t since_ms;       /* When it entered the state, by the controller's wall clock. */
-    int64_t began_ms;       /* When it last became read-only. */
+    int64_t began_ms;       /* When this mirror first made it read-only. */
     uint64_t changed_index; /* The decision that last changed its state. */
     uint32_t rewind_count;  /* REWINDING: of rewind_offsets. Later partitions are done. */
     int64_t *rewind_offsets;

@@ -30,9 +30,9 @@ static bool has_prefix(const struct mirror_acl_names *names, struct slice prefix
 static bool is_selected(const struct mirror_acl_names *names, const struct meta_acl_binding *acl)
 {
     if (mirror_filter_selects(names->filter, acl->name)) return true;
-    if (!mirror_acl_is_pattern(acl)) return false;
     /* Without it, a wider pattern would allow more here than at the source. */
     if (acl->permission == ACL_PERMISSION_DENY) return true;
+    if (!mirror_acl_is_pattern(acl)) return false;
 
     return is_wildcard(acl) ? names->count > 0 : has_prefix(names, acl->name);
 }

@@ -1,8 +1,8 @@
 /* acls.h -- decides which ACLs of the source a mirror copies. Pure. Brokers and `jackdaw mirror
  * check` use the same rules.
  *
- *   topic, group       the name is selected; a prefix or "*" also if it covers a selected name,
- *                      or denies
+ *   topic, group       it denies, or the name is selected; a prefix or "*" also if it covers a
+ *                      selected name
  *   transactional ID   always
  *   cluster            only IdempotentWrite
  */

@@ -64,7 +64,14 @@ static enum mirror_acl_use use_of(const struct comparison *c, const struct meta_
 
     const struct meta_topic *here = meta_topic_by_name(c->sync->host->image, b->name);
     if (here == NULL) return use;
-    return sync_is_foreign(c->sync, here) ? MIRROR_ACL_NOT_SELECTED : MIRROR_ACL_COPIED;
+    if (!sync_is_foreign(c->sync, here)) return MIRROR_ACL_COPIED;
+
+    /* Another mirror may have copied the topic from the same source. */
+    const struct meta_mirror *m = meta_mirror_by_id(c->sync->host->image, c->sync->mirror_id);
+    bool is_of_source = m != NULL && here->mirror != NULL &&
+                        strcmp(here->mirror->source_cluster_id, m->source_cluster_id) == 0;
+    return is_of_source && b->permission == ACL_PERMISSION_DENY ? MIRROR_ACL_COPIED
+                                                                : MIRROR_ACL_NOT_SELECTED;
 }
 
 static void compare_acl(struct comparison *c, const struct meta_acl_binding *b)

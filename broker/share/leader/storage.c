@@ -163,6 +163,20 @@ static bool find_truncation(const struct share_partition *sp, const struct share
     return true;
 }
 
+/* Returns the offset from which a mirror's rewind has removed records since the state was written,
+ * or -1. The leader epochs do not show that: the records that replace them may have lower ones. */
+static int64_t take_cut(const struct share_partition *sp, struct share_leader_data *data)
+{
+    const struct meta_topic *topic = meta_topic_by_id(sp->host->host->image, sp->key.topic_id);
+    const struct meta_mirror_topic *m = topic != NULL ? topic->mirror : NULL;
+    if (m == NULL || m->cut_ms == data->cut_ms) return -1;
+
+    data->cut_ms = m->cut_ms;
+    if ((uint32_t)sp->key.partition >= m->cut_count) return -1;
+    int64_t cut = m->cut_offsets[sp->key.partition];
+    return cut < data->log_end ? cut : -1;
+}
+
 /* Forgets the records from `end` on. A start offset past the old log is an administrator's. */
 static void truncate_state(struct share_partition *sp, struct share_read_result *state,
                            struct share_leader_data *data, int64_t end)
@@ -210,9 +224,12 @@ static bool load_leader_data(struct share_partition *sp, struct share_read_resul
     }
     end_call(sp);
     sp->state_epoch = state->state_epoch;
+    int64_t cut = take_cut(sp, &data);
+    if (cut >= 0 && (end < 0 || cut < end)) end = cut;
     if (end >= 0) truncate_state(sp, state, &data, end);
     sp->log_end = data.log_end;
     sp->truncation_count = data.truncation_count;
+    sp->cut_ms = data.cut_ms;
     sp->window.totals.redelivered = data.redelivered_count;
     sp->window.totals.dead = data.dead_count;
     sp->reset_offset = data.reset_offset;
@@ -327,6 +344,7 @@ static void attempt_write(struct broker_call *call)
                                      .log_epoch = sp->leader_epoch,
                                      .log_end = sp->log_end,
                                      .truncation_count = sp->truncation_count,
+                                     .cut_ms = sp->cut_ms,
                                      .dead_count = w->totals.dead,
                                      .reset_offset = sp->reset_offset,
                                      .letters = *dead_letters_state(sp->letters)};

@@ -42,6 +42,7 @@ struct share_partition {
     int64_t reset_offset; /* Not -1: the stored start offset is still -1. */
     int64_t log_end;      /* See share_leader_data.h. */
     int64_t truncation_count;
+    int64_t cut_ms;
     uint64_t version;
     uint64_t sent_version;
     uint64_t stored_version;

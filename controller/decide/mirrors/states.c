@@ -172,7 +172,9 @@ static struct refusal rewind_topic(const struct mirror_change *c, uint32_t index
     struct meta_record r = mirror_first_record(c, index, topic->id);
     r.mirror_topic.state = MIRROR_REWINDING;
     r.mirror_topic.cut_count = topic->partition_count;
-    if (meta_topic_is_mirrored(topic)) r.mirror_topic.began_ms = topic->mirror->began_ms;
+    /* Also after a promotion: the source's offsets must not replace those of moved groups. */
+    if (topic->mirror != NULL && uuid_equal(topic->mirror->mirror_id, c->mirror->id))
+        r.mirror_topic.began_ms = topic->mirror->began_ms;
     if (meta_topic_is_mirrored(topic) && !uuid_is_zero(topic->mirror->source_topic_id))
         r.mirror_topic.source_topic_id = topic->mirror->source_topic_id;
     *decision_add(c->d, r.kind) = r;

@@ -26,7 +26,7 @@
  *
  * The log had committed records up to log_end when the leader of log_epoch wrote the state.
  * truncation_count rises when a leader finds that some of them are lost. Its write then replaces
- * the state. */
+ * the state. cut_ms names the last rewind of a mirrored topic that the state takes into account. */
 #define SHARE_LEADER_DATA(T, F, A, P, S, N)         \
     F(T, I64, redelivered_count, 0, ANY, 0)         \
     F(T, I64, dead_count,        0, ANY, 0)         \
@@ -34,7 +34,8 @@
     S(T, share_letter_state, letters, 0, ANY)       \
     F(T, I32, log_epoch,         0, ANY, 0, TAG(0)) \
     F(T, I64, log_end,           0, ANY, 0, TAG(1)) \
-    F(T, I64, truncation_count,  0, ANY, 0, TAG(2))
+    F(T, I64, truncation_count,  0, ANY, 0, TAG(2)) \
+    F(T, I64, cut_ms,            0, ANY, 0, TAG(3))
 /* clang-format on */
 
 DECLARE(SHARE_LETTER, share_letter);
