@@ -91,7 +91,8 @@ static bool on_divergence(struct partition *p, const struct partition_fetch_resu
     }
     if (end >= journal_assigned(p->journal)) return true;
 
-    if (partition_is_mirrored(p) && partition_may_have_compacted(p, end)) {
+    /* A replica may have been offline from the rewind until after the next promotion. */
+    if (p->mirror.state != 0 && partition_may_have_compacted(p, end)) {
         partition_log_recopy(p, end);
         partition_reset_to_snapshot(p, result->log_start >= 0 ? result->log_start : 0, end,
                                     (struct slice){0});

@@ -14,6 +14,7 @@
 #include "common/log_bursts.h"
 
 #define UNCOMMITTED_MAX_BYTES (16u * 1024 * 1024)
+#define OFFSET_MAX (INT64_MAX / 2) /* Later offsets cannot overflow. */
 #define ROLLS_MAX 32 /* In one call. Each large gap between offsets needs a segment. */
 
 __attribute__((format(printf, 4, 5))) static void report(const struct partition *p,
@@ -85,8 +86,7 @@ struct mirrored_position mirrored_position(const struct partition *p)
 void mirrored_skip_to(struct partition *p, int64_t source_start)
 {
     if (!is_copying(p) || source_start <= journal_assigned(p->journal)) return;
-    /* No batch could begin there (kafka_batch_peek()). */
-    if (source_start > INT64_MAX - INT32_MAX) return;
+    if (source_start > OFFSET_MAX) return;
 
     p->mirror.skip_offset = source_start;
 }
@@ -223,6 +223,7 @@ static enum batch_fault check_bytes(const struct record_batch_header *h, struct 
     enum batch_fault fault = kafka_batch_check_crc(batch);
     if (fault != BATCH_OK) return fault;
     if (h->record_count - 1 > h->last_offset_delta) return BATCH_BAD_COUNT;
+    if (h->base_offset > OFFSET_MAX) return BATCH_BAD_COUNT;
     if (batch_codec(h) > BATCH_CODEC_ZSTD) return BATCH_BAD_CODEC;
     if (!batch_is_transactional(h)) return BATCH_OK;
     if (!producers_is_tracked(h)) return BATCH_BAD_PRODUCER;
@@ -387,10 +388,12 @@ bool mirrored_is_rewound(const struct partition *p)
     /* Otherwise an eligible leader replica could still have the tail. */
     if (!replica_has_min_isr(r)) return false;
 
-    /* The core learns of a fetch only if the follower's log does not diverge. */
+    /* The core learns of a fetch only if the follower's log does not diverge. A follower
+     * that copies its log again must have all committed records before it can be promoted. */
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *peer = &r->peers[i];
-        if (id_set_has(&r->isr, peer->id) && !peer->has_fetched) return false;
+        if (!id_set_has(&r->isr, peer->id)) continue;
+        if (!peer->has_fetched || peer->end < r->high_watermark) return false;
     }
     return true;
 }

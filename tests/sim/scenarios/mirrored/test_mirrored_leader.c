@@ -234,6 +234,21 @@ Test(mirrored, an_invalid_batch_stops_the_copy)
     }
 }
 
+Test(mirrored, offsets_near_the_limit_are_refused)
+{
+    struct writer out = writer_with(1000);
+    source_batch_write((struct source_batch){.offset = INT64_MAX - INT32_MAX}, &out);
+    memcpy(out.base + 23, "\x7f\xff\xff\xff", 4); /* The last offset delta. */
+    source_batch_seal(&out);
+    struct mirrored_outcome got =
+        source_respond(p, writer_slice(&out), (struct mirrored_records){.high_watermark = 9});
+    writer_close(&out);
+    cr_expect_eq(got.stop, MIRROR_STOP_CORRUPT);
+    mirrored_skip_to(p, INT64_MAX - INT32_MAX);
+    settle();
+    cr_expect_eq(mirrored_position(p).offset, 0);
+}
+
 Test(mirrored, random_responses_keep_the_log_valid)
 {
     struct prng prng = prng_from_seed(1);

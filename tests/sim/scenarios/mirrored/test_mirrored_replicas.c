@@ -3,6 +3,7 @@
 
 #include "broker/partition/steps/stable.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/mirror/alter_mirror.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 #include "tests/sim/scenarios/mirrored/source_batches.h"
@@ -234,4 +235,54 @@ Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_saved_its_tail)
     expect_logs(0, 30, 5);
     for (uint32_t i = 0; i < BROKER_COUNT; i++)
         cr_expect(has_kept_file(i, "00000000000000000012-3.kept"), "broker %u", i);
+}
+
+/* Only broker 2 closes its segment, so only it compacts. It keeps the offsets 11, 19 and 20. */
+static void copy_compacted(void)
+{
+    struct incremental_alter_configs_request_config policy = {
+        slice_of_text("cleanup.policy"), CONFIG_OP_SET, slice_of_text("compact")};
+    struct incremental_alter_configs_request_resource topic = {
+        CONFIG_RESOURCE_TOPIC, slice_of_text(CLUSTER_RIG_TOPIC), {&policy, 1}};
+    struct incremental_alter_configs_request q = {.resources = {&topic, 1}};
+    cluster_rig_send(&rig, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    copy(0, 11, 3);
+    SOURCE_COPY(leader(), .offset = 11, .epoch = 3, .producer_id = 7, .kind = SOURCE_COMMIT);
+    copy(12, 20, 3);
+    settle_for(SETTLE_MS);
+    journal_roll(replica(2)->journal);
+    copy(20, 21, 3);
+    settle_for(3 * SETTLE_MS);
+    cr_assert_eq(journal_cleaned(replica(2)->journal), 20);
+}
+
+Test(mirrored_replicas, a_rewind_waits_for_a_follower_that_copies_its_log_again)
+{
+    copy_compacted();
+    alter(MIRROR_REWIND, 0);
+    sim_block(node(2), node(0), true);
+    alter(MIRROR_REWIND_TO, 12);
+    sim_heal_all(rig.cluster.sim);
+    for (int i = 0; partition_is_rewinding(leader()) && !mirrored_is_rewound(leader()); i++) {
+        cr_assert_lt(i, 200000);
+        cluster_rig_run_us(&rig, 10);
+    }
+    cr_expect(id_set_has(&leader()->replica.isr, replica(2)->replica.options.self));
+    cr_expect_eq(journal_written(replica(2)->journal), 12);
+}
+
+Test(mirrored_replicas, a_follower_that_misses_a_rewind_copies_its_log_again_after_the_promotion)
+{
+    copy_compacted();
+    sim_node_kill(node(2));
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    alter(MIRROR_REWIND_TO, 12);
+    finish_rewind();
+    alter(MIRROR_PROMOTE, 0);
+    restart(2);
+    expect_logs(0, 12, 3);
+    cr_expect_eq(journal_bytes_between(replica(2)->journal, 0, 12),
+                 journal_bytes_between(leader()->journal, 0, 12));
 }
