@@ -30,7 +30,8 @@ static void add_text(json_t *set, char *text, int tag)
 static bool read_users(struct inspection *x, struct side *s, json_t *out)
 {
     (void)x;
-    struct describe_scram_request request = {.users.count = -1};
+    /* An empty list means all users. Kafka never answers if it refuses a null one. */
+    struct describe_scram_request request = {0};
     struct describe_scram_response response;
     if (!query_call(s, SIDE_ANY, KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request,
                     &response) ||
