@@ -5,6 +5,8 @@
 #include "common/base/check.h"
 
 #define END_OFFSET 20
+#define INPUT_MIN_BYTES 40
+#define INPUT_MAX_BYTES 100 /* No more is read. */
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -32,6 +34,8 @@ static void write_log(struct reader *in, struct writer *out)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    if (size < INPUT_MIN_BYTES || size > INPUT_MAX_BYTES) return 0;
+
     struct reader in = reader_of(slice_of(data, size));
     struct writer logs[SIDE_COUNT] = {writer_with(1 << 16), writer_with(1 << 16)};
     struct fetch_response_aborted_transaction aborted[] = {{read_u8(&in), read_u8(&in)}, {1, 0}};

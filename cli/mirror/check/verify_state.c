@@ -167,18 +167,20 @@ static void compare_group(const struct verification *v, const struct group_state
         return;
     }
     size_t before = out->lower.count + out->higher.count;
+    bool is_compared = false;
     for (size_t i = 0; i < first->offset_count; i++) {
         struct listed_offset o = s->first.offsets[first->first + i];
         int64_t later = listed_offset_find(&s->last, last, o.partition);
         int64_t copy = listed_offset_find(&s->here, here, o.partition);
         int64_t end = s->copied_ends[o.partition];
         if (later < 0 || end < 0) continue;
+        is_compared = true;
         if (copy < o.offset && copy < later && copy < end)
             add_offsets(&out->lower, &v->catalogs[SOURCE], first->id, o.partition, later, copy);
         if (copy > o.offset && copy > later)
             add_offsets(&out->higher, &v->catalogs[SOURCE], first->id, o.partition, later, copy);
     }
-    out->same_count += out->lower.count + out->higher.count == before;
+    out->same_count += is_compared && out->lower.count + out->higher.count == before;
 }
 
 /* Returns the side that has failed, or NULL. */

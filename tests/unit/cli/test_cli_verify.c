@@ -238,6 +238,7 @@ Test(verify, each_damage_is_found_at_its_offset_on_either_side_and_compaction_is
         {"a1 7b2 7C",         "a1 7b2 7A",       false, DIFFERENCE_ABORTED, 1},
         {"a1 b2",             "_ b2 c3 c4 a5",   true,  DIFFERENCE_NONE, 0},
         {"a1 b2 a3",          "_ b2",            true,  DIFFERENCE_LOST_KEY, 0},
+        {"a1 _ c3 a4 b5",     "_ b2 c3",         true,  DIFFERENCE_LOST_KEY, 0},
         {"a1 b2",             "_ b2 7a3 7A",     true,  DIFFERENCE_LOST_KEY, 0},
         {"7a1 b2",            "_ b2 7A",         true,  DIFFERENCE_NONE, 0},
     };
