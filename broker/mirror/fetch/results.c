@@ -63,13 +63,13 @@ static void propose_rewind(struct mirror_fetch *f, int64_t offset)
 
 /* The source has deleted the records that could be compared. Any of ours may be missing there, so
  * all that are only local are saved. */
-static void rewind_unchecked(struct mirror_fetch *f)
+static void rewind_unchecked(struct mirror_fetch *f, int64_t offset_max)
 {
     const struct partition *p = f->partition;
     int64_t offset = journal_start(p->journal);
     if (p->tier.committed != NULL && p->tier.committed->end > offset)
         offset = p->tier.committed->end;
-    propose_rewind(f, offset < f->probe.offset ? offset : f->probe.offset);
+    propose_rewind(f, offset < offset_max ? offset : offset_max);
 }
 
 static void set_probe(struct mirror_fetch *f, struct mirrored_position probe)
@@ -77,7 +77,16 @@ static void set_probe(struct mirror_fetch *f, struct mirrored_position probe)
     f->has_probe = true;
     f->probe = probe;
     source_session_leave(f);
-    if (probe.last_epoch < 0 && fetch_is_rewinding(f)) propose_rewind(f, probe.offset);
+    if (probe.last_epoch >= 0 || !fetch_is_rewinding(f)) return;
+
+    /* If no local record is left, the logs may diverge below our log start offset. The copy then
+     * begins at the source's, which a fetch from 0 shows. */
+    const struct partition *p = f->partition;
+    if (probe.offset > 0 && probe.offset == partition_log_start(p) && p->tier.committed == NULL) {
+        f->probe.offset = 0;
+    } else {
+        propose_rewind(f, probe.offset);
+    }
 }
 
 void results_maybe_search(struct mirror_fetch *f)
@@ -113,7 +122,7 @@ static void on_common_position(struct mirror_fetch *f, const struct fetch_respon
     if (a->high_watermark < f->probe.offset) {
         retries_add(f, "the source has not committed the records that both sides have");
     } else if (a->log_start_offset >= f->probe.offset) {
-        rewind_unchecked(f);
+        rewind_unchecked(f, f->probe.offset);
     } else {
         propose_rewind(f, f->probe.offset);
     }
@@ -126,7 +135,7 @@ void results_on_start(struct mirror_fetch *f, int64_t source_start)
     CHECK(source_start > f->sent.asked.offset);
 
     if (fetch_is_rewinding(f)) {
-        rewind_unchecked(f);
+        rewind_unchecked(f, f->probe.last_epoch < 0 ? source_start : f->probe.offset);
         return;
     }
     if (f->has_probe && source_start <= f->sent.log.offset) {
@@ -238,7 +247,7 @@ static bool append(struct mirror_fetch *f, const struct fetch_result *result)
 bool results_take(struct mirror_fetch *f, const struct fetch_result *result)
 {
     CHECK(fetch_is_active(f));
-    CHECK(f->in_session);
+    MAYBE(!f->in_session); /* The session can end while the result is held. */
 
     const struct partition *p = f->partition;
     const struct fetch_response_partition *a = &result->fields;
