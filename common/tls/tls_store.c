@@ -254,41 +254,16 @@ static int parse_pkcs12(struct parser *p, PKCS12 *store)
 
 /* ---- JKS. ---- */
 
-static int add_jks_key(struct parser *p, struct slice der)
-{
-    const char *password = p->source->key_password;
-    if (password == NULL) password = p->source->password;
-
-    size_t size = 0;
-    uint8_t *plain = OPENSSL_malloc(der.size + 1);
-    CHECK(plain != NULL);
-    const uint8_t *at = plain;
-    int rc = tls_jks_decrypt(der, password != NULL ? password : "", plain, &size);
-    if (rc == -ERR_DENIED)
-        rc = FAIL(p, "the private key cannot be decrypted: ssl.key.password is %s",
-                  p->source->key_password == NULL ? "not set" : "wrong");
-    else
-        rc = add_key(p, rc == 0 ? d2i_AutoPrivateKey(NULL, &at, (long)size) : NULL);
-    OPENSSL_clear_free(plain, der.size + 1);
-    return rc;
-}
-
-static int parse_jks(struct parser *p, struct slice bytes)
+static int parse_jks_trust(struct parser *p, struct slice bytes)
 {
     struct tls_jks jks;
-    int rc = tls_jks_open(&jks, bytes, p->source->password);
-    if (rc == -ERR_DENIED)
-        return FAIL(p, "the JKS store cannot be opened: %s is wrong, or the file is damaged",
-                    p->source->password_key);
-
     enum tls_jks_kind kind;
     struct slice der;
+    int rc = tls_jks_open(&jks, bytes);
     while (rc == 0 && (rc = tls_jks_next(&jks, &kind, &der)) == 0) {
         /* As in Java, a key store that serves as a trust store does not make its CAs trusted. */
-        if (p->source->is_for_trust && (kind == TLS_JKS_KEY || kind == TLS_JKS_ISSUER)) continue;
-        rc = kind == TLS_JKS_KEY ? add_jks_key(p, der)
-                                 : add_certificate(p, &p->store->certificates,
-                                                   d2i_X509(NULL, &der.data, (long)der.size));
+        if (kind == TLS_JKS_KEY || kind == TLS_JKS_ISSUER) continue;
+        rc = add_certificate(p, &p->store->certificates, d2i_X509(NULL, &der.data, (long)der.size));
     }
     if (rc == -ERR_MALFORMED) return FAIL(p, "the JKS store is corrupt");
     return rc == -ERR_ABSENT ? 0 : rc;
@@ -333,7 +308,7 @@ static int parse(struct parser *p, struct slice bytes)
 {
     if (bytes.size == 0) return FAIL(p, "it is empty");
     bool is_jks = begins_with(bytes, "\xfe\xed\xfe\xed");
-    if (is_jks && p->source->reads_jks) return parse_jks(p, bytes);
+    if (is_jks && p->source->reads_jks && p->source->is_for_trust) return parse_jks_trust(p, bytes);
     if (is_jks || begins_with(bytes, "\xce\xce\xce\xce")) {
         const char *type = is_jks ? "JKS" : "JCEKS";
         const char *path = p->source->path;

@@ -21,7 +21,7 @@ struct tls_source {
     const char *password;
     const char *key_password;
     bool is_for_trust; /* Private keys are skipped. */
-    bool reads_jks;    /* Otherwise JKS is refused, with the command that converts it. */
+    bool reads_jks;    /* For trust. Otherwise JKS is refused, with the command that converts it. */
 };
 
 struct tls_store {

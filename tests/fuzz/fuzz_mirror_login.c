@@ -61,15 +61,10 @@ static void check_store(struct slice bytes)
     struct tls_jks jks;
     enum tls_jks_kind kind;
     struct slice der;
-    if (tls_jks_open(&jks, bytes, NULL) != 0) return;
+    if (tls_jks_open(&jks, bytes) != 0) return;
 
     while (tls_jks_next(&jks, &kind, &der) == 0) {
         CHECK(der.data > bytes.data && der.data + der.size < bytes.data + bytes.size);
-        size_t size = 0;
-        uint8_t *key = malloc(der.size + 1);
-        if (kind == TLS_JKS_KEY && tls_jks_decrypt(der, JKS_KEY_PASSWORD, key, &size) == 0)
-            CHECK(size <= der.size);
-        free(key);
     }
 }
 

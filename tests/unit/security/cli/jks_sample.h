@@ -6,9 +6,6 @@
 #include "common/base/check.h"
 #include "common/crypto/crypto.h"
 
-#define JKS_PASSWORD "st\xc3\xb6re\xe2\x82\xacpw"
-#define JKS_KEY_PASSWORD "keysecret"
-
 static inline struct slice jks_sample(void)
 {
     static const char TEXT[] =

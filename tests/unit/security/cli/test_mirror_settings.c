@@ -320,15 +320,12 @@ Test(source_file, pem_files_become_texts_and_the_own_login_stays)
     tls_issued_close(&own);
 }
 
-Test(source_file, a_jks_store_is_converted)
+Test(source_file, a_jks_trust_store_is_converted)
 {
     save_jks("a.jks", 0);
-    convert("security.protocol=SSL\nssl.truststore.location=a.jks\nssl.keystore.location=a.jks\n"
-            "ssl.keystore.password=" JKS_PASSWORD "\nssl.key.password=" JKS_KEY_PASSWORD);
-    cr_expect(count_of("ssl.keystore.key", "BEGIN PRIVATE KEY") == 1);
-    cr_expect(count_of("ssl.keystore.certificate.chain", "BEGIN") == 2);
+    convert("security.protocol=SSL\nssl.truststore.location=a.jks");
     cr_expect(count_of("ssl.truststore.certificates", "BEGIN") == 1);
-    cr_expect(result.keys.count == 4);
+    cr_expect(result.keys.count == 2);
 }
 
 Test(source_file, oauthbearer_is_converted_from_both_spellings)
@@ -356,7 +353,6 @@ Test(source_file, oauthbearer_is_converted_from_both_spellings)
 Test(source_file, what_a_mirror_cannot_do_is_refused_with_the_key)
 {
 #define SSL "security.protocol=SSL\n"
-#define JKS SSL "ssl.keystore.location=a.jks\nssl.keystore.password="
     static const char *const rows[][2] = {
         {"group.id=a", "none of a client's keys"},
         {"security.protocol=TLS", "security.protocol must be"},
@@ -370,9 +366,7 @@ Test(source_file, what_a_mirror_cannot_do_is_refused_with_the_key)
         {SSL "ssl.truststore.location=cut.jks", "corrupt"},
         {SSL "ssl.certificate.pem=a", "needs its key"},
         {SSL "ssl.enabled.protocols=SSLv3", "ssl.enabled.protocols"},
-        {JKS SECRET, "ssl.keystore.password is wrong"},
-        {JKS JKS_PASSWORD, "ssl.key.password is not set"},
-        {JKS JKS_PASSWORD "\nssl.key.password=" SECRET, "ssl.key.password is wrong"},
+        {SSL "ssl.keystore.location=a.jks\nssl.keystore.password=" SECRET, "keytool"},
     };
     save_jks("a.jks", 0);
     save_jks("cut.jks", 100);
