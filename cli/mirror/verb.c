@@ -13,7 +13,7 @@
 #include "cli/verbs.h"
 #include "common/base/check.h"
 
-#define REQUEST_TIMEOUT_S 15
+#define REQUEST_TIMEOUT_S 30 /* As request.timeout.ms of Kafka's clients. */
 #define RATE_MAX 1e15
 
 /* The subcommands that take the settings of a mirror. */
