@@ -7,6 +7,7 @@
 #define SHUTDOWN_PAUSE_MS 10000
 #define SHARE_DURATION_MS 10000
 #define TIERED_DURATION_MS 10000
+#define MIRROR_DURATION_MS 8000
 
 #define X(name, scenario, seed, text) {#name, CANARY_##name, SCENARIO_##scenario, seed, text},
 const struct canary_case canary_cases[] = {CANARIES(X){.name = NULL}};
@@ -121,6 +122,27 @@ static void set_tiered_scenario(enum canary_scenario scenario, struct cluster_op
     options->weights[FAULT_pause_broker] = 1;
 }
 
+static void set_mirror_scenario(enum canary_scenario scenario, struct cluster_options *options)
+{
+    bool has_losses = scenario == SCENARIO_MIRROR_LOSSES;
+    cluster_options_no_faults(options);
+    options->controller_count = 1;
+    if (!has_losses) cluster_options_transactions(options);
+    cluster_options_mirror(options);
+    options->duration_ms = MIRROR_DURATION_MS;
+    options->admin_pause_ms = has_losses ? 100 : 0;
+    options->fault_length_ms = 2000;
+    options->topic_count = 1;
+    options->mirror = (struct mirror_run_options){.is_on = true,
+                                                  .settles = has_losses,
+                                                  .elects_unclean = has_losses,
+                                                  .fails_over = true,
+                                                  .reverses = !has_losses,
+                                                  .sync_interval_ms = 200,
+                                                  .link_pause_ms = 1000};
+    if (options->broker_count < 2) options->mirror.elects_unclean = false;
+}
+
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
@@ -164,4 +186,6 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         set_share_scenario(scenario, options);
     if (scenario >= SCENARIO_TIERED && scenario <= SCENARIO_TIERED_UNCLEAN)
         set_tiered_scenario(scenario, options);
+    if (scenario == SCENARIO_MIRROR || scenario == SCENARIO_MIRROR_LOSSES)
+        set_mirror_scenario(scenario, options);
 }

@@ -38,6 +38,28 @@
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+    X(mirror_accepts_writes, MIRROR, \
+      1, "a mirrored partition accepts Produce") \
+    X(mirror_skips_batch, MIRROR, \
+      1, "a mirror leaves out a batch") \
+    X(mirror_low_epochs, MIRROR_LOSSES, \
+      1, "the leader epochs of a mirrored topic are not above the source's") \
+    X(mirror_reports_truncation, MIRROR, \
+      1, "a consumer that is ahead of the mirror is reset") \
+    X(mirror_offsets_ahead, MIRROR, \
+      1, "a copied group offset is past the high watermark") \
+    X(mirror_rewinds_groups, MIRROR, \
+      1, "a mirror lowers an offset that a client has committed here") \
+    X(mirror_keeps_open, MIRROR, \
+      1, "a promotion leaves the source's transactions open") \
+    X(mirror_keeps_producers, MIRROR, \
+      1, "the state of the source's producers counts after a promotion") \
+    X(mirror_keeps_tail, MIRROR, \
+      1, "a rewind keeps the diverged records") \
+    X(mirror_ignores_divergence, MIRROR_LOSSES, \
+      1, "a mirror goes on after the source has lost copied records") \
+    X(mirror_ignores_topic_id, MIRROR_LOSSES, \
+      1, "a mirror follows a new topic of the same name") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
       3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
@@ -285,6 +307,8 @@ enum canary_scenario {
     SCENARIO_TIERED_DAMAGE,
     SCENARIO_TIERED_FAILOVERS,
     SCENARIO_TIERED_UNCLEAN,
+    SCENARIO_MIRROR,        /* Only the link has faults. A failover and a reversal follow. */
+    SCENARIO_MIRROR_LOSSES, /* The source deletes topics, and has an unclean election. */
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

@@ -93,7 +93,7 @@ static void find_record(struct subject *c, const char *text)
     if (at == NULL || !isdigit((unsigned char)at[7])) return;
 
     uint64_t id = strtoull(at + 7, NULL, 10);
-    if (id >= c->history->record_count) return;
+    if (id >= c->history->record_count || c->history->records[id].part == HISTORY_NO_PART) return;
     c->has_record = true;
     c->record = id;
     c->has_part = true;

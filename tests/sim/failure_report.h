@@ -65,6 +65,16 @@
     X(unprocessed, "a record is done only if accepted, rejected, or at the delivery limit")        \
     X(reset, "only an admin request discards a share group's progress")                            \
     X(dead, "a record is accepted, or has exactly one dead letter")                                \
+    X(prefix, "a mirrored log is a prefix of the source's committed log")                          \
+    X(readonly, "only the mirror changes a mirrored topic")                                        \
+    X(epochs, "the leader epochs of a mirrored partition are above those of its batches")          \
+    X(stopped, "a topic stops if the source has lost copied records, and only then")               \
+    X(ahead, "a copied group offset is never past the high watermark")                             \
+    X(setback, "a mirror never lowers an offset that a client has committed here")                 \
+    X(moved, "a consumer that is ahead of the mirror waits, and after a failover is told")         \
+    X(promoted, "a promoted topic has all committed records, and no open transaction")             \
+    X(mistaken, "a producer is never taken for one of the source")                                 \
+    X(tail, "a rewind removes exactly the diverged records, and saves them")                       \
     X(answers, "responses match their requests and arrive in request order")
 /* clang-format on */
 

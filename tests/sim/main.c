@@ -11,6 +11,7 @@
 
 #include "common/base/check.h"
 #include "tests/sim/canaries.h"
+#include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run.h"
 #include "tests/sim/scenarios/raft_sim.h"
 
@@ -45,6 +46,7 @@ static const char USAGE[] =
     "  --balancer        brokers join, stay away and return; the cluster must reach a balance\n"
     "  --share           run share groups instead of consumers and their groups\n"
     "  --tiered          tier all topics to a simulated S3 server\n"
+    "  --mirror          run a second cluster that mirrors the first one, and takes over\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --half 1|2        with --canaries: only those with an odd, or an even, stored seed\n"
@@ -75,6 +77,7 @@ struct flags {
     bool has_balancer;
     bool has_share;
     bool has_tiers;
+    bool has_mirror;
     bool has_security;
     bool draws_no_security;
     bool makes_table;
@@ -102,7 +105,6 @@ static bool draws_security(const struct flags *f, uint64_t seed)
 static struct cluster_options options_of(const struct flags *f, uint64_t seed)
 {
     struct cluster_options o = cluster_options_draw(seed);
-    o.world.verbose = f->verbose;
     if (!f->has_protocols) o.consumer_groups = 0;
     if (f->has_streams) cluster_options_streams(&o);
     if (f->canary != NULL) {
@@ -111,10 +113,13 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
         if (f->has_balancer) cluster_options_balancer(&o);
         if (f->has_transactions || cluster_options_draws_transactions(seed))
             cluster_options_transactions(&o);
-        if (f->has_security || draws_security(f, seed)) cluster_options_security(&o);
+        if (f->has_mirror) cluster_options_mirror(&o);
+        if (f->has_security || (!f->has_mirror && draws_security(f, seed)))
+            cluster_options_security(&o);
         if (f->has_share) cluster_options_share(&o);
         if (f->has_tiers) cluster_options_tiered(&o);
     }
+    o.world.verbose = f->verbose;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
     if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
     return o;
@@ -143,7 +148,7 @@ static struct run_result run_any(const struct flags *f, uint64_t seed,
         return run_raft(seed, print->failure_report);
 
     struct cluster_options o = options_of(f, seed);
-    return run_seed(&o, print);
+    return o.mirror.is_on ? mirror_run_seed(&o, print) : run_seed(&o, print);
 }
 
 static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
@@ -157,6 +162,7 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
     if (f->has_balancer) (void)fprintf(to, " --balancer");
     if (f->has_share) (void)fprintf(to, " --share");
     if (f->has_tiers) (void)fprintf(to, " --tiered");
+    if (f->has_mirror) (void)fprintf(to, " --mirror");
     if (f->has_security) (void)fprintf(to, " --security");
     if (draws_security(f, seed) != cluster_options_draws_security(seed))
         (void)fprintf(to, " --no-security");
@@ -209,6 +215,10 @@ static void print_result(const struct run_result *r, FILE *to)
     (void)fprintf(to, "\nstore:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->store.name);
     SIM_S3_COUNTS(X)
+#undef X
+    (void)fprintf(to, "\nmirror:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->mirror.name);
+    MIRROR_COUNTS(X)
 #undef X
     (void)fprintf(to, "\nworld:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->world.name);
@@ -407,6 +417,9 @@ static void add_up(struct run_result *sum, const struct run_result *r)
 #define X(name) sum->store.name += r->store.name;
     SIM_S3_COUNTS(X)
 #undef X
+#define X(name) sum->mirror.name += r->mirror.name;
+    MIRROR_COUNTS(X)
+#undef X
 #define X(name) sum->world.name += r->world.name;
     SIM_COUNTS(X)
 #undef X
@@ -552,8 +565,18 @@ static int check_tier_events(const struct many *m)
     return has_all ? EXIT_SUCCESS : STATUS_VIOLATION;
 }
 
+static int check_mirror_events(const struct many *m)
+{
+    bool has_all = true;
+#define X(name) has_all &= has_occurred(#name, m->sum.mirror.name);
+    MIRROR_COUNTS(X)
+#undef X
+    return has_all ? EXIT_SUCCESS : STATUS_VIOLATION;
+}
+
 static int check_faults(const struct many *m)
 {
+    if (m->f->has_mirror) return check_mirror_events(m);
     if (m->f->has_tiers) return check_tier_events(m);
     if (m->f->has_share) return check_share_events(m);
 
@@ -710,6 +733,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--balancer", &f->has_balancer},
         {"--share", &f->has_share},
         {"--tiered", &f->has_tiers},
+        {"--mirror", &f->has_mirror},
         {"--security", &f->has_security},
         {"--no-security", &f->draws_no_security},
         {"--whole", &f->is_canary_disabled},
@@ -790,6 +814,8 @@ int main(int argc, char **argv)
         i++;
     }
     if (f.has_count && f.count == 0 && f.seeds_file == NULL) return refuse("--count 0");
+    if (f.has_mirror && (f.has_balancer || f.has_share || f.has_tiers || f.has_security))
+        return refuse("--mirror with --balancer, --share, --tiered or --security");
     if (f.seeds_file != NULL && read_seeds(&f) != 0) return STATUS_USAGE;
     if (f.until_failure && !f.has_count) f.count = UINT32_MAX;
     bool is_one = !f.has_count && f.listed_count == 0 && !f.until_failure && !f.compares;

@@ -21,6 +21,8 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'oracles/rings.c', 'run.c', 'oracles/compaction_check.c', 'clients/txn_errors.c', 'clients/txn_filter.c', 'oracles/txn_history.c',
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
   'balance_phase.c', 'oracles/balancer.c',
+  'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',
+  'mirror/operator.c', 'mirror/probe_client.c', 'mirror/rewinds.c',
   'security/access_admin.c', 'security/access_history.c', 'security/node_security.c',
   'security/token_user.c', 'security/user.c',
   'share/share_admin.c', 'share/share_history.c', 'share/share_member.c', 'share/share_outcomes.c', 'share/member_session.c',

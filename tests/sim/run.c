@@ -9,19 +9,14 @@
 #include "tests/sim/balance_phase.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/failure_report.h"
-#include "tests/sim/faults/nemesis.h"
 #include "tests/sim/oracles/final_check.h"
-#include "tests/sim/oracles/full_disk.h"
-#include "tests/sim/oracles/rings.h"
-#include "tests/sim/security/access_clients.h"
+#include "tests/sim/run_state.h"
 #include "tests/sim/share/share_clients.h"
 #include "tests/sim/share/share_outcomes.h"
 #include "tests/sim/tiered/restore_client.h"
-#include "tests/sim/tiered/store_faults.h"
 #include "tests/sim/tiered/tier_client.h"
 #include "tests/sim/tiered/tier_phases.h"
 
-#define CLIENTS_MAX 16
 #define START_MAX_MS 60000u
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
@@ -33,63 +28,33 @@
 #define STEP_MS 50u
 #define HALT_GRACE_US 5000000u /* The longest delay until a node notices a disk error. */
 
-struct run {
-    struct cluster cluster;
-    struct history history;
-    struct oracles oracles;
-    struct nemesis nemesis;
-    struct client *admin;
-    uint32_t producer_count;
-    struct client *producers[CLIENTS_MAX];
-    uint32_t consumer_count;
-    struct client *consumers[CLIENTS_MAX];
-    uint32_t member_count;
-    struct client *members[CLIENTS_MAX];
-    uint32_t txn_producer_count;
-    struct client *txn_producers[CLIENTS_MAX];
-    struct client *txn_observer;
-    struct client *access_admin; /* NULL: the run has no security. */
-    struct client *token_user;   /* The same. */
-    uint32_t user_count;
-    struct client *users[USER_CLIENTS];
-    struct client *share_admin; /* NULL: the run has no share groups. */
-    uint32_t worker_count;
-    struct client *workers[CLIENTS_MAX];
-    struct client *tier_client;    /* NULL: the run has no tiered storage. */
-    struct client *restore_client; /* NULL: nothing is restored. */
-    struct store_faults store_faults;
-    struct group_history groups;
-    struct rings rings;
-    /* Of the liveness phase. */
-    struct full_disk full_disk;
-    bool is_settled;
-    uint64_t settled_us;
-    uint64_t stopped_us;       /* When the transactional producers had stopped. */
-    int64_t settled_ends[256]; /* By part: what was committed when the cluster had converged. */
-    char waits_for[256];
-};
-
 static struct run *current; /* For run_report_crash(). */
 
 /* ---- Hooks. ---- */
 
+static struct run *run_of(struct run *first, const struct sim_node *node)
+{
+    struct run *peer = first->peer;
+    return peer != NULL && cluster_node_of(&peer->cluster, node) != NULL ? peer : first;
+}
+
 static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
 {
-    struct run *r = arg;
+    struct run *r = run_of(arg, node);
     oracles_after_turn(&r->oracles, node, actor);
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
 }
 
 static struct sim_delay on_request(void *arg, struct sim_node *node, struct slice frame)
 {
-    struct run *r = arg;
+    struct run *r = run_of(arg, node);
     if (r->nemesis.cluster == NULL) return (struct sim_delay){0};
     return nemesis_on_request(&r->nemesis, node, frame);
 }
 
 static void on_down(void *arg, struct sim_node *node, const char *why)
 {
-    struct run *r = arg;
+    struct run *r = run_of(arg, node);
     bool is_power_failure = strcmp(why, "power cut") == 0;
     oracles_on_down(&r->oracles, node, is_power_failure);
     bool is_expected =
@@ -371,12 +336,19 @@ static bool run_until(struct run *r, bool (*condition)(struct run *), uint64_t m
         if (!sim_run_for_ms(r->cluster.sim, STEP_MS)) return false;
         if (condition(r)) return true;
     }
-    sim_violation(r->cluster.sim, "%s took more than %llu ms: %s", what, (unsigned long long)max_ms,
-                  r->waits_for);
+    sim_violation(r->cluster.sim, "%s took more than %llu ms%s: %s", what,
+                  (unsigned long long)max_ms,
+                  r->cluster.options.mirror.is_target ? " at the target" : "", r->waits_for);
     return false;
 }
 
 /* ---- The phases. ---- */
+
+static void open_producers(struct run *r)
+{
+    for (uint32_t i = 0; i < r->cluster.options.producer_count; i++)
+        r->producers[r->producer_count++] = producer_open(&r->cluster, &r->history, i);
+}
 
 static void open_clients(struct run *r)
 {
@@ -387,9 +359,7 @@ static void open_clients(struct run *r)
         r->token_user = token_user_open(&r->oracles.access);
     }
     if (o->share_group_count > 0) r->share_admin = share_admin_open(&r->oracles.share);
-    for (uint32_t i = 0; i < o->producer_count; i++) {
-        r->producers[r->producer_count++] = producer_open(&r->cluster, &r->history, i);
-    }
+    if (!o->mirror.is_target) open_producers(r);
     for (uint32_t i = 0; i < o->consumer_count; i++) {
         r->consumers[r->consumer_count++] = consumer_open(&r->cluster, &r->oracles.txns, i);
     }
@@ -594,19 +564,38 @@ static void start_nodes(struct cluster *c)
     for (uint32_t i = 0; i < count; i++) cluster_start(&c->brokers[i]);
 }
 
-static void run_phases(struct run *r)
+bool run_await_health(struct run *r)
+{
+    return run_until(r, is_structure_valid, CONVERGE_MAX_MS, "[liveness] convergence");
+}
+
+bool run_start(struct run *r)
 {
     start_nodes(&r->cluster);
     open_clients(r);
-    if (!run_until(r, has_started, START_MAX_MS, "[liveness] startup")) return;
+    if (r->cluster.options.mirror.is_target) return run_await_health(r);
+    if (!run_until(r, has_started, START_MAX_MS, "[liveness] startup")) return false;
+
     open_members(r);
     open_transactions(r);
     open_users(r);
-    if (!safety(r)) return;
+    return true;
+}
+
+void run_open_writers(struct run *r)
+{
+    CHECK(r->cluster.options.mirror.is_target);
+    open_producers(r);
+    open_transactions(r);
+}
+
+bool run_finish(struct run *r)
+{
     rings_check(&r->rings, &r->cluster);
-    if (!liveness(r)) return;
+    if (!liveness(r)) return false;
     final_check(&r->cluster, &r->history, &r->oracles, &r->nemesis);
     rings_check(&r->rings, &r->cluster);
+    return sim_violated(r->cluster.sim) == NULL;
 }
 
 static struct run_result result_of(struct run *r)
@@ -634,13 +623,13 @@ static struct run_result result_of(struct run *r)
     };
     out.tiers.remote_reads = r->history.remote_reads;
     memcpy(out.faults, r->nemesis.done, sizeof out.faults);
-    memcpy(out.actions, admin_actions(r->admin), sizeof out.actions);
+    if (r->admin != NULL) memcpy(out.actions, admin_actions(r->admin), sizeof out.actions);
     const char *violation = sim_violated(r->cluster.sim);
     if (violation != NULL) (void)snprintf(out.violation, sizeof out.violation, "%s", violation);
     return out;
 }
 
-static void close_run(struct run *r)
+void run_close(struct run *r)
 {
     cluster_close(&r->cluster);
     client_close(r->admin);
@@ -681,32 +670,56 @@ static void print_failure(struct run *r, const char *violation, FILE *logs, FILE
 {
     struct failure_report of = {.oracles = &r->oracles, .nemesis = &r->nemesis};
     if (logs != NULL) sim_print_logs(r->cluster.sim, logs);
-    if (failure_report != NULL) failure_report_print(&of, violation, failure_report);
+    if (failure_report == NULL) return;
+
+    failure_report_print(&of, violation, failure_report);
+    if (r->peer == NULL) return;
+    (void)fprintf(failure_report, "the target:\n");
+    of = (struct failure_report){.oracles = &r->peer->oracles, .nemesis = &r->peer->nemesis};
+    failure_report_print(&of, violation, failure_report);
 }
 
-struct run_result run_seed(const struct cluster_options *options, const struct run_print *print)
+struct run *run_open(const struct cluster_options *options, struct run *peer)
 {
-    FILE *out = print->out;
     struct run *r = calloc(1, sizeof *r);
     CHECK(r != NULL);
-    current = r;
     struct cluster_options o = *options;
     o.world.arg = r;
     o.world.after_turn = after_turn;
     o.world.on_down = on_down;
     if (o.delays_calls) o.world.on_request = on_request;
-    if (out != NULL) cluster_options_print(&o, out);
-    cluster_open(&r->cluster, &o);
+    if (peer == NULL) {
+        current = r;
+        cluster_open(&r->cluster, &o);
+    } else {
+        peer->peer = r;
+        cluster_open_in(&r->cluster, &o, peer->cluster.sim);
+    }
     history_init(&r->history, &r->cluster);
     oracles_open(&r->oracles, &r->cluster, &r->history);
     if (o.access_pause_ms > 0)
         access_history_open(&r->oracles.access, &r->history, &r->oracles.committed_image);
-    run_phases(r);
+    return r;
+}
+
+struct run_result run_conclude(struct run *r, const struct run_print *print)
+{
     struct run_result result = result_of(r);
-    if (out != NULL) print_clients(r, out);
+    if (print->out != NULL && r->admin != NULL) print_clients(r, print->out);
+    if (print->out != NULL && r->peer != NULL && r->peer->admin != NULL)
+        print_clients(r->peer, print->out);
     if (result.violation[0] != '\0')
         print_failure(r, result.violation, print->logs, print->failure_report);
-    close_run(r);
+    return result;
+}
+
+struct run_result run_seed(const struct cluster_options *options, const struct run_print *print)
+{
+    if (print->out != NULL) cluster_options_print(options, print->out);
+    struct run *r = run_open(options, NULL);
+    if (run_start(r) && safety(r)) (void)run_finish(r);
+    struct run_result result = run_conclude(r, print);
+    run_close(r);
     return result;
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/security/access_history.h"
 #include "tests/sim/share/share_history.h"
 #include "tests/sim/tiered/tier_history.h"
@@ -33,6 +34,7 @@ struct run_result {
     struct access_counts access;
     struct share_counts share;
     struct tier_counts tiers;
+    struct mirror_counts mirror;
     struct sim_s3_counts store;
     struct sim_counts world;
 };
@@ -48,5 +50,23 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
 
 /* Called when the code under test crashes: sets `violation` and prints the failure report. */
 void run_report_crash(char *violation, size_t size, FILE *logs, FILE *failure_report);
+
+/* ---- The parts of run_seed(), which mirror/mirror_run.c arranges for two clusters. ---- */
+
+/* Starts no node. With a `peer`, the cluster is in its world, and is closed after it. */
+struct run *run_open(const struct cluster_options *options, struct run *peer);
+void run_close(struct run *r);
+
+/* The phases return false on a violation. */
+bool run_start(struct run *r); /* Starts the nodes and all clients. */
+/* Starts the clients that write records. */
+void run_open_writers(struct run *r);
+/* Ends the faults, waits for convergence, stops the writers, and checks the logs. */
+bool run_finish(struct run *r);
+/* Waits until all partitions have all replicas in sync, and all images are equal. */
+bool run_await_health(struct run *r);
+
+/* Also prints the clients, and the report of a failure. */
+struct run_result run_conclude(struct run *r, const struct run_print *print);
 
 #endif

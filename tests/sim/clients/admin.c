@@ -387,5 +387,6 @@ struct client *admin_open(struct cluster *cluster, struct history *history)
     a->c.kind = &kind;
     client_open(&a->c, cluster, history, "admin", 7000);
     a->c.request_timeout_ms = 8000;
+    if (cluster->options.mirror.is_target) a->created = cluster->options.topic_count;
     return &a->c;
 }

@@ -27,7 +27,8 @@ static uint64_t dial(struct client *c, uint32_t broker)
 {
     struct env_endpoint at = {
         .port = c->port, .tag = broker, .frame_max_bytes = FRAME_MAX_BYTES};
-    (void)snprintf(at.host, sizeof at.host, "%s", cluster_broker_host(broker));
+    (void)snprintf(at.host, sizeof at.host, "%s%s", c->cluster->options.prefix,
+                   cluster_broker_host(broker));
     return env_dial(c->env, &at);
 }
 
@@ -178,6 +179,7 @@ static void take_topic(struct client *c, const struct metadata_response_topic *f
     if (from->error_code != KAFKA_NONE || c->topic_count == CLIENT_TOPICS_MAX) return;
     if (from->is_internal || topic_has_dead_letters((const char *)from->name.data)) return;
     if (topic_is_restored((const char *)from->name.data)) return;
+    if (topic_is_unclean((const char *)from->name.data)) return;
 
     struct client_topic *to = &c->topics[c->topic_count++];
     *to = (struct client_topic){.id = from->topic_id};
@@ -348,8 +350,8 @@ void client_open(struct client *c, struct cluster *cluster, struct history *hist
     c->cluster = cluster;
     c->history = history;
     c->port = CLUSTER_KAFKA_PORT;
-    (void)snprintf(c->name, sizeof c->name, "%s", name);
-    c->prng = sim_prng(cluster->sim, salt);
+    (void)snprintf(c->name, sizeof c->name, "%s%s", cluster->options.prefix, name);
+    c->prng = sim_prng(cluster->sim, cluster->options.salt + salt);
     c->may_use_topic_names = prng_chance(&c->prng, 1, 2);
     c->request_timeout_ms = (uint32_t)prng_range(&c->prng, 1000, 6000);
     c->arena = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
@@ -362,7 +364,7 @@ void client_open(struct client *c, struct cluster *cluster, struct history *hist
         if (has_drawn_version(api->key)) c->versions[api->key] = draw_version(c, api);
     }
     c->wants_metadata = true;
-    sim_node_start(sim_node_add(cluster->sim, name, name), 1, open_process, c);
+    sim_node_start(sim_node_add(cluster->sim, c->name, c->name), 1, open_process, c);
 }
 
 void client_close(struct client *c)

@@ -9,6 +9,8 @@
 #include "tests/sim/oracles/group_history.h"
 #include "tests/sim/oracles/txn_history.h"
 
+struct mirror_counts;
+
 /* Writes records with the acks and retries that it draws. */
 struct client *producer_open(struct cluster *cluster, struct history *history, uint32_t number);
 bool producer_is_idle(const struct client *c); /* Every record is acknowledged or abandoned. */
@@ -24,6 +26,9 @@ struct client *txn_observer_open(struct cluster *cluster, struct txn_history *tx
 
 /* Reads every partition from its beginning, by assignment. */
 struct client *consumer_open(struct cluster *cluster, struct txn_history *txns, uint32_t number);
+/* A consumer that takes its positions and epochs from one of the other cluster. */
+struct client *consumer_open_moved(struct cluster *cluster, struct txn_history *txns,
+                                   const struct client *origin, struct mirror_counts *counts);
 int64_t consumer_position(const struct client *c, uint32_t part); /* -1: not started. */
 /* Reads all partitions again, or only every second one. */
 void consumer_rewind(struct client *c, bool is_partial);

@@ -11,6 +11,8 @@
  *
  * In runs with tiered storage, all consumers often restart from the beginning.
  *
+ * A consumer that has moved to a mirror starts, and restarts, where one of the source is now.
+ *
  * In runs with racks, it follows redirects (KIP-392). It returns to the leader only after an error
  * or a lost connection, so a follower that holds it without records fails the liveness phase.
  */
@@ -24,6 +26,7 @@
 #include "proto/msg/data/offset_for_leader_epoch.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/clients/txn_filter.h"
+#include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
 
 #define READS_MAX 96
@@ -35,6 +38,7 @@
 #define COMMIT_TURNS 50
 #define START_TURNS 2000 /* On average. */
 #define TIERED_START_TURNS 600
+#define MOVE_TURNS 60
 #define CATCH_UP_BYTES (1u << 20) /* After the faults end. */
 
 /* A partition's state in a broker's fetch session. */
@@ -64,6 +68,7 @@ struct read {
     int32_t asked_epoch;    /* Leader epoch when the check was sent. */
     int64_t seeks;          /* LIST_OFFSETS_EARLIEST or _LATEST to reset; 0: no reset. */
     bool is_offset_pending; /* ListOffsets or OffsetForLeaderEpoch is in flight. */
+    bool has_moved;         /* Its position is from the other cluster. */
     uint64_t retry_ms;
     int32_t follower_id; /* The broker to which it was redirected; 0: none. */
     struct reported reported[CLUSTER_BROKERS_MAX];
@@ -92,6 +97,8 @@ struct fetch_draft {
 struct consumer_client {
     struct client c; /* First. */
     struct txn_history *txns;
+    const struct consumer_client *origin; /* NULL: it has not moved. */
+    struct mirror_counts *moves;
     bool reads_committed;
     bool has_rewound;  /* After the faults. */
     uint32_t pause_ms; /* At most, between two fetches from a broker. */
@@ -129,6 +136,55 @@ static struct read *find_read(struct consumer_client *s, uint32_t part)
     return NULL;
 }
 
+static void take_from_origin(struct consumer_client *s, struct read *r)
+{
+    const struct part_info *log = &s->c.history->parts[r->part];
+    if (s->origin == NULL || is_temporary_topic(r) || !log->copy.is_mirrored) return;
+
+    for (uint32_t i = 0; i < s->origin->read_count; i++) {
+        const struct read *from = &s->origin->reads[i];
+        if (from->part != log->copy.source_part || from->seeks != 0) continue;
+        r->position = from->position;
+        r->last_epoch = from->last_epoch;
+        if (r->leader_epoch < r->position.epoch) r->leader_epoch = r->position.epoch;
+        r->seeks = 0;
+        r->has_moved = true;
+        s->moves->consumers_ahead += r->position.offset > log->committed_end;
+    }
+}
+
+/* A failover has left records behind that it has read at the source. */
+static bool is_cut_off(const struct consumer_client *s, const struct read *r)
+{
+    const struct part_copy *copy = &s->c.history->parts[r->part].copy;
+    return r->has_moved && !copy->is_mirrored && r->position.offset > copy->end;
+}
+
+/* Returns whether a reported truncation is true. The consumer then starts again. */
+static bool maybe_truncate(struct consumer_client *s, struct read *r)
+{
+    if (!is_cut_off(s, r)) return false;
+
+    s->moves->consumers_truncated++;
+    r->position = r->committed = (struct place){0, -1};
+    r->last_epoch = -1;
+    r->has_moved = false;
+    r->seeks = LIST_OFFSETS_EARLIEST;
+    return true;
+}
+
+static void report_reset(const struct consumer_client *s, const struct read *r, const char *how)
+{
+    const struct part_info *log = &s->c.history->parts[r->part];
+    if (!r->has_moved || r->position.offset < log->delete_before) return;
+
+    sim_violation(s->c.cluster->sim,
+                  "[moved] %s has read %s up to %lld (epoch %d) at the source, and gets %s; the "
+                  "copies end at %lld",
+                  s->c.name, history_part_name(s->c.history, r->part),
+                  (long long)r->position.offset, r->position.epoch, how, (long long)log->copy.end);
+}
+
 static void assign_all(struct consumer_client *s)
 {
     struct client *c = &s->c;
@@ -150,6 +206,7 @@ static void assign_all(struct consumer_client *s)
                                .checked_epoch = -1};
             memcpy(r->topic, topic->name, sizeof r->topic);
             r->seeks = is_temporary_topic(r) ? 0 : LIST_OFFSETS_EARLIEST;
+            take_from_origin(s, r);
         }
     }
 }
@@ -311,6 +368,8 @@ static void request_epoch_end(struct consumer_client *s, struct read *r, uint32_
     struct offset_for_leader_epoch_request q;
     kafka_defaults(&schema_offset_for_leader_epoch_request, &q);
     q.topics = (struct array){&topic, 1};
+    /* The default is a debugger's, to which a mirror reports the exact end. */
+    if (s->c.cluster->options.mirror.is_on) q.replica_id = -1;
     r->asked_epoch = epoch;
     r->is_offset_pending =
         client_send(&s->c, broker, KAFKA_API_OFFSET_FOR_LEADER_EPOCH, &q, r, true);
@@ -379,6 +438,15 @@ static void follow_redirect(struct consumer_client *s, struct read *r, uint32_t 
         (unsigned long long)p->records.size_bytes);
 }
 
+/* A consumer that validates its position must learn of a truncation before it reads on. */
+static void check_not_cut_off(struct consumer_client *s, const struct read *r)
+{
+    if (!is_cut_off(s, r) || !must_check(s, r, -2)) return;
+    if (client_version(&s->c, KAFKA_API_FETCH) < EPOCH_VERSION) return;
+
+    report_reset(s, r, "other records without a truncation");
+}
+
 static void take_batches(struct consumer_client *s, struct read *r, uint32_t broker,
                          const struct fetch_response_partition *p)
 {
@@ -407,6 +475,9 @@ static void take_batches(struct consumer_client *s, struct read *r, uint32_t bro
             return;
         }
         if (!is_visible(s, r, broker, p, header.base_offset)) return;
+        if (r->position.offset > s->c.history->parts[r->part].delete_before)
+            check_not_cut_off(s, r);
+        r->has_moved = false;
         history_read(s->c.history, r->part, batch, &header, s->c.name);
         if (is_compacted) compaction_check(s->txns, r->part, r->position.offset, batch, s->c.name);
         if (s->reads_committed && header.record_count > 0)
@@ -430,6 +501,11 @@ static void take_partition(struct consumer_client *s, struct read *r, uint32_t b
                            const struct fetch_response_partition *p)
 {
     struct client *c = &s->c;
+    bool is_reset =
+        p->diverging_epoch.end_offset >= 0 || p->error_code == KAFKA_OFFSET_OUT_OF_RANGE;
+    if (is_reset && maybe_truncate(s, r)) return;
+    if (is_reset && (r->follower_id == 0 || c->history->parts[r->part].copy.is_mirrored))
+        report_reset(s, r, p->error_code == KAFKA_NONE ? "a diverging epoch" : "out of range");
     if (p->diverging_epoch.end_offset >= 0) {
         /* The consumer read only committed records, so its position cannot diverge. */
         sim_violation(c->cluster->sim,
@@ -524,6 +600,7 @@ static void take_start(struct consumer_client *s, struct read *r, struct place r
     if (reported.offset < r->position.offset) return; /* The leader lags temporarily. */
     r->position = reported;
     r->last_epoch = -1;
+    r->has_moved = false;
 }
 
 static void on_place(struct consumer_client *s, struct read *r,
@@ -564,6 +641,10 @@ static void on_end(struct consumer_client *s, struct read *r,
         return;
     }
     r->checked_epoch = r->asked_epoch;
+    if (part->end_offset < r->position.offset) {
+        if (maybe_truncate(s, r)) return;
+        report_reset(s, r, "a truncation from OffsetForLeaderEpoch");
+    }
     if (part->leader_epoch < 0 || part->end_offset < 0) {
         r->seeks = LIST_OFFSETS_LATEST;
     } else if (part->end_offset < r->position.offset) {
@@ -598,7 +679,9 @@ static void start_again(struct consumer_client *s)
         r->position = r->committed;
         r->last_epoch = -1;
         r->checked_epoch = -1;
+        r->has_moved = false;
         if (r->position.epoch < 0) r->seeks = LIST_OFFSETS_EARLIEST;
+        take_from_origin(s, r);
     }
     for (uint32_t i = 0; i < s->c.cluster->options.broker_count; i++) {
         s->sessions[i].is_over = s->sessions[i].is_in_flight;
@@ -625,7 +708,9 @@ void consumer_rewind(struct client *c, bool is_partial)
 
 static void commit(struct consumer_client *s)
 {
-    for (uint32_t i = 0; i < s->read_count; i++) s->reads[i].committed = s->reads[i].position;
+    for (uint32_t i = 0; i < s->read_count; i++) {
+        if (!s->reads[i].has_moved) s->reads[i].committed = s->reads[i].position;
+    }
 }
 
 static uint64_t turn(struct client *c)
@@ -634,6 +719,9 @@ static uint64_t turn(struct client *c)
     if (s->assigned_at != c->metadata_count) assign_all(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, COMMIT_TURNS)) commit(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, START_TURNS)) start_again(s);
+    bool may_move = s->origin != NULL && s->read_count > 0 &&
+                    c->history->parts[s->reads[0].part].copy.is_mirrored;
+    if (may_move && !c->is_slow && prng_chance(&c->prng, 1, MOVE_TURNS)) start_again(s);
     if (c->cluster->options.tier.is_on) {
         if (!c->is_slow && prng_chance(&c->prng, 1, TIERED_START_TURNS))
             consumer_rewind(c, prng_chance(&c->prng, 1, 2));
@@ -698,5 +786,15 @@ struct client *consumer_open(struct cluster *cluster, struct txn_history *txns, 
         s->reads_committed = number == 0 || prng_chance(prng, 1, 2);
         s->pause_ms = prng_chance(prng, 1, 2) ? 0 : (uint32_t)prng_range(prng, 100, 2000);
     }
+    return &s->c;
+}
+
+struct client *consumer_open_moved(struct cluster *cluster, struct txn_history *txns,
+                                   const struct client *origin, struct mirror_counts *counts)
+{
+    struct consumer_client *s = consumer_of(consumer_open(cluster, txns, origin->number + 1));
+    s->origin = (const struct consumer_client *)(const void *)origin;
+    s->moves = counts;
+    s->pause_ms = 0;
     return &s->c;
 }

@@ -82,8 +82,7 @@ static void open_controller(void *arg, struct sim_node *node, struct env *const 
 
     struct controller_options options = o->controller;
     options.node_id = CLUSTER_CONTROLLER_ID(n->index);
-    (void)snprintf(options.listen_host, sizeof options.listen_host, "%s",
-                   controller_host(n->index));
+    (void)snprintf(options.listen_host, sizeof options.listen_host, "%s", sim_node_host(node));
     options.listen_port = CLUSTER_RAFT_PORT;
     (void)snprintf(options.log_dir, sizeof options.log_dir, "%s", CLUSTER_LOG_DIR);
     n->controller = controller_open(envs[0], &options);
@@ -135,7 +134,7 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
     options->listener_count = 1;
     struct broker_listener *l = &options->listeners[0];
     (void)snprintf(l->name, sizeof l->name, "PLAINTEXT");
-    (void)snprintf(l->host, sizeof l->host, "%s", cluster_broker_host(n->index));
+    (void)snprintf(l->host, sizeof l->host, "%s", sim_node_host(node));
     memcpy(l->advertised_host, l->host, sizeof l->host);
     l->port = CLUSTER_KAFKA_PORT;
     l->advertised_port = CLUSTER_KAFKA_PORT;
@@ -186,7 +185,7 @@ static void fill_voters(struct cluster_options *o)
         struct node_voter *v = &o->controller.voters[i];
         v->id = CLUSTER_CONTROLLER_ID(i);
         v->port = CLUSTER_RAFT_PORT;
-        (void)snprintf(v->host, sizeof v->host, "%s", controller_host(i));
+        (void)snprintf(v->host, sizeof v->host, "%s%s", o->prefix, controller_host(i));
         struct node_voter *b = &o->broker.voters[i];
         b->id = v->id;
         b->port = v->port;
@@ -194,9 +193,16 @@ static void fill_voters(struct cluster_options *o)
     }
 }
 
-void cluster_open(struct cluster *c, const struct cluster_options *options)
+static struct sim_node *add_node(const struct cluster *c, const char *name)
 {
-    *c = (struct cluster){.options = *options};
+    char host[32];
+    (void)snprintf(host, sizeof host, "%s%s", c->options.prefix, name);
+    return sim_node_add(c->sim, host, host);
+}
+
+void cluster_open_in(struct cluster *c, const struct cluster_options *options, struct sim *sim)
+{
+    *c = (struct cluster){.options = *options, .sim = sim};
     c->brokers = zeroed((options->broker_count + CLUSTER_BROKERS_MAX) * sizeof *c->brokers);
     fill_voters(&c->options);
     if (options->access_pause_ms > 0) {
@@ -204,24 +210,29 @@ void cluster_open(struct cluster *c, const struct cluster_options *options)
         c->options.controller.node.security = &c->security.controller;
         c->options.broker.node.security = &c->security.broker;
     }
-    c->sim = sim_open(&c->options.world);
     if (options->tier.is_on) sim_s3_init(&c->s3, c->sim);
     if (options->tier.page_keys > 0) c->s3.page_keys = options->tier.page_keys;
     for (uint32_t i = 0; i < options->controller_count; i++) {
-        const char *host = controller_host(i);
         c->controllers[i] = (struct cluster_node){
-            .cluster = c, .node = sim_node_add(c->sim, host, host), .index = i};
+            .cluster = c, .node = add_node(c, controller_host(i)), .index = i};
     }
     for (uint32_t i = 0; i < options->broker_count; i++) {
-        const char *host = cluster_broker_host(i);
-        c->brokers[i] = (struct cluster_node){
-            .cluster = c, .node = sim_node_add(c->sim, host, host), .is_broker = true, .index = i};
+        c->brokers[i] = (struct cluster_node){.cluster = c,
+                                              .node = add_node(c, cluster_broker_host(i)),
+                                              .is_broker = true,
+                                              .index = i};
     }
+}
+
+void cluster_open(struct cluster *c, const struct cluster_options *options)
+{
+    cluster_open_in(c, options, sim_open(&options->world));
+    c->owns_world = true;
 }
 
 void cluster_close(struct cluster *c)
 {
-    sim_close(c->sim);
+    if (c->owns_world) sim_close(c->sim);
     c->sim = NULL;
     sim_s3_close(&c->s3);
     free(c->brokers);

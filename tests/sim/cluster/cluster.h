@@ -124,9 +124,27 @@ struct tier_run_options {
     bool moves_dirs;
 };
 
+/* The *source* is the first cluster, and the *target* the second one. */
+struct mirror_run_options {
+    bool is_on;
+    bool is_target;      /* Its admin client creates no permanent topics. */
+    bool settles;        /* The mirror must catch up before a failover, too. */
+    bool elects_unclean; /* In the topic u0. */
+    bool fails_over;     /* Otherwise it is promoted. */
+    bool reverses;
+    bool rolls_back;   /* Instead, the target rewinds, and copies the source again. */
+    uint32_t delay_ms; /* Until the mirror is created. */
+    uint32_t sync_interval_ms;
+    uint32_t rate_bytes;
+    uint32_t link_pause_ms;     /* Between faults of the link, on average; 0: none. */
+    uint32_t operator_pause_ms; /* Between the operator's actions; 0: none. */
+};
+
 struct cluster_options {
     uint64_t seed;
     struct sim_options world;
+    char prefix[4]; /* Of the names of its hosts and clients. */
+    uint64_t salt;  /* Of the generators of its clients and faults. */
 
     uint32_t controller_count;
     uint32_t broker_count;
@@ -165,6 +183,7 @@ struct cluster_options {
     uint32_t share_admin_pause_ms;
     struct share_group_options share_groups[CLUSTER_SHARE_GROUPS_MAX];
     struct tier_run_options tier;
+    struct mirror_run_options mirror;
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -198,6 +217,9 @@ void cluster_options_security(struct cluster_options *o);
 void cluster_options_share(struct cluster_options *o);
 /* Adds a store, and tiers all topics. Call it after all others. */
 void cluster_options_tiered(struct cluster_options *o);
+/* Makes the cluster the source of a mirror. Call it after cluster_options_transactions(). */
+void cluster_options_mirror(struct cluster_options *o);
+struct cluster_options cluster_options_target(const struct cluster_options *source);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
 void cluster_options_balancer(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
@@ -253,6 +275,7 @@ struct cluster_corruption {
 struct cluster {
     struct cluster_options options;
     struct sim *sim;
+    bool owns_world;
     struct cluster_node controllers[CLUSTER_CONTROLLERS_MAX];
     struct cluster_node *brokers; /* At least CLUSTER_BROKERS_MAX. */
     struct node_security security;
@@ -265,6 +288,8 @@ struct cluster {
 
 /* The world's hooks must be set in options->world. Starts no node. */
 void cluster_open(struct cluster *c, const struct cluster_options *options);
+/* Adds a cluster to the world of another one, which must be closed first. */
+void cluster_open_in(struct cluster *c, const struct cluster_options *options, struct sim *sim);
 void cluster_close(struct cluster *c);
 
 /* Does nothing if it runs. */
@@ -288,6 +313,12 @@ static inline bool topic_has_dead_letters(const char *topic)
 static inline bool topic_is_restored(const char *topic)
 {
     return topic[0] == 'r';
+}
+
+/* It may lose committed records, so only tests/sim/mirror/ uses it. */
+static inline bool topic_is_unclean(const char *topic)
+{
+    return topic[0] == 'u';
 }
 
 /* The path of a replica's directory, whether or not it exists. Another log directory may hold a

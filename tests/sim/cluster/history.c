@@ -19,6 +19,7 @@ void history_free(struct history *h)
     for (uint32_t i = 0; i < h->part_count; i++) {
         free(h->parts[i].batches);
         free(h->parts[i].leaderships);
+        free(h->parts[i].copy.tail_bases);
     }
     free(h->parts);
     free(h->topics);
@@ -134,20 +135,27 @@ struct writer history_build(const struct history *h, struct batch_spec spec, uin
     return out;
 }
 
+static void add_record(struct history *h, struct record_info record)
+{
+    record.offset = record.found_offset = record.broker = -1;
+    h->records = grown(h->records, h->record_count, &h->record_capacity, sizeof h->records[0]);
+    h->records[h->record_count++] = record;
+}
+
 uint64_t history_new_records(struct history *h, uint32_t producer, uint32_t part, int8_t acks,
                              bool is_idempotent, uint32_t count)
 {
     uint64_t first = h->record_count;
     for (uint32_t i = 0; i < count; i++) {
-        h->records = grown(h->records, h->record_count, &h->record_capacity, sizeof h->records[0]);
-        h->records[h->record_count++] = (struct record_info){.producer = (uint8_t)producer,
-                                                             .acks = acks,
-                                                             .is_idempotent = is_idempotent,
-                                                             .part = part,
-                                                             .place = i,
-                                                             .offset = -1,
-                                                             .broker = -1,
-                                                             .found_offset = -1};
+        add_record(h, (struct record_info){.producer = (uint8_t)producer,
+                                           .acks = acks,
+                                           .is_idempotent = is_idempotent,
+                                           .part = part,
+                                           .place = i});
+        if (h->peer == NULL) continue;
+        add_record(h->peer, (struct record_info){.outcome = OUTCOME_ABANDONED,
+                                                 .attempts = UINT32_MAX,
+                                                 .part = HISTORY_NO_PART});
     }
     return first;
 }
@@ -325,17 +333,22 @@ static bool is_remainder(const struct committed_batch *known, struct slice batch
     return txn_marker_read(batch, &marker) && marker.is_commit == known->is_commit;
 }
 
+bool history_matches(const struct history *h, uint32_t part, const struct committed_batch *known,
+                     struct slice batch, const struct record_batch_header *header)
+{
+    bool has_same_records = known->crc == header->crc ||
+                            (h->parts[part].is_compacted && is_remainder(known, batch, header));
+    return known->base_offset == header->base_offset &&
+           known->last_offset == batch_last_offset(header) && has_same_records &&
+           known->leader_epoch == header->partition_leader_epoch;
+}
+
 static void compare(struct history *h, uint32_t part, const struct committed_batch *known,
                     struct slice batch, const struct record_batch_header *header, const char *who,
                     const char *does)
 {
-    bool has_same_records = known->crc == header->crc ||
-                            (h->parts[part].is_compacted && is_remainder(known, batch, header));
-    if (known->base_offset == header->base_offset &&
-        known->last_offset == batch_last_offset(header) && has_same_records &&
-        known->leader_epoch == header->partition_leader_epoch) {
-        return;
-    }
+    if (history_matches(h, part, known, batch, header)) return;
+
     sim_violation(h->sim,
                   "[committed] %s %s %s offsets %lld-%lld of epoch %d with checksum %08x, but the "
                   "committed log has %lld-%lld of epoch %d with %08x (records from %llu on)",
@@ -343,6 +356,32 @@ static void compare(struct history *h, uint32_t part, const struct committed_bat
                   (long long)batch_last_offset(header), header->partition_leader_epoch, header->crc,
                   (long long)known->base_offset, (long long)known->last_offset, known->leader_epoch,
                   known->crc, (unsigned long long)known->first_id);
+}
+
+struct committed_batch history_batch_of(struct slice batch,
+                                        const struct record_batch_header *header)
+{
+    return (struct committed_batch){.base_offset = header->base_offset,
+                                    .last_offset = batch_last_offset(header),
+                                    .crc = header->crc,
+                                    .leader_epoch = header->partition_leader_epoch,
+                                    .producer_id = header->producer_id,
+                                    .producer_epoch = header->producer_epoch,
+                                    .base_sequence = header->base_sequence,
+                                    .timestamp_ms = header->max_timestamp,
+                                    .size = (uint32_t)batch.size,
+                                    .count = (uint32_t)header->record_count};
+}
+
+void history_append(struct history *h, uint32_t part, struct committed_batch batch)
+{
+    struct part_info *p = &h->parts[part];
+    CHECK(batch.base_offset >= p->committed_end);
+
+    batch.since_us = sim_now_us(h->sim);
+    p->batches = grown32(p->batches, p->batch_count, &p->batch_capacity, sizeof p->batches[0]);
+    p->batches[p->batch_count++] = batch;
+    p->committed_end = batch.last_offset + 1;
 }
 
 void history_committed(struct history *h, uint32_t part, struct slice batch,
@@ -381,23 +420,11 @@ void history_committed(struct history *h, uint32_t part, struct slice batch,
                       is_known ? "it belongs to another partition" : why);
         return;
     }
-    p->batches = grown32(p->batches, p->batch_count, &p->batch_capacity, sizeof p->batches[0]);
-    p->batches[p->batch_count++] =
-        (struct committed_batch){.base_offset = header->base_offset,
-                                 .last_offset = last,
-                                 .crc = header->crc,
-                                 .leader_epoch = header->partition_leader_epoch,
-                                 .producer_id = header->producer_id,
-                                 .producer_epoch = header->producer_epoch,
-                                 .base_sequence = header->base_sequence,
-                                 .timestamp_ms = header->max_timestamp,
-                                 .size = (uint32_t)batch.size,
-                                 .first_id = first,
-                                 .count = (uint32_t)header->record_count,
-                                 .is_marker = is_marker,
-                                 .is_commit = marker.is_commit,
-                                 .since_us = sim_now_us(h->sim)};
-    p->committed_end = last + 1;
+    struct committed_batch b = history_batch_of(batch, header);
+    b.first_id = first;
+    b.is_marker = is_marker;
+    b.is_commit = marker.is_commit;
+    history_append(h, part, b);
 }
 
 void history_read(struct history *h, uint32_t part, struct slice batch,

@@ -20,6 +20,7 @@
 #include "tests/sim/cluster/cluster.h"
 
 #define HISTORY_NO_ID UINT64_MAX
+#define HISTORY_NO_PART UINT32_MAX
 #define HISTORY_PRODUCERS_MAX 16
 #define HISTORY_BATCH_RECORDS_MAX 12
 #define HISTORY_KEYS 64 /* Of a compacted partition. */
@@ -35,9 +36,10 @@ struct record_info {
     int8_t acks;
     bool is_idempotent;
     bool is_at_offset; /* Final check: found at its acknowledged offset. */
+    bool was_compacted; /* A mirror's source may have removed it before the copy. */
     enum record_outcome outcome;
     uint32_t attempts; /* How often its batch was sent. */
-    uint32_t part;     /* Index in `parts`. */
+    uint32_t part;     /* Index in `parts`. HISTORY_NO_PART: only the other cluster has it. */
     uint32_t txn;      /* Its transaction (txn_history.h); 0: none. */
     uint32_t place;    /* In its batch. */
     int32_t broker;    /* The broker that acknowledged it. */
@@ -75,6 +77,23 @@ struct leadership {
     bool is_handover;  /* It began with a handover. */
 };
 
+/* What a mirror has done to a partition. tests/sim/mirror/mirror_history.h writes it. */
+struct part_copy {
+    bool is_mirrored;     /* It is read-only now. */
+    bool has_lost_marker; /* The source has compacted a marker that it needs. */
+    uint32_t source_part; /* In the other history. */
+    int32_t own_epoch;    /* Batches of earlier leader epochs are copies; 0: none is. */
+    int64_t start;        /* The highest log start offset while it was mirrored. */
+    int64_t end;          /* Of the copies. */
+    /* Of the last rewind. */
+    int64_t rewind_offset; /* As in the metadata. */
+    bool is_cut;           /* The committed log is truncated; the replicas may not be. */
+    bool is_first_rewind;  /* Its log had its own records. */
+    uint32_t unchecked;    /* Bit per broker: it has not been in sync since. */
+    uint32_t tail_count;   /* 0: it had not diverged. */
+    int64_t *tail_bases;   /* Of its batches. */
+};
+
 struct part_info {
     uint32_t topic;
     int32_t number;
@@ -91,6 +110,7 @@ struct part_info {
     struct leadership *leaderships;
     int32_t appended_by_epoch; /* The highest leader epoch whose leader was seen. */
     int32_t appended_by;       /* That leader. */
+    struct part_copy copy;
 };
 
 struct topic_info {
@@ -98,19 +118,22 @@ struct topic_info {
     char name[32];
     bool is_deleted; /* Deletion was requested. */
     bool was_restorable; /* It has been deleted, and may have been restored. */
+    uint8_t mirror_state; /* enum mirror_state, in the committed metadata; 0: never mirrored. */
     uint32_t part_count;
     uint32_t parts[CLUSTER_PARTITIONS_MAX];
 };
 
-/* Internal, dead-letter and restored topics hold no records of the producers. */
+/* These topics hold no records of the producers, and have no committed log. */
 static inline bool topic_is_internal(const struct topic_info *t)
 {
-    return t->name[0] == '_' || topic_has_dead_letters(t->name) || topic_is_restored(t->name);
+    return t->name[0] == '_' || topic_has_dead_letters(t->name) || topic_is_restored(t->name) ||
+           topic_is_unclean(t->name);
 }
 
 struct history {
     struct sim *sim;
     struct cluster *cluster;
+    struct history *peer; /* Of the other cluster, which shares the ids of records; or NULL. */
     uint64_t record_count;
     uint64_t record_capacity;
     struct record_info *records;
@@ -166,6 +189,13 @@ uint8_t history_key(uint64_t id);
 /* Replica `who` has this complete batch below its high watermark. */
 void history_committed(struct history *h, uint32_t part, struct slice batch,
                        const struct record_batch_header *header, const char *who);
+/* Returns whether the batch is the known one, or what compaction can have made from it. */
+bool history_matches(const struct history *h, uint32_t part, const struct committed_batch *known,
+                     struct slice batch, const struct record_batch_header *header);
+/* Fills in what the header tells. */
+struct committed_batch history_batch_of(struct slice batch,
+                                        const struct record_batch_header *header);
+void history_append(struct history *h, uint32_t part, struct committed_batch batch);
 /* A consumer received this batch. */
 void history_read(struct history *h, uint32_t part, struct slice batch,
                   const struct record_batch_header *header, const char *who);

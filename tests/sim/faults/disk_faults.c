@@ -224,6 +224,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
          t = t->by_name.next) {
         if (cluster_compacts(c, t->name)) continue; /* Compaction moves bytes within the files. */
         if (topic_has_dead_letters(t->name) || topic_is_restored(t->name)) continue;
+        if (topic_is_unclean(t->name)) continue;
         for (uint32_t i = 0; i < t->partition_count && t->name[0] != '_'; i++) {
             if (!id_set_has(&t->partitions[i].isr, id) || t->partitions[i].isr.count < 2) continue;
             if (prng_range(&n->disk_prng, 0, seen++) > 0) continue;
@@ -388,9 +389,9 @@ static void inject(struct nemesis *n)
 static void next_injection(void *nemesis)
 {
     struct nemesis *n = nemesis;
-    if (n->is_over) return;
+    if (n->is_over && !n->may_resume) return;
 
-    inject(n);
+    if (!n->is_over) inject(n);
     uint64_t pause_ms = n->cluster->options.disk_pause_ms;
     uint64_t wait_us = prng_range(&n->disk_prng, 1, 2 * pause_ms) * 1000;
     sim_at(n->cluster->sim, nemesis_now_us(n) + wait_us, next_injection, n);
@@ -415,7 +416,7 @@ static void check_again(void *nemesis)
 
 void disk_faults_open(struct nemesis *n)
 {
-    n->disk_prng = sim_prng(n->cluster->sim, 9100);
+    n->disk_prng = sim_prng(n->cluster->sim, n->cluster->options.salt + 9100);
     if (n->cluster->options.disk_pause_ms == 0) return;
     sim_at(n->cluster->sim, nemesis_now_us(n) + 2000 * 1000, next_injection, n);
     sim_at(n->cluster->sim, nemesis_now_us(n) + 1000 * 1000, check_again, n);

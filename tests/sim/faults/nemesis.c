@@ -672,9 +672,9 @@ static void inject(struct nemesis *n)
 static void next_injection(void *nemesis)
 {
     struct nemesis *n = nemesis;
-    if (n->is_over) return;
+    if (n->is_over && !n->may_resume) return;
 
-    inject(n);
+    if (!n->is_over) inject(n);
     uint64_t pause_ms = n->cluster->options.fault_pause_ms;
     sim_at(n->cluster->sim, nemesis_now_us(n) + prng_range(&n->prng, 1, 2 * pause_ms) * 1000,
            next_injection, n);
@@ -686,6 +686,7 @@ static void shut_down_later(struct nemesis *n);
 static void shut_down(void *nemesis)
 {
     struct nemesis *n = nemesis;
+    if (n->is_over && n->may_resume) shut_down_later(n);
     if (n->is_over) return;
 
     uint64_t length_us = prng_range(&n->prng, SHUTDOWN_MIN_MS, SHUTDOWN_MAX_MS) * 1000;
@@ -707,7 +708,7 @@ static void shut_down_later(struct nemesis *n)
 void nemesis_open(struct nemesis *n, struct cluster *cluster, struct oracles *oracles)
 {
     *n = (struct nemesis){.cluster = cluster, .oracles = oracles};
-    n->prng = sim_prng(cluster->sim, 9000);
+    n->prng = sim_prng(cluster->sim, cluster->options.salt + 9000);
     disk_faults_open(n);
     if (cluster->options.shutdown_pause_ms > 0) shut_down_later(n);
     if (cluster->options.fault_pause_ms == 0) return;
@@ -723,6 +724,16 @@ void nemesis_end(struct nemesis *n)
     sim_set_freeze(n->cluster->sim, 0);
     cluster_start_all(n->cluster);
     disk_faults_prune(n);
+}
+
+void nemesis_resume(struct nemesis *n)
+{
+    const struct sim_options *w = &n->cluster->options.world;
+    CHECK(n->may_resume);
+
+    n->is_over = false;
+    sim_set_net_faults(n->cluster->sim, w->loss_ppm, w->reset_ppm, w->tail_ppm);
+    sim_set_freeze(n->cluster->sim, w->freeze_ppm);
 }
 
 void nemesis_close(struct nemesis *n)

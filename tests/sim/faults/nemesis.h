@@ -9,6 +9,8 @@
 void nemesis_open(struct nemesis *n, struct cluster *cluster, struct oracles *oracles);
 /* Ends all faults and starts every process. */
 void nemesis_end(struct nemesis *n);
+/* Injects faults again. `may_resume` must be set. */
+void nemesis_resume(struct nemesis *n);
 void nemesis_close(struct nemesis *n);
 
 /* After each turn: injects the faults whose trigger condition holds. */

@@ -25,6 +25,7 @@ struct nemesis {
     struct prng prng;
     struct prng disk_prng;
     bool is_over;
+    bool may_resume;       /* The schedules go on while it is over. */
     uint64_t revert_index; /* Metadata index that disk_faults_revert() last checked. */
     uint32_t armed;        /* The set of fault kinds that wait for a trigger. */
     uint32_t count;

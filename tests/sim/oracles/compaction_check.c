@@ -9,6 +9,8 @@ bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset)
 
     uint64_t id = b->first_id + (uint64_t)(offset - b->base_offset);
     enum txn_outcome outcome = txn_history_outcome(t, part, b);
+    if (t->history->records[id].was_compacted || t->history->parts[part].copy.has_lost_marker)
+        return true;
     if (outcome == OUTCOME_COMMITTED && history_is_tombstone(t->history, id)) return true;
     return outcome == OUTCOME_ABORTED ||
            (outcome == OUTCOME_COMMITTED && t->parts[part].newest[history_key(id)] > offset);

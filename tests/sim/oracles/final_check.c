@@ -6,6 +6,7 @@
 #include "broker/state/state.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
+#include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
 
 struct validate {
@@ -91,6 +92,7 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     }
     j->next = batch_last_offset(header) + 1;
     /* The entire log is committed by now. */
+    mirror_history_batch(j->oracles->mirror, j->part, batch, header, j->who);
     history_committed(h, j->part, batch, header, j->who);
     if (sim_violated(h->sim) != NULL) return false;
     if (kafka_batch_check_crc(batch) != BATCH_OK) {
@@ -211,9 +213,9 @@ static void validate_record(struct validate *j, uint64_t id)
 {
     struct history *h = j->history;
     struct record_info *r = &h->records[id];
-    const struct part_info *part = &h->parts[r->part];
-    if (oracles_partition(j->oracles, r->part) == NULL) return;
+    if (r->part == HISTORY_NO_PART || oracles_partition(j->oracles, r->part) == NULL) return;
 
+    const struct part_info *part = &h->parts[r->part];
     uint32_t times_max = is_deduplicated(j, r) ? 1 : r->attempts;
     if (r->found > times_max) {
         sim_violation(
@@ -256,6 +258,7 @@ void final_check(struct cluster *cluster, struct history *history, struct oracle
     struct validate j = {
         .cluster = cluster, .history = history, .oracles = oracles, .nemesis = nemesis};
     check_connections(cluster);
+    for (uint64_t i = 0; i < history->record_count; i++) history->records[i].found = 0;
     for (uint32_t i = 0; i < history->part_count && sim_violated(cluster->sim) == NULL; i++) {
         read_part(&j, i);
     }

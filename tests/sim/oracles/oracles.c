@@ -8,6 +8,7 @@
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
+#include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/idle_partitions.h"
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/oracles/oracles_meta.h"
@@ -51,12 +52,6 @@ void oracles_close(struct oracles *o)
     *o = (struct oracles){0};
 }
 
-const struct meta_partition *oracles_partition(const struct oracles *o, uint32_t part)
-{
-    const struct part_info *p = &o->history->parts[part];
-    return meta_partition_find(&o->committed_image, o->history->topics[p->topic].id, p->number);
-}
-
 /* ---- Partitions. ---- */
 
 struct reading {
@@ -76,6 +71,7 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     if (r->is_internal) {
         share_outcomes_batch(&r->o->share, r->part, batch);
     } else {
+        mirror_history_batch(r->o->mirror, r->part, batch, header, r->who);
         history_committed(r->o->history, r->part, batch, header, r->who);
     }
     return sim_violated(r->o->history->sim) == NULL;
@@ -160,6 +156,7 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
     }
     /* Corrupt batches are truncated and fetched again. */
     if (view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) return;
+    if (topic_is_unclean(p->topic)) return;
     /* A recreated replica has none. */
     if (r->high_watermark < view->watermark && r->log_start < r->written) {
         sim_violation(
@@ -237,10 +234,15 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     const struct partition_cache *place = refresh_cache(o, note, p);
     uint32_t part = place->part;
     struct replica_view *view = view_of(node, part);
+    if (mirror_history_is_rewinding(o->mirror, part, p, n->index)) {
+        *view = (struct replica_view){.leader_epoch = -1};
+        return;
+    }
     /* The state from before its disk failed, in the same turn. */
     bool has_just_failed = !is_ready && view->incarnation == node->incarnation &&
                            view->leader_epoch >= 0 && p->replica.high_watermark > view->read_up_to;
     if (has_just_failed) {
+        mirror_history_replica(o->mirror, part, p, sim_node_name(n->node));
         view->read_up_to = p->replica.high_watermark;
         read_committed(o, n, p, part, view);
     }
@@ -268,6 +270,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     bool is_as_written = p->state == PARTITION_READY || p->replica.role == REPLICA_LEADER;
     if (!is_as_written) return;
     struct part_info *log = &o->history->parts[part];
+    mirror_history_replica(o->mirror, part, p, sim_node_name(n->node));
     if (o->tiers.history == NULL && log->delete_before < p->replica.log_start &&
         cluster_has_retention(o->cluster, p->topic))
         log->delete_before = p->replica.log_start;

@@ -37,7 +37,4 @@ void oracles_after_turn(struct oracles *o, struct sim_node *node, uint32_t actor
 void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_failure);
 void oracles_on_wiped(struct oracles *o, struct sim_node *node);
 
-/* A partition's state in the committed metadata; NULL: it does not exist. */
-const struct meta_partition *oracles_partition(const struct oracles *o, uint32_t part);
-
 #endif

@@ -8,6 +8,7 @@
 #include "common/base/crc32c.h"
 #include "controller/history/history.h"
 #include "controller/history/store.h"
+#include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/balancer.h"
 #include "tests/sim/oracles/handovers.h"
 #include "tests/sim/oracles/leases.h"
@@ -143,6 +144,10 @@ static void check_succession(struct oracles *o, const struct meta_partition *fro
     uint32_t part =
         history_part(o->history, to->partition.topic_id, topic, to->partition.partition);
     if (tier_history_is_unclean(&o->tiers, part, leader)) return;
+    if (o->mirror != NULL && topic_is_unclean(topic)) {
+        o->mirror->unclean_elections++;
+        return;
+    }
     bool needs_last_known_elr = from->isr.count == 0 && from->elr.count == 0;
     if (needs_last_known_elr && is_most_up_to_date(o, from, to)) return;
     sim_violation(o->cluster->sim, "[isr] %s-%d: leader %d was neither in sync nor eligible", topic,
@@ -236,7 +241,8 @@ static void check_alarm(const struct oracles *o, struct slice cause)
     const struct cluster_options *c = &o->cluster->options;
     bool is_fault_free =
         c->fault_pause_ms == 0 && c->disk_pause_ms == 0 && c->shutdown_pause_ms == 0;
-    if (!is_fault_free || c->tier.elects_unclean || cause.data == NULL) return;
+    if (!is_fault_free || c->tier.elects_unclean || c->mirror.elects_unclean) return;
+    if (cause.data == NULL) return;
     if (memmem(cause.data, cause.size, words, sizeof words - 1) == NULL) return;
     sim_violation(o->cluster->sim, "[alarm] a session expired in a run without faults: %.*s",
                   (int)cause.size, (const char *)cause.data);
@@ -313,6 +319,7 @@ static void apply(struct oracles *o, uint64_t index, struct slice entry)
                                .size = (uint32_t)entry.size,
                                .image_hash = meta_image_hash(&o->committed_image)};
     note_deleted(o);
+    if (o->mirror != NULL) mirror_history_decision(o->mirror);
     if (o->tiers.history != NULL) bucket_check_decision(&o->tiers);
 }
 

@@ -76,6 +76,7 @@ struct oracles {
     struct access_history access; /* Zeroed in a run without security. */
     struct share_history share;
     struct tier_history tiers; /* Zeroed in a run without tiered storage. */
+    struct mirror_history *mirror; /* NULL in a run of one cluster. */
     uint32_t term_count;
     uint32_t term_capacity;
     struct term_info *terms;
@@ -93,5 +94,12 @@ struct oracles {
     uint64_t partition_checks;
     uint64_t image_checks;
 };
+
+/* A partition's state in the committed metadata; NULL: it does not exist. */
+static inline const struct meta_partition *oracles_partition(const struct oracles *o, uint32_t part)
+{
+    const struct part_info *p = &o->history->parts[part];
+    return meta_partition_find(&o->committed_image, o->history->topics[p->topic].id, p->number);
+}
 
 #endif

@@ -107,6 +107,13 @@ static void check_marker(struct txn_history *t, uint32_t part, const struct txn_
                   marker->producer_epoch);
 }
 
+static void end_span(struct txn_part *p, struct txn_span *span, bool is_commit)
+{
+    span->outcome = is_commit ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
+    while (p->first_open < p->span_count && p->spans[p->first_open].outcome != OUTCOME_OPEN)
+        p->first_open++;
+}
+
 static void apply_marker(struct txn_history *t, uint32_t part, const struct committed_batch *marker)
 {
     struct txn_part *p = &t->parts[part];
@@ -115,9 +122,7 @@ static void apply_marker(struct txn_history *t, uint32_t part, const struct comm
     if (open == 0) return; /* It was sent again, or the transaction wrote nothing here. */
 
     struct txn_span *span = &p->spans[open - 1];
-    span->outcome = marker->is_commit ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
-    while (p->first_open < p->span_count && p->spans[p->first_open].outcome != OUTCOME_OPEN)
-        p->first_open++;
+    end_span(p, span, marker->is_commit);
     for (uint32_t i = p->batch_count; i-- > 0 && log[i].base_offset >= span->first_offset;) {
         if (marker->is_commit && p->batches[i].span == open) note_keys(p, &log[i]);
     }
@@ -176,6 +181,27 @@ const struct txn_part *txn_history_update(struct txn_history *t, uint32_t part)
     return p;
 }
 
+void txn_history_reset(struct txn_history *t, uint32_t part)
+{
+    if (part >= t->part_count) return;
+
+    free(t->parts[part].batches);
+    free(t->parts[part].spans);
+    t->parts[part] = (struct txn_part){0};
+}
+
+void txn_history_drop(struct txn_history *t, uint32_t part, uint32_t span_index)
+{
+    end_span(&t->parts[part], &t->parts[part].spans[span_index], false);
+}
+
+uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t producer_id)
+{
+    const struct txn_part *p = txn_history_update(t, part);
+    uint32_t open = find_open_span(p, producer_id);
+    return open == 0 ? 0 : p->spans[open - 1].txn;
+}
+
 static const struct txn_batch *addition_to(struct txn_history *t, uint32_t part,
                                            const struct committed_batch *batch)
 {
@@ -191,8 +217,7 @@ enum txn_outcome txn_history_outcome(struct txn_history *t, uint32_t part,
 
 /* ---- The last stable offset. ---- */
 
-/* Returns the first offset in [from, to) that belongs to an open span, or `to`. */
-static int64_t first_open_in(struct txn_history *t, uint32_t part, int64_t from, int64_t to)
+int64_t txn_history_first_open(struct txn_history *t, uint32_t part, int64_t from, int64_t to)
 {
     while (from < to) {
         const struct committed_batch *b = history_find(t->history, part, from);
@@ -209,6 +234,7 @@ void txn_history_check_stable(struct txn_history *t, uint32_t part, struct txn_o
     int64_t end = reported.high_watermark;
     const struct committed_batch *last = history_find(t->history, part, end - 1);
     if (last == NULL && end > 0) return; /* The replica was removed before an oracle read it. */
+    if (t->history->parts[part].copy.has_lost_marker) return;
 
     int64_t expected = last == NULL ? 0 : addition_to(t, part, last)->stable_offset;
     if (expected > end) expected = end;
@@ -218,7 +244,7 @@ void txn_history_check_stable(struct txn_history *t, uint32_t part, struct txn_o
     /* The upper bound is higher in two cases. A replica may never have had the deleted batches of
      * a span. And after a restart, a committed marker may be above its high watermark. */
     if (reported.last_stable >= expected &&
-        reported.last_stable <= first_open_in(t, part, expected, end))
+        reported.last_stable <= txn_history_first_open(t, part, expected, end))
         return;
     sim_violation(t->history->sim,
                   "[stable] %s has the last stable offset %lld in %s, expected %lld (log start "
@@ -234,7 +260,7 @@ void txn_history_check_latest(struct txn_history *t, uint32_t part, int64_t offs
 
     int64_t from = p->spans[p->first_open].first_offset;
     int64_t deleted = t->history->parts[part].delete_before;
-    int64_t open = first_open_in(t, part, from > deleted ? from : deleted, offset);
+    int64_t open = txn_history_first_open(t, part, from > deleted ? from : deleted, offset);
     if (open == offset) return;
     sim_violation(
         t->history->sim,
@@ -249,6 +275,7 @@ void txn_history_read(struct txn_history *t, uint32_t part, int64_t offset, bool
 {
     const struct committed_batch *b = history_find(t->history, part, offset);
     if (b == NULL || b->is_marker) return; /* history_read() reports it. */
+    if (t->history->parts[part].copy.has_lost_marker) return;
 
     uint32_t txn = t->history->records[b->first_id].txn;
     enum txn_outcome outcome = txn_history_outcome(t, part, b);

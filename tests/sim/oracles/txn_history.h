@@ -40,6 +40,7 @@ struct txn_info {
     uint32_t id; /* Index of the transactional ID. */
     bool has_offset;
     bool wants_commit;
+    bool is_copy;   /* One span of a transaction of the other cluster. */
     bool is_zombie; /* A newer instance existed when it asked for the commit. */
     int16_t marker_epoch; /* That of all its markers; -1: unknown. */
     enum txn_outcome outcome;
@@ -109,6 +110,14 @@ void txn_history_ended(struct txn_history *t, uint32_t number, bool is_commit, c
 
 /* Processes the new batches of the partition's committed log. */
 const struct txn_part *txn_history_update(struct txn_history *t, uint32_t part);
+/* The committed log has become shorter: the next update starts from its beginning. */
+void txn_history_reset(struct txn_history *t, uint32_t part);
+/* Ends a span without a marker. */
+void txn_history_drop(struct txn_history *t, uint32_t part, uint32_t span_index);
+/* Returns the transaction that the producer has open in the partition, or 0. */
+uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t producer_id);
+/* Returns the first offset in [from, to) that belongs to an open span, or `to`. */
+int64_t txn_history_first_open(struct txn_history *t, uint32_t part, int64_t from, int64_t to);
 /* A batch outside of transactions counts as committed. */
 enum txn_outcome txn_history_outcome(struct txn_history *t, uint32_t part,
                                      const struct committed_batch *batch);

@@ -1,0 +1,35 @@
+/* mirror_clients.h -- the clients that each cluster of a run with a mirror has in addition.
+ *
+ *   [readonly] A mirrored partition refuses Produce, with an error that is not retried.
+ *   [mistaken] After the promotion, a producer with the ID of one of the source's is accepted, and
+ *              its records are stored once.
+ *   [ahead]    A copied group offset is never past the committed log.
+ *   [setback]  No offset is below one that a client has committed here.
+ */
+#ifndef TESTS_SIM_MIRROR_MIRROR_CLIENTS_H
+#define TESTS_SIM_MIRROR_MIRROR_CLIENTS_H
+
+#include "tests/sim/clients/clients.h"
+#include "tests/sim/mirror/mirror_history.h"
+
+#define UNCLEAN_TOPIC "u0"
+
+/* Writes to the source's UNCLEAN_TOPIC, and to mirrored and promoted topics. */
+struct client *probe_client_open(struct mirror_history *m);
+bool probe_client_is_idle(const struct client *c);
+
+/* Commits and fetches offsets of GROUP_TOPIC. The group m0 belongs to the cluster that accepts
+ * writes, and is sometimes reset there. The group m1 commits at both. */
+struct client *offsets_client_open(struct mirror_history *m);
+
+/* Returns false if it has not fetched m0's offset since then. -1: the group has none. */
+bool offsets_client_fetched(const struct client *c, uint32_t number, uint64_t since_us,
+                            int64_t *offset);
+
+/* The rules for offsets that clients have committed compare the wall clocks of two nodes. */
+static inline bool mirror_has_true_clocks(const struct cluster *c)
+{
+    return c->options.world.wall_skew_max_ms == 0 && sim_counts(c->sim)->wall_jumps == 0;
+}
+
+#endif

@@ -1,0 +1,262 @@
+#include "tests/sim/mirror/mirror_history.h"
+
+#include <inttypes.h>
+
+#include "broker/partition/state/types.h"
+#include "common/base/check.h"
+#include "proto/records/txn_marker.h"
+#include "tests/sim/mirror/rewinds.h"
+#include "tests/sim/oracles/compaction_check.h"
+
+#define SHORT_RETENTION_MS 60000 /* Markers can disappear during a run. */
+
+static int64_t higher(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* ---- Batches. ---- */
+
+/* Returns the transaction in which the copy counts here. */
+static uint32_t transaction_of(struct mirror_history *m, uint32_t part,
+                               const struct committed_batch *b)
+{
+    struct txn_history *t = &m->own->txns;
+    uint32_t open = txn_history_open_of(t, part, b->producer_id);
+    if (open != 0) return open;
+
+    uint32_t txn = txn_history_begin(t, 0);
+    txn_history_find(t, txn)->is_copy = true;
+    return txn;
+}
+
+/* A batch that is absent takes its offsets, but opens no transaction. */
+static void adopt(struct mirror_history *m, uint32_t part, const struct committed_batch *b,
+                  bool is_absent)
+{
+    struct history *h = m->own->history;
+    struct part_copy *copy = &h->parts[part].copy;
+    if (b->is_marker) {
+        uint32_t open = txn_history_open_of(&m->own->txns, part, b->producer_id);
+        if (open != 0) txn_history_find(&m->own->txns, open)->wants_commit = b->is_commit;
+        if (open != 0 && is_absent && b->base_offset >= copy->start) copy->has_lost_marker = true;
+    } else {
+        bool has_txn = !is_absent && m->source->history->records[b->first_id].txn != 0;
+        uint32_t txn = has_txn ? transaction_of(m, part, b) : 0;
+        for (uint32_t i = 0; i < b->count; i++) {
+            struct record_info *r = &h->records[b->first_id + i];
+            r->part = part;
+            r->txn = txn;
+            r->was_compacted = is_absent || compaction_may_lack(&m->source->txns, copy->source_part,
+                                                                b->base_offset + i);
+        }
+    }
+    history_append(h, part, *b);
+    (void)txn_history_update(&m->own->txns, part);
+    copy->end = b->last_offset + 1;
+}
+
+/* Returns false, and reports it, if the source must have had records in the gap. */
+static bool adopt_gap(struct mirror_history *m, uint32_t part, struct slice batch, int64_t to,
+                      const char *who)
+{
+    struct history *h = m->own->history;
+    const struct part_info *log = &h->parts[part];
+    int64_t from = higher(log->committed_end, log->copy.start);
+    if (log->is_compacted)
+        compaction_check(&m->source->txns, log->copy.source_part, from, batch, who);
+    if (to > from && !log->is_compacted) {
+        sim_violation(h->sim, "[prefix] %s lacks offsets %" PRId64 "-%" PRId64 " of %s", who, from,
+                      to - 1, history_part_name(h, part));
+    }
+    if (sim_violated(h->sim) != NULL) return false;
+
+    m->counts->compaction_gaps += to > from;
+    m->counts->starts_passed += from > log->committed_end && log->committed_end > 0;
+    for (int64_t at = log->committed_end; at < to;) {
+        const struct committed_batch *b =
+            history_find(m->source->history, log->copy.source_part, at);
+        if (b != NULL && b->base_offset == at) adopt(m, part, b, true);
+        at = b == NULL ? at + 1 : b->last_offset + 1;
+    }
+    return true;
+}
+
+/* The source can commit and serve a batch in the turn in which it deletes it. */
+static bool adopt_unobserved(struct mirror_history *m, uint32_t part, struct slice batch,
+                             const struct record_batch_header *header)
+{
+    const struct history *from = m->source->history;
+    const struct part_info *source = &from->parts[m->own->history->parts[part].copy.source_part];
+    if (batch_last_offset(header) >= source->delete_before &&
+        !from->topics[source->topic].is_deleted)
+        return false;
+
+    const char *why = NULL;
+    struct txn_marker marker = {0};
+    struct committed_batch b = history_batch_of(batch, header);
+    b.is_marker = txn_marker_read(batch, &marker);
+    b.is_commit = marker.is_commit;
+    b.first_id = b.is_marker ? HISTORY_NO_ID : history_ids_of(batch, &why);
+    if (!b.is_marker && b.first_id >= from->record_count) return false;
+    adopt(m, part, &b, false);
+    return true;
+}
+
+void mirror_history_batch(struct mirror_history *m, uint32_t part, struct slice batch,
+                          const struct record_batch_header *header, const char *who)
+{
+    if (m == NULL) return;
+    struct history *h = m->own->history;
+    const struct part_info *log = &h->parts[part];
+    int32_t epoch = header->partition_leader_epoch;
+    if (!log->copy.is_mirrored && epoch >= log->copy.own_epoch) return;
+    if (header->base_offset < log->committed_end) return; /* history_committed() compares it. */
+
+    uint32_t source = log->copy.source_part;
+    const struct committed_batch *known =
+        history_find(m->source->history, source, header->base_offset);
+    if (!adopt_gap(m, part, batch, header->base_offset, who)) return;
+    if (known == NULL && adopt_unobserved(m, part, batch, header)) return;
+    if (known == NULL || !history_matches(m->source->history, source, known, batch, header)) {
+        sim_violation(h->sim,
+                      "[prefix] %s has committed %" PRId64 "-%" PRId64 " of epoch %d in %s, which "
+                      "is not in the source's committed log (it ends at %" PRId64 ")",
+                      who, header->base_offset, batch_last_offset(header), epoch,
+                      history_part_name(h, part), m->source->history->parts[source].committed_end);
+        return;
+    }
+    adopt(m, part, known, header->record_count == 0);
+    m->counts->batches_copied++;
+
+    const struct meta_partition *state = oracles_partition(m->own, part);
+    if (state == NULL || state->leader_epoch > epoch) return;
+    sim_violation(h->sim, "[epochs] %s is in leader epoch %d, and has a copy of epoch %d",
+                  history_part_name(h, part), state->leader_epoch, epoch);
+}
+
+void mirror_history_replica(struct mirror_history *m, uint32_t part, const struct partition *p,
+                            const char *who)
+{
+    if (m == NULL) return;
+    struct history *h = m->own->history;
+    struct part_info *log = &h->parts[part];
+    int64_t start = p->replica.log_start;
+    if (start <= log->copy.start || topic_is_unclean(p->topic)) return;
+    if (!log->copy.is_mirrored && log->copy.own_epoch == 0) return;
+
+    /* A replica may learn of a start after the promotion. */
+    int64_t deleted = m->source->history->parts[log->copy.source_part].delete_before;
+    if (!log->copy.is_mirrored && (start > deleted || log->committed_end > log->copy.end)) return;
+    /* Before its rewind, it has the start of its own log. */
+    if (log->copy.is_mirrored && log->copy.rewind_offset == MIRROR_REWIND_UNKNOWN) return;
+    if (start > deleted) {
+        sim_violation(h->sim,
+                      "[readonly] %s starts %s at %" PRId64 ", but the source has deleted only up "
+                      "to %" PRId64,
+                      who, history_part_name(h, part), start, deleted);
+    }
+    log->copy.start = start;
+    log->delete_before = higher(log->delete_before, start);
+}
+
+bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const struct partition *p,
+                                 uint32_t broker)
+{
+    return m != NULL && rewinds_may_have_tail(m, part, p, broker);
+}
+
+/* ---- Decisions. ---- */
+
+static bool is_stop_true(const struct mirror_history *m, const struct meta_topic *t,
+                         const struct topic_info *source)
+{
+    const struct cluster *c = m->source->cluster;
+    switch (t->mirror->stop) {
+    case MIRROR_STOP_DELETED:
+    case MIRROR_STOP_RECREATED:
+        return source->was_restorable ||
+               meta_topic_by_id(&m->source->committed_image, source->id) == NULL;
+    case MIRROR_STOP_TRUNCATED:
+        return topic_is_unclean(t->name) && m->source->mirror->unclean_elections > 0;
+    case MIRROR_STOP_CORRUPT: return c->has_corrupt;
+    case MIRROR_STOP_LOST_MARKER:
+        return cluster_compacts(c, t->name) && c->options.txn_id_count > 0 &&
+               c->options.delete_retention_ms < SHORT_RETENTION_MS;
+    case MIRROR_STOP_OLD_FORMAT:
+    case MIRROR_STOP_RECOVERED:
+    case MIRROR_STOP_NONE: break;
+    }
+    return false;
+}
+
+static void on_stopped(struct mirror_history *m, const struct meta_topic *t,
+                       const struct topic_info *source)
+{
+    enum mirror_stop stop = t->mirror->stop;
+    m->counts->stops_deleted += stop == MIRROR_STOP_DELETED || stop == MIRROR_STOP_RECREATED;
+    m->counts->stops_truncated += stop == MIRROR_STOP_TRUNCATED;
+    if (is_stop_true(m, t, source)) return;
+
+    sim_violation(m->own->cluster->sim, "[stopped] %s stops with the false cause %d: %s", t->name,
+                  stop, t->mirror->message);
+}
+
+static void on_promoted(struct mirror_history *m, const struct meta_topic *t,
+                        const struct topic_info *own)
+{
+    for (uint32_t i = 0; i < own->part_count; i++) {
+        struct part_copy *copy = &m->own->history->parts[own->parts[i]].copy;
+        const struct txn_part *txns = txn_history_update(&m->own->txns, own->parts[i]);
+        m->counts->left_open += txns->first_open < txns->span_count;
+        copy->is_mirrored = false;
+        copy->own_epoch = t->partitions[i].leader_epoch;
+    }
+}
+
+static void follow_topic(struct mirror_history *m, const struct meta_topic *t,
+                         struct topic_info *own)
+{
+    struct history *h = m->own->history;
+    const struct topic_info *source = history_topic(m->source->history, t->mirror->source_topic_id);
+    if (source == NULL || source->part_count < t->partition_count) {
+        sim_violation(h->sim, "[readonly] %s has %u partitions, and its source has %u", t->name,
+                      t->partition_count, source == NULL ? 0 : source->part_count);
+        return;
+    }
+    enum mirror_state state = t->mirror->state;
+    for (uint32_t i = 0; i < own->part_count; i++) {
+        struct part_copy *copy = &h->parts[own->parts[i]].copy;
+        if (state == MIRROR_REWINDING && own->mirror_state != state) {
+            copy->rewind_offset = MIRROR_REWIND_UNKNOWN;
+            copy->is_first_rewind |= !copy->is_mirrored;
+        } else if (!copy->is_mirrored) {
+            copy->rewind_offset = MIRROR_REWIND_DONE;
+        }
+        copy->is_mirrored = true;
+        copy->source_part = source->parts[i];
+        if (state == MIRROR_STOPPED) continue;
+
+        bool is_rewinding = state == MIRROR_REWINDING && i < t->mirror->rewind_count;
+        rewinds_follow(m, own->parts[i],
+                       is_rewinding ? t->mirror->rewind_offsets[i] : MIRROR_REWIND_DONE);
+    }
+    if (state == MIRROR_STOPPED && own->mirror_state != state) on_stopped(m, t, source);
+    own->mirror_state = (uint8_t)state;
+}
+
+void mirror_history_decision(struct mirror_history *m)
+{
+    const struct meta_image *image = &m->own->committed_image;
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        struct topic_info *own = history_topic(m->own->history, t->id);
+        if (own == NULL) continue; /* Its partitions follow in another decision. */
+
+        if (meta_topic_is_mirrored(t)) {
+            follow_topic(m, t, own);
+        } else if (own->mirror_state != 0 && own->mirror_state != MIRROR_PROMOTED) {
+            on_promoted(m, t, own);
+            own->mirror_state = MIRROR_PROMOTED;
+        }
+    }
+}

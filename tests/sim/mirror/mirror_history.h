@@ -1,0 +1,36 @@
+/* mirror_history.h -- compares the mirrored topics of a cluster with the committed log of the other
+ * cluster. Each of the two has one. The oracles call it.
+ *
+ * A copied batch enters the cluster's own committed log, so all other oracles apply to it. Each
+ * span of a copied transaction counts as a transaction of its own, because a failover can commit
+ * one and abort another.
+ *
+ *   [prefix]   A committed copy is the source's committed batch at that offset. A gap has only
+ *              records that the source has deleted or may have compacted.
+ *   [readonly] Nothing else appends, deletes records or adds partitions until the promotion.
+ *   [epochs]   A partition's leader epoch is above those of its copies.
+ *   [stopped]  A topic stops only for a cause that is true.
+ *   [tail]     See rewinds.h.
+ */
+#ifndef TESTS_SIM_MIRROR_MIRROR_HISTORY_H
+#define TESTS_SIM_MIRROR_MIRROR_HISTORY_H
+
+#include "tests/sim/mirror/mirror_history_state.h"
+
+/* A decision was applied to the committed image. */
+void mirror_history_decision(struct mirror_history *m);
+
+/* `m` may be NULL in the next three. */
+
+/* Replica `who` has this batch below its high watermark. Call it before history_committed(). */
+void mirror_history_batch(struct mirror_history *m, uint32_t part, struct slice batch,
+                          const struct record_batch_header *header, const char *who);
+/* Checks the replica's log start offset. Call it before its batches are read. */
+void mirror_history_replica(struct mirror_history *m, uint32_t part, const struct partition *p,
+                            const char *who);
+/* Returns whether the replica may still have records that a rewind has removed from the committed
+ * log. No other oracle applies to it then. */
+bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const struct partition *p,
+                                 uint32_t broker);
+
+#endif

@@ -1,0 +1,31 @@
+/* operator.h -- the client that does what `jackdaw mirror` does. Each function runs the world until
+ * its responses have arrived, so only the harness calls them.
+ *
+ * A function returns true if its change has succeeded. Otherwise it may still take effect, and
+ * operator_cause() says what went wrong. All can be repeated. */
+#ifndef TESTS_SIM_MIRROR_OPERATOR_H
+#define TESTS_SIM_MIRROR_OPERATOR_H
+
+#include "tests/sim/clients/client.h"
+#include "tests/sim/mirror/mirror_history.h"
+
+#define OPERATOR_MIRROR "m"
+
+struct client *operator_open(struct mirror_history *m);
+const char *operator_cause(const struct client *c);
+
+bool operator_create(struct client *c); /* The target's mirror, of all topics. */
+bool operator_pause(struct client *c, bool is_paused);
+bool operator_resume(struct client *c); /* All topics that are stopped. */
+/* Succeeds when the source's ends are committed here, and copies the offsets once more. */
+bool operator_catch_up(struct client *c);
+bool operator_promote_topics(struct client *c); /* All, by name. */
+bool operator_narrow(struct client *c);         /* It adds only permanent topics from now on. */
+bool operator_finish(struct client *c);
+/* Creates the mirror if there is none, and rewinds the permanent topics. */
+bool operator_rewind(struct client *c);
+
+bool operator_create_unclean_topic(struct client *c);
+bool operator_elect_unclean(struct client *c);
+
+#endif

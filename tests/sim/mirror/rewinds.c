@@ -1,0 +1,199 @@
+#include "tests/sim/mirror/rewinds.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/partition/state/types.h"
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "journal/format/kept.h"
+#include "tests/sim/oracles/compaction_check.h"
+
+/* ---- The rewind offset. ---- */
+
+/* Deleted and compacted records leave the leader less to compare. */
+static void check_offset(struct mirror_history *m, uint32_t part, int64_t offset, int64_t diverged)
+{
+    const struct history *h = m->own->history;
+    const struct part_info *log = &h->parts[part];
+    const struct part_info *source = &m->source->history->parts[log->copy.source_part];
+    int64_t deleted =
+        log->delete_before > source->delete_before ? log->delete_before : source->delete_before;
+    bool keeps_diverged = offset > diverged && offset > source->delete_before;
+    bool cuts_more = offset < diverged && diverged > deleted && !log->is_compacted;
+    if (!keeps_diverged && !cuts_more) return;
+
+    sim_violation(h->sim, "[tail] %s rewinds to %" PRId64 ", but the logs diverge at %" PRId64,
+                  history_part_name(h, part), offset, diverged);
+}
+
+static void note_tail(struct part_info *log, int64_t diverged)
+{
+    struct part_copy *copy = &log->copy;
+    copy->tail_bases = zeroed((log->batch_count + 1) * sizeof copy->tail_bases[0]);
+    for (uint32_t i = 0; i < log->batch_count; i++) {
+        const struct committed_batch *b = &log->batches[i];
+        if (b->base_offset < diverged || b->base_offset < log->delete_before) continue;
+        copy->tail_bases[copy->tail_count++] = b->base_offset;
+    }
+}
+
+/* The other cluster has ended the transactions that are open again now. */
+static void reopen_transactions(struct txn_history *t, uint32_t part)
+{
+    txn_history_reset(t, part);
+    const struct txn_part *p = txn_history_update(t, part);
+    for (uint32_t i = p->first_open; i < p->span_count; i++) {
+        if (p->spans[i].outcome != OUTCOME_OPEN) continue;
+        uint32_t txn = txn_history_begin(t, 0);
+        txn_history_find(t, txn)->is_copy = true;
+        p->spans[i].txn = txn;
+    }
+}
+
+/* What compaction has removed stays absent, even if the tail held the newer record. */
+static void forget_records(struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    struct history *h = m->own->history;
+    struct part_info *log = &h->parts[part];
+    for (uint32_t i = 0; i < log->batch_count; i++) {
+        const struct committed_batch *b = &log->batches[i];
+        for (uint32_t k = 0; k < b->count && !b->is_marker; k++) {
+            h->records[b->first_id + k].was_compacted =
+                compaction_may_lack(&m->own->txns, part, b->base_offset + k);
+        }
+    }
+    for (uint64_t id = 0; id < h->record_count; id++) {
+        struct record_info *r = &h->records[id];
+        if (r->part == part && (r->offset < 0 || r->offset >= offset))
+            r->outcome = OUTCOME_ABANDONED;
+    }
+}
+
+static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    struct part_info *log = &m->own->history->parts[part];
+    struct part_copy *copy = &log->copy;
+    int64_t end = log->committed_end;
+    if (copy->is_first_rewind) {
+        bool was_promoted = copy->own_epoch > 0;
+        end = was_promoted ? copy->end : m->source->history->parts[copy->source_part].copy.end;
+        check_offset(m, part, offset, end);
+        note_tail(log, end);
+        m->counts->rewinds++;
+    }
+    if (end > offset) end = offset;
+    if (log->is_compacted) end = 0; /* The leader may copy the whole log again. */
+
+    forget_records(m, part, end);
+    while (log->batch_count > 0 && log->batches[log->batch_count - 1].last_offset >= end)
+        log->batch_count--;
+    log->committed_end =
+        log->batch_count == 0 ? 0 : log->batches[log->batch_count - 1].last_offset + 1;
+    if (log->delete_before > offset) log->delete_before = offset;
+    copy->start = log->delete_before;
+    copy->end = log->committed_end;
+    copy->is_cut = true;
+    copy->unchecked = UINT32_MAX;
+    reopen_transactions(&m->own->txns, part);
+    for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
+        struct node_view *node = &m->own->brokers[i];
+        if (part < node->view_count) node->views[part] = (struct replica_view){.leader_epoch = -1};
+    }
+}
+
+/* ---- The saved tail. ---- */
+
+struct search {
+    struct fs *fs;
+    char dir[FS_PATH_MAX];
+    const struct part_copy *copy;
+    bool *is_saved; /* By batch of the tail. */
+};
+
+static void read_kept(struct search *s, struct slice bytes)
+{
+    struct slice batch;
+    struct record_batch_header header;
+    while (kafka_batch_next(&bytes, &batch, &header)) {
+        for (uint32_t i = 0; i < s->copy->tail_count; i++)
+            s->is_saved[i] |= s->copy->tail_bases[i] == header.base_offset;
+    }
+}
+
+static void visit_file(void *search, const struct fs_entry *entry)
+{
+    struct search *s = search;
+    if (strstr(entry->name, KEPT_EXTENSION) == NULL) return;
+
+    char path[2 * FS_PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/%s", s->dir, entry->name);
+    struct file *file = NULL;
+    size_t got = 0;
+    uint8_t *bytes = zeroed(entry->size_bytes + 1);
+    CHECK(s->fs->ops->open(s->fs, path, FS_READ, &file) == 0);
+    CHECK(s->fs->ops->pread(s->fs, file, bytes, entry->size_bytes, 0, &got) == 0);
+    s->fs->ops->close(s->fs, file);
+    read_kept(s, slice_of(bytes, got));
+    free(bytes);
+}
+
+/* A lost or full disk excuses it. */
+static void check_saved(struct mirror_history *m, uint32_t part)
+{
+    const struct cluster *c = m->own->cluster;
+    const struct history *h = m->own->history;
+    const struct part_info *log = &h->parts[part];
+    if (c->options.power != POWER_STAYS || c->options.disk_pause_ms > 0) return;
+    if (log->is_compacted || log->copy.tail_count == 0) return;
+
+    const struct topic_info *topic = &h->topics[log->topic];
+    struct search s = {.copy = &log->copy, .is_saved = zeroed(log->copy.tail_count)};
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        s.fs = sim_node_fs(c->brokers[i].node);
+        cluster_directory(&c->brokers[i], topic->name, topic->id, log->number, s.dir, sizeof s.dir);
+        if (s.fs->ops->list(s.fs, s.dir, visit_file, &s) != 0) continue; /* Not a replica. */
+    }
+    for (uint32_t i = 0; i < log->copy.tail_count; i++) {
+        if (s.is_saved[i]) continue;
+        sim_violation(h->sim, "[tail] no broker has saved offset %" PRId64 " of %s",
+                      log->copy.tail_bases[i], history_part_name(h, part));
+    }
+    m->counts->tails_saved++;
+    free(s.is_saved);
+}
+
+void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    struct history *h = m->own->history;
+    struct part_copy *copy = &h->parts[part].copy;
+    if (offset == copy->rewind_offset) return;
+
+    bool was_unknown = copy->rewind_offset == MIRROR_REWIND_UNKNOWN;
+    copy->rewind_offset = offset;
+    if (offset == MIRROR_REWIND_UNKNOWN) return;
+    if (offset >= 0 || was_unknown) {
+        cut(m, part, offset >= 0 ? offset : h->parts[part].committed_end);
+        copy->is_first_rewind = false;
+    }
+    if (offset >= 0) return;
+
+    check_saved(m, part);
+    copy->is_cut = false;
+}
+
+bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct partition *p,
+                           uint32_t broker)
+{
+    struct part_copy *copy = &m->own->history->parts[part].copy;
+    if ((copy->unchecked & 1u << broker) == 0) return false;
+
+    const struct meta_partition *state = oracles_partition(m->own, part);
+    if (copy->is_cut || state == NULL || p->state != PARTITION_READY) return true;
+    if (!id_set_has(&state->isr, (int32_t)broker + 1)) return true;
+    if (p->replica.leader_epoch != state->leader_epoch) return true;
+
+    copy->unchecked &= ~(1u << broker);
+    return false;
+}

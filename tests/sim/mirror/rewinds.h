@@ -1,0 +1,18 @@
+/* rewinds.h -- follows the rewind of a partition in its committed log. For mirror_history.c.
+ *
+ *   [tail] The rewind offset is where the two committed logs diverge. When the rewind is done, a
+ *          broker has saved the diverged tail in a file. One that stays in a log violates [prefix].
+ */
+#ifndef TESTS_SIM_MIRROR_REWINDS_H
+#define TESTS_SIM_MIRROR_REWINDS_H
+
+#include "tests/sim/mirror/mirror_history_state.h"
+
+/* `offset` is the partition's rewind offset in the committed metadata. */
+void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset);
+
+/* See mirror_history_is_rewinding(). */
+bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct partition *p,
+                           uint32_t broker);
+
+#endif

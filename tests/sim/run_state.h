@@ -1,0 +1,50 @@
+/* run_state.h -- one cluster with its clients, faults and oracles. For run.c and mirror/. */
+#ifndef TESTS_SIM_RUN_STATE_H
+#define TESTS_SIM_RUN_STATE_H
+
+#include "tests/sim/faults/nemesis.h"
+#include "tests/sim/oracles/full_disk.h"
+#include "tests/sim/oracles/rings.h"
+#include "tests/sim/security/access_clients.h"
+#include "tests/sim/tiered/store_faults.h"
+
+#define CLIENTS_MAX 16
+
+struct run {
+    struct run *peer; /* The other cluster of a run with a mirror; or NULL. */
+    struct cluster cluster;
+    struct history history;
+    struct oracles oracles;
+    struct nemesis nemesis;
+    struct client *admin;
+    uint32_t producer_count;
+    struct client *producers[CLIENTS_MAX];
+    uint32_t consumer_count;
+    struct client *consumers[CLIENTS_MAX];
+    uint32_t member_count;
+    struct client *members[CLIENTS_MAX];
+    uint32_t txn_producer_count;
+    struct client *txn_producers[CLIENTS_MAX];
+    struct client *txn_observer;
+    struct client *access_admin; /* NULL: the run has no security. */
+    struct client *token_user;   /* The same. */
+    uint32_t user_count;
+    struct client *users[USER_CLIENTS];
+    struct client *share_admin; /* NULL: the run has no share groups. */
+    uint32_t worker_count;
+    struct client *workers[CLIENTS_MAX];
+    struct client *tier_client;    /* NULL: the run has no tiered storage. */
+    struct client *restore_client; /* NULL: nothing is restored. */
+    struct store_faults store_faults;
+    struct group_history groups;
+    struct rings rings;
+    /* Of the liveness phase. */
+    struct full_disk full_disk;
+    bool is_settled;
+    uint64_t settled_us;
+    uint64_t stopped_us;       /* When the transactional producers had stopped. */
+    int64_t settled_ends[256]; /* By part: what was committed when the cluster had converged. */
+    char waits_for[256];
+};
+
+#endif
