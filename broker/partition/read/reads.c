@@ -21,13 +21,15 @@ bool reads_awaits_mirror(const struct partition *p, const struct op *op)
     if (!partition_is_mirrored(p) || !is_of_consumer(op) || CANARY(mirror_reports_truncation))
         return false;
 
-    /* The last epoch in the log may go on at the source. Earlier ones have ended. */
-    int32_t last = partition_last_epoch(p);
+    /* The last epoch that is written may go on past the end. Earlier ones have ended. */
+    int64_t end = journal_written(p->journal);
+    int32_t last = end < journal_assigned(p->journal)
+                       ? epochs_of(journal_epochs(p->journal), end - 1)
+                       : partition_last_epoch(p);
     if (op->group->kind == OP_EPOCH_END)
         return op->epoch_end.asked >= 0 && op->epoch_end.asked >= last;
 
     CHECK(op->group->kind == OP_FETCH);
-    int64_t end = journal_written(p->journal);
     if (op->fetch.last_epoch < 0 || op->fetch.last_epoch == last) return op->fetch.offset > end;
     return op->fetch.last_epoch > last && op->fetch.offset >= end;
 }
