@@ -43,11 +43,11 @@
     X(mirror_skips_batch, MIRROR, \
       1, "a mirror leaves out a batch") \
     X(mirror_low_epochs, MIRROR_LOSSES, \
-      1, "the leader epochs of a mirrored topic are not above the source's") \
+      4, "the leader epochs of a mirrored topic are not above the source's") \
     X(mirror_reports_truncation, MIRROR, \
-      1, "a consumer that is ahead of the mirror is reset") \
+      5, "a consumer that is ahead of the mirror is reset") \
     X(mirror_offsets_ahead, MIRROR, \
-      1, "a copied group offset is past the high watermark") \
+      4, "a copied group offset is past the high watermark") \
     X(mirror_rewinds_groups, MIRROR, \
       1, "a mirror lowers an offset that a client has committed here") \
     X(mirror_keeps_open, MIRROR, \
@@ -57,9 +57,9 @@
     X(mirror_keeps_tail, MIRROR, \
       1, "a rewind keeps the diverged records") \
     X(mirror_ignores_divergence, MIRROR_LOSSES, \
-      1, "a mirror goes on after the source has lost copied records") \
+      3, "a mirror goes on after the source has lost copied records") \
     X(mirror_ignores_topic_id, MIRROR_LOSSES, \
-      1, "a mirror follows a new topic of the same name") \
+      3, "a mirror follows a new topic of the same name") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
       3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \

@@ -359,6 +359,7 @@ static bool has_read_all(struct mirror_run *m)
 {
     const struct history *h = &m->copying->run->history;
     for (uint32_t i = 0; i < h->part_count; i++) {
+        if (h->topics[h->parts[i].topic].name[0] != 't') continue;
         int64_t position = consumer_position(m->late_consumer, i);
         if (!h->parts[i].copy.is_mirrored || position >= h->parts[i].committed_end) continue;
         (void)snprintf(m->why, sizeof m->why, "%s is read up to %" PRId64, history_part_name(h, i),
