@@ -193,6 +193,19 @@ void mirror_check_promoted(struct mirror_history *m)
     }
 }
 
+bool mirror_accepts_writes(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
+{
+    const struct meta_topic *t = m->own->committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; t->mirror != NULL && i < t->partition_count; i++) {
+            const struct partition *p = leader_of(m->own, t, i);
+            if (p == NULL || partition_is_mirrored(p))
+                return waits(why, "the leader of %s-%u accepts no writes", t->name, i);
+        }
+    }
+    return true;
+}
+
 bool mirror_has_aborted(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
 {
     const struct history *h = m->own->history;

@@ -18,6 +18,9 @@ bool mirror_has_caught_up(struct mirror_history *m, uint64_t since_us, char why[
 /* [promoted] Reports a permanent topic that lacks a committed record of the source. */
 void mirror_check_promoted(struct mirror_history *m);
 
+/* Each leader knows of the promotion, for which the command line waits, too. */
+bool mirror_accepts_writes(struct mirror_history *m, char why[PROGRESS_WHY_SIZE]);
+
 /* [promoted] No transaction of the source is open. */
 bool mirror_has_aborted(struct mirror_history *m, char why[PROGRESS_WHY_SIZE]);
 

@@ -173,6 +173,11 @@ static bool finish(struct mirror_run *m)
     return (prng_chance(&m->prng, 1, 3) || operator_promote_topics(c)) && operator_finish(c);
 }
 
+static bool accepts_writes(struct mirror_run *m)
+{
+    return mirror_accepts_writes(&m->target.history, m->why);
+}
+
 static bool has_aborted(struct mirror_run *m)
 {
     return mirror_has_aborted(&m->target.history, m->why);
@@ -320,6 +325,7 @@ static bool cut_over(struct mirror_run *m)
     if (!(fails_over ? fail_over(m) : promote(m))) return false;
 
     set_quiet(m->target.offsets, false);
+    if (!achieve(m, accepts_writes, "[promoted] waiting for the leaders")) return false;
     run_open_writers(m->target.run);
     if (!sim_run_for_ms(m->sim, m->options->duration_ms / 4)) return false;
 

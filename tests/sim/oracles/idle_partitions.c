@@ -30,9 +30,10 @@ static void check_sessions(const struct cluster_node *n, const struct partition 
         if (part == NULL || !part->is_idle || is_current(p, part)) continue;
         sim_violation(n->cluster->sim,
                       "[idle] %s-%d on %s has changed, but fetch session %d had no notice: its "
-                      "offset is %lld, the log ends at %lld",
+                      "offset is %lld in epoch %d, the log ends at %lld in epoch %d",
                       p->topic, p->key.partition, sim_node_name(n->node), id,
-                      (long long)part->offset, (long long)p->replica.written);
+                      (long long)part->offset, part->leader_epoch, (long long)p->replica.written,
+                      p->replica.leader_epoch);
     }
 }
 
