@@ -241,7 +241,12 @@ bool handle_copy_offsets(struct shard *s, struct request *r, struct slice body)
     struct copy_offsets_request q;
     struct coordinated_scope scope = {
         .joined = JOINED_LIST(copy_offsets_response, results, copy_offsets_result)};
-    if (!r->is_local && r->conn->replica_id < 0) return false;
+    if (!r->is_local && r->conn->replica_id < 0) {
+        request_answer(
+            s, r,
+            &(struct copy_offsets_response){.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED});
+        return true;
+    }
     if (request_decode(s, r, body, &q) != 0) return false;
     if (!COPY_IDS(s, q.groups, copied_group, &scope.keys)) return false;
 

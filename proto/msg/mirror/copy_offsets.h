@@ -34,6 +34,7 @@
     F(T, I16, error_code, 0, ANY, 0)
 
 #define COPY_OFFSETS_RESPONSE(T, F, A, P, S, N) \
+    F(T, I16, error_code, 0, ANY, 0)            \
     A(T, copy_offsets_result, results, 0, ANY)
 /* clang-format on */
 
