@@ -66,6 +66,11 @@ static int print_results(const struct topics_options *o, const rd_kafka_topic_re
         const char *name = rd_kafka_topic_result_name(results[i]);
         const char *text = rd_kafka_topic_result_error_string(results[i]);
         rd_kafka_resp_err_t err = rd_kafka_topic_result_error(results[i]);
+        /* librdkafka's version of DeleteTopics has no message. */
+        if (err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION && strcmp(done, "deleted") == 0)
+            text =
+                "if a mirror copies this topic, it would create it again; first exclude it "
+                "(`jackdaw mirror alter NAME --exclude PATTERN`), promote it, or pause the mirror";
         if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
             table_printf("%s %s\n", name, done);
         } else if (err == RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS && o->if_not_exists) {

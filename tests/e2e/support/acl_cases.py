@@ -312,8 +312,8 @@ for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivi
 mixed("DescribeEvents", "of a topic", ["Describe cluster"], dict(topic="b"), others={"exact": ["Describe cluster", "Describe topic b"]})
 case("RestoreBackup", "", ["Alter cluster"], {})
 case("DescribeMirrors", "", ["Describe cluster"], {})
-for api in ("AlterMirror", "SyncMirror", "QuerySource"):
-    case(api, "", ["Alter cluster"], dict(name="x", action=2, api_key=18))
+for api, fields in (("AlterMirror", dict(action=2)), ("SyncMirror", {}), ("QuerySource", dict(api_key=18))):
+    case(api, "", ["Alter cluster"], dict(name="x", **fields))
 case("DescribeClientMetrics", "", ["Describe cluster"], {})
 case("DescribeTiers", "", [], {})
 case("DescribeTiers", "with the store", ["Describe cluster"], dict(include_store=True))
