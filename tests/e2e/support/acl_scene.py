@@ -286,9 +286,9 @@ DescribeMirrors
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =0
 """ + "".join(f"""{api}
-  none,deny-1  0  =31[error_message=<text>]
-  exact  0  =91
-""" for api in ("AlterMirror", "SyncMirror", "QuerySource"))
+  none,deny-1  {versions}  =31[error_message=<text>]
+  exact  {versions}  =91
+""" for api, versions in (("AlterMirror", "0-1"), ("SyncMirror", "0"), ("QuerySource", "0")))
 
 
 def expected():
