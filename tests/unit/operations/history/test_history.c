@@ -373,8 +373,8 @@ Test(history, large_responses_lose_changes_but_no_events)
 static void allow(int8_t type, const char *name)
 {
     decision_add(&d, META_ACL)->acl = (struct meta_acl_binding){
-        type,      ACL_PATTERN_LITERAL, TEXT(name),          TEXT("User:u"),
-        TEXT("*"), 8 /* Describe */,    ACL_PERMISSION_ALLOW};
+        type,      ACL_PATTERN_LITERAL, TEXT(name),           TEXT("User:u"),
+        TEXT("*"), 8 /* Describe */,    ACL_PERMISSION_ALLOW, 0};
     decision_cause(&d, "1 ACL created by User:topic x");
     commit();
 }
