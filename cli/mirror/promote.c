@@ -14,6 +14,7 @@
 #include "cli/mirror/cutover.h"
 #include "cli/mirror/ends.h"
 #include "cli/mirror/groups.h"
+#include "cli/mirror/rewind.h"
 #include "cli/mirror/show.h"
 
 #define CHANGES_SHOWN_MAX 20
@@ -305,12 +306,25 @@ static void report_stopped(const struct promotion *p)
     }
 }
 
+/* It is no failure: the source also writes the markers of transactions that time out. */
+static void report_earlier(struct promotion *p)
+{
+    struct mirror_command *c = p->cutover.command;
+    json_t *ahead = rewind_find_ahead(c, &p->cutover.mirrors);
+    control_say_names(c, ahead,
+                      "topics that were promoted earlier, and lack records that the source has");
+    if (ahead == NULL)
+        control_say(c, "the topics that were promoted earlier cannot be compared with the source");
+    json_object_set_new(p->cutover.result, "ahead_at_source", ahead != NULL ? ahead : json_null());
+}
+
 int mirror_promote(struct mirror_command *c)
 {
     struct promotion p = {.stopped = json_object()};
     int status = cutover_open(&p.cutover, c);
-    json_object_update_new(p.cutover.result, json_pack("{s:[], s:[], s:n}", "source_changes",
-                                                       "active_at_source", "round"));
+    json_object_update_new(p.cutover.result,
+                           json_pack("{s:[], s:[], s:[], s:n}", "source_changes", "ahead_at_source",
+                                     "active_at_source", "round"));
     json_object_set_new(p.cutover.result, "stopped", p.stopped);
     if (status == EXIT_OK) accept_stopped(&p);
     if (status == EXIT_OK) status = wait_until_ready(&p);
@@ -320,6 +334,7 @@ int mirror_promote(struct mirror_command *c)
         report_stopped(&p);
         if (p.is_synced) report_groups(&p);
         if (p.is_synced && !c->dry_run && check_source(&p) != EXIT_OK) status = EXIT_FAILED;
+        if (!p.cutover.mirrors.items[0].is_promoted) report_earlier(&p);
     }
     if (status == EXIT_OK) status = cutover_finish(&p.cutover);
     cutover_close(&p.cutover);

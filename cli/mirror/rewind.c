@@ -286,3 +286,74 @@ bool rewind_plan_apply(const struct rewind_plan *p, struct mirror_command *c)
     free(topics);
     return is_done;
 }
+
+/* ---- Promoted topics. ---- */
+
+static bool is_in(const void *object, const char *topic)
+{
+    return json_object_get(object, topic) != NULL;
+}
+
+/* The search needs each partition of this cluster at the source. */
+static void keep_comparable(struct rewind_plan *p)
+{
+    json_t *kept = json_object();
+    for (size_t i = 0; i < p->here.topic_count; i++) {
+        const struct catalog_topic *here = &p->here.topics[i];
+        const struct catalog_topic *there = catalog_find(&p->source, slice_of_text(here->name));
+        if (there != NULL && there->partition_count >= here->partition_count)
+            json_object_set_new(kept, here->name, json_true());
+    }
+    catalog_keep(&p->here, is_in, kept);
+    json_decref(kept);
+}
+
+static json_t *list_ahead(const struct rewind_plan *p, const int64_t *common, const int64_t *ends)
+{
+    json_t *names = json_array();
+    for (size_t i = 0; i < p->here.topic_count; i++) {
+        const struct catalog_topic *here = &p->here.topics[i];
+        const struct catalog_topic *there = catalog_find(&p->source, slice_of_text(here->name));
+        bool is_ahead = false;
+        for (int32_t k = 0; k < there->partition_count; k++) {
+            int64_t copied = k < here->partition_count ? common[here->first + (size_t)k] : 0;
+            is_ahead |= copied >= 0 && ends[there->first + (size_t)k] > copied;
+        }
+        if (is_ahead) json_array_append_new(names, json_string(here->name));
+    }
+    return names;
+}
+
+static json_t *find_ahead(struct rewind_plan *p, struct mirror_command *c)
+{
+    int64_t *common = get_memory(p->here.partition_count * sizeof *common);
+    int64_t *ends = get_memory(p->source.partition_count * sizeof *ends);
+    uint64_t end_ms = clock_ms() + c->source.timeout_ms;
+    /* In this order, a source that now mirrors this cluster is not ahead. */
+    bool is_read = catalog_offsets(&p->source, &c->source, CATALOG_END, ends, end_ms) &&
+                   catalog_offsets(&p->here, &c->here, CATALOG_END, common, end_ms) &&
+                   find_divergence(p, c, common, end_ms) == NULL;
+    json_t *names = is_read ? list_ahead(p, common, ends) : NULL;
+    free(ends);
+    free(common);
+    return names;
+}
+
+json_t *rewind_find_ahead(struct mirror_command *c, const struct mirrors *m)
+{
+    struct strings names = {0};
+    for (size_t i = 0; i < m->topic_count; i++) {
+        if (m->topics[i].state == MIRROR_PROMOTED && control_selects(c, m->topics[i].name))
+            strings_add(&names, m->topics[i].name);
+    }
+    struct rewind_plan p = {0};
+    json_t *ahead = names.count == 0 ? json_array() : NULL;
+    if (names.count > 0 && catalog_read(&p.here, &c->here, &names) &&
+        catalog_read(&p.source, &c->source, &names)) {
+        keep_comparable(&p);
+        ahead = find_ahead(&p, c);
+    }
+    rewind_plan_close(&p);
+    strings_close(&names);
+    return ahead;
+}

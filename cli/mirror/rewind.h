@@ -22,6 +22,10 @@ int rewind_plan_confirm(const struct rewind_plan *p, const struct mirror_command
 /* False: c->here has the failure. */
 bool rewind_plan_apply(const struct rewind_plan *p, struct mirror_command *c);
 
+/* Returns the names of the promoted topics of which the source has offsets that were not copied.
+ * NULL: a side has failed. */
+json_t *rewind_find_ahead(struct mirror_command *c, const struct mirrors *m);
+
 void rewind_plan_close(struct rewind_plan *p);
 
 #endif
