@@ -300,9 +300,16 @@ static void encode_batch(const struct meta_batch *batch, bool is_for_ring, struc
     /* Protobuf merges messages that follow each other. Each record is written as a batch of its
      * own, so that memory does not grow with the number of records. */
     for (uint32_t i = 0; i < batch->count; i++) {
-        if (is_for_ring && batch->records[i].kind == META_MIRROR_SETTING) continue;
+        /* As a removal, it still changes the mirror's changed_index. */
+        struct meta_record removal;
+        const struct meta_record *from = &batch->records[i];
+        if (is_for_ring && from->kind == META_MIRROR_SETTING) {
+            removal = *from;
+            removal.mirror_setting.value = (struct slice){0};
+            from = &removal;
+        }
         pb_scratch_init(&scratch);
-        Pb__Record *record = encode_record(&batch->records[i], &scratch);
+        Pb__Record *record = encode_record(from, &scratch);
         Pb__Batch part;
         pb__batch__init(&part);
         part.n_records = 1;

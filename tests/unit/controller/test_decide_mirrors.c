@@ -253,6 +253,7 @@ Test(mirrors, an_event_ring_gets_no_setting)
     struct meta_batch batch = {.level = META_LEVEL, .count = 1, .records = &r};
     cr_assert(meta_batch_encode_for_ring(&batch, &out));
     cr_expect_eq(meta_batch_decode(writer_slice(&out), &f->arena, &batch), 0);
+    cr_expect_eq(batch.count, 1, "a replay must see that the mirror has changed");
     meta_snapshot_write_for_ring(&f->image, &out);
     cr_expect_null(memmem(out.base, out.size, PASSWORD, strlen(PASSWORD)));
     meta_snapshot_write(&f->image, &out);
