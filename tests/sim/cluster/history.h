@@ -89,6 +89,7 @@ struct part_copy {
     int64_t rewind_offset; /* As in the metadata. */
     bool is_cut;           /* The committed log is truncated; the replicas may not be. */
     bool is_first_rewind;  /* Its log had its own records. */
+    int64_t cut_offset;    /* Group offsets up to it may stay. */
     uint32_t unchecked;    /* Bit per broker: it has not been in sync since. */
     uint32_t tail_count;   /* 0: it had not diverged. */
     int64_t *tail_bases;   /* Of its batches. */

@@ -104,7 +104,8 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     int64_t offset = p->committed_offset;
     bool is_copy = offset >= 0 && !slice_equal(p->metadata, slice_of_text(c->name));
     o->m->counts->offsets_copied += is_copy;
-    if (is_copy && !log->copy.is_cut && offset > log->committed_end && offset > log->copy.start) {
+    bool is_from_before = log->copy.is_cut || offset <= log->copy.cut_offset;
+    if (is_copy && !is_from_before && offset > log->committed_end && offset > log->copy.start) {
         sim_violation(c->cluster->sim,
                       "[ahead] %s has the copied offset %" PRId64 " for %s-%u, whose committed log "
                       "ends at %" PRId64,

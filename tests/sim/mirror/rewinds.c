@@ -95,6 +95,7 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     copy->start = log->delete_before;
     copy->end = log->committed_end;
     copy->is_cut = true;
+    copy->cut_offset = offset;
     copy->unchecked = UINT32_MAX;
     reopen_transactions(&m->own->txns, part);
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
