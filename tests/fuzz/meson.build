@@ -25,7 +25,8 @@ fuzzed = {
   'kafka_compress': [proto, common],
   'kafka_session': [sasl_signer, security, proto, crypto, common],
   'meta': [meta, common],
-  'mirror_login': [security],
+  'mirror/mirror_login': [security],
+  'mirror/verify': [mirror_compare, cli, crypto, proto, common],
   'partition_name': [cli, common],
   'move_file': [cli, common],
   'principal_rules': [security],
@@ -43,7 +44,6 @@ fuzzed = {
   'tls_hello': [tls, common],
   'tls_pem': [tls, common],
   'txn_records': [replica, proto, common],
-  'verify': [mirror_compare, cli, crypto, proto, common],
   'web': web_libraries,
 }
 foreach what, libraries : fuzzed
