@@ -458,7 +458,7 @@ void cluster_options_tiered(struct cluster_options *o)
     if (t->moves_dirs) o->log_dir_count = 2;
 }
 
-/* The rules for a group that has moved compare the clocks of two nodes. */
+/* After a rewind, the rules for group offsets compare the clocks of two nodes. */
 static void draw_mirror_faults(struct cluster_options *o, struct prng *p)
 {
     struct mirror_run_options *m = &o->mirror;

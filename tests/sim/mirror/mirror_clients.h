@@ -26,7 +26,7 @@ struct client *offsets_client_open(struct mirror_history *m);
 bool offsets_client_fetched(const struct client *c, uint32_t number, uint64_t since_us,
                             int64_t *offset);
 
-/* The rules for offsets that clients have committed compare the wall clocks of two nodes. */
+/* After a rewind, the rules for group offsets compare the wall clocks of two nodes. */
 static inline bool mirror_has_true_clocks(const struct cluster *c)
 {
     return c->options.world.wall_skew_max_ms == 0 && sim_counts(c->sim)->wall_jumps == 0;

@@ -30,7 +30,7 @@ static uint32_t transaction_of(struct mirror_history *m, uint32_t part,
     return txn;
 }
 
-/* A batch that is absent takes its offsets, but opens no transaction. */
+/* An absent batch takes its offsets. If it was deleted, a replica may know its transaction. */
 static void adopt(struct mirror_history *m, uint32_t part, const struct committed_batch *b,
                   bool is_absent)
 {
@@ -41,7 +41,8 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
         if (open != 0) txn_history_find(&m->own->txns, open)->wants_commit = b->is_commit;
         if (open != 0 && is_absent && b->base_offset >= copy->start) copy->has_lost_marker = true;
     } else {
-        bool has_txn = !is_absent && m->source->history->records[b->first_id].txn != 0;
+        bool is_compacted = is_absent && b->last_offset >= copy->start;
+        bool has_txn = !is_compacted && m->source->history->records[b->first_id].txn != 0;
         uint32_t txn = has_txn ? transaction_of(m, part, b) : 0;
         for (uint32_t i = 0; i < b->count; i++) {
             struct record_info *r = &h->records[b->first_id + i];

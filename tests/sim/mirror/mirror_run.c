@@ -132,7 +132,9 @@ static bool has_offsets(struct mirror_run *m)
         int64_t here = -1, there = -1;
         bool has_both = offsets_client_fetched(m->copied->offsets, i, m->since_us, &there) &&
                         offsets_client_fetched(m->copying->offsets, i, m->since_us, &here);
-        if (has_both && (here == there || there < 0)) continue;
+        /* After a rollback, the group has committed at the target, where it is only raised. */
+        bool may_be_higher = m->has_rewound && m->copying == &m->target;
+        if (has_both && (here == there || there < 0 || (may_be_higher && here > there))) continue;
         (void)snprintf(m->why, sizeof m->why,
                        "m0 has the offset %" PRId64 " for %s-%u, and %" PRId64 " at the source%s",
                        here, GROUP_TOPIC, i, there, has_both ? "" : " (not fetched again)");

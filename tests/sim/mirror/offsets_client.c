@@ -122,7 +122,7 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     o->m->counts->offsets_kept += offset > 0 && !is_copy && log->copy.is_mirrored;
     if (o->tried[number] < offset) o->tried[number] = offset;
     if (offset >= o->acked[number] || o->acked[number] == 0) return;
-    if (o->may_be_lowered[number] || !mirror_has_true_clocks(c->cluster)) return;
+    if (o->may_be_lowered[number]) return;
     sim_violation(c->cluster->sim,
                   "[setback] %s has the offset %" PRId64
                   " for %s-%u, after it has committed %" PRId64 " here",

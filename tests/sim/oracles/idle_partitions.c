@@ -11,8 +11,11 @@ static bool is_current(const struct partition *p, const struct fetch_part *part)
     bool is_same_epoch = part->leader_epoch == -1 || part->leader_epoch == p->replica.leader_epoch;
     bool serves = partition_leads(p) || p->host->options->selects_by_rack;
     bool knows_watermark = part->watermark >= p->replica.high_watermark;
-    return serves && is_same_epoch && knows_watermark && part->offset == p->replica.written &&
-           part->reported_watermark == p->replica.high_watermark &&
+    if (!serves || !is_same_epoch || !knows_watermark || part->offset != p->replica.written)
+        return false;
+    /* The error of an earlier fetch can follow the result that made it idle. */
+    if (part->reported_watermark == -1) return true;
+    return part->reported_watermark == p->replica.high_watermark &&
            part->reported_stable == partition_last_stable(p) &&
            part->reported_start == partition_log_start(p);
 }
