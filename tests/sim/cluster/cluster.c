@@ -196,7 +196,7 @@ static void fill_voters(struct cluster_options *o)
 static struct sim_node *add_node(const struct cluster *c, const char *name)
 {
     char host[32];
-    (void)snprintf(host, sizeof host, "%s%s", c->options.prefix, name);
+    (void)snprintf(host, sizeof host, "%s%.24s", c->options.prefix, name);
     return sim_node_add(c->sim, host, host);
 }
 

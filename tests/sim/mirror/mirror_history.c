@@ -30,6 +30,18 @@ static uint32_t transaction_of(struct mirror_history *m, uint32_t part,
     return txn;
 }
 
+/* Returns whether the transaction has records that are not deleted. */
+static bool has_records(const struct history *h, uint32_t part, uint32_t txn)
+{
+    const struct part_info *log = &h->parts[part];
+    for (uint32_t i = log->batch_count;
+         i-- > 0 && log->batches[i].last_offset >= log->copy.start;) {
+        const struct committed_batch *b = &log->batches[i];
+        if (!b->is_marker && h->records[b->first_id].txn == txn) return true;
+    }
+    return false;
+}
+
 /* An absent batch takes its offsets. If it was deleted, a replica may know its transaction. */
 static void adopt(struct mirror_history *m, uint32_t part, const struct committed_batch *b,
                   bool is_absent)
@@ -39,7 +51,7 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
     if (b->is_marker) {
         uint32_t open = txn_history_open_of(&m->own->txns, part, b->producer_id);
         if (open != 0) txn_history_find(&m->own->txns, open)->wants_commit = b->is_commit;
-        if (open != 0 && is_absent && b->base_offset >= copy->start) copy->has_lost_marker = true;
+        if (open != 0 && is_absent && has_records(h, part, open)) copy->has_lost_marker = true;
     } else {
         bool is_compacted = is_absent && b->last_offset >= copy->start;
         bool has_txn = !is_compacted && m->source->history->records[b->first_id].txn != 0;
