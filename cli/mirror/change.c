@@ -133,6 +133,7 @@ int mirror_alter(struct mirror_command *c)
     unset_replaced(c, &m.items[0].settings);
     bool reconnects = merge(c, &m.items[0].settings);
     int status = reconnects && !c->force ? test_connection(c, m.items) : EXIT_OK;
+    if (status == EXIT_OK && !c->force) status = control_check_acls(c);
     if (status == EXIT_OK) status = alter(c, m.items[0].id);
     mirrors_close(&m);
     return status;

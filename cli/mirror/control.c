@@ -8,6 +8,7 @@
 #include "cli/base/display.h"
 #include "cli/client/advice.h"
 #include "cli/client/view.h"
+#include "cli/mirror/catalog.h"
 #include "common/base/check.h"
 #include "proto/msg/mirror/sync_mirror.h"
 
@@ -236,4 +237,29 @@ bool waiting_on(struct waiting *w, const struct mirror_command *c, char *reason,
     }
     pause_us((uint32_t)(pause_ms * 1000));
     return true;
+}
+
+int control_check_acls(struct mirror_command *c)
+{
+    if (pairs_number(&c->settings, "mirror.acls") == 0) return EXIT_OK;
+
+    struct catalog here = {0}, source = {0};
+    struct mirrors theirs = {0};
+    bool is_read = catalog_read(&here, &c->here, &(struct strings){0}) &&
+                   catalog_read(&source, &c->source, &(struct strings){0}) &&
+                   side_is_jackdaw(&c->source) && mirrors_read(&theirs, &c->source, NULL, false);
+    int status = EXIT_OK;
+    for (size_t i = 0; is_read && i < theirs.count && status == EXIT_OK; i++) {
+        const struct known_mirror *m = &theirs.items[i];
+        if (!m->is_promoted && strcmp(m->source_cluster_id, here.cluster_id) == 0 &&
+            pairs_number(&m->settings, "mirror.acls") != 0)
+            status = command_fail(c,
+                                  "the source's mirror %s copies the ACLs of this cluster, so "
+                                  "revoked ones would come back; nothing was changed",
+                                  m->name);
+    }
+    mirrors_close(&theirs);
+    catalog_close(&source);
+    catalog_close(&here);
+    return status;
 }

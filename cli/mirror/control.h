@@ -69,4 +69,7 @@ struct waiting {
 /* Takes the reason, prints it now and then, and pauses. False: --timeout is over. */
 bool waiting_on(struct waiting *w, const struct mirror_command *c, char *reason, uint64_t pause_ms);
 
+/* Fails if the command turns on the copy of ACLs, and the source is known to copy ours. */
+int control_check_acls(struct mirror_command *c);
+
 #endif

@@ -124,6 +124,7 @@ int mirror_create(struct mirror_command *c)
 {
     struct creation n = {0};
     int status = read_sides(&n, c);
+    if (status == EXIT_OK) status = control_check_acls(c);
     if (status == EXIT_OK) plan_topics(&n, c);
     if (status == EXIT_OK && c->rewind) status = rewind_plan_open(&n.rewind, c, &n.existing);
     if (status == EXIT_OK) {

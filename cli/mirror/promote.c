@@ -306,16 +306,25 @@ static void report_stopped(const struct promotion *p)
     }
 }
 
-/* It is no failure: the source also writes the markers of transactions that time out. */
-static void report_earlier(struct promotion *p)
+static int check_earlier(struct promotion *p)
 {
     struct mirror_command *c = p->cutover.command;
     json_t *ahead = rewind_find_ahead(c, &p->cutover.mirrors);
-    control_say_names(c, ahead,
-                      "topics that were promoted earlier, and lack records that the source has");
     if (ahead == NULL)
         control_say(c, "the topics that were promoted earlier cannot be compared with the source");
     json_object_set_new(p->cutover.result, "ahead_at_source", ahead != NULL ? ahead : json_null());
+    if (json_array_size(ahead) == 0) return EXIT_OK;
+
+    char *names = names_text(ahead);
+    int status = command_fail(
+        c,
+        "THE SOURCE HAS NEW RECORDS in topics that were promoted earlier: %s. They are missing "
+        "here, and may be only the markers of transactions that timed out. `jackdaw mirror resume "
+        "%s TOPIC... --rewind` copies them, and cuts what was written here since. `jackdaw mirror "
+        "failover %s --force` promotes all topics and ends the mirror without them",
+        names, c->name, c->name);
+    free(names);
+    return status;
 }
 
 int mirror_promote(struct mirror_command *c)
@@ -334,7 +343,8 @@ int mirror_promote(struct mirror_command *c)
         report_stopped(&p);
         if (p.is_synced) report_groups(&p);
         if (p.is_synced && !c->dry_run && check_source(&p) != EXIT_OK) status = EXIT_FAILED;
-        if (!p.cutover.mirrors.items[0].is_promoted) report_earlier(&p);
+        if (!p.cutover.mirrors.items[0].is_promoted && check_earlier(&p) != EXIT_OK)
+            status = EXIT_FAILED;
     }
     if (status == EXIT_OK) status = cutover_finish(&p.cutover);
     cutover_close(&p.cutover);

@@ -62,6 +62,9 @@ static int check_history(const struct rewind_plan *p, struct mirror_command *c,
     int status = EXIT_OK;
     for (size_t i = 0; i < names->count && status == EXIT_OK; i++) {
         const char *obstacle = find_obstacle(p, &ours, &theirs, slice_of_text(names->items[i]));
+        const struct copied_topic *copy = mirrors_topic(&ours, names->items[i]);
+        if (c->source.mirror == NULL && copy != NULL && copy->state != MIRROR_PROMOTED)
+            obstacle = "another mirror copies it";
         if (obstacle == NULL) continue;
         status = command_fail(c, "%s cannot follow the source: %s; nothing was changed%s",
                               names->items[i], obstacle,
@@ -189,6 +192,32 @@ static struct side *find_divergence(struct rewind_plan *p, struct mirror_command
     return failed;
 }
 
+/* A source that was restored from an earlier state uses epochs again, so they prove nothing. Sets
+ * the offsets of partitions with copied records of a later epoch than the source's to -1. */
+static bool find_lost_epochs(struct rewind_plan *p, struct mirror_command *c, int64_t *offsets,
+                             uint64_t end_ms)
+{
+    size_t count = p->here.partition_count;
+    struct search s = {&p->here, get_memory(2 * count * sizeof *s.epochs),
+                       get_memory(count * sizeof *s.offsets)};
+    int32_t *theirs = s.epochs + count;
+    bool *is_open = get_memory(count * sizeof *is_open);
+    for (size_t i = 0; i < count; i++) {
+        theirs[i] = p->source.partitions[index_in(&p->source, &p->here, i)].leader_epoch;
+        s.epochs[i] = p->here.partitions[i].leader_epoch - MIRROR_EPOCH_GAP / 2;
+        s.offsets[i] = -1;
+        is_open[i] = theirs[i] >= 0 && s.epochs[i] > theirs[i];
+    }
+    bool is_read = ask_side(&s, &p->here, &c->here, is_open, end_ms);
+    for (size_t i = 0; i < count; i++) {
+        if (is_open[i] && s.epochs[i] > theirs[i]) offsets[i] = -1;
+    }
+    free(is_open);
+    free(s.offsets);
+    free(s.epochs);
+    return is_read;
+}
+
 /* ---- The plan. ---- */
 
 static void add_cut(struct rewind_plan *p, const struct mirror_command *c, size_t index,
@@ -219,6 +248,7 @@ static int find_cuts(struct rewind_plan *p, struct mirror_command *c)
     if (catalog_offsets(&p->here, &c->here, CATALOG_START, starts, end_ms) &&
         catalog_offsets(&p->here, &c->here, CATALOG_END, ends, end_ms))
         failed = find_divergence(p, c, memcpy(offsets, ends, count * sizeof *ends), end_ms);
+    if (failed == NULL && !find_lost_epochs(p, c, offsets, end_ms)) failed = &c->here;
     if (failed == NULL && !catalog_offsets(&p->source, &c->source, CATALOG_START, theirs, end_ms))
         failed = &c->source;
 

@@ -1,6 +1,9 @@
 #include "broker/mirror/fetch/leaders.h"
 
+#include <stdio.h>
+
 #include "broker/mirror/fetch/progress.h"
+#include "broker/mirror/fetch/proposals.h"
 #include "broker/mirror/fetch/results.h"
 #include "broker/mirror/fetch/retries.h"
 #include "proto/kafka/kafka_errors.h"
@@ -13,17 +16,51 @@
 #define PARTITIONS_MAX 20000 /* Of the topics in one request. */
 #define TOPICS_MAX 2000
 
-/* Copied records of a later epoch prove that the response is stale, or for another topic. */
+/* Copied records of a later epoch prove that the response is stale or for another topic, or
+ * that the source was restored from an earlier state. */
 static bool is_before_log(const struct mirror_fetch *f, int32_t epoch)
 {
     if (fetch_is_rewinding(f) || f->partition->state != PARTITION_READY) return false;
     return epoch >= 0 && epoch < mirrored_position(f->partition).last_epoch;
 }
 
+/* Brokers that share a bit count as one. */
+static uint64_t broker_bit(int32_t id)
+{
+    return id == SOURCE_ANY ? 0 : (uint64_t)1 << (id % 64);
+}
+
+/* Any broker may be stale, so all must report an earlier epoch, and none a later one in between. */
+static bool is_confirmed(struct mirror_fetch *f)
+{
+    struct fetch_lookup *l = &f->topic->mirror->lookup;
+    if (f->failure_count < RETRIES_LASTING) return false;
+
+    f->earlier_at |= broker_bit(l->broker_id);
+    l->needs_all = true;
+    for (uint32_t i = 0; i < l->broker_count; i++) {
+        if ((f->earlier_at & broker_bit(l->brokers[i])) == 0) return false;
+    }
+    return l->broker_count > 0;
+}
+
+static void stop_restored(struct mirror_fetch *f, int32_t epoch)
+{
+    char text[FETCH_TEXT_SIZE];
+    (void)snprintf(text, sizeof text,
+                   "partition %d has records of leader epoch %d, but the source is back at leader "
+                   "epoch %d",
+                   f->partition->key.partition, mirrored_position(f->partition).last_epoch, epoch);
+    f->stop = MIRROR_STOP_TRUNCATED;
+    progress_set_fault(&f->fault, text);
+    proposals_add(f, FETCH_PROPOSAL_STOP, -1);
+}
+
 static void on_partition(struct mirror_fetch *f, const struct metadata_response_partition *found)
 {
     const char *stale = "the source reports an earlier leader epoch than before";
     bool is_before = is_before_log(f, found->leader_epoch);
+    if (!is_before || f->failure_count < RETRIES_LASTING) f->earlier_at = 0;
     /* After failures, the epoch that is known may be the wrong one. */
     bool is_stale =
         is_before || (found->leader_epoch < f->source_epoch && f->failure_count < RETRIES_LASTING);
@@ -36,6 +73,8 @@ static void on_partition(struct mirror_fetch *f, const struct metadata_response_
     } else if (is_before && uuid_is_zero(f->topic->source_id) &&
                f->failure_count >= RETRIES_LASTING) {
         results_suspect(f, MIRROR_STOP_RECREATED, stale);
+    } else if (is_before && is_confirmed(f)) {
+        stop_restored(f, found->leader_epoch);
     } else {
         retries_add(f, stale);
     }
@@ -158,7 +197,9 @@ static int32_t choose_broker(struct fetch_mirror *m)
     struct fetch_lookup *l = &m->lookup;
     bool is_refresh = fetch_now_ms(m) > l->retry_ms + REFRESH_MS / 2;
     bool tries_another = (l->tries_another && l->number % 2 == 0) || is_refresh;
-    l->tries_another = false;
+    bool needs_all = l->needs_all && l->broker_id == SOURCE_ANY && l->broker_count > 0;
+    l->tries_another = l->needs_all = false;
+    if (needs_all) return l->brokers[l->next_broker++ % l->broker_count];
     if (!tries_another || l->broker_count < 2) return SOURCE_ANY;
 
     int32_t id = l->brokers[l->next_broker++ % l->broker_count];
@@ -182,7 +223,8 @@ uint64_t leaders_turn(struct fetch_mirror *m)
 
     l->is_busy = true;
     l->number++;
-    source_send(m->source, &l->request, &ops, choose_broker(m), TIMEOUT_MS);
+    l->broker_id = choose_broker(m);
+    source_send(m->source, &l->request, &ops, l->broker_id, TIMEOUT_MS);
     return ENV_NEVER;
 }
 

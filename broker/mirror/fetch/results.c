@@ -61,8 +61,8 @@ static void propose_rewind(struct mirror_fetch *f, int64_t offset)
     proposals_add(f, FETCH_PROPOSAL_REWIND, offset);
 }
 
-/* The source has deleted the records that could be compared. Any of ours may be missing there, so
- * all that are only local are saved. */
+/* The records cannot be compared. Any of ours may be missing at the source, so all that are only
+ * local are saved. */
 static void rewind_unchecked(struct mirror_fetch *f, int64_t offset_max)
 {
     const struct partition *p = f->partition;
@@ -116,12 +116,24 @@ void results_on_leader(struct mirror_fetch *f, int32_t broker_id, int32_t epoch)
     source_session_touch(f);
 }
 
+/* Returns whether the source was restored from a state before records that were copied. It then
+ * uses epochs again, so equal epochs do not prove equal records. */
+static bool has_lost_epochs(const struct mirror_fetch *f)
+{
+    const struct partition *p = f->partition;
+    int32_t copied_max = p->replica.leader_epoch - MIRROR_EPOCH_GAP / 2, epoch;
+    int64_t end;
+    return f->source_epoch >= 0 &&
+           epochs_end_of(journal_epochs(p->journal), copied_max, 0, &epoch, &end) &&
+           epoch > f->source_epoch;
+}
+
 /* The source has accepted the probe. */
 static void on_common_position(struct mirror_fetch *f, const struct fetch_response_partition *a)
 {
     if (a->high_watermark < f->probe.offset) {
         retries_add(f, "the source has not committed the records that both sides have");
-    } else if (a->log_start_offset >= f->probe.offset) {
+    } else if (a->log_start_offset >= f->probe.offset || has_lost_epochs(f)) {
         rewind_unchecked(f, f->probe.offset);
     } else {
         propose_rewind(f, f->probe.offset);

@@ -66,6 +66,7 @@ struct mirror_fetch {
     uint32_t failure_count;
     bool awaits_lookup;
     uint64_t lookup_number; /* Of the last Metadata response that has listed it. */
+    uint64_t earlier_at;    /* The brokers that report an epoch before our last batch's. */
     char *fault;            /* Owned. */
 
     /* session.c */
@@ -178,6 +179,8 @@ struct fetch_lookup {
     uint64_t number;
     uint64_t retry_ms;
     bool tries_another; /* The last response may have been stale. */
+    bool needs_all;     /* A partition waits for the word of each broker. */
+    int32_t broker_id;  /* Of the last request. */
     uint32_t next_broker;
     uint32_t broker_count;
     int32_t brokers[FETCH_BROKERS_MAX];

@@ -19,6 +19,7 @@ struct comparison {
     struct writer changes[CHANGE_KINDS]; /* Of struct meta_acl_binding. */
     struct writer kept;                  /* Of the addresses of ACLs in the image. */
     uint32_t count;
+    bool lacks_denial; /* One is invalid. */
 };
 
 static int by_text(const void *a, const void *b)
@@ -78,6 +79,7 @@ static void compare_acl(struct comparison *c, const struct meta_acl_binding *b)
 {
     struct sync *sync = c->sync;
     enum mirror_acl_use use = use_of(c, b);
+    c->lacks_denial |= use == MIRROR_ACL_INVALID && b->permission != ACL_PERMISSION_ALLOW;
     if (use == MIRROR_ACL_INVALID || use == MIRROR_ACL_LOCAL) {
         if (sync->acl_passes > 1) return;
         sync_omit(sync, "acl", b->name, "for %.*s: %s", SLICE_TEXT(b->principal),
@@ -129,12 +131,23 @@ static void append(struct sync_pool *pool, struct array *list, const struct meta
     };
 }
 
+static void report_lacking_denial(struct sync *sync)
+{
+    sync_omit(sync, "acl", slice_of_text("*"),
+              "no grant is added and no denial is removed while a denial cannot be copied; grants "
+              "that were copied before stay");
+}
+
 static void build_change(struct comparison *c)
 {
     struct sync *sync = c->sync;
     struct alter_mirror_request *q = sync_change(sync, MIRROR_FOLLOW_ACLS);
     uint32_t count = 0;
-    for (enum change_kind kind = 0; kind < CHANGE_KINDS; kind++) {
+    /* The controller may refuse a denial, and accept the rest of the request. */
+    bool adds_denials = c->changes[ADDS_DENIAL].size > 0;
+    bool has_rest = c->changes[ADDS_GRANT].size > 0 || c->changes[REMOVES_DENIAL].size > 0;
+    enum change_kind end = adds_denials || c->lacks_denial ? ADDS_GRANT : CHANGE_KINDS;
+    for (enum change_kind kind = 0; kind < end; kind++) {
         const struct meta_acl_binding *b = (const void *)c->changes[kind].base;
         bool adds = kind == ADDS_DENIAL || kind == ADDS_GRANT;
         for (size_t i = 0; i < c->changes[kind].size / sizeof *b && count < MIRROR_ITEMS_MAX; i++) {
@@ -143,7 +156,9 @@ static void build_change(struct comparison *c)
         }
     }
     sync->acl_change = count > 0 ? q : NULL;
-    sync->has_more_acls = count == MIRROR_ITEMS_MAX;
+    sync->has_more_acls =
+        count == MIRROR_ITEMS_MAX || (adds_denials && has_rest && !c->lacks_denial);
+    if (c->lacks_denial && sync->acl_passes == 1) report_lacking_denial(sync);
 }
 
 static void compare(struct sync *sync, struct array resources)
@@ -218,13 +233,16 @@ static void on_changed(struct sync_call *c, const void *message)
     const struct alter_mirror_request *q = c->message;
     const struct create_acls_request_creation *added = q->added_acls.items;
     const struct alter_mirror_result *results = response->results.items;
+    bool lacks_denial = false;
     for (int32_t i = 0; i < response->results.count && i < q->added_acls.count; i++) {
         if (results[i].error_code == KAFKA_NONE) continue;
         sync_omit(c->sync, "acl", added[i].resource_name, "for %.*s: %.*s",
                   SLICE_TEXT(added[i].principal), SLICE_TEXT(results[i].error_message));
         /* The next requests would add grants without it. */
         c->sync->has_more_acls = false;
+        lacks_denial |= added[i].permission_type == ACL_PERMISSION_DENY;
     }
+    if (lacks_denial) report_lacking_denial(c->sync);
 }
 
 enum sync_step sync_follow_acls(struct sync *sync)

@@ -5,6 +5,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/mirror/topic_settings.h"
 #include "proto/msg/admin/describe_configs.h"
+#include "proto/msg/mirror/describe_mirrors.h"
 
 #define REQUEST_TOPICS 100 /* Of one DescribeConfigs. */
 #define STEP_TOPICS 5000   /* That a step visits. */
@@ -143,6 +144,51 @@ static void describe(struct sync *sync, struct sync_topic **topics, uint32_t cou
     sync_send(sync, &ops, SOURCE_ANY, q)->items = (struct array){topics, (int32_t)count};
 }
 
+/* ---- Cycles. A topic that is deleted here must not come back from its own copy. ---- */
+
+static void on_mirrors(struct sync_request *r, const void *message)
+{
+    const struct describe_mirrors_response *response = message;
+    struct sync *sync = r->sync;
+    int16_t error = response->error_code;
+    if (error != KAFKA_NONE && error != KAFKA_CLUSTER_AUTHORIZATION_FAILED) {
+        sync_fault(sync, error, "the source's mirrors: %s", kafka_error_text(error));
+        return;
+    }
+    for (uint32_t i = 0; i < sync->batch_count; i++) sync->batch[i]->may_be_ours = false;
+    const struct mirrored_topic *copies = response->topics.items;
+    for (int32_t i = 0; i < response->topics.count; i++) {
+        struct sync_topic *t = sync_topic_by_name(sync, copies[i].name);
+        if (t == NULL || topic_here(sync, t) != NULL || copies[i].state == MIRROR_PROMOTED)
+            continue;
+        t->may_be_ours =
+            slice_equal(copies[i].source_cluster_id, slice_of_text(sync->host->image->cluster_id));
+    }
+    for (uint32_t i = 0; i < sync->batch_count; i++) {
+        if (!sync->batch[i]->may_be_ours) continue;
+        sync_omit(sync, "topic", slice_of_text(sync->batch[i]->name),
+                  "the source mirrors it from this cluster");
+    }
+}
+
+static bool on_no_mirrors(struct sync_request *r, int16_t error)
+{
+    if (error != KAFKA_UNSUPPORTED_VERSION) return false;
+
+    on_mirrors(r, &(struct describe_mirrors_response){0});
+    return true;
+}
+
+static void maybe_describe_mirrors(struct sync *sync)
+{
+    static const struct sync_request_ops ops = {
+        SYNC_REQUEST(DESCRIBE_MIRRORS, 0, 0, sync_request_message), on_mirrors, on_no_mirrors};
+    static const struct describe_mirrors_request all = {0};
+    bool is_needed = false;
+    for (uint32_t i = 0; i < sync->batch_count; i++) is_needed |= sync->batch[i]->may_be_ours;
+    if (is_needed) (void)sync_send(sync, &ops, SOURCE_ANY, &all);
+}
+
 /* ---- The batch ---- */
 
 static bool needs_epochs(const struct sync_topic *t, const struct meta_topic *here)
@@ -195,6 +241,7 @@ static void visit(struct sync *sync, struct sync_topic *t)
     }
     t->configs = (struct array){0};
     t->is_described = t->is_followed = false;
+    t->may_be_ours = here == NULL && t->epoch >= MIRROR_EPOCH_GAP; /* Only copies have these. */
     t->sent_count = 0;
     sync->batch[sync->batch_count++] = t;
 }
@@ -212,6 +259,7 @@ enum sync_step sync_describe_topics(struct sync *sync)
         uint32_t left = sync->batch_count - at;
         describe(sync, &sync->batch[at], left < REQUEST_TOPICS ? left : REQUEST_TOPICS);
     }
+    maybe_describe_mirrors(sync);
     return SYNC_FOLLOW_TOPICS;
 }
 
@@ -291,7 +339,7 @@ static bool needs_change(const struct sync *sync, const struct sync_topic *t,
 {
     if (t->is_followed || !can_follow(sync, t, here)) return false;
     /* A topic is never created without its settings. */
-    if (here == NULL) return t->is_described;
+    if (here == NULL) return t->is_described && !t->may_be_ours;
     return t->configs.count > 0 || is_behind(t, here);
 }
 

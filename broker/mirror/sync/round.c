@@ -98,8 +98,10 @@ void sync_fault(struct sync *sync, int16_t error, const char *format, ...)
 void sync_omit(struct sync *sync, const char *kind, struct slice name, const char *format, ...)
 {
     struct array *list = &sync->report.round.omissions;
-    /* Topics are reported last. Other omissions must not hide that one is not copied. */
-    if (list->count >= (strcmp(kind, "topic") == 0 ? OMISSIONS_MAX : OMISSIONS_MAX / 2)) return;
+    /* Topics are reported last. Other omissions must not hide that one is not copied, or that
+     * all things of a kind are not. */
+    bool is_major = strcmp(kind, "topic") == 0 || slice_equal(name, slice_of_text("*"));
+    if (list->count >= (is_major ? OMISSIONS_MAX : OMISSIONS_MAX / 2)) return;
     if (list->items == NULL)
         list->items = sync_take(&sync->report.pool, OMISSIONS_MAX, sizeof(struct mirror_omission));
 

@@ -67,6 +67,7 @@ struct sync_topic {
     /* While it is in the batch. */
     struct array configs; /* The changes: struct mirror_setting_entry. */
     bool is_described;
+    bool may_be_ours; /* It is new, and the source may mirror it from this cluster. */
     bool is_followed; /* Nothing more is sent in this round. */
     int32_t sent_count;
 

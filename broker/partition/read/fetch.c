@@ -35,7 +35,7 @@ static bool diverges(struct partition *p, struct op *op)
     struct epoch_end epoch_end = {-1, journal_start(p->journal)};
     if (is_follower(op)) {
         epoch_end = replica_start_epoch_end(p, op->fetch.last_epoch);
-    } else {
+    } else if (!reads_ends_at_cut(p, op, &epoch_end)) {
         if (op->fetch.offset < partition_log_start(p)) return false; /* OFFSET_OUT_OF_RANGE */
         bool is_local = !partition_is_remote(p, op->fetch.offset);
         enum remote_result result =

@@ -171,7 +171,7 @@ void partition_epoch_end(struct partition *p, struct op *op)
     /* No position is past the end of an epoch that may go on at the source. */
     struct epoch_end end = {op->epoch_end.asked, INT64_MAX};
     enum remote_result result = REMOTE_OK;
-    if (!reads_awaits_mirror(p, op))
+    if (!reads_ends_at_cut(p, op, &end) && !reads_awaits_mirror(p, op))
         result = partition_reported_end(p, op->epoch_end.asked, true, &end);
     if (result == REMOTE_WAIT) {
         waiters_add(p, op);

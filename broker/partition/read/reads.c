@@ -16,10 +16,44 @@ static bool is_of_consumer(const struct op *op)
     return kind == OP_FETCH || kind == OP_LIST_OFFSETS;
 }
 
+/* Returns the offset at which the last rewind has cut the log, or -1. */
+static int64_t cut_offset(const struct partition *p)
+{
+    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    const struct meta_mirror_topic *m = topic != NULL ? topic->mirror : NULL;
+    uint32_t number = (uint32_t)p->key.partition;
+    return m != NULL && number < m->cut_count ? m->cut_offsets[number] : -1;
+}
+
+/* Returns whether this cluster may have written in the epoch. The source does not use it. */
+static bool is_former_epoch(const struct partition *p, int32_t epoch)
+{
+    return epoch < p->replica.leader_epoch && epoch > partition_last_epoch(p) &&
+           meta_mirror_epoch_is_low(p->replica.leader_epoch, epoch);
+}
+
+bool reads_ends_at_cut(const struct partition *p, const struct op *op, struct epoch_end *out)
+{
+    if (!partition_is_mirrored(p) || !is_of_consumer(op)) return false;
+
+    bool is_fetch = op->group->kind == OP_FETCH;
+    int32_t asked = is_fetch ? op->fetch.last_epoch : op->epoch_end.asked;
+    bool is_last = !is_fetch && asked >= 0 && asked == partition_last_epoch(p);
+    if (!is_last && !is_former_epoch(p, asked)) return false;
+
+    int64_t cut = cut_offset(p), end = journal_written(p->journal);
+    if (cut < 0 || (is_last ? end > cut : end < cut)) return false;
+
+    int32_t epoch = is_last ? asked : epochs_of(journal_epochs(p->journal), cut - 1);
+    *out = (struct epoch_end){epoch > 0 ? epoch : 0, cut};
+    return true;
+}
+
 bool reads_awaits_mirror(const struct partition *p, const struct op *op)
 {
     if (!partition_is_mirrored(p) || !is_of_consumer(op) || CANARY(mirror_reports_truncation))
         return false;
+    if (reads_ends_at_cut(p, op, &(struct epoch_end){0})) return false;
 
     /* The last epoch that is written may go on past the end. Earlier ones have ended. */
     int64_t end = journal_written(p->journal);
@@ -94,7 +128,11 @@ static int16_t check_epoch_end(const struct partition *p, const struct op *op)
     if (error != KAFKA_NONE) return error;
 
     bool may_be_stale = op->epoch_end.asked > p->replica.leader_epoch && !partition_holds_lease(p);
-    return may_be_stale ? KAFKA_NOT_LEADER_OR_FOLLOWER : KAFKA_NONE;
+    if (may_be_stale) return KAFKA_NOT_LEADER_OR_FOLLOWER;
+
+    /* The epoch is of the tail that a rewind has cut, or of the source. Its next records tell. */
+    bool is_open = reads_awaits_mirror(p, op) && journal_written(p->journal) <= cut_offset(p);
+    return is_open ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_NONE;
 }
 
 int16_t reads_check(const struct partition *p, const struct op *op)

@@ -29,6 +29,12 @@ int16_t reads_error_past_end(const struct partition *p, const struct op *op);
  * mirror has not copied yet. It is then neither out of range nor truncated. */
 bool reads_awaits_mirror(const struct partition *p, const struct op *op);
 
+/* For the same requests. Returns whether the consumer's epoch ends where a rewind has cut the log.
+ * That holds for this cluster's own epochs. For the last epoch, OffsetForLeaderEpoch assumes it
+ * until more is copied: a consumer asks only once, and should rather repeat records than skip them.
+ * A fetch waits, and is checked again. */
+bool reads_ends_at_cut(const struct partition *p, const struct op *op, struct epoch_end *out);
+
 /* Returns whether the op is a consumer's fetch from a follower. */
 static inline bool reads_is_from_follower(const struct partition *p, const struct op *op)
 {

@@ -75,6 +75,7 @@ class Source(contextlib.ExitStack):
         self.sessions, self.grants_sessions, self.session_count = {}, True, 0
         self.hung = set()  # Brokers that do not respond to Fetch.
         self.stale_leaders = {}  # Metadata reports this leader and epoch for a partition.
+        self.stale_brokers = {1, 2}  # Those that report stale_leaders.
         self.requests, self.violations = collections.defaultdict(list), []
         self.listeners = {broker: self.enter_context(socket.create_server(("127.0.0.1", 0))) for broker in (1, 2)}
         self.ports = {broker: listener.getsockname()[1] for broker, listener in self.listeners.items()}
@@ -113,10 +114,11 @@ class Source(contextlib.ExitStack):
         versions = dict(ApiVersions=3, Metadata=11, ListOffsets=6, ListGroups=4, Fetch=self.fetch_version)
         return dict(api_keys=[dict(api_key=APIS[name].key, min_version=0, max_version=last) for name, last in versions.items()])
 
-    def _Metadata(self, _broker, _version, request):
+    def _Metadata(self, broker, _version, request):
         if request["topics"] and request["allow_auto_topic_creation"]:
             self.violations.append("Metadata may create a topic")
-        leaders = [self.stale_leaders.get(p, (log.leader, log.epoch)) for p, log in enumerate(self.logs)]
+        stale = self.stale_leaders if broker in self.stale_brokers else {}
+        leaders = [stale.get(p, (log.leader, log.epoch)) for p, log in enumerate(self.logs)]
         rows = [dict(partition_index=p, leader_id=leader, leader_epoch=epoch) for p, (leader, epoch) in enumerate(leaders)]
         return dict(cluster_id=self.topic, brokers=[dict(node_id=b, host="127.0.0.1", port=port) for b, port in self.ports.items()],
                     topics=[dict(name=self.topic, topic_id=self.topic_id, partitions=rows)] if request["topics"] != [] else [])

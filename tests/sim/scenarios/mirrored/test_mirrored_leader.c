@@ -38,7 +38,8 @@ static struct meta_record next_epoch(void)
     struct meta_record r = {.kind = META_PARTITION};
     r.partition.topic_id = rig.topic_id;
     r.partition.leader = 1;
-    r.partition.leader_epoch = p->replica.leader_epoch + (p->mirror.state == 0 ? 1000 : 1);
+    r.partition.leader_epoch =
+        p->replica.leader_epoch + (p->mirror.state == 0 ? MIRROR_EPOCH_GAP : 1);
     r.partition.partition_epoch = p->replica.partition_epoch + 1;
     r.partition.replicas = r.partition.isr = (struct id_set){.count = 1, .ids = {1}};
     return r;
@@ -52,7 +53,9 @@ static void set_state(enum mirror_state state)
     both[0].mirror_topic.source_cluster_id = slice_of_text("source");
     both[0].mirror_topic.message = slice_of_text("");
     both[0].mirror_topic.state = (int8_t)state;
-    both[0].mirror_topic.cut_count = state == MIRROR_REWINDING ? 1 : 0;
+    const struct meta_mirror_topic *old = meta_topic_by_id(p->host->image, rig.topic_id)->mirror;
+    both[0].mirror_topic.cut_count =
+        state == MIRROR_REWINDING || (old != NULL && old->cut_count > 0);
     rig_apply(&rig, both, 2);
     settle();
 }
@@ -150,7 +153,8 @@ static const struct fetch_response_partition *fetch(int64_t offset, int32_t last
     return fetched(send_fetch(offset, last_epoch, 10));
 }
 
-static void expect_epoch_end(int32_t replica_id, int32_t asked, int32_t epoch, int64_t end)
+static const struct offset_for_leader_epoch_response_partition *epoch_end(int32_t replica_id,
+                                                                          int32_t asked)
 {
     struct offset_for_leader_epoch_request_partition one = {0, -1, asked};
     struct offset_for_leader_epoch_request_topic topic = {slice_of_text("t"), {&one, 1}};
@@ -159,7 +163,12 @@ static void expect_epoch_end(int32_t replica_id, int32_t asked, int32_t epoch, i
     const struct offset_for_leader_epoch_response *a =
         rig_answer(&rig, rig_send(&rig, api, 4, &q), api, 4);
     const struct offset_for_leader_epoch_response_topic *t = a->topics.items;
-    const struct offset_for_leader_epoch_response_partition *got = t->partitions.items;
+    return t->partitions.items;
+}
+
+static void expect_epoch_end(int32_t replica_id, int32_t asked, int32_t epoch, int64_t end)
+{
+    const struct offset_for_leader_epoch_response_partition *got = epoch_end(replica_id, asked);
     cr_expect_eq(got->error_code, KAFKA_NONE);
     cr_expect_eq(got->leader_epoch, epoch, "asked %d: epoch %d", asked, got->leader_epoch);
     cr_expect_eq(got->end_offset, end, "asked %d: end %ld", asked, (long)got->end_offset);
@@ -572,6 +581,41 @@ Test(mirrored, no_consumer_reads_a_diverged_tail)
     cr_expect_eq(journal_start(p->journal), 0);
     cr_expect_eq(latest().offset, 15);
     SOURCE_COPY(p, .offset = 15, .epoch = 3);
+}
+
+Test(mirrored, a_consumer_of_the_tail_learns_of_the_cut_before_anything_is_copied)
+{
+    copy_three_epochs();
+    set_state(MIRROR_REWINDING);
+    rewind_to(15);
+    set_state(MIRROR_COPYING);
+    expect_epoch_end(-1, 2, 2, 15);
+    cr_expect_eq(epoch_end(-1, 4)->error_code, KAFKA_OFFSET_NOT_AVAILABLE);
+    cr_expect_eq(fetch(30, 4)->diverging_epoch.end_offset, -1, "it may be of the source");
+
+    SOURCE_COPY(p, .offset = 15, .count = 5, .epoch = 5);
+    settle();
+    expect_epoch_end(-1, 4, 2, 15);
+    expect_epoch_end(-1, 5, 5, INT64_MAX);
+    expect_epoch_end(-1, 6, 6, INT64_MAX);
+}
+
+Test(mirrored, the_epoch_of_a_promoted_tail_ends_at_the_cut)
+{
+    copy_three_epochs();
+    set_state(MIRROR_PROMOTED);
+    int32_t own = p->replica.leader_epoch;
+    cr_assert_eq(produce(-1, -1, -1), 30);
+    set_state(MIRROR_REWINDING);
+    rewind_to(30);
+    set_state(MIRROR_COPYING);
+    for (int64_t end = 30; end <= 35; end += 5) {
+        expect_epoch_end(-1, own, 4, 30);
+        cr_expect_eq(fetch(31, own)->diverging_epoch.end_offset, 30);
+        SOURCE_COPY(p, .offset = end, .count = 5, .epoch = 4);
+        settle();
+    }
+    expect_epoch_end(-1, 4, 4, INT64_MAX);
 }
 
 Test(mirrored, a_rewind_goes_below_the_log_start_offset)
