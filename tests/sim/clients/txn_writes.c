@@ -133,6 +133,8 @@ int16_t txn_writes_on_response(struct txn_writes *w, struct client *c, uint32_t 
     client_refresh_metadata(c);
     if (kafka_error_is_retriable(error)) return KAFKA_NONE;
     if (error == KAFKA_INVALID_TIMESTAMP) return KAFKA_NONE; /* A wall clock has jumped. */
+    /* A temporary topic may be restored as a mirrored one. */
+    if (c->history->parts[write->target.part].copy.is_mirrored) return KAFKA_NONE;
     if (error != KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER) return error;
     /* A replica may never have had the producer's deleted batches. The delivery timeout ends it. */
     bool may_have_gap =

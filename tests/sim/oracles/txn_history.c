@@ -93,6 +93,10 @@ static void check_marker(struct txn_history *t, uint32_t part, const struct txn_
     const struct history *h = t->history;
     /* Restoring a topic aborts its open spans. */
     if (!marker->is_commit && h->topics[h->parts[part].topic].was_restorable) return;
+    /* In an empty promoted log, a leader cannot tell which transactions are the source's. */
+    const struct part_info *log = &h->parts[part];
+    bool is_empty = log->copy.own_epoch > 0 && marker->base_offset <= log->delete_before;
+    if (!marker->is_commit && is_empty) return;
 
     char witness[64];
     (void)snprintf(witness, sizeof witness, "the marker at %lld of %s",
