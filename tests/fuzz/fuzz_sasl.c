@@ -27,8 +27,10 @@ static void exchange(struct prng *p, enum sasl_mechanism m, uint64_t changed,
     struct sasl_user user = {"a,n", "secret"};
     struct listener_security listener = {.plain_user_count = 1, .plain_users = &user};
     struct sasl_server_context context = {.lookup = lookup, .salt_key = slice_of_text("key")};
-    struct sasl_login login = {m,   slice_of_text("a,n"), slice_of_text("secret"), false, &cache,
-                               NULL};
+    struct sasl_login login = {.mechanism = m,
+                               .name = slice_of_text("a,n"),
+                               .password = slice_of_text("secret"),
+                               .cache = &cache};
     struct sasl_server s;
     struct sasl_client c;
     sasl_server_begin(&s, m, &listener, false, random);
