@@ -41,7 +41,8 @@ uint32_t control_left_ms(const struct mirror_command *c)
 static bool alter_once(struct side *s, const struct alter_mirror_request *request)
 {
     struct alter_mirror_response response;
-    if (!side_call(s, SIDE_ANY, KAFKA_API_ALTER_MIRROR, 0, request, &response)) return false;
+    int16_t version = request->action == MIRROR_ADOPT_ACLS ? 1 : 0;
+    if (!side_call(s, SIDE_ANY, KAFKA_API_ALTER_MIRROR, version, request, &response)) return false;
     if (!side_check(s, response.error_code, response.error_message)) return false;
 
     const struct alter_mirror_topic *topics = request->topics.items;
@@ -198,6 +199,28 @@ void control_say_omissions(const struct mirror_command *c, const json_t *round)
     if (count > OMISSIONS_SHOWN_MAX)
         control_say(c, "not copied: %zu more; `jackdaw mirror describe %s --json` lists them",
                     count - OMISSIONS_SHOWN_MAX, c->name);
+}
+
+bool control_warn_of_groups(const struct mirror_command *c, const json_t *round)
+{
+    const json_t *omissions = json_object_get(round, "omissions");
+    json_t *names = json_array();
+    for (size_t i = 0; i < json_array_size(omissions); i++) {
+        const json_t *o = json_array_get(omissions, i);
+        if (strcmp(text_in(o, "kind"), "group") == 0)
+            json_array_append(names, json_object_get(o, "name"));
+    }
+    bool has_any = json_array_size(names) > 0;
+    char *text = names_text(names);
+    if (has_any)
+        display_line(stderr,
+                     "jackdaw: WARNING: mirror %s cannot read the offsets of all groups (%s), so "
+                     "their consumers may skip or repeat records here. Grant Describe on them to "
+                     "the source's user, or leave them out with --groups or --exclude-groups",
+                     c->name, text);
+    free(text);
+    json_decref(names);
+    return has_any;
 }
 
 char *names_text(const json_t *names)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/mirror/acls.h"
 #include "cli/mirror/control.h"
 #include "cli/mirror/ends.h"
 #include "cli/mirror/rewind.h"
@@ -13,6 +14,7 @@ struct creation {
     struct mirrors mirrors;
     struct strings existing; /* Selected topics that exist here, and are not of this mirror. */
     struct rewind_plan rewind;
+    struct acl_plan acls;
     json_t *result;
 };
 
@@ -78,6 +80,43 @@ static void plan_topics(struct creation *n, const struct mirror_command *c)
     json_set_text(n->result, "source_cluster_id", n->source.cluster_id);
 }
 
+/* Nothing records that the source has had a topic, so these may also be this cluster's own. */
+static void name_absent_topics(struct creation *n, const struct mirror_command *c)
+{
+    json_t *names = json_array();
+    struct mirror_filter *filter = settings_filter(&c->settings, "mirror.topics");
+    for (size_t i = 0; c->rewind && i < n->here.topic_count; i++) {
+        const char *name = n->here.topics[i].name;
+        const struct copied_topic *t = mirrors_topic(&n->mirrors, name);
+        if (filter_keeps(filter, name) && catalog_find(&n->source, slice_of_text(name)) == NULL &&
+            (t == NULL || t->state == MIRROR_PROMOTED))
+            json_array_append_new(names, json_readable(name, strlen(name)));
+    }
+    mirror_filter_close(filter);
+    control_say_names(c, names, "selected topics here that the source lacks");
+    if (json_array_size(names) > 0)
+        control_say(c, "they stay, with their ACLs, and the next reversal copies them; delete "
+                       "those that were deleted at the source");
+    json_object_set_new(n->result, "absent_at_source", names);
+}
+
+static bool is_at_source(const void *catalog, const char *topic)
+{
+    return catalog_find(catalog, slice_of_text(topic)) != NULL;
+}
+
+static int plan_acls(struct creation *n, struct mirror_command *c)
+{
+    const struct side *failed = NULL;
+    if (c->rewind && pairs_number(&c->settings, "mirror.acls") != 0)
+        failed = acl_plan_open(&n->acls, c, &c->settings, is_at_source, &n->source);
+    if (failed != NULL)
+        return command_fail(c, "the ACLs of %s cannot be read: %s; nothing was changed",
+                            failed->name, failed->cause);
+    acl_plan_say(&n->acls, c, n->result);
+    return EXIT_OK;
+}
+
 /* The first round creates the topics, so that they exist when the command ends. */
 static int start(struct creation *n, struct mirror_command *c)
 {
@@ -92,6 +131,7 @@ static int start(struct creation *n, struct mirror_command *c)
                                 c->here.cause, c->name);
     }
     control_say_omissions(c, round);
+    (void)control_warn_of_groups(c, round);
     json_object_set_new(n->result, "round", round);
     if (c->wait) return ends_wait(c);
 
@@ -115,6 +155,11 @@ static int create(struct creation *n, struct mirror_command *c)
     if (!rewind_plan_apply(&n->rewind, c))
         return command_fail(c, "%s; the mirror exists, but not all topics are reversed",
                             c->here.cause);
+    if (!acl_plan_apply(&n->acls, c))
+        return command_fail(c,
+                            "%s; the mirror exists, but not all ACLs follow the source; repeat "
+                            "the command",
+                            c->here.cause);
     control_await(c, (struct expected){&n->mirrors, c->rewind ? &n->existing : NULL,
                                        pairs_number(&c->settings, "mirror.paused") != 0});
     return start(n, c);
@@ -127,16 +172,20 @@ int mirror_create(struct mirror_command *c)
     if (status == EXIT_OK) status = control_check_acls(c);
     if (status == EXIT_OK) plan_topics(&n, c);
     if (status == EXIT_OK && c->rewind) status = rewind_plan_open(&n.rewind, c, &n.existing);
+    if (status == EXIT_OK) name_absent_topics(&n, c);
+    if (status == EXIT_OK) status = plan_acls(&n, c);
     if (status == EXIT_OK) {
         json_object_set_new(n.result, "cuts",
                             c->rewind ? json_incref(n.rewind.cuts) : json_array());
         json_object_set_new(n.result, "created", json_false());
         status = rewind_plan_confirm(&n.rewind, c);
+        if (acl_plan_confirm(&n.acls, c) != EXIT_OK) status = EXIT_FAILED;
         if (status == EXIT_OK) status = create(&n, c);
         control_print(c, json_incref(n.result));
     }
     json_decref(n.result);
     rewind_plan_close(&n.rewind);
+    acl_plan_close(&n.acls);
     strings_close(&n.existing);
     mirrors_close(&n.mirrors);
     catalog_close(&n.here);

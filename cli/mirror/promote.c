@@ -29,6 +29,7 @@ struct promotion {
     char *change;            /* The last one at the source, or NULL. */
     json_t *round;           /* The last one since then, or NULL. */
     bool is_synced;          /* It began when everything was quiet and copied. */
+    bool lacks_groups;       /* It has left out groups. */
 };
 
 /* What one step has found. */
@@ -279,7 +280,12 @@ static void report_groups(struct promotion *p)
         groups_at_source(c, p->cutover.mirrors.items, &p->ends.catalog, c->names.count > 0);
     json_t *active = groups != NULL ? groups_with_members(groups) : json_null();
     long long count = number_in(p->round, "group_count");
-    control_say(c, "copied the offsets of %lld group%s", count, plural(count));
+    const char *why = p->lacks_groups ? ": the source's user may not describe all groups"
+                                      : ": the source lists no selected group with offsets in the "
+                                        "mirrored topics; see mirror.groups, and the user's right "
+                                        "to describe groups";
+    control_say(c, "copied the offsets of %lld group%s%s", count, plural(count),
+                count == 0 ? why : "");
     control_say_omissions(c, p->round);
     control_say_names(c, json_object_get(p->round, "active_groups"),
                       "not copied, because they have members here");
@@ -337,6 +343,7 @@ int mirror_promote(struct mirror_command *c)
     json_object_set_new(p.cutover.result, "stopped", p.stopped);
     if (status == EXIT_OK) accept_stopped(&p);
     if (status == EXIT_OK) status = wait_until_ready(&p);
+    if (status == EXIT_OK) p.lacks_groups = control_warn_of_groups(c, p.round);
     if (status == EXIT_OK) status = cutover_apply(&p.cutover);
     if (status == EXIT_OK) {
         status = cutover_wait(&p.cutover);

@@ -41,6 +41,12 @@ int64_t pairs_number(const struct pairs *pairs, const char *key)
     return number;
 }
 
+struct slice pairs_patterns(const struct pairs *pairs, const char *key)
+{
+    const char *given = pairs_get(pairs, key);
+    return slice_of_text(given != NULL ? given : ".*");
+}
+
 bool filter_keeps(const void *filter, const char *topic)
 {
     return filter != NULL && mirror_filter_selects(filter, slice_of_text(topic));

@@ -72,6 +72,9 @@ void settings_release(struct mirror_settings settings);
 struct mirror_filter *settings_filter(const struct pairs *pairs, const char *key);
 int64_t pairs_number(const struct pairs *pairs, const char *key);
 
+/* Returns the value of mirror.topics or mirror.groups, or its default. */
+struct slice pairs_patterns(const struct pairs *pairs, const char *key);
+
 /* For catalog_keep(), with a struct mirror_filter. */
 bool filter_keeps(const void *filter, const char *topic);
 

@@ -261,7 +261,7 @@ static void options_close(struct mirror_options *o)
              "other; records that the source lacks are cut and saved", .of = "create"),            \
     OPT_FLAG("rewind", 0, &(c)->rewind,                                                            \
              "cut and save the records that the source lacks, then copy again", .of = "resume"),   \
-    OPT_FLAG("yes", 0, &(c)->yes, "agree to the cuts of --reverse or --rewind",                    \
+    OPT_FLAG("yes", 0, &(c)->yes, "agree to what --reverse or --rewind removes",                   \
              .of = "create resume", .harmless = EVERY),                                            \
     OPT_FLAG("wait", 0, &(c)->wait, "wait until the source's present records are copied",          \
              .of = "create resume", .excludes = "dry-run", .harmless = "create resume"),           \

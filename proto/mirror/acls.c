@@ -12,8 +12,12 @@ bool mirror_acl_is_pattern(const struct meta_acl_binding *acl)
     return acl->pattern == ACL_PATTERN_PREFIXED || is_wildcard(acl);
 }
 
-static bool has_prefix(const struct mirror_acl_names *names, struct slice prefix)
+const struct slice *mirror_acl_covered(const struct mirror_acl_names *names,
+                                       const struct meta_acl_binding *acl)
 {
+    if (is_wildcard(acl)) return names->count > 0 ? names->sorted : NULL;
+
+    struct slice prefix = acl->name;
     uint32_t low = 0, high = names->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;
@@ -23,8 +27,11 @@ static bool has_prefix(const struct mirror_acl_names *names, struct slice prefix
             high = middle;
         }
     }
-    if (low == names->count || names->sorted[low].size < prefix.size) return false;
-    return slice_equal(slice_of(names->sorted[low].data, prefix.size), prefix);
+    if (low == names->count) return NULL;
+
+    struct slice name = names->sorted[low];
+    if (acl->pattern == ACL_PATTERN_PREFIXED && name.size > prefix.size) name.size = prefix.size;
+    return slice_equal(name, prefix) ? &names->sorted[low] : NULL;
 }
 
 static bool is_selected(const struct mirror_acl_names *names, const struct meta_acl_binding *acl)
@@ -32,9 +39,7 @@ static bool is_selected(const struct mirror_acl_names *names, const struct meta_
     if (mirror_filter_selects(names->filter, acl->name)) return true;
     /* Without it, a wider pattern would allow more here than at the source. */
     if (acl->permission == ACL_PERMISSION_DENY) return true;
-    if (!mirror_acl_is_pattern(acl)) return false;
-
-    return is_wildcard(acl) ? names->count > 0 : has_prefix(names, acl->name);
+    return mirror_acl_is_pattern(acl) && mirror_acl_covered(names, acl) != NULL;
 }
 
 enum mirror_acl_use mirror_acl_use(const struct mirror_acl_scope *scope,

@@ -33,6 +33,10 @@ enum mirror_acl_use {
 enum mirror_acl_use mirror_acl_use(const struct mirror_acl_scope *scope,
                                    const struct meta_acl_binding *acl);
 
+/* Returns the first of the sorted names that the ACL applies to, or NULL. */
+const struct slice *mirror_acl_covered(const struct mirror_acl_names *names,
+                                       const struct meta_acl_binding *acl);
+
 /* Returns whether it is for a prefix, or for all names. */
 bool mirror_acl_is_pattern(const struct meta_acl_binding *acl);
 

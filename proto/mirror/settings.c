@@ -245,7 +245,13 @@ bool mirror_filter_selects(const struct mirror_filter *f, struct slice name)
     name = slice_or_empty(name);
     if (f->included == NULL || (f->is_of_topics && is_internal(name))) return false;
     if (!pattern_matches(f->included, name.data, name.size)) return false;
-    return f->excluded == NULL || !pattern_matches(f->excluded, name.data, name.size);
+    return !mirror_filter_excludes(f, name);
+}
+
+bool mirror_filter_excludes(const struct mirror_filter *f, struct slice name)
+{
+    name = slice_or_empty(name);
+    return f->excluded != NULL && pattern_matches(f->excluded, name.data, name.size);
 }
 
 void mirror_filter_close(struct mirror_filter *f)
@@ -254,6 +260,59 @@ void mirror_filter_close(struct mirror_filter *f)
     pattern_free(f->included);
     pattern_free(f->excluded);
     free(f);
+}
+
+/* ---- Probes ---- */
+
+static bool is_one_of(const char *set, uint8_t c)
+{
+    return c != 0 && strchr(set, c) != NULL;
+}
+
+static struct slice next_alternative(struct slice *list)
+{
+    const uint8_t *text = list->data;
+    size_t size = 0;
+    for (int depth = 0; size < list->size && (depth > 0 || !is_one_of(",|", text[size])); size++) {
+        if (text[size] == '\\' && size + 1 < list->size)
+            size++;
+        else
+            depth += is_one_of("([{", text[size]) - is_one_of(")]}", text[size]);
+    }
+    size_t taken = size < list->size ? size + 1 : size;
+    *list = slice_of(text + taken, list->size - taken);
+    return trimmed(slice_of(text, size));
+}
+
+bool mirror_probe_next(struct slice *patterns, struct mirror_probe *out)
+{
+    struct slice p = {0};
+    while (p.size == 0) {
+        if (patterns->size == 0) return false;
+        p = next_alternative(patterns);
+    }
+    size_t at = 0, size = 0;
+    while (at < p.size && size < MIRROR_PROBE_START_MAX) {
+        size_t c = at + (p.data[at] == '\\' && at + 1 < p.size && p.data[at + 1] == '.');
+        bool is_literal = isalnum(p.data[c]) || is_one_of("._-", p.data[c]);
+        if (!is_literal || (c + 1 < p.size && is_one_of("*+?{", p.data[c + 1]))) break;
+        out->name[size++] = (char)p.data[c];
+        at = c + 1;
+    }
+    out->is_whole = at == p.size;
+    out->start_size = size;
+    (void)snprintf(out->name + size, sizeof out->name - size, "%s",
+                   out->is_whole ? "" : MIRROR_PROBE_SUFFIX);
+    return true;
+}
+
+bool mirror_probe_next_selected(struct slice *patterns, const struct mirror_filter *filter,
+                                struct mirror_probe *out)
+{
+    while (mirror_probe_next(patterns, out)) {
+        if (!mirror_filter_excludes(filter, slice_of_text(out->name))) return true;
+    }
+    return false;
 }
 
 /* ---- Checks ---- */

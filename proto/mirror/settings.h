@@ -64,6 +64,25 @@ struct mirror_filter;
  * Returns NULL if a pattern is invalid. */
 struct mirror_filter *mirror_filter_open(struct mirror_settings settings, const char *key);
 bool mirror_filter_selects(const struct mirror_filter *filter, struct slice name);
+bool mirror_filter_excludes(const struct mirror_filter *filter, struct slice name);
 void mirror_filter_close(struct mirror_filter *filter); /* NULL is allowed. */
+
+/* A source does not list what its user may not describe. A request for a name shows whether it
+ * hides that name, and those with the same prefix. */
+#define MIRROR_PROBE_SUFFIX "jackdaw-mirror-check"
+#define MIRROR_PROBE_START_MAX 255
+
+struct mirror_probe {
+    bool is_whole;     /* The pattern spells out a name. Otherwise `name` has the suffix. */
+    size_t start_size; /* Of the part that the pattern spells out. */
+    char name[MIRROR_PROBE_START_MAX + sizeof MIRROR_PROBE_SUFFIX];
+};
+
+/* Removes the first alternative from a list of patterns. False: there is none. */
+bool mirror_probe_next(struct slice *patterns, struct mirror_probe *out);
+
+/* The same for a list of groups. It skips what the filter leaves out. */
+bool mirror_probe_next_selected(struct slice *patterns, const struct mirror_filter *filter,
+                                struct mirror_probe *out);
 
 #endif

@@ -299,9 +299,9 @@ static void print_mirror_settings(struct array settings, struct strbuf *out)
 /* The first item is the mirror. Its topics or ACLs follow. */
 static bool print_mirror(const struct acl_request *q, int32_t index, struct strbuf *out)
 {
-    static const char *const ACTIONS[] = {"create",      "alter",   "delete",   "resume",
-                                          "rewind",      "promote", "finish",   "follow",
-                                          "follow-acls", "stop",    "rewind-to"};
+    static const char *const ACTIONS[] = {"create",      "alter",   "delete",    "resume",
+                                          "rewind",      "promote", "finish",    "follow",
+                                          "follow-acls", "stop",    "rewind-to", "adopt-acls"};
     const struct alter_mirror_request *r = q->message;
     strbuf_printf(out, "%s%s mirror=%.*s", r->validate_only ? "validate " : "",
                   NAME_OF(ACTIONS, r->action), SLICE_TEXT(r->name));
@@ -310,10 +310,11 @@ static bool print_mirror(const struct acl_request *q, int32_t index, struct strb
         print_mirror_settings(r->settings, out);
         return true;
     }
-    if (r->action == MIRROR_FOLLOW_ACLS) {
+    if (r->action == MIRROR_FOLLOW_ACLS || r->action == MIRROR_ADOPT_ACLS) {
         int32_t added_count = r->added_acls.count > 0 ? r->added_acls.count : 0;
         bool is_added = index < added_count;
-        strbuf_printf(out, is_added ? " create " : " delete ");
+        const char *added = r->action == MIRROR_ADOPT_ACLS ? "adopt" : "create";
+        strbuf_printf(out, " %s ", is_added ? added : "delete");
         return is_added ? print_acl(r->added_acls, index, out)
                         : print_acl(r->removed_acls, index - added_count, out);
     }

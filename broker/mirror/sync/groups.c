@@ -1,14 +1,18 @@
 /* Reads the source's groups and their offsets. The broker that lists a group is its coordinator. */
+#include <stdio.h>
+
 #include "broker/mirror/sync/steps.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/find_coordinator.h"
+#include "proto/msg/groups/describe_groups.h"
 #include "proto/msg/groups/list_groups.h"
 #include "proto/msg/groups/offset_fetch.h"
 #include "proto/msg/mirror/copy_offsets.h"
 #include "proto/msg/share/share_offsets.h"
 
 #define REQUEST_GROUPS 25
+#define PROBES_MAX 1000
 #define FIND_BATCHED 4
 #define FETCH_BATCHED 8
 #define FETCH_WITH_IDS 10
@@ -43,6 +47,57 @@ void sync_groups_close(struct sync *sync)
 {
     struct sync_group *g, *next;
     HASH_ITER(hh, sync->groups, g, next) remove_group(sync, g);
+}
+
+/* ---- Groups that the source hides ---- */
+
+static void on_probed(struct sync_request *r, const void *message)
+{
+    const struct describe_groups_response *response = message;
+    const struct describe_groups_response_group *groups = response->groups.items;
+    struct slice suffix = slice_of_text(MIRROR_PROBE_SUFFIX);
+    for (int32_t i = 0; i < response->groups.count && i < PROBES_MAX; i++) {
+        struct slice id = groups[i].group_id;
+        if (groups[i].error_code != KAFKA_GROUP_AUTHORIZATION_FAILED || id.size == 0) continue;
+
+        size_t size = id.size >= suffix.size ? id.size - suffix.size : 0;
+        if (slice_equal(slice_of(id.data + size, id.size - size), suffix)) {
+            char name[MIRROR_PROBE_START_MAX + 2];
+            (void)snprintf(name, sizeof name, "%.*s*", SLICE_TEXT(slice_of(id.data, size)));
+            sync_omit(r->sync, "group", slice_of_text(name),
+                      "the source hides those that its user may not describe");
+        } else if (find_group(r->sync, id) == NULL &&
+                   mirror_filter_selects(r->sync->group_filter, id)) {
+            struct sync_group *g = add_group(r->sync, id); /* The search reports the denial. */
+            if (g != NULL) g->stage = SYNC_GROUP_UNLOCATED;
+        }
+    }
+}
+
+static bool on_probe_failure(struct sync_request *r, int16_t error)
+{
+    (void)r;
+    return error == KAFKA_UNSUPPORTED_VERSION;
+}
+
+/* Any broker refuses a group that the user may not describe, not only its coordinator. */
+static void probe_groups(struct sync *sync)
+{
+    static const struct sync_request_ops ops = {
+        SYNC_REQUEST(DESCRIBE_GROUPS, 0, 5, sync_request_message), on_probed, on_probe_failure};
+    const struct meta_mirror *m = meta_mirror_by_id(sync->host->image, sync->mirror_id);
+    if (m == NULL) return;
+
+    const char *given = mirror_setting(mirror_settings_of(m), "mirror.groups");
+    struct slice patterns = slice_of_text(given != NULL ? given : ".*");
+    size_t count_max = patterns.size < PROBES_MAX ? patterns.size : PROBES_MAX;
+    struct describe_groups_request *q = sync_take(&sync->pool, 1, sizeof *q);
+    struct slice *ids = q->groups.items = sync_take(&sync->pool, count_max, sizeof *ids);
+    struct mirror_probe probe;
+    while ((size_t)q->groups.count < count_max &&
+           mirror_probe_next_selected(&patterns, sync->group_filter, &probe))
+        ids[q->groups.count++] = sync_copy(&sync->pool, slice_of_text(probe.name));
+    if (q->groups.count > 0) (void)sync_send(sync, &ops, SOURCE_ANY, q);
 }
 
 /* ---- ListGroups ---- */
@@ -86,6 +141,7 @@ enum sync_step sync_list_groups(struct sync *sync)
     }
     for (uint32_t i = 0; i < sync->broker_count; i++)
         (void)sync_send(sync, &ops, sync->brokers[i], &all);
+    probe_groups(sync);
     sync->wave_count = 0;
     sync->has_waves = false;
     return SYNC_BEGIN_WAVE;

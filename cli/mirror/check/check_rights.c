@@ -1,5 +1,4 @@
 /* Checks what the mirror's user may do at the source. */
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,8 +8,6 @@
 #include "proto/msg/groups/describe_groups.h"
 #include "security/config/jaas.h"
 
-/* A source hides what the user may not describe. A name that nothing has shows whether it does. */
-#define PROBE_SUFFIX "jackdaw-mirror-check"
 #define RESOURCES_LISTED_MAX 20
 #define TOPIC_OPERATIONS "--operation Read --operation DescribeConfigs"
 
@@ -80,46 +77,20 @@ struct spelled {
     struct strings probes; /* For each prefix. */
 };
 
-static void add_pattern(struct spelled *out, const char *pattern)
-{
-    char *start = get_memory(strlen(pattern) + 1);
-    size_t size = 0;
-    const char *at = pattern;
-    while (*at != '\0') {
-        const char *c = at[0] == '\\' && at[1] == '.' ? at + 1 : at;
-        bool is_literal = isalnum((unsigned char)*c) || strchr("._-", *c) != NULL;
-        if (!is_literal || (c[1] != '\0' && strchr("*+?{", c[1]) != NULL)) break;
-        start[size++] = *c;
-        at = c + 1;
-    }
-    if (*at == '\0' && size > 0) {
-        strings_add(&out->names, start);
-    } else if (*at != '\0' && !strings_have(&out->prefixes, start)) {
-        strings_add(&out->prefixes, start);
-        names_addf(&out->probes, "%s" PROBE_SUFFIX, start);
-    }
-    free(start);
-}
-
 static struct spelled spelled_of(const struct inspection *x, const char *key)
 {
     struct spelled out = {0};
-    const char *given = pairs_get(x->settings, key);
-    char *text = copy_text(given != NULL ? given : ".*"), *start = text;
-    int depth = 0;
-    for (char *at = text; *at != '\0'; at++) {
-        if (*at == '\\' && at[1] != '\0') {
-            at++;
-        } else if ((*at == ',' || *at == '|') && depth <= 0) {
-            *at = '\0';
-            add_pattern(&out, trim(start));
-            start = at + 1;
-        } else {
-            depth += (strchr("([{", *at) != NULL) - (strchr(")]}", *at) != NULL);
+    struct slice patterns = pairs_patterns(x->settings, key);
+    for (struct mirror_probe probe; mirror_probe_next(&patterns, &probe);) {
+        char *start = copy_slice(slice_of(probe.name, probe.start_size));
+        if (probe.is_whole) {
+            strings_add(&out.names, start);
+        } else if (!strings_have(&out.prefixes, start)) {
+            strings_add(&out.prefixes, start);
+            strings_add(&out.probes, probe.name);
         }
+        free(start);
     }
-    add_pattern(&out, trim(start));
-    free(text);
     return out;
 }
 

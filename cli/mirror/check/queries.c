@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/mirror/state.h"
 #include "common/text/text.h"
+#include "proto/msg/groups/describe_groups.h"
 #include "proto/msg/groups/list_groups.h"
 #include "proto/msg/groups/offset_fetch.h"
 #include "proto/msg/share/share_offsets.h"
@@ -321,10 +323,38 @@ bool query_groups(struct listed_groups *out, struct side *s, const struct catalo
         is_read = true;
         for (size_t i = 0; is_read && i < brokers->broker_count; i++)
             is_read = list_groups(out, s, brokers->brokers[i].id, filter);
-        is_read = is_read && fetch_offsets(out, s, topics);
+        is_read = is_read && (topics == NULL || fetch_offsets(out, s, topics));
     } while (!is_read && side_may_retry(s, end_ms));
 
     if (!is_read) listed_groups_close(out);
     if (out->count > 0) qsort(out->items, out->count, sizeof *out->items, by_id);
     return is_read;
+}
+
+bool query_group_names(struct listed_groups *out, struct side *s, const struct catalog *brokers,
+                       const struct mirror_filter *filter)
+{
+    return query_groups(out, s, brokers, NULL, filter);
+}
+
+bool query_hidden_groups(struct strings *out, struct side *s, const struct pairs *settings,
+                         const struct mirror_filter *filter)
+{
+    struct slice patterns = pairs_patterns(settings, "mirror.groups");
+    for (struct mirror_probe probe; mirror_probe_next_selected(&patterns, filter, &probe);) {
+        struct slice id = slice_of_text(probe.name);
+        struct describe_groups_request request = {.groups = {&id, 1}};
+        struct describe_groups_response response;
+        if (!query_call(s, SIDE_ANY, KAFKA_API_DESCRIBE_GROUPS, 0, &request, &response))
+            return false;
+
+        const struct describe_groups_response_group *g = response.groups.items;
+        if (response.groups.count < 1 || g->error_code != KAFKA_GROUP_AUTHORIZATION_FAILED)
+            continue;
+        char *name =
+            format_text("%.*s%s", (int)probe.start_size, probe.name, probe.is_whole ? "" : "*");
+        if (!strings_have(out, name)) strings_add(out, name);
+        free(name);
+    }
+    return true;
 }

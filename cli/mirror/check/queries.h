@@ -61,6 +61,14 @@ struct listed_groups {
 bool query_groups(struct listed_groups *out, struct side *s, const struct catalog *brokers,
                   const struct catalog *topics, const struct mirror_filter *filter);
 
+/* The same without offsets. */
+bool query_group_names(struct listed_groups *out, struct side *s, const struct catalog *brokers,
+                       const struct mirror_filter *filter);
+
+/* Adds the selected groups, and the prefixes as "PREFIX*", that the user may not describe. */
+bool query_hidden_groups(struct strings *out, struct side *s, const struct pairs *settings,
+                         const struct mirror_filter *filter);
+
 const struct listed_group *listed_group_find(const struct listed_groups *l, struct slice id);
 
 /* -1: there is none. `g` may be NULL. */

@@ -60,6 +60,7 @@ bool verify_after_round(struct verification *v);
 void verify_settings(struct verification *v); /* It also completes v->topics. */
 void verify_logs(struct verification *v);
 void verify_groups(struct verification *v); /* After verify_logs(). */
+void verify_acls(struct verification *v);
 
 /* Adds the findings of the partitions. */
 void verify_explain_logs(struct verification *v);

@@ -5,9 +5,12 @@
 #include "cli/base/clock.h"
 #include "cli/mirror/check/queries.h"
 #include "cli/mirror/check/verification.h"
+#include "cli/mirror/control.h"
+#include "cli/mirror/ends.h"
 #include "common/base/check.h"
 
 #define ROUND_COUNT_MAX 2
+#define FIRST_FETCH_MS 5000
 
 struct selection {
     struct verification *v;
@@ -29,8 +32,9 @@ static bool keeps_compared(const void *context, const char *topic)
     return t != NULL && s->is_compared[t - s->v->mirrors.topics];
 }
 
-/* Adds the source's topics and partitions that the mirror should have, but has not. */
-static void find_uncopied(const struct selection *s, struct strings *out)
+/* Adds the source's topics and partitions that the mirror should have, but has not. Topics that it
+ * cannot copy go to `left_out`, with the cause. */
+static void find_uncopied(const struct selection *s, struct strings *out, struct strings *left_out)
 {
     const struct verification *v = s->v;
     for (size_t i = 0; i < v->catalogs[SOURCE].topic_count; i++) {
@@ -39,7 +43,11 @@ static void find_uncopied(const struct selection *s, struct strings *out)
         const struct catalog_topic *here =
             catalog_find(&v->catalogs[HERE], slice_of_text(there->name));
         if (!is_wanted(s, there->name)) continue;
-        if (t == NULL && filter_keeps(s->of_mirror, there->name))
+        bool is_missing = t == NULL && filter_keeps(s->of_mirror, there->name);
+        const char *cause = is_missing ? omission_of(v->mirror->round, there->name) : NULL;
+        if (cause != NULL)
+            names_addf(left_out, "%s: %s", there->name, cause);
+        else if (is_missing)
             names_addf(out, "%s%s", there->name,
                        here != NULL ? " (another topic here has its name)" : "");
         else if (t != NULL && here == NULL)
@@ -82,7 +90,7 @@ static bool check_topic(struct verification *v, const struct copied_topic *t)
 
 static bool read_here(struct verification *v)
 {
-    if (!mirrors_read(&v->mirrors, v->sides[HERE], v->command->name, false)) return false;
+    if (!mirrors_read(&v->mirrors, v->sides[HERE], v->command->name, true)) return false;
 
     CHECK(v->mirrors.count == 1);
     v->mirror = &v->mirrors.items[0];
@@ -93,13 +101,17 @@ static bool read_here(struct verification *v)
 static int select_topics(struct selection *s)
 {
     struct verification *v = s->v;
-    struct strings uncopied = {0};
-    find_uncopied(s, &uncopied);
-    for (int i = 0; i < ROUND_COUNT_MAX && uncopied.count > 0 && verify_after_round(v); i++) {
+    struct strings uncopied = {0}, left_out = {0};
+    find_uncopied(s, &uncopied, &left_out);
+    for (int i = 0;
+         i < ROUND_COUNT_MAX && uncopied.count + left_out.count > 0 && verify_after_round(v); i++) {
         strings_close(&uncopied);
+        strings_close(&left_out);
         if (!read_here(v)) return command_fail_at(v->command, v->sides[HERE]);
-        find_uncopied(s, &uncopied);
+        find_uncopied(s, &uncopied, &left_out);
     }
+    findings_add_list(&v->findings, FINDING_WARNING, "topics",
+                      "the mirror leaves out selected topics", &left_out);
     findings_add_list(&v->findings, FINDING_ERROR, "topics",
                       "topics or partitions of the source are not mirrored", &uncopied);
 
@@ -143,6 +155,42 @@ static void list_partitions(struct verification *v)
     }
 }
 
+/* Gives a fault to each partition that is behind and cannot be copied. Returns whether a leader has
+ * yet to try its first fetch. */
+static bool take_faults(struct verification *v, const struct mirrors *now, bool is_last)
+{
+    bool is_early = false;
+    for (size_t i = 0; i < v->partition_count; i++) {
+        struct verified_partition *p = &v->partitions[i];
+        const struct copied_topic *t = mirrors_topic(now, v->topics[p->topic].copy->name);
+        if (p->fault != NULL || p->end[SOURCE] <= p->copied_end || t == NULL ||
+            t->state != MIRROR_COPYING || p->number >= t->partition_count)
+            continue;
+
+        const struct copied_partition *copy = &t->partitions[p->number];
+        bool is_untried = copy->status.contact_age_ms < 0 && !now->items[0].is_paused;
+        if (copy->fault != NULL)
+            p->fault = format_text("the mirror cannot copy it: %s", copy->fault);
+        else if (is_untried && is_last)
+            p->fault = copy_text("its leader has no response from the source");
+        else
+            is_early |= is_untried;
+    }
+    return is_early;
+}
+
+static bool find_faults(struct verification *v)
+{
+    struct mirrors now = {0};
+    uint64_t end_ms = clock_ms() + FIRST_FETCH_MS;
+    bool is_read;
+    while ((is_read = control_read(v->command, &now, true)) &&
+           take_faults(v, &now, clock_ms() >= end_ms))
+        pause_us(POLL_MS * 1000);
+    mirrors_close(&now);
+    return is_read;
+}
+
 static int run(struct selection *s)
 {
     struct verification *v = s->v;
@@ -162,8 +210,10 @@ static int run(struct selection *s)
     list_partitions(v);
     verify_settings(v);
     verify_logs(v);
+    if (!find_faults(v)) return command_fail_at(c, &c->here);
     verify_explain_logs(v);
     verify_groups(v);
+    verify_acls(v);
     return verify_report(v);
 }
 

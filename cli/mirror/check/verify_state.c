@@ -1,7 +1,8 @@
-/* Compares the settings of topics and the offsets of groups. */
+/* Compares the settings of topics, the offsets of groups, and ACLs. */
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/mirror/acls.h"
 #include "cli/mirror/check/queries.h"
 #include "cli/mirror/check/verification.h"
 #include "common/base/check.h"
@@ -204,6 +205,21 @@ static const struct side *read_groups(struct verification *v, struct group_state
     }
 }
 
+static void find_hidden_groups(struct verification *v, const struct mirror_filter *filter)
+{
+    struct strings hidden = {0};
+    if (!query_hidden_groups(&hidden, v->sides[SOURCE], &v->mirror->settings, filter))
+        findings_add(&v->findings, FINDING_WARNING, "groups",
+                     "it is unknown whether the source hides groups: %s", v->sides[SOURCE]->cause);
+    finding_set_fix(findings_add_list(&v->findings, FINDING_WARNING, "groups",
+                                      "group offsets could not be compared, since the source's "
+                                      "user may not describe all groups with these names",
+                                      &hidden),
+                    "grant Describe on them, or leave them out with `jackdaw mirror alter %s "
+                    "--groups` or --exclude-groups",
+                    v->mirror->name);
+}
+
 void verify_groups(struct verification *v)
 {
     size_t count = v->catalogs[SOURCE].partition_count;
@@ -222,6 +238,7 @@ void verify_groups(struct verification *v)
         findings_add(&v->findings, FINDING_WARNING, "groups", "group offsets cannot be read: %s",
                      failed->cause);
     }
+    if (filter != NULL && failed == NULL) find_hidden_groups(v, filter);
     bool is_paused =
         !v->mirror->is_promoted && pairs_number(&v->mirror->settings, "mirror.paused") != 0;
     v->is_behind |= is_paused && l.lower.count > 0;
@@ -243,4 +260,46 @@ void verify_groups(struct verification *v)
     listed_groups_close(&s.here);
     listed_groups_close(&s.last);
     free(s.copied_ends);
+}
+
+/* ---- ACLs ---- */
+
+static bool is_followed(const void *mirrors, const char *topic)
+{
+    return mirrors_topic(mirrors, topic) != NULL;
+}
+
+static bool read_acls(struct verification *v, struct acl_plan *plan)
+{
+    acl_plan_close(plan);
+    const struct side *failed =
+        acl_plan_open(plan, v->command, &v->mirror->settings, is_followed, &v->mirrors);
+    if (failed != NULL)
+        findings_add(&v->findings, FINDING_WARNING, "acls", "ACLs cannot be compared: %s",
+                     failed->cause);
+    return failed == NULL;
+}
+
+void verify_acls(struct verification *v)
+{
+    if (pairs_number(&v->mirror->settings, "mirror.acls") == 0) return;
+
+    struct acl_plan plan = {0};
+    bool is_read = read_acls(v, &plan);
+    for (int i = 0;
+         i < ROUND_COUNT_MAX && is_read && plan.revoked_count > 0 && verify_after_round(v); i++)
+        is_read = read_acls(v, &plan);
+
+    struct strings grants = {0}, others = {0};
+    for (size_t i = 0; i < plan.count; i++) {
+        const struct planned_acl *a = &plan.items[i];
+        bool is_wrong = acl_is_revoked(a) && !a->may_be_own && !v->mirror->is_promoted;
+        if (!a->is_at_source) strings_add(is_wrong ? &grants : &others, a->text);
+    }
+    finding_set_fix(findings_add_list(&v->findings, FINDING_ERROR, "acls",
+                                      "this cluster grants what the source does not", &grants),
+                    "remove them with `jackdaw acls remove`, or add them at the source");
+    findings_add_list(&v->findings, FINDING_NOTE, "acls", "only this cluster has these ACLs",
+                      &others);
+    acl_plan_close(&plan);
 }

@@ -275,7 +275,7 @@ static bool may_be_copied(const struct create_acls_request_creation *acl)
            acl->resource_type == ACL_RESOURCE_TRANSACTIONAL_ID;
 }
 
-static struct refusal follow_acls(const struct mirror_change *c, struct array *results)
+static struct refusal check_acls(const struct mirror_change *c)
 {
     const struct alter_mirror_request *q = c->request;
     const struct create_acls_request_creation *added = q->added_acls.items;
@@ -289,6 +289,31 @@ static struct refusal follow_acls(const struct mirror_change *c, struct array *r
                           "a mirror copies only IdempotentWrite, and the ACLs of topics, groups "
                           "and transactional IDs");
     }
+    return GRANTED;
+}
+
+static struct refusal adopt_acls(const struct mirror_change *c)
+{
+    const struct alter_mirror_request *q = c->request;
+    struct refusal refusal = check_acls(c);
+    if (refusal.error != 0) return refusal;
+
+    uint64_t mark = meta_mirror_mark(c->mirror);
+    if (decide_adopt_acls(c->image, mark, q->added_acls, false, c->d) != 0) return too_large();
+    uint32_t record_count = c->d->count;
+    if (decide_adopt_acls(c->image, mark, q->removed_acls, true, c->d) != 0) return too_large();
+    decision_cause(c->d, "mirror %s: %u ACLs adopted, %u deleted", c->mirror->name,
+                   record_count / 2, c->d->count - record_count);
+    return GRANTED;
+}
+
+static struct refusal follow_acls(const struct mirror_change *c, struct array *results)
+{
+    const struct alter_mirror_request *q = c->request;
+    struct refusal refusal = check_acls(c);
+    if (refusal.error != 0) return refusal;
+
+    uint32_t count = security_count_of(q->added_acls);
     struct security_context context = {.options = c->context->configs.security,
                                        .mirror_mark = meta_mirror_mark(c->mirror)};
     struct create_acls_request request = {.creations = q->added_acls};
@@ -392,10 +417,12 @@ static struct refusal decide_action(struct mirror_change *c, struct array *resul
     case MIRROR_REWIND:
     case MIRROR_FOLLOW:
     case MIRROR_FOLLOW_ACLS:
+    case MIRROR_ADOPT_ACLS:
     case MIRROR_STOP:
     case MIRROR_REWIND_TO:
         if (c->mirror->is_promoted)
             return REFUSE(c->d, KAFKA_INVALID_REQUEST, "mirror %s is promoted", c->mirror->name);
+        if (q->action == MIRROR_ADOPT_ACLS) return adopt_acls(c);
         return q->action == MIRROR_FOLLOW_ACLS ? follow_acls(c, results)
                                                : change_topics(c, results);
     default: return REFUSE(c->d, KAFKA_INVALID_REQUEST, "unknown action %d", q->action);

@@ -191,6 +191,34 @@ int decide_remove_marked_acls(const struct meta_image *image, uint64_t mirror_ma
     return 0;
 }
 
+static bool is_of_running_mirror(const struct meta_image *image, const struct meta_acl *acl)
+{
+    for (const struct meta_mirror *m = image->mirrors; m != NULL; m = m->hh.next) {
+        if (!m->is_promoted && meta_mirror_mark(m) == acl->mirror_mark) return true;
+    }
+    return false;
+}
+
+int decide_adopt_acls(const struct meta_image *image, uint64_t mirror_mark, struct array creations,
+                      bool removes, struct decision *d)
+{
+    CHECK(mirror_mark != 0);
+    const struct item *items = sorted_creations(creations, 0, d);
+    if (items == NULL) return -ERR_LIMIT;
+
+    for (uint32_t i = 0; i < security_count_of(creations); i++) {
+        struct meta_acl_binding b = items[i].acl;
+        const struct meta_acl *acl = meta_acl_find(&image->security, &b);
+        if (acl == NULL || is_repeated(items, i)) continue;
+        if (acl->mirror_mark == mirror_mark ? !removes : is_of_running_mirror(image, acl)) continue;
+
+        decision_add(d, META_ACL_REMOVED)->acl_removed = b;
+        b.mirror_mark = mirror_mark;
+        if (!removes) decision_add(d, META_ACL)->acl = b;
+    }
+    return 0;
+}
+
 /* ---- DeleteAcls ---- */
 
 /* The ACLs that the filters select, filter by filter. They point into the image. */

@@ -29,6 +29,10 @@ enum mirror_action {
     /* Of the coordinator, or of leaders, which add their partition and leader epoch. */
     MIRROR_STOP = 9,
     MIRROR_REWIND_TO = 10, /* With the offset, and later with MIRROR_REWIND_DONE. */
+
+    /* Of administrators, at a reversal. Existing added_acls become the mirror's, and removed_acls
+     * are removed, whoever has added them. Those of another running mirror stay as they are. */
+    MIRROR_ADOPT_ACLS = 11,
 };
 
 /* clang-format off */

@@ -493,6 +493,12 @@ Test(mirrors, a_mirror_removes_only_its_own_acls)
     cr_assert_eq(ALTER(.action = MIRROR_FOLLOW_ACLS, .removed_acls = ACLS(ann, bob, ann)), 0);
     cr_assert_eq(f->image.security.acl_count, 1);
     cr_expect_str_eq(f->image.security.acls->principal, "User:bob");
+
+    cr_assert_eq(ALTER(.action = MIRROR_ADOPT_ACLS, .added_acls = ACLS(ann, bob, bob)), 0);
+    cr_assert_eq(f->image.security.acl_count, 1);
+    cr_expect_eq(f->image.security.acls->mirror_mark, meta_mirror_mark(f->image.mirrors));
+    cr_assert_eq(ALTER(.action = MIRROR_ADOPT_ACLS, .removed_acls = ACLS(ann, bob, bob)), 0);
+    cr_expect_eq(f->image.security.acl_count, 0);
 }
 
 static void alter_randomly(struct prng *p, const char *name, int8_t action)
