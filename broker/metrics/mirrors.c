@@ -47,8 +47,18 @@ void mirror_metrics_count(const struct partition *p, struct shard_gauges *g)
 
     m->partition_count++;
     m->failing_count += status.fault != NULL;
+    m->has_unknown_lag |= status.lag_records < 0;
     add_lag(m, status.lag_records > 0 ? (uint64_t)status.lag_records : 0,
             status.lag_ms > 0 ? (uint64_t)status.lag_ms : 0);
+}
+
+static uint64_t count_omitted_topics(const struct mirror_round *round)
+{
+    const struct mirror_omission *o = round->omissions.items;
+    uint64_t count = 0;
+    for (int32_t i = 0; i < round->omissions.count; i++)
+        count += slice_equal(o[i].kind, slice_of_text("topic"));
+    return count;
 }
 
 void mirror_metrics_update(const struct partition_host *host, struct shard_gauges *g)
@@ -60,6 +70,7 @@ void mirror_metrics_update(const struct partition_host *host, struct shard_gauge
         const struct mirror_round *round = mirror_last_round(host, m->id);
         m->is_coordinator = round != NULL;
         m->is_sync_failing = round != NULL && round->fault.size > 0;
+        m->omitted_count = round != NULL ? count_omitted_topics(round) : 0;
         m->sync_age_ms = round != NULL ? round->age_ms : -1;
     }
 }
@@ -82,19 +93,28 @@ static void add_shard(struct writer *sums, const struct writer *shard)
         sum->partition_count += m->partition_count;
         sum->failing_count += m->failing_count;
         add_lag(sum, m->lag_records, m->lag_ms);
+        sum->omitted_count += m->omitted_count;
+        sum->has_unknown_lag |= m->has_unknown_lag;
         sum->is_coordinator |= m->is_coordinator;
         sum->is_sync_failing |= m->is_sync_failing;
         if (m->sync_age_ms > sum->sync_age_ms) sum->sync_age_ms = m->sync_age_ms;
     }
 }
 
+/* 0 would claim that nothing is missing. */
+static bool has_lag_records(const struct mirror_metrics *m)
+{
+    return m->lag_records > 0 || !m->has_unknown_lag;
+}
+
 /* clang-format off */
 #define GAUGES(X)                                                       \
     X(PARTITIONS,   true,                m->partition_count)            \
     X(FAILING,      true,                m->failing_count)              \
-    X(LAG_RECORDS,  true,                m->lag_records)                \
+    X(LAG_RECORDS,  has_lag_records(m),  m->lag_records)                \
     X(LAG_SECONDS,  true,                m->lag_ms * 1000)              \
     X(SYNC_FAILING, m->is_coordinator,   m->is_sync_failing)            \
+    X(OMITTED,      m->is_coordinator,   m->omitted_count)              \
     X(SYNC_AGE,     m->sync_age_ms >= 0, (uint64_t)m->sync_age_ms * 1000)
 /* clang-format on */
 

@@ -180,14 +180,16 @@
     X(MIRROR_FAILING, GAUGE, "mirror_failing_partitions", "mirror", "",                            \
       "Those that cannot be fetched from the source.")                                             \
     X(MIRROR_LAG_RECORDS, GAUGE, "mirror_lag_records", "mirror", "",                               \
-      "Records that they lack, as of the source's last response.")                                 \
+      "Records that they lack, as of the source's last response. Absent while that is unknown.")   \
     X(MIRROR_LAG_SECONDS, GAUGE, "mirror_lag_seconds", "mirror", "",                               \
       "The longest time whose records one of them may lack. It rises while nothing is fetched.")   \
     X(MIRROR_SYNC_AGE, GAUGE, "mirror_sync_age_seconds", "mirror", "",                             \
       "Time since topics, settings and group offsets were last copied. Only on the mirror's "      \
-      "coordinator, as is the following.")                                                         \
+      "coordinator, as are the next two.")                                                         \
     X(MIRROR_SYNC_FAILING, GAUGE, "mirror_sync_failing", "mirror", "",                             \
       "1 if the last attempt to copy them has failed.")                                            \
+    X(MIRROR_OMITTED, GAUGE, "mirror_omitted_topics", "mirror", "",                                \
+      "Selected topics of the source that are left out, up to 200.")                               \
     X(MIRROR_BYTES, COUNTER, "mirror_copied_bytes_total", "", "",                                  \
       "Bytes of batches that leaders here have copied from sources.")                              \
     X(MIRROR_RECORDS, COUNTER, "mirror_copied_records_total", "", "",                              \

@@ -98,6 +98,8 @@ struct mirror_metrics {
     uint64_t failing_count;
     uint64_t lag_records;
     uint64_t lag_ms;
+    uint64_t omitted_count; /* Of topics. */
+    bool has_unknown_lag;
     bool is_coordinator;
     bool is_sync_failing;
     int64_t sync_age_ms; /* -1: unknown. */

@@ -1,4 +1,4 @@
-/* Checks of mirrors: stopped topics, sources that cannot be read, and lag. */
+/* Checks of mirrors: stopped and omitted topics, sources that cannot be read, and lag. */
 #include "cli/doctor/checks.h"
 #include "cli/health/mirrors.h"
 
@@ -14,6 +14,14 @@ static void check_mirror(struct report *r, const json_t *m)
     else if (amount_in(m, "lag_ms") >= MIRROR_LATE_MS)
         report_note(r, say(r, "mirror %s is %lld s behind its source", name,
                            amount_in(m, "lag_ms") / 1000));
+    const json_t *omitted = member(m, "omitted_topics");
+    FOR_EACH(t, omitted) {
+        report_finding(
+            r, DOCTOR_MIRROR_FAILING, say(r, "mirror %s", name),
+            say(r, "it does not copy the topic %s: %s", text_in(t, "name"), text_in(t, "cause")),
+            say(r, "Remove the cause, or add the topic to `jackdaw mirror alter %s --exclude`.",
+                name));
+    }
 }
 
 void check_mirrors(struct report *r, const json_t *facts)

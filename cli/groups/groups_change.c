@@ -15,6 +15,9 @@
 #include "cli/groups/groups_client.h"
 #include "cli/groups/groups_share.h"
 #include "cli/groups/reset_plan.h"
+#include "cli/mirror/state.h"
+
+#define MIRRORS_WAIT_MS 2000 /* They only serve a warning. */
 
 /* ---- reset: partitions and new offsets ---- */
 
@@ -316,6 +319,40 @@ static bool make_plan(struct groups_client *c, const struct groups_args *o, char
     return good && all_exist(c, plan);
 }
 
+/* Returns the first topic of the plan that the mirror copies, or NULL. */
+static const char *first_mirrored(const struct mirrors *m, const struct known_mirror *k,
+                                  const struct reset_plan *plan)
+{
+    for (const struct reset_row *r = plan->rows; r != NULL; r = r->hh.next) {
+        const struct copied_topic *t = mirrors_topic(m, r->topic);
+        if (t != NULL && t->state != MIRROR_PROMOTED && uuid_equal(t->mirror_id, k->id))
+            return t->name;
+    }
+    return NULL;
+}
+
+/* Without Describe on the cluster, and on Apache Kafka, it prints nothing. */
+static void warn_of_mirrors(const struct groups_client *c, const char *group,
+                            const struct reset_plan *plan)
+{
+    struct side here;
+    struct mirrors m = {0};
+    side_init_here(&here, c->bootstrap, MIRRORS_WAIT_MS);
+    (void)mirrors_read(&m, &here, NULL, false);
+    for (size_t i = 0; i < m.count; i++) {
+        const struct known_mirror *k = &m.items[i];
+        const char *topic = first_mirrored(&m, k, plan);
+        struct mirror_filter *groups = settings_filter(&k->settings, "mirror.groups");
+        if (topic != NULL && filter_keeps(groups, group))
+            fail("warning: mirror %s copies %s, and raises the offsets of %s to the source's "
+                 "again, unless `jackdaw mirror alter %s --exclude-groups` excludes the group",
+                 k->name, topic, group, k->name);
+        mirror_filter_close(groups);
+    }
+    mirrors_close(&m);
+    side_close(&here);
+}
+
 static int reset(struct groups_client *c, const struct groups_args *o, char **names, size_t count,
                  bool may_exist, const json_t *newer)
 {
@@ -337,6 +374,7 @@ static int reset(struct groups_client *c, const struct groups_args *o, char **na
         status = EXIT_FAILED;
     if (status == EXIT_OK && o->execute)
         status = is_share ? groups_share_alter(c, names[0], plan) : execute(c, names[0], plan);
+    if (status == EXIT_OK && !only_exports) warn_of_mirrors(c, names[0], &wanted);
     reset_plan_close(&wanted);
     rd_kafka_topic_partition_list_destroy(plan);
     rd_kafka_topic_partition_list_destroy(committed);

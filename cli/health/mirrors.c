@@ -65,6 +65,7 @@ static json_t *mirror_row(const struct mirrors *m, const struct known_mirror *k,
                             k->is_paused, "fault", "lag_records", "lag_ms");
     if (*text_in(k->round, "fault") != 0)
         json_object_set(row, "fault", json_object_get(k->round, "fault"));
+    json_object_set_new(row, "omitted_topics", omitted_topics(k->round));
     for (size_t i = 0; i < m->topic_count; i++) {
         const struct copied_topic *t = &m->topics[i];
         if (t->state != MIRROR_PROMOTED && uuid_equal(t->mirror_id, k->id))

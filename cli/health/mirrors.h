@@ -15,10 +15,12 @@ bool health_may_be_mirrored(const struct view *v);
 /* Returns
  *
  *   error     null, or why there are no mirrors; an earlier release does not know the request
- *   mirrors   [{name, is_paused, fault, lag_records, lag_ms}], without the promoted ones; `fault`
- * is that of the coordinator or of a partition, and the lag omits stopped topics topics    {NAME:
- * {mirror, source, is_paused, state, stop, partitions}}, without the promoted ones; `stop` is a
- * text with the next steps, and `partitions` has the rows of `jackdaw mirror describe --json` */
+ *   mirrors   [{name, is_paused, fault, lag_records, lag_ms, omitted_topics: [{name, cause}]}],
+ *             without the promoted ones; `fault` is that of the coordinator or of a partition, and
+ *             the lag omits stopped topics
+ *   topics    {NAME: {mirror, source, is_paused, state, stop, partitions}}, without the promoted
+ *             ones; `stop` is a text with the next steps, and `partitions` has the rows of
+ *             `jackdaw mirror describe --json` */
 json_t *health_mirrors(const char *bootstrap, uint32_t timeout_ms);
 
 /* Adds the lag and the first fault of a row of `partitions` to an object that began empty. */

@@ -116,32 +116,36 @@ static void print_losses(const struct mirror_command *c, const json_t *rows)
 static void report_losses(struct cutover *x, json_t *rows, int64_t round_ms)
 {
     const struct mirror_command *c = x->command;
-    long long missing = 0, unknown = 0, until_ms = INT64_MAX;
+    long long missing = 0, unknown = 0, uncounted = 0, until_ms = INT64_MAX;
     for (size_t i = 0; i < json_array_size(rows); i++) {
         const json_t *row = json_array_get(rows, i);
         int64_t records = known_in(row, "missing_records"), ms = known_in(row, "complete_until_ms");
         if (records > 0) missing = records < INT64_MAX - missing ? missing + records : INT64_MAX;
         if (ms >= 0 && ms < until_ms) until_ms = ms;
         unknown += ms < 0;
+        uncounted += records < 0;
     }
-    bool has_time = until_ms != INT64_MAX;
+    bool has_time = until_ms != INT64_MAX, has_count = missing > 0 || uncounted == 0;
     json_object_update_new(x->result,
-                           json_pack("{s:O, s:I, s:o, s:o}", "partitions", rows, "missing_records",
-                                     missing, "complete_until_ms",
+                           json_pack("{s:O, s:o, s:o, s:o}", "partitions", rows, "missing_records",
+                                     json_known(has_count ? missing : -1), "complete_until_ms",
                                      json_known(has_time && unknown == 0 ? until_ms : -1),
                                      "group_offsets_ms", json_known(round_ms)));
     if (c->json || json_array_size(rows) == 0) return;
 
     char time[TIME_TEXT_SIZE];
     print_losses(c, rows);
-    control_say(c, "known to be missing: %lld record%s", missing, plural(missing));
+    if (has_count) control_say(c, "known to be missing: %lld record%s", missing, plural(missing));
+    if (uncounted > 0)
+        control_say(c, "missing records: unknown for %lld partition%s", uncounted,
+                    plural(uncounted));
     if (has_time)
         control_say(c, "may be missing: what the source received after %s",
                     time_to_text(until_ms, time));
     if (unknown > 0)
         control_say(c,
-                    "for %lld partition%s that time is unknown; LAST-RECORD is the timestamp of "
-                    "the newest record here",
+                    "for %lld partition%s it is unknown until when the copy is complete; "
+                    "LAST-RECORD is the timestamp of the newest record here",
                     unknown, plural(unknown));
     if (round_ms >= 0)
         control_say(c, "the group offsets are those of %s", time_to_text(round_ms, time));
@@ -149,19 +153,38 @@ static void report_losses(struct cutover *x, json_t *rows, int64_t round_ms)
         control_say(c, "the age of the group offsets is unknown");
 }
 
+/* `round` is from before the promotion, which ends the coordinator. */
+static void report_omitted(struct cutover *x, const json_t *round)
+{
+    const struct mirror_command *c = x->command;
+    json_t *topics = omitted_topics(round);
+    bool is_known = json_array_size(topics) > 0 || known_in(round, "age_ms") >= 0;
+    json_object_set(x->result, "omitted_topics", is_known ? topics : json_null());
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        const json_t *t = json_array_get(topics, i);
+        control_say(c, "not copied: topic %s: %s", text_in(t, "name"), text_in(t, "cause"));
+    }
+    if (!is_known) control_say(c, "it is unknown whether topics of the source were left out");
+    json_decref(topics);
+}
+
 static int fail_over(struct cutover *x, const struct ends *ends)
 {
-    int64_t age_ms = known_in(x->mirrors.items[0].round, "age_ms");
+    json_t *round = json_incref(x->mirrors.items[0].round);
+    bool is_whole = x->command->names.count == 0 && !x->mirrors.items[0].is_promoted;
+    int64_t age_ms = known_in(round, "age_ms");
     int64_t round_ms = age_ms >= 0 ? clock_wall_ms() - age_ms : -1;
     json_t *rows = find_losses(x, ends);
     int status = cutover_apply(x);
     if (status == EXIT_OK) {
         /* The report comes first: a partition without a leader delays the rest. */
         report_losses(x, rows, round_ms);
+        if (is_whole) report_omitted(x, round);
         status = cutover_wait(x);
         if (cutover_finish(x) != EXIT_OK) status = EXIT_FAILED;
     }
     json_decref(rows);
+    json_decref(round);
     return status;
 }
 

@@ -55,6 +55,12 @@ static void lag_add(struct lag *lag, const struct copied_topic *t)
     }
 }
 
+/* With unknown partitions, the sum is a minimum, and 0 says nothing. */
+static bool lag_has_records(const struct lag *lag)
+{
+    return lag->records > 0 || lag->unknown == 0;
+}
+
 /* A partition whose lag is unknown counts as empty. Only a complete copy has 100. */
 static int lag_percent(const struct lag *lag)
 {
@@ -85,10 +91,15 @@ static char *lag_text(const struct lag *lag, bool is_brief)
     if (is_brief)
         return format_text("lag: %lld record%s%s", (long long)lag->records, plural(lag->records),
                            stopped);
-    return format_text("%lld of %lld partitions caught up%s; lag: %lld record%s, %s%s",
+    if (!lag_has_records(lag))
+        return format_text("%lld of %lld partitions caught up%s; lag: unknown%s%s%s",
+                           (long long)lag->caught_up, (long long)lag->partitions, unknown,
+                           lag->ms > 0 ? ", up to " : "",
+                           lag->ms > 0 ? span_text(lag->ms, span) : "", stopped);
+    return format_text("%lld of %lld partitions caught up%s; lag: %s%lld record%s, %s%s",
                        (long long)lag->caught_up, (long long)lag->partitions, unknown,
-                       (long long)lag->records, plural(lag->records), span_text(lag->ms, span),
-                       stopped);
+                       lag->unknown > 0 ? "at least " : "", (long long)lag->records,
+                       plural(lag->records), span_text(lag->ms, span), stopped);
 }
 
 static struct lag lag_of(const struct mirrors *m, struct uuid id, const struct strings *names)
@@ -183,19 +194,23 @@ json_t *show_partition(const struct copied_topic *t, int32_t number)
 {
     const struct copied_partition *p = &t->partitions[number];
     const struct mirrored_partition *s = &p->status;
-    return json_pack("{s:o, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "topic",
-                     json_text(t->name), "partition", number, "leader", json_known(p->leader),
-                     "start_offset", json_known(s->start_offset), "stable_offset",
-                     json_known(s->stable_offset), "end_offset", json_known(s->end_offset),
-                     "source_end_offset", json_known(s->source_end_offset), "lag_records",
-                     json_known(records_behind(s)), "lag_ms", json_known(s->lag_ms),
-                     "contact_age_ms", json_known(s->contact_age_ms), "last_timestamp_ms",
-                     json_known(s->last_timestamp_ms), "fault", json_text(p->fault));
+    json_t *skipped = s->skipped_end > s->skipped_start
+                          ? json_pack("{s:I, s:I}", "first_offset", (json_int_t)s->skipped_start,
+                                      "last_offset", (json_int_t)s->skipped_end - 1)
+                          : json_null();
+    return json_pack(
+        "{s:o, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "topic",
+        json_text(t->name), "partition", number, "leader", json_known(p->leader), "start_offset",
+        json_known(s->start_offset), "stable_offset", json_known(s->stable_offset), "end_offset",
+        json_known(s->end_offset), "source_end_offset", json_known(s->source_end_offset),
+        "lag_records", json_known(records_behind(s)), "lag_ms", json_known(s->lag_ms),
+        "contact_age_ms", json_known(s->contact_age_ms), "last_timestamp_ms",
+        json_known(s->last_timestamp_ms), "fault", json_text(p->fault), "skipped", skipped);
 }
 
 static json_t *with_lag(json_t *row, const struct lag *lag)
 {
-    bool is_known = lag->unknown < lag->partitions;
+    bool is_known = lag->partitions > 0 && lag_has_records(lag);
     json_object_set_new(row, "lag_records", json_known(is_known ? lag->records : -1));
     json_object_set_new(row, "lag_ms", json_known(is_known || lag->ms > 0 ? lag->ms : -1));
     json_object_set_new(row, "percent", json_known(lag->partitions > 0 ? lag_percent(lag) : -1));
@@ -268,6 +283,13 @@ const char *number_cell(const json_t *row, const char *key, char out[VALUE_TEXT_
     return out;
 }
 
+static const char *lag_cell(const json_t *row, char out[VALUE_TEXT_SIZE])
+{
+    bool is_unknown = number_in(row, "unknown_partitions") > 0 &&
+                      json_is_null(json_object_get(row, "lag_records"));
+    return is_unknown ? "unknown" : number_cell(row, "lag_records", out);
+}
+
 static const char *span_cell(const json_t *row, const char *key, char out[VALUE_TEXT_SIZE])
 {
     return json_is_integer(json_object_get(row, key)) ? span_text(number_in(row, key), out) : "-";
@@ -292,9 +314,8 @@ static void print_topics(const json_t *topics)
         const json_t *t = json_array_get(topics, i);
         char lag[VALUE_TEXT_SIZE], span[VALUE_TEXT_SIZE], percent[VALUE_TEXT_SIZE];
         table_printf("%-*s  %-9s  %10lld  %12s  %8s  %8s\n", width, text_in(t, "topic"),
-                     text_in(t, "state"), number_in(t, "partition_count"),
-                     number_cell(t, "lag_records", lag), span_cell(t, "lag_ms", span),
-                     number_cell(t, "percent", percent));
+                     text_in(t, "state"), number_in(t, "partition_count"), lag_cell(t, lag),
+                     span_cell(t, "lag_ms", span), number_cell(t, "percent", percent));
     }
 }
 
@@ -333,6 +354,16 @@ static void collect_faults(json_t *faults, const struct copied_topic *t)
     }
 }
 
+static void print_skipped(const struct mirror_command *c, const struct copied_topic *t)
+{
+    for (int32_t i = 0; i < t->partition_count; i++) {
+        const struct mirrored_partition *s = &t->partitions[i].status;
+        if (s->skipped_end > s->skipped_start)
+            control_say(c, "%s-%d: the source deleted offsets %lld to %lld before they were copied",
+                        t->name, i, (long long)s->skipped_start, (long long)s->skipped_end - 1);
+    }
+}
+
 static void print_faults(const struct mirror_command *c, const struct mirrors *m)
 {
     json_t *faults = json_object(), *names = NULL;
@@ -340,6 +371,7 @@ static void print_faults(const struct mirror_command *c, const struct mirrors *m
     for (size_t i = 0; i < m->topic_count; i++) {
         const struct copied_topic *t = &m->topics[i];
         if (!control_selects(c, t->name) || t->state == MIRROR_PROMOTED) continue;
+        print_skipped(c, t);
         char *stop = t->state == MIRROR_STOPPED ? show_stop(c->name, t) : NULL;
         if (stop != NULL) control_say(c, "%s", stop);
         if (stop == NULL) collect_faults(faults, t);
@@ -461,8 +493,8 @@ static void print_list(const json_t *rows)
         table_printf("%-*s  %-8s  %7lld  %7lld  %8lld  %12s  %8s  %s\n", width,
                      text_in(row, "name"), text_in(row, "state"),
                      number_in(n, "copying") + number_in(n, "rewinding"), number_in(n, "stopped"),
-                     number_in(n, "promoted"), number_cell(row, "lag_records", lag),
-                     span_cell(row, "lag_ms", span), text_in(row, "source"));
+                     number_in(n, "promoted"), lag_cell(row, lag), span_cell(row, "lag_ms", span),
+                     text_in(row, "source"));
     }
 }
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/client/view.h"
 #include "cli/mirror/catalog.h"
 #include "common/base/check.h"
 
@@ -80,6 +81,17 @@ json_t *round_json(const struct mirror_round *r)
                      json_of(r->fault), "group_count", r->group_count, "acl_count", r->acl_count,
                      "behind_groups", json_of_all(r->behind_groups), "active_groups",
                      json_of_all(r->active_groups), "omissions", omissions);
+}
+
+json_t *omitted_topics(const json_t *round)
+{
+    json_t *topics = json_array(), *o = NULL;
+    size_t i = 0;
+    json_array_foreach(json_object_get(round, "omissions"), i, o)
+    {
+        if (strcmp(text_in(o, "kind"), "topic") == 0) json_array_append(topics, o);
+    }
+    return topics;
 }
 
 /* ---- The metadata. ---- */

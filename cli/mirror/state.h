@@ -64,6 +64,9 @@ static inline bool stop_needs_rewind(enum mirror_stop stop)
 /* Returns {age_ms, fault, group_count, acl_count, behind_groups, active_groups, omissions}. */
 json_t *round_json(const struct mirror_round *round);
 
+/* Returns the omissions of a round that are topics. The round may be NULL. */
+json_t *omitted_topics(const json_t *round);
+
 /* Returns settings that point into the pairs. settings_release() frees the list. */
 struct mirror_settings settings_of_pairs(const struct pairs *pairs);
 void settings_release(struct mirror_settings settings);

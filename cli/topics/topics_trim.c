@@ -9,6 +9,7 @@
 #include "cli/base/times.h"
 #include "cli/configs/settings.h"
 #include "cli/health/logs.h"
+#include "cli/health/mirrors.h"
 #include "cli/topics/details.h"
 #include "cli/topics/topics.h"
 #include "cli/topics/trim_file.h"
@@ -194,6 +195,21 @@ static void check_policies(struct cli_session *s, const struct trim *t)
     json_decref(results);
 }
 
+static void check_mirrors(struct cli_session *s, const struct trim *t)
+{
+    if (!health_may_be_mirrored(&t->view)) return;
+
+    json_t *result = health_mirrors(s->bootstrap, s->timeout_ms);
+    for (size_t i = 0; i < t->topics.count; i++) {
+        const char *topic = t->topics.items[i];
+        const json_t *row = json_object_get(json_object_get(result, "topics"), topic);
+        if (row != NULL)
+            SESSION_REFUSE(s, "%s is read-only: mirror %s copies it. Trim it at the source", topic,
+                           text_in(row, "mirror"));
+    }
+    json_decref(result);
+}
+
 /* If all records are older than the time, `at_time` is the end that was read before the lookup. */
 static void choose_offsets(struct cli_session *s, struct trim *t)
 {
@@ -226,6 +242,7 @@ static void plan(struct cli_session *s, struct trim *t)
     t->logs = logs_of_view(&t->view);
     t->cuts = get_memory((t->count + 1) * sizeof *t->cuts);
     select_logs(s, t);
+    if (s->error == NULL) check_mirrors(s, t);
     if (s->error == NULL) check_policies(s, t);
     if (s->error == NULL) logs_require_leaders(s, t->logs, t->count);
     if (s->error == NULL) logs_read(s, t->logs, t->count, LOG_END | LOG_START | LOG_AT_TIME);
@@ -238,7 +255,10 @@ static void note_result(struct cli_session *s, struct trim *t, struct partition_
                         const struct delete_records_response_partition *p)
 {
     if (log == NULL) return;
-    if (p->error_code == KAFKA_POLICY_VIOLATION) {
+    if (p->error_code == KAFKA_POLICY_VIOLATION && health_may_be_mirrored(&t->view)) {
+        SESSION_REFUSE(s, "%s cannot be trimmed: a mirror copies it, or it is compacted",
+                       log->topic);
+    } else if (p->error_code == KAFKA_POLICY_VIOLATION) {
         SESSION_REFUSE(s, COMPACTED, log->topic);
     } else if (session_check(s, p->error_code, "%s-%d", log->topic, log->partition)) {
         t->cuts[log - t->logs].new_start = p->low_watermark;

@@ -86,6 +86,17 @@ static void explain_stops(struct why_report *r, json_t *topics)
     json_object_set_new(r->facts, "stopped_mirrored_topics", names);
 }
 
+static void explain_omissions(struct why_report *r, const char *mirror, const json_t *topics)
+{
+    const json_t *first = json_array_get(topics, 0);
+    if (first != NULL)
+        why_say(r, "Mirror %s does not copy the topic %s: %s.", mirror, text_in(first, "name"),
+                text_in(first, "cause"));
+    if (json_array_size(topics) > 1)
+        why_say(r, "  It leaves out %zu topics in all; see `jackdaw mirror describe %s`.",
+                json_array_size(topics), mirror);
+}
+
 void explain_mirrors(struct why_report *r)
 {
     json_t *result = health_mirrors(r->o->bootstrap, r->o->timeout_ms / OPTIONAL_SHARE);
@@ -99,6 +110,7 @@ void explain_mirrors(struct why_report *r)
             explain_pause(r, name);
         else if (*text_in(m, "fault") != 0)
             why_say(r, "Mirror %s fails: %s.", name, text_in(m, "fault"));
+        explain_omissions(r, name, json_object_get(m, "omitted_topics"));
         if (number_in(m, "lag_ms") < MIRROR_LATE_MS) continue;
 
         char *subject = format_text("Mirror %s", name);

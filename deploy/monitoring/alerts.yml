@@ -211,12 +211,15 @@ groups:
           manual: docs/monitoring.md#mirrors
 
       - alert: JackdawMirrorFailing
-        expr: max by (cluster, mirror) (jackdaw_broker_mirror_failing_partitions > 0 or jackdaw_broker_mirror_sync_failing > 0)
+        expr: >-
+          max by (cluster, mirror) (
+            jackdaw_broker_mirror_failing_partitions > 0 or jackdaw_broker_mirror_sync_failing > 0 or jackdaw_broker_mirror_omitted_topics > 0
+          )
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "The mirror {{ $labels.mirror }} cannot copy records, topics or group offsets"
-          action: "`jackdaw mirror describe NAME` has the cause. If the source is lost, see `jackdaw mirror failover`."
+          action: "`jackdaw mirror describe NAME` has the cause, and names the topics that are left out. If the source is lost, see `jackdaw mirror failover`."
           manual: docs/monitoring.md#mirrors
 
       # A mirror that is catching up does not count. One that is paused does.

@@ -19,7 +19,10 @@ const MIRROR_STOPS = [
 function mirrorProgress(partitions) {
   const known = partitions.filter(p => p.lag != null), lag = sum(known, p => p.lag), copied = sum(known, p => p.end_offset - p.start_offset);
   const share = (known.length / partitions.length) * (copied + lag > 0 ? copied / (copied + lag) : 1);
-  return { lag: known.length > 0 ? lag : null, lagMs: greatest(partitions, p => p.lag_ms), fault: partitions.find(p => p.fault)?.fault,
+  // With unknown partitions, the sum is a minimum, and 0 says nothing.
+  const isUnknown = lag === 0 && known.length < partitions.length, lagMs = greatest(partitions, p => p.lag_ms);
+  return { lag: known.length > 0 && !isUnknown ? lag : null, isUnknown, lagMs: lagMs > 0 || (lagMs === 0 && !isUnknown) ? lagMs : null,
+    fault: partitions.find(p => p.fault)?.fault,
     percent: partitions.length === 0 ? null : lag === 0 && known.length === partitions.length ? 100 : Math.min(99, Math.floor(100 * share)) };
 }
 
@@ -50,6 +53,7 @@ async function loadMirrors(withProgress) {
     const round = shards.flatMap(shard => shard.rounds).find(r => r.mirror_id === m.mirror_id);
     const progress = mirrorProgress(topics.filter(t => t.state !== "stopped").flatMap(t => t.partitions));
     return { ...m, ...progress, fault: round?.fault ?? progress.fault, settings, topics, round, stopped: topics.filter(t => t.state === "stopped"),
+      omitted: (round?.omissions ?? []).filter(o => o.kind === "topic").map(o => o.name),
       source: settings.get("bootstrap.servers") ?? "", isPaused: settings.get("mirror.paused")?.trim().toLowerCase() === "true" };
   });
   return { mirrors, problems, byTopic: new Map(mirrors.flatMap(mirror => mirror.topics.map(topic => [topic.name, { mirror, topic }]))) };
@@ -100,9 +104,13 @@ function mirroredStatus(mirror, topic) {
   return topic.state === "rewinding" && !topic.fault && !mirror.isPaused ? state("info", "Rewinding") : copyStatus(topic, mirror.isPaused);
 }
 
+function mirrorLag({ lag, isUnknown }) {
+  return isUnknown ? "unknown" : number(lag);
+}
+
 function mirrorLagColumns() {
   return [{ title: "Progress", cell: mirrorBar, sortBy: row => row.percent },
-    numberColumn("Lag", row => row.lag, number, "Records that the source has, and this cluster does not"),
+    { ...numberColumn("Lag", row => row.lag, number, "Records that the source has, and this cluster does not"), cell: mirrorLag },
     numberColumn("Lag in time", row => row.lagMs, duration, "Records of this time may be missing")];
 }
 
@@ -144,6 +152,7 @@ function topicMirrorCard(topic) {
 function mirrorFindings({ mirrors = [] } = {}) {
   return mirrors.filter(m => !m.is_promoted).flatMap(m => [
     m.stopped.length > 0 && ["bad", `Mirror ${m.name} has stopped copying ${some(m.stopped.map(t => t.name))}`],
+    m.omitted.length > 0 && ["warn", `Mirror ${m.name} does not copy ${some(m.omitted)}`],
     m.isPaused ? ["info", `Mirror ${m.name} is paused`] : m.fault ? ["warn", `Mirror ${m.name} fails`]
       : m.lagMs >= MIRROR_LATE_MS && ["warn", `Mirror ${m.name} is ${duration(m.lagMs)} behind its source`],
   ].filter(Boolean).map(finding => [...finding, ["mirrors", m.name]]));
@@ -198,7 +207,7 @@ function mirrorView(name) {
     const m = mirrors.find(each => each.name === name), shown = value => (value.length > 200 ? `${value.slice(0, 200)}\u2026` : value);
     return !m ? notice("warn", "This mirror does not exist.") : [
       facts([["State", mirrorStatus(m)], ["Source", h("code", named(m.source))], ["Its cluster ID", h("code", named(m.source_cluster_id))],
-        ...m.is_promoted ? [] : [["Progress", mirrorBar(m)], ["Lag", number(m.lag)], ["Lag in time", duration(m.lagMs)]]]),
+        ...m.is_promoted ? [] : [["Progress", mirrorBar(m)], ["Lag", mirrorLag(m)], ["Lag in time", duration(m.lagMs)]]]),
       card("Topics", h("div.tools", searchBox("Filter by name")), table({
         label: "Mirrored topics", rows: m.topics.filter(t => matchesSearch(t.name)), keyOf: t => t.name, order: "State", none: "No topic matches.",
         commandsOf: t => mirroredCommands(m, t),

@@ -90,6 +90,8 @@ static struct mirrored_partition describe_partition(const struct partition *p,
         .contact_age_ms = status->contact_age_ms,
         .lag_ms = status->lag_ms,
         .copied_bytes = (int64_t)status->copied_bytes,
+        .skipped_start = status->skipped_start,
+        .skipped_end = status->skipped_end,
         .fault = status->fault != NULL ? slice_of_text(status->fault) : (struct slice){0},
     };
 }

@@ -5,6 +5,7 @@
 
 /* A partition that had everything this recently has no lag. Long polls are shorter. */
 #define CURRENT_MS 1000
+#define FIRST_CONTACT_MS 5000 /* A new leader hears from a healthy source in this time. */
 
 /* An incremental response leaves out the partitions that have not changed. */
 static uint64_t contact_ms(const struct mirror_fetch *f)
@@ -35,6 +36,16 @@ void progress_on_source_end(struct mirror_fetch *f, int64_t source_end)
     f->is_listed = true;
 }
 
+void progress_on_skip(struct mirror_fetch *f)
+{
+    const struct partition *p = f->partition;
+    int64_t end = journal_assigned(p->journal), next = mirrored_position(p).offset;
+    if (end == 0 || next <= end) return; /* A copy begins wherever the source's log starts. */
+
+    if (end > f->skipped_end || end < f->skipped_start) f->skipped_start = end;
+    f->skipped_end = next;
+}
+
 void progress_on_unlisted(struct mirror_fetch *f)
 {
     f->contact_ms = contact_ms(f);
@@ -60,13 +71,35 @@ static int64_t last_timestamp_ms(const struct partition *p)
     return journal_segment_at(p->journal, end - 1).max_timestamp_ms;
 }
 
+/* The missing records follow the last one here. Its timestamp counts because the copy may have been
+ * behind when it was written. */
+static int64_t lag_before_contact_ms(const struct mirror_fetch *f,
+                                     const struct mirror_status *status)
+{
+    const struct partition *p = f->partition;
+    struct env *env = p->host->env;
+    int64_t led_ms = (int64_t)(env_now_ms(env) - f->began_ms);
+    /* The bound is high for an idle partition, and an ordinary leader change must not show it. */
+    if (led_ms < FIRST_CONTACT_MS && fetch_is_active(f) && status->fault == NULL) return -1;
+    const struct meta_topic *t = meta_topic_by_id(p->host->image, p->key.topic_id);
+    if (p->state != PARTITION_READY || t == NULL || t->mirror == NULL) return -1;
+
+    int64_t end = journal_assigned(p->journal), since_ms = t->mirror->began_ms;
+    if (end > journal_start(p->journal))
+        since_ms = journal_segment_at(p->journal, end - 1).written_ms;
+    if (status->last_timestamp_ms > 0 && status->last_timestamp_ms < since_ms)
+        since_ms = status->last_timestamp_ms;
+    int64_t age_ms = env_wall_ms(env) - since_ms;
+    return age_ms > led_ms ? age_ms : led_ms;
+}
+
 /* Both the time since the copy was complete and the age of the last copied record are upper bounds.
  * The first is too high while it catches up, the second after a time without records. */
 static int64_t lag_ms(const struct mirror_fetch *f, const struct mirror_status *status)
 {
     struct env *env = f->partition->host->env;
     uint64_t now_ms = env_now_ms(env), complete = complete_ms(f);
-    if (status->contact_age_ms < 0) return (int64_t)(now_ms - f->began_ms);
+    if (status->contact_age_ms < 0) return lag_before_contact_ms(f, status);
     if (status->lag_records == 0)
         return status->contact_age_ms <= CURRENT_MS ? 0 : status->contact_age_ms;
 
@@ -100,6 +133,8 @@ bool mirror_status_of(const struct partition *p, struct mirror_status *out)
         .lag_records = f->source_end < 0 ? -1 : (missing > 0 ? missing : 0),
         .last_timestamp_ms = last_timestamp_ms(p),
         .copied_bytes = f->copied_bytes,
+        .skipped_start = f->skipped_start,
+        .skipped_end = f->skipped_end,
         .fault = fault_of(f),
     };
     out->lag_ms = lag_ms(f, out);

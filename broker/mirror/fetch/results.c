@@ -155,7 +155,10 @@ void results_on_start(struct mirror_fetch *f, int64_t source_start)
         return;
     }
     f->has_probe = false;
-    if (mirrored_can_append(f->partition)) mirrored_skip_to(f->partition, source_start);
+    if (mirrored_can_append(f->partition)) {
+        mirrored_skip_to(f->partition, source_start);
+        progress_on_skip(f);
+    }
     source_session_leave(f);
 }
 

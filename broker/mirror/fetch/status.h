@@ -9,12 +9,14 @@ struct mirror_status {
     int64_t source_end;     /* The source's high watermark, contact_age_ms ago. */
     int64_t contact_age_ms; /* Since the source last reported on this partition. */
     int64_t lag_records;    /* From the high watermark here to source_end. */
-    /* Records that the source has committed in this time may be missing here. It is never unknown,
-     * and rises while nothing is fetched. */
+    /* Records that the source has committed in this time may be missing here. It rises while
+     * nothing is fetched. It is unknown only while a new leader awaits its first response. */
     int64_t lag_ms;
     int64_t last_timestamp_ms; /* The highest timestamp of the last segment. */
     uint64_t copied_bytes;     /* Since this replica became the leader. */
     const char *fault;         /* Why it is not fetched; NULL: none. Valid until the turn ends. */
+    /* The last range that the source deleted before this leader copied it. Equal: none. */
+    int64_t skipped_start, skipped_end;
 };
 
 /* Returns false unless this replica leads a mirrored partition. */

@@ -110,6 +110,7 @@ struct mirror_fetch {
     int64_t sample_end;   /* An earlier source_end, which the high watermark has not reached. */
     uint64_t sample_ms;
     uint64_t copied_bytes;
+    int64_t skipped_start, skipped_end; /* As in status.h. */
 };
 
 struct fetch_topic {

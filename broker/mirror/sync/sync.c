@@ -157,8 +157,27 @@ static void log_round(struct sync *sync)
     }
 }
 
+/* A failover must name the topics that were left out, and the source cannot list them then. */
+static void keep_omitted_topics(struct sync *sync)
+{
+    const struct mirror_omission *o = sync->last.round.omissions.items;
+    struct array *kept = &sync->report.round.omissions;
+    for (int32_t i = 0; i < sync->last.round.omissions.count; i++) {
+        if (!slice_equal(o[i].kind, slice_of_text("topic")) ||
+            !mirror_filter_selects(sync->topic_filter, o[i].name))
+            continue;
+        int32_t at = kept->count;
+        sync_omit(sync, "topic", o[i].name, "%s", "");
+        if (kept->count > at) /* The cause must not be escaped again. */
+            ((struct mirror_omission *)kept->items)[at].cause =
+                sync_copy(&sync->report.pool, o[i].cause);
+    }
+}
+
 static enum sync_step end_round(struct sync *sync)
 {
+    if (sync->listed.count < 0) keep_omitted_topics(sync);
+
     uint64_t now_ms = env_now_ms(sync->host->env);
     uint64_t pause_ms = sync->interval_ms;
     if (sync->report.error == KAFKA_NONE) {

@@ -35,7 +35,8 @@
 
 /* end_offset is the high watermark here. source_end_offset is the source's at the last response,
  * which is contact_age_ms old. lag_ms is the age of the oldest record that is not committed here.
- * -1: unknown. */
+ * -1: unknown. The source deleted the offsets from skipped_start to before skipped_end before they
+ * were copied; it is the last such range of this leader. */
 #define MIRRORED_PARTITION(T, F, A, P, S, N)    \
     F(T, UUID, topic_id,           0, ANY, 0)   \
     F(T, I32,  partition,          0, ANY, 0)   \
@@ -47,6 +48,8 @@
     F(T, I64,  contact_age_ms,     0, ANY, -1)  \
     F(T, I64,  lag_ms,             0, ANY, -1)  \
     F(T, I64,  copied_bytes,       0, ANY, 0)   \
+    F(T, I64,  skipped_start,      0, ANY, 0)   \
+    F(T, I64,  skipped_end,        0, ANY, 0)   \
     F(T, NSTR, fault,              0, ANY, NIL)
 
 /* Something of the source that is not copied. kind: "topic", "setting", "group" or "acl". */
