@@ -106,7 +106,7 @@ class Client:
         return f"{found['host']}:{found['port']}"
 
     def metadata(self, topic, address):
-        return self.ask_at(address, "Metadata", 12, topics=[dict(topic_id=bytes(16), name=topic)], allow_auto_topic_creation=False,
+        return self.ask_at(address, "Metadata", 11, topics=[dict(topic_id=bytes(16), name=topic)], allow_auto_topic_creation=False,
                            include_topic_authorized_operations=False)
 
     def leader(self, topic, partition):
