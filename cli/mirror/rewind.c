@@ -53,16 +53,15 @@ static const char *find_obstacle(const struct rewind_plan *p, const struct mirro
 }
 
 static int check_history(const struct rewind_plan *p, struct mirror_command *c,
-                         const struct strings *names)
+                         const struct mirrors *ours, const struct strings *names)
 {
-    struct mirrors ours = {0}, theirs = {0};
-    if (!mirrors_read(&ours, &c->here, NULL, false)) return command_fail_at(c, &c->here);
+    struct mirrors theirs = {0};
     bool is_unread = side_is_jackdaw(&c->source) && !mirrors_read(&theirs, &c->source, NULL, false);
 
     int status = EXIT_OK;
     for (size_t i = 0; i < names->count && status == EXIT_OK; i++) {
-        const char *obstacle = find_obstacle(p, &ours, &theirs, slice_of_text(names->items[i]));
-        const struct copied_topic *copy = mirrors_topic(&ours, names->items[i]);
+        const char *obstacle = find_obstacle(p, ours, &theirs, slice_of_text(names->items[i]));
+        const struct copied_topic *copy = mirrors_topic(ours, names->items[i]);
         if (c->source.mirror == NULL && copy != NULL && copy->state != MIRROR_PROMOTED)
             obstacle = "another mirror copies it";
         if (obstacle == NULL) continue;
@@ -75,7 +74,6 @@ static int check_history(const struct rewind_plan *p, struct mirror_command *c,
                          "cluster: %s",
                          c->source.cause);
     }
-    mirrors_close(&ours);
     mirrors_close(&theirs);
     return status;
 }
@@ -237,7 +235,23 @@ static void add_cut(struct rewind_plan *p, const struct mirror_command *c, size_
                     end - offset, plural(end - offset), offset);
 }
 
-static int find_cuts(struct rewind_plan *p, struct mirror_command *c)
+/* If the epochs do not explain why a topic has stopped as truncated, a leader has found other
+ * records in the same epoch. Sets the offsets of such topics to -1. */
+static void find_other_records(const struct rewind_plan *p, const struct mirrors *ours,
+                               int64_t *offsets, const int64_t *ends)
+{
+    for (size_t i = 0; i < p->here.topic_count; i++) {
+        const struct catalog_topic *t = &p->here.topics[i];
+        const struct copied_topic *copy = mirrors_topic(ours, t->name);
+        bool differs =
+            copy != NULL && copy->state == MIRROR_STOPPED && copy->stop == MIRROR_STOP_TRUNCATED;
+        size_t end = t->first + (size_t)t->partition_count;
+        for (size_t k = t->first; k < end; k++) differs &= offsets[k] >= ends[k];
+        for (size_t k = t->first; k < end && differs; k++) offsets[k] = -1;
+    }
+}
+
+static int find_cuts(struct rewind_plan *p, struct mirror_command *c, const struct mirrors *ours)
 {
     size_t count = p->here.partition_count;
     int64_t *starts = get_memory(3 * count * sizeof *starts), *ends = starts + count;
@@ -251,6 +265,7 @@ static int find_cuts(struct rewind_plan *p, struct mirror_command *c)
     if (failed == NULL && !find_lost_epochs(p, c, offsets, end_ms)) failed = &c->here;
     if (failed == NULL && !catalog_offsets(&p->source, &c->source, CATALOG_START, theirs, end_ms))
         failed = &c->source;
+    if (failed == NULL) find_other_records(p, ours, offsets, ends);
 
     for (size_t i = 0; i < count && failed == NULL; i++) {
         /* A leader keeps only records whose end it can compare. */
@@ -271,14 +286,19 @@ int rewind_plan_open(struct rewind_plan *p, struct mirror_command *c, const stru
     if (!catalog_read(&p->here, &c->here, names)) return command_fail_at(c, &c->here);
     if (!catalog_read(&p->source, &c->source, names)) return command_fail_at(c, &c->source);
 
-    int status = check_history(p, c, names);
-    if (status == EXIT_OK) status = find_cuts(p, c);
+    struct mirrors ours = {0};
+    if (!mirrors_read(&ours, &c->here, NULL, false)) return command_fail_at(c, &c->here);
+    int status = check_history(p, c, &ours, names);
+    if (status == EXIT_OK) status = find_cuts(p, c, &ours);
+    mirrors_close(&ours);
     if (status != EXIT_OK) return status;
 
     size_t count = json_array_size(p->cuts);
     if (count > CUTS_SHOWN_MAX)
         control_say(c, "and %zu more partitions; --json lists all", count - CUTS_SHOWN_MAX);
-    if (count == 0) control_say(c, "the source has all records of this cluster; nothing is cut");
+    if (count == 0)
+        control_say(c, "by its leader epochs, the source has all records; nothing is cut");
+    control_say(c, "if a partition's last common batch differs, all its records are saved and cut");
     return EXIT_OK;
 }
 

@@ -1,5 +1,6 @@
 #include "broker/mirror/fetch/fetch.h"
 
+#include "broker/mirror/fetch/compare.h"
 #include "broker/mirror/fetch/fetcher.h"
 #include "broker/mirror/fetch/leaders.h"
 #include "broker/mirror/fetch/progress.h"
@@ -30,6 +31,7 @@ static void advance(struct mirror_fetch *f)
     bool is_cut = fetch_is_rewinding(f) && f->basis.rewind_offset >= 0;
     if (is_cut && f->proposal == FETCH_PROPOSAL_NONE && mirrored_is_rewound(f->partition))
         proposals_add(f, FETCH_PROPOSAL_REWIND, MIRROR_REWIND_DONE);
+    compare_advance(f);
     results_maybe_search(f);
     source_session_touch(f);
 }

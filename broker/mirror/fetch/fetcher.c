@@ -173,6 +173,9 @@ static const void *build(struct source_request *r, int16_t version, struct arena
     struct fetch_request *q = arena_take(arena, 1, sizeof *q);
     if (q == NULL) return NULL;
 
+    /* The source may have closed an idle connection, without a failure. */
+    if (r->connection != x->connection) source_session_interrupt_all(x);
+    x->connection = r->connection;
     if (version != x->session_version) source_session_reset(x);
     x->session_version = version;
     bool may_wait = true;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/mirror/fetch/compare.h"
 #include "broker/mirror/fetch/progress.h"
 #include "broker/mirror/fetch/proposals.h"
 #include "broker/mirror/fetch/retries.h"
@@ -14,6 +15,7 @@
 
 #define FINDINGS_MIN 3
 #define FINDINGS_CORRUPT_MIN 9 /* The source has some seconds to repair the batch. */
+#define EMPTY_RESULTS_MAX 3
 
 void results_suspect(struct mirror_fetch *f, enum mirror_stop stop, const char *message)
 {
@@ -76,7 +78,7 @@ static void set_probe(struct mirror_fetch *f, struct mirrored_position probe)
 {
     f->has_probe = true;
     f->probe = probe;
-    source_session_leave(f);
+    source_session_interrupt(f);
     if (probe.last_epoch >= 0 || !fetch_is_rewinding(f)) return;
 
     /* If no local record is left, the logs may diverge below our log start offset. The copy then
@@ -110,7 +112,7 @@ void results_on_leader(struct mirror_fetch *f, int32_t broker_id, int32_t epoch)
     f->source_epoch = epoch;
     f->awaits_lookup = false;
     source_session_attach(f, broker_id);
-    if (is_new && f->has_probe) source_session_leave(f);
+    if (is_new) source_session_interrupt(f);
     if (is_new) f->has_probe = false; /* The new leader may have another log. */
     results_maybe_search(f);
     source_session_touch(f);
@@ -204,12 +206,73 @@ static void on_error(struct mirror_fetch *f, const struct fetch_response_partiti
         results_on_leader(f, a->current_leader.leader_id, a->current_leader.leader_epoch);
     } else if (a->error_code != KAFKA_OFFSET_OUT_OF_RANGE) {
         retries_on_error(f, a->error_code);
+    } else if (f->step == FETCH_STEP_BATCH) {
+        f->step = FETCH_STEP_DONE; /* The source no longer has the batch, or cannot read it. */
+        source_session_leave(f);
     } else if (a->log_start_offset > f->sent.asked.offset) {
         results_on_start(f, a->log_start_offset);
     } else {
         source_session_leave(f); /* Kafka reports no offsets with an error. */
         source_session_await_check(f, FETCH_CHECK_START, NULL);
     }
+}
+
+/* ---- The batch before the position ---- */
+
+/* The source has accepted the position. Returns whether there is nothing to compare. */
+static bool begin_comparison(struct mirror_fetch *f, const struct fetch_response_partition *a)
+{
+    /* A probe of a copying partition means that the source has compacted our last batch. */
+    bool is_skipped = fetch_is_rewinding(f) ? a->high_watermark < f->probe.offset
+                                            : f->has_probe || CANARY(mirror_ignores_divergence);
+    if (is_skipped || !compare_is_possible(f, a->log_start_offset)) {
+        f->step = FETCH_STEP_DONE;
+        source_session_touch(f);
+        return true;
+    }
+    f->step = FETCH_STEP_BATCH;
+    f->compared_offset = f->sent.asked.offset - 1;
+    if (a->high_watermark < f->sent.asked.offset) progress_on_source_end(f, a->high_watermark);
+    /* A session reports a result without records only if the partition is new in it. */
+    if (f->partition->config.is_compacted) source_session_leave(f);
+    source_session_touch(f);
+    return false;
+}
+
+/* The batch did not fit, and follows by itself; or compaction has removed the end of the source's
+ * log. A copy can wait for the next batch to tell, but a rewind cannot. */
+static bool goes_on_without_batch(struct mirror_fetch *f, const struct fetch_response_partition *a)
+{
+    bool is_compacted = f->partition->config.is_compacted;
+    if (!fetch_is_rewinding(f)) return is_compacted || a->high_watermark <= f->compared_offset;
+    if (!is_compacted) return false;
+    if (++f->empty_count >= EMPTY_RESULTS_MAX) return true;
+
+    source_session_leave(f);
+    return false;
+}
+
+/* Returns whether the result may be used. */
+static bool passes_comparison(struct mirror_fetch *f, const struct fetch_response_partition *a)
+{
+    if (f->step == FETCH_STEP_DONE) return true;
+    if (f->step == FETCH_STEP_EPOCH) return begin_comparison(f, a);
+
+    switch (compare_records(f, slice_of(a->records.data, a->records.size_bytes))) {
+    case COMPARISON_AGREES:
+        f->step = FETCH_STEP_DONE;
+        source_session_touch(f);
+        return true;
+    case COMPARISON_NO_RECORDS: return goes_on_without_batch(f, a);
+    case COMPARISON_WAIT: source_session_leave(f); break;
+    case COMPARISON_DIFFERS:
+        if (fetch_is_rewinding(f))
+            rewind_unchecked(f, f->compared_offset);
+        else
+            suspect_truncation(f, f->compared_offset);
+        break;
+    }
+    return false;
 }
 
 /* ---- Copying ---- */
@@ -267,7 +330,7 @@ bool results_take(struct mirror_fetch *f, const struct fetch_result *result)
     const struct partition *p = f->partition;
     const struct fetch_response_partition *a = &result->fields;
     if (p->state != PARTITION_READY || !partition_leads(p) ||
-        p->replica.leader_epoch != f->basis.leader_epoch ||
+        p->replica.leader_epoch != f->basis.leader_epoch || f->step != f->sent.step ||
         !fetch_same_position(mirrored_position(p), f->sent.log)) {
         f->has_probe &= fetch_is_rewinding(f);
         source_session_leave(f);
@@ -281,6 +344,8 @@ bool results_take(struct mirror_fetch *f, const struct fetch_result *result)
                !f->has_probe) {
         /* That leader has not got the lost records back; it has appended others. */
         suspect_truncation(f, f->sent.log.offset);
+    } else if (!passes_comparison(f, a)) {
+        return false;
     } else if (fetch_is_rewinding(f)) {
         on_common_position(f, a);
     } else {

@@ -35,7 +35,7 @@ void retries_add(struct mirror_fetch *f, const char *fault)
                   f->partition->key.partition, m->name, f->fault);
     m->lookup.tries_another |= count >= 3;
     f->awaits_lookup = true;
-    source_session_leave(f);
+    source_session_interrupt(f);
     retries_look_up(f->topic, delay_ms(count));
 }
 
@@ -79,8 +79,7 @@ void retries_back_off(struct source_fetcher *x)
 {
     x->retry_ms = fetch_now_ms(x->mirror) + delay_ms(x->failure_count++);
     x->run++;
-    while (!TAILQ_EMPTY(&x->checks)) source_session_leave(TAILQ_FIRST(&x->checks));
-    source_session_reset(x);
+    source_session_interrupt_all(x);
 }
 
 void retries_on_failure(struct source_request *r, int16_t error, const char *cause)

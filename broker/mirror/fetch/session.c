@@ -1,5 +1,6 @@
 #include "broker/mirror/fetch/session.h"
 
+#include "broker/mirror/fetch/compare.h"
 #include "broker/mirror/fetch/progress.h"
 #include "common/base/canary.h"
 #include "common/base/zeroed.h"
@@ -8,10 +9,12 @@
 /* Only the limit of the response applies. A partition that had records moves to the end of the
  * session, so each gets its turn, and a batch of any size is sent when its partition is first. */
 #define PARTITION_MAX_BYTES (64 << 20)
+#define REWIND_MAX_BYTES (64 << 10) /* It needs one batch, and uses no more. */
 
 static bool is_ready(const struct mirror_fetch *f)
 {
     if (f->awaits_lookup || f->check != FETCH_CHECK_NONE || !fetch_is_active(f)) return false;
+    if (f->step == FETCH_STEP_READ) return false;
     if (fetch_is_rewinding(f)) return f->has_probe && f->partition->state == PARTITION_READY;
     return mirrored_can_append(f->partition);
 }
@@ -86,6 +89,19 @@ void source_session_leave(struct mirror_fetch *f)
     source_session_touch(f);
 }
 
+void source_session_interrupt(struct mirror_fetch *f)
+{
+    compare_reset(f);
+    source_session_leave(f);
+}
+
+void source_session_interrupt_all(struct source_fetcher *x)
+{
+    struct mirror_fetch *f;
+    TAILQ_FOREACH(f, &x->partitions, fetcher_link) source_session_interrupt(f);
+    source_session_reset(x);
+}
+
 void source_session_on_appended(struct mirror_fetch *f)
 {
     struct source_fetcher *x = f->fetcher;
@@ -131,7 +147,7 @@ void source_session_detach(struct mirror_fetch *f)
     struct source_fetcher *x = f->fetcher;
     if (x == NULL) return;
 
-    source_session_leave(f);
+    source_session_interrupt(f);
     if (f->in_session) {
         struct fetch_forgotten item = {f->topic->source_id, f->partition->key.partition,
                                        strdup(f->topic->name)};
@@ -232,6 +248,12 @@ static void add_forgotten(struct filling *to, struct slice name, struct uuid id,
         .topic = name, .topic_id = id, .partitions = {&to->forgotten_numbers[i], 1}};
 }
 
+static int32_t partition_max_bytes(const struct mirror_fetch *f)
+{
+    if (!fetch_is_rewinding(f)) return f->step == FETCH_STEP_EPOCH ? 1 : PARTITION_MAX_BYTES;
+    return f->step == FETCH_STEP_BATCH ? REWIND_MAX_BYTES : 1;
+}
+
 static void add_partition(struct filling *to, const struct mirror_fetch *f)
 {
     struct fetch_request_partition *out = &to->partitions[to->partition_count++];
@@ -249,7 +271,7 @@ static void add_partition(struct filling *to, const struct mirror_fetch *f)
     out->fetch_offset = f->sent.asked.offset;
     out->last_fetched_epoch = f->sent.asked.last_epoch;
     if (!fetch_is_rewinding(f) && CANARY(mirror_ignores_divergence)) out->last_fetched_epoch = -1;
-    out->partition_max_bytes = fetch_is_rewinding(f) ? 1 : PARTITION_MAX_BYTES;
+    out->partition_max_bytes = partition_max_bytes(f);
 }
 
 static void maybe_add_partition(struct filling *to, struct mirror_fetch *f)
@@ -257,8 +279,13 @@ static void maybe_add_partition(struct filling *to, struct mirror_fetch *f)
     struct fetch_sent now = {.log = mirrored_position(f->partition),
                              .source_epoch = f->source_epoch};
     now.asked = f->has_probe ? f->probe : now.log;
+    if (f->step == FETCH_STEP_BATCH && f->compared_offset != now.asked.offset - 1) compare_reset(f);
+    if (f->step == FETCH_STEP_BATCH) now.asked = (struct mirrored_position){f->compared_offset, -1};
+    /* An empty log has nothing to compare. */
+    if (f->step == FETCH_STEP_EPOCH && now.asked.last_epoch < 0) f->step = FETCH_STEP_DONE;
+    now.step = f->step;
     bool is_same = f->in_session && fetch_same_position(now.asked, f->sent.asked) &&
-                   now.source_epoch == f->sent.source_epoch;
+                   now.source_epoch == f->sent.source_epoch && now.step == f->sent.step;
     f->sent = now;
     f->in_session = true;
     if (!is_same) add_partition(to, f);

@@ -15,6 +15,10 @@ void source_session_touch(struct mirror_fetch *f);
 /* Its last result was not used. The source reports on it again when it is ready. */
 void source_session_leave(struct mirror_fetch *f);
 
+/* Like source_session_leave(), but the source's log may have changed (compare.h). */
+void source_session_interrupt(struct mirror_fetch *f);
+void source_session_interrupt_all(struct source_fetcher *x); /* It also resets the session. */
+
 /* The partition waits for a check (checks.h). `result`, which may be NULL, is kept until then. */
 void source_session_await_check(struct mirror_fetch *f, enum fetch_check check,
                                 const struct fetch_result *result);

@@ -12,6 +12,7 @@
 
 #include "broker/mirror/fetch/shard.h"
 #include "broker/mirror/source/source.h"
+#include "broker/partition/read/batch_reader.h"
 #include "broker/partition/write/mirrored.h"
 #include "proto/msg/data/fetch.h"
 
@@ -33,6 +34,14 @@ enum fetch_check {
     FETCH_CHECK_END,
 };
 
+/* After an interruption, a partition passes these steps before it copies or rewinds. */
+enum fetch_step {
+    FETCH_STEP_EPOCH, /* Does the source accept the position and its epoch? */
+    FETCH_STEP_BATCH, /* Has it our batch before that position? */
+    FETCH_STEP_READ,  /* Our batch is read from the disk. FETCH_STEP_BATCH follows again. */
+    FETCH_STEP_DONE,
+};
+
 enum fetch_proposal { FETCH_PROPOSAL_NONE, FETCH_PROPOSAL_STOP, FETCH_PROPOSAL_REWIND };
 
 /* A partition's part of a response. */
@@ -43,8 +52,9 @@ struct fetch_result {
 
 struct fetch_sent {
     struct mirrored_position log;   /* Of our log. */
-    struct mirrored_position asked; /* The same, or the probe. */
+    struct mirrored_position asked; /* The same, the probe, or the compared offset. */
     int32_t source_epoch;
+    enum fetch_step step;
 };
 
 /* The metadata under which a partition is fetched. It starts again when they change. */
@@ -68,6 +78,14 @@ struct mirror_fetch {
     uint64_t lookup_number; /* Of the last Metadata response that has listed it. */
     uint64_t earlier_at;    /* The brokers that report an epoch before our last batch's. */
     char *fault;            /* Owned. */
+
+    /* compare.c */
+    enum fetch_step step;
+    int64_t compared_offset; /* From FETCH_STEP_BATCH on: the one before the position. */
+    uint32_t empty_count;    /* Of its responses without records. */
+    bool has_own_batch;
+    struct record_batch_header own_batch;
+    struct batch_reader reader;
 
     /* session.c */
     struct source_fetcher *fetcher;
@@ -152,8 +170,9 @@ struct source_fetcher {
     int32_t session_id;
     int32_t session_epoch;
     int16_t session_version;
-    bool lacks_session; /* The source has refused one. */
-    uint32_t wait_ms;   /* Of the request in flight. */
+    uint64_t connection; /* Of the last fetch. */
+    bool lacks_session;  /* The source has refused one. */
+    uint32_t wait_ms;    /* Of the request in flight. */
     uint32_t asked_bytes;
     uint32_t max_bytes;
     uint32_t failure_count;

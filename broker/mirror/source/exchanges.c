@@ -172,6 +172,7 @@ void source_exchange_send(struct source_link *l)
     /* A sent exchange survives source_cancel(), which `build` may call. */
     leave_list(x);
     join_list(x, &l->sent);
+    r->connection = l->connection;
     const void *message;
     do {
         message = ops->build(r, r->version, clear_arena(s->all));

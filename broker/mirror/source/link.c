@@ -289,6 +289,7 @@ static void dial(struct source_link *l)
     CHECK(IMPLIES(s->login.has_tls, s->credentials.tls != NULL));
 
     l->login = zeroed(sizeof *l->login);
+    l->connection = ++l->source->connection_count;
     l->login->link = l;
     l->login->job.on_done = on_login_job;
     l->login->session.id = mirror_setting(s->settings, "client.id");

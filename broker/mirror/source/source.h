@@ -42,6 +42,7 @@ struct source_ops {
 struct source_request {
     const struct source_ops *ops;
     int16_t version;                  /* From `build` on. */
+    uint64_t connection;              /* From `build` on. Each connection has another number. */
     struct source_exchange *exchange; /* Private; NULL: not active. */
 };
 

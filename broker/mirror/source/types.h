@@ -69,6 +69,7 @@ struct source_link {
     struct mirror_address address; /* Port 0: unknown. */
     uint64_t conn;
     struct source_login *login; /* NULL while it is IDLE. */
+    uint64_t connection;        /* The number of the last one. */
     struct kafka_pending verification;
     struct exchange_list queued;
     struct exchange_list sent;
@@ -127,6 +128,7 @@ struct source {
     struct source_link *links;
 
     bool is_closed;
+    uint64_t connection_count;
     uint32_t job_count;
     LIST_ENTRY(source) entry;
 };

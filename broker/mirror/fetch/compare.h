@@ -1,0 +1,27 @@
+/* compare.h -- compares our batch before the fetch position with the source's. A source that is
+ * restored from a copy of its disks uses its leader epoch again, so only the content tells. */
+#ifndef BROKER_MIRROR_FETCH_COMPARE_H
+#define BROKER_MIRROR_FETCH_COMPARE_H
+
+#include "broker/mirror/fetch/types.h"
+
+enum comparison {
+    COMPARISON_AGREES, /* Also if a side no longer has the batch. */
+    COMPARISON_DIFFERS,
+    COMPARISON_NO_RECORDS, /* The response has no complete batch. */
+    COMPARISON_WAIT,       /* Our batch is not in memory yet. The records must be fetched again. */
+};
+
+/* The source may have changed its log. The comparison begins again. */
+void compare_reset(struct mirror_fetch *f);
+
+/* Returns whether the local log, and a source whose log begins here, cover the batch. */
+bool compare_is_possible(const struct mirror_fetch *f, int64_t source_start);
+
+/* `records` are the response to a fetch of FETCH_STEP_BATCH. */
+enum comparison compare_records(struct mirror_fetch *f, struct slice records);
+
+/* Continues a read of our batch. */
+void compare_advance(struct mirror_fetch *f);
+
+#endif
