@@ -11,28 +11,6 @@
 
 /* ---- Applying records. One function per kind; each assumes a validated record. ---- */
 
-void *meta_allocate(size_t size)
-{
-    void *at = calloc(1, size);
-    CHECK(at != NULL); /* The image grows with the cluster; out of memory is fatal. */
-    return at;
-}
-
-void meta_copy_text(char *to, size_t capacity, struct slice from)
-{
-    CHECK(from.size < capacity);
-
-    if (from.size > 0) memmove(to, from.data, from.size); /* A record may repeat the text. */
-    memset(to + from.size, 0, capacity - from.size);
-}
-
-char *meta_duplicate_text(struct slice from)
-{
-    char *to = meta_allocate(from.size + 1);
-    if (from.size > 0) memcpy(to, from.data, from.size);
-    return to;
-}
-
 static void apply_feature(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_feature *feature = NULL;

@@ -19,14 +19,14 @@ struct meta_partition meta_partition_of(const struct meta_record *record, uint64
 struct meta_config *meta_config_entry(const struct meta_image *image, int8_t type,
                                       struct slice name, struct slice key);
 
-/* ---- meta_image.c; meta_visit() is in meta_snapshot.c ---- */
-
 void *meta_allocate(size_t size); /* Zeroed. */
 char *meta_duplicate_text(struct slice from);
 
 /* Copies text into an array, which must be large enough for it and the NUL. */
 #define COPY_TEXT(to, from) meta_copy_text((to), sizeof(to), (from))
 void meta_copy_text(char *to, size_t capacity, struct slice from);
+
+/* ---- meta_image.c; meta_visit() is in meta_snapshot.c ---- */
 
 /* Applies one record, which must pass meta_record_fault() and meta_conflict(). The caller checks
  * whether it is a legal next record, because a snapshot has no history. */

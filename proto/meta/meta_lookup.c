@@ -1,5 +1,6 @@
-/* Reads an image: lookups, and sets of broker ids. */
+/* Reads an image: lookups, sets of broker ids, and copies of texts. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/check.h"
@@ -219,4 +220,26 @@ struct meta_mirror *meta_mirror_by_id(const struct meta_image *image, struct uui
     struct meta_mirror *m = image->mirrors;
     while (m != NULL && !uuid_equal(m->id, id)) m = m->hh.next;
     return m;
+}
+
+void *meta_allocate(size_t size)
+{
+    void *at = calloc(1, size);
+    CHECK(at != NULL); /* The image grows with the cluster; out of memory is fatal. */
+    return at;
+}
+
+void meta_copy_text(char *to, size_t capacity, struct slice from)
+{
+    CHECK(from.size < capacity);
+
+    if (from.size > 0) memmove(to, from.data, from.size); /* A record may repeat the text. */
+    memset(to + from.size, 0, capacity - from.size);
+}
+
+char *meta_duplicate_text(struct slice from)
+{
+    char *to = meta_allocate(from.size + 1);
+    if (from.size > 0) memcpy(to, from.data, from.size);
+    return to;
 }

@@ -11,20 +11,6 @@
 #define CONNECT_MS 5000
 #define TRIAL_NAME "mirror-check" /* For the controller's validation, which creates nothing. */
 
-json_t *inspection_failed(struct inspection *x, const char *check, const char *what,
-                          const struct side *s)
-{
-    return findings_add(&x->findings, FINDING_WARNING, check, "cannot check %s: %s", what,
-                        s->cause);
-}
-
-void inspection_add_partition(const struct inspection *x, struct strings *names, size_t index,
-                              const char *text)
-{
-    const struct catalog_partition *p = &x->theirs.partitions[index];
-    names_addf(names, "%s-%d%s", x->theirs.topics[p->topic].name, p->number, text);
-}
-
 /* ---- Connections ---- */
 
 /* Adds the source's brokers that this broker does not reach. */
