@@ -277,6 +277,23 @@ static bool have_local_readers_caught_up(struct run *r)
     return true;
 }
 
+/* A producer with acks=1 is done before its last batch is committed. */
+static bool are_logs_committed(struct run *r)
+{
+    for (uint32_t i = 0; i < r->history.part_count; i++) {
+        const struct part_info *part = &r->history.parts[i];
+        const struct meta_partition *state = oracles_partition(&r->oracles, i);
+        if (!is_waited_for(&r->history, part) || state == NULL || state->leader < 1) continue;
+
+        const struct partition *p =
+            cluster_replica(&r->cluster.brokers[state->leader - 1],
+                            r->history.topics[part->topic].id, part->number);
+        if (p != NULL && p->replica.high_watermark < p->replica.written)
+            return waits(r, "%s is not committed", history_part_name(&r->history, i));
+    }
+    return true;
+}
+
 static bool is_drained(struct run *r)
 {
     for (uint32_t i = 0; i < r->producer_count; i++) {
@@ -285,7 +302,8 @@ static bool is_drained(struct run *r)
     for (uint32_t i = 0; i < r->user_count; i++) {
         if (!user_is_idle(r->users[i])) return waits(r, "%s is not done", r->users[i]->name);
     }
-    if (!is_structure_valid(r) || !have_readers_caught_up(r)) return false;
+    if (!is_structure_valid(r) || !are_logs_committed(r) || !have_readers_caught_up(r))
+        return false;
     return r->share_admin == NULL ||
            share_outcomes_is_drained(&r->oracles.share, r->waits_for, sizeof r->waits_for);
 }
