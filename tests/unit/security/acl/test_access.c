@@ -193,9 +193,7 @@ Test(access, every_api_and_version_has_an_error_response)
     for (size_t index = 0; index < kafka_api_count; index++) {
         const struct kafka_api *api = kafka_api_at(index);
         for (int16_t version = api->version_min; version <= api->version_max; version++) {
-            bool has_no_code =
-                (api->key == KAFKA_API_DESCRIBE_LOG_DIRS && version < 3) ||
-                api->key == KAFKA_API_COPY_OFFSETS; /* It is never denied or forwarded. */
+            bool has_no_code = api->key == KAFKA_API_DESCRIBE_LOG_DIRS && version < 3;
             cr_expect_neq(has_error[index][version], has_no_code, "%s %d", api->name, version);
         }
     }

@@ -109,7 +109,7 @@ static struct meta_acl_binding draw_binding(struct prng *p, bool is_filter)
     static const char *const principals[] = {NULL, "User:*", "User:x"};
     static const char *const hosts[] = {NULL, "*", "10.0.0.1"};
     uint64_t low = !is_filter;
-    struct meta_acl_binding b;
+    struct meta_acl_binding b = {0};
     b.type = prng_range(p, 1 + low, 3);
     b.pattern = prng_range(p, 1 + 2 * low, 4);
     b.name = text(names[prng_range(p, low, 5)]);
