@@ -105,7 +105,7 @@ static void on_request(struct reader *in)
 
 static void on_acl(struct reader *in)
 {
-    struct meta_acl_binding binding;
+    struct meta_acl_binding binding = {0};
     binding.type = read_i8(in);
     binding.pattern = read_i8(in);
     binding.operation = read_i8(in);
