@@ -117,7 +117,8 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     }
     if (o->group != GROUP_MOVED || !c->cluster->options.mirror.is_target) return;
 
-    if (log->copy.is_mirrored && log->copy.own_epoch > 0) return; /* It was rewound. */
+    /* The topic was rewound. A partition that was added after the promotion has no own_epoch. */
+    if (log->copy.is_mirrored && log_of(o, t, 0)->copy.own_epoch > 0) return;
 
     o->m->counts->offsets_kept += offset > 0 && !is_copy && log->copy.is_mirrored;
     if (o->tried[number] < offset) o->tried[number] = offset;
