@@ -136,6 +136,8 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t
                            ? "; raise the topic's max.message.bytes (and -X message.max.bytes, if "
                              "it is given), or use --compression"
                            : "";
+    if (err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
+        hint = "; a mirrored topic is read-only until `jackdaw mirror promote`";
     fail("line %llu: a record was not acknowledged: %s: %s%s%s", (unsigned long long)line,
          rd_kafka_err2name(err), rd_kafka_err2str(err), hint,
          p->failed == ERRORS_LOGGED_MAX ? " (further errors are only counted)" : "");
