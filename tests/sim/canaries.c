@@ -69,6 +69,7 @@ static void set_share_scenario(enum canary_scenario scenario, struct cluster_opt
 {
     if (scenario == SCENARIO_SHARE_TRANSACTIONS) cluster_options_transactions(options);
     cluster_options_share(options);
+    options->consumer_count = 0;
     options->duration_ms = SHARE_DURATION_MS;
     options->acked_min = 0;
     options->admin_pause_ms = options->share_admin_pause_ms = 0;
@@ -98,6 +99,7 @@ static void set_tiered_scenario(enum canary_scenario scenario, struct cluster_op
     options->acked_min = 0;
     options->admin_pause_ms = t->switch_pause_ms = 0;
     options->topic_count = 1;
+    t->untiered_topics = 0;
     t->converges_in_outage = t->restores = t->moves_dirs = false;
     options->log_dir_count = 1;
     t->damages_objects = scenario == SCENARIO_TIERED_DAMAGE;
@@ -159,9 +161,8 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
 
     if (scenario == SCENARIO_CLASSIC_GROUPS || scenario == SCENARIO_CONSUMER_GROUPS) {
         options->consumer_groups = scenario == SCENARIO_CONSUMER_GROUPS ? 3 : 0;
-        options->mixed_groups = 0;
     } else if (scenario == SCENARIO_STREAMS_GROUPS) {
-        cluster_options_streams(options);
+        cluster_options_make_streams(options, 3);
     } else {
         options->group_count = 0;
         options->member_count = 0;

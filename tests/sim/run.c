@@ -571,7 +571,7 @@ static bool liveness(struct run *r)
     if (!full_disk(r)) return false;
     for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_quiet = true;
     if (!abandon_transactions(r)) return false;
-    return drain(r) && stop_workers(r) && settle_tiers(r);
+    return drain(r) && settle_tiers(r) && stop_workers(r);
 }
 
 static void start_nodes(struct cluster *c)

@@ -20,7 +20,7 @@
 
 #define RETRY_MS 200
 #define VOLATILE_MAX 2 /* Temporary topics: v0 and v1. */
-#define CONFIGS_MAX 8
+#define CONFIGS_MAX 12
 #define DELETED_MAX 4
 
 struct admin_client {
@@ -48,6 +48,39 @@ static struct create_topics_request_config config_of(const char *name, const cha
                                                  .value = slice_of_text(value)};
 }
 
+struct cleanup_texts {
+    char delete_retention_ms[16];
+    char bytes[16];
+    char ms[24];
+};
+
+/* Lists a permanent topic's settings for compaction, retention and tiering. Returns their count. */
+static int32_t list_cleanup(const struct cluster_options *o, const char *name,
+                            struct cleanup_texts *texts, struct create_topics_request_config *out)
+{
+    uint32_t index = (uint32_t)(name[1] - '0');
+    struct topic_limits limits = cluster_options_limits(o, name);
+    (void)snprintf(texts->delete_retention_ms, sizeof texts->delete_retention_ms, "%u",
+                   o->delete_retention_ms);
+    (void)snprintf(texts->bytes, sizeof texts->bytes, "%u", limits.bytes);
+    (void)snprintf(texts->ms, sizeof texts->ms, "%lld", (long long)limits.ms);
+
+    int32_t count = 0;
+    if (o->topic_compacts[index]) {
+        const char *policy = o->topic_never_deletes[index] ? "compact" : "compact,delete";
+        out[count++] = config_of("cleanup.policy", policy);
+        out[count++] = config_of("segment.bytes", "3000");
+        out[count++] = config_of("min.cleanable.dirty.ratio", "0.2");
+        out[count++] = config_of("delete.retention.ms", texts->delete_retention_ms);
+    }
+    if (limits.ms > 0) out[count++] = config_of("retention.ms", texts->ms);
+    if (limits.bytes > 0) out[count++] = config_of("retention.bytes", texts->bytes);
+    if ((limits.ms > 0 || limits.bytes > 0) && !o->topic_compacts[index])
+        out[count++] = config_of("segment.bytes", "2000");
+    if (o->tier.untiered_topics >> index & 1) out[count++] = config_of(TOPIC_TIERED, "false");
+    return count;
+}
+
 static void create_topic(struct admin_client *a, const char *name, uint32_t partitions,
                          uint32_t factor, uint32_t min_isr, bool flushes, const char *delay_ms)
 {
@@ -59,24 +92,9 @@ static void create_topic(struct admin_client *a, const char *name, uint32_t part
     if (flushes) configs[config_count++] = config_of("flush.messages", "1");
     if (delay_ms != NULL) configs[config_count++] = config_of("file.delete.delay.ms", delay_ms);
     configs[config_count++] = config_of("index.interval.bytes", "300");
-    char retention[16];
-    (void)snprintf(retention, sizeof retention, "%u", a->c.cluster->options.delete_retention_ms);
-    if (cluster_compacts(a->c.cluster, name)) {
-        configs[config_count++] = config_of("cleanup.policy", "compact,delete");
-        configs[config_count++] = config_of("segment.bytes", "3000");
-        configs[config_count++] = config_of("min.cleanable.dirty.ratio", "0.2");
-        configs[config_count++] = config_of("delete.retention.ms", retention);
-    }
-    char bytes[16];
-    (void)snprintf(bytes, sizeof bytes, "%u", a->c.cluster->options.retention_bytes);
-    char ms[24];
-    int64_t retention_ms = a->c.cluster->options.tier.retention_ms;
-    (void)snprintf(ms, sizeof ms, "%lld", (long long)retention_ms);
-    if (cluster_has_retention(a->c.cluster, name)) {
-        configs[config_count++] =
-            retention_ms > 0 ? config_of("retention.ms", ms) : config_of("retention.bytes", bytes);
-        configs[config_count++] = config_of("segment.bytes", "2000");
-    }
+    struct cleanup_texts texts;
+    if (name[0] == 't')
+        config_count += list_cleanup(&a->c.cluster->options, name, &texts, &configs[config_count]);
     CHECK(config_count <= CONFIGS_MAX);
     struct create_topics_request_topic topic;
     kafka_defaults(&schema_create_topics_request_topic, &topic);
@@ -225,6 +243,8 @@ static void delete_records(struct admin_client *a)
     const struct client_topic *t = any_topic(a);
     /* The request uses the name, which a temporary topic may share with another. */
     if (t == NULL || t->partition_count == 0 || t->name[0] == 'v') return;
+    /* As in Kafka, it would be refused. */
+    if (t->name[0] == 't' && a->c.cluster->options.topic_never_deletes[t->name[1] - '0']) return;
 
     struct history *h = a->c.history;
     int32_t number = (int32_t)prng_range(&a->c.prng, 0, t->partition_count - 1);

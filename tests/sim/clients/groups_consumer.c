@@ -573,8 +573,8 @@ struct client *consumer_member_open(struct cluster *cluster, struct history *his
     if (prng_chance(&m->c.prng, 1, 3)) {
         (void)snprintf(m->instance, sizeof m->instance, "i%u", number);
     }
-    m->has_pattern = prng_chance(&m->c.prng, 1, 4) && !cluster->options.has_streams_groups;
-    m->is_streams = cluster->options.has_streams_groups;
+    m->is_streams = cluster->options.streams_groups >> m->group & 1;
+    m->has_pattern = prng_chance(&m->c.prng, 1, 4) && !m->is_streams;
     m->process = number / cluster->options.group_count % 2;
     static const int16_t apis[] = {KAFKA_API_OFFSET_COMMIT, KAFKA_API_OFFSET_FETCH,
                                    KAFKA_API_CONSUMER_GROUP_HEARTBEAT, KAFKA_API_STREAMS_HEARTBEAT};

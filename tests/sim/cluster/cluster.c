@@ -8,6 +8,7 @@
 #include "broker/shard.h"
 #include "broker/state/state.h"
 #include "common/base/check.h"
+#include "common/base/crc32c.h"
 #include "common/base/zeroed.h"
 #include "common/store/store.h"
 #include "common/store/store_options.h"
@@ -266,10 +267,21 @@ bool cluster_compacts(const struct cluster *c, const char *topic)
     return topic[0] == 't' && c->options.topic_compacts[topic[1] - '0'];
 }
 
+struct topic_limits cluster_options_limits(const struct cluster_options *o, const char *topic)
+{
+    struct topic_limits limits = {0};
+    if (topic[0] != 't') return limits;
+
+    uint32_t bit = 1u << (topic[1] - '0');
+    if (o->size_limited_topics & bit) limits.bytes = o->retention_bytes;
+    if (o->time_limited_topics & bit) limits.ms = o->tier.retention_ms;
+    return limits;
+}
+
 bool cluster_has_retention(const struct cluster *c, const char *topic)
 {
-    bool has_limit = c->options.retention_bytes > 0 || c->options.tier.retention_ms > 0;
-    return has_limit && strcmp(topic, "t0") == 0;
+    struct topic_limits limits = cluster_options_limits(&c->options, topic);
+    return limits.bytes > 0 || limits.ms > 0;
 }
 
 static uint32_t live_dir(const struct cluster_node *n, const char *topic, struct uuid topic_id,
@@ -328,12 +340,31 @@ bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, c
     return false;
 }
 
+bool cluster_corruption_crc(const struct cluster_node *n, const struct cluster_corruption *r,
+                            uint32_t *crc)
+{
+    struct fs *fs = sim_node_fs(n->node);
+    struct file *file = NULL;
+    if (fs->ops->open(fs, r->path, FS_READ, &file) != 0) return false;
+
+    uint8_t *batch = zeroed(r->batch_size);
+    size_t got = 0;
+    int rc = fs->ops->pread(fs, file, batch, r->batch_size, r->batch_at, &got);
+    fs->ops->close(fs, file);
+    *crc = crc32c(batch, got);
+    free(batch);
+    return rc == 0 && got > 0;
+}
+
 void cluster_repair(void *node, const char *path, uint64_t at, uint8_t *bytes, size_t size)
 {
     const struct cluster_node *n = node;
     for (uint32_t i = 0; i < n->cluster->corruption_count; i++) {
         const struct cluster_corruption *r = &n->cluster->corruptions[i];
         if (r->broker != n->index || r->at < at || r->at >= at + size) continue;
-        if (strcmp(r->path, path) == 0 && bytes[r->at - at] == r->byte) bytes[r->at - at] = r->was;
+        if (strcmp(r->path, path) != 0 || bytes[r->at - at] != r->byte) continue;
+
+        uint32_t crc;
+        if (cluster_corruption_crc(n, r, &crc) && crc == r->batch_crc) bytes[r->at - at] = r->was;
     }
 }

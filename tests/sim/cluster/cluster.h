@@ -18,7 +18,7 @@
 
 #define CLUSTER_BROKERS_MAX 5 /* Of a random run. Clients reach no further ones. */
 #define CLUSTER_CONTROLLERS_MAX 5
-#define CLUSTER_SHARDS_MAX 4
+#define CLUSTER_SHARDS_MAX 16
 #define CLUSTER_TOPICS_MAX 4 /* At the start. */
 #define CLUSTER_PARTITIONS_MAX 8
 #define CLUSTER_TXN_IDS_MAX 3
@@ -110,18 +110,19 @@ struct tier_run_options {
     int64_t local_retention_bytes;
     int64_t local_retention_ms;
     int64_t upload_interval_ms;
-    int64_t retention_ms; /* Of t0, instead of retention_bytes; 0: no limit. */
+    int64_t retention_ms; /* Of time_limited_topics, also without tiers; 0: no limit. */
     uint32_t timeout_ms;  /* Of a request to the store. */
     uint32_t page_keys;   /* Of a listing. */
     struct sim_s3_faults faults;
     uint32_t outage_pause_ms; /* Between outages of the store, on average; 0: none. */
     uint32_t switch_pause_ms; /* Between switches of a topic's tiering; 0: none. */
     bool damages_objects;
-    bool has_tombstones;
+    bool has_tombstones; /* In compacted topics, also without tiers. */
     bool converges_in_outage; /* The store is down when the other faults end. */
     bool elects_unclean;
     bool restores;
     bool moves_dirs;
+    uint32_t untiered_topics; /* Bit per permanent topic: it is created without tiering. */
 };
 
 /* The *source* is the first cluster, and the *target* the second one. */
@@ -163,15 +164,18 @@ struct cluster_options {
     uint32_t topic_min_isr[CLUSTER_TOPICS_MAX];
     bool topic_flushes[CLUSTER_TOPICS_MAX];
     bool topic_compacts[CLUSTER_TOPICS_MAX];
+    bool topic_never_deletes[CLUSTER_TOPICS_MAX]; /* Its cleanup.policy is only compact. */
     uint32_t delete_retention_ms; /* Of compacted topics. */
-    uint32_t retention_bytes;     /* Of t0; 0: no limit. */
+    uint32_t retention_bytes;     /* Of size_limited_topics; 0: no limit. */
+    uint32_t size_limited_topics; /* Bit per topic. */
+    uint32_t time_limited_topics;
 
     uint32_t producer_count;
     uint32_t consumer_count;
     uint32_t group_count;        /* 0: there are none. */
     uint32_t member_count;       /* Of all groups together. */
     uint32_t consumer_groups;    /* Bit per group: it uses the consumer protocol. */
-    bool has_streams_groups;     /* Those groups use the streams protocol instead. */
+    uint32_t streams_groups;     /* Bit per group of those: it is a streams group instead. */
     uint32_t mixed_groups;       /* Bit per group: every second member is classic instead. */
     uint32_t admin_pause_ms;     /* Between admin actions; 0: none. */
     uint32_t txn_id_count;       /* Transactional IDs; 0: the run has no transactions. */
@@ -200,23 +204,31 @@ struct cluster_options {
     uint64_t acked_min;       /* Records that are acknowledged before the run ends. */
 };
 
-/* Draws all options from the seed. */
+/* Draws the options that every run has. Half of the seeds get groups, for the canaries. */
 struct cluster_options cluster_options_draw(uint64_t seed);
-/* True for the third of the seeds that has transactions by default. */
-bool cluster_options_draws_transactions(uint64_t seed);
+
+/* Each of the following adds a feature. program/features.c has their order. Several also draw a
+ * compacted topic or a retention limit, which only the canaries' scenarios keep. */
+
 /* Replaces a part of the load with transactions. */
 void cluster_options_transactions(struct cluster_options *o);
-
-/* Makes all groups of the run streams groups. */
+/* Each adds a group of its protocol; the first sometimes adds two. */
+void cluster_options_classic(struct cluster_options *o);
+void cluster_options_consumer(struct cluster_options *o);
 void cluster_options_streams(struct cluster_options *o);
-/* True for the fifth of the seeds that has security by default. */
-bool cluster_options_draws_security(uint64_t seed);
-/* Adds an authorizer and users. Call it after cluster_options_transactions(). */
+/* `groups` has a bit per group. */
+void cluster_options_make_streams(struct cluster_options *o, uint32_t groups);
+/* Adds an authorizer and users. */
 void cluster_options_security(struct cluster_options *o);
-/* Replaces the other groups with share groups. Call it last. */
 void cluster_options_share(struct cluster_options *o);
-/* Adds a store, and tiers all topics. Call it after all others. */
+/* Adds a store, and tiers all topics, or all but one. */
 void cluster_options_tiered(struct cluster_options *o);
+void cluster_options_compaction(struct cluster_options *o);
+void cluster_options_no_compaction(struct cluster_options *o);
+void cluster_options_retention(struct cluster_options *o);
+void cluster_options_no_retention(struct cluster_options *o);
+/* Four or more. */
+void cluster_options_shards(struct cluster_options *o);
 /* Makes the cluster the source of a mirror. Call it after cluster_options_transactions(). */
 void cluster_options_mirror(struct cluster_options *o);
 struct cluster_options cluster_options_target(const struct cluster_options *source);
@@ -234,6 +246,14 @@ void cluster_options_racks(struct cluster_options *o, bool is_on);
 /* Scrubs begin this often, and end soon. */
 void cluster_options_scrub(struct cluster_options *o, uint64_t interval_ms);
 void cluster_options_print(const struct cluster_options *o, FILE *to);
+
+/* A topic's retention; 0: no limit. */
+struct topic_limits {
+    uint32_t bytes;
+    int64_t ms;
+};
+
+struct topic_limits cluster_options_limits(const struct cluster_options *o, const char *topic);
 
 /* ---- The nodes. ---- */
 
@@ -270,6 +290,10 @@ struct cluster_corruption {
     uint64_t at;
     uint8_t was;  /* The original byte. */
     uint8_t byte; /* The corrupt byte. */
+    /* The corrupt batch. Compaction may put another one in its place. */
+    uint64_t batch_at;
+    size_t batch_size;
+    uint32_t batch_crc;
 };
 
 struct cluster {
@@ -333,6 +357,11 @@ const struct partition *cluster_replica(const struct cluster_node *n, struct uui
 /* True if the replica has an injected corruption. NULL: any replica. */
 bool cluster_is_corrupt(const struct cluster *c, const struct cluster_node *n, const char *topic,
                         int32_t number);
+
+/* Computes the checksum of what is now in the place of the corrupt batch. Returns false if the file
+ * cannot be read there. */
+bool cluster_corruption_crc(const struct cluster_node *n, const struct cluster_corruption *r,
+                            uint32_t *crc);
 
 /* A disk_log_repair callback: restores flipped bits, so that oracles read what was written. */
 void cluster_repair(void *node, const char *path, uint64_t at, uint8_t *bytes, size_t size);

@@ -1,22 +1,5 @@
 /* Draws the options of a run from its seed. An option that can mask another is off in many runs. */
-#include <string.h>
-
-#include "common/base/check.h"
-#include "proto/config/topic_configs.h"
-#include "tests/sim/cluster/cluster.h"
-
-static uint64_t pick(struct prng *prng, const uint64_t *of, uint32_t count)
-{
-    return of[prng_range(prng, 0, count - 1)];
-}
-#define PICK(prng, ...)                         \
-    pick(prng, (const uint64_t[]){__VA_ARGS__}, \
-         (uint32_t)(sizeof(const uint64_t[]){__VA_ARGS__} / sizeof(uint64_t)))
-
-static uint32_t pick32(struct prng *prng, uint64_t min, uint64_t max)
-{
-    return (uint32_t)prng_range(prng, min, max);
-}
+#include "tests/sim/cluster/options_draw.h"
 
 static void draw_controller(struct cluster_options *o, struct prng *p)
 {
@@ -56,16 +39,6 @@ static void draw_broker(struct cluster_options *o, struct prng *p)
     if (o->seed % 3 == 0) b->own_syncs_max = 0;
     b->log_examples = UINT32_MAX; /* The report of a failure needs each line. */
     b->node.ring_bytes = RING_MIN_BYTES;
-}
-
-/* The initial cluster defaults, as in every broker's properties file. */
-static void fill_seeds(struct cluster_options *o)
-{
-    struct broker_options *b = &o->broker;
-    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
-                   "min.insync.replicas=%u", o->min_isr);
-    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
-                   "log.segment.bytes=%u", o->segment_bytes);
 }
 
 static void draw_topics(struct cluster_options *o, struct prng *p)
@@ -166,298 +139,6 @@ static void draw_slow_brokers(struct cluster_options *o)
     if (prng_chance(&p, 1, o->fault_pause_ms == 0 ? 2 : 16)) cluster_options_slow_brokers(o);
 }
 
-static void draw_offsets_topic(struct cluster_options *o, struct prng *p)
-{
-    struct groups_options *g = &o->broker.groups;
-    g->topic_partitions = pick32(p, 1, 3);
-    g->topic_replication = o->broker_count < 3 ? o->broker_count : 3;
-    g->topic_segment_bytes = (uint32_t)PICK(p, 2000, 20000, 1 << 20);
-}
-
-/* Half of the runs have groups. Runs in which all disks may lose unflushed data have none, because
- * the offsets topic is not flushed. */
-static void draw_groups(struct cluster_options *o, struct prng *p)
-{
-    if (prng_chance(p, 1, 2) || o->power == POWER_ANY) return;
-
-    struct groups_options *g = &o->broker.groups;
-    o->group_count = pick32(p, 1, 2);
-    o->member_count = o->group_count * pick32(p, 1, 3);
-    draw_offsets_topic(o, p);
-    g->initial_delay_ms = (uint32_t)PICK(p, 0, 50, 500);
-    g->session_min_ms = 100;
-    g->commit_timeout_ms = (uint32_t)PICK(p, 500, 2000, 5000);
-    g->consumer.session_ms = 1500;
-    g->consumer.session_min_ms = 100;
-    g->consumer.heartbeat_ms = 300;
-    g->consumer.heartbeat_min_ms = 100;
-    struct prng protocols = prng_from_seed(o->seed ^ 0x6b69702d383438u);
-    o->consumer_groups = (uint32_t)prng_range(&protocols, 0, 3);
-    g->consumer.assignors[0] = (uint32_t)prng_range(&protocols, 0, 1);
-    o->mixed_groups = (uint32_t)prng_range(&protocols, 0, 3);
-    g->consumer.assignors[1] = 1 - g->consumer.assignors[0];
-}
-
-void cluster_options_streams(struct cluster_options *o)
-{
-    struct prng p = prng_from_seed(o->seed ^ 0x73747265616d73u);
-    struct streams_options *s = &o->broker.streams;
-    o->has_streams_groups = true;
-    o->consumer_groups = 3;
-    o->mixed_groups = 0;
-    s->session_ms = (struct group_default){1500, 100, 60000};
-    s->heartbeat_ms = (struct group_default){300, 100, 15000};
-    s->standby_count.value = pick32(&p, 0, 2);
-    s->initial_delay_ms = o->broker.groups.initial_delay_ms;
-}
-
-/* For the topics that the admin client does not create. */
-static void flush_all_topics(struct broker_options *b)
-{
-    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0],
-                   "log.flush.interval.messages=1");
-}
-
-static void add_seed(struct broker_options *b, const char *key, uint64_t value)
-{
-    (void)snprintf(b->node.seeds[b->node.seed_count++], sizeof b->node.seeds[0], "%s=%llu", key,
-                   (unsigned long long)value);
-}
-
-void cluster_options_balancer(struct cluster_options *o)
-{
-    struct prng p = prng_from_seed(o->seed ^ 0x62616c616e6365u);
-    o->broker_count = CLUSTER_BROKERS_MAX;
-    o->first_broker_count = o->broker.groups.topic_replication = 3;
-    for (uint32_t i = 0; i < o->topic_count; i++) {
-        o->partition_count[i] = pick32(&p, 2, 6);
-        o->replication_factor[i] = 3;
-    }
-    if (o->admin_pause_ms > 0) o->admin_pause_ms = (uint32_t)PICK(&p, 2000, 5000);
-    if (o->fault_pause_ms > 0) o->fault_pause_ms = (uint32_t)PICK(&p, 1500, 4000, 8000);
-    o->fault_length_ms = (uint32_t)PICK(&p, 5000, 15000);
-    o->weights[FAULT_kill_broker] += 10;
-    o->weights[FAULT_wall_jump] = 0; /* The oracles read the times of decisions. */
-
-    add_seed(&o->broker, BALANCER_INTERVAL, PICK(&p, 200, 500));
-    add_seed(&o->broker, BALANCER_HEAL_DELAY, PICK(&p, 1000, 2000, 4000));
-    add_seed(&o->broker, BALANCER_MOVES_MAX, PICK(&p, 1, 3, 50));
-    add_seed(&o->broker, BALANCER_RATE, PICK(&p, 50000, 200000, 50000000));
-    add_seed(&o->broker, BALANCER_USER_HOLD, 0);
-}
-
-bool cluster_options_draws_transactions(uint64_t seed)
-{
-    return seed % 3 == 0;
-}
-
-void cluster_options_transactions(struct cluster_options *o)
-{
-    struct prng prng = prng_from_seed(o->seed ^ 0x74786e73u);
-    struct prng *p = &prng;
-    struct broker_options *b = &o->broker;
-    o->txn_id_count = pick32(p, 2, CLUSTER_TXN_IDS_MAX);
-    o->txn_producer_count = o->txn_id_count + pick32(p, 0, 1);
-    o->producer_count = pick32(p, 1, 2);
-    o->shard_count = (uint32_t)PICK(p, 1, 1, 2, 2, 3);
-    if (o->topic_count > 2) o->topic_count = 2; /* So that transactions share partitions. */
-    o->delays_calls = prng_chance(p, 1, 2) && o->fault_pause_ms > 0;
-    if (o->group_count == 0) draw_offsets_topic(o, p);
-
-    struct transactions_options *t = &b->transactions;
-    t->topic_partitions = pick32(p, 1, 3);
-    t->topic_replication = b->groups.topic_replication;
-    t->topic_min_isr = t->topic_replication < 2 ? 1 : 2;
-    t->topic_segment_bytes = (uint32_t)PICK(p, 2000, 20000, 1 << 20);
-    t->timeout_max_ms = (uint32_t)PICK(p, 3000, 6000, 12000);
-    t->id_expiry_ms = (uint32_t)PICK(p, 3000, 8000, t->id_expiry_ms, t->id_expiry_ms);
-    t->epoch_max = (int16_t)PICK(p, 4, 20, (uint64_t)t->epoch_max);
-
-    o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2);
-    o->delete_retention_ms = (uint32_t)PICK(p, 1000, 5000, 86400000);
-    b->cleaner_backoff_ms = PICK(p, 1000, 5000, 15000);
-    o->keeps_followers = prng_chance(p, 1, 3);
-    if (o->power == POWER_ANY) flush_all_topics(b);
-}
-
-bool cluster_options_draws_security(uint64_t seed)
-{
-    struct prng p = prng_from_seed(seed ^ 0x7365637572u);
-    return prng_chance(&p, 1, 5);
-}
-
-void cluster_options_security(struct cluster_options *o)
-{
-    struct prng p = prng_from_seed(o->seed ^ 0x61636c73u);
-    o->access_pause_ms = (uint32_t)PICK(&p, 100, 300, 1000);
-    o->staleness_max_ms = o->controller.broker_session_timeout_ms * (uint32_t)PICK(&p, 1, 2, 4) / 2;
-    if (o->txn_id_count > 0) return;
-
-    if (o->group_count == 0) draw_offsets_topic(o, &p);
-    if (o->power == POWER_ANY) flush_all_topics(&o->broker);
-}
-
-static struct share_group_options draw_share_group(const struct cluster_options *o, struct prng *p)
-{
-    static const char *const resets[] = {"earliest", "earliest", "latest", "by_duration:P365D"};
-    struct share_group_options g = {.offset_reset = resets[prng_range(p, 0, 3)]};
-    g.delivery_limit = (uint32_t)PICK(p, 2, 3, 5);
-    g.backoff_ms = (uint32_t)PICK(p, 0, 0, 50, 400);
-    g.backoff_max_ms = g.backoff_ms * (uint32_t)PICK(p, 1, 3, 100);
-    g.reads_committed = prng_chance(p, 3, 4) && o->txn_id_count > 0;
-    g.has_dead_letters = prng_chance(p, 3, 4);
-    g.copies_records = prng_chance(p, 1, 2);
-    return g;
-}
-
-static void draw_share_broker(struct cluster_options *o, struct prng *p)
-{
-    struct share_options *s = &o->broker.share;
-    s->session_ms = (struct group_default){(uint32_t)PICK(p, 1500, 4000), 1000, 60000};
-    s->heartbeat_ms = (struct group_default){400, 100, 15000};
-    s->lock_ms = (struct group_default){(uint32_t)PICK(p, 1000, 2000, 5000), 1000, 60000};
-    s->locks_max = (struct group_default){(uint32_t)PICK(p, 20, 100, 2000), 10, 4000};
-    /* A session that is never removed then blocks a member. */
-    if (prng_chance(p, 1, 3)) s->sessions_max = 2 * o->share_member_count + 2;
-    s->topic.partitions = pick32(p, 1, 3);
-    s->topic.replication = o->broker.groups.topic_replication;
-    s->topic.min_isr = s->topic.replication < 2 ? 1 : 2;
-    s->topic.segment_bytes = (uint32_t)PICK(p, 10000, 50000, 1 << 20);
-    s->dead_letters.creates_topics = prng_chance(p, 1, 4);
-    add_seed(&o->broker, "default.replication.factor", s->topic.replication);
-}
-
-void cluster_options_share(struct cluster_options *o)
-{
-    struct prng prng = prng_from_seed(o->seed ^ 0x7368617265u);
-    struct prng *p = &prng;
-    struct broker_options *b = &o->broker;
-    bool has_internal_topics = o->txn_id_count > 0 || o->access_pause_ms > 0;
-    if (!has_internal_topics && o->group_count == 0) draw_offsets_topic(o, p);
-    if (!has_internal_topics && o->power == POWER_ANY) flush_all_topics(b);
-    o->group_count = o->member_count = 0;
-    o->producer_count = pick32(p, 1, 2);
-    o->consumer_count = 0;
-    if (o->topic_count > 2) o->topic_count = 2;
-    o->duration_ms /= 2;
-    o->acked_min /= 4;
-
-    o->share_group_count = (uint32_t)PICK(p, 1, 1, 2);
-    o->share_member_count = o->share_group_count * pick32(p, 1, 2) + 1;
-    o->share_admin_pause_ms = (uint32_t)PICK(p, 0, 2000, 5000);
-    for (uint32_t i = 0; i < o->share_group_count; i++) o->share_groups[i] = draw_share_group(o, p);
-    draw_share_broker(o, p);
-
-    if (o->txn_id_count == 0) {
-        o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 3);
-        o->delete_retention_ms = 5000;
-        b->cleaner_backoff_ms = PICK(p, 1000, 5000);
-    }
-    if (!o->topic_compacts[0] && prng_chance(p, 1, 4)) {
-        o->retention_bytes = (uint32_t)PICK(p, 2000, 10000);
-        b->retention_first_ms = b->retention_check_ms = 1000;
-    }
-}
-
-static void draw_tier_broker(struct broker_options *b, struct prng *p)
-{
-    struct tier_options *t = &b->tier;
-    t->reader_threads = (uint32_t)PICK(p, 1, 4, 10);
-    t->copier_threads = (uint32_t)PICK(p, 2, 4, 10);
-    t->task_interval_ms = (uint32_t)PICK(p, 200, 1000);
-    t->fetch_wait_ms = (uint32_t)PICK(p, 100, 500);
-    t->lookup_timeout_ms = 2000;
-    t->follows_from_tier_end = prng_chance(p, 1, 3);
-    t->backup_interval_ms = 10000;
-    t->object_bytes = (uint32_t)PICK(p, 1500, 5000, 1 << 20);
-    t->part_bytes = (uint32_t)PICK(p, 700, 2000, 1 << 20);
-    t->block_bytes = (uint32_t)PICK(p, 1, 500, 4000);
-    t->page_entries = (uint32_t)PICK(p, 2, 5, 512);
-    t->read_bytes = t->block_bytes + (uint32_t)PICK(p, 500, 4000, 100000);
-    t->sweep_interval_ms = 10000;
-    if (prng_chance(p, 1, 6)) t->copy_bytes_per_s = t->fetch_bytes_per_s = 30000;
-    b->memory.limits[MEMORY_REMOTE_CACHE] = PICK(p, 10000, 20000, 200000, 64 << 20);
-    b->memory.limits[MEMORY_UPLOADS] = PICK(p, 20000, 64 << 20);
-    b->retention_first_ms = b->retention_check_ms = 1000;
-}
-
-static void draw_store_faults(struct tier_run_options *t, struct prng *p)
-{
-    t->faults = (struct sim_s3_faults){.late_max_ms = 8000};
-    t->faults.delay_max_ms = (uint32_t)PICK(p, 5, 50, 300);
-    t->faults.slow_ppm = (uint32_t)PICK(p, 0, 20000);
-    t->faults.error_ppm = (uint32_t)PICK(p, 0, 20000, 100000);
-    t->faults.lost_response_ppm = (uint32_t)PICK(p, 0, 10000, 50000);
-    t->faults.late_ppm = (uint32_t)PICK(p, 0, 10000, 50000);
-    t->outage_pause_ms = (uint32_t)PICK(p, 0, 5000, 15000);
-    t->damages_objects = prng_chance(p, 1, 4);
-}
-
-static void add_tier_seeds(struct cluster_options *o, struct prng *p)
-{
-    struct node_options *node = &o->broker.node;
-    const struct tier_run_options *t = &o->tier;
-    const struct {
-        const char *key;
-        int64_t value;
-    } seeds[] = {{"log.local.retention.bytes", t->local_retention_bytes},
-                 {"log.local.retention.ms", t->local_retention_ms},
-                 {"log.remote.upload.interval.ms", t->upload_interval_ms},
-                 {"log.segment.delete.delay.ms", (int64_t)PICK(p, 0, 1000, 5000)}};
-    for (size_t i = 0; i < sizeof seeds / sizeof seeds[0]; i++) {
-        (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0], "%s=%lld",
-                       seeds[i].key, (long long)seeds[i].value);
-    }
-    (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0],
-                   "log.remote.storage.enable=true");
-    for (uint32_t i = 0; i < node->seed_count; i++) {
-        if (strncmp(node->seeds[i], "log.segment.bytes=", 18) != 0) continue;
-        (void)snprintf(node->seeds[i], sizeof node->seeds[0], "log.segment.bytes=%u",
-                       o->segment_bytes);
-    }
-}
-
-void cluster_options_tiered(struct cluster_options *o)
-{
-    struct prng prng = prng_from_seed(o->seed ^ 0x74696572u);
-    struct prng *p = &prng;
-    struct tier_run_options *t = &o->tier;
-    bool has_share = o->share_group_count > 0;
-    *t = (struct tier_run_options){.is_on = true, .faults.delay_max_ms = 10};
-    draw_tier_broker(&o->broker, p);
-    if (o->fault_pause_ms > 0) draw_store_faults(t, p);
-    if (!has_share) o->duration_ms /= 2;
-    if (o->topic_count > 2) o->topic_count = 2;
-    o->segment_bytes = (uint32_t)PICK(p, 1000, 2000, 6000);
-
-    bool is_by_time = prng_chance(p, 1, 3);
-    t->local_retention_bytes = is_by_time ? -2 : (int64_t)PICK(p, 1, 1, 2000);
-    t->local_retention_ms = is_by_time ? (int64_t)PICK(p, 1, 1000, 4000) : -2;
-    t->upload_interval_ms = prng_chance(p, 1, 4) ? -1 : (int64_t)PICK(p, 1000, 3000);
-    t->timeout_ms = (uint32_t)PICK(p, 500, 2000);
-    t->page_keys = (uint32_t)PICK(p, 3, 1000);
-    t->switch_pause_ms = (uint32_t)PICK(p, 0, 0, 2000, 8000);
-    t->has_tombstones = !has_share;
-    t->converges_in_outage = prng_chance(p, 1, 2);
-    t->elects_unclean = prng_chance(p, 1, 3) && !has_share && o->first_broker_count == 0;
-    if (t->elects_unclean) t->switch_pause_ms = 0;
-    if (t->elects_unclean && t->upload_interval_ms < 0) t->upload_interval_ms = 1000;
-    if (!has_share && o->txn_id_count == 0) {
-        o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2 + (o->topic_count == 1) * 2);
-        o->delete_retention_ms = (uint32_t)PICK(p, 1, 1000, 5000);
-        o->broker.cleaner_backoff_ms = PICK(p, 1000, 5000);
-    }
-    uint64_t retention = has_share || o->topic_compacts[0] ? 0 : PICK(p, 0, 0, 1, 2);
-    if (t->elects_unclean) retention = 0;
-    if (retention == 1) o->retention_bytes = (uint32_t)PICK(p, 5000, 20000);
-    if (retention == 2) t->retention_ms = (int64_t)PICK(p, 5000, 15000);
-    add_tier_seeds(o, p);
-    t->restores = prng_chance(p, 1, 2) && o->first_broker_count == 0;
-    /* A corruption is known by the path of its file. */
-    t->moves_dirs = prng_chance(p, 1, 3) && o->weights[FAULT_corruption] == 0;
-    if (t->moves_dirs) o->log_dir_count = 2;
-}
-
 /* After a rewind, the rules for group offsets compare the clocks of two nodes. */
 static void draw_mirror_faults(struct cluster_options *o, struct prng *p)
 {
@@ -522,6 +203,13 @@ struct cluster_options cluster_options_target(const struct cluster_options *sour
     return o;
 }
 
+void cluster_options_shards(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x736861726473u);
+    uint32_t any = pick32(&p, 4, CLUSTER_SHARDS_MAX);
+    o->shard_count = (uint32_t)PICK(&p, 4, any, any, CLUSTER_SHARDS_MAX);
+}
+
 void cluster_options_bulk(struct cluster_options *o, bool is_on)
 {
     struct prng p = prng_from_seed(o->seed ^ 0x62756c6bu);
@@ -553,6 +241,7 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     o.controller_count = (uint32_t)PICK(p, 3, 3, 3, 3, 1, 5);
     o.broker_count = (uint32_t)PICK(p, 3, 3, 3, 3, 3, 1, 2, 4, 5);
     o.shard_count = (uint32_t)PICK(p, 1, 1, 2);
+    o.size_limited_topics = o.time_limited_topics = 1;
     draw_controller(&o, p);
     draw_broker(&o, p);
     o.min_isr = prng_chance(p, 2, 3) ? 2 : pick32(p, 1, o.broker_count);
@@ -563,7 +252,8 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     o.admin_pause_ms = (uint32_t)PICK(p, 0, 500, 2000, 5000);
     draw_faults(&o, p);
     draw_power(&o, p);
-    fill_seeds(&o);
+    set_default(&o.broker, "min.insync.replicas", o.min_isr);
+    set_default(&o.broker, "log.segment.bytes", o.segment_bytes);
     draw_groups(&o, p);
     draw_disks(&o);
     draw_shutdowns(&o);
@@ -582,60 +272,10 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     return o;
 }
 
-static void print_transactions(const struct cluster_options *o, FILE *to)
-{
-    const struct transactions_options *t = &o->broker.transactions;
-    (void)fprintf(to,
-                  "transactional IDs: %u, expire after %u ms, epochs <= %d, %u partitions, "
-                  "segments of %u bytes\n",
-                  o->txn_id_count, t->id_expiry_ms, t->epoch_max, t->topic_partitions,
-                  t->topic_segment_bytes);
-}
-
 static void print_racks(const struct cluster_options *o, FILE *to)
 {
     (void)fprintf(to, "racks: %u; broker without the selector (0: none): %d\n", o->rack_count,
                   o->without_selector);
-}
-
-static void print_share(const struct cluster_options *o, FILE *to)
-{
-    const struct share_options *s = &o->broker.share;
-    (void)fprintf(to,
-                  "share: %u members, session %u ms, lock %u ms, <= %u locks, <= %u sessions, %u "
-                  "state partitions, an admin each %u ms, retention %u bytes%s\n",
-                  o->share_member_count, s->session_ms.value, s->lock_ms.value, s->locks_max.value,
-                  s->sessions_max, s->topic.partitions, o->share_admin_pause_ms, o->retention_bytes,
-                  s->dead_letters.creates_topics ? ", brokers create dead-letter topics" : "");
-    for (uint32_t i = 0; i < o->share_group_count; i++) {
-        const struct share_group_options *g = &o->share_groups[i];
-        (void)fprintf(to, "s%u: %s, <= %u deliveries, backoff %u-%u ms%s%s%s\n", i, g->offset_reset,
-                      g->delivery_limit, g->backoff_ms, g->backoff_max_ms,
-                      g->reads_committed ? ", read_committed" : "",
-                      g->has_dead_letters ? ", dead letters" : "",
-                      g->has_dead_letters && g->copies_records ? " with copies" : "");
-    }
-}
-
-static void print_tiers(const struct cluster_options *o, FILE *to)
-{
-    const struct tier_run_options *t = &o->tier;
-    const struct tier_options *b = &o->broker.tier;
-    (void)fprintf(
-        to,
-        "tiers: local retention %lld bytes, %lld ms; of t0 %u bytes, %lld ms; uploads "
-        "each %lld ms or %u bytes, parts %u, blocks %u, pages %u; a switch each %u ms%s\n",
-        (long long)t->local_retention_bytes, (long long)t->local_retention_ms, o->retention_bytes,
-        (long long)t->retention_ms, (long long)t->upload_interval_ms, b->object_bytes,
-        b->part_bytes, b->block_bytes, b->page_entries, t->switch_pause_ms,
-        b->follows_from_tier_end ? "; followers begin at the tier end" : "");
-    (void)fprintf(to,
-                  "store: <= %u ms, timeout %u ms; ppm: errors %u, lost responses %u, late %u; an "
-                  "outage each %u ms%s%s\n",
-                  t->faults.delay_max_ms, t->timeout_ms, t->faults.error_ppm,
-                  t->faults.lost_response_ppm, t->faults.late_ppm, t->outage_pause_ms,
-                  t->damages_objects ? "; damaged objects" : "",
-                  t->converges_in_outage ? "; down after the faults" : "");
 }
 
 static void print_mirror(const struct mirror_run_options *m, FILE *to)
@@ -689,26 +329,10 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
         b->heartbeat_ms, b->lease_ms, b->replica_hang_ms, b->replica_lag_max_ms,
         b->replica_fetch_wait_ms, b->replica_fetch_max_bytes, b->fetch_sessions_max,
         b->requests_in_flight_max);
-    (void)fprintf(to, "topics: min.insync.replicas %u, segments of %u bytes", o->min_isr,
-                  o->segment_bytes);
-    for (uint32_t i = 0; i < o->topic_count; i++) {
-        (void)fprintf(to, "; t%u: %u partitions x %u", i, o->partition_count[i],
-                      o->replication_factor[i]);
-        if (o->topic_min_isr[i] != 0) (void)fprintf(to, ", min %u", o->topic_min_isr[i]);
-        if (o->topic_flushes[i]) (void)fprintf(to, ", flushed");
-        if (o->topic_compacts[i]) (void)fprintf(to, ", compacted");
-    }
-    (void)fprintf(to, "\nclients: %u producers, %u consumers, an admin each %u ms\n",
+    print_topics(o, to);
+    (void)fprintf(to, "clients: %u producers, %u consumers, an admin each %u ms\n",
                   o->producer_count, o->consumer_count, o->admin_pause_ms);
-    if (o->group_count > 0) {
-        (void)fprintf(to,
-                      "groups: %u (consumer protocol: %x, of both: %x) of %u members together, "
-                      "initial delay %u ms, %u partitions, "
-                      "segments of %u bytes, commits time out after %u ms\n",
-                      o->group_count, o->consumer_groups, o->consumer_groups & o->mixed_groups,
-                      o->member_count, b->groups.initial_delay_ms, b->groups.topic_partitions,
-                      b->groups.topic_segment_bytes, b->groups.commit_timeout_ms);
-    }
+    if (o->group_count > 0) print_groups(o, to);
     if (o->rack_count > 0) print_racks(o, to);
     if (o->txn_id_count > 0) print_transactions(o, to);
     if (o->share_group_count > 0) print_share(o, to);

@@ -93,6 +93,8 @@ static bool draw_position(struct prng *prng, struct cluster_node *n, const struc
     (void)snprintf(out->topic, sizeof out->topic, "%.31s", p->topic);
     (void)snprintf(out->path, sizeof out->path, "%s/%020" PRId64 ".log", dir, x.segment);
     out->at = draw_byte(prng, x.at, x.size);
+    out->batch_at = x.at;
+    out->batch_size = x.size;
     return true;
 }
 
@@ -124,10 +126,10 @@ void disk_faults_prune(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
     for (uint32_t i = 0; i < c->corruption_count;) {
-        uint8_t byte;
+        uint32_t crc;
         struct cluster_node *node = &c->brokers[c->corruptions[i].broker];
-        bool is_read = read_byte(node, &c->corruptions[i], &byte);
-        if (is_read ? byte == c->corruptions[i].byte : may_return(n, &c->corruptions[i])) {
+        bool is_read = cluster_corruption_crc(node, &c->corruptions[i], &crc);
+        if (is_read ? crc == c->corruptions[i].batch_crc : may_return(n, &c->corruptions[i])) {
             i++;
         } else {
             c->corruptions[i] = c->corruptions[--c->corruption_count];
@@ -222,7 +224,6 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
     int32_t id = (int32_t)node->index + 1;
     for (const struct meta_topic *t = n->oracles->committed_image.topics_by_name; t != NULL;
          t = t->by_name.next) {
-        if (cluster_compacts(c, t->name)) continue; /* Compaction moves bytes within the files. */
         if (topic_has_dead_letters(t->name) || topic_is_restored(t->name)) continue;
         if (topic_is_unclean(t->name)) continue;
         for (uint32_t i = 0; i < t->partition_count && t->name[0] != '_'; i++) {
@@ -242,6 +243,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
     CHECK(read_byte(node, corruption, &corruption->was));
     CHECK(sim_disk_flip(node->node, corruption->path, corruption->at, bit) == 0);
     CHECK(read_byte(node, corruption, &corruption->byte));
+    CHECK(cluster_corruption_crc(node, corruption, &corruption->batch_crc));
     corruption->topic_id = chosen->id;
     c->corruption_count++;
     c->has_corrupt = true;

@@ -4,7 +4,7 @@
 
 #include "proto/config/topic_configs.h"
 
-#define CLOCK_SLACK_MS 50 /* The wall clock and the monotonic one round differently. */
+#define CLOCK_SLACK_MS 50 /* The balancer may note a change in a later turn. */
 
 static bool is_away(const struct meta_broker *b)
 {
@@ -16,16 +16,41 @@ static bool has_prefix(struct slice text, const char *prefix)
     return text.size >= strlen(prefix) && memcmp(text.data, prefix, strlen(prefix)) == 0;
 }
 
-/* ---- Decisions. Times are those of the active controller, and count within one term. ---- */
+/* ---- Decisions. Times count within one term. ---- */
+
+void balancer_note_proposals(struct oracles *o, const struct cluster_node *n)
+{
+    const struct meta_image *image = controller_tentative(n->controller);
+    if (o->cluster->options.first_broker_count == 0 || image == NULL) return;
+
+    uint64_t term = controller_term(n->controller);
+    int64_t now_ms = (int64_t)(sim_now_us(o->cluster->sim) / 1000);
+    uint64_t index = image->index;
+    for (uint32_t i = 0; i < PROPOSALS_KEPT && index > o->committed_image.index; i++, index--) {
+        struct proposal_time *p = &o->balancer.proposals[n->index][index % PROPOSALS_KEPT];
+        if (p->term == term && p->index == index) return;
+        *p = (struct proposal_time){term, index, now_ms};
+    }
+}
+
+/* The time in a decision is that of a wall clock, which may jump. */
+static int64_t proposed_ms(const struct oracles *o, uint64_t term, uint64_t index)
+{
+    for (uint32_t i = 0; i < CLUSTER_CONTROLLERS_MAX; i++) {
+        const struct proposal_time *p = &o->balancer.proposals[i][index % PROPOSALS_KEPT];
+        if (p->term == term && p->index == index) return p->at_ms;
+    }
+    return (int64_t)(sim_now_us(o->cluster->sim) / 1000);
+}
 
 static void check_heal(struct oracles *o, const struct meta_partition *from,
-                       const struct meta_record *to, int64_t wall_ms)
+                       const struct meta_record *to, int64_t at_ms)
 {
     const struct meta_image *image = &o->committed_image;
     for (uint32_t i = 0; i < to->partition.removing.count; i++) {
         int32_t id = to->partition.removing.ids[i];
         const struct meta_broker *b = meta_broker_find(image, id);
-        int64_t away_ms = is_away(b) ? wall_ms - o->balancer.away_ms[id - 1] : 0;
+        int64_t away_ms = is_away(b) ? at_ms - o->balancer.away_ms[id - 1] : 0;
         if (broker_is_drained(image, id))
             sim_violation(o->cluster->sim, "[heal] drained broker %d loses a replica", id);
         if (id_set_has(&from->offline, id)) continue;
@@ -41,7 +66,7 @@ static bool is_unplanned(const struct oracles *o, const struct meta_broker *b)
 }
 
 /* Counts the brokers that left within one healing delay of the last, less than ten delays ago. */
-static void check_outage(struct oracles *o, int64_t wall_ms)
+static void check_outage(struct oracles *o, int64_t at_ms)
 {
     const struct meta_image *image = &o->committed_image;
     int64_t delay_ms = cluster_config_number(image, BALANCER_HEAL_DELAY), last_ms = 0;
@@ -53,7 +78,7 @@ static void check_outage(struct oracles *o, int64_t wall_ms)
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
         int64_t since_ms = o->balancer.away_ms[b->id - 1] - CLOCK_SLACK_MS;
         away += is_unplanned(o, b) && last_ms - since_ms < delay_ms &&
-                wall_ms - since_ms < 10 * delay_ms;
+                at_ms - since_ms < 10 * delay_ms;
         all += !is_away(b) || b->replica_count > 0;
     }
     if (away > 1 && away * 3 >= all)
@@ -61,15 +86,15 @@ static void check_outage(struct oracles *o, int64_t wall_ms)
                       away, all);
 }
 
-static void check_cluster(struct oracles *o, int64_t wall_ms)
+static void check_cluster(struct oracles *o, int64_t at_ms)
 {
     const struct meta_image *image = &o->committed_image;
-    check_outage(o, wall_ms);
+    check_outage(o, at_ms);
 
     int64_t least_ms = cluster_config_number(image, BALANCER_INTERVAL) * 10;
     int64_t delay_ms = cluster_config_number(image, BALANCER_HEAL_DELAY);
     if (delay_ms < least_ms) least_ms = delay_ms;
-    int64_t since_ms = wall_ms - o->balancer.stop_ms;
+    int64_t since_ms = at_ms - o->balancer.stop_ms;
     if (o->balancer.stop_ms != 0 && since_ms + CLOCK_SLACK_MS < least_ms)
         sim_violation(o->cluster->sim, "[restart] a move begins %lld ms after a broker's shutdown",
                       (long long)since_ms);
@@ -87,15 +112,15 @@ static void check_completion(struct oracles *o, const struct meta_partition *fro
                   topic, to->partition.partition, isr->count, replicas->count);
 }
 
-static void note_broker(struct oracles *o, const struct meta_record *r, int64_t wall_ms)
+static void note_broker(struct oracles *o, const struct meta_record *r, int64_t at_ms)
 {
     int32_t id = r->kind == META_BROKER ? r->broker.id : r->broker_state.id;
     const struct meta_broker *b = meta_broker_find(&o->committed_image, id);
-    if (b == NULL || !is_away(b)) o->balancer.away_ms[id - 1] = wall_ms;
+    if (b == NULL || !is_away(b)) o->balancer.away_ms[id - 1] = at_ms;
 
     bool stops = r->kind == META_BROKER_STATE && r->broker_state.stopping && !b->stopping;
     if (b == NULL || b->replica_count == 0 || (!stops && r->kind != META_BROKER)) return;
-    if (stops && id != o->balancer.restarted_id) o->balancer.stop_ms = wall_ms;
+    if (stops && id != o->balancer.restarted_id) o->balancer.stop_ms = at_ms;
     o->balancer.restarted_id = id;
 }
 
@@ -104,8 +129,9 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     if (o->cluster->options.first_broker_count == 0) return;
 
     const struct meta_image *image = &o->committed_image;
+    int64_t at_ms = proposed_ms(o, term, image->index + 1);
     if (term != image->term) {
-        for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) o->balancer.away_ms[i] = batch->wall_ms;
+        for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) o->balancer.away_ms[i] = at_ms;
         o->balancer.stop_ms = 0;
     }
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
@@ -117,7 +143,7 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     uint32_t begun = 0;
     for (const struct meta_record *r = batch->records; r < batch->records + batch->count; r++) {
         if (r->kind == META_BROKER || r->kind == META_BROKER_STATE)
-            note_broker(o, r, batch->wall_ms);
+            note_broker(o, r, at_ms);
         const struct meta_topic *t =
             r->kind == META_PARTITION ? meta_topic_by_id(image, r->partition.topic_id) : NULL;
         if (t == NULL || (uint32_t)r->partition.partition >= t->partition_count) continue;
@@ -125,9 +151,9 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
         const struct meta_partition *from = &t->partitions[r->partition.partition];
         if (from->move_reason != META_MOVE_NONE) check_completion(o, from, r, t->name);
         if (!is_own || from->move_reason != META_MOVE_NONE) continue;
-        check_cluster(o, batch->wall_ms);
+        check_cluster(o, at_ms);
         if (r->partition.move_reason == META_MOVE_HEAL)
-            check_heal(o, from, r, batch->wall_ms);
+            check_heal(o, from, r, at_ms);
         else
             begun += r->partition.move_reason != META_MOVE_NONE;
     }

@@ -5,6 +5,9 @@
 
 #include "tests/sim/oracles/oracles_state.h"
 
+/* Call it after each turn of a controller, before its decisions are checked. */
+void balancer_note_proposals(struct oracles *o, const struct cluster_node *n);
+
 /* Call it before a committed decision is applied to the oracles' image. */
 void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta_batch *batch);
 

@@ -18,7 +18,7 @@
 #include "common/base/bytes.h"
 #include "tests/sim/cluster/cluster.h"
 
-#define GROUPS_MAX 2
+#define GROUPS_MAX 4
 #define GROUP_PARTITIONS_MAX CLUSTER_PARTITIONS_MAX
 #define GROUPS_WHO_SIZE 96
 

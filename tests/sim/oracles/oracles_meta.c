@@ -422,6 +422,7 @@ void oracles_check_controller(struct oracles *o, struct cluster_node *n)
     struct node_view *view = &o->controllers[n->index];
     check_kept(o, n, view);
     if (controller_is_leader(c)) check_term(o, n);
+    balancer_note_proposals(o, n);
     check_committed(o, n, view);
     if (view->image_index[0] != controller_image(c)->index) check_events(o, n);
     oracles_check_image(o, controller_image(c), &view->image_index[0], sim_node_name(n->node));

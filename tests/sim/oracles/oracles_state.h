@@ -61,8 +61,17 @@ struct fencing {
     uint64_t at_ms;
 };
 
-/* For balancer.h. Times are by the active controller's wall clock. */
+#define PROPOSALS_KEPT 256
+
+struct proposal_time {
+    uint64_t term;
+    uint64_t index;
+    int64_t at_ms;
+};
+
+/* For balancer.h. Times are the world's, at which the active controller made a decision. */
 struct balancer_facts {
+    struct proposal_time proposals[CLUSTER_CONTROLLERS_MAX][PROPOSALS_KEPT]; /* Rings by index. */
     int64_t away_ms[CLUSTER_BROKERS_MAX];
     bool was_drained[CLUSTER_BROKERS_MAX]; /* During its present absence. */
     int64_t stop_ms; /* The last controlled shutdown that is a step of a rolling restart. */

@@ -114,7 +114,7 @@ Test(cluster_large, three_hundred_brokers_converge_and_a_heartbeat_costs_what_it
 
 Test(cluster_large, a_follower_has_one_connection_to_a_leader_for_each_shard)
 {
-    for (uint32_t shards = 1; shards <= CLUSTER_SHARDS_MAX; shards *= 2) {
+    for (uint32_t shards = 1; shards <= 4; shards *= 2) {
         struct cluster_rig r;
         open_rig(&r, 3, shards);
         create_placed(&r, 2 * PARTITIONS);

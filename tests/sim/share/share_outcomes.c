@@ -159,11 +159,12 @@ static void check_copy(struct share_history *s, struct share_place place,
 
     bool copies = share_history_options(s, place.group)->copies_records;
     bool may_be_corrupt = s->history->cluster->options.disk_pause_ms > 0; /* At the leader. */
-    bool is_right =
-        letter->value.data == NULL
-            ? !copies || may_be_corrupt || compaction_may_lack(s->txns, place.part, place.offset)
-            : copies && history_has_value(letter,
-                                          b->first_id + (uint64_t)(place.offset - b->base_offset));
+    uint64_t id = b->first_id + (uint64_t)(place.offset - b->base_offset);
+    bool is_right = letter->value.data == NULL
+                        ? !copies || may_be_corrupt ||
+                              compaction_may_lack(s->txns, place.part, place.offset) ||
+                              history_is_tombstone(s->history, id)
+                        : copies && history_has_value(letter, id);
     if (!is_right) share_violation(s, "[dead]", place, "has a dead letter with a wrong value");
 }
 

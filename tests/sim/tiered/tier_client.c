@@ -30,6 +30,8 @@ struct tier_client {
     uint64_t next_ms;
     uint64_t switch_ms;
     uint32_t elected_part;
+    bool sets_pause;
+    bool wants_pause; /* Of the balancer. */
     /* Of the request in flight. */
     bool is_waiting;
     uint32_t part;
@@ -120,6 +122,27 @@ static bool send_election(struct tier_client *t)
     struct elect_leaders_request q = {
         .election_type = ELECTION_UNCLEAN, .topic_partitions = {&topic, 1}, .timeout_ms = 1000};
     return client_send(&t->c, (uint32_t)id - 1, KAFKA_API_ELECT_LEADERS, &q, NULL, true);
+}
+
+static bool send_pause(struct tier_client *t)
+{
+    struct incremental_alter_configs_request_config config = {
+        .name = slice_of_text(BALANCER_PAUSED),
+        .config_operation = CONFIG_OP_SET,
+        .value = slice_of_text(t->wants_pause ? "true" : "false")};
+    struct incremental_alter_configs_request_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER,
+        .resource_name = slice_of_text(""),
+        .configs = {&config, 1}};
+    struct incremental_alter_configs_request q = {.resources = {&resource, 1}};
+    return client_send(&t->c, client_any_broker(&t->c), KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q,
+                       NULL, true);
+}
+
+void tier_client_pause_balancer(struct client *c, bool is_paused)
+{
+    tier_client_of(c)->sets_pause = true;
+    tier_client_of(c)->wants_pause = is_paused;
 }
 
 void tier_client_elect(struct client *c, uint32_t part)
@@ -303,7 +326,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
     if (api == KAFKA_API_LIST_OFFSETS) on_offset(t, broker, message);
     if (api == KAFKA_API_OFFSET_FOR_LEADER_EPOCH) on_epoch_end(t, broker, message);
-    if (api == KAFKA_API_INCREMENTAL_ALTER_CONFIGS) on_switched(t, message);
+    if (api == KAFKA_API_INCREMENTAL_ALTER_CONFIGS && !t->sets_pause) on_switched(t, message);
 }
 
 static uint64_t turn(struct client *c)
@@ -314,7 +337,10 @@ static uint64_t turn(struct client *c)
     if (t->is_waiting || now < t->next_ms) return t->is_waiting ? ENV_NEVER : t->next_ms;
 
     t->next_ms = now + prng_range(&c->prng, 1, PAUSE_MAX_MS);
-    if (t->elected_part != NO_PART) {
+    if (t->sets_pause &&
+        t->wants_pause != (cluster_config_number(t->tiers->image, BALANCER_PAUSED) != 0)) {
+        t->is_waiting = send_pause(t);
+    } else if (t->elected_part != NO_PART) {
         t->is_waiting = send_election(t);
     } else if (switch_pause_ms > 0 && now >= t->switch_ms) {
         t->is_waiting = t->switch_ms > 0 && send_switch(t);

@@ -13,6 +13,9 @@
 /* Once it is slow, it only looks up offsets. */
 struct client *tier_client_open(struct tier_history *tiers);
 
+/* Requests the pause of the balancer, or its end, until the metadata have it. */
+void tier_client_pause_balancer(struct client *c, bool is_paused);
+
 /* Requests an unclean election of the partition's unclean_leader, until that broker leads. */
 void tier_client_elect(struct client *c, uint32_t part);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/partition/steps/tier.h"
+#include "proto/config/topic_configs.h"
 #include "tests/sim/tiered/bucket_check.h"
 #include "tests/sim/tiered/tier_client.h"
 
@@ -98,8 +99,8 @@ static bool stop_candidate(struct nemesis *n, struct election *e)
     return await(e, is_left_behind, "commits no record without one replica");
 }
 
-bool tier_phases_elect_unclean(struct nemesis *n, struct client *tier_client,
-                               struct client *const *producers, uint32_t producer_count)
+static bool elect(struct nemesis *n, struct client *tier_client, struct client *const *producers,
+                  uint32_t producer_count)
 {
     struct oracles *o = n->oracles;
     struct election e = {.o = o};
@@ -133,6 +134,27 @@ bool tier_phases_elect_unclean(struct nemesis *n, struct client *tier_client,
     if (!sim_run_for_ms(n->cluster->sim, 2000)) return false;
     set_quiet(producers, producer_count, true);
     return true;
+}
+
+static bool is_balancer_still(void *election)
+{
+    const struct meta_image *image = &((struct election *)election)->o->committed_image;
+    return cluster_config_number(image, BALANCER_PAUSED) != 0 && image->totals.balancing == 0;
+}
+
+bool tier_phases_elect_unclean(struct nemesis *n, struct client *tier_client,
+                               struct client *const *producers, uint32_t producer_count)
+{
+    /* The balancer would replace the replica that stays behind. */
+    if (n->cluster->options.first_broker_count > 0) {
+        tier_client_pause_balancer(tier_client, true);
+        if (!await(&(struct election){.o = n->oracles}, is_balancer_still,
+                   "waits in vain for the balancer to pause"))
+            return false;
+    }
+    bool has_passed = elect(n, tier_client, producers, producer_count);
+    tier_client_pause_balancer(tier_client, false);
+    return has_passed;
 }
 
 /* ---- The end of a run ---- */

@@ -26,7 +26,7 @@
 #include "common/base/prng.h"
 #include "common/env.h"
 
-#define SIM_ACTORS_MAX 16
+#define SIM_ACTORS_MAX 17 /* A broker's link and 16 shards. */
 #define SIM_NODES_MAX 320
 #define SIM_WALL_START_MS 1700000000000 /* The true wall clock at time 0. */
 

@@ -1,0 +1,139 @@
+#include "tests/sim/program/features.h"
+
+#include <string.h>
+
+#include "common/base/check.h"
+#include "common/base/crc32c.h"
+
+#define CROWDED_ONE_IN 16 /* These seeds multiply each chance, so that many have all features. */
+#define CROWDED_FACTOR 4
+#define BUSY_FEATURES 4 /* From this many on, a run has less load. */
+#define BUSY_DURATION_MS 30000
+#define BUSY_ACKED_MIN 250
+
+struct feature {
+    const char *name;
+    uint32_t percent;
+    void (*add)(struct cluster_options *o);
+    void (*remove)(struct cluster_options *o); /* Or NULL. Undoes what earlier rows have drawn. */
+    const char *text;
+};
+
+/* The functions are called in this order. */
+/* clang-format off */
+static const struct feature FEATURES[] = {
+    {"balancer",     20, cluster_options_balancer,     NULL, "brokers join, stay away and return; a balance follows"},
+    {"classic",      30, cluster_options_classic,      NULL, "groups of the classic protocol"},
+    {"consumer",     30, cluster_options_consumer,     NULL, "a group of the consumer protocol, or of both"},
+    {"streams",      25, cluster_options_streams,      NULL, "a streams group"},
+    {"transactions", 40, cluster_options_transactions, NULL, "transactions, and read_committed consumers"},
+    {"security",     25, cluster_options_security,     NULL, "ACLs, SCRAM and OAuth tokens"},
+    {"share",        25, cluster_options_share,        NULL, "share groups"},
+    {"tiered",       35, cluster_options_tiered,       NULL, "topics are tiered to a simulated S3 server"},
+    {"mirror",        0, cluster_options_mirror,       NULL, "a second cluster mirrors the first, and takes over"},
+    {"compaction",   40, cluster_options_compaction,   cluster_options_no_compaction, "some topics are compacted"},
+    {"retention",    30, cluster_options_retention,    cluster_options_no_retention, "some topics are limited by size, time or both"},
+    {"shards",       10, cluster_options_shards,       NULL, "4 to 16 shards per broker, instead of 1 to 3"},
+};
+/* clang-format on */
+
+#define FEATURE_COUNT (sizeof FEATURES / sizeof FEATURES[0])
+_Static_assert(FEATURE_COUNT <= 32, "a set of features has 32 bits");
+
+/* Returns FEATURE_COUNT if there is none. */
+static uint32_t find(const char *name)
+{
+    uint32_t row = 0;
+    while (row < FEATURE_COUNT && strcmp(FEATURES[row].name, name) != 0) row++;
+    return row;
+}
+
+static bool may_have(struct feature_choice choice, uint32_t row)
+{
+    if (choice.forced >> row & 1) return true;
+    return !choice.is_only && (choice.forbidden >> row & 1) == 0 && FEATURES[row].percent > 0;
+}
+
+/* Each feature has a generator of its own, so a flag or a new row changes no other choice. */
+static bool has(struct feature_choice choice, uint64_t seed, uint32_t row)
+{
+    if (!may_have(choice, row)) return false;
+    if (choice.forced >> row & 1) return true;
+
+    const struct feature *f = &FEATURES[row];
+    struct prng crowded = prng_from_seed(seed ^ 0x63726f7764u);
+    struct prng own = prng_from_seed(seed ^ (uint64_t)crc32c(f->name, strlen(f->name)) << 32);
+    uint32_t factor = prng_chance(&crowded, 1, CROWDED_ONE_IN) ? CROWDED_FACTOR : 1;
+    return prng_range(&own, 0, 99) < f->percent * factor;
+}
+
+/* Features cost CPU time for each record and each second. */
+static void reduce_load(struct cluster_options *o)
+{
+    if (o->duration_ms > BUSY_DURATION_MS) o->duration_ms = BUSY_DURATION_MS;
+    if (o->acked_min > BUSY_ACKED_MIN) o->acked_min = BUSY_ACKED_MIN;
+    if (o->producer_count > 2) o->producer_count = 2;
+    if (o->consumer_count > 1) o->consumer_count = 1;
+}
+
+struct cluster_options features_options(struct feature_choice choice, uint64_t seed)
+{
+    struct cluster_options o = cluster_options_draw(seed);
+    o.group_count = o.member_count = 0;
+    uint32_t count = 0;
+    for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
+        if (!has(choice, seed, row)) {
+            if (FEATURES[row].remove != NULL) FEATURES[row].remove(&o);
+            continue;
+        }
+        FEATURES[row].add(&o);
+        count++;
+    }
+    if (count >= BUSY_FEATURES) reduce_load(&o);
+    return o;
+}
+
+bool features_take_flag(struct feature_choice *choice, const char *arg)
+{
+    if (strcmp(arg, "--only") == 0) {
+        choice->is_only = true;
+        return true;
+    }
+    if (strcmp(arg, "--protocols") == 0)
+        return features_take_flag(choice, "--classic") && features_take_flag(choice, "--consumer");
+    if (strncmp(arg, "--", 2) != 0) return false;
+
+    bool forbids = strncmp(arg, "--no-", 5) == 0;
+    uint32_t row = find(&arg[forbids ? 5 : 2]);
+    if (row == FEATURE_COUNT) return false;
+
+    uint32_t *to = forbids ? &choice->forbidden : &choice->forced;
+    choice->forced &= ~(1u << row);
+    *to |= 1u << row;
+    return true;
+}
+
+bool features_may_have(struct feature_choice choice, const char *name)
+{
+    uint32_t row = find(name);
+    CHECK(row < FEATURE_COUNT);
+    return may_have(choice, row);
+}
+
+void features_print_flags(struct feature_choice choice, uint64_t seed, FILE *to)
+{
+    (void)fprintf(to, " --only");
+    for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
+        if (has(choice, seed, row)) (void)fprintf(to, " --%s", FEATURES[row].name);
+    }
+}
+
+void features_print_help(FILE *to)
+{
+    (void)fprintf(to, "A seed draws each feature with the chance below. --NAME forces it, and "
+                      "--no-NAME forbids it.\n\n");
+    for (const struct feature *f = FEATURES; f < FEATURES + FEATURE_COUNT; f++)
+        (void)fprintf(to, "  --%-15s %s (%u %%)\n", f->name, f->text, f->percent);
+    (void)fprintf(to, "  --protocols       the same as --classic --consumer\n"
+                      "  --only            forbid all features that are not forced\n");
+}

@@ -1,0 +1,210 @@
+#include "tests/sim/program/flags.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/sim/world/grown.h"
+
+#define LINE_WORDS_MAX 32
+
+static const char USAGE[] =
+    "usage: sim [--seed N] [--count K] [--seeds FILE] [--until-failure] [--canary NAME] ...\n"
+    "\n"
+    "Runs simulated clusters of brokers and controllers. The same seed produces the same run,\n"
+    "byte for byte.\n"
+    "\n"
+    "  --seed N          the first seed (default: 1)\n"
+    "  --count K         run K consecutive seeds and print totals\n"
+    "  --seeds FILE      first run the lines of FILE: a seed, its own flags, and # a comment\n"
+    "  --until-failure   run until a seed fails, or until --count is reached\n"
+    "  --report          report failed seeds without failing\n"
+    "  --all-faults      fail if a fault type or a counted event never occurred\n"
+    "  --canary NAME     enable a deliberate bug (see --list-canaries), in its own scenario\n"
+    "  --whole           with --canary: run its scenario without the bug\n"
+    "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
+    "  --half 1|2        with --canaries: only those with an odd, or an even, stored seed\n"
+    "  --table           with --count: show how many seeds detect each canary, by oracle\n"
+    "  --same-trace      run each seed twice and compare the traces\n"
+    "  --seconds S       length of the safety phase in simulated seconds (default: 20 to 60)\n"
+    "  --jobs J          number of parallel processes (default: 1)\n"
+    "  --verbose         write all log lines to standard error\n"
+    "  --logs            on failure, print the last log lines of every node\n"
+    "\n";
+
+static const char EXAMPLES[] = "\n"
+                               "  sim --seed 42 --verbose\n"
+                               "  sim --seed 1000 --count 200 --tiered --no-share --until-failure\n";
+
+static bool take_number(const char *text, uint64_t *out)
+{
+    char *end;
+    if (text == NULL || *text < '0' || *text > '9') return false;
+    errno = 0;
+    *out = strtoull(text, &end, 10);
+    return errno == 0 && *end == '\0';
+}
+
+static bool take_switch(const char *arg, struct flags *f)
+{
+    const struct {
+        const char *name;
+        bool *to;
+    } switches[] = {
+        {"--until-failure", &f->until_failure},
+        {"--report", &f->reports},
+        {"--all-faults", &f->wants_all_faults},
+        {"--canaries", &f->runs_canaries},
+        {"--help", &f->wants_help},
+        {"--list-canaries", &f->lists_canaries},
+        {"--whole", &f->is_canary_disabled},
+        {"--table", &f->makes_table},
+        {"--same-trace", &f->compares},
+        {"--verbose", &f->verbose},
+        {"--logs", &f->prints_logs},
+    };
+    for (size_t i = 0; i < sizeof switches / sizeof switches[0]; i++) {
+        if (strcmp(arg, switches[i].name) != 0) continue;
+        *switches[i].to = true;
+        return true;
+    }
+    return features_take_flag(&f->features, arg);
+}
+
+static bool take_value(const char *arg, const char *value, struct flags *f)
+{
+    uint64_t jobs = 0;
+    if (strcmp(arg, "--seed") == 0) return take_number(value, &f->seed);
+    if (strcmp(arg, "--seconds") == 0) return take_number(value, &f->seconds);
+    if (strcmp(arg, "--half") == 0)
+        return take_number(value, &f->half) && (f->half == 1 || f->half == 2);
+    if (strcmp(arg, "--count") == 0) {
+        f->has_count = true;
+        return take_number(value, &f->count);
+    }
+    if (strcmp(arg, "--jobs") == 0) {
+        bool ok = take_number(value, &jobs) && jobs >= 1 && jobs <= JOBS_MAX;
+        f->jobs = (uint32_t)jobs;
+        return ok;
+    }
+    if (strcmp(arg, "--canary") == 0 && value != NULL) {
+        f->canary = canary_find(value);
+        if (f->canary == NULL)
+            (void)fprintf(stderr, "sim: unknown canary %s; see sim --list-canaries\n", value);
+        return f->canary != NULL;
+    }
+    if (strcmp(arg, "--seeds") == 0) {
+        f->seeds_file = value;
+        return value != NULL;
+    }
+    return false;
+}
+
+static bool refuse(const char *arg)
+{
+    (void)fprintf(stderr, "sim: unknown option or invalid value: %s; see sim --help\n", arg);
+    return false;
+}
+
+static bool take_words(struct flags *f, int count, char **words)
+{
+    for (int i = 0; i < count; i++) {
+        if (take_switch(words[i], f)) continue;
+        if (!take_value(words[i], i + 1 < count ? words[i + 1] : NULL, f)) return refuse(words[i]);
+        i++;
+    }
+    return true;
+}
+
+/* A line has the flags of the command line, except its features. */
+static bool take_line(struct flags *f, char *line, uint32_t *capacity)
+{
+    char *words[LINE_WORDS_MAX], *rest;
+    int count = 0;
+    line[strcspn(line, "#")] = '\0';
+    for (char *word = strtok_r(line, " \t\n", &rest); word != NULL;
+         word = strtok_r(NULL, " \t\n", &rest)) {
+        if (count == LINE_WORDS_MAX) return refuse(word);
+        words[count++] = word;
+    }
+    if (count == 0) return true;
+
+    struct flags own = *f;
+    own.features = (struct feature_choice){0};
+    own.pinned = NULL;
+    own.pinned_count = 0;
+    if (!take_number(words[0], &own.seed)) return refuse(words[0]);
+    if (!take_words(&own, count - 1, words + 1)) return false;
+    f->pinned = grown32(f->pinned, f->pinned_count, capacity, sizeof own);
+    f->pinned[f->pinned_count++] = own;
+    return true;
+}
+
+static bool read_seeds(struct flags *f)
+{
+    FILE *file = fopen(f->seeds_file, "r");
+    if (file == NULL) {
+        (void)fprintf(stderr, "sim: cannot read %s\n", f->seeds_file);
+        return false;
+    }
+    char *line = NULL;
+    size_t size = 0;
+    uint32_t capacity = 0, number = 0;
+    bool is_valid = true;
+    for (; is_valid && getline(&line, &size, file) >= 0; number++)
+        is_valid = take_line(f, line, &capacity);
+    if (!is_valid) (void)fprintf(stderr, "sim: in line %u of %s\n", number, f->seeds_file);
+    free(line);
+    (void)fclose(file);
+    return is_valid;
+}
+
+bool flags_open(struct flags *f, int argc, char **argv)
+{
+    *f = (struct flags){.seed = 1, .count = 1, .jobs = 1};
+    if (!take_words(f, argc - 1, argv + 1)) return false;
+    if (f->has_count && f->count == 0 && f->seeds_file == NULL) return refuse("--count 0");
+    if (f->until_failure && !f->has_count) f->count = UINT32_MAX;
+    return f->seeds_file == NULL || read_seeds(f);
+}
+
+void flags_close(struct flags *f)
+{
+    free(f->pinned);
+    *f = (struct flags){0};
+}
+
+struct cluster_options flags_options(const struct flags *f)
+{
+    struct cluster_options o;
+    if (f->canary != NULL) {
+        o = cluster_options_draw(f->seed);
+        canary_set_scenario(f->canary->scenario, &o);
+    } else {
+        o = features_options(f->features, f->seed);
+    }
+    o.world.verbose = f->verbose;
+    if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
+    if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
+    return o;
+}
+
+void flags_print_replay(const struct flags *f, FILE *to)
+{
+    (void)fprintf(to, "replay: build/sim --seed %llu", (unsigned long long)f->seed);
+    if (f->canary != NULL) {
+        (void)fprintf(to, " --canary %s%s", f->canary->name,
+                      f->is_canary_disabled ? " --whole" : "");
+    } else {
+        features_print_flags(f->features, f->seed, to);
+    }
+    if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
+    (void)fprintf(to, "\n");
+}
+
+void flags_print_help(FILE *to)
+{
+    (void)fputs(USAGE, to);
+    features_print_help(to);
+    (void)fputs(EXAMPLES, to);
+}

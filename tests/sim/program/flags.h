@@ -1,0 +1,47 @@
+/* flags.h -- the command line of sim, and the file of pinned seeds. */
+#ifndef TESTS_SIM_PROGRAM_FLAGS_H
+#define TESTS_SIM_PROGRAM_FLAGS_H
+
+#include "tests/sim/canaries.h"
+#include "tests/sim/program/features.h"
+
+#define JOBS_MAX 64
+#define STATUS_VIOLATION 1
+#define STATUS_USAGE 2
+
+struct flags {
+    uint64_t seed;
+    uint64_t count;
+    struct feature_choice features;
+    const char *seeds_file;
+    uint32_t pinned_count;
+    struct flags *pinned; /* The lines of seeds_file. */
+    bool has_count;
+    bool until_failure;
+    bool reports;
+    bool wants_all_faults;
+    bool wants_help;
+    bool lists_canaries;
+    bool runs_canaries;
+    bool makes_table;
+    bool compares;
+    bool verbose;
+    bool prints_logs;
+    uint64_t seconds;
+    uint64_t half; /* 0: all canaries. */
+    uint32_t jobs;
+    const struct canary_case *canary; /* NULL: none. */
+    bool is_canary_disabled;          /* The canary's scenario without its bug. */
+};
+
+/* Also reads the pinned seeds. Prints what is wrong, and returns false. Close `f` in any case. */
+bool flags_open(struct flags *f, int argc, char **argv);
+void flags_close(struct flags *f);
+
+/* The options of the run of f->seed. */
+struct cluster_options flags_options(const struct flags *f);
+
+void flags_print_replay(const struct flags *f, FILE *to);
+void flags_print_help(FILE *to);
+
+#endif

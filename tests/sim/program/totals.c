@@ -1,0 +1,116 @@
+#include "tests/sim/program/totals.h"
+
+#include <stddef.h>
+
+#include "common/base/check.h"
+
+/* A line of the totals: a member of struct run_result that consists of counters. */
+struct line {
+    const char *title;
+    const char *feature; /* NULL: every run has it. */
+    size_t at;
+    size_t count;
+    const char *const *names;
+    bool may_be_zero;
+};
+
+#define NAME(name) #name,
+#define FAULT_NAME(name, text) #name,
+#define COUNTERS(member, ...)                                                                 \
+    .at = offsetof(struct run_result, member),                                                \
+    .count = sizeof(const char *[]){__VA_ARGS__} / sizeof(const char *), .names = (const char *const[]){__VA_ARGS__}
+
+/* clang-format off */
+static const struct line LINES[] = {
+    {"faults",       NULL,           COUNTERS(faults, FAULT_KINDS(FAULT_NAME))},
+    {"admin",        NULL,           COUNTERS(actions, ADMIN_ACTIONS(NAME))},
+    {"transactions", "transactions", COUNTERS(txns, TXN_COUNTS(NAME))},
+    {"security",     "security",     COUNTERS(access, ACCESS_COUNTS(NAME))},
+    {"share",        "share",        COUNTERS(share, SHARE_COUNTS(NAME))},
+    {"tiers",        "tiered",       COUNTERS(tiers, TIER_COUNTS(NAME))},
+    {"store",        "tiered",       COUNTERS(store, SIM_S3_COUNTS(NAME))},
+    {"mirror",       "mirror",       COUNTERS(mirror, MIRROR_COUNTS(NAME))},
+    {"world",        NULL,           COUNTERS(world, SIM_COUNTS(NAME)), .may_be_zero = true},
+};
+/* clang-format on */
+
+#define LINES_END (LINES + sizeof LINES / sizeof LINES[0])
+
+/* Counters of fault effects and random events: writes torn by kills and power failures, unsynced
+ * names, full disks, I/O errors and flipped bits. */
+/* clang-format off */
+#define WORLD_FAULTS(X)                                                               \
+    X(jobs_torn) X(files_torn) X(names_dropped) X(full_errors) X(io_errors) X(bits_flipped) \
+    X(net_resets) X(net_losses) X(heal_resets) X(freezes) X(stalls) X(cold_reads)    \
+    X(wall_jumps)
+/* clang-format on */
+
+static const uint64_t *counters_of(const struct run_result *r, const struct line *line)
+{
+    CHECK(line->at + line->count * sizeof(uint64_t) <= sizeof *r);
+    return (const void *)((const char *)r + line->at);
+}
+
+void totals_add(struct run_result *sum, const struct run_result *r)
+{
+    sum->simulated_ms += r->simulated_ms;
+    sum->sent0 += r->sent0;
+    sum->acked1 += r->acked1;
+    sum->acked += r->acked;
+    sum->abandoned += r->abandoned;
+    sum->read += r->read;
+    sum->follower_reads += r->follower_reads;
+    sum->lost_explained += r->lost_explained;
+    sum->leader_changes += r->leader_changes;
+    sum->terms += r->terms;
+    sum->decisions += r->decisions;
+    for (const struct line *line = LINES; line < LINES_END; line++) {
+        uint64_t *to = (void *)((char *)sum + line->at);
+        for (size_t i = 0; i < line->count; i++) to[i] += counters_of(r, line)[i];
+    }
+}
+
+void totals_print(const struct run_result *r, FILE *to)
+{
+    (void)fprintf(to, "simulated %llu.%03llu s: ", (unsigned long long)(r->simulated_ms / 1000),
+                  (unsigned long long)(r->simulated_ms % 1000));
+    (void)fprintf(
+        to, "%llu records acknowledged, %llu of them with acks=1; %llu sent with acks=0; ",
+        (unsigned long long)r->acked, (unsigned long long)r->acked1, (unsigned long long)r->sent0);
+    (void)fprintf(to, "%llu abandoned; %llu read; %llu acks=1 lost to faults\n",
+                  (unsigned long long)r->abandoned, (unsigned long long)r->read,
+                  (unsigned long long)r->lost_explained);
+    (void)fprintf(to, "%llu reads from followers, ", (unsigned long long)r->follower_reads);
+    (void)fprintf(to, "%llu leader changes, %llu terms, %llu decisions\n",
+                  (unsigned long long)r->leader_changes, (unsigned long long)r->terms,
+                  (unsigned long long)r->decisions);
+    for (const struct line *line = LINES; line < LINES_END; line++) {
+        (void)fprintf(to, "%s:", line->title);
+        for (size_t i = 0; i < line->count; i++) {
+            (void)fprintf(to, " %s %llu", line->names[i],
+                          (unsigned long long)counters_of(r, line)[i]);
+        }
+        (void)fprintf(to, "\n");
+    }
+}
+
+static bool has_occurred(const char *title, const char *name, uint64_t count, FILE *to)
+{
+    if (count == 0) (void)fprintf(to, "an event never occurred: %s: %s\n", title, name);
+    return count > 0;
+}
+
+bool totals_have_all(const struct run_result *sum, struct feature_choice choice, FILE *to)
+{
+    bool has_all = has_occurred("clients", "follower_reads", sum->follower_reads, to);
+#define X(name) has_all &= has_occurred("world", #name, sum->world.name, to);
+    WORLD_FAULTS(X)
+#undef X
+    for (const struct line *line = LINES; line < LINES_END; line++) {
+        if (line->may_be_zero) continue;
+        if (line->feature != NULL && !features_may_have(choice, line->feature)) continue;
+        for (size_t i = 0; i < line->count; i++)
+            has_all &= has_occurred(line->title, line->names[i], counters_of(sum, line)[i], to);
+    }
+    return has_all;
+}

@@ -1,0 +1,15 @@
+/* totals.h -- adds up, prints and checks the counters of runs. */
+#ifndef TESTS_SIM_PROGRAM_TOTALS_H
+#define TESTS_SIM_PROGRAM_TOTALS_H
+
+#include "tests/sim/program/features.h"
+#include "tests/sim/run.h"
+
+void totals_add(struct run_result *sum, const struct run_result *r);
+void totals_print(const struct run_result *r, FILE *to);
+
+/* Prints each fault and event that never occurred, although `choice` allows its feature. Returns
+ * true if there is none. */
+bool totals_have_all(const struct run_result *sum, struct feature_choice choice, FILE *to);
+
+#endif
