@@ -356,6 +356,20 @@ Test(cluster_restarts, a_rebuild_restores_the_minimum_isr)
     cluster_rig_close(&s.rig);
 }
 
+Test(cluster_restarts, a_rebuilt_replica_forgets_the_corrupt_batch_of_the_failed_disk)
+{
+    struct scene s;
+    (void)open_failed_scene(&s, false);
+    /* A read of a failing disk can report a corrupt batch before the directory goes offline. */
+    for (int32_t n = 0; n < PARTITIONS; n++) {
+        struct partition *p = replica_of(&s, n);
+        if (p->state == PARTITION_FAILED) p->corruption.is_detected = true;
+    }
+    cr_assert(within(&s, LIMIT_MS, is_rebuilt));
+    expect_all_records(&s);
+    cluster_rig_close(&s.rig);
+}
+
 Test(cluster_restarts, a_replica_that_an_election_may_need_is_not_rebuilt)
 {
     struct scene s;
