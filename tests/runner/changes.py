@@ -108,5 +108,5 @@ def jobs_for(paths: list[str]) -> list[Job]:
     names = {"tidy"}.union(*map(names_for, paths))
     jobs = [job for job in jobs_of(list(SECTIONS)) if any(fnmatch.fnmatchcase(job.name, name) for name in names)]
     if not names & {"*", "simulator"} and SEEDS in names:
-        jobs.append(meson_tests(SEEDS, BUILD, "sim_same_trace", "sim_fresh", "sim_share", "sim_security", "sim_mirror", after=(GCC,)))
+        jobs.append(meson_tests(SEEDS, BUILD, "sim_same_trace", "sim_fresh", "sim_all_features", after=(GCC,)))
     return jobs

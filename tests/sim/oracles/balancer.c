@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "broker/partition/partition.h"
 #include "proto/config/topic_configs.h"
 
 #define CLOCK_SLACK_MS 50 /* The balancer may note a change in a later turn. */
@@ -100,13 +101,26 @@ static void check_cluster(struct oracles *o, int64_t at_ms)
                       (long long)since_ms);
 }
 
+/* Returns whether the leader's pending proposal keeps an in-sync replica that `to` removes. The
+ * proposal that adds one replica may also drop another, which has timed out. */
+static bool removes_kept_replica(const struct oracles *o, const struct meta_partition *from,
+                                 const struct meta_record *to)
+{
+    if (from->leader == META_NOBODY) return false;
+    const struct partition *p = cluster_replica(&o->cluster->brokers[from->leader - 1],
+                                                to->partition.topic_id, to->partition.partition);
+    if (p == NULL || !p->replica.is_proposing) return false;
+
+    return !id_set_within(&p->replica.proposed, &to->partition.replicas);
+}
+
 /* A replica joins, which completes the move. */
 static void check_completion(struct oracles *o, const struct meta_partition *from,
                              const struct meta_record *to, const char *topic)
 {
     const struct id_set *isr = &to->partition.isr, *replicas = &to->partition.replicas;
     if (id_set_within(isr, &from->isr) || id_set_within(&from->isr, replicas)) return;
-    if (isr->count == replicas->count) return;
+    if (isr->count == replicas->count || !removes_kept_replica(o, from, to)) return;
     sim_violation(o->cluster->sim,
                   "[lowered] a move of %s-%d removes an in-sync replica, and leaves %u of %u",
                   topic, to->partition.partition, isr->count, replicas->count);
