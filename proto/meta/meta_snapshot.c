@@ -289,9 +289,47 @@ struct hashing {
     struct writer row;
 };
 
+/* Most records are partitions and configurations, and the simulator hashes every image. So these
+ * two are not encoded. */
+static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
+{
+    const struct id_set *sets[] = {&r->partition.replicas,  &r->partition.isr,
+                                   &r->partition.elr,       &r->partition.last_known_elr,
+                                   &r->partition.adding,    &r->partition.removing,
+                                   &r->partition.successor, &r->partition.offline};
+    const int64_t numbers[] = {r->partition.partition,      r->partition.leader,
+                               r->partition.leader_epoch,   r->partition.partition_epoch,
+                               r->partition.restored_epoch, r->partition.promoted_epoch,
+                               r->partition.move_reason,    r->partition.clean_epoch_count,
+                               r->partition.copy_epoch,     r->partition.copy_end,
+                               r->partition.assigned_ms};
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 72, "a new field is hashed");
+
+    uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
+    for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
+        hash = XXH64(sets[i]->ids, sets[i]->count * sizeof sets[i]->ids[0], hash);
+    return XXH64(numbers, sizeof numbers, hash);
+}
+
+static uint64_t hash_config(uint64_t index, const struct meta_record *r)
+{
+    uint64_t hash = XXH64(&r->config.type, sizeof r->config.type, index);
+    hash = XXH64(r->config.name.data, r->config.name.size, hash);
+    hash = XXH64(r->config.key.data, r->config.key.size, hash);
+    return XXH64(r->config.value.data, r->config.value.size, hash);
+}
+
 static void visit_hash(void *context, uint64_t index, const struct meta_record *record)
 {
     struct hashing *h = context;
+    if (record->kind == META_PARTITION) {
+        h->sum += hash_partition(index, record);
+        return;
+    }
+    if (record->kind == META_CONFIG) {
+        h->sum += hash_config(index, record);
+        return;
+    }
     writer_reset(&h->row);
     meta_item_encode(record->kind == META_SCRAM ? 0 : index, record, &h->row);
     CHECK(writer_ok(&h->row));
