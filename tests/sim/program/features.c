@@ -22,18 +22,20 @@ struct feature {
 /* The functions are called in this order. */
 /* clang-format off */
 static const struct feature FEATURES[] = {
-    {"balancer",     20, cluster_options_balancer,     NULL, "brokers join, stay away and return; a balance follows"},
+    {"balancer",     20, cluster_options_balancer,     NULL, "brokers join, stay away and return"},
     {"classic",      30, cluster_options_classic,      NULL, "groups of the classic protocol"},
-    {"consumer",     30, cluster_options_consumer,     NULL, "a group of the consumer protocol, or of both"},
+    {"consumer",     30, cluster_options_consumer,     NULL, "a group of the consumer protocol"},
     {"streams",      25, cluster_options_streams,      NULL, "a streams group"},
-    {"transactions", 40, cluster_options_transactions, NULL, "transactions, and read_committed consumers"},
+    {"transactions", 40, cluster_options_transactions, NULL, "transactional producers"},
+    {"shards",       10, cluster_options_shards,       NULL, "4 to 16 shards, instead of 1 to 3"},
     {"security",     25, cluster_options_security,     NULL, "ACLs, SCRAM and OAuth tokens"},
     {"share",        25, cluster_options_share,        NULL, "share groups"},
-    {"tiered",       35, cluster_options_tiered,       NULL, "topics are tiered to a simulated S3 server"},
-    {"mirror",        0, cluster_options_mirror,       NULL, "a second cluster mirrors the first, and takes over"},
-    {"compaction",   40, cluster_options_compaction,   cluster_options_no_compaction, "some topics are compacted"},
-    {"retention",    30, cluster_options_retention,    cluster_options_no_retention, "some topics are limited by size, time or both"},
-    {"shards",       10, cluster_options_shards,       NULL, "4 to 16 shards per broker, instead of 1 to 3"},
+    {"tiered",       35, cluster_options_tiered,       NULL, "tiers on a simulated S3 server"},
+    {"mirror",        0, cluster_options_mirror,       NULL, "a second cluster mirrors the first"},
+    {"compaction",   40, cluster_options_compaction,   cluster_options_no_compaction,
+                                                             "some topics are compacted"},
+    {"retention",    30, cluster_options_retention,    cluster_options_no_retention,
+                                                             "some topics have a retention limit"},
 };
 /* clang-format on */
 
