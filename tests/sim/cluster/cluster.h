@@ -117,7 +117,7 @@ struct tier_run_options {
     uint32_t outage_pause_ms; /* Between outages of the store, on average; 0: none. */
     uint32_t switch_pause_ms; /* Between switches of a topic's tiering; 0: none. */
     bool damages_objects;
-    bool has_tombstones; /* In compacted topics, also without tiers. */
+    bool has_tombstones;      /* In compacted topics, also without tiers. */
     bool converges_in_outage; /* The store is down when the other faults end. */
     bool elects_unclean;
     bool restores;

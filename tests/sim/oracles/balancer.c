@@ -78,8 +78,8 @@ static void check_outage(struct oracles *o, int64_t at_ms)
     uint32_t away = 0, all = 0;
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
         int64_t since_ms = o->balancer.away_ms[b->id - 1] - CLOCK_SLACK_MS;
-        away += is_unplanned(o, b) && last_ms - since_ms < delay_ms &&
-                at_ms - since_ms < 10 * delay_ms;
+        away +=
+            is_unplanned(o, b) && last_ms - since_ms < delay_ms && at_ms - since_ms < 10 * delay_ms;
         all += !is_away(b) || b->replica_count > 0;
     }
     if (away > 1 && away * 3 >= all)
@@ -156,8 +156,7 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     o->balancer.decision_count += is_own;
     uint32_t begun = 0;
     for (const struct meta_record *r = batch->records; r < batch->records + batch->count; r++) {
-        if (r->kind == META_BROKER || r->kind == META_BROKER_STATE)
-            note_broker(o, r, at_ms);
+        if (r->kind == META_BROKER || r->kind == META_BROKER_STATE) note_broker(o, r, at_ms);
         const struct meta_topic *t =
             r->kind == META_PARTITION ? meta_topic_by_id(image, r->partition.topic_id) : NULL;
         if (t == NULL || (uint32_t)r->partition.partition >= t->partition_count) continue;

@@ -32,9 +32,10 @@ static const char USAGE[] =
     "  --logs            on failure, print the last log lines of every node\n"
     "\n";
 
-static const char EXAMPLES[] = "\n"
-                               "  sim --seed 42 --verbose\n"
-                               "  sim --seed 1000 --count 200 --tiered --no-share --until-failure\n";
+static const char EXAMPLES[] =
+    "\n"
+    "  sim --seed 42 --verbose\n"
+    "  sim --seed 1000 --count 200 --tiered --no-share --until-failure\n";
 
 static bool take_number(const char *text, uint64_t *out)
 {

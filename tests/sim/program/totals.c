@@ -16,9 +16,13 @@ struct line {
 
 #define NAME(name) #name,
 #define FAULT_NAME(name, text) #name,
-#define COUNTERS(member, ...)                                                                 \
-    .at = offsetof(struct run_result, member),                                                \
-    .count = sizeof(const char *[]){__VA_ARGS__} / sizeof(const char *), .names = (const char *const[]){__VA_ARGS__}
+#define COUNTERS(member, ...)                                            \
+    .at = offsetof(struct run_result, member),                           \
+    .count = sizeof(const char *[]){__VA_ARGS__} / sizeof(const char *), \
+    .names = (const char *const[])                                       \
+    {                                                                    \
+        __VA_ARGS__                                                      \
+    }
 
 /* clang-format off */
 static const struct line LINES[] = {

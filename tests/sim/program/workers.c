@@ -107,10 +107,9 @@ int worker_run_here(const struct flags *f)
     (void)signal(SIGABRT, on_crash);
     struct reporting failure_report = {0};
     reporting_open(&failure_report);
-    struct run_result r = run_any(f,
-                                  &(struct run_print){.out = stdout,
-                                                      .logs = f->prints_logs ? stdout : NULL,
-                                                      .failure_report = failure_report.to});
+    struct run_result r = run_any(f, &(struct run_print){.out = stdout,
+                                                         .logs = f->prints_logs ? stdout : NULL,
+                                                         .failure_report = failure_report.to});
     report(&r, &failure_report);
     return r.violation[0] == '\0' ? EXIT_SUCCESS : STATUS_VIOLATION;
 }
@@ -123,8 +122,7 @@ static _Noreturn void run_in_worker(const struct flags *f)
     reporting_open(&failure_report);
     running.flags = f;
     (void)signal(SIGABRT, on_crash);
-    struct run_result r =
-        run_any(f, &(struct run_print){.failure_report = failure_report.to});
+    struct run_result r = run_any(f, &(struct run_print){.failure_report = failure_report.to});
     struct run_result again = r;
     if (f->compares) again = run_any(f, &(struct run_print){0});
     if (r.violation[0] == '\0' && again.trace_hash != r.trace_hash) {

@@ -21,8 +21,8 @@ static void draw_share_broker(struct cluster_options *o, struct prng *p)
     s->heartbeat_ms = (struct group_default){400, 100, 15000};
     s->lock_ms = (struct group_default){(uint32_t)PICK(p, 1000, 2000, 5000), 1000, 60000};
     s->locks_max = (struct group_default){(uint32_t)PICK(p, 20, 100, 2000), 10, 4000};
-    /* A session that is never removed then blocks a member. Each shard has an equal part of the limit,
-     * and may get the connections of all members. */
+    /* A session that is never removed then blocks a member. Each shard has an equal part of the
+     * limit, and may get the connections of all members. */
     uint32_t parts = o->shard_count < 2 ? 2 : o->shard_count;
     if (prng_chance(p, 1, 3)) s->sessions_max = parts * (o->share_member_count + 1);
     s->topic.partitions = pick32(p, 1, 3);

@@ -4,6 +4,7 @@
 
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/tier.h"
+#include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/world/grown.h"
 
 #define RECORD_MAX_BYTES 220 /* With the header of its batch. */
@@ -56,6 +57,18 @@ uint64_t tier_history_bytes_from(const struct tier_history *t, uint32_t part, in
     return bytes;
 }
 
+/* As in Kafka, a batch that compaction has removed does not count for the age of its segment. */
+static bool may_be_compacted(const struct tier_history *t, uint32_t part,
+                             const struct committed_batch *b)
+{
+    if (!t->history->parts[part].is_compacted) return false;
+
+    for (int64_t offset = b->base_offset; offset <= b->last_offset; offset++) {
+        if (!compaction_may_lack(t->txns, part, offset)) return false;
+    }
+    return true;
+}
+
 static bool is_expired(const struct tier_history *t, uint32_t part, int64_t start,
                        int64_t retention_ms)
 {
@@ -67,7 +80,8 @@ static bool is_expired(const struct tier_history *t, uint32_t part, int64_t star
     int64_t limit_ms = now_ms + 3 * o->world.wall_skew_max_ms - retention_ms;
     for (uint32_t i = 0; i < log->batch_count && log->batches[i].base_offset < start; i++) {
         const struct committed_batch *b = &log->batches[i];
-        if (b->last_offset >= log->delete_before && b->timestamp_ms > limit_ms) return false;
+        if (b->last_offset < log->delete_before || b->timestamp_ms <= limit_ms) continue;
+        if (!may_be_compacted(t, part, b)) return false;
     }
     return true;
 }

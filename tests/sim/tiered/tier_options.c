@@ -96,8 +96,9 @@ void print_tiers(const struct cluster_options *o, FILE *to)
         to,
         "tiers: local retention %lld bytes, %lld ms; uploads "
         "each %lld ms or %u bytes, parts %u, blocks %u, pages %u; a switch each %u ms%s\n",
-        (long long)t->local_retention_bytes, (long long)t->local_retention_ms, (long long)t->upload_interval_ms, b->object_bytes,
-        b->part_bytes, b->block_bytes, b->page_entries, t->switch_pause_ms,
+        (long long)t->local_retention_bytes, (long long)t->local_retention_ms,
+        (long long)t->upload_interval_ms, b->object_bytes, b->part_bytes, b->block_bytes,
+        b->page_entries, t->switch_pause_ms,
         b->follows_from_tier_end ? "; followers begin at the tier end" : "");
     (void)fprintf(to,
                   "store: <= %u ms, timeout %u ms; ppm: errors %u, lost responses %u, late %u; an "
