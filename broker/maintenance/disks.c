@@ -223,6 +223,7 @@ static bool lacks_space_for_move(const struct shard *s, const struct partition *
                                  const struct meta_partition *state)
 {
     int32_t id = s->options->id;
+    if (CANARY(spare_28)) return false;
     if (state->adding.count + state->removing.count == 0 || state->leader == META_NOBODY)
         return false;
     return !id_set_has(&state->isr, id) && !id_set_has(&state->removing, id) && space_is_lacking(p);

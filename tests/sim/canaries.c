@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "tests/sim/faults/operator_faults.h"
+
 #define DISK_PAUSE_MS 1000
 #define DISK_SCRUB_MS 30000 /* Slow, so that recovery finds some of the corruption first. */
 #define SHUTDOWN_PAUSE_MS 10000
@@ -145,6 +147,11 @@ static void set_mirror_scenario(enum canary_scenario scenario, struct cluster_op
 
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
+    if (scenario == SCENARIO_DRAWN_BALANCER) cluster_options_balancer(options);
+    if (scenario == SCENARIO_DRAWN || scenario == SCENARIO_DRAWN_BALANCER) {
+        operator_faults_draw(options);
+        return;
+    }
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
     if (scenario == SCENARIO_DISK_FAULTS) cluster_options_scrub(options, DISK_SCRUB_MS);
     cluster_options_bulk(options, scenario == SCENARIO_BULK);

@@ -38,6 +38,12 @@
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+    X(any_incarnation, DRAWN, \
+      1, "a log directory that the broker's last run did not use counts as complete") \
+    X(unreported_directory, DRAWN, \
+      1, "a replica whose directory was deleted counts as complete") \
+    X(spare_28, DRAWN_BALANCER, \
+      1, "a move to a full disk never ends") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -299,6 +305,8 @@ enum canary_scenario {
     SCENARIO_BALANCER,
     SCENARIO_RECREATIONS, /* Topics are deleted and created again while brokers are down. */
     SCENARIO_SLOW_HEARTBEATS,
+    SCENARIO_DRAWN,          /* What the seed draws, also the faults of operator_faults.h. */
+    SCENARIO_DRAWN_BALANCER, /* The same, with the balancer. */
     SCENARIO_SHARE, /* Only the members have faults. */
     SCENARIO_SHARE_TRANSACTIONS,
     SCENARIO_SHARE_FAILOVERS,

@@ -38,6 +38,7 @@
     X(final, "after convergence, every replica has all committed records without gaps")            \
     X(liveness, "the cluster converges in time after the faults end")                              \
     X(halt, "a process exits only on request, or when its host or disk fails")                     \
+    X(stuck, "an automatic move does not wait for a target whose disk is full")                    \
     X(crash, "no event makes the program fail a CHECK")                                            \
     X(trace, "the same seed produces the same run")                                                \
     X(ring, "a replay of a node's event ring reproduces its decisions")                            \

@@ -11,6 +11,7 @@
 
 #include "common/base/check.h"
 #include "tests/sim/canaries.h"
+#include "tests/sim/faults/operator_faults.h"
 #include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run.h"
 #include "tests/sim/scenarios/raft_sim.h"
@@ -118,6 +119,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
             cluster_options_security(&o);
         if (f->has_share) cluster_options_share(&o);
         if (f->has_tiers) cluster_options_tiered(&o);
+        operator_faults_draw(&o);
     }
     o.world.verbose = f->verbose;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;

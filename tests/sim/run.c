@@ -65,6 +65,8 @@ static void on_down(void *arg, struct sim_node *node, const char *why)
     bool was_disk_full = n != NULL && strstr(why, "no space left") != NULL &&
                          (!n->is_broker || strstr(why, "the directory cannot be created") != NULL);
     if (n != NULL && n->is_broken) is_expected = true;
+    if (n != NULL && n->halt_cause != NULL && strstr(why, n->halt_cause) != NULL)
+        is_expected = true;
     if (was_disk_full && sim_now_us(r->cluster.sim) < n->full_until_us + HALT_GRACE_US)
         is_expected = true;
     if (is_expected || sim_violated(r->cluster.sim) != NULL) return;

@@ -12,6 +12,7 @@
 #include "common/store/store.h"
 #include "common/store/store_options.h"
 #include "controller/controller.h"
+#include "tests/sim/world/sim_files.h"
 
 const char *fault_name(enum fault_kind kind)
 {
@@ -58,9 +59,40 @@ static const char *controller_host(uint32_t index)
     return hosts[index];
 }
 
-static const char *dir_of(uint32_t index)
+/* ---- Log directories. ---- */
+
+void cluster_set_dirs(struct cluster_node *n, const char *first, const char *second)
 {
+    CHECK(sim_node_state(n->node) == SIM_DOWN);
+    CHECK(IMPLIES(second != NULL, first != NULL && n->is_broker));
+
+    n->log_dirs[0] = first;
+    n->log_dirs[1] = second;
+}
+
+uint32_t cluster_dir_count(const struct cluster_node *n)
+{
+    if (n->log_dirs[0] != NULL) return n->log_dirs[1] == NULL ? 1 : 2;
+    return n->is_broker ? n->cluster->options.log_dir_count : 1;
+}
+
+const char *cluster_dir(const struct cluster_node *n, uint32_t index)
+{
+    CHECK(index < cluster_dir_count(n));
+    if (n->log_dirs[0] != NULL) return n->log_dirs[index];
     return index == 0 ? CLUSTER_LOG_DIR : CLUSTER_LOG_DIR_2;
+}
+
+void cluster_remove(struct cluster_node *n, uint32_t dir, const char *name)
+{
+    CHECK(n->is_broker);
+    char path[FS_PATH_MAX], removed[FS_PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/%s", cluster_dir(n, dir), name);
+    (void)snprintf(removed, sizeof removed, CLUSTER_REMOVED_DIR "/%s", name);
+    if (sim_node_state(n->node) == SIM_DOWN)
+        sim_files_remove(n->node, path);
+    else
+        sim_files_move(n->node, path, removed);
 }
 
 /* ---- Processes: each program's main.c, in the simulated world. ---- */
@@ -84,7 +116,7 @@ static void open_controller(void *arg, struct sim_node *node, struct env *const 
     options.node_id = CLUSTER_CONTROLLER_ID(n->index);
     (void)snprintf(options.listen_host, sizeof options.listen_host, "%s", sim_node_host(node));
     options.listen_port = CLUSTER_RAFT_PORT;
-    (void)snprintf(options.log_dir, sizeof options.log_dir, "%s", CLUSTER_LOG_DIR);
+    (void)snprintf(options.log_dir, sizeof options.log_dir, "%s", cluster_dir(n, 0));
     n->controller = controller_open(envs[0], &options);
     *out = (struct sim_process){.turns = {controller_turn},
                                 .actors = {n->controller},
@@ -101,6 +133,7 @@ static void close_broker(void *process)
     }
     link_close(n->broker.link, true);
     n->broker.link = NULL;
+    sim_files_remove(n->node, CLUSTER_REMOVED_DIR);
     if (n->cluster->options.tier.is_on) store_close(n->broker.options.tier.store);
 }
 
@@ -109,7 +142,7 @@ static void open_store(struct cluster_node *n)
     struct tier_options *tier = &n->broker.options.tier;
     struct store_options options = {.url = "s3://" SIM_S3_BUCKET,
                                     .endpoint = SIM_S3_ENDPOINT,
-                                    .access_key_id = "sim",
+                                    .access_key_id = n->has_wrong_key ? "wrong" : SIM_S3_ACCESS_KEY,
                                     .secret_key = "sim",
                                     .timeout_ms = n->cluster->options.tier.timeout_ms};
     char why[STORE_CAUSE_SIZE];
@@ -146,9 +179,9 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
         (void)snprintf(sasl->name, sizeof sasl->name, NODE_SASL_LISTENER);
         sasl->port = sasl->advertised_port = CLUSTER_SASL_PORT;
     }
-    options->log_dir_count = o->log_dir_count;
-    for (uint32_t i = 0; i < o->log_dir_count; i++) {
-        (void)snprintf(options->log_dirs[i], sizeof options->log_dirs[i], "%s", dir_of(i));
+    options->log_dir_count = cluster_dir_count(n);
+    for (uint32_t i = 0; i < options->log_dir_count; i++) {
+        (void)snprintf(options->log_dirs[i], sizeof options->log_dirs[i], "%s", cluster_dir(n, i));
     }
 
     if (o->tier.is_on) open_store(n);
@@ -282,24 +315,33 @@ static uint32_t live_dir(const struct cluster_node *n, const char *topic, struct
     return p == NULL ? DIR_NONE : p->dir;
 }
 
+static bool has_topic_id(struct fs *fs, const char *path, struct uuid topic_id)
+{
+    struct uuid id = {0};
+    return dir_read_topic_id(fs, path, &id) == 0 && uuid_equal(id, topic_id);
+}
+
 void cluster_directory(const struct cluster_node *n, const char *topic, struct uuid topic_id,
                        int32_t number, char *out, size_t size)
 {
     struct fs *fs = sim_node_fs(n->node);
     char paths[2][FS_PATH_MAX];
     bool exists[2] = {false, false};
-    uint32_t count = n->cluster->options.log_dir_count;
+    uint32_t count = cluster_dir_count(n);
     CHECK(count <= 2);
-    for (uint32_t i = 0; i < 2; i++) {
-        struct uuid id = {0};
-        directory_path(dir_of(i), topic, number, paths[i]);
-        exists[i] =
-            count == 2 && dir_read_topic_id(fs, paths[i], &id) == 0 && uuid_equal(id, topic_id);
+    for (uint32_t i = 0; i < count; i++) {
+        directory_path(cluster_dir(n, i), topic, number, paths[i]);
+        exists[i] = count == 2 && has_topic_id(fs, paths[i], topic_id);
     }
     const char *path = paths[exists[1]];
     if (exists[0] && exists[1]) {
         uint32_t live = live_dir(n, topic, topic_id, number);
         path = live != DIR_NONE ? paths[live] : duplicates_choose(fs, paths[0], paths[1]);
+    }
+    char removed[FS_PATH_MAX];
+    if (sim_files_exist(n->node, CLUSTER_REMOVED_DIR) && !sim_files_exist(n->node, path)) {
+        directory_path(CLUSTER_REMOVED_DIR, topic, number, removed);
+        if (has_topic_id(fs, removed, topic_id)) path = removed;
     }
     CHECK(snprintf(out, size, "%s", path) < (int)size);
 }

@@ -25,6 +25,7 @@
 #define CLUSTER_SHARE_GROUPS_MAX 2
 #define CLUSTER_LOG_DIR "/data"
 #define CLUSTER_LOG_DIR_2 "/more" /* The optional second log directory. */
+#define CLUSTER_REMOVED_DIR "/removed" /* See cluster_remove(). */
 #define CLUSTER_CORRUPTIONS_MAX 64
 #define CLUSTER_KAFKA_PORT 9092
 #define CLUSTER_RAFT_PORT 9093
@@ -70,7 +71,16 @@ struct run;
     X(dead_controller,  "a controller's log directory returns I/O errors (EIO)")                   \
     X(corruption,       "one bit below a replica's watermark changes; another is valid")           \
     X(corruption_controller, "one bit in a controller's log changes while it is down")             \
-    X(stop_all,         "all processes shut down at the same time and restart")
+    X(stop_all,         "all processes shut down at the same time and restart")                    \
+    X(unmount,          "a node runs for a while with a disk unmounted")                           \
+    X(wrong_dir,        "a node runs for a while with another directory, or without one")          \
+    X(old_disk,         "a broker returns with a copy of its disk from an earlier time")           \
+    X(rm_stopped,       "partition directories are deleted while their broker is down")            \
+    X(rm_running,       "partition directories are deleted while their broker runs")               \
+    X(foreign_dir,      "a node is started with another node's directory")                         \
+    X(swap_dirs,        "a broker runs for a while with its log.dirs in another order")            \
+    X(wrong_key,        "a broker runs for a while with a wrong key for the bucket")               \
+    X(fill_target,      "the disk of a move's target fills")
 
 enum fault_kind {
 #define X(name, text) FAULT_##name,
@@ -190,6 +200,7 @@ struct cluster_options {
     uint32_t fault_length_ms;           /* At most. */
     uint32_t weights[FAULT_KIND_COUNT]; /* 0: never in this run. */
     uint32_t disk_pause_ms;             /* Mean time between disk faults; 0: none. */
+    uint32_t operator_fault_pause_ms;   /* Likewise, for operator_faults.h. */
     bool delays_calls;                  /* Verifications and markers between brokers. */
     bool keeps_followers;               /* isolate_leader cuts only the controllers' links. */
     uint32_t log_dir_count;             /* Of each broker. */
@@ -253,6 +264,10 @@ struct cluster_node {
     bool has_lost;                 /* Broker: lost data, which the metadata may not show yet. */
     bool is_full;                  /* Its disk is full. */
     bool is_broken;                /* Its disk fails, so it may halt. */
+    bool is_mistaken;              /* Broker: it may still lose data through a mistake. */
+    bool has_wrong_key;            /* For the bucket, from its next start on. */
+    const char *halt_cause;        /* It may halt with a message that has this text; or NULL. */
+    const char *log_dirs[2];       /* See cluster_set_dirs(). */
     uint64_t full_until_us;        /* UINT64_MAX / 2 while the disk is full. */
     struct uuid wiped;             /* Controller: the id of its last wiped disk. */
     uint64_t isolated_us;          /* Isolated from brokers and controllers since then; 0: not. */
@@ -295,6 +310,16 @@ void cluster_close(struct cluster *c);
 /* Does nothing if it runs. */
 void cluster_start(struct cluster_node *n);
 void cluster_start_all(struct cluster *c);
+
+/* The node, which must be down, gets this log.dirs. `second` may be NULL; both NULL: the usual one.
+ * The strings are not copied. sim_files.h has the operations on the directories. */
+void cluster_set_dirs(struct cluster_node *n, const char *first, const char *second);
+uint32_t cluster_dir_count(const struct cluster_node *n);
+const char *cluster_dir(const struct cluster_node *n, uint32_t index);
+
+/* rm -rf of an entry of a broker's log directory. A running broker still uses its open files. The
+ * oracles find these below CLUSTER_REMOVED_DIR until the process ends. */
+void cluster_remove(struct cluster_node *n, uint32_t dir, const char *name);
 
 /* Broker ids are 1, 2, ...; controller ids 101, 102, ... NULL: it is a client's. */
 struct cluster_node *cluster_node_of(struct cluster *c, const struct sim_node *node);

@@ -13,9 +13,14 @@
 #define FULL_SLACK_BYTES 20000
 #define UNLIMITED_BYTES (1ull << 40)
 
+static bool is_filling(enum fault_kind kind)
+{
+    return kind == FAULT_fill_broker || kind == FAULT_fill_controller || kind == FAULT_fill_target;
+}
+
 bool disk_fault_holds(enum fault_kind kind)
 {
-    return kind != FAULT_fill_broker && kind != FAULT_fill_controller && kind != FAULT_corruption;
+    return !is_filling(kind) && kind != FAULT_corruption;
 }
 
 /* ---- Replica contents ---- */
@@ -175,15 +180,6 @@ void disk_faults_revert(struct nemesis *n)
     disk_faults_prune(n);
 }
 
-/* True if the registered incarnation is running. A starting broker may be missing records. */
-static bool is_known(const struct nemesis *n, uint32_t index)
-{
-    const struct meta_broker *b =
-        meta_broker_find(&n->oracles->committed_image, (int32_t)index + 1);
-    const struct shard *s = n->cluster->brokers[index].broker.shards[0];
-    return b != NULL && s != NULL && s->broker_epoch == b->epoch;
-}
-
 /* True if another ISR member is up, is the registered incarnation, and has all records. */
 static bool has_valid_copy(struct nemesis *n, const struct meta_topic *t,
                            const struct meta_partition *p, int32_t number, int32_t id)
@@ -193,7 +189,7 @@ static bool has_valid_copy(struct nemesis *n, const struct meta_topic *t,
         struct cluster_node *other = &n->cluster->brokers[p->isr.ids[i] - 1];
         if (p->isr.ids[i] == id) continue;
         if (cluster_is_corrupt(n->cluster, other, t->name, number)) return false;
-        if (!is_known(n, other->index)) continue;
+        if (!nemesis_is_known(n, other)) continue;
         uint32_t part = history_part(n->oracles->history, t->id, t->name, number);
         int64_t end = n->oracles->history->parts[part].committed_end;
         has_one = has_one || is_valid(other, t, number, end);
@@ -206,7 +202,8 @@ static bool has_unreported_loss(const struct nemesis *n)
 {
     for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
         const struct cluster_node *node = &n->cluster->brokers[i];
-        if (node->has_lost || node->is_broken || !is_known(n, i)) return true;
+        if (node->has_lost || node->is_broken || node->is_mistaken) return true;
+        if (!nemesis_is_known(n, node)) return true;
     }
     return false;
 }
@@ -293,11 +290,6 @@ static void corruption_decisions(struct fault *f)
 }
 
 /* ---- Other faults ---- */
-
-static bool is_filling(enum fault_kind kind)
-{
-    return kind == FAULT_fill_broker || kind == FAULT_fill_controller;
-}
 
 void disk_fault_begin(struct fault *f)
 {

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "proto/kafka/kafka_apis.h"
 #include "tests/sim/faults/disk_faults.h"
+#include "tests/sim/faults/operator_faults.h"
 
 #define VERIFICATION_DELAY_MAX_US 800000
 #define MARKER_DELAY_MIN_US 3000000 /* The coordinator sends a marker again after 3.5 s. */
@@ -76,9 +77,7 @@ static struct cluster_node *active_controller(struct nemesis *n)
     return NULL;
 }
 
-/* True if the running process is the incarnation in the committed metadata. An unregistered process
- * may be missing records although the broker is still in an ISR. */
-static bool is_known(const struct nemesis *n, const struct cluster_node *node)
+bool nemesis_is_known(const struct nemesis *n, const struct cluster_node *node)
 {
     const struct meta_broker *b =
         meta_broker_find(&n->oracles->committed_image, (int32_t)node->index + 1);
@@ -103,14 +102,12 @@ static bool is_kept_for_undelete(const struct nemesis *n, int32_t id)
     return false;
 }
 
-/* True if every partition that relies on this broker's replica has another reliable one, and the
- * metadata shows every loss of such a replica. */
-static bool may_lose_disk(const struct nemesis *n, const struct cluster_node *node)
+bool nemesis_may_lose_disk(const struct nemesis *n, const struct cluster_node *node)
 {
     for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
         struct cluster_node *other = &n->cluster->brokers[i];
-        if (other->has_lost && is_known(n, other)) other->has_lost = false;
-        if (other->has_lost) return false;
+        if (other->has_lost && nemesis_is_known(n, other)) other->has_lost = false;
+        if (other->has_lost || other->is_mistaken) return false;
     }
     if (cluster_is_corrupt(n->cluster, NULL, NULL, 0))
         return false; /* This may be the remaining replica. */
@@ -130,7 +127,7 @@ static bool may_lose_disk(const struct nemesis *n, const struct cluster_node *no
 static struct cluster_node *draw_data_loss_target(struct nemesis *n)
 {
     struct cluster_node *node = draw_node(n, A_BROKER);
-    return node != NULL && may_lose_disk(n, node) ? node : NULL;
+    return node != NULL && nemesis_may_lose_disk(n, node) ? node : NULL;
 }
 
 bool nemesis_may_wipe_controller(const struct nemesis *n)
@@ -294,7 +291,9 @@ static void fault_end(struct fault *f)
     case FAULT_dead_dir:
     case FAULT_dead_controller:
     case FAULT_corruption:
+    case FAULT_fill_target:
     case FAULT_corruption_controller: disk_fault_end(f); return;
+    case OPERATOR_FAULT_KINDS: operator_fault_end(f); return;
     case FAULT_reset:
     case FAULT_stall_disk:
     case FAULT_KIND_COUNT: return;
@@ -313,7 +312,7 @@ static uint64_t draw_length_us(struct nemesis *n)
            1000;
 }
 
-void nemesis_wipe(struct nemesis *n, struct cluster_node *node)
+void nemesis_note_loss(struct nemesis *n, struct cluster_node *node)
 {
     const struct meta_image *image = &n->oracles->committed_image;
     for (uint32_t k = 0; k < image->voter_count && !node->is_broker; k++) {
@@ -321,9 +320,14 @@ void nemesis_wipe(struct nemesis *n, struct cluster_node *node)
         if (v->id == CLUSTER_CONTROLLER_ID(node->index)) node->wiped = v->disk;
     }
     node->has_lost = node->is_broker;
+    oracles_on_wiped(n->oracles, node->node);
+}
+
+void nemesis_wipe(struct nemesis *n, struct cluster_node *node)
+{
     sim_node_kill(node->node);
     sim_disk_wipe(node->node);
-    oracles_on_wiped(n->oracles, node->node);
+    nemesis_note_loss(n, node);
 }
 
 static void power_fail_call(void *fault)
@@ -442,7 +446,9 @@ static void carry_out(struct fault *f, uint64_t length_us)
     case FAULT_dead_dir:
     case FAULT_dead_controller:
     case FAULT_corruption:
+    case FAULT_fill_target:
     case FAULT_corruption_controller: disk_fault_begin(f); return;
+    case OPERATOR_FAULT_KINDS: operator_fault_begin(f, length_us); return;
     case FAULT_KIND_COUNT: return;
     }
 }
@@ -540,6 +546,8 @@ static struct cluster_node *draw_target(struct nemesis *n, enum fault_kind kind)
     case FAULT_dead_controller:
     case FAULT_corruption:
     case FAULT_corruption_controller:
+    case FAULT_fill_target:
+    case OPERATOR_FAULT_KINDS:
     case FAULT_stop_all:
     case FAULT_KIND_COUNT: return NULL;
     }
@@ -566,7 +574,7 @@ static void maybe_wipe_joining(struct nemesis *n, struct cluster_node *leader,
                                const struct partition *p)
 {
     struct cluster_node *follower = joining(n, &p->replica);
-    if (follower == NULL || !may_lose_disk(n, follower)) return;
+    if (follower == NULL || !nemesis_may_lose_disk(n, follower)) return;
 
     n->armed &= ~(1u << FAULT_wipe_joining);
     n->done[FAULT_wipe_joining]++;
@@ -610,6 +618,7 @@ static void maybe_disrupt_handover(struct nemesis *n, struct cluster_node *activ
 void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor)
 {
     disk_faults_revert(n);
+    operator_faults_after_turn(n, node, actor);
     if (n->armed == 0 || n->is_over) return;
     struct cluster_node *it = cluster_node_of(n->cluster, node);
     if (it == NULL || !is_healthy(it)) return;
@@ -710,6 +719,7 @@ void nemesis_open(struct nemesis *n, struct cluster *cluster, struct oracles *or
     *n = (struct nemesis){.cluster = cluster, .oracles = oracles};
     n->prng = sim_prng(cluster->sim, cluster->options.salt + 9000);
     disk_faults_open(n);
+    operator_faults_open(n);
     if (cluster->options.shutdown_pause_ms > 0) shut_down_later(n);
     if (cluster->options.fault_pause_ms == 0) return;
     sim_at(cluster->sim, nemesis_now_us(n) + 1000, next_injection, n);

@@ -1,4 +1,4 @@
-/* nemesis_state.h -- the state of the fault injector, shared by nemesis.c and disk_faults.c. */
+/* nemesis_state.h -- the state of the fault injector, shared by the files of this directory. */
 #ifndef TESTS_SIM_FAULTS_NEMESIS_STATE_H
 #define TESTS_SIM_FAULTS_NEMESIS_STATE_H
 
@@ -14,6 +14,8 @@ struct fault {
     uint64_t from_us;
     uint64_t to_us;   /* When it is over; UINT64_MAX: not yet. */
     int64_t jump_ms;  /* Of the wall clock. */
+    const char *dir;  /* That is unmounted. */
+    uint64_t waited_us; /* For how long a move has waited for its full target. */
     bool is_harmless; /* A controlled shutdown that completed; it loses nothing. */
     bool has_blocked; /* A triggered fault has blocked its links. */
     bool is_over;
@@ -24,6 +26,8 @@ struct nemesis {
     struct oracles *oracles;
     struct prng prng;
     struct prng disk_prng;
+    struct prng operator_prng;
+    bool awaits_move; /* The target of the next one gets a full disk. */
     bool is_over;
     bool may_resume;       /* The schedules go on while it is over. */
     uint64_t revert_index; /* Metadata index that disk_faults_revert() last checked. */
@@ -34,12 +38,20 @@ struct nemesis {
     uint64_t done[FAULT_KIND_COUNT];
 };
 
-/* Injects a fault now. For disk_faults.c, which has its own schedule. */
+/* Injects a fault now. For the faults with a schedule of their own. */
 void nemesis_inject(struct nemesis *n, enum fault_kind kind, struct cluster_node *a,
                     struct cluster_node *b, uint64_t length_us);
 uint64_t nemesis_now_us(const struct nemesis *n);
 /* True if every controller votes with its current disk, so that a majority survives a wipe. */
 bool nemesis_may_wipe_controller(const struct nemesis *n);
+/* True if every partition that relies on this broker's replica has another reliable one, and the
+ * metadata shows every loss of such a replica. */
+bool nemesis_may_lose_disk(const struct nemesis *n, const struct cluster_node *node);
+/* True if the running process is the incarnation in the committed metadata. An unregistered process
+ * may be missing records although the broker is still in an ISR. */
+bool nemesis_is_known(const struct nemesis *n, const struct cluster_node *node);
+/* The node is down, and will start with other files than it had. */
+void nemesis_note_loss(struct nemesis *n, struct cluster_node *node);
 /* Kills the process, if it runs, and empties its disks. */
 void nemesis_wipe(struct nemesis *n, struct cluster_node *node);
 

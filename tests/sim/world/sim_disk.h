@@ -48,6 +48,7 @@ struct sim_inode {
     uint32_t refs;
     uint32_t links; /* Names in `now` that lead here. */
     bool is_dir;
+    uint32_t copy_number; /* Of the copy or mount that made it (sim_files.h); 0: none did. */
     /* A file. */
     uint8_t *bytes;
     uint64_t size;

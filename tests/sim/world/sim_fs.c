@@ -423,10 +423,13 @@ static int op_boot_mark(struct fs *base, const char *path, char *out, size_t out
     struct sim_fs *fs = fs_of(base);
     int rc = gated(fs, path);
     if (rc != 0) return rc;
-    if (sim_disk_find(disk_of(fs), path) == NULL) return -ERR_ABSENT;
+    const struct sim_inode *inode = sim_disk_find(disk_of(fs), path);
+    if (inode == NULL) return -ERR_ABSENT;
 
     const struct sim_host *host = fs->node->host;
-    (void)snprintf(out, out_size, "boot-%u dev-%u", host->boot, host->device);
+    char copy[24] = "";
+    if (inode->copy_number > 0) (void)snprintf(copy, sizeof copy, " copy-%u", inode->copy_number);
+    (void)snprintf(out, out_size, "boot-%u dev-%u%s", host->boot, host->device, copy);
     return 0;
 }
 

@@ -291,6 +291,8 @@ struct sim {
     uint64_t block_serial;
     struct sim_http_route *routes[SIM_HTTP_ROUTES_MAX];
     uint32_t route_count;
+    struct sim_node *archive; /* NULL until sim_files_archive(). */
+    uint32_t copy_count;
     char violation[1024];
     struct env_event events[ENV_EVENTS_MAX]; /* Of the turn that runs. */
 };

@@ -26,6 +26,7 @@ struct s3_request {
     char source[SIM_KEY_SIZE]; /* Of a copy. */
     uint64_t first;            /* Of the range; NOT_A_NUMBER: there is none. */
     uint64_t last;
+    bool has_access_key;
     struct slice body;
     struct buf *kept; /* The body of a late request. */
 };
@@ -99,6 +100,10 @@ static void parse(const struct http_client_request *http, struct s3_request *q)
     (void)snprintf(q->query, sizeof q->query, "%s", path + size + (path[size] == '?'));
     (void)snprintf(q->method, sizeof q->method, "%s", http->method == NULL ? "GET" : http->method);
     q->body = slice_or_empty(http->body);
+
+    const char *authorization = get_header(http, "authorization:");
+    q->has_access_key =
+        authorization != NULL && strstr(authorization, "Credential=" SIM_S3_ACCESS_KEY "/") != NULL;
 
     const char *range = get_header(http, "range:");
     q->first = NOT_A_NUMBER;
@@ -425,6 +430,7 @@ static int respond(struct sim_s3 *s, const struct sim_node *node, const struct s
     s->route.delay_ms = (uint32_t)prng_range(&s->prng, 1, is_slow ? timeout_ms : f->delay_max_ms);
     if (s->outage != OUTAGE_NONE && (s->outage_node == NULL || s->outage_node == node))
         return respond_in_outage(s);
+    if (!q->has_access_key) return fail(s, 403, "InvalidAccessKeyId");
     if (llabs(node->host->wall_skew_ms) > SKEW_MAX_MS) return fail(s, 403, "RequestTimeTooSkewed");
     if (sim_chance(&s->prng, f->error_ppm)) return respond_with_error(s, q);
     if (sim_chance(&s->prng, f->late_ppm)) {

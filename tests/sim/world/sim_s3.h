@@ -1,5 +1,6 @@
 /* sim_s3.h -- a simulated S3 server with one bucket, behind fs_ops.http. The production S3 client
- * sends its requests. The server checks the sender's clock, but no signature or checksum.
+ * sends its requests. The server checks the sender's access key and clock, but no signature or
+ * checksum.
  *
  * A request may fail before it takes effect, lose its response, or take effect long after its
  * timeout. The harness owns the struct, and may change the faults at any time.
@@ -15,6 +16,7 @@
 
 #define SIM_S3_ENDPOINT "http://s3.sim"
 #define SIM_S3_BUCKET "bucket"
+#define SIM_S3_ACCESS_KEY "sim"
 
 enum sim_s3_outage { OUTAGE_NONE, OUTAGE_RESETS, OUTAGE_HANGS, OUTAGE_THROTTLES, OUTAGE_DENIES };
 

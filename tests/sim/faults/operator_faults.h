@@ -1,0 +1,33 @@
+/* operator_faults.h -- injects the mistakes with disks and credentials that must lose no committed
+ * record. Called by nemesis.c. These faults have their own random generator and schedule.
+ *
+ * A mistake that takes data from a node begins only if its disk could be wiped. No other broker
+ * loses data until the metadata show the outcome. It is corrected at any time, and often just after
+ * all other brokers have been killed, so that the outdated broker returns first.
+ *
+ *   [halt]   A node that refuses to run names the cause. It does refuse another node's directory.
+ *   [stuck]  An automatic move does not wait for a target whose disk is full.
+ */
+#ifndef TESTS_SIM_FAULTS_OPERATOR_FAULTS_H
+#define TESTS_SIM_FAULTS_OPERATOR_FAULTS_H
+
+#include "tests/sim/faults/nemesis_state.h"
+
+/* For a switch: `case OPERATOR_FAULT_KINDS:`. fill_target begins and ends in disk_faults.c. */
+/* clang-format off */
+#define OPERATOR_FAULT_KINDS                                                                       \
+    FAULT_unmount: case FAULT_wrong_dir: case FAULT_old_disk: case FAULT_rm_stopped:               \
+    case FAULT_rm_running: case FAULT_foreign_dir: case FAULT_swap_dirs: case FAULT_wrong_key
+/* clang-format on */
+
+/* Gives these faults to about a third of the runs with faults. Call it after all features. */
+void operator_faults_draw(struct cluster_options *o);
+
+void operator_faults_open(struct nemesis *n);
+void operator_fault_begin(struct fault *f, uint64_t length_us);
+void operator_fault_end(struct fault *f);
+
+/* After each turn: fills the target of a move, if that fault waits for one. */
+void operator_faults_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor);
+
+#endif
