@@ -25,6 +25,7 @@ struct replay {
     struct arena decoded; /* The batch of the decision. */
     struct arena frame;   /* The request of a decision that is made again, */
     struct arena work;    /* and its result. */
+    struct rpc_msg request; /* The records of the result point into it. */
 };
 
 static struct arena *reset_arena(struct arena *arena, size_t size)
@@ -145,17 +146,17 @@ static bool on_raft_step(struct replay *r, struct reader *in)
 
 static bool decide_message(struct replay *r, const struct record_decision *was, struct decision *d)
 {
-    struct rpc_msg msg;
+    struct rpc_msg *msg = &r->request;
     struct slice why;
     struct arena *frame = reset_arena(&r->frame, RPC_DECODE_BYTES(was->frame.size));
-    bool ok = rpc_decode(was->frame, frame, &msg) == 0;
-    if (ok && was->request == RECORD_REGISTER && msg.kind == RPC_REGISTER) {
-        (void)decide_register(&r->image, &msg, was->index, d, &why);
-    } else if (ok && was->request == RECORD_ALTER_ISR && msg.kind == RPC_ALTER_ISR) {
+    bool ok = rpc_decode(was->frame, frame, msg) == 0;
+    if (ok && was->request == RECORD_REGISTER && msg->kind == RPC_REGISTER) {
+        (void)decide_register(&r->image, msg, was->index, d, &why);
+    } else if (ok && was->request == RECORD_ALTER_ISR && msg->kind == RPC_ALTER_ISR) {
         struct rpc_isr_result *results =
-            decision_alloc(d, msg.alter_isr.count, sizeof(struct rpc_isr_result));
+            decision_alloc(d, msg->alter_isr.count, sizeof(struct rpc_isr_result));
         ok = results != NULL;
-        if (ok) decide_alter_isr(&r->image, &msg, d, results);
+        if (ok) decide_alter_isr(&r->image, msg, d, results);
     } else {
         ok = false;
     }
