@@ -287,6 +287,8 @@ static bool needs_report(const struct shard *s, const struct partition *p,
                                      .successor = better_leader(s, p, state),
                                      .is_corrupt = corruption_must_report(p)};
     if (out->successor != META_NOBODY) return true;
+    /* A replica that was reported as slow is offline already, but may still be eligible. */
+    if (out->disk == RPC_DISK_LOST && id_set_has(&state->elr, s->options->id)) return true;
     return (out->disk != RPC_DISK_HEALTHY) != id_set_has(&state->offline, s->options->id);
 }
 

@@ -39,9 +39,9 @@
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
-      1, "a log directory that the broker's last run did not use counts as complete") \
+      11, "a log directory that the broker's last run did not use counts as complete") \
     X(unreported_directory, DRAWN, \
-      1, "a replica whose directory was deleted counts as complete") \
+      19, "a replica whose directory was deleted counts as complete") \
     X(spare_28, DRAWN_BALANCER, \
       1, "a move to a full disk never ends") \
     X(mirror_accepts_writes, MIRROR, \

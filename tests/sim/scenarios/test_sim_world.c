@@ -1,8 +1,10 @@
 /* Tests the simulated world: what it guarantees to a process, and what it does not. */
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_world.h"
 
 #define PORT 9000
@@ -561,6 +563,66 @@ Test(sim_world, a_boot_changes_after_a_power_cut_and_the_device_after_a_wipe)
     cr_assert_str_eq(marks[0], marks[1]);
     cr_assert_str_neq(marks[1], marks[2]);
     cr_assert_str_neq(marks[2], marks[3]);
+    sim_close(sim);
+}
+
+/* ---- An operator's work with files. ---- */
+
+static void put_text(struct sim_node *node, const char *path, const char *text, enum fs_sync sync)
+{
+    cr_assert_eq(fs_replace_file_as(sim_node_fs(node), path, text, strlen(text), sync), 0);
+}
+
+static void expect_text(struct sim_node *node, const char *path, const char *text)
+{
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    cr_assert_eq(fs_read_file(sim_node_fs(node), path, 100, &bytes, &size), 0, "%s", path);
+    cr_assert_str_eq((const char *)bytes, text);
+    free(bytes);
+}
+
+Test(sim_world, a_copy_has_another_mark_and_a_snapshot_only_what_was_synced)
+{
+    struct sim_options o = sim_options_default(1);
+    struct sim *sim = sim_open(&o);
+    struct sim_node *node = sim_node_add(sim, "node", "a"), *archive = sim_files_archive(sim);
+    struct fs *fs = sim_node_fs(node);
+    char marks[2][64];
+    cr_assert_eq(fs->ops->mkdir(fs, "/d"), 0);
+    put_text(node, "/d/f", "synced", FS_SYNC_ALL);
+    put_text(node, "/d/f", "later", FS_SYNC_NOTHING);
+    cr_assert_eq(fs->ops->boot_mark(fs, "/d", marks[0], sizeof marks[0]), 0);
+    cr_assert(sim_files_copy(node, "/d", archive, "/x/current", SIM_COPY_CURRENT));
+    cr_assert(sim_files_copy(node, "/d", archive, "/x/synced", SIM_COPY_SYNCED));
+    expect_text(archive, "/x/current/f", "later");
+
+    put_text(node, "/d/g", "new", FS_SYNC_ALL);
+    cr_assert(sim_files_copy(archive, "/x/synced", node, "/d", SIM_COPY_CURRENT));
+    expect_text(node, "/d/f", "synced");
+    cr_assert_not(sim_files_exist(node, "/d/g"));
+    cr_assert_eq(sim_disk_used(node), strlen("synced"));
+    cr_assert_eq(fs->ops->boot_mark(fs, "/d", marks[1], sizeof marks[1]), 0);
+    cr_assert_str_neq(marks[0], marks[1]);
+    sim_close(sim);
+}
+
+Test(sim_world, a_mount_covers_what_was_written_to_its_mount_point)
+{
+    struct sim_options o = sim_options_default(1);
+    struct sim *sim = sim_open(&o);
+    struct sim_node *node = sim_node_add(sim, "node", "a");
+    cr_assert_eq(sim_node_fs(node)->ops->mkdir(sim_node_fs(node), "/d"), 0);
+    put_text(node, "/d/f", "disk", FS_SYNC_NOTHING);
+    sim_files_unmount(node, "/d");
+    cr_assert_not(sim_files_exist(node, "/d/f"));
+    expect_text(sim_files_archive(sim), SIM_FILES_UNMOUNTED "/a/d/f", "disk");
+
+    put_text(node, "/d/f", "meanwhile", FS_SYNC_NOTHING);
+    sim_files_mount(node, "/d");
+    expect_text(node, "/d/f", "disk");
+    sim_files_unmount(node, "/d");
+    expect_text(node, "/d/f", "meanwhile");
     sim_close(sim);
 }
 

@@ -7,6 +7,7 @@
 #include "common/wall_clock.h"
 #include "controller/state/internal.h"
 #include "journal/format/files.h"
+#include "proto/msg/admin/create_partitions.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
@@ -287,6 +288,27 @@ Test(directories, one_that_was_never_created_is_no_loss)
     cr_assert_eq(state()->leader_epoch, 2);
     cr_assert_not(replica(1)->loss.was_missing);
     put("a", "1");
+    cluster_rig_close(&rig);
+}
+
+/* The broker first reports a full disk, which leaves it eligible, and then a missing directory. */
+Test(directories, one_that_a_full_disk_has_delayed_is_created)
+{
+    open_cluster(2, 1);
+    create(2, DURABLE);
+    cluster_rig_run_ms(&rig, 5000);
+    kill_broker(2);
+    start(2);
+    wait_for_isr(2);
+    sim_disk_limit(broker(2)->node, sim_disk_used(broker(2)->node));
+    struct create_partitions_request_topic topic = {
+        .name = slice_of_text(CLUSTER_RIG_TOPIC), .count = 2, .assignments = {NULL, -1}};
+    cluster_rig_send(&rig, KAFKA_API_CREATE_PARTITIONS,
+                     &(struct create_partitions_request){.topics = {&topic, 1}, .timeout_ms = 100});
+    WAIT(meta_partition_find(image(), rig.topic_id, 1) != NULL);
+    WAIT(id_set_has(&meta_partition_find(image(), rig.topic_id, 1)->elr, 2));
+    sim_disk_limit(broker(2)->node, 1ull << 40);
+    WAIT(meta_partition_find(image(), rig.topic_id, 1)->isr.count == 2);
     cluster_rig_close(&rig);
 }
 
