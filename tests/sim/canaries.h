@@ -43,7 +43,7 @@
     X(unreported_directory, DRAWN, \
       19, "a replica whose directory was deleted counts as complete") \
     X(spare_28, DRAWN_BALANCER, \
-      1, "a move to a full disk never ends") \
+      3, "a move to a full disk never ends") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -307,7 +307,7 @@ enum canary_scenario {
     SCENARIO_SLOW_HEARTBEATS,
     SCENARIO_DRAWN,          /* What the seed draws, also the faults of operator_faults.h. */
     SCENARIO_DRAWN_BALANCER, /* The same, with the balancer. */
-    SCENARIO_SHARE, /* Only the members have faults. */
+    SCENARIO_SHARE,          /* Only the members have faults. */
     SCENARIO_SHARE_TRANSACTIONS,
     SCENARIO_SHARE_FAILOVERS,
     SCENARIO_SHARE_DEPOSED, /* Brokers lose the controllers, but not the share coordinator. */

@@ -683,7 +683,7 @@ static void next_injection(void *nemesis)
     struct nemesis *n = nemesis;
     if (n->is_over && !n->may_resume) return;
 
-    if (!n->is_over) inject(n);
+    if (!n->is_over && !operator_faults_watch_move(n)) inject(n);
     uint64_t pause_ms = n->cluster->options.fault_pause_ms;
     sim_at(n->cluster->sim, nemesis_now_us(n) + prng_range(&n->prng, 1, 2 * pause_ms) * 1000,
            next_injection, n);

@@ -12,6 +12,7 @@
 #define FOREIGN_DIR "/foreign"
 #define CHECK_INTERVAL_US 250000u
 #define STOP_AHEAD_MAX_US 2000000u
+#define FULL_MOVE_USUAL_US 1500000u
 #define FULL_MOVE_MAX_US 10000000u /* Without other faults; connections may have to time out. */
 #define NAMES_MAX 128
 
@@ -319,6 +320,16 @@ static const struct meta_topic *find_waiting_move(const struct meta_image *image
     return NULL;
 }
 
+bool operator_faults_watch_move(const struct nemesis *n)
+{
+    if (n->done[FAULT_fill_target] == 0) return false;
+
+    for (uint32_t i = 0; i < n->count; i++) {
+        if (!n->faults[i]->is_over && n->faults[i]->waited_us >= FULL_MOVE_USUAL_US) return true;
+    }
+    return false;
+}
+
 static void check_full_target(struct nemesis *n, struct fault *f)
 {
     struct cluster_node *node = f->a;
@@ -384,7 +395,7 @@ static void next_injection(void *nemesis)
     struct nemesis *n = nemesis;
     if (n->is_over && !n->may_resume) return;
 
-    if (!n->is_over) inject(n);
+    if (!n->is_over && !operator_faults_watch_move(n)) inject(n);
     uint64_t wait_us = draw(n, 1, 2 * n->cluster->options.operator_fault_pause_ms) * 1000;
     sim_at(n->cluster->sim, nemesis_now_us(n) + wait_us, next_injection, n);
 }

@@ -29,5 +29,7 @@ void operator_fault_end(struct fault *f);
 
 /* After each turn: fills the target of a move, if that fault waits for one. */
 void operator_faults_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor);
+/* True while a move waits unusually long for a full disk. A further fault would hide [stuck]. */
+bool operator_faults_watch_move(const struct nemesis *n);
 
 #endif
