@@ -171,6 +171,18 @@ static bool takes_data(enum fault_kind kind)
     return kind >= FAULT_unmount && kind <= FAULT_rm_running;
 }
 
+/* Like a replica that was absent, other files may hold a tail that a mirror's rewind has removed.
+ */
+static void note_other_files(struct nemesis *n, struct cluster_node *node)
+{
+    struct history *h = n->oracles->history;
+    nemesis_note_loss(n, node);
+    for (uint32_t i = 0; i < h->part_count && node->is_broker; i++) {
+        struct part_copy *copy = &h->parts[i].copy;
+        if (copy->unchecked != 0) copy->unchecked |= 1u << node->index;
+    }
+}
+
 static void stop_call(void *fault)
 {
     const struct fault *f = fault;
@@ -228,7 +240,7 @@ void operator_fault_begin(struct fault *f, uint64_t length_us)
     if (f->kind == FAULT_foreign_dir) use_foreign_dir(n, node);
     if (f->kind == FAULT_swap_dirs) cluster_set_dirs(node, CLUSTER_LOG_DIR_2, CLUSTER_LOG_DIR);
     node->has_wrong_key = f->kind == FAULT_wrong_key;
-    if (takes_data(f->kind)) nemesis_note_loss(n, node);
+    if (takes_data(f->kind)) note_other_files(n, node);
     cluster_start(node);
 }
 
@@ -244,7 +256,7 @@ void operator_fault_end(struct fault *f)
     if (f->kind == FAULT_old_disk) restore_backup(n, node);
     if (f->kind == FAULT_rm_stopped) remove_partitions(n, node);
     if (f->kind == FAULT_foreign_dir) sim_files_remove(node->node, FOREIGN_DIR);
-    if (takes_data(f->kind)) nemesis_note_loss(n, node);
+    if (takes_data(f->kind)) note_other_files(n, node);
     cluster_start(node);
 }
 

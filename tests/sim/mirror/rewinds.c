@@ -147,6 +147,7 @@ static void check_saved(struct mirror_history *m, uint32_t part)
     const struct history *h = m->own->history;
     const struct part_info *log = &h->parts[part];
     if (c->options.power != POWER_STAYS || c->options.disk_pause_ms > 0) return;
+    if (c->options.weights[FAULT_fill_target] > 0) return;
     if (log->is_compacted || log->copy.tail_count == 0) return;
 
     const struct topic_info *topic = &h->topics[log->topic];
