@@ -223,6 +223,7 @@ static bool lacks_space_for_move(const struct shard *s, const struct partition *
                                  const struct meta_partition *state)
 {
     int32_t id = s->options->id;
+    if (CANARY(spare_28)) return false;
     if (state->adding.count + state->removing.count == 0 || state->leader == META_NOBODY)
         return false;
     return !id_set_has(&state->isr, id) && !id_set_has(&state->removing, id) && space_is_lacking(p);
@@ -286,6 +287,8 @@ static bool needs_report(const struct shard *s, const struct partition *p,
                                      .successor = better_leader(s, p, state),
                                      .is_corrupt = corruption_must_report(p)};
     if (out->successor != META_NOBODY) return true;
+    /* A replica that was reported as slow is offline already, but may still be eligible. */
+    if (out->disk == RPC_DISK_LOST && id_set_has(&state->elr, s->options->id)) return true;
     return (out->disk != RPC_DISK_HEALTHY) != id_set_has(&state->offline, s->options->id);
 }
 

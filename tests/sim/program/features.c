@@ -4,6 +4,7 @@
 
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
+#include "tests/sim/faults/operator_faults.h"
 
 #define CROWDED_ONE_IN 16 /* These seeds multiply each chance, so that many have all features. */
 #define CROWDED_FACTOR 4
@@ -36,6 +37,7 @@ static const struct feature FEATURES[] = {
                                                              "some topics are compacted"},
     {"retention",    30, cluster_options_retention,    cluster_options_no_retention,
                                                              "some topics have a retention limit"},
+    {"operator",     45, operator_faults_draw,         NULL, "mistakes that must lose nothing"},
 };
 /* clang-format on */
 
