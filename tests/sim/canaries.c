@@ -188,4 +188,10 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         set_tiered_scenario(scenario, options);
     if (scenario == SCENARIO_MIRROR || scenario == SCENARIO_MIRROR_LOSSES)
         set_mirror_scenario(scenario, options);
+    if (scenario == SCENARIO_TIERED_ABSENCES) {
+        cluster_options_transactions(options);
+        cluster_options_tiered(options);
+    }
+    if (scenario == SCENARIO_ABSENCES || scenario == SCENARIO_TIERED_ABSENCES)
+        cluster_options_absences(options);
 }

@@ -38,6 +38,14 @@
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+    X(tombstones_early, ABSENCES, \
+      1, "compaction removes a tombstone that an absent replica has not seen") \
+    X(unproven_log_kept, ABSENCES, \
+      1, "a replica that is added again continues its old log") \
+    X(clock_unchecked, ABSENCES, \
+      1, "data expire by a clock that is far ahead") \
+    X(spare_23, TIERED_ABSENCES, \
+      1, "a log that is reset before the marker of an aborted transaction gets no marker") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -311,6 +319,8 @@ enum canary_scenario {
     SCENARIO_TIERED_UNCLEAN,
     SCENARIO_MIRROR,        /* Only the link has faults. A failover and a reversal follow. */
     SCENARIO_MIRROR_LOSSES, /* The source deletes topics, and has an unclean election. */
+    SCENARIO_ABSENCES,      /* These two only force features. */
+    SCENARIO_TIERED_ABSENCES,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

@@ -47,6 +47,7 @@ static const char USAGE[] =
     "  --share           run share groups instead of consumers and their groups\n"
     "  --tiered          tier all topics to a simulated S3 server\n"
     "  --mirror          run a second cluster that mirrors the first one, and takes over\n"
+    "  --absences        nodes and clients stay away for longer than all timers\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --half 1|2        with --canaries: only those with an odd, or an even, stored seed\n"
@@ -78,6 +79,7 @@ struct flags {
     bool has_share;
     bool has_tiers;
     bool has_mirror;
+    bool has_absences;
     bool has_security;
     bool draws_no_security;
     bool makes_table;
@@ -118,6 +120,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
             cluster_options_security(&o);
         if (f->has_share) cluster_options_share(&o);
         if (f->has_tiers) cluster_options_tiered(&o);
+        if (f->has_absences) cluster_options_absences(&o);
     }
     o.world.verbose = f->verbose;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
@@ -163,6 +166,7 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
     if (f->has_share) (void)fprintf(to, " --share");
     if (f->has_tiers) (void)fprintf(to, " --tiered");
     if (f->has_mirror) (void)fprintf(to, " --mirror");
+    if (f->has_absences) (void)fprintf(to, " --absences");
     if (f->has_security) (void)fprintf(to, " --security");
     if (draws_security(f, seed) != cluster_options_draws_security(seed))
         (void)fprintf(to, " --no-security");
@@ -734,6 +738,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--share", &f->has_share},
         {"--tiered", &f->has_tiers},
         {"--mirror", &f->has_mirror},
+        {"--absences", &f->has_absences},
         {"--security", &f->has_security},
         {"--no-security", &f->draws_no_security},
         {"--whole", &f->is_canary_disabled},

@@ -20,6 +20,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'oracles/idle_partitions.c', 'oracles/leases.c', 'main.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
   'oracles/rings.c', 'run.c', 'oracles/compaction_check.c', 'clients/txn_errors.c', 'clients/txn_filter.c', 'oracles/txn_history.c',
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
+  'faults/absences.c', 'faults/absence_options.c', 'clients/mover.c', 'oracles/expiry.c', 'oracles/true_time.c',
   'balance_phase.c', 'oracles/balancer.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',
   'mirror/operator.c', 'mirror/probe_client.c', 'mirror/rewinds.c',

@@ -387,6 +387,7 @@ static void open_members(struct run *r)
 {
     CHECK(r->cluster.options.member_count <= CLIENTS_MAX);
     r->groups.sim = r->cluster.sim;
+    r->groups.cluster = &r->cluster;
     for (uint32_t i = 0; i < r->cluster.options.member_count; i++) {
         r->members[r->member_count++] = member_open(&r->cluster, &r->history, &r->groups, i);
     }
@@ -447,10 +448,11 @@ static bool safety(struct run *r)
         if (o->tier.restores) r->restore_client = restore_client_open(&r->oracles.tiers);
         store_faults_begin(&r->store_faults, &r->cluster);
     }
+    absences_begin(&r->absences);
     for (;;) {
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
-        if (is_enough || passed_ms >= o->duration_max_ms) return true;
+        if (is_enough || passed_ms >= o->duration_max_ms) return absences_end(&r->absences);
         if (!sim_run_for_ms(r->cluster.sim, 1000)) return false;
     }
 }
@@ -589,6 +591,7 @@ bool run_await_health(struct run *r)
 
 bool run_start(struct run *r)
 {
+    absences_open(&r->absences, r);
     start_nodes(&r->cluster);
     open_clients(r);
     if (r->cluster.options.mirror.is_target) return run_await_health(r);
@@ -665,6 +668,7 @@ void run_close(struct run *r)
     for (uint32_t i = 0; i < r->worker_count; i++) client_close(r->workers[i]);
     access_history_close(&r->oracles.access);
     group_history_close(&r->groups);
+    absences_close(&r->absences);
     nemesis_close(&r->nemesis);
     oracles_close(&r->oracles);
     history_free(&r->history);
@@ -682,6 +686,7 @@ static void print_clients(const struct run *r, FILE *out)
     if (r->member_count > 0) group_history_print(&r->groups, out);
     for (uint32_t i = 0; i < r->worker_count; i++) share_member_print(r->workers[i], out);
     admin_print(r->admin, out);
+    absences_print(&r->absences, out);
 }
 
 static void print_failure(struct run *r, const char *violation, FILE *logs, FILE *failure_report)

@@ -2,6 +2,7 @@
 #ifndef TESTS_SIM_RUN_STATE_H
 #define TESTS_SIM_RUN_STATE_H
 
+#include "tests/sim/faults/absences.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/oracles/full_disk.h"
 #include "tests/sim/oracles/rings.h"
@@ -16,6 +17,7 @@ struct run {
     struct history history;
     struct oracles oracles;
     struct nemesis nemesis;
+    struct absences absences;
     struct client *admin;
     uint32_t producer_count;
     struct client *producers[CLIENTS_MAX];

@@ -276,10 +276,22 @@ static void on_event(struct client *c, const struct env_event *e)
     }
 }
 
+/* Returns 0 if the client is not away. */
+static uint64_t away_ms(const struct client *c)
+{
+    uint64_t now_us = sim_now_us(c->cluster->sim), until_us = c->cluster->clients_away_until_us;
+    if (until_us < c->away_until_us) until_us = c->away_until_us;
+    return until_us > now_us ? (until_us - now_us) / 1000 + 1 : 0;
+}
+
 static uint64_t client_turn(void *actor, const struct env_event *events, uint32_t count)
 {
     struct client *c = actor;
     for (uint32_t i = 0; i < count; i++) on_event(c, &events[i]);
+    if (away_ms(c) > 0) {
+        for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) client_disconnect(c, i);
+        return send_late(c, env_now_ms(c->env) + away_ms(c));
+    }
     check_timeouts(c);
     request_metadata(c);
     uint64_t next = send_late(c, c->kind->turn(c));

@@ -84,6 +84,7 @@ struct client {
     struct writer out;
     bool is_slow;  /* Reduces the load so that lagging replicas can catch up. */
     bool is_quiet; /* The run is over: starts no new work. */
+    uint64_t away_until_us; /* Until then it has no connections, and does nothing. */
 
     /* While this is not 0, requests arrive that much later, and their responses are discarded. */
     uint64_t delay_ms;

@@ -32,6 +32,7 @@ struct client *consumer_open_moved(struct cluster *cluster, struct txn_history *
 int64_t consumer_position(const struct client *c, uint32_t part); /* -1: not started. */
 /* Reads all partitions again, or only every second one. */
 void consumer_rewind(struct client *c, bool is_partial);
+void consumer_rewind_soon(struct client *c); /* All partitions, in one of the next turns. */
 void consumer_print(const struct client *c, FILE *to);
 
 /* A group member that uses the classic protocol (group_history.h). */

@@ -39,6 +39,7 @@
 #define START_TURNS 2000 /* On average. */
 #define TIERED_START_TURNS 600
 #define MOVE_TURNS 60
+#define REWIND_MAX_MS 1000
 #define CATCH_UP_BYTES (1u << 20) /* After the faults end. */
 
 /* A partition's state in a broker's fetch session. */
@@ -101,6 +102,7 @@ struct consumer_client {
     struct mirror_counts *moves;
     bool reads_committed;
     bool has_rewound;  /* After the faults. */
+    uint64_t rewind_ms; /* 0: none is planned. */
     uint32_t pause_ms; /* At most, between two fetches from a broker. */
     bool sends_epoch;
     const char *rack; /* "": none. */
@@ -706,6 +708,11 @@ void consumer_rewind(struct client *c, bool is_partial)
     start_again(s);
 }
 
+void consumer_rewind_soon(struct client *c)
+{
+    consumer_of(c)->rewind_ms = env_now_ms(c->env) + prng_range(&c->prng, 1, REWIND_MAX_MS);
+}
+
 static void commit(struct consumer_client *s)
 {
     for (uint32_t i = 0; i < s->read_count; i++) {
@@ -719,6 +726,10 @@ static uint64_t turn(struct client *c)
     if (s->assigned_at != c->metadata_count) assign_all(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, COMMIT_TURNS)) commit(s);
     if (!c->is_slow && prng_chance(&c->prng, 1, START_TURNS)) start_again(s);
+    if (s->rewind_ms > 0 && env_now_ms(c->env) >= s->rewind_ms) {
+        s->rewind_ms = 0;
+        consumer_rewind(c, false);
+    }
     bool may_move = s->origin != NULL && s->read_count > 0 &&
                     c->history->parts[s->reads[0].part].copy.is_mirrored;
     if (may_move && !c->is_slow && prng_chance(&c->prng, 1, MOVE_TURNS)) start_again(s);

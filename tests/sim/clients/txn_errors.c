@@ -32,15 +32,20 @@ static bool has_new_coordinator(const struct history *h, uint64_t since_us)
     return false;
 }
 
-/* A new coordinator compares its wall clock with that of the previous one. */
-static bool may_have_passed(const struct history *h, uint64_t since_us, uint64_t duration_ms)
+/* A new coordinator compares its wall clock with that of the previous one. One clock that is far
+ * ahead can abort a transaction, but expires no ID (DESIGN 8). */
+static bool may_have_passed(const struct history *h, uint64_t since_us, uint64_t duration_ms,
+                            int16_t error)
 {
     uint64_t passed_ms = (sim_now_us(h->sim) - since_us) / 1000 + ROUNDING_MS;
     if (passed_ms >= duration_ms) return true;
     if (!has_new_coordinator(h, since_us)) return false;
 
     uint64_t skew_ms = 2 * (uint64_t)h->cluster->options.world.wall_skew_max_ms;
-    return passed_ms + skew_ms >= duration_ms || sim_counts(h->sim)->wall_jumps > 0;
+    if (passed_ms + skew_ms >= duration_ms) return true;
+    if (error == KAFKA_INVALID_PRODUCER_ID_MAPPING && h->cluster->options.absence.length_ms > 0)
+        return false;
+    return sim_counts(h->sim)->wall_jumps > 0;
 }
 
 void txn_errors_check(struct txn_history *t, const struct txn_sender *who,
@@ -52,11 +57,11 @@ void txn_errors_check(struct txn_history *t, const struct txn_sender *who,
         if (may_be_replaced(t, who, times)) return;
         if (times->may_be_cancelled && error != KAFKA_INVALID_PRODUCER_ID_MAPPING) return;
         if (error == KAFKA_INVALID_PRODUCER_ID_MAPPING &&
-            may_have_passed(h, times->active_us, expiry_ms)) {
+            may_have_passed(h, times->active_us, expiry_ms, error)) {
             t->counts.ids_expired++;
             return;
         }
-        if (may_have_passed(h, times->begin_us, times->timeout_ms)) {
+        if (may_have_passed(h, times->begin_us, times->timeout_ms, error)) {
             t->counts.timeouts++;
             return;
         }

@@ -140,6 +140,12 @@ struct mirror_run_options {
     uint32_t operator_pause_ms; /* Between the operator's actions; 0: none. */
 };
 
+struct absence_options {
+    uint32_t length_ms;     /* Of each absence; 0: the run has none. */
+    uint32_t idle_ms;       /* The first ones last this much longer, without clients and faults. */
+    int64_t clock_ahead_ms; /* Of one host, at times; 0: never. */
+};
+
 struct cluster_options {
     uint64_t seed;
     struct sim_options world;
@@ -184,6 +190,7 @@ struct cluster_options {
     struct share_group_options share_groups[CLUSTER_SHARE_GROUPS_MAX];
     struct tier_run_options tier;
     struct mirror_run_options mirror;
+    struct absence_options absence;
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -222,6 +229,8 @@ void cluster_options_mirror(struct cluster_options *o);
 struct cluster_options cluster_options_target(const struct cluster_options *source);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
 void cluster_options_balancer(struct cluster_options *o);
+/* Adds long absences and a wrong clock, and shortens the timers. Call it after all features. */
+void cluster_options_absences(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
 void cluster_options_no_faults(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */
@@ -284,6 +293,7 @@ struct cluster {
     uint32_t corruption_count; /* Corruptions that may still exist. */
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];
     bool has_corrupt; /* This run has injected corruption. */
+    uint64_t clients_away_until_us; /* As away_until_us of each client. */
 };
 
 /* The world's hooks must be set in options->world. Starts no node. */

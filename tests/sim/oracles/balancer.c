@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/config/topic_configs.h"
+#include "tests/sim/oracles/true_time.h"
 
 #define CLOCK_SLACK_MS 50 /* The wall clock and the monotonic one round differently. */
 
@@ -104,8 +105,9 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     if (o->cluster->options.first_broker_count == 0) return;
 
     const struct meta_image *image = &o->committed_image;
+    int64_t wall_ms = true_time_of(o->cluster, batch->wall_ms);
     if (term != image->term) {
-        for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) o->balancer.away_ms[i] = batch->wall_ms;
+        for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) o->balancer.away_ms[i] = wall_ms;
         o->balancer.stop_ms = 0;
     }
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
@@ -117,7 +119,7 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     uint32_t begun = 0;
     for (const struct meta_record *r = batch->records; r < batch->records + batch->count; r++) {
         if (r->kind == META_BROKER || r->kind == META_BROKER_STATE)
-            note_broker(o, r, batch->wall_ms);
+            note_broker(o, r, wall_ms);
         const struct meta_topic *t =
             r->kind == META_PARTITION ? meta_topic_by_id(image, r->partition.topic_id) : NULL;
         if (t == NULL || (uint32_t)r->partition.partition >= t->partition_count) continue;
@@ -125,9 +127,9 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
         const struct meta_partition *from = &t->partitions[r->partition.partition];
         if (from->move_reason != META_MOVE_NONE) check_completion(o, from, r, t->name);
         if (!is_own || from->move_reason != META_MOVE_NONE) continue;
-        check_cluster(o, batch->wall_ms);
+        check_cluster(o, wall_ms);
         if (r->partition.move_reason == META_MOVE_HEAL)
-            check_heal(o, from, r, batch->wall_ms);
+            check_heal(o, from, r, wall_ms);
         else
             begun += r->partition.move_reason != META_MOVE_NONE;
     }

@@ -5,11 +5,33 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "tests/sim/oracles/true_time.h"
+
+#define RESPONSE_MAX_US 10000000 /* Members wait no longer for the response to a commit. */
+
+/* Forgets the group if it may have been deleted. */
+static void maybe_expire(struct group_history *n, uint32_t group)
+{
+    if (n->cluster->options.absence.length_ms == 0) return;
+    uint64_t used_us = n->acked_us[group] > RESPONSE_MAX_US ? n->acked_us[group] - RESPONSE_MAX_US : 0;
+    if (n->acked_us[group] > 0 && !true_time_expires_offsets(n->cluster, used_us)) return;
+
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < n->count; i++) {
+        if (n->owners[i].group != group) n->owners[kept++] = n->owners[i];
+    }
+    n->count = kept;
+    n->newest[group] = 0;
+    n->acked_us[group] = 0;
+    memset(n->acked[group], 0, sizeof n->acked[group]);
+    memset(n->taken[group], 0, sizeof n->taken[group]);
+}
 
 void group_history_owner(struct group_history *n, uint32_t group, int32_t generation,
                          uint32_t partition_index, const char *who)
 {
     CHECK(group < GROUPS_MAX);
+    maybe_expire(n, group);
     if (n->newest[group] < generation) n->newest[group] = generation;
     for (uint32_t i = n->count; i-- > 0;) {
         const struct partition_owner *o = &n->owners[i];
@@ -46,6 +68,7 @@ void group_history_taken(struct group_history *n, uint32_t group, int32_t epoch,
                          uint32_t partition_index)
 {
     CHECK(group < GROUPS_MAX && partition_index < GROUP_PARTITIONS_MAX);
+    maybe_expire(n, group);
     if (n->taken[group][partition_index] < epoch) n->taken[group][partition_index] = epoch;
 }
 
@@ -53,6 +76,7 @@ void group_history_tried(struct group_history *n, uint32_t group, uint32_t parti
                          int64_t offset)
 {
     CHECK(partition_index < GROUP_PARTITIONS_MAX);
+    maybe_expire(n, group);
     if (n->tried[group][partition_index] < offset) n->tried[group][partition_index] = offset;
 }
 
@@ -61,6 +85,7 @@ void group_history_acked(struct group_history *n, uint32_t group, uint32_t parti
 {
     CHECK(offset <= n->tried[group][partition_index]);
     n->commits++;
+    n->acked_us[group] = sim_now_us(n->sim);
     if (n->acked[group][partition_index] < offset) n->acked[group][partition_index] = offset;
 }
 
@@ -68,6 +93,8 @@ void group_history_fetched(struct group_history *n, uint32_t group, uint32_t par
                            int64_t offset, int64_t acked, const char *who)
 {
     n->fetches++;
+    maybe_expire(n, group);
+    if (acked > n->acked[group][partition_index]) acked = n->acked[group][partition_index];
     if (offset < acked) {
         sim_violation(n->sim,
                       "[back] %s fetched committed offset %lld for partition %u of group g%u, but "

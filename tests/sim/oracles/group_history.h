@@ -8,6 +8,9 @@
  *   [back]     A fetched offset is never below an acknowledged commit.
  *   [invented] A fetched offset is never above every attempted commit.
  *
+ * A group without members loses its offsets after offsets.retention.minutes, and is deleted when it
+ * has none. Its generations then begin again.
+ *
  * The partitions are those of topic t0. A static member is identified by its instance id.
  */
 #ifndef TESTS_SIM_ORACLES_GROUP_HISTORY_H
@@ -32,6 +35,7 @@ struct partition_owner {
 /* Zeroed is empty. */
 struct group_history {
     struct sim *sim;
+    const struct cluster *cluster;
     uint32_t count;
     uint32_t capacity;
     struct partition_owner *owners;
@@ -40,6 +44,7 @@ struct group_history {
     int64_t tried[GROUPS_MAX][GROUP_PARTITIONS_MAX];
     /* Consumer protocol: the latest epoch in which a member acquired the partition. */
     int32_t taken[GROUPS_MAX][GROUP_PARTITIONS_MAX];
+    uint64_t acked_us[GROUPS_MAX]; /* Of the last commit; 0: the group may have no offsets. */
     /* Totals. */
     uint64_t commits;
     uint64_t fetches;

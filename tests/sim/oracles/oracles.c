@@ -12,6 +12,7 @@
 #include "tests/sim/oracles/idle_partitions.h"
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/oracles/oracles_meta.h"
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/share/share_outcomes.h"
 #include "tests/sim/tiered/bucket_check.h"
 
@@ -224,6 +225,17 @@ static void check_stable(struct oracles *o, struct cluster_node *n, const struct
     txn_history_check_stable(&o->txns, part, now, sim_node_name(n->node));
 }
 
+static void accept_retention(struct oracles *o, struct cluster_node *n, uint32_t part, int64_t start)
+{
+    struct part_info *log = &o->history->parts[part];
+    bool is_by_time = o->cluster->options.retention_bytes == 0 && !log->copy.is_mirrored;
+    if (is_by_time && !true_time_expires_records(o->history, part, start)) {
+        sim_violation(o->cluster->sim, "[early] %s has deleted %s below %lld before retention.ms",
+                      sim_node_name(n->node), history_part_name(o->history, part), (long long)start);
+    }
+    log->delete_before = start;
+}
+
 static void check_partition(struct oracles *o, struct cluster_node *n, const struct partition *p,
                             struct partition_cache *note)
 {
@@ -273,7 +285,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     mirror_history_replica(o->mirror, part, p, sim_node_name(n->node));
     if (o->tiers.history == NULL && log->delete_before < p->replica.log_start &&
         cluster_has_retention(o->cluster, p->topic))
-        log->delete_before = p->replica.log_start;
+        accept_retention(o, n, part, p->replica.log_start);
     if (view->watermark != view->read_up_to) read_committed(o, n, p, part, view);
     view->read_up_to = view->watermark;
     bool has_changed = view->leader_epoch != led_epoch || view->local_start != p->replica.log_start;

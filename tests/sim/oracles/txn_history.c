@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/world/grown.h"
 
 void txn_history_close(struct txn_history *t)
@@ -28,7 +29,7 @@ uint32_t txn_history_begin(struct txn_history *t, uint32_t id)
     CHECK(id < CLUSTER_TXN_IDS_MAX);
 
     t->txns = grown32(t->txns, t->txn_count, &t->txn_capacity, sizeof t->txns[0]);
-    t->txns[t->txn_count++] = (struct txn_info){.id = id, .marker_epoch = -1};
+    t->txns[t->txn_count++] = (struct txn_info){.id = id, .begun_us = sim_now_us(t->history->sim), .marker_epoch = -1};
     return t->txn_count;
 }
 
@@ -296,7 +297,10 @@ void txn_history_read(struct txn_history *t, uint32_t part, int64_t offset, bool
 void txn_history_fetched(struct txn_history *t, uint32_t id, int64_t offset, int64_t offset_min,
                          const char *who)
 {
-    if (offset < offset_min) {
+    bool may_have_expired =
+        offset == 0 && offset_min > 0 &&
+        true_time_expires_offsets(t->history->cluster, t->txns[offset_min - 1].begun_us);
+    if (offset < offset_min && !may_have_expired) {
         sim_violation(
             t->history->sim,
             "[offsets] %s returned the stable offset %lld for x%u, but %lld was committed", who,

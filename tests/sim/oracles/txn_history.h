@@ -38,6 +38,7 @@ enum txn_outcome { OUTCOME_OPEN, OUTCOME_COMMITTED, OUTCOME_ABORTED };
 /* A transaction's number is its index in `txns` plus 1. It commits its number as its offset. */
 struct txn_info {
     uint32_t id; /* Index of the transactional ID. */
+    uint64_t begun_us;
     bool has_offset;
     bool wants_commit;
     bool is_copy;   /* One span of a transaction of the other cluster. */

@@ -20,9 +20,12 @@ struct restored {
     struct meta_tier tier;
     struct saved_tier saved;
     int64_t position;
+    int64_t added_end; /* Of the markers that this pass has read past the source. */
     int64_t last[HISTORY_KEYS]; /* By key: the last offset that this pass has read. */
     bool is_last_pass;          /* It has begun without the source. */
     bool is_done;
+    uint32_t unended_count;
+    int64_t unended[CLUSTER_TXN_IDS_MAX]; /* Producers whose abort marker the source lacks. */
 };
 
 struct restore_client {
@@ -97,8 +100,28 @@ static void copy_partition(struct restore_client *r, const struct remote_dir *to
 static void begin_pass(const struct restore_client *r, struct restored *p)
 {
     p->position = p->tier.start;
+    p->added_end = p->tier.end;
     p->is_last_pass = r->is_source_removed;
     for (uint32_t i = 0; i < HISTORY_KEYS; i++) p->last[i] = -1;
+}
+
+/* Without a marker, the next commit of such a producer would end the aborted transaction. */
+static void find_unended(struct restore_client *r, struct restored *p)
+{
+    const struct part_info *log = &r->c.history->parts[p->source];
+    /* A leader that cannot read the last object writes no markers, and reads do without them. */
+    if (p->tier.is_copy || r->c.cluster->options.tier.damages_objects) return;
+
+    const struct txn_part *txns = txn_history_update(r->tiers->txns, p->source);
+    for (uint32_t i = 0; i < txns->span_count && p->unended_count < CLUSTER_TXN_IDS_MAX; i++) {
+        const struct txn_span *span = &txns->spans[i];
+        if (span->outcome != OUTCOME_ABORTED || span->first_offset >= p->tier.end) continue;
+        if (span->first_offset < p->tier.start || span->first_offset < log->delete_before) continue;
+
+        const struct committed_batch *b = history_find(r->c.history, p->source, span->first_offset);
+        while (!b->is_marker || b->producer_id != span->producer_id) b++;
+        if (b->base_offset >= p->tier.end) p->unended[p->unended_count++] = span->producer_id;
+    }
 }
 
 static void take_snapshot(struct restore_client *r, const struct meta_topic *source)
@@ -110,6 +133,7 @@ static void take_snapshot(struct restore_client *r, const struct meta_topic *sou
         struct remote_dir to = layout_partition(&dir, (int32_t)i);
         r->parts[i].source = history_part(r->c.history, source->id, source->name, (int32_t)i);
         copy_partition(r, &to, &r->parts[i]);
+        find_unended(r, &r->parts[i]);
         begin_pass(r, &r->parts[i]);
     }
 }
@@ -168,7 +192,7 @@ static bool send_fetch(struct restore_client *r, const struct meta_topic *topic)
     struct fetch_request_partition partition;
     kafka_defaults(&schema_fetch_request_partition, &partition);
     partition.partition = (int32_t)r->number;
-    partition.fetch_offset = p->position;
+    partition.fetch_offset = p->position < p->tier.end ? p->position : p->added_end;
     partition.partition_max_bytes = 1 << 20;
     struct fetch_request_topic entry = {.topic_id = topic->id, .partitions = {&partition, 1}};
     struct fetch_request q;
@@ -227,7 +251,7 @@ static void take_records(struct restore_client *r, struct restored *p, struct sl
 }
 
 /* The leader ends the transactions whose markers the source had not uploaded. */
-static void check_added(const struct restore_client *r, const struct restored *p,
+static void check_added(const struct restore_client *r, struct restored *p,
                         struct slice batch, const struct record_batch_header *header)
 {
     struct txn_marker marker;
@@ -235,6 +259,10 @@ static void check_added(const struct restore_client *r, const struct restored *p
         report(r, header->base_offset, "is past the end of the source");
         return;
     }
+    for (uint32_t i = 0; i < p->unended_count && !marker.is_commit; i++) {
+        if (p->unended[i] == marker.producer_id) p->unended[i] = p->unended[--p->unended_count];
+    }
+    p->added_end = header->base_offset + 1;
     int64_t start = r->c.history->parts[p->source].delete_before;
     for (int64_t offset = p->tier.end - 1; offset >= start; offset--) {
         const struct committed_batch *b = history_find(r->c.history, p->source, offset);
@@ -268,7 +296,7 @@ static void on_fetched(struct restore_client *r, const struct fetch_response *m)
         if (txn_filter_delivers(&filter, batch, &header)) take_records(r, p, batch);
         skip_to(r, p, batch_last_offset(&header) + 1);
     }
-    if (p->position < p->tier.end) return;
+    if (p->position < p->tier.end || (p->is_last_pass && p->unended_count > 0)) return;
 
     if (p->position > p->tier.end) report(r, p->position - 1, "is past the end of the source");
     if (p->tier.is_copy) bucket_check_values(r->tiers, p->source, p->last, p->tier.end, TOPIC);
@@ -310,6 +338,7 @@ const char *restore_client_what_is_left(const struct client *c)
     if (!r->is_source_removed) return TOPIC " still needs its source";
 
     for (uint32_t i = 0; i < r->count; i++) {
+        if (r->parts[i].unended_count > 0) return TOPIC " has an aborted transaction without a marker";
         if (!r->parts[i].is_done) return TOPIC " cannot be read to its end";
     }
     return NULL;
@@ -332,6 +361,8 @@ struct client *restore_client_open(struct tier_history *tiers)
     r->source_index = cluster->options.topic_count - 1;
     client_open(&r->c, cluster, tiers->history, "restore-client", 12300);
     client_require_version(&r->c, KAFKA_API_FETCH, 13);
+    if (cluster->options.absence.length_ms > 0 && prng_chance(&r->c.prng, 2, 3))
+        r->source_index = 0; /* The last topic is mostly compacted. */
     r->c.wants_metadata = false;
     uint64_t duration_ms = cluster->options.duration_ms;
     r->next_ms =

@@ -22,7 +22,7 @@ static void switch_outage(void *faults)
     if (f->is_over) return;
 
     if (c->s3.outage != OUTAGE_NONE) {
-        c->s3.outage = OUTAGE_NONE;
+        if (!f->is_held) c->s3.outage = OUTAGE_NONE;
         call_within(f, 2 * c->options.tier.outage_pause_ms, switch_outage);
         return;
     }
@@ -62,6 +62,13 @@ void store_faults_begin(struct store_faults *f, struct cluster *cluster)
     cluster->s3.faults = o->faults;
     if (o->outage_pause_ms > 0) call_within(f, o->outage_pause_ms, switch_outage);
     if (o->damages_objects) call_within(f, 4000, damage_objects);
+}
+
+void store_faults_hold(struct store_faults *f, bool is_down)
+{
+    f->is_held = is_down;
+    f->cluster->s3.outage = is_down ? draw_outage(f) : OUTAGE_NONE;
+    f->cluster->s3.outage_node = NULL;
 }
 
 void store_faults_end(struct store_faults *f, bool stays_down)

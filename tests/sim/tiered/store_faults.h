@@ -8,10 +8,14 @@
 struct store_faults {
     struct cluster *cluster;
     struct prng prng;
+    bool is_held; /* The outage does not end by its schedule. */
     bool is_over;
 };
 
 void store_faults_begin(struct store_faults *f, struct cluster *cluster);
+
+/* Begins or ends an outage for all brokers. */
+void store_faults_hold(struct store_faults *f, bool is_down);
 
 /* Repairs all objects, and ends all faults. If `stays_down`, an outage for all brokers follows,
  * until the next call. */

@@ -4,6 +4,7 @@
 
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/tier.h"
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/world/grown.h"
 
 #define RECORD_MAX_BYTES 220 /* With the header of its batch. */
@@ -56,28 +57,13 @@ uint64_t tier_history_bytes_from(const struct tier_history *t, uint32_t part, in
     return bytes;
 }
 
-static bool is_expired(const struct tier_history *t, uint32_t part, int64_t start)
-{
-    const struct cluster_options *o = &t->history->cluster->options;
-    const struct part_info *log = &t->history->parts[part];
-    if (o->weights[FAULT_wall_jump] > 0) return true;
-
-    int64_t now_ms = SIM_WALL_START_MS + (int64_t)(sim_now_us(t->history->sim) / 1000);
-    int64_t limit_ms = now_ms + 3 * o->world.wall_skew_max_ms - o->tier.retention_ms;
-    for (uint32_t i = 0; i < log->batch_count && log->batches[i].base_offset < start; i++) {
-        const struct committed_batch *b = &log->batches[i];
-        if (b->last_offset >= log->delete_before && b->timestamp_ms > limit_ms) return false;
-    }
-    return true;
-}
-
 /* As in Kafka, records above the high watermark count for the size. */
 static bool is_past_retention(struct tier_history *t, uint32_t part, int64_t start)
 {
     const struct history *h = t->history;
     const struct cluster_options *o = &h->cluster->options;
     if (!cluster_has_retention(h->cluster, h->topics[h->parts[part].topic].name)) return false;
-    if (o->retention_bytes == 0) return is_expired(t, part, start);
+    if (o->retention_bytes == 0) return true_time_expires_records(h, part, start);
 
     uint64_t above = (uint64_t)tier_history_part(t, part)->uncommitted_max * RECORD_MAX_BYTES;
     return tier_history_bytes_from(t, part, start) + above >= o->retention_bytes;

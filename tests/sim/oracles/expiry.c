@@ -1,0 +1,151 @@
+#include "tests/sim/oracles/expiry.h"
+
+#include <inttypes.h>
+
+#include "broker/partition/state/types.h"
+#include "common/base/check.h"
+#include "tests/sim/oracles/true_time.h"
+
+/* One replica is being read. */
+struct scan {
+    struct oracles *o;
+    uint32_t part;
+    const char *who;
+    int64_t start;
+    int64_t end;                /* Its high watermark. */
+    int64_t last[HISTORY_KEYS]; /* By key: the offset of its last committed record; -1: none. */
+    uint32_t aborted_count;
+    struct {
+        int64_t offset;
+        int64_t marker_offset;
+    } aborted[HISTORY_KEYS]; /* Batches whose markers have not been read yet. */
+};
+
+static void note_aborted(struct scan *s, const struct committed_batch *b)
+{
+    const struct part_info *log = &s->o->history->parts[s->part];
+    const struct committed_batch *marker = b, *end = log->batches + log->batch_count;
+    while (marker < end && !(marker->is_marker && marker->producer_id == b->producer_id)) marker++;
+    if (marker == end || marker->base_offset >= s->end) return;
+
+    for (uint32_t i = 0; i < s->aborted_count; i++) {
+        if (s->aborted[i].marker_offset == marker->base_offset) return;
+    }
+    if (s->aborted_count == HISTORY_KEYS) return; /* The first ones are reported. */
+    s->aborted[s->aborted_count].offset = b->base_offset;
+    s->aborted[s->aborted_count++].marker_offset = marker->base_offset;
+}
+
+static void note_marker(struct scan *s, int64_t offset)
+{
+    for (uint32_t i = 0; i < s->aborted_count; i++) {
+        if (s->aborted[i].marker_offset == offset) s->aborted[i] = s->aborted[--s->aborted_count];
+    }
+}
+
+static bool visit_batch(void *scan, struct slice batch, const struct record_batch_header *header)
+{
+    struct scan *s = scan;
+    const struct committed_batch *b = history_find(s->o->history, s->part, header->base_offset);
+    if (b == NULL || b->last_offset < s->start || header->record_count == 0) return true;
+    if (b->is_marker) {
+        note_marker(s, b->base_offset);
+        return true;
+    }
+    enum txn_outcome outcome = txn_history_outcome(&s->o->txns, s->part, b);
+    if (outcome == OUTCOME_ABORTED) note_aborted(s, b);
+    if (outcome != OUTCOME_COMMITTED) return true;
+
+    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record record;
+    while (kafka_record_next(&cursor, &record)) {
+        CHECK(record.key.size == 1 && record.key.data[0] < HISTORY_KEYS);
+        if (record.offset >= s->start) s->last[record.key.data[0]] = record.offset;
+    }
+    return true;
+}
+
+static void check_key(const struct scan *s, uint8_t key, int64_t newest)
+{
+    const struct history *h = s->o->history;
+    const struct committed_batch *b = history_find(h, s->part, newest);
+    if (b == NULL || b->is_marker || newest < s->start || newest >= s->end) return;
+    uint64_t id = b->first_id + (uint64_t)(newest - b->base_offset);
+    if (s->last[key] == newest || history_key(id) != key || !history_is_tombstone(h, id)) return;
+
+    const struct committed_batch *kept = history_find(h, s->part, s->last[key]);
+    if (kept != NULL &&
+        !history_is_tombstone(h, kept->first_id + (uint64_t)(s->last[key] - kept->base_offset))) {
+        sim_violation(h->sim,
+                      "[revived] %s has key %u at %" PRId64 " of %s, but not its tombstone at "
+                      "%" PRId64,
+                      s->who, key, s->last[key], history_part_name(h, s->part), newest);
+    }
+    /* A new replica does not copy what a leader has deleted. */
+    if (newest < h->parts[s->part].delete_before || h->parts[s->part].copy.end > newest) return;
+    if (true_time_has_passed(h->cluster, b->since_us, h->cluster->options.delete_retention_ms))
+        return;
+    sim_violation(h->sim, "[early] %s lacks the tombstone at %" PRId64 " of %s after %" PRIu64 " ms",
+                  s->who, newest, history_part_name(h, s->part),
+                  (sim_now_us(h->sim) - b->since_us) / 1000);
+}
+
+static void check_replica(struct oracles *o, uint32_t part, struct cluster_node *n)
+{
+    const struct part_info *log = &o->history->parts[part];
+    const struct partition *p = cluster_replica(n, o->history->topics[log->topic].id, log->number);
+    if (p == NULL || p->replica.leader_epoch != oracles_partition(o, part)->leader_epoch) return;
+
+    struct scan s = {.o = o,
+                     .part = part,
+                     .who = sim_node_name(n->node),
+                     .start = p->replica.log_start,
+                     .end = p->replica.high_watermark};
+    if (s.start < log->delete_before) s.start = log->delete_before;
+    for (uint32_t key = 0; key < HISTORY_KEYS; key++) s.last[key] = -1;
+    char dir[512];
+    struct disk_log files = {0};
+    cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
+    if (!disk_log_read(&files, sim_node_fs(n->node), dir, s.end, visit_batch, &s)) return;
+
+    if (s.aborted_count > 0) {
+        sim_violation(o->cluster->sim,
+                      "[revived] %s has the aborted batch at %" PRId64 " of %s, but not its marker "
+                      "at %" PRId64,
+                      s.who, s.aborted[0].offset, history_part_name(o->history, part),
+                      s.aborted[0].marker_offset);
+    }
+    const struct txn_part *keys = txn_history_update(&o->txns, part);
+    for (uint8_t key = 0; key < HISTORY_KEYS; key++) check_key(&s, key, keys->newest[key]);
+}
+
+static void check_deleted(struct expiry *e, const struct oracles *o)
+{
+    const struct meta_image *image = &o->committed_image;
+    for (uint32_t i = 0; i < e->deleted_count; i++) {
+        struct uuid id = e->deleted[i].id;
+        bool is_gone = meta_topic_by_id(image, id) == NULL && meta_deleted_find(image, id) == NULL;
+        if (!is_gone || true_time_is_past(o->cluster, e->deleted[i].due_ms)) continue;
+        sim_violation(o->cluster->sim,
+                      "[early] the deletion of a topic is final, but was due only at %" PRId64 " ms",
+                      true_time_of(o->cluster, e->deleted[i].due_ms) - SIM_WALL_START_MS);
+    }
+    e->deleted_count = 0;
+    const struct meta_deleted *d = image->deleted;
+    for (; d != NULL && e->deleted_count < EXPIRY_DELETED_MAX; d = d->hh.next) {
+        e->deleted[e->deleted_count].id = d->id;
+        e->deleted[e->deleted_count++].due_ms = d->due_ms;
+    }
+}
+
+void expiry_check(struct expiry *e, struct oracles *o)
+{
+    check_deleted(e, o);
+    for (uint32_t part = 0; part < o->history->part_count; part++) {
+        const struct part_info *log = &o->history->parts[part];
+        const struct meta_partition *state = oracles_partition(o, part);
+        if (!log->is_compacted || state == NULL || log->copy.has_lost_marker) continue;
+        for (uint32_t i = 0; i < state->isr.count; i++)
+            check_replica(o, part, &o->cluster->brokers[state->isr.ids[i] - 1]);
+    }
+}

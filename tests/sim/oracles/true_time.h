@@ -1,0 +1,23 @@
+/* true_time.h -- says what may have expired by the true time. One clock that is far ahead changes
+ * none of the answers. The skew of the other clocks does. */
+#ifndef TESTS_SIM_ORACLES_TRUE_TIME_H
+#define TESTS_SIM_ORACLES_TRUE_TIME_H
+
+#include "tests/sim/cluster/history.h"
+
+/* Converts a time that any host's clock has given. The result has only that host's skew. */
+int64_t true_time_of(const struct cluster *c, int64_t wall_ms);
+
+/* True if a node may take this time for past. */
+bool true_time_is_past(const struct cluster *c, int64_t wall_ms);
+
+/* True if a period that a node has begun at or after `since_us` may be over. */
+bool true_time_has_passed(const struct cluster *c, uint64_t since_us, uint64_t period_ms);
+
+/* True if offsets that were in use at `since_us` may have expired. */
+bool true_time_expires_offsets(const struct cluster *c, uint64_t since_us);
+
+/* True if the retention by time allows this log start offset. */
+bool true_time_expires_records(const struct history *h, uint32_t part, int64_t start);
+
+#endif
