@@ -8,6 +8,7 @@
 #define SHARE_DURATION_MS 10000
 #define TIERED_DURATION_MS 10000
 #define MIRROR_DURATION_MS 8000
+#define CLOCK_AHEAD_MS (INT64_C(1000) * 86400000)
 
 #define X(name, scenario, seed, text) {#name, CANARY_##name, SCENARIO_##scenario, seed, text},
 const struct canary_case canary_cases[] = {CANARIES(X){.name = NULL}};
@@ -143,6 +144,16 @@ static void set_mirror_scenario(enum canary_scenario scenario, struct cluster_op
     if (options->broker_count < 2) options->mirror.elects_unclean = false;
 }
 
+static void set_share_clock(struct cluster_options *options)
+{
+    set_share_scenario(SCENARIO_SHARE, options);
+    cluster_options_absences(options);
+    options->share_groups[0].offset_reset = "by_duration:P365D";
+    options->share_groups[0].has_dead_letters = true;
+    options->absence.idle_ms = 0;
+    options->absence.clock_ahead_ms = CLOCK_AHEAD_MS;
+}
+
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
@@ -188,6 +199,7 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         set_tiered_scenario(scenario, options);
     if (scenario == SCENARIO_MIRROR || scenario == SCENARIO_MIRROR_LOSSES)
         set_mirror_scenario(scenario, options);
+    if (scenario == SCENARIO_SHARE_CLOCK) set_share_clock(options);
     if (scenario == SCENARIO_TIERED_ABSENCES) {
         cluster_options_transactions(options);
         cluster_options_tiered(options);

@@ -46,6 +46,10 @@
       1, "data expire by a clock that is far ahead") \
     X(spare_23, TIERED_ABSENCES, \
       1, "a log that is reset before the marker of an aborted transaction gets no marker") \
+    X(spare_24, SHARE_CLOCK, \
+      1, "dead letters wait while the target refuses the time of a wrong clock") \
+    X(spare_25, SHARE_CLOCK, \
+      1, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -321,6 +325,7 @@ enum canary_scenario {
     SCENARIO_MIRROR_LOSSES, /* The source deletes topics, and has an unclean election. */
     SCENARIO_ABSENCES,      /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,
+    SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

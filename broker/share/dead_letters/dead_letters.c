@@ -50,6 +50,7 @@ struct dead_letters {
     struct writer batch; /* Of state.records; empty: it is not built. */
     uint64_t send_until_ms;
     int16_t send_error;
+    bool is_ahead; /* The target has refused the latest time, and the clock is still in doubt. */
     size_t counted_bytes;
     char *fault;
 };
@@ -186,6 +187,12 @@ static uint32_t list(const struct dead_letters *d, struct share_letter out[LETTE
 
 /* ---- Sending ---- */
 
+static bool has_earlier_time(const struct dead_letters *d)
+{
+    struct env *env = d->host->calls->env;
+    return wall_earliest_ms(env) > 0 && wall_earliest_ms(env) < wall_latest_ms(env);
+}
+
 static void attempt_send(struct broker_call *call)
 {
     struct dead_letters *d = of_call(call);
@@ -243,6 +250,11 @@ static void on_sent(struct broker_call *call, const void *response)
         start_call(d, &STEP, SHORT_PAUSE_MS);
     } else if (kafka_error_is_retriable(error)) {
         call_retry(call);
+    } else if (error == KAFKA_INVALID_TIMESTAMP && !d->is_ahead && has_earlier_time(d) &&
+               !CANARY(spare_24)) {
+        d->is_ahead = true;
+        drop_batch(d);
+        start_call(d, &STEP, SHORT_PAUSE_MS);
     } else {
         const struct meta_topic *t = meta_topic_by_id(image_of(d), d->state.topic_id);
         struct slice cause = result->error_message.size > 0
@@ -456,9 +468,11 @@ static void continue_draft(struct dead_letters *d)
     }
     if (!copies->is_fixed && !store_draft(d)) return;
 
+    struct env *env = d->host->calls->env;
+    if (!has_earlier_time(d)) d->is_ahead = false;
     d->batch = writer_with(CALL_MAX_BYTES);
     letters_build(&copies->letters, d->state.producer_id, d->state.sequence,
-                  wall_latest_ms(d->host->calls->env), &d->batch);
+                  d->is_ahead ? wall_earliest_ms(env) : wall_latest_ms(env), &d->batch);
     CHECK(writer_ok(&d->batch));
     drop_draft(d);
     maybe_send(d);

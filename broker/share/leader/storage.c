@@ -4,6 +4,7 @@
 #include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "common/wall_clock.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/list_offsets.h"
 
@@ -77,8 +78,14 @@ static void attempt_reset(struct broker_call *call)
         start_at(sp, is_latest ? p->replica.high_watermark : partition_log_start(p));
         return;
     }
+    /* The group never gets the records that a wrong clock skips. */
+    int64_t wall_ms = CANARY(spare_25) ? env_wall_ms(p->host->env) : wall_earliest_ms(p->host->env);
+    if (wall_ms == 0) {
+        call_retry(call);
+        return;
+    }
     sp->reset_offset = p->replica.high_watermark; /* If all records are older. */
-    int64_t timestamp_ms = env_wall_ms(p->host->env) - settings->reset_duration_ms;
+    int64_t timestamp_ms = wall_ms - settings->reset_duration_ms;
     struct list_offsets_request_partition partition = {.partition_index = sp->key.partition,
                                                        .current_leader_epoch = sp->leader_epoch,
                                                        .timestamp =

@@ -320,6 +320,10 @@ static void on_beaten(struct beat_client *m, const struct consumer_group_heartbe
         m->has_committed = false;
         memset(m->is_fetched, 0, sizeof m->is_fetched);
     }
+    /* The epochs of a group that has expired begin again. */
+    if (m->epoch == JOIN_EPOCH && a->member_epoch < m->commits_from && 
+        m->c.cluster->options.absence.length_ms > 0)
+        m->commits_from = 0;
     m->epoch = a->member_epoch;
     m->sends_all_fields = false;
     if (a->assignment != NULL) {

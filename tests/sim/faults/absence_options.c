@@ -8,6 +8,7 @@
 #define DAY_MS INT64_C(86400000)
 #define LENGTH_MIN_MS 21000
 #define LENGTH_MAX_MS 24000
+#define RARE_FAULTS_MS 20000
 
 static uint32_t draw(struct prng *p, uint32_t min, uint32_t max)
 {
@@ -60,6 +61,26 @@ static void draw_topics(struct cluster_options *o, struct prng *p)
     if (o->tier.retention_ms > 0 || prng_chance(p, 2, 3)) o->tier.retention_ms = draw(p, 5000, 12000);
 }
 
+static void raise_to(uint32_t *value, uint32_t min)
+{
+    if (*value < min) *value = min;
+}
+
+/* Without this, the logs of most runs would stop while a broker is away. */
+static void tolerate_one_broker(struct cluster_options *o)
+{
+    struct broker_options *b = &o->broker;
+    raise_to(&o->broker_count, 3);
+    raise_to(&b->groups.topic_replication, 3);
+    raise_to(&b->transactions.topic_replication, 3);
+    raise_to(&b->share.topic.replication, 3);
+    for (uint32_t i = 0; i < o->topic_count; i++) {
+        raise_to(&o->replication_factor[i], 3);
+        uint32_t min_isr = o->topic_min_isr[i] > 0 ? o->topic_min_isr[i] : o->min_isr;
+        if (min_isr > 2) o->topic_min_isr[i] = 2;
+    }
+}
+
 /* Idle time costs little, but an hour of it costs as much as several runs. */
 static uint32_t draw_idle_ms(struct prng *p)
 {
@@ -79,7 +100,9 @@ void cluster_options_absences(struct cluster_options *o)
     if (prng_chance(p, 2, 3)) a->clock_ahead_ms = (2 * DAY_MS) << draw(p, 0, 10);
     shorten_timers(o, p);
     draw_topics(o, p);
+    if (prng_chance(p, 4, 5)) tolerate_one_broker(o);
     o->acked_min /= 4;
+    if (o->fault_pause_ms == 0) o->fault_pause_ms = RARE_FAULTS_MS; /* It is not free of faults. */
 
     /* Timers of seconds need good clocks, and only one may be wrong (docs/operations.md). */
     if (o->world.wall_skew_max_ms > 100) o->world.wall_skew_max_ms = 100;

@@ -71,6 +71,7 @@ static void check_key(const struct scan *s, uint8_t key, int64_t newest)
     const struct committed_batch *b = history_find(h, s->part, newest);
     if (b == NULL || b->is_marker || newest < s->start || newest >= s->end) return;
     uint64_t id = b->first_id + (uint64_t)(newest - b->base_offset);
+    if (txn_history_outcome(&s->o->txns, s->part, b) != OUTCOME_COMMITTED) return; /* 0: none. */
     if (s->last[key] == newest || history_key(id) != key || !history_is_tombstone(h, id)) return;
 
     const struct committed_batch *kept = history_find(h, s->part, s->last[key]);
