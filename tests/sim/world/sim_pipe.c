@@ -461,7 +461,9 @@ void sim_pipe_arrive(struct sim_pipe *pipe)
             bool has_data = pipe->first->kind != SEGMENT_CLOSE;
             struct sim_pipe *back = &conn->pipes[1 - pipe->side];
             sim_pipe_clear(pipe);
-            if (back->is_dead) back->is_finished = false;
+            /* After a timeout of the other direction, the sender has not seen its end. */
+            if (back->is_dead || (back->first == NULL && end_is_live(from)))
+                back->is_finished = false;
             back->is_dead = false;
             if (has_data && from->is_paused && end_is_live(from)) {
                 /* It is not reading; its next write detects the error. */
