@@ -41,15 +41,15 @@
     X(tombstones_early, ABSENCES, \
       1, "compaction removes a tombstone that an absent replica has not seen") \
     X(unproven_log_kept, ABSENCES, \
-      1, "a replica that is added again continues its old log") \
+      5, "a replica that is added again continues its old log") \
     X(clock_unchecked, ABSENCES, \
-      1, "data expire by a clock that is far ahead") \
+      9, "data expire by a clock that is far ahead") \
     X(spare_23, TIERED_ABSENCES, \
       1, "a log that is reset before the marker of an aborted transaction gets no marker") \
     X(spare_24, SHARE_CLOCK, \
       1, "dead letters wait while the target refuses the time of a wrong clock") \
     X(spare_25, SHARE_CLOCK, \
-      1, "a share group that starts by the time skips records if a clock is ahead") \
+      3, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -326,7 +326,7 @@ enum canary_scenario {
     SCENARIO_ABSENCES,      /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,
     SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
-    SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
+    SCENARIO_RAFT,        /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 
 struct canary_case {

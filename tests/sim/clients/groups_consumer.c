@@ -321,7 +321,7 @@ static void on_beaten(struct beat_client *m, const struct consumer_group_heartbe
         memset(m->is_fetched, 0, sizeof m->is_fetched);
     }
     /* The epochs of a group that has expired begin again. */
-    if (m->epoch == JOIN_EPOCH && a->member_epoch < m->commits_from && 
+    if (m->epoch == JOIN_EPOCH && a->member_epoch < m->commits_from &&
         m->c.cluster->options.absence.length_ms > 0)
         m->commits_from = 0;
     m->epoch = a->member_epoch;

@@ -8,8 +8,8 @@
 #include "proto/msg/cluster/elect_leaders.h"
 
 #define WATCHED_MAX (CLUSTER_TOPICS_MAX * CLUSTER_PARTITIONS_MAX)
-#define ATTEMPTS 6
-#define RETRY_MS 100
+#define ATTEMPTS 100
+#define RETRY_MS 20    /* The broker soon removes its old directories. */
 #define TIMEOUT_MS 700 /* A request to the absent broker must leave time for others. */
 
 enum task { MOVE_AWAY, MOVE_BACK, ELECT };
@@ -54,7 +54,8 @@ void mover_watch(struct client *c, int32_t broker_id)
             *w = (struct watched){.number = (int32_t)i};
             (void)snprintf(w->topic, sizeof w->topic, "%.31s", t->name);
             for (uint32_t k = 0; k < p->replicas.count; k++) {
-                if (p->replicas.ids[k] != broker_id) w->others[w->other_count++] = p->replicas.ids[k];
+                if (p->replicas.ids[k] != broker_id)
+                    w->others[w->other_count++] = p->replicas.ids[k];
             }
         }
     }
@@ -109,9 +110,23 @@ static bool send_moves(struct mover *m)
 
 static bool send_election(struct mover *m)
 {
-    struct elect_leaders_request q = {
-        .election_type = ELECTION_PREFERRED, .topic_partitions.count = -1, .timeout_ms = TIMEOUT_MS};
+    struct elect_leaders_request q = {.election_type = ELECTION_PREFERRED,
+                                      .topic_partitions.count = -1,
+                                      .timeout_ms = TIMEOUT_MS};
     return client_send(&m->c, client_any_broker(&m->c), KAFKA_API_ELECT_LEADERS, &q, NULL, true);
+}
+
+/* A broker gets no replica until it is unfenced. */
+static bool is_accepted(const struct alter_reassignments_response *response)
+{
+    const struct alter_reassignments_response_topic *topics = response->responses.items;
+    for (int32_t i = 0; i < response->responses.count; i++) {
+        const struct alter_reassignments_response_partition *parts = topics[i].partitions.items;
+        for (int32_t k = 0; k < topics[i].partitions.count; k++) {
+            if (parts[k].error_code != KAFKA_NONE) return false;
+        }
+    }
+    return response->error_code == KAFKA_NONE;
 }
 
 static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
@@ -125,8 +140,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
     bool is_election = api == KAFKA_API_ELECT_LEADERS;
     if (is_election != (m->task == ELECT)) return;
-    const struct alter_reassignments_response *moved = message;
-    if (is_election || moved->error_code == KAFKA_NONE) m->attempts_left = 0;
+    if (is_election || is_accepted(message)) m->attempts_left = 0;
 }
 
 static uint64_t turn(struct client *c)

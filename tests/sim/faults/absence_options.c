@@ -58,7 +58,8 @@ static void draw_topics(struct cluster_options *o, struct prng *p)
     o->tier.has_tombstones = o->share_group_count == 0;
     if (o->topic_compacts[0] || o->retention_bytes > 0) return;
 
-    if (o->tier.retention_ms > 0 || prng_chance(p, 2, 3)) o->tier.retention_ms = draw(p, 5000, 12000);
+    if (o->tier.retention_ms > 0 || prng_chance(p, 2, 3))
+        o->tier.retention_ms = draw(p, 5000, 12000);
 }
 
 static void raise_to(uint32_t *value, uint32_t min)

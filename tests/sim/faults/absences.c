@@ -64,10 +64,9 @@ static void plan_moves(struct absences *a, const struct cluster_node *broker)
     mover_watch(a->mover, (int32_t)broker->index + 1);
     bool moves = prng_chance(&a->prng, 2, 3);
     if (moves && !heals) call_in(a, prng_range(&a->prng, 0, 3 * SECOND_US), move_away, a);
-    uint64_t back_us = length_us(a) - prng_range(&a->prng, 0, 3 * SECOND_US) + SECOND_US / 2;
-    if (moves) call_in(a, back_us, move_back, a);
-    call_in(a, length_us(a) + AFTER_US / 3, elect, a);
-    call_in(a, length_us(a) + AFTER_US * 2 / 3, elect, a);
+    if (moves) call_in(a, length_us(a), move_back, a);
+    call_in(a, length_us(a) + AFTER_US / 2, elect, a);
+    call_in(a, length_us(a) + AFTER_US * 3 / 4, elect, a);
 }
 
 static bool remove_brokers(struct absences *a, bool is_rack)
@@ -283,7 +282,9 @@ bool absences_end(struct absences *a)
     a->last_round_us = 0;
     if (now_us(a) < a->end_us && !sim_run_until(a->run->cluster.sim, a->end_us)) return false;
     a->is_over = a->mover->is_quiet = true;
-    set_clock(a, false);
+    /* The store refuses a wrong clock, and the cut-over of a mirror compares clocks. */
+    const struct cluster_options *o = &a->run->cluster.options;
+    if (o->tier.is_on || o->mirror.is_on || prng_chance(&a->prng, 1, 2)) set_clock(a, false);
     return true;
 }
 

@@ -56,7 +56,7 @@ struct absences {
 void absences_open(struct absences *a, struct run *r);
 /* After the nemesis has been opened. */
 void absences_begin(struct absences *a);
-/* Runs the world until the current round is over, and corrects the clock. Returns false on a
+/* Runs the world until the current round is over, and may correct the clock. Returns false on a
  * violation. */
 bool absences_end(struct absences *a);
 void absences_print(const struct absences *a, FILE *to);

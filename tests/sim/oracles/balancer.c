@@ -118,8 +118,7 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     o->balancer.decision_count += is_own;
     uint32_t begun = 0;
     for (const struct meta_record *r = batch->records; r < batch->records + batch->count; r++) {
-        if (r->kind == META_BROKER || r->kind == META_BROKER_STATE)
-            note_broker(o, r, wall_ms);
+        if (r->kind == META_BROKER || r->kind == META_BROKER_STATE) note_broker(o, r, wall_ms);
         const struct meta_topic *t =
             r->kind == META_PARTITION ? meta_topic_by_id(image, r->partition.topic_id) : NULL;
         if (t == NULL || (uint32_t)r->partition.partition >= t->partition_count) continue;

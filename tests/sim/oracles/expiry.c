@@ -86,9 +86,9 @@ static void check_key(const struct scan *s, uint8_t key, int64_t newest)
     if (newest < h->parts[s->part].delete_before || h->parts[s->part].copy.end > newest) return;
     if (true_time_has_passed(h->cluster, b->since_us, h->cluster->options.delete_retention_ms))
         return;
-    sim_violation(h->sim, "[early] %s lacks the tombstone at %" PRId64 " of %s after %" PRIu64 " ms",
-                  s->who, newest, history_part_name(h, s->part),
-                  (sim_now_us(h->sim) - b->since_us) / 1000);
+    sim_violation(
+        h->sim, "[early] %s lacks the tombstone at %" PRId64 " of %s after %" PRIu64 " ms", s->who,
+        newest, history_part_name(h, s->part), (sim_now_us(h->sim) - b->since_us) / 1000);
 }
 
 static void check_replica(struct oracles *o, uint32_t part, struct cluster_node *n)
@@ -128,7 +128,8 @@ static void check_deleted(struct expiry *e, const struct oracles *o)
         bool is_gone = meta_topic_by_id(image, id) == NULL && meta_deleted_find(image, id) == NULL;
         if (!is_gone || true_time_is_past(o->cluster, e->deleted[i].due_ms)) continue;
         sim_violation(o->cluster->sim,
-                      "[early] the deletion of a topic is final, but was due only at %" PRId64 " ms",
+                      "[early] the deletion of a topic is final, but was due only at %" PRId64
+                      " ms",
                       true_time_of(o->cluster, e->deleted[i].due_ms) - SIM_WALL_START_MS);
     }
     e->deleted_count = 0;

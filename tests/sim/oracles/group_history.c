@@ -13,7 +13,8 @@
 static void maybe_expire(struct group_history *n, uint32_t group)
 {
     if (n->cluster->options.absence.length_ms == 0) return;
-    uint64_t used_us = n->acked_us[group] > RESPONSE_MAX_US ? n->acked_us[group] - RESPONSE_MAX_US : 0;
+    uint64_t used_us =
+        n->acked_us[group] > RESPONSE_MAX_US ? n->acked_us[group] - RESPONSE_MAX_US : 0;
     if (n->acked_us[group] > 0 && !true_time_expires_offsets(n->cluster, used_us)) return;
 
     uint32_t kept = 0;

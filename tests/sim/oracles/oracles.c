@@ -225,13 +225,15 @@ static void check_stable(struct oracles *o, struct cluster_node *n, const struct
     txn_history_check_stable(&o->txns, part, now, sim_node_name(n->node));
 }
 
-static void accept_retention(struct oracles *o, struct cluster_node *n, uint32_t part, int64_t start)
+static void accept_retention(struct oracles *o, struct cluster_node *n, uint32_t part,
+                             int64_t start)
 {
     struct part_info *log = &o->history->parts[part];
     bool is_by_time = o->cluster->options.retention_bytes == 0 && !log->copy.is_mirrored;
     if (is_by_time && !true_time_expires_records(o->history, part, start)) {
         sim_violation(o->cluster->sim, "[early] %s has deleted %s below %lld before retention.ms",
-                      sim_node_name(n->node), history_part_name(o->history, part), (long long)start);
+                      sim_node_name(n->node), history_part_name(o->history, part),
+                      (long long)start);
     }
     log->delete_before = start;
 }

@@ -29,7 +29,8 @@ uint32_t txn_history_begin(struct txn_history *t, uint32_t id)
     CHECK(id < CLUSTER_TXN_IDS_MAX);
 
     t->txns = grown32(t->txns, t->txn_count, &t->txn_capacity, sizeof t->txns[0]);
-    t->txns[t->txn_count++] = (struct txn_info){.id = id, .begun_us = sim_now_us(t->history->sim), .marker_epoch = -1};
+    t->txns[t->txn_count++] =
+        (struct txn_info){.id = id, .begun_us = sim_now_us(t->history->sim), .marker_epoch = -1};
     return t->txn_count;
 }
 

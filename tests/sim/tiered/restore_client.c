@@ -20,7 +20,7 @@ struct restored {
     struct meta_tier tier;
     struct saved_tier saved;
     int64_t position;
-    int64_t added_end; /* Of the markers that this pass has read past the source. */
+    int64_t added_end;          /* Of the markers that this pass has read past the source. */
     int64_t last[HISTORY_KEYS]; /* By key: the last offset that this pass has read. */
     bool is_last_pass;          /* It has begun without the source. */
     bool is_done;
@@ -33,6 +33,7 @@ struct restore_client {
     struct tier_history *tiers;
     uint32_t source_index; /* The number in the name of the source. */
     uint64_t next_ms;
+    uint64_t waits_until_ms; /* For a source that ends within an aborted transaction. */
     bool is_waiting;
     bool is_source_removed;
     uint32_t count;  /* 0: there is no snapshot yet. */
@@ -124,6 +125,23 @@ static void find_unended(struct restore_client *r, struct restored *p)
     }
 }
 
+/* True if the newest manifest of a partition ends within an aborted transaction. */
+static bool has_unended(struct restore_client *r, const struct meta_topic *source)
+{
+    for (uint32_t i = 0; i < source->partition_count; i++) {
+        struct restored p = {.source =
+                                 history_part(r->c.history, source->id, source->name, (int32_t)i)};
+        const struct object_entries *l = &tier_history_part(r->tiers, p.source)->of_newest.objects;
+        if (l->count == 0) continue;
+        p.tier = (struct meta_tier){.start = l->items[0].base_offset,
+                                    .end = l->items[l->count - 1].end_offset,
+                                    .is_copy = r->c.history->parts[p.source].is_compacted};
+        find_unended(r, &p);
+        if (p.unended_count > 0) return true;
+    }
+    return false;
+}
+
 static void take_snapshot(struct restore_client *r, const struct meta_topic *source)
 {
     struct remote_dir dir = layout_cluster(BUCKET_OTHER_CLUSTER, 1);
@@ -157,6 +175,8 @@ static bool send_restore(struct restore_client *r)
     const struct cluster_options *o = &r->c.cluster->options;
     const struct meta_topic *source =
         find_topic(r, (char[]){'t', (char)('0' + r->source_index), 0});
+    if (r->count == 0 && env_now_ms(r->c.env) < r->waits_until_ms && !has_unended(r, source))
+        return false;
     if (r->count == 0) take_snapshot(r, source);
 
     struct saved_partition partitions[CLUSTER_PARTITIONS_MAX] = {{0}};
@@ -251,8 +271,8 @@ static void take_records(struct restore_client *r, struct restored *p, struct sl
 }
 
 /* The leader ends the transactions whose markers the source had not uploaded. */
-static void check_added(const struct restore_client *r, struct restored *p,
-                        struct slice batch, const struct record_batch_header *header)
+static void check_added(const struct restore_client *r, struct restored *p, struct slice batch,
+                        const struct record_batch_header *header)
 {
     struct txn_marker marker;
     if (!batch_is_control(header) || !txn_marker_read(batch, &marker)) {
@@ -338,7 +358,8 @@ const char *restore_client_what_is_left(const struct client *c)
     if (!r->is_source_removed) return TOPIC " still needs its source";
 
     for (uint32_t i = 0; i < r->count; i++) {
-        if (r->parts[i].unended_count > 0) return TOPIC " has an aborted transaction without a marker";
+        if (r->parts[i].unended_count > 0)
+            return TOPIC " has an aborted transaction without a marker";
         if (!r->parts[i].is_done) return TOPIC " cannot be read to its end";
     }
     return NULL;
@@ -367,5 +388,9 @@ struct client *restore_client_open(struct tier_history *tiers)
     uint64_t duration_ms = cluster->options.duration_ms;
     r->next_ms =
         env_now_ms(r->c.env) + prng_range(&r->c.prng, duration_ms / 4, duration_ms * 3 / 4);
+    if (cluster->options.absence.length_ms > 0 && cluster->options.txn_id_count > 0) {
+        r->next_ms = env_now_ms(r->c.env);
+        r->waits_until_ms = r->next_ms + duration_ms;
+    }
     return &r->c;
 }
