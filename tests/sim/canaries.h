@@ -45,7 +45,7 @@
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
     X(spare_23, TIERED_ABSENCES, \
-      1, "a log that is reset before the marker of an aborted transaction gets no marker") \
+      4, "a log that is reset before the marker of an aborted transaction gets no marker") \
     X(spare_24, SHARE_CLOCK, \
       1, "dead letters wait while the target refuses the time of a wrong clock") \
     X(spare_25, SHARE_CLOCK, \

@@ -9,6 +9,7 @@
 #include "tests/sim/balance_phase.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/failure_report.h"
+#include "tests/sim/faults/absences.h"
 #include "tests/sim/oracles/final_check.h"
 #include "tests/sim/run_state.h"
 #include "tests/sim/share/share_clients.h"

@@ -10,47 +10,7 @@
 
 #include <stdio.h>
 
-#include "tests/sim/clients/client.h"
-#include "tests/sim/oracles/expiry.h"
-
-/* clang-format off */
-#define ABSENCE_KINDS(X)                                                                   \
-    X(broker) X(rack) X(controller) X(bucket) X(consumer) X(member) X(share_member)        \
-    X(producer) X(txn_producer)
-/* clang-format on */
-
-enum absence_kind {
-#define X(name) ABSENCE_##name,
-    ABSENCE_KINDS(X)
-#undef X
-        ABSENCE_KIND_COUNT
-};
-
-struct absences;
-
-/* The absence of one kind in the current round. */
-struct absence {
-    struct absences *all;
-    enum absence_kind kind;
-    uint64_t latest_us; /* If its node has another fault until then, it does not begin. */
-    uint64_t count;     /* Of all rounds. */
-};
-
-struct absences {
-    struct run *run; /* NULL: the run has no absences. */
-    struct prng prng;
-    struct absence kinds[ABSENCE_KIND_COUNT];
-    uint64_t last_round_us; /* No round begins later. */
-    uint64_t end_us;        /* Of the current round. */
-    uint64_t idle_us;       /* The length of its idle time. */
-    bool could_resume;      /* The nemesis, before the idle time. */
-    bool is_over;
-    struct client *mover;
-    struct expiry expiry;
-    struct cluster_node *clock_node; /* The only one whose clock is ever ahead; or NULL. */
-    bool is_clock_ahead;
-    uint64_t clock_count;
-};
+#include "tests/sim/faults/absences_state.h"
 
 /* Before the nodes start. */
 void absences_open(struct absences *a, struct run *r);
