@@ -47,7 +47,7 @@
     X(spare_23, TIERED_ABSENCES, \
       4, "a log that is reset before the marker of an aborted transaction gets no marker") \
     X(spare_24, SHARE_CLOCK, \
-      1, "dead letters wait while the target refuses the time of a wrong clock") \
+      22, "dead letters wait while the target refuses the time of a wrong clock") \
     X(spare_25, SHARE_CLOCK, \
       3, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
