@@ -44,6 +44,18 @@
       19, "a replica whose directory was deleted counts as complete") \
     X(spare_28, DRAWN_BALANCER, \
       3, "a move to a full disk never ends") \
+    X(tombstones_early, ABSENCES, \
+      1, "compaction removes a tombstone that an absent replica has not seen") \
+    X(unproven_log_kept, ABSENCES, \
+      5, "a replica that is added again continues its old log") \
+    X(clock_unchecked, ABSENCES, \
+      9, "data expire by a clock that is far ahead") \
+    X(spare_23, TIERED_ABSENCES, \
+      4, "a log that is reset before the marker of an aborted transaction gets no marker") \
+    X(spare_24, SHARE_CLOCK, \
+      22, "dead letters wait while the target refuses the time of a wrong clock") \
+    X(spare_25, SHARE_CLOCK, \
+      3, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -319,7 +331,10 @@ enum canary_scenario {
     SCENARIO_TIERED_UNCLEAN,
     SCENARIO_MIRROR,        /* Only the link has faults. A failover and a reversal follow. */
     SCENARIO_MIRROR_LOSSES, /* The source deletes topics, and has an unclean election. */
-    SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
+    SCENARIO_ABSENCES,      /* These two only force features. */
+    SCENARIO_TIERED_ABSENCES,
+    SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
+    SCENARIO_RAFT,        /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 
 struct canary_case {

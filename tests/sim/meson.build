@@ -25,6 +25,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'cluster/options_balancer.c', 'cluster/options_groups.c', 'cluster/options_topics.c', 'cluster/options_transactions.c',
   'security/security_options.c', 'share/share_options.c', 'tiered/tier_options.c',
   'faults/operator_faults.c',
+  'faults/absences.c', 'faults/absence_options.c', 'clients/mover.c', 'oracles/expiry.c', 'oracles/true_time.c',
   'balance_phase.c', 'oracles/balancer.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',
   'mirror/operator.c', 'mirror/probe_client.c', 'mirror/rewinds.c',

@@ -38,6 +38,7 @@ static const struct feature FEATURES[] = {
     {"retention",    30, cluster_options_retention,    cluster_options_no_retention,
                                                              "some topics have a retention limit"},
     {"operator",     45, operator_faults_draw,         NULL, "mistakes that must lose nothing"},
+    {"absences",     25, cluster_options_absences,     NULL, "absences that outlast all timers"},
 };
 /* clang-format on */
 
@@ -92,6 +93,9 @@ struct cluster_options features_options(struct feature_choice choice, uint64_t s
         }
         FEATURES[row].add(&o);
         count++;
+    }
+    for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
+        if (choice.forbidden >> row & 1 && FEATURES[row].remove != NULL) FEATURES[row].remove(&o);
     }
     if (count >= BUSY_FEATURES) reduce_load(&o);
     return o;

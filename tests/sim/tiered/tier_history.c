@@ -5,6 +5,7 @@
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/tier.h"
 #include "tests/sim/oracles/compaction_check.h"
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/world/grown.h"
 
 #define RECORD_MAX_BYTES 220 /* With the header of its batch. */
@@ -57,42 +58,13 @@ uint64_t tier_history_bytes_from(const struct tier_history *t, uint32_t part, in
     return bytes;
 }
 
-/* As in Kafka, a batch that compaction has removed does not count for the age of its segment. */
-static bool may_be_compacted(const struct tier_history *t, uint32_t part,
-                             const struct committed_batch *b)
-{
-    if (!t->history->parts[part].is_compacted) return false;
-
-    for (int64_t offset = b->base_offset; offset <= b->last_offset; offset++) {
-        if (!compaction_may_lack(t->txns, part, offset)) return false;
-    }
-    return true;
-}
-
-static bool is_expired(const struct tier_history *t, uint32_t part, int64_t start,
-                       int64_t retention_ms)
-{
-    const struct cluster_options *o = &t->history->cluster->options;
-    const struct part_info *log = &t->history->parts[part];
-    if (o->weights[FAULT_wall_jump] > 0) return true;
-
-    int64_t now_ms = SIM_WALL_START_MS + (int64_t)(sim_now_us(t->history->sim) / 1000);
-    int64_t limit_ms = now_ms + 3 * o->world.wall_skew_max_ms - retention_ms;
-    for (uint32_t i = 0; i < log->batch_count && log->batches[i].base_offset < start; i++) {
-        const struct committed_batch *b = &log->batches[i];
-        if (b->last_offset < log->delete_before || b->timestamp_ms <= limit_ms) continue;
-        if (!may_be_compacted(t, part, b)) return false;
-    }
-    return true;
-}
-
 /* As in Kafka, records above the high watermark count for the size. */
 static bool is_past_retention(struct tier_history *t, uint32_t part, int64_t start)
 {
     const struct history *h = t->history;
     struct topic_limits limits =
         cluster_options_limits(&h->cluster->options, h->topics[h->parts[part].topic].name);
-    if (limits.ms > 0 && is_expired(t, part, start, limits.ms)) return true;
+    if (limits.ms > 0 && true_time_expires_records(t->txns, part, start, limits.ms)) return true;
     if (limits.bytes == 0) return false;
 
     uint64_t above = (uint64_t)tier_history_part(t, part)->uncommitted_max * RECORD_MAX_BYTES;
