@@ -145,6 +145,11 @@ static void set_mirror_scenario(enum canary_scenario scenario, struct cluster_op
 
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
+    if (scenario == SCENARIO_MIRROR_DRAWN) {
+        if (options->seed % 3 == 0) cluster_options_transactions(options);
+        cluster_options_mirror(options);
+        return;
+    }
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
     if (scenario == SCENARIO_DISK_FAULTS) cluster_options_scrub(options, DISK_SCRUB_MS);
     cluster_options_bulk(options, scenario == SCENARIO_BULK);

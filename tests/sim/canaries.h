@@ -62,6 +62,10 @@
       3, "a mirror goes on after the source has lost copied records") \
     X(mirror_ignores_topic_id, MIRROR_LOSSES, \
       3, "a mirror follows a new topic of the same name") \
+    X(mirror_trusts_gaps, MIRROR_DRAWN, \
+      1, "a mirror that was away passes the gaps of compaction without a doubt") \
+    X(mirror_keeps_outdated, MIRROR_DRAWN, \
+      1, "a replica that has missed a new copy of its partition keeps its log") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
       3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
@@ -311,6 +315,7 @@ enum canary_scenario {
     SCENARIO_TIERED_UNCLEAN,
     SCENARIO_MIRROR,        /* Only the link has faults. A failover and a reversal follow. */
     SCENARIO_MIRROR_LOSSES, /* The source deletes topics, and has an unclean election. */
+    SCENARIO_MIRROR_DRAWN,  /* A mirror as the seed draws it. */
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

@@ -73,6 +73,8 @@
     X(setback, "a mirror never lowers an offset that a client has committed here")                 \
     X(moved, "a consumer that is ahead of the mirror waits, and after a failover is told")         \
     X(promoted, "a promoted topic has all committed records, and no open transaction")             \
+    X(proved, "a copy has no key that the source has deleted, unless it is reported as unproved")  \
+    X(gaps, "the metadata count the offsets that a mirror skips")                                  \
     X(mistaken, "a producer is never taken for one of the source")                                 \
     X(tail, "a rewind removes exactly the diverged records, and saves them")                       \
     X(answers, "responses match their requests and arrive in request order")

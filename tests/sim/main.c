@@ -11,7 +11,6 @@
 
 #include "common/base/check.h"
 #include "tests/sim/canaries.h"
-#include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run.h"
 #include "tests/sim/scenarios/raft_sim.h"
 
@@ -113,11 +112,10 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
         if (f->has_balancer) cluster_options_balancer(&o);
         if (f->has_transactions || cluster_options_draws_transactions(seed))
             cluster_options_transactions(&o);
-        if (f->has_mirror) cluster_options_mirror(&o);
-        if (f->has_security || (!f->has_mirror && draws_security(f, seed)))
-            cluster_options_security(&o);
+        if (f->has_security || draws_security(f, seed)) cluster_options_security(&o);
         if (f->has_share) cluster_options_share(&o);
         if (f->has_tiers) cluster_options_tiered(&o);
+        if (f->has_mirror) cluster_options_mirror(&o);
     }
     o.world.verbose = f->verbose;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
@@ -148,7 +146,7 @@ static struct run_result run_any(const struct flags *f, uint64_t seed,
         return run_raft(seed, print->failure_report);
 
     struct cluster_options o = options_of(f, seed);
-    return o.mirror.is_on ? mirror_run_seed(&o, print) : run_seed(&o, print);
+    return run_seed(&o, print);
 }
 
 static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
@@ -814,8 +812,6 @@ int main(int argc, char **argv)
         i++;
     }
     if (f.has_count && f.count == 0 && f.seeds_file == NULL) return refuse("--count 0");
-    if (f.has_mirror && (f.has_balancer || f.has_share || f.has_tiers || f.has_security))
-        return refuse("--mirror with --balancer, --share, --tiered or --security");
     if (f.seeds_file != NULL && read_seeds(&f) != 0) return STATUS_USAGE;
     if (f.until_failure && !f.has_count) f.count = UINT32_MAX;
     bool is_one = !f.has_count && f.listed_count == 0 && !f.until_failure && !f.compares;

@@ -1,5 +1,6 @@
-/* run.h -- runs one seed, for main.c. A run owns a cluster and its clients. It has a safety phase
- * with faults, a liveness phase in which the cluster must converge, and a final check. */
+/* run.h -- runs one seed, for main.c. A run owns a cluster, or two with a mirror, and their
+ * clients. It has a safety phase with faults, a liveness phase in which each cluster must converge,
+ * and a final check. */
 #ifndef TESTS_SIM_RUN_H
 #define TESTS_SIM_RUN_H
 
@@ -50,23 +51,5 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
 
 /* Called when the code under test crashes: sets `violation` and prints the failure report. */
 void run_report_crash(char *violation, size_t size, FILE *logs, FILE *failure_report);
-
-/* ---- The parts of run_seed(), which mirror/mirror_run.c arranges for two clusters. ---- */
-
-/* Starts no node. With a `peer`, the cluster is in its world, and is closed after it. */
-struct run *run_open(const struct cluster_options *options, struct run *peer);
-void run_close(struct run *r);
-
-/* The phases return false on a violation. */
-bool run_start(struct run *r); /* Starts the nodes and all clients. */
-/* Starts the clients that write records. */
-void run_open_writers(struct run *r);
-/* Ends the faults, waits for convergence, stops the writers, and checks the logs. */
-bool run_finish(struct run *r);
-/* Waits until all partitions have all replicas in sync, and all images are equal. */
-bool run_await_health(struct run *r);
-
-/* Also prints the clients, and the report of a failure. */
-struct run_result run_conclude(struct run *r, const struct run_print *print);
 
 #endif

@@ -1,7 +1,8 @@
-/* run_state.h -- one cluster with its clients, faults and oracles. For run.c and mirror/. */
+/* run_state.h -- one cluster with its clients, faults and oracles. For the phases of a run. */
 #ifndef TESTS_SIM_RUN_STATE_H
 #define TESTS_SIM_RUN_STATE_H
 
+#include "tests/sim/clients/clients.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/oracles/full_disk.h"
 #include "tests/sim/oracles/rings.h"
@@ -10,8 +11,11 @@
 
 #define CLIENTS_MAX 16
 
+struct mirror_run;
+
 struct run {
     struct run *peer; /* The other cluster of a run with a mirror; or NULL. */
+    struct mirror_run *mirror; /* Only in the first cluster of such a run. */
     struct cluster cluster;
     struct history history;
     struct oracles oracles;
@@ -27,7 +31,7 @@ struct run {
     struct client *txn_producers[CLIENTS_MAX];
     struct client *txn_observer;
     struct client *access_admin; /* NULL: the run has no security. */
-    struct client *token_user;   /* The same. */
+    struct client *token_user;   /* The same, or the other cluster has it. */
     uint32_t user_count;
     struct client *users[USER_CLIENTS];
     struct client *share_admin; /* NULL: the run has no share groups. */

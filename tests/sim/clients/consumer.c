@@ -153,11 +153,13 @@ static void take_from_origin(struct consumer_client *s, struct read *r)
     }
 }
 
-/* A failover has left records behind that it has read at the source. */
+/* A failover has left records behind that it has read at the source, or in an earlier copy. */
 static bool is_cut_off(const struct consumer_client *s, const struct read *r)
 {
     const struct part_copy *copy = &s->c.history->parts[r->part].copy;
-    return r->has_moved && !copy->is_mirrored && r->position.offset > copy->end;
+    bool is_in_old_copy =
+        r->position.offset <= copy->recopied_end && r->position.epoch < copy->own_epoch;
+    return (r->has_moved || is_in_old_copy) && !copy->is_mirrored && r->position.offset > copy->end;
 }
 
 /* Returns whether a reported truncation is true. The consumer then starts again. */

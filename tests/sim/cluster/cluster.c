@@ -108,7 +108,7 @@ static void open_store(struct cluster_node *n)
 {
     struct tier_options *tier = &n->broker.options.tier;
     struct store_options options = {.url = "s3://" SIM_S3_BUCKET,
-                                    .endpoint = SIM_S3_ENDPOINT,
+                                    .endpoint = n->cluster->s3.endpoint,
                                     .access_key_id = "sim",
                                     .secret_key = "sim",
                                     .timeout_ms = n->cluster->options.tier.timeout_ms};
@@ -211,6 +211,7 @@ void cluster_open_in(struct cluster *c, const struct cluster_options *options, s
         c->options.broker.node.security = &c->security.broker;
     }
     if (options->tier.is_on) sim_s3_init(&c->s3, c->sim);
+    if (options->tier.is_on && options->mirror.is_target) sim_s3_make_second(&c->s3);
     if (options->tier.page_keys > 0) c->s3.page_keys = options->tier.page_keys;
     for (uint32_t i = 0; i < options->controller_count; i++) {
         c->controllers[i] = (struct cluster_node){

@@ -124,6 +124,8 @@ struct tier_run_options {
     bool moves_dirs;
 };
 
+enum mirror_absence { ABSENCE_NONE, ABSENCE_PAUSED, ABSENCE_CUT_OFF, ABSENCE_THROTTLED };
+
 /* The *source* is the first cluster, and the *target* the second one. */
 struct mirror_run_options {
     bool is_on;
@@ -138,6 +140,13 @@ struct mirror_run_options {
     uint32_t rate_bytes;
     uint32_t link_pause_ms;     /* Between faults of the link, on average; 0: none. */
     uint32_t operator_pause_ms; /* Between the operator's actions; 0: none. */
+    enum mirror_absence absence;
+    uint32_t absence_ms;
+    uint32_t outage_ms; /* Of the cluster that rewinds, before it does; 0: none. */
+    bool target_has_tiers;
+    bool target_has_balancer;
+    bool target_has_security;
+    uint32_t target_shard_count; /* 0: one or two. */
 };
 
 struct cluster_options {
@@ -217,9 +226,10 @@ void cluster_options_security(struct cluster_options *o);
 void cluster_options_share(struct cluster_options *o);
 /* Adds a store, and tiers all topics. Call it after all others. */
 void cluster_options_tiered(struct cluster_options *o);
-/* Makes the cluster the source of a mirror. Call it after cluster_options_transactions(). */
+/* Makes the cluster the source of a mirror. Call it after all other features. */
 void cluster_options_mirror(struct cluster_options *o);
 struct cluster_options cluster_options_target(const struct cluster_options *source);
+void mirror_options_print(const struct cluster_options *source, FILE *to);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
 void cluster_options_balancer(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
@@ -300,6 +310,13 @@ void cluster_start_all(struct cluster *c);
 struct cluster_node *cluster_node_of(struct cluster *c, const struct sim_node *node);
 const char *cluster_broker_host(uint32_t index);
 const char *cluster_rack(const struct cluster_options *o, uint32_t index); /* "": none. */
+
+/* The others join later. */
+static inline uint32_t cluster_first_broker_count(const struct cluster *c)
+{
+    const struct cluster_options *o = &c->options;
+    return o->first_broker_count > 0 ? o->first_broker_count : o->broker_count;
+}
 
 bool cluster_compacts(const struct cluster *c, const char *topic);
 bool cluster_has_retention(const struct cluster *c, const char *topic);

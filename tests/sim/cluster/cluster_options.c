@@ -458,70 +458,6 @@ void cluster_options_tiered(struct cluster_options *o)
     if (t->moves_dirs) o->log_dir_count = 2;
 }
 
-/* After a rewind, the rules for group offsets compare the clocks of two nodes. */
-static void draw_mirror_faults(struct cluster_options *o, struct prng *p)
-{
-    struct mirror_run_options *m = &o->mirror;
-    if (prng_chance(p, 3, 4)) o->world.wall_skew_max_ms = o->weights[FAULT_wall_jump] = 0;
-    if (o->fault_pause_ms == 0) return;
-
-    if (o->fault_pause_ms < 1000) o->fault_pause_ms = 1000;
-    if (o->fault_length_ms > 5000) o->fault_length_ms = 5000;
-    m->link_pause_ms = (uint32_t)PICK(p, 0, 1000, 4000);
-    m->elects_unclean = o->broker_count > 1 && prng_chance(p, 1, 3);
-    m->settles |= m->elects_unclean;
-}
-
-void cluster_options_mirror(struct cluster_options *o)
-{
-    struct prng prng = prng_from_seed(o->seed ^ 0x6d6972726f72u);
-    struct prng *p = &prng;
-    struct broker_options *b = &o->broker;
-    struct mirror_run_options *m = &o->mirror;
-    *m = (struct mirror_run_options){.is_on = true};
-    m->settles = prng_chance(p, 1, 3);
-    m->fails_over = prng_chance(p, 3, 5);
-    m->reverses = prng_chance(p, 2, 3);
-    m->delay_ms = (uint32_t)PICK(p, 0, 2000, 8000);
-    m->sync_interval_ms = (uint32_t)PICK(p, 200, 1000, 5000);
-    m->rate_bytes = (uint32_t)PICK(p, 0, 0, 0, 100000);
-    m->operator_pause_ms = (uint32_t)PICK(p, 0, 1000, 3000);
-    draw_mirror_faults(o, p);
-    m->rolls_back = m->fails_over && prng_chance(p, 1, 3);
-    if (m->rolls_back) m->reverses = false;
-
-    o->duration_ms = 20000;
-    o->acked_min = 0;
-    o->consumer_count = 1;
-    if (o->producer_count > 2) o->producer_count = 2;
-    if (o->topic_count > 2) o->topic_count = 2;
-    if (o->controller_count > 3) o->controller_count = 3;
-    if (o->admin_pause_ms > 0) o->admin_pause_ms = (uint32_t)PICK(p, 200, 500, 2000);
-    if (o->txn_id_count == 0) {
-        if (o->group_count == 0) draw_offsets_topic(o, p);
-        if (o->power == POWER_ANY) flush_all_topics(b);
-        o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2);
-        o->delete_retention_ms = 5000;
-    }
-    b->cleaner_backoff_ms = PICK(p, 500, 3000);
-    if (o->topic_compacts[0] || prng_chance(p, 2, 3)) return;
-
-    o->retention_bytes = (uint32_t)PICK(p, 2000, 10000);
-    b->retention_first_ms = b->retention_check_ms = 1000;
-}
-
-struct cluster_options cluster_options_target(const struct cluster_options *source)
-{
-    struct prng p = prng_from_seed(source->seed ^ 0x746172676574u);
-    struct cluster_options o = *source;
-    (void)snprintf(o.prefix, sizeof o.prefix, "b.");
-    o.salt = 100000;
-    o.mirror.is_target = true;
-    o.shard_count = (uint32_t)PICK(&p, 1, 2);
-    o.group_count = o.member_count = 0;
-    return o;
-}
-
 void cluster_options_bulk(struct cluster_options *o, bool is_on)
 {
     struct prng p = prng_from_seed(o->seed ^ 0x62756c6bu);
@@ -638,19 +574,6 @@ static void print_tiers(const struct cluster_options *o, FILE *to)
                   t->converges_in_outage ? "; down after the faults" : "");
 }
 
-static void print_mirror(const struct mirror_run_options *m, FILE *to)
-{
-    (void)fprintf(to,
-                  "mirror: after %u ms, a round each %u ms, %u bytes/s, a fault of the link each "
-                  "%u ms, an operator each %u ms%s%s; %s%s\n",
-                  m->delay_ms, m->sync_interval_ms, m->rate_bytes, m->link_pause_ms,
-                  m->operator_pause_ms, m->elects_unclean ? ", an unclean election" : "",
-                  m->settles ? ", catches up" : "", m->fails_over ? "failover" : "promotion",
-                  m->reverses     ? ", reversal"
-                  : m->rolls_back ? ", rollback"
-                                  : "");
-}
-
 static void print_faults(const struct cluster_options *o, FILE *to)
 {
     if (o->disk_pause_ms > 0) {
@@ -713,7 +636,6 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
     if (o->txn_id_count > 0) print_transactions(o, to);
     if (o->share_group_count > 0) print_share(o, to);
     if (o->tier.is_on) print_tiers(o, to);
-    if (o->mirror.is_on) print_mirror(&o->mirror, to);
     if (o->access_pause_ms > 0) {
         (void)fprintf(to, "security: a change each %u ms, staleness <= %u ms\n", o->access_pause_ms,
                       o->staleness_max_ms);

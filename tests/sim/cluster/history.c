@@ -443,6 +443,11 @@ void history_read(struct history *h, uint32_t part, struct slice batch,
     }
     const struct part_info *p = &h->parts[part];
     if (batch_last_offset(header) < p->delete_before) return;
+    /* The response was on its way when the mirror began to copy the log again. */
+    if (batch_last_offset(header) < p->copy.recopied_end) {
+        history_read(h->peer, p->copy.source_part, batch, header, who);
+        return;
+    }
     sim_violation(h->sim,
                   "[read] %s received offsets %lld-%lld of %s, but the committed log ends at %lld",
                   who, (long long)header->base_offset, (long long)batch_last_offset(header),

@@ -80,7 +80,11 @@ struct leadership {
 /* What a mirror has done to a partition. tests/sim/mirror/mirror_history.h writes it. */
 struct part_copy {
     bool is_mirrored;     /* It is read-only now. */
-    bool has_lost_marker; /* The source has compacted a marker that it needs. */
+    bool has_lost_marker; /* The source has compacted a marker that it needs, ... */
+    int64_t lost_offset;  /* ... last at this offset. */
+    bool was_unproved;    /* When it was promoted. */
+    int64_t assigned_end; /* The highest log end offset of a replica since the last rewind. */
+    int64_t recopied_end; /* The highest end of a log that was then copied again. */
     uint32_t source_part; /* In the other history. */
     int32_t own_epoch;    /* Batches of earlier leader epochs are copies; 0: none is. */
     int64_t start;        /* The highest log start offset while it was mirrored. */

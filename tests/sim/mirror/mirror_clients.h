@@ -27,6 +27,12 @@ struct client *offsets_client_open(struct mirror_history *m);
 bool offsets_client_fetched(const struct client *c, uint32_t number, uint64_t since_us,
                             int64_t *offset);
 
+/* Creates the user with which the other cluster logs in here. Gives this cluster's mirror its login
+ * and its rate, and lets it copy ACLs and share groups if both clusters have them. */
+struct client *mirror_admin_open(struct mirror_history *m);
+bool mirror_admin_is_done(struct client *c);
+void mirror_admin_set_rate(struct client *c, uint32_t bytes_per_s);
+
 /* After a rewind, the rules for group offsets compare the wall clocks of two nodes. */
 static inline bool mirror_has_true_clocks(const struct cluster *c)
 {

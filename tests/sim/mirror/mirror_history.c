@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "broker/partition/state/types.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "proto/records/txn_marker.h"
 #include "tests/sim/mirror/rewinds.h"
@@ -51,7 +51,11 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
     if (b->is_marker) {
         uint32_t open = txn_history_open_of(&m->own->txns, part, b->producer_id);
         if (open != 0) txn_history_find(&m->own->txns, open)->wants_commit = b->is_commit;
-        if (open != 0 && is_absent && has_records(h, part, open)) copy->has_lost_marker = true;
+        if (open != 0 && is_absent && has_records(h, part, open)) {
+            copy->has_lost_marker = true;
+            copy->lost_offset = b->base_offset;
+            m->counts->lost_markers++;
+        }
     } else {
         bool is_compacted = is_absent && b->last_offset >= copy->start;
         bool has_txn = !is_compacted && m->source->history->records[b->first_id].txn != 0;
@@ -148,15 +152,56 @@ void mirror_history_batch(struct mirror_history *m, uint32_t part, struct slice 
                   history_part_name(h, part), state->leader_epoch, epoch);
 }
 
-void mirror_history_replica(struct mirror_history *m, uint32_t part, const struct partition *p,
-                            const char *who)
+/* ---- Share groups. ---- */
+
+/* The mirror may replace a state at any time, with a start offset that the source has had. */
+static void allow_share_offsets(struct mirror_history *m)
 {
-    if (m == NULL) return;
+    const struct history *h = m->own->history;
+    for (uint32_t part = 0; part < h->part_count; part++) {
+        const struct part_copy *copy = &h->parts[part].copy;
+        for (uint32_t g = 0; copy->is_mirrored && g < h->cluster->options.share_group_count; g++) {
+            struct share_part *own = share_history_part(&m->own->share, g, part);
+            int64_t start =
+                share_history_part(&m->source->share, g, copy->source_part)->start_offset;
+            own->offset_requested = higher(own->offset_requested, start);
+            own->resets_requested += own->resets_requested == 0;
+        }
+    }
+}
+
+bool mirror_history_share_batch(struct mirror_history *m, uint32_t part,
+                                const struct record_batch_header *header)
+{
+    if (m == NULL) return true;
+
+    allow_share_offsets(m);
+    allow_share_offsets(m->source->mirror);
+    const struct part_copy *copy = &m->own->history->parts[part].copy;
+    return !copy->is_mirrored && header->partition_leader_epoch >= copy->own_epoch;
+}
+
+/* ---- Log start offsets. ---- */
+
+static void check_gap(struct mirror_history *m, uint32_t part, int64_t start, const char *who)
+{
+    const struct history *h = m->own->history;
+    const struct part_info *log = &h->parts[part];
+    const struct meta_topic *t = meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
+    if (t == NULL || log->copy.assigned_end == 0 || start <= log->copy.assigned_end) return;
+
+    m->counts->gaps_counted++;
+    if (start <= meta_mirror_log_of(t, log->number)->known_end) return;
+    sim_violation(h->sim, "[gaps] %s skips offsets %" PRId64 "-%" PRId64 " of %s without a report",
+                  who, log->copy.assigned_end, start - 1, history_part_name(h, part));
+}
+
+static void follow_start(struct mirror_history *m, uint32_t part, int64_t start, const char *who)
+{
     struct history *h = m->own->history;
     struct part_info *log = &h->parts[part];
-    int64_t start = p->replica.log_start;
-    if (start <= log->copy.start || topic_is_unclean(p->topic)) return;
-    if (!log->copy.is_mirrored && log->copy.own_epoch == 0) return;
+    const struct topic_info *topic = &h->topics[log->topic];
+    if (start <= log->copy.start || topic_is_internal(topic)) return;
 
     /* A replica may learn of a start after the promotion. */
     int64_t deleted = m->source->history->parts[log->copy.source_part].delete_before;
@@ -164,13 +209,30 @@ void mirror_history_replica(struct mirror_history *m, uint32_t part, const struc
     /* Before its rewind, it has the start of its own log. */
     if (log->copy.is_mirrored && log->copy.rewind_offset == MIRROR_REWIND_UNKNOWN) return;
     if (start > deleted) {
+        /* That deletes the objects, on request. [start] applies. */
+        if (topic->name[0] == 't' && m->own->tiers.was_switched_off[topic->name[1] - '0']) return;
         sim_violation(h->sim,
                       "[readonly] %s starts %s at %" PRId64 ", but the source has deleted only up "
                       "to %" PRId64,
                       who, history_part_name(h, part), start, deleted);
     }
+    if (log->copy.is_mirrored) check_gap(m, part, start, who);
     log->copy.start = start;
     log->delete_before = higher(log->delete_before, start);
+}
+
+void mirror_history_replica(struct mirror_history *m, uint32_t part, const struct partition *p,
+                            const char *who)
+{
+    if (m == NULL) return;
+    struct part_info *log = &m->own->history->parts[part];
+    if (!log->copy.is_mirrored && log->copy.own_epoch == 0) return;
+
+    /* A follower may not know yet that the bucket has the records below its log. */
+    int64_t start = partition_log_start(p);
+    if (p->replica.role == REPLICA_LEADER || start > log->tier_end)
+        follow_start(m, part, start, who);
+    log->copy.assigned_end = higher(log->copy.assigned_end, journal_assigned(p->journal));
 }
 
 bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const struct partition *p,
@@ -223,6 +285,7 @@ static void on_promoted(struct mirror_history *m, const struct meta_topic *t,
         const struct txn_part *txns = txn_history_update(&m->own->txns, own->parts[i]);
         m->counts->left_open += txns->first_open < txns->span_count;
         copy->is_mirrored = false;
+        copy->was_unproved = meta_mirror_log_of(t, (int32_t)i)->is_unproved;
         copy->own_epoch = t->partitions[i].leader_epoch;
     }
 }
@@ -240,7 +303,9 @@ static void follow_topic(struct mirror_history *m, const struct meta_topic *t,
     enum mirror_state state = t->mirror->state;
     for (uint32_t i = 0; i < own->part_count; i++) {
         struct part_copy *copy = &h->parts[own->parts[i]].copy;
-        if (state == MIRROR_REWINDING && own->mirror_state != state) {
+        bool is_spared = meta_mirror_rewind_offset(t, (int32_t)i) == MIRROR_REWIND_DONE &&
+                         copy->is_mirrored; /* Only other partitions are copied again. */
+        if (state == MIRROR_REWINDING && own->mirror_state != state && !is_spared) {
             copy->rewind_offset = MIRROR_REWIND_UNKNOWN;
             copy->is_first_rewind |= !copy->is_mirrored;
         } else if (!copy->is_mirrored) {
@@ -248,11 +313,10 @@ static void follow_topic(struct mirror_history *m, const struct meta_topic *t,
         }
         copy->is_mirrored = true;
         copy->source_part = source->parts[i];
-        if (state == MIRROR_STOPPED) continue;
-
-        bool is_rewinding = state == MIRROR_REWINDING && i < t->mirror->rewind_count;
-        rewinds_follow(m, own->parts[i],
-                       is_rewinding ? t->mirror->rewind_offsets[i] : MIRROR_REWIND_DONE);
+        if (state != MIRROR_STOPPED)
+            rewinds_follow(m, own->parts[i], meta_mirror_rewind_offset(t, (int32_t)i));
+        const struct meta_tier *tier = t->partitions[i].tier;
+        if (tier != NULL) follow_start(m, own->parts[i], tier->start, "the controller");
     }
     if (state == MIRROR_STOPPED && own->mirror_state != state) on_stopped(m, t, source);
     own->mirror_state = (uint8_t)state;

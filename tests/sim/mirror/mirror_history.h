@@ -10,6 +10,7 @@
  *   [readonly] Nothing else appends, deletes records or adds partitions until the promotion.
  *   [epochs]   A partition's leader epoch is above those of its copies.
  *   [stopped]  A topic stops only for a cause that is true.
+ *   [gaps]     A log skips offsets only after the metadata have counted them.
  *   [tail]     See rewinds.h.
  */
 #ifndef TESTS_SIM_MIRROR_MIRROR_HISTORY_H
@@ -20,11 +21,14 @@
 /* A decision was applied to the committed image. */
 void mirror_history_decision(struct mirror_history *m);
 
-/* `m` may be NULL in the next three. */
+/* `m` may be NULL in the next four. */
 
 /* Replica `who` has this batch below its high watermark. Call it before history_committed(). */
 void mirror_history_batch(struct mirror_history *m, uint32_t part, struct slice batch,
                           const struct record_batch_header *header, const char *who);
+/* The same for a batch of the share groups' state or dead letters. Returns false for a copy. */
+bool mirror_history_share_batch(struct mirror_history *m, uint32_t part,
+                                const struct record_batch_header *header);
 /* Checks the replica's log start offset. Call it before its batches are read. */
 void mirror_history_replica(struct mirror_history *m, uint32_t part, const struct partition *p,
                             const char *who);

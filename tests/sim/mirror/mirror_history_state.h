@@ -9,7 +9,8 @@
     X(batches_copied) X(compaction_gaps) X(starts_passed) X(link_faults) X(pauses) X(resumes)  \
     X(stops_deleted) X(stops_truncated) X(writes_refused) X(offsets_copied) X(offsets_kept)    \
     X(consumers_ahead) X(consumers_truncated) X(promotions) X(failovers) X(left_open)          \
-    X(same_producer_ids) X(rewinds) X(tails_saved)
+    X(same_producer_ids) X(rewinds) X(tails_saved) X(absences) X(outages) X(recopies)          \
+    X(lost_markers) X(gaps_counted)
 /* clang-format on */
 
 struct mirror_counts {

@@ -4,10 +4,13 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "broker/partition/state/types.h"
+#include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/crc32c.h"
 #include "proto/config/topic_configs.h"
 #include "tests/sim/oracles/oracles.h"
+
+#define RECOPIES_MAX 5 /* Then the product waits for an operator. */
 
 __attribute__((format(printf, 2, 3))) static bool waits(char *why, const char *format, ...)
 {
@@ -46,6 +49,7 @@ bool mirror_has_topics(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
 /* ---- The topic with unclean elections has no committed log, so the disks are compared. ---- */
 
 struct digest {
+    int64_t start; /* Earlier records are only in a bucket. */
     int64_t end;
     uint32_t crc;
 };
@@ -53,18 +57,18 @@ struct digest {
 static bool add_batch(void *digest, struct slice batch, const struct record_batch_header *header)
 {
     struct digest *d = digest;
-    d->crc = d->crc * 31 + crc32c(batch.data, batch.size);
+    if (header->base_offset >= d->start) d->crc = d->crc * 31 + crc32c(batch.data, batch.size);
     d->end = batch_last_offset(header) + 1;
     return true;
 }
 
-static struct digest digest_of(const struct oracles *o, const struct meta_topic *t, int32_t id,
+static struct digest digest_of(const struct oracles *o, const struct meta_topic *t, int64_t start,
                                int64_t limit)
 {
     char dir[FS_PATH_MAX];
-    const struct cluster_node *n = &o->cluster->brokers[id - 1];
+    const struct cluster_node *n = &o->cluster->brokers[t->partitions[0].leader - 1];
     struct disk_log log = {0};
-    struct digest d = {0};
+    struct digest d = {.start = start, .end = leader_of(o, t, 0)->replica.log_start};
     cluster_directory(n, t->name, t->id, 0, dir, sizeof dir);
     (void)disk_log_read(&log, sim_node_fs(n->node), dir, limit, add_batch, &d);
     return d;
@@ -84,15 +88,17 @@ static void check_truncated(struct mirror_history *m, const struct meta_topic *o
 static bool has_unclean_topic(struct mirror_history *m, const struct meta_topic *own,
                               const struct meta_topic *source, char *why)
 {
-    int32_t leader = own->partitions[0].leader, source_leader = source->partitions[0].leader;
-    if (leader < 1 || source_leader < 1) return waits(why, "%s-0 has no leader", own->name);
+    const struct partition *leader = leader_of(m->own, own, 0);
+    const struct partition *source_leader = leader_of(m->source, source, 0);
+    if (leader == NULL || source_leader == NULL) return waits(why, "%s-0 has no leader", own->name);
 
+    int64_t start = leader->replica.log_start;
+    if (start < source_leader->replica.log_start) start = source_leader->replica.log_start;
     bool is_stopped = own->mirror->state == MIRROR_STOPPED;
-    struct digest here = digest_of(m->own, own, leader, INT64_MAX);
-    struct digest there =
-        digest_of(m->source, source, source_leader, is_stopped ? here.end : INT64_MAX);
+    struct digest here = digest_of(m->own, own, start, INT64_MAX);
+    struct digest there = digest_of(m->source, source, start, is_stopped ? here.end : INT64_MAX);
     bool is_equal = here.end == there.end && here.crc == there.crc;
-    if (is_stopped && is_equal) check_truncated(m, own);
+    if (is_stopped && is_equal && start == 0) check_truncated(m, own);
     if (is_stopped || is_equal) return true;
     return waits(why,
                  "%s-0 is not stopped, and differs: it ends at %" PRId64 ", the source at %" PRId64,
@@ -105,8 +111,11 @@ static bool has_records(struct mirror_history *m, uint32_t part, uint64_t since_
 {
     const struct history *h = m->own->history;
     const struct part_info *log = &h->parts[part];
-    if (log->copy.has_lost_marker)
-        return waits(why, "%s lacks a marker, and is not stopped", history_part_name(h, part));
+    const struct meta_topic *t = meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
+    const struct partition *p = leader_of(m->own, t, (uint32_t)log->number);
+    if (log->copy.has_lost_marker && (p == NULL || partition_last_stable(p) <= log->copy.lost_offset))
+        return waits(why, "%s lacks the marker at %" PRId64 ", and its transaction stays open",
+                     history_part_name(h, part), log->copy.lost_offset);
 
     int64_t end = log->committed_end > log->copy.start ? log->committed_end : log->copy.start;
     const struct committed_batch *next =
@@ -136,9 +145,17 @@ static bool has_start(struct mirror_history *m, const struct meta_topic *own,
     const struct partition *here = leader_of(m->own, own, number);
     const struct partition *there = leader_of(m->source, source, number);
     if (here == NULL || there == NULL) return waits(why, "%s-%u has no leader", own->name, number);
-    if (here->replica.log_start >= there->replica.log_start) return true;
+    if (partition_log_start(here) >= partition_log_start(there)) return true;
     return waits(why, "%s-%u starts at %" PRId64 ", and the source at %" PRId64, own->name, number,
-                 here->replica.log_start, there->replica.log_start);
+                 partition_log_start(here), partition_log_start(there));
+}
+
+static bool is_proved(const struct meta_topic *own, uint32_t number, char *why)
+{
+    const struct meta_mirror_log *log = meta_mirror_log_of(own, (int32_t)number);
+    if (!log->is_unproved || log->recopy_count >= RECOPIES_MAX) return true;
+    return waits(why, "%s-%u is unproved after %u new copies", own->name, number,
+                 log->recopy_count);
 }
 
 static bool has_topic(struct mirror_history *m, const struct meta_topic *own, uint64_t since_us,
@@ -159,7 +176,8 @@ static bool has_topic(struct mirror_history *m, const struct meta_topic *own, ui
     for (uint32_t i = 0; i < own->partition_count; i++) {
         uint32_t part = history_part(m->own->history, own->id, own->name, (int32_t)i);
         if (!has_records(m, part, since_us, why)) return false;
-        if (since_us == UINT64_MAX && !has_start(m, own, source, i, why)) return false;
+        if (since_us != UINT64_MAX) continue;
+        if (!has_start(m, own, source, i, why) || !is_proved(own, i, why)) return false;
     }
     return since_us != UINT64_MAX || has_settings(m, own->name, why);
 }
@@ -178,6 +196,74 @@ bool mirror_has_caught_up(struct mirror_history *m, uint64_t since_us, char why[
     return true;
 }
 
+bool mirror_is_proved(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
+{
+    const struct meta_topic *t = m->own->committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        bool is_compacted = cluster_compacts(m->own->cluster, t->name);
+        if (is_compacted && !has_topic(m, t, UINT64_MAX, why)) return false;
+    }
+    return true;
+}
+
+/* ---- Rights and share groups. ---- */
+
+bool mirror_has_acls(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
+{
+    const struct access_history *own = &m->own->access, *source = &m->source->access;
+    for (uint32_t user = 0; own->history != NULL && source->history != NULL && user < ACCESS_USERS; user++) {
+        const uint8_t *here = access_fields(own, user), *there = access_fields(source, user);
+        for (uint32_t f = FIELD_ALLOW(RIGHT_WRITE); f <= FIELD_DENY(RIGHT_READ); f++) {
+            if (here[f] == there[f]) continue;
+            return waits(why, "only the %s has ACL %u of %s", here[f] ? "target" : "source", f,
+                         access_user_name(user));
+        }
+    }
+    return true;
+}
+
+static bool has_share_settings(struct mirror_history *m, const char *group, char *why)
+{
+    static const char *const keys[] = {"share.auto.offset.reset", "share.delivery.count.limit",
+                                       "share.isolation.level"};
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        const char *there =
+            meta_config_find(&m->source->committed_image, META_CONFIG_GROUP, group, keys[i]);
+        const char *here =
+            meta_config_find(&m->own->committed_image, META_CONFIG_GROUP, group, keys[i]);
+        if (there == NULL || (here != NULL && strcmp(here, there) == 0)) continue;
+        return waits(why, "%s does not have %s=%s", group, keys[i], there);
+    }
+    return true;
+}
+
+static bool has_share_offsets(struct mirror_history *m, uint32_t group, char *why)
+{
+    const struct history *h = m->own->history;
+    for (uint32_t part = 0; part < h->part_count; part++) {
+        const struct topic_info *t = &h->topics[h->parts[part].topic];
+        if (t->name[0] != 't' || t->mirror_state != MIRROR_COPYING) continue;
+        const struct share_part *there =
+            share_history_part(&m->source->share, group, h->parts[part].copy.source_part);
+        int64_t here = share_history_part(&m->own->share, group, part)->start_offset;
+        /* The source shows no offset until a delivery has ended. */
+        if (here == there->start_offset || there->start_offset <= there->first_offset) continue;
+        return waits(why, "%s starts %s at %" PRId64 ", and at %" PRId64 " at the source",
+                     share_group_name(group), history_part_name(h, part), here,
+                     there->start_offset);
+    }
+    return true;
+}
+
+bool mirror_has_share_groups(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
+{
+    for (uint32_t g = 0; g < m->own->cluster->options.share_group_count; g++) {
+        if (!has_share_settings(m, share_group_name(g), why)) return false;
+        if (!has_share_offsets(m, g, why)) return false;
+    }
+    return true;
+}
+
 /* ---- After the promotion. ---- */
 
 void mirror_check_promoted(struct mirror_history *m)
@@ -188,7 +274,8 @@ void mirror_check_promoted(struct mirror_history *m)
         const struct topic_info *info = &h->topics[h->parts[i].topic];
         const struct meta_topic *t = meta_topic_by_id(&m->own->committed_image, info->id);
         if (info->name[0] != 't' || t->mirror->state == MIRROR_STOPPED) continue;
-        if (h->parts[i].copy.has_lost_marker || has_records(m, i, UINT64_MAX, why)) continue;
+        /* mirror_is_proved() has covered the compacted ones. */
+        if (h->parts[i].is_compacted || has_records(m, i, UINT64_MAX, why)) continue;
         sim_violation(h->sim, "[promoted] the brokers report no lag, but %s", why);
     }
 }

@@ -15,6 +15,15 @@ bool mirror_has_topics(struct mirror_history *m, char why[PROGRESS_WHY_SIZE]);
  * UINT64_MAX: the source does not change. */
 bool mirror_has_caught_up(struct mirror_history *m, uint64_t since_us, char why[PROGRESS_WHY_SIZE]);
 
+/* Each compacted topic has all records of an idle source, and is proved. */
+bool mirror_is_proved(struct mirror_history *m, char why[PROGRESS_WHY_SIZE]);
+
+/* The users have the source's rights on topics, if both clusters have security. */
+bool mirror_has_acls(struct mirror_history *m, char why[PROGRESS_WHY_SIZE]);
+
+/* The share groups have the settings and start offsets of an idle source. */
+bool mirror_has_share_groups(struct mirror_history *m, char why[PROGRESS_WHY_SIZE]);
+
 /* [promoted] Reports a permanent topic that lacks a committed record of the source. */
 void mirror_check_promoted(struct mirror_history *m);
 

@@ -1,25 +1,34 @@
 #include "tests/sim/mirror/mirror_run.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 #include "proto/mirror/settings.h"
 #include "tests/sim/clients/group_requests.h"
+#include "tests/sim/mirror/deleted_keys.h"
 #include "tests/sim/mirror/link_faults.h"
 #include "tests/sim/mirror/mirror_clients.h"
 #include "tests/sim/mirror/mirror_progress.h"
 #include "tests/sim/mirror/operator.h"
 #include "tests/sim/oracles/final_check.h"
-#include "tests/sim/run_state.h"
+#include "tests/sim/run_conditions.h"
+#include "tests/sim/run_phases.h"
 
 #define STEP_MS 200u
 #define PATIENCE_MS 6000u /* Then the faults end, so that a step can succeed. */
 #define STEP_MAX_MS 90000u
+#define CHECK_PAUSE_US 500000u
+#define BUSY_MS 20000u /* For the rest of an absence, the clients are slow. */
+#define THROTTLED_BYTES_PER_S 200u
 
 struct side {
     struct run *run;
     struct mirror_history history;
     struct client *operator_client;
+    struct client *admin;
     struct client *probe;
     struct client *offsets;
 };
@@ -45,12 +54,14 @@ struct mirror_run {
 static void set_faults(struct mirror_run *m, bool has_faults)
 {
     m->has_faults = m->link.is_on = has_faults;
-    (has_faults ? nemesis_resume : nemesis_end)(&m->source.run->nemesis);
-    (has_faults ? nemesis_resume : nemesis_end)(&m->target.run->nemesis);
+    (has_faults ? run_resume_faults : run_suspend_faults)(m->source.run);
+    (has_faults ? run_resume_faults : run_suspend_faults)(m->target.run);
 }
 
 static void set_quiet(struct client *c, bool is_quiet)
 {
+    if (c == NULL) return;
+
     c->is_quiet = is_quiet;
     if (sim_node_state(c->node) == SIM_RUNNING) sim_node_wake(c->node);
 }
@@ -85,6 +96,12 @@ static bool configure_group(struct mirror_run *m)
     return operator_configure_group(m->source.operator_client);
 }
 
+static bool are_admins_done(struct mirror_run *m)
+{
+    (void)snprintf(m->why, sizeof m->why, "the mirror lacks its user or its settings");
+    return mirror_admin_is_done(m->source.admin) && mirror_admin_is_done(m->target.admin);
+}
+
 static bool create(struct mirror_run *m)
 {
     return operator_create(m->target.operator_client);
@@ -93,6 +110,11 @@ static bool create(struct mirror_run *m)
 static bool pause_copying(struct mirror_run *m)
 {
     return operator_pause(m->copying->operator_client, true);
+}
+
+static bool resume_copying(struct mirror_run *m)
+{
+    return operator_pause(m->copying->operator_client, false);
 }
 
 /* A late request can pause it again, and a damaged disk of the source stops a topic. */
@@ -152,6 +174,7 @@ static bool has_caught_up(struct mirror_run *m)
 {
     keep_copying(m);
     return mirror_has_caught_up(&m->copying->history, m->since_us, m->why) &&
+           mirror_has_acls(&m->copying->history, m->why) &&
            (!compares_offsets(m) || has_offsets(m));
 }
 
@@ -160,6 +183,27 @@ static bool is_equal(struct mirror_run *m)
     keep_copying(m);
     return mirror_has_caught_up(&m->copying->history, UINT64_MAX, m->why) &&
            (!compares_offsets(m) || has_offsets(m));
+}
+
+static bool is_proved(struct mirror_run *m)
+{
+    keep_copying(m);
+    return mirror_is_proved(&m->target.history, m->why);
+}
+
+static bool has_rights_and_groups(struct mirror_run *m)
+{
+    keep_copying(m);
+    return mirror_has_acls(&m->target.history, m->why) &&
+           mirror_has_share_groups(&m->target.history, m->why);
+}
+
+static bool has_settings(struct mirror_run *m)
+{
+    if (run_has_settings(m->target.run)) return true;
+
+    (void)snprintf(m->why, sizeof m->why, "%s", m->target.run->waits_for);
+    return false;
 }
 
 static bool catch_up(struct mirror_run *m)
@@ -224,13 +268,64 @@ static bool copy_for(struct mirror_run *m, uint64_t duration_ms)
     return true;
 }
 
-static bool maybe_kill(struct mirror_run *m, int32_t id, uint64_t length_ms)
+static bool maybe_kill(struct side *side, int32_t id, uint64_t length_ms)
 {
-    struct cluster_node *n = id < 1 ? NULL : &m->source.run->cluster.brokers[id - 1];
+    struct cluster_node *n = id < 1 ? NULL : &side->run->cluster.brokers[id - 1];
     if (n == NULL || n->busy > 0 || sim_node_state(n->node) != SIM_RUNNING) return false;
 
-    nemesis_inject(&m->source.run->nemesis, FAULT_kill_broker, n, NULL, length_ms * 1000);
+    nemesis_inject(&side->run->nemesis, FAULT_kill_broker, n, NULL, length_ms * 1000);
     return true;
+}
+
+static void set_slow(struct run *r, bool is_slow)
+{
+    for (uint32_t i = 0; i < r->producer_count; i++) r->producers[i]->is_slow = is_slow;
+    for (uint32_t i = 0; i < r->txn_producer_count; i++) r->txn_producers[i]->is_slow = is_slow;
+}
+
+/* The clients of `writing` go on. */
+static bool pass_time(struct mirror_run *m, struct side *writing, uint64_t length_ms)
+{
+    uint64_t busy_ms = length_ms < BUSY_MS ? length_ms : BUSY_MS;
+    if (!sim_run_for_ms(m->sim, busy_ms)) return false;
+
+    set_slow(writing->run, true);
+    if (!sim_run_for_ms(m->sim, length_ms - busy_ms)) return false;
+    set_slow(writing->run, false);
+    return true;
+}
+
+/* One broker misses what the mirror does when it returns. */
+static void maybe_leave_behind(struct mirror_run *m, struct side *side)
+{
+    uint64_t id = prng_range(&m->prng, 1, side->run->cluster.options.broker_count);
+    if (prng_chance(&m->prng, 2, 3))
+        (void)maybe_kill(side, (int32_t)id, prng_range(&m->prng, 3000, 10000));
+}
+
+static bool set_absent(struct mirror_run *m, bool is_absent)
+{
+    const struct mirror_run_options *o = &m->options->mirror;
+    switch (o->absence) {
+    case ABSENCE_PAUSED:
+        return achieve(m, is_absent ? pause_copying : resume_copying, "[liveness] pausing");
+    case ABSENCE_CUT_OFF: link_faults_cut(&m->link, is_absent); return true;
+    case ABSENCE_THROTTLED:
+        mirror_admin_set_rate(m->target.admin, is_absent ? THROTTLED_BYTES_PER_S : o->rate_bytes);
+        return achieve(m, are_admins_done, "[liveness] throttling");
+    case ABSENCE_NONE: break;
+    }
+    UNREACHABLE();
+}
+
+static bool stay_away(struct mirror_run *m)
+{
+    if (!set_absent(m, true) || !pass_time(m, &m->source, m->options->mirror.absence_ms))
+        return false;
+
+    m->counts.absences++;
+    maybe_leave_behind(m, &m->target);
+    return set_absent(m, false);
 }
 
 /* The follower is down while the leader commits, and then the leader while the follower returns.
@@ -241,9 +336,9 @@ static bool elect_unclean(struct mirror_run *m)
     struct meta_partition p =
         meta_topic_by_name(image, slice_of_text(UNCLEAN_TOPIC))->partitions[0];
     uint64_t away_ms = m->options->controller.broker_session_timeout_ms + 2000;
-    if (!maybe_kill(m, p.replicas.ids[p.replicas.ids[0] == p.leader], away_ms)) return true;
+    if (!maybe_kill(&m->source, p.replicas.ids[p.replicas.ids[0] == p.leader], away_ms)) return true;
     if (!sim_run_for_ms(m->sim, away_ms - 10)) return false;
-    if (!maybe_kill(m, p.leader, 2 * away_ms)) return true;
+    if (!maybe_kill(&m->source, p.leader, 2 * away_ms)) return true;
 
     uint64_t end_us = sim_now_us(m->sim) + 2 * away_ms * 1000;
     while (sim_now_us(m->sim) < end_us && !operator_elect_unclean(m->source.operator_client)) {
@@ -255,32 +350,31 @@ static bool elect_unclean(struct mirror_run *m)
 /* The producers go on meanwhile. */
 static bool settle(struct mirror_run *m)
 {
-    struct client *admins[] = {m->source.run->admin, m->target.run->admin};
+    struct client *admins[] = {m->source.run->admin, m->target.run->admin,
+                               m->source.run->access_admin};
     set_faults(m, false);
     set_quiet(m->source.probe, true);
     set_quiet(m->source.offsets, true);
-    for (size_t i = 0; i < 2; i++) set_quiet(admins[i], true);
+    for (size_t i = 0; i < 3; i++) set_quiet(admins[i], true);
     m->since_us = sim_now_us(m->sim);
     if (!run_await_health(m->source.run) || !run_await_health(m->target.run)) return false;
     if (!achieve(m, has_caught_up, "[liveness] catching up")) return false;
 
     set_quiet(m->source.offsets, false);
-    for (size_t i = 0; i < 2; i++) set_quiet(admins[i], false);
+    for (size_t i = 0; i < 3; i++) set_quiet(admins[i], false);
     set_faults(m, true);
     return true;
 }
 
-static bool copy(struct mirror_run *m)
+bool mirror_run_copy(struct mirror_run *m)
 {
     const struct mirror_run_options *o = &m->options->mirror;
-    if (!achieve(m, configure_group, "[liveness] IncrementalAlterConfigs")) return false;
-    if (o->elects_unclean && !achieve(m, create_unclean_topic, "[liveness] CreateTopics"))
-        return false;
-    set_faults(m, true);
+    m->has_faults = m->link.is_on = true;
     if (!sim_run_for_ms(m->sim, o->delay_ms)) return false;
     if (!achieve(m, create, "[liveness] creating the mirror")) return false;
     if (!copy_for(m, m->options->duration_ms / 2)) return false;
     if (o->elects_unclean && !elect_unclean(m)) return false;
+    if (o->absence != ABSENCE_NONE && !stay_away(m)) return false;
     if (!copy_for(m, m->options->duration_ms / 2)) return false;
     if (o->settles && !settle(m)) return false;
     return achieve(m, has_topics, "[liveness] creating the topics");
@@ -291,7 +385,7 @@ static bool finish_source(struct mirror_run *m)
     set_faults(m, false);
     set_quiet(m->source.probe, true);
     set_quiet(m->source.offsets, true);
-    return run_finish(m->source.run);
+    return run_finish_cluster(m->source.run);
 }
 
 /* A paused mirror has a lag when the source has stopped. */
@@ -302,8 +396,11 @@ static bool promote(struct mirror_run *m)
     if (!finish_source(m)) return false;
 
     set_faults(m, true);
+    if (!achieve(m, is_proved, "[liveness] proving the copies")) return false;
     if (!achieve(m, catch_up, "[liveness] catching up for the promotion")) return false;
     mirror_check_promoted(&m->target.history);
+    if (!achieve(m, has_rights_and_groups, "[promoted] copying ACLs and share groups"))
+        return false;
     bool has_copied_offsets = compares_offsets(m);
     if (!achieve(m, finish, "[liveness] the promotion")) return false;
 
@@ -326,6 +423,18 @@ static bool fail_over(struct mirror_run *m)
     return true;
 }
 
+/* The members go on from the copied offsets. */
+static bool open_clients(struct mirror_run *m)
+{
+    struct run *target = m->target.run;
+    run_open_writers(target);
+    if (!achieve(m, has_settings, "[liveness] configuring the target")) return false;
+
+    memcpy(target->groups.tried, m->source.run->groups.tried, sizeof target->groups.tried);
+    run_open_groups(target);
+    return true;
+}
+
 static bool cut_over(struct mirror_run *m)
 {
     bool fails_over = m->options->mirror.fails_over;
@@ -334,20 +443,34 @@ static bool cut_over(struct mirror_run *m)
 
     set_quiet(m->target.offsets, false);
     if (!achieve(m, accepts_writes, "[promoted] waiting for the leaders")) return false;
-    run_open_writers(m->target.run);
-    if (!sim_run_for_ms(m->sim, m->options->duration_ms / 4)) return false;
+    if (!open_clients(m) || !sim_run_for_ms(m->sim, m->options->duration_ms / 4)) return false;
 
     link_faults_cut(&m->link, false);
     set_faults(m, false);
     return achieve(m, has_aborted, "[promoted] aborting");
 }
 
-/* Its consumers have read the tail. */
+/* Its readers have seen the tail. */
 static void stop_clients(struct run *r)
 {
     for (uint32_t i = 0; i < r->consumer_count; i++) sim_node_kill(r->consumers[i]->node);
     for (uint32_t i = 0; i < r->member_count; i++) sim_node_kill(r->members[i]->node);
     if (r->txn_observer != NULL) sim_node_kill(r->txn_observer->node);
+    if (r->tier_client != NULL) sim_node_kill(r->tier_client->node);
+    if (r->share_admin != NULL) sim_node_kill(r->share_admin->node);
+}
+
+/* All its brokers are down while the other cluster is written and compacted. */
+static bool stay_down(struct mirror_run *m, struct side *side, struct side *other)
+{
+    uint32_t length_ms = m->options->mirror.outage_ms;
+    for (uint32_t i = 0; i < side->run->cluster.options.broker_count; i++)
+        (void)maybe_kill(side, (int32_t)i + 1, length_ms);
+    if (!pass_time(m, other, length_ms + 1000)) return false;
+
+    m->counts.outages++;
+    maybe_leave_behind(m, side);
+    return true;
 }
 
 static bool rewind_side(struct mirror_run *m, struct side *side, struct side *other)
@@ -357,6 +480,7 @@ static bool rewind_side(struct mirror_run *m, struct side *side, struct side *ot
     m->copied = other;
     m->has_rewound = true;
     set_faults(m, true);
+    if (m->options->mirror.outage_ms > 0 && !stay_down(m, side, other)) return false;
     return achieve(m, rewind_topics, "[liveness] the rewind") &&
            copy_for(m, m->options->duration_ms / 3);
 }
@@ -366,7 +490,7 @@ static bool finish_target(struct mirror_run *m)
     set_faults(m, false);
     set_quiet(m->target.probe, true);
     set_quiet(m->target.offsets, true);
-    return achieve(m, is_probe_idle, "[liveness] writing") && run_finish(m->target.run);
+    return achieve(m, is_probe_idle, "[liveness] writing") && run_finish_cluster(m->target.run);
 }
 
 static bool has_read_all(struct mirror_run *m)
@@ -405,31 +529,44 @@ static bool finish_both(struct mirror_run *m)
     return (!o->reverses || rewind_side(m, &m->source, &m->target)) && finish_target(m);
 }
 
-static bool start_side(struct side *side)
+bool mirror_run_finish(struct mirror_run *m)
 {
-    struct run *r = side->run;
-    if (!run_start(r)) return false;
-
-    side->operator_client = operator_open(&side->history);
-    side->probe = probe_client_open(&side->history);
-    side->offsets = offsets_client_open(&side->history);
-    return true;
+    if (!cut_over(m) || !finish_both(m)) return false;
+    if (m->has_rewound) check_rewound(m);
+    return sim_violated(m->sim) == NULL;
 }
 
-static void run_phases(struct mirror_run *m)
+/* ---- The start and the end. ---- */
+
+static void check_copies(void *mirror_run)
+{
+    struct mirror_run *m = mirror_run;
+    deleted_keys_check(&m->copying->history);
+    sim_at(m->sim, sim_now_us(m->sim) + CHECK_PAUSE_US, check_copies, m);
+}
+
+static void start_side(struct side *side)
+{
+    side->operator_client = operator_open(&side->history);
+    side->admin = mirror_admin_open(&side->history);
+    side->probe = probe_client_open(&side->history);
+    side->offsets = offsets_client_open(&side->history);
+}
+
+bool mirror_run_start(struct mirror_run *m)
 {
     struct run *source = m->source.run, *target = m->target.run;
-    if (!start_side(&m->target) || !start_side(&m->source)) return;
-
+    start_side(&m->target);
+    start_side(&m->source);
     target->consumers[target->consumer_count++] = consumer_open_moved(
         &target->cluster, &target->oracles.txns, source->consumers[0], &m->counts);
-    nemesis_open(&source->nemesis, &source->cluster, &source->oracles);
-    nemesis_open(&target->nemesis, &target->cluster, &target->oracles);
-    source->nemesis.may_resume = target->nemesis.may_resume = true;
     link_faults_open(&m->link, &source->cluster, &target->cluster, &m->counts);
-    set_faults(m, false);
+    check_copies(m);
 
-    if (copy(m) && cut_over(m) && finish_both(m) && m->has_rewound) check_rewound(m);
+    if (!achieve(m, configure_group, "[liveness] IncrementalAlterConfigs")) return false;
+    if (!achieve(m, are_admins_done, "[liveness] creating the mirror's user")) return false;
+    return !m->options->mirror.elects_unclean ||
+           achieve(m, create_unclean_topic, "[liveness] CreateTopics");
 }
 
 static void join(struct mirror_run *m, struct side *side, struct side *other)
@@ -440,34 +577,43 @@ static void join(struct mirror_run *m, struct side *side, struct side *other)
     side->run->history.peer = &other->run->history;
 }
 
+struct mirror_run *mirror_run_open(struct run *source, struct run *target)
+{
+    CHECK(source->cluster.options.mirror.is_on);
+    CHECK(target->cluster.options.mirror.is_target);
+
+    struct mirror_run *m = zeroed(sizeof *m);
+    *m = (struct mirror_run){.options = &source->cluster.options,
+                             .sim = source->cluster.sim,
+                             .prng = sim_prng(source->cluster.sim, 13400),
+                             .source.run = source,
+                             .target.run = target,
+                             .copying = &m->target,
+                             .copied = &m->source};
+    join(m, &m->source, &m->target);
+    join(m, &m->target, &m->source);
+    return m;
+}
+
+struct mirror_counts mirror_run_counts(const struct mirror_run *m)
+{
+    return m->counts;
+}
+
 static void close_side(struct side *side)
 {
-    run_close(side->run);
     client_close(side->operator_client);
+    client_close(side->admin);
     client_close(side->probe);
     client_close(side->offsets);
 }
 
-struct run_result mirror_run_seed(const struct cluster_options *options,
-                                  const struct run_print *print)
+void mirror_run_close(struct mirror_run *m)
 {
-    CHECK(options->mirror.is_on);
-    if (print->out != NULL) cluster_options_print(options, print->out);
+    if (m == NULL) return;
 
-    struct cluster_options target = cluster_options_target(options);
-    struct mirror_run m = {.options = options, .copying = &m.target, .copied = &m.source};
-    m.source.run = run_open(options, NULL);
-    m.target.run = run_open(&target, m.source.run);
-    m.sim = m.source.run->cluster.sim;
-    m.prng = sim_prng(m.sim, 13400);
-    join(&m, &m.source, &m.target);
-    join(&m, &m.target, &m.source);
-    run_phases(&m);
-
-    struct run_result result = run_conclude(m.source.run, print);
-    result.mirror = m.counts;
-    close_side(&m.source);
-    close_side(&m.target);
-    client_close(m.late_consumer);
-    return result;
+    close_side(&m->source);
+    close_side(&m->target);
+    client_close(m->late_consumer);
+    free(m);
 }

@@ -1,17 +1,28 @@
-/* mirror_run.h -- runs one seed with two clusters in one world, for main.c.
+/* mirror_run.h -- the steps of a mirror in the phases of a run, for run.c.
  *
- *   create -> copy -> promote, or fail over -> write at the target [-> one side rewinds, and
- * copies]
+ *   start   the mirror's clients and its user
+ *   safety  create -> copy [-> a long absence -> copy]
+ *   finish  promote, or fail over -> write at the target [-> one cluster rewinds, and copies]
  *
- * Both clusters and the link between them have faults in each phase. Each cluster ends with the
- * liveness phase and the final check of run.h. */
+ * Both clusters and the link between them have faults in each step. The functions that return bool
+ * return false on a violation. */
 #ifndef TESTS_SIM_MIRROR_MIRROR_RUN_H
 #define TESTS_SIM_MIRROR_MIRROR_RUN_H
 
-#include "tests/sim/run.h"
+#include "tests/sim/mirror/mirror_history.h"
 
-/* The options are those of the source. */
-struct run_result mirror_run_seed(const struct cluster_options *options,
-                                  const struct run_print *print);
+struct mirror_run;
+
+/* Before any node starts. */
+struct mirror_run *mirror_run_open(struct run *source, struct run *target);
+/* After the world is closed. NULL is allowed. */
+void mirror_run_close(struct mirror_run *m);
+
+bool mirror_run_start(struct mirror_run *m); /* Both clusters have started. */
+bool mirror_run_copy(struct mirror_run *m);  /* Their faults have begun. */
+/* Calls run_finish_cluster() for each cluster when its writers must stop. */
+bool mirror_run_finish(struct mirror_run *m);
+
+struct mirror_counts mirror_run_counts(const struct mirror_run *m);
 
 #endif

@@ -2,6 +2,7 @@
  * offset is the name of the client that has committed it. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
@@ -23,6 +24,7 @@ struct offsets_client {
     uint32_t coordinators[GROUP_COUNT];
     int64_t tried[CLUSTER_PARTITIONS_MAX]; /* Of GROUP_MOVED. */
     int64_t acked[CLUSTER_PARTITIONS_MAX];
+    uint64_t acked_us[CLUSTER_PARTITIONS_MAX]; /* When that commit was sent. */
     bool may_be_lowered[CLUSTER_PARTITIONS_MAX];
     int64_t fetched[CLUSTER_PARTITIONS_MAX]; /* Of GROUP_STAYING. */
     uint64_t fetched_us[CLUSTER_PARTITIONS_MAX];
@@ -110,8 +112,12 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     const struct part_info *log = log_of(o, t, number);
     int64_t offset = p->committed_offset;
     bool is_copy = offset >= 0 && !slice_equal(p->metadata, slice_of_text(c->name));
+    if (o->group == GROUP_OF_MEMBERS && p->metadata.size >= 2 && memcmp(p->metadata.data, "b.", 2) == 0)
+        is_copy = false; /* A member of this cluster has committed it. */
     o->m->counts->offsets_copied += is_copy;
-    bool is_from_before = log->copy.is_cut || offset <= log->copy.cut_offset;
+    /* While a log is copied again, the offsets stay until the next round. */
+    bool is_from_before = log->copy.is_cut || offset <= log->copy.cut_offset ||
+                          offset <= log->copy.recopied_end;
     if (is_copy && !is_from_before && offset > log->committed_end && offset > log->copy.start) {
         sim_violation(c->cluster->sim,
                       "[ahead] %s has the copied offset %" PRId64 " for %s-%u, whose committed log "
@@ -135,7 +141,9 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     o->m->counts->offsets_kept += offset > 0 && !is_copy && log->copy.is_mirrored;
     if (o->tried[number] < offset) o->tried[number] = offset;
     if (offset >= o->acked[number] || o->acked[number] == 0) return;
-    if (o->may_be_lowered[number]) return;
+    uint64_t retention_us = c->cluster->options.broker.groups.retention_minutes * 60000000ull;
+    bool has_expired = sim_now_us(c->cluster->sim) >= o->acked_us[number] + retention_us;
+    if (o->may_be_lowered[number] || has_expired) return;
     sim_violation(c->cluster->sim,
                   "[setback] %s has the offset %" PRId64
                   " for %s-%u, after it has committed %" PRId64 " here",
@@ -171,8 +179,10 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
     if (message != NULL && api == KAFKA_API_OFFSET_FETCH) error = on_fetched(o, message);
     if (message != NULL && api == KAFKA_API_OFFSET_COMMIT) {
         error = group_parse_commit(message);
-        if (error == KAFKA_NONE && o->group == GROUP_MOVED)
+        if (error == KAFKA_NONE && o->group == GROUP_MOVED) {
             o->acked[o->number] = o->tried[o->number];
+            o->acked_us[o->number] = o->sent_us;
+        }
     }
     if (error != KAFKA_NONE) o->coordinators[o->group] = NO_BROKER;
     /* A commit without a response may arrive after later ones, and so lower the offset. */

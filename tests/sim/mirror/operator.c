@@ -399,15 +399,7 @@ static bool can_rewind(const struct operator_client *o, const struct meta_topic 
 {
     const struct meta_topic *other =
         meta_topic_by_name(&o->m->source->committed_image, slice_of_text(own->name));
-    if (own->name[0] != 't' || other->partition_count < own->partition_count) return false;
-
-    bool was_promoted = own->mirror != NULL;
-    struct history *h = was_promoted ? o->m->own->history : o->m->source->history;
-    const struct topic_info *info = history_topic(h, was_promoted ? own->id : other->id);
-    for (uint32_t i = 0; i < info->part_count; i++) {
-        if (h->parts[info->parts[i]].copy.has_lost_marker) return false;
-    }
-    return true;
+    return own->name[0] == 't' && other->partition_count >= own->partition_count;
 }
 
 static bool rewind_topic(struct operator_client *o, const struct metadata_response_topic *source)

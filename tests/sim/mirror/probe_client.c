@@ -9,7 +9,7 @@
 #include "tests/sim/mirror/mirror_clients.h"
 
 #define PAUSE_MS 150
-#define NUMBER (HISTORY_PRODUCERS_MAX - 1)
+#define NUMBER (HISTORY_PRODUCERS_MAX - 1 - ACCESS_USERS) /* The users have the last ones. */
 #define RECENT_BATCHES 8
 
 /* The ID that it uses in one partition. */

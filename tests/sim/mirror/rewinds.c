@@ -66,9 +66,34 @@ static void forget_records(struct mirror_history *m, uint32_t part, int64_t offs
     }
     for (uint64_t id = 0; id < h->record_count; id++) {
         struct record_info *r = &h->records[id];
-        if (r->part == part && (r->offset < 0 || r->offset >= offset))
+        if (r->part == part && r->outcome == OUTCOME_ACKED && (r->offset < 0 || r->offset >= offset))
             r->outcome = OUTCOME_ABANDONED;
     }
+}
+
+/* The states of share groups go back with the log, when their leaders read them next. */
+static void forget_share_states(struct share_history *s, uint32_t part)
+{
+    for (uint32_t g = 0; s->history != NULL && g < s->history->cluster->options.share_group_count; g++) {
+        struct share_part *p = share_history_part(s, g, part);
+        if (p->offset_requested < p->start_offset) p->offset_requested = p->start_offset;
+        p->exists = p->is_written = false;
+        p->start_offset = -1;
+        p->done_end = 0;
+        p->record_count = 0;
+    }
+}
+
+/* The bucket has lost the tail by now. Its start cannot decrease. */
+static void lower_bounds(struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    struct part_info *log = &m->own->history->parts[part];
+    const struct meta_tier *tier = oracles_partition(m->own, part)->tier;
+    if (log->delete_before > offset) log->delete_before = offset;
+    if (tier == NULL) return;
+
+    if (log->delete_before < tier->start) log->delete_before = tier->start;
+    if (log->tier_end > tier->end) log->tier_end = tier->end;
 }
 
 static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
@@ -82,6 +107,10 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
         check_offset(m, part, offset, end);
         note_tail(log, end);
         m->counts->rewinds++;
+        copy->recopied_end = 0;
+    } else {
+        if (copy->recopied_end < end) copy->recopied_end = end;
+        m->counts->recopies++;
     }
     if (end > offset) end = offset;
     if (log->is_compacted) end = 0; /* The leader may copy the whole log again. */
@@ -91,7 +120,10 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
         log->batch_count--;
     log->committed_end =
         log->batch_count == 0 ? 0 : log->batches[log->batch_count - 1].last_offset + 1;
-    if (log->delete_before > offset) log->delete_before = offset;
+    lower_bounds(m, part, offset);
+    forget_share_states(&m->own->share, part);
+    copy->has_lost_marker = false;
+    copy->assigned_end = 0;
     copy->start = log->delete_before;
     copy->end = log->committed_end;
     copy->is_cut = true;
@@ -140,6 +172,17 @@ static void visit_file(void *search, const struct fs_entry *entry)
     free(bytes);
 }
 
+static void read_bucket(struct search *s, const struct tier_history *t, uint32_t part)
+{
+    const struct sim_bucket *b = &t->history->cluster->s3.bucket;
+    const char *dir = t->parts[part].dir.text;
+    for (uint32_t i = 0; i < b->count; i++) {
+        const struct sim_object *o = b->objects[i];
+        bool is_kept = strncmp(o->key, dir, strlen(dir)) == 0 && strstr(o->key, "/kept/") != NULL;
+        if (is_kept && o->bytes != NULL) read_kept(s, buf_slice(o->bytes));
+    }
+}
+
 /* A lost or full disk excuses it. */
 static void check_saved(struct mirror_history *m, uint32_t part)
 {
@@ -156,6 +199,7 @@ static void check_saved(struct mirror_history *m, uint32_t part)
         cluster_directory(&c->brokers[i], topic->name, topic->id, log->number, s.dir, sizeof s.dir);
         if (s.fs->ops->list(s.fs, s.dir, visit_file, &s) != 0) continue; /* Not a replica. */
     }
+    if (part < m->own->tiers.part_count) read_bucket(&s, &m->own->tiers, part);
     for (uint32_t i = 0; i < log->copy.tail_count; i++) {
         if (s.is_saved[i]) continue;
         sim_violation(h->sim, "[tail] no broker has saved offset %" PRId64 " of %s",

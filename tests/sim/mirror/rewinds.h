@@ -1,7 +1,8 @@
 /* rewinds.h -- follows the rewind of a partition in its committed log. For mirror_history.c.
  *
  *   [tail] The rewind offset is where the two committed logs diverge. When the rewind is done, a
- *          broker has saved the diverged tail in a file. One that stays in a log violates [prefix].
+ *          broker has saved the diverged tail in a file or in the bucket. One that stays in a log
+ *          violates [prefix].
  */
 #ifndef TESTS_SIM_MIRROR_REWINDS_H
 #define TESTS_SIM_MIRROR_REWINDS_H

@@ -69,7 +69,8 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     if (batch_last_offset(header) < r->log_start) return true; /* Deleted, but still open. */
     if (r->is_corrupt && kafka_batch_check_crc(batch) != BATCH_OK) return true;
     if (r->is_internal) {
-        share_outcomes_batch(&r->o->share, r->part, batch);
+        if (mirror_history_share_batch(r->o->mirror, r->part, header))
+            share_outcomes_batch(&r->o->share, r->part, batch);
     } else {
         mirror_history_batch(r->o->mirror, r->part, batch, header, r->who);
         history_committed(r->o->history, r->part, batch, header, r->who);

@@ -279,7 +279,8 @@ void txn_history_read(struct txn_history *t, uint32_t part, int64_t offset, bool
 {
     const struct committed_batch *b = history_find(t->history, part, offset);
     if (b == NULL || b->is_marker) return; /* history_read() reports it. */
-    if (t->history->parts[part].copy.has_lost_marker) return;
+    /* Without its marker, a later abort may discard a transaction that the source has replaced. */
+    if (t->history->parts[part].copy.has_lost_marker && !is_delivered) return;
 
     uint32_t txn = t->history->records[b->first_id].txn;
     enum txn_outcome outcome = txn_history_outcome(t, part, b);

@@ -348,7 +348,8 @@ static void take_snapshot(struct share_history *s, struct share_place place,
         snapshot->leader_epoch == log->leaderships[log->leadership_count - 1].leader_epoch)
         p->noticed_us = sim_now_us(s->history->sim);
 
-    if (place.offset < p->start_offset || place.offset > log->committed_end) {
+    bool is_copied = place.offset <= log->copy.start || place.offset <= log->copy.recopied_end;
+    if (place.offset < p->start_offset || (place.offset > log->committed_end && !is_copied)) {
         sim_violation(s->history->sim,
                       "[reset] the start offset of %s in %s goes from %lld to %lld; the committed "
                       "log ends at %lld",

@@ -168,6 +168,7 @@ void bucket_check_values(struct tier_history *t, uint32_t part, const int64_t la
         if (is_checked[key] || txn_history_outcome(t->txns, part, b) != OUTCOME_COMMITTED) continue;
 
         is_checked[key] = true;
+        if (h->records[id].was_compacted) continue; /* By the source of a mirror. */
         bool is_tombstone = history_is_tombstone(h, id);
         if (last[key] == offset || (is_tombstone && last[key] < start)) continue;
         sim_violation(h->sim,
@@ -385,6 +386,8 @@ static bool is_orphan(const struct tier_history *t, const char *cluster_dir, con
     enum object_kind kind;
     struct object_id id;
     uint32_t part = any_part_of(t, key);
+    bool is_kept = strstr(key, "/kept/") != NULL; /* By the rewind of a mirror. */
+    if (part != NO_PART && is_kept && t->parts[part].gone_index == 0) return false;
     if (part == NO_PART || !layout_parse_object(key, &kind, &id)) return true;
     if (t->parts[part].gone_index > 0) return t->parts[part].witnesses != 0;
 

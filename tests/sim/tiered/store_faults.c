@@ -19,6 +19,7 @@ static void switch_outage(void *faults)
 {
     struct store_faults *f = faults;
     struct cluster *c = f->cluster;
+    f->has_outage_timer = !f->is_over;
     if (f->is_over) return;
 
     if (c->s3.outage != OUTAGE_NONE) {
@@ -42,6 +43,7 @@ static void damage_objects(void *faults)
 {
     struct store_faults *f = faults;
     struct sim_bucket *b = &f->cluster->s3.bucket;
+    f->has_damage_timer = !f->is_over;
     if (f->is_over) return;
 
     repair_objects(b);
@@ -55,13 +57,22 @@ static void damage_objects(void *faults)
     call_within(f, 4000, damage_objects);
 }
 
+void store_faults_resume(struct store_faults *f)
+{
+    const struct tier_run_options *o = &f->cluster->options.tier;
+    f->is_over = false;
+    f->cluster->s3.faults = o->faults;
+    if (o->outage_pause_ms > 0 && !f->has_outage_timer)
+        call_within(f, o->outage_pause_ms, switch_outage);
+    if (o->damages_objects && !f->has_damage_timer) call_within(f, 4000, damage_objects);
+    f->has_outage_timer = f->has_damage_timer = true;
+}
+
 void store_faults_begin(struct store_faults *f, struct cluster *cluster)
 {
-    const struct tier_run_options *o = &cluster->options.tier;
-    *f = (struct store_faults){.cluster = cluster, .prng = sim_prng(cluster->sim, 12100)};
-    cluster->s3.faults = o->faults;
-    if (o->outage_pause_ms > 0) call_within(f, o->outage_pause_ms, switch_outage);
-    if (o->damages_objects) call_within(f, 4000, damage_objects);
+    *f = (struct store_faults){.cluster = cluster,
+                               .prng = sim_prng(cluster->sim, cluster->options.salt + 12100)};
+    store_faults_resume(f);
 }
 
 void store_faults_end(struct store_faults *f, bool stays_down)

@@ -9,6 +9,8 @@ struct store_faults {
     struct cluster *cluster;
     struct prng prng;
     bool is_over;
+    bool has_outage_timer;
+    bool has_damage_timer;
 };
 
 void store_faults_begin(struct store_faults *f, struct cluster *cluster);
@@ -16,5 +18,7 @@ void store_faults_begin(struct store_faults *f, struct cluster *cluster);
 /* Repairs all objects, and ends all faults. If `stays_down`, an outage for all brokers follows,
  * until the next call. */
 void store_faults_end(struct store_faults *f, bool stays_down);
+/* Injects faults again. */
+void store_faults_resume(struct store_faults *f);
 
 #endif

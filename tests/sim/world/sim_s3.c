@@ -12,6 +12,7 @@
 #include "tests/sim/world/sim_internal.h"
 
 #define BASE_URL SIM_S3_ENDPOINT "/" SIM_S3_BUCKET
+#define SECOND_ENDPOINT "http://second.s3.sim"
 #define SKEW_MAX_MS (15 * 60 * 1000)
 #define BODY_MAX_BYTES (64u << 20)
 #define CRC_HEADER "x-amz-checksum-crc32c:"
@@ -92,7 +93,7 @@ static const char *get_header(const struct http_client_request *http, const char
 
 static void parse(const struct http_client_request *http, struct s3_request *q)
 {
-    const char *path = http->url + strlen(BASE_URL);
+    const char *path = http->url + strlen(q->server->route.url);
     path += *path == '/';
     size_t size = strcspn(path, "?");
     decode(path, size, q->key);
@@ -459,6 +460,7 @@ static void serve(void *server, const struct sim_node *node, const struct http_c
 void sim_s3_init(struct sim_s3 *s, struct sim *sim)
 {
     *s = (struct sim_s3){.sim = sim,
+                         .endpoint = SIM_S3_ENDPOINT,
                          .prng = sim_prng(sim, 12000),
                          .page_keys = 1000,
                          .faults.delay_max_ms = 10,
@@ -467,6 +469,13 @@ void sim_s3_init(struct sim_s3 *s, struct sim *sim)
     TAILQ_INIT(&s->uploads);
     TAILQ_INIT(&s->late);
     sim_http_serve(sim, &s->route);
+}
+
+void sim_s3_make_second(struct sim_s3 *s)
+{
+    s->endpoint = SECOND_ENDPOINT;
+    s->route.url = SECOND_ENDPOINT "/" SIM_S3_BUCKET;
+    s->prng = sim_prng(s->sim, 12001);
 }
 
 void sim_s3_close(struct sim_s3 *s)

@@ -51,6 +51,7 @@ struct sim_upload {
 
 struct sim_s3 {
     struct sim *sim;
+    const char *endpoint;
     struct prng prng;
     struct sim_bucket bucket;
     TAILQ_HEAD(, sim_upload) uploads;
@@ -73,6 +74,8 @@ struct sim_s3 {
 
 /* Starts a server without faults. Close it after the world. */
 void sim_s3_init(struct sim_s3 *s, struct sim *sim);
+/* Gives it another endpoint and generator, so that a world can have two servers. */
+void sim_s3_make_second(struct sim_s3 *s);
 void sim_s3_close(struct sim_s3 *s);
 
 #endif

@@ -1,0 +1,89 @@
+#include "tests/sim/mirror/deleted_keys.h"
+
+#include <inttypes.h>
+
+#include "broker/partition/state/types.h"
+
+/* By key: the offset of the last record that a replica has and the source has committed. */
+struct last_records {
+    struct txn_history *source;
+    uint32_t source_part;
+    int64_t offsets[HISTORY_KEYS];
+};
+
+static bool visit_batch(void *last, struct slice batch, const struct record_batch_header *header)
+{
+    struct last_records *l = last;
+    const struct committed_batch *b =
+        history_find(l->source->history, l->source_part, header->base_offset);
+    if (b == NULL || b->is_marker) return true;
+    if (txn_history_outcome(l->source, l->source_part, b) != OUTCOME_COMMITTED) return true;
+
+    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record record;
+    while (kafka_record_next(&cursor, &record))
+        l->offsets[history_key(b->first_id + (uint64_t)record.offset_delta)] = record.offset;
+    return true;
+}
+
+static bool is_tombstone(const struct history *h, uint32_t part, int64_t offset)
+{
+    const struct committed_batch *b = history_find(h, part, offset);
+    return history_is_tombstone(h, b->first_id + (uint64_t)(offset - b->base_offset));
+}
+
+static void check_replica(struct mirror_history *m, uint32_t part, struct cluster_node *n,
+                          const struct partition *p)
+{
+    const struct history *from = m->source->history;
+    struct last_records l = {.source = &m->source->txns,
+                             .source_part = m->own->history->parts[part].copy.source_part};
+    for (uint32_t key = 0; key < HISTORY_KEYS; key++) l.offsets[key] = -1;
+    char dir[FS_PATH_MAX];
+    struct disk_log log = {.is_compacted = true, .repair = cluster_repair, .repair_arg = n};
+    cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
+    (void)disk_log_read(&log, sim_node_fs(n->node), dir, p->replica.high_watermark, visit_batch,
+                        &l);
+
+    const int64_t *newest = txn_history_update(l.source, l.source_part)->newest;
+    for (uint32_t key = 0; key < HISTORY_KEYS; key++) {
+        int64_t value = l.offsets[key];
+        if (value < from->parts[l.source_part].delete_before || value < p->replica.log_start)
+            continue;
+        if (newest[key] <= value || newest[key] >= log.next) continue;
+        if (!is_tombstone(from, l.source_part, newest[key])) continue;
+        if (is_tombstone(from, l.source_part, value)) continue;
+        sim_violation(from->sim,
+                      "[proved] %s has key %u at %" PRId64 " of %s, but not its tombstone at "
+                      "%" PRId64 ", and the partition is not unproved",
+                      sim_node_name(n->node), key, value, history_part_name(m->own->history, part),
+                      newest[key]);
+    }
+}
+
+static void check_partition(struct mirror_history *m, const struct meta_topic *t, uint32_t number)
+{
+    struct history *h = m->own->history;
+    uint32_t part = history_part(h, t->id, t->name, (int32_t)number);
+    const struct part_info *log = &h->parts[part];
+    if (!log->is_compacted || meta_mirror_log_of(t, (int32_t)number)->is_unproved) return;
+    /* After such a failover, the source itself may have deleted keys. */
+    if (m->source->history->parts[log->copy.source_part].copy.was_unproved) return;
+
+    const struct meta_partition *state = &t->partitions[number];
+    for (uint32_t i = 0; i < state->isr.count; i++) {
+        struct cluster_node *n = &h->cluster->brokers[state->isr.ids[i] - 1];
+        const struct partition *p = cluster_replica(n, t->id, (int32_t)number);
+        if (p != NULL && p->replica.leader_epoch == state->leader_epoch)
+            check_replica(m, part, n, p);
+    }
+}
+
+void deleted_keys_check(struct mirror_history *m)
+{
+    const struct meta_topic *t = m->own->committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        if (t->mirror == NULL || t->mirror->state != MIRROR_COPYING) continue;
+        for (uint32_t i = 0; i < t->partition_count; i++) check_partition(m, t, i);
+    }
+}
