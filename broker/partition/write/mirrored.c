@@ -405,11 +405,27 @@ void mirrored_cut_bucket(struct partition *p, int64_t offset)
     partition_mark_changed(p);
 }
 
+/* The tail has ended this transaction, and the source may end it otherwise. A replica may have
+ * compacted its records as aborted, or the values that they had replaced. */
+static bool may_have_compacted_open(const struct partition *p, int64_t open)
+{
+    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    if (!p->config.is_compacted || meta_mirror_log_of(topic, p->key.partition)->is_recopying)
+        return false;
+    return open >= 0 && open < p->mirror.rewind_offset &&
+           partition_log_start(p) < p->mirror.rewind_offset;
+}
+
 int64_t mirrored_end_rewind(struct partition *p)
 {
-    if (!partition_is_tiered(p)) return MIRROR_REWIND_DONE;
-
-    int64_t open = producers_first_open(&p->producers), end = p->tier.committed->end;
+    int64_t open = producers_first_open(&p->producers);
+    if (!partition_is_tiered(p)) {
+        if (!may_have_compacted_open(p, open)) return MIRROR_REWIND_DONE;
+        if (open < partition_log_start(p)) open = partition_log_start(p);
+        mirrored_cut_bucket(p, open);
+        return partition_has_tail_in_bucket(p) ? MIRROR_REWIND_UNKNOWN : open;
+    }
+    int64_t end = p->tier.committed->end;
     if (open >= 0 && open < end) mirrored_cut_bucket(p, open);
     if (partition_has_tail_in_bucket(p)) return MIRROR_REWIND_UNKNOWN;
 

@@ -87,8 +87,9 @@ void mirrored_cut_bucket(struct partition *p, int64_t offset);
  * all in-sync replicas have followed, so that MIRROR_REWIND_DONE may be proposed. */
 bool mirrored_is_rewound(const struct partition *p);
 
-/* Follows mirrored_is_rewound(). The bucket must not have the records of a transaction that is open
- * again. Returns MIRROR_REWIND_DONE, a lower offset to propose, or MIRROR_REWIND_UNKNOWN: wait. */
+/* Follows mirrored_is_rewound(). Neither the bucket nor a compacted log may keep the records of a
+ * transaction that is open again. Returns MIRROR_REWIND_DONE, a lower offset to propose, or
+ * MIRROR_REWIND_UNKNOWN: wait. */
 int64_t mirrored_end_rewind(struct partition *p);
 
 #endif

@@ -309,6 +309,24 @@ Test(mirrored_replicas, a_follower_that_misses_a_rewind_copies_its_log_again_aft
                  journal_bytes_between(leader()->journal, 0, 12));
 }
 
+Test(mirrored_replicas, a_rewind_copies_a_transaction_again_that_the_tail_has_ended)
+{
+    copy_compacted();
+    SOURCE_COPY(leader(), .offset = 21, .epoch = 3, .producer_id = 8, .kind = SOURCE_TRANSACTIONAL);
+    settle_for(SETTLE_MS);
+    journal_roll(replica(2)->journal);
+    SOURCE_COPY(leader(), .offset = 22, .epoch = 3, .producer_id = 8, .kind = SOURCE_ABORT);
+    settle_for(3 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    alter(MIRROR_REWIND_TO, 22);
+    for (int i = 0; partition_is_rewinding(leader()); i++) {
+        cr_assert_lt(i, 100);
+        cluster_rig_run_ms(&rig, 100);
+    }
+    settle_for(SETTLE_MS);
+    expect_logs(0, 21, 3);
+}
+
 /* The log is copied again with the same epochs and end, but without the offsets 0 to 9. Returns
  * whether the replica that was away still has those. */
 static bool keeps_old_copy(void)
