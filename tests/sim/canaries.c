@@ -148,6 +148,7 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
     if (scenario == SCENARIO_MIRROR_DRAWN) {
         if (options->seed % 3 == 0) cluster_options_transactions(options);
         cluster_options_mirror(options);
+        cluster_options_mirror_absences(options);
         return;
     }
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;

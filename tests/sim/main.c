@@ -116,6 +116,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
         if (f->has_share) cluster_options_share(&o);
         if (f->has_tiers) cluster_options_tiered(&o);
         if (f->has_mirror) cluster_options_mirror(&o);
+        cluster_options_mirror_absences(&o);
     }
     o.world.verbose = f->verbose;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;

@@ -226,8 +226,10 @@ void cluster_options_security(struct cluster_options *o);
 void cluster_options_share(struct cluster_options *o);
 /* Adds a store, and tiers all topics. Call it after all others. */
 void cluster_options_tiered(struct cluster_options *o);
-/* Makes the cluster the source of a mirror. Call it after all other features. */
+/* Makes the cluster the source of a mirror. Call it after the other features. */
 void cluster_options_mirror(struct cluster_options *o);
+/* Half of the mirrors with faults get a long absence, and a compacted topic. Call it last. */
+void cluster_options_mirror_absences(struct cluster_options *o);
 struct cluster_options cluster_options_target(const struct cluster_options *source);
 void mirror_options_print(const struct cluster_options *source, FILE *to);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */

@@ -4,6 +4,7 @@
 #include "tests/sim/cluster/cluster.h"
 
 #define TARGET_SALT 0x746172676574u
+#define SHORT_DURATION_MS 12000 /* Of a run that is expensive otherwise. */
 #define OFFSETS_RETENTION_MS 60000 /* The least that offsets.retention.minutes allows. */
 
 static uint32_t choose(struct prng *prng, const uint32_t *of, uint32_t count)
@@ -83,17 +84,16 @@ static void draw_topics(struct cluster_options *o, struct prng *p)
  * lookups, and its idle connections. */
 static uint32_t draw_absence_ms(struct prng *p)
 {
-    uint64_t at = prng_range(p, 0, 31);
+    uint64_t at = prng_range(p, 0, 63);
     if (at == 0) return 190000;
-    return at < 4 ? OFFSETS_RETENTION_MS + 10000 : (uint32_t)prng_range(p, 13000, 20000);
+    return at < 6 ? OFFSETS_RETENTION_MS + 10000 : (uint32_t)prng_range(p, 13000, 20000);
 }
 
-/* In half of the runs with faults. */
-static void draw_absences(struct cluster_options *o)
+void cluster_options_mirror_absences(struct cluster_options *o)
 {
     struct prng p = prng_from_seed(o->seed ^ 0x6d617761793fu);
     struct mirror_run_options *m = &o->mirror;
-    if (o->fault_pause_ms == 0 || prng_chance(&p, 1, 2)) return;
+    if (!m->is_on || o->fault_pause_ms == 0 || prng_chance(&p, 1, 2)) return;
 
     bool rewinds = m->reverses || m->rolls_back;
     if (rewinds && prng_chance(&p, 1, 2)) m->outage_ms = draw_absence_ms(&p);
@@ -107,6 +107,7 @@ static void draw_absences(struct cluster_options *o)
     o->delete_retention_ms = CHOOSE(&p, 500, 1000, 3000);
     o->tier.has_tombstones = o->share_group_count == 0;
     o->broker.cleaner_backoff_ms = 500;
+    o->duration_ms = SHORT_DURATION_MS;
 }
 
 static void draw_target_features(struct cluster_options *o)
@@ -150,8 +151,10 @@ void cluster_options_mirror(struct cluster_options *o)
     if (o->controller_count > 3) o->controller_count = 3;
     if (o->admin_pause_ms > 0) o->admin_pause_ms = CHOOSE(p, 200, 500, 2000);
     draw_topics(o, p);
-    draw_absences(o);
     draw_target_features(o);
+    if (o->tier.is_on || m->target_has_tiers || o->share_group_count > 0 ||
+        o->first_broker_count > 0 || m->target_has_balancer)
+        o->duration_ms = SHORT_DURATION_MS;
 }
 
 /* ---- The target. It has the source's topics, clients and faults. So each of its own features is

@@ -154,6 +154,7 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
     for (uint32_t i = log->batch_count; i-- > 0 && count < PRODUCERS_CHECKED;) {
         const struct committed_batch *b = &log->batches[i];
         if (b->base_offset < log->delete_before) return;
+        if (b->base_offset < log->copy.end) return; /* Of the other cluster (DESIGN 17.6). */
         if (b->producer_id < 0 || b->is_marker || h->records[b->first_id].txn != 0) continue;
         if (b->last_offset >= p->replica.high_watermark) continue;
 
