@@ -71,6 +71,18 @@ static void forget_records(struct mirror_history *m, uint32_t part, int64_t offs
     }
 }
 
+static void shorten(struct mirror_history *m, uint32_t part, int64_t end)
+{
+    struct part_info *log = &m->own->history->parts[part];
+    forget_records(m, part, end);
+    while (log->batch_count > 0 && log->batches[log->batch_count - 1].last_offset >= end)
+        log->batch_count--;
+    log->committed_end =
+        log->batch_count == 0 ? 0 : log->batches[log->batch_count - 1].last_offset + 1;
+    log->copy.end = log->committed_end;
+    reopen_transactions(&m->own->txns, part);
+}
+
 /* The states of share groups go back with the log, when their leaders read them next. */
 static void forget_share_states(struct share_history *s, uint32_t part)
 {
@@ -115,21 +127,15 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     if (end > offset) end = offset;
     if (log->is_compacted) end = 0; /* The leader may copy the whole log again. */
 
-    forget_records(m, part, end);
-    while (log->batch_count > 0 && log->batches[log->batch_count - 1].last_offset >= end)
-        log->batch_count--;
-    log->committed_end =
-        log->batch_count == 0 ? 0 : log->batches[log->batch_count - 1].last_offset + 1;
+    shorten(m, part, end);
     lower_bounds(m, part, offset);
     forget_share_states(&m->own->share, part);
     copy->has_lost_marker = false;
     copy->assigned_end = 0;
     copy->start = log->delete_before;
-    copy->end = log->committed_end;
     copy->is_cut = true;
     copy->cut_offset = offset;
     copy->unchecked = UINT32_MAX;
-    reopen_transactions(&m->own->txns, part);
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
         struct node_view *node = &m->own->brokers[i];
         if (part < node->view_count) node->views[part] = (struct replica_view){.leader_epoch = -1};
@@ -228,6 +234,18 @@ void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset)
     copy->is_cut = false;
 }
 
+/* A leader without the space for a copy of its tail saves its whole log, and copies it again. */
+static void follow_reset(struct mirror_history *m, uint32_t part, const struct partition *p)
+{
+    struct part_info *log = &m->own->history->parts[part];
+    if (m->own->cluster->options.disk_pause_ms == 0 || p->state != PARTITION_READY) return;
+    if (p->replica.role != REPLICA_LEADER || p->replica.written > p->replica.log_start) return;
+    if (p->replica.written >= log->committed_end) return;
+    if (p->replica.leader_epoch != oracles_partition(m->own, part)->leader_epoch) return;
+
+    shorten(m, part, p->replica.written);
+}
+
 bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct partition *p,
                            uint32_t broker)
 {
@@ -235,6 +253,7 @@ bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct
     if ((copy->unchecked & 1u << broker) == 0) return false;
 
     const struct meta_partition *state = oracles_partition(m->own, part);
+    if (copy->is_cut && state != NULL) follow_reset(m, part, p);
     if (copy->is_cut || state == NULL || p->state != PARTITION_READY) return true;
     if (!id_set_has(&state->isr, (int32_t)broker + 1)) return true;
     if (p->replica.leader_epoch != state->leader_epoch) return true;
