@@ -238,8 +238,7 @@ bool run_is_drained(struct run *r)
     for (uint32_t i = 0; i < r->user_count; i++) {
         if (!user_is_idle(r->users[i])) return waits(r, "%s is not done", r->users[i]->name);
     }
-    if (!run_is_healthy(r) || !are_logs_committed(r) || !have_readers_caught_up(r))
-        return false;
+    if (!run_is_healthy(r) || !are_logs_committed(r) || !have_readers_caught_up(r)) return false;
     return r->share_admin == NULL ||
            share_outcomes_is_drained(&r->oracles.share, r->waits_for, sizeof r->waits_for);
 }
@@ -325,8 +324,7 @@ bool run_has_started(struct run *r)
     return r->history.acked > 0 || waits(r, "nothing was acknowledged");
 }
 
-bool run_until(struct run *r, bool (*condition)(struct run *), uint64_t max_ms,
-                      const char *what)
+bool run_until(struct run *r, bool (*condition)(struct run *), uint64_t max_ms, const char *what)
 {
     uint64_t end = sim_now_us(r->cluster.sim) + max_ms * 1000;
     while (sim_now_us(r->cluster.sim) < end) {

@@ -95,8 +95,8 @@ static bool send_rights(struct client *c)
     struct create_acls_request_creation acls[RIGHTS_COUNT];
     for (size_t i = 0; i < RIGHTS_COUNT; i++) {
         struct meta_acl_binding b = acl_of(i);
-        acls[i] = (struct create_acls_request_creation){b.type, b.name,      b.pattern,   b.principal,
-                                                        b.host, b.operation, b.permission};
+        acls[i] = (struct create_acls_request_creation){
+            b.type, b.name, b.pattern, b.principal, b.host, b.operation, b.permission};
     }
     struct create_acls_request q = {.creations = {acls, RIGHTS_COUNT}};
     return client_send(c, client_any_broker(c), KAFKA_API_CREATE_ACLS, &q, NULL, true);
@@ -132,7 +132,8 @@ static struct settings settings_of(const struct mirror_admin *a, const struct me
 {
     struct settings s = {.has_all = true};
     add(&s, mirror, "mirror.rate.bytes", a->rate);
-    if (a->c.cluster->options.share_group_count > 0) add(&s, mirror, "mirror.groups", "m.*,g.*,s.*");
+    if (a->c.cluster->options.share_group_count > 0)
+        add(&s, mirror, "mirror.groups", "m.*,g.*,s.*");
     if (!has_security(a->m->source)) return s;
 
     if (has_security(a->m->own)) add(&s, mirror, "mirror.acls", "true");

@@ -42,8 +42,9 @@ static void check_replica(struct mirror_history *m, uint32_t part, struct cluste
     char dir[FS_PATH_MAX];
     struct disk_log log = {.is_compacted = true, .repair = cluster_repair, .repair_arg = n};
     cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
-    (void)disk_log_read(&log, sim_node_fs(n->node), dir, p->replica.high_watermark, visit_batch,
-                        &l);
+    int64_t limit = m->own->history->parts[part].copy.end;
+    if (limit > p->replica.high_watermark) limit = p->replica.high_watermark;
+    (void)disk_log_read(&log, sim_node_fs(n->node), dir, limit, visit_batch, &l);
 
     const int64_t *newest = txn_history_update(l.source, l.source_part)->newest;
     for (uint32_t key = 0; key < HISTORY_KEYS; key++) {
@@ -67,6 +68,7 @@ static void check_partition(struct mirror_history *m, const struct meta_topic *t
     uint32_t part = history_part(h, t->id, t->name, (int32_t)number);
     const struct part_info *log = &h->parts[part];
     if (!log->is_compacted || meta_mirror_log_of(t, (int32_t)number)->is_unproved) return;
+    if (!log->copy.is_mirrored && (log->copy.was_unproved || log->copy.end == 0)) return;
     /* After such a failover, the source itself may have deleted keys. */
     if (m->source->history->parts[log->copy.source_part].copy.was_unproved) return;
 
@@ -83,7 +85,7 @@ void deleted_keys_check(struct mirror_history *m)
 {
     const struct meta_topic *t = m->own->committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        if (t->mirror == NULL || t->mirror->state != MIRROR_COPYING) continue;
+        if (t->mirror == NULL || t->mirror->state == MIRROR_REWINDING) continue;
         for (uint32_t i = 0; i < t->partition_count; i++) check_partition(m, t, i);
     }
 }

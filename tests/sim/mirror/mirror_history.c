@@ -187,7 +187,8 @@ static void check_gap(struct mirror_history *m, uint32_t part, int64_t start, co
 {
     const struct history *h = m->own->history;
     const struct part_info *log = &h->parts[part];
-    const struct meta_topic *t = meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
+    const struct meta_topic *t =
+        meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
     if (t == NULL || log->copy.assigned_end == 0 || start <= log->copy.assigned_end) return;
 
     m->counts->gaps_counted++;

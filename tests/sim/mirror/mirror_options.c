@@ -4,7 +4,7 @@
 #include "tests/sim/cluster/cluster.h"
 
 #define TARGET_SALT 0x746172676574u
-#define SHORT_DURATION_MS 12000 /* Of a run that is expensive otherwise. */
+#define SHORT_DURATION_MS 12000    /* Of a run that is expensive otherwise. */
 #define OFFSETS_RETENTION_MS 60000 /* The least that offsets.retention.minutes allows. */
 
 static uint32_t choose(struct prng *prng, const uint32_t *of, uint32_t count)

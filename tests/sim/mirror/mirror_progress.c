@@ -111,9 +111,11 @@ static bool has_records(struct mirror_history *m, uint32_t part, uint64_t since_
 {
     const struct history *h = m->own->history;
     const struct part_info *log = &h->parts[part];
-    const struct meta_topic *t = meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
+    const struct meta_topic *t =
+        meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
     const struct partition *p = leader_of(m->own, t, (uint32_t)log->number);
-    if (log->copy.has_lost_marker && (p == NULL || partition_last_stable(p) <= log->copy.lost_offset))
+    if (log->copy.has_lost_marker &&
+        (p == NULL || partition_last_stable(p) <= log->copy.lost_offset))
         return waits(why, "%s lacks the marker at %" PRId64 ", and its transaction stays open",
                      history_part_name(h, part), log->copy.lost_offset);
 
@@ -211,7 +213,8 @@ bool mirror_is_proved(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
 bool mirror_has_acls(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
 {
     const struct access_history *own = &m->own->access, *source = &m->source->access;
-    for (uint32_t user = 0; own->history != NULL && source->history != NULL && user < ACCESS_USERS; user++) {
+    for (uint32_t user = 0; own->history != NULL && source->history != NULL && user < ACCESS_USERS;
+         user++) {
         const uint8_t *here = access_fields(own, user), *there = access_fields(source, user);
         for (uint32_t f = FIELD_ALLOW(RIGHT_WRITE); f <= FIELD_DENY(RIGHT_READ); f++) {
             if (here[f] == there[f]) continue;

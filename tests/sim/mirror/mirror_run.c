@@ -295,12 +295,17 @@ static bool pass_time(struct mirror_run *m, struct side *writing, uint64_t lengt
     return true;
 }
 
-/* One broker misses what the mirror does when it returns. */
+/* A replica of the last topic, which is the compacted one, misses the return of the mirror. */
 static void maybe_leave_behind(struct mirror_run *m, struct side *side)
 {
-    uint64_t id = prng_range(&m->prng, 1, side->run->cluster.options.broker_count);
-    if (prng_chance(&m->prng, 2, 3))
-        (void)maybe_kill(side, (int32_t)id, prng_range(&m->prng, 3000, 10000));
+    char name[] = {'t', (char)('0' + m->options->topic_count - 1), '\0'};
+    const struct meta_topic *t =
+        meta_topic_by_name(&side->run->oracles.committed_image, slice_of_text(name));
+    if (t == NULL || t->partition_count == 0 || prng_chance(&m->prng, 1, 4)) return;
+
+    const struct id_set *replicas = &t->partitions[0].replicas;
+    int32_t id = replicas->ids[prng_range(&m->prng, 0, replicas->count - 1)];
+    (void)maybe_kill(side, id, prng_range(&m->prng, 3000, 7000));
 }
 
 static bool set_absent(struct mirror_run *m, bool is_absent)
@@ -336,7 +341,8 @@ static bool elect_unclean(struct mirror_run *m)
     struct meta_partition p =
         meta_topic_by_name(image, slice_of_text(UNCLEAN_TOPIC))->partitions[0];
     uint64_t away_ms = m->options->controller.broker_session_timeout_ms + 2000;
-    if (!maybe_kill(&m->source, p.replicas.ids[p.replicas.ids[0] == p.leader], away_ms)) return true;
+    if (!maybe_kill(&m->source, p.replicas.ids[p.replicas.ids[0] == p.leader], away_ms))
+        return true;
     if (!sim_run_for_ms(m->sim, away_ms - 10)) return false;
     if (!maybe_kill(&m->source, p.leader, 2 * away_ms)) return true;
 

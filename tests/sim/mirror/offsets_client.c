@@ -112,12 +112,13 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     const struct part_info *log = log_of(o, t, number);
     int64_t offset = p->committed_offset;
     bool is_copy = offset >= 0 && !slice_equal(p->metadata, slice_of_text(c->name));
-    if (o->group == GROUP_OF_MEMBERS && p->metadata.size >= 2 && memcmp(p->metadata.data, "b.", 2) == 0)
+    if (o->group == GROUP_OF_MEMBERS && p->metadata.size >= 2 &&
+        memcmp(p->metadata.data, "b.", 2) == 0)
         is_copy = false; /* A member of this cluster has committed it. */
     o->m->counts->offsets_copied += is_copy;
     /* While a log is copied again, the offsets stay until the next round. */
-    bool is_from_before = log->copy.is_cut || offset <= log->copy.cut_offset ||
-                          offset <= log->copy.recopied_end;
+    bool is_from_before =
+        log->copy.is_cut || offset <= log->copy.cut_offset || offset <= log->copy.recopied_end;
     if (is_copy && !is_from_before && offset > log->committed_end && offset > log->copy.start) {
         sim_violation(c->cluster->sim,
                       "[ahead] %s has the copied offset %" PRId64 " for %s-%u, whose committed log "

@@ -66,7 +66,8 @@ static void forget_records(struct mirror_history *m, uint32_t part, int64_t offs
     }
     for (uint64_t id = 0; id < h->record_count; id++) {
         struct record_info *r = &h->records[id];
-        if (r->part == part && r->outcome == OUTCOME_ACKED && (r->offset < 0 || r->offset >= offset))
+        if (r->part == part && r->outcome == OUTCOME_ACKED &&
+            (r->offset < 0 || r->offset >= offset))
             r->outcome = OUTCOME_ABANDONED;
     }
 }
@@ -86,7 +87,8 @@ static void shorten(struct mirror_history *m, uint32_t part, int64_t end)
 /* The states of share groups go back with the log, when their leaders read them next. */
 static void forget_share_states(struct share_history *s, uint32_t part)
 {
-    for (uint32_t g = 0; s->history != NULL && g < s->history->cluster->options.share_group_count; g++) {
+    for (uint32_t g = 0; s->history != NULL && g < s->history->cluster->options.share_group_count;
+         g++) {
         struct share_part *p = share_history_part(s, g, part);
         if (p->offset_requested < p->start_offset) p->offset_requested = p->start_offset;
         p->exists = p->is_written = false;

@@ -240,7 +240,8 @@ void txn_history_check_stable(struct txn_history *t, uint32_t part, struct txn_o
     if (last == NULL && end > 0) return; /* The replica was removed before an oracle read it. */
     const struct part_copy *copy = &t->history->parts[part].copy;
     /* At a gap, a tiered mirror commits its new start, and then resets its log. */
-    if (copy->has_lost_marker || (reported.log_start > end && reported.log_start <= copy->start)) return;
+    if (copy->has_lost_marker || (reported.log_start > end && reported.log_start <= copy->start))
+        return;
 
     int64_t expected = last == NULL ? 0 : addition_to(t, part, last)->stable_offset;
     if (expected > end) expected = end;

@@ -193,6 +193,7 @@ void tier_history_check_replica(struct tier_history *t, uint32_t part, const str
     if (p->state != PARTITION_READY) return;
 
     /* The rewind of a mirror cuts the bucket before the local log, and serves nobody meanwhile. */
-    if (p->replica.role == REPLICA_LEADER && !partition_is_rewinding(p)) check_start(t, part, p, who);
+    if (p->replica.role == REPLICA_LEADER && !partition_is_rewinding(p))
+        check_start(t, part, p, who);
     if (has_changed) check_producers(t, part, p, who);
 }
