@@ -10,6 +10,12 @@ static struct epoch_start current_epoch(const struct partition *p)
      * does that of a mirrored log, whose batches have the source's epochs. */
     bool is_known = p->replica.role == REPLICA_LEADER && !partition_is_mirrored(p);
     int64_t offset = is_known ? p->replica.epoch_start : journal_written(p->journal);
+    /* A download from the bucket appends batches of earlier epochs after this one has begun. */
+    struct epoch_end earlier;
+    if (epochs_end_of(journal_epochs(p->journal), p->replica.leader_epoch - 1,
+                      journal_written(p->journal), &earlier.epoch, &earlier.end_offset) &&
+        is_known && earlier.end_offset > offset)
+        offset = earlier.end_offset;
     /* Appends that were in flight when the epoch began may have failed on a full disk. */
     if (offset > journal_assigned(p->journal)) offset = journal_assigned(p->journal);
     if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
