@@ -167,7 +167,7 @@ static bool maybe_truncate(struct consumer_client *s, struct read *r)
 {
     if (!is_cut_off(s, r)) return false;
 
-    s->moves->consumers_truncated++;
+    if (s->moves != NULL) s->moves->consumers_truncated++;
     r->position = r->committed = (struct place){0, -1};
     r->last_epoch = -1;
     r->has_moved = false;
