@@ -135,6 +135,8 @@ struct tier_run_options {
     uint32_t untiered_topics; /* Bit per permanent topic: it is created without tiering. */
 };
 
+enum mirror_absence { ABSENCE_NONE, ABSENCE_PAUSED, ABSENCE_CUT_OFF, ABSENCE_THROTTLED };
+
 /* The *source* is the first cluster, and the *target* the second one. */
 struct mirror_run_options {
     bool is_on;
@@ -149,6 +151,13 @@ struct mirror_run_options {
     uint32_t rate_bytes;
     uint32_t link_pause_ms;     /* Between faults of the link, on average; 0: none. */
     uint32_t operator_pause_ms; /* Between the operator's actions; 0: none. */
+    enum mirror_absence absence;
+    uint32_t absence_ms;
+    uint32_t outage_ms; /* Of the cluster that rewinds, before it does; 0: none. */
+    bool target_has_tiers;
+    bool target_has_balancer;
+    bool target_has_security;
+    uint32_t target_shard_count; /* 0: one or two. */
 };
 
 struct absence_options {
@@ -247,9 +256,12 @@ void cluster_options_retention(struct cluster_options *o);
 void cluster_options_no_retention(struct cluster_options *o);
 /* Four or more. */
 void cluster_options_shards(struct cluster_options *o);
-/* Makes the cluster the source of a mirror. Call it after cluster_options_transactions(). */
+/* Makes the cluster the source of a mirror. Call it after the other features. */
 void cluster_options_mirror(struct cluster_options *o);
+/* Half of the mirrors with faults get a long absence, and a compacted topic. Call it last. */
+void cluster_options_mirror_absences(struct cluster_options *o);
 struct cluster_options cluster_options_target(const struct cluster_options *source);
+void mirror_options_print(const struct cluster_options *source, FILE *to);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
 void cluster_options_balancer(struct cluster_options *o);
 /* Adds long absences and a wrong clock, and shortens the timers. Call it after all features. */
@@ -359,6 +371,13 @@ void cluster_remove(struct cluster_node *n, uint32_t dir, const char *name);
 struct cluster_node *cluster_node_of(struct cluster *c, const struct sim_node *node);
 const char *cluster_broker_host(uint32_t index);
 const char *cluster_rack(const struct cluster_options *o, uint32_t index); /* "": none. */
+
+/* The others join later. */
+static inline uint32_t cluster_first_broker_count(const struct cluster *c)
+{
+    const struct cluster_options *o = &c->options;
+    return o->first_broker_count > 0 ? o->first_broker_count : o->broker_count;
+}
 
 bool cluster_compacts(const struct cluster *c, const char *topic);
 bool cluster_has_retention(const struct cluster *c, const char *topic);

@@ -66,9 +66,48 @@ static void forget_records(struct mirror_history *m, uint32_t part, int64_t offs
     }
     for (uint64_t id = 0; id < h->record_count; id++) {
         struct record_info *r = &h->records[id];
-        if (r->part == part && (r->offset < 0 || r->offset >= offset))
+        if (r->part == part && r->outcome == OUTCOME_ACKED &&
+            (r->offset < 0 || r->offset >= offset))
             r->outcome = OUTCOME_ABANDONED;
     }
+}
+
+static void shorten(struct mirror_history *m, uint32_t part, int64_t end)
+{
+    struct part_info *log = &m->own->history->parts[part];
+    forget_records(m, part, end);
+    while (log->batch_count > 0 && log->batches[log->batch_count - 1].last_offset >= end)
+        log->batch_count--;
+    log->committed_end =
+        log->batch_count == 0 ? 0 : log->batches[log->batch_count - 1].last_offset + 1;
+    log->copy.end = log->committed_end;
+    reopen_transactions(&m->own->txns, part);
+}
+
+/* The states of share groups go back with the log, when their leaders read them next. */
+static void forget_share_states(struct share_history *s, uint32_t part)
+{
+    for (uint32_t g = 0; s->history != NULL && g < s->history->cluster->options.share_group_count;
+         g++) {
+        struct share_part *p = share_history_part(s, g, part);
+        if (p->offset_requested < p->start_offset) p->offset_requested = p->start_offset;
+        p->exists = p->is_written = false;
+        p->start_offset = -1;
+        p->done_end = 0;
+        p->record_count = 0;
+    }
+}
+
+/* The bucket has lost the tail by now. Its start cannot decrease. */
+static void lower_bounds(struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    struct part_info *log = &m->own->history->parts[part];
+    const struct meta_tier *tier = oracles_partition(m->own, part)->tier;
+    if (log->delete_before > offset) log->delete_before = offset;
+    if (tier == NULL) return;
+
+    if (log->delete_before < tier->start) log->delete_before = tier->start;
+    if (log->tier_end > tier->end) log->tier_end = tier->end;
 }
 
 static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
@@ -82,22 +121,23 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
         check_offset(m, part, offset, end);
         note_tail(log, end);
         m->counts->rewinds++;
+        copy->recopied_end = 0;
+    } else {
+        if (copy->recopied_end < end) copy->recopied_end = end;
+        m->counts->recopies++;
     }
     if (end > offset) end = offset;
     if (log->is_compacted) end = 0; /* The leader may copy the whole log again. */
 
-    forget_records(m, part, end);
-    while (log->batch_count > 0 && log->batches[log->batch_count - 1].last_offset >= end)
-        log->batch_count--;
-    log->committed_end =
-        log->batch_count == 0 ? 0 : log->batches[log->batch_count - 1].last_offset + 1;
-    if (log->delete_before > offset) log->delete_before = offset;
+    shorten(m, part, end);
+    lower_bounds(m, part, offset);
+    forget_share_states(&m->own->share, part);
+    copy->has_lost_marker = false;
+    copy->assigned_end = 0;
     copy->start = log->delete_before;
-    copy->end = log->committed_end;
     copy->is_cut = true;
     copy->cut_offset = offset;
     copy->unchecked = UINT32_MAX;
-    reopen_transactions(&m->own->txns, part);
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
         struct node_view *node = &m->own->brokers[i];
         if (part < node->view_count) node->views[part] = (struct replica_view){.leader_epoch = -1};
@@ -140,6 +180,17 @@ static void visit_file(void *search, const struct fs_entry *entry)
     free(bytes);
 }
 
+static void read_bucket(struct search *s, const struct tier_history *t, uint32_t part)
+{
+    const struct sim_bucket *b = &t->history->cluster->s3.bucket;
+    const char *dir = t->parts[part].dir.text;
+    for (uint32_t i = 0; i < b->count; i++) {
+        const struct sim_object *o = b->objects[i];
+        bool is_kept = strncmp(o->key, dir, strlen(dir)) == 0 && strstr(o->key, "/kept/") != NULL;
+        if (is_kept && o->bytes != NULL) read_kept(s, buf_slice(o->bytes));
+    }
+}
+
 /* A lost or full disk excuses it. */
 static void check_saved(struct mirror_history *m, uint32_t part)
 {
@@ -157,6 +208,7 @@ static void check_saved(struct mirror_history *m, uint32_t part)
         cluster_directory(&c->brokers[i], topic->name, topic->id, log->number, s.dir, sizeof s.dir);
         if (s.fs->ops->list(s.fs, s.dir, visit_file, &s) != 0) continue; /* Not a replica. */
     }
+    if (part < m->own->tiers.part_count) read_bucket(&s, &m->own->tiers, part);
     for (uint32_t i = 0; i < log->copy.tail_count; i++) {
         if (s.is_saved[i]) continue;
         sim_violation(h->sim, "[tail] no broker has saved offset %" PRId64 " of %s",
@@ -185,6 +237,18 @@ void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset)
     copy->is_cut = false;
 }
 
+/* A leader without the space for a copy of its tail saves its whole log, and copies it again. */
+static void follow_reset(struct mirror_history *m, uint32_t part, const struct partition *p)
+{
+    struct part_info *log = &m->own->history->parts[part];
+    if (m->own->cluster->options.disk_pause_ms == 0 || p->state != PARTITION_READY) return;
+    if (p->replica.role != REPLICA_LEADER || p->replica.written > p->replica.log_start) return;
+    if (p->replica.written >= log->committed_end) return;
+    if (p->replica.leader_epoch != oracles_partition(m->own, part)->leader_epoch) return;
+
+    shorten(m, part, p->replica.written);
+}
+
 bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct partition *p,
                            uint32_t broker)
 {
@@ -192,6 +256,7 @@ bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct
     if ((copy->unchecked & 1u << broker) == 0) return false;
 
     const struct meta_partition *state = oracles_partition(m->own, part);
+    if (copy->is_cut && state != NULL) follow_reset(m, part, p);
     if (copy->is_cut || state == NULL || p->state != PARTITION_READY) return true;
     if (!id_set_has(&state->isr, (int32_t)broker + 1)) return true;
     if (p->replica.leader_epoch != state->leader_epoch) return true;

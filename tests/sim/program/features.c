@@ -32,7 +32,7 @@ static const struct feature FEATURES[] = {
     {"security",     25, cluster_options_security,     NULL, "ACLs, SCRAM and OAuth tokens"},
     {"share",        25, cluster_options_share,        NULL, "share groups"},
     {"tiered",       35, cluster_options_tiered,       NULL, "tiers on a simulated S3 server"},
-    {"mirror",        0, cluster_options_mirror,       NULL, "a second cluster mirrors the first"},
+    {"mirror",       12, cluster_options_mirror,       NULL, "a second cluster mirrors the first"},
     {"compaction",   40, cluster_options_compaction,   cluster_options_no_compaction,
                                                              "some topics are compacted"},
     {"retention",    30, cluster_options_retention,    cluster_options_no_retention,
@@ -94,6 +94,7 @@ struct cluster_options features_options(struct feature_choice choice, uint64_t s
         FEATURES[row].add(&o);
         count++;
     }
+    cluster_options_mirror_absences(&o);
     for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
         if (choice.forbidden >> row & 1 && FEATURES[row].remove != NULL) FEATURES[row].remove(&o);
     }

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "common/base/check.h"
-#include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/program/totals.h"
 #include "tests/sim/scenarios/raft_sim.h"
 
@@ -34,7 +33,7 @@ static struct run_result run_any(const struct flags *f, const struct run_print *
         return run_raft(f->seed, print->failure_report);
 
     struct cluster_options o = flags_options(f);
-    return o.mirror.is_on ? mirror_run_seed(&o, print) : run_seed(&o, print);
+    return run_seed(&o, print);
 }
 
 /* A failure's output, buffered until it can be printed in order. */

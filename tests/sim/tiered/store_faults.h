@@ -10,6 +10,8 @@ struct store_faults {
     struct prng prng;
     bool is_held; /* The outage does not end by its schedule. */
     bool is_over;
+    bool has_outage_timer;
+    bool has_damage_timer;
 };
 
 void store_faults_begin(struct store_faults *f, struct cluster *cluster);
@@ -20,5 +22,7 @@ void store_faults_hold(struct store_faults *f, bool is_down);
 /* Repairs all objects, and ends all faults. If `stays_down`, an outage for all brokers follows,
  * until the next call. */
 void store_faults_end(struct store_faults *f, bool stays_down);
+/* Injects faults again. */
+void store_faults_resume(struct store_faults *f);
 
 #endif

@@ -142,6 +142,7 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
     for (uint32_t i = log->batch_count; i-- > 0 && count < PRODUCERS_CHECKED;) {
         const struct committed_batch *b = &log->batches[i];
         if (b->base_offset < log->delete_before) return;
+        if (b->base_offset < log->copy.end) return; /* Of the other cluster (DESIGN 17.6). */
         if (b->producer_id < 0 || b->is_marker || h->records[b->first_id].txn != 0) continue;
         if (b->last_offset >= p->replica.high_watermark) continue;
 
@@ -179,6 +180,8 @@ void tier_history_check_replica(struct tier_history *t, uint32_t part, const str
     }
     if (p->state != PARTITION_READY) return;
 
-    if (p->replica.role == REPLICA_LEADER) check_start(t, part, p, who);
+    /* The rewind of a mirror cuts the bucket before the local log, and serves nobody meanwhile. */
+    if (p->replica.role == REPLICA_LEADER && !partition_is_rewinding(p))
+        check_start(t, part, p, who);
     if (has_changed) check_producers(t, part, p, who);
 }
