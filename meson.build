@@ -25,7 +25,7 @@ if not get_option('tests')
 endif
 subdir('tests')
 
-sim = executable('sim', sim_sources, include_directories: root,
+sim = executable('sim', sim_sources, include_directories: root, dependencies: sim_command,
   link_with: [sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
     security, common])
 

@@ -7,7 +7,7 @@ cli = static_library('cli', files(
   'local/local_start.c', 'local/local_stop.c', 'topics/moves.c', 'cluster/plan.c', 'client/reach.c', 'groups/reset_plan.c', 'base/text.c', 'base/times.c', 'client/view.c', 'client/where.c', 'client/wire.c',
   'records/record_parse.c', 'mirror/source_file.c',
   'base/pairs.c', 'base/shell_line.c', 'client/advice.c', 'client/message_json.c', 'client/profile.c', 'client/installed.c',
-  'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c',
+  'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c', 'client/tcp_address.c',
   'configs/leader_racks.c', 'configs/values.c', 'topics/progress.c', 'topics/trim_file.c',
 ), include_directories: root, link_with: [http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
@@ -50,7 +50,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'topics/topics_replicas.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_shares.c', '../broker/share/state/snapshot.c', 'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
-  'cluster/cordon.c', 'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',
+  'cluster/controller_program.c', 'cluster/cordon.c', 'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/session.c', 'txn/show.c', 'txn/verb.c',
 ), include_directories: root, link_with: [cli, consume_text, mirror_compare, mirror_settings, pattern, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],
   # Few tests run it with sanitizers, and optimizing that code is slow.
   override_options: get_option('b_sanitize') == 'none' ? [] : ['optimization=0'],

@@ -1,8 +1,6 @@
 #include "cli/client/diagnose.h"
 
 #include <stdlib.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include "cli/client/command_config.h"
 #include "cli/client/tcp.h"
@@ -23,9 +21,9 @@ bool diagnose_uses_tls(const char *address)
     int fd = tcp_dial(address, PROBE_MS);
     if (fd < 0) return false;
 
-    bool has_response = send(fd, hello, sizeof hello, MSG_NOSIGNAL) == sizeof hello &&
-                        recv(fd, response, sizeof response, MSG_WAITALL) == sizeof response;
-    close(fd);
+    bool has_response = tcp_send(fd, slice_of(hello, sizeof hello)) == 0 &&
+                        tcp_receive(fd, response, sizeof response) == 0;
+    tcp_close(fd);
     return has_response && response[0] == TLS_ALERT && response[1] == 3;
 }
 
@@ -102,7 +100,7 @@ bool diagnose_protocol(const char *bootstrap)
     for (size_t i = 0; i < servers.count; i++) {
         int fd = tcp_dial(servers.items[i], PROBE_MS);
         if (fd < 0) continue;
-        close(fd);
+        tcp_close(fd);
         is_mismatch = diagnose(servers.items[i]);
         break;
     }

@@ -7,41 +7,9 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdbool.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <unistd.h>
-
-#include "cli/base/text.h"
-
-char *tcp_join_address(struct slice host, int32_t port)
-{
-    bool is_ipv6 = host.size > 0 && memchr(host.data, ':', host.size) != NULL;
-    return format_text("%s%.*s%s:%d", is_ipv6 ? "[" : "", SLICE_TEXT(host), is_ipv6 ? "]" : "",
-                       port);
-}
-
-bool tcp_split_address(const char *address, char *host, size_t host_size, const char **port)
-{
-    const char *scheme = strstr(address, "://");
-    if (scheme != NULL) address = scheme + 3;
-    const char *colon = strrchr(address, ':');
-    if (colon == NULL || colon[1] == 0) return false;
-
-    size_t size = (size_t)(colon - address);
-    if (size >= 2 && address[0] == '[' && colon[-1] == ']') { /* [::1]:9092 */
-        address++;
-        size -= 2;
-    }
-    if (size >= host_size) return false;
-
-    memcpy(host, address, size);
-    host[size] = 0;
-    if (size == 0) snprintf(host, host_size, "127.0.0.1");
-    *port = colon + 1;
-    return true;
-}
 
 void tcp_set_timeout(int fd, uint32_t timeout_ms)
 {
@@ -93,4 +61,36 @@ int tcp_dial(const char *address, uint32_t timeout_ms)
     }
     freeaddrinfo(found);
     return fd;
+}
+
+static int last_error(void)
+{
+    return errno == EAGAIN || errno == EWOULDBLOCK ? -ERR_AGAIN : -ERR_ABSENT;
+}
+
+int tcp_send(int fd, struct slice bytes)
+{
+    while (bytes.size > 0) {
+        ssize_t put = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL);
+        if (put < 0 && errno == EINTR) continue;
+        if (put < 0) return last_error();
+        bytes = slice_of(bytes.data + put, bytes.size - (size_t)put);
+    }
+    return 0;
+}
+
+int tcp_receive(int fd, void *to, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t got = recv(fd, (uint8_t *)to + done, size - done, 0);
+        if (got < 0 && errno == EINTR) continue;
+        if (got <= 0) return got < 0 ? last_error() : -ERR_ABSENT;
+        done += (size_t)got;
+    }
+    return 0;
+}
+
+void tcp_close(int fd)
+{
+    (void)close(fd);
 }

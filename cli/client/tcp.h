@@ -19,6 +19,13 @@ char *tcp_join_address(struct slice host, int32_t port);
  * timeout, or -ERR_ABSENT, -ERR_AGAIN. */
 MUST_USE int tcp_dial(const char *address, uint32_t timeout_ms);
 
+/* Transfer all bytes. They return 0, -ERR_AGAIN (timeout) or -ERR_ABSENT (the connection has
+ * ended). */
+MUST_USE int tcp_send(int fd, struct slice bytes);
+MUST_USE int tcp_receive(int fd, void *to, size_t size);
+
+void tcp_close(int fd);
+
 /* Changes the timeout of reads and writes. */
 void tcp_set_timeout(int fd, uint32_t timeout_ms);
 

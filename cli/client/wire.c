@@ -1,11 +1,9 @@
 #include "cli/client/wire.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include <sys/mman.h>
 
 #include "cli/client/command_config.h"
 #include "cli/client/tcp.h"
@@ -28,15 +26,17 @@ void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms)
 {
     *w = (struct wire){.config = command_config(), .timeout_ms = timeout_ms};
     strings_list(&w->servers, bootstrap);
-    w->arena.base = grow_memory(NULL, ARENA_SIZE);
-    w->arena.size = ARENA_SIZE;
+    /* Few of its pages are ever used, but an allocator with checks would write to all. */
+    void *base = mmap(NULL, ARENA_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    CHECK(base != MAP_FAILED);
+    w->arena = (struct arena){.base = base, .size = ARENA_SIZE};
 }
 
 static void disconnect(struct wire *w)
 {
     tls_client_close(w->tls);
     w->tls = NULL;
-    if (w->fd != 0) close(w->fd - 1);
+    if (w->fd != 0) tcp_close(w->fd - 1);
     w->fd = 0;
 }
 
@@ -45,7 +45,7 @@ void wire_close(struct wire *w)
     disconnect(w);
     kafka_session_close(&w->client);
     strings_close(&w->servers);
-    free(w->arena.base);
+    if (w->arena.base != NULL) (void)munmap(w->arena.base, w->arena.size);
     free(w->response);
     *w = (struct wire){0};
 }
@@ -103,16 +103,7 @@ static int receive_tls(struct wire *w, void *to, size_t size)
 
 static int receive(struct wire *w, void *to, size_t size)
 {
-    if (w->tls != NULL) return receive_tls(w, to, size);
-
-    for (size_t done = 0; done < size;) {
-        ssize_t got = recv(w->fd - 1, (uint8_t *)to + done, size - done, 0);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) return -ERR_AGAIN;
-        if (got <= 0) return -ERR_ABSENT;
-        done += (size_t)got;
-    }
-    return 0;
+    return w->tls != NULL ? receive_tls(w, to, size) : tcp_receive(w->fd - 1, to, size);
 }
 
 static int send_all(struct wire *w, struct slice bytes)
@@ -120,14 +111,7 @@ static int send_all(struct wire *w, struct slice bytes)
     char error[TLS_ERROR_MAX];
     if (w->tls != NULL)
         return after_tls(w, tls_client_write(w->tls, bytes.data, bytes.size, error), error);
-
-    while (bytes.size > 0) {
-        ssize_t put = send(w->fd - 1, bytes.data, bytes.size, MSG_NOSIGNAL);
-        if (put < 0 && errno == EINTR) continue;
-        if (put < 0) return errno == EAGAIN || errno == EWOULDBLOCK ? -ERR_AGAIN : -ERR_ABSENT;
-        bytes = slice_of(bytes.data + put, bytes.size - (size_t)put);
-    }
-    return 0;
+    return tcp_send(w->fd - 1, bytes);
 }
 
 /* Receives a response into w->response. */

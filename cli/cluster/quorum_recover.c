@@ -1,18 +1,15 @@
 #include "cli/cluster/quorum_recover.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "cli/base/display.h"
 #include "cli/client/diagnose.h"
 #include "cli/client/tcp.h"
 #include "cli/client/wire.h"
-#include "cli/local/local_process.h"
+#include "cli/cluster/controller_program.h"
 #include "common/base/bytes.h"
 #include "proto/config/node_config.h"
 #include "proto/kafka/kafka_apis.h"
@@ -25,62 +22,31 @@
 
 /* ---- The controller program reads its directory with its own configuration. ---- */
 
-static void become_daemon(const char *program, const char *file, const struct strings *brokers,
-                          bool yes, int out)
-{
-    char **words = get_memory((2 * brokers->count + 6) * sizeof *words);
-    size_t count = 0;
-    words[count++] = copy_text(program);
-    words[count++] = copy_text("--recover-quorum");
-    words[count++] = copy_text("--config");
-    words[count++] = copy_text(file);
-    for (size_t i = 0; i < brokers->count; i++) {
-        words[count++] = copy_text("--from-broker");
-        words[count++] = brokers->items[i];
-    }
-    if (yes) words[count++] = copy_text("--yes");
-    words[count] = NULL;
-    if (dup2(out, STDOUT_FILENO) >= 0) (void)execv(program, words);
-    _exit(127);
-}
-
-/* Runs the controller program. The caller frees *output. */
+/* The caller frees *output. */
 static int run_daemon(const char *file, const struct strings *brokers, bool yes, char **output)
 {
-    char program[LOCAL_PATH_SIZE];
-    int ends[2];
-    size_t size = 0;
-    if (!process_program("controller", program))
-        return fail("quorum recover: jackdaw-controller not found beside this program");
-    if (pipe(ends) != 0) return fail("quorum recover: cannot run jackdaw-controller");
-    pid_t pid = fork();
-    if (pid == 0) become_daemon(program, file, brokers, yes, ends[1]);
-    (void)close(ends[1]);
-    FILE *out = fdopen(ends[0], "r");
-    if (out == NULL || getdelim(output, &size, '\0', out) < 0) {
-        free(*output);
-        *output = copy_text("");
+    struct strings words = {0};
+    strings_add(&words, "--recover-quorum");
+    strings_add(&words, "--config");
+    strings_add(&words, file);
+    for (size_t i = 0; i < brokers->count; i++) {
+        strings_add(&words, "--from-broker");
+        strings_add(&words, brokers->items[i]);
     }
-    if (out != NULL) (void)fclose(out);
-    int status = 0;
-    if (pid < 0 || waitpid(pid, &status, 0) != pid)
-        return fail("quorum recover: cannot run jackdaw-controller");
-    return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? EXIT_OK : EXIT_FAILED;
+    if (yes) strings_add(&words, "--yes");
+    int status = controller_program_run(words.items, words.count, output);
+    strings_close(&words);
+    return status;
 }
 
 /* ---- Is the majority lost? ---- */
 
-static bool receive(int fd, void *to, size_t size)
-{
-    return recv(fd, to, size, MSG_WAITALL) == (ssize_t)size;
-}
-
 enum liveness { ABSENT, UNRESPONSIVE, ALIVE };
 
 /* A node that accepts a connection without responding may continue at any time. */
-static enum liveness after_error(void)
+static enum liveness after_error(int rc)
 {
-    return errno == EAGAIN || errno == EWOULDBLOCK ? UNRESPONSIVE : ABSENT;
+    return rc == -ERR_AGAIN ? UNRESPONSIVE : ABSENT;
 }
 
 /* A controller refuses a request with another cluster id and reports its own. A controller without
@@ -92,19 +58,18 @@ static enum liveness probe(int fd, const char *cluster)
     hello.hello.incarnation.bytes[0] = 1;
     hello.hello.cluster_id = slice_of_text("(jackdaw quorum asks)");
     struct buf *frame = rpc_encode(&hello);
-    struct slice bytes = buf_slice(frame);
-    bool is_sent = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL) == (ssize_t)bytes.size;
+    int rc = tcp_send(fd, buf_slice(frame));
     buf_unref(frame);
 
     uint8_t length_bytes[4], body[RESPONSE_BYTES_MAX];
-    errno = 0;
-    if (!is_sent || !receive(fd, length_bytes, sizeof length_bytes)) return after_error();
+    if (rc == 0) rc = tcp_receive(fd, length_bytes, sizeof length_bytes);
+    if (rc != 0) return after_error(rc);
     struct reader r = reader_of(slice_of(length_bytes, sizeof length_bytes));
     uint32_t length = read_u32(&r);
-    if (length > sizeof body || !receive(fd, body, length)) return ABSENT;
+    if (length > sizeof body || tcp_receive(fd, body, length) != 0) return ABSENT;
     struct arena arena = {.size = RPC_DECODE_BYTES(length)};
     arena.base = get_memory(arena.size);
-    int rc = rpc_decode(slice_of(body, length), &arena, &response);
+    rc = rpc_decode(slice_of(body, length), &arena, &response);
     struct slice why = response.refused.text;
     bool is_same_cluster = rc == 0 && response.kind == RPC_REFUSED &&
                            memmem(why.data, why.size, cluster, strlen(cluster)) != NULL;
@@ -137,7 +102,7 @@ static size_t probe_controller(unsigned id, const char *address, const char *clu
     int fd = tcp_dial(address, RESPONSE_MS);
     if (fd < 0) return 0;
     enum liveness liveness = is_secure ? ABSENT : probe(fd, cluster);
-    (void)close(fd);
+    tcp_close(fd);
     if (liveness == ABSENT && (is_secure || diagnose_uses_tls(address))) {
         fail("controller %u at %s is running; stop it first, even if it has lost its metadata", id,
              address);
@@ -174,7 +139,7 @@ static size_t probe_broker(unsigned id, const char *address, const char *cluster
     struct wire w;
     int fd = tcp_dial(address, RESPONSE_MS);
     if (fd < 0) return 0;
-    (void)close(fd);
+    tcp_close(fd);
     wire_init(&w, address, RESPONSE_MS);
     kafka_defaults(&schema_describe_quorum_request, &request);
     request.topics = (struct array){&topic, 1};

@@ -4,7 +4,6 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "cli/base/clock.h"
 #include "cli/client/command_config.h"
@@ -157,7 +156,7 @@ static bool connect_and_greet(struct probe *p)
     (void)emit_problem("timeout", "");
     int fd = tcp_dial(p->target->address, p->target->timeout_ms);
     if (fd < 0) return emit_problem(fd == -ERR_AGAIN ? "timeout" : "refused", "");
-    (void)close(fd);
+    tcp_close(fd);
 
     if (p->target->is_inter_broker) return true;
 

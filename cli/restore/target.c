@@ -80,7 +80,7 @@ static bool needs_local_cluster(const struct where *w)
     if (where_is_named(w)) return false;
 
     int fd = tcp_dial(BOOTSTRAP_DEFAULT, DIAL_MS);
-    if (fd >= 0) close(fd);
+    if (fd >= 0) tcp_close(fd);
     return fd == -ERR_ABSENT;
 }
 

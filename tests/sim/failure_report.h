@@ -75,6 +75,7 @@
     X(promoted, "a promoted topic has all committed records, and no open transaction")             \
     X(mistaken, "a producer is never taken for one of the source")                                 \
     X(tail, "a rewind removes exactly the diverged records, and saves them")                       \
+    X(command, "a command that succeeds has had its effect")                                       \
     X(answers, "responses match their requests and arrive in request order")
 /* clang-format on */
 

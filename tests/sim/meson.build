@@ -5,11 +5,13 @@ test('raft_sim', executable('test_raft_sim', 'scenarios/test_raft_sim.c', includ
   c_args: unit_args, dependencies: criterion, link_with: [raft_sim, raft, common]), suite: 'long', timeout: 300)
 
 # A world behind common/env.h: processes, a network, disks, one seed.
-sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 'world/sim_fs.c', 'world/sim_http.c', 'world/sim_jobs.c',
+sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 'world/sim_fs.c', 'world/sim_guest.c', 'world/sim_http.c', 'world/sim_jobs.c',
   'world/sim_net.c', 'world/sim_options.c', 'world/sim_pipe.c', 'world/sim_sched.c', 'world/sim_bucket.c', 'world/sim_s3.c',
   include_directories: root)
 test('sim_world', executable('test_sim_world', 'scenarios/test_sim_world.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
+
+subdir('command')
 
 # Brokers, controllers, clients, faults and oracles. The top meson.build links them, so that the
 # program is build/sim.
@@ -96,3 +98,7 @@ test('journal_transactions', executable('test_journal_transactions', 'scenarios/
 test('compaction_bound', executable('test_compaction_bound', 'scenarios/test_compaction_bound.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [sim_world, journal, proto, common]), suite: 'long', timeout: 300)
+
+test('cluster_commands', executable('test_cluster_commands', 'command/test_commands.c', 'scenarios/uploads/upload_rig.c',
+  include_directories: root, c_args: unit_args, dependencies: [criterion, sim_command],
+  link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 300)

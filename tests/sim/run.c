@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "tests/sim/balance_phase.h"
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/command/command.h"
 #include "tests/sim/failure_report.h"
 #include "tests/sim/oracles/final_check.h"
 #include "tests/sim/run_state.h"
@@ -451,6 +452,7 @@ static bool safety(struct run *r)
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
         if (is_enough || passed_ms >= o->duration_max_ms) return true;
+        if (r->restore_client != NULL) restore_client_maybe_restore(r->restore_client);
         if (!sim_run_for_ms(r->cluster.sim, 1000)) return false;
     }
 }
@@ -531,6 +533,7 @@ static bool drain(struct run *r)
 
 static bool is_restored(struct run *r)
 {
+    if (r->restore_client != NULL) restore_client_maybe_restore(r->restore_client);
     const char *left =
         r->restore_client == NULL ? NULL : restore_client_what_is_left(r->restore_client);
     return left == NULL || waits(r, "%s", left);
@@ -691,6 +694,7 @@ static void print_failure(struct run *r, const char *violation, FILE *logs, FILE
     if (failure_report == NULL) return;
 
     failure_report_print(&of, violation, failure_report);
+    command_print_last(r->cluster.sim, failure_report);
     if (r->peer == NULL) return;
     (void)fprintf(failure_report, "the target:\n");
     of = (struct failure_report){.oracles = &r->peer->oracles, .nemesis = &r->peer->nemesis};

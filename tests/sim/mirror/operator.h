@@ -1,5 +1,6 @@
-/* operator.h -- the client that does what `jackdaw mirror` does. Each function runs the world until
- * its responses have arrived, so only the harness calls them.
+/* operator.h -- the operator of a mirror, who runs `jackdaw` (command.h) and follows the advice in
+ * its messages. Each function runs the world until its commands have ended, so only phases call
+ * them.
  *
  * A function returns true if its change has succeeded. Otherwise it may still take effect, and
  * operator_cause() says what went wrong. All can be repeated. */
@@ -17,12 +18,14 @@ const char *operator_cause(const struct client *c);
 bool operator_create(struct client *c); /* The target's mirror, of all topics. */
 bool operator_pause(struct client *c, bool is_paused);
 bool operator_resume(struct client *c); /* All topics that are stopped. */
-/* Succeeds when the source's ends are committed here, and copies the offsets once more. */
+/* A dry run of the promotion: it succeeds when the source's ends are committed here. */
 bool operator_catch_up(struct client *c);
+/* These two use `mirror failover` if the run fails over, and otherwise `mirror promote`. */
 bool operator_promote_topics(struct client *c); /* All, by name. */
-bool operator_narrow(struct client *c);         /* It adds only permanent topics from now on. */
 bool operator_finish(struct client *c);
-/* Creates the mirror if there is none, and rewinds the permanent topics. */
+bool operator_narrow(struct client *c); /* It adds only permanent topics from now on. */
+/* Rewinds the permanent topics: with `mirror resume --rewind` if they were promoted here, and
+ * otherwise with `mirror create --reverse`. */
 bool operator_rewind(struct client *c);
 
 bool operator_configure_group(struct client *c); /* CONFIGURED_GROUP gets CONFIGURED_KEY. */

@@ -5,20 +5,21 @@
 
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
-#include "proto/meta/saved_tier.h"
-#include "proto/msg/admin/restore_backup.h"
+#include "journal/remote/backup.h"
 #include "proto/records/txn_marker.h"
 #include "tests/sim/clients/txn_filter.h"
+#include "tests/sim/command/command.h"
 #include "tests/sim/tiered/bucket_check.h"
 
 #define TOPIC "r0"
+#define RETRY_MS 1000
 #define PAUSE_MAX_MS 200
 #define LAST_PAUSE_MAX_MS 20
 
 struct restored {
     uint32_t source; /* Its part. */
-    struct meta_tier tier;
-    struct saved_tier saved;
+    struct meta_tier tier; /* What the newest manifest has; its start may rise. */
+    int64_t deleted_end;   /* The source had deleted the records below it. */
     int64_t position;
     int64_t last[HISTORY_KEYS]; /* By key: the last offset that this pass has read. */
     bool is_last_pass;          /* It has begun without the source. */
@@ -28,8 +29,11 @@ struct restored {
 struct restore_client {
     struct client c; /* First. */
     struct tier_history *tiers;
-    uint32_t source_index; /* The number in the name of the source. */
+    char source[3]; /* The name of the topic. */
     uint64_t next_ms;
+    uint64_t restore_ms; /* The next command. */
+    bool has_copy;       /* The command has succeeded, ... */
+    bool is_restored;    /* ... and uploads are on. */
     bool is_waiting;
     bool is_source_removed;
     uint32_t count;  /* 0: there is no snapshot yet. */
@@ -49,25 +53,31 @@ static const struct meta_topic *find_topic(const struct restore_client *r, const
 
 /* ---- The source ---- */
 
-static struct slice get_object(const struct sim_bucket *b, const struct remote_dir *dir,
-                               enum object_kind kind, struct object_id id)
+static void put_object(struct sim_bucket *b, const char *dir, const char *name, struct slice bytes)
 {
-    return buf_slice(sim_bucket_find(b, layout_object(dir->text, kind, id).text)->bytes);
-}
-
-static void put_object(struct sim_bucket *b, const struct remote_dir *dir, enum object_kind kind,
-                       struct object_id id, struct slice bytes)
-{
+    char key[SIM_KEY_SIZE];
     bool was_different;
-    (void)sim_bucket_put(b, layout_object(dir->text, kind, id).text, bytes, &was_different);
+    CHECK(snprintf(key, sizeof key, "%s%s", dir, name) < (int)sizeof key);
+    (void)sim_bucket_put(b, key, bytes, &was_different);
 }
 
-static void copy_objects(struct sim_bucket *b, const struct remote_dir *from,
-                         const struct remote_dir *to, enum object_kind kind,
-                         const struct object_entries *list)
+/* A manifest names its directory. */
+static void copy_manifest(struct sim_bucket *b, const struct sim_object *object,
+                          const struct tier_part *from, const struct remote_dir *to,
+                          struct restored *out)
 {
-    for (uint32_t i = 0; i < list->count; i++)
-        put_object(b, to, kind, list->items[i].id, get_object(b, from, kind, list->items[i].id));
+    const struct listing *l = &from->of_newest;
+    struct manifest manifest;
+    struct writer bytes = writer_with(MANIFEST_MAX_BYTES);
+    CHECK(manifest_decode(buf_slice(object->bytes), from->dir.text, NULL, &manifest) == 0);
+    manifest.dir = *to;
+    manifest_encode(&manifest, &bytes);
+    put_object(b, to->text, object->key + strlen(from->dir.text), writer_slice(&bytes));
+    if (l->objects.count > 0 &&
+        strcmp(object->key, layout_object(from->dir.text, OBJECT_MANIFEST, l->id).text) == 0)
+        out->tier = manifest_summary(&manifest, l->id, writer_slice(&bytes), &l->objects.items[0]);
+    writer_close(&bytes);
+    manifest_close(&manifest);
 }
 
 static void copy_partition(struct restore_client *r, const struct remote_dir *to,
@@ -75,23 +85,39 @@ static void copy_partition(struct restore_client *r, const struct remote_dir *to
 {
     struct sim_bucket *b = &r->c.cluster->s3.bucket;
     const struct tier_part *from = tier_history_part(r->tiers, out->source);
-    const struct listing *l = &from->of_newest;
-    if (l->objects.count == 0) return;
+    size_t size = strlen(from->dir.text);
+    out->deleted_end = from->committed.start;
+    for (uint32_t i = sim_bucket_seek(b, from->dir.text); size > 0 && i < b->count; i++) {
+        const struct sim_object *object = b->objects[i];
+        if (strncmp(object->key, from->dir.text, size) != 0) break;
+        if (object->bytes == NULL) continue;
 
-    copy_objects(b, &from->dir, to, OBJECT_PAGE, &l->pages);
-    copy_objects(b, &from->dir, to, OBJECT_DATA, &l->objects);
-    struct manifest manifest;
-    struct writer bytes = writer_with(MANIFEST_MAX_BYTES);
-    CHECK(manifest_decode(get_object(b, &from->dir, OBJECT_MANIFEST, l->id), from->dir.text, NULL,
-                          &manifest) == 0);
-    manifest.dir = *to;
-    manifest_encode(&manifest, &bytes);
-    put_object(b, to, OBJECT_MANIFEST, l->id, writer_slice(&bytes));
-    out->tier = manifest_summary(&manifest, l->id, writer_slice(&bytes), &l->objects.items[0]);
-    writer_close(&bytes);
-    memcpy(out->tier.origin, to->text, sizeof out->tier.origin);
-    out->saved = saved_tier_of(&out->tier);
-    manifest_close(&manifest);
+        if (strstr(object->key, "/manifests/") != NULL)
+            copy_manifest(b, object, from, to, out);
+        else
+            put_object(b, to->text, object->key + size, buf_slice(object->bytes));
+        i = sim_bucket_seek(b, object->key);
+    }
+}
+
+/* Returns the newest backup of the metadata if it has the topic, or NULL. */
+static const struct sim_object *find_backup(const struct sim_bucket *b, struct uuid topic_id)
+{
+    const struct sim_object *newest = NULL;
+    for (uint32_t i = 0; i < b->count; i++) {
+        const struct sim_object *object = b->objects[i];
+        if (object->bytes != NULL && strstr(object->key, "/backups/") != NULL) newest = object;
+    }
+    if (newest == NULL) return NULL;
+
+    bool has_topic = false;
+    struct backup backup = {0};
+    CHECK(backup_decode(buf_slice(newest->bytes), &backup) == 0);
+    const struct saved_topic *topics = backup.cluster.topics.items;
+    for (int32_t i = 0; i < backup.cluster.topics.count; i++)
+        has_topic |= uuid_equal(topics[i].topic_id, topic_id);
+    backup_close(&backup);
+    return has_topic ? newest : NULL;
 }
 
 static void begin_pass(const struct restore_client *r, struct restored *p)
@@ -103,14 +129,18 @@ static void begin_pass(const struct restore_client *r, struct restored *p)
 
 static void take_snapshot(struct restore_client *r, const struct meta_topic *source)
 {
+    struct sim_bucket *b = &r->c.cluster->s3.bucket;
+    const struct sim_object *backup = find_backup(b, source->id);
+    if (backup == NULL) return;
+
     struct remote_dir dir = layout_cluster(BUCKET_OTHER_CLUSTER, 1);
+    put_object(b, dir.text, strchr(backup->key, '/') + 1, buf_slice(backup->bytes));
     dir = layout_topic(&dir, source->id, source->created_index);
     r->count = source->partition_count;
     for (uint32_t i = 0; i < r->count; i++) {
         struct remote_dir to = layout_partition(&dir, (int32_t)i);
         r->parts[i].source = history_part(r->c.history, source->id, source->name, (int32_t)i);
         copy_partition(r, &to, &r->parts[i]);
-        begin_pass(r, &r->parts[i]);
     }
 }
 
@@ -128,41 +158,96 @@ static void maybe_remove_source(struct restore_client *r, const struct meta_topi
     r->is_source_removed = true;
 }
 
-static bool send_restore(struct restore_client *r)
-{
-    const struct cluster_options *o = &r->c.cluster->options;
-    const struct meta_topic *source =
-        find_topic(r, (char[]){'t', (char)('0' + r->source_index), 0});
-    if (r->count == 0) take_snapshot(r, source);
+/* ---- The command ---- */
 
-    struct saved_partition partitions[CLUSTER_PARTITIONS_MAX] = {{0}};
+static int64_t offset_in(const json_t *row, const char *key)
+{
+    return json_integer_value(json_object_get(row, key));
+}
+
+/* The report must have the records of the newest manifest, except those that were deleted. */
+static void take_report(struct restore_client *r, const json_t *report)
+{
+    const json_t *topic = json_array_get(json_object_get(report, "topics"), 0);
+    const json_t *rows = json_object_get(topic, "partitions");
+    CHECK(json_array_size(rows) > 0 && json_array_size(rows) <= r->count);
     for (uint32_t i = 0; i < r->count; i++) {
-        if (r->parts[i].tier.manifest_size > 0) partitions[i].tier = &r->parts[i].saved;
+        struct restored *p = &r->parts[i];
+        int64_t start = offset_in(json_array_get(rows, i), "start_offset");
+        int64_t end = offset_in(json_array_get(rows, i), "end_offset");
+        int64_t needed = p->tier.start > p->deleted_end ? p->tier.start : p->deleted_end;
+        bool is_wrong = start < end ? start < p->tier.start || end != p->tier.end : false;
+        if (is_wrong || (needed < p->tier.end && (start > needed || end != p->tier.end))) {
+            sim_violation(r->c.cluster->sim,
+                          "[restored] " TOPIC "-%u gets %" PRId64 "-%" PRId64
+                          ", but the bucket has %" PRId64 "-%" PRId64 " of %s",
+                          i, start, end, needed, p->tier.end,
+                          history_part_name(r->c.history, p->source));
+        }
+        p->tier.start = start;
+        p->tier.end = end;
+        begin_pass(r, p);
     }
-    const char *policy = o->topic_compacts[r->source_index] ? "compact" : "delete";
-    struct create_topics_request_config configs[] = {
-        {.name = slice_of_text("cleanup.policy"), .value = slice_of_text(policy)},
-        {.name = slice_of_text("remote.storage.enable"), .value = slice_of_text("true")},
-        {.name = slice_of_text("flush.messages"), .value = slice_of_text("1")},
-    };
-    struct saved_topic topic = {.name = slice_of_text(TOPIC),
-                                .topic_id = source->id,
-                                .replication_factor =
-                                    (int16_t)o->replication_factor[r->source_index],
-                                .configs = {configs, 2 + (o->power == POWER_ANY)},
-                                .partitions = {partitions, (int32_t)r->count}};
-    struct restore_backup_request q = {.timeout_ms = 3000, .topics = {&topic, 1}};
-    return client_send(&r->c, client_any_broker(&r->c), KAFKA_API_RESTORE_BACKUP, &q, NULL, true);
+    r->count = (uint32_t)json_array_size(rows);
+}
+
+static bool has_topic(void *r)
+{
+    return find_topic(r, TOPIC) != NULL;
+}
+
+static bool is_copy_enabled(void *arg)
+{
+    const struct restore_client *r = arg;
+    const char *value =
+        meta_config_find(r->tiers->image, CONFIG_RESOURCE_TOPIC, TOPIC, "remote.log.copy.disable");
+    return value == NULL || strcmp(value, "true") != 0;
+}
+
+void restore_client_maybe_restore(struct client *c)
+{
+    struct restore_client *r = restore_client_of(c);
+    struct cluster *cluster = c->cluster;
+    if (r->is_restored || sim_now_us(cluster->sim) / 1000 < r->restore_ms) return;
+
+    if (r->count == 0) take_snapshot(r, find_topic(r, r->source));
+    if (r->count > 0 && !r->has_copy) {
+        struct command_result result = command_run_checked(
+            cluster, has_topic, r,
+            "restore --config broker.properties --cluster " BUCKET_OTHER_CLUSTER " --topic %s=" TOPIC
+            " --without offsets --replication-factor %u --timeout 4 --json",
+            r->source, cluster->options.replication_factor[r->source[1] - '0']);
+        r->has_copy = result.status == 0;
+        if (r->has_copy) take_report(r, command_json(result));
+    }
+    /* The report warns if uploads stay off. The topic would then need its source for good. */
+    if (r->has_copy && !is_copy_enabled(r)) {
+        (void)command_run_checked(cluster, is_copy_enabled, r,
+                                  "configs set topic " TOPIC
+                                  " remote.log.copy.disable=false --timeout 4");
+    }
+    r->is_restored = r->has_copy && is_copy_enabled(r);
+    r->restore_ms = sim_now_us(cluster->sim) / 1000 + RETRY_MS;
+    sim_node_wake(c->node);
 }
 
 /* ---- Reading ---- */
+
+/* The topic has the settings of its source. */
+static bool may_expire(const struct restore_client *r)
+{
+    return cluster_has_retention(r->c.cluster, r->source);
+}
 
 static bool send_fetch(struct restore_client *r, const struct meta_topic *topic)
 {
     r->number = (uint32_t)prng_range(&r->c.prng, 0, r->count - 1);
     struct restored *p = &r->parts[r->number];
     int32_t leader = topic->partitions[r->number].leader;
-    p->is_done |= p->tier.end == p->tier.start;
+    const struct meta_tier *tier = topic->partitions[r->number].tier;
+    if (may_expire(r) && tier != NULL && tier->start > p->tier.start) p->tier.start = tier->start;
+    if (p->position < p->tier.start) p->position = p->tier.start;
+    p->is_done |= p->tier.end <= p->tier.start;
     if (p->is_done || leader == META_NOBODY) return false;
 
     struct fetch_request_partition partition;
@@ -252,7 +337,7 @@ static void on_fetched(struct restore_client *r, const struct fetch_response *m)
     struct restored *p = &r->parts[r->number];
     const struct fetch_response_topic *topic = m->responses.items;
     const struct fetch_response_partition *response = topic->partitions.items;
-    if (response->error_code == KAFKA_OFFSET_OUT_OF_RANGE)
+    if (response->error_code == KAFKA_OFFSET_OUT_OF_RANGE && !may_expire(r))
         report(r, p->position, "is out of range");
     if (response->error_code != KAFKA_NONE) return;
 
@@ -293,11 +378,12 @@ static uint64_t turn(struct client *c)
 {
     struct restore_client *r = restore_client_of(c);
     uint64_t now = env_now_ms(c->env);
-    if (r->is_waiting || now < r->next_ms) return r->is_waiting ? ENV_NEVER : r->next_ms;
+    if (r->is_waiting || !r->is_restored) return ENV_NEVER;
+    if (now < r->next_ms) return r->next_ms;
 
     const struct meta_topic *topic = find_topic(r, TOPIC);
-    if (topic != NULL && !r->is_source_removed) maybe_remove_source(r, topic);
-    r->is_waiting = topic == NULL ? send_restore(r) : send_fetch(r, topic);
+    if (!r->is_source_removed) maybe_remove_source(r, topic);
+    r->is_waiting = send_fetch(r, topic);
     r->next_ms =
         now + prng_range(&c->prng, 1, r->is_source_removed ? LAST_PAUSE_MAX_MS : PAUSE_MAX_MS);
     return restore_client_what_is_left(c) != NULL ? r->next_ms : ENV_NEVER;
@@ -306,7 +392,7 @@ static uint64_t turn(struct client *c)
 const char *restore_client_what_is_left(const struct client *c)
 {
     const struct restore_client *r = (const struct restore_client *)(const void *)c;
-    if (find_topic(r, TOPIC) == NULL) return TOPIC " does not exist";
+    if (!r->is_restored) return TOPIC " is not restored";
     if (!r->is_source_removed) return TOPIC " still needs its source";
 
     for (uint32_t i = 0; i < r->count; i++) {
@@ -329,12 +415,13 @@ struct client *restore_client_open(struct tier_history *tiers)
     struct restore_client *r = zeroed(sizeof *r);
     r->c.kind = &kind;
     r->tiers = tiers;
-    r->source_index = cluster->options.topic_count - 1;
+    r->source[0] = 't';
+    r->source[1] = (char)('0' + cluster->options.topic_count - 1);
     client_open(&r->c, cluster, tiers->history, "restore-client", 12300);
     client_require_version(&r->c, KAFKA_API_FETCH, 13);
     r->c.wants_metadata = false;
     uint64_t duration_ms = cluster->options.duration_ms;
-    r->next_ms =
+    r->restore_ms =
         env_now_ms(r->c.env) + prng_range(&r->c.prng, duration_ms / 4, duration_ms * 3 / 4);
     return &r->c;
 }

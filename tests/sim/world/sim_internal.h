@@ -165,6 +165,7 @@ struct sim_node {
     bool ignores_calls; /* Halted or closing: its env calls have no effect. */
     bool is_halted;     /* Ends after this turn. */
     bool is_in_turn;
+    bool is_guest; /* See sim_guest.h. */
     char why[256];
     uint64_t frozen_until_us;
     uint32_t actor_count;

@@ -109,6 +109,7 @@ static void node_end(struct sim_node *node, enum end_kind kind, const char *why)
     sim_fs_drop(&node->fs);
     sim_fs_unlock(node);
     node->incarnation++;
+    if (node->is_guest) return;
     if (sim->options.on_down != NULL) sim->options.on_down(sim->options.arg, node, node->why);
 }
 

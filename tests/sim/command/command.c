@@ -1,0 +1,145 @@
+#include "tests/sim/command/command.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/check.h"
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/command/process.h"
+#include "tests/sim/world/sim_guest.h"
+
+#define LINE_SIZE 4096
+#define WORDS_MAX 256
+#define REPORTED_LINES 40
+#define FILE_MAX_BYTES (256u << 20)
+
+static struct capture last_out, last_err;
+static json_t *last_json;
+
+/* Splits the line in place. */
+static int split(char *line, char *words[WORDS_MAX])
+{
+    int count = 0;
+    for (char *at = line; *(at += strspn(at, " ")) != '\0';) {
+        CHECK(count + 1 < WORDS_MAX);
+        char *to = words[count++] = at;
+        bool is_quoted = false;
+        for (; *at != '\0' && (is_quoted || *at != ' '); at++) {
+            if (*at == '\'') is_quoted = !is_quoted;
+            if (*at != '\'') *to++ = *at;
+        }
+        CHECK(!is_quoted);
+        if (*at != '\0') at++;
+        *to = '\0';
+    }
+    words[count] = NULL;
+    return count;
+}
+
+__attribute__((format(printf, 2, 0))) static struct command_result
+run(struct process p, const char *format, va_list args)
+{
+    char line[LINE_SIZE] = "jackdaw ", split_line[LINE_SIZE], *words[WORDS_MAX], host[64];
+    size_t begin = strlen(line);
+    CHECK((size_t)vsnprintf(line + begin, sizeof line - begin, format, args) < sizeof line - begin);
+    int count = split(strcpy(split_line, line), words);
+
+    struct sim *sim = p.cluster->sim;
+    if (sim_violated(sim) != NULL) return (struct command_result){COMMAND_KILLED, "", ""};
+    (void)snprintf(host, sizeof host, "%soperator", p.cluster->options.prefix);
+    const char *name = p.host != NULL ? sim_node_host(p.host->node) : host;
+    p.node = sim_guest(sim, p.host != NULL ? "jackdaw" : host, name);
+
+    struct capture out, err;
+    p.line = line;
+    int status = process_run(&p, count, words, &out, &err);
+    free(last_out.text);
+    free(last_err.text);
+    last_out = out;
+    last_err = err;
+
+    if (status == 0 && p.has_effect != NULL)
+        sim_violation(sim, "[command] `%s` has succeeded without its effect", line);
+    return (struct command_result){status, out.text, err.text};
+}
+
+struct command_result command_run(struct cluster *c, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    struct command_result result = run((struct process){.cluster = c}, format, args);
+    va_end(args);
+    return result;
+}
+
+struct command_result command_run_on(struct cluster_node *n, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    struct command_result result =
+        run((struct process){.cluster = n->cluster, .host = n}, format, args);
+    va_end(args);
+    return result;
+}
+
+struct command_result command_run_checked(struct cluster *c, bool (*has_effect)(void *arg),
+                                          void *arg, const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    struct command_result result = run(
+        (struct process){.cluster = c, .has_effect = has_effect, .effect_arg = arg}, format, args);
+    va_end(args);
+    return result;
+}
+
+json_t *command_json(struct command_result result)
+{
+    json_decref(last_json);
+    return last_json = json_loads(result.out, JSON_ALLOW_NUL, NULL);
+}
+
+void command_addresses(const struct cluster *c, char out[COMMAND_ADDRESSES_SIZE])
+{
+    size_t size = 0;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        size += (size_t)snprintf(out + size, COMMAND_ADDRESSES_SIZE - size, "%s%s:%d",
+                                 i == 0 ? "" : ",", sim_node_host(c->brokers[i].node),
+                                 CLUSTER_KAFKA_PORT);
+        CHECK(size < COMMAND_ADDRESSES_SIZE);
+    }
+}
+
+bool command_copy_file(struct cluster_node *from, const char *from_path, struct cluster_node *to,
+                       const char *to_path)
+{
+    char dir[FS_PATH_MAX];
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    struct fs *fs = sim_node_fs(to->node);
+    CHECK(to_path[0] == '/');
+    (void)snprintf(dir, sizeof dir, "%.*s", (int)(strrchr(to_path, '/') - to_path), to_path);
+    int rc = fs_read_file(sim_node_fs(from->node), from_path, FILE_MAX_BYTES, &bytes, &size);
+    if (rc == 0 && dir[0] != '\0') rc = fs_make_directories(fs, dir);
+    if (rc == 0) rc = fs_replace_file(fs, to_path, bytes, size);
+    free(bytes);
+    return rc == 0;
+}
+
+static bool is_of_command(void *has_any, const struct sim_node *node, const char *text)
+{
+    bool is_wanted = sim_is_guest(node) && strncmp(text, "-- ", 3) != 0;
+    *(bool *)has_any |= is_wanted;
+    return is_wanted;
+}
+
+void command_print_last(const struct sim *sim, FILE *to)
+{
+    bool has_any = false;
+    sim_print_lines(sim, 0, is_of_command, &has_any, to);
+    if (!has_any) return;
+
+    (void)fprintf(to, "last commands and their output:\n");
+    sim_print_lines(sim, REPORTED_LINES, is_of_command, &has_any, to);
+}

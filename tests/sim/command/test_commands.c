@@ -1,0 +1,421 @@
+/* Each verb that the manual names for a recovery runs in the simulator, and has its effect. */
+#include <criterion/criterion.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/partition/steps/tier.h"
+#include "proto/msg/admin/delete_topics.h"
+#include "tests/sim/command/command.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
+
+#define REPLICA_DIR CLUSTER_LOG_DIR "/data-0"
+
+static struct cluster_rig rig;
+static struct cluster other;
+static struct command_result last;
+
+#define WAIT(condition)                                               \
+    for (uint32_t waited_ms = 0; !(condition); waited_ms += 20) {     \
+        cr_assert_lt(waited_ms, 200000, "timed out: %s", #condition); \
+        cluster_rig_run_ms(&rig, 20);                                 \
+    }
+
+#define EXPECT(expected, call)                                                       \
+    do {                                                                             \
+        last = (call);                                                               \
+        cr_assert_eq(last.status, expected, "%d\n%s%s", last.status, last.out, last.err); \
+    } while (0)
+#define RUN(...) EXPECT(0, command_run(&rig.cluster, __VA_ARGS__))
+#define RUN_OTHER(...) EXPECT(0, command_run(&other, __VA_ARGS__))
+#define SAYS(text) cr_assert(strstr(last.out, text) || strstr(last.err, text), "%s%s", last.out, last.err)
+
+static struct cluster_node *broker(int32_t id)
+{
+    return &rig.cluster.brokers[id - 1];
+}
+
+static const struct meta_image *image_of(const struct cluster *c)
+{
+    WAIT(cluster_active(c) != NULL);
+    return controller_image(cluster_active(c));
+}
+
+static const struct meta_topic *topic_of(const struct cluster *c, const char *name)
+{
+    return meta_topic_by_name(image_of(c), slice_of_text(name));
+}
+
+static const struct meta_partition *state(void)
+{
+    return &topic_of(&rig.cluster, "data")->partitions[0];
+}
+
+/* Returns the high watermark of the leader of partition 0, or -1. */
+static int64_t end_of(const struct cluster *c, const char *name)
+{
+    const struct meta_topic *t = topic_of(c, name);
+    if (t == NULL || t->partitions[0].leader < 1) return -1;
+    const struct partition *p = cluster_replica(&c->brokers[t->partitions[0].leader - 1], t->id, 0);
+    return p != NULL ? p->replica.high_watermark : -1;
+}
+
+static void kill_broker(int32_t id)
+{
+    sim_node_kill(broker(id)->node);
+    WAIT(meta_broker_find(image_of(&rig.cluster), id)->fenced);
+}
+
+static void start_broker(int32_t id)
+{
+    cluster_start(broker(id));
+    WAIT(!meta_broker_find(image_of(&rig.cluster), id)->fenced);
+}
+
+/* The client reads the clock only in a turn. */
+static void find_leader(void)
+{
+    WAIT(end_of(&rig.cluster, "data") >= 0);
+    sim_node_wake(rig.client.node);
+    cluster_rig_run_ms(&rig, 200);
+    rig.leader = (uint32_t)state()->leader - 1;
+}
+
+static void write_records(uint32_t count)
+{
+    find_leader();
+    upload_rig_fill(&rig, 0, count);
+}
+
+static void open_with(struct cluster_options o)
+{
+    o.world.verbose = getenv("VERBOSE") != NULL;
+    cluster_rig_open(&rig, &o);
+    cluster_rig_create_topic(&rig, 1);
+    write_records(5);
+}
+
+static void open_other(struct cluster_options o)
+{
+    (void)snprintf(o.prefix, sizeof o.prefix, "b.");
+    cluster_open_in(&other, &o, rig.cluster.sim);
+    cluster_start_all(&other);
+    RUN_OTHER("health --wait 30");
+}
+
+static void close_all(void)
+{
+    cluster_rig_close(&rig);
+    cluster_close(&other);
+}
+
+/* ---- The process. ---- */
+
+static uint64_t trace_of_some_commands(void)
+{
+    open_with(cluster_rig_options(2, 1));
+    for (int i = 0; i < 2; i++) {
+        RUN("topics trim data-0 --before-offset 1");
+        SAYS("topics trim acts on the cluster at broker-1:9092,broker-2:9092");
+    }
+    RUN("why data --json");
+    cr_assert_not_null(command_json(last));
+    EXPECT(2, command_run(&rig.cluster, "topics 'no such subcommand'"));
+    SAYS("no such subcommand");
+    uint64_t hash = sim_trace_hash(rig.cluster.sim);
+    cluster_rig_close(&rig);
+    return hash;
+}
+
+Test(commands, each_command_is_a_new_process_with_the_same_trace)
+{
+    uint64_t first = trace_of_some_commands();
+    cr_assert_eq(trace_of_some_commands(), first);
+}
+
+static bool never(void *arg)
+{
+    (void)arg;
+    return false;
+}
+
+Test(commands, success_without_the_effect_is_a_violation)
+{
+    open_with(cluster_rig_options(1, 1));
+    EXPECT(0, command_run_checked(&rig.cluster, never, NULL, "brokers list"));
+    cr_assert_not_null(strstr(sim_violated(rig.cluster.sim), "[command] `jackdaw brokers list`"));
+    cluster_close(&rig.cluster);
+    client_close(&rig.client);
+}
+
+static void cut_power(void *node)
+{
+    sim_node_power_fail(node);
+}
+
+Test(commands, a_command_ends_with_the_power_of_its_host)
+{
+    open_with(cluster_rig_options(2, 1));
+    sim_at(rig.cluster.sim, sim_now_us(rig.cluster.sim) + 1, cut_power, broker(2)->node);
+    EXPECT(COMMAND_KILLED, command_run_on(broker(2), "doctor"));
+    RUN("brokers list");
+    cluster_rig_close(&rig);
+}
+
+Test(commands, a_verb_that_needs_librdkafka_fails_a_check, .signal = SIGABRT)
+{
+    open_with(cluster_rig_options(1, 1));
+    (void)command_run(&rig.cluster, "topics create more");
+}
+
+/* ---- Partitions and brokers. ---- */
+
+Test(commands, topics_are_trimmed_elected_and_undeleted)
+{
+    open_with(cluster_rig_options(3, 1));
+    RUN("topics trim data-0 --before-offset 3");
+    cr_assert_eq(partition_log_start(cluster_rig_partition(&rig, 0)), 3);
+
+    kill_broker(1);
+    start_broker(1);
+    WAIT(state()->isr.count == 3);
+    RUN("topics elect data");
+    cr_assert_eq(state()->leader, 1);
+
+    struct delete_topics_request_topic topic = {.name = slice_of_text("data")};
+    find_leader();
+    cluster_rig_send(&rig, KAFKA_API_DELETE_TOPICS,
+                     &(struct delete_topics_request){.topics = {&topic, 1}, .timeout_ms = 5000});
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    cr_assert_null(topic_of(&rig.cluster, "data"));
+    RUN("topics undelete data");
+    WAIT(end_of(&rig.cluster, "data") == 5);
+    RUN("topics describe data");
+    RUN("txn hanging");
+    RUN("features");
+    RUN("disks");
+    RUN("cluster");
+    cluster_rig_close(&rig);
+}
+
+Test(commands, a_broker_is_drained_and_removed_and_the_rest_balanced)
+{
+    open_with(cluster_rig_options(3, 1));
+    RUN("partitions move data-0 --to 1,2 --fewer --wait");
+    RUN("brokers drain 1");
+    cr_assert_eq(state()->leader, 2);
+    EXPECT(3, command_run(&rig.cluster, "brokers remove 1"));
+    cr_assert(!id_set_has(&state()->replicas, 1));
+    kill_broker(1);
+    RUN("brokers remove 1");
+    cr_assert_null(meta_broker_find(image_of(&rig.cluster), 1));
+
+    RUN("balance cancel");
+    RUN("balance show");
+    SAYS("paused");
+    RUN("balance resume");
+    RUN("balance apply --wait");
+    cr_assert_eq(end_of(&rig.cluster, "data"), 5);
+    cluster_rig_close(&rig);
+}
+
+Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside)
+{
+    open_with(cluster_rig_options(3, 1));
+    RUN("partitions move data-0 --to 1,2 --fewer --wait");
+    kill_broker(2);
+    write_records(5);
+    kill_broker(1);
+    start_broker(2);
+    EXPECT(1, command_run(&rig.cluster, "why data-0"));
+    SAYS("partitions recover");
+    RUN("partitions recover data-0 --yes");
+    WAIT(end_of(&rig.cluster, "data") == 5);
+
+    RUN("partitions move data-0 --to 2,3 --wait");
+    start_broker(1);
+    cluster_rig_run_ms(&rig, 20000);
+    EXPECT(1, command_run(&rig.cluster, "doctor"));
+    SAYS("aside");
+    RUN("partitions recover data-0 --yes");
+    WAIT(end_of(&rig.cluster, "data") == 10);
+    cluster_rig_close(&rig);
+}
+
+Test(commands, a_log_is_repaired_on_its_host)
+{
+    open_with(cluster_rig_options(1, 1));
+    EXPECT(1, command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"));
+    SAYS("is running");
+    sim_node_stop(broker(1)->node);
+    WAIT(sim_node_state(broker(1)->node) == SIM_DOWN);
+    cr_assert_eq(sim_disk_flip(broker(1)->node, REPLICA_DIR "/00000000000000000000.log", 700, 1), 0);
+    EXPECT(1, command_run_on(broker(1), "log dump --summary " REPLICA_DIR));
+    EXPECT(0, command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"));
+    SAYS("lost: offset 1\n");
+    EXPECT(0, command_run_on(broker(1), "log dump --summary " REPLICA_DIR));
+    start_broker(1);
+    WAIT(end_of(&rig.cluster, "data") == 5);
+    last = command_run(&rig.cluster, "why data-0");
+    SAYS("repair");
+    cluster_rig_close(&rig);
+}
+
+/* ---- The quorum. ---- */
+
+static void lose_controllers(uint32_t first)
+{
+    struct cluster_options o = cluster_rig_options(2, 1);
+    o.controller_count = 3;
+    open_with(o);
+    cluster_rig_run_ms(&rig, 1000);
+    EXPECT(1, command_run_on(&rig.cluster.controllers[0], "quorum recover controller.properties"));
+    for (uint32_t i = 0; i < 3; i++) {
+        sim_node_kill(rig.cluster.controllers[i].node);
+        if (i >= first) sim_disk_wipe(rig.cluster.controllers[i].node);
+    }
+    cluster_rig_run_ms(&rig, 100);
+}
+
+static void rebuild_quorum(void)
+{
+    cluster_start(&rig.cluster.controllers[0]);
+    cr_assert_eq(image_of(&rig.cluster)->voter_count, 1);
+    for (uint32_t i = 1; i < 3; i++) {
+        cluster_start(&rig.cluster.controllers[i]);
+        cluster_rig_run_ms(&rig, 500);
+        EXPECT(0, command_run_on(&rig.cluster.controllers[i],
+                                 "quorum add %u@controller-%u:9093 --from " CLUSTER_LOG_DIR
+                                 " --bootstrap-controller controller-1:9093",
+                                 CLUSTER_CONTROLLER_ID(i), i + 1));
+    }
+    cr_assert_eq(image_of(&rig.cluster)->voter_count, 3);
+    cluster_rig_run_ms(&rig, 10000);
+    cluster_start_all(&rig.cluster);
+    RUN("health --wait 60");
+    WAIT(end_of(&rig.cluster, "data") == 5);
+    cluster_rig_close(&rig);
+}
+
+Test(commands, the_quorum_is_recovered_from_a_controller)
+{
+    lose_controllers(1);
+    EXPECT(0, command_run_on(&rig.cluster.controllers[0],
+                             "quorum recover controller.properties --yes"));
+    rebuild_quorum();
+}
+
+Test(commands, the_quorum_is_recovered_from_a_broker)
+{
+    struct cluster_node *host = &rig.cluster.controllers[0];
+    lose_controllers(0);
+    EXPECT(1, command_run_on(host, "quorum recover controller.properties --yes"));
+    cr_assert(command_copy_file(broker(1), CLUSTER_LOG_DIR "/metadata.copy", host,
+                                "/fetched/metadata.copy"));
+    EXPECT(0, command_run_on(host, "quorum recover controller.properties --from-broker /fetched "
+                                   "--yes"));
+    rebuild_quorum();
+}
+
+/* ---- Mirrors. ---- */
+
+static void open_mirror(void)
+{
+    open_with(cluster_rig_options(1, 1));
+    open_other(cluster_rig_options(2, 1));
+    RUN_OTHER("mirror create m --from broker-1:9092 --set mirror.replication.factor=2 --wait");
+    cr_assert_eq(end_of(&other, "data"), 5);
+}
+
+Test(commands, a_mirror_is_paused_verified_promoted_and_reversed)
+{
+    open_mirror();
+    RUN_OTHER("mirror pause m");
+    write_records(2);
+    RUN_OTHER("mirror describe m --json");
+    cr_assert_str_eq(json_string_value(json_object_get(command_json(last), "state")), "paused");
+    EXPECT(1, command_run(&other, "mirror verify m"));
+    RUN_OTHER("mirror alter m --rate 1MB");
+    RUN_OTHER("mirror resume m --wait");
+    RUN_OTHER("mirror sync m");
+    RUN_OTHER("mirror verify m");
+    RUN_OTHER("mirror check m");
+    RUN_OTHER("mirror promote m");
+    cr_assert(!meta_topic_is_mirrored(topic_of(&other, "data")));
+    cr_assert_eq(end_of(&other, "data"), 7);
+
+    write_records(1);
+    EXPECT(1, command_run(&rig.cluster, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 --reverse"));
+    RUN("mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 --reverse --yes --wait");
+    WAIT(end_of(&rig.cluster, "data") == 7);
+    close_all();
+}
+
+Test(commands, a_mirror_fails_over_and_is_rewound)
+{
+    open_mirror();
+    EXPECT(1, command_run(&other, "mirror failover m"));
+    kill_broker(1);
+    RUN_OTHER("mirror failover m data");
+    cr_assert(!meta_topic_is_mirrored(topic_of(&other, "data")));
+    start_broker(1);
+    write_records(2);
+    RUN_OTHER("mirror resume m data --rewind --yes --wait");
+    WAIT(end_of(&other, "data") == 7);
+    close_all();
+}
+
+/* Broker 1, which the command asks first, has not heard of the pause. */
+Test(commands, a_mirror_is_resumed_through_a_broker_that_is_behind)
+{
+    open_mirror();
+    sim_block(other.controllers[0].node, other.brokers[0].node, true);
+    RUN_OTHER("mirror pause m -b b.broker-2:9092");
+    last = command_run(&other, "mirror resume m --timeout 5");
+    sim_heal_all(rig.cluster.sim);
+    if (last.status != 0) RUN_OTHER("mirror resume m");
+    write_records(1);
+    WAIT(end_of(&other, "data") == 6);
+    close_all();
+}
+
+/* ---- The bucket. ---- */
+
+static void lose_data_object(void)
+{
+    struct sim_bucket *b = &rig.cluster.s3.bucket;
+    struct remote_key dir = layout_objects(upload_rig_dir(&rig, 0).text, OBJECT_DATA);
+    for (uint32_t i = sim_bucket_seek(b, dir.text);; i++) {
+        cr_assert(strncmp(b->objects[i]->key, dir.text, strlen(dir.text)) == 0);
+        if (b->objects[i]->bytes == NULL) continue;
+        sim_object_delete(b->objects[i]);
+        return;
+    }
+}
+
+Test(commands, a_topic_and_a_cluster_are_restored)
+{
+    open_with(upload_rig_options(1));
+    RUN("configs set topic data remote.storage.enable=true remote.upload.interval.ms=200");
+    write_records(25);
+    WAIT(state()->tier != NULL && state()->tier->end == 30);
+    cluster_rig_run_ms(&rig, 5000);
+    RUN("restore --config broker.properties --list --json");
+    char id[64];
+    const json_t *row = json_array_get(command_json(last), 0);
+    (void)snprintf(id, sizeof id, "%s", json_string_value(json_object_get(row, "cluster")));
+    RUN("restore --config broker.properties --cluster %s --topic data=old", id);
+    WAIT(end_of(&rig.cluster, "old") == 30);
+    RUN("configs set cluster remote.log.storage.takeover.generation=1");
+
+    cluster_rig_run_ms(&rig, 5000);
+    lose_data_object();
+    kill_broker(1);
+    open_other(upload_rig_options(1)); /* The first S3 server of the world serves both. */
+    EXPECT(1, command_run(&other, "restore --config broker.properties"));
+    cr_assert_null(topic_of(&other, "data"));
+    RUN_OTHER("restore --config broker.properties --accept-loss");
+    SAYS("loses records");
+    WAIT(end_of(&other, "data") == 30 && end_of(&other, "old") == 30);
+    close_all();
+}
