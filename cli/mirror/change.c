@@ -213,8 +213,9 @@ static int resume(struct mirror_command *c, const struct mirrors *m, const struc
 {
     bool is_paused = m->items[0].is_paused;
     bool unpauses = is_paused && c->names.count == 0;
+    /* The broker that has described the mirror may not know of a pause yet. */
     if (!(c->rewind ? rewind_plan_apply(plan, c) : resume_topics(c, m, names)) ||
-        (unpauses && !set_paused(c, false)))
+        (c->names.count == 0 && !set_paused(c, false)))
         return command_fail_at(c, &c->here);
     control_await(c, (struct expected){m, names, is_paused && !unpauses});
 

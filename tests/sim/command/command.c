@@ -43,7 +43,7 @@ run(struct process p, const char *format, va_list args)
     char line[LINE_SIZE] = "jackdaw ", split_line[LINE_SIZE], *words[WORDS_MAX], host[64];
     size_t begin = strlen(line);
     CHECK((size_t)vsnprintf(line + begin, sizeof line - begin, format, args) < sizeof line - begin);
-    int count = split(strcpy(split_line, line), words);
+    int count = split(memcpy(split_line, line, sizeof line), words);
 
     struct sim *sim = p.cluster->sim;
     if (sim_violated(sim) != NULL) return (struct command_result){COMMAND_KILLED, "", ""};
@@ -52,6 +52,10 @@ run(struct process p, const char *format, va_list args)
     p.node = sim_guest(sim, p.host != NULL ? "jackdaw" : host, name);
 
     struct capture out, err;
+    char addresses[COMMAND_ADDRESSES_SIZE];
+    _Static_assert(COMMAND_KILLED == PROCESS_KILLED, "it is passed on");
+    command_addresses(p.cluster, addresses);
+    p.bootstrap = addresses;
     p.line = line;
     int status = process_run(&p, count, words, &out, &err);
     free(last_out.text);

@@ -95,7 +95,8 @@ static bool has_ended(void *node)
 static const char *run(struct program *p, sim_open_fn *open)
 {
     const struct process *parent = process_current();
-    struct sim_node *node = sim_guest(parent->cluster->sim, "recovery", sim_node_host(parent->node));
+    struct sim_node *node =
+        sim_guest(parent->cluster->sim, "recovery", sim_node_host(parent->node));
     sim_node_start(node, 1, open, p);
     CHECK(process_wait(has_ended, node, UINT64_MAX / 2));
     const char *why = sim_node_why_down(node);

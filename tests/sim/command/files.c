@@ -74,7 +74,7 @@ char *command_os_realpath(const char *path, char *out)
     _Static_assert(FS_PATH_MAX <= PATH_MAX, "it fits");
     resolve(path, full);
     if (command_os_access(full, 0) != 0) return NULL;
-    return out != NULL ? strcpy(out, full) : strdup(full);
+    return out != NULL ? memcpy(out, full, strlen(full) + 1) : strdup(full);
 }
 
 char *command_os___realpath_chk(const char *path, char *out, size_t size)

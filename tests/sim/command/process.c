@@ -13,7 +13,6 @@
 #include "cli/doctor/tasks.h"
 #include "common/base/check.h"
 #include "tests/sim/cluster/cluster.h"
-#include "tests/sim/command/command.h"
 #include "tests/sim/command/stand_ins.h"
 #include "tests/sim/world/sim_guest.h"
 
@@ -48,7 +47,7 @@ static struct frame *frame;
 static uint64_t began_us;
 static int main_argc;
 static char **main_argv;
-static char bootstrap[sizeof BOOTSTRAP + COMMAND_ADDRESSES_SIZE];
+static char bootstrap[1024];
 static char *variables[] = {bootstrap, NULL};
 
 FILE *command_os_stdout, *command_os_stderr;
@@ -146,7 +145,7 @@ bool process_wait(bool (*is_done)(void *arg), void *arg, uint64_t timeout_us)
     if (!is_killed() && frame->task != NULL) frame->task->has_timed_out = true;
     if (!is_killed() && frame->task == NULL)
         sim_violation(world(), "[command] it has not ended after %u s", LIFE_MAX_S);
-    leave(COMMAND_KILLED);
+    leave(PROCESS_KILLED);
 }
 
 static void wait_us(uint64_t us)
@@ -212,7 +211,7 @@ void tasks_run(struct task *tasks, size_t count)
         t->status = run_frame(t, &out, &err);
         t->output = take_capture(out);
         t->errors = take_capture(err);
-        if (is_killed()) leave(COMMAND_KILLED);
+        if (is_killed()) leave(PROCESS_KILLED);
     }
 }
 
@@ -258,8 +257,7 @@ int process_run(struct process *p, int argc, char **argv, struct capture *out, s
     main_argc = argc;
     main_argv = argv;
     began_us = sim_now_us(world());
-    strcpy(bootstrap, BOOTSTRAP "=");
-    command_addresses(p->cluster, bootstrap + sizeof BOOTSTRAP);
+    (void)snprintf(bootstrap, sizeof bootstrap, BOOTSTRAP "=%s", p->bootstrap);
     reset_variables();
     sim_node_start(p->node, 1, open_process, p);
     watch_effect();

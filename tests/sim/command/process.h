@@ -11,6 +11,8 @@
 
 #include "common/env.h"
 
+#define PROCESS_KILLED (-1)
+
 struct cluster;
 struct cluster_node;
 struct sim_node;
@@ -21,6 +23,7 @@ struct process {
     struct sim_node *node;
     struct env *env;
     const char *line;
+    const char *bootstrap;
     bool (*has_effect)(void *arg); /* NULL: it has had it, or none is expected. */
     void *effect_arg;
 };
@@ -31,7 +34,7 @@ struct capture {
     size_t size;
 };
 
-/* Starts the process, runs main(), and ends it. Returns the exit status or COMMAND_KILLED. */
+/* Starts the process, runs main(), and ends it. Returns the exit status or PROCESS_KILLED. */
 int process_run(struct process *p, int argc, char **argv, struct capture *out, struct capture *err);
 
 /* The functions below need a command that runs. */

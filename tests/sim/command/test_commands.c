@@ -21,14 +21,15 @@ static struct command_result last;
         cluster_rig_run_ms(&rig, 20);                                 \
     }
 
-#define EXPECT(expected, call)                                                       \
-    do {                                                                             \
-        last = (call);                                                               \
+#define EXPECT(expected, call)                                                            \
+    do {                                                                                  \
+        last = (call);                                                                    \
         cr_assert_eq(last.status, expected, "%d\n%s%s", last.status, last.out, last.err); \
     } while (0)
 #define RUN(...) EXPECT(0, command_run(&rig.cluster, __VA_ARGS__))
 #define RUN_OTHER(...) EXPECT(0, command_run(&other, __VA_ARGS__))
-#define SAYS(text) cr_assert(strstr(last.out, text) || strstr(last.err, text), "%s%s", last.out, last.err)
+#define SAYS(text) \
+    cr_assert(strstr(last.out, text) || strstr(last.err, text), "%s%s", last.out, last.err)
 
 static struct cluster_node *broker(int32_t id)
 {
@@ -249,7 +250,8 @@ Test(commands, a_log_is_repaired_on_its_host)
     SAYS("is running");
     sim_node_stop(broker(1)->node);
     WAIT(sim_node_state(broker(1)->node) == SIM_DOWN);
-    cr_assert_eq(sim_disk_flip(broker(1)->node, REPLICA_DIR "/00000000000000000000.log", 700, 1), 0);
+    cr_assert_eq(sim_disk_flip(broker(1)->node, REPLICA_DIR "/00000000000000000000.log", 700, 1),
+                 0);
     EXPECT(1, command_run_on(broker(1), "log dump --summary " REPLICA_DIR));
     EXPECT(0, command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"));
     SAYS("lost: offset 1\n");
@@ -334,19 +336,23 @@ Test(commands, a_mirror_is_paused_verified_promoted_and_reversed)
     write_records(2);
     RUN_OTHER("mirror describe m --json");
     cr_assert_str_eq(json_string_value(json_object_get(command_json(last), "state")), "paused");
-    EXPECT(1, command_run(&other, "mirror verify m"));
+    RUN_OTHER("mirror verify m");
+    SAYS("the mirror is behind");
     RUN_OTHER("mirror alter m --rate 1MB");
     RUN_OTHER("mirror resume m --wait");
     RUN_OTHER("mirror sync m");
     RUN_OTHER("mirror verify m");
+    SAYS("the same 7 records");
     RUN_OTHER("mirror check m");
     RUN_OTHER("mirror promote m");
     cr_assert(!meta_topic_is_mirrored(topic_of(&other, "data")));
     cr_assert_eq(end_of(&other, "data"), 7);
 
     write_records(1);
-    EXPECT(1, command_run(&rig.cluster, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 --reverse"));
-    RUN("mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 --reverse --yes --wait");
+    EXPECT(1, command_run(&rig.cluster, "mirror create back --from b.broker-1:9092 --set "
+                                        "mirror.replication.factor=1 --reverse"));
+    RUN("mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 --reverse "
+        "--yes --wait");
     WAIT(end_of(&rig.cluster, "data") == 7);
     close_all();
 }

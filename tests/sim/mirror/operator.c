@@ -31,6 +31,7 @@ struct operator_client {
     char cause[600];
     struct names names;
     bool has_promoted_stopped;
+    bool is_source_ahead; /* Of topics that are promoted, says the last promotion. */
     bool has_chosen_reversal;
     char excluded[WORDS_SIZE]; /* The options of the reversal. */
 };
@@ -56,7 +57,7 @@ static void add_name(struct names *names, const struct meta_topic *t)
     CHECK(names->count < NAMES_MAX && size + 1 + strlen(t->name) < WORDS_SIZE);
     names->ids[names->count++] = t->id;
     names->text[size] = ' ';
-    strcpy(names->text + size + 1, t->name);
+    memcpy(names->text + size + 1, t->name, strlen(t->name) + 1);
 }
 
 static bool is_stopped(const struct meta_topic *t)
@@ -139,9 +140,10 @@ static bool is_group_configured(void *o)
 /* ---- Commands. ---- */
 
 /* If a refusal names one of the options in `advised`, the command is repeated with it. */
-__attribute__((format(printf, 4, 5))) static struct command_result
-run(struct operator_client *o, bool (*has_effect)(void *o), const char *const *advised,
-    const char *format, ...)
+__attribute__((format(printf, 4, 5))) static struct command_result run(struct operator_client *o,
+                                                                       bool (*has_effect)(void *o),
+                                                                       const char *const *advised,
+                                                                       const char *format, ...)
 {
     char line[3 * WORDS_SIZE];
     va_list args;
@@ -228,28 +230,45 @@ bool operator_narrow(struct client *c)
 
 /* ---- The cut-over. ---- */
 
+static void maybe_accept_gaps(struct operator_client *o, struct command_result refusal)
+{
+    const char *end = strstr(refusal.err, " --accept-gaps`"), *advice = end;
+    if (refusal.status != 1 || end == NULL) return;
+
+    while (*advice != '`') advice--;
+    advice += strlen("`jackdaw ");
+    (void)run(o, NULL, NULL, "%.*s --accept-gaps" TIMEOUT, (int)(end - advice), advice);
+}
+
+static bool promote(struct operator_client *o, bool (*has_effect)(void *o), const char *names,
+                    const char *option)
+{
+    struct command_result r =
+        run(o, has_effect, ACCEPT, "mirror promote " OPERATOR_MIRROR "%s%s" TIMEOUT, names, option);
+    o->is_source_ahead = r.status == 1 && strstr(r.err, "HAS NEW RECORDS") != NULL;
+    maybe_accept_gaps(o, r);
+    return r.status == 0;
+}
+
 /* Only a command that names a stopped topic promotes it. */
 bool operator_catch_up(struct client *c)
 {
     struct operator_client *o = operator_of(c);
     select_topics(o, meta_topic_is_mirrored);
-    return run(o, NULL, ACCEPT, "mirror promote " OPERATOR_MIRROR "%s --dry-run" TIMEOUT,
-               count_named(o, is_stopped) > 0 ? o->names.text : "")
-               .status == 0;
+    return promote(o, NULL, count_named(o, is_stopped) > 0 ? o->names.text : "", " --dry-run");
 }
 
-static struct command_result cut_over(struct operator_client *o, bool (*has_effect)(void *o),
-                                      const char *names)
+static bool cut_over(struct operator_client *o, bool (*has_effect)(void *o), const char *names)
 {
-    if (o->c.cluster->options.mirror.fails_over)
-        return run(o, has_effect, FORCE, "mirror failover " OPERATOR_MIRROR "%s" TIMEOUT, names);
-    return run(o, has_effect, ACCEPT, "mirror promote " OPERATOR_MIRROR "%s" TIMEOUT, names);
+    if (!o->c.cluster->options.mirror.fails_over) return promote(o, has_effect, names, "");
+    return run(o, has_effect, FORCE, "mirror failover " OPERATOR_MIRROR "%s" TIMEOUT, names)
+               .status == 0;
 }
 
 static bool promote_selected(struct operator_client *o)
 {
     o->has_promoted_stopped |= count_named(o, is_stopped) > 0;
-    return o->names.count == 0 || cut_over(o, are_promoted, o->names.text).status == 0;
+    return o->names.count == 0 || cut_over(o, are_promoted, o->names.text);
 }
 
 bool operator_promote_topics(struct client *c)
@@ -264,9 +283,8 @@ bool operator_finish(struct client *c)
     select_topics(o, is_stopped);
     if (!c->cluster->options.mirror.fails_over && !promote_selected(o)) return false;
 
-    struct command_result r = cut_over(o, is_finished, "");
-    if (r.status != 1 || !o->has_promoted_stopped || strstr(r.err, "HAS NEW RECORDS") == NULL)
-        return r.status == 0;
+    if (cut_over(o, is_finished, "")) return true;
+    if (!o->is_source_ahead || !o->has_promoted_stopped) return false;
     return run(o, is_finished, NULL,
                "mirror failover " OPERATOR_MIRROR " --force --accept-missing" TIMEOUT)
                .status == 0;

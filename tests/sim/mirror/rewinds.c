@@ -66,7 +66,8 @@ static void forget_records(struct mirror_history *m, uint32_t part, int64_t offs
     }
     for (uint64_t id = 0; id < h->record_count; id++) {
         struct record_info *r = &h->records[id];
-        if (r->part == part && (r->offset < 0 || r->offset >= offset))
+        if (r->part == part && r->outcome == OUTCOME_ACKED &&
+            (r->offset < 0 || r->offset >= offset))
             r->outcome = OUTCOME_ABANDONED;
     }
 }

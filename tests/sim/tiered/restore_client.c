@@ -214,8 +214,8 @@ void restore_client_maybe_restore(struct client *c)
     if (r->count > 0 && !r->has_copy) {
         struct command_result result = command_run_checked(
             cluster, has_topic, r,
-            "restore --config broker.properties --cluster " BUCKET_OTHER_CLUSTER " --topic %s=" TOPIC
-            " --without offsets --replication-factor %u --timeout 4 --json",
+            "restore --config broker.properties --cluster " BUCKET_OTHER_CLUSTER
+            " --topic %s=" TOPIC " --without offsets --replication-factor %u --timeout 4 --json",
             r->source, cluster->options.replication_factor[r->source[1] - '0']);
         r->has_copy = result.status == 0;
         if (r->has_copy) take_report(r, command_json(result));
