@@ -78,6 +78,7 @@
     X(gaps, "the metadata count the offsets that a mirror skips")                                  \
     X(mistaken, "a producer is never taken for one of the source")                                 \
     X(tail, "a rewind removes exactly the diverged records, and saves them")                       \
+    X(command, "a command that succeeds has had its effect")                                       \
     X(answers, "responses match their requests and arrive in request order")
 /* clang-format on */
 

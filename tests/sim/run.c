@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "tests/sim/command/command.h"
 #include "tests/sim/failure_report.h"
 #include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run_phases.h"
@@ -146,6 +147,7 @@ static void print_failure(struct run *r, const char *violation, FILE *logs, FILE
     if (failure_report == NULL) return;
 
     failure_report_print(&of, violation, failure_report);
+    command_print_last(r->cluster.sim, failure_report);
     if (r->peer == NULL) return;
     (void)fprintf(failure_report, "the target:\n");
     of = (struct failure_report){.oracles = &r->peer->oracles, .nemesis = &r->peer->nemesis};
@@ -219,6 +221,7 @@ static bool safety(struct run *r)
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
         if (is_enough || passed_ms >= o->duration_max_ms) return absences_end(&r->absences);
+        run_maybe_restore(r);
         if (!sim_run_for_ms(r->cluster.sim, 1000)) return false;
     }
 }

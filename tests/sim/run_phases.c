@@ -156,6 +156,11 @@ void run_resume_faults(struct run *r)
     if (r->tier_client != NULL) store_faults_resume(&r->store_faults);
 }
 
+void run_maybe_restore(struct run *r)
+{
+    if (r->restore_client != NULL) restore_client_maybe_restore(r->restore_client);
+}
+
 /* ---- The liveness phase. ---- */
 
 /* One broker's disk is full, and there is no other fault. */
@@ -232,10 +237,16 @@ static bool drain(struct run *r)
     return run_until(r, run_is_drained, DRAIN_MAX_MS, "[liveness] draining");
 }
 
+static bool is_restored(struct run *r)
+{
+    run_maybe_restore(r);
+    return run_is_restored(r);
+}
+
 static bool settle_tiers(struct run *r)
 {
     if (r->tier_client == NULL) return true;
-    if (!run_until(r, run_is_restored, DRAIN_MAX_MS, "[restored] the restore")) return false;
+    if (!run_until(r, is_restored, DRAIN_MAX_MS, "[restored] the restore")) return false;
 
     if (r->cluster.options.tier.elects_unclean) {
         if (!tier_phases_elect_unclean(&r->nemesis, r->tier_client, r->producers,

@@ -17,6 +17,9 @@ void run_begin_faults(struct run *r);
 void run_suspend_faults(struct run *r);
 void run_resume_faults(struct run *r);
 
+/* Runs the restore of a topic, if one is due. */
+void run_maybe_restore(struct run *r);
+
 /* Ends the faults, waits for convergence, stops the writers, and checks the logs. */
 bool run_finish_cluster(struct run *r);
 /* Waits for run_is_healthy(). */

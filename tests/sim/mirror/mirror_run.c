@@ -262,6 +262,7 @@ static bool copy_for(struct mirror_run *m, uint64_t duration_ms)
     uint64_t end_us = sim_now_us(m->sim) + duration_ms * 1000;
     while (sim_now_us(m->sim) < end_us) {
         if (pause_ms > 0) operate(m);
+        if (!m->has_rewound) run_maybe_restore(m->source.run);
         if (!sim_run_for_ms(m->sim, pause_ms > 0 ? prng_range(&m->prng, 1, 2 * pause_ms) : 1000))
             return false;
     }
