@@ -145,17 +145,17 @@ static bool on_raft_step(struct replay *r, struct reader *in)
 
 static bool decide_message(struct replay *r, const struct record_decision *was, struct decision *d)
 {
-    struct rpc_msg msg;
+    struct rpc_msg *msg = decision_alloc(d, 1, sizeof *msg); /* The records point into it. */
     struct slice why;
     struct arena *frame = reset_arena(&r->frame, RPC_DECODE_BYTES(was->frame.size));
-    bool ok = rpc_decode(was->frame, frame, &msg) == 0;
-    if (ok && was->request == RECORD_REGISTER && msg.kind == RPC_REGISTER) {
-        (void)decide_register(&r->image, &msg, was->index, d, &why);
-    } else if (ok && was->request == RECORD_ALTER_ISR && msg.kind == RPC_ALTER_ISR) {
+    bool ok = msg != NULL && rpc_decode(was->frame, frame, msg) == 0;
+    if (ok && was->request == RECORD_REGISTER && msg->kind == RPC_REGISTER) {
+        (void)decide_register(&r->image, msg, was->index, d, &why);
+    } else if (ok && was->request == RECORD_ALTER_ISR && msg->kind == RPC_ALTER_ISR) {
         struct rpc_isr_result *results =
-            decision_alloc(d, msg.alter_isr.count, sizeof(struct rpc_isr_result));
+            decision_alloc(d, msg->alter_isr.count, sizeof(struct rpc_isr_result));
         ok = results != NULL;
-        if (ok) decide_alter_isr(&r->image, &msg, d, results);
+        if (ok) decide_alter_isr(&r->image, msg, d, results);
     } else {
         ok = false;
     }
