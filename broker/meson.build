@@ -43,6 +43,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'maintenance/metadata_copy.c', 'partition/storage/epoch_check.c',
   'maintenance/leader_check.c', 'maintenance/surplus_replicas.c',
   'log_dirs/aside.c', 'maintenance/aside_copies.c', 'partition/storage/removal.c', 'partition/steps/first_sync.c',
+  'partition/steps/unclean.c',
   'maintenance/disks.c', 'maintenance/loads.c', 'maintenance/log_ends.c', 'maintenance/scrubber.c',
   'api/auto_upgrade.c', 'api/find_coordinator.c', 'api/share_state.c',
   'api/sasl.c', 'api/admin.c', 'api/alter_log_dirs.c', 'api/auto_create.c', 'api/cluster.c', 'api/common.c', 'api/config_resources.c', 'api/configs.c', 'api/fetch.c', 'api/fetch_notices.c', 'api/fetch_reports.c', 'api/fetch_sessions.c', 'api/groups.c',

@@ -21,6 +21,7 @@
 #include "broker/partition/steps/throttling.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/steps/unclean.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
@@ -140,6 +141,7 @@ void partition_assign(struct partition *p)
     const struct meta_partition *state = image_state(p);
     if (state == NULL) return; /* Its deletion is under way. */
     if (!epoch_check_allows_role(p, state)) return;
+    unclean_on_assign(p, state);
     bool had_loss = p->loss.is_detected;
     if (!loss_allows_role(p)) return;
     /* The loss is handled. Only now may the checkpoint show the shorter log. */

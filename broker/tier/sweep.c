@@ -2,9 +2,11 @@
 
 #include "broker/tier/bucket.h"
 #include "broker/tier/garbage.h"
+#include "broker/tier/recovery/save.h"
 #include "common/base/canary.h"
 #include "common/base/zeroed.h"
 #include "journal/remote/load.h"
+#include "journal/remote/unlisted.h"
 
 /* ---- In jobs ---- */
 
@@ -64,6 +66,61 @@ static bool is_listed(const struct tier_sweep *s, struct object_id id)
            bsearch(&name, s->listed.items, s->listed.count, sizeof name, compare_names) != NULL;
 }
 
+static void add_orphan(struct tier_sweep *s, enum object_kind kind, struct stored_object object)
+{
+    if (kind != OBJECT_DATA || object.id.leader_epoch >= s->unclean_epoch || CANARY(spare_16)) {
+        object_names_add(&s->garbage, kind, object.id);
+        return;
+    }
+    s->doubtful = realloc(s->doubtful, (s->doubtful_count + 1u) * sizeof *s->doubtful);
+    CHECK(s->doubtful != NULL);
+    s->doubtful[s->doubtful_count++] = object;
+}
+
+/* The log has had the object's records if it has had the last one in the same epoch. */
+static int check_needed(const struct tier_sweep *s, struct store_call *c, const char *key,
+                        const struct object_entry *entry, bool *is_needed)
+{
+    *is_needed = false;
+    if (entry->end_offset <= s->base.start) return 0;
+
+    struct epochs own = {0};
+    int32_t epoch = -1;
+    int64_t end = 0;
+    int rc = unlisted_load_epochs(c, key, entry, &own);
+    (void)epochs_end_of(&s->log_epochs, epochs_last(&own), s->log_end, &epoch, &end);
+    *is_needed = epoch != epochs_last(&own) || end < entry->end_offset;
+    epochs_close(&own);
+    return rc;
+}
+
+/* Saves the last doubtful object if it may be needed, and makes it garbage. */
+static int save_orphan(struct tier_sweep *s, struct store_call *c)
+{
+    const struct stored_object *object = &s->doubtful[s->doubtful_count - 1];
+    struct object_entry entry;
+    struct remote_key key = layout_object(s->dir.text, OBJECT_DATA, object->id);
+    bool is_needed = false;
+    int rc = unlisted_load_entry(c, key.text, object, &entry);
+    if (rc == 0) rc = check_needed(s, c, key.text, &entry, &is_needed);
+    if (rc != 0 && rc != -ERR_ABSENT && rc != -ERR_CORRUPT) return rc;
+
+    /* One that cannot be read stays, because the next sweep may get it intact. */
+    s->doubtful_count--;
+    if (rc != 0) return 0;
+
+    if (is_needed) {
+        rc = save_object(c, &s->dir, &(struct manifest){.dir = s->dir}, &entry);
+        s->doubtful_count += rc != 0;
+        if (rc != 0) return rc;
+        if (s->saved_end == 0 || entry.base_offset < s->saved_from)
+            s->saved_from = entry.base_offset;
+        if (entry.end_offset > s->saved_end) s->saved_end = entry.end_offset;
+    }
+    object_names_add(&s->garbage, OBJECT_DATA, object->id);
+    return 0;
+}
+
 static void visit_object(void *arg, const struct store_entry *entry)
 {
     struct tier_sweep *s = arg;
@@ -72,7 +129,7 @@ static void visit_object(void *arg, const struct store_entry *entry)
     if (!layout_parse_object(entry->key, &kind, &id) || is_listed(s, id)) return;
 
     if (object_id_compare(id, s->base.manifest) < 0 || CANARY(tier_collects_uncommitted)) {
-        object_names_add(&s->garbage, kind, id);
+        add_orphan(s, kind, (struct stored_object){.id = id, .size_bytes = entry->size_bytes});
     } else if (object_id_compare(id, s->running) < 0) {
         s->has_higher = true;
     } else if (id.leader_epoch > s->running.leader_epoch && object_id_compare(id, s->foreign) > 0) {
@@ -104,11 +161,14 @@ static int run(struct tier_request *r)
             qsort(s->listed.items, s->listed.count, sizeof *s->listed.items, compare_names);
         s->stage = SWEEP_OBJECTS;
     }
+    if (s->stage == SWEEP_SAVES && s->doubtful_count > 0) return save_orphan(s, &r->call);
+    if (s->stage == SWEEP_SAVES) s->stage = SWEEP_UPLOADS;
+
     int rc = s->stage == SWEEP_OBJECTS ? store_list(&r->call, &s->listing, visit_object, s)
                                        : store_list_uploads(&r->call, &s->listing, visit_upload, s);
     if (rc != 0 || !s->listing.is_complete) return rc;
 
-    s->stage = s->stage == SWEEP_OBJECTS ? SWEEP_UPLOADS : SWEEP_OVER;
+    s->stage = s->stage == SWEEP_OBJECTS ? SWEEP_SAVES : SWEEP_OVER;
     s->listing = (struct store_listing){.prefix = s->dir.text};
     return 0;
 }
@@ -147,6 +207,11 @@ struct tier_sweep *sweep_open(struct tier_upload *u, struct object_id running)
     s->dir = tier_partition_dir(p);
     s->base = *p->tier.committed;
     s->running = running;
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    if (state != NULL) s->unclean_epoch = state->unclean_epoch;
+    epochs_copy(&s->log_epochs, journal_epochs(p->journal));
+    s->log_end = journal_assigned(p->journal);
     s->listing.prefix = s->dir.text;
     return s;
 }
@@ -158,6 +223,8 @@ void sweep_close(struct tier_sweep *s)
     manifest_close(&s->manifest);
     object_names_close(&s->listed);
     object_names_close(&s->garbage);
+    epochs_close(&s->log_epochs);
+    free(s->doubtful);
     free(s->unfinished);
     free(s);
 }

@@ -5,15 +5,27 @@
  * It loads the manifest that is committed when it begins, with all pages, and lists the directory.
  * An object with a lower name is garbage unless that manifest has it. One with a higher name must
  * stay until a later manifest is committed. If a page cannot be read, nothing is deleted.
+ *
+ * A data object from before an unclean election may have the only copy of committed records: its
+ * leader failed before the manifest, and the successor had a shorter log. It is saved first
+ * (save.h).
  */
 #ifndef BROKER_TIER_SWEEP_H
 #define BROKER_TIER_SWEEP_H
 
 #include "broker/tier/names.h"
 #include "broker/tier/types.h"
+#include "journal/remote/inventory.h"
 #include "journal/remote/manifest.h"
 
-enum sweep_stage { SWEEP_MANIFEST, SWEEP_PAGES, SWEEP_OBJECTS, SWEEP_UPLOADS, SWEEP_OVER };
+enum sweep_stage {
+    SWEEP_MANIFEST,
+    SWEEP_PAGES,
+    SWEEP_OBJECTS,
+    SWEEP_SAVES,
+    SWEEP_UPLOADS,
+    SWEEP_OVER
+};
 
 /* A job has the fields after the request while that is active. */
 struct tier_sweep {
@@ -25,18 +37,25 @@ struct tier_sweep {
     struct remote_dir dir;
     struct meta_tier base;
     struct object_id running; /* Objects from this name on may belong to a round that goes on. */
+    int32_t unclean_epoch;
+    struct epochs log_epochs;
+    int64_t log_end;
     enum sweep_stage stage;
     struct manifest manifest;
     uint32_t page_index;
     struct object_names listed; /* In the manifest and its pages. */
     struct store_listing listing;
     struct object_names garbage;
+    struct stored_object *doubtful; /* Orphans from before that epoch. */
+    uint32_t doubtful_count;
     struct store_upload *unfinished;
     uint32_t unfinished_count;
 
     /* Results. */
     int rc;
     bool is_manifest_lost;
+    int64_t saved_from; /* The saved objects are within these offsets; equal: there is none. */
+    int64_t saved_end;
     struct object_id foreign; /* The highest name with a later epoch than `running`. */
     bool has_higher;          /* It has found orphans with higher names than the manifest's. */
 };

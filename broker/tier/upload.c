@@ -408,6 +408,13 @@ static void on_sweep_over(struct tier_upload *u, const struct tier_sweep *s)
     }
     if (s->rc != 0 || s->has_higher) sweep_soon(u);
     if (s->rc != 0) s->host->tier.counters.delete_errors++;
+    if (s->saved_end > s->saved_from)
+        log_warn(
+            s->host->env,
+            "%s-%d: objects from before an unclean election, with offsets %lld to %lld, are in "
+            "no manifest; they are saved in %s" SAVE_DIR,
+            u->partition->topic, u->partition->key.partition, (long long)s->saved_from,
+            (long long)s->saved_end - 1, s->dir.text);
     if (s->rc != 0 && is_current && !s->is_manifest_lost && !tier_request_is_temporary(s->rc))
         log_burst(s->host->env, LOG_ERROR, "%s-%d: cannot search for orphans: %s",
                   u->partition->topic, u->partition->key.partition, s->request.call.cause);

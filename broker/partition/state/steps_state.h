@@ -10,6 +10,8 @@ struct partition_steps {
     uint64_t role_ms;      /* When the role or the leader epoch last changed. */
     int64_t cleanable_end; /* The cleaner was woken for all segments below this offset. */
     uint32_t truncation_count;
+    int32_t reported_epoch; /* The unclean election whose loss it has logged (unclean.h). */
+    bool has_all_elections; /* Its log has followed the leader of the last unclean election. */
     bool is_dirty;   /* In host->dirty: it has appended batches to write. */
     bool is_changed; /* In host->changed: its state, its leader or its log has changed. */
     bool is_ticking; /* In host->ticks (ticks.h). */

@@ -261,6 +261,7 @@ static void check_manifest(struct tier_history *t, uint32_t part, struct object_
 static void on_put(void *history, struct sim_object *object, bool was_different)
 {
     struct tier_history *t = history;
+    if (t->history->cluster->is_past_guarantees) return;
     if (bucket_check_is_foreign(object->key))
         sim_violation(t->history->sim, "[foreign] %s is written", object->key);
     if (was_different)
@@ -279,6 +280,7 @@ static void on_put(void *history, struct sim_object *object, bool was_different)
 static void on_delete(void *history, struct sim_object *object)
 {
     struct tier_history *t = history;
+    if (t->history->cluster->is_past_guarantees) return;
     if (bucket_check_is_foreign(object->key))
         sim_violation(t->history->sim, "[foreign] %s is deleted", object->key);
 
@@ -377,6 +379,14 @@ void bucket_check_applied(struct tier_history *t, uint32_t broker, uint64_t inde
 
 /* ---- Orphans ---- */
 
+static bool has_had_unclean_election(const struct tier_history *t, uint32_t part)
+{
+    const struct part_info *log = &t->history->parts[part];
+    const struct meta_partition *state =
+        meta_partition_find(t->image, t->history->topics[log->topic].id, log->number);
+    return state == NULL || state->unclean_epoch > 0;
+}
+
 static bool is_orphan(const struct tier_history *t, const char *cluster_dir, const char *key)
 {
     if (!has_prefix(key, cluster_dir)) return true;
@@ -385,6 +395,9 @@ static bool is_orphan(const struct tier_history *t, const char *cluster_dir, con
     enum object_kind kind;
     struct object_id id;
     uint32_t part = any_part_of(t, key);
+    /* After an unclean election, a sweep saves the objects of failed uploads. */
+    if (part != NO_PART && t->parts[part].gone_index == 0 && strstr(key, "/kept/") != NULL)
+        return !has_had_unclean_election(t, part);
     if (part == NO_PART || !layout_parse_object(key, &kind, &id)) return true;
     if (t->parts[part].gone_index > 0) return t->parts[part].witnesses != 0;
 

@@ -576,6 +576,13 @@ Test(recoveries, a_log_that_is_a_prefix_of_its_copy_downloads_the_rest)
     open_with_copy(COMPACT);
     lose_unsynced_records();
     cr_expect_eq(journal_assigned(first()->journal), 35);
+    /* Downloaded records have the leader's epoch, so a sweep takes their objects for orphans. */
+    for (uint32_t i = 0; i < s3->bucket.count; i++) {
+        const char *name = strstr(s3->bucket.objects[i]->key, "/kept/");
+        if (name == NULL) continue;
+        cr_expect_geq(strtoll(name + strlen("/kept/"), NULL, 10), 20);
+        sim_object_delete(s3->bucket.objects[i]);
+    }
     upload_rig_expect(r, 0, 0, 35);
     cr_expect(!partition_needs_download(first()) && partition_access(first()) == TIER_ACCESS_ALL);
 }

@@ -1,0 +1,39 @@
+#include "broker/partition/steps/unclean.h"
+
+#include "broker/partition/steps/tier.h"
+#include "common/base/canary.h"
+#include "common/base/check.h"
+
+/* Returns the offset below which no committed record is lost by this election. */
+static int64_t complete_below(const struct partition *p)
+{
+    int64_t offset = p->steps.has_all_elections ? p->replica.high_watermark : 0;
+    if (partition_is_tiered(p) && p->tier.committed->end > offset) return p->tier.committed->end;
+    return offset;
+}
+
+void unclean_on_assign(struct partition *p, const struct meta_partition *state)
+{
+    CHECK(p->state == PARTITION_READY);
+
+    int32_t epoch = epochs_last(journal_epochs(p->journal));
+    if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
+    bool is_current = epoch >= state->unclean_epoch || state->unclean_epoch == 0;
+    bool leads_alone = state->leader == p->host->options->id && state->isr.count == 1;
+    if (is_current || !leads_alone) {
+        p->steps.has_all_elections = is_current;
+        return;
+    }
+    /* The epochs in a mirrored log are the source's, which are always lower. */
+    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    if (meta_topic_is_mirrored(topic) && state->leader_epoch != state->unclean_epoch) return;
+    if (state->partition_epoch == 0) return;
+    if (p->steps.reported_epoch == state->unclean_epoch || CANARY(spare_14)) return;
+
+    p->steps.reported_epoch = state->unclean_epoch;
+    log_warn(p->host->env,
+             "%s-%d: committed records from offset %lld on may be lost: this replica was elected "
+             "in epoch %d without being in sync; its log ends at %lld",
+             p->topic, p->key.partition, (long long)complete_below(p), state->unclean_epoch,
+             (long long)journal_assigned(p->journal));
+}
