@@ -58,6 +58,8 @@ test('sim_share', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--share', '--seed', '1', '--count', is_slow ? '1' : '6', '--seconds', '20', '--jobs', '2'])
 test('sim_tiered', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--tiered', '--seed', '1', '--count', is_slow ? '2' : '16', '--jobs', '2'] + (is_slow ? [] : ['--all-faults']))
+test('sim_mistakes', sim, suite: 'sim', env: no_fill, timeout: 600,
+  args: ['--mistakes', '--seed', '100', '--count', is_slow ? '1' : '8', '--seconds', '10', '--jobs', '2'] + (is_slow ? [] : ['--all-faults']))
 test('sim_mirror', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: is_slow ? ['--mirror', '--seed', '1', '--count', '1', '--jobs', '2'] :
   ['--mirror', '--seeds', files('tests/sim/seeds_mirror.txt'), '--seed', '1', '--count', '3', '--jobs', '2'])

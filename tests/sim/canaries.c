@@ -8,6 +8,7 @@
 #define SHARE_DURATION_MS 10000
 #define TIERED_DURATION_MS 10000
 #define MIRROR_DURATION_MS 8000
+#define MISTAKES_DURATION_MS 4000
 
 #define X(name, scenario, seed, text) {#name, CANARY_##name, SCENARIO_##scenario, seed, text},
 const struct canary_case canary_cases[] = {CANARIES(X){.name = NULL}};
@@ -143,8 +144,25 @@ static void set_mirror_scenario(enum canary_scenario scenario, struct cluster_op
     if (options->broker_count < 2) options->mirror.elects_unclean = false;
 }
 
+static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_options *options)
+{
+    cluster_options_no_faults(options);
+    if (scenario == SCENARIO_MISTAKES_TRANSACTIONS) cluster_options_transactions(options);
+    for (uint32_t i = 0; i < options->topic_count && scenario == SCENARIO_MISTAKES_ONE_REPLICA; i++)
+        options->replication_factor[i] = options->topic_min_isr[i] = 1;
+    if (scenario == SCENARIO_MISTAKES_TIERED) {
+        cluster_options_tiered(options);
+        options->tier.faults.delay_max_ms = 300; /* Mistakes hit uploads in flight. */
+        options->tier.restores = options->tier.elects_unclean = false;
+    }
+    cluster_options_mistakes(options);
+    options->duration_ms = MISTAKES_DURATION_MS;
+    options->acked_min = 0;
+}
+
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
+    options->has_reader = false;
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
     if (scenario == SCENARIO_DISK_FAULTS) cluster_options_scrub(options, DISK_SCRUB_MS);
     cluster_options_bulk(options, scenario == SCENARIO_BULK);
@@ -188,4 +206,6 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         set_tiered_scenario(scenario, options);
     if (scenario == SCENARIO_MIRROR || scenario == SCENARIO_MIRROR_LOSSES)
         set_mirror_scenario(scenario, options);
+    if (scenario >= SCENARIO_MISTAKES && scenario <= SCENARIO_MISTAKES_TIERED)
+        set_mistakes_scenario(scenario, options);
 }

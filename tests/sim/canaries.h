@@ -80,6 +80,16 @@
       8, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
       3, "a new leader sends dead letters with a new producer ID") \
+    X(removal_ignores_election, MISTAKES, \
+      5, "an old replica is deleted although an empty log was elected") \
+    X(join_unsynced, MISTAKES_ONE_REPLICA, \
+      6, "a move deletes the synced replica before another one has synced") \
+    X(spare_14, MISTAKES, \
+      1, "a leader that was not in sync does not report what may be lost") \
+    X(spare_15, MISTAKES_TRANSACTIONS, \
+      1, "after an unclean election, a fetch lists no aborted transactions") \
+    X(spare_16, MISTAKES_TIERED, \
+      4, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
@@ -311,6 +321,10 @@ enum canary_scenario {
     SCENARIO_TIERED_UNCLEAN,
     SCENARIO_MIRROR,        /* Only the link has faults. A failover and a reversal follow. */
     SCENARIO_MIRROR_LOSSES, /* The source deletes topics, and has an unclean election. */
+    SCENARIO_MISTAKES,      /* A short run without faults, and then the mistakes phase. */
+    SCENARIO_MISTAKES_TRANSACTIONS,
+    SCENARIO_MISTAKES_ONE_REPLICA,
+    SCENARIO_MISTAKES_TIERED,
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

@@ -47,6 +47,7 @@ static const char USAGE[] =
     "  --share           run share groups instead of consumers and their groups\n"
     "  --tiered          tier all topics to a simulated S3 server\n"
     "  --mirror          run a second cluster that mirrors the first one, and takes over\n"
+    "  --mistakes        end with mistakes beyond the guarantees, and their remedies\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --half 1|2        with --canaries: only those with an odd, or an even, stored seed\n"
@@ -78,6 +79,7 @@ struct flags {
     bool has_share;
     bool has_tiers;
     bool has_mirror;
+    bool has_mistakes;
     bool has_security;
     bool draws_no_security;
     bool makes_table;
@@ -118,6 +120,7 @@ static struct cluster_options options_of(const struct flags *f, uint64_t seed)
             cluster_options_security(&o);
         if (f->has_share) cluster_options_share(&o);
         if (f->has_tiers) cluster_options_tiered(&o);
+        if (f->has_mistakes) cluster_options_mistakes(&o);
     }
     o.world.verbose = f->verbose;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
@@ -163,11 +166,24 @@ static void print_replay(const struct flags *f, uint64_t seed, FILE *to)
     if (f->has_share) (void)fprintf(to, " --share");
     if (f->has_tiers) (void)fprintf(to, " --tiered");
     if (f->has_mirror) (void)fprintf(to, " --mirror");
+    if (f->has_mistakes) (void)fprintf(to, " --mistakes");
     if (f->has_security) (void)fprintf(to, " --security");
     if (draws_security(f, seed) != cluster_options_draws_security(seed))
         (void)fprintf(to, " --no-security");
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
     (void)fprintf(to, "\n");
+}
+
+static void print_ledger(const struct run_result *r, FILE *to)
+{
+    (void)fprintf(to, "\nledger:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->ledger.name);
+    LEDGER_COUNTS(X)
+#undef X
+    (void)fprintf(to, "\nmistakes:");
+#define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->mistakes.name);
+    MISTAKE_COUNTS(X)
+#undef X
 }
 
 static void print_result(const struct run_result *r, FILE *to)
@@ -220,6 +236,7 @@ static void print_result(const struct run_result *r, FILE *to)
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->mirror.name);
     MIRROR_COUNTS(X)
 #undef X
+    print_ledger(r, to);
     (void)fprintf(to, "\nworld:");
 #define X(name) (void)fprintf(to, " %s %llu", #name, (unsigned long long)r->world.name);
     SIM_COUNTS(X)
@@ -420,6 +437,12 @@ static void add_up(struct run_result *sum, const struct run_result *r)
 #define X(name) sum->mirror.name += r->mirror.name;
     MIRROR_COUNTS(X)
 #undef X
+#define X(name) sum->ledger.name += r->ledger.name;
+    LEDGER_COUNTS(X)
+#undef X
+#define X(name) sum->mistakes.name += r->mistakes.name;
+    MISTAKE_COUNTS(X)
+#undef X
 #define X(name) sum->world.name += r->world.name;
     SIM_COUNTS(X)
 #undef X
@@ -574,8 +597,19 @@ static int check_mirror_events(const struct many *m)
     return has_all ? EXIT_SUCCESS : STATUS_VIOLATION;
 }
 
+static int check_mistake_events(const struct many *m)
+{
+    bool has_all = has_occurred("records_lost", m->sum.ledger.records_lost);
+    has_all &= has_occurred("records_reported", m->sum.ledger.records_reported);
+#define X(name) has_all &= has_occurred(#name, m->sum.mistakes.name);
+    MISTAKE_COUNTS(X)
+#undef X
+    return has_all ? EXIT_SUCCESS : STATUS_VIOLATION;
+}
+
 static int check_faults(const struct many *m)
 {
+    if (m->f->has_mistakes) return check_mistake_events(m);
     if (m->f->has_mirror) return check_mirror_events(m);
     if (m->f->has_tiers) return check_tier_events(m);
     if (m->f->has_share) return check_share_events(m);
@@ -734,6 +768,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--share", &f->has_share},
         {"--tiered", &f->has_tiers},
         {"--mirror", &f->has_mirror},
+        {"--mistakes", &f->has_mistakes},
         {"--security", &f->has_security},
         {"--no-security", &f->draws_no_security},
         {"--whole", &f->is_canary_disabled},

@@ -7,6 +7,7 @@ test('raft_sim', executable('test_raft_sim', 'scenarios/test_raft_sim.c', includ
 # A world behind common/env.h: processes, a network, disks, one seed.
 sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 'world/sim_fs.c', 'world/sim_http.c', 'world/sim_jobs.c',
   'world/sim_net.c', 'world/sim_options.c', 'world/sim_pipe.c', 'world/sim_sched.c', 'world/sim_bucket.c', 'world/sim_s3.c',
+  'world/sim_hooks.c',
   include_directories: root)
 test('sim_world', executable('test_sim_world', 'scenarios/test_sim_world.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
@@ -20,6 +21,8 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'oracles/idle_partitions.c', 'oracles/leases.c', 'main.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
   'oracles/rings.c', 'run.c', 'oracles/compaction_check.c', 'clients/txn_errors.c', 'clients/txn_filter.c', 'oracles/txn_history.c',
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
+  'ledger/asked.c', 'ledger/commits.c', 'ledger/copies.c', 'ledger/entries.c', 'ledger/passes.c', 'ledger/reader.c', 'ledger/reports.c',
+  'mistakes/losses.c', 'mistakes/phase.c', 'mistakes/mover.c', 'mistakes/remedies.c', 'mistakes/writer.c',
   'balance_phase.c', 'oracles/balancer.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',
   'mirror/operator.c', 'mirror/probe_client.c', 'mirror/rewinds.c',

@@ -9,6 +9,7 @@
 #include "tests/sim/balance_phase.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/failure_report.h"
+#include "tests/sim/ledger/reader.h"
 #include "tests/sim/oracles/final_check.h"
 #include "tests/sim/run_state.h"
 #include "tests/sim/share/share_clients.h"
@@ -42,6 +43,7 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
 {
     struct run *r = run_of(arg, node);
     oracles_after_turn(&r->oracles, node, actor);
+    ledger_after_turn(&r->cluster, node, actor);
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
 }
 
@@ -65,6 +67,7 @@ static void on_down(void *arg, struct sim_node *node, const char *why)
     bool was_disk_full = n != NULL && strstr(why, "no space left") != NULL &&
                          (!n->is_broker || strstr(why, "the directory cannot be created") != NULL);
     if (n != NULL && n->is_broken) is_expected = true;
+    if (mistakes_expect_halt(((struct run *)arg)->mistakes, why)) is_expected = true;
     if (was_disk_full && sim_now_us(r->cluster.sim) < n->full_until_us + HALT_GRACE_US)
         is_expected = true;
     if (is_expected || sim_violated(r->cluster.sim) != NULL) return;
@@ -372,6 +375,7 @@ static void open_clients(struct run *r)
 {
     const struct cluster_options *o = &r->cluster.options;
     r->admin = admin_open(&r->cluster, &r->history);
+    if (o->has_reader) r->reader = reader_open(&r->cluster);
     if (o->access_pause_ms > 0) {
         r->access_admin = access_admin_open(&r->oracles.access);
         r->token_user = token_user_open(&r->oracles.access);
@@ -587,6 +591,11 @@ bool run_await_health(struct run *r)
     return run_until(r, is_structure_valid, CONVERGE_MAX_MS, "[liveness] convergence");
 }
 
+const char *run_find_unhealthy(struct run *r)
+{
+    return is_structure_valid(r) ? NULL : r->waits_for;
+}
+
 bool run_start(struct run *r)
 {
     start_nodes(&r->cluster);
@@ -613,7 +622,8 @@ bool run_finish(struct run *r)
     if (!liveness(r)) return false;
     final_check(&r->cluster, &r->history, &r->oracles, &r->nemesis);
     rings_check(&r->rings, &r->cluster);
-    return sim_violated(r->cluster.sim) == NULL;
+    if (sim_violated(r->cluster.sim) != NULL) return false;
+    return r->reader == NULL || reader_read_all(r->reader);
 }
 
 static struct run_result result_of(struct run *r)
@@ -636,6 +646,8 @@ static struct run_result result_of(struct run *r)
         .access = r->oracles.access.counts,
         .share = r->oracles.share.counts,
         .tiers = r->oracles.tiers.counts,
+        .ledger = ledger_counts(&r->cluster),
+        .mistakes = mistakes_counts(r->mistakes),
         .store = r->cluster.s3.counts,
         .world = *sim_counts(r->cluster.sim),
     };
@@ -649,7 +661,10 @@ static struct run_result result_of(struct run *r)
 
 void run_close(struct run *r)
 {
+    ledger_leave(&r->cluster);
     cluster_close(&r->cluster);
+    mistakes_close(r->mistakes);
+    client_close(r->reader);
     client_close(r->admin);
     for (uint32_t i = 0; i < r->producer_count; i++) client_close(r->producers[i]);
     for (uint32_t i = 0; i < r->consumer_count; i++) client_close(r->consumers[i]);
@@ -682,6 +697,7 @@ static void print_clients(const struct run *r, FILE *out)
     if (r->member_count > 0) group_history_print(&r->groups, out);
     for (uint32_t i = 0; i < r->worker_count; i++) share_member_print(r->workers[i], out);
     admin_print(r->admin, out);
+    mistakes_print(r->mistakes, out);
 }
 
 static void print_failure(struct run *r, const char *violation, FILE *logs, FILE *failure_report)
@@ -713,6 +729,7 @@ struct run *run_open(const struct cluster_options *options, struct run *peer)
         peer->peer = r;
         cluster_open_in(&r->cluster, &o, peer->cluster.sim);
     }
+    ledger_join(&r->cluster, peer == NULL ? NULL : &peer->cluster);
     history_init(&r->history, &r->cluster);
     oracles_open(&r->oracles, &r->cluster, &r->history);
     if (o.access_pause_ms > 0)
@@ -735,7 +752,7 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
 {
     if (print->out != NULL) cluster_options_print(options, print->out);
     struct run *r = run_open(options, NULL);
-    if (run_start(r) && safety(r)) (void)run_finish(r);
+    if (run_start(r) && safety(r) && run_finish(r)) (void)mistakes_run(r);
     struct run_result result = run_conclude(r, print);
     run_close(r);
     return result;

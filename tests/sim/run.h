@@ -6,7 +6,9 @@
 #include <stdio.h>
 
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_history.h"
+#include "tests/sim/mistakes/mistakes.h"
 #include "tests/sim/security/access_history.h"
 #include "tests/sim/share/share_history.h"
 #include "tests/sim/tiered/tier_history.h"
@@ -35,6 +37,8 @@ struct run_result {
     struct share_counts share;
     struct tier_counts tiers;
     struct mirror_counts mirror;
+    struct ledger_counts ledger;
+    struct mistake_counts mistakes;
     struct sim_s3_counts store;
     struct sim_counts world;
 };
@@ -65,6 +69,8 @@ void run_open_writers(struct run *r);
 bool run_finish(struct run *r);
 /* Waits until all partitions have all replicas in sync, and all images are equal. */
 bool run_await_health(struct run *r);
+/* Returns what that would wait for now, or NULL. */
+const char *run_find_unhealthy(struct run *r);
 
 /* Also prints the clients, and the report of a failure. */
 struct run_result run_conclude(struct run *r, const struct run_print *print);

@@ -35,6 +35,8 @@ struct run {
     struct client *workers[CLIENTS_MAX];
     struct client *tier_client;    /* NULL: the run has no tiered storage. */
     struct client *restore_client; /* NULL: nothing is restored. */
+    struct client *reader;         /* NULL: the scenario of a canary has none. */
+    struct mistakes *mistakes;     /* NULL before that phase, and in a peer. */
     struct store_faults store_faults;
     struct group_history groups;
     struct rings rings;

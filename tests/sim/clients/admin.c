@@ -17,6 +17,7 @@
 #include "tests/sim/clients/admin_moves.h"
 #include "tests/sim/clients/admin_quorum.h"
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/ledger/ledger.h"
 
 #define RETRY_MS 200
 #define VOLATILE_MAX 2 /* Temporary topics: v0 and v1. */
@@ -237,6 +238,7 @@ static void delete_records(struct admin_client *a)
     int64_t before = (int64_t)prng_range(&a->c.prng, 0, (uint64_t)note->committed_end / 2);
     if (prng_chance(&a->c.prng, 1, 6)) before = note->committed_end;
     if (before > note->delete_before) note->delete_before = before;
+    ledger_asked_trim(ledger_log(a->c.cluster, t->id, t->name, number), before);
     struct delete_records_request_partition partition = {.partition_index = number,
                                                          .offset = before};
     struct delete_records_request_topic topic = {.name = slice_of_text(t->name),

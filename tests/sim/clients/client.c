@@ -276,9 +276,20 @@ static void on_event(struct client *c, const struct env_event *e)
     }
 }
 
+static uint64_t stop(struct client *c, const struct env_event *events, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (events[i].kind == ENV_FRAME) buf_unref(events[i].buf);
+    }
+    env_stop(c->env);
+    return ENV_NEVER;
+}
+
 static uint64_t client_turn(void *actor, const struct env_event *events, uint32_t count)
 {
     struct client *c = actor;
+    if (c->needs_guarantees && c->cluster->is_past_guarantees) return stop(c, events, count);
+
     for (uint32_t i = 0; i < count; i++) on_event(c, &events[i]);
     check_timeouts(c);
     request_metadata(c);
@@ -350,6 +361,7 @@ void client_open(struct client *c, struct cluster *cluster, struct history *hist
     c->cluster = cluster;
     c->history = history;
     c->port = CLUSTER_KAFKA_PORT;
+    c->needs_guarantees = !cluster->is_past_guarantees;
     (void)snprintf(c->name, sizeof c->name, "%s%s", cluster->options.prefix, name);
     c->prng = sim_prng(cluster->sim, cluster->options.salt + salt);
     c->may_use_topic_names = prng_chance(&c->prng, 1, 2);

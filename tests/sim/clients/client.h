@@ -84,6 +84,8 @@ struct client {
     struct writer out;
     bool is_slow;  /* Reduces the load so that lagging replicas can catch up. */
     bool is_quiet; /* The run is over: starts no new work. */
+    /* It stops when the mistakes phase begins. True for a client that is opened before. */
+    bool needs_guarantees;
 
     /* While this is not 0, requests arrive that much later, and their responses are discarded. */
     uint64_t delay_ms;

@@ -31,6 +31,7 @@
 #define CLUSTER_SASL_PORT 9094
 #define CLUSTER_CONTROLLER_ID(index) (101 + (index))
 
+struct ledger;
 struct partition;
 struct run;
 
@@ -184,6 +185,9 @@ struct cluster_options {
     struct share_group_options share_groups[CLUSTER_SHARE_GROUPS_MAX];
     struct tier_run_options tier;
     struct mirror_run_options mirror;
+    bool has_reader;        /* Of the ledger (ledger/reader.h). */
+    uint32_t mistake_count; /* 0: the run has no mistakes phase. */
+    uint64_t mistake_kinds; /* Bit per enum mistake_kind that may be drawn. */
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -222,6 +226,8 @@ void cluster_options_mirror(struct cluster_options *o);
 struct cluster_options cluster_options_target(const struct cluster_options *source);
 /* Five brokers, of which two join later, and a balancer with short waits. Call it first. */
 void cluster_options_balancer(struct cluster_options *o);
+/* Adds the mistakes phase (mistakes/mistakes.h). It changes no other phase. */
+void cluster_options_mistakes(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
 void cluster_options_no_faults(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */
@@ -284,6 +290,10 @@ struct cluster {
     uint32_t corruption_count; /* Corruptions that may still exist. */
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];
     bool has_corrupt; /* This run has injected corruption. */
+
+    struct ledger *ledger; /* Of the world; NULL outside of runs. */
+    /* The mistakes phase has begun. The oracles and clients that need the guarantees have ended. */
+    bool is_past_guarantees;
 };
 
 /* The world's hooks must be set in options->world. Starts no node. */

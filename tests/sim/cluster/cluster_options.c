@@ -579,6 +579,7 @@ struct cluster_options cluster_options_draw(uint64_t seed)
     o.duration_ms = 60 * 1000;
     o.duration_max_ms = 240 * 1000;
     o.acked_min = 1000;
+    o.has_reader = true;
     return o;
 }
 

@@ -7,6 +7,7 @@
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "proto/records/txn_marker.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/world/grown.h"
 
 void history_init(struct history *h, struct cluster *cluster)
@@ -91,6 +92,12 @@ static void record_value(uint64_t id, uint8_t *to)
     for (uint32_t i = 8; i < size; i++) to[i] = (uint8_t)(id * 31 + i * 7);
 }
 
+uint32_t history_value(uint64_t id, uint8_t to[static 256])
+{
+    record_value(id, to);
+    return record_value_size(id);
+}
+
 /* The low keys are frequent, so some records are replaced at once and others stay for long. */
 uint8_t history_key(uint64_t id)
 {
@@ -146,6 +153,9 @@ uint64_t history_new_records(struct history *h, uint32_t producer, uint32_t part
                              bool is_idempotent, uint32_t count)
 {
     uint64_t first = h->record_count;
+    const struct topic_info *topic = &h->topics[h->parts[part].topic];
+    ledger_produced(ledger_log(h->cluster, topic->id, topic->name, h->parts[part].number), first,
+                    count);
     for (uint32_t i = 0; i < count; i++) {
         add_record(h, (struct record_info){.producer = (uint8_t)producer,
                                            .acks = acks,

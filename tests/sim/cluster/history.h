@@ -179,6 +179,8 @@ void history_abandoned(struct history *h, uint64_t first_id, uint32_t count);
 /* Builds a batch of spec.record_count records from `first_id` on. The caller closes the result. */
 struct writer history_build(const struct history *h, struct batch_spec spec, uint64_t first_id,
                             int64_t timestamp_ms);
+/* Writes the value of a record, and returns its size. */
+uint32_t history_value(uint64_t id, uint8_t to[static 256]);
 bool history_has_value(const struct record *record, uint64_t id);
 /* A tombstone has its id in a header. */
 bool history_is_tombstone(const struct history *h, uint64_t id);

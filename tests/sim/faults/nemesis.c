@@ -709,6 +709,7 @@ void nemesis_open(struct nemesis *n, struct cluster *cluster, struct oracles *or
 {
     *n = (struct nemesis){.cluster = cluster, .oracles = oracles};
     n->prng = sim_prng(cluster->sim, cluster->options.salt + 9000);
+    n->may_resume = cluster->options.mistake_count > 0;
     disk_faults_open(n);
     if (cluster->options.shutdown_pause_ms > 0) shut_down_later(n);
     if (cluster->options.fault_pause_ms == 0) return;

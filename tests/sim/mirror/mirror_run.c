@@ -463,6 +463,7 @@ struct run_result mirror_run_seed(const struct cluster_options *options,
     join(&m, &m.source, &m.target);
     join(&m, &m.target, &m.source);
     run_phases(&m);
+    if (sim_violated(m.sim) == NULL) (void)mistakes_run(m.source.run);
 
     struct run_result result = run_conclude(m.source.run, print);
     result.mirror = m.counts;

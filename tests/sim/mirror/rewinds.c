@@ -85,6 +85,9 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     }
     if (end > offset) end = offset;
     if (log->is_compacted) end = 0; /* The leader may copy the whole log again. */
+    /* It also does if its disk has no space to save the tail. */
+    const struct cluster_options *o = &m->own->cluster->options;
+    if (o->disk_pause_ms > 0 && o->weights[FAULT_fill_broker] > 0) end = 0;
 
     forget_records(m, part, end);
     while (log->batch_count > 0 && log->batches[log->batch_count - 1].last_offset >= end)

@@ -303,12 +303,25 @@ static void check_shard(struct oracles *o, struct cluster_node *n, uint32_t inde
 
 /* ---- The hooks. ---- */
 
+/* Past the guarantees, the metadata may go back. The nemesis gets those that are in force. */
+static void follow_active(struct oracles *o, const struct cluster_node *n)
+{
+    if (n->controller == NULL || n->controller != cluster_active(o->cluster)) return;
+    const struct meta_image *image = controller_image(n->controller);
+    if (image->index == o->committed_image.index && image->term == o->committed_image.term) return;
+
+    meta_image_close(&o->committed_image);
+    meta_image_copy(&o->committed_image, image);
+}
+
 void oracles_after_turn(struct oracles *o, struct sim_node *node, uint32_t actor)
 {
     struct cluster_node *n = cluster_node_of(o->cluster, node);
     if (n == NULL || sim_violated(o->cluster->sim) != NULL) return;
 
-    if (!n->is_broker) {
+    if (o->cluster->is_past_guarantees) {
+        follow_active(o, n);
+    } else if (!n->is_broker) {
         oracles_check_controller(o, n);
     } else if (actor > 0) {
         check_shard(o, n, actor - 1);
@@ -324,7 +337,7 @@ static void read_again(struct node_view *view)
 void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_failure)
 {
     struct cluster_node *n = cluster_node_of(o->cluster, node);
-    if (n == NULL) return;
+    if (n == NULL || o->cluster->is_past_guarantees) return;
 
     struct node_view *view = n->is_broker ? &o->brokers[n->index] : &o->controllers[n->index];
     if (n->is_broker) bucket_check_applied(&o->tiers, n->index, 0);

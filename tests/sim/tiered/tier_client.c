@@ -11,6 +11,7 @@
 #include "proto/msg/cluster/elect_leaders.h"
 #include "proto/msg/data/list_offsets.h"
 #include "proto/msg/data/offset_for_leader_epoch.h"
+#include "tests/sim/ledger/ledger.h"
 
 #define PAUSE_MAX_MS 300
 #define NO_PART UINT32_MAX
@@ -79,6 +80,7 @@ static bool send_switch(struct tier_client *t)
         .configs = {configs, MODE_KEYS}};
     struct incremental_alter_configs_request q = {.resources = {&resource, 1}};
     t->tiers->was_switched_off[index] |= mode == MODE_OFF;
+    if (mode == MODE_OFF) ledger_asked_untier(c->cluster, name);
     return client_send(c, client_any_broker(c), KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q, NULL,
                        true);
 }

@@ -108,7 +108,10 @@ static void node_line(struct sim_node *node, enum log_level level, const char *t
 
 void sim_log_op(struct env *env, enum log_level level, const char *text)
 {
-    node_line(((struct sim_actor *)env)->node, level, text);
+    struct sim_node *node = ((struct sim_actor *)env)->node;
+    const struct sim_watcher *w = &node->sim->watcher;
+    node_line(node, level, text);
+    if (w->on_line != NULL && level > LOG_DEBUG) w->on_line(w->arg, node, text);
 }
 
 /* Logs an action of the world on the node. */

@@ -75,6 +75,7 @@ static int op_open(struct fs *base, const char *path, unsigned mode, struct file
     if (is_new) rc = count_full(fs, sim_disk_create(disk_of(fs), path, false, &inode));
     if (rc != 0) return rc;
     if (inode->is_dir) return -ERR_INVALID;
+    if ((mode & FS_TRUNC) != 0) sim_watch_bytes(fs, path, inode, 0, UINT64_MAX);
     if ((mode & FS_TRUNC) != 0) rc = sim_disk_resize(disk_of(fs), inode, 0);
     if (rc != 0) return rc;
     if (is_new || (mode & FS_TRUNC) != 0) note_change(fs, inode);
@@ -133,11 +134,11 @@ static int op_pwritev(struct fs *base, struct file *file, const struct iovec *io
     if (rc != 0) return rc;
     if ((open->mode & FS_WRITE) == 0) return -ERR_DENIED;
 
-    uint64_t size_max = UINT64_MAX;
+    uint64_t size = 0, size_max = UINT64_MAX;
+    for (int i = 0; i < iov_count; i++) size += iov[i].iov_len;
+    sim_watch_bytes(fs, open->path, open->inode, at, at + size);
     if (is_last) {
         /* Killed inside the call: a part of the bytes has been copied. */
-        uint64_t size = 0;
-        for (int i = 0; i < iov_count; i++) size += iov[i].iov_len;
         size_max = prng_range(&fs->node->sim->disk, 0, size);
     }
     rc = sim_disk_write(disk_of(fs), open->inode, iov, iov_count, at, size_max);
@@ -221,6 +222,7 @@ static int op_truncate(struct fs *base, struct file *file, uint64_t size_bytes)
     if (rc != 0) return rc;
     if ((open->mode & FS_WRITE) == 0) return -ERR_DENIED;
 
+    sim_watch_bytes(fs, open->path, open->inode, size_bytes, UINT64_MAX);
     rc = count_full(fs, sim_disk_resize(disk_of(fs), open->inode, size_bytes));
     if (rc == 0) note_change(fs, open->inode);
     return rc;
@@ -284,6 +286,7 @@ static int op_rename(struct fs *base, const char *from, const char *to)
 {
     struct sim_fs *fs = fs_of(base);
     int rc = gated(fs, from);
+    if (rc == 0) sim_watch_rename(fs, from, to);
     return rc != 0 ? rc : sim_disk_rename(disk_of(fs), from, to);
 }
 
@@ -291,6 +294,7 @@ static int op_unlink(struct fs *base, const char *path)
 {
     struct sim_fs *fs = fs_of(base);
     int rc = gated(fs, path);
+    if (rc == 0) sim_watch_bytes(fs, path, sim_disk_find(disk_of(fs), path), 0, UINT64_MAX);
     return rc != 0 ? rc : sim_disk_remove(disk_of(fs), path, false);
 }
 
@@ -557,6 +561,7 @@ void sim_disk_wipe(struct sim_node *node)
         CHECK(other->state == SIM_DOWN);
         sim_fs_drop(&other->outside);
     }
+    sim_watch_fault(node, host->disk.root, false);
     uint64_t limit = host->disk.limit_bytes;
     sim_disk_close(&host->disk);
     sim_disk_init(&host->disk, limit);
@@ -569,6 +574,7 @@ int sim_disk_flip(struct sim_node *node, const char *path, uint64_t at, uint32_t
     struct sim_inode *inode = sim_disk_find(&node->host->disk, path);
     if (inode == NULL || inode->is_dir || at >= inode->size) return -ERR_ABSENT;
 
+    sim_watch_fault(node, inode, false);
     inode->bytes[at] = (uint8_t)(inode->bytes[at] ^ (1u << bit));
     node->sim->counts.bits_flipped++;
     return 0;

@@ -10,6 +10,7 @@
 #define TESTS_SIM_WORLD_SIM_INTERNAL_H
 
 #include "tests/sim/world/sim_disk.h"
+#include "tests/sim/world/sim_watch.h"
 #include "tests/sim/world/sim_world.h"
 
 #define SIM_LOG_LINES 200
@@ -291,6 +292,7 @@ struct sim {
     uint64_t block_serial;
     struct sim_http_route *routes[SIM_HTTP_ROUTES_MAX];
     uint32_t route_count;
+    struct sim_watcher watcher;
     char violation[1024];
     struct env_event events[ENV_EVENTS_MAX]; /* Of the turn that runs. */
 };
@@ -340,6 +342,12 @@ void sim_fs_drop(struct sim_fs *fs); /* Closes what is open. */
 void sim_fs_unlock(struct sim_node *node);
 int sim_read_now_op(struct env *env, struct file *file, void *to, size_t size, uint64_t at);
 void sim_file_unref_op(struct env *env, struct file *file);
+
+/* sim_hooks.c. Each is called before the change. */
+void sim_watch_bytes(struct sim_fs *fs, const char *path, const struct sim_inode *inode,
+                     uint64_t from, uint64_t to);
+void sim_watch_rename(struct sim_fs *fs, const char *from, const char *to);
+void sim_watch_fault(struct sim_node *node, const struct sim_inode *inode, bool spares_durable);
 
 /* sim_net.c */
 int sim_listen_op(struct env *env, const struct env_endpoint *at);

@@ -153,6 +153,10 @@ static void put_etag(struct sim_s3 *s, const struct sim_object *object)
 static void store(struct sim_s3 *s, const char *key, struct slice bytes)
 {
     bool was_different;
+    const struct sim_watcher *w = &s->sim->watcher;
+    const struct sim_object *old = sim_bucket_find(&s->bucket, key);
+    if (old != NULL && w->on_object != NULL && !slice_equal(buf_slice(old->bytes), bytes))
+        w->on_object(w->arg, old);
     struct sim_object *object = sim_bucket_put(&s->bucket, key, bytes, &was_different);
     object->written_us = sim_now_us(s->sim);
     put_etag(s, object);
@@ -201,6 +205,8 @@ static void delete_object(struct sim_s3 *s, const char *key)
     struct sim_object *object = sim_bucket_find(&s->bucket, key);
     if (object == NULL) return;
 
+    const struct sim_watcher *w = &s->sim->watcher;
+    if (w->on_object != NULL) w->on_object(w->arg, object);
     sim_object_delete(object);
     s->counts.deletes++;
     if (s->on_delete != NULL) s->on_delete(s->arg, object);

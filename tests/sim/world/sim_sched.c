@@ -134,6 +134,7 @@ void sim_node_power_fail(struct sim_node *node)
     }
     if (host->is_up) return; /* on_down() has started something again. */
     host->boot++;
+    sim_watch_fault(node, host->disk.root, true);
     struct sim_power_result result = sim_disk_power_fail(&host->disk, &sim->disk);
     sim->counts.files_torn += result.files_torn;
     sim->counts.names_dropped += result.names_dropped;

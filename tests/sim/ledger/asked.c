@@ -1,0 +1,113 @@
+/* Decides which committed records a setting or a command has asked to delete. */
+#include <string.h>
+
+#include "common/base/check.h"
+#include "tests/sim/ledger/ledger_state.h"
+
+#define RECORD_MAX_BYTES 220    /* With the header of its batch. */
+#define REQUEST_MAX_US 30000000 /* A request may take effect this late. */
+
+/* The hosts' clocks differ from the true time by their skew. A jump does not count. */
+static bool is_older(const struct ledger_entry *e, int64_t limit_ms)
+{
+    int64_t now_ms = SIM_WALL_START_MS + (int64_t)(sim_now_us(e->log->ledger->sim) / 1000);
+    int64_t since_ms = SIM_WALL_START_MS + (int64_t)(e->committed_us / 1000);
+    if (e->timestamp_ms < since_ms) since_ms = e->timestamp_ms;
+    int64_t skew_ms = 2 * e->log->cluster->options.world.wall_skew_max_ms;
+    return limit_ms >= 0 && now_ms + skew_ms - since_ms >= limit_ms;
+}
+
+/* As in Kafka, records above the high watermark count for the size. */
+static bool is_past_retention(const struct ledger_entry *e)
+{
+    const struct ledger_log *log = e->log;
+    uint64_t later = (uint64_t)log->uncommitted_max * RECORD_MAX_BYTES;
+    if (e->index + 1 < log->count) later += log->bytes - log->entries[e->index + 1]->bytes_before;
+    if (e->index + 1 == log->count) later += log->bytes - e->bytes_before;
+    if (log->retention_bytes >= 0 && later >= (uint64_t)log->retention_bytes) return true;
+    return is_older(e, log->retention_ms);
+}
+
+static bool is_untiered(const struct ledger_log *log)
+{
+    const struct ledger_cluster *c = ledger_cluster(log->cluster);
+    for (uint32_t i = 0; i < c->untiered_count; i++) {
+        if (strcmp(c->untiered[i], log->topic) == 0) return true;
+    }
+    return false;
+}
+
+static bool is_replaced(const struct ledger_entry *e, uint32_t place)
+{
+    uint8_t key = history_key(e->batch.first_id + place);
+    for (uint32_t i = e->index; i < e->log->count; i++) {
+        const struct ledger_entry *later = e->log->entries[i];
+        if (later->outcome != LEDGER_COMMITTED && !later->has_other_outcome) continue;
+        for (uint16_t left = later->batch.records; left != 0; left = mask_rest(left)) {
+            uint32_t at = mask_first(left);
+            if (later->base_offset + at <= e->base_offset + place) continue;
+            if (history_key(later->batch.first_id + at) == key) return true;
+        }
+    }
+    return false;
+}
+
+static bool is_compacted(const struct ledger_entry *e, uint32_t place)
+{
+    if (e->log->delete_retention_ms < 0 || !e->batch.is_keyed) return false;
+    if (e->outcome == LEDGER_ABORTED || e->has_other_outcome) return true;
+
+    bool is_tombstone = (e->batch.tombstones >> place & 1) != 0;
+    return (is_tombstone && is_older(e, e->log->delete_retention_ms)) || is_replaced(e, place);
+}
+
+static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
+{
+    const struct ledger_log *log = e->log;
+    if (log->is_deleted || is_past_retention(e)) return 0;
+
+    int64_t start = e->committed_us <= log->trim_us + REQUEST_MAX_US ? log->trim_before : 0;
+    if (log->local_start_max > start && is_untiered(log)) start = log->local_start_max;
+    for (uint16_t left = records; left != 0; left = mask_rest(left)) {
+        uint32_t place = mask_first(left);
+        if (e->base_offset + place < start || is_compacted(e, place))
+            records &= (uint16_t) ~(1u << place);
+    }
+    return records;
+}
+
+uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
+{
+    records = kept_by_own_log(e, records & e->batch.records);
+    if (!e->log->was_mirrored) return records;
+
+    /* A mirror follows the log start offset of its source, and copies a compacted log again. */
+    const struct ledger_entry *other = e->log->ledger->records[e->batch.first_id].entries;
+    for (; other != NULL && records != 0; other = other->same_id) {
+        if (other->log->cluster == e->log->cluster || other->base_offset != e->base_offset)
+            continue;
+        if (!other->log->is_deleted) records = kept_by_own_log(other, records);
+    }
+    return records;
+}
+
+void ledger_asked_trim(struct ledger_log *log, int64_t before)
+{
+    if (before > log->trim_before) log->trim_before = before;
+    log->trim_us = sim_now_us(log->ledger->sim);
+}
+
+void ledger_asked_delete(struct ledger_log *log)
+{
+    log->is_deleted = true;
+}
+
+void ledger_asked_untier(struct cluster *c, const char *topic)
+{
+    struct ledger_cluster *own = ledger_cluster(c);
+    for (uint32_t i = 0; i < own->untiered_count; i++) {
+        if (strcmp(own->untiered[i], topic) == 0) return;
+    }
+    CHECK(own->untiered_count < LEDGER_UNTIERED_MAX);
+    (void)snprintf(own->untiered[own->untiered_count++], sizeof own->untiered[0], "%s", topic);
+}

@@ -1,0 +1,168 @@
+/* Finds the committed batches. After each turn, it reads from the disk what the shard's leaders
+ * have below their high watermarks. Each leadership is read from the start of the local log. */
+#include <string.h>
+
+#include "broker/partition/storage/directory.h"
+#include "broker/shard.h"
+#include "broker/state/state.h"
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "proto/records/txn_marker.h"
+#include "tests/sim/cluster/disk_log.h"
+#include "tests/sim/ledger/ledger_state.h"
+#include "tests/sim/world/grown.h"
+
+struct open_entry {
+    struct ledger_entry *entry;
+    int64_t producer_id;
+};
+
+/* Of the n-th partition of a shard. */
+struct scan {
+    struct ledger_log *log; /* NULL: none. */
+    int32_t leader_epoch;   /* -1: it does not lead. */
+    uint32_t truncation_count;
+    int64_t high_watermark;
+    int64_t next; /* Earlier batches are read, or deleted. */
+    struct disk_log cursor;
+    uint32_t open_count; /* Batches whose markers it has not read yet. */
+    uint32_t open_capacity;
+    struct open_entry *open;
+};
+
+struct shard_scans {
+    uint32_t count;
+    uint32_t capacity;
+    struct scan *scans;
+};
+
+struct leader_scans {
+    struct shard_scans of[CLUSTER_BROKERS_MAX][CLUSTER_SHARDS_MAX];
+};
+
+static void end_transaction(struct ledger_entry *e, bool is_commit, int64_t offset)
+{
+    enum ledger_outcome outcome = is_commit ? LEDGER_COMMITTED : LEDGER_ABORTED;
+    e->has_other_outcome |= e->outcome != LEDGER_OPEN && e->outcome != outcome;
+    /* After a rewind, the outcome is the source's. */
+    if (e->outcome != LEDGER_OPEN && !e->log->is_mirrored) return;
+
+    e->outcome = outcome;
+    e->marker_offset = offset;
+}
+
+static void read_marker(struct scan *s, const struct txn_marker *marker, int64_t offset)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < s->open_count; i++) {
+        if (s->open[i].producer_id == marker->producer_id) {
+            end_transaction(s->open[i].entry, marker->is_commit, offset);
+        } else {
+            s->open[kept++] = s->open[i];
+        }
+    }
+    s->open_count = kept;
+    if (offset >= s->log->seen_end) s->log->bytes += TXN_MARKER_SIZE;
+}
+
+static bool visit_batch(void *scan, struct slice batch, const struct record_batch_header *header)
+{
+    struct scan *s = scan;
+    struct txn_marker marker;
+    struct ledger_batch parsed;
+    if (batch_last_offset(header) < s->next) return true;
+
+    s->next = batch_last_offset(header) + 1;
+    if (txn_marker_read(batch, &marker)) {
+        read_marker(s, &marker, header->base_offset);
+    } else if (ledger_parse(s->log->ledger, batch, &parsed)) {
+        struct ledger_entry *e = ledger_add(s->log, &parsed, header, s->leader_epoch);
+        if (batch_is_transactional(header)) {
+            s->open = grown32(s->open, s->open_count, &s->open_capacity, sizeof s->open[0]);
+            s->open[s->open_count++] = (struct open_entry){e, header->producer_id};
+        }
+    }
+    s->log->seen_end = s->next > s->log->seen_end ? s->next : s->log->seen_end;
+    return true;
+}
+
+static void lower_limit(int64_t *limit, int64_t value)
+{
+    if (value >= 0 && (*limit < 0 || value < *limit)) *limit = value;
+}
+
+static void note_replica(struct ledger_log *log, const struct partition *p)
+{
+    const struct replica *r = &p->replica;
+    if (r->log_start > log->local_start_max) log->local_start_max = r->log_start;
+    if (r->written - r->high_watermark > log->uncommitted_max)
+        log->uncommitted_max = r->written - r->high_watermark;
+    if (r->role != REPLICA_LEADER && r->role != REPLICA_FOLLOWER) return;
+
+    if (p->config.has_retention) lower_limit(&log->retention_ms, p->config.retention_ms);
+    if (p->config.has_retention) lower_limit(&log->retention_bytes, p->config.retention_bytes);
+    if (p->config.is_compacted)
+        lower_limit(&log->delete_retention_ms, p->config.delete_retention_ms);
+    log->was_mirrored |= p->config.is_mirrored;
+}
+
+static void read_leader(struct scan *s, const struct cluster_node *n, const struct partition *p)
+{
+    const struct replica *r = &p->replica;
+    bool is_same = s->leader_epoch == r->leader_epoch && r->high_watermark >= s->high_watermark &&
+                   s->truncation_count == p->steps.truncation_count;
+    if (is_same && r->high_watermark == s->high_watermark) return;
+
+    if (!is_same) {
+        s->cursor = (struct disk_log){.repair = cluster_repair, .repair_arg = (void *)(uintptr_t)n};
+        s->open_count = 0;
+        s->next = r->log_start;
+        s->leader_epoch = r->leader_epoch;
+        s->truncation_count = p->steps.truncation_count;
+    }
+    char dir[FS_PATH_MAX];
+    directory_path(n->broker.options.log_dirs[p->dir], p->topic, p->key.partition, dir);
+    s->high_watermark = r->high_watermark;
+    s->log->is_mirrored = p->config.is_mirrored;
+    s->cursor.is_compacted = p->config.is_compacted;
+    (void)disk_log_read(&s->cursor, sim_node_fs(n->node), dir, r->high_watermark, visit_batch, s);
+}
+
+void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard)
+{
+    const struct shard *owner = n->broker.shards[shard];
+    if (owner == NULL || owner->is_halted) return;
+    CHECK(n->index < CLUSTER_BROKERS_MAX);
+    if (c->scans == NULL) c->scans = zeroed(sizeof *c->scans);
+
+    struct shard_scans *all = &c->scans->of[n->index][shard];
+    uint32_t at = 0;
+    for (const struct partition *p = owner->partitions; p != NULL; p = p->hh.next, at++) {
+        if (at == all->count) {
+            all->scans = grown32(all->scans, all->count, &all->capacity, sizeof all->scans[0]);
+            all->scans[all->count++] = (struct scan){0};
+        }
+        struct scan *s = &all->scans[at];
+        if (p->state != PARTITION_READY || p->topic[0] == '_') continue;
+        if (s->log == NULL || s->log->number != p->key.partition ||
+            !uuid_equal(s->log->topic_id, p->key.topic_id)) {
+            if (!ledger_follows(p->topic)) continue;
+            s->log = ledger_log(c->cluster, p->key.topic_id, p->topic, p->key.partition);
+            s->leader_epoch = -1;
+        }
+        note_replica(s->log, p);
+        if (p->replica.role == REPLICA_LEADER) read_leader(s, n, p);
+        if (p->replica.role != REPLICA_LEADER) s->leader_epoch = -1;
+    }
+}
+
+void commits_close(struct ledger_cluster *c)
+{
+    for (uint32_t i = 0; c->scans != NULL && i < CLUSTER_BROKERS_MAX * CLUSTER_SHARDS_MAX; i++) {
+        struct shard_scans *all = &c->scans->of[i / CLUSTER_SHARDS_MAX][i % CLUSTER_SHARDS_MAX];
+        for (uint32_t k = 0; k < all->count; k++) free(all->scans[k].open);
+        free(all->scans);
+    }
+    free(c->scans);
+    c->scans = NULL;
+}

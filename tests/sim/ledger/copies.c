@@ -1,0 +1,351 @@
+/* [destroyed]. Before the product destroys committed records that nobody has asked to delete, this
+ * looks for other copies: in every file of every host, and in every object.
+ *
+ * A name that ends with -delete or .deleted is removed after a delay, and nothing can stop that.
+ * So the rename counts as the destruction, and such a file is no copy. */
+#include <string.h>
+
+#include "broker/log_dirs/dirs.h"
+#include "common/base/check.h"
+#include "tests/sim/ledger/ledger_state.h"
+#include "tests/sim/world/grown.h"
+
+/* The product decides before it deletes. It cannot know of a fault in between. */
+#define DECISION_US 1500000
+#define DISK_FULL_US 10000000 /* The age of a broker's last look at its free space. */
+
+struct wanted {
+    struct ledger_entry *entry;
+    uint16_t anywhere; /* Records of which no copy is found yet, */
+    uint16_t durable;  /* and no durable copy. */
+};
+
+struct search {
+    struct ledger *ledger;
+    const struct cluster_node *node; /* Of the destruction; NULL: a request to the bucket. */
+    bool is_aside;                   /* It destroys a copy that was set aside. */
+    bool is_future; /* Or that of a cancelled move, which leaves the log as durable as it was. */
+    /* What is destroyed: a tree, an object, or the bytes [from, to) of a file. */
+    const struct sim_inode *inode;
+    const struct sim_object *object;
+    uint64_t from;
+    uint64_t to;
+    uint32_t count;
+    uint32_t capacity;
+    struct wanted *wanted;
+    int64_t low; /* Of their base offsets. */
+    int64_t high;
+    uint32_t open_count; /* Of those with a record that is not found. */
+};
+
+/* ---- Files. ---- */
+
+static bool ends_with(const char *text, const char *end)
+{
+    size_t size = strlen(text), end_size = strlen(end);
+    return size >= end_size && strcmp(text + size - end_size, end) == 0;
+}
+
+static bool is_doomed(const char *path)
+{
+    return ends_with(path, "-delete") || ends_with(path, ".deleted") ||
+           strstr(path, "-delete/") != NULL;
+}
+
+static struct slice bytes_of(const struct sim_inode *file)
+{
+    return slice_of(file->bytes, file->size);
+}
+
+static bool is_synced(const struct sim_inode *file, uint64_t from, uint64_t to)
+{
+    for (uint32_t i = 0; i < file->undo_count; i++) {
+        const struct sim_undo *undo = &file->undo[i];
+        uint64_t start = undo->sector * SIM_SECTOR_BYTES, end = start + SIM_SECTOR_BYTES;
+        uint64_t low = from > start ? from : start, high = to < end ? to : end;
+        if (low < high && memcmp(undo->bytes + (low - start), file->bytes + low, high - low) != 0)
+            return false;
+    }
+    return to <= file->durable_size;
+}
+
+static bool has_durable_name(const struct sim_inode *dir, const struct sim_inode *inode)
+{
+    for (uint32_t i = 0; i < dir->durable.count; i++) {
+        if (dir->durable.at[i].inode == inode) return true;
+    }
+    return false;
+}
+
+/* Calls `visit` for the entries of each batch that begins in [from, to) or reaches into it. */
+typedef void entry_visit(void *arg, struct ledger_entry *e, uint16_t records, bool is_durable);
+
+struct walk {
+    struct ledger *ledger;
+    entry_visit *visit;
+    void *arg;
+    uint64_t from;
+    uint64_t to;
+};
+
+static void walk_bytes(const struct walk *w, struct slice bytes, const struct sim_inode *file)
+{
+    struct slice rest = bytes, batch;
+    struct record_batch_header header;
+    struct ledger_batch parsed;
+    while (kafka_batch_next(&rest, &batch, &header)) {
+        uint64_t at = (uint64_t)(batch.data - bytes.data);
+        if (at + batch.size <= w->from || at >= w->to) continue;
+        if (!ledger_parse(w->ledger, batch, &parsed)) continue;
+
+        bool is_durable = file == NULL || is_synced(file, at, at + batch.size);
+        struct ledger_entry *e = w->ledger->records[parsed.first_id].entries;
+        for (; e != NULL; e = e->same_id) {
+            if (e->base_offset == header.base_offset)
+                w->visit(w->arg, e, parsed.records, is_durable);
+        }
+    }
+}
+
+static void walk_tree(const struct walk *w, const struct sim_inode *inode)
+{
+    if (!inode->is_dir) walk_bytes(w, bytes_of(inode), inode);
+    for (uint32_t i = 0; i < inode->now.count; i++) {
+        const struct sim_name *name = &inode->now.at[i];
+        if (name->name[0] != '_' && !is_doomed(name->name)) walk_tree(w, name->inode);
+    }
+}
+
+/* ---- The search for other copies. ---- */
+
+static void note_copy(struct search *s, const struct ledger_batch *batch, int64_t base_offset,
+                      bool is_durable)
+{
+    for (uint32_t i = 0; i < s->count; i++) {
+        struct wanted *w = &s->wanted[i];
+        if (w->entry->base_offset != base_offset || w->entry->batch.first_id != batch->first_id)
+            continue;
+        bool was_open = (w->anywhere | w->durable) != 0;
+        w->anywhere &= (uint16_t)~batch->records;
+        if (is_durable) w->durable &= (uint16_t)~batch->records;
+        s->open_count -= was_open && (w->anywhere | w->durable) == 0;
+    }
+}
+
+static void search_bytes(struct search *s, struct slice bytes, const struct sim_inode *file,
+                         const struct sim_inode *dir)
+{
+    struct slice rest = bytes, batch;
+    struct record_batch_header header;
+    struct ledger_batch parsed;
+    while (s->open_count > 0 && kafka_batch_next(&rest, &batch, &header)) {
+        uint64_t at = (uint64_t)(batch.data - bytes.data);
+        if (header.base_offset > s->high) return;
+        if (header.base_offset < s->low) continue;
+        if (file != NULL && file == s->inode && at + batch.size > s->from && at < s->to) continue;
+        if (!ledger_parse(s->ledger, batch, &parsed)) continue;
+
+        bool is_durable = file == NULL || (dir != NULL && is_synced(file, at, at + batch.size) &&
+                                           has_durable_name(dir, file));
+        note_copy(s, &parsed, header.base_offset, is_durable);
+    }
+}
+
+/* The directory of a deleted topic is taken back if the topic is restored. */
+static bool is_restored(const struct search *s, const char *name)
+{
+    struct uuid id;
+    if (!dir_name_is_deleted(name, &id)) return false;
+
+    for (uint32_t i = 0; i < s->count; i++) {
+        if (uuid_equal(s->wanted[i].entry->log->topic_id, id)) return true;
+    }
+    return false;
+}
+
+/* With a `prefix`, it enters only the directories of partitions whose names begin with it. */
+static void search_tree(struct search *s, const struct sim_inode *dir, const char *prefix,
+                        uint32_t depth, bool is_durable)
+{
+    for (uint32_t i = 0; i < dir->now.count && s->open_count > 0; i++) {
+        const struct sim_name *name = &dir->now.at[i];
+        const struct sim_inode *inode = name->inode;
+        if (depth == 1 && prefix != NULL && strncmp(name->name, prefix, strlen(prefix)) != 0)
+            continue;
+        if (!inode->is_dir && inode->size < BATCH_HEADER_SIZE) continue;
+        if (is_doomed(name->name) && !is_restored(s, name->name)) continue;
+        if (inode->is_dir && inode == s->inode) continue;
+
+        if (inode->is_dir) {
+            search_tree(s, inode, prefix, depth + 1, is_durable && has_durable_name(dir, inode));
+        } else {
+            search_bytes(s, bytes_of(inode), inode, is_durable ? dir : NULL);
+        }
+    }
+}
+
+static void search_disks(struct search *s, const char *prefix)
+{
+    const struct sim_disk *disk;
+    for (uint32_t i = 0; s->open_count > 0 && (disk = sim_host_disk(s->ledger->sim, i)) != NULL;
+         i++)
+        search_tree(s, disk->root, prefix, 0, true);
+}
+
+/* Damage that only requests see is repaired later, so such an object is a copy. */
+static void search_buckets(struct search *s)
+{
+    for (uint32_t i = 0; i < s->ledger->cluster_count; i++) {
+        const struct sim_bucket *b = &s->ledger->clusters[i].cluster->s3.bucket;
+        for (uint32_t k = 0; k < b->count && s->open_count > 0; k++) {
+            const struct sim_object *o = b->objects[k];
+            if (o->bytes != NULL && o != s->object)
+                search_bytes(s, buf_slice(o->bytes), NULL, NULL);
+        }
+    }
+}
+
+/* ---- The verdict. ---- */
+
+/* The limits are log.set.aside.retention.ms, and a share of a full disk. */
+static bool has_expired(const struct search *s, const struct ledger_entry *e)
+{
+    uint64_t now_us = sim_now_us(s->ledger->sim);
+    const struct cluster_node *n = s->node;
+    if (n->is_full || (n->full_until_us > 0 && now_us < n->full_until_us + DISK_FULL_US))
+        return true;
+    return (now_us - e->aside_us) / 1000 >= n->broker.options.aside_retention_ms;
+}
+
+static bool was_overtaken_by_fault(const struct search *s, const struct ledger_entry *e)
+{
+    uint64_t now_us = sim_now_us(s->ledger->sim), window_us = DECISION_US;
+    const struct cluster_options *o = &e->log->cluster->options;
+    bool was_stalled =
+        s->node != NULL && sim_disk_stalled_until_us(s->node->node) + DECISION_US > now_us;
+    if (was_stalled) window_us += o->fault_length_ms * 1000ull;
+    if (s->node == NULL) window_us += (o->tier.timeout_ms + o->tier.faults.late_max_ms) * 1000ull;
+    return e->fault_us > 0 && e->fault_us + window_us > now_us;
+}
+
+static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
+{
+    struct search *s = search;
+    if (s->node != NULL && s->node->cluster != e->log->cluster) return;
+    if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e)) return;
+    records = asked_to_keep(e, records);
+    if (records == 0) return;
+
+    if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
+    if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
+    s->wanted = grown32(s->wanted, s->count, &s->capacity, sizeof s->wanted[0]);
+    s->wanted[s->count++] = (struct wanted){e, records, is_durable && !s->is_future ? records : 0};
+    s->open_count++;
+}
+
+static void report(const struct search *s, const char *what)
+{
+    const struct wanted *w = s->wanted;
+    while ((w->anywhere | w->durable) == 0) w++;
+    for (const struct wanted *x = w; x < s->wanted + s->count && w->anywhere == 0; x++) {
+        if (x->anywhere != 0) w = x;
+    }
+    const struct ledger_entry *e = w->entry;
+    uint32_t place = mask_first(w->anywhere != 0 ? w->anywhere : w->durable);
+    sim_violation(s->ledger->sim,
+                  "[destroyed] %s destroys %s, which has the last %scopy of record %llu at offset "
+                  "%lld of %s-%d (committed at %llu ms; %u batches in all)",
+                  s->node == NULL ? "a request" : sim_node_name(s->node->node), what,
+                  w->anywhere != 0 ? "" : "durable ",
+                  (unsigned long long)(e->batch.first_id + place),
+                  (long long)(e->base_offset + place), e->log->topic, e->log->number,
+                  (unsigned long long)(e->committed_us / 1000), s->open_count);
+}
+
+static void judge(struct search *s, const char *what)
+{
+    struct walk w = {.ledger = s->ledger, .visit = want, .arg = s, .from = s->from, .to = s->to};
+    if (s->object != NULL) walk_bytes(&w, buf_slice(s->object->bytes), NULL);
+    if (s->object == NULL) walk_tree(&w, s->inode);
+    if (s->count == 0) return;
+
+    char prefix[48];
+    const struct ledger_log *log = s->wanted[0].entry->log;
+    (void)snprintf(prefix, sizeof prefix, "%s-%d", log->topic, log->number);
+    s->ledger->counts.searches++;
+    search_disks(s, prefix);
+    search_buckets(s);
+    search_disks(s, NULL);
+    if (s->open_count > 0) report(s, what);
+    free(s->wanted);
+}
+
+/* ---- The hooks. ---- */
+
+static const struct cluster_node *find_broker(const struct ledger *l, const struct sim_node *node)
+{
+    for (uint32_t i = 0; i < l->cluster_count; i++) {
+        const struct cluster_node *n = cluster_node_of(l->clusters[i].cluster, node);
+        if (n != NULL) return n->is_broker ? n : NULL;
+    }
+    return NULL;
+}
+
+static void on_bytes(void *ledger, struct sim_node *node, const char *path,
+                     const struct sim_inode *file, uint64_t from, uint64_t to)
+{
+    struct search s = {.ledger = ledger, .inode = file, .from = from, .to = to};
+    s.node = find_broker(ledger, node);
+    if (s.node == NULL || is_doomed(path) || strstr(path, "/__") != NULL) return;
+
+    s.is_aside = strstr(path, DIR_ASIDE_SUFFIX) != NULL;
+    s.is_future = strstr(path, "-future") != NULL;
+    judge(&s, path);
+}
+
+static void note_aside(void *ledger, struct ledger_entry *e, uint16_t records, bool is_durable)
+{
+    (void)records, (void)is_durable;
+    if (e->aside_us == 0) e->aside_us = sim_now_us(((struct ledger *)ledger)->sim);
+}
+
+static void on_rename(void *ledger, struct sim_node *node, const char *from, const char *to,
+                      const struct sim_inode *inode)
+{
+    if (ends_with(to, DIR_ASIDE_SUFFIX))
+        walk_tree(&(struct walk){ledger, note_aside, ledger, 0, UINT64_MAX}, inode);
+    if (is_doomed(to)) on_bytes(ledger, node, from, inode, 0, UINT64_MAX);
+}
+
+static void on_object(void *ledger, const struct sim_object *object)
+{
+    judge(&(struct search){.ledger = ledger, .object = object, .to = UINT64_MAX}, object->key);
+}
+
+static void note_fault(void *spares_durable, struct ledger_entry *e, uint16_t records,
+                       bool is_durable)
+{
+    (void)records;
+    if (!is_durable || !*(bool *)spares_durable) e->fault_us = sim_now_us(e->log->ledger->sim);
+}
+
+static void on_fault(void *ledger, const struct sim_inode *inode, bool spares_durable)
+{
+    walk_tree(&(struct walk){ledger, note_fault, &spares_durable, 0, UINT64_MAX}, inode);
+}
+
+void ledger_before_object_fault(struct cluster *c, const struct sim_object *object)
+{
+    CHECK(object->bytes != NULL);
+    walk_bytes(&(struct walk){c->ledger, note_fault, &(bool){false}, 0, UINT64_MAX},
+               buf_slice(object->bytes), NULL);
+}
+
+struct sim_watcher copies_watcher(struct ledger *l)
+{
+    return (struct sim_watcher){.arg = l,
+                                .on_bytes = on_bytes,
+                                .on_rename = on_rename,
+                                .on_object = on_object,
+                                .on_fault = on_fault};
+}

@@ -1,0 +1,244 @@
+/* The logs and entries of the ledger. */
+#include <string.h>
+
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "tests/sim/ledger/ledger_state.h"
+#include "tests/sim/world/grown.h"
+
+/* ---- Logs and entries. ---- */
+
+struct ledger_cluster *ledger_cluster(const struct cluster *c)
+{
+    struct ledger *l = c->ledger;
+    uint32_t i = 0;
+    while (i < l->cluster_count && l->clusters[i].cluster != c) i++;
+    CHECK(i < l->cluster_count);
+    return &l->clusters[i];
+}
+
+bool ledger_follows(const char *topic)
+{
+    return !topic_is_internal(&(struct topic_info){.name = {topic[0]}});
+}
+
+struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const char *topic,
+                              int32_t number)
+{
+    struct ledger *l = c->ledger;
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        struct ledger_log *log = l->logs[i];
+        if (log->number == number && log->cluster == c && uuid_equal(log->topic_id, topic_id))
+            return log;
+    }
+    struct ledger_log *log = zeroed(sizeof *log);
+    *log = (struct ledger_log){.ledger = l, .cluster = c, .topic_id = topic_id, .number = number};
+    log->retention_ms = log->retention_bytes = log->delete_retention_ms = -1;
+    (void)snprintf(log->topic, sizeof log->topic, "%s", topic);
+    l->logs = grown32(l->logs, l->log_count, &l->log_capacity, sizeof l->logs[0]);
+    l->logs[l->log_count++] = log;
+    return log;
+}
+
+bool ledger_parse(const struct ledger *l, struct slice batch, struct ledger_batch *out)
+{
+    const char *why = NULL;
+    if (kafka_batch_check_crc(batch) != BATCH_OK) return false;
+    struct record_cursor cursor = kafka_batch_records(batch);
+    if (cursor.header.last_offset_delta >= HISTORY_BATCH_RECORDS_MAX) return false;
+
+    *out = (struct ledger_batch){.first_id = history_ids_of(batch, &why)};
+    if (out->first_id >= l->record_count) return false;
+    struct record record;
+    while (kafka_record_next(&cursor, &record)) {
+        uint16_t bit = (uint16_t)(1u << record.offset_delta);
+        out->records |= bit;
+        if (record.value.data == NULL) out->tombstones |= bit;
+        out->is_keyed = record.key.size == 1;
+    }
+    return true;
+}
+
+struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id,
+                                 int64_t base_offset)
+{
+    struct ledger_entry *e = log->ledger->records[first_id].entries;
+    while (e != NULL && (e->log != log || e->base_offset != base_offset)) e = e->same_id;
+    return e;
+}
+
+static struct ledger_entry *append(struct ledger_log *log, struct ledger_entry entry, uint64_t size)
+{
+    struct ledger *l = log->ledger;
+    struct ledger_entry *e = zeroed(sizeof *e);
+    *e = entry;
+    e->log = log;
+    e->index = log->count;
+    e->bytes_before = log->bytes;
+    e->same_id = l->records[e->batch.first_id].entries;
+    l->records[e->batch.first_id].entries = e;
+    log->entries = grown32(log->entries, log->count, &log->capacity, sizeof log->entries[0]);
+    log->entries[log->count++] = e;
+    log->bytes += size;
+    l->counts.entries++;
+    return e;
+}
+
+struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,
+                                const struct record_batch_header *header, int32_t leader_epoch)
+{
+    struct ledger_entry *e = ledger_find(log, batch->first_id, header->base_offset);
+    if (e != NULL) return e;
+
+    struct ledger_entry entry = {.batch = *batch,
+                                 .base_offset = header->base_offset,
+                                 .timestamp_ms = header->max_timestamp,
+                                 .committed_us = sim_now_us(log->ledger->sim),
+                                 .leader_epoch = leader_epoch,
+                                 .marker_offset = -1};
+    entry.outcome = batch_is_transactional(header) ? LEDGER_OPEN : LEDGER_COMMITTED;
+    return append(log, entry, batch_size(header));
+}
+
+void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end, bool replaces)
+{
+    CHECK(to != from);
+    CHECK(to->ledger == from->ledger);
+
+    to->parent = from;
+    from->is_replaced |= replaces;
+    for (uint32_t i = 0; i < from->count; i++) {
+        const struct ledger_entry *e = from->entries[i];
+        struct ledger_entry copy = *e;
+        /* What the parent has lost and reported is not expected here. */
+        copy.batch.records = reports_omit(e, asked_to_keep(e, e->batch.records));
+        if (e->base_offset >= end || copy.batch.records == 0) continue;
+        if (ledger_find(to, e->batch.first_id, e->base_offset) != NULL) continue;
+
+        /* Its transaction ends anew if the marker is not inherited. */
+        if (e->marker_offset >= end) copy.outcome = LEDGER_OPEN;
+        copy.skipped = copy.lost = 0;
+        copy.leader_epoch = 0;
+        uint64_t next = i + 1 < from->count ? from->entries[i + 1]->bytes_before : from->bytes;
+        (void)append(to, copy, next - e->bytes_before);
+    }
+}
+
+/* ---- Clients. ---- */
+
+uint64_t ledger_next_id(const struct cluster *c)
+{
+    return c->ledger->record_count;
+}
+
+void ledger_produced(struct ledger_log *log, uint64_t first_id, uint32_t count)
+{
+    struct ledger *l = log->ledger;
+    CHECK(first_id == l->record_count);
+
+    for (uint32_t i = 0; i < count; i++) {
+        l->records = grown(l->records, l->record_count, &l->record_capacity, sizeof l->records[0]);
+        l->records[l->record_count++] = (struct ledger_record){.produced_to = log};
+    }
+}
+
+void ledger_will_abort(struct ledger_log *log, uint64_t first_id, uint32_t count)
+{
+    CHECK(first_id + count <= log->ledger->record_count);
+    for (uint32_t i = 0; i < count; i++) log->ledger->records[first_id + i].will_abort = true;
+}
+
+void ledger_acked(struct ledger_log *log, struct slice batch, int64_t base_offset)
+{
+    struct ledger_batch parsed;
+    struct record_batch_header header;
+    CHECK(kafka_batch_peek(batch, &header) == BATCH_OK);
+    CHECK(ledger_parse(log->ledger, batch, &parsed));
+
+    header.base_offset = base_offset;
+    (void)ledger_add(log, &parsed, &header, INT32_MAX);
+    log->acked_us = sim_now_us(log->ledger->sim);
+}
+
+uint64_t ledger_acked_us(const struct ledger_log *log)
+{
+    return log->acked_us;
+}
+
+/* ---- The run. ---- */
+
+/* Within the guarantees, the metadata show which temporary topics the admin client has deleted or
+ * replaced, and which it has restored. */
+static void follow_deletions(struct ledger_cluster *c, const struct controller *controller)
+{
+    const struct ledger *l = c->cluster->ledger;
+    if (controller == NULL || c->cluster->is_past_guarantees) return;
+    const struct meta_image *image = controller_image(controller);
+    bool is_same = image->index == c->image_index && l->log_count == c->log_count;
+    if (image->index < c->image_index || is_same) return;
+
+    c->log_count = l->log_count;
+    c->image_index = image->index;
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        struct ledger_log *log = l->logs[i];
+        if (log->cluster != c->cluster || log->topic[0] != 'v') continue;
+        log->is_deleted = meta_topic_by_id(image, log->topic_id) == NULL;
+    }
+}
+
+void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
+{
+    const struct cluster_node *n = cluster_node_of(c, node);
+    if (n == NULL || c->ledger->sim == NULL) return;
+
+    if (!n->is_broker) follow_deletions(ledger_cluster(c), n->controller);
+    if (n->is_broker && actor > 0) commits_after_turn(ledger_cluster(c), n, actor - 1);
+}
+
+struct ledger_counts ledger_counts(const struct cluster *c)
+{
+    const struct ledger *l = c->ledger;
+    struct ledger_counts counts = l->counts;
+    for (uint32_t i = 0; i < l->log_count && l->statement_count > 0; i++) {
+        for (uint32_t k = 0; k < l->logs[i]->count; k++) {
+            const struct ledger_entry *e = l->logs[i]->entries[k];
+            uint16_t covered = e->batch.records & (uint16_t)~reports_omit(e, e->batch.records);
+            counts.records_reported += (uint64_t)__builtin_popcount(covered);
+            counts.records_lost += (uint64_t)__builtin_popcount(e->lost);
+        }
+    }
+    return counts;
+}
+
+void ledger_join(struct cluster *c, const struct cluster *other)
+{
+    struct ledger *l = other != NULL ? other->ledger : zeroed(sizeof *l);
+    CHECK(l->cluster_count < LEDGER_CLUSTERS_MAX);
+
+    c->ledger = l;
+    l->sim = c->sim;
+    l->clusters[l->cluster_count++].cluster = c;
+    struct sim_watcher watcher = copies_watcher(l);
+    watcher.on_line = reports_on_line;
+    sim_watch(l->sim, watcher);
+}
+
+void ledger_leave(struct cluster *c)
+{
+    struct ledger *l = c->ledger;
+    if (l->sim != NULL) sim_watch(l->sim, (struct sim_watcher){0});
+    l->sim = NULL;
+    c->ledger = NULL;
+    if (++l->left_count < l->cluster_count) return;
+
+    for (uint32_t i = 0; i < l->cluster_count; i++) commits_close(&l->clusters[i]);
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        for (uint32_t k = 0; k < l->logs[i]->count; k++) free(l->logs[i]->entries[k]);
+        free(l->logs[i]->entries);
+        free(l->logs[i]);
+    }
+    free(l->logs);
+    free(l->records);
+    free(l->statements);
+    free(l);
+}

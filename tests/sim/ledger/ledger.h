@@ -1,0 +1,102 @@
+/* ledger.h -- every batch that was ever committed in a world, and three oracles that hold under any
+ * fault, also beyond the guarantees. A world has one ledger; each of its clusters points to it.
+ *
+ *   [destroyed]  The product destroys neither the last copy of a committed record nor the last
+ *                durable one, unless that was asked for (copies.c).
+ *   [untrue]     A consumer reads only records that were produced to the partition, none of an
+ *                aborted transaction, and no value whose tombstone is gone. It passes no gap that
+ *                was neither asked for nor reported (passes.c).
+ *   [unreported] If a committed record can no longer be read, the product has named its partition
+ *                and offset (reports.c).
+ *
+ * A *log* is a partition of one topic ID in one cluster. Its *entries* are the batches that a
+ * leader had below its high watermark, that were acknowledged with acks=all, or that the reader
+ * got. The ledger follows no metadata, so epochs may repeat and several entries may have the same
+ * offset.
+ *
+ * Retention, compaction and the expiry of set-aside copies are derived from the settings and the
+ * true time (asked.c). The harness must announce what a *command* asks for, before it runs it.
+ *
+ * Faults need no announcement: only the calls of processes and the requests to the bucket are
+ * judged. Copies are looked for on the disks of all hosts and in the buckets of all clusters. A
+ * disk or object that the harness keeps elsewhere is no copy until it is back.
+ *
+ * Topics whose names begin with _, d, r or u are left out (topic_is_internal()).
+ */
+#ifndef TESTS_SIM_LEDGER_LEDGER_H
+#define TESTS_SIM_LEDGER_LEDGER_H
+
+#include "tests/sim/cluster/cluster.h"
+
+#define LEDGER_NO_END INT64_MAX
+
+/* clang-format off */
+#define LEDGER_COUNTS(X)                                                                        \
+    X(entries) X(searches) X(passes) X(records_read) X(statements) X(open_statements)           \
+    X(statements_from_0) X(records_lost) X(records_reported) X(hanging_partitions)
+/* clang-format on */
+
+/* `open_statements` have no end offset. `records_reported` are committed records that a statement
+ * covers, and `records_lost` those of them that the last pass did not find. */
+struct ledger_counts {
+#define X(name) uint64_t name;
+    LEDGER_COUNTS(X)
+#undef X
+};
+
+struct ledger_log;
+
+/* ---- For the run. ---- */
+
+/* Adds a cluster to the ledger of `other`, or to a new one if that is NULL. Sets c->ledger. */
+void ledger_join(struct cluster *c, const struct cluster *other);
+/* Before the cluster is closed. The first call ends all checks; the last one frees the ledger. */
+void ledger_leave(struct cluster *c);
+void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor);
+struct ledger_counts ledger_counts(const struct cluster *c);
+
+/* Returns the log, and adds it if it is new. It lives as long as the ledger. */
+struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const char *topic,
+                              int32_t number);
+
+/* ---- For clients. Record IDs are unique in the world (history.h). ---- */
+
+/* Returns the first ID that no record has. */
+uint64_t ledger_next_id(const struct cluster *c);
+void ledger_produced(struct ledger_log *log, uint64_t first_id, uint32_t count);
+/* Their producer will never ask to commit their transaction. */
+void ledger_will_abort(struct ledger_log *log, uint64_t first_id, uint32_t count);
+/* The batch, as it was sent, is acknowledged with acks=all. */
+void ledger_acked(struct ledger_log *log, struct slice batch, int64_t base_offset);
+/* Returns the time of the last such call; 0: there was none. */
+uint64_t ledger_acked_us(const struct ledger_log *log);
+
+/* ---- What commands ask for. ---- */
+
+/* DeleteRecords, or `topics trim`. */
+void ledger_asked_trim(struct ledger_log *log, int64_t before);
+/* The deletion of the topic, or a command that discards the log's records. */
+void ledger_asked_delete(struct ledger_log *log);
+/* remote.log.delete.on.disable: records that are only in the bucket may go. */
+void ledger_asked_untier(struct cluster *c, const char *topic);
+
+/* A restore, or a copy of the cluster, has made `to` from `from`. It may hold records that were
+ * produced there, and must serve or report those below `end`. With `replaces`, nobody needs to
+ * read `from` any more. Mirrors need no such call. */
+void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end, bool replaces);
+
+/* ---- What the product reports. ---- */
+
+/* A command's output says that the offsets [from, to) of a partition are or may be lost. It counts
+ * for the records that are committed by now, under any ID of that topic. The ledger reads the logs
+ * of the nodes itself; reports.c has the table of those lines. */
+void ledger_reported(struct cluster *c, const char *topic, int32_t number, int64_t from,
+                     int64_t to);
+
+/* ---- Faults. ---- */
+
+/* The harness is about to delete or damage an object for good. For a moment, the product cannot
+ * know that, and may still rely on it. The world does the same for all faults of disks. */
+void ledger_before_object_fault(struct cluster *c, const struct sim_object *object);
+
+#endif

@@ -1,0 +1,166 @@
+/* ledger_state.h -- the state of the ledger. Only the files of this directory include it. */
+#ifndef TESTS_SIM_LEDGER_LEDGER_STATE_H
+#define TESTS_SIM_LEDGER_LEDGER_STATE_H
+
+#include "tests/sim/cluster/history.h"
+#include "tests/sim/ledger/ledger.h"
+#include "tests/sim/world/sim_watch.h"
+
+#define LEDGER_CLUSTERS_MAX 4
+#define LEDGER_UNTIERED_MAX 16
+
+_Static_assert(HISTORY_BATCH_RECORDS_MAX <= 16, "a mask has a bit per record of a batch");
+
+/* The records of a batch, as masks by offset delta. */
+struct ledger_batch {
+    uint64_t first_id;
+    uint16_t records;
+    uint16_t tombstones;
+    bool is_keyed; /* With history_key(). */
+};
+
+enum ledger_outcome { LEDGER_OPEN, LEDGER_COMMITTED, LEDGER_ABORTED };
+
+struct ledger_entry {
+    struct ledger_log *log;
+    struct ledger_entry *same_id; /* The next one with this first ID, in any log. */
+    struct ledger_batch batch;
+    uint32_t index; /* In its log. */
+    int64_t base_offset;
+    int64_t timestamp_ms;
+    uint64_t bytes_before; /* Committed in its log. */
+    uint64_t committed_us;
+    int32_t leader_epoch;        /* Of the leader that had it first. */
+    enum ledger_outcome outcome; /* By the first marker. Without a transaction: committed. */
+    int64_t marker_offset;       /* Of that marker; -1: none. */
+    bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
+    uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
+    uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
+    /* Of the reader. */
+    uint64_t pass;    /* The last one that has found it, */
+    uint16_t found;   /* with these records. */
+    uint16_t skipped; /* A pass has gone past these, and they were not asked for. */
+    uint16_t lost;    /* Counted in records_lost. */
+};
+
+/* A tombstone that a pass has found to be gone. */
+struct ledger_deletion {
+    const struct ledger_entry *entry; /* NULL: none. */
+    int64_t offset;
+    uint64_t gone_us;
+};
+
+struct ledger_log {
+    struct ledger *ledger;
+    struct cluster *cluster;
+    struct uuid topic_id;
+    char topic[32];
+    int32_t number;
+    const struct ledger_log *parent; /* ledger_inherit() */
+    uint32_t count;
+    uint32_t capacity;
+    struct ledger_entry **entries; /* In the order in which they were committed. */
+    uint64_t bytes;                /* Of those, and of markers. */
+    int64_t seen_end;
+    uint64_t acked_us;
+    /* The settings under which the least must be kept, of all that it has had. -1: no limit. */
+    int64_t retention_ms;
+    int64_t retention_bytes;
+    int64_t delete_retention_ms; /* -1: it was never compacted. */
+    bool is_mirrored;
+    bool was_mirrored;
+    int64_t uncommitted_max; /* Records of a replica above its high watermark. */
+    int64_t local_start_max;
+    /* Commands. */
+    int64_t trim_before;
+    uint64_t trim_us;
+    bool is_deleted;
+    bool is_replaced;
+    /* Of the reader. */
+    uint32_t final_passes;
+    struct ledger_deletion deletions[HISTORY_KEYS];
+};
+
+struct ledger_record {
+    struct ledger_log *produced_to;
+    struct ledger_entry *entries; /* If it is the first of its batch. */
+    bool will_abort;
+};
+
+struct ledger_statement {
+    const struct cluster *cluster;
+    char topic[32];
+    int32_t number;
+    int64_t from;
+    int64_t to;
+    uint64_t made_us;
+};
+
+struct ledger_cluster {
+    struct cluster *cluster;
+    uint64_t image_index; /* The metadata in which deletions were last looked for, */
+    uint32_t log_count;   /* and for how many logs. */
+    struct leader_scans *scans;
+    uint32_t untiered_count;
+    char untiered[LEDGER_UNTIERED_MAX][32];
+};
+
+struct ledger {
+    struct sim *sim; /* NULL: the checks have ended. */
+    uint32_t cluster_count;
+    uint32_t left_count;
+    struct ledger_cluster clusters[LEDGER_CLUSTERS_MAX];
+    uint32_t log_count;
+    uint32_t log_capacity;
+    struct ledger_log **logs;
+    uint64_t record_count;
+    uint64_t record_capacity;
+    struct ledger_record *records; /* By ID. */
+    uint32_t statement_count;
+    uint32_t statement_capacity;
+    struct ledger_statement *statements;
+    uint64_t pass_count;
+    struct ledger_counts counts;
+};
+
+/* entries.c */
+struct ledger_cluster *ledger_cluster(const struct cluster *c);
+bool ledger_follows(const char *topic);
+/* Returns false unless the batch is intact and has records of the simulator's producers. */
+bool ledger_parse(const struct ledger *l, struct slice batch, struct ledger_batch *out);
+struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id,
+                                 int64_t base_offset);
+/* Returns the entry of a committed batch, and adds it if it is new. */
+struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,
+                                const struct record_batch_header *header, int32_t leader_epoch);
+
+/* commits.c */
+void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard);
+void commits_close(struct ledger_cluster *c);
+
+/* asked.c. Returns those of the entry's `records` that must still exist. */
+uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
+
+/* copies.c. Returns the hooks for everything but log lines. */
+struct sim_watcher copies_watcher(struct ledger *l);
+
+/* reports.c */
+void reports_on_line(void *ledger, struct sim_node *node, const char *text);
+/* Returns whether a statement names this offset of the entry's log, and is not older than it. */
+bool reports_cover(const struct ledger_entry *e, int64_t offset);
+/* Returns those of the entry's `records` that no statement covers. */
+uint16_t reports_omit(const struct ledger_entry *e, uint16_t records);
+bool reports_have_any_since(const struct ledger_log *log, uint64_t since_us);
+
+static inline uint32_t mask_first(uint16_t mask)
+{
+    return (uint32_t)__builtin_ctz(mask);
+}
+
+/* Removes the lowest bit. */
+static inline uint16_t mask_rest(uint16_t mask)
+{
+    return (uint16_t)(mask & (mask - 1));
+}
+
+#endif

@@ -1,0 +1,58 @@
+/* mistakes.h -- the mistakes phase, for run.c. It follows the final check, on the same clusters and
+ * data, and goes beyond the guarantees. mistake.h says how to add a mistake.
+ *
+ * 1. cluster.is_past_guarantees is set. The clients of the earlier phases stop, and the oracles of
+ *    oracles.h end. The ledger's go on (ledger.h). So do [crash], [halt] and [answers].
+ * 2. Writers and moves begin, and the nemesis resumes at a third of its rate.
+ * 3. Two to four mistakes are made. Each lasts a while, and its remedy begins some time after that.
+ *    They overlap.
+ * 4. The faults end. The remedies go on until every partition has a leader and a complete ISR, and
+ *    accepts records ([liveness]).
+ * 5. The reader reads everything.
+ */
+#ifndef TESTS_SIM_MISTAKES_MISTAKES_H
+#define TESTS_SIM_MISTAKES_MISTAKES_H
+
+#include "tests/sim/cluster/cluster.h"
+
+/* A row X(name) needs a `const struct mistake_type mistake_name`. */
+/* clang-format off */
+#define MISTAKES(X)     \
+    X(lost_disks)       \
+    X(late_replica)     \
+    X(power_failure)
+
+#define REMEDIES(X)     \
+    X(unclean_election)
+
+#define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)
+
+enum mistake_kind {
+#define X(name) MISTAKE_##name,
+    MISTAKES(X)
+#undef X
+    MISTAKE_KIND_COUNT
+};
+
+struct mistake_counts {
+#define X(name) uint64_t name;
+    MISTAKE_COUNTS(X)
+#undef X
+};
+/* clang-format on */
+
+_Static_assert(MISTAKE_KIND_COUNT <= 64, "cluster_options.mistake_kinds has a bit for each");
+
+struct mistakes;
+
+/* Runs the phase for the cluster and its peer, if the options have one. Returns false on a
+ * violation. It sets r->mistakes. */
+bool mistakes_run(struct run *r);
+
+/* These accept NULL. */
+bool mistakes_expect_halt(const struct mistakes *m, const char *why);
+struct mistake_counts mistakes_counts(const struct mistakes *m);
+void mistakes_print(const struct mistakes *m, FILE *to);
+void mistakes_close(struct mistakes *m); /* After the world. */
+
+#endif

@@ -1,0 +1,98 @@
+#include "tests/sim/mistakes/mover.h"
+
+#include "common/base/zeroed.h"
+#include "proto/msg/cluster/alter_partition_reassignments.h"
+#include "proto/msg/cluster/elect_leaders.h"
+#include "tests/sim/clients/admin_moves.h"
+
+#define PAUSE_MAX_MS 3000
+#define TIMEOUT_MS 3000
+
+struct mover {
+    struct client c; /* First. */
+    uint64_t next_ms;
+    bool wants_election;
+    char topic[32];
+    int32_t number;
+    struct id_set replicas; /* Empty: no move is asked for. */
+};
+
+static struct mover *mover_of(struct client *c)
+{
+    return (struct mover *)c;
+}
+
+void mover_assign(struct client *c, const char *topic, int32_t number, struct id_set replicas)
+{
+    struct mover *m = mover_of(c);
+    (void)snprintf(m->topic, sizeof m->topic, "%s", topic);
+    m->number = number;
+    m->replicas = replicas;
+    sim_node_wake(c->node);
+}
+
+void mover_elect_unclean(struct client *c)
+{
+    mover_of(c)->wants_election = true;
+    sim_node_wake(c->node);
+}
+
+static void send_assignment(struct mover *m)
+{
+    struct alter_reassignments_request_partition partition = {
+        .partition_index = m->number, .replicas = {m->replicas.ids, (int32_t)m->replicas.count}};
+    struct alter_reassignments_request_topic topic = {.name = slice_of_text(m->topic),
+                                                      .partitions = {&partition, 1}};
+    struct alter_reassignments_request q;
+    kafka_defaults(&schema_alter_reassignments_request, &q);
+    q.timeout_ms = TIMEOUT_MS;
+    q.topics = (struct array){&topic, 1};
+    (void)client_send(&m->c, client_any_broker(&m->c), KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, &q,
+                      NULL, true);
+}
+
+static void send_election(struct client *c)
+{
+    struct elect_leaders_request q = {
+        .election_type = ELECTION_UNCLEAN, .topic_partitions.count = -1, .timeout_ms = TIMEOUT_MS};
+    (void)client_send(c, client_any_broker(c), KAFKA_API_ELECT_LEADERS, &q, NULL, true);
+}
+
+static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context)
+{
+    (void)c, (void)broker, (void)api, (void)message, (void)context; /* The metadata show it. */
+}
+
+static uint64_t turn(struct client *c)
+{
+    struct mover *m = mover_of(c);
+    uint64_t now = env_now_ms(c->env);
+    if (m->wants_election) send_election(c);
+    if (m->replicas.count > 0) send_assignment(m);
+    m->wants_election = false;
+    m->replicas.count = 0;
+    if (c->is_quiet) return ENV_NEVER;
+    if (now < m->next_ms) return m->next_ms;
+
+    if (c->topic_count > 0)
+        (void)admin_move(c, &c->topics[prng_range(&c->prng, 0, c->topic_count - 1)]);
+    m->next_ms = now + prng_range(&c->prng, 1, PAUSE_MAX_MS);
+    return m->next_ms;
+}
+
+static void close_mover(struct client *c)
+{
+    free(mover_of(c));
+}
+
+static const struct client_kind kind = {
+    .on_response = on_response, .turn = turn, .close = close_mover};
+
+struct client *mover_open(struct cluster *cluster)
+{
+    struct mover *m = zeroed(sizeof *m);
+    m->c.kind = &kind;
+    client_open(&m->c, cluster, NULL, "mover", 14300);
+    return &m->c;
+}

@@ -1,0 +1,14 @@
+/* mover.h -- the admin client of the mistakes phase. Until it is quiet, it moves random partitions.
+ */
+#ifndef TESTS_SIM_MISTAKES_MOVER_H
+#define TESTS_SIM_MISTAKES_MOVER_H
+
+#include "tests/sim/clients/client.h"
+
+struct client *mover_open(struct cluster *cluster);
+
+/* Each asks for one request, which may fail. It replaces an earlier one that is not sent yet. */
+void mover_assign(struct client *c, const char *topic, int32_t number, struct id_set replicas);
+void mover_elect_unclean(struct client *c);
+
+#endif

@@ -1,0 +1,394 @@
+/* The schedule of the mistakes phase, and its checks. */
+#include <string.h>
+
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "tests/sim/ledger/ledger.h"
+#include "tests/sim/ledger/reader.h"
+#include "tests/sim/mistakes/mistake.h"
+#include "tests/sim/mistakes/mover.h"
+#include "tests/sim/mistakes/writer.h"
+
+#define MADE_MAX 4
+#define SITES_MAX 4
+#define WRITERS_MAX 4
+#define DRAWS_MAX 16
+#define STEP_MS 250u
+#define PAUSE_MAX_MS 5000u /* Before a mistake, before its end, and before its remedy. */
+#define PATIENCE_MS 4000u  /* From the start of the last remedy until the faults end. */
+#define REMEDY_MAX_MS 180000u
+#define FAULTS_SLOWER 3
+
+static const struct {
+    const char *name;
+    const struct mistake_type *type;
+    size_t count_at; /* In struct mistake_counts. */
+} KINDS[] = {
+#define X(name) {#name, &mistake_##name, offsetof(struct mistake_counts, name)},
+    MISTAKES(X)
+#undef X
+};
+
+/* A cluster, and its clients of this phase. */
+struct site {
+    struct run *run;
+    struct client *mover;
+    uint32_t writer_count;
+    struct client *writers[WRITERS_MAX];
+    bool is_retired;
+};
+
+struct made {
+    struct mistake mistake;
+    enum mistake_kind kind;
+    uint64_t made_us;
+    uint64_t end_us;
+    uint64_t remedy_us;
+    bool has_ended;
+};
+
+struct mistakes {
+    struct sim *sim;
+    struct prng prng;
+    uint32_t site_count;
+    struct site sites[SITES_MAX];
+    uint32_t made_count;
+    struct made made[MADE_MAX];
+    const struct mistake_type *making; /* NULL: none. */
+    struct mistake_counts counts;
+    uint64_t healthy_us; /* Since when all clusters are healthy; 0: they are not. */
+    char waits_for[320];
+};
+
+void cluster_options_mistakes(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x6d697374616b65u);
+    o->mistake_count = (uint32_t)prng_range(&p, 2, MADE_MAX);
+    o->mistake_kinds = UINT64_MAX;
+    o->has_reader = true;
+}
+
+/* ---- Clusters. ---- */
+
+static struct site *site_of(struct mistakes *m, const struct run *r)
+{
+    uint32_t i = 0;
+    while (i < m->site_count && m->sites[i].run != r) i++;
+    CHECK(i < m->site_count);
+    return &m->sites[i];
+}
+
+static void resume_faults(struct run *r)
+{
+    struct cluster_options *o = &r->cluster.options;
+    o->fault_pause_ms *= FAULTS_SLOWER;
+    o->disk_pause_ms *= FAULTS_SLOWER;
+    o->shutdown_pause_ms *= FAULTS_SLOWER;
+    /* It needs the committed log, to choose a batch of which another replica has a valid copy. */
+    o->weights[FAULT_corruption] = 0;
+    if (r->nemesis.cluster == NULL) nemesis_open(&r->nemesis, &r->cluster, &r->oracles);
+    r->nemesis.may_resume = true;
+    nemesis_resume(&r->nemesis);
+    if (o->tier.is_on) r->cluster.s3.faults = o->tier.faults;
+}
+
+static void add_site(struct mistakes *m, struct run *r)
+{
+    CHECK(m->site_count < SITES_MAX);
+    struct cluster *c = &r->cluster;
+    struct site *s = &m->sites[m->site_count++];
+    c->is_past_guarantees = true;
+    *s = (struct site){.run = r, .mover = mover_open(c)};
+    if (r->reader == NULL) r->reader = reader_open(c);
+    s->writer_count = c->options.txn_id_count > 0 ? WRITERS_MAX : WRITERS_MAX / 2;
+    for (uint32_t i = 0; i < s->writer_count; i++)
+        s->writers[i] = writer_open(c, i, i >= WRITERS_MAX / 2);
+    resume_faults(r);
+}
+
+void mistake_add_cluster(struct mistake *m, struct run *r)
+{
+    add_site(m->phase, r);
+}
+
+static void stop_writers(struct site *s)
+{
+    s->mover->is_quiet = true;
+    for (uint32_t i = 0; i < s->writer_count; i++) s->writers[i]->is_quiet = true;
+}
+
+void mistake_retire_cluster(struct mistake *m, struct run *r)
+{
+    struct site *s = site_of(m->phase, r);
+    s->is_retired = true;
+    r->nemesis.is_over = true;
+    stop_writers(s);
+}
+
+struct client *mistake_mover(const struct mistake *m)
+{
+    return site_of(m->phase, m->run)->mover;
+}
+
+/* ---- For the mistakes. ---- */
+
+bool mistake_wait(struct mistake *m, uint64_t ms)
+{
+    return sim_run_for_ms(m->phase->sim, ms);
+}
+
+void mistake_hold(struct cluster_node *n)
+{
+    n->busy++;
+    sim_node_kill(n->node);
+}
+
+void mistake_release(struct cluster_node *n)
+{
+    CHECK(n->busy > 0);
+    if (--n->busy == 0) cluster_start(n);
+}
+
+const struct meta_topic *mistake_draw_partition(struct mistake *m, int32_t *number)
+{
+    const struct meta_topic *chosen = NULL, *t = m->run->oracles.committed_image.topics_by_name;
+    for (uint64_t seen = 0; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count && t->name[0] == 't'; i++) {
+            if (prng_range(&m->prng, 0, seen++) > 0) continue;
+            chosen = t;
+            *number = (int32_t)i;
+        }
+    }
+    return chosen;
+}
+
+/* ---- Steps. ---- */
+
+static uint64_t draw_time(struct mistakes *m, uint64_t after_us)
+{
+    return after_us + prng_range(&m->prng, 0, PAUSE_MAX_MS) * 1000;
+}
+
+static bool try_mistake(struct mistakes *m, enum mistake_kind kind, struct site *site)
+{
+    const struct mistake_type *type = KINDS[kind].type;
+    struct made *made = &m->made[m->made_count];
+    struct mistake *it = &made->mistake;
+    if (site->is_retired || (site->run->cluster.options.mistake_kinds >> kind & 1) == 0)
+        return false;
+
+    *made = (struct made){.kind = kind, .made_us = sim_now_us(m->sim)};
+    *it = (struct mistake){.type = type, .phase = m, .run = site->run, .counts = &m->counts};
+    it->prng = prng_from_seed(prng_range(&m->prng, 0, UINT32_MAX));
+    if (type->applies != NULL && !type->applies(it)) return false;
+
+    it->state = zeroed(type->state_size + 1);
+    m->making = type;
+    bool is_made = type->make(it) || sim_violated(m->sim) != NULL;
+    m->making = NULL;
+    if (!is_made) {
+        free(it->state);
+        return false;
+    }
+    ++*(uint64_t *)(void *)((char *)&m->counts + KINDS[kind].count_at);
+    made->end_us = draw_time(m, sim_now_us(m->sim));
+    made->remedy_us = draw_time(m, made->end_us);
+    m->made_count++;
+    return true;
+}
+
+static void make_any(struct mistakes *m)
+{
+    for (uint32_t i = 0; i < DRAWS_MAX; i++) {
+        enum mistake_kind kind = (enum mistake_kind)prng_range(&m->prng, 0, MISTAKE_KIND_COUNT - 1);
+        if (try_mistake(m, kind, &m->sites[prng_range(&m->prng, 0, m->site_count - 1)])) return;
+    }
+}
+
+/* As a service manager does. */
+static void start_halted(struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->options.controller_count + c->options.broker_count; i++) {
+        uint32_t count = c->options.controller_count;
+        struct cluster_node *n = i < count ? &c->controllers[i] : &c->brokers[i - count];
+        if (n->busy == 0 && !n->is_full && !n->is_broken) cluster_start(n);
+    }
+}
+
+/* Ends the mistakes and runs the remedies that are due. Returns what a remedy waits for, or NULL.
+ */
+static const char *step(struct mistakes *m)
+{
+    const char *left = NULL;
+    (void)sim_run_for_ms(m->sim, STEP_MS);
+    for (uint32_t i = 0; i < m->made_count && sim_violated(m->sim) == NULL; i++) {
+        struct made *made = &m->made[i];
+        const struct mistake_type *type = made->mistake.type;
+        if (sim_now_us(m->sim) < made->end_us) continue;
+        if (!made->has_ended && type->end != NULL) type->end(&made->mistake);
+        made->has_ended = true;
+        if (sim_now_us(m->sim) < made->remedy_us || type->remedy == NULL) continue;
+        const char *own = type->remedy(&made->mistake);
+        if (left == NULL) left = own;
+    }
+    for (uint32_t i = 0; i < m->site_count; i++) {
+        if (!m->sites[i].is_retired) start_halted(&m->sites[i].run->cluster);
+    }
+    return left;
+}
+
+static bool step_until(struct mistakes *m, uint64_t time_us)
+{
+    while (sim_violated(m->sim) == NULL && sim_now_us(m->sim) < time_us) (void)step(m);
+    return sim_violated(m->sim) == NULL;
+}
+
+/* ---- The end. ---- */
+
+static const char *find_refusing(struct mistakes *m, struct run *r)
+{
+    const struct meta_topic *t = r->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        if (t->name[0] != 't' || meta_topic_is_mirrored(t)) continue;
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            if (ledger_acked_us(ledger_log(&r->cluster, t->id, t->name, (int32_t)i)) >
+                m->healthy_us)
+                continue;
+            (void)snprintf(m->waits_for, sizeof m->waits_for, "%s-%u accepts no records", t->name,
+                           i);
+            return m->waits_for;
+        }
+    }
+    return NULL;
+}
+
+/* Returns NULL if all clusters are healthy and, with `needs_records`, have accepted records since.
+ */
+static const char *find_unhealthy(struct mistakes *m, bool needs_records)
+{
+    const char *left = NULL;
+    for (uint32_t i = 0; i < m->site_count && left == NULL; i++) {
+        if (!m->sites[i].is_retired) left = run_find_unhealthy(m->sites[i].run);
+    }
+    if (left == NULL && m->healthy_us == 0) m->healthy_us = sim_now_us(m->sim);
+    for (uint32_t i = 0; i < m->site_count && left == NULL && needs_records; i++) {
+        if (!m->sites[i].is_retired) left = find_refusing(m, m->sites[i].run);
+    }
+    return left;
+}
+
+static bool await_service(struct mistakes *m, bool needs_records)
+{
+    uint64_t end_us = sim_now_us(m->sim) + REMEDY_MAX_MS * 1000ull;
+    while (sim_violated(m->sim) == NULL) {
+        const char *left = step(m);
+        if (left == NULL) left = find_unhealthy(m, needs_records);
+        if (left == NULL) break;
+        if (sim_now_us(m->sim) < end_us) continue;
+        sim_violation(m->sim, "[liveness] the remedies took more than %u ms: %s", REMEDY_MAX_MS,
+                      left);
+    }
+    return sim_violated(m->sim) == NULL;
+}
+
+static void end_faults(struct site *s)
+{
+    struct run *r = s->run;
+    s->mover->is_quiet = true;
+    for (uint32_t i = 0; i < s->writer_count; i++) s->writers[i]->is_slow = true;
+    nemesis_end(&r->nemesis);
+    if (r->cluster.options.tier.is_on)
+        r->cluster.s3.faults = (struct sim_s3_faults){.delay_max_ms = 10};
+}
+
+static bool recover(struct mistakes *m)
+{
+    uint64_t last_us = 0;
+    for (uint32_t i = 0; i < m->made_count; i++) {
+        if (m->made[i].remedy_us > last_us) last_us = m->made[i].remedy_us;
+    }
+    if (!step_until(m, last_us + PATIENCE_MS * 1000ull)) return false;
+
+    for (uint32_t i = 0; i < m->site_count; i++) {
+        if (!m->sites[i].is_retired) end_faults(&m->sites[i]);
+    }
+    if (!await_service(m, true)) return false;
+
+    for (uint32_t i = 0; i < m->site_count; i++) stop_writers(&m->sites[i]);
+    return await_service(m, false);
+}
+
+bool mistakes_run(struct run *r)
+{
+    uint32_t count = r->cluster.options.mistake_count;
+    if (count == 0) return true;
+    CHECK(count <= MADE_MAX);
+
+    struct mistakes *m = r->mistakes = zeroed(sizeof *m);
+    m->sim = r->cluster.sim;
+    m->prng = sim_prng(m->sim, 14200);
+    add_site(m, r);
+    if (r->peer != NULL) add_site(m, r->peer);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!step_until(m, draw_time(m, sim_now_us(m->sim)))) return false;
+        make_any(m);
+    }
+    if (!recover(m)) return false;
+
+    for (uint32_t i = 0; i < m->site_count; i++) {
+        if (!m->sites[i].is_retired && !reader_read_all(m->sites[i].run->reader)) return false;
+    }
+    return true;
+}
+
+/* ---- For the run. ---- */
+
+static bool names_halt(const struct mistake_type *type, const char *why)
+{
+    for (uint32_t i = 0; type != NULL && i < MISTAKE_HALTS_MAX; i++) {
+        if (type->halts[i] != NULL && strstr(why, type->halts[i]) != NULL) return true;
+    }
+    return false;
+}
+
+bool mistakes_expect_halt(const struct mistakes *m, const char *why)
+{
+    for (uint32_t i = 0; m != NULL && i < m->made_count; i++) {
+        if (names_halt(m->made[i].mistake.type, why)) return true;
+    }
+    return m != NULL && names_halt(m->making, why);
+}
+
+struct mistake_counts mistakes_counts(const struct mistakes *m)
+{
+    return m == NULL ? (struct mistake_counts){0} : m->counts;
+}
+
+void mistakes_print(const struct mistakes *m, FILE *to)
+{
+    for (uint32_t i = 0; m != NULL && i < m->made_count; i++) {
+        const struct made *made = &m->made[i];
+        (void)fprintf(to, "mistake: %s%s at %llu ms, until %llu ms; its remedy from %llu ms on\n",
+                      made->mistake.run->cluster.options.prefix, KINDS[made->kind].name,
+                      (unsigned long long)(made->made_us / 1000),
+                      (unsigned long long)(made->end_us / 1000),
+                      (unsigned long long)(made->remedy_us / 1000));
+    }
+}
+
+void mistakes_close(struct mistakes *m)
+{
+    if (m == NULL) return;
+
+    for (uint32_t i = 0; i < m->site_count; i++) {
+        client_close(m->sites[i].mover);
+        for (uint32_t k = 0; k < m->sites[i].writer_count; k++)
+            client_close(m->sites[i].writers[k]);
+    }
+    for (uint32_t i = 0; i < m->made_count; i++) {
+        struct mistake *it = &m->made[i].mistake;
+        if (it->type->close != NULL) it->type->close(it);
+        free(it->state);
+    }
+    free(m);
+}
