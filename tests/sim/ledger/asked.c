@@ -28,7 +28,7 @@ static bool is_past_retention(const struct ledger_entry *e)
     return is_older(e, log->retention_ms);
 }
 
-static bool is_untiered(const struct ledger_log *log)
+bool asked_untier(const struct ledger_log *log)
 {
     const struct ledger_cluster *c = ledger_cluster(log->cluster);
     for (uint32_t i = 0; i < c->untiered_count; i++) {
@@ -67,7 +67,7 @@ static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
     if (log->is_deleted || is_past_retention(e)) return 0;
 
     int64_t start = e->committed_us <= log->trim_us + REQUEST_MAX_US ? log->trim_before : 0;
-    if (log->local_start_max > start && is_untiered(log)) start = log->local_start_max;
+    if (log->local_start_max > start && asked_untier(log)) start = log->local_start_max;
     for (uint16_t left = records; left != 0; left = mask_rest(left)) {
         uint32_t place = mask_first(left);
         if (e->base_offset + place < start || is_compacted(e, place))

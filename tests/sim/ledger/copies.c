@@ -236,6 +236,8 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     records = asked_to_keep(e, records);
     if (records == 0) return;
 
+    /* The command has asked to delete the objects, whether or not the log is synced. */
+    if (s->object != NULL && asked_untier(e->log)) is_durable = false;
     if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
     if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
     s->wanted = grown32(s->wanted, s->count, &s->capacity, sizeof s->wanted[0]);

@@ -77,7 +77,7 @@ uint64_t ledger_acked_us(const struct ledger_log *log);
 void ledger_asked_trim(struct ledger_log *log, int64_t before);
 /* The deletion of the topic, or a command that discards the log's records. */
 void ledger_asked_delete(struct ledger_log *log);
-/* remote.log.delete.on.disable: records that are only in the bucket may go. */
+/* remote.log.delete.on.disable, or remote.log.copy.disable of a compacted topic: its objects go. */
 void ledger_asked_untier(struct cluster *c, const char *topic);
 
 /* A restore, or a copy of the cluster, has made `to` from `from`. It may hold records that were

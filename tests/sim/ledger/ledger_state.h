@@ -140,6 +140,7 @@ void commits_close(struct ledger_cluster *c);
 
 /* asked.c. Returns those of the entry's `records` that must still exist. */
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
+bool asked_untier(const struct ledger_log *log);
 
 /* copies.c. Returns the hooks for everything but log lines. */
 struct sim_watcher copies_watcher(struct ledger *l);

@@ -80,7 +80,8 @@ static bool send_switch(struct tier_client *t)
         .configs = {configs, MODE_KEYS}};
     struct incremental_alter_configs_request q = {.resources = {&resource, 1}};
     t->tiers->was_switched_off[index] |= mode == MODE_OFF;
-    if (mode == MODE_OFF) ledger_asked_untier(c->cluster, name);
+    bool drops_copy = mode == MODE_READ_ONLY && cluster_compacts(c->cluster, name);
+    if (mode == MODE_OFF || drops_copy) ledger_asked_untier(c->cluster, name);
     return client_send(c, client_any_broker(c), KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q, NULL,
                        true);
 }
