@@ -11,6 +11,7 @@
 #define TIERED_DURATION_MS 10000
 #define MIRROR_DURATION_MS 8000
 #define CLOCK_AHEAD_MS (INT64_C(1000) * 86400000)
+#define MISTAKES_DURATION_MS 4000
 
 #define X(name, scenario, seed, text) {#name, CANARY_##name, SCENARIO_##scenario, seed, text},
 const struct canary_case canary_cases[] = {CANARIES(X){.name = NULL}};
@@ -111,7 +112,7 @@ static void set_tiered_scenario(enum canary_scenario scenario, struct cluster_op
     options->fault_length_ms = 5000;
     options->topic_compacts[0] = scenario == SCENARIO_TIERED_COMPACTION;
     options->retention_bytes = 0;
-    t->retention_ms = 0;
+    options->retention_ms = 0;
     if (scenario == SCENARIO_TIERED_COMPACTION) {
         options->partition_count[0] = options->delete_retention_ms = 1;
         options->broker.cleaner_backoff_ms = 500;
@@ -158,6 +159,22 @@ static void set_share_clock(struct cluster_options *options)
     options->absence.clock_ahead_ms = CLOCK_AHEAD_MS;
 }
 
+static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_options *options)
+{
+    cluster_options_no_faults(options);
+    if (scenario == SCENARIO_MISTAKES_TRANSACTIONS) cluster_options_transactions(options);
+    for (uint32_t i = 0; i < options->topic_count && scenario == SCENARIO_MISTAKES_ONE_REPLICA; i++)
+        options->replication_factor[i] = options->topic_min_isr[i] = 1;
+    if (scenario == SCENARIO_MISTAKES_TIERED) {
+        cluster_options_tiered(options);
+        options->tier.faults.delay_max_ms = 300; /* Mistakes hit uploads in flight. */
+        options->tier.restores = options->tier.elects_unclean = false;
+    }
+    cluster_options_mistakes(options);
+    options->duration_ms = MISTAKES_DURATION_MS;
+    options->acked_min = 0;
+}
+
 void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     if (scenario == SCENARIO_DRAWN_BALANCER) cluster_options_balancer(options);
@@ -171,6 +188,7 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         cluster_options_mirror_absences(options);
         return;
     }
+    options->has_reader = false;
     options->disk_pause_ms = scenario == SCENARIO_DISK_FAULTS ? DISK_PAUSE_MS : 0;
     if (scenario == SCENARIO_DISK_FAULTS) cluster_options_scrub(options, DISK_SCRUB_MS);
     cluster_options_bulk(options, scenario == SCENARIO_BULK);
@@ -220,4 +238,6 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
     }
     if (scenario == SCENARIO_ABSENCES || scenario == SCENARIO_TIERED_ABSENCES)
         cluster_options_absences(options);
+    if (scenario >= SCENARIO_MISTAKES && scenario <= SCENARIO_MISTAKES_TIERED)
+        set_mistakes_scenario(scenario, options);
 }

@@ -8,6 +8,7 @@ test('raft_sim', executable('test_raft_sim', 'scenarios/test_raft_sim.c', includ
 sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 'world/sim_fs.c', 'world/sim_guest.c', 'world/sim_http.c', 'world/sim_jobs.c',
   'world/sim_net.c', 'world/sim_options.c', 'world/sim_pipe.c', 'world/sim_sched.c', 'world/sim_bucket.c', 'world/sim_s3.c',
   'world/sim_files.c',
+  'world/sim_hooks.c',
   include_directories: root)
 test('sim_world', executable('test_sim_world', 'scenarios/test_sim_world.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
@@ -28,6 +29,8 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'security/security_options.c', 'share/share_options.c', 'tiered/tier_options.c',
   'faults/operator_faults.c',
   'faults/absences.c', 'faults/absence_options.c', 'clients/mover.c', 'oracles/expiry.c', 'oracles/true_time.c',
+  'ledger/asked.c', 'ledger/commits.c', 'ledger/copies.c', 'ledger/entries.c', 'ledger/passes.c', 'ledger/reader.c', 'ledger/reports.c',
+  'mistakes/losses.c', 'mistakes/phase.c', 'mistakes/reassigner.c', 'mistakes/remedies.c', 'mistakes/writer.c',
   'balance_phase.c', 'oracles/balancer.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',
   'mirror/operator.c', 'mirror/probe_client.c', 'mirror/rewinds.c',

@@ -6,6 +6,7 @@
 #include "common/base/check.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/failure_report.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run_phases.h"
 #include "tests/sim/share/share_clients.h"
@@ -26,6 +27,7 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
 {
     struct run *r = run_of(arg, node);
     oracles_after_turn(&r->oracles, node, actor);
+    ledger_after_turn(&r->cluster, node, actor);
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
 }
 
@@ -51,6 +53,7 @@ static void on_down(void *arg, struct sim_node *node, const char *why)
     if (n != NULL && n->is_broken) is_expected = true;
     if (n != NULL && n->halt_cause != NULL && strstr(why, n->halt_cause) != NULL)
         is_expected = true;
+    if (mistakes_expect_halt(((struct run *)arg)->mistakes, why)) is_expected = true;
     if (was_disk_full && sim_now_us(r->cluster.sim) < n->full_until_us + HALT_GRACE_US)
         is_expected = true;
     if (is_expected || sim_violated(r->cluster.sim) != NULL) return;
@@ -79,6 +82,8 @@ static struct run_result result_of(struct run *r)
         .access = r->oracles.access.counts,
         .share = r->oracles.share.counts,
         .tiers = r->oracles.tiers.counts,
+        .ledger = ledger_counts(&r->cluster),
+        .mistakes = mistakes_counts(r->mistakes),
         .store = r->cluster.s3.counts,
         .world = *sim_counts(r->cluster.sim),
     };
@@ -93,7 +98,10 @@ static struct run_result result_of(struct run *r)
 
 static void close_cluster(struct run *r)
 {
+    ledger_leave(&r->cluster);
     cluster_close(&r->cluster);
+    mistakes_close(r->mistakes);
+    client_close(r->reader);
     client_close(r->admin);
     for (uint32_t i = 0; i < r->producer_count; i++) client_close(r->producers[i]);
     for (uint32_t i = 0; i < r->consumer_count; i++) client_close(r->consumers[i]);
@@ -138,6 +146,7 @@ static void print_clients(const struct run *r, FILE *out)
     for (uint32_t i = 0; i < r->worker_count; i++) share_member_print(r->workers[i], out);
     admin_print(r->admin, out);
     absences_print(&r->absences, out);
+    mistakes_print(r->mistakes, out);
 }
 
 static void print_failure(struct run *r, const char *violation, FILE *logs, FILE *failure_report)
@@ -172,6 +181,7 @@ static struct run *open_cluster(const struct cluster_options *options, struct ru
         r->peer = peer;
         cluster_open_in(&r->cluster, &o, peer->cluster.sim);
     }
+    ledger_join(&r->cluster, peer == NULL ? NULL : &peer->cluster);
     history_init(&r->history, &r->cluster);
     oracles_open(&r->oracles, &r->cluster, &r->history);
     if (o.access_pause_ms > 0)
@@ -239,7 +249,7 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
         if (options->mirror.is_on) mirror_options_print(options, print->out);
     }
     struct run *r = run_open(options);
-    if (run_start(r) && safety(r)) (void)run_finish(r);
+    if (run_start(r) && safety(r) && run_finish(r)) (void)mistakes_run(r);
     struct run_result result = run_conclude(r, print);
     run_close(r);
     return result;

@@ -7,7 +7,9 @@
 #include <stdio.h>
 
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_history.h"
+#include "tests/sim/mistakes/mistakes.h"
 #include "tests/sim/security/access_history.h"
 #include "tests/sim/share/share_history.h"
 #include "tests/sim/tiered/tier_history.h"
@@ -36,6 +38,8 @@ struct run_result {
     struct share_counts share;
     struct tier_counts tiers;
     struct mirror_counts mirror;
+    struct ledger_counts ledger;
+    struct mistake_counts mistakes;
     struct sim_s3_counts store;
     struct sim_counts world;
 };

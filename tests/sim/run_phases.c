@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "tests/sim/balance_phase.h"
+#include "tests/sim/ledger/reader.h"
 #include "tests/sim/oracles/final_check.h"
 #include "tests/sim/run_conditions.h"
 #include "tests/sim/share/share_clients.h"
@@ -94,6 +95,7 @@ bool run_start_cluster(struct run *r)
     absences_open(&r->absences, r);
     start_nodes(&r->cluster);
     r->admin = admin_open(&r->cluster, &r->history);
+    if (r->cluster.options.has_reader) r->reader = reader_open(&r->cluster);
     if (r->cluster.options.mirror.is_target) return start_target(r);
 
     open_admins(r);
@@ -288,11 +290,17 @@ bool run_await_health(struct run *r)
     return run_until(r, run_is_healthy, CONVERGE_MAX_MS, "[liveness] convergence");
 }
 
+const char *run_find_unhealthy(struct run *r)
+{
+    return run_is_healthy(r) ? NULL : r->waits_for;
+}
+
 bool run_finish_cluster(struct run *r)
 {
     rings_check(&r->rings, &r->cluster);
     if (!liveness(r)) return false;
     final_check(&r->cluster, &r->history, &r->oracles, &r->nemesis);
     rings_check(&r->rings, &r->cluster);
-    return sim_violated(r->cluster.sim) == NULL;
+    if (sim_violated(r->cluster.sim) != NULL) return false;
+    return r->reader == NULL || reader_read_all(r->reader);
 }

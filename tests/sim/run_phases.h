@@ -24,6 +24,8 @@ void run_maybe_restore(struct run *r);
 bool run_finish_cluster(struct run *r);
 /* Waits for run_is_healthy(). */
 bool run_await_health(struct run *r);
+/* Returns what that would wait for now, or NULL. */
+const char *run_find_unhealthy(struct run *r);
 
 /* The other clients of a target, after its promotion. The second call needs run_has_settings(). */
 void run_open_writers(struct run *r);

@@ -284,9 +284,20 @@ static uint64_t away_ms(const struct client *c)
     return until_us > now_us ? (until_us - now_us) / 1000 + 1 : 0;
 }
 
+static uint64_t stop(struct client *c, const struct env_event *events, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (events[i].kind == ENV_FRAME) buf_unref(events[i].buf);
+    }
+    env_stop(c->env);
+    return ENV_NEVER;
+}
+
 static uint64_t client_turn(void *actor, const struct env_event *events, uint32_t count)
 {
     struct client *c = actor;
+    if (c->needs_guarantees && c->cluster->is_past_guarantees) return stop(c, events, count);
+
     for (uint32_t i = 0; i < count; i++) on_event(c, &events[i]);
     if (away_ms(c) > 0) {
         for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) client_disconnect(c, i);
@@ -362,6 +373,7 @@ void client_open(struct client *c, struct cluster *cluster, struct history *hist
     c->cluster = cluster;
     c->history = history;
     c->port = CLUSTER_KAFKA_PORT;
+    c->needs_guarantees = !cluster->is_past_guarantees;
     (void)snprintf(c->name, sizeof c->name, "%s%s", cluster->options.prefix, name);
     c->prng = sim_prng(cluster->sim, cluster->options.salt + salt);
     c->may_use_topic_names = prng_chance(&c->prng, 1, 2);

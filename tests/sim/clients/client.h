@@ -85,6 +85,8 @@ struct client {
     bool is_slow;  /* Reduces the load so that lagging replicas can catch up. */
     bool is_quiet; /* The run is over: starts no new work. */
     uint64_t away_until_us; /* Until then it has no connections, and does nothing. */
+    /* It stops when the mistakes phase begins. True for a client that is opened before. */
+    bool needs_guarantees;
 
     /* While this is not 0, requests arrive that much later, and their responses are discarded. */
     uint64_t delay_ms;

@@ -308,7 +308,7 @@ struct topic_limits cluster_options_limits(const struct cluster_options *o, cons
 
     uint32_t bit = 1u << (topic[1] - '0');
     if (o->size_limited_topics & bit) limits.bytes = o->retention_bytes;
-    if (o->time_limited_topics & bit) limits.ms = o->tier.retention_ms;
+    if (o->time_limited_topics & bit) limits.ms = o->retention_ms;
     return limits;
 }
 

@@ -32,6 +32,7 @@
 #define CLUSTER_SASL_PORT 9094
 #define CLUSTER_CONTROLLER_ID(index) (101 + (index))
 
+struct ledger;
 struct partition;
 struct run;
 
@@ -120,14 +121,12 @@ struct tier_run_options {
     int64_t local_retention_bytes;
     int64_t local_retention_ms;
     int64_t upload_interval_ms;
-    int64_t retention_ms; /* Of time_limited_topics, also without tiers; 0: no limit. */
     uint32_t timeout_ms;  /* Of a request to the store. */
     uint32_t page_keys;   /* Of a listing. */
     struct sim_s3_faults faults;
     uint32_t outage_pause_ms; /* Between outages of the store, on average; 0: none. */
     uint32_t switch_pause_ms; /* Between switches of a topic's tiering; 0: none. */
     bool damages_objects;
-    bool has_tombstones;      /* In compacted topics, also without tiers. */
     bool converges_in_outage; /* The store is down when the other faults end. */
     bool elects_unclean;
     bool restores;
@@ -192,6 +191,8 @@ struct cluster_options {
     bool topic_never_deletes[CLUSTER_TOPICS_MAX]; /* Its cleanup.policy is only compact. */
     uint32_t delete_retention_ms; /* Of compacted topics. */
     uint32_t retention_bytes;     /* Of size_limited_topics; 0: no limit. */
+    int64_t retention_ms;         /* Of time_limited_topics; 0: no limit. */
+    bool has_tombstones;          /* In compacted topics. */
     uint32_t size_limited_topics; /* Bit per topic. */
     uint32_t time_limited_topics;
 
@@ -214,6 +215,9 @@ struct cluster_options {
     struct tier_run_options tier;
     struct mirror_run_options mirror;
     struct absence_options absence;
+    bool has_reader;        /* Of the ledger (ledger/reader.h). */
+    uint32_t mistake_count; /* 0: the run has no mistakes phase. */
+    uint64_t mistake_kinds; /* Bit per enum mistake_kind that may be drawn. */
 
     enum power power;
     uint32_t fault_pause_ms;            /* Between two faults, on average; 0: there are none. */
@@ -266,6 +270,8 @@ void mirror_options_print(const struct cluster_options *source, FILE *to);
 void cluster_options_balancer(struct cluster_options *o);
 /* Adds long absences and a wrong clock, and shortens the timers. Call it after all features. */
 void cluster_options_absences(struct cluster_options *o);
+/* Adds the mistakes phase (mistakes/mistakes.h). It changes no other phase. */
+void cluster_options_mistakes(struct cluster_options *o);
 /* No faults, and a network that loses nothing. */
 void cluster_options_no_faults(struct cluster_options *o);
 /* Brokers are configured for longer sessions than the controllers are. */
@@ -345,6 +351,10 @@ struct cluster {
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];
     bool has_corrupt; /* This run has injected corruption. */
     uint64_t clients_away_until_us; /* As away_until_us of each client. */
+
+    struct ledger *ledger; /* Of the world; NULL outside of runs. */
+    /* The mistakes phase has begun. The oracles and clients that need the guarantees have ended. */
+    bool is_past_guarantees;
 };
 
 /* The world's hooks must be set in options->world. Starts no node. */

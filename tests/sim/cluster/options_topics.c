@@ -21,7 +21,7 @@ void cluster_options_compaction(struct cluster_options *o)
         o->topic_compacts[i] = topics >> i & 1;
         o->topic_never_deletes[i] = o->topic_compacts[i] && prng_chance(&p, 1, 3);
     }
-    o->tier.has_tombstones = prng_chance(&p, 2, 3);
+    o->has_tombstones = prng_chance(&p, 2, 3);
     o->delete_retention_ms = (uint32_t)PICK(&p, 1, 1000, 5000, 5000, 86400000);
     o->broker.cleaner_backoff_ms = PICK(&p, 500, 1000, 5000, 15000);
 }
@@ -29,7 +29,7 @@ void cluster_options_compaction(struct cluster_options *o)
 void cluster_options_no_retention(struct cluster_options *o)
 {
     o->retention_bytes = 0;
-    o->tier.retention_ms = 0;
+    o->retention_ms = 0;
 }
 
 void cluster_options_retention(struct cluster_options *o)
@@ -46,7 +46,7 @@ void cluster_options_retention(struct cluster_options *o)
     }
     /* Neither is below the local retention of a tiered topic. */
     o->retention_bytes = (uint32_t)PICK(&p, 2000, 5000, 20000);
-    o->tier.retention_ms = (int64_t)PICK(&p, 5000, 15000);
+    o->retention_ms = (int64_t)PICK(&p, 5000, 15000);
     o->broker.retention_first_ms = o->broker.retention_check_ms = 1000;
 }
 
@@ -57,7 +57,7 @@ static void print_cleanup(const struct cluster_options *o, uint32_t index, FILE 
     if (o->topic_compacts[index]) {
         (void)fprintf(to, ", %s, %s %u ms",
                       o->topic_never_deletes[index] ? "compact" : "compact+delete",
-                      o->tier.has_tombstones ? "tombstones and markers stay" : "markers stay",
+                      o->has_tombstones ? "tombstones and markers stay" : "markers stay",
                       o->delete_retention_ms);
     }
     if (limits.bytes > 0) (void)fprintf(to, ", retention %u bytes", limits.bytes);

@@ -55,12 +55,12 @@ static void draw_topics(struct cluster_options *o, struct prng *p)
         o->topic_count = 2;
     }
     if (prng_chance(p, 3, 4)) o->topic_compacts[o->topic_count - 1] = true;
-    o->tier.has_tombstones = true;
-    if (o->tier.retention_ms == 0) {
+    o->has_tombstones = true;
+    if (o->retention_ms == 0) {
         if (o->topic_compacts[0] || o->retention_bytes > 0 || prng_chance(p, 1, 3)) return;
         o->time_limited_topics = 1;
     }
-    o->tier.retention_ms = draw(p, 5000, 12000);
+    o->retention_ms = draw(p, 5000, 12000);
 }
 
 static void raise_to(uint32_t *value, uint32_t min)

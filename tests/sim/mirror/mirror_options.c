@@ -102,10 +102,10 @@ void cluster_options_mirror_absences(struct cluster_options *o)
         m->absence_ms = draw_absence_ms(&p);
     }
     /* A topic is either compacted or limited by retention. */
-    bool has_retention = o->retention_bytes > 0 || o->tier.retention_ms > 0;
+    bool has_retention = o->retention_bytes > 0 || o->retention_ms > 0;
     if (o->topic_count > 1 || !has_retention) o->topic_compacts[o->topic_count - 1] = true;
     o->delete_retention_ms = CHOOSE(&p, 500, 1000, 3000);
-    o->tier.has_tombstones = true;
+    o->has_tombstones = true;
     o->broker.cleaner_backoff_ms = 500;
     o->duration_ms = SHORT_DURATION_MS;
 }
@@ -209,8 +209,6 @@ static void set_tiers(struct cluster_options *o)
         o->tier = drawn.tier;
         o->log_dir_count = drawn.log_dir_count;
     }
-    o->tier.retention_ms = source.retention_ms;
-    o->tier.has_tombstones = source.has_tombstones;
     if (source.restores) o->tier.restores = false; /* The mirror copies the restored topic. */
 }
 

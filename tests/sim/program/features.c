@@ -39,6 +39,7 @@ static const struct feature FEATURES[] = {
                                                              "some topics have a retention limit"},
     {"operator",     45, operator_faults_draw,         NULL, "mistakes that must lose nothing"},
     {"absences",     25, cluster_options_absences,     NULL, "absences that outlast all timers"},
+    {"mistakes",     40, cluster_options_mistakes,     NULL, "mistakes beyond the guarantees"},
 };
 /* clang-format on */
 

@@ -22,6 +22,7 @@ static const char USAGE[] =
     "  --all-faults      fail if a fault type or a counted event never occurred\n"
     "  --canary NAME     enable a deliberate bug (see --list-canaries), in its own scenario\n"
     "  --whole           with --canary: run its scenario without the bug\n"
+    "  --drawn           with --canary: let the seed draw the features, instead of the scenario\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --half 1|2        with --canaries: only those with an odd, or an even, stored seed\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
@@ -58,6 +59,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--canaries", &f->runs_canaries},
         {"--help", &f->wants_help},
         {"--list-canaries", &f->lists_canaries},
+        {"--drawn", &f->is_drawn},
         {"--whole", &f->is_canary_disabled},
         {"--table", &f->makes_table},
         {"--same-trace", &f->compares},
@@ -178,7 +180,7 @@ void flags_close(struct flags *f)
 struct cluster_options flags_options(const struct flags *f)
 {
     struct cluster_options o;
-    if (f->canary != NULL) {
+    if (f->canary != NULL && !f->is_drawn) {
         o = cluster_options_draw(f->seed);
         canary_set_scenario(f->canary->scenario, &o);
     } else {
@@ -196,9 +198,9 @@ void flags_print_replay(const struct flags *f, FILE *to)
     if (f->canary != NULL) {
         (void)fprintf(to, " --canary %s%s", f->canary->name,
                       f->is_canary_disabled ? " --whole" : "");
-    } else {
-        features_print_flags(f->features, f->seed, to);
     }
+    if (f->is_drawn) (void)fprintf(to, " --drawn");
+    if (f->canary == NULL || f->is_drawn) features_print_flags(f->features, f->seed, to);
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
     (void)fprintf(to, "\n");
 }

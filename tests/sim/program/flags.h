@@ -31,6 +31,7 @@ struct flags {
     uint64_t half; /* 0: all canaries. */
     uint32_t jobs;
     const struct canary_case *canary; /* NULL: none. */
+    bool is_drawn;                    /* The canary runs without its scenario. */
     bool is_canary_disabled;          /* The canary's scenario without its bug. */
 };
 

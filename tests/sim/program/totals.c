@@ -34,6 +34,8 @@ static const struct line LINES[] = {
     {"tiers",        "tiered",       COUNTERS(tiers, TIER_COUNTS(NAME))},
     {"store",        "tiered",       COUNTERS(store, SIM_S3_COUNTS(NAME))},
     {"mirror",       "mirror",       COUNTERS(mirror, MIRROR_COUNTS(NAME))},
+    {"ledger",       NULL,           COUNTERS(ledger, LEDGER_COUNTS(NAME)), .may_be_zero = true},
+    {"mistakes",     "mistakes",     COUNTERS(mistakes, MISTAKE_COUNTS(NAME))},
     {"world",        NULL,           COUNTERS(world, SIM_COUNTS(NAME)), .may_be_zero = true},
 };
 /* clang-format on */

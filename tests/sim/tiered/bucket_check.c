@@ -262,6 +262,7 @@ static void check_manifest(struct tier_history *t, uint32_t part, struct object_
 static void on_put(void *history, struct sim_object *object, bool was_different)
 {
     struct tier_history *t = history;
+    if (t->history->cluster->is_past_guarantees) return;
     if (bucket_check_is_foreign(object->key))
         sim_violation(t->history->sim, "[foreign] %s is written", object->key);
     if (was_different)
@@ -280,6 +281,7 @@ static void on_put(void *history, struct sim_object *object, bool was_different)
 static void on_delete(void *history, struct sim_object *object)
 {
     struct tier_history *t = history;
+    if (t->history->cluster->is_past_guarantees) return;
     if (bucket_check_is_foreign(object->key))
         sim_violation(t->history->sim, "[foreign] %s is deleted", object->key);
 
@@ -378,6 +380,14 @@ void bucket_check_applied(struct tier_history *t, uint32_t broker, uint64_t inde
 
 /* ---- Orphans ---- */
 
+static bool has_had_unclean_election(const struct tier_history *t, uint32_t part)
+{
+    const struct part_info *log = &t->history->parts[part];
+    const struct meta_partition *state =
+        meta_partition_find(t->image, t->history->topics[log->topic].id, log->number);
+    return state == NULL || state->unclean_epoch > 0;
+}
+
 static bool is_orphan(const struct tier_history *t, const char *cluster_dir, const char *key)
 {
     if (!has_prefix(key, cluster_dir)) return true;
@@ -387,7 +397,9 @@ static bool is_orphan(const struct tier_history *t, const char *cluster_dir, con
     struct object_id id;
     uint32_t part = any_part_of(t, key);
     bool is_kept = strstr(key, "/kept/") != NULL; /* By the rewind of a mirror. */
-    if (part != NO_PART && is_kept && t->parts[part].gone_index == 0) return false;
+    /* After an unclean election, a sweep saves the objects of failed uploads. */
+    if (part != NO_PART && is_kept && t->parts[part].gone_index == 0)
+        return !t->history->cluster->options.mirror.is_on && !has_had_unclean_election(t, part);
     if (part == NO_PART || !layout_parse_object(key, &kind, &id)) return true;
     if (t->parts[part].gone_index > 0) return t->parts[part].witnesses != 0;
 

@@ -65,7 +65,7 @@ void cluster_options_tiered(struct cluster_options *o)
     t->timeout_ms = (uint32_t)PICK(p, 500, 2000);
     t->page_keys = (uint32_t)PICK(p, 3, 1000);
     t->switch_pause_ms = (uint32_t)PICK(p, 0, 0, 2000, 8000);
-    t->has_tombstones = true;
+    o->has_tombstones = true;
     t->converges_in_outage = prng_chance(p, 1, 2);
     t->elects_unclean = prng_chance(p, 1, 3);
     /* The election loses nothing only if the bucket has all records. */
@@ -79,7 +79,7 @@ void cluster_options_tiered(struct cluster_options *o)
     uint64_t retention = o->topic_compacts[0] ? 0 : PICK(p, 0, 0, 1, 2);
     if (t->elects_unclean) retention = 0;
     if (retention == 1) o->retention_bytes = (uint32_t)PICK(p, 5000, 20000);
-    if (retention == 2) t->retention_ms = (int64_t)PICK(p, 5000, 15000);
+    if (retention == 2) o->retention_ms = (int64_t)PICK(p, 5000, 15000);
     set_tier_defaults(o, p);
     t->restores = prng_chance(p, 1, 2);
     /* A corruption is known by the path of its file. */
