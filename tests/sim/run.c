@@ -6,6 +6,7 @@
 #include "common/base/check.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/failure_report.h"
+#include "tests/sim/faults/absences.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run_phases.h"

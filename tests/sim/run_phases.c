@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "tests/sim/balance_phase.h"
+#include "tests/sim/faults/absences.h"
 #include "tests/sim/ledger/reader.h"
 #include "tests/sim/oracles/final_check.h"
 #include "tests/sim/run_conditions.h"
