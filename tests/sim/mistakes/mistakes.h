@@ -43,6 +43,9 @@ struct mistake_counts {
 
 _Static_assert(MISTAKE_KIND_COUNT <= 64, "cluster_options.mistake_kinds has a bit for each");
 
+const char *mistake_name(enum mistake_kind kind);
+enum mistake_kind mistake_find(const char *name); /* MISTAKE_KIND_COUNT: unknown. */
+
 struct mistakes;
 
 /* Runs the phase for the cluster and its peer, if the options have one. Returns false on a

@@ -68,6 +68,19 @@ void cluster_options_mistakes(struct cluster_options *o)
     o->has_reader = true;
 }
 
+const char *mistake_name(enum mistake_kind kind)
+{
+    CHECK(kind < MISTAKE_KIND_COUNT);
+    return KINDS[kind].name;
+}
+
+enum mistake_kind mistake_find(const char *name)
+{
+    enum mistake_kind kind = 0;
+    while (kind < MISTAKE_KIND_COUNT && strcmp(KINDS[kind].name, name) != 0) kind++;
+    return kind;
+}
+
 /* ---- Clusters. ---- */
 
 static struct site *site_of(struct mistakes *m, const struct run *r)

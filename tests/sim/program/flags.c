@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/sim/mistakes/mistakes.h"
 #include "tests/sim/world/grown.h"
 
 #define LINE_WORDS_MAX 32
@@ -20,6 +21,7 @@ static const char USAGE[] =
     "  --until-failure   run until a seed fails, or until --count is reached\n"
     "  --report          report failed seeds without failing\n"
     "  --all-faults      fail if a fault type or a counted event never occurred\n"
+    "  --mistake NAME    draw only this mistake beyond the guarantees; may be repeated\n"
     "  --canary NAME     enable a deliberate bug (see --list-canaries), in its own scenario\n"
     "  --whole           with --canary: run its scenario without the bug\n"
     "  --drawn           with --canary: let the seed draw the features, instead of the scenario\n"
@@ -95,6 +97,12 @@ static bool take_value(const char *arg, const char *value, struct flags *f)
         if (f->canary == NULL)
             (void)fprintf(stderr, "sim: unknown canary %s; see sim --list-canaries\n", value);
         return f->canary != NULL;
+    }
+    if (strcmp(arg, "--mistake") == 0 && value != NULL) {
+        enum mistake_kind kind = mistake_find(value);
+        if (kind == MISTAKE_KIND_COUNT) return false;
+        f->mistake_kinds |= UINT64_C(1) << kind;
+        return features_take_flag(&f->features, "--mistakes");
     }
     if (strcmp(arg, "--seeds") == 0) {
         f->seeds_file = value;
@@ -186,6 +194,7 @@ struct cluster_options flags_options(const struct flags *f)
     } else {
         o = features_options(f->features, f->seed);
     }
+    if (f->mistake_kinds != 0) o.mistake_kinds = f->mistake_kinds;
     o.world.verbose = f->verbose;
     if (f->seconds > 0) o.duration_ms = f->seconds * 1000;
     if (o.duration_max_ms < o.duration_ms) o.duration_max_ms = o.duration_ms;
@@ -201,6 +210,9 @@ void flags_print_replay(const struct flags *f, FILE *to)
     }
     if (f->is_drawn) (void)fprintf(to, " --drawn");
     if (f->canary == NULL || f->is_drawn) features_print_flags(f->features, f->seed, to);
+    for (enum mistake_kind kind = 0; kind < MISTAKE_KIND_COUNT; kind++) {
+        if (f->mistake_kinds >> kind & 1) (void)fprintf(to, " --mistake %s", mistake_name(kind));
+    }
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
     (void)fprintf(to, "\n");
 }
