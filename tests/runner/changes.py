@@ -41,6 +41,7 @@ RULES = (
     ("tests/sim/", UNIT, "simulator"),
     ("tests/clients/|examples/", "clients/*"),
     ("tests/history/", "history/*"),
+    ("tests/e2e/soak/|tests/e2e/support/(clock_shim|hosts|releases|rig|s3_server)\\.py", "e2e/soak/*"),
     ("tests/(package/|runner/changes)|scripts/(lint|package|release|soak|tidy)|\\.github/|\\.gitignore", LINT),
     ("deploy/helm/", "e2e/deployment/chart", "e2e/deployment/pods"),
     ("deploy/(Dockerfile|compose|create-secrets|entrypoint|image)|\\.dockerignore", "e2e/deployment/compose"),
@@ -53,6 +54,7 @@ PAGES = (
     ("broker/README.md", "e2e/replication/budget"),
     ("docs/kubernetes.md", "e2e/deployment/chart"),
     ("docs/moving.md", "clients/moving"),
+    ("docs/(backup|balancing|mirrors|moving|operations).md", "e2e/soak/checks"),
     ("docs/kafka-tools.md", "clients/counterparts"),
     ("docs/.*-reference.md", UNIT),
 )

@@ -37,8 +37,9 @@ INSTALLED = "real clients are installed"
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
 WITH_KUBERNETES = ("chart", "pods", "release")
-WITH_S3 = ("compose", "load_s3", "s3_rules")
+WITH_S3 = ("compose", "everything", "load_s3", "s3_rules")
 WITH_JAVA = ("faults", "import", "load_s3")  # These use Apache's client.
+WITH_ASAN = ("cli/bundle", "cli/configs", "cli/spelling", "mirror/cutover", "security/secure_cli", "tiered/restore")  # Most verbs, cheaply.
 
 
 def build(name: str, directory: str, *words: str, environment: tuple[tuple[str, str], ...] = ()) -> Job:
@@ -92,8 +93,10 @@ def section_asan() -> Iterator[Job]:
     # The first report ends a test anyway, and ASan finds what UBSan's checks of pointers find, except misalignment. Without
     # them, and with -Og for -O1, the build takes much less time.
     flags = "-fno-sanitize-recover=all -fno-sanitize=object-size,pointer-overflow,null,alignment"
-    yield build(built, "build-asan", *sanitized("address,undefined", "g", flags), "--", "meson-test-prereq")
+    yield build(built, "build-asan", *sanitized("address,undefined", "g", flags), "--", "meson-test-prereq", "cli/jackdaw")
     yield meson_tests("tests, ASan + UBSan", "build-asan", "--no-suite", "long", after=(built,))
+    for name in WITH_ASAN:
+        yield Script(f"e2e/{name}/asan", ("tests/runner/sanitized-command", str(TOP / "tests/e2e" / name), BUILD, "build-asan"), (GCC, built))
 
 
 def section_tsan() -> Iterator[Job]:
@@ -120,8 +123,11 @@ def section_e2e() -> Iterator[Job]:
     yield Job(kubernetes, ("scripts/fetch-kubernetes",), needs_network=True, counts=False)
     servers = "the S3 servers are fetched"
     yield Job(servers, ("sh", "-c", "scripts/fetch-s3-servers" + " || true" * (not IS_STRICT)), needs_network=True, counts=False)
-    needs = {**dict.fromkeys(WITH_PROMETHEUS, fetched), **dict.fromkeys(WITH_KUBERNETES, kubernetes), **dict.fromkeys(WITH_JAVA, INSTALLED)}
-    for script in sorted((TOP / "tests/e2e").glob("*/*"), key=lambda script: (script.name not in WITH_JAVA, script.name)):
+    prepared = "the clients and the previous release of the soak test are prepared"
+    yield Job(prepared, ("tests/e2e/soak/everything", BUILD, "--install"), (GCC, INSTALLED), cores=CORES, needs_network=True, counts=False)
+    needs = {**dict.fromkeys(WITH_PROMETHEUS, fetched), **dict.fromkeys(WITH_KUBERNETES, kubernetes), **dict.fromkeys(WITH_JAVA, INSTALLED),
+             "everything": prepared}
+    for script in sorted((TOP / "tests/e2e").glob("*/*"), key=lambda script: (script.name not in (*WITH_JAVA, "everything"), script.name)):
         if script.parent.name == "fixtures" or not script.is_file() or not os.access(script, os.X_OK):
             continue
         after = (GCC, needs[script.name]) if script.name in needs else (GCC,)

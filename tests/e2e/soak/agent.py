@@ -1,0 +1,123 @@
+"""agent.py ROLE NAME SETTINGS -- one client of the load, on librdkafka. It prints the events of history.py, one JSON array per line.
+
+It exits on an error that it cannot retry, and is started again under another NAME. SETTINGS is a JSON object."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import random
+import signal
+import sys
+import threading
+from typing import Any
+
+from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer
+
+from history import COPIES, GROUP, JOBS, ORDERS, PARTITIONS, SHARE_GROUP, SHORT, TABLE
+
+ROLE, NAME = sys.argv[1:3]
+SETTINGS = {**json.loads(sys.argv[3]), "reconnect.backoff.max.ms": 1000, "topic.metadata.refresh.interval.ms": 3000, "log_level": 3}
+PAUSE_S, TIMEOUT_S, LIVE_KEYS = 0.5, 10, 8
+WATCHDOG_S = 25  # librdkafka can ignore its timeouts. SIGALRM then ends the agent.
+
+Record = tuple[str, int, str, "str | None"]  # Topic, partition, key, value.
+stopping = threading.Event()
+draw = random.Random(NAME)
+
+
+def say(*event: Any) -> None:
+    sys.stdout.write(json.dumps(event) + "\n")
+    sys.stdout.flush()
+
+
+def goes_on(pause_s: float) -> bool:
+    signal.alarm(WATCHDOG_S)
+    return not stopping.wait(pause_s)
+
+
+def send(producer: Producer, batch: str, records: list[Record]) -> None:
+    offsets: dict[int, int | None] = {}
+    for index, (topic, partition, key, value) in enumerate(records):
+        def delivered(error: Any, message: Any, index: int = index) -> None:
+            if error is not None:
+                raise KafkaException(error)
+            offsets[index] = message.offset()
+
+        producer.produce(topic, value, key, partition=partition, on_delivery=delivered)
+    producer.flush()
+    say("offsets", batch, [offsets[index] for index in range(len(records))])
+
+
+def transactions() -> None:
+    """A key is written a few times and then deleted for good, so that its return cannot be covered by a later write."""
+    producer = Producer({**SETTINGS, "transactional.id": "app-writer", "transaction.timeout.ms": TIMEOUT_S * 1000})
+    producer.init_transactions(2 * TIMEOUT_S)
+    live: list[tuple[int, str]] = []
+    for number in itertools.takewhile(lambda _: goes_on(PAUSE_S), itertools.count()):
+        batch = f"{NAME}.{number}"
+        new = (draw.randrange(PARTITIONS), batch)
+        records: list[Record] = [(ORDERS, draw.randrange(PARTITIONS), batch, f"{batch}/{i}") for i in range(3)]
+        records += [(TABLE, *key, f"{batch}/{3 + i}") for i, key in enumerate([new, *live[-1:]])]
+        records += [(TABLE, *key, None) for key in live[:-LIVE_KEYS]]
+        say("begin", batch, records)
+        producer.begin_transaction()
+        send(producer, batch, records)
+        if draw.random() < 0.25:
+            producer.abort_transaction(TIMEOUT_S)
+            continue
+        say("committing", batch)
+        producer.commit_transaction(TIMEOUT_S)
+        say("committed", batch)
+        live = [*live[-LIVE_KEYS:], new]
+
+
+def idempotent() -> None:
+    producer = Producer({**SETTINGS, "enable.idempotence": True, "message.timeout.ms": 2 * TIMEOUT_S * 1000, "compression.type": "lz4"})
+    for number in itertools.takewhile(lambda _: goes_on(PAUSE_S), itertools.count()):
+        batch = f"{NAME}.{number}"
+        topic = (JOBS, SHORT)[number % 2]
+        records: list[Record] = [(topic, partition, "x" * 200, f"{batch}/{partition}") for partition in range(PARTITIONS)]
+        say("begin", batch, records)
+        say("sending", batch)
+        send(producer, batch, records)
+        say("committed", batch)
+
+
+def report(messages: Any) -> None:
+    for message in messages:
+        if message.error() is not None:
+            print(message.error(), file=sys.stderr)
+            if message.error().fatal():
+                sys.exit(1)
+        elif message.value() is not None:
+            say("read", ROLE, message.topic(), message.partition(), message.offset(), message.value().decode())
+
+
+def consumer() -> None:
+    client = Consumer({**SETTINGS, "group.id": GROUP, "group.protocol": "consumer", "isolation.level": "read_committed", "check.crcs": True,
+                       "auto.offset.reset": "earliest", "enable.auto.offset.store": False, "auto.commit.interval.ms": 2000})
+    client.subscribe([ORDERS, TABLE, JOBS, SHORT, COPIES])
+    while goes_on(0):
+        messages = client.consume(1000, PAUSE_S)
+        report(messages)
+        for message in messages:
+            if message.error() is None:
+                try:
+                    client.store_offsets(message)
+                except KafkaException as error:  # The partition was revoked.
+                    print(error, file=sys.stderr)
+    client.close()
+
+
+def worker() -> None:
+    client = ShareConsumer({**SETTINGS, "group.id": SHARE_GROUP})
+    client.subscribe([ORDERS, JOBS])
+    while goes_on(PAUSE_S):
+        report(client.poll(1))
+    client.close()
+
+
+signal.signal(signal.SIGTERM, lambda *_: stopping.set())
+signal.alarm(WATCHDOG_S)
+{role.__name__: role for role in (transactions, idempotent, consumer, worker)}[ROLE]()

@@ -1,0 +1,168 @@
+"""scene.py -- the two clusters, the bucket and the load of a run, and the checks that follow each step."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import random
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+import manual
+from history import COPIES, JOBS, ORDERS, SHARE_GROUP, SHORT, TABLE, TOPICS, History, Place, Write
+from load import COPIER, Load, Programs
+from rig import PORT_FIRST, PORTS
+from s3_server import S3Server
+from sites import PASSWORD, SHORT_RETENTION_S, USER, Site, wait
+
+TIERED = ("remote.storage.enable=true", "local.retention.ms=2000")
+DAY = "retention.ms=86400000"  # Only a wrong clock gets there.
+# Most steps only freeze these nodes of the main cluster, and those of the standby, so that a leak has time to show.
+SPARED = ("broker-2", "controller-3")
+TRIM_INTERVAL_S = 30
+
+
+class Scene(contextlib.ExitStack):
+    def __init__(self, build: Path, previous: Path, programs: Programs, seed: int, shards: int) -> None:
+        super().__init__()
+        self.build, self.previous, self.shards = build, previous, shards
+        self.draw = random.Random(seed)
+        self.s3 = S3Server("minio")
+        self.bucket_settings = [*self.s3.settings(), "remote.backup.secret=secret-of-the-test-0123456789abcdef"]
+        self.main = Site("main", previous, PORT_FIRST, [f"num.shards={shards}", "min.insync.replicas=2", *self.bucket_settings], 4, 3)
+        self.standby = Site("standby", previous, PORT_FIRST + 5 * PORTS, [f"num.shards={shards}"], 1, 1)
+        self.directory = Path(self.main.parent, "work")
+        self.directory.mkdir()
+        self.load = Load(programs, self.directory, seed)
+        self.trimmed: dict[Place, int] = {}
+        self.next_trim: dict[Place, int] = {}
+        self.trim_time = time.monotonic()
+        self.names = 0
+
+    def open(self) -> None:
+        self.enter_context(self.s3)
+        for site in (self.main, self.standby):
+            self.enter_context(site)
+            site.jackdaw = str(self.build / "cli/jackdaw")
+            site.run("users", "set", USER, text=PASSWORD)
+        self.callback(self.load.stop, 0)
+        self.main.insist("acls", "allow", "--principal", USER, "--operation", "All", "--prefixed", "--topic", "app.", "--group", "app-",
+                         "--transactional-id", "app-")
+        for topic, *settings in ((ORDERS, DAY, *TIERED), (TABLE, "cleanup.policy=compact"), (JOBS, DAY), (COPIES, DAY),
+                                 (SHORT, f"retention.ms={SHORT_RETENTION_S * 1000}")):
+            self.main.create_topic(topic, *settings)
+        self.main.insist("configs", "set", "group", SHARE_GROUP, "share.auto.offset.reset=earliest", "share.isolation.level=read_committed")
+        self.load.start(self.main)
+        self.standby.follow(manual.MIRROR_CREATE, {"main-1:9092": self.main.bootstrap}, *self.main.as_source)
+
+    # ---- For the steps.
+
+    def victims(self, count: int = 1) -> list[str]:
+        return self.draw.sample([node for node in self.main.brokers if node not in SPARED], count)
+
+    def new_name(self, prefix: str) -> str:
+        self.names += 1
+        return f"{prefix}{self.names}"
+
+    def lose(self, site: Site) -> None:
+        """Its nodes stop responding at once."""
+        site.freeze(*site.nodes)
+        site.kill(*[node for node in site.nodes if node not in SPARED])
+
+    def after_loss(self) -> None:
+        self.load.history.begin_era()
+        self.next_trim = {}
+
+    # ---- Checks.
+
+    def await_writes(self) -> None:
+        """Both producers commit something that they begin from now on."""
+        count = len(self.load.collect().writes)
+        wait("the producers go on", lambda: {ORDERS, JOBS} <= {w.topic for w in self.load.collect().writes[count:] if w.must_exist})
+
+    def await_readers(self) -> list[Write]:
+        """The groups get all that is committed by now, which it returns."""
+        self.await_writes()
+        wanted = self.load.history.committed(*TOPICS)
+        duties = [(reader, topic, [w for w in wanted if w.topic == topic]) for reader in ("consumer", "worker") for topic in (ORDERS, JOBS)]
+        if COPIER in self.load.roles:
+            duties.append(("consumer", COPIES, [w for w in wanted if w.topic == ORDERS and w.era == self.load.history.era]))
+
+        def lacking() -> list[str]:
+            history = self.load.collect()
+            return [f"the {reader} lacks {len(rest)} records in {topic}, from {rest[0]} to {rest[-1]}"
+                    for reader, topic, writes in duties if (rest := history.undelivered(reader, topic, writes))]
+
+        wait("the groups have all records", lambda: not lacking(), lacking)
+        return wanted
+
+    def problems(self, site: Site, wanted: list[Write], history: Callable[[], History]) -> list[str]:
+        """Reads the topics from their starts. Fails at once for an untrue record; returns what a copy that is behind would also show."""
+        rows = site.read(*TOPICS)
+        starts = {place: row["start_offset"] for place, row in site.describe(SHORT).items()}
+        known = history()
+        untrue = list(known.untrue_rows(rows))
+        assert not untrue, f"{site.name}: {untrue[:10]}"
+        starts = {place: 1 << 62 if start is None else start for place, start in starts.items()}
+        return [*known.missing(rows, wanted, self.trimmed | starts), *known.wrong_keys(rows, wanted)]
+
+    def audit(self, site: Site, wanted: list[Write]) -> None:
+        """A new leader's last stable offset can be behind for a moment. What is lost stays lost, so it may read again."""
+        found: list[str] = []
+
+        def is_complete() -> bool:
+            found[:] = self.problems(site, wanted, self.load.collect)
+            return not found
+
+        wait(f"{site.name} has the history", is_complete, lambda: f"{len(found)} problems: {found[:5]}")
+
+    def await_mirror(self, site: Site, name: str, may_rewind: bool = False) -> None:
+        """Only the topic with a short retention may have a gap, and only a loss at the source may stop a topic."""
+        def is_equal() -> bool:
+            if site.run(*site.spell(manual.MIRROR_VERIFY, {"old": name}), check=False).returncode == 0:
+                return True
+            verdict = site.last
+            for row in site.shown("mirror", "describe", name).get("topics", []):
+                names = {"NAME": name, "TOPIC": row["topic"]}
+                if row["state"] == "stopped":
+                    assert may_rewind, f"the mirror has stopped: {row}"
+                    site.follow(manual.REWIND, names, check=False)
+                elif row["skipped_offsets"]:
+                    assert row["topic"] == SHORT, f"the mirror has a gap: {row}"
+                    site.follow(manual.ACCEPT_GAPS, names, check=False)
+            site.last = verdict
+            return False
+
+        wait(f"the mirror {name} is verified", is_equal, lambda: site.last + site.run("mirror", "describe", name, check=False).stdout)
+
+    def check(self) -> None:
+        for site in (self.main, self.standby):
+            site.await_health()
+        wanted = self.await_readers()
+        self.audit(self.main, wanted)
+        self.await_mirror(self.standby, "dr")
+        self.audit(self.standby, wanted)
+        reports = self.main.reports() + self.standby.reports()
+        assert not reports, "\n".join(reports)
+        self.trim(wanted)
+
+    def trim(self, wanted: list[Write]) -> None:
+        """Deletes what an earlier check has covered, so that disk use and the cost of a check level off."""
+        if time.monotonic() - self.trim_time < TRIM_INTERVAL_S:
+            return
+        if self.next_trim:
+            plan = self.directory / "trim.json"
+            plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": partition, "offset": offset}
+                                                                     for (topic, partition), offset in self.next_trim.items()]}))
+            self.main.insist("topics", "trim", "--from-file", plan)
+            self.trimmed |= self.next_trim
+        history = self.load.history
+        recent = [w for w in wanted if w.era == history.era and w.offset is not None]
+        self.next_trim = {(w.topic, w.partition): w.offset or 0 for w in recent if w.topic in (ORDERS, JOBS)}
+        copies = history.delivered.get(("consumer", COPIES), {})
+        self.next_trim |= {(COPIES, copies[w.value][0]): copies[w.value][1] for w in recent if w.value is not None and w.value in copies}
+        self.trim_time = time.monotonic()
+        for site in (self.main, self.standby):  # The manual leaves these to the operator.
+            for path in Path(site.dir).glob("broker-*/data/app.*/*.kept"):
+                path.unlink(missing_ok=True)
