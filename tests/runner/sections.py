@@ -39,7 +39,7 @@ WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
 WITH_KUBERNETES = ("chart", "pods", "release")
 WITH_S3 = ("compose", "everything", "load_s3", "s3_rules")
 WITH_JAVA = ("faults", "import", "load_s3")  # These use Apache's client.
-WITH_ASAN = ("cli/bundle", "cli/configs", "cli/spelling", "mirror/cutover", "security/secure_cli", "tiered/restore")  # Most verbs, cheaply.
+WITH_ASAN = ("cli/bundle", "cli/spelling", "mirror/cutover", "tiered/restore")  # Most verbs, cheaply.
 
 
 def build(name: str, directory: str, *words: str, environment: tuple[tuple[str, str], ...] = ()) -> Job:

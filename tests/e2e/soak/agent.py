@@ -18,7 +18,8 @@ from history import COPIES, GROUP, JOBS, ORDERS, PARTITIONS, SHARE_GROUP, SHORT,
 
 ROLE, NAME = sys.argv[1:3]
 SETTINGS = {**json.loads(sys.argv[3]), "reconnect.backoff.max.ms": 1000, "topic.metadata.refresh.interval.ms": 3000, "log_level": 3}
-PAUSE_S, TIMEOUT_S, LIVE_KEYS = 0.5, 10, 8
+PAUSE_S, TIMEOUT_S, LIVE_KEYS, ORDER_COUNT = 1, 10, 8, 8
+PADDING = "x" * 1000  # As a key. Data that stay for ever must show on the disks.
 WATCHDOG_S = 25  # librdkafka can ignore its timeouts. SIGALRM then ends the agent.
 
 Record = tuple[str, int, str, "str | None"]  # Topic, partition, key, value.
@@ -57,8 +58,8 @@ def transactions() -> None:
     for number in itertools.takewhile(lambda _: goes_on(PAUSE_S), itertools.count()):
         batch = f"{NAME}.{number}"
         new = (draw.randrange(PARTITIONS), batch)
-        records: list[Record] = [(ORDERS, draw.randrange(PARTITIONS), batch, f"{batch}/{i}") for i in range(3)]
-        records += [(TABLE, *key, f"{batch}/{3 + i}") for i, key in enumerate([new, *live[-1:]])]
+        records: list[Record] = [(ORDERS, draw.randrange(PARTITIONS), PADDING, f"{batch}/{i}") for i in range(ORDER_COUNT)]
+        records += [(TABLE, *key, f"{batch}/{ORDER_COUNT + i}") for i, key in enumerate([new, *live[-1:]])]
         records += [(TABLE, *key, None) for key in live[:-LIVE_KEYS]]
         say("begin", batch, records)
         producer.begin_transaction()
@@ -76,8 +77,7 @@ def idempotent() -> None:
     producer = Producer({**SETTINGS, "enable.idempotence": True, "message.timeout.ms": 2 * TIMEOUT_S * 1000, "compression.type": "lz4"})
     for number in itertools.takewhile(lambda _: goes_on(PAUSE_S), itertools.count()):
         batch = f"{NAME}.{number}"
-        topic = (JOBS, SHORT)[number % 2]
-        records: list[Record] = [(topic, partition, "x" * 200, f"{batch}/{partition}") for partition in range(PARTITIONS)]
+        records: list[Record] = [(topic, draw.randrange(PARTITIONS), PADDING, f"{batch}/{i}") for i, topic in enumerate((JOBS, SHORT) * 3)]
         say("begin", batch, records)
         say("sending", batch)
         send(producer, batch, records)
@@ -96,7 +96,7 @@ def report(messages: Any) -> None:
 
 def consumer() -> None:
     client = Consumer({**SETTINGS, "group.id": GROUP, "group.protocol": "consumer", "isolation.level": "read_committed", "check.crcs": True,
-                       "auto.offset.reset": "earliest", "enable.auto.offset.store": False, "auto.commit.interval.ms": 2000})
+                       "fetch.wait.max.ms": 1000, "auto.offset.reset": "earliest", "enable.auto.offset.store": False})
     client.subscribe([ORDERS, TABLE, JOBS, SHORT, COPIES])
     while goes_on(0):
         messages = client.consume(1000, PAUSE_S)

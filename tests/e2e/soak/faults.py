@@ -115,7 +115,7 @@ def rack_away(s: Scene) -> None:
 
 
 def mirror_away(s: Scene) -> None:
-    freeze(s.standby, s.standby.nodes, ABSENCE_S + 6)  # Retention also waits for the end of a segment.
+    freeze(s.standby, s.standby.nodes, ABSENCE_S + 8)  # Retention also waits for the end of a segment.
 
 
 def bucket_away(s: Scene) -> None:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import dataclasses
 import enum
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
@@ -74,7 +75,7 @@ class History:
         kind, name, *rest = event
         if kind == "begin":
             batch = self.batches[name] = Batch()
-            batch.writes = [Write(batch, topic, partition, key, value, self.era) for topic, partition, key, value in rest[0]]
+            batch.writes = [Write(batch, topic, partition, sys.intern(key), value, self.era) for topic, partition, key, value in rest[0]]
             self.writes += batch.writes
             self.by_value |= {write.value: write for write in batch.writes if write.value is not None}
         elif kind == "offsets":
@@ -110,6 +111,10 @@ class History:
                 count += write.must_exist
                 write.is_excused = True
         return count
+
+    def forget(self, starts: dict[Place, int]) -> None:
+        """Records below these offsets need not exist any more. They must still be true if they are read."""
+        self.writes = [write for write in self.writes if write.offset is None or write.offset >= starts.get((write.topic, write.partition), 0)]
 
     def begin_era(self) -> None:
         """After a loss, groups and their output need not match what was written before it."""

@@ -178,7 +178,7 @@ def missing_object(s: Scene) -> None:
         first = f"{topic.topic}.0/0".encode()
         key, body = next((key, body) for key in s.s3.objects() if "/data/" in key and first in (body := s.s3.request("GET", key)[1]))
         s.s3.request("DELETE", key)
-        offset = int(s.main.finding(rf"topics trim {topic.topic}\S* --before-offset (\d+)")[1])
+        offset = int(s.main.finding(rf"(?s){topic.topic}-0.*?delete all records below offset (\d+)")[1])
         if puts_back:
             s.s3.request("PUT", key, body)
         else:
@@ -213,14 +213,18 @@ def full_disk(s: Scene) -> None:
     s.main.await_health()
     with scratch(s, [other]) as topic:
         topic.write(20000)
-        s.main.insist("partitions", "move", f"{topic.topic}-0", "--to", number_of(node), "--throttle", "20KB")
+        words = ["partitions", "move", f"{topic.topic}-0", "--to", number_of(node), "--wait"]
+        move = subprocess.Popen([s.main.jackdaw, *words, "--throttle", "50KB", *s.main.where], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        s.callback(move.kill)
+        wait("the move has begun", lambda: (data / f"{topic.topic}-0").exists())
         disk.fill()
         s.main.finding(rf"\[disk[-\w]*\] broker {number_of(node)}")
         time.sleep(s.draw.choice((1, ABSENCE_S)))
         disk.empty()
         if not s.main.pid(node):  # A broker stops if its last directory fails.
             s.main.start(node)
-        s.main.insist("partitions", "move", f"{topic.topic}-0", "--to", number_of(node), "--throttle", "10MB", "--wait")
+        wait("the move ends", lambda: move.poll() is not None, lambda: s.main.run("why", check=False).stdout)
+        s.main.insist(*words)  # It may have got another target.
     s.main.stop(node)
     data.unlink()
     shutil.move(Path(disk.path, "data"), data)

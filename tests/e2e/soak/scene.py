@@ -157,6 +157,7 @@ class Scene(contextlib.ExitStack):
                                                                      for (topic, partition), offset in self.next_trim.items()]}))
             self.main.insist("topics", "trim", "--from-file", plan)
             self.trimmed |= self.next_trim
+            self.load.history.forget(self.trimmed)
         history = self.load.history
         recent = [w for w in wanted if w.era == history.era and w.offset is not None]
         self.next_trim = {(w.topic, w.partition): w.offset or 0 for w in recent if w.topic in (ORDERS, JOBS)}

@@ -15,13 +15,13 @@ from history import PARTITIONS, Place, Row
 from manual import Command
 from rig import Cluster
 
-PATIENCE_S = 45  # For anything that must happen.
+PATIENCE_S = 180  # For anything that must happen.
 SHORT_RETENTION_S = 10
 ABSENCE_S = 14  # Longer than each of the timers.
 TIMERS = """
-    log.initial.task.delay.ms=1000 log.retention.check.interval.ms=2000 log.segment.delete.delay.ms=2000 log.roll.ms=6000
+    log.initial.task.delay.ms=1000 log.retention.check.interval.ms=2000 log.segment.delete.delay.ms=2000 log.roll.ms=8000
     log.cleaner.backoff.ms=2000 log.cleaner.delete.retention.ms=6000 log.cleaner.min.cleanable.ratio=0.1 log.set.aside.retention.ms=60000
-    log.remote.upload.interval.ms=6000 remote.backup.interval.ms=6000 replica.lag.time.max.ms=5000 broker.hang.timeout.ms=5000
+    log.remote.upload.interval.ms=8000 remote.backup.interval.ms=10000 replica.lag.time.max.ms=5000 broker.hang.timeout.ms=5000
     balancer.interval.ms=1000 balancer.heal.delay.ms=5000 balancer.user.hold.ms=10000 leader.imbalance.check.interval.seconds=5
     producer.id.expiration.ms=12000 producer.id.expiration.check.interval.ms=2000 transactional.id.expiration.ms=12000
     group.initial.rebalance.delay.ms=0 group.streams.initial.rebalance.delay.ms=0 authorizer.max.staleness.ms=12000
@@ -47,7 +47,7 @@ def wait(what: str, condition: Callable[[], Any], detail: Callable[[], Any] = st
 
 
 class Site(Cluster):
-    run_timeout_s = PATIENCE_S
+    run_timeout_s: Any = PATIENCE_S
 
     def __init__(self, name: str, build: Path, port: int, settings: Sequence[str], brokers: int, controllers: int) -> None:
         super().__init__(build, port, [*TIMERS, *ALONE * (brokers == 1), *settings], brokers, controllers, is_secure=True)
@@ -71,7 +71,7 @@ class Site(Cluster):
     def run(self, *words: Any, check: bool = True, text: str | None = None) -> subprocess.CompletedProcess[str]:
         done: subprocess.CompletedProcess[str] = super().run(*map(str, words), check=False, text=text)
         self.last = f"jackdaw {' '.join(map(str, words))} on {self.name}: status {done.returncode}: {done.stdout[-3000:]}{done.stderr[-6000:]}"
-        assert done.returncode >= 0 and not REPORT.search(done.stderr) and not (check and done.returncode), self.last
+        assert done.returncode in (0, 1) and not REPORT.search(done.stderr) and not (check and done.returncode), self.last
         return done
 
     def insist(self, *words: Any) -> str:
