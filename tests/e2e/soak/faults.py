@@ -8,6 +8,7 @@ from pathlib import Path
 
 import manual
 from history import JOBS, TOPICS
+from load import WRITERS
 from scene import SPARED, Scene
 from sites import ABSENCE_S, Site, number_of, wait
 
@@ -22,7 +23,6 @@ def roll(s: Scene, site: Site, build: Path, nodes: list[str]) -> None:
         site.start(node, build=build)
         site.await_health()
         assert Path(f"/proc/{site.pid(node)}/exe").resolve().is_relative_to((build / node.split("-")[0]).resolve()), f"{node} runs another release"
-        s.await_writes()
 
 
 def roll_forward(s: Scene) -> None:
@@ -50,8 +50,7 @@ def finalize(s: Scene) -> None:
     for site in (s.standby, s.main):
         before = {row["feature"]: row["level"] for row in site.shown("features")["features"]}
         site.insist(*site.spell(manual.FEATURES_UPGRADE))
-        wait("all features are at their highest levels", lambda site=site: all(  # type: ignore[misc]
-            row["level"] == row["max_level"] for row in site.shown("features")["features"]))
+        wait("all features are at their highest levels", lambda: all(row["level"] == row["max_level"] for row in site.shown("features")["features"]))
         raised = [row["feature"] for row in site.shown("features")["features"] if row["level"] != before[row["feature"]]]
         print(f"        {site.name}: finalized {', '.join(raised) or 'nothing: the previous release has the same feature levels'}")
 
@@ -127,7 +126,7 @@ def bucket_away(s: Scene) -> None:
 
 
 def consumers_away(s: Scene) -> None:
-    processes = [process for role, process in s.load.processes.items() if role not in ("transactions", "idempotent")]
+    processes = [process for role, process in s.load.processes.items() if role not in WRITERS]
     for process in processes:
         process.send_signal(signal.SIGSTOP)
     time.sleep(ABSENCE_S)

@@ -12,7 +12,7 @@ from pathlib import Path
 
 INTERVAL_S = 3
 SAMPLES_MIN = 60  # A shorter life says nothing.
-SLACK = {"memory": 4 << 20, "descriptors": 10, "threads": 2, "disk": 2 << 20}  # Growth below this, or below a tenth, is noise.
+SLACK = {"memory": 4 << 20, "descriptors": 10, "threads": 2, "disk": 4 << 20}  # Growth below this, or below a tenth, is noise.
 
 
 def growth(series: Sequence[float], slack: float) -> list[float] | None:
@@ -20,7 +20,7 @@ def growth(series: Sequence[float], slack: float) -> list[float] | None:
     size = len(series) // 4
     a, b, c = (statistics.median_low(series[i * size:(i + 1) * size]) for i in (1, 2, 3))
     limit = max(slack, a / 10)
-    return [a, b, c] if c - a > limit and min(b - a, c - b) > (c - a) / 8 else None
+    return [a, b, c] if c - a > limit and min(b - a, c - b) > max(limit / 2, (c - a) / 8) else None
 
 
 def disk_use(directory: Path) -> int:

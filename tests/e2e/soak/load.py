@@ -28,9 +28,11 @@ class Programs(NamedTuple):
     why_no_java: str = ""
 
 
-def installed(build: Path) -> Programs:
+def installed(build: Path, has_streams: bool) -> Programs:
     """Raises install.Missing without librdkafka's client."""
     python = install.python("confluent")(build / "clients")[0]
+    if not has_streams:
+        return Programs(python, None)
     try:
         return Programs(python, install.compiled(build / "clients/streams", install.HERE / "pipelines/streams.pom.xml", [HERE / "Copier.java"]))
     except install.Missing as reason:

@@ -98,14 +98,14 @@ class Scene(contextlib.ExitStack):
         return wanted
 
     def problems(self, site: Site, wanted: list[Write], history: Callable[[], History]) -> list[str]:
-        """Reads the topics from their starts. Fails at once for an untrue record; returns what a copy that is behind would also show."""
+        """Reads the topics from their starts. Fails at once for an untrue record or a gap; returns what a copy that is behind would also show."""
         rows = site.read(*TOPICS)
-        starts = {place: row["start_offset"] for place, row in site.describe(SHORT).items()}
-        known = history()
-        untrue = list(known.untrue_rows(rows))
+        starts = self.trimmed | site.start_offsets(SHORT)
+        known, ends = history(), {row[:2]: row.offset for row in rows}
+        passed = [w for w in wanted if w.offset is not None and w.offset < ends.get((w.topic, w.partition), 0)]
+        untrue = [*known.untrue_rows(rows), *known.missing(rows, passed, starts)]
         assert not untrue, f"{site.name}: {untrue[:10]}"
-        starts = {place: 1 << 62 if start is None else start for place, start in starts.items()}
-        return [*known.missing(rows, wanted, self.trimmed | starts), *known.wrong_keys(rows, wanted)]
+        return [*known.missing(rows, wanted, starts), *known.wrong_keys(rows, wanted)]
 
     def audit(self, site: Site, wanted: list[Write]) -> None:
         """A new leader's last stable offset can be behind for a moment. What is lost stays lost, so it may read again."""
@@ -167,3 +167,6 @@ class Scene(contextlib.ExitStack):
         for site in (self.main, self.standby):  # The manual leaves these to the operator.
             for path in Path(site.dir).glob("broker-*/data/app.*/*.kept"):
                 path.unlink(missing_ok=True)
+        for key in self.s3.objects():
+            if "/kept/" in key:
+                self.s3.request("DELETE", key)

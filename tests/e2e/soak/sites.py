@@ -101,6 +101,13 @@ class Site(Cluster):
     def describe(self, *topics: str) -> dict[Place, Any]:
         return {(row["topic"], row["partition"]): row for row in json.loads(self.insist("topics", "describe", *topics, "--json"))}
 
+    def start_offsets(self, topic: str) -> dict[Place, int]:
+        def known() -> dict[Place, int]:
+            starts = {place: row["start_offset"] for place, row in self.describe(topic).items()}
+            return {} if None in starts.values() else starts
+
+        return dict(wait(f"{topic} has leaders", known, lambda: self.last))
+
     def read(self, *topics: str) -> list[Row]:
         lines = self.insist("consume", *topics, "--exit-at-end", "--read-committed", "--json", "--timeout", 30, "-X", "check.crcs=true",
                             "-X", "auto.offset.reset=earliest").splitlines()
