@@ -368,6 +368,14 @@ static int read_crls(struct tls_trust *trust, const char *path, char *error)
     return 0;
 }
 
+/* OpenSSL decodes the extensions of a certificate at its first use. Several threads verify with the
+ * same anchors, so that happens here. */
+static bool add_anchor(struct tls_trust *trust, X509 *anchor)
+{
+    MAYBE(X509_check_purpose(anchor, -1, 0) == 1);
+    return X509_STORE_add_cert(trust->store, anchor) == 1;
+}
+
 static int read_anchors(struct tls_trust *trust, const struct tls_settings *settings, char *error)
 {
     bool is_file = settings->truststore_location != NULL;
@@ -393,7 +401,7 @@ static int read_anchors(struct tls_trust *trust, const struct tls_settings *sett
     CHECK(trust->store != NULL);
     for (int i = 0; i < sk_X509_num(trust->anchors.certificates); i++) {
         X509 *anchor = sk_X509_value(trust->anchors.certificates, i);
-        if (X509_STORE_add_cert(trust->store, anchor) != 1) {
+        if (!add_anchor(trust, anchor)) {
             return tls_store_error(&source, error, "certificate %d is invalid", i + 1);
         }
     }
@@ -416,7 +424,7 @@ static void add_extra_anchors(struct tls_trust *trust, const struct tls_extra_tr
         }
         for (X509 *anchor; (anchor = sk_X509_shift(other.anchors.certificates)) != NULL;) {
             CHECK(sk_X509_push(trust->anchors.certificates, anchor) > 0);
-            CHECK(X509_STORE_add_cert(trust->store, anchor) == 1);
+            CHECK(add_anchor(trust, anchor));
         }
     }
     X509_STORE_free(other.store);
