@@ -44,6 +44,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/storage/loss_note.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/retention.h"
@@ -392,6 +393,8 @@ static void on_job(struct shard *s, struct job *job)
         batch_readers_on_job(&s->host, job);
     } else if (job->link.kind == PARTITION_JOB_REMOTE) {
         remote_cache_on_job(job);
+    } else if (job->link.kind == PARTITION_JOB_LOSS_NOTE) {
+        loss_note_on_job(job);
     } else if (job->link.kind == PARTITION_JOB_SYNC) {
         note_change(s);
         partitions_on_sync(&s->host, job);

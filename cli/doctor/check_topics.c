@@ -10,6 +10,7 @@
 
 #define SAFE_FACTOR 3
 #define TOPICS_NAMED_MAX 10
+#define LOSSES_NAMED_MAX 10
 #define KEPT_NAMED_MAX 10
 
 /* Returns the beginning of the command that changes a setting in this cluster. */
@@ -387,6 +388,21 @@ static void note_kept(struct report *r, const json_t *kept)
                    count - KEPT_NAMED_MAX));
 }
 
+static const char *say_losses(struct report *r, const json_t *losses)
+{
+    const char *text = "";
+    size_t count = json_array_size(losses);
+    for (size_t i = 0; i < count && i < LOSSES_NAMED_MAX; i++) {
+        const json_t *loss = json_array_get(losses, i);
+        text = say(r, "%s%s%s-%lld", text, i > 0 ? ", " : "", text_in(loss, "topic"),
+                   number_in(loss, "partition"));
+        if (json_is_integer(member(loss, "from_offset")))
+            text = say(r, "%s from offset %lld on", text, number_in(loss, "from_offset"));
+    }
+    if (count <= LOSSES_NAMED_MAX) return text;
+    return say(r, "%s and %zu more", text, count - LOSSES_NAMED_MAX);
+}
+
 /* A loss is only a note: nothing can undo it, and it would be a finding for a day. */
 static void check_damage(struct report *r, const json_t *replicas)
 {
@@ -398,7 +414,7 @@ static void check_damage(struct report *r, const json_t *replicas)
         report_note(r, say(r,
                            "partitions that may have lost records in the last 24 hours: %s (see "
                            "`jackdaw why %s%s`)",
-                           say_partitions(r, losses), operand_prefix(text_in(first, "topic")),
+                           say_losses(r, losses), operand_prefix(text_in(first, "topic")),
                            text_in(first, "topic")));
     note_kept(r, member(replicas, "kept"));
     FOR_EACH(c, member(replicas, "copies")) {

@@ -1,6 +1,7 @@
 /* Finds lost records, corrupt replicas and the states of disks. */
 #include "cli/health/copies.h"
 #include "cli/health/health.h"
+#include "common/wall_clock.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/cluster/describe_log_dirs.h"
@@ -16,6 +17,7 @@ struct scan {
     int64_t since_ms;
     json_t *rows;   /* Of the view, by name_of(). */
     json_t *losses; /* By name_of(). */
+    json_t *notes;  /* By name_of(): [{broker, wall_ms, offset}] of the replicas. */
     json_t *corrupt;
     json_t *copies;
     json_t *kept;
@@ -42,17 +44,94 @@ static json_t *place_of(const json_t *row)
                      (json_int_t)number_in(row, "partition"));
 }
 
-static void note_loss(struct scan *x, const json_t *row, int64_t wall_ms, const char *cause)
+/* Returns the partition's row of `losses`; NULL: it has none. */
+static json_t *note_loss(struct scan *x, const json_t *row, int64_t wall_ms, const char *cause)
 {
     char *name = name_of(slice_of_text(text_in(row, "topic")), number_in(row, "partition"));
-    if (wall_ms >= x->since_ms &&
-        wall_ms > number_in(json_object_get(x->losses, name), "wall_ms")) {
-        json_t *loss = place_of(row);
+    json_t *loss = json_object_get(x->losses, name);
+    if (wall_ms >= x->since_ms && loss == NULL)
+        json_object_set_new(x->losses, name, loss = place_of(row));
+    if (wall_ms >= x->since_ms && wall_ms > number_in(loss, "wall_ms")) {
         json_object_set_new(loss, "wall_ms", json_integer(wall_ms));
         json_object_set_new(loss, "cause", json_readable(cause, strlen(cause)));
-        json_object_set_new(x->losses, name, loss);
     }
     free(name);
+    return wall_ms >= x->since_ms ? loss : NULL;
+}
+
+/* No broker has the offsets of this loss. */
+static void note_loss_anywhere(struct scan *x, const json_t *row, int64_t wall_ms,
+                               const char *cause)
+{
+    json_t *loss = note_loss(x, row, wall_ms, cause);
+    if (loss != NULL && wall_ms > number_in(loss, "anywhere_ms"))
+        json_object_set_new(loss, "anywhere_ms", json_integer(wall_ms));
+}
+
+/* ---- What elected replicas have noted. ---- */
+
+static json_t *notes_of(const struct scan *x, const json_t *row)
+{
+    char *name = name_of(slice_of_text(text_in(row, "topic")), number_in(row, "partition"));
+    if (json_object_get(x->notes, name) == NULL) json_object_set_new(x->notes, name, json_array());
+    json_t *notes = json_object_get(x->notes, name);
+    free(name);
+    return notes;
+}
+
+static bool has_note(const struct scan *x, const json_t *row, int32_t broker, int64_t wall_ms)
+{
+    const json_t *notes = notes_of(x, row);
+    for (size_t i = 0; i < json_array_size(notes); i++) {
+        const json_t *note = json_array_get(notes, i);
+        if (number_in(note, "broker") == broker)
+            return number_in(note, "wall_ms") + WALL_TOLERANCE_MS >= wall_ms;
+    }
+    return false;
+}
+
+/* An event has the better cause, so this follows them. A broker notes what a controller has not
+ * seen: all replicas may have lost the same records. */
+static void add_offset(struct scan *x, const char *name, const json_t *notes)
+{
+    const json_t *row = json_object_get(x->rows, name), *note;
+    size_t i;
+    json_array_foreach(notes, i, note)
+    {
+        int64_t wall_ms = number_in(note, "wall_ms");
+        const json_t *loss = json_object_get(x->losses, name);
+        if (loss != NULL && number_in(loss, "wall_ms") >= wall_ms - WALL_TOLERANCE_MS) continue;
+        char *cause = format_text("broker %lld was elected without being known to be complete",
+                                  number_in(note, "broker"));
+        (void)note_loss(x, row, wall_ms, cause);
+        free(cause);
+    }
+    json_t *loss = json_object_get(x->losses, name);
+    if (loss == NULL) return;
+
+    int64_t first_ms = number_in(loss, "wall_ms") - LOSS_RECENT_MS, offset = -1;
+    json_array_foreach(notes, i, note)
+    {
+        if (number_in(note, "wall_ms") < first_ms) continue;
+        if (offset < 0 || number_in(note, "offset") < offset) offset = number_in(note, "offset");
+    }
+    bool is_bounded = offset == 0 || number_in(loss, "anywhere_ms") < first_ms;
+    if (offset >= 0 && is_bounded) json_object_set_new(loss, "from_offset", json_integer(offset));
+}
+
+static json_t *list_losses(struct scan *x)
+{
+    const char *name;
+    json_t *losses = json_array(), *value;
+    json_object_foreach(x->notes, name, value) add_offset(x, name, value);
+    json_object_foreach(x->losses, name, value)
+    {
+        if (json_object_get(value, "from_offset") == NULL)
+            json_object_set_new(value, "from_offset", json_null());
+        json_object_del(value, "anywhere_ms");
+        json_array_append(losses, value);
+    }
+    return losses;
 }
 
 /* ---- Elections. ---- */
@@ -82,7 +161,11 @@ static void read_elections(struct scan *x)
         char *cause = copy_slice(e->cause);
         for (int32_t k = 0; is_lossy(cause) && k < e->changes.count; k++) {
             const json_t *row = find_row(x, c[k].topic, c[k].partition);
-            if (row != NULL) note_loss(x, row, e->wall_ms, cause);
+            if (row == NULL) continue;
+            if (has_note(x, row, c[k].leader, e->wall_ms) || strstr(cause, "(acks=1)") != NULL)
+                (void)note_loss(x, row, e->wall_ms, cause);
+            else
+                note_loss_anywhere(x, row, e->wall_ms, cause);
         }
         free(cause);
     }
@@ -97,7 +180,7 @@ static void note_truncation(struct scan *x, const json_t *row, int32_t broker,
     char *cause = format_text("broker %d found an incomplete or corrupt batch at its start, and "
                               "truncated the only replica there; see its log",
                               broker);
-    note_loss(x, row, p->truncated_ms, cause);
+    note_loss_anywhere(x, row, p->truncated_ms, cause);
     free(cause);
 }
 
@@ -117,11 +200,16 @@ static void note_replicas(struct scan *x, int32_t broker,
         }
         if (p->truncated_ms > 0 && json_array_size(json_object_get(row, "replicas")) == 1)
             note_truncation(x, row, broker, p);
+        if (p->loss_ms > 0 && p->loss_ms <= WALL_MAX_MS && p->loss_offset >= 0)
+            json_array_append_new(notes_of(x, row),
+                                  json_pack("{s:i, s:I, s:I}", "broker", broker, "wall_ms",
+                                            (json_int_t)p->loss_ms, "offset",
+                                            (json_int_t)p->loss_offset));
         if (p->repaired_ms <= 0) continue;
         char *cause = format_text("`jackdaw log repair` removed corrupt or missing records from "
                                   "the replica on broker %d",
                                   broker);
-        note_loss(x, row, p->repaired_ms, cause);
+        note_loss_anywhere(x, row, p->repaired_ms, cause);
         free(cause);
     }
 }
@@ -194,6 +282,7 @@ json_t *health_replicas(struct cli_session *s, const struct view *v, const char 
                      .since_ms = since_ms,
                      .rows = json_object(),
                      .losses = json_object(),
+                     .notes = json_object(),
                      .corrupt = json_array(),
                      .copies = json_array(),
                      .kept = json_array(),
@@ -208,9 +297,8 @@ json_t *health_replicas(struct cli_session *s, const struct view *v, const char 
     bool hides_topics = topic == NULL && x.missing != NULL && is_hidden(s, x.missing);
     read_elections(&x);
 
-    const char *name;
-    json_t *losses = json_array(), *loss;
-    json_object_foreach(x.losses, name, loss) json_array_append(losses, loss);
+    json_t *losses = list_losses(&x);
+    json_decref(x.notes);
     json_decref(x.losses);
     json_decref(x.rows);
     free(x.missing);

@@ -42,6 +42,11 @@ static void explain_loss(struct why_report *r, const json_t *loss)
     why_say(r, "%s-%lld may have lost records at %s.", text_in(loss, "topic"),
             number_in(loss, "partition"), why_when(r, number_in(loss, "wall_ms"), when));
     why_say(r, "  Cause: %s", text_in(loss, "cause"));
+    if (json_is_integer(json_object_get(loss, "from_offset")))
+        why_say(r, "  Committed records from offset %lld on may be lost.",
+                number_in(loss, "from_offset"));
+    else
+        why_say(r, "  No running replica knows their offsets; see the logs of its brokers.");
 }
 
 static void explain_corrupt(struct why_report *r, const json_t *replica)

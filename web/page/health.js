@@ -78,7 +78,7 @@ async function loadDamage() {
     problems.push(new Failure("you need Describe on all topics", { isDenied: true }));
   }
   const isOnly = p => partitionsByKey.get(p.key).replicas.length === 1;
-  const known = replicas.filter(p => partitionsByKey.has(p.key)).map(p => ({ ...p, lostAt: Math.max(p.repaired_ms, isOnly(p) ? p.truncated_ms : 0) }));
+  const known = replicas.filter(p => partitionsByKey.has(p.key)).map(p => ({ ...p, lostAt: Math.max(p.repaired_ms, p.loss_ms ?? 0, isOnly(p) ? p.truncated_ms : 0) }));
   return { replicas: known.filter(p => p.is_corrupt || p.lostAt > 0), problems };
 }
 

@@ -244,6 +244,8 @@ void partition_log_size(struct partition *p, struct op *op)
     op->log_size.is_corrupt = p->corruption.is_detected;
     op->log_size.repaired_ms = journal_repaired_ms(p->journal);
     op->log_size.truncated_ms = journal_truncated_ms(p->journal);
+    op->log_size.loss_ms = p->steps.loss_note.wall_ms;
+    op->log_size.loss_offset = p->steps.loss_note.offset;
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);
     op->log_size.lag = lag > 0 ? lag : 0;
     op->log_size.epoch = partition_last_epoch(p);

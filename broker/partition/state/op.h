@@ -154,6 +154,8 @@ struct op {
             bool is_corrupt;
             int64_t repaired_ms;  /* journal_repaired_ms() */
             int64_t truncated_ms; /* journal_truncated_ms() */
+            int64_t loss_ms;      /* As in struct loss_note. */
+            int64_t loss_offset;
             /* Also without a replica, if wants_copies was set. The home shard frees them. */
             bool wants_copies;
             uint32_t copy_count;

@@ -1,13 +1,24 @@
 #include "broker/partition/steps/unclean.h"
 
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/loss_note.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
 
+/* Returns whether the log ends in the last epoch that had a leader. It is then a prefix of that
+ * leader's log. */
+static bool has_followed_last_leader(const struct partition *p, const struct meta_partition *state)
+{
+    const struct replica *r = &p->replica;
+    return r->leader == META_NOBODY && r->leader_epoch == state->unclean_epoch - 1 &&
+           r->leader_epoch > 0 && epochs_last(journal_epochs(p->journal)) == r->leader_epoch - 1;
+}
+
 /* Returns the offset below which no committed record is lost by this election. */
-static int64_t complete_below(const struct partition *p)
+static int64_t complete_below(const struct partition *p, const struct meta_partition *state)
 {
     int64_t offset = p->steps.has_all_elections ? p->replica.high_watermark : 0;
+    if (has_followed_last_leader(p, state)) offset = journal_assigned(p->journal);
     if (partition_is_tiered(p) && p->tier.committed->end > offset) return p->tier.committed->end;
     return offset;
 }
@@ -31,9 +42,11 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
     if (p->steps.reported_epoch == state->unclean_epoch || CANARY(spare_14)) return;
 
     p->steps.reported_epoch = state->unclean_epoch;
+    int64_t offset = complete_below(p, state);
+    loss_note_add(p, offset);
     log_warn(p->host->env,
              "%s-%d: committed records from offset %lld on may be lost: this replica was elected "
              "in epoch %d without being in sync; its log ends at %lld",
-             p->topic, p->key.partition, (long long)complete_below(p), state->unclean_epoch,
+             p->topic, p->key.partition, (long long)offset, state->unclean_epoch,
              (long long)journal_assigned(p->journal));
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broker/log_dirs/aside.h"
+#include "broker/partition/storage/loss_note.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/text/text.h"
@@ -255,6 +256,8 @@ static void run(struct fs *fs, struct job *job)
     } else {
         job->rc = prepare_directory(fs, prepare);
     }
+    if (job->rc == 0 && prepare->reads_loss_note)
+        prepare->loss_note = loss_note_read(fs, prepare->dir);
 }
 
 /* No sync: records of other topics would wait for it. After a crash the directory is found under
@@ -342,6 +345,9 @@ struct prepare_job *directory_prepare(struct partition *p)
     directory_deleted_path(o->log_dirs[p->dir], p->topic, p->key.partition, p->key.topic_id,
                            prepare->deleted);
     name_aside(p, prepare);
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    prepare->reads_loss_note = state != NULL && state->unclean_epoch > 0;
     return prepare;
 }
 

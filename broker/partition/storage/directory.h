@@ -25,6 +25,8 @@ struct prepare_job {
     bool shares_sync; /* A new directory need not be synced (shared_sync.h). */
     bool is_unsynced; /* It was created without a sync. */
     int repair_rc;    /* If so: the result of rewriting it. The directory is usable anyway. */
+    bool reads_loss_note;
+    struct loss_note loss_note;
     char dir[FS_PATH_MAX];
     char deleted[FS_PATH_MAX]; /* Its name while its topic is deleted and can be restored. */
     char aside[FS_PATH_MAX];   /* Its name as a copy that is set aside, or "". */

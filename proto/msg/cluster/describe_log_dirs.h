@@ -3,6 +3,8 @@
  * Tags from 10000 on are Jackdaw's; other clients skip them. `is_corrupt`: the replica has a
  * corrupt batch. `repaired_ms`: when `jackdaw log repair` last gave up records of it; 0: never.
  * `truncated_ms`: when the recovery of this start removed an invalid end of its log, or 0.
+ * `loss_ms`: when it was last elected without being in sync, or 0. Committed records from
+ * `loss_offset` on may be lost.
  * `copies`: the logs that are set aside (DESIGN 6.18), if the request has `wants_copies`.
  * `kept`: then also the replicas with files of truncated records that may have been committed.
  * These are *.log.kept files, and with `has_tails` other *.kept files, too. */
@@ -50,7 +52,9 @@
     F(T, BOOL, waits_for_space,  4, ANY, 0, TAG(10004))       \
     F(T, BOOL, is_corrupt,      4, ANY, 0, TAG(10005))        \
     F(T, I64,  repaired_ms,     4, ANY, 0, TAG(10006))        \
-    F(T, I64,  truncated_ms,    4, ANY, 0, TAG(10007))
+    F(T, I64,  truncated_ms,    4, ANY, 0, TAG(10007))        \
+    F(T, I64,  loss_ms,         4, ANY, 0, TAG(10008))        \
+    F(T, I64,  loss_offset,     4, ANY, 0, TAG(10009))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_TOPIC(T, F, A, P, S, N)            \
     F(T, STR,                                  name,       0, ANY, 0) \

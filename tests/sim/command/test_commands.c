@@ -8,6 +8,7 @@
 #include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
 
 #define REPLICA_DIR CLUSTER_LOG_DIR "/data-0"
 
@@ -240,6 +241,30 @@ Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside
     SAYS("aside");
     RUN("partitions recover data-0 --yes");
     WAIT(end_of(&rig.cluster, "data") == 10);
+    cluster_rig_close(&rig);
+}
+
+/* Broker 2 has records of the last leader, so its high watermark does not matter. */
+Test(commands, why_and_doctor_name_the_lost_offsets_also_after_a_restart)
+{
+    open_with(cluster_rig_options(2, 1));
+    kill_broker(2);
+    write_records(5);
+    cr_assert_eq(state()->leader_epoch, 0);
+    kill_broker(1);
+    sim_files_remove(broker(2)->node, CLUSTER_LOG_DIR "/offset-checkpoint");
+    start_broker(2);
+    RUN("partitions recover data-0 --yes");
+    for (int i = 0; i < 2; i++) {
+        WAIT(end_of(&rig.cluster, "data") == 5);
+        cluster_rig_run_ms(&rig, 100);
+        EXPECT(1, command_run(&rig.cluster, "why data-0"));
+        SAYS("Committed records from offset 5 on may be lost.");
+        EXPECT(1, command_run(&rig.cluster, "doctor"));
+        SAYS("data-0 from offset 5 on");
+        kill_broker(2);
+        start_broker(2);
+    }
     cluster_rig_close(&rig);
 }
 

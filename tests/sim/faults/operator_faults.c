@@ -44,11 +44,22 @@ static void backup_path(const struct cluster_node *node, uint32_t dir, char out[
                    cluster_dir(node, dir));
 }
 
-static bool has_backup(const struct cluster_node *node)
+bool operator_has_backup(const struct cluster_node *node)
 {
     char path[FS_PATH_MAX];
     backup_path(node, 0, path);
     return sim_files_exist(sim_files_archive(node->cluster->sim), path);
+}
+
+void operator_back_up(struct cluster_node *node, enum sim_copy what)
+{
+    const struct cluster *c = node->cluster;
+    for (uint32_t i = 0; i < cluster_dir_count(node); i++) {
+        char path[FS_PATH_MAX];
+        backup_path(node, i, path);
+        (void)sim_files_copy(node->node, cluster_dir(node, i), sim_files_archive(c->sim), path,
+                             what);
+    }
 }
 
 /* The broker may be running. A flipped bit would return when no oracle expects it. */
@@ -57,15 +68,9 @@ static void maybe_back_up(struct nemesis *n)
     struct cluster *c = n->cluster;
     struct cluster_node *node = &c->brokers[draw(n, 0, c->options.broker_count - 1)];
     if (node->is_mistaken || node->log_dirs[0] != NULL || c->corruption_count > 0) return;
-    if (has_backup(node) && !one_in(n, 4)) return;
+    if (operator_has_backup(node) && !one_in(n, 4)) return;
 
-    enum sim_copy what = one_in(n, 3) ? SIM_COPY_SYNCED : SIM_COPY_CURRENT;
-    for (uint32_t i = 0; i < cluster_dir_count(node); i++) {
-        char path[FS_PATH_MAX];
-        backup_path(node, i, path);
-        (void)sim_files_copy(node->node, cluster_dir(node, i), sim_files_archive(c->sim), path,
-                             what);
-    }
+    operator_back_up(node, one_in(n, 3) ? SIM_COPY_SYNCED : SIM_COPY_CURRENT);
 }
 
 static void restore_backup(struct nemesis *n, struct cluster_node *node)
@@ -378,7 +383,7 @@ static bool may_hit(const struct nemesis *n, enum fault_kind kind, const struct 
     if (kind == FAULT_foreign_dir) return find_peer(node) != NULL;
     if (!takes_data(kind)) return true;
     if (!node->is_broker) return nemesis_may_wipe_controller(n);
-    if (kind == FAULT_old_disk && !has_backup(node)) return false;
+    if (kind == FAULT_old_disk && !operator_has_backup(node)) return false;
     return n->cluster->options.power == POWER_ONE && nemesis_may_lose_disk(n, node);
 }
 

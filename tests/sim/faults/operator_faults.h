@@ -12,6 +12,7 @@
 #define TESTS_SIM_FAULTS_OPERATOR_FAULTS_H
 
 #include "tests/sim/faults/nemesis_state.h"
+#include "tests/sim/world/sim_files.h"
 
 /* For a switch: `case OPERATOR_FAULT_KINDS:`. fill_target begins and ends in disk_faults.c. */
 /* clang-format off */
@@ -26,6 +27,10 @@ void operator_faults_draw(struct cluster_options *o);
 void operator_faults_open(struct nemesis *n);
 void operator_fault_begin(struct fault *f, uint64_t length_us);
 void operator_fault_end(struct fault *f);
+
+/* The backup of a broker is what FAULT_old_disk restores. */
+void operator_back_up(struct cluster_node *node, enum sim_copy what);
+bool operator_has_backup(const struct cluster_node *node);
 
 /* After each turn: fills the target of a move, if that fault waits for one. */
 void operator_faults_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor);

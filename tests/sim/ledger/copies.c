@@ -232,7 +232,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
 {
     struct search *s = search;
     if (s->node != NULL && s->node->cluster != e->log->cluster) return;
-    if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e)) return;
+    if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e) || e->has_flipped) return;
     records = asked_to_keep(e, records);
     if (records == 0) return;
 
@@ -341,6 +341,12 @@ void ledger_before_object_fault(struct cluster *c, const struct sim_object *obje
     CHECK(object->bytes != NULL);
     walk_bytes(&(struct walk){c->ledger, note_fault, &(bool){false}, 0, UINT64_MAX},
                buf_slice(object->bytes), NULL);
+}
+
+void ledger_before_flip(struct ledger_log *log, int64_t base_offset)
+{
+    for (uint32_t i = 0; i < log->count; i++)
+        log->entries[i]->has_flipped |= log->entries[i]->base_offset == base_offset;
 }
 
 struct sim_watcher copies_watcher(struct ledger *l)

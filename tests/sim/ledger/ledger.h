@@ -99,4 +99,8 @@ void ledger_reported(struct cluster *c, const char *topic, int32_t number, int64
  * know that, and may still rely on it. The world does the same for all faults of disks. */
 void ledger_before_object_fault(struct cluster *c, const struct sim_object *object);
 
+/* A bit of this batch is about to flip in a replica. The product relies on that copy until it has
+ * read it, so [destroyed] no longer covers the batch. The other oracles do. */
+void ledger_before_flip(struct ledger_log *log, int64_t base_offset);
+
 #endif

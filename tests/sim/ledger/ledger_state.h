@@ -35,6 +35,7 @@ struct ledger_entry {
     int64_t marker_offset;       /* Of that marker; -1: none. */
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
     uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
+    bool has_flipped;            /* ledger_before_flip() */
     uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
     /* Of the reader. */
     uint64_t pass;    /* The last one that has found it, */

@@ -136,17 +136,21 @@ static int16_t on_start(struct reader_client *r, const struct list_offsets_respo
     return KAFKA_NONE;
 }
 
-static void read_batches(struct reader_client *r, const struct fetch_response_partition *p)
+/* Returns false at a corrupt batch, which a leader serves until it is repaired. */
+static bool read_batches(struct reader_client *r, const struct fetch_response_partition *p)
 {
     struct txn_filter filter;
     struct slice rest = slice_of(p->records.data, p->records.size_bytes), batch;
     struct record_batch_header header;
     txn_filter_init(&filter, p);
     while (kafka_batch_next(&rest, &batch, &header)) {
+        if (r->c.cluster->is_past_guarantees && kafka_batch_check_crc(batch) != BATCH_OK)
+            return false;
         bool delivers = txn_filter_delivers(&filter, batch, &header);
         enum pass_delivery delivery = delivers ? PASS_DELIVERED : PASS_FILTERED;
         pass_batch(&r->pass, batch, &header, r->is_unstable ? PASS_UNFILTERED : delivery);
     }
+    return true;
 }
 
 static int16_t on_fetched(struct reader_client *r, const struct fetch_response *m)
@@ -159,7 +163,7 @@ static int16_t on_fetched(struct reader_client *r, const struct fetch_response *
 
     int64_t before = r->pass.position;
     if (r->end < 0) r->end = r->pass.is_final ? p->high_watermark : p->last_stable_offset;
-    read_batches(r, p);
+    if (!read_batches(r, p)) return KAFKA_CORRUPT_MESSAGE;
     if (r->pass.position >= r->end) {
         pass_end(&r->pass);
         r->pass.log = NULL;

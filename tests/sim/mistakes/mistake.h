@@ -79,7 +79,22 @@ void mistake_retire_cluster(struct mistake *m, struct run *r);
 
 /* ---- Remedies that several mistakes share (remedies.c). ---- */
 
-/* `jackdaw partitions recover`, for the partitions without a leader. */
+/* While a partition has no leader, it calls remedy_ask_doctor() now and then. */
 const char *remedy_recover_partitions(struct mistake *m);
+
+/* Runs `jackdaw doctor`, and each `partitions recover` and `txn abort` that it advises. Returns NULL
+ * if nothing was to be done. The phase calls it, too, when the faults have ended. */
+const char *remedy_ask_doctor(struct mistake *m);
+
+/* Returns NULL if read_committed consumers can read all partitions to their ends. */
+const char *remedy_find_open_transaction(struct run *r);
+
+/* The operator's memory, per cluster. */
+struct remedies {
+    uint64_t next_us; /* `doctor` does not run earlier. */
+    bool has_chosen_copy;
+};
+
+struct remedies *mistake_remedies(const struct mistake *m);
 
 #endif

@@ -7,7 +7,7 @@
  * 3. Two to four mistakes are made. Each lasts a while, and its remedy begins some time after that.
  *    They overlap.
  * 4. The faults end. The remedies go on until every partition has a leader and a complete ISR, and
- *    accepts records ([liveness]).
+ *    accepts records. The group must commit, and no transaction may stay open ([liveness]).
  * 5. The reader reads everything.
  */
 #ifndef TESTS_SIM_MISTAKES_MISTAKES_H
@@ -20,9 +20,17 @@
 #define MISTAKES(X)     \
     X(lost_disks)       \
     X(late_replica)     \
+    X(unmounted_disks)  \
+    X(old_disks)        \
+    X(wrong_dirs)       \
+    X(deleted_folders)  \
+    X(failed_move)      \
+    X(wrong_clock)      \
+    X(flipped_bits)     \
     X(power_failure)
 
 #define REMEDIES(X)     \
+    X(doctor) X(copy_taken_back) X(transaction_aborted) X(log_repair) \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

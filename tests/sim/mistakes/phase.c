@@ -3,8 +3,10 @@
 
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "tests/sim/clients/group_requests.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/ledger/reader.h"
+#include "tests/sim/mistakes/committer.h"
 #include "tests/sim/mistakes/mistake.h"
 #include "tests/sim/mistakes/reassigner.h"
 #include "tests/sim/mistakes/writer.h"
@@ -33,6 +35,9 @@ static const struct {
 struct site {
     struct run *run;
     struct client *reassigner;
+    struct client *committer; /* NULL: none. */
+    struct mistake upkeep;    /* For the remedies that belong to no mistake. */
+    struct remedies remedies;
     uint32_t writer_count;
     struct client *writers[WRITERS_MAX];
     bool is_retired;
@@ -66,6 +71,11 @@ void cluster_options_mistakes(struct cluster_options *o)
     o->mistake_count = (uint32_t)prng_range(&p, 2, MADE_MAX);
     o->mistake_kinds = UINT64_MAX;
     o->has_reader = true;
+    if (o->group_count > 0 || o->txn_id_count > 0 || o->share_group_count > 0) return;
+
+    /* Only the group of this phase uses the offsets topic. */
+    o->broker.groups.topic_partitions = 2;
+    o->broker.groups.topic_replication = o->broker_count < 3 ? o->broker_count : 3;
 }
 
 const char *mistake_name(enum mistake_kind kind)
@@ -97,12 +107,17 @@ static void resume_faults(struct run *r)
     o->fault_pause_ms *= FAULTS_SLOWER;
     o->disk_pause_ms *= FAULTS_SLOWER;
     o->shutdown_pause_ms *= FAULTS_SLOWER;
-    /* It needs the committed log, to choose a batch of which another replica has a valid copy. */
+    /* It needs the committed log. flipped_bits.c takes its place. */
     o->weights[FAULT_corruption] = 0;
     if (r->nemesis.cluster == NULL) nemesis_open(&r->nemesis, &r->cluster, &r->oracles);
     r->nemesis.may_resume = true;
     nemesis_resume(&r->nemesis);
-    if (o->tier.is_on) r->cluster.s3.faults = o->tier.faults;
+    if (!o->tier.is_on) return;
+
+    o->tier.outage_pause_ms *= FAULTS_SLOWER;
+    o->tier.damages_objects = false; /* The ledger would count them as copies. */
+    if (r->store_faults.cluster == NULL) store_faults_begin(&r->store_faults, &r->cluster);
+    store_faults_resume(&r->store_faults);
 }
 
 static void add_site(struct mistakes *m, struct run *r)
@@ -112,6 +127,10 @@ static void add_site(struct mistakes *m, struct run *r)
     struct site *s = &m->sites[m->site_count++];
     c->is_past_guarantees = true;
     *s = (struct site){.run = r, .reassigner = reassigner_open(c)};
+    s->upkeep = (struct mistake){.phase = m, .run = r, .counts = &m->counts};
+    s->upkeep.prng = sim_prng(m->sim, c->options.salt + 14210);
+    /* A mirror would copy the group's offsets, which concern only one cluster. */
+    if (m->site_count == 1 || !c->options.mirror.is_target) s->committer = committer_open(c);
     if (r->reader == NULL) r->reader = reader_open(c);
     s->writer_count = c->options.txn_id_count > 0 ? WRITERS_MAX : WRITERS_MAX / 2;
     for (uint32_t i = 0; i < s->writer_count; i++)
@@ -127,6 +146,7 @@ void mistake_add_cluster(struct mistake *m, struct run *r)
 static void stop_writers(struct site *s)
 {
     s->reassigner->is_quiet = true;
+    if (s->committer != NULL) s->committer->is_quiet = true;
     for (uint32_t i = 0; i < s->writer_count; i++) s->writers[i]->is_quiet = true;
 }
 
@@ -141,6 +161,11 @@ void mistake_retire_cluster(struct mistake *m, struct run *r)
 struct client *mistake_reassigner(const struct mistake *m)
 {
     return site_of(m->phase, m->run)->reassigner;
+}
+
+struct remedies *mistake_remedies(const struct mistake *m)
+{
+    return &site_of(m->phase, m->run)->remedies;
 }
 
 /* ---- For the mistakes. ---- */
@@ -275,6 +300,22 @@ static const char *find_refusing(struct mistakes *m, struct run *r)
     return NULL;
 }
 
+static const char *find_stuck_group(struct mistakes *m, const struct site *s)
+{
+    const struct meta_topic *t =
+        meta_topic_by_name(&s->run->oracles.committed_image, slice_of_text(GROUP_TOPIC));
+    if (s->committer == NULL || t == NULL || meta_topic_is_mirrored(t)) return NULL;
+
+    for (uint32_t i = 0; i < t->partition_count; i++) {
+        if (committer_progress_us(s->committer, i) > m->healthy_us) continue;
+        (void)snprintf(m->waits_for, sizeof m->waits_for,
+                       "the group makes no progress in %s-%u; its last error: %s", t->name, i,
+                       committer_last_error(s->committer));
+        return m->waits_for;
+    }
+    return NULL;
+}
+
 /* Returns NULL if all clusters are healthy and, with `needs_records`, have accepted records since.
  */
 static const char *find_unhealthy(struct mistakes *m, bool needs_records)
@@ -286,6 +327,23 @@ static const char *find_unhealthy(struct mistakes *m, bool needs_records)
     if (left == NULL && m->healthy_us == 0) m->healthy_us = sim_now_us(m->sim);
     for (uint32_t i = 0; i < m->site_count && left == NULL && needs_records; i++) {
         if (!m->sites[i].is_retired) left = find_refusing(m, m->sites[i].run);
+        if (!m->sites[i].is_retired && left == NULL) left = find_stuck_group(m, &m->sites[i]);
+    }
+    for (uint32_t i = 0; i < m->site_count && left == NULL && !needs_records; i++) {
+        if (!m->sites[i].is_retired) left = remedy_find_open_transaction(m->sites[i].run);
+    }
+    return left;
+}
+
+/* The operator looks at each cluster now and then, and before the phase goes on. */
+static const char *ask_doctors(struct mistakes *m, bool is_last)
+{
+    const char *left = NULL;
+    for (struct site *s = m->sites; s < m->sites + m->site_count; s++) {
+        bool is_due = sim_now_us(m->sim) >= s->remedies.next_us + PATIENCE_MS * 1000ull;
+        if (s->is_retired || !(is_last || is_due)) continue;
+        const char *own = remedy_ask_doctor(&s->upkeep);
+        if (left == NULL) left = own;
     }
     return left;
 }
@@ -295,7 +353,10 @@ static bool await_service(struct mistakes *m, bool needs_records)
     uint64_t end_us = sim_now_us(m->sim) + REMEDY_MAX_MS * 1000ull;
     while (sim_violated(m->sim) == NULL) {
         const char *left = step(m);
-        if (left == NULL) left = find_unhealthy(m, needs_records);
+        bool is_remedied = left == NULL;
+        if (is_remedied) left = find_unhealthy(m, needs_records);
+        const char *advised = is_remedied ? ask_doctors(m, left == NULL) : NULL;
+        if (left == NULL) left = advised;
         if (left == NULL) break;
         if (sim_now_us(m->sim) < end_us) continue;
         sim_violation(m->sim, "[liveness] the remedies took more than %u ms: %s", REMEDY_MAX_MS,
@@ -310,8 +371,7 @@ static void end_faults(struct site *s)
     s->reassigner->is_quiet = true;
     for (uint32_t i = 0; i < s->writer_count; i++) s->writers[i]->is_slow = true;
     nemesis_end(&r->nemesis);
-    if (r->cluster.options.tier.is_on)
-        r->cluster.s3.faults = (struct sim_s3_faults){.delay_max_ms = 10};
+    if (r->cluster.options.tier.is_on) store_faults_end(&r->store_faults, false);
 }
 
 static bool recover(struct mistakes *m)
@@ -395,6 +455,7 @@ void mistakes_close(struct mistakes *m)
 
     for (uint32_t i = 0; i < m->site_count; i++) {
         client_close(m->sites[i].reassigner);
+        client_close(m->sites[i].committer);
         for (uint32_t k = 0; k < m->sites[i].writer_count; k++)
             client_close(m->sites[i].writers[k]);
     }

@@ -2,7 +2,6 @@
 
 #include "common/base/zeroed.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
-#include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/clients/admin_moves.h"
 
 #define PAUSE_MAX_MS 3000
@@ -11,7 +10,6 @@
 struct reassigner {
     struct client c; /* First. */
     uint64_t next_ms;
-    bool wants_election;
     char topic[32];
     int32_t number;
     struct id_set replicas; /* Empty: no move is asked for. */
@@ -31,12 +29,6 @@ void reassigner_assign(struct client *c, const char *topic, int32_t number, stru
     sim_node_wake(c->node);
 }
 
-void reassigner_elect_unclean(struct client *c)
-{
-    reassigner_of(c)->wants_election = true;
-    sim_node_wake(c->node);
-}
-
 static void send_assignment(struct reassigner *m)
 {
     struct alter_reassignments_request_partition partition = {
@@ -51,13 +43,6 @@ static void send_assignment(struct reassigner *m)
                       NULL, true);
 }
 
-static void send_election(struct client *c)
-{
-    struct elect_leaders_request q = {
-        .election_type = ELECTION_UNCLEAN, .topic_partitions.count = -1, .timeout_ms = TIMEOUT_MS};
-    (void)client_send(c, client_any_broker(c), KAFKA_API_ELECT_LEADERS, &q, NULL, true);
-}
-
 static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
                         void *context)
 {
@@ -68,9 +53,7 @@ static uint64_t turn(struct client *c)
 {
     struct reassigner *m = reassigner_of(c);
     uint64_t now = env_now_ms(c->env);
-    if (m->wants_election) send_election(c);
     if (m->replicas.count > 0) send_assignment(m);
-    m->wants_election = false;
     m->replicas.count = 0;
     if (c->is_quiet) return ENV_NEVER;
     if (now < m->next_ms) return m->next_ms;

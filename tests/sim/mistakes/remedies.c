@@ -1,18 +1,247 @@
-/* The remedies that several mistakes share. */
-#include "tests/sim/mistakes/mistake.h"
-#include "tests/sim/mistakes/reassigner.h"
+/* The remedies that several mistakes share. The operator runs `jackdaw doctor`, and pastes the
+ * commands that it prints. */
+#include <string.h>
 
-static void elect_unclean(struct mistake *m)
+#include "broker/partition/steps/stable.h"
+#include "common/base/check.h"
+#include "tests/sim/command/command.h"
+#include "tests/sim/mistakes/mistake.h"
+
+#define PAUSE_MAX_MS 4000 /* The controller often elects a leader by itself in this time. */
+#define ADVICE_SIZE 256
+#define ROWS_MAX 64
+#define STATUS_USAGE 2
+
+static const char *text_of(const json_t *row, const char *key)
 {
-    reassigner_elect_unclean(mistake_reassigner(m));
-    m->counts->unclean_election++;
+    const char *text = json_string_value(json_object_get(row, key));
+    return text == NULL ? "" : text;
+}
+
+static int64_t number_of(const json_t *row, const char *key)
+{
+    return json_integer_value(json_object_get(row, key));
+}
+
+static const struct meta_partition *state_of(const struct run *r, const char *topic, int64_t number)
+{
+    const struct meta_topic *t =
+        meta_topic_by_name(&r->oracles.committed_image, slice_of_text(topic));
+    return t == NULL || number >= t->partition_count ? NULL : &t->partitions[number];
+}
+
+/* Copies what follows `before`, up to the first `end` or the end of the line. */
+static bool cut(const char *text, const char *before, const char *end, char out[ADVICE_SIZE])
+{
+    const char *at = strstr(text, before);
+    if (at == NULL) return false;
+
+    at += strlen(before);
+    (void)snprintf(out, ADVICE_SIZE, "%.*s", (int)strcspn(at, "\n"), at);
+    char *stop = strstr(out, end);
+    if (stop != NULL) *stop = '\0';
+    return true;
+}
+
+/* A fault may make it fail, but it must be a valid command. */
+static struct command_result judge(struct mistake *m, struct command_result result)
+{
+    if (result.status == STATUS_USAGE)
+        sim_violation(m->run->cluster.sim, "[command] pasted advice is refused: %s", result.err);
+    return result;
+}
+
+/* ---- partitions recover ---- */
+
+/* The partitions that a plan gives a leader. */
+struct plan {
+    const struct run *run;
+    uint32_t count;
+    uint32_t copy_count;
+    struct planned {
+        char topic[32];
+        int64_t number;
+        int64_t leader_epoch;
+        int64_t copy_broker; /* 0: no copy is used. */
+        bool was_led;
+    } rows[ROWS_MAX];
+};
+
+static bool is_carried_out(void *arg)
+{
+    struct plan *plan = arg;
+    bool is_done = true;
+    for (struct planned *row = plan->rows; row < plan->rows + plan->count; row++) {
+        const struct meta_partition *p = state_of(plan->run, row->topic, row->number);
+        bool is_led = p != NULL && p->leader != META_NOBODY;
+        if (is_led && row->copy_broker != 0)
+            is_led = p->leader == row->copy_broker && p->unclean_epoch > row->leader_epoch;
+        row->was_led |= p == NULL || is_led;
+        is_done &= row->was_led;
+    }
+    return is_done;
+}
+
+/* Returns false unless the rows are those of the plan with this ID. */
+static bool read_plan(struct plan *plan, const json_t *rows, const char *id)
+{
+    if (strcmp(text_of(json_array_get(rows, 0), "plan"), id) != 0) return false;
+
+    for (size_t i = 0; i < json_array_size(rows) && plan->count < ROWS_MAX; i++) {
+        const json_t *row = json_array_get(rows, i);
+        bool uses_copy = *text_of(row, "would_use") != '\0';
+        if (!uses_copy && number_of(row, "leader") >= 0) continue;
+
+        struct planned *to = &plan->rows[plan->count++];
+        (void)snprintf(to->topic, sizeof to->topic, "%.31s", text_of(row, "topic"));
+        to->number = number_of(row, "partition");
+        to->leader_epoch = number_of(row, "leader_epoch");
+        if (uses_copy) to->copy_broker = number_of(row, "would_lead");
+        plan->copy_count += uses_copy;
+    }
+    return true;
+}
+
+/* Returns whether something was to be done, or that is unknown. */
+static bool recover(struct mistake *m, const char *operands, bool may_choose_copy)
+{
+    struct cluster *c = &m->run->cluster;
+    char id[ADVICE_SIZE], line[3 * ADVICE_SIZE];
+    struct command_result shown = judge(m, command_run(c, "partitions recover %s", operands));
+    if (shown.status != 0) return true;
+
+    /* The longest copy is not always the one that the operator wants. */
+    if (may_choose_copy && cut(shown.out, "to choose it, add ", "\n", id)) {
+        (void)snprintf(line, sizeof line, "%s %s", operands, id);
+        return recover(m, line, false);
+    }
+    if (!cut(shown.out, "run again with --yes --plan ", " ", id)) return false;
+
+    struct plan plan = {.run = m->run};
+    const json_t *rows = command_json(command_run(c, "partitions recover %s --json", operands));
+    if (!read_plan(&plan, rows, id)) return true;
+
+    struct command_result done = command_run_checked(
+        c, is_carried_out, &plan, "partitions recover %s --yes --plan %s", operands, id);
+    if (judge(m, done).status != 0) return true;
+    m->counts->unclean_election += plan.count - plan.copy_count;
+    m->counts->copy_taken_back += plan.copy_count;
+    return true;
+}
+
+/* ---- txn abort ---- */
+
+static bool names_transaction(const json_t *row, const char *operands)
+{
+    char own[ADVICE_SIZE];
+    (void)snprintf(own, sizeof own, "--start-offset %lld %.31s-%lld",
+                   (long long)number_of(row, "start_offset"), text_of(row, "topic"),
+                   (long long)number_of(row, "partition"));
+    return strcmp(own, operands) == 0;
+}
+
+/* Returns the transaction's row of `txn hanging`, which the caller owns; or NULL. */
+static json_t *find_hanging(struct mistake *m, const char *operands)
+{
+    const json_t *rows = command_json(command_run(&m->run->cluster, "txn hanging --json"));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        if (names_transaction(json_array_get(rows, i), operands))
+            return json_deep_copy(json_array_get(rows, i));
+    }
+    return NULL;
+}
+
+static int32_t leader_epoch_of(const struct mistake *m, const json_t *row)
+{
+    const struct meta_partition *p =
+        state_of(m->run, text_of(row, "topic"), number_of(row, "partition"));
+    return p == NULL ? -1 : p->leader_epoch;
+}
+
+static void abort_hanging(struct mistake *m, const char *operands)
+{
+    struct cluster *c = &m->run->cluster;
+    json_t *row = find_hanging(m, operands);
+    if (row == NULL) return;
+
+    int32_t epoch = leader_epoch_of(m, row);
+    if (judge(m, command_run(c, "txn abort %s", operands)).status == 0) {
+        json_t *again = find_hanging(m, operands);
+        /* Another leader may lack the marker. */
+        if (again != NULL && leader_epoch_of(m, row) == epoch && m->run->nemesis.is_over)
+            sim_violation(c->sim, "[command] `txn abort %s` has succeeded without its effect",
+                          operands);
+        json_decref(again);
+        m->counts->transaction_aborted++;
+    }
+    json_decref(row);
+}
+
+const char *remedy_find_open_transaction(struct run *r)
+{
+    const struct meta_topic *t = r->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count && !meta_topic_is_mirrored(t); i++) {
+            int32_t leader = t->partitions[i].leader;
+            if (leader == META_NOBODY) continue;
+            const struct partition *p =
+                cluster_replica(&r->cluster.brokers[leader - 1], t->id, (int32_t)i);
+            if (p == NULL || partition_last_stable(p) >= p->replica.high_watermark) continue;
+            (void)snprintf(r->waits_for, sizeof r->waits_for,
+                           "%.31s-%u has an open transaction at offset %lld", t->name, i,
+                           (long long)partition_last_stable(p));
+            return r->waits_for;
+        }
+    }
+    return NULL;
+}
+
+/* ---- doctor ---- */
+
+/* Returns NULL if nothing was to be done. */
+static const char *follow(struct mistake *m, const json_t *finding)
+{
+    const char *check = text_of(finding, "check"), *solution = text_of(finding, "solution");
+    char operands[ADVICE_SIZE];
+    if (strcmp(check, "hanging-transaction") == 0) {
+        CHECK(cut(solution, "jackdaw txn abort ", "`", operands));
+        abort_hanging(m, operands);
+        return "a transaction hangs";
+    }
+    if (!cut(solution, "jackdaw partitions recover ", "`", operands)) return NULL;
+    if (strcmp(check, "set-aside") != 0) {
+        (void)recover(m, operands, false);
+        return "a partition has no leader";
+    }
+    struct remedies *state = mistake_remedies(m);
+    bool chooses = !state->has_chosen_copy && prng_chance(&m->prng, 1, 2);
+    state->has_chosen_copy |= chooses;
+    return recover(m, operands, chooses) ? "a copy that is set aside is not taken back" : NULL;
+}
+
+const char *remedy_ask_doctor(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    json_t *report = json_deep_copy(command_json(command_run(c, "doctor --json")));
+    const json_t *findings = json_object_get(report, "findings");
+    const char *left = report == NULL ? "doctor prints no report" : NULL;
+    m->counts->doctor++;
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const char *own = follow(m, json_array_get(findings, i));
+        if (left == NULL) left = own;
+    }
+    json_decref(report);
+    mistake_remedies(m)->next_us =
+        sim_now_us(c->sim) + prng_range(&m->prng, PAUSE_MAX_MS / 4, PAUSE_MAX_MS) * 1000;
+    return left;
 }
 
 const char *remedy_recover_partitions(struct mistake *m)
 {
+    struct remedies *state = mistake_remedies(m);
     if (m->run->oracles.committed_image.totals.leaderless == 0) return NULL;
 
-    /* The operator is slow enough for the controller to elect by itself at times. */
-    if (prng_chance(&m->prng, 1, 8)) elect_unclean(m);
+    if (sim_now_us(m->run->cluster.sim) >= state->next_us && prng_chance(&m->prng, 1, 4))
+        (void)remedy_ask_doctor(m);
     return "a partition has no leader";
 }

@@ -29,6 +29,7 @@ struct writer_client {
     struct txn_sender sender;
     uint32_t coordinator;
     bool will_commit;
+    bool may_be_open; /* Also one that an earlier instance has left. */
     uint32_t batches_left;
     uint32_t written_count;
     struct {
@@ -91,6 +92,7 @@ static struct batch_spec draw_spec(struct writer_client *w)
     for (uint32_t i = 0; i < w->written_count; i++) {
         if (w->written[i].log == w->log) spec.base_sequence += w->written[i].count;
     }
+    w->may_be_open = true;
     w->written[w->written_count].log = w->log;
     w->written[w->written_count++].count = count;
     return spec;
@@ -140,6 +142,7 @@ static void begin_transaction(struct writer_client *w, int64_t producer_id, int1
     w->will_commit = prng_chance(&w->c.prng, 2, 3);
     w->batches_left = (uint32_t)prng_range(&w->c.prng, 1, TXN_BATCHES_MAX);
     w->written_count = 0;
+    w->may_be_open = false;
     w->step = STEP_WRITE;
 }
 
@@ -210,8 +213,7 @@ static bool send_next(struct writer_client *w)
 static uint64_t turn(struct client *c)
 {
     struct writer_client *w = writer_client_of(c);
-    bool is_in_transaction = w->is_transactional && w->step >= STEP_WRITE && w->written_count > 0;
-    if (w->is_waiting || (c->is_quiet && !is_in_transaction)) return ENV_NEVER;
+    if (w->is_waiting || (c->is_quiet && !w->may_be_open)) return ENV_NEVER;
     if (env_now_ms(c->env) < w->next_ms) return w->next_ms;
 
     w->is_waiting = send_next(w);

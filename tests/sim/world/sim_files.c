@@ -31,6 +31,13 @@ static void remove_tree(struct sim_disk *disk, const char *path)
     CHECK(sim_disk_remove(disk, path, inode->is_dir) == 0);
 }
 
+/* The watcher hears that the host loses these files. */
+static void take_away(struct sim_node *node, const char *path)
+{
+    const struct sim_inode *inode = sim_disk_find(&node->host->disk, path);
+    if (inode != NULL && node != node->sim->archive) sim_watch_fault(node, inode, false);
+}
+
 static void make_directory(struct sim_disk *disk, const char *path)
 {
     uint64_t limit_bytes = disk->limit_bytes;
@@ -102,6 +109,7 @@ bool sim_files_copy(struct sim_node *from, const char *from_path, struct sim_nod
                     const char *to_path, enum sim_copy what)
 {
     struct copying c = {&to->host->disk, what, ++to->sim->copy_count};
+    if (sim_files_exist(from, from_path)) take_away(to, to_path);
     if (!copy(from, from_path, &c, to_path)) return false;
 
     sim_world_line(to, "%s is now a copy of %s:%s", to_path, from->host->name, from_path);
@@ -124,6 +132,7 @@ void sim_files_remove(struct sim_node *node, const char *path)
     if (!sim_files_exist(node, path)) return;
 
     sim_world_line(node, "%s is removed", path);
+    take_away(node, path);
     remove_tree(&node->host->disk, path);
 }
 
@@ -149,6 +158,7 @@ static void exchange(struct sim_node *node, const char *path, const char *leaves
     CHECK(snprintf(from, sizeof from, "%s/%s%s", comes_from, node->host->name, path) < FS_PATH_MAX);
     CHECK(!sim_files_exist(archive, to));
 
+    take_away(node, path);
     make_directory(disk, path);
     CHECK(copy(node, path, &(struct copying){kept, SIM_COPY_CURRENT, KEEPS_MARKS}, to));
     remove_tree(disk, path);

@@ -8,6 +8,9 @@ void sim_watch(struct sim *sim, struct sim_watcher watcher)
 
 struct sim_disk *sim_host_disk(struct sim *sim, uint32_t index)
 {
+    for (uint32_t i = 0; i <= index && i < sim->host_count; i++) {
+        if (sim->archive != NULL && sim->hosts[i] == sim->archive->host) index++;
+    }
     return index < sim->host_count ? &sim->hosts[index]->disk : NULL;
 }
 

@@ -1,0 +1,20 @@
+/* loss_note.h -- keeps, in a replica's directory, the offset from which its election may have lost
+ * committed records (steps/unclean.h). On the partition's shard.
+ *
+ * The file only informs operators. So it is not synced, and an error is ignored.
+ */
+#ifndef BROKER_PARTITION_STORAGE_LOSS_NOTE_H
+#define BROKER_PARTITION_STORAGE_LOSS_NOTE_H
+
+#include "broker/partition/state/types.h"
+
+#define PARTITION_JOB_LOSS_NOTE 0x50060000u
+
+/* Updates p->steps.loss_note, and writes it. A lower offset from the last 24 hours stays. */
+void loss_note_add(struct partition *p, int64_t offset);
+void loss_note_on_job(struct job *job);
+
+/* In a job. The result is zeroed if the directory has no valid note. */
+struct loss_note loss_note_read(struct fs *fs, const char *dir);
+
+#endif
