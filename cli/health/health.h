@@ -42,13 +42,14 @@ json_t *health_groups(struct cli_session *s, uint32_t watch_ms);
 
 /* Examines the partitions of the view; `topic` is its only topic, or NULL if it has all. Returns
  *
- *   losses          [{topic, partition, wall_ms, cause}]: the last election, repair or truncation
- * of each partition that may have lost records, if it was at or after `since_ms` corrupt [{topic,
- * partition, broker}] disks           the rows of log_dir_row(), without a topic hides_topics
- * without a topic: there are topics that this user may not describe
- *
- *   copies          the logs that are set aside (copies.h)
- *   kept            the replicas with saved truncated records (copies.h) */
+ * - losses: [{topic, partition, wall_ms, cause, from_offset}], the last election, repair or
+ *   truncation of each partition that may have lost records, if it was at or after `since_ms`. The
+ *   losses of the day before it have affected no lower offset; null: unknown.
+ * - corrupt: [{topic, partition, broker}]
+ * - disks: the rows of log_dir_row(), without a topic
+ * - hides_topics, without a topic: there are topics that this user may not describe
+ * - copies: the logs that are set aside (copies.h)
+ * - kept: the replicas with saved truncated records (copies.h) */
 json_t *health_replicas(struct cli_session *s, const struct view *v, const char *topic,
                         int64_t since_ms);
 

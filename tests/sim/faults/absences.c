@@ -240,6 +240,8 @@ static void switch_clock(void *absences)
 static void check(void *absences)
 {
     struct absences *a = absences;
+    if (a->run->cluster.is_past_guarantees) return;
+
     expiry_check(&a->expiry, &a->run->oracles);
     bool is_idle = now_us(a) < a->run->cluster.clients_away_until_us;
     call_in(a, is_idle ? 20 * CHECK_US : CHECK_US, check, a);
