@@ -129,16 +129,21 @@ void recover_copy_print(const json_t *row, const json_t *log)
     }
 }
 
-/* Returns the partition's leader in a later epoch; -1: there is none, or no answer. */
-static long long find_new_leader(struct wire *w, const json_t *row)
+/* Returns the partition's leader in a later epoch; -1: there is none, or no answer. `is_offline`
+ * tells whether the broker's replica has gone offline since the plan. */
+static long long find_new_leader(struct wire *w, const json_t *row, json_int_t broker,
+                                 bool *is_offline)
 {
     struct view v = {0};
     char *topic = copy_text(text_in(row, "topic"));
     long long leader = -1;
     if (view_open(&v, w, &topic, 1) == 0) {
         const json_t *now = view_partition(&v, topic, number_in(row, "partition"));
-        if (now != NULL && number_in(now, "leader_epoch") > number_in(row, "leader_epoch"))
+        if (now != NULL && number_in(now, "leader_epoch") > number_in(row, "leader_epoch")) {
             leader = number_in(now, "leader");
+            *is_offline = ids_have(json_object_get(now, "offline"), broker) &&
+                          !ids_have(json_object_get(row, "offline"), broker);
+        }
     }
     view_close(&v);
     free(topic);
@@ -150,7 +155,16 @@ static int await_leader(struct wire *w, const json_t *row, const json_t *copy, u
     const char *topic = text_in(row, "topic");
     long long number = number_in(row, "partition"), broker = number_in(copy, "broker"), leader;
     uint64_t deadline_ms = clock_ms() + timeout_ms;
-    while ((leader = find_new_leader(w, row)) < 0 && clock_ms() < deadline_ms) pause_us(POLL_US);
+    bool is_offline = false;
+    while ((leader = find_new_leader(w, row, broker, &is_offline)) < 0 && !is_offline &&
+           clock_ms() < deadline_ms)
+        pause_us(POLL_US);
+    if (leader < 0 && is_offline)
+        return fail("%s-%lld has no leader: its replica on broker %lld is offline; see that "
+                    "broker's log. If the copy is corrupt, stop the broker and run `jackdaw log "
+                    "repair`. Then, or to do without the copy, run `jackdaw partitions recover "
+                    "%s-%lld` again",
+                    topic, number, broker, topic, number);
     if (leader < 0)
         return fail("%s-%lld has no leader until broker %lld takes the copy back; see its log. "
                     "Without that copy, run `jackdaw partitions recover %s-%lld` again",

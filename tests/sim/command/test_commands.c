@@ -221,7 +221,8 @@ Test(commands, a_broker_is_drained_and_removed_and_the_rest_balanced)
     cluster_rig_close(&rig);
 }
 
-Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside)
+/* Broker 1 sets ten records aside, and the partition goes on with five. */
+static void set_a_copy_aside(void)
 {
     open_with(cluster_rig_options(3, 1));
     RUN("partitions move data-0 --to 1,2 --fewer --wait");
@@ -237,6 +238,32 @@ Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside
     RUN("partitions move data-0 --to 2,3 --wait");
     start_broker(1);
     cluster_rig_run_ms(&rig, 20000);
+}
+
+Test(commands, a_corrupt_copy_fails_the_recovery_at_once_and_is_repaired)
+{
+    char path[FS_PATH_MAX];
+    set_a_copy_aside();
+    RUN("partitions recover data-0 --json");
+    const json_t *copies = json_object_get(json_array_get(command_json(last), 0), "copies");
+    (void)snprintf(path, sizeof path, "%s/00000000000000000000.log",
+                   json_string_value(json_object_get(json_array_get(copies, 0), "path")));
+    cr_assert_eq(sim_disk_flip(broker(1)->node, path, 9, 1), 0); /* The first length. */
+
+    uint64_t from_us = sim_now_us(rig.cluster.sim);
+    EXPECT(1, command_run(&rig.cluster, "partitions recover data-0 --yes"));
+    SAYS("jackdaw log repair");
+    cr_assert_lt(sim_now_us(rig.cluster.sim) - from_us, 5000000);
+    kill_broker(1);
+    EXPECT(0, command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"));
+    start_broker(1);
+    WAIT(end_of(&rig.cluster, "data") == 10);
+    cluster_rig_close(&rig);
+}
+
+Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside)
+{
+    set_a_copy_aside();
     EXPECT(1, command_run(&rig.cluster, "doctor"));
     SAYS("aside");
     RUN("partitions recover data-0 --yes");
@@ -258,7 +285,7 @@ Test(commands, why_and_doctor_name_the_lost_offsets_also_after_a_restart)
     for (int i = 0; i < 2; i++) {
         WAIT(end_of(&rig.cluster, "data") == 5);
         cluster_rig_run_ms(&rig, 100);
-        EXPECT(1, command_run(&rig.cluster, "why data-0"));
+        RUN("why data-0");
         SAYS("Committed records from offset 5 on may be lost.");
         EXPECT(1, command_run(&rig.cluster, "doctor"));
         SAYS("data-0 from offset 5 on");

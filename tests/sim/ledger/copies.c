@@ -232,7 +232,8 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
 {
     struct search *s = search;
     if (s->node != NULL && s->node->cluster != e->log->cluster) return;
-    if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e) || e->has_flipped) return;
+    if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e) || e->has_flipped)
+        return;
     records = asked_to_keep(e, records);
     if (records == 0) return;
 

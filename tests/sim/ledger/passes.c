@@ -35,7 +35,7 @@ static bool may_hold(const struct ledger_log *log, const struct ledger_log *orig
 }
 
 /* A pass may read a value, and then miss its tombstone. A later pass must not. */
-static void check_deleted(const struct pass *p, const struct ledger_entry *e, uint16_t values)
+static void check_deleted(struct pass *p, const struct ledger_entry *e, uint16_t values)
 {
     for (; values != 0; values = mask_rest(values)) {
         uint32_t place = mask_first(values);
@@ -43,11 +43,26 @@ static void check_deleted(const struct pass *p, const struct ledger_entry *e, ui
             &p->log->deletions[history_key(e->batch.first_id + place)];
         if (d->entry == NULL || d->gone_us > p->began_us || d->entry->index < e->index) continue;
         if (d->offset <= e->base_offset + place || reports_cover(d->entry, d->offset)) continue;
-        fail(e, values, "[untrue]", "is read, but the tombstone of its key is gone");
+        p->revived[d - p->log->deletions] = (struct pass_value){e, values};
     }
 }
 
-static void check_delivery(const struct pass *p, const struct ledger_entry *e,
+/* A disk from an earlier time has the tombstone again, together with the value. */
+static void check_revived(struct pass *p)
+{
+    for (uint32_t key = 0; key < HISTORY_KEYS; key++) {
+        struct ledger_deletion *d = &p->log->deletions[key];
+        const struct pass_value *v = &p->revived[key];
+        if (v->entry == NULL || d->offset >= p->position) continue;
+
+        uint16_t found = d->entry->pass == p->number ? d->entry->found : 0;
+        if ((found >> (d->offset - d->entry->base_offset) & 1) == 0)
+            fail(v->entry, v->records, "[untrue]", "is read, but the tombstone of its key is gone");
+        *d = (struct ledger_deletion){0};
+    }
+}
+
+static void check_delivery(struct pass *p, const struct ledger_entry *e,
                            const struct ledger_batch *batch, enum pass_delivery delivery)
 {
     /* A rewind can change an outcome between the response and this check. */
@@ -124,6 +139,7 @@ void pass_end(struct pass *p)
     /* A rewind may have changed the log under the pass. */
     if (reports_have_any_since(log, p->began_us)) return;
 
+    check_revived(p);
     for (uint32_t i = 0; i < log->count && log->entries[i]->committed_us < p->began_us; i++) {
         struct ledger_entry *e = log->entries[i];
         uint16_t passed = records_below(e, p->position);

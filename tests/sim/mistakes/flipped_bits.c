@@ -1,13 +1,10 @@
 /* A bit flips in a closed segment of one, several or all replicas of a partition. The brokers fetch
  * the batch again if they can. Otherwise the operator runs `jackdaw log repair`. */
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "broker/partition/state/types.h"
 #include "common/base/check.h"
 #include "tests/sim/cluster/disk_log.h"
-#include "tests/sim/command/command.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mistakes/mistake.h"
 
@@ -110,32 +107,11 @@ static bool flip_bits(struct mistake *m)
 
 /* ---- The remedy. ---- */
 
-static void report_gaps(struct mistake *m, const char *out)
-{
-    const struct flipped_bits *s = m->state;
-    for (const char *at = out; (at = strstr(at, "lost: offset")) != NULL;) {
-        char *end = NULL;
-        int64_t first = strtoll(strchr(at + strlen("lost: "), ' '), &end, 10), last = first;
-        if (strncmp(end, " to ", 4) == 0) last = strtoll(end + 4, &end, 10);
-        ledger_reported(&m->run->cluster, s->topic, s->number, first, last + 1);
-        at = end;
-    }
-}
-
 static void repair(struct mistake *m, int32_t id)
 {
-    struct cluster_node *n = &m->run->cluster.brokers[id - 1];
-    if (n->busy > 0 || n->is_full) return;
-
-    mistake_hold(n);
+    const struct flipped_bits *s = m->state;
     struct scan x = scan_replica(m, id, -1);
-    struct command_result result = command_run_on(n, "log repair %s --yes", x.dir);
-    report_gaps(m, result.out);
-    if (result.status == 0 && scan_replica(m, id, -1).is_corrupt)
-        sim_violation(n->cluster->sim, "[command] `log repair %s` has succeeded without its effect",
-                      x.dir);
-    m->counts->log_repair += result.status == 0;
-    mistake_release(n);
+    remedy_repair_log(m, &m->run->cluster.brokers[id - 1], x.dir, s->topic, s->number);
 }
 
 static const char *remedy_corruption(struct mistake *m)

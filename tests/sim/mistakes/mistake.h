@@ -82,9 +82,13 @@ void mistake_retire_cluster(struct mistake *m, struct run *r);
 /* While a partition has no leader, it calls remedy_ask_doctor() now and then. */
 const char *remedy_recover_partitions(struct mistake *m);
 
-/* Runs `jackdaw doctor`, and each `partitions recover` and `txn abort` that it advises. Returns NULL
- * if nothing was to be done. The phase calls it, too, when the faults have ended. */
+/* Runs `jackdaw doctor`, and each `partitions recover` and `txn abort` that it advises. Returns
+ * NULL if nothing was to be done. The phase calls it, too, when the faults have ended. */
 const char *remedy_ask_doctor(struct mistake *m);
+
+/* If `log dump` finds damage in the directory, it stops the broker and runs `log repair`. */
+void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *dir,
+                       const char *topic, int32_t number);
 
 /* Returns NULL if read_committed consumers can read all partitions to their ends. */
 const char *remedy_find_open_transaction(struct run *r);

@@ -30,7 +30,7 @@
     X(power_failure)
 
 #define REMEDIES(X)     \
-    X(doctor) X(copy_taken_back) X(transaction_aborted) X(log_repair) \
+    X(doctor) X(copy_taken_back) X(transaction_aborted) X(log_repair) X(duplicate_moved) \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

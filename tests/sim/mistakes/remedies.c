@@ -1,13 +1,17 @@
 /* The remedies that several mistakes share. The operator runs `jackdaw doctor`, and pastes the
  * commands that it prints. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/partition/steps/stable.h"
 #include "common/base/check.h"
 #include "tests/sim/command/command.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mistakes/mistake.h"
+#include "tests/sim/world/sim_files.h"
 
 #define PAUSE_MAX_MS 4000 /* The controller often elects a leader by itself in this time. */
+#define TIMEOUT_S 20      /* No mistake ends while a command runs. */
 #define ADVICE_SIZE 256
 #define ROWS_MAX 64
 #define STATUS_USAGE 2
@@ -49,6 +53,41 @@ static struct command_result judge(struct mistake *m, struct command_result resu
     if (result.status == STATUS_USAGE)
         sim_violation(m->run->cluster.sim, "[command] pasted advice is refused: %s", result.err);
     return result;
+}
+
+/* ---- log repair ---- */
+
+static void report_gaps(struct cluster *c, const char *out, const char *topic, int32_t number)
+{
+    for (const char *at = out; (at = strstr(at, "lost: offset")) != NULL;) {
+        char *end = NULL;
+        int64_t first = strtoll(strchr(at + strlen("lost: "), ' '), &end, 10), last = first;
+        if (strncmp(end, " to ", 4) == 0) last = strtoll(end + 4, &end, 10);
+        ledger_reported(c, topic, number, first, last + 1);
+        at = end;
+    }
+}
+
+static bool is_damaged(struct cluster_node *n, const char *dir)
+{
+    return command_run_on(n, "log dump --summary %s", dir).status == 1;
+}
+
+void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *dir,
+                       const char *topic, int32_t number)
+{
+    if (n->is_full || n->busy > 0 || !is_damaged(n, dir) || n->busy > 0) return;
+
+    mistake_hold(n);
+    struct command_result result = command_run_on(n, "log repair %s --yes", dir);
+    report_gaps(n->cluster, result.out, topic, number);
+    /* The broker removes an incomplete tail by itself. */
+    bool is_repaired = result.status == 0 && strstr(result.out, " is repaired") != NULL;
+    if (is_repaired && is_damaged(n, dir))
+        sim_violation(n->cluster->sim, "[command] `log repair %s` has succeeded without its effect",
+                      dir);
+    m->counts->log_repair += is_repaired;
+    mistake_release(n);
 }
 
 /* ---- partitions recover ---- */
@@ -102,6 +141,39 @@ static bool read_plan(struct plan *plan, const json_t *rows, const char *id)
     return true;
 }
 
+/* Of two directories of one replica, the operator moves either out of log.dirs, and keeps it. */
+static void fix_replica(struct mistake *m, struct cluster_node *n, char *name)
+{
+    char paths[2][FS_PATH_MAX], kept[FS_PATH_MAX], *dash = strrchr(name, '-');
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < cluster_dir_count(n) && n->busy == 0; i++) {
+        (void)snprintf(paths[count], sizeof paths[0], "%s/%s", cluster_dir(n, i), name);
+        count += sim_files_exist(n->node, paths[count]);
+    }
+    if (count == 1) {
+        *dash = '\0';
+        remedy_repair_log(m, n, paths[0], name, (int32_t)strtol(dash + 1, NULL, 10));
+    }
+    if (count < 2) return;
+
+    (void)snprintf(kept, sizeof kept, "/unwanted/%s.%llu", name,
+                   (unsigned long long)m->counts->duplicate_moved++);
+    mistake_hold(n);
+    sim_files_move(n->node, paths[prng_range(&m->prng, 0, 1)], kept);
+    mistake_release(n);
+}
+
+/* Returns whether the plan has such advice. It follows the first one. */
+static bool fix_offline_replica(struct mistake *m, const char *out)
+{
+    char id[ADVICE_SIZE], name[ADVICE_SIZE];
+    if (!cut(out, "offline on broker ", ":", id)) return false;
+
+    CHECK(cut(out, "search its log for \"", ": ", name));
+    fix_replica(m, &m->run->cluster.brokers[strtol(id, NULL, 10) - 1], name);
+    return true;
+}
+
 /* Returns whether something was to be done, or that is unknown. */
 static bool recover(struct mistake *m, const char *operands, bool may_choose_copy)
 {
@@ -109,6 +181,8 @@ static bool recover(struct mistake *m, const char *operands, bool may_choose_cop
     char id[ADVICE_SIZE], line[3 * ADVICE_SIZE];
     struct command_result shown = judge(m, command_run(c, "partitions recover %s", operands));
     if (shown.status != 0) return true;
+
+    if (fix_offline_replica(m, shown.out)) return true;
 
     /* The longest copy is not always the one that the operator wants. */
     if (may_choose_copy && cut(shown.out, "to choose it, add ", "\n", id)) {
@@ -122,7 +196,8 @@ static bool recover(struct mistake *m, const char *operands, bool may_choose_cop
     if (!read_plan(&plan, rows, id)) return true;
 
     struct command_result done = command_run_checked(
-        c, is_carried_out, &plan, "partitions recover %s --yes --plan %s", operands, id);
+        c, is_carried_out, &plan, "partitions recover %s --yes --plan %s --timeout %d", operands,
+        id, TIMEOUT_S);
     if (judge(m, done).status != 0) return true;
     m->counts->unclean_election += plan.count - plan.copy_count;
     m->counts->copy_taken_back += plan.copy_count;
