@@ -299,7 +299,7 @@ static void on_prepared(struct partition *p)
         return;
     }
     directory_log_findings(p, prepare);
-    if (prepare->loss_note.wall_ms > 0) p->steps.loss_note = prepare->loss_note;
+    p->steps.loss_note = prepare->loss_note;
     /* The checkpoint of a new directory belongs to an earlier replica. */
     if (prepare->created) checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
     partition_config_update(p);

@@ -10,6 +10,7 @@
 struct loss_note {
     int64_t wall_ms; /* Of the last such election; 0: there was none. */
     int64_t offset;
+    int32_t epoch; /* Of the last unclean election whose leader this log has been or followed. */
 };
 
 struct partition_steps {

@@ -27,7 +27,12 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
 {
     CHECK(p->state == PARTITION_READY);
 
-    int32_t epoch = epochs_last(journal_epochs(p->journal));
+    int32_t epoch = epochs_last(journal_epochs(p->journal)), noted = p->steps.loss_note.epoch;
+    bool is_stored = epoch >= state->unclean_epoch || noted >= state->unclean_epoch;
+    if (!is_stored && p->follow.matched_epoch >= state->unclean_epoch)
+        loss_note_set_epoch(p, state->unclean_epoch);
+    /* A restart raises the leader epoch. Otherwise the metadata have gone back. */
+    if (noted > epoch && noted < state->leader_epoch) epoch = noted;
     if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
     bool is_current = epoch >= state->unclean_epoch || state->unclean_epoch == 0;
     bool leads_alone = state->leader == p->host->options->id && state->isr.count == 1;
@@ -43,7 +48,7 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
 
     p->steps.reported_epoch = state->unclean_epoch;
     int64_t offset = complete_below(p, state);
-    loss_note_add(p, offset);
+    loss_note_add(p, state->unclean_epoch, offset);
     log_warn(p->host->env,
              "%s-%d: committed records from offset %lld on may be lost: this replica was elected "
              "in epoch %d without being in sync; its log ends at %lld",

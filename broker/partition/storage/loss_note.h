@@ -1,7 +1,7 @@
 /* loss_note.h -- keeps, in a replica's directory, the offset from which its election may have lost
  * committed records (steps/unclean.h). On the partition's shard.
  *
- * The file only informs operators. So it is not synced, and an error is ignored.
+ * The file only makes reports more exact. So it is not synced, and an error is ignored.
  */
 #ifndef BROKER_PARTITION_STORAGE_LOSS_NOTE_H
 #define BROKER_PARTITION_STORAGE_LOSS_NOTE_H
@@ -11,7 +11,9 @@
 #define PARTITION_JOB_LOSS_NOTE 0x50060000u
 
 /* Updates p->steps.loss_note, and writes it. A lower offset from the last 24 hours stays. */
-void loss_note_add(struct partition *p, int64_t offset);
+void loss_note_add(struct partition *p, int32_t epoch, int64_t offset);
+/* For a follower of that election's leader, whose log has no record that shows it. */
+void loss_note_set_epoch(struct partition *p, int32_t epoch);
 void loss_note_on_job(struct job *job);
 
 /* In a job. The result is zeroed if the directory has no valid note. */

@@ -295,6 +295,32 @@ Test(commands, why_and_doctor_name_the_lost_offsets_also_after_a_restart)
     cluster_rig_close(&rig);
 }
 
+/* The partition is idle, so no record shows that broker 3 has followed the elected leader. */
+Test(commands, a_later_clean_election_reports_no_loss)
+{
+    open_with(cluster_rig_options(3, 1));
+    kill_broker(2);
+    kill_broker(3);
+    kill_broker(1);
+    sim_disk_wipe(broker(1)->node);
+    sim_files_remove(broker(2)->node, CLUSTER_LOG_DIR "/last-run-checkpoint");
+    sim_files_remove(broker(3)->node, CLUSTER_LOG_DIR "/last-run-checkpoint");
+    cluster_start_all(&rig.cluster);
+    WAIT(state()->isr.count == 3);
+    cr_assert_eq(state()->leader, 2);
+    cluster_rig_run_ms(&rig, 100);
+    kill_broker(1);
+    kill_broker(2);
+    kill_broker(3);
+    start_broker(3);
+    WAIT(state()->leader == 3);
+    start_broker(2);
+    cluster_rig_run_ms(&rig, 100);
+    RUN("why data-0");
+    SAYS("Committed records from offset 5 on may be lost.");
+    cluster_rig_close(&rig);
+}
+
 Test(commands, a_log_is_repaired_on_its_host)
 {
     open_with(cluster_rig_options(1, 1));

@@ -141,6 +141,8 @@ void commits_close(struct ledger_cluster *c);
 
 /* asked.c. Returns those of the entry's `records` that must still exist. */
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
+/* Returns whether a later committed record has the key of the one at this offset delta. */
+bool asked_is_replaced(const struct ledger_entry *e, uint32_t place);
 bool asked_untier(const struct ledger_log *log);
 
 /* copies.c. Returns the hooks for everything but log lines. */

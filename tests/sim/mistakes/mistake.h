@@ -82,7 +82,7 @@ void mistake_retire_cluster(struct mistake *m, struct run *r);
 /* While a partition has no leader, it calls remedy_ask_doctor() now and then. */
 const char *remedy_recover_partitions(struct mistake *m);
 
-/* Runs `jackdaw doctor`, and each `partitions recover` and `txn abort` that it advises. Returns
+/* Runs `jackdaw doctor`, and follows its advice on partitions, disks and transactions. Returns
  * NULL if nothing was to be done. The phase calls it, too, when the faults have ended. */
 const char *remedy_ask_doctor(struct mistake *m);
 

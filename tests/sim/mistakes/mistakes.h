@@ -30,7 +30,8 @@
     X(power_failure)
 
 #define REMEDIES(X)     \
-    X(doctor) X(copy_taken_back) X(transaction_aborted) X(log_repair) X(duplicate_moved) \
+    X(doctor) X(copy_taken_back) X(transaction_aborted) X(log_repair) \
+    X(duplicate_moved) X(new_disk) \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

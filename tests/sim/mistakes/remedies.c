@@ -273,6 +273,24 @@ const char *remedy_find_open_transaction(struct run *r)
 
 /* ---- doctor ---- */
 
+/* The operator knows that no disk is unmounted any more, so an empty one is new. */
+static void accept_new_disk(struct mistake *m, const char *object)
+{
+    char id[ADVICE_SIZE], dir[ADVICE_SIZE], path[FS_PATH_MAX];
+    if (!cut(object, "broker ", ",", id) || !cut(object, "log directory ", "\n", dir)) return;
+
+    struct cluster_node *n = &m->run->cluster.brokers[strtol(id, NULL, 10) - 1];
+    (void)snprintf(path, sizeof path, "%s/meta.properties", dir);
+    if (n->busy > 0 || n->is_full || sim_files_exist(n->node, path)) return;
+
+    struct fs *fs = sim_node_fs(n->node);
+    (void)snprintf(path, sizeof path, "%s/jackdaw-new-disk", dir);
+    mistake_hold(n);
+    m->counts->new_disk +=
+        fs_make_directories(fs, dir) == 0 && fs_replace_file(fs, path, "", 0) == 0;
+    mistake_release(n);
+}
+
 /* Returns NULL if nothing was to be done. */
 static const char *follow(struct mistake *m, const json_t *finding)
 {
@@ -282,6 +300,10 @@ static const char *follow(struct mistake *m, const json_t *finding)
         CHECK(cut(solution, "jackdaw txn abort ", "`", operands));
         abort_hanging(m, operands);
         return "a transaction hangs";
+    }
+    if (strstr(solution, "jackdaw-new-disk") != NULL) {
+        accept_new_disk(m, text_of(finding, "object"));
+        return "a log directory is offline";
     }
     if (!cut(solution, "jackdaw partitions recover ", "`", operands)) return NULL;
     if (strcmp(check, "set-aside") != 0) {
