@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "broker/log_dirs/aside.h"
-#include "broker/partition/storage/loss_note.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/text/text.h"
@@ -247,6 +246,28 @@ int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
     return rc != 0 ? rc : write_identity(fs, path, topic_id, FS_SYNC_ALL);
 }
 
+/* The result is zeroed if the directory has no valid note. */
+static struct loss_note read_loss_note(struct fs *fs, const char *dir)
+{
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    struct loss_note note = {0};
+    if (fs_read_file(fs, files_named(dir, LOSS_NOTE_NAME).text, LOSS_NOTE_MAX_BYTES, &bytes,
+                     &size) != 0)
+        return note;
+
+    struct slice rest = slice_of(bytes, size), entry;
+    int64_t numbers[3];
+    bool is_valid = true;
+    for (uint32_t i = 0; i < 3 && is_valid; i++)
+        is_valid =
+            text_next_entry(&rest, &entry) && text_to_i64(entry, &numbers[i]) && numbers[i] >= 0;
+    free(bytes);
+    if (!is_valid || numbers[0] > INT32_MAX) return note;
+    return (struct loss_note){
+        .epoch = (int32_t)numbers[0], .wall_ms = numbers[1], .offset = numbers[2]};
+}
+
 static void run(struct fs *fs, struct job *job)
 {
     struct prepare_job *prepare = (struct prepare_job *)(void *)job;
@@ -257,7 +278,7 @@ static void run(struct fs *fs, struct job *job)
         job->rc = prepare_directory(fs, prepare);
     }
     if (job->rc == 0 && prepare->reads_loss_note)
-        prepare->loss_note = loss_note_read(fs, prepare->dir);
+        prepare->loss_note = read_loss_note(fs, prepare->dir);
 }
 
 /* No sync: records of other topics would wait for it. After a crash the directory is found under

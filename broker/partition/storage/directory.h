@@ -9,6 +9,9 @@
 
 #include "broker/partition/state/types.h"
 
+#define LOSS_NOTE_NAME ".jackdaw-loss" /* "EPOCH,WALL_MS,OFFSET" (loss_note.h) */
+#define LOSS_NOTE_MAX_BYTES 64
+
 struct prepare_job {
     struct job job; /* rc != 0: the directory cannot be used. */
     struct partition *owner;

@@ -6,11 +6,8 @@
 #include "broker/partition/storage/directory.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
-#include "common/text/text.h"
 #include "journal/format/files.h"
 
-#define NOTE_NAME ".jackdaw-loss" /* "EPOCH,WALL_MS,OFFSET" */
-#define NOTE_MAX_BYTES 64
 #define MERGE_MS 86400000 /* For this long, `jackdaw doctor` reports a loss. */
 
 struct note_job {
@@ -19,34 +16,14 @@ struct note_job {
     char dir[FS_PATH_MAX];
 };
 
-struct loss_note loss_note_read(struct fs *fs, const char *dir)
-{
-    uint8_t *bytes = NULL;
-    size_t size = 0;
-    struct loss_note note = {0};
-    if (fs_read_file(fs, files_named(dir, NOTE_NAME).text, NOTE_MAX_BYTES, &bytes, &size) != 0)
-        return note;
-
-    struct slice rest = slice_of(bytes, size), entry;
-    int64_t numbers[3];
-    bool is_valid = true;
-    for (uint32_t i = 0; i < 3 && is_valid; i++)
-        is_valid =
-            text_next_entry(&rest, &entry) && text_to_i64(entry, &numbers[i]) && numbers[i] >= 0;
-    free(bytes);
-    if (!is_valid || numbers[0] > INT32_MAX) return note;
-    return (struct loss_note){
-        .epoch = (int32_t)numbers[0], .wall_ms = numbers[1], .offset = numbers[2]};
-}
-
 static void write_note(struct fs *fs, struct job *job)
 {
     const struct note_job *x = (const struct note_job *)(const void *)job;
-    char text[NOTE_MAX_BYTES];
+    char text[LOSS_NOTE_MAX_BYTES];
     int size = snprintf(text, sizeof text, "%d,%lld,%lld", x->note.epoch,
                         (long long)x->note.wall_ms, (long long)x->note.offset);
     CHECK(size > 0 && (size_t)size < sizeof text);
-    job->rc = fs_replace_file_as(fs, files_named(x->dir, NOTE_NAME).text, text, (size_t)size,
+    job->rc = fs_replace_file_as(fs, files_named(x->dir, LOSS_NOTE_NAME).text, text, (size_t)size,
                                  FS_SYNC_NOTHING);
 }
 

@@ -2,6 +2,7 @@
  * committed records (steps/unclean.h). On the partition's shard.
  *
  * The file only makes reports more exact. So it is not synced, and an error is ignored.
+ * The job of directory_prepare() reads it.
  */
 #ifndef BROKER_PARTITION_STORAGE_LOSS_NOTE_H
 #define BROKER_PARTITION_STORAGE_LOSS_NOTE_H
@@ -15,8 +16,5 @@ void loss_note_add(struct partition *p, int32_t epoch, int64_t offset);
 /* For a follower of that election's leader, whose log has no record that shows it. */
 void loss_note_set_epoch(struct partition *p, int32_t epoch);
 void loss_note_on_job(struct job *job);
-
-/* In a job. The result is zeroed if the directory has no valid note. */
-struct loss_note loss_note_read(struct fs *fs, const char *dir);
 
 #endif

@@ -1,5 +1,5 @@
-/* reassigner.h -- the admin client of the mistakes phase. Until it is quiet, it moves random partitions.
- */
+/* reassigner.h -- the admin client of the mistakes phase. Until it is quiet, it moves random
+ * partitions. */
 #ifndef TESTS_SIM_MISTAKES_REASSIGNER_H
 #define TESTS_SIM_MISTAKES_REASSIGNER_H
 

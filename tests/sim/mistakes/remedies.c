@@ -142,7 +142,7 @@ static bool read_plan(struct plan *plan, const json_t *rows, const char *id)
 }
 
 /* Of two directories of one replica, the operator moves either out of log.dirs, and keeps it. */
-static void fix_replica(struct mistake *m, struct cluster_node *n, char *name)
+static void fix_replica(struct mistake *m, struct cluster_node *n, char *name, bool may_repair)
 {
     char paths[2][FS_PATH_MAX], kept[FS_PATH_MAX], *dash = strrchr(name, '-');
     uint32_t count = 0;
@@ -150,7 +150,7 @@ static void fix_replica(struct mistake *m, struct cluster_node *n, char *name)
         (void)snprintf(paths[count], sizeof paths[0], "%s/%s", cluster_dir(n, i), name);
         count += sim_files_exist(n->node, paths[count]);
     }
-    if (count == 1) {
+    if (count == 1 && may_repair) {
         *dash = '\0';
         remedy_repair_log(m, n, paths[0], name, (int32_t)strtol(dash + 1, NULL, 10));
     }
@@ -170,7 +170,7 @@ static bool fix_offline_replica(struct mistake *m, const char *out)
     if (!cut(out, "offline on broker ", ":", id)) return false;
 
     CHECK(cut(out, "search its log for \"", ": ", name));
-    fix_replica(m, &m->run->cluster.brokers[strtol(id, NULL, 10) - 1], name);
+    fix_replica(m, &m->run->cluster.brokers[strtol(id, NULL, 10) - 1], name, true);
     return true;
 }
 
@@ -291,6 +291,16 @@ static void accept_new_disk(struct mistake *m, const char *object)
     mistake_release(n);
 }
 
+/* The broker's log names a duplicate. With a leader, it must repair all other damage itself. */
+static void read_log_of_follower(struct mistake *m, const char *solution)
+{
+    char id[ADVICE_SIZE], name[ADVICE_SIZE];
+    if (!cut(solution, "the replica on broker ", ":", id)) return;
+
+    CHECK(cut(solution, "jackdaw why ", "`", name));
+    fix_replica(m, &m->run->cluster.brokers[strtol(id, NULL, 10) - 1], name, false);
+}
+
 /* Returns NULL if nothing was to be done. */
 static const char *follow(struct mistake *m, const json_t *finding)
 {
@@ -305,6 +315,7 @@ static const char *follow(struct mistake *m, const json_t *finding)
         accept_new_disk(m, text_of(finding, "object"));
         return "a log directory is offline";
     }
+    read_log_of_follower(m, solution);
     if (!cut(solution, "jackdaw partitions recover ", "`", operands)) return NULL;
     if (strcmp(check, "set-aside") != 0) {
         (void)recover(m, operands, false);
