@@ -92,6 +92,8 @@ static bool is_file_of_node(const char *name)
                                         ".jackdaw-boot-mark",
                                         ".jackdaw-digest",
                                         ".jackdaw-repaired",
+                                        ".jackdaw-loss",
+                                        ".jackdaw-age",
                                         ".jackdaw-directories",
                                         "jackdaw-new-disk"};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
