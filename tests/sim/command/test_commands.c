@@ -8,6 +8,7 @@
 #include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
 
 #define REPLICA_DIR CLUSTER_LOG_DIR "/data-0"
 
@@ -220,7 +221,8 @@ Test(commands, a_broker_is_drained_and_removed_and_the_rest_balanced)
     cluster_rig_close(&rig);
 }
 
-Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside)
+/* Broker 1 sets ten records aside, and the partition goes on with five. */
+static void set_a_copy_aside(void)
 {
     open_with(cluster_rig_options(3, 1));
     RUN("partitions move data-0 --to 1,2 --fewer --wait");
@@ -236,10 +238,86 @@ Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside
     RUN("partitions move data-0 --to 2,3 --wait");
     start_broker(1);
     cluster_rig_run_ms(&rig, 20000);
+}
+
+Test(commands, a_corrupt_copy_fails_the_recovery_at_once_and_is_repaired)
+{
+    char path[FS_PATH_MAX];
+    set_a_copy_aside();
+    RUN("partitions recover data-0 --json");
+    const json_t *copies = json_object_get(json_array_get(command_json(last), 0), "copies");
+    (void)snprintf(path, sizeof path, "%s/00000000000000000000.log",
+                   json_string_value(json_object_get(json_array_get(copies, 0), "path")));
+    cr_assert_eq(sim_disk_flip(broker(1)->node, path, 9, 1), 0); /* The first length. */
+
+    uint64_t from_us = sim_now_us(rig.cluster.sim);
+    EXPECT(1, command_run(&rig.cluster, "partitions recover data-0 --yes"));
+    SAYS("jackdaw log repair");
+    cr_assert_lt(sim_now_us(rig.cluster.sim) - from_us, 5000000);
+    kill_broker(1);
+    EXPECT(0, command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"));
+    start_broker(1);
+    WAIT(end_of(&rig.cluster, "data") == 10);
+    cluster_rig_close(&rig);
+}
+
+Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside)
+{
+    set_a_copy_aside();
     EXPECT(1, command_run(&rig.cluster, "doctor"));
     SAYS("aside");
     RUN("partitions recover data-0 --yes");
     WAIT(end_of(&rig.cluster, "data") == 10);
+    cluster_rig_close(&rig);
+}
+
+/* Broker 2 has records of the last leader, so its high watermark does not matter. */
+Test(commands, why_and_doctor_name_the_lost_offsets_also_after_a_restart)
+{
+    open_with(cluster_rig_options(2, 1));
+    kill_broker(2);
+    write_records(5);
+    cr_assert_eq(state()->leader_epoch, 0);
+    kill_broker(1);
+    sim_files_remove(broker(2)->node, CLUSTER_LOG_DIR "/offset-checkpoint");
+    start_broker(2);
+    RUN("partitions recover data-0 --yes");
+    for (int i = 0; i < 2; i++) {
+        WAIT(end_of(&rig.cluster, "data") == 5);
+        cluster_rig_run_ms(&rig, 100);
+        RUN("why data-0");
+        SAYS("Committed records from offset 5 on may be lost.");
+        EXPECT(1, command_run(&rig.cluster, "doctor"));
+        SAYS("data-0 from offset 5 on");
+        kill_broker(2);
+        start_broker(2);
+    }
+    cluster_rig_close(&rig);
+}
+
+/* The partition is idle, so no record shows that broker 3 has followed the elected leader. */
+Test(commands, a_later_clean_election_reports_no_loss)
+{
+    open_with(cluster_rig_options(3, 1));
+    kill_broker(2);
+    kill_broker(3);
+    kill_broker(1);
+    sim_disk_wipe(broker(1)->node);
+    sim_files_remove(broker(2)->node, CLUSTER_LOG_DIR "/last-run-checkpoint");
+    sim_files_remove(broker(3)->node, CLUSTER_LOG_DIR "/last-run-checkpoint");
+    cluster_start_all(&rig.cluster);
+    WAIT(state()->isr.count == 3);
+    cr_assert_eq(state()->leader, 2);
+    cluster_rig_run_ms(&rig, 100);
+    kill_broker(1);
+    kill_broker(2);
+    kill_broker(3);
+    start_broker(3);
+    WAIT(state()->leader == 3);
+    start_broker(2);
+    cluster_rig_run_ms(&rig, 100);
+    RUN("why data-0");
+    SAYS("Committed records from offset 5 on may be lost.");
     cluster_rig_close(&rig);
 }
 

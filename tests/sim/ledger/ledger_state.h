@@ -35,6 +35,7 @@ struct ledger_entry {
     int64_t marker_offset;       /* Of that marker; -1: none. */
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
     uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
+    bool has_flipped;            /* ledger_before_flip() */
     uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
     /* Of the reader. */
     uint64_t pass;    /* The last one that has found it, */
@@ -140,6 +141,8 @@ void commits_close(struct ledger_cluster *c);
 
 /* asked.c. Returns those of the entry's `records` that must still exist. */
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
+/* Returns whether a later committed record has the key of the one at this offset delta. */
+bool asked_is_replaced(const struct ledger_entry *e, uint32_t place);
 bool asked_untier(const struct ledger_log *log);
 
 /* copies.c. Returns the hooks for everything but log lines. */
