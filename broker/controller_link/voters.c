@@ -47,12 +47,27 @@ static uint32_t add_voter(struct link *l, const struct node_voter *v)
     return l->voter_count++;
 }
 
+/* Returns whether the configuration has other addresses for all voters, and one of those responds.
+ * This cluster may then be a copy, and the addresses in its metadata are those of the original. */
+static bool have_all_moved(const struct link *l, const struct post_voters *voters)
+{
+    uint32_t configured_count = l->options->voter_count;
+    for (uint32_t i = 0; i < voters->count; i++) {
+        const struct node_voter *v = &voters->items[i];
+        uint32_t at = 0;
+        while (at < configured_count && l->voters[at].id != v->id) at++;
+        if (at == configured_count || find_voter(l, v) < configured_count) return false;
+    }
+    return l->voter < configured_count;
+}
+
 void link_set_voters(struct link *l, const struct post_voters *voters)
 {
     struct node_voter dialled = l->voters[l->voter];
+    uint32_t count = have_all_moved(l, voters) ? 0 : voters->count;
     l->voter_count = l->options->voter_count;
     memset(l->is_voter_silent, 0, sizeof l->is_voter_silent);
-    for (uint32_t i = 0; i < voters->count; i++) (void)add_voter(l, &voters->items[i]);
+    for (uint32_t i = 0; i < count; i++) (void)add_voter(l, &voters->items[i]);
     l->voter = add_voter(l, &dialled);
 }
 

@@ -69,7 +69,7 @@ static bool admit_position(struct controller *c, struct controller_conn *conn,
                      msg->hello.node_id);
         return false;
     }
-    if (relation != META_LACKS) return true;
+    if (relation != META_LACKS || CANARY(spare_30)) return true;
 
     char has[128] = "later leader epochs in its logs";
     if (!msg->hello.has_later_epochs)

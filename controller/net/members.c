@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/canary.h"
 #include "common/base/check.h"
 
 _Static_assert(sizeof(struct uuid) == RAFT_DISK_ID_SIZE, "a disk's id is a uuid");
@@ -74,6 +75,33 @@ void members_set_address(struct controller *c, uint32_t id, struct slice host, u
     (void)snprintf(at->host, sizeof at->host, "%.*s", (int)host.size, (const char *)host.data);
 }
 
+/* Returns whether the configuration has another address for this voter than the log. */
+static bool has_moved(const struct controller *c, uint32_t id, struct slice host, uint16_t port)
+{
+    const struct node_voter *at = members_configured_address(c, id);
+    if (at == NULL || node_host_is_any(at->host) || CANARY(spare_29)) return false;
+
+    /* This one has not moved, so its configuration is outdated. */
+    bool listens_there = id == c->options.node_id && port == c->options.listen_port &&
+                         slice_equal(host, slice_of_text(c->options.listen_host));
+    return !listens_there && (at->port != port || !slice_equal(host, slice_of_text(at->host)));
+}
+
+/* If all voters have moved, the log may be a copy, and the originals may still run. They have the
+ * same node IDs and disk IDs, so they would take these controllers for their own peers. */
+static void take_addresses(struct controller *c, const struct meta_voter *voters, uint32_t count)
+{
+    bool have_all_moved = true;
+    for (uint32_t i = 0; i < count; i++)
+        have_all_moved &= has_moved(c, voters[i].id, voters[i].host, voters[i].port);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct meta_voter *v = &voters[i];
+        const struct node_voter *at = have_all_moved ? members_configured_address(c, v->id) : NULL;
+        if (at != NULL) members_set_address(c, v->id, slice_of_text(at->host), at->port);
+        if (at == NULL) members_set_address(c, v->id, v->host, v->port);
+    }
+}
+
 /* ---- Sets. ---- */
 
 static void put(struct raft_members *set, uint32_t id, struct uuid disk, bool is_learner)
@@ -108,11 +136,13 @@ struct raft_membership members_of_image(struct controller *c, const struct meta_
     if (image->voter_count == 0) return members_seed(c);
 
     struct raft_membership set = {.index = image->index};
+    struct meta_voter voters[META_VOTERS_MAX];
     for (uint32_t i = 0; i < image->voter_count; i++) {
         const struct meta_image_voter *v = &image->voters[i];
         put(&set.members, v->id, v->disk, v->is_learner);
-        members_set_address(c, v->id, slice_of_text(v->host), v->port);
+        voters[i] = (struct meta_voter){.id = v->id, .host = slice_of_text(v->host), .port = v->port};
     }
+    take_addresses(c, voters, image->voter_count);
     return set;
 }
 
@@ -129,10 +159,7 @@ static bool find_set(struct controller *c, const struct metalog_entry *e, struct
         if (r->kind != META_VOTERS) continue;
         *out = members_of_record(r);
         found = true;
-        for (uint32_t k = 0; k < r->voters.count; k++) {
-            const struct meta_voter *v = &r->voters.voters[k];
-            members_set_address(c, v->id, v->host, v->port);
-        }
+        take_addresses(c, r->voters.voters, r->voters.count);
     }
     return found;
 }

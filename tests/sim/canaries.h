@@ -106,6 +106,14 @@
       5, "an old replica is deleted although an empty log was elected") \
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
+    X(trusts_term, OLD_CONTROLLERS, \
+      1, "restored controllers are trusted if they have a broker's index and term") \
+    X(later_epochs_ignored, OLD_CONTROLLERS, \
+      1, "a broker serves with metadata that lack the leader epochs of its logs") \
+    X(spare_29, CLUSTER_COPY, \
+      1, "the controllers of a copy of a cluster connect to those of the original") \
+    X(spare_30, OLD_CONTROLLERS, \
+      1, "controllers admit a broker whose decisions they lack") \
     X(spare_14, MISTAKES, \
       1, "a leader that was not in sync does not report what may be lost") \
     X(spare_15, MISTAKES_TRANSACTIONS, \
@@ -348,6 +356,8 @@ enum canary_scenario {
     SCENARIO_MISTAKES,      /* A short run without faults, and then the mistakes phase. */
     SCENARIO_MISTAKES_TRANSACTIONS,
     SCENARIO_MISTAKES_ONE_REPLICA,
+    SCENARIO_OLD_CONTROLLERS, /* These two make only that mistake. */
+    SCENARIO_CLUSTER_COPY,
     SCENARIO_MISTAKES_TIERED,
     SCENARIO_MIRROR_DRAWN,  /* A mirror as the seed draws it. */
     SCENARIO_ABSENCES,      /* These two only force features. */

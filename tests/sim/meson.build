@@ -30,6 +30,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'faults/operator_faults.c',
   'faults/absences.c', 'faults/absence_options.c', 'clients/mover.c', 'oracles/expiry.c', 'oracles/true_time.c',
   'ledger/asked.c', 'ledger/commits.c', 'ledger/copies.c', 'ledger/entries.c', 'ledger/passes.c', 'ledger/reader.c', 'ledger/reports.c',
+  'mistakes/controllers.c', 'mistakes/copy.c', 'mistakes/quorum.c',
   'mistakes/losses.c', 'mistakes/phase.c', 'mistakes/reassigner.c', 'mistakes/remedies.c', 'mistakes/writer.c',
   'balance_phase.c', 'oracles/balancer.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',

@@ -29,6 +29,8 @@ static uint64_t dial(struct client *c, uint32_t broker)
         .port = c->port, .tag = broker, .frame_max_bytes = FRAME_MAX_BYTES};
     (void)snprintf(at.host, sizeof at.host, "%s%s", c->cluster->options.prefix,
                    cluster_broker_host(broker));
+    /* The ledger could not tell to which of the two clusters a request has gone. */
+    if (c->cluster->brokers[broker].wrong_quorum != NULL) at.port++;
     return env_dial(c->env, &at);
 }
 

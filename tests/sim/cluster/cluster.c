@@ -163,6 +163,7 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
     *options = o->broker;
     options->id = (int32_t)n->index + 1;
     options->shard_count = o->shard_count;
+    memcpy(options->voters, cluster_joined_by(n)->options.broker.voters, sizeof options->voters);
     (void)snprintf(options->rack, sizeof options->rack, "%s", cluster_rack(o, n->index));
     options->selects_by_rack = o->rack_count > 0 && options->id != o->without_selector;
     options->listener_count = 1;
@@ -199,7 +200,7 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
 
 void cluster_start(struct cluster_node *n)
 {
-    if (sim_node_state(n->node) != SIM_DOWN) return;
+    if (sim_node_state(n->node) != SIM_DOWN || n->cluster->is_stopped_for_good) return;
 
     uint32_t actors = n->is_broker ? n->cluster->options.shard_count + 1 : 1;
     sim_node_start(n->node, actors, n->is_broker ? open_broker : open_controller, n);

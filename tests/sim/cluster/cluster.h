@@ -318,6 +318,7 @@ struct cluster_node {
     uint64_t full_until_us;        /* UINT64_MAX / 2 while the disk is full. */
     struct uuid wiped;             /* Controller: the id of its last wiped disk. */
     uint64_t isolated_us;          /* Isolated from brokers and controllers since then; 0: not. */
+    struct cluster *wrong_quorum;  /* Broker: it gets that cluster's controllers; or NULL. */
     struct controller *controller; /* NULL: down, or a broker. */
     struct broker_process broker;
 };
@@ -349,6 +350,7 @@ struct cluster {
     bool is_quorum_changing;   /* A voter is being removed: no other disk may be wiped. */
     uint32_t corruption_count; /* Corruptions that may still exist. */
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];
+    bool is_stopped_for_good; /* cluster_start() does nothing. */
     bool has_corrupt; /* This run has injected corruption. */
     uint64_t clients_away_until_us; /* As away_until_us of each client. */
 
@@ -381,6 +383,11 @@ void cluster_remove(struct cluster_node *n, uint32_t dir, const char *name);
 struct cluster_node *cluster_node_of(struct cluster *c, const struct sim_node *node);
 const char *cluster_broker_host(uint32_t index);
 const char *cluster_rack(const struct cluster_options *o, uint32_t index); /* "": none. */
+
+static inline struct cluster *cluster_joined_by(const struct cluster_node *n)
+{
+    return n->wrong_quorum != NULL ? n->wrong_quorum : n->cluster;
+}
 
 /* The others join later. */
 static inline uint32_t cluster_first_broker_count(const struct cluster *c)

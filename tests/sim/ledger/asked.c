@@ -78,7 +78,7 @@ static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
 
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
 {
-    records = kept_by_own_log(e, records & e->batch.records);
+    records = kept_by_own_log(e, records & e->batch.records & (uint16_t)~e->excused);
     if (!e->log->was_mirrored) return records;
 
     /* A mirror follows the log start offset of its source, and copies a compacted log again. */

@@ -231,7 +231,9 @@ static bool was_overtaken_by_fault(const struct search *s, const struct ledger_e
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
-    if (s->node != NULL && s->node->cluster != e->log->cluster) return;
+    if (s->node != NULL && cluster_joined_by(s->node) != e->log->cluster) return;
+    bool is_inherited = s->ledger->records[e->batch.first_id].produced_to != e->log;
+    if (s->object != NULL && e->log->borrows_objects && is_inherited) return;
     if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e)) return;
     records = asked_to_keep(e, records);
     if (records == 0) return;

@@ -124,6 +124,61 @@ void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end,
     }
 }
 
+/* Unlike a restore, it keeps all entries: the files may still have those that may go. */
+void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from)
+{
+    CHECK(to->count == 0);
+    CHECK(to->cluster != from->cluster);
+
+    struct cluster *cluster = to->cluster;
+    *to = *from;
+    to->cluster = cluster;
+    to->parent = from;
+    to->borrows_objects = true;
+    to->entries = NULL;
+    to->count = to->capacity = 0;
+    to->acked_us = 0;
+    memset(to->deletions, 0, sizeof to->deletions);
+    for (uint32_t i = 0; i < from->count; i++) {
+        struct ledger_entry copy = *from->entries[i];
+        copy.excused = (uint16_t)~reports_omit(&copy, asked_to_keep(&copy, copy.batch.records));
+        copy.skipped = copy.lost = 0;
+        copy.leader_epoch = 0;
+        append(to, copy, 0)->bytes_before = copy.bytes_before;
+    }
+}
+
+void ledger_own_objects(struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->ledger->log_count; i++) {
+        if (c->ledger->logs[i]->cluster == c) c->ledger->logs[i]->borrows_objects = false;
+    }
+}
+
+void ledger_give_up(struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->ledger->log_count; i++) {
+        if (c->ledger->logs[i]->cluster == c) ledger_asked_delete(c->ledger->logs[i]);
+    }
+}
+
+bool ledger_next_unknown(struct cluster *c, const struct meta_image *image, uint32_t *at,
+                         const char **topic, int32_t *number)
+{
+    while (*at < c->ledger->log_count) {
+        const struct ledger_log *log = c->ledger->logs[(*at)++];
+        if (log->cluster != c || log->count == 0 || log->is_deleted || log->is_replaced) continue;
+        if (meta_partition_find(image, log->topic_id, log->number) != NULL) continue;
+        const struct ledger_entry *last = log->entries[log->count - 1];
+        if (reports_cover(last, 0) && reports_cover(last, last->base_offset)) continue;
+
+        *topic = log->topic;
+        *number = log->number;
+        return true;
+    }
+    return false;
+}
+
 /* ---- Clients. ---- */
 
 uint64_t ledger_next_id(const struct cluster *c)
@@ -190,6 +245,8 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
 {
     const struct cluster_node *n = cluster_node_of(c, node);
     if (n == NULL || c->ledger->sim == NULL) return;
+    /* No client reaches it, and the next leader shows what it has committed. */
+    if (n->wrong_quorum != NULL) return;
 
     if (!n->is_broker) follow_deletions(ledger_cluster(c), n->controller);
     if (n->is_broker && actor > 0) commits_after_turn(ledger_cluster(c), n, actor - 1);

@@ -85,7 +85,19 @@ void ledger_asked_untier(struct cluster *c, const char *topic);
  * read `from` any more. Mirrors need no such call. */
 void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end, bool replaces);
 
+/* `to` starts from a copy of the files of `from`, and must serve or report all its records. The
+ * objects stay those of `from`, which may delete them, until ledger_own_objects(). */
+void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from);
+void ledger_own_objects(struct cluster *c);
+/* The operator gives up the cluster, and all records that only it has. */
+void ledger_give_up(struct cluster *c);
+
 /* ---- What the product reports. ---- */
+
+/* Iterates over the partitions that the image lacks, and whose records are neither deleted nor
+ * reported. Begin with *at = 0. */
+bool ledger_next_unknown(struct cluster *c, const struct meta_image *image, uint32_t *at,
+                         const char **topic, int32_t *number);
 
 /* A command's output says that the offsets [from, to) of a partition are or may be lost. It counts
  * for the records that are committed by now, under any ID of that topic. The ledger reads the logs

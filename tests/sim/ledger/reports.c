@@ -83,7 +83,8 @@ void reports_on_line(void *ledger, struct sim_node *node, const char *text)
 
     for (uint32_t i = 0; i < l->cluster_count; i++) {
         struct cluster *c = l->clusters[i].cluster;
-        if (cluster_node_of(c, node) != NULL) read_line(c, topic, number, text + size + 2);
+        const struct cluster_node *n = cluster_node_of(c, node);
+        if (n != NULL) read_line(cluster_joined_by(n), topic, number, text + size + 2);
     }
 }
 

@@ -21,6 +21,7 @@
 #include "tests/sim/run_phases.h"
 
 #define MISTAKE_HALTS_MAX 4
+#define MISTAKE_COPY_PREFIX "k." /* Of the hosts of a copy of the cluster. */
 
 struct mistake {
     const struct mistake_type *type;

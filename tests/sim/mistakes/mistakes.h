@@ -20,9 +20,16 @@
 #define MISTAKES(X)     \
     X(lost_disks)       \
     X(late_replica)     \
+    X(old_controllers)  \
+    X(lost_controllers) \
+    X(cluster_copy)     \
     X(power_failure)
 
 #define REMEDIES(X)     \
+    X(quorum_recovery)  \
+    X(second_recovery)  \
+    X(voter_added)      \
+    X(copy_kept)        \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

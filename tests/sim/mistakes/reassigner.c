@@ -1,6 +1,7 @@
 #include "tests/sim/mistakes/reassigner.h"
 
 #include "common/base/zeroed.h"
+#include "proto/msg/admin/create_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/clients/admin_moves.h"
@@ -15,6 +16,7 @@ struct reassigner {
     char topic[32];
     int32_t number;
     struct id_set replicas; /* Empty: no move is asked for. */
+    char new_topic[32];     /* Empty: none is asked for. */
 };
 
 static struct reassigner *reassigner_of(struct client *c)
@@ -35,6 +37,24 @@ void reassigner_elect_unclean(struct client *c)
 {
     reassigner_of(c)->wants_election = true;
     sim_node_wake(c->node);
+}
+
+void reassigner_create(struct client *c, const char *topic)
+{
+    (void)snprintf(reassigner_of(c)->new_topic, sizeof reassigner_of(c)->new_topic, "%s", topic);
+    sim_node_wake(c->node);
+}
+
+static void send_creation(struct reassigner *m)
+{
+    struct create_topics_request_topic topic;
+    kafka_defaults(&schema_create_topics_request_topic, &topic);
+    topic.name = slice_of_text(m->new_topic);
+    topic.num_partitions = (int32_t)prng_range(&m->c.prng, 1, 2);
+    topic.replication_factor = (int16_t)m->c.cluster->options.replication_factor[0];
+    struct create_topics_request q = {.topics = {&topic, 1}, .timeout_ms = TIMEOUT_MS};
+    (void)client_send(&m->c, client_any_broker(&m->c), KAFKA_API_CREATE_TOPICS, &q, NULL, true);
+    m->new_topic[0] = '\0';
 }
 
 static void send_assignment(struct reassigner *m)
@@ -70,6 +90,7 @@ static uint64_t turn(struct client *c)
     uint64_t now = env_now_ms(c->env);
     if (m->wants_election) send_election(c);
     if (m->replicas.count > 0) send_assignment(m);
+    if (m->new_topic[0] != '\0') send_creation(m);
     m->wants_election = false;
     m->replicas.count = 0;
     if (c->is_quiet) return ENV_NEVER;

@@ -10,5 +10,7 @@ struct client *reassigner_open(struct cluster *cluster);
 /* Each asks for one request, which may fail. It replaces an earlier one that is not sent yet. */
 void reassigner_assign(struct client *c, const char *topic, int32_t number, struct id_set replicas);
 void reassigner_elect_unclean(struct client *c);
+/* It gets one or two partitions, and the replication factor of t0. */
+void reassigner_create(struct client *c, const char *topic);
 
 #endif

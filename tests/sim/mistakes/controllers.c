@@ -1,0 +1,249 @@
+/* Mistakes that take the controllers' metadata back in time, or lose them. */
+#include <string.h>
+
+#include "tests/sim/command/command.h"
+#include "tests/sim/mistakes/quorum.h"
+#include "tests/sim/mistakes/reassigner.h"
+#include "tests/sim/world/sim_files.h"
+
+#define STEP_MS 100
+#define CHANGES_MAX_MS 5000
+#define CREATE_MAX_MS 3000
+#define START_MAX_MS 5000
+#define REPEATS_MAX 24
+
+struct accident {
+    struct quorum_remedy remedy;
+    uint32_t held; /* Bit per broker. */
+};
+
+static bool is_in_order(const struct mistake *m)
+{
+    /* `quorum recover` in a copy would ask the brokers of its original, and refuse. */
+    if (strcmp(m->run->cluster.options.prefix, MISTAKE_COPY_PREFIX) == 0) return false;
+    return quorum_is_in_order(&m->run->cluster);
+}
+
+/* ---- What happens before. ---- */
+
+static const struct meta_image *image_of(const struct mistake *m)
+{
+    return &m->run->oracles.committed_image;
+}
+
+/* The writers and the options take it for t0. */
+static void create_topic(struct mistake *m)
+{
+    char name[32];
+    (void)snprintf(name, sizeof name, "t0.%llu",
+                   (unsigned long long)(sim_now_us(m->run->cluster.sim) / 1000));
+    for (uint32_t ms = 0; ms < CREATE_MAX_MS; ms += STEP_MS) {
+        if (meta_topic_by_name(image_of(m), slice_of_text(name)) != NULL) return;
+        if (ms % 1000 == 0) reassigner_create(mistake_reassigner(m), name);
+        if (!mistake_wait(m, STEP_MS)) return;
+    }
+}
+
+static struct cluster_node *draw_free_broker(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    struct cluster_node *n = &c->brokers[prng_range(&m->prng, 0, c->options.broker_count - 1)];
+    return n->busy == 0 && sim_node_state(n->node) == SIM_RUNNING ? n : NULL;
+}
+
+static void restart_brokers(struct mistake *m)
+{
+    for (uint64_t left = prng_range(&m->prng, 1, 4); left > 0; left--) {
+        struct cluster_node *n = draw_free_broker(m);
+        if (n != NULL) nemesis_inject(&m->run->nemesis, FAULT_kill_broker, n, NULL, 100000);
+        (void)mistake_wait(m, 800);
+    }
+}
+
+static void hold_broker(struct accident *a, struct cluster_node *n)
+{
+    if (n == NULL || n->busy > 0) return;
+    mistake_hold(n);
+    a->held |= 1u << n->index;
+}
+
+/* The phase moves partitions meanwhile, and writes. One broker may miss all that. */
+static void change_metadata(struct mistake *m)
+{
+    if (prng_chance(&m->prng, 1, 4)) hold_broker(m->state, draw_free_broker(m));
+    if (prng_chance(&m->prng, 3, 4)) create_topic(m);
+    if (prng_chance(&m->prng, 1, 2)) restart_brokers(m);
+    (void)mistake_wait(m, prng_range(&m->prng, 0, CHANGES_MAX_MS));
+}
+
+static void hold_brokers(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) hold_broker(m->state, &c->brokers[i]);
+}
+
+static void release_brokers(struct mistake *m)
+{
+    struct accident *a = m->state;
+    for (uint32_t i = 0; i < m->run->cluster.options.broker_count; i++) {
+        if (a->held >> i & 1) mistake_release(&m->run->cluster.brokers[i]);
+    }
+    a->held = 0;
+}
+
+static void draw_remedy(struct mistake *m)
+{
+    struct quorum_remedy *q = &((struct accident *)m->state)->remedy;
+    quorum_remedy_init(q, &m->run->cluster);
+    q->survivor = (uint32_t)prng_range(&m->prng, 0, m->run->cluster.options.controller_count - 1);
+    if (prng_chance(&m->prng, 1, 2))
+        q->source = (enum quorum_source)prng_range(&m->prng, SOURCE_ONE_BROKER, SOURCE_CONTROLLER);
+    q->undoes = prng_chance(&m->prng, 1, 2);
+}
+
+static const char *remedy(struct mistake *m)
+{
+    return remedy_quorum(m, &((struct accident *)m->state)->remedy);
+}
+
+/* ---- Controllers are restored from a backup, and the brokers are not. ---- */
+
+static void backup_path(const struct cluster_node *n, char path[FS_PATH_MAX])
+{
+    (void)snprintf(path, FS_PATH_MAX, "/controllers/%s", sim_node_host(n->node));
+}
+
+static bool back_up(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    bool stops = prng_chance(&m->prng, 2, 3), is_complete = true;
+    if (stops && !quorum_hold(m, true)) return false;
+
+    for (uint32_t i = 0; i < c->options.controller_count; i++) {
+        char path[FS_PATH_MAX];
+        backup_path(&c->controllers[i], path);
+        is_complete &= sim_files_copy(c->controllers[i].node, CLUSTER_LOG_DIR,
+                                      sim_files_archive(c->sim), path, SIM_COPY_SYNCED);
+    }
+    if (stops) quorum_release(c);
+    return is_complete;
+}
+
+static void restore(struct cluster_node *n)
+{
+    char path[FS_PATH_MAX];
+    backup_path(n, path);
+    (void)sim_files_copy(sim_files_archive(n->cluster->sim), path, n->node, CLUSTER_LOG_DIR,
+                         SIM_COPY_CURRENT);
+}
+
+/* Returns false if a fault holds it. */
+static bool restore_one(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    struct cluster_node *n = &c->controllers[prng_range(&m->prng, 0, c->options.controller_count - 1)];
+    if (n->busy > 0) return false;
+
+    mistake_hold(n);
+    restore(n);
+    mistake_release(n);
+    return true;
+}
+
+/* As the directories of an earlier release. */
+static void remove_metadata_copies(struct mistake *m)
+{
+    struct accident *a = m->state;
+    struct cluster *c = &m->run->cluster;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        if ((a->held >> i & 1) == 0) continue;
+        sim_files_remove(c->brokers[i].node, CLUSTER_LOG_DIR "/" META_COPY_FILE);
+        sim_files_remove(c->brokers[i].node, CLUSTER_LOG_DIR_2 "/" META_COPY_FILE);
+    }
+    a->remedy.may_lack_topics = true;
+}
+
+/* The operator repeats changes of settings. The log then has the indexes that the brokers know. */
+static void catch_up(struct mistake *m, uint64_t index)
+{
+    struct cluster *c = &m->run->cluster;
+    for (uint32_t ms = 0; ms < START_MAX_MS && cluster_active(c) == NULL; ms += STEP_MS)
+        (void)mistake_wait(m, STEP_MS);
+    for (uint32_t i = 0; i < REPEATS_MAX && cluster_active(c) != NULL; i++) {
+        if (controller_image(cluster_active(c))->index >= index) return;
+        struct command_result r = command_run(
+            c, "configs set cluster max.connections=%u --bootstrap-controller %s:%d --timeout 2",
+            100000 + i, sim_node_host(c->controllers[0].node), CLUSTER_RAFT_PORT);
+        if (r.status != 0) return;
+    }
+}
+
+static bool restore_several(struct mistake *m, uint32_t count)
+{
+    struct cluster *c = &m->run->cluster;
+    uint32_t first = (uint32_t)prng_range(&m->prng, 0, c->options.controller_count - 1);
+    bool stops_brokers = prng_chance(&m->prng, 2, 3);
+    if (!quorum_hold(m, false)) return false;
+
+    uint64_t index = image_of(m)->index;
+    if (stops_brokers) hold_brokers(m);
+    if (stops_brokers && prng_chance(&m->prng, 1, 3)) remove_metadata_copies(m);
+    for (uint32_t i = 0; i < count; i++)
+        restore(&c->controllers[(first + i) % c->options.controller_count]);
+    quorum_release(c);
+    if (stops_brokers && prng_chance(&m->prng, 2, 3)) catch_up(m, index);
+    return true;
+}
+
+static bool restore_controllers(struct mistake *m)
+{
+    uint32_t all = m->run->cluster.options.controller_count;
+    uint64_t extent = prng_range(&m->prng, 0, 5);
+    draw_remedy(m);
+    if (!back_up(m)) return false;
+
+    change_metadata(m);
+    bool is_made = extent == 0 ? restore_one(m) : restore_several(m, extent == 1 ? all / 2 + 1 : all);
+    if (!is_made) release_brokers(m);
+    return is_made;
+}
+
+const struct mistake_type mistake_old_controllers = {.state_size = sizeof(struct accident),
+                                                     .applies = is_in_order,
+                                                     .make = restore_controllers,
+                                                     .end = release_brokers,
+                                                     .remedy = remedy,
+                                                     .halts = QUORUM_HALTS};
+
+/* ---- Most controllers, or all, start with empty disks. ---- */
+
+static bool lose_controllers(struct mistake *m)
+{
+    struct quorum_remedy *q = &((struct accident *)m->state)->remedy;
+    struct cluster *c = &m->run->cluster;
+    uint32_t all = c->options.controller_count;
+    uint32_t count = prng_chance(&m->prng, 1, 2) ? all : all / 2 + 1;
+    draw_remedy(m);
+    /* The one that remains may be behind. */
+    struct cluster_node *survivor = &c->controllers[q->survivor];
+    if (count < all && survivor->busy == 0 && prng_chance(&m->prng, 1, 2))
+        nemesis_inject(&m->run->nemesis, FAULT_isolate, survivor, NULL, CHANGES_MAX_MS * 1000);
+    change_metadata(m);
+    if (!quorum_hold(m, false)) {
+        release_brokers(m);
+        return false;
+    }
+    if (prng_chance(&m->prng, 1, 3)) hold_brokers(m);
+    for (uint32_t i = 1; i <= count; i++)
+        nemesis_wipe(&m->run->nemesis, &c->controllers[(q->survivor + i) % all]);
+    q->is_majority_lost = true;
+    quorum_release(c);
+    return true;
+}
+
+const struct mistake_type mistake_lost_controllers = {.state_size = sizeof(struct accident),
+                                                      .applies = is_in_order,
+                                                      .make = lose_controllers,
+                                                      .end = release_brokers,
+                                                      .remedy = remedy,
+                                                      .halts = QUORUM_HALTS};

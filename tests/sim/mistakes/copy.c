@@ -1,0 +1,224 @@
+/* A copy of all disks of the cluster is started beside it, on other hosts (docs/backup.md, "Copies
+ * and the bucket"). Both get writes. Then the copy is stopped, or becomes a cluster of its own. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/state/state.h"
+#include "broker/tier/types.h"
+#include "common/base/check.h"
+#include "tests/sim/command/command.h"
+#include "tests/sim/mistakes/quorum.h"
+#include "tests/sim/world/sim_files.h"
+
+#define COPY_SALT 300000
+#define GAP_MAX_MS 600 /* Between the copies of two nodes. */
+#define BESIDE_MAX_MS 8000
+#define COMMAND_PAUSE_US 2000000
+
+struct copy {
+    struct run *run;
+    struct cluster_node *misled; /* The broker with the other cluster's controllers; or NULL. */
+    bool stays;
+    bool is_decided; /* It is stopped, or has its own bucket. */
+    uint64_t next_us;
+};
+
+static bool may_be_copied(const struct mistake *m)
+{
+    const struct run *r = m->run;
+    if (r->cluster.options.prefix[0] != '\0' || r->beside != NULL) return false;
+    return quorum_is_in_order(&m->run->cluster);
+}
+
+/* ---- The copy. ---- */
+
+static struct run *open_copy(struct run *original)
+{
+    struct cluster_options o = original->cluster.options;
+    (void)snprintf(o.prefix, sizeof o.prefix, MISTAKE_COPY_PREFIX);
+    o.salt = COPY_SALT;
+    o.first_broker_count = 0;
+    o.mirror = (struct mirror_run_options){0};
+    return run_open_beside(original, &o);
+}
+
+static void copy_nodes(struct mistake *m, struct cluster_node *from, struct cluster_node *to,
+                       uint32_t count, uint64_t gap_max_ms)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        enum sim_copy what = prng_chance(&m->prng, 1, 2) ? SIM_COPY_CURRENT : SIM_COPY_SYNCED;
+        (void)sim_files_copy(from[i].node, CLUSTER_LOG_DIR, to[i].node, CLUSTER_LOG_DIR, what);
+        (void)sim_files_copy(from[i].node, CLUSTER_LOG_DIR_2, to[i].node, CLUSTER_LOG_DIR_2, what);
+        if (gap_max_ms > 0) (void)mistake_wait(m, prng_range(&m->prng, 0, gap_max_ms));
+    }
+}
+
+/* Returns whether the controllers were copied last, as the manual demands. */
+static bool copy_disks(struct mistake *m, struct cluster *to)
+{
+    struct cluster *from = &m->run->cluster;
+    uint32_t controller_count = from->options.controller_count;
+    uint64_t gap_max_ms = prng_chance(&m->prng, 1, 2) ? GAP_MAX_MS : 0;
+    bool is_in_order = gap_max_ms == 0 || prng_chance(&m->prng, 3, 4);
+    if (!is_in_order) copy_nodes(m, from->controllers, to->controllers, controller_count, gap_max_ms);
+    copy_nodes(m, from->brokers, to->brokers, from->options.broker_count, gap_max_ms);
+    if (is_in_order) copy_nodes(m, from->controllers, to->controllers, controller_count, gap_max_ms);
+    return is_in_order;
+}
+
+static void inherit_logs(struct run *original, struct cluster *to)
+{
+    const struct meta_topic *t = original->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            ledger_inherit_files(ledger_log(to, t->id, t->name, (int32_t)i),
+                                 ledger_log(&original->cluster, t->id, t->name, (int32_t)i));
+        }
+    }
+}
+
+static void mislead(struct mistake *m, struct cluster *own, struct cluster *other)
+{
+    struct copy *s = m->state;
+    struct cluster_node *n = &own->brokers[prng_range(&m->prng, 0, own->options.broker_count - 1)];
+    if (n->busy > 0) return;
+
+    s->misled = n;
+    sim_node_kill(n->node);
+    n->wrong_quorum = other;
+    cluster_start(n);
+}
+
+/* The original deletes objects that the copy needs, as the manual says. */
+static bool needs_deleted_objects(const struct cluster_options *o)
+{
+    return o->tier.is_on && (o->retention_bytes > 0 || o->retention_ms > 0);
+}
+
+static bool start_copy(struct mistake *m)
+{
+    struct copy *s = m->state;
+    struct cluster *original = &m->run->cluster;
+    s->run = open_copy(m->run);
+    struct cluster *c = &s->run->cluster;
+    bool is_in_order = copy_disks(m, c);
+    /* The world has no third S3 server. */
+    bool has_bucket = !c->options.tier.is_on || m->run->peer == NULL;
+    s->stays = is_in_order && has_bucket && !needs_deleted_objects(&c->options) &&
+               prng_chance(&m->prng, 2, 3);
+    inherit_logs(m->run, c);
+
+    uint64_t error = prng_range(&m->prng, 0, 3);
+    if (error == 0) mislead(m, c, original);
+    if (error == 1) mislead(m, original, c);
+    cluster_start_all(c);
+    mistake_add_cluster(m, s->run);
+    (void)mistake_wait(m, prng_range(&m->prng, 0, BESIDE_MAX_MS));
+    return true;
+}
+
+static void correct_voters(struct mistake *m)
+{
+    struct copy *s = m->state;
+    if (s->misled == NULL) return;
+
+    bool was_running = sim_node_state(s->misled->node) == SIM_RUNNING;
+    sim_node_kill(s->misled->node);
+    s->misled->wrong_quorum = NULL;
+    if (was_running) cluster_start(s->misled);
+}
+
+/* ---- The ways out. ---- */
+
+static void stop_copy(struct mistake *m)
+{
+    struct copy *s = m->state;
+    struct cluster *c = &s->run->cluster;
+    mistake_retire_cluster(m, s->run);
+    ledger_give_up(c);
+    c->is_stopped_for_good = true;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) sim_node_kill(c->brokers[i].node);
+    for (uint32_t i = 0; i < c->options.controller_count; i++) sim_node_kill(c->controllers[i].node);
+}
+
+/* "Copy the directory, without generations/, to another URL, and change remote.log.storage.url." */
+static void give_own_bucket(struct mistake *m)
+{
+    struct cluster *c = &((struct copy *)m->state)->run->cluster;
+    const struct sim_bucket *from = &m->run->cluster.s3.bucket;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) sim_node_kill(c->brokers[i].node);
+    sim_s3_init(&c->s3, c->sim);
+    sim_s3_make_second(&c->s3);
+    for (uint32_t i = 0; i < from->count; i++) {
+        const struct sim_object *o = from->objects[i];
+        if (o->bytes == NULL || strstr(o->key, "/generations/") != NULL) continue;
+        (void)sim_bucket_put(&c->s3.bucket, o->key, buf_slice(o->bytes), &(bool){false});
+    }
+    ledger_own_objects(c);
+}
+
+/* It has joined the other cluster, so its files are of no use to its own. */
+static void empty_misled(struct mistake *m)
+{
+    struct copy *s = m->state;
+    const struct shard *shard = s->misled == NULL ? NULL : s->misled->broker.shards[0];
+    if (shard == NULL || s->misled->busy > 0) return;
+
+    struct run *r = s->misled->cluster == &m->run->cluster ? m->run : s->run;
+    bool has_joined_other = shard->mismatch != META_MISMATCH_NONE;
+    struct cluster_node *n = s->misled;
+    if (has_joined_other || shard->has_served) s->misled = NULL;
+    if (has_joined_other) nemesis_wipe(&r->nemesis, n);
+}
+
+static bool has_lost_bucket(const struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->options.broker_count && c->options.tier.is_on; i++) {
+        const struct shard *s = c->brokers[i].broker.shards[0];
+        const struct tier_uploads *uploads = s == NULL ? NULL : s->host.tier.uploads;
+        if (uploads != NULL && uploads->bucket.is_foreign) return true;
+    }
+    return false;
+}
+
+/* The copy has become the owner if the original was down or cut off for long enough. */
+static const char *take_bucket_back(struct mistake *m)
+{
+    struct copy *s = m->state;
+    struct cluster *c = &m->run->cluster;
+    if (!has_lost_bucket(c)) return NULL;
+
+    if (sim_now_us(c->sim) >= s->next_us) {
+        const char text[] = "has written generation ";
+        const char *at = strstr(command_run(c, "doctor").out, text);
+        if (at != NULL)
+            (void)command_run(c, "configs set cluster remote.log.storage.takeover.generation=%llu",
+                              strtoull(at + strlen(text), NULL, 10));
+        s->next_us = sim_now_us(c->sim) + COMMAND_PAUSE_US;
+    }
+    return "the copy owns the bucket";
+}
+
+static const char *part_clusters(struct mistake *m)
+{
+    struct copy *s = m->state;
+    if (!s->is_decided && !s->stays) stop_copy(m);
+    if (!s->is_decided && s->stays && s->run->cluster.options.tier.is_on) give_own_bucket(m);
+    m->counts->copy_kept += !s->is_decided && s->stays;
+    s->is_decided = true;
+
+    empty_misled(m);
+    struct mistake in_copy = *m;
+    in_copy.run = s->run;
+    const char *left = s->stays ? remedy_recover_partitions(&in_copy) : NULL;
+    m->prng = in_copy.prng;
+    const char *own = remedy_recover_partitions(m), *bucket = take_bucket_back(m);
+    return left != NULL ? left : own != NULL ? own : bucket;
+}
+
+const struct mistake_type mistake_cluster_copy = {.state_size = sizeof(struct copy),
+                                                  .applies = may_be_copied,
+                                                  .make = start_copy,
+                                                  .end = correct_voters,
+                                                  .remedy = part_clusters,
+                                                  .halts = {"the controllers refuse this broker"}};
