@@ -91,12 +91,12 @@ static bool has_moved(const struct controller *c, uint32_t id, struct slice host
  * same node IDs and disk IDs, so they would take these controllers for their own peers. */
 static void take_addresses(struct controller *c, const struct meta_voter *voters, uint32_t count)
 {
-    bool have_all_moved = true;
+    c->have_all_moved = true;
     for (uint32_t i = 0; i < count; i++)
-        have_all_moved &= has_moved(c, voters[i].id, voters[i].host, voters[i].port);
+        c->have_all_moved &= has_moved(c, voters[i].id, voters[i].host, voters[i].port);
     for (uint32_t i = 0; i < count; i++) {
         const struct meta_voter *v = &voters[i];
-        const struct node_voter *at = have_all_moved ? members_configured_address(c, v->id) : NULL;
+        const struct node_voter *at = c->have_all_moved ? members_configured_address(c, v->id) : NULL;
         if (at != NULL) members_set_address(c, v->id, slice_of_text(at->host), at->port);
         if (at == NULL) members_set_address(c, v->id, v->host, v->port);
     }

@@ -97,6 +97,10 @@ void peers_open(struct controller *c)
 {
     c->peers_key = UINT64_MAX;
     sync_with_members(c);
+    if (c->have_all_moved && !members_may_change_listener(c))
+        log_warn(c->env, "controller.quorum.voters has other addresses for all voters than the "
+                         "metadata log; using only those, because this may be a copy of a cluster "
+                         "that still runs");
 }
 
 struct peer *peers_find(struct controller *c, uint32_t id)

@@ -304,6 +304,7 @@ struct controller {
     struct new_member new_members[RAFT_MEMBERS_MAX];
     struct logged_refusal logged_refusals[LOGGED_REFUSALS_MAX];
     uint32_t address_count;
+    bool have_all_moved; /* The configuration has other addresses for all of the last set. */
     struct node_voter addresses[ADDRESSES_MAX]; /* As in the log (members.h). */
     bool may_vote;                              /* As in the directory. */
     bool is_storing_may_vote;                   /* may_vote is being written to the directory. */

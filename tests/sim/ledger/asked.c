@@ -64,6 +64,7 @@ static bool is_compacted(const struct ledger_entry *e, uint32_t place)
 static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
 {
     const struct ledger_log *log = e->log;
+    records &= (uint16_t)~e->given_up;
     if (log->is_deleted || is_past_retention(e)) return 0;
 
     int64_t start = e->committed_us <= log->trim_us + REQUEST_MAX_US ? log->trim_before : 0;
@@ -78,7 +79,7 @@ static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
 
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
 {
-    records = kept_by_own_log(e, records & e->batch.records & (uint16_t)~e->excused);
+    records = kept_by_own_log(e, records & e->batch.records);
     if (!e->log->was_mirrored) return records;
 
     /* A mirror follows the log start offset of its source, and copies a compacted log again. */

@@ -134,14 +134,14 @@ void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from)
     *to = *from;
     to->cluster = cluster;
     to->parent = from;
-    to->borrows_objects = true;
+    to->is_copy = to->borrows_objects = true;
     to->entries = NULL;
     to->count = to->capacity = 0;
     to->acked_us = 0;
     memset(to->deletions, 0, sizeof to->deletions);
     for (uint32_t i = 0; i < from->count; i++) {
         struct ledger_entry copy = *from->entries[i];
-        copy.excused = (uint16_t)~reports_omit(&copy, asked_to_keep(&copy, copy.batch.records));
+        copy.given_up = (uint16_t)~reports_omit(&copy, asked_to_keep(&copy, copy.batch.records));
         copy.skipped = copy.lost = 0;
         copy.leader_epoch = 0;
         append(to, copy, 0)->bytes_before = copy.bytes_before;

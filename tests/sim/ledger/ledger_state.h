@@ -36,7 +36,7 @@ struct ledger_entry {
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
     uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
     uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
-    uint16_t excused;            /* ledger_inherit_files(): the original need not have these. */
+    uint16_t given_up;           /* Records that a restore has left out. */
     /* Of the reader. */
     uint64_t pass;    /* The last one that has found it, */
     uint16_t found;   /* with these records. */
@@ -77,6 +77,7 @@ struct ledger_log {
     uint64_t trim_us;
     bool is_deleted;
     bool is_replaced;
+    bool is_copy;         /* ledger_inherit_files() */
     bool borrows_objects; /* From its parent. */
     /* Of the reader. */
     uint32_t final_passes;

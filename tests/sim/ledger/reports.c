@@ -62,6 +62,22 @@ static void read_line(struct cluster *c, const char *topic, int32_t number, cons
     }
 }
 
+/* A copy that gets the original's later objects continues after them (docs/backup.md). */
+static void read_line_of_copy(struct cluster *c, const char *topic, int32_t number, const char *text)
+{
+    long long from = 0, to = 0, next = 0;
+    if (sscanf(text, "the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
+               &from, &to, &next) != 3)
+        return;
+
+    for (uint32_t i = 0; i < c->ledger->log_count; i++) {
+        const struct ledger_log *log = c->ledger->logs[i];
+        if (log->cluster != c || !log->is_copy) continue;
+        ledger_reported(c, topic, number, from, to);
+        return;
+    }
+}
+
 /* A line begins with a partition, or with the path of a copy that is set aside. */
 static bool parse_subject(const char *text, size_t size, char topic[META_NAME_MAX + 1],
                           int32_t *number)
@@ -84,7 +100,9 @@ void reports_on_line(void *ledger, struct sim_node *node, const char *text)
     for (uint32_t i = 0; i < l->cluster_count; i++) {
         struct cluster *c = l->clusters[i].cluster;
         const struct cluster_node *n = cluster_node_of(c, node);
-        if (n != NULL) read_line(cluster_joined_by(n), topic, number, text + size + 2);
+        if (n == NULL) continue;
+        read_line(cluster_joined_by(n), topic, number, text + size + 2);
+        read_line_of_copy(cluster_joined_by(n), topic, number, text + size + 2);
     }
 }
 

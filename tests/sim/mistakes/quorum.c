@@ -325,7 +325,9 @@ static const char *find_lost_topics(struct mistake *m, struct quorum_remedy *q)
         char name[64];
         (void)snprintf(name, sizeof name, "%s-%d", topic, number);
         if (report == NULL) report = may_run_command(c, q) ? command_run(c, "doctor").out : "";
-        if (strstr(report, name) != NULL || !has_directory(c, name)) {
+        /* It counts the further ones, whose names are in the broker's log. */
+        bool is_named = strstr(report, name) != NULL || strstr(report, " more. Unless") != NULL;
+        if (is_named || !has_directory(c, name)) {
             ledger_reported(c, topic, number, 0, LEDGER_NO_END);
         } else {
             left = "`doctor` does not name a partition that the metadata lack";
