@@ -411,6 +411,7 @@ static void on_voter_frame(struct controller *c, struct controller_conn *conn,
 {
     bool is_valid = true;
     conn->heard_ms = env_now_ms(c->env);
+    if (msg->kind == RPC_RAFT && !peers_admit_reply(c, conn, msg)) return;
     if (msg->kind == RPC_RAFT)
         is_valid = msg->raft.from == conn->node_id && quorum_on_frame(c, msg);
     else if (msg->kind == RPC_SNAPSHOT_CHUNK)

@@ -17,6 +17,7 @@
 #include "controller/decide/tiers.h"
 #include "controller/net/conns.h"
 #include "controller/net/listeners.h"
+#include "controller/net/peers.h"
 #include "controller/quorum/quorum.h"
 #include "controller/state/recorder.h"
 #include "proto/kafka/kafka_errors.h"
@@ -53,12 +54,7 @@ static void bind(struct controller *c, struct controller_conn *conn, int64_t epo
 static bool admit_position(struct controller *c, struct controller_conn *conn,
                            const struct rpc_msg *msg)
 {
-    struct meta_position seen = {msg->hello.seen_index,
-                                 msg->hello.seen_term,
-                                 msg->hello.seen_term_id,
-                                 msg->hello.seen_recovery_count,
-                                 {0}};
-    memcpy(seen.recoveries, msg->hello.seen_recoveries, sizeof seen.recoveries);
+    struct meta_position seen = peers_position_in(msg);
     enum meta_relation relation = meta_relation_to(&c->tentative, &seen);
     if (msg->hello.has_later_epochs)
         relation = meta_is_recovered_since(&c->tentative, &seen) ? META_RECOVERED : META_LACKS;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/version.h"
@@ -180,6 +181,12 @@ static void send_hello(struct controller *c, uint64_t conn)
     hello.hello.level_max = META_LEVEL;
     hello.hello.last_crash = c->options.node.last_crash;
     hello.hello.term = c->raft.vote.term;
+    struct meta_position committed = meta_position_of(&c->committed);
+    hello.hello.seen_index = committed.index;
+    hello.hello.seen_term = committed.term;
+    hello.hello.seen_term_id = committed.term_id;
+    hello.hello.seen_recovery_count = committed.recovery_count;
+    memcpy(hello.hello.seen_recoveries, committed.recoveries, sizeof committed.recoveries);
     const struct node_voter *own = members_dial_address(c, c->options.node_id);
     if (own != NULL && raft_members_find(&last_set(c)->members, c->options.node_id) != NULL) {
         hello.hello.set_index = last_set(c)->index;
@@ -268,6 +275,16 @@ static bool close_old_connections(struct controller *c, struct controller_conn *
     return true;
 }
 
+struct meta_position peers_position_in(const struct rpc_msg *hello)
+{
+    struct meta_position seen = {.index = hello->hello.seen_index,
+                                 .term = hello->hello.seen_term,
+                                 .term_id = hello->hello.seen_term_id,
+                                 .recovery_count = hello->hello.seen_recovery_count};
+    memcpy(seen.recoveries, hello->hello.seen_recoveries, sizeof seen.recoveries);
+    return seen;
+}
+
 bool peers_on_hello(struct controller *c, struct controller_conn *conn, const struct rpc_msg *msg)
 {
     uint32_t id = msg->hello.node_id;
@@ -315,6 +332,7 @@ bool peers_on_hello(struct controller *c, struct controller_conn *conn, const st
     conn->node_id = id;
     conn->incarnation = msg->hello.disk;
     conn->cluster_crc = cluster.size == 0 ? 0 : crc32c(cluster.data, cluster.size);
+    conn->committed = peers_position_in(msg);
     return true;
 }
 
@@ -402,6 +420,14 @@ void peers_on_refused(struct controller *c, struct controller_conn *conn, const 
                         c->options.log_dir, node_of_voter(p->id), text);
         return;
     }
+    if (msg->refused.error == KAFKA_OFFSET_OUT_OF_RANGE) {
+        controller_halt(c,
+                        "%.150s: the others run on older copies of their directories. To keep "
+                        "these decisions, stop all controllers and run `jackdaw quorum recover` "
+                        "here. To give them up, start this controller with an empty directory",
+                        text);
+        return;
+    }
     if (msg->refused.error != p->refused_error || now_ms - p->refused_logged_ms >= LOG_REPEAT_MS) {
         log_error(c->env, "controller %u refused this controller: %s", node_of_voter(p->id), text);
         p->refused_logged_ms = now_ms;
@@ -486,6 +512,27 @@ void peers_send(struct controller *c, const struct raft_msg *m)
         send_one(c, p->conn, &first);
     }
     send_one(c, p->conn, &rest);
+}
+
+bool peers_admit_reply(struct controller *c, struct controller_conn *conn,
+                       const struct rpc_msg *msg)
+{
+    bool is_reply = msg->raft.kind == RAFT_MSG_APPEND_REPLY && msg->raft.term == c->raft.vote.term;
+    if (!is_reply || c->raft.role != RAFT_LEADER || CANARY(spare_31)) return true;
+
+    struct raft_msg m = {.kind = RAFT_MSG_APPEND_REPLY};
+    decode_numbers(msg->raft.numbers, &m);
+    bool lacks = (msg->raft.flags & FLAG_GRANTED) != 0 && m.match_index > c->raft.terms.last_index;
+    if (c->is_leading && conn->committed.index > 0) {
+        lacks |= meta_relation_to(&c->tentative, &conn->committed) == META_LACKS;
+        conn->committed = (struct meta_position){0};
+    }
+    if (!lacks) return true;
+
+    send_refused(c, conn, KAFKA_OFFSET_OUT_OF_RANGE,
+                 "controller %u has committed decisions that the active controller %u lacks",
+                 node_of_voter(conn->node_id), node_of_voter(c->options.node_id));
+    return false;
 }
 
 bool peers_decode(struct controller *c, const struct rpc_msg *from, struct raft_msg *out)

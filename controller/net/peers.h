@@ -44,4 +44,13 @@ void peers_send(struct controller *c, const struct raft_msg *m);
 /* Decodes the Raft message of a frame. False: it is invalid, or not addressed to this node. */
 bool peers_decode(struct controller *c, const struct rpc_msg *from, struct raft_msg *out);
 
+/* The last decision that the sender of a hello has applied. */
+struct meta_position peers_position_in(const struct rpc_msg *hello);
+
+/* Call it before a Raft frame is processed. Raft assumes that a leader has all committed entries,
+ * but a majority that was restored from copies can elect one that does not (DESIGN 6.19). A
+ * follower with such entries is refused: this returns false, and `conn` is freed. */
+bool peers_admit_reply(struct controller *c, struct controller_conn *conn,
+                       const struct rpc_msg *msg);
+
 #endif

@@ -100,6 +100,7 @@ struct controller_conn {
     uint32_t claimed_id;      /* As its hello states it, accepted or not. */
     uint16_t level_max;       /* As its hello states it. */
     uint32_t cluster_crc;     /* Voters: CRC of its cluster id; 0: it had none yet. */
+    struct meta_position committed; /* Of a voter at its hello; zeroed once our log has it. */
     struct uuid incarnation;  /* Brokers, by their hello; voters: the disk. */
     int64_t epoch;            /* Sessions: the broker epoch of the session; 0: none yet. */
     struct buf *registration; /* A registration that waits until the id is known to be free. */

@@ -114,6 +114,8 @@
       1, "the controllers of a copy of a cluster connect to those of the original") \
     X(spare_30, OLD_CONTROLLERS, \
       1, "controllers admit a broker whose decisions they lack") \
+    X(spare_31, OLD_CONTROLLERS, \
+      13, "a controller follows a leader that lacks its committed decisions") \
     X(spare_14, MISTAKES, \
       1, "a leader that was not in sync does not report what may be lost") \
     X(spare_15, MISTAKES_TRANSACTIONS, \

@@ -1,6 +1,7 @@
 /* Mistakes that take the controllers' metadata back in time, or lose them. */
 #include <string.h>
 
+#include "broker/state/state.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/mistakes/quorum.h"
 #include "tests/sim/mistakes/reassigner.h"
@@ -10,11 +11,13 @@
 #define CHANGES_MAX_MS 5000
 #define CREATE_MAX_MS 3000
 #define START_MAX_MS 5000
+#define WRITES_MS 3000
 #define REPEATS_MAX 24
 
 struct accident {
     struct quorum_remedy remedy;
-    uint32_t held; /* Bit per broker. */
+    uint32_t held;           /* Bit per broker. */
+    struct meta_image saved; /* As of the backup. */
 };
 
 static bool is_in_order(const struct mistake *m)
@@ -150,6 +153,45 @@ static bool restore_one(struct mistake *m)
     return true;
 }
 
+static void restart_cluster_often(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    for (uint32_t round = 0; round < c->options.broker_count + 1; round++) {
+        for (uint32_t i = 0; i < c->options.broker_count; i++) {
+            if (c->brokers[i].busy == 0)
+                nemesis_inject(&m->run->nemesis, FAULT_kill_broker, &c->brokers[i], NULL, 200000);
+        }
+        (void)mistake_wait(m, 800);
+    }
+    (void)mistake_wait(m, WRITES_MS);
+}
+
+/* The restored controllers raise an epoch, too, for each leader that they fence. */
+static bool has_later_epoch(const struct accident *a, const struct cluster_node *n)
+{
+    for (const struct meta_topic *t = a->saved.topics_by_name; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            const struct meta_partition *old = &t->partitions[i];
+            const struct partition *p = cluster_replica(n, t->id, (int32_t)i);
+            if (p == NULL || !id_set_has(&old->replicas, (int32_t)n->index + 1)) continue;
+            if (epochs_last(journal_epochs(p->journal)) >
+                old->leader_epoch + (int32_t)old->replicas.count + 1)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Without metadata.copy, the manual promises only that later leader epochs are recognized. */
+static bool have_all_later_epochs(const struct mistake *m)
+{
+    const struct cluster *c = &m->run->cluster;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        if (c->brokers[i].busy > 0 || !has_later_epoch(m->state, &c->brokers[i])) return false;
+    }
+    return true;
+}
+
 /* As the directories of an earlier release. */
 static void remove_metadata_copies(struct mistake *m)
 {
@@ -160,7 +202,6 @@ static void remove_metadata_copies(struct mistake *m)
         sim_files_remove(c->brokers[i].node, CLUSTER_LOG_DIR "/" META_COPY_FILE);
         sim_files_remove(c->brokers[i].node, CLUSTER_LOG_DIR_2 "/" META_COPY_FILE);
     }
-    a->remedy.may_lack_topics = true;
 }
 
 /* The operator repeats changes of settings. The log then has the indexes that the brokers know. */
@@ -183,15 +224,18 @@ static bool restore_several(struct mistake *m, uint32_t count)
     struct cluster *c = &m->run->cluster;
     uint32_t first = (uint32_t)prng_range(&m->prng, 0, c->options.controller_count - 1);
     bool stops_brokers = prng_chance(&m->prng, 2, 3);
+    bool lacks_copies = stops_brokers && prng_chance(&m->prng, 1, 3);
+    if (lacks_copies) restart_cluster_often(m);
     if (!quorum_hold(m, false)) return false;
 
     uint64_t index = image_of(m)->index;
+    lacks_copies = lacks_copies && have_all_later_epochs(m);
     if (stops_brokers) hold_brokers(m);
-    if (stops_brokers && prng_chance(&m->prng, 1, 3)) remove_metadata_copies(m);
+    if (lacks_copies) remove_metadata_copies(m);
     for (uint32_t i = 0; i < count; i++)
         restore(&c->controllers[(first + i) % c->options.controller_count]);
     quorum_release(c);
-    if (stops_brokers && prng_chance(&m->prng, 2, 3)) catch_up(m, index);
+    if (stops_brokers && !lacks_copies && prng_chance(&m->prng, 3, 4)) catch_up(m, index);
     return true;
 }
 
@@ -202,8 +246,11 @@ static bool restore_controllers(struct mistake *m)
     draw_remedy(m);
     if (!back_up(m)) return false;
 
+    struct accident *a = m->state;
+    meta_image_copy(&a->saved, image_of(m));
     change_metadata(m);
     bool is_made = extent == 0 ? restore_one(m) : restore_several(m, extent == 1 ? all / 2 + 1 : all);
+    meta_image_close(&a->saved);
     if (!is_made) release_brokers(m);
     return is_made;
 }

@@ -1,26 +1,21 @@
 /* A copy of all disks of the cluster is started beside it, on other hosts (docs/backup.md, "Copies
  * and the bucket"). Both get writes. Then the copy is stopped, or becomes a cluster of its own. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "broker/state/state.h"
-#include "broker/tier/types.h"
-#include "common/base/check.h"
-#include "tests/sim/command/command.h"
 #include "tests/sim/mistakes/quorum.h"
 #include "tests/sim/world/sim_files.h"
 
 #define COPY_SALT 300000
 #define GAP_MAX_MS 600 /* Between the copies of two nodes. */
 #define BESIDE_MAX_MS 8000
-#define COMMAND_PAUSE_US 2000000
 
 struct copy {
     struct run *run;
     struct cluster_node *misled; /* The broker with the other cluster's controllers; or NULL. */
     bool stays;
-    bool is_decided; /* It is stopped, or has its own bucket. */
-    uint64_t next_us;
+    bool is_parted; /* It is stopped, or has its own bucket. */
+    struct quorum_remedy remedy;
 };
 
 static bool may_be_copied(const struct mistake *m)
@@ -99,6 +94,7 @@ static bool start_copy(struct mistake *m)
 {
     struct copy *s = m->state;
     struct cluster *original = &m->run->cluster;
+    quorum_remedy_init(&s->remedy, original);
     s->run = open_copy(m->run);
     struct cluster *c = &s->run->cluster;
     bool is_in_order = copy_disks(m, c);
@@ -171,54 +167,34 @@ static void empty_misled(struct mistake *m)
     if (has_joined_other) nemesis_wipe(&r->nemesis, n);
 }
 
-static bool has_lost_bucket(const struct cluster *c)
-{
-    for (uint32_t i = 0; i < c->options.broker_count && c->options.tier.is_on; i++) {
-        const struct shard *s = c->brokers[i].broker.shards[0];
-        const struct tier_uploads *uploads = s == NULL ? NULL : s->host.tier.uploads;
-        if (uploads != NULL && uploads->bucket.is_foreign) return true;
-    }
-    return false;
-}
-
-/* The copy has become the owner if the original was down or cut off for long enough. */
-static const char *take_bucket_back(struct mistake *m)
-{
-    struct copy *s = m->state;
-    struct cluster *c = &m->run->cluster;
-    if (!has_lost_bucket(c)) return NULL;
-
-    if (sim_now_us(c->sim) >= s->next_us) {
-        const char text[] = "has written generation ";
-        const char *at = strstr(command_run(c, "doctor").out, text);
-        if (at != NULL)
-            (void)command_run(c, "configs set cluster remote.log.storage.takeover.generation=%llu",
-                              strtoull(at + strlen(text), NULL, 10));
-        s->next_us = sim_now_us(c->sim) + COMMAND_PAUSE_US;
-    }
-    return "the copy owns the bucket";
-}
-
 static const char *part_clusters(struct mistake *m)
 {
     struct copy *s = m->state;
-    if (!s->is_decided && !s->stays) stop_copy(m);
-    if (!s->is_decided && s->stays && s->run->cluster.options.tier.is_on) give_own_bucket(m);
-    m->counts->copy_kept += !s->is_decided && s->stays;
-    s->is_decided = true;
-
+    struct cluster *c = &s->run->cluster;
     empty_misled(m);
-    struct mistake in_copy = *m;
-    in_copy.run = s->run;
-    const char *left = s->stays ? remedy_recover_partitions(&in_copy) : NULL;
-    m->prng = in_copy.prng;
-    const char *own = remedy_recover_partitions(m), *bucket = take_bucket_back(m);
+    /* `quorum recover` would ask the brokers of the original, and refuse. */
+    if (s->misled == NULL && quorum_is_refused(c)) s->stays = false;
+    if (!s->stays && !c->is_stopped_for_good) stop_copy(m);
+    if (s->stays && !s->is_parted && c->options.tier.is_on) give_own_bucket(m);
+    m->counts->copy_kept += s->stays && !s->is_parted;
+    s->is_parted = true;
+
+    const char *left = NULL;
+    if (s->stays) {
+        struct mistake in_copy = *m;
+        in_copy.run = s->run;
+        quorum_follow_advice(&in_copy, &s->remedy);
+        left = remedy_recover_partitions(&in_copy);
+        m->prng = in_copy.prng;
+    }
+    const char *own = remedy_recover_partitions(m), *bucket = remedy_take_bucket(m, &s->remedy);
     return left != NULL ? left : own != NULL ? own : bucket;
 }
 
-const struct mistake_type mistake_cluster_copy = {.state_size = sizeof(struct copy),
-                                                  .applies = may_be_copied,
-                                                  .make = start_copy,
-                                                  .end = correct_voters,
-                                                  .remedy = part_clusters,
-                                                  .halts = {"the controllers refuse this broker"}};
+const struct mistake_type mistake_cluster_copy = {
+    .state_size = sizeof(struct copy),
+    .applies = may_be_copied,
+    .make = start_copy,
+    .end = correct_voters,
+    .remedy = part_clusters,
+    .halts = {"the controllers refuse this broker", "the others run on older copies"}};

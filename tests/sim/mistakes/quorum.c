@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/state/state.h"
+#include "broker/tier/types.h"
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "tests/sim/command/command.h"
@@ -39,6 +40,11 @@ static uint32_t find_refusing(const struct cluster *c)
     for (uint32_t i = 0; i < c->options.broker_count; i++)
         brokers |= (uint32_t)refuses_controllers(&c->brokers[i]) << i;
     return brokers;
+}
+
+bool quorum_is_refused(const struct cluster *c)
+{
+    return find_refusing(c) != 0;
 }
 
 static const struct meta_image_voter *member_of(const struct meta_image *image, uint32_t index)
@@ -258,8 +264,7 @@ static bool may_run_command(const struct cluster *c, struct quorum_remedy *q)
     return true;
 }
 
-/* Follows the advice of nodes that have halted. */
-static void empty_directories(struct mistake *m, const struct quorum_remedy *q)
+void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q)
 {
     struct cluster *c = &m->run->cluster;
     const struct controller *active = cluster_active(c);
@@ -324,16 +329,45 @@ static const char *find_lost_topics(struct mistake *m, struct quorum_remedy *q)
     for (uint32_t at = 0; ledger_next_unknown(c, &m->run->oracles.committed_image, &at, &topic, &number);) {
         char name[64];
         (void)snprintf(name, sizeof name, "%s-%d", topic, number);
+        if (!has_directory(c, name)) {
+            ledger_reported(c, topic, number, 0, LEDGER_NO_END);
+            continue;
+        }
+        if (!q->may_lack_topics) continue;
+
         if (report == NULL) report = may_run_command(c, q) ? command_run(c, "doctor").out : "";
         /* It counts the further ones, whose names are in the broker's log. */
         bool is_named = strstr(report, name) != NULL || strstr(report, " more. Unless") != NULL;
-        if (is_named || !has_directory(c, name)) {
+        if (is_named) {
             ledger_reported(c, topic, number, 0, LEDGER_NO_END);
         } else {
             left = "`doctor` does not name a partition that the metadata lack";
         }
     }
     return left;
+}
+
+static bool has_lost_bucket(const struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->options.broker_count && c->options.tier.is_on; i++) {
+        const struct shard *s = c->brokers[i].broker.shards[0];
+        const struct tier_uploads *uploads = s == NULL ? NULL : s->host.tier.uploads;
+        if (uploads != NULL && uploads->bucket.is_foreign) return true;
+    }
+    return false;
+}
+
+const char *remedy_take_bucket(struct mistake *m, struct quorum_remedy *q)
+{
+    static const char text[] = "has written generation ";
+    struct cluster *c = &m->run->cluster;
+    if (!has_lost_bucket(c)) return NULL;
+
+    const char *at = may_run_command(c, q) ? strstr(command_run(c, "doctor").out, text) : NULL;
+    if (at != NULL)
+        (void)command_run(c, "configs set cluster remote.log.storage.takeover.generation=%llu",
+                          strtoull(at + strlen(text), NULL, 10));
+    return "the bucket has a later generation";
 }
 
 static bool doctor_advises_recovery(struct cluster *c)
@@ -357,7 +391,7 @@ const char *remedy_quorum(struct mistake *m, struct quorum_remedy *q)
 {
     char path[FS_PATH_MAX];
     struct cluster *c = &m->run->cluster;
-    empty_directories(m, q);
+    quorum_follow_advice(m, q);
     if (find_refusing(c) != 0) {
         if (has_exit_advised_recovery(c) || (may_run_command(c, q) && doctor_advises_recovery(c)))
             recover(m, q);
@@ -378,7 +412,8 @@ const char *remedy_quorum(struct mistake *m, struct quorum_remedy *q)
     }
     const char *left = grow(m, q);
     if (left == NULL) left = remedy_recover_partitions(m);
-    if (left == NULL && q->may_lack_topics && run_find_unhealthy(m->run) == NULL)
+    if (left == NULL) left = remedy_take_bucket(m, q);
+    if (left == NULL && run_find_unhealthy(m->run) == NULL)
         left = find_lost_topics(m, q);
     return left;
 }

@@ -35,8 +35,15 @@ void quorum_remedy_init(struct quorum_remedy *q, struct cluster *c);
 bool quorum_hold(struct mistake *m, bool in_order);
 void quorum_release(struct cluster *c);
 
-/* As mistake_type.remedy. */
+/* Returns whether a broker reports that the controllers have older or other metadata. */
+bool quorum_is_refused(const struct cluster *c);
+
+/* As mistake_type.remedy. It includes the two that follow. */
 const char *remedy_quorum(struct mistake *m, struct quorum_remedy *q);
+/* Empties the directories of nodes that have halted with that advice. */
+void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q);
+/* Takes the bucket over, if a copy or lost metadata have left a later generation there. */
+const char *remedy_take_bucket(struct mistake *m, struct quorum_remedy *q);
 
 /* Parts of the messages with which nodes halt if the controllers lose their metadata. */
 #define QUORUM_HALTS                                                              \
