@@ -96,7 +96,8 @@ static void take_addresses(struct controller *c, const struct meta_voter *voters
         c->have_all_moved &= has_moved(c, voters[i].id, voters[i].host, voters[i].port);
     for (uint32_t i = 0; i < count; i++) {
         const struct meta_voter *v = &voters[i];
-        const struct node_voter *at = c->have_all_moved ? members_configured_address(c, v->id) : NULL;
+        const struct node_voter *at =
+            c->have_all_moved ? members_configured_address(c, v->id) : NULL;
         if (at != NULL) members_set_address(c, v->id, slice_of_text(at->host), at->port);
         if (at == NULL) members_set_address(c, v->id, v->host, v->port);
     }
@@ -140,7 +141,8 @@ struct raft_membership members_of_image(struct controller *c, const struct meta_
     for (uint32_t i = 0; i < image->voter_count; i++) {
         const struct meta_image_voter *v = &image->voters[i];
         put(&set.members, v->id, v->disk, v->is_learner);
-        voters[i] = (struct meta_voter){.id = v->id, .host = slice_of_text(v->host), .port = v->port};
+        voters[i] =
+            (struct meta_voter){.id = v->id, .host = slice_of_text(v->host), .port = v->port};
     }
     take_addresses(c, voters, image->voter_count);
     return set;

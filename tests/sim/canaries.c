@@ -173,7 +173,8 @@ static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_
     }
     cluster_options_mistakes(options);
     options->duration_ms = MISTAKES_DURATION_MS;
-    if (scenario == SCENARIO_OLD_CONTROLLERS) options->mistake_kinds = 1u << MISTAKE_old_controllers;
+    if (scenario == SCENARIO_OLD_CONTROLLERS)
+        options->mistake_kinds = 1u << MISTAKE_old_controllers;
     if (scenario == SCENARIO_CLUSTER_COPY) options->mistake_kinds = 1u << MISTAKE_cluster_copy;
     options->acked_min = 0;
 }

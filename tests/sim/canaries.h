@@ -107,13 +107,13 @@
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
-      1, "restored controllers are trusted if they have a broker's index and term") \
+      14, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
-      1, "a broker serves with metadata that lack the leader epochs of its logs") \
+      10, "a broker serves with metadata that lack the leader epochs of its logs") \
     X(spare_29, CLUSTER_COPY, \
       1, "the controllers of a copy of a cluster connect to those of the original") \
     X(spare_30, OLD_CONTROLLERS, \
-      1, "controllers admit a broker whose decisions they lack") \
+      3, "controllers admit a broker whose decisions they lack") \
     X(spare_31, OLD_CONTROLLERS, \
       13, "a controller follows a leader that lacks its committed decisions") \
     X(spare_14, MISTAKES, \
@@ -361,8 +361,8 @@ enum canary_scenario {
     SCENARIO_OLD_CONTROLLERS, /* These two make only that mistake. */
     SCENARIO_CLUSTER_COPY,
     SCENARIO_MISTAKES_TIERED,
-    SCENARIO_MIRROR_DRAWN,  /* A mirror as the seed draws it. */
-    SCENARIO_ABSENCES,      /* These two only force features. */
+    SCENARIO_MIRROR_DRAWN, /* A mirror as the seed draws it. */
+    SCENARIO_ABSENCES,     /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,
     SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
     SCENARIO_RAFT,        /* Raft alone (raft_sim.h), where terms change a thousand times faster. */

@@ -26,7 +26,8 @@
 /* For `is_foreign`: another cluster owns the directory. `fault` then has its generation. */
 #define TIER_FOREIGN_ADVICE                                                                      \
     "Use `jackdaw restore` in a new cluster, or give this one a copy of the directory, without " \
-    "generations/, at another URL. If the other cluster is gone for good, run `jackdaw configs " \
+    "generations/, at another URL. After that, or if the other cluster is gone for good, run "   \
+    "`jackdaw configs "                                                                          \
     "set cluster remote.log.storage.takeover.generation=N` with its last generation. "           \
     "Until then, partitions with later records in the bucket refuse writes."
 

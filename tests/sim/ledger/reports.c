@@ -63,7 +63,8 @@ static void read_line(struct cluster *c, const char *topic, int32_t number, cons
 }
 
 /* A copy that gets the original's later objects continues after them (docs/backup.md). */
-static void read_line_of_copy(struct cluster *c, const char *topic, int32_t number, const char *text)
+static void read_line_of_copy(struct cluster *c, const char *topic, int32_t number,
+                              const char *text)
 {
     long long from = 0, to = 0, next = 0;
     if (sscanf(text, "the log (%lld to %lld) differs from the bucket: continuing at offset %lld",

@@ -144,7 +144,8 @@ static void restore(struct cluster_node *n)
 static bool restore_one(struct mistake *m)
 {
     struct cluster *c = &m->run->cluster;
-    struct cluster_node *n = &c->controllers[prng_range(&m->prng, 0, c->options.controller_count - 1)];
+    struct cluster_node *n =
+        &c->controllers[prng_range(&m->prng, 0, c->options.controller_count - 1)];
     if (n->busy > 0) return false;
 
     mistake_hold(n);
@@ -249,7 +250,8 @@ static bool restore_controllers(struct mistake *m)
     struct accident *a = m->state;
     meta_image_copy(&a->saved, image_of(m));
     change_metadata(m);
-    bool is_made = extent == 0 ? restore_one(m) : restore_several(m, extent == 1 ? all / 2 + 1 : all);
+    bool is_made =
+        extent == 0 ? restore_one(m) : restore_several(m, extent == 1 ? all / 2 + 1 : all);
     meta_image_close(&a->saved);
     if (!is_made) release_brokers(m);
     return is_made;

@@ -1,8 +1,10 @@
 /* A copy of all disks of the cluster is started beside it, on other hosts (docs/backup.md, "Copies
  * and the bucket"). Both get writes. Then the copy is stopped, or becomes a cluster of its own. */
+#include <inttypes.h>
 #include <string.h>
 
 #include "broker/state/state.h"
+#include "tests/sim/command/command.h"
 #include "tests/sim/mistakes/quorum.h"
 #include "tests/sim/world/sim_files.h"
 
@@ -15,6 +17,8 @@ struct copy {
     struct cluster_node *misled; /* The broker with the other cluster's controllers; or NULL. */
     bool stays;
     bool is_parted; /* It is stopped, or has its own bucket. */
+    bool needs_takeover;
+    uint64_t generation; /* The original's, when the bucket was copied. */
     struct quorum_remedy remedy;
 };
 
@@ -55,9 +59,11 @@ static bool copy_disks(struct mistake *m, struct cluster *to)
     uint32_t controller_count = from->options.controller_count;
     uint64_t gap_max_ms = prng_chance(&m->prng, 1, 2) ? GAP_MAX_MS : 0;
     bool is_in_order = gap_max_ms == 0 || prng_chance(&m->prng, 3, 4);
-    if (!is_in_order) copy_nodes(m, from->controllers, to->controllers, controller_count, gap_max_ms);
+    if (!is_in_order)
+        copy_nodes(m, from->controllers, to->controllers, controller_count, gap_max_ms);
     copy_nodes(m, from->brokers, to->brokers, from->options.broker_count, gap_max_ms);
-    if (is_in_order) copy_nodes(m, from->controllers, to->controllers, controller_count, gap_max_ms);
+    if (is_in_order)
+        copy_nodes(m, from->controllers, to->controllers, controller_count, gap_max_ms);
     return is_in_order;
 }
 
@@ -134,13 +140,15 @@ static void stop_copy(struct mistake *m)
     ledger_give_up(c);
     c->is_stopped_for_good = true;
     for (uint32_t i = 0; i < c->options.broker_count; i++) sim_node_kill(c->brokers[i].node);
-    for (uint32_t i = 0; i < c->options.controller_count; i++) sim_node_kill(c->controllers[i].node);
+    for (uint32_t i = 0; i < c->options.controller_count; i++)
+        sim_node_kill(c->controllers[i].node);
 }
 
 /* "Copy the directory, without generations/, to another URL, and change remote.log.storage.url." */
 static void give_own_bucket(struct mistake *m)
 {
-    struct cluster *c = &((struct copy *)m->state)->run->cluster;
+    struct copy *s = m->state;
+    struct cluster *c = &s->run->cluster;
     const struct sim_bucket *from = &m->run->cluster.s3.bucket;
     for (uint32_t i = 0; i < c->options.broker_count; i++) sim_node_kill(c->brokers[i].node);
     sim_s3_init(&c->s3, c->sim);
@@ -151,6 +159,21 @@ static void give_own_bucket(struct mistake *m)
         (void)sim_bucket_put(&c->s3.bucket, o->key, buf_slice(o->bytes), &(bool){false});
     }
     ledger_own_objects(c);
+    s->needs_takeover = true;
+    s->generation = m->run->oracles.committed_image.generation.number;
+}
+
+/* The original has deleted manifests that the metadata of the copy name. */
+static const char *take_own_bucket(struct copy *s)
+{
+    struct cluster *c = &s->run->cluster;
+    if (s->needs_takeover && quorum_is_in_order(c)) {
+        struct command_result r = command_run(
+            c, "configs set cluster remote.log.storage.takeover.generation=%" PRIu64 " --timeout 3",
+            s->generation);
+        s->needs_takeover = r.status != 0;
+    }
+    return s->needs_takeover ? "the copy has not taken its bucket over" : NULL;
 }
 
 /* It has joined the other cluster, so its files are of no use to its own. */
@@ -184,7 +207,8 @@ static const char *part_clusters(struct mistake *m)
         struct mistake in_copy = *m;
         in_copy.run = s->run;
         quorum_follow_advice(&in_copy, &s->remedy);
-        left = remedy_recover_partitions(&in_copy);
+        left = take_own_bucket(s);
+        if (left == NULL) left = remedy_recover_partitions(&in_copy);
         m->prng = in_copy.prng;
     }
     const char *own = remedy_recover_partitions(m), *bucket = remedy_take_bucket(m, &s->remedy);

@@ -13,7 +13,8 @@
 #define STEP_MS 100
 #define HOLD_MAX_MS 8000
 #define STOP_MAX_MS 3000
-#define PATIENCE_US 25000000 /* Longer than the ordinary faults leave a quorum without a leader. */
+#define PATIENCE_US 25000000 /* Longer than the ordinary faults leave a quorum without a leader. \
+                              */
 #define COMMAND_PAUSE_US 2000000
 #define FETCHED_DIR "/fetched"
 #define ALL_BROKERS UINT32_MAX
@@ -223,7 +224,8 @@ static bool try_source(struct mistake *m, const struct quorum_remedy *q, struct 
         return recover_from(q, host, 1u << prng_range(&m->prng, 0, c->options.broker_count - 1));
 
     struct cluster_node *broker = q->source == SOURCE_KEPT_COPY ? find_kept_copy(c, path) : NULL;
-    if (broker != NULL) fetch(broker, path, host, &(struct strbuf){.to = text, .size = sizeof text});
+    if (broker != NULL)
+        fetch(broker, path, host, &(struct strbuf){.to = text, .size = sizeof text});
     return text[0] != '\0' && run_recovery(host, text);
 }
 
@@ -272,7 +274,8 @@ void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q)
 
     for (uint32_t i = 0; i < c->options.controller_count; i++) {
         struct cluster_node *n = &c->controllers[i];
-        bool is_advised = has_halted_with(n, "with an empty") || has_halted_with(n, "empty log.dirs");
+        bool is_advised =
+            has_halted_with(n, "with an empty") || has_halted_with(n, "empty log.dirs");
         if (n->busy == 0 && is_advised) nemesis_wipe(&m->run->nemesis, n);
     }
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
@@ -283,9 +286,9 @@ void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q)
 
 static void add_voter(struct mistake *m, struct cluster_node *n)
 {
-    struct command_result r = command_run_on(
-        n, "quorum add %u@%s:%d --from " CLUSTER_LOG_DIR " --timeout 5",
-        CLUSTER_CONTROLLER_ID(n->index), sim_node_host(n->node), CLUSTER_RAFT_PORT);
+    struct command_result r =
+        command_run_on(n, "quorum add %u@%s:%d --from " CLUSTER_LOG_DIR " --timeout 5",
+                       CLUSTER_CONTROLLER_ID(n->index), sim_node_host(n->node), CLUSTER_RAFT_PORT);
     if (r.status != 0) return;
 
     m->counts->voter_added++;
@@ -326,7 +329,8 @@ static const char *find_lost_topics(struct mistake *m, struct quorum_remedy *q)
     struct cluster *c = &m->run->cluster;
     const char *report = NULL, *topic, *left = NULL;
     int32_t number;
-    for (uint32_t at = 0; ledger_next_unknown(c, &m->run->oracles.committed_image, &at, &topic, &number);) {
+    for (uint32_t at = 0;
+         ledger_next_unknown(c, &m->run->oracles.committed_image, &at, &topic, &number);) {
         char name[64];
         (void)snprintf(name, sizeof name, "%s-%d", topic, number);
         if (!has_directory(c, name)) {
@@ -413,7 +417,6 @@ const char *remedy_quorum(struct mistake *m, struct quorum_remedy *q)
     const char *left = grow(m, q);
     if (left == NULL) left = remedy_recover_partitions(m);
     if (left == NULL) left = remedy_take_bucket(m, q);
-    if (left == NULL && run_find_unhealthy(m->run) == NULL)
-        left = find_lost_topics(m, q);
+    if (left == NULL && run_find_unhealthy(m->run) == NULL) left = find_lost_topics(m, q);
     return left;
 }

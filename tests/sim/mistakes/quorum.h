@@ -46,8 +46,10 @@ void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q);
 const char *remedy_take_bucket(struct mistake *m, struct quorum_remedy *q);
 
 /* Parts of the messages with which nodes halt if the controllers lose their metadata. */
-#define QUORUM_HALTS                                                              \
-    {"Restart this broker", "the controllers refuse this broker", "jackdaw quorum", \
-     "but the metadata belongs to cluster"}
+#define QUORUM_HALTS                                                                   \
+    {                                                                                  \
+        "Restart this broker", "the controllers refuse this broker", "jackdaw quorum", \
+            "but the metadata belongs to cluster"                                      \
+    }
 
 #endif
