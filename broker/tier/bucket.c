@@ -5,6 +5,7 @@
 
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/tier/generation.h"
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/node/describe_tiers.h"
@@ -155,13 +156,27 @@ static bool may_advance(const struct partition_host *host)
            is_given_up(host);
 }
 
+/* Returns whether this broker has run on these very files since the image's generation. A restart
+ * alone is no proof: the run before it may have been the first one of a copy. */
+static bool has_original_files(const struct partition_host *host)
+{
+    const struct meta_image *image = host->image;
+    const struct meta_broker *self = meta_broker_find(image, host->options->id);
+    if (self == NULL || self->intact_since >= self->epoch) return false;
+
+    for (uint32_t i = 0; i < image->term_count && !CANARY(spare_32); i++) {
+        if (image->terms[i].term > image->generation.term)
+            return (uint64_t)self->intact_since < image->terms[i].first_index;
+    }
+    return true;
+}
+
 /* Rule 3. */
 static bool waits_for_original(struct partition_host *host)
 {
     struct tier_bucket *b = &host->tier.uploads->bucket;
-    const struct meta_broker *self = meta_broker_find(host->image, host->options->id);
     if (b->is_owner || b->highest.number == 0 || is_given_up(host)) return false;
-    if (self != NULL && self->intact_since < self->epoch) return false;
+    if (has_original_files(host)) return false;
 
     if (b->wait_end_ms == 0) {
         b->wait_end_ms = env_now_ms(host->env) + 2 * interval_ms(host);

@@ -16,7 +16,7 @@
  *       lost it; or REMOTE_TAKEOVER has its number. Of two equal numbers, the random part decides.
  *   (3) Files without a valid boot mark may be a copy of a cluster that still runs. Unless it has
  *       passed rule 1, their broker proposes only after two intervals, in which that cluster would
- *       advance. A takeover does not wait.
+ *       advance. A restart begins that wait again. A takeover does not wait.
  */
 #ifndef BROKER_TIER_BUCKET_H
 #define BROKER_TIER_BUCKET_H

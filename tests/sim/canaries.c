@@ -166,7 +166,7 @@ static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_
     if (scenario == SCENARIO_MISTAKES_TRANSACTIONS) cluster_options_transactions(options);
     for (uint32_t i = 0; i < options->topic_count && scenario == SCENARIO_MISTAKES_ONE_REPLICA; i++)
         options->replication_factor[i] = options->topic_min_isr[i] = 1;
-    if (scenario == SCENARIO_MISTAKES_TIERED) {
+    if (scenario == SCENARIO_MISTAKES_TIERED || scenario == SCENARIO_TIERED_COPY) {
         cluster_options_tiered(options);
         options->tier.faults.delay_max_ms = 300; /* Mistakes hit uploads in flight. */
         options->tier.restores = options->tier.elects_unclean = false;
@@ -175,7 +175,8 @@ static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_
     options->duration_ms = MISTAKES_DURATION_MS;
     if (scenario == SCENARIO_OLD_CONTROLLERS)
         options->mistake_kinds = 1u << MISTAKE_old_controllers;
-    if (scenario == SCENARIO_CLUSTER_COPY) options->mistake_kinds = 1u << MISTAKE_cluster_copy;
+    if (scenario == SCENARIO_CLUSTER_COPY || scenario == SCENARIO_TIERED_COPY)
+        options->mistake_kinds = 1u << MISTAKE_cluster_copy;
     options->acked_min = 0;
 }
 

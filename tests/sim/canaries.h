@@ -116,6 +116,8 @@
       3, "controllers admit a broker whose decisions they lack") \
     X(spare_31, OLD_CONTROLLERS, \
       13, "a controller follows a leader that lacks its committed decisions") \
+    X(spare_32, TIERED_COPY, \
+      3, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(spare_14, MISTAKES, \
       1, "a leader that was not in sync does not report what may be lost") \
     X(spare_15, MISTAKES_TRANSACTIONS, \
@@ -358,8 +360,9 @@ enum canary_scenario {
     SCENARIO_MISTAKES,      /* A short run without faults, and then the mistakes phase. */
     SCENARIO_MISTAKES_TRANSACTIONS,
     SCENARIO_MISTAKES_ONE_REPLICA,
-    SCENARIO_OLD_CONTROLLERS, /* These two make only that mistake. */
+    SCENARIO_OLD_CONTROLLERS, /* These three make only that mistake. */
     SCENARIO_CLUSTER_COPY,
+    SCENARIO_TIERED_COPY,
     SCENARIO_MISTAKES_TIERED,
     SCENARIO_MIRROR_DRAWN, /* A mirror as the seed draws it. */
     SCENARIO_ABSENCES,     /* These two only force features. */

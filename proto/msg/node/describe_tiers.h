@@ -27,9 +27,8 @@
 #define TIER_FOREIGN_ADVICE                                                                      \
     "Use `jackdaw restore` in a new cluster, or give this one a copy of the directory, without " \
     "generations/, at another URL. After that, or if the other cluster is gone for good, run "   \
-    "`jackdaw configs "                                                                          \
-    "set cluster remote.log.storage.takeover.generation=N` with its last generation. "           \
-    "Until then, partitions with later records in the bucket refuse writes."
+    "`jackdaw configs set cluster remote.log.storage.takeover.generation=N` with its last "      \
+    "generation. Until then, partitions with later records in the bucket refuse writes."
 
 /* clang-format off */
 #define TIER_TOPIC(T, F, A, P, S, N) \

@@ -4,12 +4,14 @@
 #include <string.h>
 
 #include "broker/state/state.h"
+#include "proto/config/topic_configs.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/mistakes/quorum.h"
 #include "tests/sim/world/sim_files.h"
 
 #define COPY_SALT 300000
 #define GAP_MAX_MS 600 /* Between the copies of two nodes. */
+#define DOWNLOAD_MAX_US 20000000
 #define BESIDE_MAX_MS 8000
 
 struct copy {
@@ -17,8 +19,11 @@ struct copy {
     struct cluster_node *misled; /* The broker with the other cluster's controllers; or NULL. */
     bool stays;
     bool is_parted; /* It is stopped, or has its own bucket. */
+    uint64_t started_us;
+    bool may_own; /* It has a broker of the original, or the setting of a takeover. */
     bool needs_takeover;
-    uint64_t generation; /* The original's, when the bucket was copied. */
+    uint64_t download_us; /* Since when a partition needs a download; 0: none does. */
+    uint64_t generation;  /* The original's, when the disks or the bucket were copied. */
     struct quorum_remedy remedy;
 };
 
@@ -113,9 +118,15 @@ static bool start_copy(struct mistake *m)
     uint64_t error = prng_range(&m->prng, 0, 3);
     if (error == 0) mislead(m, c, original);
     if (error == 1) mislead(m, original, c);
+    s->started_us = sim_now_us(c->sim);
+    s->generation = m->run->oracles.committed_image.generation.number;
+    s->may_own =
+        error == 1 || cluster_config_number(&m->run->oracles.committed_image, REMOTE_TAKEOVER) != 0;
     cluster_start_all(c);
     mistake_add_cluster(m, s->run);
     (void)mistake_wait(m, prng_range(&m->prng, 0, BESIDE_MAX_MS));
+    if (prng_chance(&m->prng, 1, 2) && c->brokers[0].busy == 0)
+        nemesis_inject(&s->run->nemesis, FAULT_kill_broker, &c->brokers[0], NULL, 100000);
     return true;
 }
 
@@ -190,13 +201,56 @@ static void empty_misled(struct mistake *m)
     if (has_joined_other) nemesis_wipe(&r->nemesis, n);
 }
 
+/* The manual excuses a copy that writes to the bucket only after its wait of two intervals. */
+static void check_owner(struct mistake *m)
+{
+    const struct copy *s = m->state;
+    const struct cluster *c = &s->run->cluster;
+    uint64_t wait_us = 2000ull * c->options.broker.tier.backup_interval_ms;
+    if (s->is_parted || s->generation == 0 || sim_now_us(c->sim) >= s->started_us + wait_us) return;
+
+    const struct meta_generation *own = &s->run->oracles.committed_image.generation;
+    if (own->number > s->generation && !s->may_own)
+        sim_violation(
+            c->sim, "[destroyed] the copy takes the bucket of its original, as generation %" PRIu64,
+            own->number);
+}
+
+static bool has_empty_leader(const struct copy *s, const struct meta_topic *t, uint32_t number)
+{
+    int32_t leader = t->partitions[number].leader;
+    if (leader < 1) return false;
+
+    const struct partition *p =
+        cluster_replica(&s->run->cluster.brokers[leader - 1], t->id, (int32_t)number);
+    return p != NULL && p->replica.written == 0;
+}
+
+/* A leader with an empty log needs its copy in the bucket, which the original may have replaced. */
+static bool cannot_download(struct copy *s)
+{
+    uint64_t now_us = sim_now_us(s->run->cluster.sim);
+    const struct meta_topic *t = s->run->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            if (t->partitions[i].tier == NULL || !t->partitions[i].tier->needs_download) continue;
+            if (s->download_us == 0) s->download_us = now_us;
+            return now_us > s->download_us + DOWNLOAD_MAX_US && has_empty_leader(s, t, i);
+        }
+    }
+    s->download_us = 0;
+    return false;
+}
+
 static const char *part_clusters(struct mistake *m)
 {
     struct copy *s = m->state;
     struct cluster *c = &s->run->cluster;
     empty_misled(m);
+    check_owner(m);
     /* `quorum recover` would ask the brokers of the original, and refuse. */
     if (s->misled == NULL && quorum_is_refused(c)) s->stays = false;
+    if (cannot_download(s)) s->stays = false;
     if (!s->stays && !c->is_stopped_for_good) stop_copy(m);
     if (s->stays && !s->is_parted && c->options.tier.is_on) give_own_bucket(m);
     m->counts->copy_kept += s->stays && !s->is_parted;

@@ -241,6 +241,7 @@ static const char *step(struct mistakes *m)
         if (!made->has_ended && type->end != NULL) type->end(&made->mistake);
         made->has_ended = true;
         if (sim_now_us(m->sim) < made->remedy_us || type->remedy == NULL) continue;
+        if (site_of(m, made->mistake.run)->is_retired) continue;
         const char *own = type->remedy(&made->mistake);
         if (left == NULL) left = own;
     }

@@ -13,8 +13,9 @@
 #define STEP_MS 100
 #define HOLD_MAX_MS 8000
 #define STOP_MAX_MS 3000
-#define PATIENCE_US 25000000 /* Longer than the ordinary faults leave a quorum without a leader. \
-                              */
+#define PATIENCE_US                                                              \
+    25000000 /* Longer than the ordinary faults leave a quorum without a leader. \
+              */
 #define COMMAND_PAUSE_US 2000000
 #define FETCHED_DIR "/fetched"
 #define ALL_BROKERS UINT32_MAX
