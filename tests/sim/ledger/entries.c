@@ -155,6 +155,13 @@ void ledger_own_objects(struct cluster *c)
     }
 }
 
+void ledger_copy_owns_bucket(struct cluster *copy)
+{
+    for (uint32_t i = 0; i < copy->ledger->log_count; i++) {
+        if (copy->ledger->logs[i]->cluster == copy) copy->ledger->logs[i]->has_owned_bucket = true;
+    }
+}
+
 void ledger_give_up(struct cluster *c)
 {
     for (uint32_t i = 0; i < c->ledger->log_count; i++) {

@@ -89,6 +89,8 @@ void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end,
  * objects stay those of `from`, which may delete them, until ledger_own_objects(). */
 void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from);
 void ledger_own_objects(struct cluster *c);
+/* The copy has become the owner of the bucket, so its original may adopt its records. */
+void ledger_copy_owns_bucket(struct cluster *copy);
 /* The operator gives up the cluster, and all records that only it has. */
 void ledger_give_up(struct cluster *c);
 

@@ -77,7 +77,8 @@ struct ledger_log {
     uint64_t trim_us;
     bool is_deleted;
     bool is_replaced;
-    bool is_copy;         /* ledger_inherit_files() */
+    bool is_copy; /* ledger_inherit_files() */
+    bool has_owned_bucket;
     bool borrows_objects; /* From its parent. */
     /* Of the reader. */
     uint32_t final_passes;

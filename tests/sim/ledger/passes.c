@@ -27,7 +27,7 @@ struct pass pass_begin(struct ledger_log *log, int32_t leader, int32_t leader_ep
 
 static bool may_hold(const struct ledger_log *log, const struct ledger_log *origin)
 {
-    if (log == origin) return true;
+    if (log == origin || (origin->has_owned_bucket && origin->parent == log)) return true;
     if (log->was_mirrored && log->number == origin->number &&
         strcmp(log->topic, origin->topic) == 0)
         return true;

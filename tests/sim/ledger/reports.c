@@ -62,7 +62,7 @@ static void read_line(struct cluster *c, const char *topic, int32_t number, cons
     }
 }
 
-/* A copy that gets the original's later objects continues after them (docs/backup.md). */
+/* A copy or its original continues after the later objects of the other (docs/backup.md). */
 static void read_line_of_copy(struct cluster *c, const char *topic, int32_t number,
                               const char *text)
 {
@@ -73,7 +73,8 @@ static void read_line_of_copy(struct cluster *c, const char *topic, int32_t numb
 
     for (uint32_t i = 0; i < c->ledger->log_count; i++) {
         const struct ledger_log *log = c->ledger->logs[i];
-        if (log->cluster != c || !log->is_copy) continue;
+        bool is_original = log->has_owned_bucket && log->is_copy && log->parent->cluster == c;
+        if (!is_original && (log->cluster != c || !log->is_copy)) continue;
         ledger_reported(c, topic, number, from, to);
         return;
     }

@@ -205,15 +205,15 @@ static void empty_misled(struct mistake *m)
 static void check_owner(struct mistake *m)
 {
     const struct copy *s = m->state;
-    const struct cluster *c = &s->run->cluster;
-    uint64_t wait_us = 2000ull * c->options.broker.tier.backup_interval_ms;
-    if (s->is_parted || s->generation == 0 || sim_now_us(c->sim) >= s->started_us + wait_us) return;
+    struct cluster *c = &s->run->cluster;
+    uint64_t number = s->run->oracles.committed_image.generation.number;
+    if (s->is_parted || number <= s->generation) return;
 
-    const struct meta_generation *own = &s->run->oracles.committed_image.generation;
-    if (own->number > s->generation && !s->may_own)
-        sim_violation(
-            c->sim, "[destroyed] the copy takes the bucket of its original, as generation %" PRIu64,
-            own->number);
+    ledger_copy_owns_bucket(c);
+    uint64_t wait_us = 2000ull * c->options.broker.tier.backup_interval_ms;
+    if (s->generation > 0 && !s->may_own && sim_now_us(c->sim) < s->started_us + wait_us)
+        sim_violation(c->sim, "[destroyed] the copy takes the bucket, as generation %" PRIu64,
+                      number);
 }
 
 static bool has_empty_leader(const struct copy *s, const struct meta_topic *t, uint32_t number)
