@@ -100,6 +100,7 @@ struct controller_conn {
     uint32_t claimed_id;      /* As its hello states it, accepted or not. */
     uint16_t level_max;       /* As its hello states it. */
     uint32_t cluster_crc;     /* Voters: CRC of its cluster id; 0: it had none yet. */
+    struct meta_position committed; /* Of a voter at its hello; zeroed once our log has it. */
     struct uuid incarnation;  /* Brokers, by their hello; voters: the disk. */
     int64_t epoch;            /* Sessions: the broker epoch of the session; 0: none yet. */
     struct buf *registration; /* A registration that waits until the id is known to be free. */
@@ -304,6 +305,7 @@ struct controller {
     struct new_member new_members[RAFT_MEMBERS_MAX];
     struct logged_refusal logged_refusals[LOGGED_REFUSALS_MAX];
     uint32_t address_count;
+    bool have_all_moved; /* The configuration has other addresses for all of the last set. */
     struct node_voter addresses[ADDRESSES_MAX]; /* As in the log (members.h). */
     bool may_vote;                              /* As in the directory. */
     bool is_storing_may_vote;                   /* may_vote is being written to the directory. */

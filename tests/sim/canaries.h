@@ -106,6 +106,18 @@
       5, "an old replica is deleted although an empty log was elected") \
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
+    X(trusts_term, OLD_CONTROLLERS, \
+      14, "restored controllers are trusted if they have a broker's index and term") \
+    X(later_epochs_ignored, OLD_CONTROLLERS, \
+      10, "a broker serves with metadata that lack the leader epochs of its logs") \
+    X(spare_29, CLUSTER_COPY, \
+      1, "the controllers of a copy of a cluster connect to those of the original") \
+    X(spare_30, OLD_CONTROLLERS, \
+      3, "controllers admit a broker whose decisions they lack") \
+    X(spare_31, OLD_CONTROLLERS, \
+      13, "a controller follows a leader that lacks its committed decisions") \
+    X(spare_32, TIERED_COPY, \
+      3, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(spare_14, MISTAKES, \
       1, "a leader that was not in sync does not report what may be lost") \
     X(spare_15, MISTAKES_TRANSACTIONS, \
@@ -348,9 +360,12 @@ enum canary_scenario {
     SCENARIO_MISTAKES,      /* A short run without faults, and then the mistakes phase. */
     SCENARIO_MISTAKES_TRANSACTIONS,
     SCENARIO_MISTAKES_ONE_REPLICA,
+    SCENARIO_OLD_CONTROLLERS, /* These three make only that mistake. */
+    SCENARIO_CLUSTER_COPY,
+    SCENARIO_TIERED_COPY,
     SCENARIO_MISTAKES_TIERED,
-    SCENARIO_MIRROR_DRAWN,  /* A mirror as the seed draws it. */
-    SCENARIO_ABSENCES,      /* These two only force features. */
+    SCENARIO_MIRROR_DRAWN, /* A mirror as the seed draws it. */
+    SCENARIO_ABSENCES,     /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,
     SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
     SCENARIO_RAFT,        /* Raft alone (raft_sim.h), where terms change a thousand times faster. */

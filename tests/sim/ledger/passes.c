@@ -27,7 +27,7 @@ struct pass pass_begin(struct ledger_log *log, int32_t leader, int32_t leader_ep
 
 static bool may_hold(const struct ledger_log *log, const struct ledger_log *origin)
 {
-    if (log == origin) return true;
+    if (log == origin || (origin->has_owned_bucket && origin->parent == log)) return true;
     if (log->was_mirrored && log->number == origin->number &&
         strcmp(log->topic, origin->topic) == 0)
         return true;
@@ -108,7 +108,7 @@ static void note_deletions(const struct pass *p, const struct ledger_entry *e, u
 {
     if (e->outcome != LEDGER_COMMITTED || e->has_other_outcome) return;
 
-    for (; gone != 0; gone = mask_rest(gone)) {
+    for (gone &= (uint16_t)~e->given_up; gone != 0; gone = mask_rest(gone)) {
         uint32_t place = mask_first(gone);
         struct ledger_deletion *d = &p->log->deletions[history_key(e->batch.first_id + place)];
         if (d->entry != NULL && d->entry->index >= e->index) continue;

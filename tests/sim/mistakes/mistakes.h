@@ -27,11 +27,18 @@
     X(failed_move)      \
     X(wrong_clock)      \
     X(flipped_bits)     \
+    X(old_controllers)  \
+    X(lost_controllers) \
+    X(cluster_copy)     \
     X(power_failure)
 
 #define REMEDIES(X)     \
     X(doctor) X(copy_taken_back) X(transaction_aborted) X(log_repair) \
     X(duplicate_moved) X(new_disk) \
+    X(quorum_recovery)  \
+    X(second_recovery)  \
+    X(voter_added)      \
+    X(copy_kept)        \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

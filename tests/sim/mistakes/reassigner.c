@@ -1,6 +1,7 @@
 #include "tests/sim/mistakes/reassigner.h"
 
 #include "common/base/zeroed.h"
+#include "proto/msg/admin/create_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "tests/sim/clients/admin_moves.h"
 
@@ -13,6 +14,7 @@ struct reassigner {
     char topic[32];
     int32_t number;
     struct id_set replicas; /* Empty: no move is asked for. */
+    char new_topic[32];     /* Empty: none is asked for. */
 };
 
 static struct reassigner *reassigner_of(struct client *c)
@@ -27,6 +29,24 @@ void reassigner_assign(struct client *c, const char *topic, int32_t number, stru
     m->number = number;
     m->replicas = replicas;
     sim_node_wake(c->node);
+}
+
+void reassigner_create(struct client *c, const char *topic)
+{
+    (void)snprintf(reassigner_of(c)->new_topic, sizeof reassigner_of(c)->new_topic, "%s", topic);
+    sim_node_wake(c->node);
+}
+
+static void send_creation(struct reassigner *m)
+{
+    struct create_topics_request_topic topic;
+    kafka_defaults(&schema_create_topics_request_topic, &topic);
+    topic.name = slice_of_text(m->new_topic);
+    topic.num_partitions = (int32_t)prng_range(&m->c.prng, 1, 2);
+    topic.replication_factor = (int16_t)m->c.cluster->options.replication_factor[0];
+    struct create_topics_request q = {.topics = {&topic, 1}, .timeout_ms = TIMEOUT_MS};
+    (void)client_send(&m->c, client_any_broker(&m->c), KAFKA_API_CREATE_TOPICS, &q, NULL, true);
+    m->new_topic[0] = '\0';
 }
 
 static void send_assignment(struct reassigner *m)
@@ -54,6 +74,7 @@ static uint64_t turn(struct client *c)
     struct reassigner *m = reassigner_of(c);
     uint64_t now = env_now_ms(c->env);
     if (m->replicas.count > 0) send_assignment(m);
+    if (m->new_topic[0] != '\0') send_creation(m);
     m->replicas.count = 0;
     if (c->is_quiet) return ENV_NEVER;
     if (now < m->next_ms) return m->next_ms;
