@@ -183,7 +183,13 @@ static bool lower_offset(struct copy *copy, const struct meta_topic *topic,
 
     int64_t cut =
         (uint32_t)o->partition < mirror->cut_count ? mirror->cut_offsets[o->partition] : -1;
-    if (cut < 0 || o->value.offset <= cut || o->value.commit_wall_ms > mirror->cut_ms) return false;
+    if (cut < 0 || o->value.offset <= cut) return false;
+
+    /* No offset is copied after the cut of a promotion, whatever the clocks say. */
+    bool is_of_promotion = mirror->state == MIRROR_PROMOTED && mirror->cut_ms == mirror->since_ms;
+    bool is_older =
+        o->value.commit_wall_ms <= mirror->cut_ms || (is_of_promotion && o->value.is_mirrored);
+    if (!is_older) return false;
 
     struct offset_value value = o->value;
     value.offset = cut;

@@ -6,7 +6,8 @@
  *   (1) An offset is replaced if a mirror has written it, or if it is from before a reversal.
  *   (2) Any other offset was committed by a client. It is only raised, and remains the client's.
  *       The result says if it is above the source's.
- *   (3) An offset in a tail that a rewind has removed is lowered to the start of that tail.
+ *   (3) An offset in a tail that a rewind has removed is lowered to the start of that tail. So is
+ *       one above the end of a log that is promoted while it is copied again.
  */
 #ifndef BROKER_GROUPS_MIRRORED_H
 #define BROKER_GROUPS_MIRRORED_H

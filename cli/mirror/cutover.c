@@ -148,6 +148,17 @@ static void say_transactions(const struct cutover *x)
 
 /* ---- The promotion. ---- */
 
+/* The controller lowers the group offsets that are above the end of an incomplete new copy. */
+static struct array ends_of(const struct copied_topic *t)
+{
+    struct alter_mirror_partition *ends = get_memory((size_t)t->partition_count * sizeof *ends);
+    int32_t count = t->partition_count <= MIRROR_ITEMS_MAX ? t->partition_count : 0;
+    for (int32_t i = 0; i < count; i++)
+        ends[i] = (struct alter_mirror_partition){
+            .partition = i, .leader_epoch = -1, .offset = t->partitions[i].status.end_offset};
+    return (struct array){ends, count};
+}
+
 int cutover_apply(struct cutover *x)
 {
     struct mirror_command *c = x->command;
@@ -168,12 +179,14 @@ int cutover_apply(struct cutover *x)
         topics[request.topics.count++] =
             (struct alter_mirror_topic){.name = slice_of_text(t->name),
                                         .topic_id = t->id,
-                                        .partition_count = t->partition_count};
+                                        .partition_count = t->partition_count,
+                                        .partitions = ends_of(t)};
         json_array_append_new(json_object_get(x->result, "topics"), json_string(t->name));
     }
     json_object_set_new(x->result, "partition_count", json_integer(partition_count));
     if (!c->dry_run) interrupt_note("topics may be promoted; repeat the command");
     x->is_applied = request.topics.count == 0 || control_alter(c, request);
+    for (int32_t i = 0; i < request.topics.count; i++) free(topics[i].partitions.items);
     free(topics);
     if (x->is_applied) return EXIT_OK;
     return command_fail(c, "%s; `jackdaw mirror describe %s` shows which topics are promoted",

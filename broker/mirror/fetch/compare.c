@@ -15,8 +15,10 @@ bool compare_is_possible(const struct mirror_fetch *f, int64_t source_start)
 {
     const struct partition *p = f->partition;
     struct mirrored_position at = f->sent.asked;
-    return at.last_epoch >= 0 && at.offset > source_start && at.offset > partition_log_start(p) &&
-           at.offset > journal_start(p->journal);
+    if (at.last_epoch < 0 || at.offset <= source_start || at.offset <= partition_log_start(p))
+        return false;
+    /* A copy must not depend on our bucket. A rewind does anyway. */
+    return at.offset > journal_start(p->journal) || (fetch_is_rewinding(f) && !CANARY(spare_8));
 }
 
 static void on_readable(void *partition)
@@ -86,6 +88,9 @@ enum comparison compare_records(struct mirror_fetch *f, struct slice records)
      * accepts a position in a diverged tail. A rewind therefore needs the batch as proof. */
     if (!has_offset(&theirs, offset))
         return fetch_is_rewinding(f) ? COMPARISON_DIFFERS : COMPARISON_AGREES;
+    /* A source that cannot read its manifest ends all earlier epochs at its local start. */
+    if (fetch_is_rewinding(f) && theirs.partition_leader_epoch > f->probe.last_epoch)
+        return COMPARISON_LATER_EPOCH;
     if (kafka_batch_check_crc(batch) != BATCH_OK) return COMPARISON_AGREES;
 
     /* Ours is read only now, so the size of the responses limits the memory of the reads. */

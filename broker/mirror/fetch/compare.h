@@ -8,6 +8,7 @@
 enum comparison {
     COMPARISON_AGREES, /* Also if a side no longer has the batch, except in a rewind. */
     COMPARISON_DIFFERS,
+    COMPARISON_LATER_EPOCH, /* In a rewind: our epoch ends earlier than the source has said. */
     COMPARISON_NO_RECORDS, /* The response has no complete batch. */
     COMPARISON_WAIT,       /* Our batch is not in memory yet. The records must be fetched again. */
 };
@@ -15,7 +16,7 @@ enum comparison {
 /* The source may have changed its log. The comparison begins again. */
 void compare_reset(struct mirror_fetch *f);
 
-/* Returns whether the local log, and a source whose log begins here, cover the batch. */
+/* Returns whether our log, and a source whose log begins here, cover the batch. */
 bool compare_is_possible(const struct mirror_fetch *f, int64_t source_start);
 
 /* `records` are the response to a fetch of FETCH_STEP_BATCH. */

@@ -337,6 +337,12 @@ static bool goes_on_without_batch(struct mirror_fetch *f, const struct fetch_res
     return false;
 }
 
+static void probe_lower(struct mirror_fetch *f)
+{
+    struct mirrored_position at = f->probe;
+    if (find_before(f, &at, at.last_epoch, f->compared_offset)) set_probe(f, at);
+}
+
 /* Returns whether the result may be used. */
 static bool passes_comparison(struct mirror_fetch *f, const struct fetch_response_partition *a)
 {
@@ -350,6 +356,7 @@ static bool passes_comparison(struct mirror_fetch *f, const struct fetch_respons
         return true;
     case COMPARISON_NO_RECORDS: return goes_on_without_batch(f, a);
     case COMPARISON_WAIT: source_session_leave(f); break;
+    case COMPARISON_LATER_EPOCH: probe_lower(f); break;
     case COMPARISON_DIFFERS:
         if (fetch_is_rewinding(f))
             rewind_unchecked(f, f->compared_offset);

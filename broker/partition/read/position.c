@@ -14,7 +14,7 @@ static struct epoch_start current_epoch(const struct partition *p)
     struct epoch_end earlier;
     if (epochs_end_of(journal_epochs(p->journal), p->replica.leader_epoch - 1,
                       journal_written(p->journal), &earlier.epoch, &earlier.end_offset) &&
-        is_known && earlier.end_offset > offset)
+        is_known && earlier.end_offset > offset && !CANARY(spare_5))
         offset = earlier.end_offset;
     /* Appends that were in flight when the epoch began may have failed on a full disk. */
     if (offset > journal_assigned(p->journal)) offset = journal_assigned(p->journal);

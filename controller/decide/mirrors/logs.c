@@ -1,5 +1,6 @@
 #include "controller/decide/mirrors/logs.h"
 
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
@@ -163,6 +164,7 @@ static bool is_compacted(const struct meta_image *image, const struct meta_topic
 static void list_outdated(struct meta_mirror_log *log, const struct meta_partition *state)
 {
     struct id_set absent = id_set_without(&state->replicas, &state->isr);
+    if (log->outdated_epoch == 0) log->outdated_epoch = state->leader_epoch;
     if (absent.count == 0) return;
 
     for (uint32_t i = 0; i < log->outdated.count; i++)
@@ -195,4 +197,57 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
         add_gap(&log, p->offset, state->tier->start);
     }
     return log;
+}
+
+void mirror_logs_on_registration(const struct meta_image *image, int32_t id, uint64_t known_index,
+                                 struct decision *d)
+{
+    if (CANARY(spare_6)) return;
+
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        if (t->mirror == NULL || t->mirror->changed_index < known_index) continue;
+        for (uint32_t i = 0; i < t->mirror->cut_count; i++) {
+            struct meta_mirror_log log = t->mirror->logs[i];
+            if (log.outdated_epoch == 0 || !id_set_has(&t->partitions[i].replicas, id)) continue;
+            if (!id_set_add(&log.outdated, id)) continue;
+            if (decision_is_full(d)) return;
+
+            log.version++;
+            write_log(t, i, meta_mirror_rewind_offset(t, (int32_t)i), &log, d);
+        }
+    }
+}
+
+/* ---- Promotions ---- */
+
+/* Returns the end of a log that is shorter than it once was, or a lower offset. -1: it is not. */
+static int64_t short_end(const struct meta_topic *topic, uint32_t number, struct array ends)
+{
+    const struct meta_mirror_log *log = &topic->mirror->logs[number];
+    const struct alter_mirror_partition *p = ends.items;
+    bool is_given = number < (uint32_t)ends.count && p[number].partition == (int32_t)number;
+    int64_t end = is_given ? p[number].offset : -1;
+    bool is_cutting = log->is_recopying && meta_mirror_rewind_offset(topic, (int32_t)number) >= 0;
+    bool may_be_short = is_cutting || (end < 0 && log->recopy_count > 0);
+    if (may_be_short && (end < 0 || end > log->recopy_offset)) end = log->recopy_offset;
+    return end >= 0 && end < log->known_end ? end : -1;
+}
+
+void mirror_logs_on_promotion(const struct meta_topic *topic, struct array ends, struct decision *d)
+{
+    const struct meta_mirror_topic *m = topic->mirror;
+    bool has_short = false;
+    for (uint32_t i = 0; i < m->cut_count; i++) has_short |= short_end(topic, i, ends) >= 0;
+    if (!has_short || CANARY(spare_7)) return;
+
+    /* The cuts of a topic share one time, and groups may have passed those of an ended rewind. */
+    for (uint32_t i = 0; i < m->cut_count; i++) {
+        int64_t cut = short_end(topic, i, ends), old = m->cut_offsets[i];
+        if (m->state == MIRROR_REWINDING && old >= 0 && (cut < 0 || old < cut)) cut = old;
+        if (cut < 0 && old < 0) continue;
+        *decision_add(d, META_MIRROR_REWIND) = (struct meta_record){
+            META_MIRROR_REWIND,
+            .mirror_rewind = {topic->id, (int32_t)i, meta_mirror_rewind_offset(topic, (int32_t)i),
+                              cut, d->wall_ms, m->logs[i]}};
+    }
 }

@@ -18,4 +18,14 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
                                                const struct meta_topic *topic,
                                                const struct alter_mirror_partition *p);
 
+/* The broker's logs may be a copy from any time after the decision `known_index`. Lists it as
+ * outdated where a rewind may be later than that copy. */
+void mirror_logs_on_registration(const struct meta_image *image, int32_t id, uint64_t known_index,
+                                 struct decision *d);
+
+/* A log that is being copied again ends below offsets that groups have, and new records will take
+ * those. This stores its end as a cut, which lowers them. `ends` has an alter_mirror_partition for
+ * each partition, in their order, or none. */
+void mirror_logs_on_promotion(const struct meta_topic *topic, struct array ends, struct decision *d);
+
 #endif

@@ -187,8 +187,9 @@ static struct refusal rewind_topic(const struct mirror_change *c, uint32_t index
     return GRANTED;
 }
 
-static void promote(const struct meta_topic *topic, struct decision *d)
+static void promote(const struct meta_topic *topic, struct array ends, struct decision *d)
 {
+    mirror_logs_on_promotion(topic, ends, d);
     (void)set_state(topic, MIRROR_PROMOTED, d);
     for (uint32_t i = 0; i < topic->partition_count; i++) begin_epoch(topic, i, 0, d);
 }
@@ -203,7 +204,7 @@ static struct refusal promote_topic(const struct mirror_change *c, uint32_t inde
     if (refusal.error == 0) refusal = mirror_check_room(topic, c->d);
     if (refusal.error != 0) return refusal;
 
-    promote(topic, c->d);
+    promote(topic, c->requested[index].partitions, c->d);
     decision_cause(c->d, "mirror %s: topic %s promoted", c->mirror->name, topic->name);
     return GRANTED;
 }
@@ -215,7 +216,7 @@ uint32_t mirror_promote_rest(const struct mirror_change *c)
         if (!meta_topic_is_mirrored(t) || !uuid_equal(t->mirror->mirror_id, c->mirror->id))
             continue;
         if (has_room(t, c->d))
-            promote(t, c->d);
+            promote(t, (struct array){0}, c->d);
         else
             left_count++;
     }

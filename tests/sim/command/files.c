@@ -137,11 +137,11 @@ static FILE *open_broker_properties(const struct cluster *c)
     if (c->options.tier.is_on) {
         (void)snprintf(text, sizeof text,
                        "remote.log.storage.url=s3://" SIM_S3_BUCKET "\n"
-                       "remote.log.storage.s3.endpoint=" SIM_S3_ENDPOINT "\n"
+                       "remote.log.storage.s3.endpoint=%s\n"
                        "remote.log.storage.s3.access.key.id=sim\n"
                        "remote.log.storage.s3.secret.access.key=sim\n"
                        "remote.log.storage.s3.timeout.ms=%u\n",
-                       c->options.tier.timeout_ms);
+                       c->s3.endpoint, c->options.tier.timeout_ms);
     }
     return stream_of(text, strlen(text));
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/read/position.h"
 #include "broker/partition/steps/tier.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/command/command.h"
@@ -385,6 +386,65 @@ Test(commands, a_mirror_is_resumed_through_a_broker_that_is_behind)
     close_all();
 }
 
+static int64_t local_start_of(const struct cluster *c)
+{
+    const struct meta_topic *t = topic_of(c, "data");
+    int32_t id = t->partitions[0].leader;
+    const struct partition *p = id < 1 ? NULL : cluster_replica(&c->brokers[id - 1], t->id, 0);
+    return p != NULL ? journal_start(p->journal) : -1;
+}
+
+/* The logs diverge at 10. Both clusters have the offsets below 40 only in their buckets, and the
+ * source cannot read its own at first. Returns the offset to which the mirror rewinds. */
+static int64_t rewind_in_outage(void)
+{
+    static const char tiers[] = "remote.storage.enable=true local.retention.bytes=2000";
+    struct cluster_options o = upload_rig_options(1);
+    o.mirror.is_target = true;
+    open_with(upload_rig_options(2));
+    open_other(o);
+    RUN("configs set topic data min.insync.replicas=1 segment.bytes=%d", UPLOAD_SEGMENT_BYTES);
+    write_records(5);
+    kill_broker(2);
+    write_records(45);
+    RUN_OTHER("mirror create m --from broker-1:9092,broker-2:9092 --set "
+              "mirror.replication.factor=1 --wait");
+    RUN_OTHER("mirror pause m");
+    RUN_OTHER("configs set topic data %s", tiers);
+    WAIT(local_start_of(&other) == 50);
+
+    kill_broker(1);
+    start_broker(2);
+    RUN("partitions recover data-0 --yes");
+    write_records(35);
+    RUN("configs set topic data %s", tiers);
+    WAIT(local_start_of(&rig.cluster) == 40);
+    rig.cluster.s3.outage = OUTAGE_HANGS;
+    kill_broker(2);
+    start_broker(2);
+    RUN_OTHER("mirror resume m data --rewind --yes");
+    RUN_OTHER("mirror resume m");
+    cluster_rig_run_ms(&rig, 10000);
+    rig.cluster.s3.outage = OUTAGE_NONE;
+    WAIT(topic_of(&other, "data")->mirror->state == MIRROR_COPYING && end_of(&other, "data") == 45);
+    return topic_of(&other, "data")->mirror->cut_offsets[0];
+}
+
+Test(commands, a_rewind_finds_a_divergence_that_only_the_buckets_show)
+{
+    cr_expect_eq(rewind_in_outage(), 10);
+    RUN_OTHER("mirror verify m");
+    close_all();
+}
+
+Test(commands, canary_a_rewind_trusts_a_source_that_cannot_read_its_bucket)
+{
+    canary_active = CANARY_spare_8;
+    cr_expect_eq(rewind_in_outage(), 40);
+    EXPECT(1, command_run(&other, "mirror verify m"));
+    close_all();
+}
+
 /* ---- The bucket. ---- */
 
 static void lose_data_object(void)
@@ -397,6 +457,43 @@ static void lose_data_object(void)
         sim_object_delete(b->objects[i]);
         return;
     }
+}
+
+/* A compacted topic is downloaded at its restore, and its batches keep their leader epochs. Returns
+ * where the last one's epoch ends for a consumer that has read it. */
+static int64_t end_of_downloaded_epoch(void)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(&rig, &o, 1);
+    upload_rig_set(&rig, "cleanup.policy=compact remote.storage.enable=true "
+                         "remote.upload.interval.ms=200");
+    for (int key = 0; key < 15; key++) upload_rig_put(&rig, 0, key, false);
+    WAIT(state()->tier != NULL && state()->tier->end == 15);
+    cluster_rig_run_ms(&rig, 5000);
+    RUN("restore --config broker.properties --cluster %s --topic data=old",
+        image_of(&rig.cluster)->cluster_id);
+    WAIT(end_of(&rig.cluster, "old") == 15);
+
+    struct broker_process *b = &broker(1)->broker;
+    struct shard *s = b->shards[shard_of_partition(&b->options, "old", 0) - 1];
+    struct partition *p = shard_partition(s, topic_of(&rig.cluster, "old")->id, 0);
+    struct epoch_end end;
+    int32_t epoch = epochs_of(journal_epochs(p->journal), 14);
+    cr_assert_lt(epoch, p->replica.leader_epoch);
+    cr_assert_eq(partition_reported_end(p, epoch, true, &end), REMOTE_OK);
+    cluster_rig_close(&rig);
+    return end.end_offset;
+}
+
+Test(commands, a_consumer_of_downloaded_records_is_told_of_no_truncation)
+{
+    cr_expect_eq(end_of_downloaded_epoch(), 15);
+}
+
+Test(commands, canary_their_epoch_ends_where_the_download_began)
+{
+    canary_active = CANARY_spare_5;
+    cr_expect_lt(end_of_downloaded_epoch(), 15);
 }
 
 Test(commands, a_topic_and_a_cluster_are_restored)

@@ -7,8 +7,10 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/mirror/alter_mirror.h"
+#include "tests/sim/clients/group_requests.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 #include "tests/sim/scenarios/mirrored/source_batches.h"
+#include "tests/sim/world/sim_files.h"
 
 #define BROKER_COUNT 3
 #define SETTLE_MS 700
@@ -46,8 +48,14 @@ static void alter(enum mirror_action action, int64_t offset)
         {slice_of_text("mirror.paused"), slice_of_text("true")}};
     struct alter_mirror_partition part = {.leader_epoch = leader()->replica.leader_epoch,
                                           .offset = offset};
+    if (action == MIRROR_REPORT) {
+        part.report = MIRROR_REPORT_LOST_TOMBSTONE;
+        part.end_offset = journal_assigned(leader()->journal);
+        part.log_version = leader()->mirror.log_version;
+    }
+    bool has_part = action == MIRROR_REWIND_TO || action == MIRROR_REPORT || offset > 0;
     struct alter_mirror_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
-                                       .partitions = {&part, action == MIRROR_REWIND_TO}};
+                                       .partitions = {&part, has_part}};
     struct alter_mirror_request q = {.timeout_ms = 100,
                                      .action = (int8_t)action,
                                      .name = slice_of_text("old"),
@@ -359,4 +367,148 @@ Test(mirrored_replicas, canary_a_replica_keeps_its_outdated_log)
 {
     canary_active = CANARY_mirror_keeps_outdated;
     cr_expect(keeps_old_copy());
+}
+
+/* The leader has found a missed tombstone. The new copy has the offsets from 10 to `end`. */
+static void copy_again(int64_t end)
+{
+    alter(MIRROR_REPORT, 0);
+    if (leader()->mirror.rewind_offset == MIRROR_REWIND_UNKNOWN) alter(MIRROR_REWIND_TO, 0);
+    for (int i = 0; partition_is_rewinding(leader()); i++) {
+        cr_assert_lt(i, 100);
+        cluster_rig_run_ms(&rig, 100);
+    }
+    copy(10, end, 3);
+    settle_for(SETTLE_MS);
+}
+
+/* Broker 1 takes part in a new copy, and then gets a backup from before it. */
+static bool keeps_backup(bool restarts_between)
+{
+    struct sim_node *archive = sim_files_archive(rig.cluster.sim);
+    copy_compacted();
+    cr_assert(sim_files_copy(node(1), CLUSTER_LOG_DIR, archive, "/backup", SIM_COPY_CURRENT));
+    copy_again(21);
+    if (restarts_between) {
+        sim_node_kill(node(1));
+        restart(1);
+    }
+    sim_node_kill(node(1));
+    cr_assert(sim_files_copy(archive, "/backup", node(1), CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    restart(1);
+    expect_logs(0, 21, 3);
+    return journal_size_bytes(replica(1)->journal) > journal_size_bytes(leader()->journal);
+}
+
+Test(mirrored_replicas, a_backup_from_before_a_new_copy_is_saved_and_replaced)
+{
+    cr_expect(!keeps_backup(false));
+}
+
+Test(mirrored_replicas, so_is_a_backup_from_an_earlier_run_of_the_broker)
+{
+    cr_expect(!keeps_backup(true));
+}
+
+Test(mirrored_replicas, canary_a_backup_from_before_a_new_copy_is_used)
+{
+    canary_active = CANARY_spare_6;
+    cr_expect(keeps_backup(false));
+}
+
+/* ---- Group offsets. ---- */
+
+static const struct client_kind *rig_kind;
+static int64_t fetched_offset;
+
+static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                        void *context)
+{
+    if (api == KAFKA_API_OFFSET_FETCH) {
+        const struct offset_fetch_response *m = message;
+        const struct offset_fetch_response_group *group = m->groups.items;
+        const struct offset_fetch_response_group_topic *topic = group->topics.items;
+        const struct offset_fetch_response_group_partition *p = topic->partitions.items;
+        fetched_offset = p->committed_offset;
+    }
+    rig_kind->on_response(c, broker, api, message, context);
+}
+
+static void send_to_coordinator(int16_t api, const void *message)
+{
+    struct slice key = slice_of_text("g");
+    for (int i = 0; i == 0 || cluster_rig_await(&rig) != KAFKA_NONE; i++) {
+        cr_assert_lt(i, 100);
+        cluster_rig_run_ms(&rig, 100);
+        cluster_rig_send(&rig, KAFKA_API_FIND_COORDINATOR,
+                         &(struct find_coordinator_request){.coordinator_keys = {&key, 1}});
+    }
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    uint32_t own = rig.leader;
+    rig.leader = (uint32_t)rig.coordinator - 1;
+    cluster_rig_send(&rig, api, message);
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    rig.leader = own;
+}
+
+static void commit_offset(int64_t offset)
+{
+    struct offset_commit_request_partition p = {.committed_offset = offset,
+                                                .committed_leader_epoch = -1};
+    struct offset_commit_request_topic topic = {
+        .name = slice_of_text(CLUSTER_RIG_TOPIC), .topic_id = rig.topic_id, .partitions = {&p, 1}};
+    struct offset_commit_request q = {.group_id = slice_of_text("g"),
+                                      .generation_id_or_member_epoch = -1,
+                                      .member_id = slice_of_text(""),
+                                      .topics = {&topic, 1}};
+    send_to_coordinator(KAFKA_API_OFFSET_COMMIT, &q);
+}
+
+static int64_t fetch_offset(void)
+{
+    static struct client_kind kind;
+    rig_kind = rig.client.kind;
+    kind = *rig_kind;
+    kind.on_response = on_response;
+    rig.client.kind = &kind;
+    struct offset_fetch_request_group group = {
+        .group_id = slice_of_text("g"), .member_epoch = -1, .topics = {NULL, -1}};
+    send_to_coordinator(KAFKA_API_OFFSET_FETCH,
+                        &(struct offset_fetch_request){.groups = {&group, 1}});
+    rig.client.kind = rig_kind;
+    return fetched_offset;
+}
+
+/* The group is at 20, and the new copy has reached `end`. 0: the command does not know the end. */
+static int64_t offset_after_promotion(int64_t end, int64_t told_end)
+{
+    copy_compacted();
+    commit_offset(20);
+    copy_again(end);
+    cr_assert_eq(fetch_offset(), 20);
+    alter(MIRROR_PROMOTE, told_end);
+    return fetch_offset();
+}
+
+Test(mirrored_replicas, a_promotion_during_a_new_copy_lowers_the_offsets_above_its_end)
+{
+    cr_expect_eq(offset_after_promotion(15, 15), 15);
+    commit_offset(17);
+    cr_expect_eq(fetch_offset(), 17);
+}
+
+Test(mirrored_replicas, without_a_known_end_they_go_to_the_start_of_the_new_copy)
+{
+    cr_expect_eq(offset_after_promotion(15, 0), 0);
+}
+
+Test(mirrored_replicas, a_promotion_after_a_new_copy_keeps_the_offsets)
+{
+    cr_expect_eq(offset_after_promotion(21, 21), 20);
+}
+
+Test(mirrored_replicas, canary_a_promotion_keeps_offsets_above_the_end)
+{
+    canary_active = CANARY_spare_7;
+    cr_expect_eq(offset_after_promotion(15, 15), 20);
 }
