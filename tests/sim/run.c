@@ -227,11 +227,13 @@ static bool safety(struct run *r)
     run_begin_faults(r);
     if (r->peer != NULL) run_begin_faults(r->peer);
     absences_begin(&r->absences);
+    if (r->peer != NULL) absences_begin(&r->peer->absences);
     if (r->mirror != NULL && !mirror_run_copy(r->mirror)) return false;
     for (;;) {
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
-        if (is_enough || passed_ms >= o->duration_max_ms) return absences_end(&r->absences);
+        if (is_enough || passed_ms >= o->duration_max_ms)
+            return absences_end(&r->absences) && (r->peer == NULL || absences_end(&r->peer->absences));
         run_maybe_restore(r);
         if (!sim_run_for_ms(r->cluster.sim, 1000)) return false;
     }

@@ -93,6 +93,11 @@ void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end,
 void ledger_reported(struct cluster *c, const char *topic, int32_t number, int64_t from,
                      int64_t to);
 
+/* [unreported] `mirror failover` says that `copy` has all that `source` had committed until then,
+ * by the true time. */
+void ledger_reported_complete(const struct ledger_log *copy, const struct ledger_log *source,
+                              uint64_t until_us);
+
 /* ---- Faults. ---- */
 
 /* The harness is about to delete or damage an object for good. For a moment, the product cannot

@@ -198,7 +198,7 @@ static uint64_t turn(struct client *c)
     a->next_ms = now + PAUSE_MS;
     if (!has_user(a->m->own)) {
         a->is_waiting = has_rights(a->m->own) ? send_password(a) : send_rights(c);
-    } else if (!mirror_admin_is_done(c)) {
+    } else if (!c->is_quiet && !mirror_admin_is_done(c)) {
         a->is_waiting = send_settings(a);
     }
     return a->next_ms;

@@ -3,7 +3,8 @@
  *   [readonly] A mirrored partition refuses Produce, with an error that is not retried.
  *   [mistaken] After the promotion, a producer with the ID of one of the source's is accepted, and
  *              its records are stored once.
- *   [ahead]    A copied group offset is never past the committed log.
+ *   [ahead]    A copied group offset is never past the committed log, except while that is copied
+ *              again. A promotion lowers it then.
  *   [settings] A group with a copied offset has the setting that it had at the source.
  *   [setback]  No offset is below one that a client has committed here.
  */
@@ -26,6 +27,10 @@ struct client *offsets_client_open(struct mirror_history *m);
 /* Returns false if it has not fetched m0's offset since then. -1: the group has none. */
 bool offsets_client_fetched(const struct client *c, uint32_t number, uint64_t since_us,
                             int64_t *offset);
+
+/* After a promotion: each group was fetched since then, and has no copied offset above the copies.
+ * It is true at once if no log is shorter than it was. */
+bool offsets_client_has_none_ahead(struct client *c, uint64_t since_us, char *why, size_t size);
 
 /* Creates the user with which the other cluster logs in here. Gives this cluster's mirror its login
  * and its rate, and lets it copy ACLs and share groups if both clusters have them. */

@@ -323,6 +323,17 @@ static void follow_topic(struct mirror_history *m, const struct meta_topic *t,
     own->mirror_state = (uint8_t)state;
 }
 
+/* These replicas save their logs, and begin again. */
+static void note_outdated(struct mirror_history *m, const struct meta_topic *t,
+                          const struct topic_info *own)
+{
+    for (uint32_t i = 0; t->mirror != NULL && i < t->mirror->cut_count; i++) {
+        const struct id_set *ids = &t->mirror->logs[i].outdated;
+        for (uint32_t k = 0; k < ids->count; k++)
+            m->own->history->parts[own->parts[i]].copy.unchecked |= 1u << (ids->ids[k] - 1);
+    }
+}
+
 void mirror_history_decision(struct mirror_history *m)
 {
     const struct meta_image *image = &m->own->committed_image;
@@ -330,6 +341,7 @@ void mirror_history_decision(struct mirror_history *m)
         struct topic_info *own = history_topic(m->own->history, t->id);
         if (own == NULL) continue; /* Its partitions follow in another decision. */
 
+        note_outdated(m, t, own);
         if (meta_topic_is_mirrored(t)) {
             follow_topic(m, t, own);
         } else if (own->mirror_state != 0 && own->mirror_state != MIRROR_PROMOTED) {

@@ -1,19 +1,12 @@
-/* Draws the options of a mirror, and those of its target. */
-#include <string.h>
+#include "tests/sim/mirror/mirror_options.h"
 
-#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/options_draw.h"
 
 #define TARGET_SALT 0x746172676574u
 #define SHORT_DURATION_MS 12000    /* Of a run that is expensive otherwise. */
 #define OFFSETS_RETENTION_MS 60000 /* The least that offsets.retention.minutes allows. */
 
-static uint32_t choose(struct prng *prng, const uint32_t *of, uint32_t count)
-{
-    return of[prng_range(prng, 0, count - 1)];
-}
-#define CHOOSE(prng, ...)                         \
-    choose(prng, (const uint32_t[]){__VA_ARGS__}, \
-           (uint32_t)(sizeof(const uint32_t[]){__VA_ARGS__} / sizeof(uint32_t)))
+#define LIGHT_DURATION_MS 6000
 
 /* ---- The initial defaults of a cluster. ---- */
 
@@ -28,13 +21,6 @@ static void remove_seeds(struct cluster_options *o, const char *prefix)
     node->seed_count = kept;
 }
 
-static void set_seed(struct cluster_options *o, const char *key, uint32_t value)
-{
-    struct node_options *node = &o->broker.node;
-    remove_seeds(o, key);
-    (void)snprintf(node->seeds[node->seed_count++], sizeof node->seeds[0], "%s=%u", key, value);
-}
-
 /* ---- The source. ---- */
 
 /* After a rewind, the rules for group offsets compare the clocks of two nodes. */
@@ -46,17 +32,9 @@ static void draw_faults(struct cluster_options *o, struct prng *p)
 
     if (o->fault_pause_ms < 1000) o->fault_pause_ms = 1000;
     if (o->fault_length_ms > 5000) o->fault_length_ms = 5000;
-    m->link_pause_ms = CHOOSE(p, 0, 1000, 4000);
+    m->link_pause_ms = (uint32_t)PICK(p, 0, 1000, 4000);
     m->elects_unclean = o->broker_count > 1 && prng_chance(p, 1, 3);
     m->settles |= m->elects_unclean;
-}
-
-static void draw_offsets_topic(struct cluster_options *o, struct prng *p)
-{
-    struct groups_options *g = &o->broker.groups;
-    g->topic_partitions = (uint32_t)prng_range(p, 1, 3);
-    g->topic_replication = o->broker_count < 3 ? o->broker_count : 3;
-    g->topic_segment_bytes = CHOOSE(p, 2000, 20000, 1 << 20);
 }
 
 /* Transactions, share groups and tiers draw the compaction; the latter two also the retention. */
@@ -66,16 +44,16 @@ static void draw_topics(struct cluster_options *o, struct prng *p)
     bool is_drawn = o->tier.is_on || o->share_group_count > 0;
     if (o->txn_id_count == 0) {
         if (o->group_count == 0) draw_offsets_topic(o, p);
-        if (o->power == POWER_ANY) set_seed(o, "log.flush.interval.messages", 1);
+        if (o->power == POWER_ANY) flush_all_topics(b);
     }
     if (o->txn_id_count == 0 && !is_drawn) {
         o->topic_compacts[o->topic_count - 1] = prng_chance(p, 1, 2);
         o->delete_retention_ms = 5000;
     }
-    b->cleaner_backoff_ms = CHOOSE(p, 500, 3000);
+    b->cleaner_backoff_ms = (uint32_t)PICK(p, 500, 3000);
     if (is_drawn || o->topic_compacts[0] || prng_chance(p, 2, 3)) return;
 
-    o->retention_bytes = CHOOSE(p, 2000, 10000);
+    o->retention_bytes = (uint32_t)PICK(p, 2000, 10000);
     b->retention_first_ms = b->retention_check_ms = 1000;
 }
 
@@ -104,26 +82,10 @@ void cluster_options_mirror_absences(struct cluster_options *o)
     /* A topic is either compacted or limited by retention. */
     bool has_retention = o->retention_bytes > 0 || o->retention_ms > 0;
     if (o->topic_count > 1 || !has_retention) o->topic_compacts[o->topic_count - 1] = true;
-    o->delete_retention_ms = CHOOSE(&p, 500, 1000, 3000);
+    o->delete_retention_ms = (uint32_t)PICK(&p, 500, 1000, 3000);
     o->has_tombstones = true;
     o->broker.cleaner_backoff_ms = 500;
-    o->duration_ms = SHORT_DURATION_MS;
-}
-
-static void draw_target_features(struct cluster_options *o)
-{
-    struct prng p = prng_from_seed(o->seed ^ 0x6665617475726573u);
-    struct mirror_run_options *m = &o->mirror;
-    m->target_has_tiers = prng_chance(&p, o->tier.is_on ? 3 : 1, 5);
-    m->target_has_balancer = prng_chance(&p, 1, 6);
-    m->target_has_security = prng_chance(&p, o->access_pause_ms > 0 ? 5 : 1, 7);
-    if (prng_chance(&p, 1, 6))
-        m->target_shard_count = (uint32_t)prng_range(&p, 3, CLUSTER_SHARDS_MAX);
-    /* The mirror copies the size of segments. */
-    if (!m->target_has_tiers || o->tier.is_on || o->fault_pause_ms == 0) return;
-
-    o->segment_bytes = CHOOSE(&p, 1000, 2000, 6000);
-    set_seed(o, "log.segment.bytes", o->segment_bytes);
+    if (o->duration_ms > SHORT_DURATION_MS) o->duration_ms = SHORT_DURATION_MS;
 }
 
 void cluster_options_mirror(struct cluster_options *o)
@@ -135,10 +97,10 @@ void cluster_options_mirror(struct cluster_options *o)
     m->settles = prng_chance(p, 1, 3);
     m->fails_over = prng_chance(p, 3, 5);
     m->reverses = prng_chance(p, 2, 3);
-    m->delay_ms = CHOOSE(p, 0, 2000, 8000);
-    m->sync_interval_ms = CHOOSE(p, 200, 1000, 5000);
-    m->rate_bytes = CHOOSE(p, 0, 0, 0, 100000);
-    m->operator_pause_ms = CHOOSE(p, 0, 1000, 3000);
+    m->delay_ms = (uint32_t)PICK(p, 0, 2000, 8000);
+    m->sync_interval_ms = (uint32_t)PICK(p, 200, 1000, 5000);
+    m->rate_bytes = (uint32_t)PICK(p, 0, 0, 0, 100000);
+    m->operator_pause_ms = (uint32_t)PICK(p, 0, 1000, 3000);
     draw_faults(o, p);
     m->rolls_back = m->fails_over && prng_chance(p, 1, 3);
     if (m->rolls_back) m->reverses = false;
@@ -149,12 +111,56 @@ void cluster_options_mirror(struct cluster_options *o)
     if (o->producer_count > 2) o->producer_count = 2;
     if (o->topic_count > 2) o->topic_count = 2;
     if (o->controller_count > 3) o->controller_count = 3;
-    if (o->admin_pause_ms > 0) o->admin_pause_ms = CHOOSE(p, 200, 500, 2000);
+    if (o->admin_pause_ms > 0) o->admin_pause_ms = (uint32_t)PICK(p, 200, 500, 2000);
     draw_topics(o, p);
-    draw_target_features(o);
-    if (o->tier.is_on || m->target_has_tiers || o->share_group_count > 0 ||
-        o->first_broker_count > 0 || m->target_has_balancer)
+    if (o->tier.is_on || o->share_group_count > 0 || o->first_broker_count > 0)
         o->duration_ms = SHORT_DURATION_MS;
+}
+
+void mirror_options_target_tiered(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x7469657273u);
+    o->mirror.target_has_tiers = true;
+    if (o->tier.is_on || o->fault_pause_ms == 0) return;
+
+    /* The mirror copies the size of segments. */
+    o->segment_bytes = (uint32_t)PICK(&p, 1000, 2000, 6000);
+    set_default(&o->broker, "log.segment.bytes", o->segment_bytes);
+}
+
+void mirror_options_target_balancer(struct cluster_options *o)
+{
+    o->mirror.target_has_balancer = true;
+}
+
+void mirror_options_target_security(struct cluster_options *o)
+{
+    o->mirror.target_has_security = true;
+}
+
+void mirror_options_target_shards(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x736861726473u);
+    o->mirror.target_shard_count = pick32(&p, 3, CLUSTER_SHARDS_MAX);
+}
+
+static void limit(uint32_t *value, uint32_t max)
+{
+    if (*value > max) *value = max;
+}
+
+/* Each limit has its own chance, so every combination still occurs. */
+void mirror_options_reduce_load(struct cluster_options *o)
+{
+    struct prng p = prng_from_seed(o->seed ^ 0x6c69676874u);
+    if (!o->mirror.is_on) return;
+
+    if (prng_chance(&p, 5, 6)) o->duration_ms = LIGHT_DURATION_MS;
+    if (prng_chance(&p, 2, 3)) o->controller_count = 1;
+    if (prng_chance(&p, 2, 3)) limit(&o->producer_count, 1);
+    if (prng_chance(&p, 5, 6)) limit(&o->mirror.delay_ms, 2000);
+    uint32_t partitions_max = (uint32_t)PICK(&p, 2, 2, 3, CLUSTER_PARTITIONS_MAX);
+    for (uint32_t i = 0; i < o->topic_count; i++) limit(&o->partition_count[i], partitions_max);
 }
 
 /* ---- The target. It has the source's topics, clients and faults. So each of its own features is
@@ -220,10 +226,14 @@ struct cluster_options cluster_options_target(const struct cluster_options *sour
     o.salt = 100000;
     o.mirror.is_target = true;
     o.shard_count = o.mirror.target_shard_count;
-    if (o.shard_count == 0) o.shard_count = CHOOSE(&p, 1, 2);
+    if (o.shard_count == 0) o.shard_count = (uint32_t)PICK(&p, 1, 2);
     set_balancer(&o);
     set_security(&o);
     set_tiers(&o);
+    /* Only one clock of the world may be wrong. */
+    if (prng_chance(&p, 1, 2)) o.absence = (struct absence_options){0};
+    o.absence.idle_ms = 0;
+    o.absence.clock_ahead_ms = 0;
 
     /* The oracles of transactions expect their offsets to stay, and expiry needs true clocks. */
     bool has_true_clocks = o.world.wall_skew_max_ms == 0 && source->weights[FAULT_wall_jump] == 0;

@@ -229,6 +229,11 @@ static bool accepts_writes(struct mirror_run *m)
     return mirror_accepts_writes(&m->target.history, m->why);
 }
 
+static bool has_lowered_offsets(struct mirror_run *m)
+{
+    return offsets_client_has_none_ahead(m->target.offsets, m->since_us, m->why, sizeof m->why);
+}
+
 static bool has_aborted(struct mirror_run *m)
 {
     return mirror_has_aborted(&m->target.history, m->why);
@@ -450,6 +455,8 @@ static bool cut_over(struct mirror_run *m)
 
     set_quiet(m->target.offsets, false);
     if (!achieve(m, accepts_writes, "[promoted] waiting for the leaders")) return false;
+    m->since_us = sim_now_us(m->sim);
+    if (!achieve(m, has_lowered_offsets, "[ahead] lowering the offsets")) return false;
     if (!open_clients(m) || !sim_run_for_ms(m->sim, m->options->duration_ms / 4)) return false;
 
     link_faults_cut(&m->link, false);
@@ -488,8 +495,12 @@ static bool rewind_side(struct mirror_run *m, struct side *side, struct side *ot
     m->has_rewound = true;
     set_faults(m, true);
     if (m->options->mirror.outage_ms > 0 && !stay_down(m, side, other)) return false;
-    return achieve(m, rewind_topics, "[liveness] the rewind") &&
-           copy_for(m, m->options->duration_ms / 3);
+
+    /* A `create` can be repeated only while the mirror has its settings. */
+    set_quiet(side->admin, true);
+    if (!achieve(m, rewind_topics, "[liveness] the rewind")) return false;
+    set_quiet(side->admin, false);
+    return copy_for(m, m->options->duration_ms / 3);
 }
 
 static bool finish_target(struct mirror_run *m)

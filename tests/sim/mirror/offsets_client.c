@@ -28,6 +28,8 @@ struct offsets_client {
     bool may_be_lowered[CLUSTER_PARTITIONS_MAX];
     int64_t fetched[CLUSTER_PARTITIONS_MAX]; /* Of GROUP_STAYING. */
     uint64_t fetched_us[CLUSTER_PARTITIONS_MAX];
+    int64_t copied[GROUP_COUNT][CLUSTER_PARTITIONS_MAX]; /* -1: the offset is no copy. */
+    uint64_t copied_us[GROUP_COUNT][CLUSTER_PARTITIONS_MAX];
 
     /* Of the request in flight. */
     bool is_waiting;
@@ -57,6 +59,13 @@ static struct group_sender sender_of(struct offsets_client *o)
                                  .generation = -1};
 }
 
+static bool is_ahead(const struct offsets_client *o, uint32_t group, const struct part_info *log)
+{
+    int64_t offset = o->copied[group][log->number];
+    return o->c.cluster->options.mirror.is_target && offset > log->copy.end &&
+           offset > log->copy.start;
+}
+
 /* Returns -1 if the group commits nothing here now. GROUP_MOVED goes on at the source, where it is
  * sometimes ahead. */
 static int64_t draw_offset(struct offsets_client *o, const struct part_info *log)
@@ -65,7 +74,7 @@ static int64_t draw_offset(struct offsets_client *o, const struct part_info *log
     int64_t end = log->committed_end;
     if (o->c.is_quiet || o->group == GROUP_OF_MEMBERS) return -1;
     if (o->group == GROUP_STAYING) {
-        if (log->copy.is_mirrored) return -1;
+        if (log->copy.is_mirrored || is_ahead(o, GROUP_STAYING, log)) return -1;
         return prng_chance(prng, 1, 8) ? (int64_t)prng_range(prng, 0, (uint64_t)end) : end;
     }
     if (!o->c.cluster->options.mirror.is_target && !prng_chance(prng, 1, 8)) end /= 2;
@@ -116,7 +125,9 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
         memcmp(p->metadata.data, "b.", 2) == 0)
         is_copy = false; /* A member of this cluster has committed it. */
     o->m->counts->offsets_copied += is_copy;
-    /* While a log is copied again, the offsets stay until the next round. */
+    o->copied[o->group][number] = is_copy ? offset : -1;
+    o->copied_us[o->group][number] = o->sent_us;
+    /* While a log is copied again, the offsets stay until the next round or the promotion. */
     bool is_from_before =
         log->copy.is_cut || offset <= log->copy.cut_offset || offset <= log->copy.recopied_end;
     if (is_copy && !is_from_before && offset > log->committed_end && offset > log->copy.start) {
@@ -144,7 +155,11 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     if (offset >= o->acked[number] || o->acked[number] == 0) return;
     uint64_t retention_us = c->cluster->options.broker.groups.retention_minutes * 60000000ull;
     bool has_expired = sim_now_us(c->cluster->sim) >= o->acked_us[number] + retention_us;
-    if (o->may_be_lowered[number] || has_expired) return;
+    /* The promotion has cut a log that was being copied again. */
+    const struct meta_mirror_topic *m = meta_topic_by_id(&o->m->own->committed_image, t->id)->mirror;
+    bool is_cut = !log->copy.is_mirrored && log->copy.recopied_end > 0 && number < m->cut_count &&
+                  m->cut_offsets[number] >= 0 && offset >= m->cut_offsets[number];
+    if (o->may_be_lowered[number] || has_expired || is_cut) return;
     sim_violation(c->cluster->sim,
                   "[setback] %s has the offset %" PRId64
                   " for %s-%u, after it has committed %" PRId64 " here",
@@ -218,6 +233,26 @@ bool offsets_client_fetched(const struct client *c, uint32_t number, uint64_t si
     const struct offsets_client *o = (const struct offsets_client *)(const void *)c;
     *offset = o->fetched[number];
     return o->fetched_us[number] > since_us;
+}
+
+bool offsets_client_has_none_ahead(struct client *c, uint64_t since_us, char *why, size_t size)
+{
+    struct offsets_client *o = offsets_of(c);
+    const struct meta_topic *t =
+        meta_topic_by_name(&o->m->own->committed_image, slice_of_text(GROUP_TOPIC));
+    for (uint32_t i = 0; i < t->partition_count; i++) {
+        uint32_t part = history_part(c->history, t->id, t->name, (int32_t)i);
+        const struct part_info *log = &c->history->parts[part];
+        for (uint32_t g = 0; g < GROUP_COUNT && log->copy.recopied_end > log->copy.end; g++) {
+            if (o->copied_us[g][i] > since_us && !is_ahead(o, g, log)) continue;
+            (void)snprintf(why, size,
+                           "%s has the copied offset %" PRId64 " for %s-%u, whose copy ends at "
+                           "%" PRId64,
+                           GROUP_IDS[g], o->copied[g][i], t->name, i, log->copy.end);
+            return false;
+        }
+    }
+    return true;
 }
 
 struct client *offsets_client_open(struct mirror_history *m)

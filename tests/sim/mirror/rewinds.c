@@ -10,6 +10,13 @@
 #include "journal/format/kept.h"
 #include "tests/sim/oracles/compaction_check.h"
 
+/* A leader without the space for a copy of its tail saves its whole log, and copies it again. */
+static bool may_lack_space(const struct cluster_options *o)
+{
+    return (o->disk_pause_ms > 0 && o->weights[FAULT_fill_broker] > 0) ||
+           o->weights[FAULT_fill_target] > 0;
+}
+
 /* ---- The rewind offset. ---- */
 
 /* Deleted and compacted records leave the leader less to compare. */
@@ -128,9 +135,7 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     }
     if (end > offset) end = offset;
     if (log->is_compacted) end = 0; /* The leader may copy the whole log again. */
-    /* It also does if its disk has no space to save the tail. */
-    const struct cluster_options *o = &m->own->cluster->options;
-    if (o->disk_pause_ms > 0 && o->weights[FAULT_fill_broker] > 0) end = 0;
+    if (may_lack_space(&m->own->cluster->options)) end = 0;
 
     shorten(m, part, end);
     lower_bounds(m, part, offset);
@@ -240,11 +245,11 @@ void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset)
     copy->is_cut = false;
 }
 
-/* A leader without the space for a copy of its tail saves its whole log, and copies it again. */
 static void follow_reset(struct mirror_history *m, uint32_t part, const struct partition *p)
 {
     struct part_info *log = &m->own->history->parts[part];
-    if (m->own->cluster->options.disk_pause_ms == 0 || p->state != PARTITION_READY) return;
+    const struct cluster_options *o = &m->own->cluster->options;
+    if ((o->disk_pause_ms == 0 && !may_lack_space(o)) || p->state != PARTITION_READY) return;
     if (p->replica.role != REPLICA_LEADER || p->replica.written > p->replica.log_start) return;
     if (p->replica.written >= log->committed_end) return;
     if (p->replica.leader_epoch != oracles_partition(m->own, part)->leader_epoch) return;

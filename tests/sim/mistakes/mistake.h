@@ -70,6 +70,9 @@ const struct meta_topic *mistake_draw_partition(struct mistake *m, int32_t *numb
 /* Returns the cluster's client for moves (reassigner.h). */
 struct client *mistake_reassigner(const struct mistake *m);
 
+/* Returns the mirror between the two clusters of a run (standby.h); NULL: there is no such pair. */
+struct standby *mistake_standby(const struct mistake *m);
+
 /* A restore or a copy has started another cluster (run_open() with a peer, which the mistake owns).
  * From now on it has writers and a reader, gets mistakes, and must serve at the end. */
 void mistake_add_cluster(struct mistake *m, struct run *r);

@@ -18,11 +18,13 @@
 /* A row X(name) needs a `const struct mistake_type mistake_name`. */
 /* clang-format off */
 #define MISTAKES(X)     \
+    X(source_lost) X(source_away) X(source_wiped) X(forgotten_producer) X(mirror_overtaken) \
     X(lost_disks)       \
     X(late_replica)     \
     X(power_failure)
 
 #define REMEDIES(X)     \
+    X(mirror_failover) X(mirror_reversal) X(mirror_rewind) X(mirror_accepted_gaps) X(mirror_verified) \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

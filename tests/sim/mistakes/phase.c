@@ -7,6 +7,7 @@
 #include "tests/sim/ledger/reader.h"
 #include "tests/sim/mistakes/mistake.h"
 #include "tests/sim/mistakes/reassigner.h"
+#include "tests/sim/mistakes/standby.h"
 #include "tests/sim/mistakes/writer.h"
 
 #define MADE_MAX 4
@@ -55,6 +56,7 @@ struct mistakes {
     uint32_t made_count;
     struct made made[MADE_MAX];
     const struct mistake_type *making; /* NULL: none. */
+    struct standby standby;
     struct mistake_counts counts;
     uint64_t healthy_us; /* Since when all clusters are healthy; 0: they are not. */
     char waits_for[320];
@@ -136,6 +138,12 @@ void mistake_retire_cluster(struct mistake *m, struct run *r)
     s->is_retired = true;
     r->nemesis.is_over = true;
     stop_writers(s);
+    standby_on_retired(&m->phase->standby, r);
+}
+
+struct standby *mistake_standby(const struct mistake *m)
+{
+    return standby_has(&m->phase->standby, m->run) ? &m->phase->standby : NULL;
 }
 
 struct client *mistake_reassigner(const struct mistake *m)
@@ -241,13 +249,15 @@ static const char *step(struct mistakes *m)
         if (!made->has_ended && type->end != NULL) type->end(&made->mistake);
         made->has_ended = true;
         if (sim_now_us(m->sim) < made->remedy_us || type->remedy == NULL) continue;
+        if (made->mistake.run == m->standby.destroyed) continue;
         const char *own = type->remedy(&made->mistake);
         if (left == NULL) left = own;
     }
     for (uint32_t i = 0; i < m->site_count; i++) {
         if (!m->sites[i].is_retired) start_halted(&m->sites[i].run->cluster);
     }
-    return left;
+    const char *of_mirror = sim_violated(m->sim) == NULL ? standby_step(&m->standby) : NULL;
+    return left != NULL ? left : of_mirror;
 }
 
 static bool step_until(struct mistakes *m, uint64_t time_us)
@@ -328,6 +338,7 @@ static bool recover(struct mistakes *m)
     if (!await_service(m, true)) return false;
 
     for (uint32_t i = 0; i < m->site_count; i++) stop_writers(&m->sites[i]);
+    m->standby.must_verify = true;
     return await_service(m, false);
 }
 
@@ -342,6 +353,7 @@ bool mistakes_run(struct run *r)
     m->prng = sim_prng(m->sim, 14200);
     add_site(m, r);
     if (r->peer != NULL) add_site(m, r->peer);
+    standby_init(&m->standby, r, &m->counts);
     for (uint32_t i = 0; i < count; i++) {
         if (!step_until(m, draw_time(m, sim_now_us(m->sim)))) return false;
         make_any(m);

@@ -140,6 +140,19 @@ static void check_deleted(struct expiry *e, const struct oracles *o)
     }
 }
 
+/* A mirror reports a copy that may have missed tombstones, and then compares or replaces it. */
+static bool is_doubted(const struct oracles *o, const struct part_info *log)
+{
+    const struct meta_topic *t =
+        meta_topic_by_id(&o->committed_image, o->history->topics[log->topic].id);
+    if (t->mirror == NULL) return false;
+
+    /* After such a failover, the source itself may have deleted keys. */
+    return t->mirror->state == MIRROR_REWINDING || log->copy.was_unproved ||
+           meta_mirror_log_of(t, log->number)->is_unproved ||
+           o->history->peer->parts[log->copy.source_part].copy.was_unproved;
+}
+
 void expiry_check(struct expiry *e, struct oracles *o)
 {
     check_deleted(e, o);
@@ -147,6 +160,7 @@ void expiry_check(struct expiry *e, struct oracles *o)
         const struct part_info *log = &o->history->parts[part];
         const struct meta_partition *state = oracles_partition(o, part);
         if (!log->is_compacted || state == NULL || log->copy.has_lost_marker) continue;
+        if (is_doubted(o, log)) continue;
         for (uint32_t i = 0; i < state->isr.count; i++)
             check_replica(o, part, &o->cluster->brokers[state->isr.ids[i] - 1]);
     }

@@ -5,9 +5,12 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/faults/operator_faults.h"
+#include "tests/sim/mirror/mirror_options.h"
 
 #define CROWDED_ONE_IN 16 /* These seeds multiply each chance, so that many have all features. */
 #define CROWDED_FACTOR 4
+#define TARGET_PREFIX "target-"
+#define TARGET_FACTOR 3 /* Of the chance of a target's feature, if the source has it. */
 #define BUSY_FEATURES 4 /* From this many on, a run has less load. */
 #define BUSY_DURATION_MS 30000
 #define BUSY_ACKED_MIN 250
@@ -33,6 +36,10 @@ static const struct feature FEATURES[] = {
     {"share",        25, cluster_options_share,        NULL, "share groups"},
     {"tiered",       35, cluster_options_tiered,       NULL, "tiers on a simulated S3 server"},
     {"mirror",       12, cluster_options_mirror,       NULL, "a second cluster mirrors the first"},
+    {"target-tiered",   20, mirror_options_target_tiered,   NULL, "that cluster has tiers"},
+    {"target-balancer", 10, mirror_options_target_balancer, NULL, "it has the balancer"},
+    {"target-security", 20, mirror_options_target_security, NULL, "it has security"},
+    {"target-shards",   10, mirror_options_target_shards,   NULL, "it has 3 to 16 shards"},
     {"compaction",   40, cluster_options_compaction,   cluster_options_no_compaction,
                                                              "some topics are compacted"},
     {"retention",    30, cluster_options_retention,    cluster_options_no_retention,
@@ -44,7 +51,7 @@ static const struct feature FEATURES[] = {
 /* clang-format on */
 
 #define FEATURE_COUNT (sizeof FEATURES / sizeof FEATURES[0])
-_Static_assert(FEATURE_COUNT <= 32, "a set of features has 32 bits");
+_Static_assert(FEATURE_COUNT < 32, "a set of features has 32 bits");
 
 /* Returns FEATURE_COUNT if there is none. */
 static uint32_t find(const char *name)
@@ -54,22 +61,34 @@ static uint32_t find(const char *name)
     return row;
 }
 
+/* Returns the source's row for a feature of the target, and FEATURE_COUNT for the others. */
+static uint32_t source_row(uint32_t row)
+{
+    const char *name = FEATURES[row].name;
+    size_t size = strlen(TARGET_PREFIX);
+    return strncmp(name, TARGET_PREFIX, size) == 0 ? find(name + size) : FEATURE_COUNT;
+}
+
 static bool may_have(struct feature_choice choice, uint32_t row)
 {
     if (choice.forced >> row & 1) return true;
+    if (choice.forbidden >> source_row(row) & 1) return false;
     return !choice.is_only && (choice.forbidden >> row & 1) == 0 && FEATURES[row].percent > 0;
 }
 
 /* Each feature has a generator of its own, so a flag or a new row changes no other choice. */
 static bool has(struct feature_choice choice, uint64_t seed, uint32_t row)
 {
+    bool is_of_target = source_row(row) < FEATURE_COUNT;
     if (!may_have(choice, row)) return false;
+    if (is_of_target && !has(choice, seed, find("mirror"))) return false;
     if (choice.forced >> row & 1) return true;
 
     const struct feature *f = &FEATURES[row];
     struct prng crowded = prng_from_seed(seed ^ 0x63726f7764u);
     struct prng own = prng_from_seed(seed ^ (uint64_t)crc32c(f->name, strlen(f->name)) << 32);
     uint32_t factor = prng_chance(&crowded, 1, CROWDED_ONE_IN) ? CROWDED_FACTOR : 1;
+    if (is_of_target && has(choice, seed, source_row(row))) factor *= TARGET_FACTOR;
     return prng_range(&own, 0, 99) < f->percent * factor;
 }
 
@@ -100,6 +119,7 @@ struct cluster_options features_options(struct feature_choice choice, uint64_t s
         if (choice.forbidden >> row & 1 && FEATURES[row].remove != NULL) FEATURES[row].remove(&o);
     }
     if (count >= BUSY_FEATURES) reduce_load(&o);
+    mirror_options_reduce_load(&o);
     return o;
 }
 
@@ -135,6 +155,9 @@ void features_print_flags(struct feature_choice choice, uint64_t seed, FILE *to)
     (void)fprintf(to, " --only");
     for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
         if (has(choice, seed, row)) (void)fprintf(to, " --%s", FEATURES[row].name);
+        /* --only leaves the topics that other features have added. */
+        if (choice.forbidden >> row & 1 && FEATURES[row].remove != NULL)
+            (void)fprintf(to, " --no-%s", FEATURES[row].name);
     }
 }
 

@@ -1,0 +1,24 @@
+/* [unreported] at a failover: the copy is complete until the time that the command names. */
+#include "tests/sim/ledger/ledger_state.h"
+
+void ledger_reported_complete(const struct ledger_log *copy, const struct ledger_log *source,
+                              uint64_t until_us)
+{
+    for (uint32_t i = 0; i < source->count && source->entries[i]->committed_us < until_us; i++) {
+        const struct ledger_entry *e = source->entries[i];
+        /* A gap is reported by itself. */
+        if (e->base_offset < copy->local_start_max) continue;
+        if (ledger_find(copy, e->batch.first_id, e->base_offset) != NULL) continue;
+        uint16_t missing = reports_omit(e, asked_to_keep(e, e->batch.records));
+        if (missing == 0) continue;
+
+        sim_violation(copy->ledger->sim,
+                      "[unreported] the failover calls %s%s-%d complete until %llu ms, but it lacks "
+                      "offset %lld, committed at %llu ms",
+                      copy->cluster->options.prefix, copy->topic, copy->number,
+                      (unsigned long long)(until_us / 1000),
+                      (long long)(e->base_offset + mask_first(missing)),
+                      (unsigned long long)(e->committed_us / 1000));
+        return;
+    }
+}

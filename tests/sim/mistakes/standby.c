@@ -1,0 +1,304 @@
+#include "tests/sim/mistakes/standby.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "broker/partition/steps/tier.h"
+#include "common/base/check.h"
+#include "proto/mirror/settings.h"
+#include "tests/sim/command/command.h"
+#include "tests/sim/ledger/ledger.h"
+#include "tests/sim/run_state.h"
+
+#define TIMEOUT " --timeout 4"
+#define LINE_SIZE 1024
+#define PAUSE_MAX_MS 2000    /* Between two commands. */
+#define DIVERGE_MAX_MS 6000  /* From a promotion to the reversal. */
+#define REPORT_SLACK_MS 1000 /* The command does not know how long a response was on its way. */
+
+static uint64_t now_us(const struct standby *s)
+{
+    return sim_now_us(s->own->cluster.sim);
+}
+
+static const struct meta_topic *topic_of(const struct run *r, const char *name)
+{
+    return meta_topic_by_name(&r->oracles.committed_image, slice_of_text(name));
+}
+
+static const struct meta_mirror *mirror_of(const struct standby *s)
+{
+    return meta_mirror_by_name(&s->own->oracles.committed_image, slice_of_text(s->name));
+}
+
+static const struct partition *leader_of(struct run *r, const char *topic, uint32_t number)
+{
+    const struct meta_topic *t = topic_of(r, topic);
+    if (t == NULL || number >= t->partition_count || t->partitions[number].leader < 1) return NULL;
+    return cluster_replica(&r->cluster.brokers[t->partitions[number].leader - 1], t->id,
+                           (int32_t)number);
+}
+
+int64_t standby_end_of(struct run *r, const char *topic, uint32_t number)
+{
+    const struct partition *p = leader_of(r, topic, number);
+    return p == NULL ? -1 : p->replica.high_watermark;
+}
+
+__attribute__((format(printf, 2, 3))) static const char *waits(struct standby *s,
+                                                               const char *format, ...)
+{
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(s->waits_for, sizeof s->waits_for, format, args);
+    va_end(args);
+    return s->waits_for;
+}
+
+/* ---- Commands. ---- */
+
+/* If a refusal names one of the options that confirm it, the command is repeated with that. */
+static struct command_result run(struct standby *s, const char *command,
+                                 void (*read)(struct standby *s, struct command_result r))
+{
+    static const char *const options[] = {"--yes", "--force"};
+    char line[LINE_SIZE];
+    (void)snprintf(line, sizeof line, "%.900s" TIMEOUT, command);
+    for (;;) {
+        struct command_result r = command_run(&s->own->cluster, "%s", line);
+        CHECK(r.status != 2); /* A usage error. */
+        if (read != NULL) read(s, r);
+        const char *first_end = strchr(r.err, '\n');
+        (void)waits(s, "`jackdaw %.40s`: %.260s", line, first_end != NULL ? first_end + 1 : r.out);
+        s->due_us = now_us(s) + prng_range(&s->prng, 0, PAUSE_MAX_MS) * 1000;
+
+        size_t at = 0, size = strlen(line);
+        while (at < 2 && (strstr(r.err, options[at]) == NULL || strstr(line, options[at]) != NULL))
+            at++;
+        if (r.status != 1 || at == 2 || strstr(r.err, "nothing was") == NULL) return r;
+        (void)snprintf(line + size, sizeof line - size, " %s", options[at]);
+    }
+}
+
+/* ---- The reversal. ---- */
+
+void standby_begin_reversal(struct standby *s, struct run *own)
+{
+    CHECK(standby_has(s, own));
+
+    if (own != s->own) s->source = s->own;
+    s->own = own;
+    s->stage = STANDBY_REVERSING;
+    s->excluded[0] = '\0';
+    s->promoted_index = 0;
+    (void)snprintf(s->name, sizeof s->name, "m%u", ++s->name_count);
+}
+
+/* A topic may have got more partitions here. */
+static void maybe_exclude(struct standby *s, struct command_result r)
+{
+    const char *end = strstr(r.err, " cannot follow the source: it has more partitions here");
+    if (end == NULL) return;
+
+    const char *name = end;
+    while (name[-1] != ' ') name--;
+    size_t size = strlen(s->excluded);
+    (void)snprintf(s->excluded + size, sizeof s->excluded - size, " --exclude %.*s",
+                   (int)(end - name), name);
+}
+
+static const char *reverse(struct standby *s)
+{
+    char source[COMMAND_ADDRESSES_SIZE], line[LINE_SIZE];
+    const struct cluster_options *o = &s->own->cluster.options;
+    command_addresses(&s->source->cluster, source);
+    (void)snprintf(line, sizeof line,
+                   "mirror create %s --reverse --from %s --topics 't.*'%s --groups 'm.*' --set "
+                   "mirror.replication.factor=%u --set mirror.sync.interval.ms=%u --accept-missing",
+                   s->name, source, s->excluded, o->broker_count < 3 ? o->broker_count : 3,
+                   o->mirror.sync_interval_ms);
+    if (run(s, line, maybe_exclude).status != 0) return s->waits_for;
+
+    s->counts->mirror_reversal++;
+    s->stage = STANDBY_COPYING;
+    return waits(s, "the mirror has only begun");
+}
+
+/* ---- The failover. ---- */
+
+static void read_losses(struct standby *s, struct command_result r)
+{
+    const json_t *rows = json_object_get(command_json(r), "partitions");
+    int64_t slack_ms = REPORT_SLACK_MS + (int64_t)s->own->cluster.options.world.wall_skew_max_ms;
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *row = json_array_get(rows, i);
+        const char *name = json_string_value(json_object_get(row, "topic"));
+        int32_t number = (int32_t)json_integer_value(json_object_get(row, "partition"));
+        int64_t until_ms = json_integer_value(json_object_get(row, "complete_until_ms")) -
+                           SIM_WALL_START_MS - slack_ms;
+        const struct meta_topic *here = topic_of(s->own, name);
+        if (until_ms <= 0 || here == NULL || here->mirror == NULL || name[0] != 't') continue;
+        ledger_reported_complete(
+            ledger_log(&s->own->cluster, here->id, name, number),
+            ledger_log(&s->source->cluster, here->mirror->source_topic_id, name, number),
+            (uint64_t)until_ms * 1000);
+    }
+}
+
+static const char *fail_over(struct standby *s)
+{
+    char line[LINE_SIZE];
+    (void)snprintf(line, sizeof line, "mirror failover %s --json", s->name);
+    struct command_result r = run(s, line, read_losses);
+    if (r.status == 1 && strstr(r.err, "--accept-missing` promotes") != NULL) {
+        (void)snprintf(line, sizeof line, "mirror failover %s --json --accept-missing", s->name);
+        (void)run(s, line, read_losses);
+    }
+    return s->waits_for;
+}
+
+static const char *on_promoted(struct standby *s)
+{
+    s->counts->mirror_failover += s->stage == STANDBY_FAILING_OVER;
+    s->stage = s->is_source_retired ? STANDBY_ALONE : STANDBY_PROMOTED;
+    s->due_us = now_us(s) + prng_range(&s->prng, 0, DIVERGE_MAX_MS) * 1000;
+    return waits(s, "the mirror has only just ended");
+}
+
+/* ---- While it copies. ---- */
+
+/* Runs the first `mirror resume` that the messages advise. */
+static void follow_advice(struct standby *s)
+{
+    char line[LINE_SIZE];
+    (void)snprintf(line, sizeof line, "mirror resume %s", s->name);
+    struct command_result r = run(s, line, NULL);
+    size_t size = strlen(line);
+    for (const char *at = r.err; r.status == 1 && (at = strstr(at, "`jackdaw ")) != NULL;) {
+        at += strlen("`jackdaw ");
+        if (strncmp(at, line, size) != 0 || at[size] != ' ') continue;
+
+        (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(at, "`"), at);
+        bool is_done = run(s, line, NULL).status == 0;
+        s->counts->mirror_rewind += is_done && strstr(line, "--rewind") != NULL;
+        s->counts->mirror_accepted_gaps += is_done && strstr(line, "--accept-gaps") != NULL;
+        return;
+    }
+}
+
+static bool is_gone_at_source(const struct meta_topic *t)
+{
+    return t->mirror->state == MIRROR_STOPPED &&
+           (t->mirror->stop == MIRROR_STOP_DELETED || t->mirror->stop == MIRROR_STOP_RECREATED);
+}
+
+static bool was_promoted_early(const struct standby *s, const struct meta_topic *t)
+{
+    return s->promoted_index > 0 && t->mirror != NULL && t->mirror->state == MIRROR_PROMOTED &&
+           t->mirror->changed_index > s->promoted_index &&
+           meta_topic_by_id(&s->source->oracles.committed_image, t->mirror->source_topic_id) != NULL;
+}
+
+static bool has_alert(const struct meta_topic *t)
+{
+    bool has_gap = false;
+    for (uint32_t i = 0; i < t->mirror->cut_count; i++) has_gap |= t->mirror->logs[i].gap_count > 0;
+    return has_gap || t->mirror->state == MIRROR_STOPPED;
+}
+
+static const char *find_lag(struct standby *s, const struct meta_topic *t)
+{
+    if (t->mirror->state != MIRROR_COPYING) return waits(s, "%s is rewinding", t->name);
+
+    for (uint32_t i = 0; i < t->partition_count; i++) {
+        int64_t here = standby_end_of(s->own, t->name, i);
+        int64_t there = standby_end_of(s->source, t->name, i);
+        if (here == there && here >= 0) continue;
+        return waits(s, "the mirror has %s-%u up to %lld, and its source up to %lld", t->name, i,
+                     (long long)here, (long long)there);
+    }
+    return NULL;
+}
+
+static const char *keep_copying(struct standby *s)
+{
+    char line[LINE_SIZE];
+    const char *lag = NULL;
+    bool needs_advice = mirror_setting_number(mirror_settings_of(mirror_of(s)), "mirror.paused");
+    const struct meta_topic *t = s->own->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        if (was_promoted_early(s, t)) {
+            (void)snprintf(line, sizeof line, "mirror resume %s %s --rewind", s->name, t->name);
+            s->counts->mirror_rewind += run(s, line, NULL).status == 0;
+            return s->waits_for;
+        }
+        if (!meta_topic_is_mirrored(t)) continue;
+        if (is_gone_at_source(t)) {
+            (void)snprintf(line, sizeof line, "mirror failover %s %s --force", s->name, t->name);
+            (void)run(s, line, NULL);
+            return s->waits_for;
+        }
+        needs_advice |= has_alert(t);
+        if (lag == NULL) lag = find_lag(s, t);
+    }
+    if (needs_advice) {
+        follow_advice(s);
+        return s->waits_for;
+    }
+    if (lag != NULL || !s->must_verify || s->is_verified) return lag;
+
+    (void)snprintf(line, sizeof line, "mirror verify %s", s->name);
+    s->is_verified = run(s, line, NULL).status == 0;
+    s->counts->mirror_verified += s->is_verified;
+    return s->is_verified ? NULL : s->waits_for;
+}
+
+/* ---- The phase. ---- */
+
+void standby_init(struct standby *s, struct run *first, struct mistake_counts *counts)
+{
+    *s = (struct standby){.own = first, .source = first->peer, .counts = counts};
+    if (first->mirror == NULL) return;
+
+    s->stage = STANDBY_NONE;
+    s->prng = sim_prng(first->cluster.sim, 14600);
+    struct run *const runs[] = {first, first->peer};
+    for (size_t i = 0; i < 2; i++) {
+        const struct meta_mirror *m = runs[i]->oracles.committed_image.mirrors;
+        if (m == NULL || m->is_promoted) continue;
+        s->stage = STANDBY_COPYING;
+        s->own = runs[i];
+        s->source = runs[1 - i];
+        (void)snprintf(s->name, sizeof s->name, "%.15s", m->name);
+    }
+}
+
+bool standby_has(const struct standby *s, const struct run *r)
+{
+    return s->stage != STANDBY_ALONE && !s->is_source_retired && (r == s->own || r == s->source);
+}
+
+void standby_on_retired(struct standby *s, const struct run *r)
+{
+    if (s->stage == STANDBY_ALONE || (r != s->own && r != s->source)) return;
+
+    s->is_source_retired |= r == s->source;
+    s->stage = r == s->source && mirror_of(s) != NULL ? STANDBY_FAILING_OVER : STANDBY_ALONE;
+}
+
+const char *standby_step(struct standby *s)
+{
+    if (s->stage == STANDBY_ALONE || s->stage == STANDBY_NONE) return NULL;
+    if (now_us(s) < s->due_us) return s->waits_for;
+    if (s->stage == STANDBY_PROMOTED) standby_begin_reversal(s, s->source);
+    if (s->stage == STANDBY_REVERSING) return reverse(s);
+
+    /* Older metadata may lack the mirror. */
+    if (mirror_of(s) == NULL) {
+        s->stage = STANDBY_NONE;
+        return NULL;
+    }
+    if (mirror_of(s)->is_promoted) return on_promoted(s);
+    if (s->stage == STANDBY_FAILING_OVER) return fail_over(s);
+    return s->may_be_paused ? waits(s, "the mirror is paused") : keep_copying(s);
+}

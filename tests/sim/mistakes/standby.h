@@ -1,0 +1,55 @@
+/* standby.h -- the operator of the mirror between the two clusters of a run, in the mistakes phase.
+ * Any mistake can stop a topic, so the phase itself calls standby_step(). The mistakes of mirrors.c
+ * only set the stage.
+ *
+ *   NONE -> REVERSING -> COPYING -> FAILING_OVER -> PROMOTED -> REVERSING, with the roles swapped
+ *                                              \--> ALONE, if the source is given up
+ */
+#ifndef TESTS_SIM_MISTAKES_STANDBY_H
+#define TESTS_SIM_MISTAKES_STANDBY_H
+
+#include "tests/sim/mistakes/mistakes.h"
+
+enum standby_stage {
+    STANDBY_ALONE, /* There is no second cluster. */
+    STANDBY_NONE,  /* Both clusters accept writes. */
+    STANDBY_REVERSING,
+    STANDBY_COPYING,
+    STANDBY_FAILING_OVER,
+    STANDBY_PROMOTED, /* The old source accepts writes, too, until `due_us`. */
+};
+
+struct standby {
+    enum standby_stage stage;
+    struct run *own; /* It has the mirror. */
+    struct run *source;
+    const struct run *destroyed; /* No remedy can work there. NULL: none. */
+    bool is_source_retired;
+    bool may_be_paused; /* By a mistake. */
+    bool must_verify;   /* The writers have stopped. */
+    bool is_verified;
+    char name[16];
+    uint32_t name_count;
+    char excluded[128]; /* The options of a reversal. */
+    uint64_t promoted_index; /* Topics that are promoted after it must rewind; 0: none. */
+    uint64_t due_us;    /* Of the next command. */
+    struct prng prng;
+    struct mistake_counts *counts;
+    char waits_for[320];
+};
+
+/* Runs the next command, if one is due. Returns NULL if the mirror needs nothing and has caught up,
+ * or else what it waits for. */
+const char *standby_step(struct standby *s);
+
+void standby_init(struct standby *s, struct run *first, struct mistake_counts *counts);
+bool standby_has(const struct standby *s, const struct run *r);
+void standby_on_retired(struct standby *s, const struct run *r);
+
+/* In STANDBY_NONE: `own` will rewind its topics, and follow the other cluster. */
+void standby_begin_reversal(struct standby *s, struct run *own);
+
+/* Returns the leader's high watermark, or -1. */
+int64_t standby_end_of(struct run *r, const char *topic, uint32_t number);
+
+#endif
