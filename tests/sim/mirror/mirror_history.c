@@ -42,6 +42,12 @@ static bool has_records(const struct history *h, uint32_t part, uint32_t txn)
     return false;
 }
 
+static bool is_aborted_at_source(struct mirror_history *m, const struct part_copy *copy,
+                                 const struct committed_batch *b)
+{
+    return txn_history_outcome(&m->source->txns, copy->source_part, b) == OUTCOME_ABORTED;
+}
+
 /* An absent batch takes its offsets. If it was deleted, a replica may know its transaction. */
 static void adopt(struct mirror_history *m, uint32_t part, const struct committed_batch *b,
                   bool is_absent)
@@ -60,10 +66,13 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
         bool is_compacted = is_absent && b->last_offset >= copy->start;
         bool has_txn = !is_compacted && m->source->history->records[b->first_id].txn != 0;
         uint32_t txn = has_txn ? transaction_of(m, part, b) : 0;
+        bool is_void = is_compacted && (m->source->history->records[b->first_id].is_void ||
+                                        is_aborted_at_source(m, copy, b));
         for (uint32_t i = 0; i < b->count; i++) {
             struct record_info *r = &h->records[b->first_id + i];
             r->part = part;
             r->txn = txn;
+            r->is_void = is_void;
             r->was_compacted = is_absent || compaction_may_lack(&m->source->txns, copy->source_part,
                                                                 b->base_offset + i);
         }
@@ -82,18 +91,21 @@ static bool adopt_gap(struct mirror_history *m, uint32_t part, struct slice batc
     int64_t from = higher(log->committed_end, log->copy.start);
     if (log->is_compacted)
         compaction_check(&m->source->txns, log->copy.source_part, from, batch, who);
-    if (to > from && !log->is_compacted) {
+    /* After a rewind, the committed log may end below the records that the bucket has kept. */
+    bool is_in_bucket = !log->is_compacted && log->copy.unchecked != 0 && to <= log->tier_end;
+    if (to > from && !log->is_compacted && !is_in_bucket) {
         sim_violation(h->sim, "[prefix] %s lacks offsets %" PRId64 "-%" PRId64 " of %s", who, from,
                       to - 1, history_part_name(h, part));
     }
     if (sim_violated(h->sim) != NULL) return false;
 
-    m->counts->compaction_gaps += to > from;
+    m->counts->compaction_gaps += to > from && !is_in_bucket;
     m->counts->starts_passed += from > log->committed_end && log->committed_end > 0;
     for (int64_t at = log->committed_end; at < to;) {
         const struct committed_batch *b =
             history_find(m->source->history, log->copy.source_part, at);
-        if (b != NULL && b->base_offset == at) adopt(m, part, b, true);
+        if (b != NULL && b->base_offset == at)
+ adopt(m, part, b, !is_in_bucket || b->last_offset < from);
         at = b == NULL ? at + 1 : b->last_offset + 1;
     }
     return true;
@@ -189,6 +201,7 @@ static void check_gap(struct mirror_history *m, uint32_t part, int64_t start, co
     const struct part_info *log = &h->parts[part];
     const struct meta_topic *t =
         meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
+    if (log->committed_end == 0) return; /* A first copy begins wherever the source starts. */
     if (t == NULL || log->copy.assigned_end == 0 || start <= log->copy.assigned_end) return;
 
     m->counts->gaps_counted++;

@@ -81,8 +81,10 @@ static uint32_t find_open_span(const struct txn_part *p, int64_t producer_id)
     return 0;
 }
 
-static void note_keys(struct txn_part *p, const struct committed_batch *b)
+static void note_keys(const struct history *h, struct txn_part *p, const struct committed_batch *b)
 {
+    if (h->records[b->first_id].is_void) return;
+
     for (uint32_t i = 0; i < b->count; i++) {
         int64_t *newest = &p->newest[history_key(b->first_id + i)];
         if (*newest < b->base_offset + i) *newest = b->base_offset + i;
@@ -130,7 +132,7 @@ static void apply_marker(struct txn_history *t, uint32_t part, const struct comm
     struct txn_span *span = &p->spans[open - 1];
     end_span(p, span, marker->is_commit);
     for (uint32_t i = p->batch_count; i-- > 0 && log[i].base_offset >= span->first_offset;) {
-        if (marker->is_commit && p->batches[i].span == open) note_keys(p, &log[i]);
+        if (marker->is_commit && p->batches[i].span == open) note_keys(t->history, p, &log[i]);
     }
     check_marker(t, part, span, marker);
 }
@@ -141,7 +143,7 @@ static uint32_t apply_records(struct txn_history *t, uint32_t part, const struct
     struct txn_part *p = &t->parts[part];
     uint32_t txn = t->history->records[b->first_id].txn;
     if (txn == 0) {
-        note_keys(p, b);
+        note_keys(t->history, p, b);
         return 0;
     }
     uint32_t open = find_open_span(p, b->producer_id);
