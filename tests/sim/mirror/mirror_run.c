@@ -559,6 +559,8 @@ bool mirror_run_finish(struct mirror_run *m)
 static void check_copies(void *mirror_run)
 {
     struct mirror_run *m = mirror_run;
+    if (m->source.run->cluster.is_past_guarantees) return;
+
     deleted_keys_check(&m->copying->history);
     sim_at(m->sim, sim_now_us(m->sim) + CHECK_PAUSE_US, check_copies, m);
 }
