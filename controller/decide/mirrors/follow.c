@@ -12,6 +12,7 @@ struct following {
     const struct mirror_change *c;
     uint32_t room_count; /* The partitions that the decision may still add. */
     uint32_t *indexes;   /* Of the entries of a part, in the request. */
+    struct mirror_filter *filter; /* Of the topics. */
 };
 
 /* The other decisions begin without records, so each gets a part of its own. */
@@ -174,12 +175,16 @@ static int add_partitions(struct following *f)
     return rc;
 }
 
-static struct refusal check_new(const struct mirror_change *c, const struct alter_mirror_topic *q)
+static struct refusal check_new(const struct following *f, const struct alter_mirror_topic *q)
 {
+    const struct mirror_change *c = f->c;
     if (topic_name_is_internal(q->name))
         return REFUSE(c->d, KAFKA_INVALID_TOPIC_EXCEPTION, "an internal topic cannot be mirrored");
     if (q->partition_count <= 0)
         return REFUSE(c->d, KAFKA_INVALID_PARTITIONS, "a topic needs at least one partition");
+    /* The round may have begun before the topic was excluded and deleted. */
+    if (f->filter != NULL && !mirror_filter_selects(f->filter, q->name))
+        return REFUSE(c->d, KAFKA_INVALID_UPDATE_VERSION, "the mirror no longer selects the topic");
     return GRANTED;
 }
 
@@ -211,7 +216,7 @@ static int list_creations(struct following *f, struct array *out)
     for (uint32_t i = 0; i < c->topic_count; i++) {
         const struct alter_mirror_topic *q = &c->requested[i];
         if (c->topics[i] != NULL || c->results[i].error_code != 0) continue;
-        mirror_change_refuse(c, i, check_new(c, q));
+        mirror_change_refuse(c, i, check_new(f, q));
         int32_t count =
             c->results[i].error_code == 0 ? take_room(f, i, (uint32_t)q->partition_count) : 0;
         if (count == 0) continue;
@@ -232,7 +237,9 @@ static int create_topics(struct following *f)
 {
     const struct mirror_change *c = f->c;
     struct create_topics_request request = {0};
+    f->filter = mirror_filter_open(mirror_settings_of(c->mirror), "mirror.topics");
     int rc = list_creations(f, &request.topics);
+    if (f->filter != NULL) mirror_filter_close(f->filter);
     if (rc != 0) return rc;
 
     struct create_topics_response reply;

@@ -3,8 +3,9 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "broker/partition/steps/tier.h"
+#include "broker/partition/state/types.h"
 #include "common/base/check.h"
+#include "common/text/strbuf.h"
 #include "proto/mirror/settings.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/ledger/ledger.h"
@@ -220,6 +221,24 @@ static const char *find_lag(struct standby *s, const struct meta_topic *t)
     return NULL;
 }
 
+/* Topics that were promoted earlier have records of their own. */
+static const char *verify(struct standby *s)
+{
+    char line[LINE_SIZE];
+    struct strbuf names = {.to = line, .size = sizeof line};
+    strbuf_printf(&names, "mirror verify %s", s->name);
+    size_t size = strlen(line);
+    const struct meta_topic *t = s->own->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        if (meta_topic_is_mirrored(t)) strbuf_printf(&names, " %s", t->name);
+    }
+    if (strlen(line) == size) return NULL;
+
+    s->is_verified = run(s, line, NULL).status == 0;
+    s->counts->mirror_verified += s->is_verified;
+    return s->is_verified ? NULL : s->waits_for;
+}
+
 static const char *keep_copying(struct standby *s)
 {
     char line[LINE_SIZE];
@@ -247,10 +266,7 @@ static const char *keep_copying(struct standby *s)
     }
     if (lag != NULL || !s->must_verify || s->is_verified) return lag;
 
-    (void)snprintf(line, sizeof line, "mirror verify %s", s->name);
-    s->is_verified = run(s, line, NULL).status == 0;
-    s->counts->mirror_verified += s->is_verified;
-    return s->is_verified ? NULL : s->waits_for;
+    return verify(s);
 }
 
 /* ---- The phase. ---- */

@@ -508,6 +508,14 @@ Test(mirrors, a_topic_is_deleted_only_if_it_would_not_return)
     cr_expect_eq(fixture_partition(f, "a", 0)->promoted_epoch, epoch_of("a", 0));
 }
 
+Test(mirrors, a_late_round_does_not_create_an_excluded_topic_again)
+{
+    cr_assert_eq(set("mirror.topics.exclude", "a"), 0);
+    cr_assert_eq(delete_topic("a"), 0);
+    cr_expect_eq(TOPIC(MIRROR_FOLLOW, "a", .partition_count = 1), KAFKA_INVALID_UPDATE_VERSION);
+    cr_expect_null(topic("a"));
+}
+
 Test(mirrors, a_recovery_of_the_quorum_stops_the_topics)
 {
     recover_quorum();
