@@ -8,6 +8,7 @@
 #include "common/base/zeroed.h"
 #include "proto/mirror/settings.h"
 #include "tests/sim/clients/group_requests.h"
+#include "tests/sim/faults/absences.h"
 #include "tests/sim/mirror/deleted_keys.h"
 #include "tests/sim/mirror/link_faults.h"
 #include "tests/sim/mirror/mirror_clients.h"
@@ -364,6 +365,9 @@ static bool settle(struct mirror_run *m)
 {
     struct client *admins[] = {m->source.run->admin, m->target.run->admin,
                                m->source.run->access_admin};
+    if (!absences_end(&m->source.run->absences) || !absences_end(&m->target.run->absences))
+        return false;
+
     set_faults(m, false);
     set_quiet(m->source.probe, true);
     set_quiet(m->source.offsets, true);

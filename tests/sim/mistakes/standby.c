@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "broker/partition/state/types.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "proto/mirror/settings.h"
@@ -221,6 +221,17 @@ static const char *find_lag(struct standby *s, const struct meta_topic *t)
     return NULL;
 }
 
+/* A rewind cannot lower the start of the objects. The operator has accepted that gap. */
+static bool starts_later(struct standby *s, const struct meta_topic *t)
+{
+    for (uint32_t i = 0; i < t->partition_count; i++) {
+        const struct partition *there = leader_of(s->source, t->name, i);
+        const struct meta_tier *tier = t->partitions[i].tier;
+        if (tier != NULL && there != NULL && tier->start > partition_log_start(there)) return true;
+    }
+    return false;
+}
+
 /* Topics that were promoted earlier have records of their own. */
 static const char *verify(struct standby *s)
 {
@@ -230,7 +241,7 @@ static const char *verify(struct standby *s)
     size_t size = strlen(line);
     const struct meta_topic *t = s->own->oracles.committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        if (meta_topic_is_mirrored(t)) strbuf_printf(&names, " %s", t->name);
+        if (meta_topic_is_mirrored(t) && !starts_later(s, t)) strbuf_printf(&names, " %s", t->name);
     }
     if (strlen(line) == size) return NULL;
 
