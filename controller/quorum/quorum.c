@@ -2,10 +2,13 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
+#include "common/base/canary.h"
 #include "common/base/check.h"
 #include "controller/history/history.h"
 #include "controller/metrics/metrics.h"
+#include "controller/net/conns.h"
 #include "controller/net/members.h"
 #include "controller/net/peers.h"
 #include "controller/quorum/handovers.h"
@@ -444,10 +447,24 @@ static bool parse_entries(struct controller *c, const struct raft_msg *m, struct
     return c->arriving_count == count && bytes.size == 0;
 }
 
+/* A disk that was replaced knows neither that nor the votes of its successor (KIP-853). */
+static bool is_on_other_disk(struct controller *c, uint32_t id)
+{
+    const struct raft_member *m = raft_members_find(raft_members(&c->raft), id);
+    const struct controller_conn *conn = conn_of(c, CONN_VOTER_IN, id);
+    if (m == NULL || !raft_disk_is_known(m->disk) || CANARY(spare_9)) return false;
+    if (conn == NULL || uuid_is_zero(conn->incarnation)) return false;
+    return memcmp(m->disk, conn->incarnation.bytes, sizeof m->disk) != 0;
+}
+
 bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
 {
     struct raft_event event = {.kind = RAFT_RECV};
     if (!peers_decode(c, msg, &event.msg)) return false;
+
+    bool is_vote =
+        event.msg.kind == RAFT_MSG_VOTE_REPLY || event.msg.kind == RAFT_MSG_PREVOTE_REPLY;
+    if (is_vote && event.msg.granted && is_on_other_disk(c, event.msg.from)) return true;
 
     bool has_entries =
         event.msg.kind == RAFT_MSG_APPEND && event.msg.last_index > event.msg.prev_index;

@@ -9,6 +9,7 @@
 #include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
 
 #define REPLICA_DIR CLUSTER_LOG_DIR "/data-0"
 
@@ -318,6 +319,47 @@ Test(commands, the_quorum_is_recovered_from_a_broker)
     EXPECT(0, command_run_on(host, "quorum recover controller.properties --from-broker /fetched "
                                    "--yes"));
     rebuild_quorum();
+}
+
+/* Controller 1 becomes a voter with its disk unmounted. Returns whether its real disk, which knows
+ * nothing of the votes since then, elects a leader with controller 2. */
+static bool votes_with_replaced_disk(void)
+{
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.controller_count = 3;
+    open_with(o);
+    struct cluster_node *all = rig.cluster.controllers;
+    cluster_rig_run_ms(&rig, 1000);
+    sim_node_kill(all[0].node);
+    sim_files_unmount(all[0].node, CLUSTER_LOG_DIR);
+    cluster_start(&all[0]);
+    WAIT(image_of(&rig.cluster)->voters[0].is_learner);
+    WAIT(!image_of(&rig.cluster)->voters[0].is_learner);
+    cluster_rig_run_ms(&rig, 1000);
+
+    for (uint32_t i = 0; i < 3; i++) sim_node_kill(all[i].node);
+    sim_files_mount(all[0].node, CLUSTER_LOG_DIR);
+    for (uint32_t i = 0; i < 2; i++) cluster_start(&all[i]);
+    bool has_leader = false;
+    for (uint32_t ms = 0; ms < 5000; ms++) {
+        cluster_rig_run_ms(&rig, 1);
+        has_leader |= cluster_active(&rig.cluster) != NULL;
+    }
+    cluster_start(&all[2]);
+    RUN("health --wait 60");
+    cluster_rig_close(&rig);
+    return has_leader;
+}
+
+Test(commands, the_vote_of_a_replaced_disk_does_not_count)
+{
+    cr_expect(!votes_with_replaced_disk());
+}
+
+Test(commands, canary_a_replaced_disk_elects_a_leader)
+{
+    canary_active = CANARY_spare_9;
+    cr_expect(votes_with_replaced_disk());
 }
 
 /* ---- Mirrors. ---- */
