@@ -233,7 +233,8 @@ static bool safety(struct run *r)
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
         if (is_enough || passed_ms >= o->duration_max_ms)
-            return absences_end(&r->absences) && (r->peer == NULL || absences_end(&r->peer->absences));
+            return absences_end(&r->absences) &&
+                   (r->peer == NULL || absences_end(&r->peer->absences));
         run_maybe_restore(r);
         if (!sim_run_for_ms(r->cluster.sim, 1000)) return false;
     }

@@ -9,8 +9,8 @@ enum comparison {
     COMPARISON_AGREES, /* Also if a side no longer has the batch, except in a rewind. */
     COMPARISON_DIFFERS,
     COMPARISON_LATER_EPOCH, /* In a rewind: our epoch ends earlier than the source has said. */
-    COMPARISON_NO_RECORDS, /* The response has no complete batch. */
-    COMPARISON_WAIT,       /* Our batch is not in memory yet. The records must be fetched again. */
+    COMPARISON_NO_RECORDS,  /* The response has no complete batch. */
+    COMPARISON_WAIT,        /* Our batch is not in memory yet. The records must be fetched again. */
 };
 
 /* The source may have changed its log. The comparison begins again. */

@@ -12,13 +12,14 @@ void ledger_reported_complete(const struct ledger_log *copy, const struct ledger
         uint16_t missing = reports_omit(e, asked_to_keep(e, e->batch.records));
         if (missing == 0) continue;
 
-        sim_violation(copy->ledger->sim,
-                      "[unreported] the failover calls %s%s-%d complete until %llu ms, but it lacks "
-                      "offset %lld, committed at %llu ms",
-                      copy->cluster->options.prefix, copy->topic, copy->number,
-                      (unsigned long long)(until_us / 1000),
-                      (long long)(e->base_offset + mask_first(missing)),
-                      (unsigned long long)(e->committed_us / 1000));
+        sim_violation(
+            copy->ledger->sim,
+            "[unreported] the failover calls %s%s-%d complete until %llu ms, but it lacks "
+            "offset %lld, committed at %llu ms",
+            copy->cluster->options.prefix, copy->topic, copy->number,
+            (unsigned long long)(until_us / 1000),
+            (long long)(e->base_offset + mask_first(missing)),
+            (unsigned long long)(e->committed_us / 1000));
         return;
     }
 }

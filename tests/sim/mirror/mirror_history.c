@@ -105,7 +105,7 @@ static bool adopt_gap(struct mirror_history *m, uint32_t part, struct slice batc
         const struct committed_batch *b =
             history_find(m->source->history, log->copy.source_part, at);
         if (b != NULL && b->base_offset == at)
- adopt(m, part, b, !is_in_bucket || b->last_offset < from);
+            adopt(m, part, b, !is_in_bucket || b->last_offset < from);
         at = b == NULL ? at + 1 : b->last_offset + 1;
     }
     return true;

@@ -164,7 +164,8 @@ void mirror_options_reduce_load(struct cluster_options *o)
     if (prng_chance(&p, 2, 3)) limit(&o->shard_count, o->shard_count > 3 ? 4 : 1);
     if (prng_chance(&p, 2, 3)) limit(&o->mirror.target_shard_count, 4);
     if (prng_chance(&p, 2, 3)) limit(&o->absence.idle_ms, 0);
-    if (prng_chance(&p, 2, 3) && o->mirror.sync_interval_ms < 1000) o->mirror.sync_interval_ms = 1000;
+    if (prng_chance(&p, 2, 3) && o->mirror.sync_interval_ms < 1000)
+        o->mirror.sync_interval_ms = 1000;
     if (prng_chance(&p, 2, 3) && o->admin_pause_ms > 0) o->admin_pause_ms = 2000;
     if (prng_chance(&p, 2, 3) && o->access_pause_ms > 0) o->access_pause_ms = 1000;
     uint32_t partitions_max = (uint32_t)PICK(&p, 2, 2, 3, CLUSTER_PARTITIONS_MAX);

@@ -156,7 +156,8 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     uint64_t retention_us = c->cluster->options.broker.groups.retention_minutes * 60000000ull;
     bool has_expired = sim_now_us(c->cluster->sim) >= o->acked_us[number] + retention_us;
     /* The promotion has cut a log that was being copied again. */
-    const struct meta_mirror_topic *m = meta_topic_by_id(&o->m->own->committed_image, t->id)->mirror;
+    const struct meta_mirror_topic *m =
+        meta_topic_by_id(&o->m->own->committed_image, t->id)->mirror;
     bool is_cut = !log->copy.is_mirrored && log->copy.recopied_end > 0 && number < m->cut_count &&
                   m->cut_offsets[number] >= 0 && offset >= m->cut_offsets[number];
     if (o->may_be_lowered[number] || has_expired || is_cut) return;

@@ -24,7 +24,8 @@
     X(power_failure)
 
 #define REMEDIES(X)     \
-    X(mirror_failover) X(mirror_reversal) X(mirror_rewind) X(mirror_accepted_gaps) X(mirror_verified) \
+    X(mirror_failover) X(mirror_reversal) X(mirror_rewind) \
+    X(mirror_accepted_gaps) X(mirror_verified) \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

@@ -197,7 +197,8 @@ static bool was_promoted_early(const struct standby *s, const struct meta_topic 
 {
     return s->promoted_index > 0 && t->mirror != NULL && t->mirror->state == MIRROR_PROMOTED &&
            t->mirror->changed_index > s->promoted_index &&
-           meta_topic_by_id(&s->source->oracles.committed_image, t->mirror->source_topic_id) != NULL;
+           meta_topic_by_id(&s->source->oracles.committed_image, t->mirror->source_topic_id) !=
+               NULL;
 }
 
 static bool has_alert(const struct meta_topic *t)

@@ -30,9 +30,9 @@ struct standby {
     bool is_verified;
     char name[16];
     uint32_t name_count;
-    char excluded[128]; /* The options of a reversal. */
+    char excluded[128];      /* The options of a reversal. */
     uint64_t promoted_index; /* Topics that are promoted after it must rewind; 0: none. */
-    uint64_t due_us;    /* Of the next command. */
+    uint64_t due_us;         /* Of the next command. */
     struct prng prng;
     struct mistake_counts *counts;
     char waits_for[320];

@@ -254,8 +254,11 @@ void txn_history_check_stable(struct txn_history *t, uint32_t part, struct txn_o
     if (expected < reported.log_start) expected = reported.log_start;
     /* The upper bound is higher in two cases. A replica may never have had the deleted batches of
      * a span. And after a restart, a committed marker may be above its high watermark. */
+    int64_t from = expected;
+    /* A rewind keeps the objects of a transaction that the source has committed later. */
+    if (from < copy->cut_offset && from < t->history->parts[part].tier_end) from = copy->cut_offset;
     if (reported.last_stable >= expected &&
-        reported.last_stable <= txn_history_first_open(t, part, expected, end))
+        reported.last_stable <= txn_history_first_open(t, part, from, end))
         return;
     sim_violation(t->history->sim,
                   "[stable] %s has the last stable offset %lld in %s, expected %lld (log start "
