@@ -155,6 +155,8 @@ static bool is_doubted(const struct oracles *o, const struct part_info *log)
 
 void expiry_check(struct expiry *e, struct oracles *o)
 {
+    if (o->cluster->is_past_guarantees) return;
+
     check_deleted(e, o);
     for (uint32_t part = 0; part < o->history->part_count; part++) {
         const struct part_info *log = &o->history->parts[part];
