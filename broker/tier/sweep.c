@@ -53,6 +53,8 @@ static int load_page(struct tier_sweep *s, struct store_call *c, const struct ob
     int rc = remote_load_page(c, &s->manifest, page, &list);
     if (rc != 0) return rc;
 
+    /* The round that raised the start could not read this page. */
+    s->has_deleted |= list.count > 0 && list.items[0].end_offset <= s->manifest.start;
     note_listed(s, OBJECT_DATA, &list);
     object_entries_close(&list);
     s->page_index++;

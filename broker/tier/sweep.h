@@ -57,6 +57,7 @@ struct tier_sweep {
     int64_t saved_from; /* The saved objects are within these offsets; equal: there is none. */
     int64_t saved_end;
     struct object_id foreign; /* The highest name with a later epoch than `running`. */
+    bool has_deleted;         /* A page lists an object below the manifest's start. */
     bool has_higher;          /* It has found orphans with higher names than the manifest's. */
 };
 

@@ -400,7 +400,8 @@ static void on_sweep_over(struct tier_upload *u, const struct tier_sweep *s)
 {
     const struct meta_tier *t = u->partition->tier.committed;
     bool is_current = t != NULL && object_id_compare(t->manifest, s->base.manifest) == 0;
-    if (is_current && (s->has_higher || s->is_manifest_lost)) u->needs_manifest = true;
+    if (is_current && (s->has_higher || s->has_deleted || s->is_manifest_lost))
+        u->needs_manifest = true;
     /* A restore would take the manifest of a history that the metadata have lost. */
     if (t != NULL && s->foreign.leader_epoch > t->manifest.leader_epoch) {
         u->foreign = s->foreign;

@@ -118,6 +118,21 @@ Test(upload_checks, a_sweep_finds_a_short_object_until_its_records_are_deleted)
     cr_expect_null(first()->tier.verify);
 }
 
+Test(upload_checks, deleted_records_leave_a_page_when_it_can_be_read_again)
+{
+    open_uploaded(1, ENABLE " " LOCAL);
+    struct sim_object *page = object_at(OBJECT_PAGE, 0), *data = object_at(OBJECT_DATA, 0);
+    page->damage = DAMAGE_LOST;
+    upload_rig_delete_records(r, 10);
+    cluster_rig_run_ms(r, 5 * UPLOAD_CHECK_MS);
+    cr_assert(upload_rig_tier(r, 0)->manifest_start == 10 && data->bytes != NULL);
+
+    page->damage = DAMAGE_NONE;
+    cluster_rig_run_ms(r, UPLOAD_SWEEP_MS);
+    upload_rig_expect(r, 0, 10, 50);
+    cr_expect_null(data->bytes);
+}
+
 Test(upload_checks, a_copy_with_a_missing_object_is_replaced)
 {
     open_uploaded(1, "cleanup.policy=compact");
