@@ -36,6 +36,8 @@ void first_sync_on_assign(struct partition *p, const struct meta_partition *stat
     p->first_sync.has_adding = state->adding.count > 0;
     /* The replica that has left may be the only one that had synced the latest records. */
     bool has_one_left = !id_set_within(&p->replica.replicas, &state->replicas);
+    /* So may one that is lost. If it is corrupt, it may truncate them. */
+    has_one_left |= id_set_without(&p->replica.isr, &state->offline).count < p->replica.isr.count;
     if (has_one_left && !is_synced(p) && !CANARY(join_unsynced)) journal_sync(p->journal);
 }
 

@@ -14,7 +14,7 @@
 /* Returns whether the next fetch must wait for a sync. */
 bool first_sync_holds_fetch(const struct partition *p);
 
-/* Called before the core gets these metadata. */
+/* Called before the core gets these metadata. Syncs if another replica has left, or is lost. */
 void first_sync_on_assign(struct partition *p, const struct meta_partition *state);
 
 /* The log or the leader's high watermark has changed. Starts the sync, or notes its end. */

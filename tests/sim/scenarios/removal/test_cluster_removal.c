@@ -461,3 +461,23 @@ Test(cluster_removal, a_move_after_an_unclean_election_sets_nothing_aside)
     cr_expect_eq(stored_logs(&r, 1) + stored_logs(&r, 2), 0);
     cluster_rig_close(&r);
 }
+
+Test(cluster_removal, the_leader_syncs_when_an_in_sync_replica_is_reported_as_lost)
+{
+    struct cluster_rig rig = {0}, *r = &rig;
+    struct cluster_options o = cluster_rig_options(3, 1);
+    o.log_dir_count = 2;
+    cluster_rig_open(r, &o);
+    cluster_rig_create_topic(r, 1);
+    cluster_rig_write(r, 0);
+    const struct journal *j = cluster_rig_partition(r, 0)->journal;
+    cr_assert_lt(journal_durable(j), 1);
+
+    struct cluster_node *lost = cluster_node_of(&r->cluster, cluster_rig_follower(r));
+    sim_disk_break(lost->node, cluster_dir(lost, cluster_replica(lost, r->topic_id, 0)->dir));
+    cluster_rig_write(r, 0);
+    cluster_rig_run_ms(r, 100);
+    cr_assert_eq(state(r, 0)->isr.count, 2);
+    cr_expect_eq(journal_durable(j), 2);
+    cluster_rig_close(r);
+}
