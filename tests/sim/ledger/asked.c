@@ -37,7 +37,7 @@ bool asked_untier(const struct ledger_log *log)
     return false;
 }
 
-static bool is_replaced(const struct ledger_entry *e, uint32_t place)
+bool asked_is_replaced(const struct ledger_entry *e, uint32_t place)
 {
     uint8_t key = history_key(e->batch.first_id + place);
     for (uint32_t i = e->index; i < e->log->count; i++) {
@@ -58,7 +58,8 @@ static bool is_compacted(const struct ledger_entry *e, uint32_t place)
     if (e->outcome == LEDGER_ABORTED || e->has_other_outcome) return true;
 
     bool is_tombstone = (e->batch.tombstones >> place & 1) != 0;
-    return (is_tombstone && is_older(e, e->log->delete_retention_ms)) || is_replaced(e, place);
+    return (is_tombstone && is_older(e, e->log->delete_retention_ms)) ||
+           asked_is_replaced(e, place);
 }
 
 static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)

@@ -6,7 +6,10 @@
 #include <string.h>
 
 #include "broker/log_dirs/dirs.h"
+#include "broker/partition/write/follow.h"
+#include "broker/shard.h"
 #include "common/base/check.h"
+#include "journal/remote/layout.h"
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
@@ -101,8 +104,10 @@ static void walk_bytes(const struct walk *w, struct slice bytes, const struct si
         bool is_durable = file == NULL || is_synced(file, at, at + batch.size);
         struct ledger_entry *e = w->ledger->records[parsed.first_id].entries;
         for (; e != NULL; e = e->same_id) {
-            if (e->base_offset == header.base_offset)
-                w->visit(w->arg, e, parsed.records, is_durable);
+            if (e->base_offset != header.base_offset) continue;
+            /* An earlier leader may have an uncommitted try of the batch at the same offset. */
+            bool is_earlier_try = header.partition_leader_epoch < e->batch_epoch;
+            w->visit(w->arg, e, parsed.records, is_durable && !is_earlier_try);
         }
     }
 }
@@ -228,6 +233,40 @@ static bool was_overtaken_by_fault(const struct search *s, const struct ledger_e
     return e->fault_us > 0 && e->fault_us + window_us > now_us;
 }
 
+/* The upload of a round that has stored no manifest. Deleted objects keep their keys. */
+static bool was_never_listed(const struct cluster *c, const struct sim_object *object)
+{
+    enum object_kind kind;
+    struct object_id own, id;
+    const char *name = strstr(object->key, "/data/");
+    if (name == NULL || !layout_parse_object(object->key, &kind, &own)) return false;
+
+    char dir[SIM_KEY_SIZE];
+    (void)snprintf(dir, sizeof dir, "%.*s/", (int)(name - object->key), object->key);
+    struct remote_key prefix = layout_objects(dir, OBJECT_MANIFEST);
+    const struct sim_bucket *b = &c->s3.bucket;
+    for (uint32_t i = sim_bucket_seek(b, prefix.text); i < b->count; i++) {
+        const char *key = b->objects[i]->key;
+        if (strncmp(key, prefix.text, strlen(prefix.text)) != 0) break;
+        if (layout_parse_object(key, &kind, &id) && id.leader_epoch == own.leader_epoch &&
+            id.sequence > own.sequence)
+            return false;
+    }
+    return true;
+}
+
+/* A follower truncates at a corrupt batch, and fetches the rest again. */
+static bool is_repairing(const struct cluster_node *n, const struct ledger_log *log)
+{
+    for (uint32_t i = 0; n != NULL && i < n->cluster->options.shard_count; i++) {
+        const struct shard *shard = n->broker.shards[i];
+        const struct partition *p =
+            shard == NULL ? NULL : shard_partition(shard, log->topic_id, log->number);
+        if (p != NULL && partition_is_below_reported_end(p)) return true;
+    }
+    return false;
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
@@ -238,6 +277,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
 
     /* The command has asked to delete the objects, whether or not the log is synced. */
     if (s->object != NULL && asked_untier(e->log)) is_durable = false;
+    if (is_repairing(s->node, e->log)) is_durable = false;
     if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
     if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
     s->wanted = grown32(s->wanted, s->count, &s->capacity, sizeof s->wanted[0]);
@@ -275,6 +315,9 @@ static void judge(struct search *s, const char *what)
     const struct ledger_log *log = s->wanted[0].entry->log;
     (void)snprintf(prefix, sizeof prefix, "%s-%d", log->topic, log->number);
     s->ledger->counts.searches++;
+    if (s->object != NULL && was_never_listed(log->cluster, s->object)) {
+        for (uint32_t i = 0; i < s->count; i++) s->wanted[i].durable = 0;
+    }
     search_disks(s, prefix);
     search_buckets(s);
     search_disks(s, NULL);

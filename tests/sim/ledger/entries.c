@@ -88,6 +88,7 @@ struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batc
                                 const struct record_batch_header *header, int32_t leader_epoch)
 {
     struct ledger_entry *e = ledger_find(log, batch->first_id, header->base_offset);
+    if (e != NULL && e->batch_epoch < 0) e->batch_epoch = header->partition_leader_epoch;
     if (e != NULL) return e;
 
     struct ledger_entry entry = {.batch = *batch,
@@ -95,6 +96,7 @@ struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batc
                                  .timestamp_ms = header->max_timestamp,
                                  .committed_us = sim_now_us(log->ledger->sim),
                                  .leader_epoch = leader_epoch,
+                                 .batch_epoch = header->partition_leader_epoch,
                                  .marker_offset = -1};
     entry.outcome = batch_is_transactional(header) ? LEDGER_OPEN : LEDGER_COMMITTED;
     return append(log, entry, batch_size(header));
@@ -119,6 +121,7 @@ void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end,
         if (e->marker_offset >= end) copy.outcome = LEDGER_OPEN;
         copy.skipped = copy.lost = 0;
         copy.leader_epoch = 0;
+        copy.batch_epoch = -1;
         uint64_t next = i + 1 < from->count ? from->entries[i + 1]->bytes_before : from->bytes;
         (void)append(to, copy, next - e->bytes_before);
     }
@@ -156,6 +159,7 @@ void ledger_acked(struct ledger_log *log, struct slice batch, int64_t base_offse
     CHECK(ledger_parse(log->ledger, batch, &parsed));
 
     header.base_offset = base_offset;
+    header.partition_leader_epoch = -1;
     (void)ledger_add(log, &parsed, &header, INT32_MAX);
     log->acked_us = sim_now_us(log->ledger->sim);
 }

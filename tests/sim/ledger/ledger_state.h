@@ -31,6 +31,7 @@ struct ledger_entry {
     uint64_t bytes_before; /* Committed in its log. */
     uint64_t committed_us;
     int32_t leader_epoch;        /* Of the leader that had it first. */
+    int32_t batch_epoch;         /* In its header; -1: not seen yet. */
     enum ledger_outcome outcome; /* By the first marker. Without a transaction: committed. */
     int64_t marker_offset;       /* Of that marker; -1: none. */
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
@@ -140,6 +141,8 @@ void commits_close(struct ledger_cluster *c);
 
 /* asked.c. Returns those of the entry's `records` that must still exist. */
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
+/* Returns whether a later committed record has the key of the one at this offset delta. */
+bool asked_is_replaced(const struct ledger_entry *e, uint32_t place);
 bool asked_untier(const struct ledger_log *log);
 
 /* copies.c. Returns the hooks for everything but log lines. */

@@ -97,6 +97,8 @@ static void note_deletions(const struct pass *p, const struct ledger_entry *e, u
         uint32_t place = mask_first(gone);
         struct ledger_deletion *d = &p->log->deletions[history_key(e->batch.first_id + place)];
         if (d->entry != NULL && d->entry->index >= e->index) continue;
+        /* Each replica removes a replaced tombstone by itself; the newer record stays. */
+        if (asked_is_replaced(e, place)) continue;
         *d = (struct ledger_deletion){e, e->base_offset + place, sim_now_us(p->log->ledger->sim)};
     }
 }

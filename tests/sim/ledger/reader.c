@@ -10,7 +10,7 @@
 #define RETRY_MS 100
 #define FETCH_BYTES (1 << 20)
 #define FETCH_WAIT_MS 500 /* For records from the bucket. */
-#define EMPTY_RESPONSES_MAX 20
+#define STUCK_MAX_MS 10000
 #define READ_ALL_MAX_MS 120000u
 #define STEP_MS 20u
 
@@ -20,7 +20,7 @@ struct reader_client {
     int64_t end;      /* Of the pass; -1: not known yet. */
     bool has_start;   /* The position is not below the log start offset. */
     bool is_unstable; /* It has reached the last stable offset, and reads on. */
-    uint32_t empty_count;
+    uint64_t advanced_ms;
     bool reads_all;
     bool is_waiting;
     uint64_t next_ms;
@@ -75,7 +75,7 @@ static bool begin(struct reader_client *r)
     r->pass = pass_begin(log, p->leader, p->leader_epoch, r->reads_all);
     r->end = -1;
     r->has_start = r->is_unstable = false;
-    r->empty_count = 0;
+    r->advanced_ms = env_now_ms(r->c.env);
     return true;
 }
 
@@ -136,17 +136,20 @@ static int16_t on_start(struct reader_client *r, const struct list_offsets_respo
     return KAFKA_NONE;
 }
 
-static void read_batches(struct reader_client *r, const struct fetch_response_partition *p)
+static int16_t read_batches(struct reader_client *r, const struct fetch_response_partition *p)
 {
     struct txn_filter filter;
     struct slice rest = slice_of(p->records.data, p->records.size_bytes), batch;
     struct record_batch_header header;
     txn_filter_init(&filter, p);
     while (kafka_batch_next(&rest, &batch, &header)) {
+        if (r->c.cluster->has_corrupt && kafka_batch_check_crc(batch) != BATCH_OK)
+            return KAFKA_CORRUPT_MESSAGE; /* As a consumer does. */
         bool delivers = txn_filter_delivers(&filter, batch, &header);
         enum pass_delivery delivery = delivers ? PASS_DELIVERED : PASS_FILTERED;
         pass_batch(&r->pass, batch, &header, r->is_unstable ? PASS_UNFILTERED : delivery);
     }
+    return KAFKA_NONE;
 }
 
 static int16_t on_fetched(struct reader_client *r, const struct fetch_response *m)
@@ -159,7 +162,10 @@ static int16_t on_fetched(struct reader_client *r, const struct fetch_response *
 
     int64_t before = r->pass.position;
     if (r->end < 0) r->end = r->pass.is_final ? p->high_watermark : p->last_stable_offset;
-    read_batches(r, p);
+    int16_t error = read_batches(r, p);
+    if (error != KAFKA_NONE) return error;
+
+    if (r->pass.position > before) r->advanced_ms = env_now_ms(r->c.env);
     if (r->pass.position >= r->end) {
         pass_end(&r->pass);
         r->pass.log = NULL;
@@ -169,7 +175,7 @@ static int16_t on_fetched(struct reader_client *r, const struct fetch_response *
         r->is_unstable = true;
         struct ledger_log *log = r->pass.log;
         log->ledger->counts.hanging_partitions += log->final_passes == 0 && !log->is_mirrored;
-    } else if (r->pass.position == before && ++r->empty_count > EMPTY_RESPONSES_MAX) {
+    } else if (env_now_ms(r->c.env) - r->advanced_ms > STUCK_MAX_MS) {
         return KAFKA_REQUEST_TIMED_OUT;
     }
     return KAFKA_NONE;

@@ -1,5 +1,7 @@
 #include "tests/sim/oracles/compaction_check.h"
 
+#include "tests/sim/oracles/true_time.h"
+
 bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset)
 {
     const struct committed_batch *b = history_find(t->history, part, offset);
@@ -46,4 +48,28 @@ void compaction_check(struct txn_history *t, uint32_t part, int64_t from, struct
         if (from == record.offset) from++;
     }
     for (; from <= batch_last_offset(&cursor.header); from++) check_absent(t, part, from, who);
+}
+
+/* As in Kafka, a batch that compaction has removed does not count for the age of its segment. */
+static bool may_be_compacted(struct txn_history *t, uint32_t part, const struct committed_batch *b)
+{
+    if (!t->history->parts[part].is_compacted) return false;
+
+    for (int64_t offset = b->base_offset; offset <= b->last_offset; offset++) {
+        if (!compaction_may_lack(t, part, offset)) return false;
+    }
+    return true;
+}
+
+bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start, int64_t retention_ms)
+{
+    const struct history *h = t->history;
+    const struct part_info *log = &h->parts[part];
+    for (uint32_t i = 0; i < log->batch_count && log->batches[i].base_offset < start; i++) {
+        const struct committed_batch *b = &log->batches[i];
+        if (b->last_offset < log->delete_before) continue;
+        if (true_time_is_past(h->cluster, b->timestamp_ms + retention_ms)) continue;
+        if (!may_be_compacted(t, part, b)) return false;
+    }
+    return true;
 }

@@ -16,4 +16,8 @@ void compaction_check(struct txn_history *t, uint32_t part, int64_t from, struct
 /* True if a reader may find no record of a producer at this offset of any partition. */
 bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset);
 
+/* True if the retention by time allows this log start offset. */
+bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start,
+                          int64_t retention_ms);
+
 #endif

@@ -9,10 +9,10 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/mirror/mirror_history.h"
+#include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/oracles/idle_partitions.h"
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/oracles/oracles_meta.h"
-#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/share/share_outcomes.h"
 #include "tests/sim/tiered/bucket_check.h"
 
@@ -233,7 +233,7 @@ static void accept_retention(struct oracles *o, struct cluster_node *n, uint32_t
     struct topic_limits limits =
         cluster_options_limits(&o->cluster->options, o->history->topics[log->topic].name);
     bool is_by_time = limits.bytes == 0 && !log->copy.is_mirrored;
-    if (is_by_time && !true_time_expires_records(&o->txns, part, start, limits.ms)) {
+    if (is_by_time && !retention_may_expire(&o->txns, part, start, limits.ms)) {
         sim_violation(o->cluster->sim, "[early] %s has deleted %s below %lld before retention.ms",
                       sim_node_name(n->node), history_part_name(o->history, part),
                       (long long)start);

@@ -3,7 +3,7 @@
 #ifndef TESTS_SIM_ORACLES_TRUE_TIME_H
 #define TESTS_SIM_ORACLES_TRUE_TIME_H
 
-#include "tests/sim/oracles/txn_history.h"
+#include "tests/sim/cluster/cluster.h"
 
 /* Converts a time that any host's clock has given. The result has only that host's skew. */
 int64_t true_time_of(const struct cluster *c, int64_t wall_ms);
@@ -16,9 +16,5 @@ bool true_time_has_passed(const struct cluster *c, uint64_t since_us, uint64_t p
 
 /* True if offsets that were in use at `since_us` may have expired. */
 bool true_time_expires_offsets(const struct cluster *c, uint64_t since_us);
-
-/* True if the retention by time allows this log start offset. */
-bool true_time_expires_records(struct txn_history *t, uint32_t part, int64_t start,
-                               int64_t retention_ms);
 
 #endif

@@ -287,12 +287,15 @@ static bool may_expire(const struct restore_client *r)
 
 static bool send_fetch(struct restore_client *r, const struct meta_topic *topic)
 {
-    r->number = (uint32_t)prng_range(&r->c.prng, 0, r->count - 1);
+    /* In a tiny cache, a chunk that it leaves half read delays the next partition by a second. */
+    if (!r->is_source_removed || r->parts[r->number].is_done)
+        r->number = (uint32_t)prng_range(&r->c.prng, 0, r->count - 1);
     struct restored *p = &r->parts[r->number];
     int32_t leader = topic->partitions[r->number].leader;
     const struct meta_tier *tier = topic->partitions[r->number].tier;
     if (may_expire(r) && tier != NULL && tier->start > p->tier.start) p->tier.start = tier->start;
     if (p->position < p->tier.start) p->position = p->tier.start;
+    if (p->tier.end <= p->tier.start) p->unended_count = 0; /* Their records have expired. */
     p->is_done |= p->tier.end <= p->tier.start;
     if (p->is_done || leader == META_NOBODY) return false;
 

@@ -5,7 +5,6 @@
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/tier.h"
 #include "tests/sim/oracles/compaction_check.h"
-#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/world/grown.h"
 
 #define RECORD_MAX_BYTES 220 /* With the header of its batch. */
@@ -64,7 +63,7 @@ static bool is_past_retention(struct tier_history *t, uint32_t part, int64_t sta
     const struct history *h = t->history;
     struct topic_limits limits =
         cluster_options_limits(&h->cluster->options, h->topics[h->parts[part].topic].name);
-    if (limits.ms > 0 && true_time_expires_records(t->txns, part, start, limits.ms)) return true;
+    if (limits.ms > 0 && retention_may_expire(t->txns, part, start, limits.ms)) return true;
     if (limits.bytes == 0) return false;
 
     uint64_t above = (uint64_t)tier_history_part(t, part)->uncommitted_max * RECORD_MAX_BYTES;
@@ -136,6 +135,9 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
     const struct history *h = t->history;
     const struct part_info *log = &h->parts[part];
     if (log->is_compacted || tier_history_part(t, part)->unclean_leader != 0) return;
+    /* It asks the leader for them before it appends anything. */
+    bool is_empty = journal_start(p->journal) == journal_assigned(p->journal);
+    if (p->follow.lacks_producers && is_empty && p->replica.role != REPLICA_LEADER) return;
 
     int64_t ids[PRODUCERS_CHECKED];
     uint32_t count = 0;
