@@ -13,6 +13,8 @@
 #include "tests/sim/share/share_clients.h"
 
 #define HALT_GRACE_US 5000000u /* The longest delay until a node notices a disk error. */
+#define TURNS_MAX 10000000u    /* The costliest runs take a tenth of this, */
+#define IDLE_TURNS_PER_MS 10u  /* apart from their idle time. */
 
 static struct run *current; /* For run_report_crash(). */
 
@@ -24,9 +26,21 @@ static struct run *run_of(struct run *first, const struct sim_node *node)
     return peer != NULL && cluster_node_of(&peer->cluster, node) != NULL ? peer : first;
 }
 
+/* Every phase has a limit in simulated time, but a busy node can make that very long. */
+static void check_busy(const struct run *first, const struct sim_node *node)
+{
+    struct sim *sim = first->cluster.sim;
+    uint64_t max = TURNS_MAX + (uint64_t)first->cluster.options.absence.idle_ms * IDLE_TURNS_PER_MS;
+    if (sim_counts(sim)->turns <= max) return;
+
+    sim_violation(sim, "[busy] the run takes more than %llu turns; the last one is of %s",
+                  (unsigned long long)max, sim_node_name(node));
+}
+
 static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
 {
     struct run *r = run_of(arg, node);
+    check_busy(arg, node);
     oracles_after_turn(&r->oracles, node, actor);
     ledger_after_turn(&r->cluster, node, actor);
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
@@ -83,6 +97,7 @@ static struct run_result result_of(struct run *r)
         .access = r->oracles.access.counts,
         .share = r->oracles.share.counts,
         .tiers = r->oracles.tiers.counts,
+        .absences = r->absences.counts,
         .ledger = ledger_counts(&r->cluster),
         .mistakes = mistakes_counts(r->mistakes),
         .store = r->cluster.s3.counts,

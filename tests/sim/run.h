@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/faults/absences_state.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/mistakes/mistakes.h"
@@ -38,6 +39,7 @@ struct run_result {
     struct share_counts share;
     struct tier_counts tiers;
     struct mirror_counts mirror;
+    struct absence_counts absences;
     struct ledger_counts ledger;
     struct mistake_counts mistakes;
     struct sim_s3_counts store;

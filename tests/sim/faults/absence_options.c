@@ -42,6 +42,7 @@ static void shorten_timers(struct cluster_options *o, struct prng *p)
     o->delete_retention_ms = draw(p, 500, 3000);
     add_default(&b->node, "log.roll.ms", draw(p, 1500, 5000));
     add_default(&b->node, "log.segment.delete.delay.ms", draw(p, 1000, 5000));
+    add_default(&b->node, "balancer.user.hold.ms", 10000);
 }
 
 /* The first topic mostly has a retention, and the last one is mostly compacted. */

@@ -150,7 +150,7 @@ static void begin_absence(void *absence)
     struct absence *one = absence;
     struct absences *a = one->all;
     if (maybe_remove(a, one->kind)) {
-        one->count++;
+        a->counts.kinds[one->kind]++;
     } else if (now_us(a) + RETRY_US <= one->latest_us) {
         call_in(a, RETRY_US, begin_absence, one);
     }
@@ -176,6 +176,7 @@ static void begin_idle_time(void *absences)
 {
     struct absences *a = absences;
     a->run->cluster.clients_away_until_us = now_us(a) + a->idle_us;
+    a->counts.idle_times++;
     a->could_resume = a->run->nemesis.may_resume;
     a->run->nemesis.is_over = a->run->nemesis.may_resume = true;
     call_in(a, a->idle_us, end_idle_time, a);
@@ -216,7 +217,7 @@ static void set_clock(struct absences *a, bool is_ahead)
     int64_t ms = a->run->cluster.options.absence.clock_ahead_ms;
     sim_node_wall_jump(a->clock_node->node, is_ahead ? ms : -ms);
     a->is_clock_ahead = is_ahead;
-    a->clock_count += is_ahead;
+    a->counts.clock_jumps += is_ahead;
 }
 
 /* The clock jumps while the process runs, or while it is down. */
@@ -240,6 +241,8 @@ static void switch_clock(void *absences)
 static void check(void *absences)
 {
     struct absences *a = absences;
+    if (a->run->cluster.is_past_guarantees) return;
+
     expiry_check(&a->expiry, &a->run->oracles);
     bool is_idle = now_us(a) < a->run->cluster.clients_away_until_us;
     call_in(a, is_idle ? 20 * CHECK_US : CHECK_US, check, a);
@@ -293,16 +296,11 @@ void absences_print(const struct absences *a, FILE *to)
     if (a->run == NULL) return;
 
     const struct absence_options *o = &a->run->cluster.options.absence;
-    (void)fprintf(to, "absences of %u ms, and %u ms idle:", o->length_ms, o->idle_ms);
-#define X(name) \
-    (void)fprintf(to, " %s %llu", #name, (unsigned long long)a->kinds[ABSENCE_##name].count);
-    ABSENCE_KINDS(X)
-#undef X
-    (void)fprintf(to, "\n");
+    (void)fprintf(to, "absences of %u ms, and %u ms idle\n", o->length_ms, o->idle_ms);
     if (a->clock_node == NULL) return;
     (void)fprintf(to, "the clock of %s was %lld ms ahead %llu times\n",
                   sim_node_name(a->clock_node->node), (long long)o->clock_ahead_ms,
-                  (unsigned long long)a->clock_count);
+                  (unsigned long long)a->counts.clock_jumps);
 }
 
 void absences_close(struct absences *a)

@@ -18,6 +18,12 @@ enum absence_kind {
         ABSENCE_KIND_COUNT
 };
 
+struct absence_counts {
+    uint64_t kinds[ABSENCE_KIND_COUNT]; /* Absences that have begun. */
+    uint64_t clock_jumps;
+    uint64_t idle_times;
+};
+
 struct absences;
 
 /* The absence of one kind in the current round. */
@@ -25,7 +31,6 @@ struct absence {
     struct absences *all;
     enum absence_kind kind;
     uint64_t latest_us; /* If its node has another fault until then, it does not begin. */
-    uint64_t count;     /* Of all rounds. */
 };
 
 struct absences {
@@ -41,7 +46,7 @@ struct absences {
     struct expiry expiry;
     struct cluster_node *clock_node; /* The only one whose clock is ever ahead; or NULL. */
     bool is_clock_ahead;
-    uint64_t clock_count;
+    struct absence_counts counts;
 };
 
 #endif

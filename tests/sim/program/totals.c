@@ -1,6 +1,7 @@
 #include "tests/sim/program/totals.h"
 
 #include <stddef.h>
+#include <string.h>
 
 #include "common/base/check.h"
 
@@ -34,9 +35,23 @@ static const struct line LINES[] = {
     {"tiers",        "tiered",       COUNTERS(tiers, TIER_COUNTS(NAME))},
     {"store",        "tiered",       COUNTERS(store, SIM_S3_COUNTS(NAME))},
     {"mirror",       "mirror",       COUNTERS(mirror, MIRROR_COUNTS(NAME))},
+    {"absences",     "absences",     COUNTERS(absences, ABSENCE_KINDS(NAME) "clock_jumps",
+                                              "idle_times")},
     {"ledger",       NULL,           COUNTERS(ledger, LEDGER_COUNTS(NAME)), .may_be_zero = true},
     {"mistakes",     "mistakes",     COUNTERS(mistakes, MISTAKE_COUNTS(NAME))},
     {"world",        NULL,           COUNTERS(world, SIM_COUNTS(NAME)), .may_be_zero = true},
+};
+
+/* Counters that need another feature than their line. */
+static const struct {
+    const char *name;
+    const char *feature;
+} NEEDS[] = {
+    {"unmount", "operator"},    {"wrong_dir", "operator"},   {"old_disk", "operator"},
+    {"rm_stopped", "operator"}, {"rm_running", "operator"},  {"foreign_dir", "operator"},
+    {"swap_dirs", "operator"},  {"fill_target", "operator"}, {"wrong_key", "operator"},
+    {"wrong_key", "tiered"},    {"bucket", "tiered"},        {"member", "classic"},
+    {"share_member", "share"},  {"txn_producer", "transactions"},
 };
 /* clang-format on */
 
@@ -106,6 +121,15 @@ static bool has_occurred(const char *title, const char *name, uint64_t count, FI
     return count > 0;
 }
 
+static bool may_occur(const char *name, struct feature_choice choice)
+{
+    for (size_t i = 0; i < sizeof NEEDS / sizeof NEEDS[0]; i++) {
+        if (strcmp(NEEDS[i].name, name) == 0 && !features_may_have(choice, NEEDS[i].feature))
+            return false;
+    }
+    return true;
+}
+
 bool totals_have_all(const struct run_result *sum, struct feature_choice choice, FILE *to)
 {
     bool has_all = has_occurred("clients", "follower_reads", sum->follower_reads, to);
@@ -115,8 +139,10 @@ bool totals_have_all(const struct run_result *sum, struct feature_choice choice,
     for (const struct line *line = LINES; line < LINES_END; line++) {
         if (line->may_be_zero) continue;
         if (line->feature != NULL && !features_may_have(choice, line->feature)) continue;
-        for (size_t i = 0; i < line->count; i++)
+        for (size_t i = 0; i < line->count; i++) {
+            if (!may_occur(line->names[i], choice)) continue;
             has_all &= has_occurred(line->title, line->names[i], counters_of(sum, line)[i], to);
+        }
     }
     return has_all;
 }
