@@ -97,12 +97,13 @@ int snapshots_remove_up_to(struct fs *fs, const char *dir, int64_t offset)
 }
 
 static bool restore(struct fs *fs, const char *dir, const struct observer *o, int64_t offset,
-                    struct restore_target *target)
+                    struct restore_target *target, bool *has_io_error)
 {
     struct path path = files_segment(dir, offset, EXTENSION);
     uint8_t *bytes = NULL;
     size_t size = 0;
     int rc = fs_read_file(fs, path.text, SNAPSHOT_BYTES_MAX, &bytes, &size);
+    *has_io_error |= rc == -ERR_IO;
     enum observer_restored result =
         rc == 0 ? observer_restore(o, slice_of(bytes, size), offset, target) : OBSERVER_CORRUPT;
     free(bytes);
@@ -111,21 +112,30 @@ static bool restore(struct fs *fs, const char *dir, const struct observer *o, in
     return result == OBSERVER_RESTORED;
 }
 
-int64_t snapshots_restore(struct fs *fs, const char *dir, const struct observer *o,
-                          int64_t end_offset, struct restore_target *target)
+static int64_t restore_newest(struct fs *fs, const char *dir, const struct observer *o,
+                              int64_t end_offset, struct restore_target *target, bool *has_io_error)
 {
     CHECK(observer_is_saved(o));
     struct bases all = {0};
     int64_t found = -1;
     /* If the directory cannot be listed, the whole log is scanned again. */
-    if (snapshots_list(fs, dir, &all) < 0) all.count = 0;
+    *has_io_error = snapshots_list(fs, dir, &all) < 0;
+    if (*has_io_error) all.count = 0;
     for (uint32_t i = all.count; found < 0 && i > 0; i--) {
         int64_t offset = all.items[i - 1];
-        if (offset <= end_offset && restore(fs, dir, o, offset, target)) found = offset;
+        if (offset <= end_offset && restore(fs, dir, o, offset, target, has_io_error))
+            found = offset;
     }
     bases_close(&all);
     if (found < 0) CHECK(observer_restore(o, (struct slice){0}, -1, target) == OBSERVER_RESTORED);
     return found;
+}
+
+int64_t snapshots_restore(struct fs *fs, const char *dir, const struct observer *o,
+                          int64_t end_offset, struct restore_target *target)
+{
+    bool has_io_error;
+    return restore_newest(fs, dir, o, end_offset, target, &has_io_error);
 }
 
 /* Observes the batches in [from, until) of a segment that ends at `end`. */
@@ -191,7 +201,11 @@ int snapshots_observe_until(struct fs *fs, const char *dir, const struct observe
     CHECK(count > 0);
 
     struct restore_target target = {.log_base = logs[0].base, .is_read_only = true};
-    int64_t from = *restored = snapshots_restore(fs, dir, o, offset, &target);
+    bool has_io_error;
+    int64_t from = *restored = restore_newest(fs, dir, o, offset, &target, &has_io_error);
+    /* Only a snapshot has the producers of the records below the first segment. */
+    if (has_io_error && from < logs[0].base) return -ERR_IO;
+
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         int64_t next = i + 1 < count ? logs[i + 1].base : offset;
