@@ -56,6 +56,7 @@ static bool is_current(const struct input_sources *from, const struct meta_parti
         int32_t id = target.ids[i];
         if (id != planned->replicas.ids[i]) return false;
         if (id_set_has(&p->isr, id) != ((planned->in_sync_mask & 1u << i) != 0)) return false;
+        if ((planned->lost_mask & 1u << i) != 0 && !id_set_has(&p->offline, id)) return false;
     }
     for (uint32_t i = 0; i < m->to.count; i++) {
         int32_t id = m->to.ids[i];
