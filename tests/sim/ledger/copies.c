@@ -255,6 +255,18 @@ static bool was_never_listed(const struct cluster *c, const struct sim_object *o
     return true;
 }
 
+/* A former leader may have uploaded the batch, and failed to commit its manifest. */
+static bool is_above_tier_end(const struct ledger_entry *e)
+{
+    const struct cluster *c = e->log->cluster;
+    const struct controller *active = cluster_active(c);
+    if (active == NULL || c->is_past_guarantees) return false;
+
+    const struct meta_partition *state =
+        meta_partition_find(controller_image(active), e->log->topic_id, e->log->number);
+    return state != NULL && state->tier != NULL && e->base_offset >= state->tier->end;
+}
+
 /* A follower truncates at a corrupt batch, and fetches the rest again. */
 static bool is_repairing(const struct cluster_node *n, const struct ledger_log *log)
 {
@@ -277,6 +289,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
 
     /* The command has asked to delete the objects, whether or not the log is synced. */
     if (s->object != NULL && asked_untier(e->log)) is_durable = false;
+    if (s->object != NULL && is_above_tier_end(e)) is_durable = false;
     if (is_repairing(s->node, e->log)) is_durable = false;
     if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
     if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
