@@ -31,6 +31,7 @@ struct ledger_entry {
     uint64_t bytes_before; /* Committed in its log. */
     uint64_t committed_us;
     int32_t leader_epoch;        /* Of the leader that had it first. */
+    int32_t batch_epoch;         /* In its header; -1: not seen yet. */
     enum ledger_outcome outcome; /* By the first marker. Without a transaction: committed. */
     int64_t marker_offset;       /* Of that marker; -1: none. */
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
