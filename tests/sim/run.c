@@ -20,6 +20,9 @@ static struct run *current; /* For run_report_crash(). */
 
 static struct run *run_of(struct run *first, const struct sim_node *node)
 {
+    for (struct run *r = first->beside; r != NULL; r = r->beside) {
+        if (cluster_node_of(&r->cluster, node) != NULL) return r;
+    }
     struct run *peer = first->peer;
     return peer != NULL && cluster_node_of(&peer->cluster, node) != NULL ? peer : first;
 }
@@ -129,9 +132,15 @@ static void close_cluster(struct run *r)
 static void run_close(struct run *r)
 {
     struct run *target = r->peer;
+    struct run *beside = r->beside;
     struct mirror_run *mirror = r->mirror;
     close_cluster(r);
     if (target != NULL) close_cluster(target);
+    while (beside != NULL) {
+        struct run *next = beside->beside;
+        close_cluster(beside);
+        beside = next;
+    }
     mirror_run_close(mirror);
     current = NULL;
 }
@@ -158,14 +167,19 @@ static void print_failure(struct run *r, const char *violation, FILE *logs, FILE
 
     failure_report_print(&of, violation, failure_report);
     command_print_last(r->cluster.sim, failure_report);
+    for (struct run *b = r->beside; b != NULL; b = b->beside) {
+        (void)fprintf(failure_report, "the cluster %s:\n", b->cluster.options.prefix);
+        of = (struct failure_report){.oracles = &b->oracles, .nemesis = &b->nemesis};
+        if (b->nemesis.cluster != NULL) failure_report_print(&of, violation, failure_report);
+    }
     if (r->peer == NULL) return;
     (void)fprintf(failure_report, "the target:\n");
     of = (struct failure_report){.oracles = &r->peer->oracles, .nemesis = &r->peer->nemesis};
     failure_report_print(&of, violation, failure_report);
 }
 
-/* Starts no node. With a `peer`, the cluster is in its world. */
-static struct run *open_cluster(const struct cluster_options *options, struct run *peer)
+/* Starts no node. The cluster is in the world of `other`, or in a new one if that is NULL. */
+static struct run *open_cluster(const struct cluster_options *options, struct run *other)
 {
     struct run *r = calloc(1, sizeof *r);
     CHECK(r != NULL);
@@ -174,15 +188,13 @@ static struct run *open_cluster(const struct cluster_options *options, struct ru
     o.world.after_turn = after_turn;
     o.world.on_down = on_down;
     if (o.delays_calls) o.world.on_request = on_request;
-    if (peer == NULL) {
+    if (other == NULL) {
         current = r;
         cluster_open(&r->cluster, &o);
     } else {
-        peer->peer = r;
-        r->peer = peer;
-        cluster_open_in(&r->cluster, &o, peer->cluster.sim);
+        cluster_open_in(&r->cluster, &o, other->cluster.sim);
     }
-    ledger_join(&r->cluster, peer == NULL ? NULL : &peer->cluster);
+    ledger_join(&r->cluster, other == NULL ? NULL : &other->cluster);
     history_init(&r->history, &r->cluster);
     oracles_open(&r->oracles, &r->cluster, &r->history);
     if (o.access_pause_ms > 0)
@@ -196,7 +208,28 @@ static struct run *run_open(const struct cluster_options *options)
     if (!options->mirror.is_on) return r;
 
     struct cluster_options target = cluster_options_target(options);
-    r->mirror = mirror_run_open(r, open_cluster(&target, r));
+    r->peer = open_cluster(&target, r);
+    r->peer->peer = r;
+    r->mirror = mirror_run_open(r, r->peer);
+    return r;
+}
+
+struct run *run_open_beside(struct run *first, const struct cluster_options *options)
+{
+    CHECK(strcmp(options->prefix, first->cluster.options.prefix) != 0);
+    CHECK(IMPLIES(options->tier.is_on, first->cluster.options.tier.is_on));
+
+    /* With tiers, it would start a server of its own. */
+    struct cluster_options without_store = *options;
+    without_store.tier.is_on = false;
+    struct run *r = open_cluster(&without_store, first);
+    r->cluster.options.tier.is_on = options->tier.is_on;
+    r->cluster.s3.endpoint = first->cluster.s3.endpoint;
+    r->cluster.is_past_guarantees = first->cluster.is_past_guarantees;
+
+    struct run *last = current;
+    while (last->beside != NULL) last = last->beside;
+    last->beside = r;
     return r;
 }
 

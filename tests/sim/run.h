@@ -53,6 +53,11 @@ struct run_print {
 
 struct run_result run_seed(const struct cluster_options *options, const struct run_print *print);
 
+/* Opens a further cluster in the world of `first`, and starts no node. The options need a `prefix`
+ * and a `salt` of their own. Its brokers use the S3 server of `first`; of its own cluster.s3, only
+ * the endpoint is set. The first run of the world owns and closes it. */
+struct run *run_open_beside(struct run *first, const struct cluster_options *options);
+
 /* Called when the code under test crashes: sets `violation` and prints the failure report. */
 void run_report_crash(char *violation, size_t size, FILE *logs, FILE *failure_report);
 

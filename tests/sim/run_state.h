@@ -17,6 +17,7 @@ struct mirror_run;
 struct run {
     struct run *peer; /* The other cluster of a run with a mirror; or NULL. */
     struct mirror_run *mirror; /* Only in the first cluster of such a run. */
+    struct run *beside;        /* The next cluster of run_open_beside(); or NULL. */
     struct cluster cluster;
     struct history history;
     struct oracles oracles;
