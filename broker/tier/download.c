@@ -165,10 +165,14 @@ static void fail(struct tier_download *d, const char *cause)
     if (now_ms < d->log_due_ms) return;
 
     d->log_due_ms = now_ms + LOG_INTERVAL_MS;
+    const char *effect = "lost records are skipped";
+    if (p->tier.committed->origin[0] == '\0')
+        effect = "the download ends and the copy is deleted, so first save its other records with "
+                 "`jackdaw restore --topic OLD=NEW --accept-loss`";
     log_burst(d->host->env, LOG_ERROR,
               "%s-%d: cannot download offset %lld, so the partition is unavailable: %s. With "
-              "remote.log.copy.disable=true, lost records are skipped",
-              p->topic, p->key.partition, (long long)d->offset, cause);
+              "remote.log.copy.disable=true, %s",
+              p->topic, p->key.partition, (long long)d->offset, cause, effect);
 }
 
 static struct buf *empty_batch(const struct partition *p, int64_t offset, int32_t epoch)

@@ -155,6 +155,29 @@ static void check_uploads(struct report *r, const json_t *tiers, const json_t *e
     json_decref(late);
 }
 
+/* A partition that waits for its download has no records to upload, and cannot be trimmed. */
+static const char *advise_on_missing(struct report *r, const json_t *p)
+{
+    const char *topic = text_in(p, "topic");
+    long long end = number_in(p, "missing_end_offset");
+    if (flag_in(p, "needs_download") && amount_in(p, "inherited_bytes") == 0)
+        return say(r,
+                   "Put the object back. Otherwise save the other records with `jackdaw restore "
+                   "--topic OLD=NEW --accept-loss`, and then end the download and delete the copy "
+                   "with `jackdaw configs set topic %s%s remote.log.copy.disable=true`",
+                   operand_prefix(topic), topic);
+    if (flag_in(p, "needs_download"))
+        return say(r,
+                   "Put the object back, or skip the lost records with `jackdaw configs set topic "
+                   "%s%s remote.log.copy.disable=true`",
+                   operand_prefix(topic), topic);
+    return say(r,
+               "The leader uploads them again if it has them. Otherwise put the object back, or "
+               "delete all records below offset %lld with `jackdaw topics trim --before-offset "
+               "%lld %s%s/%lld`",
+               end, end, operand_prefix(topic), topic, number_in(p, "partition"));
+}
+
 static void check_objects(struct report *r, const json_t *tiers)
 {
     json_t *rows = json_array();
@@ -163,17 +186,15 @@ static void check_objects(struct report *r, const json_t *tiers)
     }
     const json_t *first = json_array_get(rows, 0);
     if (first != NULL)
-        report_finding(
-            r, DOCTOR_MISSING_OBJECT, say_partitions(r, rows),
-            say(r, "the bucket lacks %s of %s-%lld: %s",
-                say_count(r, amount_in(first, "missing_offsets"), "offset"),
-                text_in(first, "topic"), number_in(first, "partition"),
-                text_in(first, "missing_cause")),
-            say(r,
-                "The leader uploads them again if it has them. Otherwise put the object back, or "
-                "delete all records below offset %lld with `jackdaw topics trim`; see " MANUAL
-                "#missing-objects. Check that no lifecycle rule expires objects.",
-                number_in(first, "missing_end_offset")));
+        report_finding(r, DOCTOR_MISSING_OBJECT, say_partitions(r, rows),
+                       say(r, "the bucket lacks %s of %s-%lld: %s",
+                           say_count(r, amount_in(first, "missing_offsets"), "offset"),
+                           text_in(first, "topic"), number_in(first, "partition"),
+                           text_in(first, "missing_cause")),
+                       say(r,
+                           "%s; see " MANUAL
+                           "#missing-objects. Check that no lifecycle rule expires objects.",
+                           advise_on_missing(r, first)));
     json_decref(rows);
     if (amount_in(tiers, "unverified_count") > 0)
         report_note(r, say(r,

@@ -177,6 +177,13 @@ static int load_candidate(struct restore *r, struct candidate *c)
     char *prefix = format_text("%stopics/", c->dir.text);
     int status = source_directories(r, prefix, &c->topic_dirs);
     free(prefix);
+    if (!c->is_loaded && c->skipped != NULL && rc != -ERR_UNSUPPORTED &&
+        r->options.backup == NULL) {
+        /* No backup is intact, which is as if there were none. */
+        backup_close(&c->backup);
+        c->name = (struct backup_name){0};
+        c->names.count = 0;
+    }
     c->is_loaded |= c->names.count == 0 && c->topic_dirs.count > 0 && r->options.backup == NULL;
     return status;
 }
@@ -365,12 +372,18 @@ static bool has_own_topics(const struct target *target, const struct candidate *
 
 static int take(struct restore *r, struct candidate *c)
 {
+    if (c->names.count == 0 && c->skipped != NULL && !r->options.accept_loss)
+        return fail("restore: %s, and no other backup is intact; with --accept-loss, the topics "
+                    "are restored without their settings, and without ACLs, users and quotas",
+                    c->skipped);
     if (c->names.count == 0 && !r->options.accept_loss)
         return fail("restore: %.39s has never saved its metadata; with --accept-loss, its topics "
                     "are restored without their settings, and without ACLs, users and quotas",
                     c->dir.text);
 
-    if (c->skipped != NULL) restore_warn(r, "%s; an older backup is used", c->skipped);
+    if (c->skipped != NULL && c->names.count == 0) restore_note_stale(r, "all backups are corrupt");
+    if (c->skipped != NULL && c->names.count > 0)
+        restore_warn(r, "%s; an older backup is used", c->skipped);
     if (c->names.count == 0) restore_note_stale(r, "the source has never written one");
     if (c->names.count > 0 && c->names.items[0].index > c->name.index)
         restore_note_stale(r, "the source has written a later one");
@@ -393,7 +406,10 @@ static int choose(struct restore *r, struct candidates *all)
     for (size_t i = 0; i < all->count; i++) by_objects &= !may_be_source(r, &all->items[i], false);
     for (struct candidate *c = all->items; c < all->items + all->count; c++) {
         /* It may be the one that is meant. */
-        if (!c->is_loaded && c->skipped != NULL) return fail("restore: %s", c->skipped);
+        bool is_unknown = !c->is_loaded || (c->names.count == 0 && r->options.cluster == NULL);
+        if (is_unknown && c->skipped != NULL)
+            return fail("restore: %s%s", c->skipped,
+                        c->is_loaded ? "; choose the source with --cluster" : "");
         if (!may_be_source(r, c, by_objects)) continue;
         if (chosen != NULL)
             return fail("restore: %s has several clusters, such as %.39s and %.39s; choose one "

@@ -112,8 +112,8 @@ static enum remote_result on_gap(struct locator *l, int64_t offset)
     return fail(l->partition, offset, "the bucket has no object with it");
 }
 
-/* `item` is NULL if it was not requested. */
-static enum remote_result use(struct locator *l, struct item *item)
+/* `item` is NULL if it was not requested. The records below `end` need it. */
+static enum remote_result use(struct locator *l, struct item *item, int64_t end)
 {
     const struct partition *p = l->partition;
     if (item == NULL) return REMOTE_WAIT;
@@ -124,9 +124,14 @@ static enum remote_result use(struct locator *l, struct item *item)
     if (item->is_reported || item->state == ITEM_LOADING) return REMOTE_FAILED;
 
     item->is_reported = true;
+    char advice[96] = "";
     if (item->error != -ERR_DENIED) p->host->tier.counters.corrupt_reads++;
-    log_burst(p->host->env, LOG_ERROR, "%s-%d: records cannot be read from the bucket: %s",
-              p->topic, p->key.partition, item->call.cause);
+    if (item->error == -ERR_ABSENT || item->error == -ERR_CORRUPT)
+        (void)snprintf(advice, sizeof advice,
+                       ". Put the object back, or delete the records below offset %lld",
+                       (long long)end);
+    log_burst(p->host->env, LOG_ERROR, "%s-%d: records cannot be read from the bucket: %s%s",
+              p->topic, p->key.partition, item->call.cause, advice);
     return REMOTE_FAILED;
 }
 
@@ -149,7 +154,7 @@ enum remote_result locate_manifest(struct locator *l, int64_t offset)
         item = add_manifest(l);
     }
     l->manifest = item;
-    enum remote_result result = use(l, item);
+    enum remote_result result = use(l, item, p->tier.committed->end);
     if (result != REMOTE_OK) l->manifest = NULL;
     return result;
 }
@@ -176,7 +181,7 @@ static enum remote_result locate_page(struct locator *l, const struct object_ent
         item_set_page(item, l->list, entry);
         item = add(l, item);
     }
-    enum remote_result result = use(l, item);
+    enum remote_result result = use(l, item, entry->end_offset);
     if (result == REMOTE_OK) l->list = &item->manifest;
     return result;
 }
@@ -224,7 +229,7 @@ static enum remote_result locate_index(struct locator *l)
     struct item_name name = name_of(l, ITEM_INDEX, l->entry);
     struct item *item = find(l, &name);
     if (item == NULL && l->mode != LOCATE_CACHED) item = add(l, new_of_object(l, &name, 1));
-    enum remote_result result = use(l, item);
+    enum remote_result result = use(l, item, l->entry->end_offset);
     if (result == REMOTE_OK) l->index = &item->index;
     return result;
 }
@@ -285,7 +290,7 @@ enum remote_result locate_chunk(struct locator *l, uint64_t size, struct item **
     *out = find(l, &name);
     if (*out == NULL && l->mode != LOCATE_CACHED)
         *out = add(l, new_of_object(l, &name, count_blocks(l, name, size)));
-    return use(l, *out);
+    return use(l, *out, l->block->end_offset);
 }
 
 enum remote_result locate_search(struct locator *l, int64_t offset, int64_t timestamp_ms,
@@ -304,7 +309,7 @@ enum remote_result locate_search(struct locator *l, int64_t offset, int64_t time
             time_search_of(offset, INT64_MAX, l->partition->host->options->memory.stored_max_bytes);
         item = add(l, item);
     }
-    enum remote_result result = use(l, item);
+    enum remote_result result = use(l, item, l->block->end_offset);
     if (result == REMOTE_OK) *out = item->search;
     return result;
 }

@@ -365,6 +365,14 @@ bool reconcile_is_done(const struct tier_upload *u)
            (u->reconcile.is_done && u->reconcile.takeover == p->tier.takeover);
 }
 
+/* A takeover shows another cluster also to a leader that has never reached the store. */
+static bool knows_other_cluster(const struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    return tier_bucket_is_behind(p->host) ||
+           (p->tier.takeover > 0 && t != NULL && t->manifest_size > 0);
+}
+
 /* Rule 2. Many partitions take long, so the time counts from the last search of any. */
 static void limit_wait(struct tier_upload *u, struct reconcile_step *out)
 {
@@ -376,7 +384,7 @@ static void limit_wait(struct tier_upload *u, struct reconcile_step *out)
     uint64_t due_ms = (searched_ms > x->began_ms ? searched_ms : x->began_ms) + PATIENCE_MS;
     if (due_ms > now_of(u)) {
         if (due_ms < out->due_ms) out->due_ms = due_ms;
-    } else if (x->has_found_later || tier_bucket_is_behind(p->host)) {
+    } else if (x->has_found_later || knows_other_cluster(p)) {
         set_access(p, TIER_ACCESS_READ);
     } else {
         log_burst(p->host->env, LOG_WARN,
@@ -424,11 +432,15 @@ static void await_restore(struct tier_upload *u, struct reconcile_step *out)
         u->needs_manifest = u->reconcile.is_done = true;
         return;
     }
+    /* The endpoint and the credentials of S3 are in the broker's properties. */
+    const char *url = store_url(p->host->options->tier.store);
+    bool is_s3 = strncmp(url, "s3:", 3) == 0;
     (void)snprintf(out->fault, sizeof out->fault,
                    "the bucket has other records up to offset %lld, from before the %s. Save "
-                   "them with `jackdaw restore --from %.100s --cluster %s --topic %.100s=NEW`",
+                   "them with `jackdaw restore %s %.100s --cluster %s --topic %.100s=NEW`",
                    (long long)newer->end - 1, p->tier.takeover < 0 ? "recovery" : "takeover",
-                   store_url(p->host->options->tier.store), p->host->image->cluster_id, p->topic);
+                   is_s3 ? "--config" : "--from", is_s3 ? "broker.properties" : url,
+                   p->host->image->cluster_id, p->topic);
 }
 
 static void download_copy(struct tier_upload *u)

@@ -12,7 +12,8 @@
  *
  *   (1) While the bucket has records beyond the log, the partition accepts no writes.
  *   (2) If the store does not respond for some seconds, it accepts them, unless another cluster is
- *       known to own the directory. An adoption then keeps these records beside the log.
+ *       known to own the directory, or to have owned it before a takeover. An adoption then keeps
+ *       these records beside the log.
  *   (3) Nothing is uploaded before the end, because a new manifest makes all others garbage.
  *   (4) After a takeover, records of the other cluster that cannot be adopted stay in the bucket
  *       until they are restored as another topic.

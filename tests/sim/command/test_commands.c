@@ -425,3 +425,24 @@ Test(commands, a_topic_and_a_cluster_are_restored)
     WAIT(end_of(&other, "data") == 30 && end_of(&other, "old") == 30);
     close_all();
 }
+
+Test(commands, a_cluster_is_restored_although_all_its_backups_are_corrupt)
+{
+    open_with(upload_rig_options(1));
+    RUN("configs set topic data remote.storage.enable=true remote.upload.interval.ms=200");
+    WAIT(state()->tier != NULL && state()->tier->end == 5);
+    cluster_rig_run_ms(&rig, 5000);
+    kill_broker(1);
+    const struct sim_bucket *b = &rig.cluster.s3.bucket;
+    for (uint32_t i = 0; i < b->count; i++) {
+        if (strstr(b->objects[i]->key, "/backups/") != NULL) b->objects[i]->damage = DAMAGE_FLIPPED;
+    }
+    char id[64];
+    (void)snprintf(id, sizeof id, "%s", image_of(&rig.cluster)->cluster_id);
+    open_other(upload_rig_options(1));
+    EXPECT(1, command_run(&other, "restore --config broker.properties --cluster %s", id));
+    SAYS("no other backup is intact; with --accept-loss");
+    RUN_OTHER("restore --config broker.properties --cluster %s --accept-loss", id);
+    WAIT(end_of(&other, "data") == 5);
+    close_all();
+}

@@ -638,6 +638,21 @@ static void take_over(void)
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
 }
 
+Test(recoveries, after_a_takeover_writes_wait_for_the_store)
+{
+    open_behind_the_bucket(1);
+    s3->outage = OUTAGE_DENIES;
+    restart_brokers(reboot);
+    take_over();
+    restart_brokers(sim_node_kill);
+    cluster_rig_run_ms(r, 10000);
+    cr_expect_neq(try_to_write(), KAFKA_NONE);
+
+    s3->outage = OUTAGE_NONE;
+    AWAIT(has_leader() && try_to_write() == KAFKA_NONE);
+    cr_expect_eq(journal_assigned(first()->journal), 101);
+}
+
 /* The log of partition 0 has this many records, and the bucket has 11 of another cluster. */
 static uint32_t take_over_copy(int record_count, bool is_internal)
 {
