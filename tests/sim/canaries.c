@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tests/sim/faults/operator_faults.h"
+#include "tests/sim/mistakes/mistakes.h"
 
 #define DISK_PAUSE_MS 1000
 #define DISK_SCRUB_MS 30000 /* Slow, so that recovery finds some of the corruption first. */
@@ -159,18 +160,40 @@ static void set_share_clock(struct cluster_options *options)
     options->absence.clock_ahead_ms = CLOCK_AHEAD_MS;
 }
 
+static void set_bucket_scenario(enum canary_scenario scenario, struct cluster_options *options)
+{
+    static const enum mistake_kind KINDS[] = {MISTAKE_hasty_copy, MISTAKE_old_files,
+                                              MISTAKE_lost_objects, MISTAKE_lost_logs};
+    if (scenario == SCENARIO_LOST_LOGS) { /* Producers keep their IDs. */
+        options->broker.transactions.epoch_max = INT16_MAX - 1;
+        options->broker.transactions.id_expiry_ms = 86400000;
+        options->mistake_count = 1;
+        options->power = POWER_ANY;
+        options->broker.tier.read_bytes = 100000;
+        options->tier.upload_interval_ms = 300;
+        options->tier.converges_in_outage = false;
+        options->topic_count = options->partition_count[0] = 1;
+        options->topic_compacts[0] = false;
+        options->tier.untiered_topics = options->tier.switch_pause_ms = 0;
+        options->broker.memory.limits[MEMORY_REMOTE_CACHE] = 64 << 20;
+    }
+    options->mistake_kinds = UINT64_C(1) << KINDS[scenario - SCENARIO_HASTY_COPY];
+}
+
 static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     cluster_options_no_faults(options);
-    if (scenario == SCENARIO_MISTAKES_TRANSACTIONS) cluster_options_transactions(options);
+    if (scenario == SCENARIO_MISTAKES_TRANSACTIONS || scenario == SCENARIO_LOST_LOGS)
+        cluster_options_transactions(options);
     for (uint32_t i = 0; i < options->topic_count && scenario == SCENARIO_MISTAKES_ONE_REPLICA; i++)
         options->replication_factor[i] = options->topic_min_isr[i] = 1;
-    if (scenario == SCENARIO_MISTAKES_TIERED) {
+    if (scenario >= SCENARIO_MISTAKES_TIERED) {
         cluster_options_tiered(options);
         options->tier.faults.delay_max_ms = 300; /* Mistakes hit uploads in flight. */
         options->tier.restores = options->tier.elects_unclean = false;
     }
     cluster_options_mistakes(options);
+    if (scenario >= SCENARIO_HASTY_COPY) set_bucket_scenario(scenario, options);
     options->duration_ms = MISTAKES_DURATION_MS;
     options->acked_min = 0;
 }
@@ -238,6 +261,6 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
     }
     if (scenario == SCENARIO_ABSENCES || scenario == SCENARIO_TIERED_ABSENCES)
         cluster_options_absences(options);
-    if (scenario >= SCENARIO_MISTAKES && scenario <= SCENARIO_MISTAKES_TIERED)
+    if (scenario >= SCENARIO_MISTAKES && scenario <= SCENARIO_LOST_LOGS)
         set_mistakes_scenario(scenario, options);
 }

@@ -110,6 +110,14 @@
       1, "a leader that was not in sync does not report what may be lost") \
     X(spare_15, MISTAKES_TRANSACTIONS, \
       1, "after an unclean election, a fetch lists no aborted transactions") \
+    X(tier_deletes_inherited, HASTY_COPY, \
+      1, "objects are deleted before a restored topic has copied them") \
+    X(tier_trusts_metadata, OLD_FILES, \
+      1, "after a takeover, a leader does not compare its log with the bucket") \
+    X(tier_trusts_manifest, LOST_OBJECTS, \
+      3, "local retention removes records whose object is missing") \
+    X(tier_joins_histories, LOST_LOGS, \
+      34, "a response goes on past an aborted transaction whose marker is lost") \
     X(spare_16, MISTAKES_TIERED, \
       4, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
@@ -349,8 +357,12 @@ enum canary_scenario {
     SCENARIO_MISTAKES_TRANSACTIONS,
     SCENARIO_MISTAKES_ONE_REPLICA,
     SCENARIO_MISTAKES_TIERED,
-    SCENARIO_MIRROR_DRAWN,  /* A mirror as the seed draws it. */
-    SCENARIO_ABSENCES,      /* These two only force features. */
+    SCENARIO_HASTY_COPY, /* The same, with only the mistake of that name. */
+    SCENARIO_OLD_FILES,
+    SCENARIO_LOST_OBJECTS,
+    SCENARIO_LOST_LOGS,
+    SCENARIO_MIRROR_DRAWN, /* A mirror as the seed draws it. */
+    SCENARIO_ABSENCES,     /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,
     SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
     SCENARIO_RAFT,        /* Raft alone (raft_sim.h), where terms change a thousand times faster. */

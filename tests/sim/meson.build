@@ -31,6 +31,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'faults/absences.c', 'faults/absence_options.c', 'clients/mover.c', 'oracles/expiry.c', 'oracles/true_time.c',
   'ledger/asked.c', 'ledger/commits.c', 'ledger/copies.c', 'ledger/entries.c', 'ledger/passes.c', 'ledger/reader.c', 'ledger/reports.c',
   'mistakes/losses.c', 'mistakes/phase.c', 'mistakes/reassigner.c', 'mistakes/remedies.c', 'mistakes/writer.c',
+  'ledger/restores.c', 'mistakes/bucket.c', 'mistakes/bucket_remedies.c', 'mistakes/restores.c',
   'balance_phase.c', 'oracles/balancer.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',
   'mirror/operator.c', 'mirror/probe_client.c', 'mirror/rewinds.c',

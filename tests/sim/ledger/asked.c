@@ -64,7 +64,8 @@ static bool is_compacted(const struct ledger_entry *e, uint32_t place)
 static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
 {
     const struct ledger_log *log = e->log;
-    if (log->is_deleted || is_past_retention(e)) return 0;
+    records &= (uint16_t)~e->excused;
+    if (log->is_deleted || log->is_trimming || is_past_retention(e)) return 0;
 
     int64_t start = e->committed_us <= log->trim_us + REQUEST_MAX_US ? log->trim_before : 0;
     if (log->local_start_max > start && asked_untier(log)) start = log->local_start_max;
@@ -95,6 +96,12 @@ void ledger_asked_trim(struct ledger_log *log, int64_t before)
 {
     if (before > log->trim_before) log->trim_before = before;
     log->trim_us = sim_now_us(log->ledger->sim);
+}
+
+void ledger_asked_trim_all(struct ledger_log *log, bool is_running)
+{
+    log->is_trimming = is_running;
+    ledger_asked_trim(log, log->seen_end);
 }
 
 void ledger_asked_delete(struct ledger_log *log)

@@ -7,6 +7,7 @@
 
 #include "broker/log_dirs/dirs.h"
 #include "common/base/check.h"
+#include "journal/remote/layout.h"
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
@@ -23,6 +24,7 @@ struct wanted {
 struct search {
     struct ledger *ledger;
     const struct cluster_node *node; /* Of the destruction; NULL: a request to the bucket. */
+    const char *what;                /* Its path or key. */
     bool is_aside;                   /* It destroys a copy that was set aside. */
     bool is_future; /* Or that of a cancelled move, which leaves the log as durable as it was. */
     /* What is destroyed: a tree, an object, or the bytes [from, to) of a file. */
@@ -205,6 +207,15 @@ static void search_buckets(struct search *s)
     }
 }
 
+uint16_t copies_in_bucket(struct ledger_entry *e)
+{
+    struct wanted w = {.entry = e, .anywhere = e->batch.records};
+    struct search s = {.ledger = e->log->ledger, .count = 1, .wanted = &w, .open_count = 1};
+    s.low = s.high = e->base_offset;
+    search_buckets(&s);
+    return e->batch.records & (uint16_t)~w.anywhere;
+}
+
 /* ---- The verdict. ---- */
 
 /* The limits are log.set.aside.retention.ms, and a share of a full disk. */
@@ -228,13 +239,39 @@ static bool was_overtaken_by_fault(const struct search *s, const struct ledger_e
     return e->fault_us > 0 && e->fault_us + window_us > now_us;
 }
 
+static bool is_in_directory_of(const struct search *s, const struct ledger_log *log)
+{
+    char part[META_NAME_MAX + 32];
+    if (s->object == NULL) {
+        (void)snprintf(part, sizeof part, "/%s-%d", log->topic, log->number);
+    } else {
+        struct remote_dir dir = layout_topic(&(struct remote_dir){"/"}, log->topic_id, 0);
+        (void)snprintf(part, sizeof part, "%.*s", (int)strcspn(dir.text, "."), dir.text);
+    }
+    return strstr(s->what, part) != NULL;
+}
+
+/* A restored topic has the same batches as its source. It uses the source's objects, but a cluster
+ * does not know of restores into other clusters. */
+static bool is_copy_for(const struct search *s, const struct ledger_log *log)
+{
+    if (log->is_replaced && log->is_source) return false;
+    if (!log->is_restored && !log->is_source) return true;
+
+    for (; !is_in_directory_of(s, log); log = log->parent) {
+        if (s->object == NULL || !log->is_restored || log->parent->cluster != log->cluster)
+            return false;
+    }
+    return true;
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
     if (s->node != NULL && s->node->cluster != e->log->cluster) return;
     if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e)) return;
     records = asked_to_keep(e, records);
-    if (records == 0) return;
+    if (records == 0 || !is_copy_for(s, e->log)) return;
 
     /* The command has asked to delete the objects, whether or not the log is synced. */
     if (s->object != NULL && asked_untier(e->log)) is_durable = false;
@@ -266,6 +303,7 @@ static void report(const struct search *s, const char *what)
 
 static void judge(struct search *s, const char *what)
 {
+    s->what = what;
     struct walk w = {.ledger = s->ledger, .visit = want, .arg = s, .from = s->from, .to = s->to};
     if (s->object != NULL) walk_bytes(&w, buf_slice(s->object->bytes), NULL);
     if (s->object == NULL) walk_tree(&w, s->inode);

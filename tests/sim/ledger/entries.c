@@ -35,6 +35,7 @@ struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const cha
     *log = (struct ledger_log){.ledger = l, .cluster = c, .topic_id = topic_id, .number = number};
     log->retention_ms = log->retention_bytes = log->delete_retention_ms = -1;
     (void)snprintf(log->topic, sizeof log->topic, "%s", topic);
+    restores_find_source(log);
     l->logs = grown32(l->logs, l->log_count, &l->log_capacity, sizeof l->logs[0]);
     l->logs[l->log_count++] = log;
     return log;
@@ -82,6 +83,11 @@ static struct ledger_entry *append(struct ledger_log *log, struct ledger_entry e
     log->bytes += size;
     l->counts.entries++;
     return e;
+}
+
+void ledger_append(struct ledger_log *log, struct ledger_entry entry, uint64_t size)
+{
+    (void)append(log, entry, size);
 }
 
 struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,

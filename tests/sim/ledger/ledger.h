@@ -48,6 +48,8 @@ struct ledger_log;
 
 /* ---- For the run. ---- */
 
+bool ledger_follows(const char *topic);
+
 /* Adds a cluster to the ledger of `other`, or to a new one if that is NULL. Sets c->ledger. */
 void ledger_join(struct cluster *c, const struct cluster *other);
 /* Before the cluster is closed. The first call ends all checks; the last one frees the ledger. */
@@ -75,6 +77,8 @@ uint64_t ledger_acked_us(const struct ledger_log *log);
 
 /* DeleteRecords, or `topics trim`. */
 void ledger_asked_trim(struct ledger_log *log, int64_t before);
+/* Before and after `topics trim --all`, which chooses the offset. */
+void ledger_asked_trim_all(struct ledger_log *log, bool is_running);
 /* The deletion of the topic, or a command that discards the log's records. */
 void ledger_asked_delete(struct ledger_log *log);
 /* remote.log.delete.on.disable, or remote.log.copy.disable of a compacted topic: its objects go. */
@@ -92,6 +96,31 @@ void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end,
  * of the nodes itself; reports.c has the table of those lines. */
 void ledger_reported(struct cluster *c, const char *topic, int32_t number, int64_t from,
                      int64_t to);
+
+/* What the brokers' logs have advised for a partition since the last call. */
+struct ledger_advice {
+    int64_t trim_before; /* 0: nothing. */
+    bool skips_download;
+};
+
+struct ledger_advice ledger_take_advice(struct ledger_log *log);
+
+/* ---- Restores (restores.c). The ID of a restored topic shows its source. ---- */
+
+/* `jackdaw restore` has reported the end of the log. It must serve or report the source's records
+ * below that, and those from before `complete_until_ms`. `replaces` is as in ledger_inherit(). */
+void ledger_restored(struct ledger_log *log, int64_t end, int64_t complete_until_ms, bool replaces);
+/* `copy` now has the records that its source has lost by a restore from files. */
+void ledger_saved_other_history(struct ledger_log *copy, int64_t end);
+
+/* The files of all nodes are copied; and later put back. That gives up the records in between,
+ * unless the `last` metadata show them in the bucket. */
+void ledger_files_saved(struct cluster *c);
+void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct meta_image *last);
+
+/* Returns the marker of an aborted transaction that begins below `offset` and does not end there;
+ * or -1. */
+int64_t ledger_abort_across(const struct ledger_log *log, int64_t offset);
 
 /* ---- Faults. ---- */
 

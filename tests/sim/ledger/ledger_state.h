@@ -36,6 +36,7 @@ struct ledger_entry {
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
     uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
     uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
+    uint16_t excused;            /* Records that a restore has left out. */
     /* Of the reader. */
     uint64_t pass;    /* The last one that has found it, */
     uint16_t found;   /* with these records. */
@@ -71,7 +72,17 @@ struct ledger_log {
     bool was_mirrored;
     int64_t uncommitted_max; /* Records of a replica above its high watermark. */
     int64_t local_start_max;
+    /* Restores. */
+    bool is_restored;        /* From the bucket of `parent`, */
+    uint32_t restored_count; /* whose entries are its first ones. */
+    bool is_source;
+    int64_t saved_end;  /* When the files were copied. */
+    uint64_t forked_us; /* The time of the first copies that were put back; 0: none. */
+    uint64_t rolled_us; /* When the last ones were put back. */
+    bool is_uncompared; /* A leader has said that it accepts writes without the comparison. */
+    struct ledger_advice advice;
     /* Commands. */
+    bool is_trimming; /* To its end. */
     int64_t trim_before;
     uint64_t trim_us;
     bool is_deleted;
@@ -125,7 +136,7 @@ struct ledger {
 
 /* entries.c */
 struct ledger_cluster *ledger_cluster(const struct cluster *c);
-bool ledger_follows(const char *topic);
+void ledger_append(struct ledger_log *log, struct ledger_entry entry, uint64_t size);
 /* Returns false unless the batch is intact and has records of the simulator's producers. */
 bool ledger_parse(const struct ledger *l, struct slice batch, struct ledger_batch *out);
 struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id,
@@ -144,6 +155,10 @@ bool asked_untier(const struct ledger_log *log);
 
 /* copies.c. Returns the hooks for everything but log lines. */
 struct sim_watcher copies_watcher(struct ledger *l);
+uint16_t copies_in_bucket(struct ledger_entry *e);
+
+/* restores.c. For a new log, which then has the entries of its source, all given up. */
+void restores_find_source(struct ledger_log *log);
 
 /* reports.c */
 void reports_on_line(void *ledger, struct sim_node *node, const char *text);

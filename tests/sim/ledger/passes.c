@@ -93,7 +93,7 @@ static void note_deletions(const struct pass *p, const struct ledger_entry *e, u
 {
     if (e->outcome != LEDGER_COMMITTED || e->has_other_outcome) return;
 
-    for (; gone != 0; gone = mask_rest(gone)) {
+    for (gone &= (uint16_t)~e->excused; gone != 0; gone = mask_rest(gone)) {
         uint32_t place = mask_first(gone);
         struct ledger_deletion *d = &p->log->deletions[history_key(e->batch.first_id + place)];
         if (d->entry != NULL && d->entry->index >= e->index) continue;

@@ -13,6 +13,7 @@
 #define EMPTY_RESPONSES_MAX 20
 #define READ_ALL_MAX_MS 120000u
 #define STEP_MS 20u
+#define HELP_MS 1000u
 
 struct reader_client {
     struct client c; /* First. */
@@ -160,6 +161,7 @@ static int16_t on_fetched(struct reader_client *r, const struct fetch_response *
     int64_t before = r->pass.position;
     if (r->end < 0) r->end = r->pass.is_final ? p->high_watermark : p->last_stable_offset;
     read_batches(r, p);
+    if (r->pass.position > before) r->empty_count = 0;
     if (r->pass.position >= r->end) {
         pass_end(&r->pass);
         r->pass.log = NULL;
@@ -222,7 +224,7 @@ struct client *reader_open(struct cluster *cluster)
     return &r->c;
 }
 
-bool reader_read_all(struct client *c)
+bool reader_read_all_with(struct client *c, void (*help)(void *arg), void *arg)
 {
     struct reader_client *r = reader_client_of(c);
     struct cluster *cluster = c->cluster;
@@ -241,9 +243,15 @@ bool reader_read_all(struct client *c)
                           log == NULL ? "" : log->topic, log == NULL ? 0 : log->number, ms,
                           kafka_error_name(r->error), (long long)r->pass.position);
         }
+        if (help != NULL && ms % HELP_MS == HELP_MS - STEP_MS) help(arg);
         if (!sim_run_for_ms(cluster->sim, STEP_MS)) return false;
     }
     r->reads_all = false;
     passes_conclude(cluster);
     return sim_violated(cluster->sim) == NULL;
+}
+
+bool reader_read_all(struct client *c)
+{
+    return reader_read_all_with(c, NULL, NULL);
 }

@@ -11,5 +11,7 @@ struct client *reader_open(struct cluster *cluster);
 /* Runs the world until the reader has read every partition of the cluster's active controller, and
  * checks that nothing is missing. The cluster must be healthy. Returns false on a violation. */
 bool reader_read_all(struct client *c);
+/* Also calls `help` about once a second. It may run the world. */
+bool reader_read_all_with(struct client *c, void (*help)(void *arg), void *arg);
 
 #endif

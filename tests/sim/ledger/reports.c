@@ -1,4 +1,5 @@
 /* What the product has said about lost records. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/log_dirs/dirs.h"
@@ -42,8 +43,48 @@ void ledger_reported(struct cluster *c, const char *topic, int32_t number, int64
     l->counts.statements_from_0 += to == LEDGER_NO_END && from == 0;
 }
 
+struct ledger_advice ledger_take_advice(struct ledger_log *log)
+{
+    struct ledger_advice advice = log->advice;
+    log->advice = (struct ledger_advice){0};
+    return advice;
+}
+
+static bool begins(const char *text, const char *head)
+{
+    return strncmp(text, head, strlen(head)) == 0;
+}
+
+/* The reset of a log counts as a report only after the warning that the manual names. */
+static void read_bucket_line(struct ledger_log *log, const char *text)
+{
+    static const char TRIM[] = "delete the records below offset ";
+    long long from = 0, to = 0, next = 0;
+    const char *at = strstr(text, TRIM);
+    if (at != NULL && begins(text, "records cannot be read"))
+        log->advice.trim_before = atoll(at + strlen(TRIM));
+    if (sscanf(text, "offsets %lld to %lld are neither in the bucket nor%lln", &from, &to, &next) ==
+            2 &&
+        next > 0)
+        log->advice.trim_before = to + 1;
+    if (begins(text, "cannot download offset") &&
+        (strstr(text, "status 404") != NULL || strstr(text, "corrupt") != NULL))
+        log->advice.skips_download = true;
+
+    log->is_uncompared |= begins(text, "accepting writes although the log could not be compared");
+    if (log->is_uncompared &&
+        sscanf(text, "the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
+               &from, &to, &next) == 3)
+        ledger_reported(log->cluster, log->topic, log->number, from, to);
+}
+
 static void read_line(struct cluster *c, const char *topic, int32_t number, const char *text)
 {
+    for (uint32_t i = 0; i < c->ledger->log_count && c->is_past_guarantees; i++) {
+        struct ledger_log *log = c->ledger->logs[i];
+        if (log->cluster == c && log->number == number && strcmp(log->topic, topic) == 0)
+            read_bucket_line(log, text);
+    }
     for (size_t i = 0; i < sizeof LINES / sizeof LINES[0]; i++) {
         long long first = 0, second = 0;
         int size = 0;

@@ -67,6 +67,9 @@ void mistake_release(struct cluster_node *n);
  */
 const struct meta_topic *mistake_draw_partition(struct mistake *m, int32_t *number);
 
+/* Returns the server that has the cluster's bucket. */
+struct sim_s3 *mistake_store(const struct mistake *m);
+
 /* Returns the cluster's client for moves (reassigner.h). */
 struct client *mistake_reassigner(const struct mistake *m);
 

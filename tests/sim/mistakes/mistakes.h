@@ -18,11 +18,18 @@
 /* A row X(name) needs a `const struct mistake_type mistake_name`. */
 /* clang-format off */
 #define MISTAKES(X)     \
+    X(lost_objects)     \
+    X(wrong_keys)       \
+    X(lost_logs)        \
+    X(lost_cluster)     \
+    X(old_files)        \
+    X(hasty_copy)       \
     X(lost_disks)       \
     X(late_replica)     \
     X(power_failure)
 
 #define REMEDIES(X)     \
+    X(restore) X(accept_loss) X(takeover) X(trim) X(skip_download) X(open_abort) \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

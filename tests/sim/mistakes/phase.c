@@ -145,6 +145,12 @@ struct client *mistake_reassigner(const struct mistake *m)
 
 /* ---- For the mistakes. ---- */
 
+struct sim_s3 *mistake_store(const struct mistake *m)
+{
+    struct sim_s3 *own = &m->run->cluster.s3;
+    return own->sim != NULL ? own : &m->phase->sites[0].run->cluster.s3;
+}
+
 bool mistake_wait(struct mistake *m, uint64_t ms)
 {
     return sim_run_for_ms(m->phase->sim, ms);
@@ -238,6 +244,7 @@ static const char *step(struct mistakes *m)
         struct made *made = &m->made[i];
         const struct mistake_type *type = made->mistake.type;
         if (sim_now_us(m->sim) < made->end_us) continue;
+        if (site_of(m, made->mistake.run)->is_retired) continue;
         if (!made->has_ended && type->end != NULL) type->end(&made->mistake);
         made->has_ended = true;
         if (sim_now_us(m->sim) < made->remedy_us || type->remedy == NULL) continue;
@@ -325,10 +332,19 @@ static bool recover(struct mistakes *m)
     for (uint32_t i = 0; i < m->site_count; i++) {
         if (!m->sites[i].is_retired) end_faults(&m->sites[i]);
     }
+    /* The server outlives a retired cluster. */
+    if (m->sites[0].is_retired && m->sites[0].run->cluster.options.tier.is_on)
+        store_faults_end(&m->sites[0].run->store_faults, false);
     if (!await_service(m, true)) return false;
 
     for (uint32_t i = 0; i < m->site_count; i++) stop_writers(&m->sites[i]);
     return await_service(m, false);
+}
+
+/* Only a consumer finds an object with a wrong checksum. */
+static void help_reader(void *mistakes)
+{
+    (void)step(mistakes);
 }
 
 bool mistakes_run(struct run *r)
@@ -349,7 +365,8 @@ bool mistakes_run(struct run *r)
     if (!recover(m)) return false;
 
     for (uint32_t i = 0; i < m->site_count; i++) {
-        if (!m->sites[i].is_retired && !reader_read_all(m->sites[i].run->reader)) return false;
+        if (m->sites[i].is_retired) continue;
+        if (!reader_read_all_with(m->sites[i].run->reader, help_reader, m)) return false;
     }
     return true;
 }

@@ -1,6 +1,7 @@
 #include "tests/sim/mistakes/reassigner.h"
 
 #include "common/base/zeroed.h"
+#include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/clients/admin_moves.h"
@@ -11,6 +12,8 @@
 struct reassigner {
     struct client c; /* First. */
     uint64_t next_ms;
+    bool wants_deletion;
+    struct uuid deleted_id;
     bool wants_election;
     char topic[32];
     int32_t number;
@@ -35,6 +38,21 @@ void reassigner_elect_unclean(struct client *c)
 {
     reassigner_of(c)->wants_election = true;
     sim_node_wake(c->node);
+}
+
+void reassigner_delete(struct client *c, struct uuid topic_id)
+{
+    reassigner_of(c)->wants_deletion = true;
+    reassigner_of(c)->deleted_id = topic_id;
+    sim_node_wake(c->node);
+}
+
+static void send_deletion(struct reassigner *m)
+{
+    struct delete_topics_request_topic topic = {.topic_id = m->deleted_id};
+    struct delete_topics_request q = {.topics = {&topic, 1}, .timeout_ms = TIMEOUT_MS};
+    m->wants_deletion = false;
+    (void)client_send(&m->c, client_any_broker(&m->c), KAFKA_API_DELETE_TOPICS, &q, NULL, true);
 }
 
 static void send_assignment(struct reassigner *m)
@@ -68,6 +86,7 @@ static uint64_t turn(struct client *c)
 {
     struct reassigner *m = reassigner_of(c);
     uint64_t now = env_now_ms(c->env);
+    if (m->wants_deletion) send_deletion(m);
     if (m->wants_election) send_election(c);
     if (m->replicas.count > 0) send_assignment(m);
     m->wants_election = false;

@@ -1,4 +1,5 @@
-/* reassigner.h -- the admin client of the mistakes phase. Until it is quiet, it moves random partitions.
+/* reassigner.h -- the admin client of the mistakes phase. Until it is quiet, it moves random
+ * partitions.
  */
 #ifndef TESTS_SIM_MISTAKES_REASSIGNER_H
 #define TESTS_SIM_MISTAKES_REASSIGNER_H
@@ -10,5 +11,6 @@ struct client *reassigner_open(struct cluster *cluster);
 /* Each asks for one request, which may fail. It replaces an earlier one that is not sent yet. */
 void reassigner_assign(struct client *c, const char *topic, int32_t number, struct id_set replicas);
 void reassigner_elect_unclean(struct client *c);
+void reassigner_delete(struct client *c, struct uuid topic_id);
 
 #endif

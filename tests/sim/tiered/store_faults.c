@@ -35,7 +35,9 @@ static void switch_outage(void *faults)
 
 static void repair_objects(struct sim_bucket *b)
 {
-    for (uint32_t i = 0; i < b->count; i++) b->objects[i]->damage = DAMAGE_NONE;
+    for (uint32_t i = 0; i < b->count; i++) {
+        if (!b->objects[i]->stays_damaged) b->objects[i]->damage = DAMAGE_NONE;
+    }
 }
 
 /* No manifest is lost: a leader would then adopt another one, and drop records for good. */

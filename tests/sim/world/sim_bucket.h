@@ -18,6 +18,7 @@ struct sim_object {
     uint32_t crc;
     uint64_t written_us;
     enum sim_damage damage; /* Only requests see it. */
+    bool stays_damaged;
     uint64_t damaged_bit;
     uint64_t mark; /* For the oracles. */
     char key[];

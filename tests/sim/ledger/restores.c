@@ -1,0 +1,123 @@
+/* Topics that are restored from the bucket, and clusters that are restored from files. */
+#include <string.h>
+
+#include "common/base/check.h"
+#include "proto/msg/admin/restore_backup.h"
+#include "tests/sim/ledger/ledger_state.h"
+
+/* ---- From the bucket. ---- */
+
+static uint64_t size_of(const struct ledger_entry *e)
+{
+    const struct ledger_log *log = e->log;
+    uint32_t next = e->index + 1;
+    return (next < log->count ? log->entries[next]->bytes_before : log->bytes) - e->bytes_before;
+}
+
+void restores_find_source(struct ledger_log *log)
+{
+    const struct ledger *l = log->ledger;
+    struct ledger_log *source = NULL;
+    for (uint32_t i = 0; i < l->log_count && source == NULL; i++) {
+        if (l->logs[i]->number == log->number &&
+            restore_id_is_from(log->topic_id, l->logs[i]->topic_id))
+            source = l->logs[i];
+    }
+    if (source == NULL) return;
+
+    log->parent = source;
+    log->is_restored = source->is_source = true;
+    for (uint32_t i = 0; i < source->count; i++) {
+        struct ledger_entry copy = *source->entries[i];
+        copy.excused = UINT16_MAX;
+        copy.skipped = copy.lost = 0;
+        copy.leader_epoch = 0;
+        ledger_append(log, copy, size_of(source->entries[i]));
+    }
+    log->restored_count = log->count;
+}
+
+/* After a restore from files, the source has had two histories, and the bucket has one of them. */
+static uint16_t expected_of(struct ledger_entry *e)
+{
+    uint16_t records = reports_omit(e, asked_to_keep(e, e->batch.records));
+    if (records == 0 || e->committed_us < e->log->forked_us || e->log->forked_us == 0)
+        return records;
+    return records & copies_in_bucket(e);
+}
+
+void ledger_restored(struct ledger_log *log, int64_t end, int64_t complete_until_ms, bool replaces)
+{
+    struct ledger_log *source = (struct ledger_log *)(uintptr_t)log->parent;
+    for (uint32_t i = 0; i < log->restored_count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        int64_t committed_ms = SIM_WALL_START_MS + (int64_t)(e->committed_us / 1000);
+        if (e->base_offset < end || committed_ms < complete_until_ms)
+            e->excused = (uint16_t)~expected_of(source->entries[i]);
+    }
+    if (log->is_restored) source->is_replaced |= replaces;
+}
+
+void ledger_saved_other_history(struct ledger_log *copy, int64_t end)
+{
+    const struct ledger_log *log = copy->parent;
+    for (uint32_t i = 0; i < copy->restored_count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        bool is_of_other = e->committed_us >= log->forked_us && e->committed_us <= log->rolled_us;
+        if (is_of_other && e->base_offset < end) e->excused = UINT16_MAX;
+    }
+}
+
+/* ---- From files. ---- */
+
+void ledger_files_saved(struct cluster *c)
+{
+    const struct ledger *l = c->ledger;
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        struct ledger_log *log = l->logs[i];
+        if (log->cluster == c) log->saved_end = log->seen_end;
+    }
+}
+
+static void roll_back(struct ledger_log *log, uint64_t saved_us, int64_t tier_end)
+{
+    if (log->forked_us == 0) log->forked_us = saved_us;
+    log->rolled_us = sim_now_us(log->ledger->sim);
+    log->seen_end = log->saved_end;
+    memset(log->deletions, 0, sizeof log->deletions);
+    for (uint32_t i = 0; i < log->count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        if (e->committed_us >= saved_us && e->base_offset >= tier_end) e->excused = UINT16_MAX;
+        /* The coordinator of the copies ends it anew. */
+        bool was_open = e->base_offset < log->saved_end && e->marker_offset >= log->saved_end;
+        if (was_open && e->outcome == LEDGER_COMMITTED) {
+            e->outcome = LEDGER_OPEN;
+            e->has_other_outcome = true;
+        }
+        e->leader_epoch = 0;
+    }
+}
+
+void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct meta_image *last)
+{
+    const struct ledger *l = c->ledger;
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        struct ledger_log *log = l->logs[i];
+        if (log->cluster != c) continue;
+        const struct meta_partition *p = meta_partition_find(last, log->topic_id, log->number);
+        roll_back(log, saved_us, p != NULL && p->tier != NULL ? p->tier->end : 0);
+    }
+}
+
+/* ---- For the choice of a moment. ---- */
+
+int64_t ledger_abort_across(const struct ledger_log *log, int64_t offset)
+{
+    for (uint32_t i = log->count; i-- > 0;) {
+        const struct ledger_entry *e = log->entries[i];
+        if (e->outcome == LEDGER_ABORTED && e->base_offset < offset && e->marker_offset >= offset &&
+            e->excused == 0)
+            return e->marker_offset;
+    }
+    return -1;
+}

@@ -1,0 +1,363 @@
+/* The operator of a cluster with a bucket. Offsets, generations and commands come from the output
+ * of `jackdaw` and from the brokers' logs. The brokers' memory only tells whether to wait. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/log_dirs/dirs.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/tier/bucket.h"
+#include "broker/tier/recovery/verify.h"
+#include "proto/config/key_names.h"
+#include "proto/config/topic_configs.h"
+#include "tests/sim/command/command.h"
+#include "tests/sim/mistakes/bucket.h"
+
+#define DOCTOR_SOON_US 2000000
+#define DOCTOR_LATER_US 15000000
+#define LEASE_SLACK_MS 1000
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text != NULL ? text : "";
+}
+
+static const struct meta_topic *topic_of(const struct run *r, const char *name)
+{
+    return meta_topic_by_name(&r->oracles.committed_image, slice_of_text(name));
+}
+
+static const struct partition *leader_of(const struct run *r, const struct meta_topic *t,
+                                         int32_t number)
+{
+    if (t == NULL || number >= (int32_t)t->partition_count) return NULL;
+    int32_t id = t->partitions[number].leader;
+    return id < 1 ? NULL : cluster_replica(&r->cluster.brokers[id - 1], t->id, number);
+}
+
+void bucket_unused_topic(const struct run *r, const char *source, char out[16])
+{
+    (void)snprintf(out, 16, "%c%u", ledger_follows(source) ? 'c' : 'r',
+                   (uint32_t)(sim_now_us(r->cluster.sim) / 1000));
+}
+
+/* ---- `jackdaw restore` ---- */
+
+/* "t0-1 loses records: CAUSE. The bucket lacks the offsets 5 to 9, 20 to 31" */
+static void read_warning(struct cluster *c, const char *text)
+{
+    static const char LACKS[] = "The bucket lacks the offsets ";
+    char name[64], topic[META_NAME_MAX + 1];
+    int32_t number = 0;
+    const char *at = strstr(text, LACKS);
+    if (at == NULL || sscanf(text, "%63s", name) != 1 || !dir_name_parse(name, topic, &number))
+        return;
+
+    long long from = 0, to = 0;
+    int size = 0;
+    for (at += strlen(LACKS); sscanf(at, "%lld to %lld%n", &from, &to, &size) == 2;) {
+        ledger_reported(c, topic, number, from, to + 1);
+        at += size;
+        at += strspn(at, ", ");
+    }
+    if (strncmp(at, "and more", 8) == 0) ledger_reported(c, topic, number, to + 1, LEDGER_NO_END);
+}
+
+/* MISSING-AFTER is by the clock of a broker or a producer, and a deposed leader may not know yet.
+ */
+static int64_t complete_until_ms(const struct cluster *c, const json_t *row)
+{
+    const struct cluster_options *o = &c->options;
+    if (o->weights[FAULT_wall_jump] > 0 && o->fault_pause_ms > 0) return 0;
+
+    int64_t slack_ms = LEASE_SLACK_MS + 2 * o->world.wall_skew_max_ms;
+    if (o->fault_pause_ms > 0) slack_ms += o->fault_length_ms;
+    return json_integer_value(json_object_get(row, "missing_after_ms")) - slack_ms;
+}
+
+static void read_topic(struct run *to, enum restore_kind kind, const json_t *topic)
+{
+    struct cluster *c = &to->cluster;
+    const char *name = text_of(topic, "topic"), *state = text_of(topic, "state");
+    if (strcmp(state, "restored") != 0 && strcmp(state, "existed") != 0) return;
+
+    const struct meta_topic *t = topic_of(to, name);
+    const json_t *rows = json_object_get(topic, "partitions");
+    if (t == NULL || t->partition_count < json_array_size(rows)) {
+        sim_violation(c->sim, "[command] `jackdaw restore` has not created all of %s", name);
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(rows) && ledger_follows(name); i++) {
+        const json_t *row = json_array_get(rows, i);
+        struct ledger_log *log = ledger_log(c, t->id, name, (int32_t)i);
+        int64_t end = json_integer_value(json_object_get(row, "end_offset"));
+        int64_t until_ms = kind == RESTORE_SAVES ? 0 : complete_until_ms(c, row);
+        ledger_restored(log, end, until_ms, kind == RESTORE_REPLACES);
+        if (kind == RESTORE_SAVES) ledger_saved_other_history(log, end);
+    }
+}
+
+static int restore_once(struct run *to, enum restore_kind kind, const char *arguments,
+                        const char *option, bool *asks_to_accept, char error[256])
+{
+    struct command_result r = command_run(&to->cluster, "restore %s --json%s", arguments, option);
+    const json_t *report = command_json(r), *topics = json_object_get(report, "topics");
+    const json_t *warnings = json_object_get(report, "warnings");
+    for (size_t i = 0; i < json_array_size(topics); i++)
+        read_topic(to, kind, json_array_get(topics, i));
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        read_warning(&to->cluster, json_string_value(json_array_get(warnings, i)));
+
+    const char *first = strstr(r.err, "restore: ");
+    (void)snprintf(error, 256, "%s", first != NULL ? first : r.err);
+    error[strcspn(error, "\n")] = '\0';
+    *asks_to_accept = r.status == 1 && strstr(r.err, "--accept-loss") != NULL;
+    return r.status;
+}
+
+int remedy_restore(struct mistake *m, struct run *to, enum restore_kind kind, const char *arguments,
+                   char error[256])
+{
+    bool asks_to_accept = false;
+    int status = restore_once(to, kind, arguments, "", &asks_to_accept, error);
+    if (asks_to_accept) {
+        status = restore_once(to, kind, arguments, " --accept-loss", &asks_to_accept, error);
+        m->counts->accept_loss += status == 0;
+    }
+    m->counts->restore += status == 0;
+    return status;
+}
+
+/* ---- Single steps. ---- */
+
+struct effect {
+    const struct run *run;
+    struct uuid topic_id;
+    int32_t number;
+    int64_t value;
+};
+
+static bool is_trimmed(void *effect)
+{
+    const struct effect *e = effect;
+    const struct cluster *c = &e->run->cluster;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        const struct partition *p = cluster_replica(&c->brokers[i], e->topic_id, e->number);
+        if (p != NULL && partition_log_start(p) >= e->value) return true;
+    }
+    return false;
+}
+
+static void trim(struct mistake *m, struct run *r, const char *topic, int32_t number,
+                 int64_t before)
+{
+    const struct meta_topic *t = topic_of(r, topic);
+    if (t == NULL) return;
+
+    struct effect e = {r, t->id, number, before};
+    if (ledger_follows(topic))
+        ledger_asked_trim(ledger_log(&r->cluster, t->id, topic, number), before);
+    m->counts->trim +=
+        command_run_checked(&r->cluster, is_trimmed, &e, "topics trim --before-offset %lld %s/%d",
+                            (long long)before, topic, number)
+            .status == 0;
+}
+
+/* The setting deletes a copy of the cluster's own, so the operator saves that first. */
+static bool save_own_copy(struct mistake *m, struct run *r, const char *topic)
+{
+    char name[16], arguments[384], error[256];
+    const struct meta_topic *t = topic_of(r, topic);
+    bool has_any = false;
+    for (uint32_t i = 0; t != NULL && i < t->partition_count; i++) {
+        const struct meta_tier *tier = t->partitions[i].tier;
+        has_any |= tier != NULL && tier->needs_download && tier->origin[0] == '\0';
+    }
+    if (!has_any) return true;
+
+    bucket_unused_topic(r, topic, name);
+    (void)snprintf(arguments, sizeof arguments,
+                   "--config broker.properties --cluster %s --topic %s=%s",
+                   r->oracles.committed_image.cluster_id, topic, name);
+    if (remedy_restore(m, r, RESTORE_COPY, arguments, error) != 0) return false;
+
+    t = topic_of(r, topic);
+    for (uint32_t i = 0; t != NULL && i < t->partition_count && ledger_follows(topic); i++) {
+        const struct meta_tier *tier = t->partitions[i].tier;
+        if (tier != NULL && tier->needs_download)
+            ledger_asked_trim(ledger_log(&r->cluster, t->id, topic, (int32_t)i), tier->end);
+    }
+    return true;
+}
+
+static void skip_download(struct mistake *m, struct run *r, const char *topic)
+{
+    if (!save_own_copy(m, r, topic)) return;
+
+    ledger_asked_untier(&r->cluster, topic);
+    m->counts->skip_download +=
+        command_run(&r->cluster, "configs set topic %s " TOPIC_COPY_DISABLE "=true", topic)
+            .status == 0;
+}
+
+static bool is_taken_over(void *effect)
+{
+    const struct effect *e = effect;
+    return cluster_config_number(&e->run->oracles.committed_image, REMOTE_TAKEOVER) == e->value;
+}
+
+static void take_over(struct mistake *m, struct run *r, const char *cause)
+{
+    const char *at = strstr(cause, "has written generation ");
+    if (at == NULL) return;
+
+    struct effect e = {.run = r, .value = atoll(at + strlen("has written generation "))};
+    m->counts->takeover +=
+        command_run_checked(&r->cluster, is_taken_over, &e,
+                            "configs set cluster " REMOTE_TAKEOVER "=%lld", (long long)e.value)
+            .status == 0;
+}
+
+static void save_other_records(struct mistake *m, struct bucket_care *care, const char *cause)
+{
+    char pasted[400], arguments[420], name[16];
+    const char *at = strstr(cause, "`jackdaw restore "), *end = strstr(cause, "=NEW`");
+    if (at == NULL || end == NULL) return;
+
+    at += strlen("`jackdaw restore ");
+    (void)snprintf(pasted, sizeof pasted, "%.*s", (int)(end - at), at);
+    bucket_unused_topic(care->run, strrchr(pasted, ' ') + 1, name);
+    (void)snprintf(arguments, sizeof arguments, "%s=%s", pasted, name);
+    (void)remedy_restore(m, care->run, RESTORE_SAVES, arguments, care->text);
+}
+
+/* "The leader uploads them again if it has them. Otherwise ..." */
+static void give_up_missing(struct mistake *m, struct run *r, const char *solution)
+{
+    char topic[META_NAME_MAX + 1];
+    long long before = 0;
+    int32_t number = 0;
+    const char *at = strstr(solution, "`jackdaw configs set topic ");
+    if (at != NULL && sscanf(at, "`jackdaw configs set topic %249s", topic) == 1)
+        skip_download(m, r, topic);
+
+    at = strstr(solution, "`jackdaw topics trim ");
+    if (at == NULL || sscanf(at, "`jackdaw topics trim --before-offset %lld %249[^/]/%d`", &before,
+                             topic, &number) != 3)
+        return;
+    const struct partition *p = leader_of(r, topic_of(r, topic), number);
+    const struct tier_missing *missing = p == NULL ? NULL : tier_verify_missing(p);
+    if (missing == NULL || partition_needs_download(p)) return;
+
+    bool has_them = p->tier.committed->is_copy || journal_start(p->journal) <= missing->from;
+    if (!has_them || p->config.tier.is_copy_disabled) trim(m, r, topic, number, before);
+}
+
+/* A manifest is lost. The finding begins with its partition. */
+static void give_up_manifest(struct mistake *m, struct run *r, const json_t *finding)
+{
+    static const char TRIM[] = "delete the records below offset ";
+    char name[64], topic[META_NAME_MAX + 1];
+    int32_t number = 0;
+    const char *at = strstr(text_of(finding, "cause"), TRIM);
+    if (at != NULL && sscanf(text_of(finding, "object"), "%63s", name) == 1 &&
+        dir_name_parse(name, topic, &number))
+        trim(m, r, topic, number, atoll(at + strlen(TRIM)));
+}
+
+/* ---- `doctor` and the logs. ---- */
+
+static bool is_about_bucket(const char *check)
+{
+    return strcmp(check, "store-marker") == 0 || strcmp(check, "missing-object") == 0 ||
+           strcmp(check, "uploads") == 0;
+}
+
+static void consult_doctor(struct mistake *m, struct bucket_care *care)
+{
+    struct run *r = care->run;
+    json_t *report = json_incref(command_json(command_run(&r->cluster, "doctor --json")));
+    const json_t *findings = json_object_get(report, "findings");
+    care->problem = report == NULL ? "`doctor` has no result" : NULL;
+    bool has_taken_over = false;
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *f = json_array_get(findings, i);
+        const char *check = text_of(f, "check"), *cause = text_of(f, "cause");
+        bool is_marker = strcmp(check, "store-marker") == 0;
+        if (!is_about_bucket(check) || (is_marker && !care->may_take_over)) continue;
+
+        (void)snprintf(care->text, sizeof care->text, "%s: %s", text_of(f, "object"), cause);
+        care->problem = care->text;
+        if (is_marker && !has_taken_over) take_over(m, r, cause);
+        has_taken_over |= is_marker;
+        if (strcmp(check, "uploads") == 0) save_other_records(m, care, cause);
+        if (strcmp(check, "uploads") == 0) give_up_manifest(m, r, f);
+        if (strcmp(check, "missing-object") == 0) give_up_missing(m, r, text_of(f, "solution"));
+    }
+    json_decref(report);
+}
+
+/* The manual says to delete no records before a takeover is complete. */
+static bool is_comparing(const struct partition *p)
+{
+    return p->tier.committed != NULL && p->tier.upload != NULL &&
+           (partition_needs_reconciling(p) || tier_bucket_is_behind(p->host));
+}
+
+/* Returns what a partition waits for, or NULL. The world runs only if it returns true in *has_run.
+ */
+static const char *follow_log(struct mistake *m, struct bucket_care *care,
+                              const struct meta_topic *t, int32_t number, bool *has_run)
+{
+    struct run *r = care->run;
+    const struct partition *p = leader_of(r, t, number);
+    if (p == NULL) return NULL;
+
+    char topic[32];
+    (void)snprintf(topic, sizeof topic, "%.31s", t->name);
+    struct ledger_advice advice = ledger_take_advice(ledger_log(&r->cluster, t->id, topic, number));
+    if (advice.skips_download && partition_needs_download(p) && !tier_bucket_is_behind(p->host)) {
+        *has_run = true;
+        skip_download(m, r, topic);
+        return "a download is skipped";
+    }
+    if (partition_needs_download(p)) return "a download has not ended";
+    if (is_comparing(p) && (care->may_take_over || !tier_bucket_is_behind(p->host)))
+        return "a log is not compared with the bucket";
+    if (is_comparing(p) || advice.trim_before <= partition_log_start(p)) return NULL;
+
+    *has_run = true;
+    trim(m, r, topic, number, advice.trim_before);
+    return "records cannot be read";
+}
+
+static const char *follow_logs(struct mistake *m, struct bucket_care *care)
+{
+    const char *left = NULL;
+    const struct meta_topic *t = care->run->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        for (int32_t i = 0; i < (int32_t)t->partition_count && ledger_follows(t->name); i++) {
+            bool has_run = false;
+            const char *own = follow_log(m, care, t, i, &has_run);
+            if (has_run) return own;
+            if (left == NULL) left = own;
+        }
+    }
+    return left;
+}
+
+const char *remedy_bucket(struct mistake *m, struct bucket_care *care)
+{
+    if (care->run == NULL) care->run = m->run;
+    struct sim *sim = care->run->cluster.sim;
+    if (cluster_active(&care->run->cluster) == NULL) return "there is no active controller";
+
+    const char *left = follow_logs(m, care);
+    bool is_urgent = left != NULL || care->problem != NULL;
+    if (care->doctor_us == 0 ||
+        sim_now_us(sim) >= care->doctor_us + (is_urgent ? DOCTOR_SOON_US : DOCTOR_LATER_US)) {
+        consult_doctor(m, care);
+        care->doctor_us = sim_now_us(sim);
+    }
+    return care->problem != NULL ? care->problem : left;
+}

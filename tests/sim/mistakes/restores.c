@@ -1,0 +1,256 @@
+/* Restores: of a cluster from its bucket, of a cluster from files, and of one topic. */
+#include <string.h>
+
+#include "tests/sim/command/command.h"
+#include "tests/sim/mistakes/bucket.h"
+#include "tests/sim/mistakes/reassigner.h"
+#include "tests/sim/world/sim_files.h"
+
+#define ATTEMPTS_MAX 12
+#define RETRY_MS 1000
+#define SAVED_DIR "/saved"
+#define COPY_RATE "remote.log.manager.copy.max.bytes.per.second"
+
+static uint32_t node_count(const struct cluster *c)
+{
+    return c->options.controller_count + c->options.broker_count;
+}
+
+static struct cluster_node *node_at(struct cluster *c, uint32_t i)
+{
+    uint32_t count = c->options.controller_count;
+    return i < count ? &c->controllers[i] : &c->brokers[i - count];
+}
+
+/* A fault would start its node when it ends. */
+static void stop_all(struct run *r)
+{
+    nemesis_end(&r->nemesis);
+    for (uint32_t i = 0; i < node_count(&r->cluster); i++) mistake_hold(node_at(&r->cluster, i));
+}
+
+static void start_all(struct run *r)
+{
+    for (uint32_t i = 0; i < node_count(&r->cluster); i++) mistake_release(node_at(&r->cluster, i));
+    nemesis_resume(&r->nemesis);
+}
+
+static bool has_objects(const struct meta_topic *t)
+{
+    for (uint32_t i = 0; t != NULL && i < t->partition_count; i++) {
+        if (t->partitions[i].tier != NULL && t->partitions[i].tier->object_count > 0) return true;
+    }
+    return false;
+}
+
+/* ---- The cluster is lost, or seems to be. A new one is filled from the bucket. ---- */
+
+enum fate { FATE_RETURNS, FATE_RUNS_ON, FATE_LOST };
+
+struct lost_cluster {
+    struct bucket_care care; /* Of the new cluster. */
+    struct bucket_care old_care;
+    enum fate fate;
+};
+
+static bool may_be_replaced(const struct mistake *m)
+{
+    if (!bucket_applies(m) || m->run->cluster.options.prefix[0] != '\0') return false;
+    for (const struct run *r = m->run->beside; r != NULL; r = r->beside) {
+        if (r->cluster.options.prefix[0] == 'n') return false;
+    }
+    const struct meta_topic *t = m->run->oracles.committed_image.topics_by_name;
+    while (t != NULL && (t->name[0] != 't' || !has_objects(t))) t = t->by_name.next;
+    return t != NULL;
+}
+
+static struct run *open_new_cluster(struct run *old)
+{
+    struct cluster_options o = old->cluster.options;
+    (void)snprintf(o.prefix, sizeof o.prefix, "n.");
+    o.salt += 700000;
+    o.first_broker_count = 0;
+    struct run *r = run_open_beside(old, &o);
+    cluster_start_all(&r->cluster);
+    return r;
+}
+
+/* "After an interruption or an error, run the command again." */
+static void restore_cluster(struct mistake *m, struct run *to, enum restore_kind kind)
+{
+    char arguments[128], error[256] = "";
+    (void)snprintf(arguments, sizeof arguments, "--config broker.properties --cluster %s",
+                   m->run->oracles.committed_image.cluster_id);
+    for (uint32_t i = 0; i < ATTEMPTS_MAX; i++) {
+        if (command_run(&to->cluster, "health --wait 30").status == 0 &&
+            remedy_restore(m, to, kind, arguments, error) == 0)
+            return;
+        if (!mistake_wait(m, RETRY_MS)) return;
+        /* Each attempt needs hundreds of requests. */
+        if (i == ATTEMPTS_MAX / 2)
+            mistake_store(m)->faults = (struct sim_s3_faults){.delay_max_ms = 10};
+    }
+    sim_violation(to->cluster.sim, "[command] `jackdaw restore` keeps failing: %s", error);
+}
+
+static bool lose_cluster(struct mistake *m)
+{
+    struct lost_cluster *s = m->state;
+    struct run *old = m->run;
+    int32_t number = 0;
+    uint64_t fate = prng_range(&m->prng, 0, 5);
+    s->fate = fate < FATE_LOST ? (enum fate)fate : FATE_LOST;
+    if (prng_chance(&m->prng, 1, 2)) (void)bucket_await_open_abort(m, &number);
+    if (s->fate != FATE_RUNS_ON) stop_all(old);
+    if (prng_chance(&m->prng, 1, 3)) (void)bucket_damage(m, false);
+    if (prng_chance(&m->prng, 1, 3)) (void)bucket_damage(m, true);
+    if (s->fate == FATE_LOST) {
+        for (uint32_t i = 0; i < node_count(&old->cluster); i++)
+            nemesis_wipe(&old->nemesis, node_at(&old->cluster, i));
+        mistake_retire_cluster(m, old);
+    }
+    s->care.run = open_new_cluster(old);
+    restore_cluster(m, s->care.run, s->fate == FATE_LOST ? RESTORE_REPLACES : RESTORE_COPY);
+    mistake_add_cluster(m, s->care.run);
+    if (s->fate == FATE_LOST) m->run = s->care.run;
+    return true;
+}
+
+static void let_return(struct mistake *m)
+{
+    if (((struct lost_cluster *)m->state)->fate == FATE_RETURNS) start_all(m->run);
+}
+
+static const char *care_for_both(struct mistake *m)
+{
+    struct lost_cluster *s = m->state;
+    const char *left = remedy_bucket(m, &s->care), *old = NULL;
+    if (s->fate != FATE_LOST) old = remedy_bucket(m, &s->old_care);
+    return left != NULL ? left : old;
+}
+
+const struct mistake_type mistake_lost_cluster = {.state_size = sizeof(struct lost_cluster),
+                                                  .applies = may_be_replaced,
+                                                  .make = lose_cluster,
+                                                  .end = let_return,
+                                                  .remedy = care_for_both};
+
+/* ---- All disks are restored from files of an earlier time. ---- */
+
+static void copy_files(struct cluster_node *n, bool saves)
+{
+    struct sim_node *archive = sim_files_archive(n->cluster->sim);
+    for (uint32_t i = 0; i < cluster_dir_count(n); i++) {
+        char path[FS_PATH_MAX];
+        const char *dir = cluster_dir(n, i);
+        (void)snprintf(path, sizeof path, SAVED_DIR "/%s/%u", sim_node_host(n->node), i);
+        if (saves) {
+            (void)sim_files_copy(n->node, dir, archive, path, SIM_COPY_CURRENT);
+        } else if (!sim_files_copy(archive, path, n->node, dir, SIM_COPY_CURRENT)) {
+            sim_files_remove(n->node, dir);
+        }
+    }
+}
+
+static bool restore_files(struct mistake *m)
+{
+    struct run *r = m->run;
+    struct cluster *c = &r->cluster;
+    stop_all(r);
+    uint64_t saved_us = sim_now_us(c->sim);
+    for (uint32_t i = 0; i < node_count(c); i++) copy_files(node_at(c, i), true);
+    ledger_files_saved(c);
+    start_all(r);
+    (void)mistake_wait(m, prng_range(&m->prng, 3000, 15000));
+
+    stop_all(r);
+    for (uint32_t i = 0; i < node_count(c); i++) {
+        copy_files(node_at(c, i), false);
+        oracles_on_wiped(&r->oracles, node_at(c, i)->node);
+    }
+    sim_files_remove(sim_files_archive(c->sim), SAVED_DIR);
+    ledger_files_restored(c, saved_us, &r->oracles.committed_image);
+    start_all(r);
+    ((struct bucket_care *)m->state)->may_take_over = true;
+    return true;
+}
+
+static const char *take_bucket_over(struct mistake *m)
+{
+    const char *left = remedy_recover_partitions(m), *own = remedy_bucket(m, m->state);
+    return left != NULL ? left : own;
+}
+
+const struct mistake_type mistake_old_files = {.state_size = sizeof(struct bucket_care),
+                                               .applies = bucket_applies,
+                                               .make = restore_files,
+                                               .remedy = take_bucket_over};
+
+/* ---- A topic is restored beside itself, and then emptied or deleted before its objects are
+ * copied. ---- */
+
+struct hasty_copy {
+    struct bucket_care care;
+    bool is_throttled;
+};
+
+static void remove_records(struct mistake *m, const char *topic)
+{
+    struct cluster *c = &m->run->cluster;
+    const struct meta_topic *t =
+        meta_topic_by_name(&m->run->oracles.committed_image, slice_of_text(topic));
+    if (t == NULL) return;
+
+    struct uuid id = t->id;
+    int32_t count = (int32_t)t->partition_count;
+    bool deletes = cluster_compacts(c, topic) || prng_chance(&m->prng, 1, 3);
+    for (int32_t i = 0; i < count; i++) {
+        if (deletes) ledger_asked_delete(ledger_log(c, id, topic, i));
+        if (!deletes) ledger_asked_trim_all(ledger_log(c, id, topic, i), true);
+    }
+    if (deletes) {
+        reassigner_delete(mistake_reassigner(m), id);
+        return;
+    }
+    (void)command_run(c, "topics trim %s --all", topic);
+    for (int32_t i = 0; i < count; i++) ledger_asked_trim_all(ledger_log(c, id, topic, i), false);
+}
+
+static bool copy_and_remove(struct mistake *m)
+{
+    struct hasty_copy *s = m->state;
+    struct run *r = m->run;
+    int32_t number = 0;
+    const struct meta_topic *t = mistake_draw_partition(m, &number);
+    if (!has_objects(t)) return false;
+
+    char topic[32], copy[16], arguments[192], error[256];
+    (void)snprintf(topic, sizeof topic, "%.31s", t->name);
+    bucket_unused_topic(r, topic, copy);
+    (void)snprintf(arguments, sizeof arguments,
+                   "--config broker.properties --cluster %s --topic %s=%s",
+                   r->oracles.committed_image.cluster_id, topic, copy);
+    /* The objects are tiny, so only a low rate makes their copy last. */
+    s->is_throttled = prng_chance(&m->prng, 3, 4);
+    if (s->is_throttled) (void)command_run(&r->cluster, "configs set cluster " COPY_RATE "=1000");
+    for (uint32_t i = 0; i < ATTEMPTS_MAX / 4; i++) {
+        if (remedy_restore(m, r, RESTORE_COPY, arguments, error) != 0) continue;
+        remove_records(m, topic);
+        break;
+    }
+    return true;
+}
+
+static const char *lift_throttle(struct mistake *m)
+{
+    struct hasty_copy *s = m->state;
+    struct cluster *c = &m->run->cluster;
+    if (s->is_throttled && cluster_active(c) != NULL)
+        s->is_throttled = command_run(c, "configs set cluster " COPY_RATE "=100000000").status != 0;
+    return s->is_throttled ? "the copy is throttled" : remedy_bucket(m, &s->care);
+}
+
+const struct mistake_type mistake_hasty_copy = {.state_size = sizeof(struct hasty_copy),
+                                                .applies = bucket_applies,
+                                                .make = copy_and_remove,
+                                                .remedy = lift_throttle};
