@@ -166,7 +166,9 @@ static void fail(struct tier_download *d, const char *cause)
 
     d->log_due_ms = now_ms + LOG_INTERVAL_MS;
     const char *effect = "lost records are skipped";
-    if (p->tier.committed->origin[0] == '\0')
+    if (p->is_internal)
+        effect = "the download ends and the copy is deleted";
+    else if (p->tier.committed->origin[0] == '\0')
         effect = "the download ends and the copy is deleted, so first save its other records with "
                  "`jackdaw restore --topic OLD=NEW --accept-loss`";
     log_burst(d->host->env, LOG_ERROR,

@@ -160,6 +160,11 @@ static const char *advise_on_missing(struct report *r, const json_t *p)
 {
     const char *topic = text_in(p, "topic");
     long long end = number_in(p, "missing_end_offset");
+    if (flag_in(p, "needs_download") && is_internal_topic(topic))
+        return say(r,
+                   "Put the object back, or give up the rest of the copy with `jackdaw configs set "
+                   "topic %s remote.log.copy.disable=true`",
+                   topic);
     if (flag_in(p, "needs_download") && amount_in(p, "inherited_bytes") == 0)
         return say(r,
                    "Put the object back. Otherwise save the other records with `jackdaw restore "

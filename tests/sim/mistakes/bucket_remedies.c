@@ -173,7 +173,7 @@ static bool save_own_copy(struct mistake *m, struct run *r, const char *topic)
         const struct meta_tier *tier = t->partitions[i].tier;
         has_any |= tier != NULL && tier->needs_download && tier->origin[0] == '\0';
     }
-    if (!has_any) return true;
+    if (!has_any || topic[0] == '_') return true; /* `restore` refuses internal topics. */
 
     bucket_unused_topic(r, topic, name);
     (void)snprintf(arguments, sizeof arguments,
