@@ -164,7 +164,7 @@ static bool has_original_files(const struct partition_host *host)
     const struct meta_broker *self = meta_broker_find(image, host->options->id);
     if (self == NULL || self->intact_since >= self->epoch) return false;
 
-    for (uint32_t i = 0; i < image->term_count && !CANARY(spare_32); i++) {
+    for (uint32_t i = 0; i < image->term_count && !CANARY(restart_ends_copy_wait); i++) {
         if (image->terms[i].term > image->generation.term)
             return (uint64_t)self->intact_since < image->terms[i].first_index;
     }

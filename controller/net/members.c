@@ -79,7 +79,7 @@ void members_set_address(struct controller *c, uint32_t id, struct slice host, u
 static bool has_moved(const struct controller *c, uint32_t id, struct slice host, uint16_t port)
 {
     const struct node_voter *at = members_configured_address(c, id);
-    if (at == NULL || node_host_is_any(at->host) || CANARY(spare_29)) return false;
+    if (at == NULL || node_host_is_any(at->host) || CANARY(copy_dials_original)) return false;
 
     /* This one has not moved, so its configuration is outdated. */
     bool listens_there = id == c->options.node_id && port == c->options.listen_port &&

@@ -518,7 +518,7 @@ bool peers_admit_reply(struct controller *c, struct controller_conn *conn,
                        const struct rpc_msg *msg)
 {
     bool is_reply = msg->raft.kind == RAFT_MSG_APPEND_REPLY && msg->raft.term == c->raft.vote.term;
-    if (!is_reply || c->raft.role != RAFT_LEADER || CANARY(spare_31)) return true;
+    if (!is_reply || c->raft.role != RAFT_LEADER || CANARY(follows_older_leader)) return true;
 
     struct raft_msg m = {.kind = RAFT_MSG_APPEND_REPLY};
     decode_numbers(msg->raft.numbers, &m);

@@ -452,7 +452,7 @@ static bool is_on_other_disk(struct controller *c, uint32_t id)
 {
     const struct raft_member *m = raft_members_find(raft_members(&c->raft), id);
     const struct controller_conn *conn = conn_of(c, CONN_VOTER_IN, id);
-    if (m == NULL || !raft_disk_is_known(m->disk) || CANARY(spare_9)) return false;
+    if (m == NULL || !raft_disk_is_known(m->disk) || CANARY(replaced_disk_votes)) return false;
     if (conn == NULL || uuid_is_zero(conn->incarnation)) return false;
     return memcmp(m->disk, conn->incarnation.bytes, sizeof m->disk) != 0;
 }

@@ -42,7 +42,7 @@
       11, "a log directory that the broker's last run did not use counts as complete") \
     X(unreported_directory, DRAWN, \
       19, "a replica whose directory was deleted counts as complete") \
-    X(spare_28, DRAWN_BALANCER, \
+    X(move_waits_for_space, DRAWN_BALANCER, \
       3, "a move to a full disk never ends") \
     X(tombstones_early, ABSENCES, \
       1, "compaction removes a tombstone that an absent replica has not seen") \
@@ -50,11 +50,11 @@
       5, "a replica that is added again continues its old log") \
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
-    X(spare_23, TIERED_ABSENCES, \
+    X(tier_leaves_unended, TIERED_ABSENCES, \
       4, "a log that is reset before the marker of an aborted transaction gets no marker") \
-    X(spare_24, SHARE_CLOCK, \
+    X(share_letters_wait_for_clock, SHARE_CLOCK, \
       22, "dead letters wait while the target refuses the time of a wrong clock") \
-    X(spare_25, SHARE_CLOCK, \
+    X(share_starts_by_own_clock, SHARE_CLOCK, \
       3, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
@@ -110,19 +110,27 @@
       14, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
       10, "a broker serves with metadata that lack the leader epochs of its logs") \
-    X(spare_29, CLUSTER_COPY, \
+    X(copy_dials_original, CLUSTER_COPY, \
       1, "the controllers of a copy of a cluster connect to those of the original") \
-    X(spare_30, OLD_CONTROLLERS, \
+    X(admits_lost_decisions, OLD_CONTROLLERS, \
       3, "controllers admit a broker whose decisions they lack") \
-    X(spare_31, OLD_CONTROLLERS, \
+    X(follows_older_leader, OLD_CONTROLLERS, \
       13, "a controller follows a leader that lacks its committed decisions") \
-    X(spare_32, TIERED_COPY, \
+    X(restart_ends_copy_wait, TIERED_COPY, \
       3, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
-    X(spare_14, MISTAKES, \
+    X(unclean_unreported, MISTAKES, \
       1, "a leader that was not in sync does not report what may be lost") \
-    X(spare_15, MISTAKES_TRANSACTIONS, \
+    X(unclean_lists_no_aborted, MISTAKES_TRANSACTIONS, \
       1, "after an unclean election, a fetch lists no aborted transactions") \
-    X(spare_16, MISTAKES_TIERED, \
+    X(tier_deletes_inherited, HASTY_COPY, \
+      1, "objects are deleted before a restored topic has copied them") \
+    X(tier_trusts_metadata, OLD_FILES, \
+      1, "after a takeover, a leader does not compare its log with the bucket") \
+    X(tier_trusts_manifest, LOST_OBJECTS, \
+      3, "local retention removes records whose object is missing") \
+    X(tier_joins_histories, LOST_LOGS, \
+      34, "a response goes on past an aborted transaction whose marker is lost") \
+    X(sweep_ignores_election, MISTAKES_TIERED, \
       4, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
@@ -364,6 +372,10 @@ enum canary_scenario {
     SCENARIO_CLUSTER_COPY,
     SCENARIO_TIERED_COPY,
     SCENARIO_MISTAKES_TIERED,
+    SCENARIO_HASTY_COPY, /* The same, with only the mistake of that name. */
+    SCENARIO_OLD_FILES,
+    SCENARIO_LOST_OBJECTS,
+    SCENARIO_LOST_LOGS,
     SCENARIO_MIRROR_DRAWN, /* A mirror as the seed draws it. */
     SCENARIO_ABSENCES,     /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,

@@ -44,7 +44,7 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
     if (meta_topic_is_mirrored(topic) && state->leader_epoch != state->unclean_epoch) return;
     if (state->partition_epoch == 0) return;
-    if (p->steps.reported_epoch == state->unclean_epoch || CANARY(spare_14)) return;
+    if (p->steps.reported_epoch == state->unclean_epoch || CANARY(unclean_unreported)) return;
 
     p->steps.reported_epoch = state->unclean_epoch;
     int64_t offset = complete_below(p, state);

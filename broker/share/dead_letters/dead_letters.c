@@ -251,7 +251,7 @@ static void on_sent(struct broker_call *call, const void *response)
     } else if (kafka_error_is_retriable(error)) {
         call_retry(call);
     } else if (error == KAFKA_INVALID_TIMESTAMP && !d->is_ahead && has_earlier_time(d) &&
-               !CANARY(spare_24)) {
+               !CANARY(share_letters_wait_for_clock)) {
         d->is_ahead = true;
         drop_batch(d);
         start_call(d, &STEP, SHORT_PAUSE_MS);

@@ -202,7 +202,7 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
 void mirror_logs_on_registration(const struct meta_image *image, int32_t id, uint64_t known_index,
                                  struct decision *d)
 {
-    if (CANARY(spare_6)) return;
+    if (CANARY(mirror_keeps_backup)) return;
 
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         if (t->mirror == NULL || t->mirror->changed_index < known_index) continue;
@@ -238,7 +238,7 @@ void mirror_logs_on_promotion(const struct meta_topic *topic, struct array ends,
     const struct meta_mirror_topic *m = topic->mirror;
     bool has_short = false;
     for (uint32_t i = 0; i < m->cut_count; i++) has_short |= short_end(topic, i, ends) >= 0;
-    if (!has_short || CANARY(spare_7)) return;
+    if (!has_short || CANARY(mirror_promotes_ahead)) return;
 
     /* The cuts of a topic share one time, and groups may have passed those of an ended rewind. */
     for (uint32_t i = 0; i < m->cut_count; i++) {

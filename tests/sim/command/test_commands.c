@@ -435,7 +435,7 @@ Test(commands, the_vote_of_a_replaced_disk_does_not_count)
 
 Test(commands, canary_a_replaced_disk_elects_a_leader)
 {
-    canary_active = CANARY_spare_9;
+    canary_active = CANARY_replaced_disk_votes;
     cr_expect(votes_with_replaced_disk());
 }
 
@@ -558,7 +558,7 @@ Test(commands, a_rewind_finds_a_divergence_that_only_the_buckets_show)
 
 Test(commands, canary_a_rewind_trusts_a_source_that_cannot_read_its_bucket)
 {
-    canary_active = CANARY_spare_8;
+    canary_active = CANARY_mirror_trusts_epoch_end;
     cr_expect_eq(rewind_in_outage(), 40);
     EXPECT(1, command_run(&other, "mirror verify m"));
     close_all();
@@ -611,7 +611,7 @@ Test(commands, a_consumer_of_downloaded_records_is_told_of_no_truncation)
 
 Test(commands, canary_their_epoch_ends_where_the_download_began)
 {
-    canary_active = CANARY_spare_5;
+    canary_active = CANARY_download_ends_epoch;
     cr_expect_lt(end_of_downloaded_epoch(), 15);
 }
 
@@ -639,5 +639,26 @@ Test(commands, a_topic_and_a_cluster_are_restored)
     RUN_OTHER("restore --config broker.properties --accept-loss");
     SAYS("loses records");
     WAIT(end_of(&other, "data") == 30 && end_of(&other, "old") == 30);
+    close_all();
+}
+
+Test(commands, a_cluster_is_restored_although_all_its_backups_are_corrupt)
+{
+    open_with(upload_rig_options(1));
+    RUN("configs set topic data remote.storage.enable=true remote.upload.interval.ms=200");
+    WAIT(state()->tier != NULL && state()->tier->end == 5);
+    cluster_rig_run_ms(&rig, 5000);
+    kill_broker(1);
+    const struct sim_bucket *b = &rig.cluster.s3.bucket;
+    for (uint32_t i = 0; i < b->count; i++) {
+        if (strstr(b->objects[i]->key, "/backups/") != NULL) b->objects[i]->damage = DAMAGE_FLIPPED;
+    }
+    char id[64];
+    (void)snprintf(id, sizeof id, "%s", image_of(&rig.cluster)->cluster_id);
+    open_other(upload_rig_options(1));
+    EXPECT(1, command_run(&other, "restore --config broker.properties --cluster %s", id));
+    SAYS("no other backup is intact; with --accept-loss");
+    RUN_OTHER("restore --config broker.properties --cluster %s --accept-loss", id);
+    WAIT(end_of(&other, "data") == 5);
     close_all();
 }

@@ -35,6 +35,7 @@ struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const cha
     *log = (struct ledger_log){.ledger = l, .cluster = c, .topic_id = topic_id, .number = number};
     log->retention_ms = log->retention_bytes = log->delete_retention_ms = -1;
     (void)snprintf(log->topic, sizeof log->topic, "%s", topic);
+    restores_find_source(log);
     l->logs = grown32(l->logs, l->log_count, &l->log_capacity, sizeof l->logs[0]);
     l->logs[l->log_count++] = log;
     return log;
@@ -82,6 +83,11 @@ static struct ledger_entry *append(struct ledger_log *log, struct ledger_entry e
     log->bytes += size;
     l->counts.entries++;
     return e;
+}
+
+void ledger_append(struct ledger_log *log, struct ledger_entry entry, uint64_t size)
+{
+    (void)append(log, entry, size);
 }
 
 struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,
@@ -144,7 +150,7 @@ void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from)
     memset(to->deletions, 0, sizeof to->deletions);
     for (uint32_t i = 0; i < from->count; i++) {
         struct ledger_entry copy = *from->entries[i];
-        copy.given_up = (uint16_t)~reports_omit(&copy, asked_to_keep(&copy, copy.batch.records));
+        copy.excused = (uint16_t)~reports_omit(&copy, asked_to_keep(&copy, copy.batch.records));
         copy.skipped = copy.lost = 0;
         copy.leader_epoch = 0;
         append(to, copy, 0)->bytes_before = copy.bytes_before;

@@ -19,6 +19,12 @@
 /* clang-format off */
 #define MISTAKES(X)     \
     X(source_lost) X(source_away) X(source_wiped) X(forgotten_producer) X(mirror_overtaken) \
+    X(lost_objects)     \
+    X(wrong_keys)       \
+    X(lost_logs)        \
+    X(lost_cluster)     \
+    X(old_files)        \
+    X(hasty_copy)       \
     X(lost_disks)       \
     X(late_replica)     \
     X(unmounted_disks)  \
@@ -42,6 +48,7 @@
     X(copy_kept)        \
     X(mirror_failover) X(mirror_reversal) X(mirror_rewind) \
     X(mirror_accepted_gaps) X(mirror_verified) \
+    X(restore) X(accept_loss) X(takeover) X(trim) X(skip_download) X(open_abort) \
     X(unclean_election)
 
 #define MISTAKE_COUNTS(X) MISTAKES(X) REMEDIES(X)

@@ -2,6 +2,7 @@
 
 #include "common/base/zeroed.h"
 #include "proto/msg/admin/create_topics.h"
+#include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "tests/sim/clients/admin_moves.h"
 
@@ -11,6 +12,8 @@
 struct reassigner {
     struct client c; /* First. */
     uint64_t next_ms;
+    bool wants_deletion;
+    struct uuid deleted_id;
     char topic[32];
     int32_t number;
     struct id_set replicas; /* Empty: no move is asked for. */
@@ -49,6 +52,21 @@ static void send_creation(struct reassigner *m)
     m->new_topic[0] = '\0';
 }
 
+void reassigner_delete(struct client *c, struct uuid topic_id)
+{
+    reassigner_of(c)->wants_deletion = true;
+    reassigner_of(c)->deleted_id = topic_id;
+    sim_node_wake(c->node);
+}
+
+static void send_deletion(struct reassigner *m)
+{
+    struct delete_topics_request_topic topic = {.topic_id = m->deleted_id};
+    struct delete_topics_request q = {.topics = {&topic, 1}, .timeout_ms = TIMEOUT_MS};
+    m->wants_deletion = false;
+    (void)client_send(&m->c, client_any_broker(&m->c), KAFKA_API_DELETE_TOPICS, &q, NULL, true);
+}
+
 static void send_assignment(struct reassigner *m)
 {
     struct alter_reassignments_request_partition partition = {
@@ -73,6 +91,7 @@ static uint64_t turn(struct client *c)
 {
     struct reassigner *m = reassigner_of(c);
     uint64_t now = env_now_ms(c->env);
+    if (m->wants_deletion) send_deletion(m);
     if (m->replicas.count > 0) send_assignment(m);
     if (m->new_topic[0] != '\0') send_creation(m);
     m->replicas.count = 0;

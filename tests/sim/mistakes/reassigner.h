@@ -11,5 +11,6 @@ struct client *reassigner_open(struct cluster *cluster);
 void reassigner_assign(struct client *c, const char *topic, int32_t number, struct id_set replicas);
 /* It gets one or two partitions, and the replication factor of t0. */
 void reassigner_create(struct client *c, const char *topic);
+void reassigner_delete(struct client *c, struct uuid topic_id);
 
 #endif

@@ -412,7 +412,7 @@ Test(mirrored_replicas, so_is_a_backup_from_an_earlier_run_of_the_broker)
 
 Test(mirrored_replicas, canary_a_backup_from_before_a_new_copy_is_used)
 {
-    canary_active = CANARY_spare_6;
+    canary_active = CANARY_mirror_keeps_backup;
     cr_expect(keeps_backup(false));
 }
 
@@ -509,6 +509,6 @@ Test(mirrored_replicas, a_promotion_after_a_new_copy_keeps_the_offsets)
 
 Test(mirrored_replicas, canary_a_promotion_keeps_offsets_above_the_end)
 {
-    canary_active = CANARY_spare_7;
+    canary_active = CANARY_mirror_promotes_ahead;
     cr_expect_eq(offset_after_promotion(15, 15), 20);
 }
