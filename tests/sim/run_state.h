@@ -2,8 +2,8 @@
 #ifndef TESTS_SIM_RUN_STATE_H
 #define TESTS_SIM_RUN_STATE_H
 
-#include "tests/sim/faults/absences_state.h"
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/faults/absences_state.h"
 #include "tests/sim/faults/nemesis.h"
 #include "tests/sim/oracles/full_disk.h"
 #include "tests/sim/oracles/rings.h"

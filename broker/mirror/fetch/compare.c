@@ -18,7 +18,8 @@ bool compare_is_possible(const struct mirror_fetch *f, int64_t source_start)
     if (at.last_epoch < 0 || at.offset <= source_start || at.offset <= partition_log_start(p))
         return false;
     /* A copy must not depend on our bucket. A rewind does anyway. */
-    return at.offset > journal_start(p->journal) || (fetch_is_rewinding(f) && !CANARY(mirror_trusts_epoch_end));
+    return at.offset > journal_start(p->journal) ||
+           (fetch_is_rewinding(f) && !CANARY(mirror_trusts_epoch_end));
 }
 
 static void on_readable(void *partition)

@@ -384,7 +384,8 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     if (result == JOURNAL_READ_WAIT) return result;
 
     if (op->fetch.remote == NULL) {
-        if (!CANARY(unclean_lists_no_aborted) || p->steps.reported_epoch == 0) partition_list_aborted(p, op);
+        if (!CANARY(unclean_lists_no_aborted) || p->steps.reported_epoch == 0)
+            partition_list_aborted(p, op);
         corruption_note_read(p, op->fetch.offset, &op->fetch.range);
     }
     count_read(p, op, throttle);

@@ -79,7 +79,8 @@ static void attempt_reset(struct broker_call *call)
         return;
     }
     /* The group never gets the records that a wrong clock skips. */
-    int64_t wall_ms = CANARY(share_starts_by_own_clock) ? env_wall_ms(p->host->env) : wall_earliest_ms(p->host->env);
+    int64_t wall_ms = CANARY(share_starts_by_own_clock) ? env_wall_ms(p->host->env)
+                                                        : wall_earliest_ms(p->host->env);
     if (wall_ms == 0) {
         call_retry(call);
         return;

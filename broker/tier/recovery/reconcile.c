@@ -209,7 +209,8 @@ static void take_result(struct tier_upload *u, struct tier_search *s)
             x->retry_due_ms = now_of(u) + RETRY_MS;
             return;
         }
-        if (s->transactions_rc == 0 && !CANARY(tier_leaves_unended)) end_transactions(p, s->transactions);
+        if (s->transactions_rc == 0 && !CANARY(tier_leaves_unended))
+            end_transactions(p, s->transactions);
         x->marked_end = v->base.end;
         x->markers_end = journal_assigned(p->journal);
     }

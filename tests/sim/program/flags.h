@@ -29,7 +29,7 @@ struct flags {
     bool prints_logs;
     uint64_t seconds;
     uint64_t mistake_kinds; /* A bit for each; 0: all. */
-    uint64_t half; /* 0: all canaries. */
+    uint64_t half;          /* 0: all canaries. */
     uint32_t jobs;
     const struct canary_case *canary; /* NULL: none. */
     bool is_drawn;                    /* The canary runs without its scenario. */

@@ -35,9 +35,9 @@ struct restore_client {
     char source[3]; /* The name of the topic. */
     uint64_t next_ms;
     uint64_t waits_until_ms; /* For a source that ends within an aborted transaction. */
-    uint64_t restore_ms; /* The next command. */
-    bool has_copy;       /* The command has succeeded, ... */
-    bool is_restored;    /* ... and uploads are on. */
+    uint64_t restore_ms;     /* The next command. */
+    bool has_copy;           /* The command has succeeded, ... */
+    bool is_restored;        /* ... and uploads are on. */
     bool is_waiting;
     bool is_source_removed;
     uint32_t count;  /* 0: there is no snapshot yet. */
