@@ -138,6 +138,17 @@ static void use_wrong_dir(struct nemesis *n, struct cluster_node *node)
     }
 }
 
+void operator_forget_files(struct cluster_node *node)
+{
+    struct sim_node *archive = sim_files_archive(node->cluster->sim);
+    char path[FS_PATH_MAX];
+    sim_files_remove(node->node, OTHER_DIR);
+    (void)snprintf(path, sizeof path, "/backup/%s", sim_node_host(node->node));
+    sim_files_remove(archive, path);
+    (void)snprintf(path, sizeof path, SIM_FILES_COVERED "/%s", sim_node_host(node->node));
+    sim_files_remove(archive, path);
+}
+
 /* Returns a node of the same kind whose first directory has its ID, or NULL. */
 static struct cluster_node *find_peer(const struct cluster_node *node)
 {

@@ -31,6 +31,8 @@ void operator_fault_end(struct fault *f);
 /* The backup of a broker is what FAULT_old_disk restores. */
 void operator_back_up(struct cluster_node *node, enum sim_copy what);
 bool operator_has_backup(const struct cluster_node *node);
+/* Removes the node's backup, and what it has written to a wrong directory or under a mount. */
+void operator_forget_files(struct cluster_node *node);
 
 /* After each turn: fills the target of a move, if that fault waits for one. */
 void operator_faults_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor);

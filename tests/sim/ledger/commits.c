@@ -95,6 +95,8 @@ static void note_replica(struct ledger_log *log, const struct partition *p)
 {
     const struct replica *r = &p->replica;
     if (r->log_start > log->local_start_max) log->local_start_max = r->log_start;
+    const struct meta_tier *tier = p->tier.committed;
+    if (tier != NULL && tier->end > log->tier_end_max) log->tier_end_max = tier->end;
     if (r->written - r->high_watermark > log->uncommitted_max)
         log->uncommitted_max = r->written - r->high_watermark;
     if (r->role != REPLICA_LEADER && r->role != REPLICA_FOLLOWER) return;

@@ -265,12 +265,14 @@ static bool was_never_listed(const struct cluster *c, const struct sim_object *o
     return true;
 }
 
-/* A former leader may have uploaded the batch, and failed to commit its manifest. */
+/* A former leader may have uploaded the batch, and failed to commit its manifest. Beyond the
+ * guarantees, the metadata may have gone back. */
 static bool is_above_tier_end(const struct ledger_entry *e)
 {
     const struct cluster *c = e->log->cluster;
     const struct controller *active = cluster_active(c);
-    if (active == NULL || c->is_past_guarantees) return false;
+    if (c->is_past_guarantees) return e->base_offset >= e->log->tier_end_max;
+    if (active == NULL) return false;
 
     const struct meta_partition *state =
         meta_partition_find(controller_image(active), e->log->topic_id, e->log->number);

@@ -22,6 +22,15 @@ bool ledger_follows(const char *topic)
     return !topic_is_internal(&(struct topic_info){.name = {topic[0]}});
 }
 
+static struct ledger_log *add_log(struct ledger *l, const struct ledger_log *initial)
+{
+    struct ledger_log *log = zeroed(sizeof *log);
+    *log = *initial;
+    l->logs = grown32(l->logs, l->log_count, &l->log_capacity, sizeof l->logs[0]);
+    l->logs[l->log_count++] = log;
+    return log;
+}
+
 struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const char *topic,
                               int32_t number)
 {
@@ -31,13 +40,11 @@ struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const cha
         if (log->number == number && log->cluster == c && uuid_equal(log->topic_id, topic_id))
             return log;
     }
-    struct ledger_log *log = zeroed(sizeof *log);
-    *log = (struct ledger_log){.ledger = l, .cluster = c, .topic_id = topic_id, .number = number};
+    struct ledger_log *log = add_log(
+        l, &(struct ledger_log){.ledger = l, .cluster = c, .topic_id = topic_id, .number = number});
     log->retention_ms = log->retention_bytes = log->delete_retention_ms = -1;
     (void)snprintf(log->topic, sizeof log->topic, "%s", topic);
     restores_find_source(log);
-    l->logs = grown32(l->logs, l->log_count, &l->log_capacity, sizeof l->logs[0]);
-    l->logs[l->log_count++] = log;
     return log;
 }
 
@@ -134,13 +141,11 @@ void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end,
 }
 
 /* Unlike a restore, it keeps all entries: the files may still have those that may go. */
-void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from)
+void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from)
 {
-    CHECK(to->count == 0);
-    CHECK(to->cluster != from->cluster);
+    CHECK(cluster != from->cluster);
 
-    struct cluster *cluster = to->cluster;
-    *to = *from;
+    struct ledger_log *to = add_log(from->ledger, from);
     to->cluster = cluster;
     to->parent = from;
     to->is_copy = to->borrows_objects = true;
@@ -155,6 +160,7 @@ void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from)
         copy.leader_epoch = 0;
         append(to, copy, 0)->bytes_before = copy.bytes_before;
     }
+    CHECK(ledger_log(cluster, to->topic_id, to->topic, to->number) == to);
 }
 
 void ledger_own_objects(struct cluster *c)

@@ -89,9 +89,9 @@ void ledger_asked_untier(struct cluster *c, const char *topic);
  * read `from` any more. Mirrors need no such call. */
 void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end, bool replaces);
 
-/* `to` starts from a copy of the files of `from`, and must serve or report all its records. The
- * objects stay those of `from`, which may delete them, until ledger_own_objects(). */
-void ledger_inherit_files(struct ledger_log *to, struct ledger_log *from);
+/* The cluster starts from a copy of the files of `from`, and must serve or report all its records.
+ * The objects stay those of `from`, which may delete them, until ledger_own_objects(). */
+void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from);
 void ledger_own_objects(struct cluster *c);
 /* The copy has become the owner of the bucket, so its original may adopt its records. */
 void ledger_copy_owns_bucket(struct cluster *copy);

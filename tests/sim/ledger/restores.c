@@ -19,7 +19,7 @@ void restores_find_source(struct ledger_log *log)
     const struct ledger *l = log->ledger;
     struct ledger_log *source = NULL;
     for (uint32_t i = 0; i < l->log_count && source == NULL; i++) {
-        if (l->logs[i]->number == log->number &&
+        if (l->logs[i] != log && l->logs[i]->number == log->number &&
             restore_id_is_from(log->topic_id, l->logs[i]->topic_id))
             source = l->logs[i];
     }
@@ -55,6 +55,7 @@ void ledger_restored(struct ledger_log *log, int64_t end, int64_t complete_until
         if (e->base_offset < end || committed_ms < complete_until_ms)
             e->excused = (uint16_t)~expected_of(source->entries[i]);
     }
+    if (end > log->tier_end_max) log->tier_end_max = end;
     if (log->is_restored) source->is_replaced |= replaces;
 }
 

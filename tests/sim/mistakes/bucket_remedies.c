@@ -253,16 +253,32 @@ static void give_up_missing(struct mistake *m, struct run *r, const char *soluti
     if (!has_them || p->config.tier.is_copy_disabled) trim(m, r, topic, number, before);
 }
 
+static void delete_copy(struct mistake *m, struct run *r, const char *topic, int32_t number)
+{
+    const struct meta_topic *t = topic_of(r, topic);
+    if (t == NULL || number >= (int32_t)t->partition_count) return;
+
+    /* The records that only this copy has go with it. */
+    const struct meta_tier *tier = t->partitions[number].tier;
+    if (tier != NULL && ledger_follows(topic))
+        ledger_asked_trim(ledger_log(&r->cluster, t->id, topic, number), tier->end);
+    skip_download(m, r, topic);
+}
+
 /* A manifest is lost. The finding begins with its partition. */
 static void give_up_manifest(struct mistake *m, struct run *r, const json_t *finding)
 {
     static const char TRIM[] = "delete the records below offset ";
     char name[64], topic[META_NAME_MAX + 1];
     int32_t number = 0;
-    const char *at = strstr(text_of(finding, "cause"), TRIM);
-    if (at != NULL && sscanf(text_of(finding, "object"), "%63s", name) == 1 &&
-        dir_name_parse(name, topic, &number))
-        trim(m, r, topic, number, atoll(at + strlen(TRIM)));
+    const char *cause = text_of(finding, "cause"), *at = strstr(cause, TRIM);
+    if (sscanf(text_of(finding, "object"), "%63s", name) != 1 ||
+        !dir_name_parse(name, topic, &number))
+        return;
+
+    if (at != NULL) trim(m, r, topic, number, atoll(at + strlen(TRIM)));
+    if (strstr(cause, "delete the copy with " TOPIC_COPY_DISABLE) != NULL)
+        delete_copy(m, r, topic, number);
 }
 
 /* ---- `doctor` and the logs. ---- */

@@ -76,10 +76,8 @@ static void inherit_logs(struct run *original, struct cluster *to)
 {
     const struct meta_topic *t = original->oracles.committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; i < t->partition_count; i++) {
-            ledger_inherit_files(ledger_log(to, t->id, t->name, (int32_t)i),
-                                 ledger_log(&original->cluster, t->id, t->name, (int32_t)i));
-        }
+        for (uint32_t i = 0; i < t->partition_count; i++)
+            ledger_inherit_files(to, ledger_log(&original->cluster, t->id, t->name, (int32_t)i));
     }
 }
 

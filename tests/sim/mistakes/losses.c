@@ -1,6 +1,7 @@
 /* Mistakes that lose more replicas at once than the guarantees allow. */
 #include "tests/sim/mistakes/mistake.h"
 #include "tests/sim/mistakes/reassigner.h"
+#include "tests/sim/world/sim_files.h"
 
 #define DOWN_MAX_MS 4000
 #define MOVE_MAX_MS 15000
@@ -18,6 +19,19 @@ static struct cluster_node *broker_of(const struct mistake *m, int32_t id)
 
 /* ---- The disks of all replicas of a partition are lost, or of all but one. ---- */
 
+/* In a run with failing disks, one of a broker's two is replaced by an empty one. */
+static bool replace_one_disk(struct mistake *m, struct cluster_node *n)
+{
+    if (n->cluster->options.disk_pause_ms == 0 || cluster_dir_count(n) < 2) return false;
+    if (n->busy > 0 || n->is_full || n->is_broken) return false;
+
+    mistake_hold(n);
+    sim_files_remove(n->node, cluster_dir(n, (uint32_t)prng_range(&m->prng, 0, 1)));
+    nemesis_note_loss(&m->run->nemesis, n);
+    mistake_release(n);
+    return true;
+}
+
 static bool lose_disks(struct mistake *m)
 {
     int32_t number = 0;
@@ -27,7 +41,9 @@ static bool lose_disks(struct mistake *m)
     struct id_set replicas = t->partitions[number].replicas;
     uint64_t spared = replicas.count > 1 ? prng_range(&m->prng, 0, 2 * replicas.count - 1) : 1;
     for (uint32_t i = 0; i < replicas.count; i++) {
-        if (i != spared) inject(m, FAULT_wipe_broker, broker_of(m, replicas.ids[i]));
+        struct cluster_node *n = broker_of(m, replicas.ids[i]);
+        if (i == spared || (i == 0 && replace_one_disk(m, n))) continue;
+        inject(m, FAULT_wipe_broker, n);
     }
     return true;
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "tests/sim/command/command.h"
+#include "tests/sim/faults/operator_faults.h"
 #include "tests/sim/mistakes/bucket.h"
 #include "tests/sim/mistakes/reassigner.h"
 #include "tests/sim/world/sim_files.h"
@@ -166,6 +167,8 @@ static bool restore_files(struct mistake *m)
     stop_all(r);
     for (uint32_t i = 0; i < node_count(c); i++) {
         copy_files(node_at(c, i), false);
+        /* They may have newer metadata, which is the case of old_controllers. */
+        operator_forget_files(node_at(c, i));
         oracles_on_wiped(&r->oracles, node_at(c, i)->node);
     }
     sim_files_remove(sim_files_archive(c->sim), SAVED_DIR);
