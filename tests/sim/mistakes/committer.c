@@ -13,6 +13,7 @@
 #define REBALANCE_TIMEOUT_MS 5000
 #define FETCH_BYTES (1 << 20)
 #define FETCH_WAIT_MS 300
+#define RESETS_MAX 12
 
 /* A round, for one partition. It lists the offsets only if its position is out of range. */
 enum step { STEP_FIND, STEP_HEARTBEAT, STEP_OFFSET, STEP_FETCH, STEP_RESET, STEP_COMMIT };
@@ -30,6 +31,7 @@ struct committer {
     int64_t position;
     bool has_read;
     uint64_t progress_us[CLUSTER_PARTITIONS_MAX];
+    uint32_t reset_count[CLUSTER_PARTITIONS_MAX]; /* Since it has last read a record. */
     char error[96];
 };
 
@@ -166,6 +168,7 @@ static int16_t on_fetched(struct committer *m, const struct fetch_response *a)
     while (kafka_batch_next(&rest, &batch, &header) && kafka_batch_check_crc(batch) == BATCH_OK) {
         m->position = batch_last_offset(&header) + 1;
         m->has_read = true;
+        m->reset_count[m->number] = 0;
     }
     m->step = m->has_read ? STEP_COMMIT : STEP_HEARTBEAT;
     return p->error_code;
@@ -176,7 +179,8 @@ static int16_t on_end(struct committer *m, const struct list_offsets_response *a
     const struct list_offsets_response_topic *topic = a->topics.items;
     const struct list_offsets_response_partition *p = topic->partitions.items;
     m->position = p->offset;
-    m->step = STEP_COMMIT;
+    /* With a clock that is ahead, retention may delete every record before the next round. */
+    m->step = ++m->reset_count[m->number] > RESETS_MAX ? STEP_FETCH : STEP_COMMIT;
     return p->error_code;
 }
 
