@@ -348,6 +348,7 @@ static void on_opened(struct partition *p)
     p->state = PARTITION_READY;
     producers_set_written(&p->producers, journal_written(p->journal));
     checkpoint_state_on_opened(&p->checkpoint, journal_start(p->journal));
+    follow_on_opened(p);
     corruption_check(p); /* A corrupt batch was that of the previous journal. */
     p->host->health_changed = true;
     const struct broker_options *o = p->host->options;

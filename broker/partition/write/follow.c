@@ -59,6 +59,14 @@ void follow_on_assign(struct partition *p, const struct meta_partition *state)
     if (id_set_has(&state->isr, id)) p->follow.is_proven = true;
 }
 
+void follow_on_opened(struct partition *p)
+{
+    /* The files do not show whether the last run has ended between a reset and ReplicaStart. */
+    int64_t start = journal_start(p->journal);
+    p->follow.lacks_producers = start > 0 && start == journal_assigned(p->journal) &&
+                                p->producers.by_id == NULL && p->producers.evicted.count == 0;
+}
+
 void follow_on_reopen(struct partition *p)
 {
     p->follow.may_be_behind = true;
@@ -389,6 +397,18 @@ static bool lacks_producers(const struct partition *p)
            start > partition_log_start(p);
 }
 
+/* Returns whether the leader has no producers either, so that a reset would change nothing. */
+static bool has_same_start(struct partition *p, const struct replica_start_response *start)
+{
+    if (!lacks_producers(p) || start->offset != journal_start(p->journal)) return false;
+
+    struct writer own = writer_with(start->producers.size + 1);
+    producers_save(&p->producers, &own);
+    bool is_same = writer_ok(&own) && slice_equal(writer_slice(&own), start->producers);
+    writer_close(&own);
+    return is_same;
+}
+
 /* A transaction that is open below the tier end has ended. A leader that has reset its log there
  * may not have the marker, which this replica would then wait for. Such a leader continues with a
  * later epoch. */
@@ -426,6 +446,10 @@ bool follow_on_start(struct partition *p, const struct replica_start_response *s
     if (start->error_code != KAFKA_NONE || start->offset < 0 || p->mover.is_swapping) return false;
     /* With older metadata, this replica would take its local start for the log start offset. */
     if (!partition_is_tiered(p) || p->tier.committed->end < start->tier_end) return false;
+    if (has_same_start(p, start)) {
+        p->follow.lacks_producers = false;
+        return true;
+    }
 
     log_burst(p->host->env, LOG_INFO,
               "%s-%d: replicating from offset %lld (had %lld to %lld): earlier records are in the "

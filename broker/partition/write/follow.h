@@ -25,6 +25,8 @@ void partition_note_fetch(struct partition *p, const struct partition_position *
 bool partition_is_below_reported_end(const struct partition *p);
 /* The replica is about to take the role that `state` assigns. */
 void follow_on_assign(struct partition *p, const struct meta_partition *state);
+/* The journal has been recovered. */
+void follow_on_opened(struct partition *p);
 /* A failed log is opened again. Recovery may truncate it. */
 void follow_on_reopen(struct partition *p);
 /* A write has completed, so the log may have reached the reported offset again. */

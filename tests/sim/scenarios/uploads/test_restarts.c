@@ -1,0 +1,88 @@
+/* A follower that starts with an empty log and without producers. */
+#include <criterion/criterion.h>
+
+#include "broker/partition/producers/producers.h"
+#include "broker/partition/steps/steps.h"
+#include "proto/msg/data/produce.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
+
+#define PRODUCER_ID 7
+#define SETTLE_MS 10000
+
+static struct cluster_rig rig, *const r = &rig;
+
+static void open_rig(void)
+{
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, "remote.storage.enable=true local.retention.bytes=1");
+}
+
+static void close_rig(void)
+{
+    cluster_rig_close(r);
+}
+
+TestSuite(restarts, .init = open_rig, .fini = close_rig);
+
+static struct partition *follower(void)
+{
+    struct broker_process *b = &r->cluster.brokers[1].broker;
+    struct shard *s = b->shards[shard_of_partition(&b->options, CLUSTER_RIG_TOPIC, 0) - 1];
+    return shard_partition(s, r->topic_id, 0);
+}
+
+static void write_idempotent(void)
+{
+    struct record_spec record = {.timestamp_ms = env_wall_ms(follower()->host->env)};
+    struct batch_spec spec = batch_spec_of(&record, 1);
+    spec.producer_id = PRODUCER_ID;
+    spec.producer_epoch = 0;
+    spec.base_sequence = 0;
+    struct writer batch = writer_with(1000);
+    kafka_batch_build(&spec, &batch);
+    struct produce_request_partition part = {
+        .records = {.data = batch.base, .size_bytes = (uint32_t)batch.size}};
+    struct produce_request_topic topic = {.topic_id = r->topic_id, .partition_data = {&part, 1}};
+    struct produce_request q = {.acks = -1, .timeout_ms = 3000, .topic_data = {&topic, 1}};
+    cluster_rig_send(r, KAFKA_API_PRODUCE, &q);
+    writer_close(&batch);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+/* The follower resets its log to the local start, and is killed before it can ask the leader. */
+static void interrupt_reset(void)
+{
+    upload_rig_fill(r, 0, 25);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    const struct partition *leader = cluster_rig_partition(r, 0);
+    int64_t start = journal_start(leader->journal);
+    cr_assert_gt(start, 0);
+
+    struct sim_node *node = cluster_rig_follower(r);
+    sim_block(r->cluster.brokers[0].node, node, true);
+    partition_reset(follower(), start);
+    cluster_rig_run_ms(r, 1000);
+    cr_assert_eq(journal_assigned(follower()->journal), start);
+    sim_node_kill(node);
+    sim_heal_all(r->cluster.sim);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    cluster_start(&r->cluster.brokers[1]);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    cr_assert_eq(leader->replica.isr.count, 2);
+    cr_assert_eq(journal_assigned(follower()->journal), journal_assigned(leader->journal));
+}
+
+Test(restarts, a_follower_gets_the_producers_after_an_interrupted_reset)
+{
+    write_idempotent();
+    interrupt_reset();
+    cr_expect_eq(producers_transaction(&follower()->producers, PRODUCER_ID).epoch, 0);
+}
+
+Test(restarts, it_does_not_reset_its_log_again_if_the_leader_has_no_producers)
+{
+    interrupt_reset();
+    cr_expect_eq(follower()->steps.truncation_count, 0);
+    cr_expect(!follower()->follow.lacks_producers);
+}
