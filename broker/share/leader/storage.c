@@ -171,7 +171,7 @@ static bool find_truncation(const struct share_partition *sp, const struct share
     return true;
 }
 
-/* Returns the offset from which a mirror's rewind has removed records since the state was written,
+/* Returns the offset from which a mirror has removed records since the state was written or copied,
  * or -1. The leader epochs do not show that: the records that replace them may have lower ones. */
 static int64_t take_cut(const struct share_partition *sp, struct share_leader_data *data)
 {

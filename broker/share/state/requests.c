@@ -1,10 +1,12 @@
 #include "broker/share/state/requests.h"
 
 #include "broker/coordinator/confirmation.h"
+#include "broker/coordinator/owned_slice.h"
 #include "broker/coordinator/requests.h"
 #include "broker/coordinator/writes.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/share/share_leader_data.h"
 
 #define WORK_MAX_BYTES (32u << 20) /* Of the keys and states that one request handles. */
 
@@ -108,6 +110,25 @@ static struct share_snapshot *snapshot_of(const struct state_op *op)
     return op->entry != NULL && !op->entry->is_deleted ? &op->entry->snapshot : NULL;
 }
 
+/* A mirror copies only offsets that the log has reached. With that on record, a leader lowers the
+ * start offset if the log is cut below it later (../leader/storage.c). */
+static void note_mirrored_end(struct state_op *op, struct share_snapshot *s)
+{
+    const struct meta_topic *t = meta_topic_by_id(op->coordinator->host->image, op->key.topic_id);
+    if (!meta_topic_is_mirrored(t) || s->start_offset <= 0) return;
+
+    struct share_leader_data data;
+    kafka_defaults(&schema_share_leader_data, &data);
+    data.log_epoch = -1;
+    data.log_end = s->start_offset;
+    data.cut_ms = t->mirror->cut_ms;
+    struct writer bytes = writer_with(SNAPSHOT_LEADER_DATA_MAX);
+    struct kafka_version version = {.number = 0, .flexible = true};
+    CHECK(kafka_encode(&schema_share_leader_data, version, &data, &bytes) == 0);
+    owned_set(&s->leader_data, writer_slice(&bytes));
+    writer_close(&bytes);
+}
+
 static struct state_error run_initialize(struct state_op *op)
 {
     const struct share_initialize_partition *q = op->request;
@@ -124,6 +145,7 @@ static struct state_error run_initialize(struct state_op *op)
 
     op->entry = state_entry_find_or_add(op->coordinator, &op->key);
     snapshot_initialize(&op->entry->snapshot, q, env_wall_ms(cs->env));
+    note_mirrored_end(op, &op->entry->snapshot);
     op->entry->is_deleted = op->entry->is_stored = false;
     return (struct state_error){0};
 }

@@ -321,18 +321,42 @@ static void take_batches(struct share_history *s, struct share_place place, stru
     }
 }
 
-/* Until a delivery has ended, only the leader's data have the start offset. */
-static int64_t start_of(const struct share_history *s, const struct share_snapshot *snapshot)
+static struct share_leader_data data_of(const struct share_history *s,
+                                        const struct share_snapshot *snapshot)
 {
-    if (snapshot->start_offset >= 0 || snapshot->leader_data.data == NULL)
-        return snapshot->start_offset;
-
     struct share_leader_data data;
+    kafka_defaults(&schema_share_leader_data, &data);
+    if (snapshot->leader_data.data == NULL) return data;
+
     struct arena scratch = s->outcomes->scratch;
     int rc = kafka_decode(&schema_share_leader_data, (struct kafka_version){0, true},
                           snapshot->leader_data, &scratch, &data);
     CHECK(rc == 0);
-    return data.reset_offset;
+    return data;
+}
+
+/* Until a delivery has ended, only the leader's data have the start offset. */
+static int64_t start_of(const struct share_history *s, const struct share_snapshot *snapshot)
+{
+    return snapshot->start_offset >= 0 ? snapshot->start_offset : data_of(s, snapshot).reset_offset;
+}
+
+/* A leader that reads a copied state begins at the cut of a later promotion, if that is lower. */
+static void follow_cut(struct share_history *s, struct share_place *place,
+                       const struct share_snapshot *snapshot)
+{
+    const struct meta_topic *t = meta_topic_by_id(s->image, topic_of(s->history, place->part)->id);
+    uint32_t number = (uint32_t)s->history->parts[place->part].number;
+    if (t == NULL || t->mirror == NULL || number >= t->mirror->cut_count) return;
+
+    struct share_leader_data data = data_of(s, snapshot);
+    int64_t cut = t->mirror->cut_offsets[number];
+    if (snapshot->leader_epoch < 0 || data.log_epoch >= 0 || data.cut_ms == t->mirror->cut_ms)
+        return;
+    if (cut < 0 || cut >= place->offset) return;
+
+    struct share_part *p = share_history_part(s, place->group, place->part);
+    p->first_offset = p->start_offset = place->offset = cut;
 }
 
 static void take_snapshot(struct share_history *s, struct share_place place,
@@ -343,6 +367,7 @@ static void take_snapshot(struct share_history *s, struct share_place place,
     if (p->exists && p->state_epoch != snapshot->state_epoch) on_reset(s, place);
     place.offset = start_of(s, snapshot);
     if (!p->exists) on_initialized(s, place, snapshot->state_epoch);
+    follow_cut(s, &place, snapshot);
     if (p->leader_epoch != snapshot->leader_epoch) p->leader_epoch_us = sim_now_us(s->history->sim);
     p->leader_epoch = snapshot->leader_epoch;
     if (p->noticed_us == UINT64_MAX &&

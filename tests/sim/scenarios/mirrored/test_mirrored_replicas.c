@@ -7,6 +7,8 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/mirror/alter_mirror.h"
+#include "proto/msg/share/share_fetch.h"
+#include "proto/msg/share/share_offsets.h"
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 #include "tests/sim/scenarios/mirrored/source_batches.h"
@@ -79,6 +81,7 @@ static void open_mirror(void)
 {
     struct cluster_options o = cluster_rig_options(BROKER_COUNT, 1);
     o.broker.replica_lag_max_ms = 2000;
+    o.broker.share.topic.partitions = 1;
     cluster_rig_open(&rig, &o);
     cluster_rig_create_topic(&rig, 1);
     alter(MIRROR_CREATE, 0);
@@ -268,15 +271,20 @@ Test(mirrored_replicas, later_truncations_do_not_remove_the_tail_of_a_rewind)
 }
 
 /* Only broker 2 closes its segment, so only it compacts. It keeps the offsets 11, 19 and 20. */
-static void copy_compacted(void)
+static void set_policy(const char *value)
 {
-    struct incremental_alter_configs_request_config policy = {
-        slice_of_text("cleanup.policy"), CONFIG_OP_SET, slice_of_text("compact")};
+    struct incremental_alter_configs_request_config policy = {slice_of_text("cleanup.policy"),
+                                                              CONFIG_OP_SET, slice_of_text(value)};
     struct incremental_alter_configs_request_resource topic = {
         CONFIG_RESOURCE_TOPIC, slice_of_text(CLUSTER_RIG_TOPIC), {&policy, 1}};
     struct incremental_alter_configs_request q = {.resources = {&topic, 1}};
     cluster_rig_send(&rig, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
     cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+}
+
+static void copy_compacted(void)
+{
+    set_policy("compact");
     copy(0, 11, 3);
     SOURCE_COPY(leader(), .offset = 11, .epoch = 3, .producer_id = 7, .kind = SOURCE_COMMIT);
     copy(12, 20, 3);
@@ -511,4 +519,94 @@ Test(mirrored_replicas, canary_a_promotion_keeps_offsets_above_the_end)
 {
     canary_active = CANARY_mirror_promotes_ahead;
     cr_expect_eq(offset_after_promotion(15, 15), 20);
+}
+
+/* ---- Share groups. ---- */
+
+static int64_t acquired_offset;
+
+static void on_share_response(struct client *c, uint32_t broker, int16_t api, const void *message,
+                              void *context)
+{
+    if (api == KAFKA_API_ALTER_SHARE_OFFSETS) {
+        const struct alter_share_response *a = message;
+        const struct alter_share_response_topic *topic = a->responses.items;
+        cr_assert_eq(a->error_code, KAFKA_NONE, "error %d", a->error_code);
+        const struct alter_share_response_partition *p = topic->partitions.items;
+        rig.error = p->error_code;
+        rig.pending--;
+    } else if (api == KAFKA_API_SHARE_FETCH) {
+        const struct share_fetch_response *a = message;
+        const struct share_fetch_response_topic *topic = a->responses.items;
+        cr_assert_eq(a->responses.count, 1, "error %d", a->error_code);
+        const struct share_fetch_response_partition *p = topic->partitions.items;
+        const struct share_acquired *acquired = p->acquired_records.items;
+        cr_assert_gt(p->acquired_records.count, 0, "error %d", p->error_code);
+        acquired_offset = acquired->first_offset;
+        rig.pending--;
+    } else {
+        rig_kind->on_response(c, broker, api, message, context);
+    }
+}
+
+/* It stores the state in the same way as a mirror does. */
+static void set_share_start(int64_t offset)
+{
+    static struct client_kind kind;
+    if (rig.client.kind != &kind) rig_kind = rig.client.kind;
+    kind = *rig_kind;
+    kind.on_response = on_share_response;
+    rig.client.kind = &kind;
+    struct alter_share_request_partition p = {.start_offset = offset};
+    struct alter_share_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC), {&p, 1}};
+    send_to_coordinator(KAFKA_API_ALTER_SHARE_OFFSETS,
+                        &(struct alter_share_request){slice_of_text("g"), {&topic, 1}});
+}
+
+static int64_t first_shared_offset(void)
+{
+    struct share_request_partition p = {0};
+    struct share_request_topic topic = {rig.topic_id, {&p, 1}};
+    struct share_fetch_request q = {.group_id = slice_of_text("g"),
+                                    .member_id = slice_of_text("AAAAAAAAAAAAAAAAAAAAAQ"),
+                                    .max_wait_ms = 5000,
+                                    .min_bytes = 1,
+                                    .max_bytes = INT32_MAX,
+                                    .max_records = 100,
+                                    .batch_size = 100,
+                                    .topics = {&topic, 1}};
+    cluster_rig_send(&rig, KAFKA_API_SHARE_FETCH, &q);
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    return acquired_offset;
+}
+
+/* The group is at 20, and the new copy has reached `end`. Ten records follow the promotion. */
+static void promote_with_share_group(int64_t end)
+{
+    copy_compacted();
+    set_share_start(20);
+    copy_again(end);
+    alter(MIRROR_PROMOTE, end);
+    set_policy("delete"); /* The rig's records have no keys. */
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    for (int i = 0; i < 10; i++) cluster_rig_write(&rig, 0);
+}
+
+Test(mirrored_replicas, a_share_group_gets_the_records_after_a_promotion_during_a_new_copy)
+{
+    promote_with_share_group(15);
+    cr_expect_eq(first_shared_offset(), 15);
+}
+
+Test(mirrored_replicas, a_promotion_after_a_new_copy_keeps_the_start_of_a_share_group)
+{
+    promote_with_share_group(21);
+    cr_expect_eq(first_shared_offset(), 20);
+}
+
+Test(mirrored_replicas, a_start_that_is_set_after_the_promotion_is_not_lowered)
+{
+    promote_with_share_group(15);
+    set_share_start(22);
+    cr_expect_eq(first_shared_offset(), 22);
 }
