@@ -257,6 +257,19 @@ bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const 
 
 /* ---- Decisions. ---- */
 
+/* A rewind cannot lower the start of the objects, even if the source's log ends below it. */
+static bool starts_past_source(const struct mirror_history *m, const struct meta_topic *t,
+                               const struct topic_info *source)
+{
+    for (uint32_t i = 0; i < t->mirror->cut_count && i < source->part_count; i++) {
+        const struct meta_tier *tier = t->partitions[i].tier;
+        if (tier != NULL && t->mirror->cut_offsets[i] >= 0 &&
+            tier->start > m->source->history->parts[source->parts[i]].committed_end)
+            return true;
+    }
+    return false;
+}
+
 static bool is_stop_true(const struct mirror_history *m, const struct meta_topic *t,
                          const struct topic_info *source)
 {
@@ -267,7 +280,8 @@ static bool is_stop_true(const struct mirror_history *m, const struct meta_topic
         return source->was_restorable ||
                meta_topic_by_id(&m->source->committed_image, source->id) == NULL;
     case MIRROR_STOP_TRUNCATED:
-        return topic_is_unclean(t->name) && m->source->mirror->unclean_elections > 0;
+        return (topic_is_unclean(t->name) && m->source->mirror->unclean_elections > 0) ||
+               starts_past_source(m, t, source);
     case MIRROR_STOP_CORRUPT: return c->has_corrupt;
     case MIRROR_STOP_LOST_MARKER:
         return cluster_compacts(c, t->name) && c->options.txn_id_count > 0 &&

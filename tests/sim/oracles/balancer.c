@@ -150,7 +150,9 @@ void balancer_check_decision(struct oracles *o, uint64_t term, const struct meta
     }
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
         bool *was_drained = &o->balancer.was_drained[b->id - 1];
-        *was_drained = is_away(b) && (*was_drained || broker_is_drained(image, b->id));
+        /* One that has left without replicas is no part of an outage, even if it gets some. */
+        bool is_drained = broker_is_drained(image, b->id) || b->replica_count == 0;
+        *was_drained = is_away(b) && (*was_drained || is_drained);
     }
     bool is_own = has_prefix(batch->cause, "balancer: ");
     o->balancer.decision_count += is_own;
