@@ -169,6 +169,24 @@ def copy_beside(s: Scene) -> None:
     shutil.rmtree(twin.dir)
 
 
+def save_other_records(s: Scene) -> None:
+    """Follows the advice of `doctor` for the bucket's copy of a compacted topic, which may lack tombstones."""
+    site, saved = s.main, {}
+
+    def do_uploads_continue() -> bool:
+        faults = site.upload_faults()
+        for command in set(re.findall(r"`jackdaw (restore [^`]*=)NEW`", "\n".join(faults))) - set(saved):
+            saved[command] = s.new_name("saved")
+            print(f"        {site.name}: jackdaw {command}{saved[command]}", flush=True)
+            site.insist(*f"{command}{saved[command]}".split(), "--config", site.properties("broker-1"))
+        return not faults
+
+    wait("the uploads continue", do_uploads_continue, site.upload_faults)
+    for topic in saved.values():
+        site.read(topic)
+        site.insist("topics", "delete", topic)
+
+
 def takeover(s: Scene) -> None:
     """The cluster is lost, and restored from older files. The tiered topic loses nothing; the others go back, and so does the mirror."""
     site, backup = s.main, back_up(s)
@@ -195,11 +213,7 @@ def takeover(s: Scene) -> None:
     s.await_mirror(s.standby, "dr", may_rewind=True)
     s.load.start(site)
     s.await_readers()
-    for command in set(re.findall(r"`jackdaw (restore [^`]*=)NEW`", site.run("doctor", check=False).stdout)):
-        saved = s.new_name("saved")  # The bucket's copy of a compacted topic, which may lack tombstones.
-        site.insist(*f"{command}{saved}".split(), "--config", site.properties("broker-1"))
-        site.read(saved)
-        site.insist("topics", "delete", saved)
+    save_other_records(s)
     s.await_mirror(s.standby, "dr", may_rewind=True)
 
 

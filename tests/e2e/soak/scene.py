@@ -143,6 +143,7 @@ class Scene(contextlib.ExitStack):
         self.audit(self.main, wanted)
         self.await_mirror(self.standby, "dr")
         self.audit(self.standby, wanted)
+        wait("no upload fails", lambda: not self.main.upload_faults(), self.main.upload_faults)
         reports = self.main.reports() + self.standby.reports()
         assert not reports, "\n".join(reports)
         self.trim(wanted)

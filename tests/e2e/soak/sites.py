@@ -98,6 +98,10 @@ class Site(Cluster):
         found: re.Match[str] = wait(f"doctor says {pattern}", lambda: re.search(pattern, self.run("doctor", check=False).stdout), lambda: self.last)
         return found
 
+    def upload_faults(self) -> list[str]:
+        """What `doctor` says about uploads that fail or are overdue."""
+        return [json.dumps(finding) for finding in self.shown("doctor")["findings"] if finding["check"] == "uploads"]
+
     def describe(self, *topics: str) -> dict[Place, Any]:
         return {(row["topic"], row["partition"]): row for row in json.loads(self.insist("topics", "describe", *topics, "--json"))}
 
