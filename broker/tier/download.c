@@ -1,5 +1,7 @@
 #include "broker/tier/download.h"
 
+#include <string.h>
+
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
@@ -8,6 +10,7 @@
 #include "broker/partition/storage/space.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/copy_reader.h"
+#include "broker/tier/recovery/reconcile.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
@@ -37,6 +40,8 @@ struct tier_download {
     struct copy_reader reader;
     int64_t offset; /* The log has all records of the copy below it. */
     struct copy_chunk chunk;
+    bool may_search;        /* The log has no records, so it can begin with another copy. */
+    struct meta_tier newer; /* What replaces a copy that cannot be read; zeroed: nothing. */
 };
 
 struct tier_downloads {
@@ -165,6 +170,13 @@ static void fail(struct tier_download *d, const char *cause)
     if (now_ms < d->log_due_ms) return;
 
     d->log_due_ms = now_ms + LOG_INTERVAL_MS;
+    if (d->newer.object_count > 0) {
+        log_burst(d->host->env, LOG_WARN,
+                  "%s-%d: the download waits until this cluster owns its directory in the bucket, "
+                  "which has a newer copy: %s",
+                  p->topic, p->key.partition, cause);
+        return;
+    }
     const char *effect = "lost records are skipped";
     if (p->is_internal)
         effect = "the download ends and the copy is deleted";
@@ -199,10 +211,47 @@ static void skip(struct tier_download *d, const char *cause)
     d->chunk.batches = empty_batch(p, d->offset, d->leader_epoch);
 }
 
+/* Metadata from an earlier time name a manifest that a later leader has replaced. A shorter copy is
+ * not adopted, because a sweep would then delete objects that may be intact. */
+static void find_newer(struct tier_download *d, struct store_call *c)
+{
+    const struct meta_tier *t = &d->reader.committed;
+    struct manifest m;
+    struct meta_tier newest;
+    if (remote_load_newest(c, d->reader.dir.text, &m, &newest) != 0) return;
+
+    manifest_close(&m);
+    bool is_newer = object_id_compare(newest.manifest, t->manifest) > 0;
+    if (is_newer && newest.is_copy && newest.end >= t->end) d->newer = newest;
+}
+
 static int run_read(struct tier_request *r)
 {
     struct tier_download *d = r->owner;
-    return copy_reader_next(&d->reader, &r->call, d->offset, &d->chunk);
+    int rc = copy_reader_next(&d->reader, &r->call, d->offset, &d->chunk);
+    if (rc != -ERR_ABSENT || !d->may_search) return rc;
+
+    char cause[STORE_CAUSE_SIZE];
+    memcpy(cause, r->call.cause, sizeof cause);
+    find_newer(d, &r->call);
+    memcpy(r->call.cause, cause, sizeof cause);
+    return rc;
+}
+
+/* Returns whether it has proposed the newer copy. */
+static bool maybe_adopt(struct tier_download *d)
+{
+    struct partition *p = d->partition;
+    if (d->newer.object_count == 0 || p->config.tier.is_copy_disabled) return false;
+    if (p->state != PARTITION_READY || tier_commit_result(p) == TIER_COMMIT_PENDING) return false;
+    if (!partition_leads(p) || !tier_bucket_is_ready(d->host)) return false;
+
+    reconcile_download(p, &d->newer);
+    release_buffer(d);
+    copy_reader_close(&d->reader);
+    d->log_end = -1;
+    d->retry_due_ms = env_now_ms(d->host->env) + CHECK_MS; /* The controller may refuse it. */
+    return true;
 }
 
 static void on_read(struct tier_request *r, int rc)
@@ -213,7 +262,7 @@ static void on_read(struct tier_request *r, int rc)
         return;
     }
     check_after(d, 0);
-    if (rc == 0) return;
+    if (rc == 0 || maybe_adopt(d)) return;
 
     d->host->tier.counters.read_errors++;
     d->host->tier.counters.corrupt_reads += !tier_request_is_temporary(rc);
@@ -238,6 +287,8 @@ static void maybe_read(struct tier_download *d)
         d->reader = (struct copy_reader){.committed = *t, .read_bytes = read_bytes};
         if (t->origin[0] == '\0') d->reader.dir = tier_partition_dir(p);
     }
+    d->may_search = t->origin[0] == '\0' && journal_start(p->journal) == d->log_end;
+    d->newer = (struct meta_tier){0};
     tier_request_start(d->host, &d->request, d, run_read, on_read);
 }
 

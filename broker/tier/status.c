@@ -1,5 +1,7 @@
 #include "broker/tier/status.h"
 
+#include "broker/partition/steps/tier.h"
+#include "broker/tier/bucket.h"
 #include "broker/tier/plan.h"
 
 struct tier_status tier_status_of(const struct partition *p)
@@ -19,6 +21,20 @@ struct tier_status tier_status_of(const struct partition *p)
     if (since_ms < now_ms) status.lag_ms = now_ms - since_ms;
     if (u->due_since_ms != 0) status.overdue_ms = now_ms - u->due_since_ms;
     return status;
+}
+
+const char *tier_rewind_fault(const struct partition *p)
+{
+    const struct tier_upload *u = p->tier.upload;
+    if (u == NULL || p->state != PARTITION_READY || !partition_is_rewinding(p)) return NULL;
+    if (partition_needs_download(p)) return "the download of the log has not ended";
+    if (!partition_has_tail_in_bucket(p) && partition_access(p) == TIER_ACCESS_ALL) return NULL;
+    if (u->cause != NULL) return u->cause;
+
+    const struct tier_uploads *uploads = p->host->tier.uploads;
+    if (uploads->bucket.is_missing) return "the cluster's marker is missing";
+    if (tier_bucket_is_behind(p->host)) return "another cluster may own the directory";
+    return uploads->requests.is_down ? "requests to the object store fail" : NULL;
 }
 
 struct tier_shard_status tier_shard_status(const struct partition_host *host)

@@ -17,6 +17,9 @@ struct tier_status {
 
 struct tier_status tier_status_of(const struct partition *p);
 
+/* Returns the fault for which a mirror's rewind waits, or NULL. Valid until the turn ends. */
+const char *tier_rewind_fault(const struct partition *p);
+
 struct tier_shard_status {
     bool is_marker_missing; /* The store responds, but it is not the cluster's. */
     bool is_foreign;        /* Another cluster owns the directory. Only shard 1 reports it. */

@@ -206,6 +206,7 @@ struct tier_uploads {
     uint32_t search_count;
     uint64_t searched_ms;      /* When a partition last got its first result. */
     uint64_t seen_check_count; /* Of `bucket`. */
+    uint32_t seen_topic_count; /* Of the image. */
 
     struct timers sweeps;
     struct tier_sweep *sweep; /* NULL: none runs. */

@@ -102,11 +102,25 @@ json_t *ends_changes(const struct ends *before, const struct ends *now)
 
 /* ---- The copy. ---- */
 
+/* Returns the first partition's fault that contains `part`, or NULL. */
+static char *find_rewind_fault(const struct copied_topic *t, const char *part)
+{
+    for (int32_t i = 0; i < t->partition_count; i++) {
+        const char *fault = t->partitions[i].fault;
+        if (fault != NULL && strstr(fault, part) != NULL)
+            return format_text("%s-%d is still rewinding: %s", t->name, i, fault);
+    }
+    return NULL;
+}
+
 char *ends_backlog(const struct ends *e, const struct catalog_topic *t, const struct mirrors *m)
 {
     const struct copied_topic *here = mirrors_topic(m, t->name);
     if (here == NULL) return format_text("%s does not exist here yet", t->name);
-    if (here->state == MIRROR_REWINDING) return format_text("%s is still rewinding", t->name);
+    if (here->state == MIRROR_REWINDING) {
+        char *fault = find_rewind_fault(here, "");
+        return fault != NULL ? fault : format_text("%s is still rewinding", t->name);
+    }
     if (here->partition_count < t->partition_count)
         return format_text("%s has %d of its %d partitions", t->name, here->partition_count,
                            t->partition_count);
@@ -152,6 +166,15 @@ static char *find_backlog(const struct mirror_command *c, const struct ends *e,
             *is_final = true;
             free(first);
             return show_stop(c->name, here);
+        }
+        /* Only the operator can end that wait. */
+        char *conflict = here != NULL && here->state == MIRROR_REWINDING
+                             ? find_rewind_fault(here, "`jackdaw restore ")
+                             : NULL;
+        if (conflict != NULL) {
+            *is_final = true;
+            free(first);
+            return conflict;
         }
         bool is_copied = here != NULL ? here->state != MIRROR_PROMOTED
                                       : omission_of(m->items[0].round, t->name) == NULL;

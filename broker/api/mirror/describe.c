@@ -1,4 +1,6 @@
 /* DescribeMirrors: the mirrors from the image, and the progress from every shard. */
+#include <stdio.h>
+
 #include "broker/api/coordinated.h"
 #include "broker/api/handlers.h"
 #include "broker/coordinator/types.h"
@@ -6,6 +8,9 @@
 #include "broker/mirror/sync/sync.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/tier/status.h"
+#include "common/store/store.h"
+#include "proto/config/config.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/mirror/settings.h"
 
@@ -106,7 +111,22 @@ static bool list_topics(struct shard *s, const struct meta_mirror *only, struct 
     return true;
 }
 
-static struct mirrored_partition describe_partition(const struct partition *p,
+/* A fault of the store is shown without the values of config.providers. */
+static struct slice fault_of(struct shard *s, const struct partition *p,
+                             const struct mirror_status *status)
+{
+    char text[STORE_CAUSE_SIZE + 64];
+    const char *cause = tier_rewind_fault(p);
+    char *masked = cause != NULL ? arena_take(&s->scratch, sizeof text, 1) : NULL;
+    if (masked == NULL)
+        return status->fault != NULL ? slice_of_text(status->fault) : (struct slice){0};
+
+    (void)snprintf(text, sizeof text, "the rewind waits for the bucket (see `jackdaw doctor`): %s",
+                   cause);
+    return slice_of_text(masks_text(config_masks(s->options->config), text, masked, sizeof text));
+}
+
+static struct mirrored_partition describe_partition(struct shard *s, const struct partition *p,
                                                     const struct mirror_status *status)
 {
     return (struct mirrored_partition){
@@ -125,7 +145,7 @@ static struct mirrored_partition describe_partition(const struct partition *p,
         .is_unproved = status->is_unproved,
         .skipped_count = status->skipped_count,
         .is_below_start = is_below_start(p, status),
-        .fault = status->fault != NULL ? slice_of_text(status->fault) : (struct slice){0},
+        .fault = fault_of(s, p, status),
     };
 }
 
@@ -148,7 +168,7 @@ static bool list_progress(struct shard *s, const struct meta_mirror *only, struc
         if (p->state != PARTITION_READY || !mirror_status_of(p, &status)) continue;
         const struct meta_topic *t = meta_topic_by_id(&s->image, p->key.topic_id);
         if (t != NULL && t->mirror != NULL && is_selected(only, t->mirror->mirror_id))
-            rows[shard->partitions.count++] = describe_partition(p, &status);
+            rows[shard->partitions.count++] = describe_partition(s, p, &status);
     }
     return true;
 }

@@ -315,6 +315,15 @@ void reconcile_turn(struct partition_host *host)
             if (!reconcile_is_done(u)) check_now(u);
         }
     }
+    /* Rule 4. The restored topic may be deleted again before the next regular check. */
+    uint32_t topic_count = HASH_CNT(by_id, host->image->topics_by_id);
+    if (uploads->seen_topic_count != topic_count) {
+        uploads->seen_topic_count = topic_count;
+        TAILQ_FOREACH(u, &uploads->all, link)
+        {
+            if (u->reconcile.finding == FOUND_CONFLICT) check_now(u);
+        }
+    }
     uint32_t count_max = SEARCHES_PER_THREAD * (o->tier.copier_threads / o->shard_count + 1);
     while (uploads->search_count < count_max && (u = TAILQ_FIRST(&uploads->unsearched)) != NULL &&
            tier_bucket_is_readable(host)) {
@@ -444,10 +453,9 @@ static void await_restore(struct tier_upload *u, struct reconcile_step *out)
                    p->host->image->cluster_id, p->topic);
 }
 
-static void download_copy(struct tier_upload *u)
+void reconcile_download(struct partition *p, const struct meta_tier *copy)
 {
-    struct partition *p = u->partition;
-    struct meta_tier next = *u->reconcile.newer;
+    struct meta_tier next = *copy;
     if (object_id_compare(next.manifest, p->tier.committed->manifest) == 0) {
         log_burst(p->host->env, LOG_WARN,
                   "%s-%d: the leader's log ends at offset %lld, so it uses the copy in the bucket",
@@ -462,6 +470,11 @@ static void download_copy(struct tier_upload *u)
     next.check_epoch = p->tier.committed->check_epoch;
     next.takeover = p->tier.committed->takeover;
     tier_commit_state(p, &next);
+}
+
+static void download_copy(struct tier_upload *u)
+{
+    reconcile_download(u->partition, u->reconcile.newer);
     u->reconcile.finding = FOUND_UNKNOWN;
     u->reconcile.retry_due_ms = now_of(u) + RETRY_MS;
 }

@@ -46,6 +46,10 @@ void reconcile_advance(struct tier_upload *u, struct reconcile_step *out);
 /* Returns whether the partition may upload. */
 bool reconcile_is_done(const struct tier_upload *u);
 
+/* Proposes that the log is filled from `copy`, which is the committed one or a newer one. No state
+ * may be pending. */
+void reconcile_download(struct partition *p, const struct meta_tier *copy);
+
 /* A round has ended, so the last search is outdated. */
 void reconcile_on_round(struct tier_upload *u);
 

@@ -7,6 +7,7 @@
 #include "broker/partition/write/mirrored.h"
 #include "broker/partition/write/produce.h"
 #include "broker/tier/bucket.h"
+#include "broker/tier/recovery/reconcile.h"
 #include "broker/tier/status.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/saved_tier.h"
@@ -412,7 +413,10 @@ static uint32_t read_committed(char markers[8])
 /* The producer that has aborted commits two records. All this ends up only in the bucket. */
 static void commit_after_a_lost_disk(void)
 {
-    restart_brokers(wipe);
+    wipe(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, 3000);
+    start_broker(0);
+    cluster_rig_run_ms(r, 3000);
     AWAIT(has_leader() && partition_access(first()) == TIER_ACCESS_ALL);
     struct record_batch_header next = {
         .producer_id = ABORTS, .producer_epoch = 3, .base_sequence = 1};
@@ -611,37 +615,6 @@ Test(recoveries, a_copy_that_may_lack_tombstones_is_saved_before_a_shorter_log_r
     cr_expect_eq(count_saved(), object_count);
 }
 
-/* Puts the objects and the manifest of partition 1 into the directory `to`.
- * Returns the number of data objects there. */
-static uint32_t plant_copy(struct remote_dir to)
-{
-    struct remote_dir from = upload_rig_dir(r, 1);
-    for (uint32_t i = 0; i < s3->bucket.count; i++) {
-        const struct sim_object *object = s3->bucket.objects[i];
-        enum object_kind kind;
-        struct object_id id;
-        if (object->bytes == NULL || strncmp(object->key, from.text, strlen(from.text)) != 0)
-            continue;
-        cr_assert(layout_parse_object(object->key, &kind, &id));
-        struct remote_key key = layout_object(to.text, kind, id);
-        bool was_different;
-        if (sim_bucket_find(&s3->bucket, key.text) != NULL) continue;
-        struct writer bytes = writer_with(MANIFEST_MAX_BYTES);
-        struct slice content = buf_slice(object->bytes);
-        if (kind == OBJECT_MANIFEST) {
-            struct manifest m;
-            cr_assert_eq(manifest_decode(content, from.text, NULL, &m), 0);
-            m.dir = to;
-            manifest_encode(&m, &bytes);
-            manifest_close(&m);
-            content = writer_slice(&bytes);
-        }
-        (void)sim_bucket_put(&s3->bucket, key.text, content, &was_different);
-        writer_close(&bytes);
-    }
-    return upload_rig_count_keys(r, layout_objects(to.text, OBJECT_DATA).text);
-}
-
 static void take_over(void)
 {
     struct incremental_alter_configs_request_config config = {slice_of_text(REMOTE_TAKEOVER),
@@ -679,7 +652,7 @@ static uint32_t take_over_copy(int record_count, bool is_internal)
     upload_rig_expect(r, 1, 0, 11);
     cr_assert_null(first()->tier.committed);
     first()->is_internal = is_internal;
-    uint32_t count = plant_copy(upload_rig_dir(r, 0));
+    uint32_t count = upload_rig_plant_copy(r, upload_rig_dir(r, 0));
     take_over();
     upload_rig_set(r, "remote.upload.interval.ms=200");
     cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
@@ -715,11 +688,47 @@ Test(recoveries, a_copy_that_was_not_committed_before_a_power_failure_is_saved)
     cluster_rig_run_ms(r, 3000); /* The first sweep is over. */
     for (int key = 0; key < 11; key++) upload_rig_put(r, 1, key, false);
     upload_rig_expect(r, 1, 0, 11);
-    (void)plant_copy(upload_rig_dir(r, 0));
+    (void)upload_rig_plant_copy(r, upload_rig_dir(r, 0));
     restart_brokers(reboot);
     cluster_rig_run_ms(r, LIMIT_MS + 2 * UPLOAD_SWEEP_MS);
     cr_expect_eq(count_saved(), upload_rig_tier(r, 1)->object_count);
     cr_expect(tier()->end == 1 && tier()->check_epoch == 0 && count_data(CLUSTER_RIG_TOPIC) == 1);
+}
+
+/* The disk and the committed manifest of 5 records are lost. A newer manifest has this many. */
+static void lose_log_and_manifest(int record_count)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, COMPACT " remote.upload.interval.ms=200");
+    for (int key = 0; key < 5; key++) upload_rig_put(r, 0, key, false);
+    upload_rig_expect(r, 0, 0, 5);
+    for (int key = 0; key < record_count; key++) upload_rig_put(r, 1, key, false);
+    upload_rig_expect(r, 1, 0, record_count);
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    (void)upload_rig_plant_copy(r, dir);
+    struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, tier()->manifest);
+    sim_object_delete(sim_bucket_find(&s3->bucket, key.text));
+    wipe(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, 3000);
+    start_broker(0);
+    cluster_rig_run_ms(r, 3000);
+    if (!has_leader()) elect_uncleanly();
+    cluster_rig_run_ms(r, LIMIT_MS + UPLOAD_SWEEP_MS);
+}
+
+Test(recoveries, an_empty_log_whose_manifest_is_gone_downloads_a_newer_copy)
+{
+    lose_log_and_manifest(11);
+    cr_assert(!partition_needs_download(first()) && journal_assigned(first()->journal) == 11);
+    cr_expect_eq(partition_access(first()), TIER_ACCESS_ALL);
+    cr_expect_eq(upload_rig_committed(r, 0).record_count, 11);
+}
+
+Test(recoveries, a_download_does_not_adopt_a_shorter_copy)
+{
+    lose_log_and_manifest(3);
+    cr_expect(partition_needs_download(first()) && tier()->end == 5);
 }
 
 /* ---- Partitions that the metadata have lost ---- */
@@ -747,7 +756,7 @@ static struct remote_key add_lost_partition(void (*lose)(void), enum sim_s3_outa
     struct remote_dir dir = tier_bucket_dir(first()->host);
     dir = layout_topic(&dir, r->topic_id, topic_named(CLUSTER_RIG_TOPIC)->created_index);
     dir = layout_partition(&dir, 2);
-    cr_assert_eq(plant_copy(dir), 4);
+    cr_assert_eq(upload_rig_plant_copy(r, dir), 4);
     lose();
     cluster_rig_run_ms(r, 3000);
     s3->outage = outage;
@@ -840,6 +849,28 @@ Test(recoveries, a_rewind_after_a_reboot_follows_the_adoption_of_a_newer_manifes
     cr_assert_eq(tier()->end, 100);
     rewind_bucket(30);
     cr_expect(tier()->end == 30 && count_saved() > 0);
+}
+
+Test(recoveries, a_rewind_names_a_conflict_and_a_restore_ends_it_at_once)
+{
+    struct cluster_options o = upload_rig_options(1);
+    o.broker.retention_check_ms = 10 * LIMIT_MS;
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, COMPACT " delete.retention.ms=1 remote.upload.interval.ms=200");
+    upload_rig_put(r, 0, 0, false);
+    cluster_rig_run_ms(r, 3000);
+    for (int key = 0; key < 11; key++) upload_rig_put(r, 1, key, false);
+    upload_rig_expect(r, 1, 0, 11);
+    (void)upload_rig_plant_copy(r, upload_rig_dir(r, 0));
+    take_over();
+    AWAIT(strstr(tier_status_of(first()).cause, "jackdaw restore") != NULL);
+    cr_expect_null(tier_rewind_fault(first()));
+    begin_rewind();
+    mirrored_cut_bucket(first(), 0);
+    AWAIT(tier_rewind_fault(first()) && strstr(tier_rewind_fault(first()), "jackdaw restore"));
+    restore(CLUSTER_RIG_TOPIC, *upload_rig_tier(r, 1), "saved");
+    cr_expect(reconcile_is_done(first()->tier.upload));
+    AWAIT(!partition_has_tail_in_bucket(first()));
 }
 
 Test(recoveries, a_lost_page_that_stops_a_rewind_is_uploaded_again)

@@ -203,3 +203,33 @@ void upload_rig_expect(struct cluster_rig *r, int32_t partition, int64_t start, 
     cr_assert_eq(upload_rig_count_keys(r, upload_rig_dir(r, partition).text), log.key_count);
     cr_assert(TAILQ_EMPTY(&r->cluster.s3.uploads));
 }
+
+uint32_t upload_rig_plant_copy(struct cluster_rig *r, struct remote_dir to)
+{
+    struct sim_s3 *s3 = &r->cluster.s3;
+    struct remote_dir from = upload_rig_dir(r, 1);
+    for (uint32_t i = 0; i < s3->bucket.count; i++) {
+        const struct sim_object *object = s3->bucket.objects[i];
+        enum object_kind kind;
+        struct object_id id;
+        if (object->bytes == NULL || strncmp(object->key, from.text, strlen(from.text)) != 0)
+            continue;
+        cr_assert(layout_parse_object(object->key, &kind, &id));
+        struct remote_key key = layout_object(to.text, kind, id);
+        bool was_different;
+        if (sim_bucket_find(&s3->bucket, key.text) != NULL) continue;
+        struct writer bytes = writer_with(MANIFEST_MAX_BYTES);
+        struct slice content = buf_slice(object->bytes);
+        if (kind == OBJECT_MANIFEST) {
+            struct manifest m;
+            cr_assert_eq(manifest_decode(content, from.text, NULL, &m), 0);
+            m.dir = to;
+            manifest_encode(&m, &bytes);
+            manifest_close(&m);
+            content = writer_slice(&bytes);
+        }
+        (void)sim_bucket_put(&s3->bucket, key.text, content, &was_different);
+        writer_close(&bytes);
+    }
+    return upload_rig_count_keys(r, layout_objects(to.text, OBJECT_DATA).text);
+}

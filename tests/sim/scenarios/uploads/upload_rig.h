@@ -44,6 +44,10 @@ struct bucket_log upload_rig_committed(struct cluster_rig *r, int32_t partition)
 
 uint32_t upload_rig_count_keys(struct cluster_rig *r, const char *prefix);
 
+/* Puts the objects and the manifest of partition 1 into the directory `to`.
+ * Returns the number of data objects there. */
+uint32_t upload_rig_plant_copy(struct cluster_rig *r, struct remote_dir to);
+
 /* Expects every record of [start, end) in the bucket, and after the delay nothing else. */
 void upload_rig_expect(struct cluster_rig *r, int32_t partition, int64_t start, int64_t end);
 
