@@ -95,6 +95,16 @@ uint64_t plan_due_ms(const struct tier_upload *u)
     return due_ms > now_ms ? due_ms : ENV_NEVER;
 }
 
+bool plan_is_rewound(const struct partition *p)
+{
+    const struct meta_topic *t = meta_topic_by_id(p->host->image, p->key.topic_id);
+    if (t == NULL || t->mirror == NULL) return false;
+    if (partition_is_rewinding(p)) return true;
+
+    return (uint32_t)p->key.partition < t->mirror->cut_count &&
+           t->mirror->cut_offsets[p->key.partition] >= 0;
+}
+
 void plan_revision(const struct partition *p, struct revision *out)
 {
     out->dir = tier_partition_dir(p);
@@ -103,7 +113,7 @@ void plan_revision(const struct partition *p, struct revision *out)
     out->local_end = journal_assigned(p->journal);
     out->own_from = partition_unreconciled_from(p);
     out->is_unrelated = out->base.takeover == TIER_NEVER_COMPARED && out->base.manifest_size == 0 &&
-                        out->local_end > 0;
+                        (out->local_end > 0 || plan_is_rewound(p));
     epochs_copy(&out->local_epochs, journal_epochs(p->journal));
 }
 

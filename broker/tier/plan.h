@@ -65,4 +65,7 @@ void plan_revision(const struct partition *p, struct revision *out);
 /* Returns the limits for a manifest that ends at `end`. */
 struct revision_limits plan_limits(const struct partition *p, int64_t end);
 
+/* Returns whether a mirror's rewind may have emptied the log. Only the source may fill it then. */
+bool plan_is_rewound(const struct partition *p);
+
 #endif

@@ -106,7 +106,7 @@ static void end_transactions(struct partition *p, struct open_transaction *all)
 static bool is_continued_by_copy(const struct partition *p, const struct revision *v)
 {
     const struct meta_tier *base = &v->base;
-    if (v->local_end == 0) return true;
+    if (v->local_end == 0) return base->object_count > 0 || !plan_is_rewound(p);
     if (base->object_count == 0 || base->end > v->local_end || !v->has_local_end) return false;
     if (v->own_from < v->local_end) return false;
     if (object_id_compare(v->newer_first, base->manifest) < 0) return true;

@@ -21,7 +21,8 @@
  *       replaces a copy of this cluster saves it first (save.h).
  *   (6) A mirror's rewind waits like a write, because it must see all records of the bucket.
  *   (7) After a takeover or a recovery of the quorum, a partition also compares before its first
- *       upload, however late that is (TIER_NEVER_COMPARED). Only an empty log adopts what it finds.
+ *       upload, however late that is (TIER_NEVER_COMPARED). Only an empty log adopts what it finds,
+ *       unless a rewind may have emptied it.
  */
 #ifndef BROKER_TIER_RECOVERY_RECONCILE_H
 #define BROKER_TIER_RECOVERY_RECONCILE_H

@@ -642,7 +642,7 @@ Test(recoveries, after_a_takeover_writes_wait_for_the_store)
 }
 
 /* The log of partition 0 has this many records, and the bucket has 11 of another cluster. */
-static uint32_t take_over_copy(int record_count, bool is_internal)
+static uint32_t take_over_copy(int record_count, void (*prepare)(void))
 {
     struct cluster_options o = upload_rig_options(1);
     upload_rig_open(r, &o, 2);
@@ -651,7 +651,7 @@ static uint32_t take_over_copy(int record_count, bool is_internal)
     for (int key = 0; key < 11; key++) upload_rig_put(r, 1, key, false);
     upload_rig_expect(r, 1, 0, 11);
     cr_assert_null(first()->tier.committed);
-    first()->is_internal = is_internal;
+    if (prepare != NULL) prepare();
     uint32_t count = upload_rig_plant_copy(r, upload_rig_dir(r, 0));
     take_over();
     upload_rig_set(r, "remote.upload.interval.ms=200");
@@ -661,21 +661,26 @@ static uint32_t take_over_copy(int record_count, bool is_internal)
 
 Test(recoveries, after_a_takeover_an_empty_log_without_an_upload_downloads_the_copy)
 {
-    (void)take_over_copy(0, false);
+    (void)take_over_copy(0, NULL);
     cr_expect_eq(journal_assigned(first()->journal), 11);
 }
 
 Test(recoveries, after_a_takeover_a_first_upload_does_not_replace_the_copy)
 {
-    uint32_t count = take_over_copy(3, false);
+    uint32_t count = take_over_copy(3, NULL);
     cr_expect_eq(count_data(CLUSTER_RIG_TOPIC), count);
     cr_assert(tier_status_of(first()).is_failing);
     cr_expect_not_null(strstr(tier_status_of(first()).cause, "jackdaw restore"));
 }
 
+static void make_internal(void)
+{
+    first()->is_internal = true;
+}
+
 Test(recoveries, after_a_takeover_an_internal_topic_saves_the_copy_and_goes_on)
 {
-    uint32_t count = take_over_copy(3, true);
+    uint32_t count = take_over_copy(3, make_internal);
     cr_expect(count_saved() == count && tier()->end == 3);
 }
 
@@ -709,11 +714,7 @@ static void lose_log_and_manifest(int record_count)
     (void)upload_rig_plant_copy(r, dir);
     struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, tier()->manifest);
     sim_object_delete(sim_bucket_find(&s3->bucket, key.text));
-    wipe(r->cluster.brokers[0].node);
-    cluster_rig_run_ms(r, 3000);
-    start_broker(0);
-    cluster_rig_run_ms(r, 3000);
-    if (!has_leader()) elect_uncleanly();
+    restart_brokers(wipe);
     cluster_rig_run_ms(r, LIMIT_MS + UPLOAD_SWEEP_MS);
 }
 
@@ -871,6 +872,13 @@ Test(recoveries, a_rewind_names_a_conflict_and_a_restore_ends_it_at_once)
     restore(CLUSTER_RIG_TOPIC, *upload_rig_tier(r, 1), "saved");
     cr_expect(reconcile_is_done(first()->tier.upload));
     AWAIT(!partition_has_tail_in_bucket(first()));
+}
+
+Test(recoveries, an_empty_log_in_a_rewind_does_not_download_the_copy_of_another_cluster)
+{
+    uint32_t count = take_over_copy(0, begin_rewind);
+    cr_expect(journal_assigned(first()->journal) == 0 && count_data(CLUSTER_RIG_TOPIC) == count);
+    cr_expect_not_null(strstr(tier_status_of(first()).cause, "jackdaw restore"));
 }
 
 Test(recoveries, a_lost_page_that_stops_a_rewind_is_uploaded_again)
