@@ -115,15 +115,14 @@ static bool list_topics(struct shard *s, const struct meta_mirror *only, struct 
 static struct slice fault_of(struct shard *s, const struct partition *p,
                              const struct mirror_status *status)
 {
-    char text[STORE_CAUSE_SIZE + 64];
+    const size_t size = STORE_CAUSE_SIZE + 64;
     const char *cause = tier_rewind_fault(p);
-    char *masked = cause != NULL ? arena_take(&s->scratch, sizeof text, 1) : NULL;
-    if (masked == NULL)
+    char *text = cause != NULL ? arena_take(&s->scratch, 2, size) : NULL;
+    if (text == NULL)
         return status->fault != NULL ? slice_of_text(status->fault) : (struct slice){0};
 
-    (void)snprintf(text, sizeof text, "the rewind waits for the bucket (see `jackdaw doctor`): %s",
-                   cause);
-    return slice_of_text(masks_text(config_masks(s->options->config), text, masked, sizeof text));
+    (void)snprintf(text, size, "the rewind waits for the bucket (see `jackdaw doctor`): %s", cause);
+    return slice_of_text(masks_text(config_masks(s->options->config), text, text + size, size));
 }
 
 static struct mirrored_partition describe_partition(struct shard *s, const struct partition *p,
