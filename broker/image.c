@@ -394,7 +394,6 @@ static void before_records(struct shard *s, const struct meta_batch *batch)
         struct uuid id = batch->records[i].topic_deleted.id;
         const struct meta_deleted *x = meta_deleted_find(&s->image, id);
         const struct meta_topic *t = x != NULL ? x->topic : meta_topic_by_id(&s->image, id);
-        if (!s->is_current) backups_on_topic_deleted(&s->host, id); /* No on_record() follows. */
         if (t != NULL && !s->is_current)
             deleted_replicas_miss(s, id, t->name, t->partition_count);
         else if (x != NULL)

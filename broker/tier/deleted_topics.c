@@ -323,10 +323,7 @@ static void on_listed(struct tier_request *r, int rc)
     struct absent *a, *next;
     HASH_ITER(hh, d->absent, a, next)
     {
-        if (a->listed_in != d->search_count && (!a->is_deleted || is_old(d, a)))
-            forget(d, a);
-        else if (a->is_deleted)
-            search_within(d, ENV_NEVER); /* Only this broker may know of the deletion. */
+        if (a->listed_in != d->search_count && (!a->is_deleted || is_old(d, a))) forget(d, a);
     }
     delete_next_directory(d);
 }

@@ -2,8 +2,8 @@
  * shard 1 of a broker with a store.
  *
  * A *search* lists the directories of topics. The writer of the backups searches soon after a
- * deletion, and daily. The other brokers search only some minutes after a deletion and on the next
- * two days, because the writer may fail before it is done, and uploads may be late.
+ * deletion, and daily. The other brokers search only some minutes after a deletion, because the
+ * writer may fail before it is done.
  *
  *   (1) A broker deletes a directory only if it has applied the topic's final deletion. That the
  *       image lacks a topic is not enough: a recovery of the quorum, or a start from a copy of the

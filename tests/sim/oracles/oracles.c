@@ -305,7 +305,8 @@ static void check_shard(struct oracles *o, struct cluster_node *n, uint32_t inde
     const struct shard *s = n->broker.shards[index];
     if (s == NULL || s->is_halted) return;
 
-    if (index == 0 && s->image.index == o->brokers[n->index].image_index[0] + 1)
+    /* A starting broker replays old deletions, and must leave objects that were put back since. */
+    if (index == 0 && s->is_current && s->image.index == o->brokers[n->index].image_index[0] + 1)
         bucket_check_applied(&o->tiers, n->index, s->image.index);
     oracles_check_image(o, &s->image, &o->brokers[n->index].image_index[index],
                         sim_node_name(n->node));

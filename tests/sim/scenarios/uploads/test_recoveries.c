@@ -173,21 +173,6 @@ Test(recoveries, a_deleted_topic_that_can_be_restored_keeps_only_its_own_source)
     AWAIT(count_data(CLUSTER_RIG_TOPIC) == 0);
 }
 
-Test(recoveries, a_broker_that_starts_after_a_final_deletion_removes_the_objects)
-{
-    open_with(1, ENABLE);
-    upload_rig_fill(r, 0, 25);
-    upload_rig_expect(r, 0, 0, 20);
-    struct remote_dir dir = upload_rig_dir(r, 0);
-    delete_topic(CLUSTER_RIG_TOPIC);
-    sim_node_kill(r->cluster.brokers[0].node);
-    AWAIT(controller_image(cluster_active(&r->cluster))->deleted == NULL);
-    cr_assert_gt(upload_rig_count_keys(r, dir.text), 0);
-
-    cluster_start(&r->cluster.brokers[0]);
-    AWAIT(upload_rig_count_keys(r, dir.text) == 0);
-}
-
 Test(recoveries, a_restore_takes_the_committed_manifest_if_its_own_is_garbage)
 {
     open_with(1, ENABLE);
