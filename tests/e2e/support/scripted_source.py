@@ -73,6 +73,7 @@ class Source(contextlib.ExitStack):
         self.lock = threading.Condition()
         self.create(partitions)
         self.sessions, self.grants_sessions, self.session_count = {}, True, 0
+        self.hides_topic = False  # Metadata does not know it.
         self.hung = set()  # Brokers that do not respond to Fetch.
         self.stale_leaders = {}  # Metadata reports this leader and epoch for a partition.
         self.stale_brokers = {1, 2}  # Those that report stale_leaders.
@@ -120,8 +121,10 @@ class Source(contextlib.ExitStack):
         stale = self.stale_leaders if broker in self.stale_brokers else {}
         leaders = [stale.get(p, (log.leader, log.epoch)) for p, log in enumerate(self.logs)]
         rows = [dict(partition_index=p, leader_id=leader, leader_epoch=epoch) for p, (leader, epoch) in enumerate(leaders)]
-        return dict(cluster_id=self.topic, brokers=[dict(node_id=b, host="127.0.0.1", port=port) for b, port in self.ports.items()],
-                    topics=[dict(name=self.topic, topic_id=self.topic_id, partitions=rows)] if request["topics"] != [] else [])
+        topics = [dict(name=self.topic, topic_id=self.topic_id, partitions=rows)] if request["topics"] != [] else []
+        if self.hides_topic:
+            topics = [dict(name=t["name"], error_code=UNKNOWN_TOPIC) for t in request["topics"] or []]
+        return dict(cluster_id=self.topic, brokers=[dict(node_id=b, host="127.0.0.1", port=port) for b, port in self.ports.items()], topics=topics)
 
     def _ListGroups(self, *_):
         return {}
