@@ -39,9 +39,9 @@
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
-      11, "a log directory that the broker's last run did not use counts as complete") \
+      3, "a log directory that the broker's last run did not use counts as complete") \
     X(unreported_directory, DRAWN, \
-      19, "a replica whose directory was deleted counts as complete") \
+      11, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \
       3, "a move to a full disk never ends") \
     X(tombstones_early, ABSENCES, \
@@ -51,7 +51,7 @@
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
     X(tier_leaves_unended, TIERED_ABSENCES, \
-      4, "a log that is reset before the marker of an aborted transaction gets no marker") \
+      2, "a log that is reset before the marker of an aborted transaction gets no marker") \
     X(share_letters_wait_for_clock, SHARE_CLOCK, \
       22, "dead letters wait while the target refuses the time of a wrong clock") \
     X(share_starts_by_own_clock, SHARE_CLOCK, \
@@ -101,25 +101,25 @@
     X(share_letter_twice, SHARE_FAILOVERS, \
       3, "a new leader sends dead letters with a new producer ID") \
     X(removal_ignores_election, MISTAKES, \
-      5, "an old replica is deleted although an empty log was elected") \
+      18, "an old replica is deleted although an empty log was elected") \
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
-      14, "restored controllers are trusted if they have a broker's index and term") \
+      2, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
       10, "a broker serves with metadata that lack the leader epochs of its logs") \
     X(copy_dials_original, CLUSTER_COPY, \
       1, "the controllers of a copy of a cluster connect to those of the original") \
     X(admits_lost_decisions, OLD_CONTROLLERS, \
-      3, "controllers admit a broker whose decisions they lack") \
+      2, "controllers admit a broker whose decisions they lack") \
     X(follows_older_leader, OLD_CONTROLLERS, \
       13, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
-      3, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
+      9, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_unreported, MISTAKES, \
       1, "a leader that was not in sync does not report what may be lost") \
     X(unclean_lists_no_aborted, MISTAKES_TRANSACTIONS, \
-      1, "after an unclean election, a fetch lists no aborted transactions") \
+      3, "after an unclean election, a fetch lists no aborted transactions") \
     X(tier_deletes_inherited, HASTY_COPY, \
       1, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
@@ -127,13 +127,13 @@
     X(tier_trusts_manifest, LOST_OBJECTS, \
       3, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      34, "a response goes on past an aborted transaction whose marker is lost") \
+      14, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
-      4, "a sweep deletes the object of a failed upload after an unclean election") \
+      11, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
-      3, "the replicas of a drained broker are rebuilt") \
+      5, "the replicas of a drained broker are rebuilt") \
     X(balancer_ignores_outage, BALANCER, \
       5, "moves begin while a third of the brokers are away") \
     X(balancer_ignores_restart, BALANCER, \
@@ -167,7 +167,7 @@
     X(no_dedupe, DEFAULT, \
       1, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      10, "leader epochs without records are not reported to clients (KIP-320)") \
+      22, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(follower_uncommitted, RACKS, \
