@@ -113,7 +113,7 @@
     X(admits_lost_decisions, OLD_CONTROLLERS, \
       2, "controllers admit a broker whose decisions they lack") \
     X(follows_older_leader, OLD_CONTROLLERS, \
-      13, "a controller follows a leader that lacks its committed decisions") \
+      88, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
       9, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_unreported, MISTAKES, \
