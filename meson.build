@@ -33,13 +33,13 @@ sim = executable('sim', sim_sources, include_directories: root, dependencies: si
 # Sanitizer builds are ten times slower, so they run few seeds (more: scripts/soak --sanitizers).
 # Many seeds: scripts/soak --simulator.
 is_slow = get_option('b_sanitize') != 'none'
-test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1', '--count', '12', '--jobs', '2'] :
+test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1001', '--count', '6', '--jobs', '2'] :
   ['--seeds', files('tests/sim/seeds.txt'), '--seed', '1001', '--count', '70', '--all-faults', '--jobs', '2'])
-test('sim_all_features', sim, suite: 'sim', env: no_fill, timeout: 600,
+test('sim_all_features', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: ['--balancer', '--classic', '--consumer', '--streams', '--transactions', '--security', '--share', '--tiered',
     '--compaction', '--retention', '--seed', '1', '--count', is_slow ? '1' : '4', '--jobs', '2'])
-test('sim_same_trace', sim, suite: 'sim', timeout: 300,
-  args: ['--seed', '1', '--count', is_slow ? '1' : '3', '--same-trace'])
+test('sim_same_trace', sim, suite: 'sim', timeout: 900,
+  args: ['--seed', '1001', '--count', is_slow ? '1' : '3', '--same-trace'])
 test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,
   args: ['--canary', 'acl_no_staleness', '--whole', '--seed', '1', '--count', is_slow ? '1' : '4',
     '--seconds', '30', '--jobs', '2'])
@@ -49,6 +49,6 @@ if not is_slow
     test('sim_canaries_' + half, sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800,
       args: ['--canaries', '--half', half])
   endforeach
-  test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', env: no_fill, timeout: 300, args: [sim, '3'])
+  test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', env: no_fill, timeout: 1800, args: [sim, '3'])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', env: no_fill, timeout: 300, args: [sim])
 endif

@@ -17,6 +17,9 @@
 /* clang-format off */
 #define GUARANTEES(X)                                                                              \
     X(lost, "an acknowledged record stays at its offset (acks=1: unless its leader had a fault)")  \
+    X(destroyed, "the last copy of a committed record is destroyed only on request")               \
+    X(untrue, "a consumer reads no aborted record, no deleted key, and no unreported gap")         \
+    X(unreported, "the loss of a committed record is reported with its partition and offset")      \
     X(doubled, "a record is stored once if idempotent, otherwise at most once per attempt")        \
     X(order, "an idempotent producer's acknowledged records are stored in order")                  \
     X(acknowledged, "acks=all is acknowledged only after the record is committed at that offset")  \
