@@ -32,6 +32,15 @@ static bool is_tombstone(const struct history *h, uint32_t part, int64_t offset)
     return history_is_tombstone(h, b->first_id + (uint64_t)(offset - b->base_offset));
 }
 
+/* A failover aborts the open transactions, also one that the source goes on to commit. */
+static bool is_aborted_by_failover(struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    if (m->own->history->parts[part].copy.is_mirrored) return false;
+
+    const struct committed_batch *b = history_find(m->own->history, part, offset);
+    return b != NULL && txn_history_outcome(&m->own->txns, part, b) == OUTCOME_ABORTED;
+}
+
 static void check_replica(struct mirror_history *m, uint32_t part, struct cluster_node *n,
                           const struct partition *p)
 {
@@ -54,6 +63,7 @@ static void check_replica(struct mirror_history *m, uint32_t part, struct cluste
         if (newest[key] <= value || newest[key] >= log.next) continue;
         if (!is_tombstone(from, l.source_part, newest[key])) continue;
         if (is_tombstone(from, l.source_part, value)) continue;
+        if (is_aborted_by_failover(m, part, newest[key])) continue;
         sim_violation(from->sim,
                       "[proved] %s has key %u at %" PRId64 " of %s, but not its tombstone at "
                       "%" PRId64 ", and the partition is not unproved",
