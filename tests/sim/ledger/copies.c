@@ -317,10 +317,31 @@ static bool is_copy_for(const struct search *s, const struct ledger_log *log)
     return true;
 }
 
+static bool has_object(const struct cluster *c, const struct sim_object *object)
+{
+    return sim_bucket_find(&c->s3.bucket, object->key) == object;
+}
+
+/* Each cluster of a mirror has its own entry of a batch. The one that owns the bucket is judged,
+ * because only its settings and commands apply to the object. */
+static bool belongs_to_peer(const struct sim_object *object, const struct ledger_entry *e)
+{
+    if (has_object(e->log->cluster, object)) return false;
+
+    const struct ledger_entry *other = e->log->ledger->records[e->batch.first_id].entries;
+    for (; other != NULL; other = other->same_id) {
+        if (other->base_offset == e->base_offset && has_object(other->log->cluster, object) &&
+            (other->log->was_mirrored || e->log->was_mirrored))
+            return true;
+    }
+    return false;
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
     if (s->node != NULL && cluster_joined_by(s->node) != e->log->cluster) return;
+    if (s->object != NULL && belongs_to_peer(s->object, e)) return;
     bool is_inherited = s->ledger->records[e->batch.first_id].produced_to != e->log;
     if (s->object != NULL && e->log->borrows_objects && is_inherited) return;
     if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e) || e->has_flipped)
