@@ -17,6 +17,7 @@
 #define SEGMENT_MAX_BYTES ((size_t)64 * 1024 * 1024)
 #define NAMES_MAX 256
 #define NAME_SIZE 64
+#define PARTITIONS_LISTED_MAX 500
 #define SKIPPED_RECOVERIES_MAX 100
 
 struct adoption {
@@ -277,6 +278,58 @@ static void report_plan(struct adoption *a, bool keeps_own)
                             : "Its own files are kept in a subdirectory");
 }
 
+/* ---- What restored controllers have done meanwhile. ---- */
+
+/* Returns the last decision that both images have, or 0 if that is unknown. */
+static uint64_t last_common_index(const struct meta_image *a, const struct meta_image *b)
+{
+    for (uint32_t i = a->term_count; i-- > 0;) {
+        for (uint32_t k = 0; k < b->term_count; k++) {
+            const struct meta_term *x = &a->terms[i], *y = &b->terms[k];
+            if (x->id != y->id) continue;
+            return x->last_index < y->last_index ? x->last_index : y->last_index;
+        }
+    }
+    return 0;
+}
+
+/* A broker's epoch is the index of its registration. */
+static bool has_replica_registered_after(const struct meta_image *image,
+                                         const struct meta_partition *p, uint64_t index)
+{
+    for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
+        if ((uint64_t)b->epoch > index && id_set_has(&p->replicas, b->id)) return true;
+    }
+    return false;
+}
+
+/* A broker that was down since the backup, or has an empty disk, accepts restored controllers. Its
+ * partitions then have two histories. If its disk is gone, only these metadata know that. */
+static void report_diverged(struct adoption *a)
+{
+    const struct meta_image *own = &a->own->image;
+    const struct meta_term *recovery = meta_last_recovery(own);
+    uint64_t common = last_common_index(own, &a->newest);
+    /* After a recovery, the elections have waited for all replicas. */
+    if (common == 0 || (recovery != NULL && recovery->last_index > common)) return;
+
+    uint32_t count = 0;
+    for (const struct meta_topic *t = own->topics_by_name; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            if (!has_replica_registered_after(own, &t->partitions[i], common)) continue;
+            if (++count == 1)
+                strbuf_printf(a->report,
+                              "  brokers have run with the restored controllers. In their "
+                              "partitions, records written\n    since the backup may be lost, "
+                              "and consumers may have skipped some:\n");
+            if (count <= PARTITIONS_LISTED_MAX)
+                strbuf_printf(a->report, "    partition %s-%u\n", t->name, i);
+        }
+    }
+    if (count > PARTITIONS_LISTED_MAX)
+        strbuf_printf(a->report, "    and %u more\n", count - PARTITIONS_LISTED_MAX);
+}
+
 int broker_copies_adopt(struct fs *fs, const struct broker_copies_request *request,
                         struct strbuf *report)
 {
@@ -299,6 +352,7 @@ int broker_copies_adopt(struct fs *fs, const struct broker_copies_request *reque
                               "again with `jackdaw mirror alter`\n");
     if (!request->is_confirmed) report_plan(&a, keeps_own);
     if (request->is_confirmed && !keeps_own) rc = install(&a);
+    if (rc == 0 && !keeps_own) report_diverged(&a);
 out:
     boot_free(a.own);
     meta_image_close(&a.newest);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log_dirs/dirs.h"
 #include "broker/state/state.h"
 #include "broker/tier/types.h"
 #include "common/base/check.h"
@@ -191,12 +192,27 @@ static void fetch(struct cluster_node *broker, const char *path, struct cluster_
     if (command_copy_file(broker, path, host, to)) strbuf_printf(flags, " --from-broker %s", dir);
 }
 
+/* The partitions of brokers that have run with restored controllers. */
+static void note_diverged(struct cluster *c, const char *report)
+{
+    static const char HEAD[] = "\n    partition ";
+    for (const char *at = strstr(report, HEAD); at != NULL; at = strstr(at, HEAD)) {
+        char name[META_NAME_MAX + 16], topic[META_NAME_MAX + 1];
+        int32_t number = 0;
+        at += strlen(HEAD);
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(at, "\n"), at);
+        CHECK(dir_name_parse(name, topic, &number));
+        ledger_reported(c, topic, number, 0, LEDGER_NO_END);
+    }
+}
+
 static bool run_recovery(struct cluster_node *host, const char *flags)
 {
     struct command_result r =
         command_run_on(host, "quorum recover controller.properties%s --yes", flags);
     if (r.status == 0 && strstr(r.out, "is the only voter as of") == NULL)
         sim_violation(host->cluster->sim, "[command] `quorum recover` has succeeded too early");
+    if (r.status == 0) note_diverged(host->cluster, r.out);
     return r.status == 0;
 }
 

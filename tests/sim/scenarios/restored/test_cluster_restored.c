@@ -100,11 +100,11 @@ static void recover(struct cluster_rig *r)
     cluster_start(controller(r));
 }
 
-/* Brings the broker's file to the controller's host, as an operator would. */
-static void recover_from(struct cluster_rig *r, const char *file)
+/* Brings the broker's file to the controller's host, as an operator would. Returns the report. */
+static const char *recover_from(struct cluster_rig *r, const char *file)
 {
     static const char *const paths[] = {"/broker"};
-    char text[4096];
+    static char text[4096];
     uint8_t *bytes = NULL;
     size_t size = 0;
     stop(r, controller(r));
@@ -122,6 +122,7 @@ static void recover_from(struct cluster_rig *r, const char *file)
     cluster_start(controller(r)); /* Only the end of a process releases the lock. */
     sim_node_kill(controller(r)->node);
     recover(r);
+    return text;
 }
 
 /* ---- The brokers. ---- */
@@ -268,6 +269,32 @@ Test(cluster_restored, choosing_the_older_metadata_destroys_nothing_and_can_be_u
     run_brokers(&r);
     expect_served(&r, 1);
     cluster_rig_close(&r);
+}
+
+/* Broker 2 is down from before the backup, and accepts the restored controller if it `returns`. */
+static bool is_named_by_recovery(bool returns)
+{
+    struct cluster_rig r;
+    struct backup b;
+    open_rig(&r);
+    cluster_rig_create_topic(&r, 1);
+    stop(&r, &r.cluster.brokers[1]);
+    back_up(&r, &b);
+    stop(&r, &r.cluster.brokers[0]);
+    restore(&r, &b);
+    cluster_start(controller(&r));
+    if (returns) cluster_start(&r.cluster.brokers[1]);
+    cluster_rig_run_ms(&r, 5000);
+    bool is_named =
+        strstr(recover_from(&r, COPY_PATH), "partition " CLUSTER_RIG_TOPIC "-0\n") != NULL;
+    cluster_rig_close(&r);
+    return is_named;
+}
+
+Test(cluster_restored, a_recovery_names_the_partitions_that_ran_with_the_restored_controller)
+{
+    cr_expect(is_named_by_recovery(true));
+    cr_expect_not(is_named_by_recovery(false));
 }
 
 Test(cluster_restored, a_backup_from_after_a_recovery_is_recognized_too)
