@@ -385,6 +385,8 @@ static void on_offsets(struct replica *r, const struct replica_event *e,
     r->log_start = e->ends.log_start;
     r->written = e->ends.written;
     r->durable = e->ends.durable;
+    /* Appends that were in flight when the epoch began may have failed on a full disk. */
+    if (r->epoch_start > e->assigned) r->epoch_start = e->assigned;
     note_growth(r, before, e->now_ms);
     if (r->high_watermark < r->log_start) {
         r->high_watermark = r->log_start;

@@ -44,7 +44,7 @@ static struct replica_effects assign(struct replica *r, int32_t leader, int32_t 
 
 static struct replica_effects ends(struct replica *r, int64_t written)
 {
-    struct replica_event e = {.kind = REPLICA_OFFSETS};
+    struct replica_event e = {.kind = REPLICA_OFFSETS, .assigned = written};
     e.ends.log_start = r->log_start;
     e.ends.written = written;
     e.ends.durable = r->durable < written ? r->durable : written;
@@ -147,6 +147,31 @@ Test(replica, a_leader_with_a_last_known_elr_confirms_its_leadership_once)
     state.last_known_elr = (struct id_set){0};
     cr_expect_not(step(&r, e).propose_isr);
     cr_expect_not(tick(&r, 10000).propose_isr);
+}
+
+/* Rule 7. Below min.insync.replicas, no later append would take the log to that offset. */
+Test(replica, a_follower_joins_after_a_full_disk_has_dropped_the_appends_before_the_epoch)
+{
+    struct replica r;
+    replica_init(&r, &OPTIONS, 0, 8, 8);
+    struct meta_partition state = {.leader = SELF,
+                                   .leader_epoch = 5,
+                                   .partition_epoch = 1,
+                                   .replicas = set_of(1, 2, 3),
+                                   .isr = set_of(1, 0, 0)};
+    struct replica_event e = {.kind = REPLICA_ASSIGN, .assigned = 10};
+    e.assign.state = &state;
+    e.assign.min_isr = 2;
+    (void)step(&r, e);
+
+    e = (struct replica_event){.kind = REPLICA_OFFSETS, .assigned = 10};
+    e.ends.written = 9;
+    (void)step(&r, e);
+    cr_expect_not(fetched(&r, 2, 9, 1).propose_isr, "the last append is still in flight");
+
+    (void)ends(&r, 9);
+    cr_expect(fetched(&r, 2, 9, 2).propose_isr);
+    cr_expect_eq(r.epoch_start, 9);
 }
 
 /* Rule 5, KIP-497. */
