@@ -15,6 +15,7 @@
 #include "proto/msg/groups/consumer_group_heartbeat.h"
 #include "proto/msg/streams/streams_heartbeat.h"
 #include "tests/sim/clients/group_requests.h"
+#include "tests/sim/oracles/true_time.h"
 
 #define HANG_MAX_MS 9000
 #define REBALANCE_MS 3000
@@ -322,7 +323,7 @@ static void on_beaten(struct beat_client *m, const struct consumer_group_heartbe
     }
     /* The epochs of a group that has expired begin again. */
     if (m->epoch == JOIN_EPOCH && a->member_epoch < m->commits_from &&
-        m->c.cluster->options.absence.length_ms > 0)
+        true_time_expires_groups(m->c.cluster))
         m->commits_from = 0;
     m->epoch = a->member_epoch;
     m->sends_all_fields = false;

@@ -12,7 +12,7 @@
 /* Forgets the group if it may have been deleted. */
 static void maybe_expire(struct group_history *n, uint32_t group)
 {
-    if (n->cluster->options.absence.length_ms == 0) return;
+    if (!true_time_expires_groups(n->cluster)) return;
     uint64_t used_us =
         n->acked_us[group] > RESPONSE_MAX_US ? n->acked_us[group] - RESPONSE_MAX_US : 0;
     if (n->acked_us[group] > 0 && !true_time_expires_offsets(n->cluster, used_us)) return;

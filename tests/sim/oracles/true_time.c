@@ -23,8 +23,13 @@ bool true_time_has_passed(const struct cluster *c, uint64_t since_us, uint64_t p
     return true_time_is_past(c, SIM_WALL_START_MS + (int64_t)(since_us / 1000 + period_ms));
 }
 
+bool true_time_expires_groups(const struct cluster *c)
+{
+    return c->options.broker.groups.retention_minutes == 1;
+}
+
 bool true_time_expires_offsets(const struct cluster *c, uint64_t since_us)
 {
     uint64_t retention_ms = c->options.broker.groups.retention_minutes * 60000ull;
-    return c->options.absence.length_ms > 0 && true_time_has_passed(c, since_us, retention_ms);
+    return true_time_expires_groups(c) && true_time_has_passed(c, since_us, retention_ms);
 }

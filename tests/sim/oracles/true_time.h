@@ -14,6 +14,10 @@ bool true_time_is_past(const struct cluster *c, int64_t wall_ms);
 /* True if a period that a node has begun at or after `since_us` may be over. */
 bool true_time_has_passed(const struct cluster *c, uint64_t since_us, uint64_t period_ms);
 
+/* Whether the timers of groups are short enough to expire in a run. A mirror's target may have such
+ * timers without absences of its own. */
+bool true_time_expires_groups(const struct cluster *c);
+
 /* True if offsets that were in use at `since_us` may have expired. */
 bool true_time_expires_offsets(const struct cluster *c, uint64_t since_us);
 
