@@ -155,6 +155,16 @@ static bool begins_within(struct partition *p, const struct record_batch_header 
     return start == journal_assigned(p->journal) && header->base_offset < start;
 }
 
+/* An empty log keeps the epoch of its deleted records, but no fetch compares that. After a rewind
+ * or an unclean election, the leader may continue with an earlier one. */
+static bool has_deleted_tail(const struct partition *p, struct slice records)
+{
+    struct record_batch_header first;
+    return partition_log_start(p) == journal_assigned(p->journal) &&
+           kafka_batch_peek(records, &first) == BATCH_OK && first.partition_leader_epoch >= 0 &&
+           first.partition_leader_epoch < epochs_last(journal_epochs(p->journal));
+}
+
 static void reset_to_batch(struct partition *p, struct slice batch, struct buf *frame,
                            const struct record_batch_header *header)
 {
@@ -496,6 +506,10 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
     if (may_have_missed_removals(p, result)) {
         copy_again(p, result);
         return false; /* The fetcher then ignores the responses that are in flight. */
+    }
+    if (has_deleted_tail(p, result->records)) {
+        partition_reset(p, journal_assigned(p->journal));
+        return false;
     }
     bool is_valid = append_batches(p, result);
     if (p->state != PARTITION_READY) return is_valid;

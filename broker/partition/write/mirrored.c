@@ -68,27 +68,30 @@ bool mirrored_can_append(const struct partition *p)
 
 /* ---- The position and the log start offset ---- */
 
-/* Returns whether the log is empty after a rewind below the start of the objects, which cannot
- * decrease. Its last leader epoch is then one of the removed tail. */
-static bool is_cut_below_start(const struct partition *p)
+/* Returns whether the log is empty after a rewind that could not truncate it: its records were
+ * deleted, or the cut is below the start of the objects, which cannot decrease. Its last leader
+ * epoch is then one of the removed tail. */
+static bool is_empty_since_cut(const struct partition *p)
 {
     const struct meta_tier *t = p->tier.committed;
     int64_t end = journal_assigned(p->journal);
-    if (t == NULL || t->start != end || partition_is_rewinding(p)) return false;
+    int64_t start = t != NULL ? t->start : journal_start(p->journal);
+    if (start != end || partition_is_rewinding(p)) return false;
 
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
     const struct meta_mirror_topic *m = topic != NULL ? topic->mirror : NULL;
     if (m == NULL || (uint32_t)p->key.partition >= m->cut_count) return false;
 
     int64_t cut = m->cut_offsets[p->key.partition];
-    return cut >= 0 && cut < end && m->logs[p->key.partition].known_end == end;
+    if (cut == end) return true;
+    return t != NULL && cut >= 0 && cut < end && m->logs[p->key.partition].known_end == end;
 }
 
 struct mirrored_position mirrored_position(const struct partition *p)
 {
     int64_t end = journal_assigned(p->journal);
     if (p->mirror.skip_offset > end) return (struct mirrored_position){p->mirror.skip_offset, -1};
-    if (is_cut_below_start(p)) return (struct mirrored_position){end, -1};
+    if (is_empty_since_cut(p)) return (struct mirrored_position){end, -1};
 
     /* The source may have compacted the marker of an open transaction, so it is copied again. */
     bool may_be_stale =
@@ -152,7 +155,8 @@ static bool maybe_restart(struct partition *p, const struct mirrored_records *re
 {
     int64_t end = journal_assigned(p->journal), offset = mirrored_position(p).offset;
     struct record_batch_header first;
-    if (kafka_batch_peek(records->records, &first) != BATCH_OK) {
+    bool has_batch = kafka_batch_peek(records->records, &first) == BATCH_OK;
+    if (!has_batch) {
         if (records->high_watermark > offset) return false; /* The batch is still to come. */
     } else if (first.base_offset >= 0 && first.base_offset < offset &&
                batch_last_offset(&first) >= offset) {
@@ -162,7 +166,11 @@ static bool maybe_restart(struct partition *p, const struct mirrored_records *re
         restart_higher(p, offset);
         return true;
     }
-    if (offset == end || journal_start(p->journal) < end) return false;
+    /* The segments still have the deleted tail, and epochs must not decrease within them. */
+    int32_t last_epoch = epochs_last(journal_epochs(p->journal));
+    bool has_tail = has_batch && last_epoch >= 0 && first.partition_leader_epoch < last_epoch &&
+                    is_empty_since_cut(p);
+    if ((offset == end && !has_tail) || journal_start(p->journal) < end) return false;
     const struct meta_tier *t = p->tier.committed;
     bool is_below_start = t != NULL && t->start == t->end && t->start > offset;
     if (!is_below_start && partition_is_tiered(p) && t->end > offset) return false;

@@ -251,6 +251,31 @@ Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_saved_its_tail)
         cr_expect(has_kept_file(i, "00000000000000000012-3.log.kept"), "broker %u", i);
 }
 
+/* Retention has deleted the tail, so the rewind truncates nothing. */
+Test(mirrored_replicas, the_epoch_of_a_deleted_tail_does_not_survive_a_rewind)
+{
+    copy(0, 20, 7);
+    settle_for(SETTLE_MS);
+    (void)source_respond(leader(), (struct slice){0},
+                         (struct mirrored_records){.high_watermark = 20, .log_start = 20});
+    settle_for(4 * SETTLE_MS);
+    expect_logs(20, 20, 7);
+    alter(MIRROR_REWIND, 0);
+    alter(MIRROR_REWIND_TO, 20);
+    finish_rewind();
+    cr_expect_eq(mirrored_position(leader()).last_epoch, -1);
+
+    (void)source_pass(leader(), (struct source_batch){.offset = 20, .epoch = 3});
+    cluster_rig_produce(&rig, 0);
+    (void)cluster_rig_await(&rig);
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    copy(mirrored_position(leader()).offset, 30, 3);
+    settle_for(2 * SETTLE_MS);
+    expect_logs(20, 30, 3);
+    for (uint32_t i = 0; i < BROKER_COUNT; i++)
+        cr_expect(!has_kept_file(i, "00000000000000000020-7.kept"), "broker %u", i);
+}
+
 Test(mirrored_replicas, later_truncations_do_not_remove_the_tail_of_a_rewind)
 {
     copy(0, 20, 3);
