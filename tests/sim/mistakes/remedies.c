@@ -8,6 +8,7 @@
 #include "tests/sim/command/command.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mistakes/mistake.h"
+#include "tests/sim/mistakes/standby.h"
 #include "tests/sim/world/sim_files.h"
 
 #define PAUSE_MAX_MS 4000 /* The controller often elects a leader by itself in this time. */
@@ -81,6 +82,8 @@ void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *di
     mistake_hold(n);
     struct command_result result = command_run_on(n, "log repair %s --yes", dir);
     report_gaps(n->cluster, result.out, topic, number);
+    if (mistake_standby(m) != NULL && strstr(result.out, "lost: offset") != NULL)
+        standby_on_repaired(mistake_standby(m), topic);
     /* The broker removes an incomplete tail by itself. */
     bool is_repaired = result.status == 0 && strstr(result.out, " is repaired") != NULL;
     if (is_repaired && is_damaged(n, dir))

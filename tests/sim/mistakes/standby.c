@@ -233,6 +233,20 @@ static bool starts_later(struct standby *s, const struct meta_topic *t)
     return false;
 }
 
+static bool was_repaired(const struct standby *s, const char *topic)
+{
+    char word[META_NAME_MAX + 3];
+    (void)snprintf(word, sizeof word, " %s ", topic);
+    return strstr(s->repaired, word) != NULL;
+}
+
+void standby_on_repaired(struct standby *s, const char *topic)
+{
+    size_t size = strlen(s->repaired);
+    if (!was_repaired(s, topic))
+        (void)snprintf(s->repaired + size, sizeof s->repaired - size, " %s ", topic);
+}
+
 /* Topics that were promoted earlier have records of their own. */
 static const char *verify(struct standby *s)
 {
@@ -242,7 +256,8 @@ static const char *verify(struct standby *s)
     size_t size = strlen(line);
     const struct meta_topic *t = s->own->oracles.committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        if (meta_topic_is_mirrored(t) && !starts_later(s, t)) strbuf_printf(&names, " %s", t->name);
+        if (meta_topic_is_mirrored(t) && !starts_later(s, t) && !was_repaired(s, t->name))
+            strbuf_printf(&names, " %s", t->name);
     }
     if (strlen(line) == size) return NULL;
 

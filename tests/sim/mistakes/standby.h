@@ -31,6 +31,7 @@ struct standby {
     char name[16];
     uint32_t name_count;
     char excluded[128];      /* The options of a reversal. */
+    char repaired[256];      /* The topics of standby_on_repaired(), each between spaces. */
     uint64_t promoted_index; /* Topics that are promoted after it must rewind; 0: none. */
     uint64_t due_us;         /* Of the next command. */
     struct prng prng;
@@ -45,6 +46,10 @@ const char *standby_step(struct standby *s);
 void standby_init(struct standby *s, struct run *first, struct mistake_counts *counts);
 bool standby_has(const struct standby *s, const struct run *r);
 void standby_on_retired(struct standby *s, const struct run *r);
+
+/* `log repair` has given up records in one of the clusters. The other one keeps them, so `mirror
+ * verify` rightly finds a difference. */
+void standby_on_repaired(struct standby *s, const char *topic);
 
 /* In STANDBY_NONE: `own` will rewind its topics, and follow the other cluster. */
 void standby_begin_reversal(struct standby *s, struct run *own);
