@@ -428,7 +428,7 @@ static void on_login_step(struct controller *c, struct controller_conn *conn, en
     if (step == NODE_FAILED) drop(c, conn);
     if (step != NODE_DONE) return;
     struct raft_event event = {.kind = RAFT_PEER_CONNECTED, .peer = peers_on_connected(c, conn)};
-    quorum_step(c, &event);
+    if (event.peer != 0) quorum_step(c, &event);
 }
 
 static void on_message(struct controller *c, struct controller_conn *conn,
@@ -676,6 +676,7 @@ static void work(struct controller *c)
 {
     struct controller_conn *expired;
     while ((expired = listeners_next_expired(c)) != NULL) drop(c, expired);
+    while ((expired = peers_next_outdated(c)) != NULL) drop(c, expired);
     peers_dial(c);
     report_connected(c);
     if (env_now_ms(c->env) >= raft_deadline_ms(&c->raft)) {

@@ -91,16 +91,41 @@ static bool has_moved(const struct controller *c, uint32_t id, struct slice host
  * same node IDs and disk IDs, so they would take these controllers for their own peers. */
 static void take_addresses(struct controller *c, const struct meta_voter *voters, uint32_t count)
 {
-    c->have_all_moved = true;
+    CHECK(count <= META_VOTERS_MAX);
+
+    bool have_all_moved = !c->is_at_logged_address;
     for (uint32_t i = 0; i < count; i++)
-        c->have_all_moved &= has_moved(c, voters[i].id, voters[i].host, voters[i].port);
+        have_all_moved &= has_moved(c, voters[i].id, voters[i].host, voters[i].port);
+    c->moved_count = 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct meta_voter *v = &voters[i];
-        const struct node_voter *at =
-            c->have_all_moved ? members_configured_address(c, v->id) : NULL;
-        if (at != NULL) members_set_address(c, v->id, slice_of_text(at->host), at->port);
-        if (at == NULL) members_set_address(c, v->id, v->host, v->port);
+        if (!have_all_moved) {
+            members_set_address(c, v->id, v->host, v->port);
+            continue;
+        }
+        struct node_voter *from = &c->moved_from[c->moved_count++];
+        *from = (struct node_voter){.id = v->id, .port = v->port};
+        (void)snprintf(from->host, sizeof from->host, "%.*s", SLICE_TEXT(v->host));
+        const struct node_voter *at = members_configured_address(c, v->id);
+        members_set_address(c, v->id, slice_of_text(at->host), at->port);
     }
+}
+
+const struct node_voter *members_moved_from(const struct controller *c)
+{
+    for (uint32_t i = 0; i < c->moved_count; i++) {
+        if (c->moved_from[i].id == c->options.node_id) return &c->moved_from[i];
+    }
+    return NULL;
+}
+
+void members_use_logged_addresses(struct controller *c)
+{
+    for (uint32_t i = 0; i < c->moved_count; i++) {
+        const struct node_voter *v = &c->moved_from[i];
+        members_set_address(c, v->id, slice_of_text(v->host), v->port);
+    }
+    c->moved_count = 0;
 }
 
 /* ---- Sets. ---- */

@@ -33,6 +33,12 @@ struct raft_members members_of_record(const struct meta_record *record);
 const struct node_voter *members_address(const struct controller *c, uint32_t id);
 void members_set_address(struct controller *c, uint32_t id, struct slice host, uint16_t port);
 
+/* This controller's address in the log, while the configured addresses replace those of all
+ * voters; otherwise NULL. */
+const struct node_voter *members_moved_from(const struct controller *c);
+/* Ends that, because the configuration is outdated. */
+void members_use_logged_addresses(struct controller *c);
+
 /* Whether the controller has several listeners and one is secure, as while security is turned on.
  * The addresses in the log may then be those of another listener than the one that it connects to.
  */

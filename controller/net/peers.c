@@ -18,6 +18,8 @@
 #define PAUSE_MAX_MS 200
 #define PAUSE_REFUSED_MS 1000
 #define FOREIGN_VALID_MS (10 * PAUSE_REFUSED_MS) /* How long a reported cluster id is valid. */
+#define SELF_CHECK_MS 2000                       /* Until its hello must have arrived. */
+#define TOKEN_PREFIX "check."                    /* No cluster ID has a dot. */
 #define APPEND_MAX_BYTES (4u * 1024 * 1024)
 #define QUEUE_MAX_BYTES                                                       \
     (32u * 1024 * 1024) /* Messages beyond this limit are dropped. */
@@ -98,7 +100,7 @@ void peers_open(struct controller *c)
 {
     c->peers_key = UINT64_MAX;
     sync_with_members(c);
-    if (c->have_all_moved && !members_may_change_listener(c))
+    if (c->moved_count > 0 && !members_may_change_listener(c))
         log_warn(c->env, "controller.quorum.voters has other addresses for all voters than the "
                          "metadata log; using only those, because this may be a copy of a cluster "
                          "that still runs");
@@ -112,31 +114,126 @@ struct peer *peers_find(struct controller *c, uint32_t id)
     return NULL;
 }
 
+static void dial(struct controller *c, struct peer *p)
+{
+    struct env_endpoint to = {
+        .port = p->address.port, .tag = TAG_PEER, .frame_max_bytes = RPC_FRAME_MAX_BYTES};
+    (void)snprintf(to.host, sizeof to.host, "%s", p->address.host);
+    const struct security_options *security = c->options.node.security;
+    struct node_dial dial = {0};
+    p->conn =
+        node_dial_open(&c->auth, &dial, security != NULL ? security->controller_listener : NULL,
+                       NODE_CONTROLLER, node_of_voter(p->id), to);
+    struct controller_conn *conn = conn_add(c, p->conn, CONN_VOTER_OUT, p->address.host);
+    conn->dial = dial;
+    conn->node_id = p->id;
+}
+
+/* ---- The self-check. ---- */
+
+static bool is_self_check(const struct controller *c, const struct controller_conn *out)
+{
+    return out->id == c->self_check.peer.conn;
+}
+
+static uint64_t self_check_due_ms(const struct controller *c)
+{
+    const struct self_check *s = &c->self_check;
+    if (s->peer.conn != 0) return s->peer.is_connected ? s->peer.dial_ms : ENV_NEVER;
+    if (s->is_done || c->peer_count == 0 || members_moved_from(c) == NULL) return ENV_NEVER;
+    return members_may_change_listener(c) ? ENV_NEVER : s->peer.dial_ms;
+}
+
+static void self_check_on_closed(struct controller *c)
+{
+    struct self_check *s = &c->self_check;
+    s->peer = (struct peer){.dial_ms = env_now_ms(c->env)};
+    if (s->tries_logged) s->peer.dial_ms += PAUSE_REFUSED_MS;
+    s->tries_logged = !s->tries_logged;
+    s->token[0] = '\0';
+}
+
+static void self_check_run(struct controller *c)
+{
+    struct self_check *s = &c->self_check;
+    if (env_now_ms(c->env) < self_check_due_ms(c)) return;
+    if (s->peer.conn != 0) {
+        conn_end(c, conn_by_id(c, s->peer.conn), false);
+        self_check_on_closed(c);
+        return;
+    }
+    s->peer.id = c->options.node_id;
+    s->peer.address =
+        s->tries_logged ? *members_moved_from(c) : *members_configured_address(c, s->peer.id);
+    dial(c, &s->peer);
+}
+
+static void self_check_on_connected(struct controller *c)
+{
+    struct self_check *s = &c->self_check;
+    uint64_t random;
+    env_random(c->env, &random, sizeof random);
+    (void)snprintf(s->token, sizeof s->token, TOKEN_PREFIX "%016llx", (unsigned long long)random);
+    s->peer.is_connected = true;
+    s->peer.dial_ms = env_now_ms(c->env) + SELF_CHECK_MS;
+
+    struct rpc_msg hello = {.kind = RPC_HELLO};
+    hello.hello.role = RPC_ROLE_VOTER;
+    hello.hello.node_id = c->options.node_id;
+    hello.hello.disk = c->disk;
+    hello.hello.cluster_id = slice_of_text(s->token);
+    hello.hello.version = slice_of_text(node_version);
+    hello.hello.level_max = META_LEVEL;
+    send_msg(c, s->peer.conn, &hello);
+}
+
+/* Returns whether the hello belongs to the self-check of any controller. */
+static bool self_check_on_hello(struct controller *c, struct slice token)
+{
+    struct self_check *s = &c->self_check;
+    size_t size = strlen(TOKEN_PREFIX);
+    if (token.size < size || memcmp(token.data, TOKEN_PREFIX, size) != 0) return false;
+    if (!slice_equal(token, slice_of_text(s->token))) return true;
+
+    s->is_done = true;
+    if (!s->tries_logged) return true;
+
+    log_warn(c->env,
+             "controller.quorum.voters is outdated: this controller is reached at %s:%u, its "
+             "address in the metadata log; using the addresses in the log",
+             s->peer.address.host, s->peer.address.port);
+    c->is_at_logged_address = true;
+    return true;
+}
+
+struct controller_conn *peers_next_outdated(struct controller *c)
+{
+    if (!c->is_at_logged_address || c->moved_count == 0) return NULL;
+
+    for (uint32_t i = 0; i < c->peer_count; i++) {
+        if (c->peers[i].conn != 0) return conn_by_id(c, c->peers[i].conn);
+    }
+    members_use_logged_addresses(c);
+    c->peers_key = UINT64_MAX;
+    return NULL;
+}
+
+/* ---- Connections. ---- */
+
 void peers_dial(struct controller *c)
 {
     sync_with_members(c);
+    self_check_run(c);
     uint64_t now_ms = env_now_ms(c->env);
     for (uint32_t i = 0; i < c->peer_count; i++) {
         struct peer *p = &c->peers[i];
-        if (p->conn != 0 || now_ms < p->dial_ms) continue;
-
-        struct env_endpoint to = {
-            .port = p->address.port, .tag = TAG_PEER, .frame_max_bytes = RPC_FRAME_MAX_BYTES};
-        (void)snprintf(to.host, sizeof to.host, "%s", p->address.host);
-        const struct security_options *security = c->options.node.security;
-        struct node_dial dial = {0};
-        p->conn =
-            node_dial_open(&c->auth, &dial, security != NULL ? security->controller_listener : NULL,
-                           NODE_CONTROLLER, node_of_voter(p->id), to);
-        struct controller_conn *conn = conn_add(c, p->conn, CONN_VOTER_OUT, p->address.host);
-        conn->dial = dial;
-        conn->node_id = p->id;
+        if (p->conn == 0 && now_ms >= p->dial_ms) dial(c, p);
     }
 }
 
 uint64_t peers_deadline_ms(const struct controller *c)
 {
-    uint64_t deadline = ENV_NEVER;
+    uint64_t deadline = self_check_due_ms(c);
     for (uint32_t i = 0; i < c->peer_count; i++) {
         const struct peer *p = &c->peers[i];
         if (p->conn == 0 && p->dial_ms < deadline) deadline = p->dial_ms;
@@ -198,6 +295,10 @@ static void send_hello(struct controller *c, uint64_t conn)
 
 uint32_t peers_on_connected(struct controller *c, struct controller_conn *conn)
 {
+    if (is_self_check(c, conn)) {
+        self_check_on_connected(c);
+        return 0;
+    }
     struct peer *p = peers_find(c, conn->node_id);
     CHECK(p != NULL);
     CHECK(p->conn == conn->id);
@@ -233,6 +334,11 @@ static void try_other_address(struct controller *c, struct peer *p)
 
 uint32_t peers_on_closed(struct controller *c, struct controller_conn *conn, enum env_reason reason)
 {
+    if (is_self_check(c, conn)) {
+        self_check_on_closed(c);
+        conn_free(c, conn);
+        return 0;
+    }
     struct peer *p = peers_find(c, conn->node_id);
     CHECK(p != NULL);
     CHECK(p->conn == conn->id);
@@ -289,6 +395,10 @@ bool peers_on_hello(struct controller *c, struct controller_conn *conn, const st
 {
     uint32_t id = msg->hello.node_id;
     struct slice cluster = msg->hello.cluster_id;
+    if (self_check_on_hello(c, cluster)) {
+        conn_end(c, conn, false);
+        return false;
+    }
     if (cluster.size > 0 && c->cluster_id[0] != 0 &&
         !slice_equal(cluster, slice_of_text(c->cluster_id))) {
         send_refused(
@@ -387,6 +497,8 @@ static bool is_majority_foreign(struct controller *c)
 
 void peers_on_refused(struct controller *c, struct controller_conn *conn, const struct rpc_msg *msg)
 {
+    if (is_self_check(c, conn)) return;
+
     struct peer *p = peers_find(c, conn->node_id);
     CHECK(p != NULL);
 

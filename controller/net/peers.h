@@ -4,6 +4,12 @@
  * voters share two connections, one per direction. A broken connection shows at once that the
  * process at its other end is gone.
  *
+ * If the configuration has other addresses for all voters than the log, it is either outdated, or
+ * this is a moved cluster or a copy (members.c). The *self-check* tells them apart: the controller
+ * dials its own two addresses in turn, until a hello with a random token arrives at its listener.
+ * The configured address is first, because a cloned host may resolve its old name to itself. The
+ * token is in place of the cluster ID, so that no member of any release admits the sender.
+ *
  * turn.c and quorum.c call it on the controller's thread. */
 #ifndef CONTROLLER_NET_PEERS_H
 #define CONTROLLER_NET_PEERS_H
@@ -13,11 +19,16 @@
 void peers_open(struct controller *c);
 struct peer *peers_find(struct controller *c, uint32_t id);
 
+/* After the self-check has found the configuration outdated: returns a connection to a configured
+ * address, which the caller closes. When none is left, the addresses in the log apply. */
+struct controller_conn *peers_next_outdated(struct controller *c);
+
 /* Dials the peers whose next attempt is due. */
 void peers_dial(struct controller *c);
 uint64_t peers_deadline_ms(const struct controller *c);
 
-/* A connection that we dialled is authenticated; sends the hello. Returns the peer's id. */
+/* A connection that we dialled is authenticated; sends the hello. Returns the peer's id, or 0 for
+ * the self-check. */
 uint32_t peers_on_connected(struct controller *c, struct controller_conn *conn);
 
 /* A connection that we dialled is closed. Returns the peer's id if it was established, else 0.

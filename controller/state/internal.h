@@ -141,6 +141,14 @@ struct peer {
     uint64_t foreign_ms;        /* When it last reported another cluster id; 0: never. */
 };
 
+/* Finds out which of its two addresses reaches this controller (peers.h). */
+struct self_check {
+    struct peer peer;
+    bool tries_logged; /* peer.address is the one in the log, not the configured one. */
+    bool is_done;
+    char token[META_CLUSTER_ID_SIZE + 1]; /* Of the last hello. */
+};
+
 /* A controller that claims to be in a newer set of members than our log has. */
 struct new_member {
     uint32_t id;
@@ -305,7 +313,11 @@ struct controller {
     struct new_member new_members[RAFT_MEMBERS_MAX];
     struct logged_refusal logged_refusals[LOGGED_REFUSALS_MAX];
     uint32_t address_count;
-    bool have_all_moved; /* The configuration has other addresses for all of the last set. */
+    /* The last set with its addresses in the log, if the configuration has others for all. */
+    uint32_t moved_count;
+    struct node_voter moved_from[META_VOTERS_MAX];
+    bool is_at_logged_address; /* So the configuration is outdated. */
+    struct self_check self_check;
     struct node_voter addresses[ADDRESSES_MAX]; /* As in the log (members.h). */
     bool may_vote;                              /* As in the directory. */
     bool is_storing_may_vote;                   /* may_vote is being written to the directory. */

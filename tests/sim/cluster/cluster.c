@@ -115,7 +115,8 @@ static void open_controller(void *arg, struct sim_node *node, struct env *const 
 
     struct controller_options options = o->controller;
     options.node_id = CLUSTER_CONTROLLER_ID(n->index);
-    (void)snprintf(options.listen_host, sizeof options.listen_host, "%s", sim_node_host(node));
+    if (options.listen_host[0] == '\0')
+        (void)snprintf(options.listen_host, sizeof options.listen_host, "%s", sim_node_host(node));
     options.listen_port = CLUSTER_RAFT_PORT;
     (void)snprintf(options.log_dir, sizeof options.log_dir, "%s", cluster_dir(n, 0));
     n->controller = controller_open(envs[0], &options);
