@@ -156,17 +156,27 @@ static bool may_advance(const struct partition_host *host)
            is_given_up(host);
 }
 
-/* Returns whether this broker has run on these very files since the image's generation. A restart
- * alone is no proof: the run before it may have been the first one of a copy. */
-static bool has_original_files(const struct partition_host *host)
+/* Returns whether all brokers have registered in this term, and have run on the same files since
+ * the image's generation. Then none is left to another cluster. One broker is no proof: it may have
+ * been started with the controllers of a copy. Nor is a restart: the run before it may have been
+ * the first one of a copy. */
+static bool have_original_files(const struct partition_host *host)
 {
     const struct meta_image *image = host->image;
-    const struct meta_broker *self = meta_broker_find(image, host->options->id);
-    if (self == NULL || self->intact_since >= self->epoch) return false;
-
-    for (uint32_t i = 0; i < image->term_count && !CANARY(restart_ends_copy_wait); i++) {
-        if (image->terms[i].term > image->generation.term)
-            return (uint64_t)self->intact_since < image->terms[i].first_index;
+    if (CANARY(restart_ends_copy_wait)) {
+        const struct meta_broker *self = meta_broker_find(image, host->options->id);
+        return self != NULL && self->intact_since < self->epoch;
+    }
+    int64_t term_index = 0, later_index = INT64_MAX;
+    for (uint32_t i = image->term_count; i > 0; i--) {
+        const struct meta_term *t = &image->terms[i - 1];
+        if (t->term <= image->generation.term) break;
+        later_index = (int64_t)t->first_index;
+        if (t->term == image->term) term_index = later_index;
+    }
+    for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
+        if (b->epoch < term_index || b->intact_since >= b->epoch || b->intact_since >= later_index)
+            return false;
     }
     return true;
 }
@@ -176,13 +186,13 @@ static bool waits_for_original(struct partition_host *host)
 {
     struct tier_bucket *b = &host->tier.uploads->bucket;
     if (b->is_owner || b->highest.number == 0 || is_given_up(host)) return false;
-    if (has_original_files(host)) return false;
+    if (have_original_files(host)) return false;
 
     if (b->wait_end_ms == 0) {
         b->wait_end_ms = env_now_ms(host->env) + 2 * interval_ms(host);
         log_info(host->env,
-                 "uploads wait for up to %" PRIu64 " s, in case this broker's files are a copy "
-                 "of a cluster that still runs",
+                 "uploads wait for up to %" PRIu64 " s, in case this cluster is a copy of one "
+                 "that still runs",
                  2 * interval_ms(host) / 1000);
     }
     return b->verified_ms < b->wait_end_ms;
@@ -216,6 +226,8 @@ static void follow_image(struct partition_host *host)
     struct tier_bucket *b = &uploads->bucket;
     if (b->seen_term != host->image->term || b->is_given_up != is_given_up(host))
         b->pause_end_ms = 0;
+    if (b->wait_end_ms != 0 && !b->is_owner && have_original_files(host))
+        b->wait_end_ms = b->pause_end_ms = 0;
     b->is_given_up = is_given_up(host);
     b->seen_term = host->image->term;
     if (b->advance_ms != 0 && b->seen.number == host->image->generation.number) return;

@@ -14,9 +14,10 @@
  *   (2) While the bucket has a higher generation, a shard writes and deletes nothing, and proposes
  *       none. Exceptions: this broker has had that generation, before a recovery of the quorum
  *       lost it; or REMOTE_TAKEOVER has its number. Of two equal numbers, the random part decides.
- *   (3) Files without a valid boot mark may be a copy of a cluster that still runs. Unless it has
- *       passed rule 1, their broker proposes only after two intervals, in which that cluster would
- *       advance. A restart begins that wait again. A takeover does not wait.
+ *   (3) The cluster may be a copy of one that still runs, until all its brokers have registered
+ *       with valid boot marks. Unless it has passed rule 1, a broker proposes only then, or after
+ *       two intervals, in which the original would advance. A restart begins that wait again. A
+ *       takeover does not wait.
  */
 #ifndef BROKER_TIER_BUCKET_H
 #define BROKER_TIER_BUCKET_H

@@ -20,7 +20,7 @@ struct copy {
     bool stays;
     bool is_parted; /* It is stopped, or has its own bucket. */
     uint64_t started_us;
-    bool may_own; /* It has a broker of the original, or the setting of a takeover. */
+    bool may_own; /* It has all brokers of the original, or a takeover that is not done. */
     bool needs_takeover;
     uint64_t download_us; /* Since when a partition needs a download; 0: none does. */
     uint64_t generation;  /* The original's, when the disks or the bucket were copied. */
@@ -106,6 +106,8 @@ static bool start_copy(struct mistake *m)
     quorum_remedy_init(&s->remedy, original);
     s->run = open_copy(m->run);
     struct cluster *c = &s->run->cluster;
+    const struct meta_image *image = &m->run->oracles.committed_image;
+    int64_t first_generation = (int64_t)image->generation.number;
     bool is_in_order = copy_disks(m, c);
     /* The world has no third S3 server. */
     bool has_bucket = !c->options.tier.is_on || m->run->peer == NULL;
@@ -117,9 +119,9 @@ static bool start_copy(struct mistake *m)
     if (error == 0) mislead(m, c, original);
     if (error == 1) mislead(m, original, c);
     s->started_us = sim_now_us(c->sim);
-    s->generation = m->run->oracles.committed_image.generation.number;
-    s->may_own =
-        error == 1 || cluster_config_number(&m->run->oracles.committed_image, REMOTE_TAKEOVER) != 0;
+    s->generation = image->generation.number;
+    s->may_own = (error == 1 && original->options.broker_count == 1) ||
+                 cluster_config_number(image, REMOTE_TAKEOVER) >= first_generation;
     cluster_start_all(c);
     mistake_add_cluster(m, s->run);
     (void)mistake_wait(m, prng_range(&m->prng, 0, BESIDE_MAX_MS));

@@ -110,3 +110,66 @@ Test(copied, a_copy_forms_its_own_quorum_and_does_not_disturb_the_original)
         cr_expect_eq(controller_term(original->controllers[i].controller), before.term);
     }
 }
+
+/* ---- The bucket. ---- */
+
+static void open_uploaded(void)
+{
+    struct cluster_options o = upload_rig_options(BROKERS);
+    o.broker.tier.backup_interval_ms = INTERVAL_MS;
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, "remote.storage.enable=true local.retention.bytes=1");
+    upload_rig_fill(r, 0, 25);
+    upload_rig_expect(r, 0, 0, 20);
+}
+
+Test(copied, a_broker_of_the_original_does_not_give_the_bucket_to_the_copy)
+{
+    open_uploaded();
+    struct cluster_node *misled = &original->brokers[1];
+    sim_node_kill(misled->node);
+    make_copy();
+    uint64_t generation = image_of(original)->generation.number;
+    misled->wrong_quorum = &copy;
+    cluster_start(misled);
+    cluster_start(&copy.controllers[0]);
+    cluster_start(&copy.brokers[0]);
+    cluster_rig_run_ms(r, 4 * INTERVAL_MS);
+    cr_assert(!meta_broker_find(image_of(&copy), 2)->fenced);
+    cr_expect_eq(image_of(&copy)->generation.number, generation);
+    cr_expect_gt(image_of(original)->generation.number, generation);
+
+    /* Otherwise the copy would have deleted the manifest that this upload continues. */
+    upload_rig_fill(r, 0, 10);
+    upload_rig_expect(r, 0, 0, 30);
+}
+
+/* Returns the time from the start of the last broker until the next generation. */
+static uint64_t restart_all(uint32_t broker_count)
+{
+    uint64_t generation = image_of(original)->generation.number;
+    for (uint32_t i = 0; i < BROKERS; i++) sim_node_kill(original->brokers[i].node);
+    sim_node_kill(original->controllers[0].node);
+    cluster_start(&original->controllers[0]);
+    for (uint32_t i = 0; i < broker_count; i++) {
+        cluster_rig_run_ms(r, 1000);
+        cluster_start(&original->brokers[i]);
+    }
+    uint64_t ms = 0;
+    for (; image_of(original)->generation.number == generation && ms < 4 * INTERVAL_MS; ms += 100)
+        cluster_rig_run_ms(r, 100);
+    return ms;
+}
+
+Test(copied, after_a_restart_of_all_nodes_uploads_wait_only_for_the_last_broker)
+{
+    open_uploaded();
+    cr_expect_lt(restart_all(BROKERS), 500);
+}
+
+Test(copied, or_for_two_intervals_if_it_does_not_return)
+{
+    open_uploaded();
+    uint64_t ms = restart_all(BROKERS - 1);
+    cr_expect(ms >= 2 * INTERVAL_MS && ms < 3 * INTERVAL_MS, "%d ms", (int)ms);
+}
