@@ -618,7 +618,7 @@ static bool check_snapshot(struct shard *s, const struct meta_image *image)
                       "%s-%d: removing the replica: its topic was deleted before decision %llu",
                       p->topic, p->key.partition, (unsigned long long)image->index);
     }
-    if (is_usable) return true;
+    if (is_usable || CANARY(admits_lost_decisions)) return true;
 
     char why[512];
     (void)snprintf(why, sizeof why,

@@ -212,7 +212,7 @@ static bool lists(const struct object_index *index, const struct aborted_txn *tx
 static bool is_same_history(const struct object_index *before, const struct object_index *after,
                             int64_t offset)
 {
-    if (CANARY(tier_joins_histories)) return true;
+    if (CANARY(tier_joins_histories) || CANARY(tier_leaves_unended)) return true;
 
     for (uint32_t i = 0; i < before->aborted_count; i++) {
         const struct aborted_txn *txn = &before->aborted[i];

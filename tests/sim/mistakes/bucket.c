@@ -13,7 +13,8 @@
 #define ABORT_WAIT_MS 15000
 #define KEYS_LONG_MS 45000 /* A backup is stale after three intervals and ten seconds. */
 #define KEYS_SHORT_MS 8000
-#define CLIENTS_AWAY_MS 6000
+#define TRANSACTIONS_END_MS 700
+#define PATIENCE_MS 6000 /* Then a new leader accepts writes without the store. */
 #define OUTAGE_MS 13000
 #define NAME_SIZE 32
 #define SEGMENT_MAX_BYTES (16u << 20)
@@ -242,21 +243,33 @@ static void cut_tails(struct mistake *m, const struct meta_topic *t, int32_t num
         mistake_release(&c->brokers[p->replicas.ids[i] - 1]);
 }
 
-/* The producers wait until the leader gives up on the store, and so they keep their IDs. */
-static void take_store_down(struct mistake *m)
+static void take_store_down(struct mistake *m, enum sim_s3_outage outage, uint32_t length_ms)
 {
-    struct cluster *c = &m->run->cluster;
     struct sim_s3 *store = mistake_store(m);
-    c->clients_away_until_us = sim_now_us(c->sim) + CLIENTS_AWAY_MS * 1000ull;
-    uint64_t end_us = sim_now_us(c->sim) + OUTAGE_MS * 1000ull;
-    enum sim_s3_outage outage =
-        (enum sim_s3_outage)prng_range(&m->prng, OUTAGE_RESETS, OUTAGE_DENIES);
-    while (sim_now_us(c->sim) < end_us) {
+    for (uint32_t ms = 0; ms < length_ms; ms += STEP_MS) {
         store->outage = outage;
         store->outage_node = NULL;
         if (!mistake_wait(m, STEP_MS)) break;
     }
     store->outage = OUTAGE_NONE;
+}
+
+/* The producers end their transactions while the end of the bucket stays. They write again when the
+ * leader accepts that. So they keep their IDs, and no late marker replaces the lost one. */
+static bool remove_logs_in_outage(struct mistake *m, struct uuid id, int32_t number)
+{
+    enum sim_s3_outage outage =
+        (enum sim_s3_outage)prng_range(&m->prng, OUTAGE_RESETS, OUTAGE_DENIES);
+    bool stays_down = prng_chance(&m->prng, 3, 4);
+    mistake_pause_writers(m, true);
+    take_store_down(m, outage, TRANSACTIONS_END_MS);
+
+    const struct meta_topic *t = meta_topic_by_id(&m->run->oracles.committed_image, id);
+    if (t != NULL) remove_logs(m, t, number);
+    if (stays_down) take_store_down(m, outage, PATIENCE_MS);
+    mistake_pause_writers(m, false);
+    if (stays_down) take_store_down(m, outage, OUTAGE_MS - PATIENCE_MS);
+    return t != NULL;
 }
 
 static bool lose_logs(struct mistake *m)
@@ -268,9 +281,10 @@ static bool lose_logs(struct mistake *m)
 
     if (m->run->cluster.options.power != POWER_ANY && prng_chance(&m->prng, 1, 2)) {
         cut_tails(m, t, number);
-    } else {
+    } else if (prng_chance(&m->prng, 1, 8)) {
         remove_logs(m, t, number);
-        if (prng_chance(&m->prng, 3, 4)) take_store_down(m);
+    } else {
+        return remove_logs_in_outage(m, t->id, number);
     }
     return true;
 }

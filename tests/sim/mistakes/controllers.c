@@ -12,6 +12,7 @@
 #define CREATE_MAX_MS 3000
 #define START_MAX_MS 5000
 #define WRITES_MS 3000
+#define PAUSE_MS 8000
 #define REPEATS_MAX 24
 
 struct accident {
@@ -220,6 +221,16 @@ static void catch_up(struct mistake *m, uint64_t index)
     }
 }
 
+/* They keep their metadata and their open logs. */
+static void pause_brokers(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    for (struct cluster_node *n = c->brokers; n < c->brokers + c->options.broker_count; n++) {
+        if (n->busy == 0 && sim_node_state(n->node) == SIM_RUNNING)
+            nemesis_inject(&m->run->nemesis, FAULT_pause_broker, n, NULL, PAUSE_MS * 1000);
+    }
+}
+
 static bool restore_several(struct mistake *m, uint32_t count)
 {
     struct cluster *c = &m->run->cluster;
@@ -236,7 +247,10 @@ static bool restore_several(struct mistake *m, uint32_t count)
     for (uint32_t i = 0; i < count; i++)
         restore(&c->controllers[(first + i) % c->options.controller_count]);
     quorum_release(c);
-    if (stops_brokers && !lacks_copies && prng_chance(&m->prng, 3, 4)) catch_up(m, index);
+    if (lacks_copies || !prng_chance(&m->prng, 3, 4)) return true;
+
+    if (!stops_brokers) pause_brokers(m);
+    catch_up(m, index);
     return true;
 }
 

@@ -74,6 +74,9 @@ struct sim_s3 *mistake_store(const struct mistake *m);
 /* Returns the cluster's client for moves (reassigner.h). */
 struct client *mistake_reassigner(const struct mistake *m);
 
+/* The writers end their transactions, and begin no others. `make` must resume them. */
+void mistake_pause_writers(struct mistake *m, bool is_paused);
+
 /* Returns the mirror between the two clusters of a run (standby.h); NULL: there is no such pair. */
 struct standby *mistake_standby(const struct mistake *m);
 

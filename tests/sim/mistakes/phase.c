@@ -21,6 +21,7 @@
 #define PATIENCE_MS 4000u  /* From the start of the last remedy until the faults end. */
 #define REMEDY_MAX_MS 180000u
 #define FAULTS_SLOWER 3
+#define DAY_MS 86400000
 
 static const struct {
     const char *name;
@@ -67,12 +68,22 @@ struct mistakes {
     char waits_for[320];
 };
 
+static bool may_lose_markers(const struct cluster_options *o)
+{
+    return o->tier.is_on && o->txn_id_count > 0 && !o->mirror.is_on;
+}
+
 void cluster_options_mistakes(struct cluster_options *o)
 {
     struct prng p = prng_from_seed(o->seed ^ 0x6d697374616b65u);
     o->mistake_count = (uint32_t)prng_range(&p, 2, MADE_MAX);
     o->mistake_kinds = UINT64_MAX;
     o->has_reader = true;
+    /* A lost marker matters only to a producer that keeps its ID. */
+    if (may_lose_markers(o) && prng_chance(&p, 2, 3)) {
+        o->broker.transactions.epoch_max = INT16_MAX - 1;
+        o->broker.transactions.id_expiry_ms = DAY_MS;
+    }
     if (o->group_count > 0 || o->txn_id_count > 0 || o->share_group_count > 0) return;
 
     /* Only the group of this phase uses the offsets topic. */
@@ -159,6 +170,15 @@ void mistake_retire_cluster(struct mistake *m, struct run *r)
     r->nemesis.is_over = true;
     stop_writers(s);
     standby_on_retired(&m->phase->standby, r);
+}
+
+void mistake_pause_writers(struct mistake *m, bool is_paused)
+{
+    struct site *s = site_of(m->phase, m->run);
+    for (uint32_t i = 0; i < s->writer_count; i++) {
+        s->writers[i]->is_quiet = is_paused;
+        sim_node_wake(s->writers[i]->node);
+    }
 }
 
 struct standby *mistake_standby(const struct mistake *m)
@@ -249,10 +269,18 @@ static bool try_mistake(struct mistakes *m, enum mistake_kind kind, struct site 
     return true;
 }
 
+/* Few runs may lose markers, and few lost logs end before one. */
+static enum mistake_kind draw_kind(struct mistakes *m)
+{
+    const struct cluster_options *o = &m->sites[0].run->cluster.options;
+    if (may_lose_markers(o) && prng_chance(&m->prng, 1, 4)) return MISTAKE_lost_logs;
+    return (enum mistake_kind)prng_range(&m->prng, 0, MISTAKE_KIND_COUNT - 1);
+}
+
 static void make_any(struct mistakes *m)
 {
     for (uint32_t i = 0; i < DRAWS_MAX; i++) {
-        enum mistake_kind kind = (enum mistake_kind)prng_range(&m->prng, 0, MISTAKE_KIND_COUNT - 1);
+        enum mistake_kind kind = draw_kind(m);
         if (try_mistake(m, kind, &m->sites[prng_range(&m->prng, 0, m->site_count - 1)])) return;
     }
 }
