@@ -254,7 +254,8 @@ void absences_open(struct absences *a, struct run *r)
     if (c->options.absence.length_ms == 0) return;
 
     *a = (struct absences){.run = r, .prng = sim_prng(c->sim, c->options.salt + 13000)};
-    if (c->options.absence.clock_ahead_ms == 0) return;
+    /* Only one clock of the world may be wrong. */
+    if (c->options.absence.clock_ahead_ms == 0 || c->options.mirror.is_target) return;
 
     struct prng *p = &a->prng;
     a->clock_node = prng_chance(p, 2, 3)

@@ -239,10 +239,9 @@ struct cluster_options cluster_options_target(const struct cluster_options *sour
     set_balancer(&o);
     set_security(&o);
     set_tiers(&o);
-    /* Only one clock of the world may be wrong. */
     if (prng_chance(&p, 1, 2)) o.absence = (struct absence_options){0};
     o.absence.idle_ms = 0;
-    o.absence.clock_ahead_ms = 0;
+    o.absence.clock_ahead_ms = source->absence.clock_ahead_ms; /* Copied batches have its times. */
 
     /* The oracles of transactions expect their offsets to stay, and expiry needs true clocks. */
     bool has_true_clocks = o.world.wall_skew_max_ms == 0 && source->weights[FAULT_wall_jump] == 0;
