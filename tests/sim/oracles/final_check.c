@@ -26,14 +26,17 @@ struct validate {
 
 /* ---- Log contents. ---- */
 
-/* A leader does not recognize the retry of an evicted producer whose batches are only in the
- * bucket. */
-static bool is_deduplicated(const struct validate *j, const struct record_info *r)
+bool final_check_allows_duplicates(const struct cluster_options *o)
 {
-    const struct cluster_options *o = &j->cluster->options;
     bool evicts = o->broker.producers_max < HISTORY_PRODUCERS_MAX ||
                   o->broker.memory.limits[MEMORY_PRODUCERS] != MEMORY_UNLIMITED;
-    return r->is_idempotent && !(o->tier.is_on && evicts && r->attempts > 1);
+    return o->tier.is_on && evicts;
+}
+
+static bool is_deduplicated(const struct validate *j, const struct record_info *r)
+{
+    return r->is_idempotent &&
+           !(final_check_allows_duplicates(&j->cluster->options) && r->attempts > 1);
 }
 
 /* The records of an idempotent producer are stored in the order of their creation. */
