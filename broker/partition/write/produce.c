@@ -424,6 +424,24 @@ static void produce_batch(struct partition *p, struct op *op)
     buf_unref(v.converted);
 }
 
+/* A coordinator begins a transaction in `epoch` only after all markers of earlier ones. One that is
+ * still open has lost its marker, for example in an unclean election. The next marker must not
+ * commit its records. */
+static void maybe_abort_hanging(struct partition *p, int64_t producer_id, int16_t epoch)
+{
+    struct producer_txn known = producers_transaction(&p->producers, producer_id);
+    if (known.first_offset < 0 || known.epoch >= epoch) return;
+
+    log_warn(p->host->env,
+             "%s-%d: aborting the hanging transaction of producer %lld at offset %lld", p->topic,
+             p->key.partition, (long long)producer_id, (long long)known.first_offset);
+    struct marker_request request = {.marker = {.producer_id = producer_id,
+                                                .producer_epoch = epoch,
+                                                .coordinator_epoch = known.coordinator_epoch},
+                                     .transaction_version = TXN_VERSION_EPOCH_BUMP};
+    append_marker(p, &request);
+}
+
 static void produce_marker(struct partition *p, struct op *op)
 {
     int16_t error = markers_check(p, op->produce.marker);
@@ -431,6 +449,10 @@ static void produce_marker(struct partition *p, struct op *op)
         op_finish(p->host, op, error);
         return;
     }
+    /* A commit raises the epoch by at most one. Its own batches may be lost, too. */
+    const struct txn_marker *marker = &op->produce.marker->marker;
+    if (marker->is_commit)
+        maybe_abort_hanging(p, marker->producer_id, (int16_t)(marker->producer_epoch - 1));
     if (!markers_is_duplicate(p, op->produce.marker)) append_marker(p, op->produce.marker);
     op->produce.end_offset = journal_assigned(p->journal);
     if (op->produce.end_offset <= p->replica.high_watermark) {
@@ -513,24 +535,6 @@ void partition_on_searched(struct partition *p)
     }
 }
 
-/* A coordinator verifies an epoch only after all markers of earlier ones. A transaction that is
- * still open has lost its marker, for example in an unclean election. The next
- * marker must not commit its records. */
-static void maybe_abort_hanging(struct partition *p, const struct txn_writer *writer)
-{
-    struct producer_txn known = producers_transaction(&p->producers, writer->producer_id);
-    if (known.first_offset < 0 || known.epoch >= writer->producer_epoch) return;
-
-    log_warn(p->host->env,
-             "%s-%d: aborting the hanging transaction of producer %lld at offset %lld", p->topic,
-             p->key.partition, (long long)writer->producer_id, (long long)known.first_offset);
-    struct marker_request request = {.marker = {.producer_id = writer->producer_id,
-                                                .producer_epoch = writer->producer_epoch,
-                                                .coordinator_epoch = known.coordinator_epoch},
-                                     .transaction_version = TXN_VERSION_EPOCH_BUMP};
-    append_marker(p, &request);
-}
-
 void partition_on_verified(struct verification *v, int16_t error)
 {
     struct partition *p = v->partition;
@@ -540,7 +544,8 @@ void partition_on_verified(struct verification *v, int16_t error)
         error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (error == KAFKA_NONE)
         error = verification_check(p, v->writer.producer_id, v->writer.producer_epoch, v->guard);
-    if (error == KAFKA_NONE) maybe_abort_hanging(p, &v->writer);
+    if (error == KAFKA_NONE)
+        maybe_abort_hanging(p, v->writer.producer_id, v->writer.producer_epoch);
     struct op *op;
     while (error == KAFKA_NONE && (op = TAILQ_FIRST(&v->ops)) != NULL) {
         waiters_remove(op);

@@ -361,6 +361,21 @@ Claim(a_queued_write_fails_if_its_transaction_ends)
     EXPECT(0, 5, 5);
 }
 
+Claim(a_commit_marker_of_a_later_epoch_aborts_a_transaction_that_has_lost_its_own)
+{
+    struct client a = init("a", 4), b = init("b", 4);
+    write_offset(&a, 0, 5);
+    write_offset(&b, 1, 6);
+    a.epoch += 1; /* As in version 2. */
+    b.epoch += 2;
+    send_marker(&a, true);
+    rig_run_ms(&rig, SETTLE_MS);
+    send_marker(&b, true);
+    rig_run_ms(&rig, SETTLE_MS);
+    EXPECT(0, 5, 5);
+    EXPECT(1, NONE, NONE);
+}
+
 Claim(a_full_disk_loses_the_write_and_the_marker)
 {
     struct client c = init("a", 4);
