@@ -16,9 +16,6 @@
 #include "tests/sim/share/share_outcomes.h"
 #include "tests/sim/tiered/bucket_check.h"
 
-#define SHARDS_ALWAYS_HASHED 2
-#define HASH_INTERVAL 7
-
 #define SCRATCH_BYTES (8u * 1024 * 1024)
 
 void oracles_open(struct oracles *o, struct cluster *cluster, struct history *history)
@@ -311,10 +308,8 @@ static void check_shard(struct oracles *o, struct cluster_node *n, uint32_t inde
     /* A starting broker replays old deletions, and must leave objects that were put back since. */
     if (index == 0 && s->is_current && s->image.index == o->brokers[n->index].image_index[0] + 1)
         bucket_check_applied(&o->tiers, n->index, s->image.index);
-    /* An image is costly to hash, and a wrong one stays wrong. So the later shards take turns. */
-    if (index < SHARDS_ALWAYS_HASHED || (s->image.index + index) % HASH_INTERVAL == 0)
-        oracles_check_image(o, &s->image, &o->brokers[n->index].image_index[index],
-                            sim_node_name(n->node));
+    oracles_check_image(o, &s->image, &o->brokers[n->index].image_index[index],
+                        sim_node_name(n->node));
     leases_check(o, n, index);
     idle_partitions_check(n, index);
     const struct partition *p;

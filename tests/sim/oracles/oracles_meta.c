@@ -15,6 +15,15 @@
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/tiered/bucket_check.h"
 
+#define ALWAYS_HASHED 200 /* Decisions. */
+#define HASH_INTERVAL 16
+
+/* Long runs have large images, which are costly to hash. An error in an image mostly lasts. */
+static bool is_hashed(uint64_t index)
+{
+    return index <= ALWAYS_HASHED || index % HASH_INTERVAL == 0;
+}
+
 /* ---- Terms. ---- */
 
 static void check_term(struct oracles *o, const struct cluster_node *n)
@@ -320,10 +329,10 @@ static void apply(struct oracles *o, uint64_t index, struct slice entry)
         return;
     }
     if (!apply_records(o, index, (uint64_t)h.partition_leader_epoch, &batch)) return;
-    o->decisions[o->decision_count++] =
-        (struct decision_info){.crc = crc32c(entry.data, entry.size),
-                               .size = (uint32_t)entry.size,
-                               .image_hash = meta_image_hash(&o->committed_image)};
+    o->decisions[o->decision_count++] = (struct decision_info){
+        .crc = crc32c(entry.data, entry.size),
+        .size = (uint32_t)entry.size,
+        .image_hash = is_hashed(index) ? meta_image_hash(&o->committed_image) : 0};
     note_deleted(o);
     if (o->mirror != NULL) mirror_history_decision(o->mirror);
     if (o->tiers.history != NULL) bucket_check_decision(&o->tiers);
@@ -361,7 +370,8 @@ void oracles_check_image(struct oracles *o, const struct meta_image *image, uint
     if (image->index > o->decision_count) {
         sim_violation(o->cluster->sim, "[image] %s has applied %llu, but the commit index is %llu",
                       who, (unsigned long long)image->index, (unsigned long long)o->decision_count);
-    } else if (meta_image_hash(image) != o->decisions[image->index - 1].image_hash) {
+    } else if (is_hashed(image->index) &&
+               meta_image_hash(image) != o->decisions[image->index - 1].image_hash) {
         sim_violation(o->cluster->sim,
                       "[image] the image of %s at index %llu does not match the metadata log", who,
                       (unsigned long long)image->index);
