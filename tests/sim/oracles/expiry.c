@@ -105,7 +105,7 @@ static void check_replica(struct oracles *o, uint32_t part, struct cluster_node 
     if (s.start < log->delete_before) s.start = log->delete_before;
     for (uint32_t key = 0; key < HISTORY_KEYS; key++) s.last[key] = -1;
     char dir[512];
-    struct disk_log files = {0};
+    struct disk_log files = {.repair = cluster_repair, .repair_arg = n};
     cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
     if (!disk_log_read(&files, sim_node_fs(n->node), dir, s.end, visit_batch, &s)) return;
 
