@@ -75,8 +75,9 @@ static bool is_empty_since_cut(const struct partition *p)
 {
     const struct meta_tier *t = p->tier.committed;
     int64_t end = journal_assigned(p->journal);
-    int64_t start = t != NULL ? t->start : journal_start(p->journal);
-    if (start != end || partition_is_rewinding(p)) return false;
+    bool objects_start_at_end = t != NULL && t->start == end;
+    if (partition_log_start(p) != end && !objects_start_at_end) return false;
+    if (partition_is_rewinding(p)) return false;
 
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
     const struct meta_mirror_topic *m = topic != NULL ? topic->mirror : NULL;
@@ -84,7 +85,8 @@ static bool is_empty_since_cut(const struct partition *p)
 
     int64_t cut = m->cut_offsets[p->key.partition];
     if (cut == end) return true;
-    return t != NULL && cut >= 0 && cut < end && m->logs[p->key.partition].known_end == end;
+    return objects_start_at_end && cut >= 0 && cut < end &&
+           m->logs[p->key.partition].known_end == end;
 }
 
 struct mirrored_position mirrored_position(const struct partition *p)
@@ -311,7 +313,8 @@ static void append_batch(struct partition *p, struct buf *frame, struct record_b
     uint32_t at = (uint32_t)(batch.data - frame->data);
 
     /* Without an epoch in each batch, followers could not find a divergence (KIP-101). */
-    int32_t lowest = partition_last_epoch(p) > 0 ? partition_last_epoch(p) : 0;
+    int32_t lowest = is_empty_since_cut(p) ? 0 : partition_last_epoch(p);
+    if (lowest < 0) lowest = 0;
     if (h->partition_leader_epoch < lowest) {
         h->partition_leader_epoch = lowest;
         kafka_batch_set_leader_epoch(frame->data + at, lowest);

@@ -703,3 +703,42 @@ Test(mirrored, a_tail_that_does_not_fit_on_the_disk_is_saved_with_the_whole_log)
     settle();
     cr_expect_eq(mirrored_position(p).offset, 0);
 }
+
+/* The metadata keep the last epoch of expired objects until the next manifest. */
+Test(mirrored, a_batch_after_a_rewind_does_not_get_the_epoch_of_expired_objects)
+{
+    SOURCE_COPY(p, .count = 5, .epoch = 7);
+    settle();
+    struct meta_record expired = {META_TIER,
+                                  .tier = {rig.topic_id, 0, meta_tier_empty(5, -1, false)}};
+    expired.tier.state.end_epoch = 7;
+    configure("remote.storage.enable", "true");
+    rig_apply(&rig, &expired, 1);
+    settle();
+    set_state(MIRROR_REWINDING);
+    rewind_to(5);
+    set_state(MIRROR_COPYING);
+    cr_assert_eq(mirrored_position(p).last_epoch, -1);
+
+    cr_expect_eq(source_pass(p, (struct source_batch){5, .epoch = 3}).result, MIRRORED_WAIT);
+    settle();
+    SOURCE_COPY(p, .offset = 5, .epoch = 3);
+    cr_expect_eq(mirrored_position(p).last_epoch, 3);
+}
+
+/* The start of a copy in the bucket follows the log's only with the next upload. */
+Test(mirrored, a_rewind_forgets_the_epoch_of_a_deleted_tail_whose_copy_starts_lower)
+{
+    SOURCE_COPY(p, .count = 5, .epoch = 7);
+    settle();
+    struct meta_record copy = {META_TIER, .tier = {rig.topic_id, 0, meta_tier_empty(0, -1, true)}};
+    rig_apply(&rig, &copy, 1);
+    (void)source_respond(p, (struct slice){0},
+                         (struct mirrored_records){.high_watermark = 5, .log_start = 5});
+    settle();
+    cr_assert_eq(journal_start(p->journal), 5);
+    set_state(MIRROR_REWINDING);
+    rewind_to(5);
+    set_state(MIRROR_COPYING);
+    cr_expect_eq(mirrored_position(p).last_epoch, -1);
+}
