@@ -150,7 +150,8 @@ void partition_assign(struct partition *p)
     struct journal_options options = {0};
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
-    if (retention_maybe_reset_leader(p, state) || !mirror_roles_on_assign(p, state)) {
+    if (retention_maybe_reset_leader(p, state) || !mirror_roles_on_assign(p, state) ||
+        follow_maybe_reset(p, state)) {
         p->assign_is_due = true;
         return;
     }
@@ -180,9 +181,8 @@ void partition_assign(struct partition *p)
     if (p->replica.role == REPLICA_FOLLOWER) nearest_maybe_release(p);
     if (p->replica.leader_epoch != epoch_before || p->replica.leader != leader_before) {
         log_role(p);
-        if (p->replica.role == REPLICA_FOLLOWER && CANARY(truncate_to_watermark)) {
+        if (p->replica.role == REPLICA_FOLLOWER && CANARY(truncate_to_watermark))
             partition_truncate(p, p->replica.high_watermark);
-        }
     }
 }
 

@@ -398,6 +398,7 @@ static bool is_due(struct shard *s, const struct partition *p)
     uint64_t now_ms = env_now_ms(s->env);
     if (p->state != PARTITION_READY || p->fetcher.retry_at_ms > now_ms) return false;
     if (p->mover.is_swapping || p->follow.wants_start || first_sync_holds_fetch(p)) return false;
+    if (follow_lacks_producers(p)) return false;
 
     /* A partition that has got a throttle waits until it can change its fetcher. */
     return p->fetcher.kind >= FETCHER_THROTTLED || throttling_of_self(p) == NULL;

@@ -14,6 +14,7 @@ struct tier_follow {
     struct broker_call call;
     struct partition *partition;
     int32_t leader_epoch;
+    uint64_t due_ms;
     bool is_started;
     TAILQ_ENTRY(tier_follow) link;
 };
@@ -76,11 +77,13 @@ static void start_waiting(struct tier_follows *all)
         TAILQ_INSERT_TAIL(&all->started, f, link);
         all->started_count++;
         f->is_started = true;
-        call_start(all->calls, &f->call, &ops);
+        uint64_t now_ms = env_now_ms(all->calls->env);
+        uint32_t delay_ms = f->due_ms > now_ms ? (uint32_t)(f->due_ms - now_ms) : 0;
+        call_start_after(all->calls, &f->call, &ops, delay_ms);
     }
 }
 
-static void begin(struct shard *s, struct partition *p)
+static void begin(struct shard *s, struct partition *p, int32_t leader_epoch, uint64_t due_ms)
 {
     struct tier_follows *all = s->host.tier.follows;
     if (all == NULL) {
@@ -91,18 +94,20 @@ static void begin(struct shard *s, struct partition *p)
     }
     struct tier_follow *f = p->tier.follow = zeroed(sizeof *f);
     f->partition = p;
-    f->leader_epoch = p->fetcher.sent.leader_epoch;
+    f->leader_epoch = leader_epoch;
+    f->due_ms = due_ms;
     TAILQ_INSERT_TAIL(&all->waiting, f, link);
 }
 
 void starts_on_moved(struct shard *s, struct partition *p)
 {
-    if (p->follow.wants_start && p->tier.follow == NULL) begin(s, p);
-    struct tier_follows *all = s->host.tier.follows;
-    if (all == NULL) return;
-
-    if (p->tier.follow != NULL && !is_current(p->tier.follow)) end(all, p->tier.follow);
-    start_waiting(all);
+    if (p->follow.wants_start && p->tier.follow == NULL)
+        begin(s, p, p->fetcher.sent.leader_epoch, 0);
+    if (p->tier.follow != NULL && !is_current(p->tier.follow))
+        end(s->host.tier.follows, p->tier.follow);
+    if (p->tier.follow == NULL && follow_request_producers(p))
+        begin(s, p, p->replica.leader_epoch, p->fetcher.retry_at_ms);
+    if (s->host.tier.follows != NULL) start_waiting(s->host.tier.follows);
 }
 
 void starts_close(struct shard *s)

@@ -88,6 +88,10 @@ test('cluster_stale', executable('test_cluster_stale', 'scenarios/stale/test_clu
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 300)
 
+test('cluster_damaged', executable('test_cluster_damaged', 'scenarios/damaged/test_cluster_damaged.c',
+  'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
+  link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
+
 test('cluster_removal', executable('test_cluster_removal', 'scenarios/removal/test_cluster_removal.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)

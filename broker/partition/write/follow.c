@@ -8,6 +8,7 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/loss_note.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
@@ -83,10 +84,9 @@ void follow_on_written(struct partition *p)
 
 /* The leader has no part of this log. After an unclean election of an empty replica, this may be
  * the last copy. The segments above the leader's log start offset are therefore kept. */
-static void reset_keeping_segments(struct partition *p, const struct partition_fetch_result *result,
-                                   int64_t offset)
+static void reset_keeping_segments(struct partition *p, const struct partition_fetch_result *result)
 {
-    partition_reset_keeping(p, offset, result->log_start);
+    partition_reset_keeping(p, result->log_start >= 0 ? result->log_start : 0, result->log_start);
 }
 
 /* The leader has no part of this log. If its records may have been committed, it is set aside as a
@@ -116,7 +116,7 @@ static bool on_divergence(struct partition *p, const struct partition_fetch_resu
     p->follow.reported_end = 0; /* The leader has rejected that offset. */
     if (result->diverging_epoch < 0) {
         if (maybe_set_aside(p, result)) return false;
-        reset_keeping_segments(p, result, result->log_start >= 0 ? result->log_start : 0);
+        reset_keeping_segments(p, result);
         return true;
     }
     if (!loans_revoke(p)) return false;
@@ -127,7 +127,7 @@ static bool on_divergence(struct partition *p, const struct partition_fetch_resu
     if (result->diverging_end < end) end = result->diverging_end;
     if (end <= journal_start(p->journal) && maybe_set_aside(p, result)) return false;
     if (end < journal_start(p->journal)) {
-        reset_keeping_segments(p, result, end);
+        reset_keeping_segments(p, result);
         return true;
     }
     if (end >= journal_assigned(p->journal)) return true;
@@ -326,6 +326,37 @@ static int64_t keep_in_doubt(const struct partition *p, int64_t keep_from)
     return !is_in_bucket && may_have_only_copy(p) ? journal_start(p->journal) : keep_from;
 }
 
+static bool has_deleted_all(const struct partition *p)
+{
+    int64_t start = journal_start(p->journal);
+    return start > 0 && start == journal_assigned(p->journal) && !partition_is_tiered(p);
+}
+
+/* Otherwise follow_maybe_reset() would reset the log after each restart. */
+static void note_election(struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    if (state == NULL || state->unclean_epoch > p->follow.matched_epoch) return;
+    if (p->steps.loss_note.epoch < state->unclean_epoch)
+        loss_note_set_epoch(p, state->unclean_epoch);
+}
+
+bool follow_maybe_reset(struct partition *p, const struct meta_partition *state)
+{
+    int32_t self = p->host->options->id, unclean = state->unclean_epoch;
+    if (!has_deleted_all(p)) return false;
+    if (state->leader == META_NOBODY || id_set_has(&state->isr, self) ||
+        id_set_has(&state->elr, self))
+        return false;
+    /* After a fetch, that leader may be adding this replica to the ISR (rule 7). */
+    if (p->follow.reported_epoch >= unclean || p->steps.loss_note.epoch >= unclean) return false;
+    if (!may_have_only_copy(p)) return false;
+
+    partition_reset(p, 0);
+    return true;
+}
+
 /* The leader does not have the requested offset. */
 static bool on_out_of_range(struct partition *p, const struct partition_fetch_result *result)
 {
@@ -362,7 +393,9 @@ static bool repair_corruption(struct partition *p, const struct partition_fetch_
     p->follow.may_be_behind = true;
     /* The batch begins below the log start offset, so a truncation would not remove it. */
     if (journal_corruption(p->journal)->offset < journal_start(p->journal)) {
-        partition_reset(p, journal_start(p->journal));
+        bool starts_lower = may_have_only_copy(p) && result->log_start >= 0;
+        partition_reset_keeping(p, starts_lower ? result->log_start : journal_start(p->journal),
+                                keep_in_doubt(p, INT64_MAX));
         return true;
     }
 
@@ -400,7 +433,7 @@ static bool starts_at_tier_end(const struct partition *p)
                             o->tier.follows_from_tier_end) != 0;
 }
 
-static bool lacks_producers(const struct partition *p)
+bool follow_lacks_producers(const struct partition *p)
 {
     int64_t start = journal_start(p->journal);
     return p->follow.lacks_producers && start == journal_assigned(p->journal) &&
@@ -410,7 +443,7 @@ static bool lacks_producers(const struct partition *p)
 /* Returns whether the leader has no producers either, so that a reset would change nothing. */
 static bool has_same_start(struct partition *p, const struct replica_start_response *start)
 {
-    if (!lacks_producers(p) || start->offset != journal_start(p->journal)) return false;
+    if (!follow_lacks_producers(p) || start->offset != journal_start(p->journal)) return false;
 
     struct writer own = writer_with(start->producers.size + 1);
     producers_save(&p->producers, &own);
@@ -438,6 +471,16 @@ static bool on_moved_to_bucket(struct partition *p)
     /* The leader has rejected that offset. One from before a repair still counts. */
     if (!p->fetcher.sent.is_for_corruption) p->follow.reported_end = 0;
     return request_start(p, starts_at_tier_end(p) ? INT64_MAX : 0);
+}
+
+bool follow_request_producers(struct partition *p)
+{
+    if (p->state != PARTITION_READY || p->replica.role != REPLICA_FOLLOWER) return false;
+    if (!follow_lacks_producers(p)) return false;
+
+    p->follow.wants_start = true;
+    p->follow.wanted_start = journal_start(p->journal);
+    return true;
 }
 
 void follow_cancel_start(struct partition *p)
@@ -497,7 +540,7 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
         return is_repaired;
     }
     if (starts_at_tier_end(p)) return request_start(p, INT64_MAX);
-    if (lacks_producers(p)) return request_start(p, journal_start(p->journal));
+    if (follow_lacks_producers(p)) return request_start(p, journal_start(p->journal));
     if (may_miss_marker(p, result)) return request_start(p, journal_assigned(p->journal));
     p->follow.matched_epoch = result->leader_epoch;
     cleaned_on_response(&p->cleaned, result->leader_epoch, result->cleaned_by_all);
@@ -520,5 +563,6 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
     }
     first_sync_check(p);
     if (result->log_start >= 0) follow_start(p, result->log_start);
+    if (has_deleted_all(p)) note_election(p);
     return is_valid;
 }

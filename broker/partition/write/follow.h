@@ -23,6 +23,9 @@ void partition_note_fetch(struct partition *p, const struct partition_position *
  * reported as lost until it has the records again or another broker leads (DESIGN 6: a replica that
  * joins the ISR has all committed records). */
 bool partition_is_below_reported_end(const struct partition *p);
+/* An empty log has no epoch to compare. After an unclean election, the leader may have new records
+ * below its start. Returns true if the log is therefore reset to 0; the role must wait for that. */
+bool follow_maybe_reset(struct partition *p, const struct meta_partition *state);
 /* The replica is about to take the role that `state` assigns. */
 void follow_on_assign(struct partition *p, const struct meta_partition *state);
 /* The journal has been recovered. */
@@ -35,7 +38,13 @@ void follow_on_written(struct partition *p);
 /* Applies the leader's response. Returns false on an error; the caller retries after a pause. */
 bool partition_on_fetch_result(struct partition *p, const struct partition_fetch_result *result);
 
-/* After a fetch has set follow.wants_start, one of these must follow (replication/starts.h). The
+/* Returns whether the log is empty, and lacks the producers of the records in the bucket. It must
+ * not fetch then, because its offset alone may get it into the ISR. */
+bool follow_lacks_producers(const struct partition *p);
+/* Sets follow.wants_start for such a follower, and returns true. */
+bool follow_request_producers(struct partition *p);
+
+/* After follow.wants_start is set, one of these must follow (replication/starts.h). The
  * first one resets the log as the leader says. It returns false if that is not possible now. */
 bool follow_on_start(struct partition *p, const struct replica_start_response *start);
 void follow_cancel_start(struct partition *p);

@@ -3,6 +3,7 @@
 
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/steps.h"
+#include "journal/format/files.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
@@ -68,6 +69,11 @@ static void interrupt_reset(void)
     sim_heal_all(r->cluster.sim);
     cluster_rig_run_ms(r, SETTLE_MS);
     cluster_start(&r->cluster.brokers[1]);
+}
+
+static void await_follower(void)
+{
+    const struct partition *leader = cluster_rig_partition(r, 0);
     cluster_rig_run_ms(r, SETTLE_MS);
     cr_assert_eq(leader->replica.isr.count, 2);
     cr_assert_eq(journal_assigned(follower()->journal), journal_assigned(leader->journal));
@@ -77,12 +83,57 @@ Test(restarts, a_follower_gets_the_producers_after_an_interrupted_reset)
 {
     write_idempotent();
     interrupt_reset();
+    await_follower();
+    cr_expect_eq(producers_transaction(&follower()->producers, PRODUCER_ID).epoch, 0);
+}
+
+static bool is_proposing(void *leader)
+{
+    return ((const struct partition *)leader)->replica.is_proposing;
+}
+
+/* The empty log has all records. The follower hears nothing after the fetch that shows this. */
+Test(restarts, it_joins_the_isr_only_with_the_producers)
+{
+    write_idempotent();
+    upload_rig_set(r, "local.retention.ms=1000");
+    interrupt_reset();
+    struct partition *leader = cluster_rig_partition(r, 0);
+    cr_assert_eq(journal_start(leader->journal), journal_assigned(leader->journal));
+    struct sim *sim = r->cluster.sim;
+    sim_block_both(r->cluster.brokers[0].node, cluster_rig_follower(r), true);
+    cluster_rig_run_ms(r, 1000); /* A fenced broker would not be added. */
+    sim_heal_all(sim);
+    cr_assert(sim_run_while_not(sim, is_proposing, leader, sim_now_us(sim) + SETTLE_MS * 1000));
+    sim_block_both(r->cluster.brokers[0].node, cluster_rig_follower(r), true);
+    cluster_rig_run_ms(r, 100);
+    sim_node_kill(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    cr_assert(partition_leads(follower()));
+    cr_expect_eq(producers_transaction(&follower()->producers, PRODUCER_ID).epoch, 0);
+}
+
+Test(restarts, it_waits_while_the_leader_cannot_read_its_producers)
+{
+    write_idempotent();
+    upload_rig_set(r, "local.retention.ms=1000");
+    interrupt_reset();
+    const struct partition *leader = cluster_rig_partition(r, 0);
+    struct path snapshot = files_segment(CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0",
+                                         journal_start(leader->journal), ".snapshot");
+    sim_disk_break(r->cluster.brokers[0].node, snapshot.text);
+    cluster_rig_run_ms(r, 3000);
+    cr_expect_eq(leader->replica.isr.count, 1);
+    cr_expect_lt(sim_counts(r->cluster.sim)->io_errors, 50, "it pauses between its requests");
+    sim_disk_break(r->cluster.brokers[0].node, NULL);
+    await_follower();
     cr_expect_eq(producers_transaction(&follower()->producers, PRODUCER_ID).epoch, 0);
 }
 
 Test(restarts, it_does_not_reset_its_log_again_if_the_leader_has_no_producers)
 {
     interrupt_reset();
+    await_follower();
     cr_expect_eq(follower()->steps.truncation_count, 0);
     cr_expect(!follower()->follow.lacks_producers);
 }

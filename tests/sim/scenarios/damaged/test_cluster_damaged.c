@@ -1,0 +1,363 @@
+/* Rare states of a disk, in which a node removes or resets a log. */
+#include <criterion/criterion.h>
+
+#include "broker/partition/steps/tier.h"
+#include "controller/state/internal.h"
+#include "journal/format/files.h"
+#include "proto/msg/cluster/elect_leaders.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
+#include "tests/sim/world/sim_internal.h"
+
+#define REPLICA_DIR CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0"
+#define LIMIT_US 120000000
+
+/* It looks after each event, so a fault that follows comes at that very moment. */
+#define AWAIT(condition)                                                             \
+    for (uint64_t until_us = sim_now_us(r->cluster.sim) + LIMIT_US; !(condition);) { \
+        if (!sim_step(r->cluster.sim) || sim_now_us(r->cluster.sim) > until_us)      \
+            cr_assert_fail("never: %s", #condition);                                 \
+    }
+
+static struct cluster_rig rig, *const r = &rig;
+
+static void close_rig(void)
+{
+    cluster_rig_close(r);
+}
+
+TestSuite(damaged, .fini = close_rig);
+
+/* ---- Brokers, by their IDs. ---- */
+
+static struct sim_node *node(int32_t id)
+{
+    return r->cluster.brokers[id - 1].node;
+}
+
+static const struct partition *replica(int32_t id)
+{
+    return cluster_replica(&r->cluster.brokers[id - 1], r->topic_id, 0);
+}
+
+static const struct meta_partition *state(void)
+{
+    return meta_partition_find(controller_image(cluster_active(&r->cluster)), r->topic_id, 0);
+}
+
+static struct cluster_options options_of(uint32_t broker_count)
+{
+    struct cluster_options o = upload_rig_options(broker_count);
+    o.world.verbose = getenv("VERBOSE") != NULL;
+    return o;
+}
+
+static void open_with(uint32_t broker_count, const char *settings)
+{
+    struct cluster_options o = options_of(broker_count);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, settings);
+}
+
+static void kill_broker(int32_t id)
+{
+    sim_node_kill(node(id));
+    cluster_rig_run_ms(r, 3000);
+}
+
+static void start_broker(int32_t id)
+{
+    cluster_start(&r->cluster.brokers[id - 1]);
+    r->client.conns[id - 1].retry_ms = 0; /* The client has no turns, so its clock stands still. */
+}
+
+static void expect_in_sync(int32_t id, int64_t start, int64_t end)
+{
+    AWAIT(id_set_has(&state()->isr, id) && replica(id) != NULL);
+    const struct journal *j = replica(id)->journal;
+    cr_expect(journal_start(j) == start && journal_written(j) == end, "%lld to %lld",
+              (long long)journal_start(j), (long long)journal_written(j));
+}
+
+static void add_kept(void *bytes, const struct fs_entry *entry)
+{
+    if (strstr(entry->name, ".kept") != NULL) *(uint64_t *)bytes += entry->size_bytes;
+}
+
+/* In batches of upload_rig_fill(), as the last one of the log is. */
+static uint64_t kept_count(int32_t id)
+{
+    uint64_t bytes = 0;
+    struct fs *fs = sim_node_fs(node(id));
+    cr_assert_eq(fs->ops->list(fs, REPLICA_DIR, add_kept, &bytes), 0);
+    const struct journal *j = replica(id)->journal;
+    return bytes / journal_bytes_between(j, journal_written(j) - 1, journal_written(j));
+}
+
+/* ---- Directories ---- */
+
+/* A power failure has left the directory of a new replica with an empty partition.metadata. */
+static void create_over_empty_identity(const char *other_file)
+{
+    struct cluster_options o = options_of(2);
+    cluster_rig_open(r, &o);
+    struct fs *fs = sim_node_fs(node(2));
+    cr_assert_eq(fs->ops->mkdir(fs, REPLICA_DIR), 0);
+    cr_assert_eq(fs_replace_file(fs, REPLICA_DIR "/partition.metadata", "", 0), 0);
+    if (other_file != NULL) cr_assert_eq(fs_replace_file(fs, other_file, "records", 7), 0);
+    cluster_rig_create_topic(r, 1);
+    upload_rig_fill(r, 0, 3);
+}
+
+Test(damaged, an_unfinished_directory_is_created_again)
+{
+    create_over_empty_identity(NULL);
+    expect_in_sync(2, 0, 3);
+    kill_broker(2);
+    start_broker(2);
+    expect_in_sync(2, 0, 3);
+}
+
+Test(damaged, a_directory_with_a_segment_of_an_unknown_topic_is_left_alone)
+{
+    struct path segment = files_segment(REPLICA_DIR, 0, ".log");
+    create_over_empty_identity(segment.text);
+    cluster_rig_run_ms(r, 5000);
+    cr_expect(replica(2) == NULL && !id_set_has(&state()->isr, 2));
+    cr_expect_eq(sim_disk_find(&node(2)->host->disk, segment.text)->size, 7);
+    cr_expect_eq(sim_disk_find(&node(2)->host->disk, REPLICA_DIR "/partition.metadata")->size, 0);
+}
+
+Test(damaged, a_log_without_its_first_segment_is_removed_only_when_another_broker_leads)
+{
+    open_with(2, "retention.ms=-1");
+    upload_rig_fill(r, 0, 25);
+    sim_node_stop(node(2));
+    AWAIT(sim_node_state(node(2)) == SIM_DOWN);
+    sim_files_remove(node(2), files_segment(REPLICA_DIR, 0, ".log").text);
+    kill_broker(1);
+    start_broker(2);
+    cluster_rig_run_ms(r, 20000);
+    struct path second = files_segment(REPLICA_DIR, 10, ".log");
+    cr_assert(replica(2) == NULL && sim_files_exist(node(2), second.text));
+
+    start_broker(1);
+    AWAIT(!sim_files_exist(node(2), second.text));
+    cr_expect_eq(state()->leader, 1);
+    cr_expect_not(sim_files_exist(node(2), files_segment(REPLICA_DIR, 20, ".log").text));
+    expect_in_sync(2, 0, 25);
+}
+
+/* ---- Followers after an unclean election ---- */
+
+/* Broker 2 has the offsets below 5. Broker 1 has those from `start` to 35. */
+static void open_with_stale_replica(int64_t start)
+{
+    struct cluster_options o = options_of(2);
+    o.broker.scrub_bytes_per_s = 1 << 20;
+    o.broker.scrub_interval_ms = 1000;
+    o.broker.reserve_bytes = 1 << 20;
+    upload_rig_open(r, &o, 1);
+    upload_rig_fill(r, 0, 5);
+    kill_broker(2);
+    upload_rig_fill(r, 0, 30);
+    upload_rig_delete_records(r, start);
+    cluster_rig_run_ms(r, 3000);
+}
+
+/* Broker 2 writes other records, up to 45. */
+static void elect_stale_replica(void)
+{
+    kill_broker(1);
+    start_broker(2);
+    cluster_rig_run_ms(r, 3000);
+    r->leader = 1;
+    struct elect_leaders_request q = {
+        .election_type = 1, .topic_partitions.count = -1, .timeout_ms = 30000};
+    cluster_rig_send(r, KAFKA_API_ELECT_LEADERS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    AWAIT(replica(2) != NULL && partition_leads(replica(2)));
+    for (int i = 0; i < 39; i++) cluster_rig_write(r, 0); /* These batches are smaller. */
+    upload_rig_fill(r, 0, 1);
+}
+
+/* Broker 1 has deleted its own offsets below 20. A full disk has no space to set a log aside. */
+static void return_with_full_disk(void)
+{
+    static uint8_t other[10 << 20]; /* The reserve is a share of the disk. */
+    cr_assert_eq(fs_replace_file(sim_node_fs(node(1)), "/other", other, sizeof other), 0);
+    sim_block_both(node(1), node(2), true);
+    start_broker(1);
+    AWAIT(replica(1) != NULL);
+    const struct partition *p = replica(1);
+    sim_disk_limit(node(1), sim_disk_used(node(1)) + 20000);
+    AWAIT(p->host->dirs[p->dir].is_full);
+    sim_heal_all(r->cluster.sim);
+    AWAIT(p->steps.truncation_count > 0);
+    sim_disk_limit(node(1), r->cluster.options.world.disk_bytes);
+}
+
+Test(damaged, a_log_that_diverges_below_its_start_is_kept_and_copied_again)
+{
+    open_with_stale_replica(20);
+    elect_stale_replica();
+    return_with_full_disk();
+    expect_in_sync(1, 0, 45);
+    cr_expect_eq(kept_count(1), 15);
+}
+
+Test(damaged, an_empty_log_does_not_continue_above_the_start_of_an_unclean_leader)
+{
+    open_with_stale_replica(35);
+    elect_stale_replica();
+    start_broker(1);
+    expect_in_sync(1, 0, 45);
+
+    /* Without records, a file must show that it has followed this leader. */
+    upload_rig_delete_records(r, 45);
+    cluster_rig_run_ms(r, 3000);
+    kill_broker(1);
+    start_broker(1);
+    expect_in_sync(1, 45, 45);
+    cr_expect_eq(replica(1)->steps.truncation_count, 0);
+}
+
+/* Broker 1 finds a corrupt batch before the new leader can tell it of the divergence. */
+static void return_with_corrupt_batch(int64_t segment, uint64_t at)
+{
+    elect_stale_replica();
+    sim_block_both(node(1), node(2), true);
+    start_broker(1);
+    AWAIT(replica(1) != NULL);
+    cr_assert_eq(sim_disk_flip(node(1), files_segment(REPLICA_DIR, segment, ".log").text, at, 0),
+                 0);
+    AWAIT(id_set_has(&state()->offline, 1));
+    cluster_rig_run_ms(r, 1000);
+    sim_heal_all(r->cluster.sim);
+}
+
+Test(damaged, a_truncation_at_a_corrupt_batch_keeps_what_the_leader_may_lack)
+{
+    open_with_stale_replica(0);
+    /* The leader's batch at offset 5 is smaller, so it cannot replace this one. */
+    return_with_corrupt_batch(0, journal_bytes_between(replica(1)->journal, 0, 5) + 100);
+    expect_in_sync(1, 0, 45);
+    cr_expect_eq(kept_count(1), 30);
+}
+
+Test(damaged, a_reset_for_a_corrupt_batch_below_the_start_keeps_what_the_leader_may_lack)
+{
+    open_with_stale_replica(15);
+    return_with_corrupt_batch(10, 100);
+    expect_in_sync(1, 0, 45);
+    cr_expect_geq(kept_count(1), 20);
+}
+
+/* ---- Downloads ---- */
+
+Test(damaged, a_download_that_was_interrupted_after_its_reset_begins_again)
+{
+    open_with(1, "cleanup.policy=compact,delete min.compaction.lag.ms=10000000 "
+                 "remote.upload.interval.ms=200");
+    for (int key = 0; key < 25; key++) upload_rig_put(r, 0, key, false);
+    upload_rig_delete_records(r, 12);
+    AWAIT(state()->tier != NULL && state()->tier->start == 12 && state()->tier->end == 25);
+    kill_broker(1);
+    sim_disk_wipe(node(1));
+    start_broker(1);
+    AWAIT(cluster_active(&r->cluster) != NULL && state()->tier->needs_download);
+    AWAIT(sim_files_exist(node(1), files_segment(REPLICA_DIR, 12, ".log").text));
+    kill_broker(1);
+
+    r->cluster.s3.outage = OUTAGE_DENIES;
+    start_broker(1);
+    AWAIT(replica(1) != NULL && partition_leads(replica(1)));
+    cr_expect_eq(journal_assigned(replica(1)->journal), 0);
+    r->cluster.s3.outage = OUTAGE_NONE;
+    AWAIT(!state()->tier->needs_download);
+    cluster_rig_run_ms(r, 2 * UPLOAD_CHECK_MS);
+    expect_in_sync(1, 12, 25);
+    cr_expect_eq(upload_rig_committed(r, 0).record_count, 13);
+}
+
+/* ---- Controllers ---- */
+
+static void note_snapshot(void *index, const struct fs_entry *entry)
+{
+    const char *dot = strrchr(entry->name, '.');
+    if (dot != NULL && strcmp(dot, ".checkpoint") == 0)
+        *(uint64_t *)index = strtoull(entry->name, NULL, 10);
+}
+
+static uint64_t newest_snapshot(const struct cluster_node *n)
+{
+    uint64_t index = 0;
+    struct fs *fs = sim_node_fs(n->node);
+    cr_assert_eq(fs->ops->list(fs, CLUSTER_LOG_DIR, note_snapshot, &index), 0);
+    return index;
+}
+
+Test(damaged, a_controller_that_has_stored_a_pulled_snapshot_drops_its_older_log)
+{
+    struct cluster_options o = options_of(1);
+    o.controller_count = 3;
+    o.controller.snapshot_entries = 4;
+    upload_rig_open(r, &o, 1);
+    struct cluster_node *n = &r->cluster.controllers[0];
+    if (n->controller == cluster_active(&r->cluster)) n++;
+    sim_node_kill(n->node);
+    uint64_t end = controller_image(cluster_active(&r->cluster))->index;
+    for (int i = 0; i < 12; i++) upload_rig_set(r, i % 2 == 0 ? "flush.ms=100" : "flush.ms=200");
+    cluster_start(n);
+    AWAIT(newest_snapshot(n) > end + 1);
+    sim_node_kill(n->node);
+
+    sim_isolate(n->node, true);
+    cluster_start(n);
+    AWAIT(n->controller != NULL && n->controller->phase == PHASE_UP);
+    const struct controller *c = n->controller;
+    int64_t next = (int64_t)newest_snapshot(n) + 1;
+    cr_expect_eq(c->committed.index, newest_snapshot(n));
+    cr_expect(journal_start(c->journal) == next && journal_assigned(c->journal) == next);
+
+    sim_heal_all(r->cluster.sim);
+    upload_rig_set(r, "flush.ms=300");
+    const struct meta_image *leaders = controller_image(cluster_active(&r->cluster));
+    AWAIT(c->committed.index == leaders->index);
+    cr_expect_eq(meta_image_hash(&c->committed), meta_image_hash(leaders));
+}
+
+static const struct fs_ops *disk_ops;
+static uint32_t failed_count;
+
+/* Another program fills the disk while the reserve is written. */
+static int write_part_of_reserve(struct fs *fs, struct file *file, const struct iovec *iov,
+                                 int iov_count, uint64_t at)
+{
+    const struct sim_open_file *open = file->node;
+    if (strcmp(open->path, CLUSTER_LOG_DIR "/reserve") != 0)
+        return disk_ops->pwritev(fs, file, iov, iov_count, at);
+    cr_assert_eq(disk_ops->pwritev(fs, file, iov, 1, at), 0);
+    failed_count++;
+    return -ERR_FULL;
+}
+
+Test(damaged, a_partial_reserve_is_removed_and_written_again_later)
+{
+    struct cluster_options o = options_of(1);
+    o.controller.reserve_bytes = 1 << 18;
+    cluster_rig_open(r, &o);
+    const struct cluster_node *n = &r->cluster.controllers[0];
+    static struct fs_ops ops;
+    disk_ops = n->node->fs.fs.ops;
+    ops = *disk_ops;
+    ops.pwritev = write_part_of_reserve;
+    n->node->fs.fs.ops = &ops;
+    sim_files_remove(n->node, CLUSTER_LOG_DIR "/reserve");
+    AWAIT(n->controller->reserve.is_disk_full);
+    cr_expect(failed_count == 1 && !sim_files_exist(n->node, CLUSTER_LOG_DIR "/reserve"));
+
+    n->node->fs.fs.ops = disk_ops;
+    AWAIT(!n->controller->reserve.is_disk_full);
+    cr_expect_eq(sim_disk_find(&n->node->host->disk, CLUSTER_LOG_DIR "/reserve")->size, 1 << 18);
+}
