@@ -563,9 +563,8 @@ static int end_of_swap(struct fs *fs, const char *dir, int64_t base, int64_t *en
     return rc;
 }
 
-/* Renames a corrupt .swap file to .swap.rotten, for manual inspection. Nothing is lost: its source
- * segments still exist, except for those below the log start offset, and the next pass compacts
- * them again. */
+/* Renames a corrupt .swap file to .swap.rotten, for manual inspection. The next pass compacts its
+ * source segments again. If some are gone already, recovery reports them as missing. */
 static int rename_corrupt_swap(struct fs *fs, const char *dir, int64_t base)
 {
     struct path from = named(dir, base, 0, ".swap"), to = named(dir, base, 0, ".swap.rotten");
@@ -578,14 +577,15 @@ static int rename_corrupt_swap(struct fs *fs, const char *dir, int64_t base)
     return rc == 0 ? fs->ops->sync_dir(fs, dir) : rc;
 }
 
-static int finish_one(struct fs *fs, const char *dir, int64_t base, struct bases *logs)
+static int finish_one(struct fs *fs, const char *dir, int64_t base, struct bases *logs,
+                      bool takes_corrupt)
 {
     int64_t end = base;
     int rc = end_of_swap(fs, dir, base, &end);
-    /* The first source segment is removed last. If it exists, the corrupt .swap log is not needed;
-     * an empty one never replaces it. */
+    /* The first source segment is removed last. A corrupt or empty .swap log never replaces it. */
     bool is_corrupt = rc == -ERR_CORRUPT || (rc == 0 && end == base);
     if (is_corrupt && bases_have(logs, base)) return rename_corrupt_swap(fs, dir, base);
+    if (is_corrupt && takes_corrupt) rc = 0;
     struct bases left = {0};
     for (uint32_t i = 0; rc == 0 && i < logs->count; i++) {
         int64_t log = logs->items[i];
@@ -609,12 +609,12 @@ static int finish_one(struct fs *fs, const char *dir, int64_t base, struct bases
 }
 
 int compact_finish(struct fs *fs, const char *dir, const struct bases *swaps, struct bases *logs,
-                   int64_t *at)
+                   bool takes_corrupt, int64_t *at)
 {
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < swaps->count; i++) {
         *at = swaps->items[i];
-        rc = finish_one(fs, dir, swaps->items[i], logs);
+        rc = finish_one(fs, dir, swaps->items[i], logs, takes_corrupt);
     }
     return rc;
 }

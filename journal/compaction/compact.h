@@ -120,9 +120,9 @@ MUST_USE int compact_drop(struct compaction *x, struct fs *fs);
 
 /* Completes interrupted swaps when a directory is opened: those whose .log.swap file exists. `logs`
  * holds the base offsets of the .log files in the directory and is updated. *at: the base offset of
- * the swap that failed. */
+ * the swap that failed. A corrupt one without source segments fails, unless `takes_corrupt`. */
 MUST_USE int compact_finish(struct fs *fs, const char *dir, const struct bases *swaps,
-                            struct bases *logs, int64_t *at);
+                            struct bases *logs, bool takes_corrupt, int64_t *at);
 
 void compact_close(struct compaction *x);
 

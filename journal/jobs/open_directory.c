@@ -187,7 +187,7 @@ int open_list(struct open_work *o, struct fs *fs)
     rc = remove_leftovers(o, fs);
     if (rc < 0) return rc;
     int64_t at = 0;
-    rc = compact_finish(fs, dir, &o->swaps, &o->logs, &at);
+    rc = compact_finish(fs, dir, &o->swaps, &o->logs, o->options.truncates_corrupt, &at);
     if (rc < 0) {
         struct path path = files_segment(dir, at, ".log.swap");
         return work_fail(&o->w, rc, "cannot finish a compaction with %s", path.text);

@@ -13,7 +13,7 @@
 #include "journal/journal.h"
 #include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_rebatch.h"
-#include "tests/sim/world/sim_world.h"
+#include "tests/sim/world/sim_internal.h"
 
 #define DIR "/data"
 #define PARTITION DIR "/t-0"
@@ -42,6 +42,7 @@ struct rig {
     int64_t cleaned; /* As stored in a checkpoint file. */
     int64_t recovery_point;
     bool is_complete;
+    bool truncates_corrupt;
     int64_t producer_ends[PRODUCERS]; /* Last offset of its last batch; -1: none. */
     uint64_t passes, swaps_seen, power_failures, opens;
     char broken[512]; /* The reason why a check failed. */
@@ -199,6 +200,7 @@ static void open_process(void *arg, struct sim_node *node, struct env *const *en
         .index_interval_bytes = 100,
         .segment_index_bytes = 1024 * 1024,
         .is_complete = r->is_complete,
+        .truncates_corrupt = r->truncates_corrupt,
         .recovery_point = r->recovery_point,
         .needs = needs,
         .observer = r,
@@ -364,8 +366,7 @@ static void crash(struct rig *r)
     r->is_complete = !is_power_failure;
 }
 
-/* True if every guarantee held. */
-static bool live(uint64_t seed, int episodes, struct rig *r)
+static void open_rig(struct rig *r, uint64_t seed)
 {
     struct sim_options options = sim_options_default(seed);
     options.job_delay = (struct sim_range){50, 4000};
@@ -380,6 +381,18 @@ static bool live(uint64_t seed, int episodes, struct rig *r)
     struct fs *fs = sim_node_fs(r->node);
     cr_assert_eq(fs->ops->mkdir(fs, DIR), 0);
     cr_assert_eq(fs->ops->sync_dir(fs, "/"), 0);
+}
+
+static void close_rig(struct rig *r)
+{
+    sim_close(r->sim);
+    free(r->facts);
+}
+
+/* True if every guarantee held. */
+static bool live(uint64_t seed, int episodes, struct rig *r)
+{
+    open_rig(r, seed);
     bool ok = true;
     for (int i = 0; ok && i < episodes; i++) {
         ok = start(r) && check(r);
@@ -392,8 +405,7 @@ static bool live(uint64_t seed, int episodes, struct rig *r)
         if (ok) crash(r);
     }
     if (!ok) printf("seed %" PRIu64 ": %s\n", seed, r->broken);
-    sim_close(r->sim);
-    free(r->facts);
+    close_rig(r);
     return ok;
 }
 
@@ -431,4 +443,148 @@ Test(journal_compaction, a_tombstone_that_is_dropped_too_early_is_noticed)
     canary_active = CANARY_drop_early;
     cr_assert(some_seed_breaks(&r));
     cr_assert_not_null(strstr(r.broken, "too early"), "%s", r.broken);
+}
+
+/* ---- Renames that fail ---- */
+
+static const struct fs_ops *disk_ops;
+static uint32_t rename_count, refused_counts[2];
+static struct path swap; /* The last .log.swap. */
+
+static bool ends_with(const char *text, const char *end)
+{
+    size_t size = strlen(text), end_size = strlen(end);
+    return size >= end_size && strcmp(text + size - end_size, end) == 0;
+}
+
+struct ending {
+    const char *text;
+    uint32_t count;
+};
+
+static void count_ending(void *arg, const struct fs_entry *entry)
+{
+    struct ending *e = arg;
+    e->count += ends_with(entry->name, e->text);
+}
+
+static uint32_t count_files(struct sim_node *node, const char *ending)
+{
+    struct ending e = {.text = ending};
+    struct fs *fs = sim_node_fs(node);
+    cr_assert_eq(fs->ops->list(fs, PARTITION, count_ending, &e), 0);
+    return e.count;
+}
+
+static void start_with(struct rig *r, int (*rename)(struct fs *, const char *, const char *))
+{
+    static struct fs_ops ops;
+    open_rig(r, 1);
+    cr_assert(start(r));
+    disk_ops = r->node->fs.fs.ops;
+    ops = *disk_ops;
+    ops.rename = rename;
+    r->node->fs.fs.ops = &ops;
+}
+
+/* The directory needs another block for every second .log.swap, and for each new segment while the
+ * old ones have their names. */
+static int rename_on_full_disk(struct fs *fs, const char *from, const char *to)
+{
+    if (ends_with(to, ".log.swap") && ++rename_count % 2 == 0) {
+        refused_counts[0]++;
+        return -ERR_FULL;
+    }
+    if (ends_with(from, ".log.swap") && count_files(((struct sim_fs *)fs)->node, ".deleted") > 0) {
+        refused_counts[1]++;
+        return -ERR_FULL;
+    }
+    return disk_ops->rename(fs, from, to);
+}
+
+Test(journal_compaction, a_swap_on_a_full_disk_is_undone_or_completed)
+{
+    struct rig r;
+    start_with(&r, rename_on_full_disk);
+    for (int i = 0; i < 100; i++) {
+        cr_assert(sim_run_for_ms(r.sim, 10));
+        cr_assert(r.broken[0] == 0 && check(&r), "%s", r.broken);
+        cr_assert_eq(count_files(r.node, ".swap"), 0);
+    }
+    cr_expect(refused_counts[0] > 1 && refused_counts[1] > 1);
+    sim_node_kill(r.node);
+    cr_expect(start(&r) && check(&r), "%s", r.broken);
+    close_rig(&r);
+}
+
+static enum { ALL_SOURCES, FIRST_SOURCE, NO_SOURCE } left;
+
+/* The swap ends when `left` is what remains of its sources. */
+static int rename_until_crash(struct fs *fs, const char *from, const char *to)
+{
+    if (ends_with(to, ".log.swap")) {
+        (void)snprintf(swap.text, sizeof swap.text, "%s", to);
+        rename_count = 0;
+    }
+    bool is_source = ends_with(to, ".log.deleted");
+    bool is_first = is_source && strncmp(from, swap.text, strlen(from)) == 0;
+    if (left == ALL_SOURCES && is_source) return -ERR_IO;
+    if (left == FIRST_SOURCE && is_first && rename_count > 0) return -ERR_IO;
+    if (left == NO_SOURCE && ends_with(from, ".swap")) return -ERR_IO;
+    rename_count += is_source;
+    return disk_ops->rename(fs, from, to);
+}
+
+static bool has_failed(void *arg)
+{
+    return ((const struct rig *)arg)->broken[0] != 0;
+}
+
+#define MAGIC_AT 16
+
+/* Returns whether the journal opens. */
+static bool start_with_corrupt_swap(struct rig *r)
+{
+    start_with(r, rename_until_crash);
+    cr_assert(sim_run_while_not(r->sim, has_failed, r, sim_now_us(r->sim) + 60000000));
+    sim_node_kill(r->node);
+    r->node->fs.fs.ops = disk_ops;
+    r->broken[0] = 0;
+    cr_assert_eq(sim_disk_flip(r->node, swap.text, MAGIC_AT, 6), 0);
+    return start(r);
+}
+
+Test(journal_compaction, a_corrupt_swap_does_not_replace_its_sources)
+{
+    struct rig r;
+    left = ALL_SOURCES;
+    cr_expect(start_with_corrupt_swap(&r) && check(&r), "%s", r.broken);
+    cr_expect(count_files(r.node, ".log.swap.rotten") == 1 && count_files(r.node, ".swap") == 0);
+    close_rig(&r);
+}
+
+Test(journal_compaction, the_sources_that_a_corrupt_swap_has_replaced_count_as_missing)
+{
+    struct rig r;
+    left = FIRST_SOURCE;
+    cr_assert_not(start_with_corrupt_swap(&r));
+    cr_expect_eq(journal_fail_rc(r.j), -ERR_CORRUPT, "%s", r.broken);
+    cr_expect_eq(count_files(r.node, ".log.swap.rotten"), 1);
+    close_rig(&r);
+}
+
+Test(journal_compaction, a_corrupt_swap_without_sources_goes_only_if_others_have_the_records)
+{
+    struct rig r;
+    left = NO_SOURCE;
+    cr_assert_not(start_with_corrupt_swap(&r));
+    cr_expect(journal_fail_rc(r.j) == -ERR_CORRUPT && count_files(r.node, ".log.swap") == 1);
+    sim_node_kill(r.node);
+    r.broken[0] = 0;
+    r.durable = 0;
+    r.truncates_corrupt = true;
+    cr_assert(start(&r), "%s", r.broken);
+    cr_expect(journal_dropped_valid(r.j) && count_files(r.node, ".swap") == 0);
+    cr_expect(check(&r), "%s", r.broken);
+    close_rig(&r);
 }
