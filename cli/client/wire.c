@@ -28,7 +28,7 @@ void wire_init(struct wire *w, const char *bootstrap, uint32_t timeout_ms)
     strings_list(&w->servers, bootstrap);
     /* Few of its pages are ever used, but an allocator with checks would write to all. */
     void *base = mmap(NULL, ARENA_SIZE, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    CHECK(base != MAP_FAILED);
+    if (base == MAP_FAILED) exit(fail("out of memory: cannot map %u MiB", ARENA_SIZE >> 20));
     w->arena = (struct arena){.base = base, .size = ARENA_SIZE};
 }
 
