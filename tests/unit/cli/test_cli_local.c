@@ -182,6 +182,8 @@ Test(cli_local, wipe_removes_only_the_clusters_files, .init = make_dir)
     make_in(data, "replication-offset-checkpoint.2.tmp", NULL);
     make_in(data, "a.b-c-17", "00000000000000000000.log");
     make_in(data, "a.b-c-17", "00000000000000000001-4.kept");
+    make_in(data, "a.b-c-17", ".jackdaw-loss");
+    make_in(data, "a.b-c-17", ".jackdaw-age");
     make_in(data, "a-0.adff4707c48e4811a8dd30e8844ed999-delete", "partition.metadata");
     path_of(path, "%s/notes", c.nodes[1].home);
     write_text(path, "x");

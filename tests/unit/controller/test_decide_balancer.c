@@ -247,6 +247,35 @@ Test(balancer, a_move_ends_although_a_replica_that_stays_is_offline)
     cr_expect(has_replicas("1,3,4"));
 }
 
+static bool begins_healing(void)
+{
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
+    struct planner_topic topic = {.id = t->id};
+    struct planner_partition planned = {
+        .leader = 1, .replicas = fixture_ids("1,2,3"), .in_sync_mask = 5, .lost_mask = 2};
+    struct planner_move move = {.reason = META_MOVE_HEAL, .to = fixture_ids("1,4,3")};
+    struct balancer_view view = {.input = {.topics = &topic, .partitions = &planned},
+                                 .plan = {.move_count = 1, .moves = &move}};
+    struct input_sources from = {.image = &f->image, .tracker = &tracker, .settings = &settings};
+    (void)moves_begin(&from, &view, 1, &f->d);
+    bool has_begun = f->d.count > 0;
+    fixture_drop(f);
+    return has_begun;
+}
+
+Test(balancer, an_earlier_plan_does_not_rebuild_a_replica_that_is_healthy_again)
+{
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
+    struct rpc_replica_disk report = {.topic_id = t->id, .successor = META_NOBODY};
+    struct rpc_msg msg = {.kind = RPC_DISKS, .disks = {.id = 2, .count = 1, .replicas = &report}};
+    for (int is_healthy = 0; is_healthy <= 1; is_healthy++) {
+        report.disk = is_healthy ? RPC_DISK_HEALTHY : RPC_DISK_LOST;
+        decide_disks(&f->image, &msg, &f->d);
+        fixture_commit(f);
+        cr_expect_eq(begins_healing(), !is_healthy);
+    }
+}
+
 Test(balancer, the_preferred_leader_takes_over_after_a_move)
 {
     begin("4,1,2", META_MOVE_REPLICAS);

@@ -74,6 +74,37 @@ Test(replay, accepts_a_handover_timeout_without_a_successor)
     fixture_close(f);
 }
 
+/* The record's dir_incarnation points into the request, which must last until the comparison. */
+Test(replay, accepts_a_registration)
+{
+    struct fixture *f = fixture_open();
+    struct rpc_msg m = {.kind = RPC_REGISTER,
+                        .register_broker = {.id = 1,
+                                            .level_max = META_LEVEL,
+                                            .incarnation.bytes = {1},
+                                            .rack = slice_of_text("rack"),
+                                            .shard_count = 1,
+                                            .listener_count = 1,
+                                            .listeners = {{.name = slice_of_text("INTERNAL"),
+                                                           .host = slice_of_text("localhost"),
+                                                           .port = 9092,
+                                                           .protocol = slice_of_text("PLAINTEXT")}},
+                                            .replication_listener = slice_of_text("INTERNAL"),
+                                            .cluster_id = slice_of_text(""),
+                                            .version = slice_of_text("1")}};
+    m.register_broker.has_dir_incarnations = true;
+    m.register_broker.dir_incarnations =
+        slice_of(&m.register_broker.incarnation, sizeof(struct uuid));
+    struct slice why;
+    cr_assert_eq(decide_register(&f->image, &m, f->image.index + 1, &f->d, &why), 0);
+    struct buf *frame = rpc_encode(&m);
+    struct record_decision request = {.request = RECORD_REGISTER,
+                                      .frame = slice_of(frame->data + 4, frame->size - 4)};
+    cr_expect_eq(replay(f, request), 0);
+    buf_unref(frame);
+    fixture_close(f);
+}
+
 Test(replay, prints_node_0_by_its_node_id)
 {
     char text[64];

@@ -728,7 +728,8 @@ static void mark_recovery(void)
 }
 
 /* Adds partition 2, whose directory has the offsets below 20. Returns that directory. */
-static struct remote_key add_lost_partition(void (*lose)(void), enum sim_s3_outage outage)
+static struct remote_key add_lost_partition(void (*lose)(void), enum sim_s3_outage outage,
+                                            bool is_empty)
 {
     struct cluster_options o = upload_rig_options(1);
     upload_rig_open(r, &o, 2);
@@ -751,13 +752,13 @@ static struct remote_key add_lost_partition(void (*lose)(void), enum sim_s3_outa
     struct create_partitions_request q = {.topics = {&topic, 1}, .timeout_ms = 3000};
     cluster_rig_send(r, KAFKA_API_CREATE_PARTITIONS, &q);
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
-    AWAIT((cluster_rig_produce(r, 2), cluster_rig_await(r) == KAFKA_NONE));
+    if (!is_empty) AWAIT((cluster_rig_produce(r, 2), cluster_rig_await(r) == KAFKA_NONE));
     return layout_objects(dir.text, OBJECT_DATA);
 }
 
 static void expect_continued(void (*lose)(void))
 {
-    (void)add_lost_partition(lose, OUTAGE_NONE);
+    (void)add_lost_partition(lose, OUTAGE_NONE, false);
     cr_assert_eq(journal_assigned(cluster_rig_partition(r, 2)->journal), 21);
     upload_rig_fill(r, 2, 15);
     cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
@@ -781,7 +782,7 @@ Test(recoveries, a_partition_that_is_added_again_after_a_recovery_continues_its_
 
 Test(recoveries, a_log_that_has_begun_without_the_store_neither_adopts_nor_sweeps_lost_objects)
 {
-    struct remote_key objects = add_lost_partition(take_over, OUTAGE_HANGS);
+    struct remote_key objects = add_lost_partition(take_over, OUTAGE_HANGS, false);
     upload_rig_fill(r, 2, 30);
     s3->outage = OUTAGE_NONE;
     cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
@@ -864,6 +865,16 @@ Test(recoveries, an_empty_log_in_a_rewind_does_not_download_the_copy_of_another_
     uint32_t count = take_over_copy(0, begin_rewind);
     cr_expect(journal_assigned(first()->journal) == 0 && count_data(CLUSTER_RIG_TOPIC) == count);
     cr_expect_not_null(strstr(tier_status_of(first()).cause, "jackdaw restore"));
+}
+
+Test(recoveries, nor_does_an_empty_tiered_log_adopt_its_objects)
+{
+    struct remote_key objects = add_lost_partition(take_over, OUTAGE_HANGS, true);
+    begin_rewind();
+    s3->outage = OUTAGE_NONE;
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect(upload_rig_count_keys(r, objects.text) == 4 && upload_rig_tier(r, 2)->end == 0);
+    cr_expect_not_null(strstr(tier_status_of(cluster_rig_partition(r, 2)).cause, "restore"));
 }
 
 Test(recoveries, a_lost_page_that_stops_a_rewind_is_uploaded_again)

@@ -3,6 +3,7 @@
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 
 #include "common/loop/loop.h"
@@ -250,6 +251,32 @@ Test(tls_stores, trust_stores_have_the_anchors_that_java_finds)
     cr_expect_eq(cause_of(SETTINGS(.truststore_location = write_file("a", der, size)), client), -1);
     OPENSSL_free(der);
     tls_store_close(&ca);
+}
+
+static X509 *newest;
+
+static void note_certificate(void *certificate, void *value, CRYPTO_EX_DATA *data, int index,
+                             long number, void *arg)
+{
+    (void)value, (void)data, (void)index, (void)number, (void)arg;
+    newest = certificate;
+}
+
+/* OpenSSL caches the extensions at the first use, which must not be in the threads of handshakes.
+ * Only a cache that is filled already still has an extension that is deleted. */
+Test(tls_stores, anchors_are_decoded_when_they_are_loaded)
+{
+    int index = X509_get_ex_new_index(0, NULL, note_certificate, NULL, NULL);
+    struct tls_settings settings = {.truststore_certificates = rig.ca.certificate};
+    struct tls_trust *trust = NULL;
+    char error[TLS_ERROR_MAX];
+    cr_assert_eq(tls_trust_open(&settings, &trust, error), 0, "%s", error);
+    int at = X509_get_ext_by_NID(newest, NID_basic_constraints, -1);
+    cr_assert_geq(at, 0);
+    X509_EXTENSION_free(X509_delete_ext(newest, at));
+    cr_expect_neq(X509_get_extension_flags(newest) & EXFLAG_CA, 0);
+    tls_trust_unref(trust);
+    cr_expect_eq(CRYPTO_free_ex_index(CRYPTO_EX_INDEX_X509, index), 1);
 }
 
 /* As `openssl x509 -req` issues it: only the name of the issuer identifies its CA. */
