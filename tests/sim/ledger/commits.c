@@ -108,6 +108,17 @@ static void note_replica(struct ledger_log *log, const struct partition *p)
     log->was_mirrored |= p->config.is_mirrored;
 }
 
+static void read_on(struct scan *s, const struct cluster_node *n, const struct partition *p)
+{
+    const struct replica *r = &p->replica;
+    char dir[FS_PATH_MAX];
+    directory_path(n->broker.options.log_dirs[p->dir], p->topic, p->key.partition, dir);
+    s->high_watermark = r->high_watermark;
+    s->log->is_mirrored = p->config.is_mirrored;
+    s->cursor.is_compacted = p->config.is_compacted;
+    (void)disk_log_read(&s->cursor, sim_node_fs(n->node), dir, r->high_watermark, visit_batch, s);
+}
+
 static void read_leader(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     const struct replica *r = &p->replica;
@@ -122,12 +133,17 @@ static void read_leader(struct scan *s, const struct cluster_node *n, const stru
         s->leader_epoch = r->leader_epoch;
         s->truncation_count = p->steps.truncation_count;
     }
-    char dir[FS_PATH_MAX];
-    directory_path(n->broker.options.log_dirs[p->dir], p->topic, p->key.partition, dir);
-    s->high_watermark = r->high_watermark;
-    s->log->is_mirrored = p->config.is_mirrored;
-    s->cursor.is_compacted = p->config.is_compacted;
-    (void)disk_log_read(&s->cursor, sim_node_fs(n->node), dir, r->high_watermark, visit_batch, s);
+    read_on(s, n, p);
+}
+
+/* The high watermark may have risen in the turn in which the leadership has ended. Compaction uses
+ * those markers before there is another leader. */
+static void end_leadership(struct scan *s, const struct cluster_node *n, const struct partition *p)
+{
+    if (s->leader_epoch >= 0 && p->replica.high_watermark > s->high_watermark &&
+        s->truncation_count == p->steps.truncation_count)
+        read_on(s, n, p);
+    s->leader_epoch = -1;
 }
 
 void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard)
@@ -145,6 +161,7 @@ void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, 
             all->scans[all->count++] = (struct scan){0};
         }
         struct scan *s = &all->scans[at];
+        if (p->state != PARTITION_READY) s->leader_epoch = -1; /* It may get other files. */
         if (p->state != PARTITION_READY || p->topic[0] == '_') continue;
         if (s->log == NULL || s->log->number != p->key.partition ||
             !uuid_equal(s->log->topic_id, p->key.topic_id)) {
@@ -154,7 +171,7 @@ void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, 
         }
         note_replica(s->log, p);
         if (p->replica.role == REPLICA_LEADER) read_leader(s, n, p);
-        if (p->replica.role != REPLICA_LEADER) s->leader_epoch = -1;
+        if (p->replica.role != REPLICA_LEADER) end_leadership(s, n, p);
     }
 }
 
