@@ -304,14 +304,13 @@ static bool has_replica_registered_after(const struct meta_image *image,
 }
 
 /* A broker that was down since the backup, or has an empty disk, accepts restored controllers. Its
- * partitions then have two histories. If its disk is gone, only these metadata know that. */
+ * partitions then have two histories. So they may after an unclean election that has followed an
+ * earlier recovery. If the disks with the second one are gone, only these metadata know that. */
 static void report_diverged(struct adoption *a)
 {
     const struct meta_image *own = &a->own->image;
-    const struct meta_term *recovery = meta_last_recovery(own);
     uint64_t common = last_common_index(own, &a->newest);
-    /* After a recovery, the elections have waited for all replicas. */
-    if (common == 0 || (recovery != NULL && recovery->last_index > common)) return;
+    if (common == 0) return;
 
     uint32_t count = 0;
     for (const struct meta_topic *t = own->topics_by_name; t != NULL; t = t->by_name.next) {
@@ -319,9 +318,9 @@ static void report_diverged(struct adoption *a)
             if (!has_replica_registered_after(own, &t->partitions[i], common)) continue;
             if (++count == 1)
                 strbuf_printf(a->report,
-                              "  brokers have run with the restored controllers. In their "
-                              "partitions, records written\n    since the backup may be lost, "
-                              "and consumers may have skipped some:\n");
+                              "  brokers have run with decisions that these metadata lack. In "
+                              "their partitions, records\n    may be lost, and consumers may "
+                              "have skipped some, if a disk was absent or is gone:\n");
             if (count <= PARTITIONS_LISTED_MAX)
                 strbuf_printf(a->report, "    partition %s-%u\n", t->name, i);
         }

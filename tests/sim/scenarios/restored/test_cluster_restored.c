@@ -272,7 +272,7 @@ Test(cluster_restored, choosing_the_older_metadata_destroys_nothing_and_can_be_u
 }
 
 /* Broker 2 is down from before the backup, and accepts the restored controller if it `returns`. */
-static bool is_named_by_recovery(bool returns)
+static bool is_named_by_recovery(bool returns, bool was_recovered)
 {
     struct cluster_rig r;
     struct backup b;
@@ -283,6 +283,7 @@ static bool is_named_by_recovery(bool returns)
     stop(&r, &r.cluster.brokers[0]);
     restore(&r, &b);
     cluster_start(controller(&r));
+    if (was_recovered) recover(&r);
     if (returns) cluster_start(&r.cluster.brokers[1]);
     cluster_rig_run_ms(&r, 5000);
     bool is_named =
@@ -293,8 +294,14 @@ static bool is_named_by_recovery(bool returns)
 
 Test(cluster_restored, a_recovery_names_the_partitions_that_ran_with_the_restored_controller)
 {
-    cr_expect(is_named_by_recovery(true));
-    cr_expect_not(is_named_by_recovery(false));
+    cr_expect(is_named_by_recovery(true, false));
+    cr_expect_not(is_named_by_recovery(false, false));
+}
+
+Test(cluster_restored, a_second_recovery_names_the_partitions_that_ran_since_the_first)
+{
+    cr_expect(is_named_by_recovery(true, true));
+    cr_expect_not(is_named_by_recovery(false, true));
 }
 
 Test(cluster_restored, a_backup_from_after_a_recovery_is_recognized_too)
