@@ -82,6 +82,8 @@
       3, "a mirror follows a new topic of the same name") \
     X(mirror_trusts_gaps, MIRROR_DRAWN, \
       9, "a mirror that was away passes the gaps of compaction without a doubt") \
+    X(mirror_keeps_outdated, MIRROR_DRAWN, \
+      8, "a replica that has missed a new copy of a mirror continues its old log") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
       3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \

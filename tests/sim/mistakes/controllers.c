@@ -12,7 +12,7 @@
 #define CREATE_MAX_MS 3000
 #define START_MAX_MS 5000
 #define WRITES_MS 3000
-#define PAUSE_MS 8000
+#define PAUSE_MS 10000
 #define REPEATS_MAX 24
 
 struct accident {
@@ -206,12 +206,18 @@ static void remove_metadata_copies(struct mistake *m)
     }
 }
 
+static void await_active(struct mistake *m)
+{
+    for (uint32_t ms = 0; ms < START_MAX_MS; ms += STEP_MS) {
+        if (cluster_active(&m->run->cluster) != NULL || !mistake_wait(m, STEP_MS)) return;
+    }
+}
+
 /* The operator repeats changes of settings. The log then has the indexes that the brokers know. */
 static void catch_up(struct mistake *m, uint64_t index)
 {
     struct cluster *c = &m->run->cluster;
-    for (uint32_t ms = 0; ms < START_MAX_MS && cluster_active(c) == NULL; ms += STEP_MS)
-        (void)mistake_wait(m, STEP_MS);
+    await_active(m);
     for (uint32_t i = 0; i < REPEATS_MAX && cluster_active(c) != NULL; i++) {
         if (controller_image(cluster_active(c))->index >= index) return;
         struct command_result r = command_run(
@@ -221,7 +227,8 @@ static void catch_up(struct mistake *m, uint64_t index)
     }
 }
 
-/* They keep their metadata and their open logs. */
+/* They keep their metadata and their open logs. After one more election, the controllers have
+ * another term at the brokers' index, and would send them a snapshot. */
 static void pause_brokers(struct mistake *m)
 {
     struct cluster *c = &m->run->cluster;
@@ -229,6 +236,8 @@ static void pause_brokers(struct mistake *m)
         if (n->busy == 0 && sim_node_state(n->node) == SIM_RUNNING)
             nemesis_inject(&m->run->nemesis, FAULT_pause_broker, n, NULL, PAUSE_MS * 1000);
     }
+    await_active(m);
+    if (prng_chance(&m->prng, 2, 3) && quorum_hold(m, false)) quorum_release(c);
 }
 
 static bool restore_several(struct mistake *m, uint32_t count)
@@ -236,7 +245,7 @@ static bool restore_several(struct mistake *m, uint32_t count)
     struct cluster *c = &m->run->cluster;
     uint32_t first = (uint32_t)prng_range(&m->prng, 0, c->options.controller_count - 1);
     bool stops_brokers = prng_chance(&m->prng, 2, 3);
-    bool lacks_copies = stops_brokers && prng_chance(&m->prng, 1, 3);
+    bool lacks_copies = stops_brokers && prng_chance(&m->prng, 1, 2);
     if (lacks_copies) restart_cluster_often(m);
     if (!quorum_hold(m, false)) return false;
 

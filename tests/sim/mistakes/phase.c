@@ -279,6 +279,11 @@ static enum mistake_kind draw_kind(struct mistakes *m)
 
 static void make_any(struct mistakes *m)
 {
+    /* It has many variants, and each meets another guard. */
+    struct prng own = sim_prng(m->sim, 14201);
+    bool restores = m->made_count == 0 && prng_chance(&own, 1, 5);
+    if (restores && try_mistake(m, MISTAKE_old_controllers, &m->sites[0])) return;
+
     for (uint32_t i = 0; i < DRAWS_MAX; i++) {
         enum mistake_kind kind = draw_kind(m);
         if (try_mistake(m, kind, &m->sites[prng_range(&m->prng, 0, m->site_count - 1)])) return;
