@@ -23,6 +23,7 @@
 #define STEP_MAX_MS 90000u
 #define CHECK_PAUSE_US 500000u
 #define BUSY_MS 20000u /* For the rest of an absence, the clients are slow. */
+#define BRIEFLY_BUSY_MS 1500u
 #define THROTTLED_BYTES_PER_S 200u
 
 struct side {
@@ -291,9 +292,10 @@ static void set_slow(struct run *r, bool is_slow)
 }
 
 /* The clients of `writing` go on. */
-static bool pass_time(struct mirror_run *m, struct side *writing, uint64_t length_ms)
+static bool pass_time(struct mirror_run *m, struct side *writing, uint64_t length_ms,
+                      uint64_t busy_ms)
 {
-    uint64_t busy_ms = length_ms < BUSY_MS ? length_ms : BUSY_MS;
+    if (busy_ms > length_ms) busy_ms = length_ms;
     if (!sim_run_for_ms(m->sim, busy_ms)) return false;
 
     set_slow(writing->run, true);
@@ -332,7 +334,7 @@ static bool set_absent(struct mirror_run *m, bool is_absent)
 
 static bool stay_away(struct mirror_run *m)
 {
-    if (!set_absent(m, true) || !pass_time(m, &m->source, m->options->mirror.absence_ms))
+    if (!set_absent(m, true) || !pass_time(m, &m->source, m->options->mirror.absence_ms, BUSY_MS))
         return false;
 
     m->counts.absences++;
@@ -484,7 +486,9 @@ static bool stay_down(struct mirror_run *m, struct side *side, struct side *othe
     uint32_t length_ms = m->options->mirror.outage_ms;
     for (uint32_t i = 0; i < side->run->cluster.options.broker_count; i++)
         (void)maybe_kill(side, (int32_t)i + 1, length_ms);
-    if (!pass_time(m, other, length_ms + 1000)) return false;
+    /* A rewind continues a log only if compaction has left its last batch at the other side. */
+    uint64_t busy_ms = prng_chance(&m->prng, 3, 4) ? BRIEFLY_BUSY_MS : BUSY_MS;
+    if (!pass_time(m, other, length_ms + 1000, busy_ms)) return false;
 
     m->counts.outages++;
     maybe_leave_behind(m, side);
