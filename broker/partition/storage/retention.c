@@ -1,5 +1,6 @@
 #include "broker/partition/storage/retention.h"
 
+#include "broker/log_dirs/aside.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
@@ -102,10 +103,23 @@ static struct journal_retention local_retention(const struct partition *p, int64
     };
 }
 
+/* A log that ends before the bucket cannot be compared with it. After an unclean election, only
+ * the leader can tell whether the bucket has these records or others. */
+static bool may_differ_from_bucket(const struct partition *p)
+{
+    if (p->tier.committed->end <= journal_assigned(p->journal)) return contradicts_bucket(p);
+
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    int32_t epoch = partition_last_epoch(p);
+    if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
+    return state != NULL && aside_find_doubt(state, epoch) != NULL;
+}
+
 static bool has_local_retention(const struct partition *p)
 {
     return partition_is_tiered(p) && p->config.tier.is_enabled && !p->config.is_compacted &&
-           !p->mover.is_swapping && !contradicts_bucket(p);
+           !p->mover.is_swapping && !may_differ_from_bucket(p);
 }
 
 static int64_t local_limit(const struct partition *p)

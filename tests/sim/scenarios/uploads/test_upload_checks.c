@@ -6,6 +6,7 @@
 #include "broker/tier/bucket.h"
 #include "broker/tier/recovery/verify.h"
 #include "journal/remote/backup.h"
+#include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
 #define ENABLE "remote.storage.enable=true"
@@ -96,6 +97,44 @@ Test(upload_checks, a_replica_that_trusts_the_manifest_loses_the_records)
     cr_expect_eq(journal_start(first()->journal), 50);
     cr_assert_not_null(tier_verify_missing(first()));
     cr_expect_eq(tier_verify_missing(first())->end, 30);
+}
+
+/* Broker 0 has 15 records. Broker 1 is elected without them, and uploads 40 others. */
+static void upload_other_records(void)
+{
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(r, &o, 1);
+    struct cluster_node *brokers = r->cluster.brokers;
+    upload_rig_set(r, "min.insync.replicas=1");
+    upload_rig_fill(r, 0, 15);
+    for (uint32_t i = 2; i-- > 0;) {
+        cluster_rig_run_ms(r, 3000);
+        sim_node_kill(brokers[i].node);
+    }
+    sim_disk_wipe(brokers[1].node);
+    cluster_rig_run_ms(r, 3000);
+    cluster_start(&brokers[1]);
+    cluster_rig_run_ms(r, 3000);
+    r->leader = 1;
+    struct elect_leaders_request q = {
+        .election_type = 1, .topic_partitions.count = -1, .timeout_ms = 30000};
+    cluster_rig_send(r, KAFKA_API_ELECT_LEADERS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    cluster_rig_run_ms(r, 3000);
+    upload_rig_set(r, ENABLE " " LOCAL);
+    upload_rig_fill(r, 0, 45);
+    upload_rig_expect(r, 0, 0, 40);
+}
+
+Test(upload_checks, a_replica_keeps_its_records_if_the_bucket_may_have_others_at_those_offsets)
+{
+    upload_other_records();
+    cluster_start(&r->cluster.brokers[0]);
+    sim_block_both(r->cluster.brokers[0].node, r->cluster.brokers[1].node, true);
+    cluster_rig_run_ms(r, 5 * UPLOAD_CHECK_MS);
+    r->leader = 0;
+    cr_expect_eq(journal_start(first()->journal), 0);
+    cr_expect_eq(journal_assigned(first()->journal), 15);
 }
 
 Test(upload_checks, a_sweep_finds_a_short_object_until_its_records_are_deleted)
