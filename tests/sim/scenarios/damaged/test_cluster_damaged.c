@@ -4,6 +4,9 @@
 #include "broker/partition/steps/tier.h"
 #include "controller/state/internal.h"
 #include "journal/format/files.h"
+#include "proto/config/topic_configs.h"
+#include "proto/msg/admin/delete_topics.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
@@ -253,7 +256,32 @@ Test(damaged, a_reset_for_a_corrupt_batch_below_the_start_keeps_what_the_leader_
     cr_expect_geq(kept_count(1), 20);
 }
 
-/* ---- Downloads ---- */
+/* ---- The bucket ---- */
+
+Test(damaged, the_unfinished_uploads_of_a_topic_are_aborted_when_its_deletion_is_final)
+{
+    struct sim_s3 *s3 = &r->cluster.s3;
+    struct cluster_options o = options_of(1);
+    o.broker.tier.copy_bytes_per_s = 2000;
+    upload_rig_open(r, &o, 1);
+    upload_rig_fill(r, 0, 25);
+    upload_rig_set(r, "remote.storage.enable=true");
+    AWAIT(!TAILQ_EMPTY(&s3->uploads));
+    struct sim_upload *late = TAILQ_FIRST(&s3->uploads); /* No sweep of the partition sees it. */
+    TAILQ_REMOVE(&s3->uploads, late, link);
+    AWAIT(state()->tier->end == 20);
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    struct delete_topics_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC)};
+    cluster_rig_send(r, KAFKA_API_DELETE_TOPICS,
+                     &(struct delete_topics_request){.topics = {&topic, 1}, .timeout_ms = 3000});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    cluster_rig_run_ms(r, 3000);
+    TAILQ_INSERT_TAIL(&s3->uploads, late, link);
+
+    AWAIT(TAILQ_EMPTY(&s3->uploads));
+    cr_expect_null(controller_image(cluster_active(&r->cluster))->deleted);
+    cr_expect_eq(upload_rig_count_keys(r, dir.text), 0);
+}
 
 Test(damaged, a_download_that_was_interrupted_after_its_reset_begins_again)
 {
@@ -297,7 +325,8 @@ static uint64_t newest_snapshot(const struct cluster_node *n)
     return index;
 }
 
-Test(damaged, a_controller_that_has_stored_a_pulled_snapshot_drops_its_older_log)
+/* Returns a follower, which is down. */
+static struct cluster_node *open_with_frequent_snapshots(void)
 {
     struct cluster_options o = options_of(1);
     o.controller_count = 3;
@@ -306,8 +335,39 @@ Test(damaged, a_controller_that_has_stored_a_pulled_snapshot_drops_its_older_log
     struct cluster_node *n = &r->cluster.controllers[0];
     if (n->controller == cluster_active(&r->cluster)) n++;
     sim_node_kill(n->node);
+    return n;
+}
+
+static void decide(int count)
+{
+    static int number;
+    char value[16];
+    for (int i = 0; i < count; i++) {
+        (void)snprintf(value, sizeof value, "%d", ++number);
+        struct incremental_alter_configs_request_config config = {
+            slice_of_text("flush.ms"), CONFIG_OP_SET, slice_of_text(value)};
+        struct incremental_alter_configs_request_resource topic = {
+            CONFIG_RESOURCE_TOPIC, slice_of_text(CLUSTER_RIG_TOPIC), {&config, 1}};
+        struct incremental_alter_configs_request q = {.resources = {&topic, 1}};
+        cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
+        cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    }
+}
+
+static void expect_same_image(const struct cluster_node *n)
+{
+    decide(1);
+    const struct meta_image *leaders = controller_image(cluster_active(&r->cluster));
+    AWAIT(n->controller->committed.index == leaders->index);
+    cr_expect_eq(meta_image_hash(&n->controller->committed), meta_image_hash(leaders));
+}
+
+Test(damaged, a_controller_that_has_stored_a_pulled_snapshot_drops_its_older_log)
+{
+    struct cluster_node *n = open_with_frequent_snapshots();
     uint64_t end = controller_image(cluster_active(&r->cluster))->index;
-    for (int i = 0; i < 12; i++) upload_rig_set(r, i % 2 == 0 ? "flush.ms=100" : "flush.ms=200");
+    decide(12);
+    cluster_rig_run_ms(r, 50);
     cluster_start(n);
     AWAIT(newest_snapshot(n) > end + 1);
     sim_node_kill(n->node);
@@ -321,10 +381,37 @@ Test(damaged, a_controller_that_has_stored_a_pulled_snapshot_drops_its_older_log
     cr_expect(journal_start(c->journal) == next && journal_assigned(c->journal) == next);
 
     sim_heal_all(r->cluster.sim);
-    upload_rig_set(r, "flush.ms=300");
-    const struct meta_image *leaders = controller_image(cluster_active(&r->cluster));
-    AWAIT(c->committed.index == leaders->index);
-    cr_expect_eq(meta_image_hash(&c->committed), meta_image_hash(leaders));
+    expect_same_image(n);
+}
+
+/* The leader has missed the acknowledgements, so it offers a snapshot of entries that are here. */
+Test(damaged, a_controller_keeps_the_entries_after_a_snapshot_that_its_log_contains)
+{
+    struct cluster_node *n = open_with_frequent_snapshots();
+    r->cluster.options.controller.snapshot_entries = 20000;
+    cluster_start(n);
+    expect_same_image(n);
+    struct cluster_node *leader = r->cluster.controllers;
+    while (leader->controller != cluster_active(&r->cluster)) leader++;
+    while (leader->controller->snapshot_index != leader->controller->committed.index) {
+        decide(1);
+        cluster_rig_run_ms(r, 50);
+    }
+    sim_block(n->node, leader->node, true);
+    decide(5);
+    cluster_rig_run_ms(r, 50);
+    int64_t next = (int64_t)leader->controller->snapshot_index + 1;
+    cr_assert_eq(journal_written(n->controller->journal), next + 1);
+    sim_node_kill(n->node);
+    sim_reset_connections(n->node, leader->node);
+    sim_heal_all(r->cluster.sim);
+
+    cluster_start(n);
+    AWAIT(n->controller->phase == PHASE_UP && journal_start(n->controller->journal) == next);
+    cr_expect_eq(journal_written(n->controller->journal), next + 1);
+    sim_node_power_fail(n->node);
+    cluster_start(n);
+    expect_same_image(n);
 }
 
 static const struct fs_ops *disk_ops;
