@@ -784,8 +784,8 @@ void partition_rebuild(struct partition *p, uint32_t dir)
 
 bool partition_awaits_tick(const struct partition *p)
 {
-    return p->unsynced_ms != 0 || p->replica.is_proposing || p->replica.handover != HANDOVER_NONE ||
-           p->mover.move != NULL ||
+    bool is_deciding = p->replica.is_proposing || p->replica.handover != HANDOVER_NONE;
+    return p->unsynced_ms != 0 || (is_deciding && partition_leads(p)) || p->mover.move != NULL ||
            (p->assign_is_due && p->mirror.state != 0 && p->state == PARTITION_READY);
 }
 

@@ -5,6 +5,7 @@
 #include "broker/controller_link/link.h"
 #include "broker/controller_link/readiness.h"
 #include "broker/maintenance/disks.h"
+#include "broker/partition/partition.h"
 #include "controller/state/internal.h"
 #include "proto/msg/admin/create_topics.h"
 #include "tests/sim/scenarios/cluster_rig.h"
@@ -367,6 +368,21 @@ Test(cluster_restarts, a_rebuilt_replica_forgets_the_corrupt_batch_of_the_failed
     }
     cr_assert(within(&s, LIMIT_MS, is_rebuilt));
     expect_all_records(&s);
+    cluster_rig_close(&s.rig);
+}
+
+Test(cluster_restarts, a_proposal_of_a_failed_replica_needs_no_tick)
+{
+    struct scene s;
+    (void)open_failed_scene(&s, false);
+    struct partition *p = replica_of(&s, 0);
+    for (int32_t n = 1; p->state != PARTITION_FAILED; n++) p = replica_of(&s, n);
+    /* It has failed as a leader, with a proposal in flight. */
+    p->replica.is_proposing = true;
+    for (uint32_t ms = 0; ms < LIMIT_MS * 10 && p->state == PARTITION_FAILED; ms++)
+        cluster_rig_run_us(&s.rig, 100);
+    cr_assert_eq(p->state, PARTITION_PREPARING);
+    cr_expect_not(partition_needs_tick(p));
     cluster_rig_close(&s.rig);
 }
 
