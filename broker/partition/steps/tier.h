@@ -26,8 +26,10 @@ static inline int64_t partition_log_start(const struct partition *p)
     int64_t local = journal_start(p->journal);
     if (!partition_is_tiered(p)) return local;
 
+    /* Until the comparison, the bucket may have records below the log that the metadata lack. */
     const struct meta_tier *t = p->tier.committed;
-    return t->end > t->start || t->start > local ? t->start : local;
+    bool may_have_objects = t->end > t->start || t->check_epoch != 0;
+    return may_have_objects || t->start > local ? t->start : local;
 }
 
 /* Returns whether the record at `offset` exists, but not in the local log. */

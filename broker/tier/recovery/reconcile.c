@@ -171,7 +171,8 @@ static enum tier_finding finding_of(const struct partition *p, const struct revi
     bool has_more = newer->end > v->local_end;
     if (v->is_adopted && mode == TIER_TIERED) {
         if (has_more) return FOUND_LATER_RECORDS;
-        return is_taken_over || v->was_lost ? FOUND_MANIFEST : FOUND_NOTHING;
+        bool has_gap = v->base.end < v->local_start; /* Only that manifest has these records. */
+        return is_taken_over || v->was_lost || has_gap ? FOUND_MANIFEST : FOUND_NOTHING;
     }
     if (newer->object_count == 0) return FOUND_NOTHING;
     /* The other cluster has enabled the uploads, and a sweep would delete its objects. */

@@ -1,8 +1,11 @@
-/* A follower that starts with an empty log and without producers. */
+/* A follower that starts with an empty log and without producers, and a leader that starts with
+ * metadata from before its first upload. */
 #include <criterion/criterion.h>
 
 #include "broker/partition/producers/producers.h"
+#include "broker/partition/remote/remote.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
 #include "journal/format/files.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -136,4 +139,21 @@ Test(restarts, it_does_not_reset_its_log_again_if_the_leader_has_no_producers)
     await_follower();
     cr_expect_eq(follower()->steps.truncation_count, 0);
     cr_expect(!follower()->follow.lacks_producers);
+}
+
+/* A higher log start offset would make consumers skip the records that the adoption brings back. */
+Test(restarts, records_below_the_log_do_not_count_as_deleted_before_the_comparison)
+{
+    upload_rig_fill(r, 0, 25);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    struct partition *p = cluster_rig_partition(r, 0);
+    cr_assert_gt(journal_start(p->journal), 0);
+
+    struct meta_tier current = *p->tier.committed;
+    *p->tier.committed = meta_tier_empty(0, -1, false);
+    cr_expect_eq(partition_log_start(p), journal_start(p->journal));
+    p->tier.committed->check_epoch = 1;
+    cr_assert_eq(partition_log_start(p), 0);
+    cr_expect_eq(remote_prepare(p, &(struct remote_request){.max_bytes = 1000}), REMOTE_FAILED);
+    *p->tier.committed = current;
 }
