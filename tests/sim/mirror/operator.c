@@ -13,6 +13,7 @@
 #include "tests/sim/mirror/mirror_clients.h"
 
 #define TIMEOUT " --timeout 4"
+#define SHORT_PROMOTIONS_MAX 5 /* That time out. A slow network needs longer for a single pass. */
 #define CREATE_TIMEOUT_MS 3000
 #define WORDS_SIZE 1024
 #define NAMES_MAX 64
@@ -31,6 +32,7 @@ struct operator_client {
     char cause[600];
     struct names names;
     bool has_promoted_stopped;
+    uint32_t promote_timeout_count;
     bool is_source_ahead; /* Of topics that are promoted, says the last promotion. */
     bool has_chosen_reversal;
     char excluded[WORDS_SIZE]; /* The options of the reversal. */
@@ -243,8 +245,11 @@ static void maybe_accept_gaps(struct operator_client *o, struct command_result r
 static bool promote(struct operator_client *o, bool (*has_effect)(void *o), const char *names,
                     const char *option)
 {
-    struct command_result r =
-        run(o, has_effect, ACCEPT, "mirror promote " OPERATOR_MIRROR "%s%s" TIMEOUT, names, option);
+    const char *timeout =
+        o->promote_timeout_count < SHORT_PROMOTIONS_MAX ? TIMEOUT : " --timeout 15";
+    struct command_result r = run(o, has_effect, ACCEPT, "mirror promote " OPERATOR_MIRROR "%s%s%s",
+                                  names, option, timeout);
+    o->promote_timeout_count += strstr(r.err, "timed out") != NULL;
     o->is_source_ahead = r.status == 1 && strstr(r.err, "HAS NEW RECORDS") != NULL;
     maybe_accept_gaps(o, r);
     return r.status == 0;
