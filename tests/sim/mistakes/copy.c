@@ -251,6 +251,8 @@ static const char *part_clusters(struct mistake *m)
     /* `quorum recover` would ask the brokers of the original, and refuse. */
     if (s->misled == NULL && quorum_is_refused(c)) s->stays = false;
     if (cannot_download(s)) s->stays = false;
+    /* The bucket may have been lost with the original. */
+    if (mistake_is_retired(m) && !s->is_parted) s->stays = false;
     if (!s->stays && !c->is_stopped_for_good) stop_copy(m);
     if (s->stays && !s->is_parted && c->options.tier.is_on) give_own_bucket(m);
     m->counts->copy_kept += s->stays && !s->is_parted;
@@ -265,6 +267,8 @@ static const char *part_clusters(struct mistake *m)
         if (left == NULL) left = remedy_recover_partitions(&in_copy);
         m->prng = in_copy.prng;
     }
+    if (mistake_is_retired(m)) return left;
+
     const char *own = remedy_recover_partitions(m), *bucket = remedy_take_bucket(m, &s->remedy);
     return left != NULL ? left : own != NULL ? own : bucket;
 }
@@ -275,4 +279,5 @@ const struct mistake_type mistake_cluster_copy = {
     .make = start_copy,
     .end = correct_voters,
     .remedy = part_clusters,
+    .outlives_cluster = true,
     .halts = {"the controllers refuse this broker", "the others run on older copies"}};

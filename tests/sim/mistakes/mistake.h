@@ -48,6 +48,8 @@ struct mistake_type {
     const char *(*remedy)(struct mistake *m);
     /* Frees what `state` points to. The world is closed by then. */
     void (*close)(struct mistake *m);
+    /* `end` and `remedy` go on when the cluster is retired, because they concern another one. */
+    bool outlives_cluster;
     /* Parts of the documented reasons for which a node may halt from `make` on. */
     const char *halts[MISTAKE_HALTS_MAX];
 };
@@ -86,6 +88,7 @@ void mistake_add_cluster(struct mistake *m, struct run *r);
 /* The cluster is given up. Its writers stop, nothing starts its nodes, and it need not serve. Its
  * disks still count as copies. Logs that live on elsewhere need ledger_inherit(). */
 void mistake_retire_cluster(struct mistake *m, struct run *r);
+bool mistake_is_retired(const struct mistake *m);
 
 /* ---- Remedies that several mistakes share (remedies.c). ---- */
 

@@ -181,6 +181,11 @@ void mistake_pause_writers(struct mistake *m, bool is_paused)
     }
 }
 
+bool mistake_is_retired(const struct mistake *m)
+{
+    return site_of(m->phase, m->run)->is_retired;
+}
+
 struct standby *mistake_standby(const struct mistake *m)
 {
     return standby_has(&m->phase->standby, m->run) ? &m->phase->standby : NULL;
@@ -310,12 +315,12 @@ static const char *step(struct mistakes *m)
         struct made *made = &m->made[i];
         const struct mistake_type *type = made->mistake.type;
         if (sim_now_us(m->sim) < made->end_us) continue;
-        if (site_of(m, made->mistake.run)->is_retired) continue;
+        if (mistake_is_retired(&made->mistake) && !type->outlives_cluster) continue;
         if (!made->has_ended && type->end != NULL) type->end(&made->mistake);
         made->has_ended = true;
         if (sim_now_us(m->sim) < made->remedy_us || type->remedy == NULL) continue;
-        if (site_of(m, made->mistake.run)->is_retired) continue;
-        if (made->mistake.run == m->standby.destroyed) continue;
+        if (mistake_is_retired(&made->mistake) && !type->outlives_cluster) continue;
+        if (made->mistake.run == m->standby.destroyed && !type->outlives_cluster) continue;
         const char *own = type->remedy(&made->mistake);
         if (left == NULL) left = own;
     }
