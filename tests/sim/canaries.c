@@ -4,6 +4,7 @@
 
 #include "tests/sim/faults/operator_faults.h"
 #include "tests/sim/mistakes/mistakes.h"
+#include "tests/sim/program/features.h"
 
 #define DISK_PAUSE_MS 1000
 #define DISK_SCRUB_MS 30000 /* Slow, so that recovery finds some of the corruption first. */
@@ -206,9 +207,10 @@ static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_
 static bool set_drawn_scenario(enum canary_scenario scenario, struct cluster_options *options)
 {
     if (scenario == SCENARIO_MIRROR_DRAWN) {
-        if (options->seed % 3 == 0) cluster_options_transactions(options);
-        cluster_options_mirror(options);
-        cluster_options_mirror_absences(options);
+        struct feature_choice choice = {.is_only = true};
+        (void)features_take_flag(&choice, "--mirror");
+        (void)features_take_flag(&choice, "--compaction");
+        *options = features_options(choice, options->seed);
         return true;
     }
     if (scenario != SCENARIO_DRAWN && scenario != SCENARIO_DRAWN_BALANCER) return false;

@@ -51,7 +51,7 @@
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
     X(tier_leaves_unended, TIERED_ABSENCES, \
-      2, "a log that is reset before the marker of an aborted transaction gets no marker") \
+      2, "a reset loses the marker of an aborted transaction, and reads ignore that") \
     X(share_letters_wait_for_clock, SHARE_CLOCK, \
       22, "dead letters wait while the target refuses the time of a wrong clock") \
     X(share_starts_by_own_clock, SHARE_CLOCK, \
@@ -81,7 +81,7 @@
     X(mirror_ignores_topic_id, MIRROR_LOSSES, \
       3, "a mirror follows a new topic of the same name") \
     X(mirror_trusts_gaps, MIRROR_DRAWN, \
-      9, "a mirror that was away passes the gaps of compaction without a doubt") \
+      8, "a mirror that was away passes the gaps of compaction without a doubt") \
     X(mirror_keeps_outdated, MIRROR_DRAWN, \
       8, "a replica that has missed a new copy of a mirror continues its old log") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
@@ -113,7 +113,7 @@
     X(copy_dials_original, CLUSTER_COPY, \
       1, "the controllers of a copy of a cluster connect to those of the original") \
     X(admits_lost_decisions, OLD_CONTROLLERS, \
-      2, "controllers admit a broker whose decisions they lack") \
+      2, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
     X(follows_older_leader, OLD_CONTROLLERS, \
       88, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
@@ -376,7 +376,7 @@ enum canary_scenario {
     SCENARIO_OLD_FILES,
     SCENARIO_LOST_OBJECTS,
     SCENARIO_LOST_LOGS,
-    SCENARIO_MIRROR_DRAWN, /* A mirror as the seed draws it. */
+    SCENARIO_MIRROR_DRAWN, /* As --only --mirror --compaction. */
     SCENARIO_ABSENCES,     /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,
     SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
