@@ -22,7 +22,7 @@ static bool is_past_retention(const struct ledger_entry *e)
 {
     const struct ledger_log *log = e->log;
     uint64_t later = (uint64_t)log->uncommitted_max * RECORD_MAX_BYTES;
-    if (e->index + 1 < log->count) later += log->bytes - log->entries[e->index + 1]->bytes_before;
+    if (e->index + 1 < log->count) later += log->bytes - e->bytes_before - e->size_bytes;
     if (e->index + 1 == log->count) later += log->bytes - e->bytes_before;
     if (log->retention_bytes >= 0 && later >= (uint64_t)log->retention_bytes) return true;
     return is_older(e, log->retention_ms);

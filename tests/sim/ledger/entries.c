@@ -83,6 +83,7 @@ static struct ledger_entry *append(struct ledger_log *log, struct ledger_entry e
     e->log = log;
     e->index = log->count;
     e->bytes_before = log->bytes;
+    if (e->size_bytes == 0) e->size_bytes = size;
     e->same_id = l->records[e->batch.first_id].entries;
     l->records[e->batch.first_id].entries = e;
     log->entries = grown32(log->entries, log->count, &log->capacity, sizeof log->entries[0]);

@@ -29,6 +29,7 @@ struct ledger_entry {
     int64_t base_offset;
     int64_t timestamp_ms;
     uint64_t bytes_before; /* Committed in its log. */
+    uint64_t size_bytes;   /* Without the markers that follow it. */
     uint64_t committed_us;
     int32_t leader_epoch;        /* Of the leader that had it first. */
     int32_t batch_epoch;         /* In its header; -1: not seen yet. */
