@@ -218,6 +218,7 @@ static int restore_backup(struct call *call)
         return -ERR_LIMIT;
     call->timeout_ms = request->timeout_ms;
     call->is_strict = request->credentials.count > 0;
+    call->awaits_earlier = true; /* The command repeats a request whose response is lost. */
     return decide_restore_backup(decision_image(call->c), &context, request, ids, &call->d,
                                  call->response);
 }

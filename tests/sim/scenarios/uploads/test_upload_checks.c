@@ -1,4 +1,4 @@
-/* Objects that the bucket loses, and backups that a broker cannot write. */
+/* Objects that the bucket loses, backups that a broker cannot write, and a repeated restore. */
 #include <criterion/criterion.h>
 
 #include "broker/partition/storage/retention.h"
@@ -6,6 +6,7 @@
 #include "broker/tier/bucket.h"
 #include "broker/tier/recovery/verify.h"
 #include "journal/remote/backup.h"
+#include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
@@ -275,4 +276,26 @@ Test(upload_checks, another_broker_writes_the_backups_only_while_the_first_canno
     s3->outage = OUTAGE_NONE;
     cluster_rig_run_ms(r, RETRIED_MS);
     cr_expect(newest_backup_has("987654321") && backups_overdue_ms(host) == 0);
+}
+
+/* A failover could lose the first decision after the command has reported the topic. */
+Test(upload_checks, a_repeated_restore_waits_until_the_first_one_is_committed)
+{
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(r, &o, 1);
+    cluster_rig_run_ms(r, 3000);
+    struct saved_partition partition = {0};
+    struct saved_topic topic = {.name = slice_of_text("restored"),
+                                .topic_id = r->topic_id,
+                                .replication_factor = 1,
+                                .partitions = {&partition, 1}};
+    struct restore_backup_request q = {.timeout_ms = 3000, .topics = {&topic, 1}};
+    sim_disk_stall(r->cluster.controllers[0].node, 300000);
+    for (r->leader = 0; r->leader < 2; r->leader++) {
+        cluster_rig_send(r, KAFKA_API_RESTORE_BACKUP, &q);
+        cluster_rig_run_ms(r, 100);
+    }
+    r->leader = 0;
+    cr_expect_eq(r->pending, 2);
+    cr_expect_eq(cluster_rig_await(r), KAFKA_NONE);
 }
