@@ -236,6 +236,9 @@ struct cluster_options cluster_options_target(const struct cluster_options *sour
     o.mirror.is_target = true;
     o.shard_count = o.mirror.target_shard_count;
     if (o.shard_count == 0) o.shard_count = (uint32_t)PICK(&p, 1, 2);
+    /* Each shard has an equal part of this limit, and may get the connections of all members. */
+    uint32_t share_sessions = o.shard_count * (o.share_member_count + 1);
+    if (o.broker.share.sessions_max < share_sessions) o.broker.share.sessions_max = share_sessions;
     set_balancer(&o);
     set_security(&o);
     set_tiers(&o);
