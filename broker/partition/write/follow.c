@@ -177,6 +177,7 @@ static void reset_to_batch(struct partition *p, struct slice batch, struct buf *
 static void note_producer(struct partition *p, const struct record_batch_header *header,
                           struct slice batch)
 {
+    p->follow.lacks_producers = false; /* Otherwise it would have asked before this fetch. */
     if (!CANARY(forget_producers)) partition_note_batch(p, header, batch);
 }
 
@@ -499,6 +500,9 @@ bool follow_on_start(struct partition *p, const struct replica_start_response *s
     if (start->error_code != KAFKA_NONE || start->offset < 0 || p->mover.is_swapping) return false;
     /* With older metadata, this replica would take its local start for the log start offset. */
     if (!partition_is_tiered(p) || p->tier.committed->end < start->tier_end) return false;
+    /* A leader with older metadata would take back offsets that this replica has reported. */
+    if (start->tier_end < p->tier.committed->end && start->offset < journal_assigned(p->journal))
+        return false;
     if (has_same_start(p, start)) {
         p->follow.lacks_producers = false;
         return true;

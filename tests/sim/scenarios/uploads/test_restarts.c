@@ -6,6 +6,7 @@
 #include "broker/partition/remote/remote.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/write/follow.h"
 #include "journal/format/files.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -139,6 +140,27 @@ Test(restarts, it_does_not_reset_its_log_again_if_the_leader_has_no_producers)
     await_follower();
     cr_expect_eq(follower()->steps.truncation_count, 0);
     cr_expect(!follower()->follow.lacks_producers);
+}
+
+Test(restarts, a_log_that_is_copied_from_its_start_has_its_producers)
+{
+    partition_reset(follower(), 0);
+    write_idempotent();
+    await_follower();
+    cr_expect(!follower()->follow.lacks_producers);
+}
+
+/* The replica may be in the ISR or the ELR, so its log end must not go back. */
+Test(restarts, it_keeps_its_log_end_if_the_leader_knows_an_older_tier_end)
+{
+    upload_rig_fill(r, 0, 25);
+    await_follower();
+    int64_t older_end = upload_rig_tier(r, 0)->end - 1;
+    cr_assert_gt(older_end, 0);
+
+    struct replica_start_response start = {.offset = older_end, .tier_end = older_end};
+    cr_expect(!follow_on_start(follower(), &start));
+    cr_expect_eq(journal_assigned(follower()->journal), 25);
 }
 
 /* A higher log start offset would make consumers skip the records that the adoption brings back. */
