@@ -8,6 +8,7 @@
 #include "common/base/crc32c.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
+#include "tests/sim/tiered/duplicates.h"
 
 struct validate {
     struct cluster *cluster;
@@ -26,17 +27,9 @@ struct validate {
 
 /* ---- Log contents. ---- */
 
-bool final_check_allows_duplicates(const struct cluster_options *o)
-{
-    bool evicts = o->broker.producers_max < HISTORY_PRODUCERS_MAX ||
-                  o->broker.memory.limits[MEMORY_PRODUCERS] != MEMORY_UNLIMITED;
-    return o->tier.is_on && evicts;
-}
-
 static bool is_deduplicated(const struct validate *j, const struct record_info *r)
 {
-    return r->is_idempotent &&
-           !(final_check_allows_duplicates(&j->cluster->options) && r->attempts > 1);
+    return r->is_idempotent && !(tier_allows_duplicates(&j->cluster->options) && r->attempts > 1);
 }
 
 /* The records of an idempotent producer are stored in the order of their creation. */

@@ -8,8 +8,4 @@
 void final_check(struct cluster *cluster, struct history *history, struct oracles *oracles,
                  const struct nemesis *nemesis);
 
-/* Returns whether a retried batch may be stored twice. A leader does not recognize the retry of an
- * evicted producer whose batches are only in the bucket. */
-bool final_check_allows_duplicates(const struct cluster_options *o);
-
 #endif

@@ -9,7 +9,7 @@
 #include "proto/kafka/kafka_codec.h"
 #include "proto/msg/share/share_leader_data.h"
 #include "tests/sim/oracles/compaction_check.h"
-#include "tests/sim/oracles/final_check.h"
+#include "tests/sim/tiered/duplicates.h"
 #include "tests/sim/world/grown.h"
 
 #define SCRATCH_BYTES (4u * 1024 * 1024)
@@ -189,7 +189,7 @@ static void take_letter(struct share_history *s, uint32_t part,
                     counts->sequence == batch->base_sequence;
     counts->producer_id = batch->producer_id;
     counts->sequence = batch->base_sequence;
-    if (is_retry && final_check_allows_duplicates(&s->history->cluster->options)) return;
+    if (is_retry && tier_allows_duplicates(&s->history->cluster->options)) return;
 
     /* The oracles may see the state a little later. The final check covers a first letter. */
     if (++counts->written > 1 && counts->written > counts->dead) {
