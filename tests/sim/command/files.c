@@ -149,11 +149,17 @@ static FILE *open_broker_properties(const struct cluster *c)
 FILE *command_os_fopen64(const char *path, const char *mode)
 {
     static const char controller[] = "controller.listener.names=CONTROLLER\n";
+    /* The user that mirror/admin_client.c creates. */
+    static const char source[] = "security.protocol=SASL_PLAINTEXT\n"
+                                 "sasl.mechanism=SCRAM-SHA-256\n"
+                                 "sasl.username=mirror\n"
+                                 "sasl.password=first\n";
     if (mode[0] != 'r') process_forbid("fopen for writing");
     if (strcmp(path, "broker.properties") == 0)
         return open_broker_properties(process_current()->cluster);
     if (strcmp(path, "controller.properties") == 0)
         return stream_of(controller, strlen(controller));
+    if (strcmp(path, "source.properties") == 0) return stream_of(source, strlen(source));
 
     char full[FS_PATH_MAX];
     uint8_t *bytes = NULL;

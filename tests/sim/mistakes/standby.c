@@ -266,9 +266,23 @@ static const char *verify(struct standby *s)
     return s->is_verified ? NULL : s->waits_for;
 }
 
+/* `quorum recover` from a broker's copy of the metadata tells the operator to set them again. */
+static bool lacks_credentials(const struct standby *s)
+{
+    struct mirror_settings settings = mirror_settings_of(mirror_of(s));
+    return mirror_setting(settings, "sasl.username") != NULL &&
+           mirror_setting(settings, "sasl.password") == NULL;
+}
+
 static const char *keep_copying(struct standby *s)
 {
     char line[LINE_SIZE];
+    if (lacks_credentials(s)) {
+        (void)snprintf(line, sizeof line,
+                       "mirror alter %s --source-config source.properties --force", s->name);
+        (void)run(s, line, NULL);
+        return s->waits_for;
+    }
     const char *lag = NULL;
     bool needs_advice = mirror_setting_number(mirror_settings_of(mirror_of(s)), "mirror.paused");
     const struct meta_topic *t = s->own->oracles.committed_image.topics_by_name;
