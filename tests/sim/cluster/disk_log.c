@@ -93,7 +93,7 @@ static bool read_segment(struct disk_log *log, struct fs *fs, struct file *file,
         free(batch);
         if (!*has_more) return false;
     }
-    return log->at == size;
+    return log->at >= size; /* After a move between log directories, the segment may be shorter. */
 }
 
 /* True if the next batch is where the cursor points. */
