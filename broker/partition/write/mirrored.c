@@ -459,6 +459,8 @@ bool mirrored_is_rewound(const struct partition *p)
         const struct replica_peer *peer = &r->peers[i];
         if (!id_set_has(&r->isr, peer->id)) continue;
         if (!peer->has_fetched || peer->end < r->high_watermark) return false;
+        /* Records below our start were not compared. That of a tiered log is in the metadata. */
+        if (p->tier.committed == NULL && peer->start < partition_log_start(p)) return false;
     }
     return true;
 }

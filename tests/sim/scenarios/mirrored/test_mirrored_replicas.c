@@ -276,6 +276,25 @@ Test(mirrored_replicas, the_epoch_of_a_deleted_tail_does_not_survive_a_rewind)
         cr_expect(!has_kept_file(i, "00000000000000000020-7.kept"), "broker %u", i);
 }
 
+static bool has_rewound(void)
+{
+    return !partition_is_rewinding(leader()) || mirrored_is_rewound(leader());
+}
+
+/* As after retention, only the leader knows the new log start offset. */
+Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_deleted_what_the_leader_has)
+{
+    copy(0, 20, 7);
+    settle_for(SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+    partition_set_start(leader(), 20);
+    alter(MIRROR_REWIND_TO, 20);
+    for (uint32_t ms = 0; ms < 60000 && !has_rewound(); ms += 10) cluster_rig_run_ms(&rig, 10);
+    cr_expect(has_rewound());
+    for (uint32_t i = 0; i < BROKER_COUNT; i++)
+        cr_expect_eq(journal_start(replica(i)->journal), 20, "broker %u", i);
+}
+
 Test(mirrored_replicas, later_truncations_do_not_remove_the_tail_of_a_rewind)
 {
     copy(0, 20, 3);
