@@ -74,6 +74,21 @@ static bool is_damaged(struct cluster_node *n, const char *dir)
     return command_run_on(n, "log dump --summary %s", dir).status == 1;
 }
 
+/* A power failure may have torn a producer snapshot. That is left to the broker, which reads the
+ * log instead. */
+static bool stays_damaged(struct cluster_node *n, const char *dir)
+{
+    struct command_result r = command_run_on(n, "log dump --summary %s", dir);
+    const char *at = strstr(r.out, "WRONG ");
+    if (r.status != 1 || at == NULL) return r.status == 1;
+
+    for (; at != NULL; at = strstr(at + 1, "WRONG ")) {
+        const char *end = at + strcspn(at, ":");
+        if (strncmp(end - strlen(".snapshot"), ".snapshot", strlen(".snapshot")) != 0) return true;
+    }
+    return false;
+}
+
 void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *dir,
                        const char *topic, int32_t number)
 {
@@ -86,7 +101,7 @@ void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *di
         standby_on_repaired(mistake_standby(m), topic);
     /* The broker removes an incomplete tail by itself. */
     bool is_repaired = result.status == 0 && strstr(result.out, " is repaired") != NULL;
-    if (is_repaired && is_damaged(n, dir))
+    if (is_repaired && stays_damaged(n, dir))
         sim_violation(n->cluster->sim, "[command] `log repair %s` has succeeded without its effect",
                       dir);
     m->counts->log_repair += is_repaired;
