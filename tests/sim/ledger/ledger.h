@@ -119,6 +119,8 @@ void ledger_reported_complete(const struct ledger_log *copy, const struct ledger
 /* What the brokers' logs have advised for a partition since the last call. */
 struct ledger_advice {
     int64_t trim_before; /* 0: nothing. */
+    /* The same for a corrupt data object. It is logged once and stays true, so it is repeated. */
+    int64_t corrupt_before;
     bool skips_download;
 };
 

@@ -46,7 +46,8 @@ void ledger_reported(struct cluster *c, const char *topic, int32_t number, int64
 struct ledger_advice ledger_take_advice(struct ledger_log *log)
 {
     struct ledger_advice advice = log->advice;
-    log->advice = (struct ledger_advice){0};
+    log->advice = (struct ledger_advice){.trim_before = advice.corrupt_before,
+                                         .corrupt_before = advice.corrupt_before};
     return advice;
 }
 
@@ -61,8 +62,11 @@ static void read_bucket_line(struct ledger_log *log, const char *text)
     static const char TRIM[] = "delete the records below offset ";
     long long from = 0, to = 0, next = 0;
     const char *at = strstr(text, TRIM);
-    if (at != NULL && begins(text, "records cannot be read"))
+    if (at != NULL && begins(text, "records cannot be read")) {
         log->advice.trim_before = atoll(at + strlen(TRIM));
+        if (strstr(text, "/data/") != NULL && strstr(text, " is corrupt") != NULL)
+            log->advice.corrupt_before = log->advice.trim_before;
+    }
     if (sscanf(text, "offsets %lld to %lld are neither in the bucket nor%lln", &from, &to, &next) ==
             2 &&
         next > 0)
