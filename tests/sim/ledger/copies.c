@@ -28,6 +28,7 @@ struct search {
     const struct cluster_node *node; /* Of the destruction; NULL: a request to the bucket. */
     const char *what;                /* Its path or key. */
     bool is_aside;                   /* It destroys a copy that was set aside. */
+    bool is_stray;                   /* aside_remove() gives that name to a copy with kept files. */
     bool is_future; /* Or that of a cancelled move, which leaves the log as durable as it was. */
     /* What is destroyed: a tree, an object, or the bytes [from, to) of a file. */
     const struct sim_inode *inode;
@@ -344,8 +345,8 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     if (s->object != NULL && belongs_to_peer(s->object, e)) return;
     bool is_inherited = s->ledger->records[e->batch.first_id].produced_to != e->log;
     if (s->object != NULL && e->log->borrows_objects && is_inherited) return;
-    if ((s->is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e) || e->has_flipped)
-        return;
+    bool is_aside = s->is_aside || (s->is_stray && e->aside_us != 0);
+    if ((is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e) || e->has_flipped) return;
     records = asked_to_keep(e, records);
     if (records == 0 || !is_copy_for(s, e->log)) return;
 
@@ -420,6 +421,7 @@ static void on_bytes(void *ledger, struct sim_node *node, const char *path,
     if (s.node == NULL || is_doomed(path) || strstr(path, "/__") != NULL) return;
 
     s.is_aside = strstr(path, DIR_ASIDE_SUFFIX) != NULL;
+    s.is_stray = strstr(path, "-stray") != NULL;
     s.is_future = strstr(path, "-future") != NULL;
     judge(&s, path);
 }
