@@ -258,6 +258,9 @@ static void recover(struct mistake *m, struct quorum_remedy *q)
                    recover_from(q, host, refusing);
     for (uint32_t i = 0; i < c->options.broker_count && !is_done; i++)
         is_done = recover_from(q, host, refusing & 1u << i);
+    /* Without an active controller, no broker refuses. The command says to leave one out. */
+    for (uint32_t i = 0; i < c->options.broker_count && !is_done && refusing == 0; i++)
+        is_done = recover_from(q, host, ALL_BROKERS & ~(1u << i));
     sim_files_remove(host->node, FETCHED_DIR);
     for (uint32_t i = 0; i < c->options.controller_count && is_done; i++) {
         if (i != q->survivor) nemesis_wipe(&m->run->nemesis, &c->controllers[i]);
