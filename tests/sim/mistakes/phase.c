@@ -22,6 +22,7 @@
 #define REMEDY_MAX_MS 180000u
 #define FAULTS_SLOWER 3
 #define DAY_MS 86400000
+#define REASONS_MAX 16
 
 static const struct {
     const char *name;
@@ -404,19 +405,56 @@ static const char *ask_doctors(struct mistakes *m, bool is_last)
     return left;
 }
 
+/* What the phase has waited for, and for how long in all. */
+struct reason {
+    char text[400];
+    uint64_t total_us;
+};
+
+/* The offsets and times in a reason change while it lasts. */
+static bool differ_only_in_numbers(const char *a, const char *b)
+{
+    for (;; a++, b++) {
+        a += strspn(a, "0123456789");
+        b += strspn(b, "0123456789");
+        if (*a != *b || *a == '\0') return *a == *b;
+    }
+}
+
+/* A new reason replaces the shortest. Returns the longest. */
+static const struct reason *add_reason(struct reason *all, const char *text, uint64_t us)
+{
+    struct reason seen = {0}, *own = NULL, *shortest = all, *longest = all;
+    (void)snprintf(seen.text, sizeof seen.text, "%s", text);
+    for (struct reason *r = all; r < all + REASONS_MAX; r++) {
+        if (differ_only_in_numbers(r->text, seen.text)) own = r;
+        if (r->total_us < shortest->total_us) shortest = r;
+        if (r->total_us > longest->total_us) longest = r;
+    }
+    if (own != NULL) seen.total_us = own->total_us;
+    if (own == NULL) own = shortest;
+    seen.total_us += us;
+    *own = seen;
+    return own->total_us > longest->total_us ? own : longest;
+}
+
 static bool await_service(struct mistakes *m, bool needs_records)
 {
+    struct reason reasons[REASONS_MAX] = {0};
     uint64_t end_us = sim_now_us(m->sim) + REMEDY_MAX_MS * 1000ull;
     while (sim_violated(m->sim) == NULL) {
+        uint64_t begin_us = sim_now_us(m->sim);
         const char *left = step(m);
         bool is_remedied = left == NULL;
         if (is_remedied) left = find_unhealthy(m, needs_records);
         const char *advised = is_remedied ? ask_doctors(m, left == NULL) : NULL;
         if (left == NULL) left = advised;
         if (left == NULL) break;
+        const struct reason *longest = add_reason(reasons, left, sim_now_us(m->sim) - begin_us);
         if (sim_now_us(m->sim) < end_us) continue;
-        sim_violation(m->sim, "[liveness] the remedies took more than %u ms: %s", REMEDY_MAX_MS,
-                      left);
+        sim_violation(
+            m->sim, "[liveness] the remedies took more than %u ms; for %llu ms: %s; at the end: %s",
+            REMEDY_MAX_MS, (unsigned long long)(longest->total_us / 1000), longest->text, left);
     }
     return sim_violated(m->sim) == NULL;
 }
