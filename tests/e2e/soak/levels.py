@@ -12,15 +12,23 @@ from pathlib import Path
 
 INTERVAL_S = 3
 SAMPLES_MIN = 60  # A shorter life says nothing.
-SLACK = {"memory": 4 << 20, "descriptors": 10, "threads": 2, "disk": 4 << 20}  # Growth below this, or below a tenth, is noise.
+# Noise: of the whole rise, and of each of its two steps. A peak leaves free memory in the heap, and a step leaves files for a while.
+SLACK = {"memory": (4 << 20, 2 << 20), "disk": (4 << 20, 2 << 20), "descriptors": (10, 0), "threads": (1, 0)}
+# A broker starts a thread for the bucket whenever all are busy, and keeps it. So its two pools can grow at any time, up to their sizes.
+POOL_THREADS_MAX = 10 + 10  # remote.log.reader.threads and remote.log.manager.copier.thread.pool.size
+POOL_THREAD_DESCRIPTORS = 2  # libcurl's eventfd and the connection.
 
 
-def growth(series: Sequence[float], slack: float) -> list[float] | None:
-    """The medians of the last three quarters, if both steps between them rise. So a warm-up, a peak or a single step is no growth."""
+def medians(series: Sequence[float]) -> list[float]:
+    """Of the last three quarters."""
     size = len(series) // 4
-    a, b, c = (statistics.median_low(series[i * size:(i + 1) * size]) for i in (1, 2, 3))
-    limit = max(slack, a / 10)
-    return [a, b, c] if c - a > limit and min(b - a, c - b) > max(limit / 2, (c - a) / 8) else None
+    return [statistics.median_low(series[i * size:(i + 1) * size]) for i in (1, 2, 3)]
+
+
+def grows(series: Sequence[float], slack: float, step_slack: float) -> bool:
+    """Both steps between the medians must rise. So a warm-up, a peak or a single step is no growth."""
+    a, b, c = medians(series)
+    return c - a > slack and min(b - a, c - b) > max(step_slack, (c - a) / 8)
 
 
 def disk_use(directory: Path) -> int:
@@ -32,9 +40,16 @@ def disk_use(directory: Path) -> int:
     return total
 
 
+def without_pools(thread_names: Sequence[str], descriptors: int) -> dict[str, int]:
+    pooled = min(sum(name.startswith("store-") for name in thread_names), POOL_THREADS_MAX)
+    return {"threads": len(thread_names) - pooled, "descriptors": descriptors - POOL_THREAD_DESCRIPTORS * pooled}
+
+
 def process_use(pid: int) -> dict[str, int]:
-    status = dict(re.findall(r"^(RssAnon|Threads):\s*(\d+)", Path(f"/proc/{pid}/status").read_text(), re.MULTILINE))
-    return {"memory": int(status["RssAnon"]) << 10, "threads": int(status["Threads"]), "descriptors": len(os.listdir(f"/proc/{pid}/fd"))}
+    home = Path(f"/proc/{pid}")
+    status = dict(re.findall(r"^(RssAnon):\s*(\d+)", (home / "status").read_text(), re.MULTILINE))
+    names = [(task / "comm").read_text() for task in (home / "task").iterdir()]
+    return {"memory": int(status["RssAnon"]) << 10, **without_pools(names, len(os.listdir(home / "fd")))}
 
 
 class Sampler(threading.Thread):
@@ -55,12 +70,12 @@ class Sampler(threading.Thread):
             for name, directory in self.directories.items():
                 self.series.setdefault((name, "disk"), []).append(disk_use(directory))
 
-    def verdicts(self, memory_factor: int) -> Iterator[tuple[str, list[float] | None]]:
-        """A claim and the growth, for the series that cover half of the run or more."""
+    def verdicts(self, memory_factor: int) -> Iterator[tuple[str, bool]]:
+        """A claim and whether it holds, for the series that cover half of the run or more."""
         self.stopping.set()
         self.join()
         enough = max(SAMPLES_MIN, max(map(len, self.series.values()), default=0) // 2)
         for (name, kind), series in self.series.items():
             if len(series) >= enough:
-                slack = SLACK[kind] * (memory_factor if kind == "memory" else 1)
-                yield f"{name} levels off in {kind}: {series[len(series) // 4]:.0f} to {series[-1]:.0f} in {len(series)} samples", growth(series, slack)
+                slacks = (slack * (memory_factor if kind == "memory" else 1) for slack in SLACK[kind])
+                yield f"{name} levels off in {kind}: the medians are {medians(series)} in {len(series)} samples", not grows(series, *slacks)
