@@ -70,7 +70,7 @@ static bool is_listed(const struct tier_sweep *s, struct object_id id)
 
 static void add_orphan(struct tier_sweep *s, enum object_kind kind, struct stored_object object)
 {
-    if (kind != OBJECT_DATA || object.id.leader_epoch >= s->unclean_epoch ||
+    if (kind != OBJECT_DATA || object.id.leader_epoch >= s->trusted_epoch ||
         CANARY(sweep_ignores_election)) {
         object_names_add(&s->garbage, kind, object.id);
         return;
@@ -197,6 +197,21 @@ bool sweep_advance(struct tier_sweep *s)
     return false;
 }
 
+/* Another cluster, or a history that the metadata have lost, may have used any leader epoch. */
+static int32_t trusted_epoch_of(const struct tier_upload *u)
+{
+    const struct partition *p = u->partition;
+    const struct meta_image *image = p->host->image;
+    const struct meta_tier *t = p->tier.committed;
+    if (t->takeover != 0 || t->manifest.leader_epoch > u->leader_epoch ||
+        meta_last_recovery(image) != NULL)
+        return INT32_MAX;
+
+    const struct meta_partition *state =
+        meta_partition_find(image, p->key.topic_id, p->key.partition);
+    return state != NULL ? state->unclean_epoch : 0;
+}
+
 struct tier_sweep *sweep_open(struct tier_upload *u, struct object_id running)
 {
     const struct partition *p = u->partition;
@@ -210,9 +225,7 @@ struct tier_sweep *sweep_open(struct tier_upload *u, struct object_id running)
     s->dir = tier_partition_dir(p);
     s->base = *p->tier.committed;
     s->running = running;
-    const struct meta_partition *state =
-        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    if (state != NULL) s->unclean_epoch = state->unclean_epoch;
+    s->trusted_epoch = trusted_epoch_of(u);
     epochs_copy(&s->log_epochs, journal_epochs(p->journal));
     s->log_end = journal_assigned(p->journal);
     s->listing.prefix = s->dir.text;

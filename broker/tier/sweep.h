@@ -7,8 +7,9 @@
  * stay until a later manifest is committed. If a page cannot be read, nothing is deleted.
  *
  * A data object from before an unclean election may have the only copy of committed records: its
- * leader failed before the manifest, and the successor had a shorter log. It is saved first
- * (save.h).
+ * leader failed before the manifest, and the successor had a shorter log. So may any data object
+ * after a takeover or a loss of metadata. It is saved first (save.h), unless the log has its
+ * records.
  */
 #ifndef BROKER_TIER_SWEEP_H
 #define BROKER_TIER_SWEEP_H
@@ -37,7 +38,7 @@ struct tier_sweep {
     struct remote_dir dir;
     struct meta_tier base;
     struct object_id running; /* Objects from this name on may belong to a round that goes on. */
-    int32_t unclean_epoch;
+    int32_t trusted_epoch;    /* The log has what the leaders from this epoch on have uploaded. */
     struct epochs log_epochs;
     int64_t log_end;
     enum sweep_stage stage;

@@ -412,8 +412,8 @@ static void on_sweep_over(struct tier_upload *u, const struct tier_sweep *s)
     if (s->saved_end > s->saved_from)
         log_warn(
             s->host->env,
-            "%s-%d: objects from before an unclean election, with offsets %lld to %lld, are in "
-            "no manifest; they are saved in %s" SAVE_DIR,
+            "%s-%d: objects with offsets %lld to %lld are in no manifest, and the log may lack "
+            "their records; they are saved in %s" SAVE_DIR,
             u->partition->topic, u->partition->key.partition, (long long)s->saved_from,
             (long long)s->saved_end - 1, s->dir.text);
     if (s->rc != 0 && is_current && !s->is_manifest_lost && !tier_request_is_temporary(s->rc))

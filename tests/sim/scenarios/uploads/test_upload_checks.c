@@ -4,8 +4,10 @@
 #include "broker/partition/storage/retention.h"
 #include "broker/tier/backups.h"
 #include "broker/tier/bucket.h"
+#include "broker/tier/recovery/save.h"
 #include "broker/tier/recovery/verify.h"
 #include "journal/remote/backup.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -107,7 +109,7 @@ static void upload_other_records(void)
     upload_rig_open(r, &o, 1);
     struct cluster_node *brokers = r->cluster.brokers;
     upload_rig_set(r, "min.insync.replicas=1");
-    upload_rig_fill(r, 0, 15);
+    upload_rig_fill(r, 0, 19);
     for (uint32_t i = 2; i-- > 0;) {
         cluster_rig_run_ms(r, 3000);
         sim_node_kill(brokers[i].node);
@@ -298,4 +300,63 @@ Test(upload_checks, a_repeated_restore_waits_until_the_first_one_is_committed)
     r->leader = 0;
     cr_expect_eq(r->pending, 2);
     cr_expect_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+/* ---- Unlisted objects of another history ---- */
+
+static void take_over(void)
+{
+    struct incremental_alter_configs_request_config config = {slice_of_text(REMOTE_TAKEOVER),
+                                                              CONFIG_OP_SET, slice_of_text("1")};
+    struct incremental_alter_configs_request_resource cluster = {
+        CONFIG_RESOURCE_BROKER, slice_of_text(""), {&config, 1}};
+    struct incremental_alter_configs_request q = {.resources = {&cluster, 1}};
+    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+/* The log of partition 0 ends at 19. It gets the four objects of partition 1 as orphans, and lacks
+ * the records of the last one. */
+static void expect_one_saved(int32_t leader_epoch, void (*prepare)(void))
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, ENABLE);
+    upload_rig_fill(r, 0, 19);
+    upload_rig_fill(r, 1, 25);
+    upload_rig_expect(r, 0, 0, 10);
+    upload_rig_expect(r, 1, 0, 20);
+    if (prepare != NULL) prepare();
+
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    struct remote_key from = layout_objects(upload_rig_dir(r, 1).text, OBJECT_DATA);
+    struct buf *contents[4];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s3->bucket.count && count < 4; i++) {
+        const struct sim_object *x = s3->bucket.objects[i];
+        if (x->bytes != NULL && strstr(x->key, from.text) == x->key) contents[count++] = x->bytes;
+    }
+    cr_assert_eq(count, 4);
+    for (uint32_t i = 0; i < count; i++) {
+        struct remote_key key =
+            layout_object(dir.text, OBJECT_DATA, (struct object_id){leader_epoch, i + 1});
+        bool was_different;
+        (void)sim_bucket_put(&s3->bucket, key.text, buf_slice(contents[i]), &was_different);
+    }
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+
+    struct remote_key kept;
+    (void)snprintf(kept.text, sizeof kept.text, "%s" SAVE_DIR, dir.text);
+    cr_expect_eq(upload_rig_count_keys(r, kept.text), 1);
+    cr_expect_eq(upload_rig_count_keys(r, layout_objects(dir.text, OBJECT_DATA).text), 2);
+}
+
+Test(upload_checks, after_a_takeover_a_sweep_saves_an_orphan_whose_records_the_log_lacks)
+{
+    expect_one_saved(0, take_over);
+}
+
+Test(upload_checks, so_it_does_with_an_orphan_of_an_epoch_that_the_metadata_have_lost)
+{
+    expect_one_saved(5, NULL);
 }
