@@ -155,10 +155,11 @@ static void note_copied(struct checking *c, const struct object_entry *entry, in
 }
 
 void bucket_check_values(struct tier_history *t, uint32_t part, const int64_t last[HISTORY_KEYS],
-                         int64_t end, const char *who)
+                         int64_t expired_end, int64_t end, const char *who)
 {
     const struct history *h = t->history;
     int64_t start = h->parts[part].delete_before;
+    if (expired_end > start) start = expired_end;
     bool is_checked[HISTORY_KEYS] = {false};
     for (int64_t offset = end - 1; offset >= start; offset--) {
         const struct committed_batch *b = history_find(h, part, offset);
@@ -185,7 +186,7 @@ static void check_copy(struct checking *c)
     for (uint32_t i = 0; i < HISTORY_KEYS; i++) last[i] = -1;
     for (uint32_t i = 0; i < c->listing.objects.count; i++)
         note_copied(c, &c->listing.objects.items[i], last);
-    bucket_check_values(c->t, c->part, last, c->manifest.end, c->key.text);
+    bucket_check_values(c->t, c->part, last, 0, c->manifest.end, c->key.text);
 }
 
 /* ---- Manifests ---- */

@@ -27,9 +27,10 @@ void bucket_check_decision(struct tier_history *t);
  */
 void bucket_check_applied(struct tier_history *t, uint32_t broker, uint64_t index);
 
-/* `who` has a compacted partition up to `end`. `last` has the last offset of each key, or -1. */
+/* `who` has a compacted partition up to `end`. `last` has the last offset of each key, or -1.
+ * A restored topic applies its own retention, which has deleted the records below `expired_end`. */
 void bucket_check_values(struct tier_history *t, uint32_t part, const int64_t last[HISTORY_KEYS],
-                         int64_t end, const char *who);
+                         int64_t expired_end, int64_t end, const char *who);
 
 bool bucket_check_is_foreign(const char *key);
 

@@ -20,6 +20,7 @@ struct restored {
     uint32_t source; /* Its part. */
     struct meta_tier tier; /* What the newest manifest has; its start may rise. */
     int64_t deleted_end;   /* The source had deleted the records below it. */
+    int64_t expired_end;   /* The restored topic's retention has deleted those below it. */
     int64_t position;
     int64_t added_end;          /* Of the markers that this pass has read past the source. */
     int64_t last[HISTORY_KEYS]; /* By key: the last offset that this pass has read. */
@@ -293,7 +294,8 @@ static bool send_fetch(struct restore_client *r, const struct meta_topic *topic)
     struct restored *p = &r->parts[r->number];
     int32_t leader = topic->partitions[r->number].leader;
     const struct meta_tier *tier = topic->partitions[r->number].tier;
-    if (may_expire(r) && tier != NULL && tier->start > p->tier.start) p->tier.start = tier->start;
+    if (may_expire(r) && tier != NULL && tier->start > p->tier.start)
+        p->tier.start = p->expired_end = tier->start;
     if (p->position < p->tier.start) p->position = p->tier.start;
     if (p->tier.end <= p->tier.start) p->unended_count = 0; /* Their records have expired. */
     p->is_done |= p->tier.end <= p->tier.start;
@@ -409,7 +411,8 @@ static void on_fetched(struct restore_client *r, const struct fetch_response *m)
     if (p->position < p->tier.end || (p->is_last_pass && p->unended_count > 0)) return;
 
     if (p->position > p->tier.end) report(r, p->position - 1, "is past the end of the source");
-    if (p->tier.is_copy) bucket_check_values(r->tiers, p->source, p->last, p->tier.end, TOPIC);
+    if (p->tier.is_copy)
+        bucket_check_values(r->tiers, p->source, p->last, p->expired_end, p->tier.end, TOPIC);
     r->tiers->counts.restored_copies += p->is_last_pass && p->tier.is_copy;
     r->tiers->counts.restored_tiers += p->is_last_pass && !p->tier.is_copy;
     p->is_done = p->is_last_pass;
