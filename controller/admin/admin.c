@@ -67,7 +67,7 @@ struct call {
     uint32_t successor; /* The active controller after the reply; RAFT_NOBODY: no change. */
     /* The reply says that every broker enforces the result, even if the request changes nothing. */
     bool is_strict;
-    bool awaits_earlier; /* A reply without a decision waits for those in flight. */
+    bool is_report; /* The reply is also needed while nothing can be committed. */
     struct mutation_quota mutations;
 };
 
@@ -218,7 +218,6 @@ static int restore_backup(struct call *call)
         return -ERR_LIMIT;
     call->timeout_ms = request->timeout_ms;
     call->is_strict = request->credentials.count > 0;
-    call->awaits_earlier = true; /* The command repeats a request whose response is lost. */
     return decide_restore_backup(decision_image(call->c), &context, request, ids, &call->d,
                                  call->response);
 }
@@ -233,8 +232,6 @@ static int alter_mirror(struct call *call)
         levels_of_nodes(call->c, &call->d, &context.nodes) != 0)
         return -ERR_LIMIT;
     call->timeout_ms = request->timeout_ms;
-    /* A repeated request changes nothing, but the first one may not be committed yet. */
-    call->awaits_earlier = true;
     decide_alter_mirror(decision_image(call->c), &context, request, &call->d, call->response);
     return 0;
 }
@@ -305,6 +302,7 @@ static int describe_features(struct call *call)
         features[i].level_max = META_FEATURES[i].level_max;
     }
     response->features = (struct array){features, META_FEATURE_COUNT};
+    call->is_report = request->include_nodes; /* Otherwise a command decides what to change. */
     return request->include_nodes ? levels_of_nodes(call->c, &call->d, &response->nodes) : 0;
 }
 
@@ -516,6 +514,7 @@ static int expire_token(struct call *call)
 
 static int describe_quorum(struct call *call)
 {
+    call->is_report = true;
     return admin_describe_quorum(call->c, call->request, &call->d, call->response);
 }
 
@@ -527,6 +526,7 @@ static const struct acl_request *checked_access(const struct call *call)
 
 static int describe_events(struct call *call)
 {
+    call->is_report = true;
     return history_describe(call->c, checked_access(call), call->request, call->d.arena,
                             call->response);
 }
@@ -534,12 +534,14 @@ static int describe_events(struct call *call)
 static int describe_balance(struct call *call)
 {
     struct controller *c = call->c;
+    call->is_report = true;
     return balancer_describe(&c->balancer_view, decision_image(c), checked_access(call),
                              call->request, env_wall_ms(c->env), call->d.arena, call->response);
 }
 
 static int describe_own_state(struct call *call)
 {
+    call->is_report = true;
     return describe_for_client(call->c, call->conn, &call->access, call->d.arena, call->response);
 }
 
@@ -732,6 +734,15 @@ static uint64_t wait_ms(const struct call *call)
     return is_shorter ? (uint64_t)call->timeout_ms : most;
 }
 
+/* A reply without a decision, such as "already exists", comes from the tentative image. It waits
+ * for the decisions in flight, which a failover could lose. A resignation would fail its reply. */
+static bool awaits_earlier(const struct call *call)
+{
+    const struct controller *c = call->c;
+    return c->is_leading && c->tentative.index > c->committed.index && !call->is_report &&
+           call->successor == RAFT_NOBODY;
+}
+
 /* A short request can ask for all partitions, and each may get an error message. */
 static size_t elect_all_bytes(const struct meta_image *image)
 {
@@ -768,10 +779,6 @@ void admin_on_request(struct controller *c, struct controller_conn *conn, const 
             reply.admin_reply.error = KAFKA_INVALID_REQUEST;
     }
     if (reply.admin_reply.error == KAFKA_NONE) reply.admin_reply.body = writer_slice(&body);
-    /* Without records, the reply may still depend on a decision in flight. */
-    if (reply.admin_reply.error == KAFKA_NONE && index == 0 && call.awaits_earlier &&
-        c->tentative.index > c->committed.index)
-        index = c->tentative.index;
     if (reply.admin_reply.error == KAFKA_NONE && call.is_strict)
         wait_for_all_brokers_strictly(c, conn, index != 0 ? index : c->tentative.index,
                                       wait_ms(&call), &reply);
@@ -781,6 +788,8 @@ void admin_on_request(struct controller *c, struct controller_conn *conn, const 
         wait_for_handovers(c, conn, index, wait_ms(&call), &reply);
     else if (index != 0)
         wait_for_all_brokers(c, conn, index, wait_ms(&call), &reply);
+    else if (reply.admin_reply.error == KAFKA_NONE && awaits_earlier(&call))
+        wait_for_all_brokers(c, conn, c->tentative.index, wait_ms(&call), &reply);
     else
         send_reply(c, conn->id, rpc_encode(&reply));
     if (call.successor != RAFT_NOBODY) quorum_hand_over(c, call.successor);

@@ -1,8 +1,11 @@
 /* Brokers find a new active controller soon after its election. Until then, they do not learn the
- * new leaders of the partitions of a broker that has died with the previous one. */
+ * new leaders of the partitions of a broker that has died with the previous one. No response
+ * depends on a decision that such a failover could lose. */
 #include <criterion/criterion.h>
 
 #include "controller/controller.h"
+#include "proto/msg/admin/create_partitions.h"
+#include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 
 #define SEED_COUNT 20
@@ -76,5 +79,49 @@ Test(cluster_failover, a_broker_without_controllers_slows_its_attempts)
     cluster_rig_run_ms(&r, 10 * RETRY_MAX_MS);
     uint64_t per_broker = (sim_counts(r.cluster.sim)->dials - before) / 2;
     cr_expect(per_broker >= 9 && per_broker <= 11, "%d attempts", (int)per_broker);
+    cluster_rig_close(&r);
+}
+
+static void send_creation(struct cluster_rig *r)
+{
+    cluster_rig_send_create(r, 1);
+}
+
+static void send_growth(struct cluster_rig *r)
+{
+    struct create_partitions_request_topic topic = {
+        .name = slice_of_text(CLUSTER_RIG_TOPIC), .count = 2, .assignments.count = -1};
+    struct create_partitions_request q = {.topics = {&topic, 1}, .timeout_ms = LIMIT_MS};
+    cluster_rig_send(r, KAFKA_API_CREATE_PARTITIONS, &q);
+}
+
+static void send_deletion(struct cluster_rig *r)
+{
+    struct delete_topics_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC)};
+    struct delete_topics_request q = {.topics = {&topic, 1}, .timeout_ms = LIMIT_MS};
+    cluster_rig_send(r, KAFKA_API_DELETE_TOPICS, &q);
+}
+
+/* Commands take these errors for success, for example with --if-not-exists. */
+Test(cluster_failover, a_repeated_request_is_answered_when_the_first_one_is_committed)
+{
+    static const struct {
+        void (*send)(struct cluster_rig *r);
+        int16_t error;
+    } cases[] = {{send_deletion, KAFKA_UNKNOWN_TOPIC_OR_PARTITION},
+                 {send_creation, KAFKA_TOPIC_ALREADY_EXISTS},
+                 {send_growth, KAFKA_INVALID_PARTITIONS}};
+    struct cluster_rig r;
+    open_cluster(&r, 1, 1);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        sim_disk_stall(r.cluster.controllers[0].node, 300000);
+        for (r.leader = 0; r.leader < 2; r.leader++) {
+            cases[i].send(&r);
+            cluster_rig_run_ms(&r, 100);
+        }
+        r.leader = 0;
+        cr_expect_eq(r.pending, 2, "case %zu", i);
+        cr_expect_eq(cluster_rig_await(&r), cases[i].error);
+    }
     cluster_rig_close(&r);
 }
