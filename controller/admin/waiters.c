@@ -92,13 +92,21 @@ static void respond(struct controller *c, struct waiter *w)
     drop(c, w);
 }
 
-static void respond_timed_out(struct controller *c, struct waiter *w)
+static void respond_error(struct controller *c, struct waiter *w, int16_t error)
 {
     struct rpc_msg msg = {.kind = RPC_ADMIN_REPLY};
     msg.admin_reply.correlation = w->correlation;
-    msg.admin_reply.error = KAFKA_REQUEST_TIMED_OUT;
+    msg.admin_reply.error = error;
     send_reply(c, w->conn, rpc_encode(&msg));
     drop(c, w);
+}
+
+static bool is_member(const struct meta_image *image, uint32_t id)
+{
+    for (uint32_t i = 0; i < image->voter_count; i++) {
+        if (image->voters[i].id == id) return true;
+    }
+    return false;
 }
 
 /* Is the additional condition (a learner, handovers) met? After handovers, the reply also waits
@@ -123,7 +131,7 @@ void waiters_complete(struct controller *c)
         next = TAILQ_NEXT(w, link);
         if (w->index > c->committed.index) return;
         if (!is_condition_met(c, w)) {
-            if (now_ms >= w->deadline_ms) respond_timed_out(c, w);
+            if (now_ms >= w->deadline_ms) respond_error(c, w, KAFKA_REQUEST_TIMED_OUT);
             continue;
         }
         int32_t laggard =
@@ -135,7 +143,9 @@ void waiters_complete(struct controller *c)
             log_warn(c->env, "decision %llu is committed, but broker %d has not applied it yet",
                      (unsigned long long)w->index, laggard);
         if (is_late && w->is_strict)
-            respond_timed_out(c, w);
+            respond_error(c, w, KAFKA_REQUEST_TIMED_OUT);
+        else if (w->learner != 0 && !is_member(&c->committed, w->learner))
+            respond_error(c, w, KAFKA_VOTER_NOT_FOUND);
         else
             respond(c, w);
     }

@@ -27,8 +27,8 @@ void wait_for_all_brokers_strictly(struct controller *c, const struct controller
 void wait_for_handovers(struct controller *c, const struct controller_conn *conn, uint64_t index,
                         uint64_t wait_ms, const struct rpc_msg *msg);
 
-/* Sends `msg` when the decision is committed and that learner has become a voter or was removed.
- * After `wait_ms` the reply is REQUEST_TIMED_OUT. */
+/* Sends `msg` when the decision is committed and that learner has become a voter. The reply is
+ * VOTER_NOT_FOUND if it is removed instead, and REQUEST_TIMED_OUT after `wait_ms`. */
 void wait_for_learner(struct controller *c, const struct controller_conn *conn, uint64_t index,
                       uint64_t wait_ms, uint32_t learner, const struct rpc_msg *msg);
 
