@@ -11,6 +11,7 @@
 #include "controller/net/conns.h"
 #include "controller/net/levels.h"
 #include "controller/net/members.h"
+#include "proto/config/node_config.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/voter_ids.h"
 
@@ -187,6 +188,16 @@ static void self_check_on_connected(struct controller *c)
     send_msg(c, s->peer.conn, &hello);
 }
 
+/* Many hosts resolve their own name to a loopback address, and so do their clones. */
+static bool may_be_clone(struct controller *c)
+{
+    const struct peer *p = &c->self_check.peer;
+    char local[ENV_ADDRESS_MAX];
+    env_local_address(c->env, p->conn, local, sizeof local);
+    bool is_loopback = local[0] == '\0' || node_host_is_loopback(local); /* Empty: closed. */
+    return is_loopback && !node_host_is_loopback(p->address.host);
+}
+
 /* Returns whether the hello belongs to the self-check of any controller. */
 static bool self_check_on_hello(struct controller *c, struct slice token)
 {
@@ -198,6 +209,13 @@ static bool self_check_on_hello(struct controller *c, struct slice token)
     s->is_done = true;
     if (!s->tries_logged) return true;
 
+    if (may_be_clone(c)) {
+        log_warn(c->env,
+                 "this controller is not reached at its address in controller.quorum.voters; %s, "
+                 "its name in the metadata log, is a loopback address here, as on a cloned host",
+                 s->peer.address.host);
+        return true;
+    }
     log_warn(c->env,
              "controller.quorum.voters is outdated: this controller is reached at %s:%u, its "
              "address in the metadata log; using the addresses in the log",

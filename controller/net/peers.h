@@ -7,8 +7,9 @@
  * If the configuration has other addresses for all voters than the log, it is either outdated, or
  * this is a moved cluster or a copy (members.c). The *self-check* tells them apart: the controller
  * dials its own two addresses in turn, until a hello with a random token arrives at its listener.
- * The configured address is first, because a cloned host may resolve its old name to itself. The
- * token is in place of the cluster ID, so that no member of any release admits the sender.
+ * The configured address is first, because a cloned host may resolve its old name to itself. For
+ * that reason, a name that leads to a loopback address proves nothing. The token is in place of the
+ * cluster ID, so that no member of any release admits the sender.
  *
  * turn.c and quorum.c call it on the controller's thread. */
 #ifndef CONTROLLER_NET_PEERS_H
