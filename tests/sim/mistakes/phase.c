@@ -6,6 +6,7 @@
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/ledger/reader.h"
+#include "tests/sim/mistakes/bucket.h"
 #include "tests/sim/mistakes/committer.h"
 #include "tests/sim/mistakes/mistake.h"
 #include "tests/sim/mistakes/reassigner.h"
@@ -41,6 +42,7 @@ struct site {
     struct client *committer; /* NULL: none. */
     struct mistake upkeep;    /* For the remedies that belong to no mistake. */
     struct remedies remedies;
+    struct bucket_care care;
     uint32_t writer_count;
     struct client *writers[WRITERS_MAX];
     bool is_retired;
@@ -306,6 +308,19 @@ static void start_halted(struct cluster *c)
     }
 }
 
+/* A failover during a rewind may leave offsets that cannot be read (docs/mirrors.md). */
+static const char *follow_ended_rewinds(struct mistakes *m)
+{
+    const char *left = NULL;
+    for (struct site *s = m->sites; s < m->sites + m->site_count; s++) {
+        if (s->is_retired || !s->run->nemesis.is_over || sim_violated(m->sim) != NULL) continue;
+        if (m->standby.ended_rewinds[s->run->cluster.options.mirror.is_target] != s->run) continue;
+        const char *own = remedy_bucket(&s->upkeep, &s->care);
+        if (left == NULL) left = own;
+    }
+    return left;
+}
+
 /* Ends the mistakes and runs the remedies that are due. Returns what a remedy waits for, or NULL.
  */
 static const char *step(struct mistakes *m)
@@ -328,6 +343,8 @@ static const char *step(struct mistakes *m)
     for (uint32_t i = 0; i < m->site_count; i++) {
         if (!m->sites[i].is_retired) start_halted(&m->sites[i].run->cluster);
     }
+    const char *of_bucket = follow_ended_rewinds(m);
+    if (left == NULL) left = of_bucket;
     const char *of_mirror = sim_violated(m->sim) == NULL ? standby_step(&m->standby) : NULL;
     return left != NULL ? left : of_mirror;
 }

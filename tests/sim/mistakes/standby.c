@@ -146,9 +146,22 @@ static void read_losses(struct standby *s, struct command_result r)
     }
 }
 
+static bool rewinds_bucket(const struct run *r)
+{
+    const struct meta_topic *t = r->oracles.committed_image.topics_by_name;
+    for (; t != NULL; t = t->by_name.next) {
+        if (t->mirror == NULL || t->mirror->state != MIRROR_REWINDING) continue;
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            if (t->partitions[i].tier != NULL) return true;
+        }
+    }
+    return false;
+}
+
 static const char *fail_over(struct standby *s)
 {
     char line[LINE_SIZE];
+    if (rewinds_bucket(s->own)) s->ended_rewinds[s->own->cluster.options.mirror.is_target] = s->own;
     (void)snprintf(line, sizeof line, "mirror failover %s --json", s->name);
     struct command_result r = run(s, line, read_losses);
     if (r.status == 1 && strstr(r.err, "--accept-missing` promotes") != NULL) {

@@ -24,6 +24,8 @@ struct standby {
     struct run *own; /* It has the mirror. */
     struct run *source;
     const struct run *destroyed; /* No remedy can work there. NULL: none. */
+    /* Where a failover has ended the rewind of a tiered topic, by `is_target`. NULL: none. */
+    const struct run *ended_rewinds[2];
     bool is_source_retired;
     bool may_be_paused; /* By a mistake. */
     bool must_verify;   /* The writers have stopped. */
