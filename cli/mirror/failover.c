@@ -17,6 +17,13 @@
 #define ROUND_SLACK_MS 3000  /* A partition that follows has a response within this time. */
 #define ROWS_SHOWN_MAX 50
 
+/* The times are from before the requests, because a response may wait long for the others. */
+struct probed {
+    struct ends ends;
+    int64_t ends_ms;     /* When the source was asked for them. */
+    int64_t progress_ms; /* When the leaders here were asked. */
+};
+
 /* The broker that probes may be the only one without a route to the source. */
 static bool has_contact(const struct cutover *x, uint64_t within_ms)
 {
@@ -31,7 +38,7 @@ static bool has_contact(const struct cutover *x, uint64_t within_ms)
 }
 
 /* Finds whether the source runs, and then reads the progress again. Returns an exit status. */
-static int probe(struct cutover *x, struct ends *ends, bool *runs)
+static int probe(struct cutover *x, struct probed *p, bool *runs)
 {
     struct mirror_command *c = x->command;
     struct side *s = &c->source;
@@ -39,11 +46,13 @@ static int probe(struct cutover *x, struct ends *ends, bool *runs)
 
     uint64_t began_ms = clock_ms();
     if (s->timeout_ms > PROBE_MS) s->timeout_ms = PROBE_MS;
-    *runs = ends_read(ends, c, &x->mirrors, 0) || ends->offsets != NULL;
+    p->ends_ms = clock_wall_ms();
+    *runs = ends_read(&p->ends, c, &x->mirrors, 0) || p->ends.offsets != NULL;
     if (!*runs && s->has_failed_here && !c->force) return command_fail_at(c, s);
     if (*runs && c->force && !c->dry_run) json_decref(control_sync(c, PROBE_MS));
 
     uint64_t passed_ms = clock_ms() - began_ms;
+    p->progress_ms = clock_wall_ms();
     int status = cutover_refresh(x);
     /* A refused login is a sign of life, too. */
     *runs |= s->error == KAFKA_SASL_AUTHENTICATION_FAILED ||
@@ -66,17 +75,26 @@ static bool was_out_of_touch(const struct known_mirror *m, const struct copied_t
            (round_age_ms >= 0 && s->contact_age_ms > round_age_ms + ROUND_SLACK_MS);
 }
 
+/* Returns the time until which the leader knows that the copy is complete, or -1. */
+static int64_t complete_until_ms(const struct mirrored_partition *s, bool is_behind,
+                                 int64_t progress_ms)
+{
+    /* Without the time of a record, the lag of a first copy counts only from its beginning. */
+    bool has_record = s->last_timestamp_ms > 0 && s->last_timestamp_ms <= clock_wall_ms();
+    if (s->lag_ms < 0 || (is_behind && (s->lag_ms == 0 || !has_record))) return -1;
+    return progress_ms - (s->lag_ms > s->contact_age_ms ? s->lag_ms : s->contact_age_ms);
+}
+
 /* `complete_until_ms`: every record that the source had committed by then is here, or in a gap. */
 static json_t *partition_row(const struct known_mirror *m, const struct copied_topic *t,
-                             int32_t number, const struct ends *ends, int64_t now_ms)
+                             int32_t number, const struct probed *p)
 {
     const struct mirrored_partition *s = &t->partitions[number].status;
     json_t *row = show_partition(t, number);
     /* The source's log of a stopped topic may be another one. */
-    int64_t end = t->state == MIRROR_COPYING ? ends_find(ends, t->name, number) : -1;
-    int64_t age_ms = s->lag_ms > s->contact_age_ms ? s->lag_ms : s->contact_age_ms;
+    int64_t end = t->state == MIRROR_COPYING ? ends_find(&p->ends, t->name, number) : -1;
     bool is_current = end >= 0 || !was_out_of_touch(m, t, s);
-    if (end >= 0 && end <= s->end_offset) age_ms = 0;
+    bool has_reached_end = end >= 0 && end <= s->end_offset;
     if (end < s->source_end_offset) end = s->source_end_offset;
 
     int64_t missing = end > s->end_offset ? end - s->end_offset : 0;
@@ -89,20 +107,20 @@ static json_t *partition_row(const struct known_mirror *m, const struct copied_t
     json_object_set_new(row, "source_end_offset",
                         json_known(t->state == MIRROR_COPYING ? end : -1));
     json_object_set_new(row, "missing_records", json_known(has_count ? count : -1));
-    bool has_time = is_known && age_ms >= 0 && (missing == 0 || s->lag_ms > 0);
-    json_object_set_new(row, "complete_until_ms", json_known(has_time ? now_ms - age_ms : -1));
+    int64_t until_ms = is_known ? complete_until_ms(s, missing > 0, p->progress_ms) : -1;
+    if (has_reached_end && until_ms < p->ends_ms) until_ms = p->ends_ms;
+    json_object_set_new(row, "complete_until_ms", json_known(until_ms));
     return row;
 }
 
-static json_t *find_losses(const struct cutover *x, const struct ends *ends)
+static json_t *find_losses(const struct cutover *x, const struct probed *p)
 {
     json_t *rows = json_array();
-    int64_t now_ms = clock_wall_ms();
     for (size_t i = 0; i < x->mirrors.topic_count; i++) {
         const struct copied_topic *t = &x->mirrors.topics[i];
         if (t->state == MIRROR_PROMOTED || !control_selects(x->command, t->name)) continue;
         for (int32_t k = 0; k < t->partition_count; k++)
-            json_array_append_new(rows, partition_row(x->mirrors.items, t, k, ends, now_ms));
+            json_array_append_new(rows, partition_row(x->mirrors.items, t, k, p));
     }
     return rows;
 }
@@ -311,15 +329,15 @@ static int check_complete(struct cutover *x, const json_t *round, size_t left_co
                         left_count == 1 ? "it as it is" : "them as they are");
 }
 
-static int fail_over(struct cutover *x, const struct ends *ends)
+static int fail_over(struct cutover *x, const struct probed *p)
 {
     json_t *round = json_incref(x->mirrors.items[0].round);
     bool is_whole = x->command->names.count == 0 && !x->mirrors.items[0].is_promoted;
     int64_t age_ms = known_in(round, "age_ms"), commit_age_ms = known_in(round, "offsets_age_ms");
     int64_t now_ms = clock_wall_ms();
-    json_t *rows = find_losses(x, ends), *older = json_array();
+    json_t *rows = find_losses(x, p), *older = json_array();
     json_t *omitted = omissions_of(round, OMITTED_TOPICS, &x->command->names);
-    find_older_topics(older, rows, commit_age_ms >= 0 ? now_ms - commit_age_ms : now_ms);
+    find_older_topics(older, rows, commit_age_ms >= 0 ? now_ms - commit_age_ms : p->ends_ms);
     for (size_t i = 0; i < json_array_size(omitted); i++) {
         const json_t *o = json_array_get(omitted, i);
         if (mirrors_topic(&x->mirrors, text_in(o, "name")) == NULL)
@@ -328,7 +346,8 @@ static int fail_over(struct cutover *x, const struct ends *ends)
     int status = cutover_apply(x);
     if (status == EXIT_OK) {
         /* The report comes first: a partition without a leader delays the rest. */
-        report_losses(x, rows, age_ms >= 0 ? now_ms - age_ms : -1, json_array_size(omitted) > 0);
+        report_losses(x, rows, age_ms >= 0 ? p->progress_ms - age_ms : -1,
+                      json_array_size(omitted) > 0);
         if (is_whole) report_omitted(x, round);
         size_t left_count = report_stopped(x);
         if (!x->leaves_stopped) left_count = 0;
@@ -348,10 +367,10 @@ static int fail_over(struct cutover *x, const struct ends *ends)
 int mirror_failover(struct mirror_command *c)
 {
     struct cutover x;
-    struct ends ends = {0};
+    struct probed probed = {.ends_ms = clock_wall_ms(), .progress_ms = clock_wall_ms()};
     int status = cutover_open(&x, c);
     bool runs = false;
-    if (status == EXIT_OK) status = probe(&x, &ends, &runs);
+    if (status == EXIT_OK) status = probe(&x, &probed, &runs);
     json_object_set_new(x.result, "source_answers", json_boolean(runs));
     if (status == EXIT_OK && runs && !c->force)
         status = command_fail(c,
@@ -364,8 +383,8 @@ int mirror_failover(struct mirror_command *c)
         control_say(c, "%s", c->source.cause);
 
     x.leaves_stopped = c->names.count == 0 && !c->accepts_missing;
-    if (status == EXIT_OK) status = fail_over(&x, &ends);
-    ends_close(&ends);
+    if (status == EXIT_OK) status = fail_over(&x, &probed);
+    ends_close(&probed.ends);
     cutover_close(&x);
     return status;
 }

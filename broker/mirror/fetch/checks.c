@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/mirror/fetch/progress.h"
 #include "broker/mirror/fetch/results.h"
 #include "broker/mirror/fetch/retries.h"
 #include "broker/mirror/fetch/session.h"
@@ -108,7 +109,7 @@ static int64_t max_timestamp_ms(const struct partition *p)
 static int64_t asked_timestamp(const struct mirror_fetch *f)
 {
     if (f->check == FETCH_CHECK_START) return LIST_OFFSETS_EARLIEST;
-    if (f->check == FETCH_CHECK_END) return LIST_OFFSETS_LATEST;
+    if (f->check != FETCH_CHECK_TIME) return LIST_OFFSETS_LATEST;
 
     int64_t max_ms = max_timestamp_ms(f->partition);
     return max_ms < 0 || max_ms == INT64_MAX ? INT64_MAX : max_ms + 1;
@@ -164,7 +165,13 @@ static void on_newer_record(struct mirror_fetch *f, int64_t offset)
 static void on_offset(struct mirror_fetch *f, const struct list_offsets_response_partition *a)
 {
     enum fetch_check check = f->check;
-    if (a->error_code != KAFKA_NONE) {
+    bool is_withheld = a->error_code == KAFKA_OFFSET_NOT_AVAILABLE;
+    if (check == FETCH_CHECK_WATERMARK && (a->error_code == KAFKA_NONE || is_withheld)) {
+        /* The session reports a higher high watermark, and that result asks again. */
+        if (!is_withheld) progress_on_current_end(f, a->offset);
+        source_session_end_check(f);
+        source_session_touch(f);
+    } else if (a->error_code != KAFKA_NONE) {
         retries_on_error(f, a->error_code);
     } else if (f->partition->state != PARTITION_READY ||
                !fetch_same_position(mirrored_position(f->partition), f->sent.log)) {

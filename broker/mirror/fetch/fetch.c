@@ -21,7 +21,7 @@ static void restart(struct mirror_fetch *f)
     proposals_remove(f);
     rereads_drop_question(f);
     progress_set_fault(&f->fault, NULL);
-    f->source_epoch = -1;
+    f->source_epoch = f->current_epoch = -1;
     f->failure_count = 0;
     f->has_probe = false;
     f->stop = MIRROR_STOP_NONE;

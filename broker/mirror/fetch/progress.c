@@ -1,6 +1,7 @@
 #include "broker/mirror/fetch/progress.h"
 
 #include "broker/mirror/fetch/status.h"
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 
 /* A partition that had everything this recently has no lag. Long polls are shorter. */
@@ -17,7 +18,7 @@ static uint64_t contact_ms(const struct mirror_fetch *f)
 static uint64_t complete_ms(const struct mirror_fetch *f)
 {
     int64_t committed = f->partition->replica.high_watermark;
-    if (f->source_end >= 0 && committed >= f->source_end) return contact_ms(f);
+    if (f->is_end_current && committed >= f->source_end) return contact_ms(f);
     return f->sample_ms > 0 && committed >= f->sample_end ? f->sample_ms : f->complete_ms;
 }
 
@@ -27,13 +28,29 @@ void progress_on_source_end(struct mirror_fetch *f, int64_t source_end)
 
     uint64_t now_ms = fetch_now_ms(f->topic->mirror);
     f->complete_ms = complete_ms(f);
-    if (f->sample_ms == 0 || f->partition->replica.high_watermark >= f->sample_end) {
+    f->is_end_current = f->current_epoch == f->source_epoch;
+    if (f->is_end_current &&
+        (f->sample_ms == 0 || f->partition->replica.high_watermark >= f->sample_end)) {
         f->sample_end = source_end;
         f->sample_ms = now_ms;
     }
     f->source_end = source_end;
     f->contact_ms = now_ms;
     f->is_listed = true;
+}
+
+void progress_on_current_end(struct mirror_fetch *f, int64_t source_end)
+{
+    CHECK(f->source_end >= 0);
+
+    f->current_epoch = f->source_epoch;
+    f->is_end_current = true;
+    if (source_end > f->source_end) f->source_end = source_end;
+}
+
+void progress_on_truncation(struct mirror_fetch *f)
+{
+    f->complete_ms = f->sample_ms = 0;
 }
 
 void progress_on_unlisted(struct mirror_fetch *f)
@@ -90,8 +107,9 @@ static int64_t lag_ms(const struct mirror_fetch *f, const struct mirror_status *
     struct env *env = f->partition->host->env;
     uint64_t now_ms = env_now_ms(env), complete = complete_ms(f);
     if (status->contact_age_ms < 0) return lag_before_contact_ms(f, status);
-    if (status->lag_records == 0)
+    if (status->lag_records == 0 && f->is_end_current)
         return status->contact_age_ms <= CURRENT_MS ? 0 : status->contact_age_ms;
+    if (status->lag_records == 0 && complete == 0) return -1;
 
     int64_t lag = (int64_t)(now_ms - (complete > 0 ? complete : f->began_ms));
     int64_t age_ms =
@@ -104,7 +122,9 @@ static int64_t lag_ms(const struct mirror_fetch *f, const struct mirror_status *
 static const char *fault_of(const struct mirror_fetch *f)
 {
     if (f->proposal == FETCH_PROPOSAL_HELD)
-        return "the rewind waits until the diverged records are removed from the bucket";
+        return partition_has_tail_in_bucket(f->partition)
+                   ? "the rewind waits until the diverged records are removed from the bucket"
+                   : "the rewind waits until enough replicas are in sync";
     if (!fetch_is_active(f)) return f->proposal == FETCH_PROPOSAL_STOP ? f->fault : NULL;
     if (f->fetcher != NULL && f->fetcher->fault != NULL) return f->fetcher->fault;
 

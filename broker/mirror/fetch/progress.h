@@ -7,6 +7,12 @@
 /* A response has the source's high watermark. Call it before the fetcher's answered_ms changes. */
 void progress_on_source_end(struct mirror_fetch *f, int64_t source_end);
 
+/* The source's leader has told its end, so its high watermark is current from now on. */
+void progress_on_current_end(struct mirror_fetch *f, int64_t source_end);
+
+/* The log has lost records that it had when it was complete. */
+void progress_on_truncation(struct mirror_fetch *f);
+
 /* The following responses say nothing about the partition. */
 void progress_on_unlisted(struct mirror_fetch *f);
 

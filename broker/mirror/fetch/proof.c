@@ -58,6 +58,7 @@ static void follow_truncation(struct mirror_fetch *f)
 
     f->truncation_count = f->partition->steps.truncation_count;
     f->times = (struct fetch_times){0};
+    progress_on_truncation(f);
     set_proof(f, FETCH_PROOF_UNKNOWN);
 }
 

@@ -54,6 +54,13 @@ static void on_success(struct mirror_fetch *f)
     progress_set_fault(&f->fault, NULL);
 }
 
+/* KIP-207: only ListOffsets tells whether a new leader still withholds committed records. */
+static void on_source_end(struct mirror_fetch *f, int64_t high_watermark)
+{
+    progress_on_source_end(f, high_watermark);
+    if (!f->is_end_current) source_session_await_check(f, FETCH_CHECK_WATERMARK, NULL);
+}
+
 /* ---- Rewinding ---- */
 
 void results_advance_rewind(struct mirror_fetch *f)
@@ -62,7 +69,8 @@ void results_advance_rewind(struct mirror_fetch *f)
     if (!fetch_is_rewinding(f) || p->state != PARTITION_READY) return;
 
     int64_t offset = MIRROR_REWIND_UNKNOWN;
-    if (f->proposal == FETCH_PROPOSAL_HELD && !partition_has_tail_in_bucket(p)) {
+    if (f->proposal == FETCH_PROPOSAL_HELD && !partition_has_tail_in_bucket(p) &&
+        mirrored_has_common_start(p)) {
         offset = f->proposed_offset;
         proposals_remove(f);
     } else if (f->proposal == FETCH_PROPOSAL_NONE && f->basis.rewind_offset >= 0 &&
@@ -317,7 +325,7 @@ static bool begin_comparison(struct mirror_fetch *f, const struct fetch_response
     }
     f->step = FETCH_STEP_BATCH;
     f->compared_offset = f->sent.asked.offset - 1;
-    if (a->high_watermark < f->sent.asked.offset) progress_on_source_end(f, a->high_watermark);
+    if (a->high_watermark < f->sent.asked.offset) on_source_end(f, a->high_watermark);
     /* A session reports a result without records only if the partition is new in it. */
     if (f->partition->config.is_compacted) source_session_leave(f);
     source_session_touch(f);
@@ -459,7 +467,7 @@ bool results_take(struct mirror_fetch *f, const struct fetch_result *result)
     } else if (fetch_is_rewinding(f)) {
         on_common_position(f, a);
     } else {
-        progress_on_source_end(f, a->high_watermark);
+        on_source_end(f, a->high_watermark);
         if (mirrored_can_append(p)) return append(f, result);
         /* The source sends records again by itself, but not a new log start offset. */
         if (a->records.size_bytes == 0) source_session_leave(f);

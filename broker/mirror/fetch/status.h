@@ -10,7 +10,8 @@ struct mirror_status {
     int64_t contact_age_ms; /* Since the source last reported on this partition. */
     int64_t lag_records;    /* From the high watermark here to source_end. */
     /* Records that the source has committed in this time may be missing here. It rises while
-     * nothing is fetched. It is unknown only while a new leader awaits its first response. */
+     * nothing is fetched. It is unknown only while a new leader awaits its first response with a
+     * current high watermark. */
     int64_t lag_ms;
     int64_t last_timestamp_ms; /* The highest timestamp of the last segment. */
     uint64_t copied_bytes;     /* Since this replica became the leader. */

@@ -33,6 +33,7 @@ enum fetch_check {
     FETCH_CHECK_TIME,  /* Has it, below our end, a record that is newer than all of ours? */
     FETCH_CHECK_START, /* After OFFSET_OUT_OF_RANGE. */
     FETCH_CHECK_END,
+    FETCH_CHECK_WATERMARK, /* Is the high watermark of a new leader current (KIP-207)? */
 };
 
 /* After an interruption, a partition passes these steps before it copies or rewinds. */
@@ -46,7 +47,7 @@ enum fetch_step {
 enum fetch_proposal {
     FETCH_PROPOSAL_NONE,
     FETCH_PROPOSAL_STOP,
-    FETCH_PROPOSAL_HELD, /* A rewind offset that waits for the bucket. */
+    FETCH_PROPOSAL_HELD, /* A rewind offset that waits for the bucket or the followers. */
     FETCH_PROPOSAL_REWIND,
     FETCH_PROPOSAL_REPORT,
 };
@@ -184,6 +185,8 @@ struct mirror_fetch {
 
     /* progress.c. Times are 0 if unknown. */
     int64_t source_end;
+    bool is_end_current;   /* The source had committed nothing above source_end. */
+    int32_t current_epoch; /* The source_epoch in which its high watermark is current; -1: none. */
     uint64_t began_ms;
     uint64_t contact_ms;
     uint64_t complete_ms; /* All that the source had at this time is committed here. */

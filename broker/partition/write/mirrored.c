@@ -402,6 +402,21 @@ struct mirrored_position mirrored_position_before(const struct partition *p,
     return (struct mirrored_position){offset, offset > start ? epochs_of(epochs, offset - 1) : -1};
 }
 
+bool mirrored_has_common_start(const struct partition *p)
+{
+    const struct replica *r = &p->replica;
+    int64_t start = partition_log_start(p);
+    if (start == 0 || partition_is_tiered(p)) return true; /* That one is in the metadata. */
+    if (!replica_has_min_isr(r)) return false;
+
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct replica_peer *peer = &r->peers[i];
+        if (id_set_has(&r->isr, peer->id) && (!peer->has_fetched || peer->start < start))
+            return false;
+    }
+    return true;
+}
+
 void mirrored_cut_bucket(struct partition *p, int64_t offset)
 {
     CHECK(offset >= 0);
@@ -459,8 +474,6 @@ bool mirrored_is_rewound(const struct partition *p)
         const struct replica_peer *peer = &r->peers[i];
         if (!id_set_has(&r->isr, peer->id)) continue;
         if (!peer->has_fetched || peer->end < r->high_watermark) return false;
-        /* Records below our start were not compared. That of a tiered log is in the metadata. */
-        if (p->tier.committed == NULL && peer->start < partition_log_start(p)) return false;
     }
-    return true;
+    return mirrored_has_common_start(p);
 }

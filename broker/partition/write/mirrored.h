@@ -80,6 +80,10 @@ struct mirrored_position mirrored_position_before(const struct partition *p,
                                                   struct mirrored_position at,
                                                   int32_t diverging_epoch, int64_t diverging_end);
 
+/* Records below the leader's log start offset are not compared with the source's. Returns whether
+ * no replica that may become the leader has any. The proposal of a rewind offset waits for that. */
+bool mirrored_has_common_start(const struct partition *p);
+
 /* Precedes the proposal of a rewind offset, which waits while partition_has_tail_in_bucket(). */
 void mirrored_cut_bucket(struct partition *p, int64_t offset);
 

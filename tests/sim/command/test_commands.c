@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/partition/read/position.h"
+#include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/tier/status.h"
 #include "proto/config/topic_configs.h"
@@ -12,6 +13,7 @@
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
+#include "tests/sim/world/sim_guest.h"
 
 #define REPLICA_DIR CLUSTER_LOG_DIR "/data-0"
 
@@ -507,12 +509,116 @@ Test(commands, a_mirror_is_resumed_through_a_broker_that_is_behind)
     close_all();
 }
 
+static int64_t wall_ms(void)
+{
+    return SIM_WALL_START_MS + (int64_t)cluster_rig_now_ms(&rig);
+}
+
+/* Returns the time until which a failover calls the copy complete; 0: unknown. */
+static int64_t complete_until_ms(const char *options)
+{
+    RUN_OTHER("mirror failover m --dry-run --json %s", options);
+    return json_integer_value(json_object_get(command_json(last), "complete_until_ms"));
+}
+
+/* KIP-207: the restarted leader is alone, so its high watermark stays outdated. */
+Test(commands, a_failover_does_not_trust_the_high_watermark_of_a_new_leader)
+{
+    open_with(cluster_rig_options(2, 1));
+    open_other(cluster_rig_options(1, 1));
+    RUN("configs set topic data min.insync.replicas=2");
+    RUN_OTHER("mirror create m --from broker-1:9092,broker-2:9092 --set "
+              "mirror.replication.factor=1 --wait");
+    RUN_OTHER("mirror pause m");
+    write_records(2);
+    int64_t written_ms = wall_ms();
+    sim_node_kill(broker(1)->node);
+    kill_broker(2);
+    WAIT(state()->leader == META_NOBODY);
+    start_broker(1);
+    WAIT(end_of(&rig.cluster, "data") >= 0);
+    RUN_OTHER("mirror resume m");
+    cluster_rig_run_ms(&rig, 5000);
+    cr_assert_lt(end_of(&other, "data"), 7);
+    cr_expect_leq(complete_until_ms("--force"), written_ms);
+
+    start_broker(2);
+    WAIT(end_of(&other, "data") == 7);
+    cluster_rig_run_ms(&rig, 5000);
+    for (int32_t id = 1; id <= 2; id++) sim_node_kill(broker(id)->node);
+    int64_t lost_ms = wall_ms();
+    cr_expect_gt(complete_until_ms(""), lost_ms - 1000);
+    close_all();
+}
+
+Test(commands, a_broker_that_does_not_answer_does_not_make_the_time_of_a_failover_later)
+{
+    open_mirror();
+    uint32_t leader = (uint32_t)topic_of(&other, "data")->partitions[0].leader - 1;
+    char options[64];
+    (void)snprintf(options, sizeof options, "--timeout 4 -b b.broker-%u:9092", leader + 1);
+    sim_block(other.brokers[1 - leader].node,
+              sim_guest(rig.cluster.sim, "b.operator", "b.operator"), true);
+    sim_node_kill(broker(1)->node);
+    int64_t lost_ms = wall_ms(), until_ms = complete_until_ms(options);
+    cr_expect_gt(until_ms, lost_ms - 2000);
+    cr_expect_leq(until_ms, lost_ms + 100);
+    close_all();
+}
+
+/* The topic exists, but has too few replicas in sync to take a record. */
+Test(commands, a_failover_names_no_time_for_a_copy_that_has_not_begun)
+{
+    open_with(cluster_rig_options(1, 1));
+    open_other(cluster_rig_options(2, 1));
+    RUN_OTHER("configs set cluster min.insync.replicas=2");
+    sim_node_kill(other.brokers[1].node);
+    WAIT(meta_broker_find(image_of(&other), 2)->fenced);
+    RUN_OTHER("mirror create m --from broker-1:9092 --set mirror.replication.factor=2 "
+              "--accept-missing");
+    cluster_rig_run_ms(&rig, 6000);
+    cr_assert_eq(end_of(&other, "data"), 0);
+    cr_expect_eq(complete_until_ms("--force"), 0);
+    close_all();
+}
+
 static int64_t local_start_of(const struct cluster *c)
 {
     const struct meta_topic *t = topic_of(c, "data");
     int32_t id = t->partitions[0].leader;
     const struct partition *p = id < 1 ? NULL : cluster_replica(&c->brokers[id - 1], t->id, 0);
     return p != NULL ? journal_start(p->journal) : -1;
+}
+
+/* The logs diverge at 5. The leader has deleted the offsets below 10, so it does not compare them.
+ * Its successor still has them. */
+Test(commands, a_rewind_cuts_the_diverged_records_that_only_the_next_leader_has)
+{
+    open_with(cluster_rig_options(2, 1));
+    open_other(cluster_rig_options(2, 1));
+    kill_broker(2);
+    write_records(5);
+    RUN_OTHER("mirror create m --from broker-1:9092,broker-2:9092 --set "
+              "mirror.replication.factor=2 --wait");
+    RUN_OTHER("mirror promote m data");
+    kill_broker(1);
+    start_broker(2);
+    RUN("partitions recover data-0 --yes");
+    write_records(7);
+    RUN("topics trim data-0 --before-offset 10");
+
+    uint32_t leader = (uint32_t)topic_of(&other, "data")->partitions[0].leader - 1;
+    sim_block(other.brokers[leader].node, other.brokers[1 - leader].node, true);
+    struct broker_process *b = &other.brokers[leader].broker;
+    struct shard *s = b->shards[shard_of_partition(&b->options, "data", 0) - 1];
+    partition_set_start(shard_partition(s, topic_of(&other, "data")->id, 0), 10);
+    RUN_OTHER("mirror resume m data --rewind --yes");
+    cluster_rig_run_ms(&rig, 200);
+    cr_assert_eq(topic_of(&other, "data")->mirror->state, MIRROR_REWINDING);
+    sim_node_kill(other.brokers[leader].node);
+    WAIT(end_of(&other, "data") == 12);
+    cr_expect_leq(topic_of(&other, "data")->mirror->cut_offsets[0], 5);
+    close_all();
 }
 
 /* The logs diverge at 10. Both clusters have the offsets below 40 only in their buckets, and the

@@ -122,10 +122,6 @@ static void read_on(struct scan *s, const struct cluster_node *n, const struct p
 static void read_leader(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     const struct replica *r = &p->replica;
-    if (r->high_watermark < r->epoch_start) {
-        s->log->outdated_watermark = r->high_watermark;
-        s->log->outdated_us = sim_now_us(s->log->ledger->sim);
-    }
     bool is_same = s->leader_epoch == r->leader_epoch && r->high_watermark >= s->high_watermark &&
                    s->truncation_count == p->steps.truncation_count;
     if (is_same && r->high_watermark == s->high_watermark) return;

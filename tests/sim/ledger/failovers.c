@@ -8,9 +8,6 @@ void ledger_reported_complete(const struct ledger_log *copy, const struct ledger
         const struct ledger_entry *e = source->entries[i];
         /* A gap is reported by itself. */
         if (e->base_offset < copy->local_start_max) continue;
-        /* A new leader of the source has still withheld it at that time. */
-        if (source->outdated_us >= until_us && e->base_offset >= source->outdated_watermark)
-            continue;
         if (ledger_find(copy, e->batch.first_id, e->base_offset) != NULL) continue;
         uint16_t missing = reports_omit(e, asked_to_keep(e, e->batch.records));
         if (missing == 0) continue;

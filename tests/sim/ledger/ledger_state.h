@@ -75,9 +75,6 @@ struct ledger_log {
     bool was_mirrored;
     int64_t uncommitted_max; /* Records of a replica above its high watermark. */
     int64_t local_start_max;
-    /* The last high watermark of a new leader that was below the start of its epoch (KIP-207). */
-    int64_t outdated_watermark;
-    uint64_t outdated_us;
     int64_t tier_end_max; /* Of all manifests that were committed, also in lost metadata. */
     /* Restores. */
     bool is_restored;        /* From the bucket of `parent`, */

@@ -1,6 +1,8 @@
 /* A mirrored partition with three replicas. */
 #include <criterion/criterion.h>
 
+#include "broker/mirror/fetch/progress.h"
+#include "broker/mirror/fetch/status.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "journal/format/kept.h"
@@ -432,6 +434,21 @@ static void copy_again(int64_t end)
     }
     copy(10, end, 3);
     settle_for(SETTLE_MS);
+}
+
+/* A failover would otherwise call the new copy complete until the old one's last contact. */
+Test(mirrored_replicas, the_lag_of_a_new_copy_does_not_count_from_the_old_one)
+{
+    copy_compacted();
+    cluster_rig_run_ms(&rig, 10000);
+    for (int i = 0; i < 2; i++) {
+        progress_on_source_end(leader()->mirror.fetch, 21);
+        leader()->mirror.fetch->is_listed = false; /* It has no fetcher. */
+    }
+    copy_again(15);
+    struct mirror_status status;
+    cr_assert(mirror_status_of(leader(), &status));
+    cr_expect_geq(status.lag_ms, 10000);
 }
 
 /* Broker 1 takes part in a new copy, and then gets a backup from before it. */
