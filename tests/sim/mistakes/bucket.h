@@ -16,6 +16,9 @@ struct bucket_care {
 
 /* Runs `doctor`, reads the brokers' logs, and follows their advice. A remedy (mistake.h). */
 const char *remedy_bucket(struct mistake *m, struct bucket_care *care);
+/* The same, from the time at which a partition has other records than the bucket, and the other
+ * cluster has deleted its manifest. Its older records cannot be read until then. */
+const char *remedy_conflicts(struct mistake *m, struct bucket_care *care);
 
 enum restore_kind {
     RESTORE_COPY,     /* The source stays in use. */

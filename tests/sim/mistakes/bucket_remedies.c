@@ -377,3 +377,25 @@ const char *remedy_bucket(struct mistake *m, struct bucket_care *care)
     }
     return care->problem != NULL ? care->problem : left;
 }
+
+static bool is_unreadable(const struct mistake *m, const struct partition *p)
+{
+    if (p == NULL || p->tier.upload == NULL || !partition_is_tiered(p)) return false;
+    const struct meta_tier *t = p->tier.committed;
+    if (p->tier.upload->reconcile.finding != FOUND_CONFLICT || t->manifest_size == 0) return false;
+
+    struct remote_key key = layout_object(tier_partition_dir(p).text, OBJECT_MANIFEST, t->manifest);
+    const struct sim_object *manifest = sim_bucket_find(&mistake_store(m)->bucket, key.text);
+    return manifest == NULL || manifest->bytes == NULL;
+}
+
+const char *remedy_conflicts(struct mistake *m, struct bucket_care *care)
+{
+    bool is_needed = care->run != NULL;
+    const struct meta_topic *t = m->run->oracles.committed_image.topics_by_name;
+    for (; t != NULL && !is_needed; t = t->by_name.next) {
+        for (int32_t i = 0; i < (int32_t)t->partition_count; i++)
+            is_needed |= is_unreadable(m, leader_of(m->run, t, i));
+    }
+    return is_needed ? remedy_bucket(m, care) : NULL;
+}

@@ -25,6 +25,7 @@ struct copy {
     uint64_t download_us; /* Since when a partition needs a download; 0: none does. */
     uint64_t generation;  /* The original's, when the disks or the bucket were copied. */
     struct quorum_remedy remedy;
+    struct bucket_care care; /* Of the copy. */
 };
 
 static bool may_be_copied(const struct mistake *m)
@@ -265,6 +266,7 @@ static const char *part_clusters(struct mistake *m)
         quorum_follow_advice(&in_copy, &s->remedy);
         left = take_own_bucket(s);
         if (left == NULL) left = remedy_recover_partitions(&in_copy);
+        if (left == NULL) left = remedy_conflicts(&in_copy, &s->care);
         m->prng = in_copy.prng;
     }
     if (mistake_is_retired(m)) return left;

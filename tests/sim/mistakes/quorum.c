@@ -385,7 +385,7 @@ const char *remedy_take_bucket(struct mistake *m, struct quorum_remedy *q)
 {
     static const char text[] = "has written generation ";
     struct cluster *c = &m->run->cluster;
-    if (!has_lost_bucket(c)) return NULL;
+    if (!has_lost_bucket(c)) return remedy_conflicts(m, &q->care);
 
     const char *at = may_run_command(c, q) ? strstr(command_run(c, "doctor").out, text) : NULL;
     if (at != NULL)

@@ -3,7 +3,7 @@
 #ifndef TESTS_SIM_MISTAKES_QUORUM_H
 #define TESTS_SIM_MISTAKES_QUORUM_H
 
-#include "tests/sim/mistakes/mistake.h"
+#include "tests/sim/mistakes/bucket.h"
 
 enum quorum_source {
     SOURCE_ALL_BROKERS, /* As the manual recommends. */
@@ -22,6 +22,7 @@ struct quorum_remedy {
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
     uint64_t trouble_us; /* Since when there is no active controller; 0: there is one. */
     uint64_t next_us;    /* Of the next command. */
+    struct bucket_care care;
 };
 
 /* Returns whether all controllers are voters, one is active, and no broker refuses it. */
