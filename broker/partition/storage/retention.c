@@ -238,12 +238,24 @@ static void continue_deletions(struct partition *p)
     waiters_on_follower(p);
 }
 
+/* An adopted manifest may have other records than this log, and the log start offset of another
+ * cluster. The leader keeps its segments when it resets its log. If it fails before that, the next
+ * leader must still have them. */
+static bool awaits_reset(const struct partition *p)
+{
+    int64_t end = journal_assigned(p->journal);
+    if (!partition_is_tiered(p) || p->tier.committed->end <= end) return false;
+    return p->tier.takeover != 0 || partition_unreconciled_from(p) < end;
+}
+
 void retention_on_tier(struct partition *p)
 {
     if (p->state != PARTITION_READY || p->tier.committed == NULL) return;
     if (p->loss.is_detected) return; /* Its checkpoint must not change. */
 
     continue_deletions(p);
+    if (awaits_reset(p)) return;
+
     /* A follower's records above its high watermark may still be truncated. */
     int64_t limit = partition_leads(p) ? p->replica.written : p->replica.high_watermark;
     partition_set_start(p, lower(p->tier.committed->start, limit));

@@ -163,6 +163,24 @@ static bool is_empty_copy(const struct meta_tier *t)
     return t->is_copy && t->object_count == 0;
 }
 
+/* The offsets that only the newer manifest has: local retention has removed them, and the metadata
+ * have lost their upload. */
+static int64_t unlisted_from(const struct revision *v)
+{
+    int64_t from = v->base.is_copy ? v->base.start : v->base.end;
+    return from > v->newer.start ? from : v->newer.start;
+}
+
+static int64_t unlisted_end(const struct revision *v)
+{
+    return v->newer.end < v->local_start ? v->newer.end : v->local_start;
+}
+
+static bool has_unlisted(const struct revision *v)
+{
+    return v->newer.object_count > 0 && !v->newer.is_copy && unlisted_from(v) < unlisted_end(v);
+}
+
 static enum tier_finding finding_of(const struct partition *p, const struct revision *v)
 {
     const struct meta_tier *newer = newest_of(v);
@@ -175,6 +193,8 @@ static enum tier_finding finding_of(const struct partition *p, const struct revi
         return is_taken_over || v->was_lost || has_gap ? FOUND_MANIFEST : FOUND_NOTHING;
     }
     if (newer->object_count == 0) return FOUND_NOTHING;
+    /* The recovery may have lost that tiering was switched on, and a sweep would delete them. */
+    if (has_unlisted(v) && meta_last_recovery(p->host->image) != NULL) return FOUND_CONFLICT;
     /* The other cluster has enabled the uploads, and a sweep would delete its objects. */
     if (mode == TIER_OFF)
         return is_taken_over && is_empty_copy(&v->base) ? FOUND_CONFLICT : FOUND_NOTHING;
@@ -215,6 +235,12 @@ static void take_result(struct tier_upload *u, struct tier_search *s)
         x->marked_end = v->base.end;
         x->markers_end = journal_assigned(p->journal);
     }
+    if (finding == FOUND_CONFLICT && x->finding != finding && has_unlisted(v))
+        log_warn(p->host->env,
+                 "%s-%d: offsets %lld to %lld are only in the bucket, in a manifest that the "
+                 "metadata lack; consumers cannot read them",
+                 p->topic, p->key.partition, (long long)unlisted_from(v),
+                 (long long)unlisted_end(v) - 1);
     x->finding = finding;
     x->version = v->base.version;
     x->was_owner = s->was_owner;
@@ -449,7 +475,7 @@ static void await_restore(struct tier_upload *u, struct reconcile_step *out)
     (void)snprintf(out->fault, sizeof out->fault,
                    "the bucket has other records up to offset %lld, from before the %s. Save "
                    "them with `jackdaw restore %s %.100s --cluster %s --topic %.100s=NEW`",
-                   (long long)newer->end - 1, p->tier.takeover < 0 ? "recovery" : "takeover",
+                   (long long)newer->end - 1, p->tier.takeover > 0 ? "takeover" : "recovery",
                    is_s3 ? "--config" : "--from", is_s3 ? "broker.properties" : url,
                    p->host->image->cluster_id, p->topic);
 }

@@ -16,7 +16,8 @@
  *       these records beside the log.
  *   (3) Nothing is uploaded before the end, because a new manifest makes all others garbage.
  *   (4) After a takeover, records of the other cluster that cannot be adopted stay in the bucket
- *       until they are restored as another topic.
+ *       until they are restored as another topic. So do, after a recovery of the quorum, those that
+ *       local retention has removed.
  *   (5) A compacted log that is a prefix of its copy downloads the rest. Otherwise the round that
  *       replaces a copy of this cluster saves it first (save.h).
  *   (6) A mirror's rewind waits like a write, because it must see all records of the bucket.

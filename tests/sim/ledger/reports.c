@@ -24,6 +24,7 @@ static const struct {
     {"offsets %lld to %lld (%*u bytes) are set aside for%n", FIRST_TO_SECOND},
     {"skipping the lost offsets %lld to %lld:%n", FIRST_TO_SECOND},
     {"offsets %lld to %lld are neither in the bucket nor in the local log%n", FIRST_TO_SECOND},
+    {"offsets %lld to %lld are only in the bucket, in a manifest that%n", FIRST_TO_SECOND},
 };
 /* clang-format on */
 
