@@ -109,7 +109,7 @@ static void upload_other_records(void)
     upload_rig_open(r, &o, 1);
     struct cluster_node *brokers = r->cluster.brokers;
     upload_rig_set(r, "min.insync.replicas=1");
-    upload_rig_fill(r, 0, 19);
+    upload_rig_fill(r, 0, 15);
     for (uint32_t i = 2; i-- > 0;) {
         cluster_rig_run_ms(r, 3000);
         sim_node_kill(brokers[i].node);
