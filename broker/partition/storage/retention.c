@@ -111,6 +111,9 @@ static bool may_differ_from_bucket(const struct partition *p)
 
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    /* Such an election is to come. After a quorum recovery, the log may be of a lost history. */
+    if (state != NULL && state->isr.count == 0 && state->elr.count == 0) return true;
+
     int32_t epoch = partition_last_epoch(p);
     if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
     return state != NULL && aside_find_doubt(state, epoch) != NULL;

@@ -140,6 +140,23 @@ Test(upload_checks, a_replica_keeps_its_records_if_the_bucket_may_have_others_at
     cr_expect_eq(journal_assigned(first()->journal), 15);
 }
 
+Test(upload_checks, so_it_does_between_a_quorum_recovery_and_the_election)
+{
+    upload_other_records();
+    cluster_start(&r->cluster.brokers[0]);
+    sim_block_both(r->cluster.brokers[0].node, r->cluster.brokers[1].node, true);
+    cluster_rig_run_ms(r, 5 * UPLOAD_CHECK_MS);
+    r->leader = 0;
+
+    /* The recovered metadata have no election after the epoch of this log. */
+    struct meta_partition *state =
+        meta_topic_by_id(&cluster_rig_owner(r, 0)->image, r->topic_id)->partitions;
+    state->unclean_epoch = 0;
+    state->isr = state->elr = (struct id_set){0};
+    cluster_rig_run_ms(r, 5 * UPLOAD_CHECK_MS);
+    cr_expect_eq(journal_start(first()->journal), 0);
+}
+
 Test(upload_checks, a_sweep_finds_a_short_object_until_its_records_are_deleted)
 {
     open_uploaded(1, ENABLE " " LOCAL);
