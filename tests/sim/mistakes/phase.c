@@ -461,7 +461,10 @@ static bool await_service(struct mistakes *m, bool needs_records)
     uint64_t end_us = sim_now_us(m->sim) + REMEDY_MAX_MS * 1000ull;
     while (sim_violated(m->sim) == NULL) {
         uint64_t begin_us = sim_now_us(m->sim);
+        bool was_verified = m->standby.is_verified;
         const char *left = step(m);
+        /* Reading all records through a small cache may take minutes. */
+        if (m->standby.is_verified && !was_verified) end_us += sim_now_us(m->sim) - begin_us;
         bool is_remedied = left == NULL;
         if (is_remedied) left = find_unhealthy(m, needs_records);
         const char *advised = is_remedied ? ask_doctors(m, left == NULL) : NULL;

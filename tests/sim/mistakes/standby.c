@@ -59,12 +59,12 @@ __attribute__((format(printf, 2, 3))) static const char *waits(struct standby *s
 /* ---- Commands. ---- */
 
 /* If a refusal names one of the options that confirm it, the command is repeated with that. */
-static struct command_result run(struct standby *s, const char *command,
-                                 void (*read)(struct standby *s, struct command_result r))
+static struct command_result run_for(struct standby *s, const char *command, const char *timeout,
+                                     void (*read)(struct standby *s, struct command_result r))
 {
     static const char *const options[] = {"--yes", "--force"};
     char line[LINE_SIZE];
-    (void)snprintf(line, sizeof line, "%.900s" TIMEOUT, command);
+    (void)snprintf(line, sizeof line, "%.900s%.16s", command, timeout);
     for (;;) {
         struct command_result r = command_run(&s->own->cluster, "%s", line);
         CHECK(r.status != 2); /* A usage error. */
@@ -79,6 +79,12 @@ static struct command_result run(struct standby *s, const char *command,
         if (r.status != 1 || at == 2 || strstr(r.err, "nothing was") == NULL) return r;
         (void)snprintf(line + size, sizeof line - size, " %s", options[at]);
     }
+}
+
+static struct command_result run(struct standby *s, const char *command,
+                                 void (*read)(struct standby *s, struct command_result r))
+{
+    return run_for(s, command, TIMEOUT, read);
 }
 
 /* ---- The reversal. ---- */
@@ -274,7 +280,8 @@ static const char *verify(struct standby *s)
     }
     if (strlen(line) == size) return NULL;
 
-    s->is_verified = run(s, line, NULL).status == 0;
+    /* Readers take turns in a small cache for the bucket, so this needs the default timeout. */
+    s->is_verified = run_for(s, line, "", NULL).status == 0;
     s->counts->mirror_verified += s->is_verified;
     return s->is_verified ? NULL : s->waits_for;
 }
