@@ -327,6 +327,7 @@ void nemesis_wipe(struct nemesis *n, struct cluster_node *node)
 {
     sim_node_kill(node->node);
     sim_disk_wipe(node->node);
+    node->halt_cause = NULL; /* The files that caused it are gone. */
     nemesis_note_loss(n, node);
 }
 

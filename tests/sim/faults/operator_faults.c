@@ -175,7 +175,7 @@ static void check_refusal(const struct cluster_node *node)
     bool has_begun = node->is_broker
                          ? node->broker.shards[0] != NULL && node->broker.shards[0]->image.index > 0
                          : node->controller != NULL && controller_is_up(node->controller);
-    if (!has_begun) return;
+    if (!has_begun || node->halt_cause == NULL) return; /* NULL: its disk was wiped since. */
     sim_violation(node->cluster->sim, "[halt] %s runs with the directory of another node",
                   sim_node_name(node->node));
 }
