@@ -289,9 +289,10 @@ static int moves(const struct partitions_options *o, struct wire *w, const struc
 }
 
 static int show_or_recover(const struct partitions_options *o, struct wire *w, const struct view *v,
-                           char **names, size_t count)
+                           char **names, size_t count, const char *bootstrap)
 {
-    struct recover_options recover_options = {.yes = o->yes,
+    struct recover_options recover_options = {.bootstrap = bootstrap,
+                                              .yes = o->yes,
                                               .plan = o->plan,
                                               .copy = o->copy,
                                               .json = o->json,
@@ -334,7 +335,7 @@ static int run(struct partitions_options *o, size_t action, char **names, size_t
     } else if (action == CANCEL) {
         status = cancel(o, &w, &v, names, count);
     } else if (action == RECOVER) {
-        status = show_or_recover(o, &w, &v, names, count);
+        status = show_or_recover(o, &w, &v, names, count, bootstrap);
     } else {
         status = moves(o, &w, &v, bootstrap);
     }

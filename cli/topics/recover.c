@@ -6,6 +6,7 @@
 
 #include "cli/base/partition_name.h"
 #include "cli/base/table.h"
+#include "cli/health/mirrors.h"
 #include "cli/topics/recover_copy.h"
 #include "common/base/crc32c.h"
 #include "proto/kafka/kafka_apis.h"
@@ -237,12 +238,29 @@ static void inspect_replicas(json_t *found, const json_t *brokers)
 
 /* ---- The plan. ---- */
 
+/* The controller refuses a copy for a mirrored topic, so the plan must do without one. */
+static void note_mirrored(const struct recover_options *o, json_t *found)
+{
+    json_t *mirrors = NULL, *row = NULL;
+    size_t i = 0;
+    json_array_foreach(found, i, row)
+    {
+        if (json_array_size(json_object_get(row, "copies")) == 0) continue;
+        if (number_in(row, "leader_epoch") < MIRROR_EPOCH_MIN) continue;
+        if (mirrors == NULL) mirrors = health_mirrors(o->bootstrap, o->timeout_ms);
+        if (json_object_get(json_object_get(mirrors, "topics"), text_in(row, "topic")) != NULL)
+            json_object_set_new(row, "is_mirrored", json_true());
+    }
+    json_decref(mirrors);
+}
+
 /* Leaves the partitions that have no leader, or a copy. Returns whether the plan uses a copy. */
 static bool choose(const struct recover_options *o, json_t *found)
 {
     bool is_any = false;
     json_t *left = json_array(), *row = NULL;
     size_t i = 0;
+    note_mirrored(o, found);
     json_array_foreach(found, i, row)
     {
         is_any |= recover_copy_choose(row, current_of(row), o->copy);

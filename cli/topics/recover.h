@@ -7,6 +7,7 @@
 #include "cli/client/view.h"
 
 struct recover_options {
+    const char *bootstrap;
     bool yes;         /* Elect a leader. Otherwise only show the plan. */
     const char *plan; /* The plan that the operator confirms; NULL: the current one. */
     const char *copy; /* The ID of the copy to use; NULL: the longest, if it has more. */

@@ -64,6 +64,7 @@ static const json_t *find_longest(const json_t *row, const json_t *log)
 {
     const json_t *best = log, *copy = NULL;
     size_t i = 0;
+    if (flag_in(row, "is_mirrored")) return NULL;
     if (log == NULL && number_in(row, "leader") >= 0) return NULL; /* It cannot be compared. */
     json_array_foreach(json_object_get(row, "copies"), i, copy)
     {
@@ -120,7 +121,10 @@ void recover_copy_print(const json_t *row, const json_t *log)
         printf("  copy %s: %s\n", text_in(copy, "id"), text);
         free(text);
         print_comparison(row, copy, log);
-        if (copy == chosen) {
+        if (flag_in(row, "is_mirrored")) {
+            puts("    it cannot be used while the topic is mirrored; print it with `jackdaw log "
+                 "dump --json`");
+        } else if (copy == chosen) {
             printf("    broker %lld would take it back and be elected\n",
                    number_in(copy, "broker"));
         } else {

@@ -1,7 +1,8 @@
 /* recover_copy.h -- the part of `jackdaw partitions recover` for logs that are set aside.
  *
  * A row is one of recover.c. Its "copies" are those of cli/health/copies.h, each with an "id".
- * "would_use" is the ID of the copy that the plan uses, or null. */
+ * "would_use" is the ID of the copy that the plan uses, or null. With "is_mirrored", the plan uses
+ * none unless the operator names one. */
 #ifndef CLI_TOPICS_RECOVER_COPY_H
 #define CLI_TOPICS_RECOVER_COPY_H
 

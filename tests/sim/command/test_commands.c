@@ -481,6 +481,20 @@ Test(commands, a_mirror_is_paused_verified_promoted_and_reversed)
     close_all();
 }
 
+Test(commands, the_plan_for_a_mirrored_partition_uses_no_copy_that_is_set_aside)
+{
+    set_a_copy_aside();
+    open_other(cluster_rig_options(1, 1));
+    RUN_OTHER("mirror create m --from broker-1:9092 --set mirror.replication.factor=1 --wait");
+    RUN_OTHER("mirror promote m");
+    RUN("mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 --reverse "
+        "--yes --wait");
+    RUN("partitions recover data-0");
+    SAYS("cannot be used while the topic is mirrored");
+    cr_assert_null(strstr(last.out, "--yes"));
+    close_all();
+}
+
 Test(commands, a_mirror_fails_over_and_is_rewound)
 {
     open_mirror();
