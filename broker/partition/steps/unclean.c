@@ -4,6 +4,7 @@
 #include "broker/partition/storage/loss_note.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "proto/meta/meta_mirror.h"
 
 /* Returns whether the log ends in the last epoch that had a leader. It is then a prefix of that
  * leader's log. */
@@ -14,11 +15,27 @@ static bool has_followed_last_leader(const struct partition *p, const struct met
            r->leader_epoch > 0 && epochs_last(journal_epochs(p->journal)) == r->leader_epoch - 1;
 }
 
+/* Returns the offset of a mirror's last rewind, if the log may be from before it; else -1. Records
+ * that were written after a later promotion have an epoch close to the partition's. */
+static int64_t missed_rewind(const struct partition *p, const struct meta_partition *state)
+{
+    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    const struct meta_mirror_topic *mirror = topic != NULL ? topic->mirror : NULL;
+    if (mirror == NULL || (uint32_t)p->key.partition >= mirror->cut_count) return -1;
+
+    bool is_later =
+        epochs_last(journal_epochs(p->journal)) > state->leader_epoch - MIRROR_EPOCH_GAP / 2;
+    if (is_later && !meta_topic_is_mirrored(topic)) return -1;
+    return mirror->cut_offsets[p->key.partition];
+}
+
 /* Returns the offset below which no committed record is lost by this election. */
 static int64_t complete_below(const struct partition *p, const struct meta_partition *state)
 {
     int64_t offset = p->steps.has_all_elections ? p->replica.high_watermark : 0;
     if (has_followed_last_leader(p, state)) offset = journal_assigned(p->journal);
+    int64_t cut = missed_rewind(p, state);
+    if (cut >= 0 && cut < offset) offset = cut;
     if (partition_is_tiered(p) && p->tier.committed->end > offset) return p->tier.committed->end;
     return offset;
 }

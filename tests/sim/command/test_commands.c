@@ -495,6 +495,27 @@ Test(commands, the_plan_for_a_mirrored_partition_uses_no_copy_that_is_set_aside)
     close_all();
 }
 
+Test(commands, with_a_backup_from_before_a_rewind_the_loss_begins_at_the_rewind)
+{
+    open_mirror();
+    RUN_OTHER("mirror promote m");
+    write_records(3);
+    struct sim_node *archive = sim_files_archive(rig.cluster.sim), *node = broker(1)->node;
+    cluster_rig_run_ms(&rig, 65000); /* The checkpoint has the high watermark. */
+    cr_assert(sim_files_copy(node, CLUSTER_LOG_DIR, archive, "/backup", SIM_COPY_CURRENT));
+    kill_broker(1);
+    start_broker(1);
+    RUN("mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 --reverse "
+        "--yes --wait");
+    kill_broker(1);
+    cr_assert(sim_files_copy(archive, "/backup", node, CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    start_broker(1);
+    cluster_rig_run_ms(&rig, 1000);
+    last = command_run(&rig.cluster, "why data-0");
+    SAYS("Committed records from offset 5 on may be lost.");
+    close_all();
+}
+
 Test(commands, a_mirror_fails_over_and_is_rewound)
 {
     open_mirror();
