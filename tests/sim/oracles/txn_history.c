@@ -201,6 +201,7 @@ void txn_history_reset(struct txn_history *t, uint32_t part)
 void txn_history_drop(struct txn_history *t, uint32_t part, uint32_t span_index)
 {
     end_span(&t->parts[part], &t->parts[part].spans[span_index], false);
+    t->parts[part].has_dropped = true;
 }
 
 uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t producer_id)
@@ -257,7 +258,9 @@ void txn_history_check_stable(struct txn_history *t, uint32_t part, struct txn_o
     int64_t from = expected;
     /* A rewind keeps the objects of a transaction that the source has committed later. */
     if (from < copy->cut_offset && from < t->history->parts[part].tier_end) from = copy->cut_offset;
-    if (reported.last_stable >= expected &&
+    /* A later leader may still know the dropped transaction. It waits for its own abort marker. */
+    int64_t lowest = txn_history_update(t, part)->has_dropped ? reported.log_start : expected;
+    if (reported.last_stable >= lowest &&
         reported.last_stable <= txn_history_first_open(t, part, from, end))
         return;
     sim_violation(t->history->sim,

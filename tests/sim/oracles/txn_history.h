@@ -70,6 +70,7 @@ struct txn_part {
     struct txn_span *spans;
     uint32_t first_open;          /* Index in `spans`; span_count: none is open. */
     int64_t newest[HISTORY_KEYS]; /* By key: the offset of its last record that readers get. */
+    bool has_dropped; /* txn_history_drop() */
 };
 
 /* What the instances with one transactional ID have done. */
