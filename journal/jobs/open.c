@@ -432,7 +432,8 @@ static int repair_log(struct inspection *x)
     struct open_work *o = x->o;
     struct fs *fs = x->fs;
     int rc = 0;
-    if (x->is_truncated) rc = fs->ops->truncate(fs, x->file, x->c->size);
+    if (x->is_truncated && o->dropped_valid) rc = open_keep_tail(o, fs, x->file, x->c, x->size);
+    if (rc == 0 && x->is_truncated) rc = fs->ops->truncate(fs, x->file, x->c->size);
     bool needs_sync = o->options.sync_writes || !o->options.is_complete;
     bool past_point = x->next_base > o->options.recovery_point;
     if (rc == 0 && (x->is_truncated || (needs_sync && past_point))) rc = fs->ops->sync(fs, x->file);
@@ -581,7 +582,7 @@ static int inspect_all(struct open_work *o, struct fs *fs)
     /* Removes the segments past the truncation, newest first, so that a crash leaves no gap. */
     for (uint32_t i = o->logs.count; i > o->segment_count; i--) {
         o->dropped_valid = o->dropped_valid || open_segment_has_data(o, fs, o->logs.items[i - 1]);
-        int rc = files_remove_segment(fs, o->w.dir, o->logs.items[i - 1]);
+        int rc = open_drop_segment(o, fs, o->logs.items[i - 1]);
         if (rc < 0)
             return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);
         o->names_dirty = true;
@@ -728,8 +729,28 @@ int32_t journal_kept_epoch(const struct journal *j)
     return j->kept_epoch;
 }
 
+static void report_kept(struct journal *j, const struct open_work *o)
+{
+    const struct kept_tail *tail = &o->kept_tail;
+    if (o->is_tail_lost) {
+        log_error(j->env, "%s: cannot save the batches truncated at offset %lld: %s", j->dir,
+                  (long long)tail->offset, err_text(-ERR_FULL));
+    } else if (o->kept_bytes > 0) {
+        log_burst(j->env, LOG_INFO,
+                  "%s: truncated batches are kept in %020lld-%d" KEPT_EXTENSION " (%llu bytes)",
+                  j->dir, (long long)tail->offset, tail->epoch, (unsigned long long)o->kept_bytes);
+    }
+    if (o->kept_log.files > 0) {
+        log_warn(j->env,
+                 "%s: the previous log is kept until removed manually, starting with %s "
+                 "(files: %" PRIu32 ", bytes: %" PRIu64 ")",
+                 j->dir, o->kept_log.last, o->kept_log.files, o->kept_log.bytes);
+    }
+}
+
 static void report(struct journal *j, const struct open_work *o)
 {
+    report_kept(j, o);
     if (o->report[0] != 0) log_burst(j->env, LOG_WARN, "journal: %s", o->report);
     for (uint32_t i = 0; i < o->reindexed.count; i++) reindex_report(j, o->reindexed.items[i]);
     if (o->target.had_mismatch) {

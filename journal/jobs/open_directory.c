@@ -112,14 +112,53 @@ bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t bas
     return size > 0;
 }
 
-/* Truncates a log whose beginning is missing: all of it is removed, and the directory is synced
+/* The epoch in the names of kept files: the checkpoint's last, or 0 if that cannot be read. */
+static int32_t last_stored_epoch(const struct open_work *o, struct fs *fs)
+{
+    struct epochs stored = {0};
+    int32_t epoch = files_load_epochs(fs, o->w.dir, &stored) < 0 ? 0 : epochs_last(&stored);
+    epochs_close(&stored);
+    return epoch < 0 ? 0 : epoch;
+}
+
+int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
+{
+    int rc = 0;
+    if (!o->options.truncates_corrupt) {
+        rc = kept_rename(fs, o->w.dir, base, last_stored_epoch(o, fs), &o->kept_log);
+    }
+    if (o->kept_log.files > 0) o->kept_epoch = -1;
+    return rc < 0 ? rc : files_remove_segment(fs, o->w.dir, base);
+}
+
+int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file, const struct contents *c,
+                   uint64_t size)
+{
+    if (o->options.truncates_corrupt) return 0;
+    /* The last unclean election is not known here, so no other tail is removed for this one. */
+    struct kept_tail tail = {.offset = c->end_offset,
+                             .epoch = last_stored_epoch(o, fs),
+                             .file = file,
+                             .at = c->size,
+                             .size = size,
+                             .unclean_epoch = KEPT_ALL_EPOCHS};
+    o->kept_tail = tail;
+    int rc = kept_write(fs, o->w.dir, &tail, &o->kept_bytes);
+    if (o->kept_bytes > 0 && tail.epoch < o->kept_epoch) o->kept_epoch = tail.epoch;
+    if (rc == 0) rc = kept_sync(fs, o->w.dir, tail.offset, tail.epoch);
+    /* Retention frees space only in a log that is open. */
+    o->is_tail_lost = rc == -ERR_FULL;
+    return o->is_tail_lost ? 0 : rc;
+}
+
+/* Truncates a log whose beginning is missing: all of it is dropped, and the directory is synced
  * because other batches will be written there. Newest first, so that the remaining log after a
  * crash is recognized again. */
 static int remove_all_segments(struct open_work *o, struct fs *fs)
 {
     int rc = 0;
     for (uint32_t i = o->logs.count; rc == 0 && i > 0; i--) {
-        rc = files_remove_segment(fs, o->w.dir, o->logs.items[i - 1]);
+        rc = open_drop_segment(o, fs, o->logs.items[i - 1]);
     }
     if (rc == 0) rc = files_sync_names(fs, o->w.dir, false);
     if (rc < 0) return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);

@@ -3,6 +3,7 @@
 #ifndef JOURNAL_JOBS_OPEN_WORK_H
 #define JOURNAL_JOBS_OPEN_WORK_H
 
+#include "journal/format/kept.h"
 #include "journal/state/state.h"
 
 #define NAME_MAX_BYTES 256
@@ -62,6 +63,10 @@ struct open_work {
     struct tail tail;
     int64_t durable;
     char report[WORK_WHY_MAX]; /* What was truncated, if anything. */
+    struct kept_log kept_log;  /* The truncated segments that were renamed. */
+    struct kept_tail kept_tail; /* The tail that was kept, ... */
+    uint64_t kept_bytes;        /* ... and its size. */
+    bool is_tail_lost;          /* The disk had no space for it. */
     bool dropped_valid;        /* Valid batches followed the truncated ones. */
     bool has_truncated;        /* Recovery has removed an incomplete or corrupt batch. */
     bool is_repaired;          /* The directory has REPAIRED_NAME, ... */
@@ -74,6 +79,14 @@ MUST_USE int open_list(struct open_work *o, struct fs *fs);
 
 /* Whether the segment's log is not empty. */
 bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t base);
+
+/* Takes a segment out of the log. It is kept (kept.h), unless the owner knows that other replicas
+ * have its records. The caller syncs the directory. */
+MUST_USE int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base);
+
+/* Saves the bytes of `file` after the valid ones of `c`, durably, under the same condition. */
+MUST_USE int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file,
+                            const struct contents *c, uint64_t size);
 
 /* Loads the .txnindex files. The snapshot that is restored next must confirm them. */
 MUST_USE int open_load_aborted(struct open_work *o, struct fs *fs);

@@ -398,6 +398,6 @@ Test(journal_life, a_recovery_point_older_than_a_truncation_is_noticed)
 {
     struct rig r;
     keeps_stale_point = true;
-    cr_assert(is_caught(539, &r));
+    cr_assert(is_caught(843, &r));
     printf("%s\n", r.broken);
 }

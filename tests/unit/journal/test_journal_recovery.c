@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "journal/kept_epoch.h"
 #include "tests/unit/journal/journal_rig.h"
 
 static struct rig *const r = &suite_rig;
@@ -397,6 +398,59 @@ Test(journal_recovery, without_its_first_segment_a_log_is_truncated_where_that_w
         rig_open(r);
         expect_end(180);
     }
+}
+
+/* The size of the file with this offset and extension, whatever its epoch; 0 if there is none. */
+static size_t kept_size(int64_t offset, const char *extension)
+{
+    size_t size = 0;
+    for (int epoch = 0; epoch < 10 && size == 0; epoch++) {
+        char name[64];
+        snprintf(name, sizeof name, "%020d-%d%s", (int)offset, epoch, extension);
+        if (rig_exists(r, name)) free(rig_load(r, name, &size));
+    }
+    return size;
+}
+
+Test(journal_recovery, segments_after_a_missing_one_are_kept)
+{
+    for (int is_first = 0; is_first < 2; is_first++) {
+        rig_close(r);
+        rig_init(r);
+        r->options.segment_bytes = 3000;
+        write_log(60);
+        rig_open(r);
+        int64_t lost = is_first ? 0 : end_of_segment(0), next = end_of_segment(lost);
+        rig_kill(r);
+        lose_segment(lost);
+        char name[64];
+        size_t size = 0;
+        snprintf(name, sizeof name, "%020d.log", (int)next);
+        free(rig_load(r, name, &size));
+
+        r->options.knows_start = true;
+        r->options.is_complete = false;
+        r->options.recovery_point = 0;
+        rig_open(r);
+        expect_end(lost);
+        cr_expect_eq(kept_size(next, ".log.kept"), size, "first: %d", is_first);
+        cr_expect_eq(journal_kept_epoch(r->j), -1);
+    }
+}
+
+Test(journal_recovery, valid_batches_after_a_corrupt_one_are_kept)
+{
+    write_log(10);
+    size_t size = 0;
+    uint8_t *bytes = rig_load(r, LOG0, &size);
+    bytes[BATCH_HEADER_SIZE + 1] ^= 1;
+    rig_store(r, LOG0, bytes, size);
+    free(bytes);
+    r->options.is_complete = false;
+    r->options.recovery_point = 0;
+    rig_open(r);
+    expect_end(0);
+    cr_assert_eq(kept_size(0, ".kept"), size);
 }
 
 Test(journal_recovery, a_log_that_was_reset_misses_no_segment)
