@@ -326,6 +326,7 @@ static void follow_active(struct oracles *o, const struct cluster_node *n)
 {
     if (n->controller == NULL || n->controller != cluster_active(o->cluster)) return;
     const struct meta_image *image = controller_image(n->controller);
+    if (image->term != controller_term(n->controller)) return; /* It still replays its log. */
     if (image->index == o->committed_image.index && image->term == o->committed_image.term) return;
 
     meta_image_close(&o->committed_image);
