@@ -21,6 +21,7 @@ struct copy {
     bool has_failed; /* Its disk failed in an earlier run. */
     bool is_moved;   /* It has the file DIR_MOVED_FILE: it replaces the other replica. */
     bool has_kept;
+    int64_t first; /* Where the first epoch of its checkpoint starts; 0 without one. */
     struct uuid topic_id;
     uint64_t size_bytes;
     int64_t start; /* -1: there is no segment. */
@@ -80,6 +81,7 @@ static int read_copy(struct fs *fs, const char *path, bool verifies, struct copy
     if (rc == 0 || rc == -ERR_ABSENT) rc = fs->ops->list(fs, c->path, visit_file, c);
     if (rc != 0) return rc;
     rc = files_load_epochs(fs, c->path, &c->epochs);
+    if (c->epochs.count > 0) c->first = c->epochs.items[0].start_offset;
     if (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) rc = 0; /* The batches name the last epochs. */
     return rc == 0 && c->last >= 0 ? find_end(fs, c, verifies) : rc;
 }
@@ -126,7 +128,8 @@ static bool is_more_up_to_date(const struct copy *a, const struct copy *b)
 
 /* Returns whether both replicas followed the same leaders. A log that was started empty without
  * them has only later epochs. If the log that is ahead starts at or after the other's log end
- * offset, the other log is not needed. */
+ * offset, the other log is not needed. Nor is it if the first epoch starts there: that log was
+ * fetched from a leader that had compacted the earlier records. */
 static bool is_same_log(const struct copy *ahead, const struct copy *behind)
 {
     for (uint32_t i = 0; i < ahead->epochs.count; i++) {
@@ -134,7 +137,7 @@ static bool is_same_log(const struct copy *ahead, const struct copy *behind)
             if (ahead->epochs.items[i].epoch == behind->epochs.items[j].epoch) return true;
         }
     }
-    return ahead->start >= behind->end;
+    return ahead->start >= behind->end || (ahead->first > 0 && ahead->first >= behind->end);
 }
 
 /* Returns the replica to discard, or NULL if an operator or the metadata must decide. *suffix is

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/log_dirs/duplicates.h"
 #include "broker/log_dirs/last_run.h"
 #include "common/wall_clock.h"
 #include "controller/state/internal.h"
@@ -239,6 +240,27 @@ static int64_t count_after_deleting(const char *segment)
     sim_reset_connections(broker(1)->node, rig.cluster.controllers[0].node);
     kill_broker(1);
     return count_after_return();
+}
+
+/* The files of a log from offset 0 to `end`, with one epoch. */
+static void write_log(struct fs *fs, const char *dir, struct epoch_start epoch, int64_t end)
+{
+    cr_assert_eq(fs_make_directories(fs, dir), 0);
+    cr_assert_eq(fs_replace_file(fs, files_segment(dir, 0, ".log").text, "", 0), 0);
+    cr_assert_eq(fs_replace_file(fs, files_segment(dir, end, ".log").text, "", 0), 0);
+    cr_assert_eq(files_store_epochs(fs, dir, &(struct epochs){.count = 1, .items = &epoch}), 0);
+}
+
+Test(directories, a_duplicate_is_older_if_compaction_has_removed_its_epochs_from_the_other)
+{
+    open_cluster(1, 1);
+    struct fs *fs = sim_node_fs(broker(1)->node);
+    write_log(fs, "/old", (struct epoch_start){0, 0}, 33);
+    write_log(fs, "/compacted", (struct epoch_start){2, 33}, 220);
+    write_log(fs, "/unrelated", (struct epoch_start){2, 32}, 220);
+    cr_assert_str_eq(duplicates_choose(fs, "/old", "/compacted"), "/compacted");
+    cr_assert_str_eq(duplicates_choose(fs, "/old", "/unrelated"), "/old"); /* No choice. */
+    cluster_rig_close(&rig);
 }
 
 Test(directories, a_deleted_one_is_not_elected)
