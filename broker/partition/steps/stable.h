@@ -4,11 +4,17 @@
 #define BROKER_PARTITION_STEPS_STABLE_H
 
 #include "broker/partition/state/types.h"
+#include "broker/partition/steps/tier.h"
 
 /* Returns the offset up to which read_committed consumers read (journal_last_stable()). */
 static inline int64_t partition_last_stable(const struct partition *p)
 {
-    return journal_last_stable(p->journal);
+    int64_t stable = journal_last_stable(p->journal);
+    if (!partition_is_tiered(p)) return stable;
+
+    /* The local log may begin below the log start offset. */
+    int64_t start = p->tier.committed->start;
+    return stable < start && start <= p->replica.high_watermark ? start : stable;
 }
 
 /* Updates the producers and the transactions. Must follow each journal_append(). */
