@@ -392,7 +392,7 @@ int verb_partitions(int argc, char **argv)
                  "recover: fail if the state has changed since this plan was shown",
                  .of = "recover", .harmless = "moves"),
         OPT_TEXT("copy", 0, &o.copy, "COPY",
-                 "recover: use this set-aside copy, as the plan names it", .of = "recover"),
+                 "recover: use this set-aside copy of the plan, or none", .of = "recover"),
         OPT_FLAG("json", 0, &o.json, "moves, plan, recover: print JSON", .of = "moves plan recover",
                  .harmless = EVERY),
     };

@@ -504,7 +504,7 @@ int recover(const struct recover_options *o, struct wire *w, const struct view *
         status = fail("no broker answers: %s", wire_error_text(rc));
     } else if (o->copy != NULL && !is_one) {
         status = usage_error("partitions recover: --copy needs exactly one partition");
-    } else if (o->copy != NULL && !has_copy) {
+    } else if (o->copy != NULL && !has_copy && strcmp(o->copy, "none") != 0) {
         status = fail("there is no copy %s; run the command without --copy to list them", o->copy);
     } else if (json_array_size(found) == 0) {
         if (!o->json) puts("every partition has a leader: there is nothing to recover");

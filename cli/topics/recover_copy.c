@@ -216,5 +216,8 @@ int recover_copy_use(struct wire *w, const json_t *row, uint32_t timeout_ms)
     if (p->error_code == KAFKA_NONE) return await_leader(w, row, copy, timeout_ms);
     if (p->error_message.data == NULL)
         return fail("%s-%d: %s", name, number, kafka_error_name(p->error_code));
+    if (p->error_code == KAFKA_INVALID_REQUEST && number_in(row, "leader") < 0)
+        return fail("%s-%d: %.*s. To elect a replica without the copy, add --copy none", name,
+                    number, SLICE_TEXT(p->error_message));
     return fail("%s-%d: %.*s", name, number, SLICE_TEXT(p->error_message));
 }
