@@ -87,7 +87,7 @@
     X(share_acks_unstored, SHARE_FAILOVERS, \
       3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      42, "the share coordinator stores the writes of a deposed leader") \
+      20, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
       2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
@@ -99,7 +99,7 @@
     X(share_reads_aborted, SHARE_TRANSACTIONS, \
       1, "a share group with read_committed gets aborted records") \
     X(share_archives_early, SHARE_FAILOVERS, \
-      8, "a record is archived before its dead letter is committed") \
+      4, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
       3, "a new leader sends dead letters with a new producer ID") \
     X(removal_ignores_election, MISTAKES, \
@@ -107,15 +107,15 @@
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
-      2, "restored controllers are trusted if they have a broker's index and term") \
+      7, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
       10, "a broker serves with metadata that lack the leader epochs of its logs") \
     X(copy_dials_original, CLUSTER_COPY, \
       1, "the controllers of a copy of a cluster connect to those of the original") \
     X(admits_lost_decisions, OLD_CONTROLLERS, \
-      2, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
+      5, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
     X(follows_older_leader, OLD_CONTROLLERS, \
-      88, "a controller follows a leader that lacks its committed decisions") \
+      58, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
       9, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_unreported, MISTAKES, \
@@ -129,13 +129,13 @@
     X(tier_trusts_manifest, LOST_OBJECTS, \
       3, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      14, "a response goes on past an aborted transaction whose marker is lost") \
+      34, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
-      11, "a sweep deletes the object of a failed upload after an unclean election") \
+      18, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
-      5, "the replicas of a drained broker are rebuilt") \
+      7, "the replicas of a drained broker are rebuilt") \
     X(balancer_ignores_outage, BALANCER, \
       5, "moves begin while a third of the brokers are away") \
     X(balancer_ignores_restart, BALANCER, \
@@ -177,7 +177,7 @@
     X(ring_forgets, DEFAULT, \
       2, "follower fetches are omitted from the event ring") \
     X(join_below_epoch, DEFAULT, \
-      3, "a follower joins the ISR below the start offset of the leader epoch") \
+      17, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
       170, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
@@ -217,7 +217,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      9, "a same-name directory is used without checking its topic id") \
+      6, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       3, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -273,7 +273,7 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      6, "a late copy of a marker of version 1 is appended") \
+      2, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       2, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
@@ -303,7 +303,7 @@
     X(session_outlives_user, SECURITY, \
       1, "the session of a deleted user is still served") \
     X(keys_from_error_page, SECURITY, \
-      1, "signing keys are taken from an HTTP response with any status") \
+      2, "signing keys are taken from an HTTP response with any status") \
     X(tier_deletes_before_commit, TIERED, \
       1, "local retention deletes segments that are not in the bucket") \
     X(tier_leaks_orphans, TIERED_FAILOVERS, \
