@@ -29,10 +29,7 @@
 #define CONTROLLER_DECIDE_QUORUM_RECOVERY_H
 
 #include "controller/decide/decision.h"
-
-/* Exceeds the number of elections that one partition can have had in the lost part of the log, and
- * allows thousands of recoveries. */
-#define RECOVERY_LEADER_EPOCH_GAP (1 << 16)
+#include "proto/meta/meta_recovery.h"
 
 /* Adds the records for partitions that have not changed since the decision `since`, as many as fit
  * into one decision. True: the records are complete. False: call it again for the rest. */

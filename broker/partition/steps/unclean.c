@@ -5,6 +5,7 @@
 #include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/meta/meta_mirror.h"
+#include "proto/meta/meta_recovery.h"
 
 /* Returns whether the log ends in the last epoch that had a leader. It is then a prefix of that
  * leader's log. */
@@ -40,6 +41,15 @@ static int64_t complete_below(const struct partition *p, const struct meta_parti
     return offset;
 }
 
+/* A log from before a recovery of the quorum may be of another history than the metadata. Its epoch
+ * then says nothing about their unclean elections. */
+static bool is_before_recovery(const struct partition *p, const struct meta_partition *state,
+                               int32_t epoch)
+{
+    return state->unclean_epoch != 0 && meta_last_recovery(p->host->image) != NULL &&
+           epoch < state->leader_epoch - RECOVERY_LEADER_EPOCH_GAP / 2;
+}
+
 void unclean_on_assign(struct partition *p, const struct meta_partition *state)
 {
     CHECK(p->state == PARTITION_READY);
@@ -54,7 +64,7 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
     bool is_current = epoch >= state->unclean_epoch || state->unclean_epoch == 0;
     bool leads_alone = state->leader == p->host->options->id && state->isr.count == 1;
     if (is_current || !leads_alone) {
-        p->steps.has_all_elections = is_current;
+        p->steps.has_all_elections = is_current && !is_before_recovery(p, state, epoch);
         return;
     }
     /* The epochs in a mirrored log are the source's, which are always lower. */
