@@ -67,7 +67,8 @@ struct call {
     uint32_t successor; /* The active controller after the reply; RAFT_NOBODY: no change. */
     /* The reply says that every broker enforces the result, even if the request changes nothing. */
     bool is_strict;
-    bool is_report; /* The reply is also needed while nothing can be committed. */
+    bool is_report;      /* The reply is also needed while nothing can be committed. */
+    bool awaits_brokers; /* The command reads the result from a broker, also after a retry. */
     struct mutation_quota mutations;
 };
 
@@ -218,6 +219,7 @@ static int restore_backup(struct call *call)
         return -ERR_LIMIT;
     call->timeout_ms = request->timeout_ms;
     call->is_strict = request->credentials.count > 0;
+    call->awaits_brokers = true;
     return decide_restore_backup(decision_image(call->c), &context, request, ids, &call->d,
                                  call->response);
 }
@@ -232,6 +234,7 @@ static int alter_mirror(struct call *call)
         levels_of_nodes(call->c, &call->d, &context.nodes) != 0)
         return -ERR_LIMIT;
     call->timeout_ms = request->timeout_ms;
+    call->awaits_brokers = true;
     decide_alter_mirror(decision_image(call->c), &context, request, &call->d, call->response);
     return 0;
 }
@@ -788,10 +791,12 @@ void admin_on_request(struct controller *c, struct controller_conn *conn, const 
         wait_for_handovers(c, conn, index, wait_ms(&call), &reply);
     else if (index != 0)
         wait_for_all_brokers(c, conn, index, wait_ms(&call), &reply);
-    else if (reply.admin_reply.error == KAFKA_NONE && awaits_earlier(&call))
+    else if (reply.admin_reply.error != KAFKA_NONE || !awaits_earlier(&call))
+        send_reply(c, conn->id, rpc_encode(&reply));
+    else if (call.awaits_brokers)
         wait_for_all_brokers(c, conn, c->tentative.index, wait_ms(&call), &reply);
     else
-        send_reply(c, conn->id, rpc_encode(&reply));
+        wait_for_commit(c, conn, c->tentative.index, &reply);
     if (call.successor != RAFT_NOBODY) quorum_hand_over(c, call.successor);
     decision_close(&call.d);
     writer_close(&call.denials);

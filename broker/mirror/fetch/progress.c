@@ -124,7 +124,7 @@ static const char *fault_of(const struct mirror_fetch *f)
     if (f->proposal == FETCH_PROPOSAL_HELD)
         return partition_has_tail_in_bucket(f->partition)
                    ? "the rewind waits until the diverged records are removed from the bucket"
-                   : "the rewind waits until enough replicas are in sync";
+                   : "the rewind waits until enough replicas have caught up";
     if (!fetch_is_active(f)) return f->proposal == FETCH_PROPOSAL_STOP ? f->fault : NULL;
     if (f->fetcher != NULL && f->fetcher->fault != NULL) return f->fetcher->fault;
 
