@@ -413,7 +413,9 @@ Test(journal_compaction, each_key_keeps_its_latest_value_across_crashes)
 {
     struct rig r;
     uint64_t passes = 0, power_failures = 0;
-    for (uint64_t seed = 1; seed <= 30; seed += SEED_STEP) {
+    /* A few seeds may compact too seldom, so further ones follow then. */
+    for (uint64_t seed = 1; seed <= 30 || (seed <= 60 && passes <= 200 / SEED_STEP);
+         seed += SEED_STEP) {
         cr_assert(live(seed, 12, &r), "seed %" PRIu64 ": %s", seed, r.broken);
         passes += r.passes;
         power_failures += r.power_failures;
