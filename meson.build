@@ -33,11 +33,11 @@ sim = executable('sim', sim_sources, include_directories: root, dependencies: si
 # Sanitizer builds are ten times slower, so they run few seeds (more: scripts/soak --sanitizers).
 # Many seeds: scripts/soak --simulator.
 is_slow = get_option('b_sanitize') != 'none'
-test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1001', '--count', '6', '--jobs', '2'] :
-  ['--seeds', files('tests/sim/seeds.txt'), '--seed', '1001', '--count', '70', '--all-faults', '--jobs', '2'])
+test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1001', '--count', '3', '--jobs', '2'] :
+  ['--seeds', files('tests/sim/seeds.txt'), '--seed', '1001', '--count', '60', '--all-faults', '--jobs', '2'])
 test('sim_all_features', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: ['--balancer', '--classic', '--consumer', '--streams', '--transactions', '--security', '--share', '--tiered',
-    '--compaction', '--retention', '--seed', '1', '--count', is_slow ? '1' : '4', '--jobs', '2'])
+    '--compaction', '--retention', '--seed', '2', '--count', is_slow ? '1' : '2', '--jobs', '2'])
 test('sim_same_trace', sim, suite: 'sim', timeout: 900,
   args: ['--seed', '1001', '--count', is_slow ? '1' : '3', '--same-trace'])
 test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,

@@ -65,7 +65,7 @@
     X(mirror_reports_truncation, MIRROR, \
       5, "a consumer that is ahead of the mirror is reset") \
     X(mirror_offsets_ahead, MIRROR, \
-      1, "a copied group offset is past the high watermark") \
+      4, "a copied group offset is past the high watermark") \
     X(mirror_rewinds_groups, MIRROR, \
       1, "a mirror lowers an offset that a client has committed here") \
     X(mirror_skips_group_settings, MIRROR, \
@@ -273,7 +273,7 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      2, "a late copy of a marker of version 1 is appended") \
+      6, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       2, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \

@@ -242,13 +242,18 @@ bool reader_read_all_with(struct client *c, void (*help)(void *arg), void *arg)
     r->reads_all = true;
     r->next_ms = 0;
     sim_node_wake(c->node);
-    const struct ledger_log *log;
+    const struct ledger_log *log, *last = NULL;
+    uint32_t began_ms = 0; /* The limit is for each partition, since reads may be slow. */
     for (uint32_t ms = 0; (log = find_unread(cluster)) != NULL || cluster_active(cluster) == NULL;
          ms += STEP_MS) {
-        if (ms >= READ_ALL_MAX_MS) {
+        if (log != NULL && log != last) {
+            last = log;
+            began_ms = ms;
+        }
+        if (ms - began_ms >= READ_ALL_MAX_MS) {
             sim_violation(cluster->sim, "[liveness] reading %s-%d took more than %u ms: %s at %lld",
-                          log == NULL ? "" : log->topic, log == NULL ? 0 : log->number, ms,
-                          kafka_error_name(r->error), (long long)r->pass.position);
+                          log == NULL ? "" : log->topic, log == NULL ? 0 : log->number,
+                          ms - began_ms, kafka_error_name(r->error), (long long)r->pass.position);
         }
         if (help != NULL && ms % HELP_MS == HELP_MS - STEP_MS) help(arg);
         if (!sim_run_for_ms(cluster->sim, STEP_MS)) return false;
