@@ -200,24 +200,24 @@ static void search_disks(struct search *s, const char *prefix)
 }
 
 /* Damage that only requests see is repaired later, so such an object is a copy. */
-static void search_buckets(struct search *s)
+static void search_buckets(struct search *s, uint64_t before_us)
 {
     for (uint32_t i = 0; i < s->ledger->cluster_count; i++) {
         const struct sim_bucket *b = &s->ledger->clusters[i].cluster->s3.bucket;
         for (uint32_t k = 0; k < b->count && s->open_count > 0; k++) {
             const struct sim_object *o = b->objects[k];
-            if (o->bytes != NULL && o != s->object)
+            if (o->bytes != NULL && o != s->object && o->written_us < before_us)
                 search_bytes(s, buf_slice(o->bytes), NULL, NULL);
         }
     }
 }
 
-uint16_t copies_in_bucket(struct ledger_entry *e)
+uint16_t copies_in_bucket(struct ledger_entry *e, uint64_t before_us)
 {
     struct wanted w = {.entry = e, .anywhere = e->batch.records};
     struct search s = {.ledger = e->log->ledger, .count = 1, .wanted = &w, .open_count = 1};
     s.low = s.high = e->base_offset;
-    search_buckets(&s);
+    search_buckets(&s, before_us);
     return e->batch.records & (uint16_t)~w.anywhere;
 }
 
@@ -396,7 +396,7 @@ static void judge(struct search *s, const char *what)
         for (uint32_t i = 0; i < s->count; i++) s->wanted[i].durable = 0;
     }
     search_disks(s, prefix);
-    search_buckets(s);
+    search_buckets(s, UINT64_MAX);
     search_disks(s, NULL);
     if (s->open_count > 0) report(s, what);
     free(s->wanted);

@@ -111,7 +111,8 @@ struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batc
                                  .committed_us = sim_now_us(log->ledger->sim),
                                  .leader_epoch = leader_epoch,
                                  .batch_epoch = header->partition_leader_epoch,
-                                 .marker_offset = -1};
+                                 .marker_offset = -1,
+                                 .reuses_offset = header->base_offset < log->seen_end};
     entry.outcome = batch_is_transactional(header) ? LEDGER_OPEN : LEDGER_COMMITTED;
     return append(log, entry, batch_size(header));
 }

@@ -35,6 +35,7 @@ struct ledger_entry {
     int32_t batch_epoch;         /* In its header; -1: not seen yet. */
     enum ledger_outcome outcome; /* By the first marker. Without a transaction: committed. */
     int64_t marker_offset;       /* Of that marker; -1: none. */
+    bool reuses_offset;          /* Its log has had, and lost, another batch there. */
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
     uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
     bool has_flipped;            /* ledger_before_flip() */
@@ -164,7 +165,8 @@ bool asked_untier(const struct ledger_log *log);
 
 /* copies.c. Returns the hooks for everything but log lines. */
 struct sim_watcher copies_watcher(struct ledger *l);
-uint16_t copies_in_bucket(struct ledger_entry *e);
+/* Returns the records that are in objects from before this time. */
+uint16_t copies_in_bucket(struct ledger_entry *e, uint64_t before_us);
 
 /* restores.c. For a new log, which then has the entries of its source, all given up. */
 void restores_find_source(struct ledger_log *log);

@@ -37,23 +37,27 @@ void restores_find_source(struct ledger_log *log)
     log->restored_count = log->count;
 }
 
-/* After a restore from files, the source has had two histories, and the bucket has one of them. */
-static uint16_t expected_of(struct ledger_entry *e)
+/* After a restore from files, or the loss of its log, the source has had two histories. The bucket
+ * had one of them when the command began. The restore lets the source upload the other one. */
+static uint16_t expected_of(struct ledger_entry *e, bool is_called_complete, uint64_t began_us)
 {
     uint16_t records = reports_omit(e, asked_to_keep(e, e->batch.records));
-    if (records == 0 || e->committed_us < e->log->forked_us || e->log->forked_us == 0)
-        return records;
-    return records & copies_in_bucket(e);
+    bool is_after_fork = e->log->forked_us != 0 && e->committed_us >= e->log->forked_us;
+    if (records != 0 && (is_after_fork || (e->reuses_offset && !is_called_complete)))
+        records &= copies_in_bucket(e, began_us);
+    return records;
 }
 
-void ledger_restored(struct ledger_log *log, int64_t end, int64_t complete_until_ms, bool replaces)
+void ledger_restored(struct ledger_log *log, uint64_t began_us, int64_t end,
+                     int64_t complete_until_ms, bool replaces)
 {
     struct ledger_log *source = (struct ledger_log *)(uintptr_t)log->parent;
     for (uint32_t i = 0; i < log->restored_count; i++) {
         struct ledger_entry *e = log->entries[i];
         int64_t committed_ms = SIM_WALL_START_MS + (int64_t)(e->committed_us / 1000);
-        if (e->base_offset < end || committed_ms < complete_until_ms)
-            e->excused = (uint16_t)~expected_of(source->entries[i]);
+        bool is_called_complete = committed_ms < complete_until_ms;
+        if (e->base_offset < end || is_called_complete)
+            e->excused = (uint16_t)~expected_of(source->entries[i], is_called_complete, began_us);
     }
     if (end > log->tier_end_max) log->tier_end_max = end;
     if (log->is_restored) source->is_replaced |= replaces;

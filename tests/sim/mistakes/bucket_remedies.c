@@ -75,7 +75,8 @@ static int64_t complete_until_ms(const struct cluster *c, const json_t *row)
     return json_integer_value(json_object_get(row, "missing_after_ms")) - slack_ms;
 }
 
-static void read_topic(struct run *to, enum restore_kind kind, const json_t *topic)
+static void read_topic(struct run *to, enum restore_kind kind, uint64_t began_us,
+                       const json_t *topic)
 {
     struct cluster *c = &to->cluster;
     const char *name = text_of(topic, "topic"), *state = text_of(topic, "state");
@@ -92,7 +93,7 @@ static void read_topic(struct run *to, enum restore_kind kind, const json_t *top
         struct ledger_log *log = ledger_log(c, t->id, name, (int32_t)i);
         int64_t end = json_integer_value(json_object_get(row, "end_offset"));
         int64_t until_ms = kind == RESTORE_SAVES ? 0 : complete_until_ms(c, row);
-        ledger_restored(log, end, until_ms, kind == RESTORE_REPLACES);
+        ledger_restored(log, began_us, end, until_ms, kind == RESTORE_REPLACES);
         if (kind == RESTORE_SAVES) ledger_saved_other_history(log, end);
     }
 }
@@ -100,11 +101,12 @@ static void read_topic(struct run *to, enum restore_kind kind, const json_t *top
 static int restore_once(struct run *to, enum restore_kind kind, const char *arguments,
                         const char *option, bool *asks_to_accept, char error[256])
 {
+    uint64_t began_us = sim_now_us(to->cluster.sim);
     struct command_result r = command_run(&to->cluster, "restore %s --json%s", arguments, option);
     const json_t *report = command_json(r), *topics = json_object_get(report, "topics");
     const json_t *warnings = json_object_get(report, "warnings");
     for (size_t i = 0; i < json_array_size(topics); i++)
-        read_topic(to, kind, json_array_get(topics, i));
+        read_topic(to, kind, began_us, json_array_get(topics, i));
     for (size_t i = 0; i < json_array_size(warnings); i++)
         read_warning(&to->cluster, json_string_value(json_array_get(warnings, i)));
 
