@@ -131,7 +131,7 @@ static void run_unmark(struct fs *fs, struct job *job)
     if (job->rc == -ERR_ABSENT) job->rc = 0;
 }
 
-/* Then marks the copy as the replacement and gives it the replica's name. */
+/* Then marks the copy as the replacement and renames it. After -ERR_FULL, it has its old name. */
 static void run_swap(struct fs *fs, struct job *job)
 {
     struct move_job *x = (struct move_job *)(void *)job;
@@ -140,8 +140,8 @@ static void run_swap(struct fs *fs, struct job *job)
     int rc = fs_replace_file(fs, mark, "", 0);
     if (rc == 0) rc = fs->ops->rename(fs, x->from, x->to);
     (void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(x->to, '/') - x->to), x->to);
-    if (rc == 0) rc = fs->ops->sync_dir(fs, parent);
-    job->rc = rc;
+    job->rc = rc == 0 ? fs->ops->sync_dir(fs, parent) : rc;
+    if (rc == 0 && job->rc == -ERR_FULL) job->rc = -ERR_IO;
 }
 
 /* ---- Free space ---- */
@@ -801,10 +801,12 @@ static void on_move_job(struct partition *p, struct move_job *x)
     CHECK(m != NULL && m->job == x);
     m->job = NULL;
     bool is_swap = x->job.run == run_swap;
-    bool is_replica = is_swap && x->job.rc == 0 && p->state == PARTITION_READY;
-    if (m->is_cancelled && !is_replica) {
+    if (m->is_cancelled) {
+        /* Also after the rename: appends have resumed, and the copy lacks them. */
         if (is_swap && x->job.rc == 0) journal_set_directory(m->journal, x->to, &m->producers);
         abort_move(p, !m->is_ending);
+    } else if (is_swap && x->job.rc == -ERR_FULL) {
+        mover_cancel(p, "the destination is full");
     } else if (is_swap) {
         on_swapped(p, x);
     } else if (x->job.run == run_unmark) {
@@ -830,10 +832,10 @@ static void on_copy_job(struct partition *p, struct job *job)
         char why[DIR_WHY_SIZE];
         (void)snprintf(why, sizeof why, "%s-%d: %s", p->topic, p->key.partition,
                        journal_error(m->journal));
-        bool was_open = m->phase != MOVE_OPENING;
+        bool is_broken = m->phase != MOVE_OPENING && journal_fail_rc(m->journal) != -ERR_FULL;
         uint32_t dir = m->dir;
         mover_cancel(p, why);
-        if (was_open) host_fail_dir(p->host, dir, why);
+        if (is_broken) host_fail_dir(p->host, dir, why);
         return;
     }
     if ((events & JOURNAL_EVENT_FULL) != 0) {

@@ -15,7 +15,10 @@
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/alter_log_dirs.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
+#include "proto/msg/data/delete_records.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/world/sim_files.h"
+#include "tests/sim/world/sim_internal.h"
 
 #define SHARDS 4
 #define RATE 100000
@@ -83,15 +86,20 @@ static void reassign(struct cluster_rig *r, uint32_t count, struct array ids)
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
 }
 
-static void move_as_user(struct cluster_rig *r, int32_t partition)
+static int16_t ask_for_dir(struct cluster_rig *r, int32_t partition, uint32_t number)
 {
-    const char *path =
-        cluster_rig_partition(r, partition)->dir == 0 ? CLUSTER_LOG_DIR_2 : CLUSTER_LOG_DIR;
+    const char *path = number == 0 ? CLUSTER_LOG_DIR : CLUSTER_LOG_DIR_2;
     struct alter_log_dirs_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC), {&partition, 1}};
     struct alter_log_dirs_request_dir dir = {slice_of_text(path), {&topic, 1}};
     cluster_rig_send(r, KAFKA_API_ALTER_REPLICA_LOG_DIRS,
                      &(struct alter_log_dirs_request){{&dir, 1}});
-    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    return cluster_rig_await(r);
+}
+
+static void move_as_user(struct cluster_rig *r, int32_t partition)
+{
+    uint32_t other = 1 - cluster_rig_partition(r, partition)->dir;
+    cr_assert_eq(ask_for_dir(r, partition, other), KAFKA_NONE);
 }
 
 /* The directories of a simulated host share one disk, so the balancer has no reason to send this.
@@ -318,6 +326,108 @@ Test(cluster_moves, a_move_between_directories_ends_under_steady_writes)
     cr_expect_eq(cluster_rig_partition(&r, 0)->dir, to);
     cr_expect_eq(cluster_rig_await(&r), KAFKA_NONE);
     cluster_rig_close(&r);
+}
+
+/* ---- The end of a move between directories ---- */
+
+static const struct fs_ops *disk_ops;
+static const char *refused_name;
+static uint32_t refused_count;
+
+static struct fs_ops *replace_ops(struct cluster_rig *r)
+{
+    static struct fs_ops ops;
+    struct fs *fs = &r->cluster.brokers[0].node->fs.fs;
+    disk_ops = fs->ops;
+    ops = *disk_ops;
+    fs->ops = &ops;
+    return &ops;
+}
+
+static int rename_on_full_disk(struct fs *fs, const char *from, const char *to)
+{
+    if (strstr(from, "-future") == NULL || strcmp(strrchr(to, '/') + 1, refused_name) != 0)
+        return disk_ops->rename(fs, from, to);
+    refused_count++;
+    return -ERR_FULL;
+}
+
+static int create_on_full_disk(struct fs *fs, const char *path, unsigned mode, struct file **out)
+{
+    if (strstr(path, "-future") == NULL || strcmp(strrchr(path, '/') + 1, refused_name) != 0)
+        return disk_ops->open(fs, path, mode, out);
+    refused_count++;
+    return -ERR_FULL;
+}
+
+Test(cluster_moves, a_full_destination_cancels_the_move_and_stays_online)
+{
+    /* The mark, the name of the replica, and the first segment after a reset. */
+    const char *names[] = {DIR_MOVED_FILE, CLUSTER_RIG_TOPIC "-0", "00000000000000000005.log"};
+    for (uint32_t i = 0; i < 3; i++) {
+        struct cluster_rig r;
+        open_filled(&r, 1, 2, &(struct shape){1, 10, 100});
+        struct delete_records_request_partition part = {0, 5};
+        struct delete_records_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC), {&part, 1}};
+        cluster_rig_send(&r, KAFKA_API_DELETE_RECORDS,
+                         &(struct delete_records_request){{&topic, 1}, 60000});
+        cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+        struct partition *p = cluster_rig_partition(&r, 0);
+        uint32_t from = p->dir;
+        struct fs_ops *ops = replace_ops(&r);
+        if (i < 2) ops->rename = rename_on_full_disk;
+        if (i == 2) ops->open = create_on_full_disk;
+        refused_name = names[i];
+        refused_count = 0;
+        move_as_user(&r, 0);
+        cluster_rig_run_ms(&r, 1000);
+        cr_expect_eq(refused_count, 1, "%s", names[i]);
+        cr_expect(p->dir == from && mover_is_idle(p), "%s", names[i]);
+        cr_assert_not(p->host->dirs[1 - from].is_offline, "%s", names[i]);
+
+        cluster_rig_write(&r, 0);
+        *ops = *disk_ops;
+        move_as_user(&r, 0);
+        cluster_rig_run_ms(&r, 1000);
+        cr_expect(p->dir != from && journal_written(p->journal) == 11, "%s", names[i]);
+        cluster_rig_close(&r);
+    }
+}
+
+static int rename_slowly(struct fs *fs, const char *from, const char *to)
+{
+    if (strcmp(strrchr(to, '/') + 1, CLUSTER_RIG_TOPIC "-0") == 0)
+        ((struct sim_fs *)fs)->cost_us += 1000000;
+    return disk_ops->rename(fs, from, to);
+}
+
+Test(cluster_moves, a_move_that_is_cancelled_during_the_swap_loses_no_record)
+{
+    for (int crashes = 0; crashes < 2; crashes++) {
+        struct cluster_rig r;
+        open_filled(&r, 1, 2, &(struct shape){1, 10, 100});
+        struct partition *p = cluster_rig_partition(&r, 0);
+        uint32_t from = p->dir;
+        replace_ops(&r)->rename = rename_slowly;
+        move_as_user(&r, 0);
+        cluster_rig_run_ms(&r, 300);
+        cr_assert(mover_waits_for_disk(p, 1 - from));
+        cr_assert_eq(ask_for_dir(&r, 0, from), KAFKA_NONE);
+        cluster_rig_write(&r, 0);
+        cr_assert_not(mover_is_idle(p));
+        if (crashes) {
+            sim_node_kill(r.cluster.brokers[0].node);
+            cluster_start_all(&r.cluster);
+        }
+        cluster_rig_run_ms(&r, 5000);
+        p = cluster_rig_partition(&r, 0);
+        cr_expect_eq(journal_written(p->journal), 11);
+        cr_expect(p->dir == from && mover_is_idle(p));
+        const char *copy = from == 0 ? CLUSTER_LOG_DIR_2 "/" CLUSTER_RIG_TOPIC "-0"
+                                     : CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
+        cr_expect_not(sim_files_exist(r.cluster.brokers[0].node, copy));
+        cluster_rig_close(&r);
+    }
 }
 
 /* ---- The balancer's throttle ---- */
