@@ -21,6 +21,7 @@
 #define PAUSE_MAX_MS 5000u /* Before a mistake, before its end, and before its remedy. */
 #define PATIENCE_MS 4000u  /* From the start of the last remedy until the faults end. */
 #define REMEDY_MAX_MS 180000u
+#define STUCK_MS 60000u /* A remedy that takes longer may depend on the advice of `doctor`. */
 #define FAULTS_SLOWER 3
 #define DAY_MS 86400000
 #define REASONS_MAX 16
@@ -459,6 +460,7 @@ static bool await_service(struct mistakes *m, bool needs_records)
 {
     struct reason reasons[REASONS_MAX] = {0};
     uint64_t end_us = sim_now_us(m->sim) + REMEDY_MAX_MS * 1000ull;
+    uint64_t stuck_us = sim_now_us(m->sim) + STUCK_MS * 1000ull;
     while (sim_violated(m->sim) == NULL) {
         uint64_t begin_us = sim_now_us(m->sim);
         bool was_verified = m->standby.is_verified;
@@ -467,7 +469,8 @@ static bool await_service(struct mistakes *m, bool needs_records)
         if (m->standby.is_verified && !was_verified) end_us += sim_now_us(m->sim) - begin_us;
         bool is_remedied = left == NULL;
         if (is_remedied) left = find_unhealthy(m, needs_records);
-        const char *advised = is_remedied ? ask_doctors(m, left == NULL) : NULL;
+        bool asks = is_remedied || (sim_now_us(m->sim) >= stuck_us && sim_violated(m->sim) == NULL);
+        const char *advised = asks ? ask_doctors(m, left == NULL) : NULL;
         if (left == NULL) left = advised;
         if (left == NULL) break;
         const struct reason *longest = add_reason(reasons, left, sim_now_us(m->sim) - begin_us);
