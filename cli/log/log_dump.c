@@ -214,7 +214,6 @@ static int next_batch(struct scan *s)
     return rc;
 }
 
-/* Returns the end offset; -1: unknown. */
 /* Returns the size of the batches in a file of `size` bytes. */
 static uint64_t batches_size(const char *path, uint64_t size)
 {
@@ -224,7 +223,9 @@ static uint64_t batches_size(const char *path, uint64_t size)
     return rest != NULL && strcmp(rest, KEPT_OBJECT_EXTENSION) == 0 && named < size ? named : size;
 }
 
-static int64_t dump_log(struct log_dump *d, const char *path, int64_t base)
+/* Returns the end offset; -1: unknown. Truncated records are not in the log, and say nothing about
+ * it. */
+static int64_t dump_log(struct log_dump *d, const char *path, int64_t base, bool is_in_log)
 {
     struct scan s;
     int rc = begin_scan(&s, path, base);
@@ -238,14 +239,15 @@ static int64_t dump_log(struct log_dump *d, const char *path, int64_t base)
     int64_t end = base, before = base;
     struct epoch_watch watch = {.known = &d->epochs, .last_matched = true};
     while ((rc = next_batch(&s)) == 1) {
-        if (epoch_watch_next(&watch, s.header.partition_leader_epoch, s.offset_min - 1))
+        if (is_in_log &&
+            epoch_watch_next(&watch, s.header.partition_leader_epoch, s.offset_min - 1))
             print_error(d, path,
                         "byte %" PRIu64 ", offset %" PRId64
                         ": the leader epoch does not match the checkpoint (" CHECKPOINT_NAME ")",
                         before_at, before);
         before_at = s.batch_at;
         before = s.header.base_offset;
-        d->is_compacted = d->is_compacted || shows_compaction(&s.header, end);
+        if (is_in_log && shows_compaction(&s.header, end)) d->is_compacted = true;
         end = s.offset_min;
         batches++;
         records += (uint64_t)s.header.record_count;
@@ -268,7 +270,7 @@ static int64_t dump_log(struct log_dump *d, const char *path, int64_t base)
         printf("%s: %" PRIu64 " batches, %" PRIu64 " records, offsets %" PRId64 " to %" PRId64
                ", %" PRIu64 " bytes\n",
                path, batches, records, base, s.offset_min, s.end);
-    if (s.offset_min > d->log_end) d->log_end = s.offset_min;
+    if (is_in_log && s.offset_min > d->log_end) d->log_end = s.offset_min;
     end_scan(&s);
     return rc < 0 ? -1 : end;
 }
@@ -528,9 +530,9 @@ static bool dump_file(struct log_dump *d, const char *directory, const char *nam
     } else if (strcmp(name, CHECKPOINT_NAME) == 0) {
         dump_epochs(d, path, directory);
     } else if (files_parse_as(name, ".log", &base)) {
-        note_log(d, base, dump_log(d, path, base));
+        note_log(d, base, dump_log(d, path, base, true));
     } else if (is_kept(name, &base)) {
-        (void)dump_log(d, path, base);
+        (void)dump_log(d, path, base, false);
     } else {
         size_t i = 0;
         while (i < count && !(files_parse_as(name, others[i], &base))) i++;

@@ -56,12 +56,28 @@ bool loss_allows_directory(const struct partition *p)
     return p->loss.awaits_report && !loss_needs_directory(p);
 }
 
+/* A mirror's rewind cuts the log before it updates the checkpoint. The source has what follows the
+ * remaining records. But if diverged records may have replaced some of those in a compaction, the
+ * rewind must still find a tail to cut, or it would not copy the log again. */
+static bool may_be_rewound(const struct partition *p, int64_t end)
+{
+    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    int64_t cut = meta_mirror_rewind_offset(topic, p->key.partition);
+    if (cut < 0) return false;
+
+    bool may_be_compacted = p->config.is_compacted || p->checkpoint.stored.cleaned > cut;
+    return !may_be_compacted || end > cut || end == journal_start(p->journal);
+}
+
 bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
 {
     const struct meta_partition *state = state_of(p);
     int64_t end = journal_assigned(p->journal);
     p->loss.is_reported = false;
     p->loss.is_detected = state != NULL && end < p->loss.expected_end;
+    /* Without another replica, it would stay offline. */
+    if (p->loss.is_detected && state->replicas.count == 1 && may_be_rewound(p, end))
+        p->loss.is_detected = false;
     if (!p->loss.is_detected) {
         /* It reports that it had more records, so that an election waits for all replicas. */
         p->loss.is_detected = state != NULL && p->loss.was_missing &&

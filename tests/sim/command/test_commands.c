@@ -516,6 +516,40 @@ Test(commands, with_a_backup_from_before_a_rewind_the_loss_begins_at_the_rewind)
     close_all();
 }
 
+static void kill_before_checkpoint(void *arg)
+{
+    const struct partition *p = arg;
+    if (p->checkpoint.is_stale) {
+        sim_node_kill(broker(1)->node);
+        return;
+    }
+    sim_at(rig.cluster.sim, sim_now_us(rig.cluster.sim) + 20, kill_before_checkpoint, arg);
+}
+
+Test(commands, the_only_replica_continues_after_a_crash_in_a_rewind)
+{
+    open_mirror();
+    RUN_OTHER("mirror promote m");
+    write_records(3);
+    WAIT(cluster_rig_partition(&rig, 0)->checkpoint.stored.watermark == 8);
+    cluster_rig_run_ms(&rig, 200);
+    kill_before_checkpoint(cluster_rig_partition(&rig, 0));
+    (void)command_run(&rig.cluster, "mirror create back --from b.broker-1:9092 --set "
+                                    "mirror.replication.factor=1 --reverse --yes --timeout 4");
+    WAIT(meta_broker_find(image_of(&rig.cluster), 1)->fenced);
+    /* The saved records reach the offset of the checkpoint, but the log does not. */
+    EXPECT(1, command_run_on(broker(1), "log dump --summary " REPLICA_DIR));
+    SAYS("offsets 5 to 8");
+    SAYS("the log ends at offset 5, but it had records up to offset 7");
+
+    start_broker(1);
+    WAIT(end_of(&rig.cluster, "data") == 5);
+    RUN("mirror resume back --wait");
+    RUN("mirror verify back");
+    SAYS("the same 5 records");
+    close_all();
+}
+
 Test(commands, a_mirror_fails_over_and_is_rewound)
 {
     open_mirror();

@@ -74,8 +74,13 @@ static bool is_damaged(struct cluster_node *n, const char *dir)
     return command_run_on(n, "log dump --summary %s", dir).status == 1;
 }
 
+static bool ends_with(const char *end, const char *suffix)
+{
+    return strncmp(end - strlen(suffix), suffix, strlen(suffix)) == 0;
+}
+
 /* A power failure may have torn a producer snapshot. That is left to the broker, which reads the
- * log instead. */
+ * log instead. Truncated records are saved as they were, and are no part of the log. */
 static bool stays_damaged(struct cluster_node *n, const char *dir)
 {
     struct command_result r = command_run_on(n, "log dump --summary %s", dir);
@@ -84,7 +89,7 @@ static bool stays_damaged(struct cluster_node *n, const char *dir)
 
     for (; at != NULL; at = strstr(at + 1, "WRONG ")) {
         const char *end = at + strcspn(at, ":");
-        if (strncmp(end - strlen(".snapshot"), ".snapshot", strlen(".snapshot")) != 0) return true;
+        if (!ends_with(end, ".snapshot") && !ends_with(end, ".kept")) return true;
     }
     return false;
 }
