@@ -108,6 +108,15 @@ static void note_replica(struct ledger_log *log, const struct partition *p)
     log->was_mirrored |= p->config.is_mirrored;
 }
 
+static void note_leader(struct ledger_log *log, int32_t epoch)
+{
+    if (epoch > log->leader_epoch_max) log->leader_epoch_max = epoch;
+    if (epoch == log->leader_epoch_max) return;
+
+    log->deposed_epoch = epoch;
+    log->deposed_us = sim_now_us(log->ledger->sim);
+}
+
 static void read_on(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     const struct replica *r = &p->replica;
@@ -122,6 +131,7 @@ static void read_on(struct scan *s, const struct cluster_node *n, const struct p
 static void read_leader(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     const struct replica *r = &p->replica;
+    note_leader(s->log, r->leader_epoch);
     bool is_same = s->leader_epoch == r->leader_epoch && r->high_watermark >= s->high_watermark &&
                    s->truncation_count == p->steps.truncation_count;
     if (is_same && r->high_watermark == s->high_watermark) return;

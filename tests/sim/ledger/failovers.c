@@ -1,6 +1,15 @@
 /* [unreported] at a failover: the copy is complete until the time that the command names. */
 #include "tests/sim/ledger/ledger_state.h"
 
+#define LOOKUP_US 30000000 /* The mirror asks for the source's leaders this often. */
+
+/* The mirror may have followed a deposed leader that still responded (docs/mirrors.md). */
+static bool is_of_unknown_successor(const struct ledger_entry *e, uint64_t until_us)
+{
+    return e->log->deposed_us >= until_us && e->leader_epoch > e->log->deposed_epoch &&
+           e->committed_us + LOOKUP_US >= until_us;
+}
+
 void ledger_reported_complete(const struct ledger_log *copy, const struct ledger_log *source,
                               uint64_t until_us)
 {
@@ -10,7 +19,7 @@ void ledger_reported_complete(const struct ledger_log *copy, const struct ledger
         if (e->base_offset < copy->local_start_max) continue;
         if (ledger_find(copy, e->batch.first_id, e->base_offset) != NULL) continue;
         uint16_t missing = reports_omit(e, asked_to_keep(e, e->batch.records));
-        if (missing == 0) continue;
+        if (missing == 0 || is_of_unknown_successor(e, until_us)) continue;
 
         sim_violation(
             copy->ledger->sim,

@@ -68,6 +68,9 @@ struct ledger_log {
     uint64_t bytes;                /* Of those, and of markers. */
     int64_t seen_end;
     uint64_t acked_us;
+    int32_t leader_epoch_max;
+    int32_t deposed_epoch; /* Of the last leader that ran beside a successor, */
+    uint64_t deposed_us;   /* and when; 0: never. */
     /* The settings under which the least must be kept, of all that it has had. -1: no limit. */
     int64_t retention_ms;
     int64_t retention_bytes;
