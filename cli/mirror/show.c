@@ -153,8 +153,8 @@ static char *stop_remedy(const char *mirror, const struct copied_topic *t)
         return format_text("after `jackdaw topics delete %s`, the mirror copies it from the start",
                            t->name);
     if (t->stop == MIRROR_STOP_RECOVERED)
-        return format_text("if it was not promoted, `jackdaw mirror resume %s %s` continues",
-                           mirror, t->name);
+        return format_text("if it was not promoted, `jackdaw mirror resume %s %s%s` continues",
+                           mirror, t->name, t->message[0] != 0 ? " --rewind" : "");
     return format_text("once those records are %s at the source, `jackdaw mirror resume %s %s` "
                        "continues",
                        t->stop == MIRROR_STOP_OLD_FORMAT ? "deleted" : "repaired or deleted",

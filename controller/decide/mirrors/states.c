@@ -115,6 +115,18 @@ static struct refusal check_not_recreated(const struct meta_topic *topic, struct
                   topic->name);
 }
 
+/* Only the end of a rewind lists the replicas that have missed it, and cuts the transactions that
+ * the tail has ended. A recovery of the quorum gives a message only to a rewinding topic. */
+static struct refusal check_rewound(const struct mirror_change *c, const struct meta_topic *topic)
+{
+    const struct meta_mirror_topic *m = topic->mirror;
+    if (m->stop != MIRROR_STOP_RECOVERED || m->message[0] == '\0') return GRANTED;
+    return REFUSE(c->d, KAFKA_INVALID_REQUEST,
+                  "topic %s has stopped during a rewind; `jackdaw mirror resume %s %s --rewind` "
+                  "repeats it",
+                  topic->name, c->mirror->name, topic->name);
+}
+
 /* Only the current leader knows the partition's log. */
 static struct refusal check_leader(const struct meta_topic *topic,
                                    const struct alter_mirror_partition *p, struct decision *d)
@@ -135,6 +147,7 @@ static struct refusal resume_topic(const struct mirror_change *c, uint32_t index
     struct refusal refusal = mirror_check_topic(c, index);
     if (refusal.error != 0 || topic->mirror->state != MIRROR_STOPPED) return refusal;
     refusal = check_not_recreated(topic, c->d);
+    if (refusal.error == 0) refusal = check_rewound(c, topic);
     if (refusal.error == 0) refusal = mirror_check_room(topic, c->d);
     if (refusal.error != 0) return refusal;
 
@@ -416,6 +429,10 @@ bool mirror_maybe_promote_restored(const struct meta_image *image, const struct 
 
 void mirror_stop_recovered(const struct meta_topic *topic, struct decision *d)
 {
-    if (meta_topic_is_mirrored(topic) && topic->mirror->state != MIRROR_STOPPED)
-        set_state(topic, MIRROR_STOPPED, d)->mirror_topic.stop = MIRROR_STOP_RECOVERED;
+    if (!meta_topic_is_mirrored(topic) || topic->mirror->state == MIRROR_STOPPED) return;
+
+    struct meta_record *r = set_state(topic, MIRROR_STOPPED, d);
+    r->mirror_topic.stop = MIRROR_STOP_RECOVERED;
+    if (topic->mirror->state == MIRROR_REWINDING)
+        r->mirror_topic.message = slice_of_text("it was rewinding");
 }

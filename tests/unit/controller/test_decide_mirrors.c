@@ -521,6 +521,19 @@ Test(mirrors, a_recovery_of_the_quorum_stops_the_topics)
     recover_quorum();
     cr_expect_eq(topic("a")->mirror->stop, MIRROR_STOP_RECOVERED);
     cr_expect_gt(epoch_of("t", 0), 2 * GAP);
+    cr_expect(TOPIC(MIRROR_RESUME, "a") == 0 && topic("a")->mirror->state == MIRROR_COPYING);
+}
+
+Test(mirrors, a_rewind_that_a_recovery_has_stopped_must_be_repeated)
+{
+    cr_assert_eq(TOPIC(MIRROR_REWIND, "a"), 0);
+    cr_assert_eq(rewind_to(0, 50), 0);
+    for (int i = 0; i < 2; i++) {
+        recover_quorum();
+        cr_assert_eq(TOPIC(MIRROR_RESUME, "a"), KAFKA_INVALID_REQUEST);
+        cr_expect_not_null(strstr(message, "`jackdaw mirror resume m a --rewind`"), "%s", message);
+    }
+    cr_expect(TOPIC(MIRROR_REWIND, "a") == 0 && topic("a")->mirror->state == MIRROR_REWINDING);
 }
 
 Test(mirrors, a_mirror_removes_only_its_own_acls)
