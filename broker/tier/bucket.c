@@ -178,7 +178,7 @@ static bool have_original_files(const struct partition_host *host)
         if (b->epoch < term_index || b->intact_since >= b->epoch || b->intact_since >= later_index)
             return false;
     }
-    return true;
+    return image->brokers != NULL; /* This one may have been removed while it was fenced. */
 }
 
 /* Rule 3. */

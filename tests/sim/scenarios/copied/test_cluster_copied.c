@@ -144,6 +144,32 @@ Test(copied, a_broker_of_the_original_does_not_give_the_bucket_to_the_copy)
     upload_rig_expect(r, 0, 0, 30);
 }
 
+/* A fenced broker without replicas can be removed while it runs. It sees that before it registers
+ * again, and it repeats a proposal until that is committed. */
+Test(copied, nor_do_metadata_without_brokers)
+{
+    struct cluster_options o = upload_rig_options(1);
+    o.broker.shard_count = 1;
+    o.broker.tier.backup_interval_ms = INTERVAL_MS;
+    cluster_rig_open(r, &o);
+    cluster_rig_run_ms(r, INTERVAL_MS);
+    make_copy();
+    uint64_t generation = image_of(original)->generation.number;
+    sim_node_kill(original->brokers[0].node);
+    cluster_start_all(&copy);
+    cluster_rig_run_ms(r, SETTLE_MS);
+
+    struct meta_image *image = &copy.brokers[0].broker.shards[0]->image;
+    struct meta_broker *brokers = image->brokers;
+    image->brokers = NULL;
+    cluster_rig_run_ms(r, INTERVAL_MS / 2);
+    image->brokers = brokers;
+    cluster_rig_run_ms(r, 1000);
+    cr_expect_eq(image_of(&copy)->generation.number, generation);
+    cluster_rig_run_ms(r, 2 * INTERVAL_MS);
+    cr_expect_gt(image_of(&copy)->generation.number, generation);
+}
+
 /* Returns the time from the start of the last broker until the next generation. */
 static uint64_t restart_all(uint32_t broker_count)
 {
