@@ -262,7 +262,8 @@ enum tier_work plan_work(const struct tier_upload *u)
     if (tier_commit_result(p) == TIER_COMMIT_PENDING || partition_needs_download(p))
         return WORK_NONE;
     /* Lost metadata may have had the first upload. The comparison needs a record. */
-    if (t == NULL && p->tier.takeover != 0 && mode != TIER_OFF) return WORK_START;
+    bool compares = mode != TIER_OFF || u->reconcile.finding == FOUND_CONFLICT;
+    if (t == NULL && p->tier.takeover != 0 && compares) return WORK_START;
     if (partition_has_tail_in_bucket(p)) {
         if (tier_verify_needs_repair(p)) return WORK_APPEND; /* A lost page stops a rewind. */
         return t->is_copy ? WORK_CLEAR : WORK_REWIND;

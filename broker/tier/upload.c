@@ -91,7 +91,7 @@ static void propose_start(struct partition *p, int64_t start)
 /* The bucket may have the objects of a history that the metadata lack, also below the log. */
 static void propose_uncompared(struct partition *p)
 {
-    struct meta_tier first = meta_tier_empty(0, -1, plan_mode(p) == TIER_COPY);
+    struct meta_tier first = meta_tier_empty(0, -1, plan_mode(p) != TIER_TIERED);
     first.takeover = TIER_NEVER_COMPARED;
     tier_commit_state(p, &first);
 }
@@ -497,8 +497,9 @@ void tier_uploads_on_moved(struct partition *p)
     struct tier_uploads *uploads = host->tier.uploads;
     if (uploads == NULL) return;
 
-    bool is_needed = partition_leads(p) && !host->is_stopping && !p->deletion.is_requested &&
-                     (p->tier.committed != NULL || plan_mode(p) != TIER_OFF);
+    bool is_needed =
+        partition_leads(p) && !host->is_stopping && !p->deletion.is_requested &&
+        (p->tier.committed != NULL || plan_mode(p) != TIER_OFF || reconcile_may_lack_tiering(p));
     struct tier_upload *u = p->tier.upload;
     if (u != NULL && (!is_needed || u->leader_epoch != p->replica.leader_epoch)) {
         if (u->round != NULL) round_cancel(u->round);

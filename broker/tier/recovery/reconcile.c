@@ -63,7 +63,7 @@ static bool may_lack_markers(const struct tier_upload *u)
 {
     const struct partition *p = u->partition;
     const struct meta_tier *t = p->tier.committed;
-    if (t->is_copy || t->object_count == 0 || partition_is_mirrored(p)) return false;
+    if (t == NULL || t->is_copy || t->object_count == 0 || partition_is_mirrored(p)) return false;
     if (u->reconcile.marked_end == t->end) return false;
 
     int64_t first_open = producers_first_open(&p->producers);
@@ -214,8 +214,9 @@ static enum tier_finding finding_of(const struct partition *p, const struct revi
 
 static bool is_outdated(const struct tier_search *s, const struct partition *p)
 {
+    const struct meta_tier *t = p->tier.committed;
     return p->state != PARTITION_READY || p->steps.truncation_count != s->truncation_count ||
-           p->tier.committed->version != s->revision.base.version;
+           (t != NULL && t->version != s->revision.base.version);
 }
 
 static void take_result(struct tier_upload *u, struct tier_search *s)
@@ -402,6 +403,26 @@ bool reconcile_is_done(const struct tier_upload *u)
            (u->reconcile.is_done && u->reconcile.takeover == p->tier.takeover);
 }
 
+bool reconcile_may_lack_tiering(const struct partition *p)
+{
+    if (p->state != PARTITION_READY || p->tier.committed != NULL || p->tier.takeover == 0)
+        return false;
+    if (p->is_internal || plan_mode(p) != TIER_OFF) return false;
+
+    return journal_start(p->journal) > 0 && meta_last_recovery(p->host->image) != NULL;
+}
+
+/* Rule 8. After a conflict, the caller proposes the first state. */
+static void search_untiered(struct tier_upload *u, struct reconcile_step *out)
+{
+    struct tier_reconcile *x = &u->reconcile;
+    bool is_due = x->finding == FOUND_UNKNOWN && x->search == NULL;
+    if (is_due && x->retry_due_ms > now_of(u)) out->due_ms = x->retry_due_ms;
+    set_queued(u, is_due && x->retry_due_ms <= now_of(u));
+    out->next = RECONCILE_WAIT;
+    x->began_ms = 0;
+}
+
 /* A takeover shows another cluster also to a leader that has never reached the store. */
 static bool knows_other_cluster(const struct partition *p)
 {
@@ -552,6 +573,10 @@ void reconcile_advance(struct tier_upload *u, struct reconcile_step *out)
     CHECK(p->state == PARTITION_READY);
     CHECK(u->round == NULL);
     *out = (struct reconcile_step){.next = RECONCILE_DONE, .due_ms = ENV_NEVER};
+    if (reconcile_may_lack_tiering(p)) {
+        search_untiered(u, out);
+        return;
+    }
     if (reconcile_is_done(u)) {
         forget_search(u);
         x->began_ms = 0;

@@ -24,6 +24,9 @@
  *   (7) After a takeover or a recovery of the quorum, a partition also compares before its first
  *       upload, however late that is (TIER_NEVER_COMPARED). Only an empty log adopts what it finds,
  *       unless a rewind may have emptied it.
+ *   (8) A recovery of the quorum may have lost that a topic was tiered. So a leader whose log does
+ *       not begin at 0 searches once, while it serves. Only if the bucket has records below the
+ *       log, the partition gets a state in the metadata, and rule 4 applies.
  */
 #ifndef BROKER_TIER_RECOVERY_RECONCILE_H
 #define BROKER_TIER_RECOVERY_RECONCILE_H
@@ -47,6 +50,9 @@ void reconcile_advance(struct tier_upload *u, struct reconcile_step *out);
 
 /* Returns whether the partition may upload. */
 bool reconcile_is_done(const struct tier_upload *u);
+
+/* Returns whether the leader must search for rule 8. */
+bool reconcile_may_lack_tiering(const struct partition *p);
 
 /* Proposes that the log is filled from `copy`, which is the committed one or a newer one. No state
  * may be pending. */

@@ -83,10 +83,8 @@ static void follow_advice(void)
     cluster_rig_run_ms(r, 10000);
 }
 
-/* With the settings `before`, the partition gets its first state in the metadata. */
-static void expect_kept_and_named(const char *before, const char *at_backup, const char *after)
+static void make_backup(const char *before, const char *at_backup)
 {
-    static bool is_named;
     struct cluster_options o = upload_rig_options(1);
     upload_rig_open(r, &o, 1);
     upload_rig_set(r, before);
@@ -94,9 +92,16 @@ static void expect_kept_and_named(const char *before, const char *at_backup, con
     cluster_rig_run_ms(r, 3000);
     upload_rig_set(r, at_backup);
     cluster_rig_run_ms(r, 3000);
-    cr_assert(first()->tier.committed->is_copy);
+    cr_assert_not(partition_is_tiered(first()));
     cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
                              BACKUP, SIM_COPY_CURRENT));
+}
+
+/* The settings `before` decide whether the partition has a state in the metadata. */
+static void expect_kept_and_named(const char *before, const char *at_backup, const char *after)
+{
+    static bool is_named;
+    make_backup(before, at_backup);
     upload_rig_set(r, after);
     upload_rig_fill(r, 0, 30);
     upload_rig_expect(r, 0, 0, 40);
@@ -106,8 +111,8 @@ static void expect_kept_and_named(const char *before, const char *at_backup, con
 
     sim_watch(r->cluster.sim, (struct sim_watcher){.arg = &is_named, .on_line = note_line});
     recover_from_backup();
-    cr_assert(first()->tier.committed->is_copy);
-    cr_expect(is_named);
+    cr_assert(is_named);
+    cr_assert(upload_rig_tier(r, 0)->is_copy);
     cluster_rig_run_ms(r, OWNER_WAIT_MS + UPLOAD_SWEEP_MS);
     cr_expect_eq(upload_rig_count_keys(r, data.text), count);
     cr_assert(tier_status_of(first()).is_failing);
@@ -133,6 +138,25 @@ Test(older_metadata, the_only_copy_stays_if_they_have_the_topic_as_compacted)
                           "cleanup.policy=delete " ENABLE " " LOCAL);
 }
 
+Test(older_metadata, the_only_copy_is_named_if_they_have_neither_the_setting_nor_a_state)
+{
+    expect_kept_and_named("retention.ms=-1", "retention.ms=-1", ENABLE " " LOCAL);
+}
+
+Test(older_metadata, a_trimmed_topic_that_was_never_tiered_gets_no_state_and_does_not_wait)
+{
+    make_backup("retention.ms=-1", "retention.ms=-1");
+    upload_rig_delete_records(r, 12);
+    r->cluster.s3.outage = OUTAGE_HANGS;
+    recover_from_backup();
+    upload_rig_fill(r, 0, 1);
+    r->cluster.s3.outage = OUTAGE_NONE;
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    cr_assert_not_null(first()->tier.upload);
+    cr_expect_eq(first()->tier.upload->reconcile.finding, FOUND_NOTHING);
+    cr_expect(first()->tier.committed == NULL && !tier_status_of(first()).is_failing);
+}
+
 /* ---- The leader fails during an adoption. ---- */
 
 static bool is_adopted(void *arg)
@@ -142,8 +166,8 @@ static bool is_adopted(void *arg)
     return meta_partition_find(image, r->topic_id, 0)->tier->end == 50;
 }
 
-/* The bucket has 50 records, and the logs have 15. Their leader accepts 20 others. */
-static void write_without_the_store(void)
+/* The logs have 15 records, and those of partition 1 have 55. */
+static void open_with_two_logs(void)
 {
     struct cluster_options o = upload_rig_options(2);
     upload_rig_open(r, &o, 2);
@@ -152,6 +176,12 @@ static void write_without_the_store(void)
     upload_rig_expect(r, 0, 0, 10);
     upload_rig_fill(r, 1, 55);
     upload_rig_expect(r, 1, 0, 50);
+}
+
+/* The bucket has 50 records, and the logs have 15. Their leader accepts 20 others. */
+static void write_without_the_store(void)
+{
+    open_with_two_logs();
     (void)upload_rig_plant_copy(r, upload_rig_dir(r, 0));
     r->cluster.s3.outage = OUTAGE_RESETS;
     for (uint32_t i = 0; i < 2; i++) {
@@ -172,10 +202,9 @@ static void note_kept(void *bytes, const struct fs_entry *entry)
     if (strstr(entry->name, ".log.kept") != NULL) *(uint64_t *)bytes += entry->size_bytes;
 }
 
-Test(older_metadata, the_next_leader_keeps_the_records_that_an_adoption_replaces)
+static void expect_kept_by_next_leader(int64_t from)
 {
-    write_without_the_store();
-    uint64_t log_bytes = journal_bytes_between(first()->journal, 15, 35), kept_bytes = 0;
+    uint64_t log_bytes = journal_bytes_between(first()->journal, from, 35), kept_bytes = 0;
     r->cluster.s3.outage = OUTAGE_NONE;
     struct sim *sim = r->cluster.sim;
     cr_assert(sim_run_while_not(sim, is_adopted, NULL, sim_now_us(sim) + OWNER_WAIT_MS * 2000ull));
@@ -190,4 +219,22 @@ Test(older_metadata, the_next_leader_keeps_the_records_that_an_adoption_replaces
     const char *dir = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
     cr_assert_eq(fs->ops->list(fs, dir, note_kept, &kept_bytes), 0);
     cr_expect_geq(kept_bytes, log_bytes);
+}
+
+Test(older_metadata, the_next_leader_keeps_the_records_that_an_adoption_replaces)
+{
+    write_without_the_store();
+    expect_kept_by_next_leader(15);
+}
+
+/* No election marks these records: the other cluster has used the same leader epoch. */
+Test(older_metadata, so_it_does_after_a_takeover)
+{
+    open_with_two_logs();
+    r->cluster.s3.outage = OUTAGE_RESETS;
+    upload_rig_fill(r, 0, 20);
+    (void)upload_rig_plant_copy(r, upload_rig_dir(r, 0));
+    upload_rig_take_over(r);
+    cr_assert_eq(partition_unreconciled_from(first()), INT64_MAX);
+    expect_kept_by_next_leader(10);
 }

@@ -9,11 +9,9 @@
 #include "broker/tier/bucket.h"
 #include "broker/tier/recovery/reconcile.h"
 #include "broker/tier/status.h"
-#include "proto/config/topic_configs.h"
 #include "proto/meta/saved_tier.h"
 #include "proto/msg/admin/create_partitions.h"
 #include "proto/msg/admin/delete_topics.h"
-#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "proto/msg/mirror/alter_mirror.h"
@@ -602,13 +600,7 @@ Test(recoveries, a_copy_that_may_lack_tombstones_is_saved_before_a_shorter_log_r
 
 static void take_over(void)
 {
-    struct incremental_alter_configs_request_config config = {slice_of_text(REMOTE_TAKEOVER),
-                                                              CONFIG_OP_SET, slice_of_text("1")};
-    struct incremental_alter_configs_request_resource cluster = {
-        CONFIG_RESOURCE_BROKER, slice_of_text(""), {&config, 1}};
-    struct incremental_alter_configs_request q = {.resources = {&cluster, 1}};
-    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
-    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    upload_rig_take_over(r);
 }
 
 Test(recoveries, after_a_takeover_writes_wait_for_the_store)

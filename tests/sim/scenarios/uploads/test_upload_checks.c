@@ -7,7 +7,6 @@
 #include "broker/tier/recovery/save.h"
 #include "broker/tier/recovery/verify.h"
 #include "journal/remote/backup.h"
-#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -323,13 +322,7 @@ Test(upload_checks, a_repeated_restore_waits_until_the_first_one_is_committed)
 
 static void take_over(void)
 {
-    struct incremental_alter_configs_request_config config = {slice_of_text(REMOTE_TAKEOVER),
-                                                              CONFIG_OP_SET, slice_of_text("1")};
-    struct incremental_alter_configs_request_resource cluster = {
-        CONFIG_RESOURCE_BROKER, slice_of_text(""), {&config, 1}};
-    struct incremental_alter_configs_request q = {.resources = {&cluster, 1}};
-    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
-    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    upload_rig_take_over(r);
 }
 
 /* The log of partition 0 ends at 19. It gets the four objects of partition 1 as orphans, and lacks

@@ -60,6 +60,17 @@ void upload_rig_set(struct cluster_rig *r, const char *settings)
     cluster_rig_run_ms(r, 50);
 }
 
+void upload_rig_take_over(struct cluster_rig *r)
+{
+    struct incremental_alter_configs_request_config config = {slice_of_text(REMOTE_TAKEOVER),
+                                                              CONFIG_OP_SET, slice_of_text("1")};
+    struct incremental_alter_configs_request_resource cluster = {
+        CONFIG_RESOURCE_BROKER, slice_of_text(""), {&config, 1}};
+    struct incremental_alter_configs_request q = {.resources = {&cluster, 1}};
+    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
 void upload_rig_put(struct cluster_rig *r, int32_t partition, int key, bool is_tombstone)
 {
     const struct partition *p = cluster_rig_partition(r, partition);

@@ -30,6 +30,9 @@ void upload_rig_open(struct cluster_rig *r, const struct cluster_options *o, uin
 /* Sets keys of the topic: "key=value key=value". */
 void upload_rig_set(struct cluster_rig *r, const char *settings);
 
+/* Sets the cluster's takeover generation. */
+void upload_rig_take_over(struct cluster_rig *r);
+
 /* Appends a record. A negative key is none. */
 void upload_rig_put(struct cluster_rig *r, int32_t partition, int key, bool is_tombstone);
 void upload_rig_fill(struct cluster_rig *r, int32_t partition, uint32_t count);
