@@ -242,6 +242,27 @@ static void log_change(const struct tier_verify *v, const struct tier_missing *b
               (long long)now->end - 1, now->cause);
 }
 
+/* A failover during a rewind leaves the bucket's end below the local start. The manifest shows that
+ * gap only after the next upload. Lost metadata leave one, too, until the leader has searched. */
+static void take_last_gap(struct tier_verify *v)
+{
+    const struct partition *p = v->partition;
+    struct tier_missing *missing = &v->missing[SCOPE_ALL];
+    int64_t from = p->tier.committed->end, local_start = journal_start(p->journal);
+    if (v->scope != SCOPE_ALL || !partition_is_tiered(p) || from >= local_start) return;
+    if (partition_is_rewinding(p) || partition_needs_reconciling(p)) return;
+    if (p->tier.upload == NULL || !p->tier.upload->has_searched) return;
+
+    if (missing->offset_count == 0) {
+        missing->from = from;
+        (void)snprintf(missing->cause, sizeof missing->cause,
+                       "the manifest in %s lists no object for them", v->dir.text);
+    }
+    missing->end = local_start;
+    missing->offset_count += local_start - from;
+    v->due_ms[SCOPE_ALL] = repeat_due_ms(v);
+}
+
 static void take_gaps(struct tier_verify *v)
 {
     const struct partition *p = v->partition;
@@ -277,6 +298,7 @@ static void take_result(struct tier_verify *v)
     struct tier_missing before = known != NULL ? *known : (struct tier_missing){0};
     forget(v, v->scope);
     take_gaps(v);
+    take_last_gap(v);
     log_change(v, &before);
     if (v->scope != SCOPE_REMOVAL) return;
 
