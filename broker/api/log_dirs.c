@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_recovery.h"
 #include "proto/msg/cluster/describe_log_dirs.h"
 
 #define WAIT_MS 30000
@@ -77,6 +78,8 @@ static bool fill_topics(struct shard *s, const struct request *r, uint32_t dir, 
 static struct describe_log_dirs_response_copy
 describe_copy(const struct shard *s, const struct op *op, const struct listed_copy *c)
 {
+    const struct meta_partition *p = meta_partition_find(&s->image, op->topic_id, op->partition);
+    bool is_behind = p != NULL && meta_bucket_is_later(p->tier, c->found.last_epoch, c->found.end);
     return (struct describe_log_dirs_response_copy){.topic = topic_name(s, op->topic_id),
                                                     .partition = op->partition,
                                                     .name = slice_of_text(c->name),
@@ -84,7 +87,8 @@ describe_copy(const struct shard *s, const struct op *op, const struct listed_co
                                                     .log_start = c->found.start,
                                                     .log_end = c->found.end,
                                                     .size_bytes = (int64_t)c->found.size_bytes,
-                                                    .expires_in_ms = c->expires_in_ms};
+                                                    .expires_in_ms = c->expires_in_ms,
+                                                    .is_behind_bucket = is_behind};
 }
 
 static bool fill_copies(struct shard *s, const struct request *r, uint32_t dir, struct array *out)

@@ -25,6 +25,7 @@ void recover_copy_add(json_t *row, json_int_t broker,
         json_object_set_new(copy, "id",
                             json_sprintf("%lld:%d:%lld", (long long)broker, c[i].last_epoch,
                                          (long long)c[i].log_end));
+        json_object_set_new(copy, "is_behind_bucket", json_boolean(c[i].is_behind_bucket));
         json_array_append_new(json_object_get(row, "copies"), copy);
     }
     const struct describe_log_dirs_response_kept *k = dir->kept.items;
@@ -68,6 +69,7 @@ static const json_t *find_longest(const json_t *row, const json_t *log)
     if (log == NULL && number_in(row, "leader") >= 0) return NULL; /* It cannot be compared. */
     json_array_foreach(json_object_get(row, "copies"), i, copy)
     {
+        if (flag_in(copy, "is_behind_bucket")) continue;
         if (best == NULL || number_in(copy, "end") > number_in(best, "end")) best = copy;
     }
     return best == log ? NULL : best;
@@ -124,6 +126,9 @@ void recover_copy_print(const json_t *row, const json_t *log)
         if (flag_in(row, "is_mirrored")) {
             puts("    it cannot be used while the topic is mirrored; print it with `jackdaw log "
                  "dump --json`");
+        } else if (flag_in(copy, "is_behind_bucket")) {
+            puts("    it cannot be used, because the bucket has later records; print it with "
+                 "`jackdaw log dump --json`");
         } else if (copy == chosen) {
             printf("    broker %lld would take it back and be elected\n",
                    number_in(copy, "broker"));

@@ -2,7 +2,7 @@
  *
  * A row is one of recover.c. Its "copies" are those of cli/health/copies.h, each with an "id".
  * "would_use" is the ID of the copy that the plan uses, or null. With "is_mirrored", the plan uses
- * none unless the operator names one. */
+ * none unless the operator names one. Nor does it use a copy with "is_behind_bucket". */
 #ifndef CLI_TOPICS_RECOVER_COPY_H
 #define CLI_TOPICS_RECOVER_COPY_H
 

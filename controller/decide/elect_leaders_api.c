@@ -5,6 +5,7 @@
 #include "controller/decide/partitions.h"
 #include "controller/decide/refusal.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_recovery.h"
 
 static void elect_preferred(const struct meta_image *image, const struct meta_topic *topic,
                             int32_t number, struct decision *d,
@@ -77,10 +78,7 @@ static struct refusal check_copy(const struct partition_change *c,
     if (mirror != NULL && mirror->state != MIRROR_PROMOTED)
         return REFUSE(d, KAFKA_INVALID_REQUEST,
                       "the topic is mirrored, so its records come from the source");
-
-    const struct meta_tier *t = p->tier;
-    bool has_objects = t != NULL && !t->is_copy && t->end > t->start;
-    if (has_objects && (t->end > q->copy_end || t->end_epoch > q->copy_epoch))
+    if (meta_bucket_is_later(p->tier, q->copy_epoch, q->copy_end))
         return REFUSE(d, KAFKA_INVALID_REQUEST,
                       "the bucket has later records than the copy, and they cannot be replaced; "
                       "print the copy with `jackdaw log dump --json`");

@@ -6,6 +6,7 @@
  * `loss_ms`: when it was last elected without being in sync, or 0. Committed records from
  * `loss_offset` on may be lost.
  * `copies`: the logs that are set aside (DESIGN 6.18), if the request has `wants_copies`.
+ * `is_behind_bucket`: the bucket has later records, so the copy cannot be taken back.
  * `kept`: then also the replicas with files of truncated records that may have been committed.
  * These are *.log.kept files, and with `has_tails` other *.kept files, too. */
 #ifndef PROTO_MSG_CLUSTER_DESCRIBE_LOG_DIRS_H
@@ -30,7 +31,8 @@
     F(T, I64, log_start,     0, ANY, 0)                   \
     F(T, I64, log_end,       0, ANY, 0)                   \
     F(T, I64, size_bytes,    0, ANY, 0)                   \
-    F(T, I64, expires_in_ms, 0, ANY, 0)
+    F(T, I64, expires_in_ms, 0, ANY, 0)                   \
+    F(T, BOOL, is_behind_bucket, 4, ANY, 0, TAG(0))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_KEPT(T, F, A, P, S, N) \
     F(T, STR,  topic,      0, ANY, 0)                     \

@@ -1,0 +1,225 @@
+/* Commands whose result depends on what the bucket has. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/write/mirrored.h"
+#include "proto/msg/mirror/alter_mirror.h"
+#include "tests/sim/command/command.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
+
+static struct cluster_rig rig, *const r = &rig;
+static struct command_result last;
+
+#define WAIT(condition)                                               \
+    for (uint32_t waited_ms = 0; !(condition); waited_ms += 20) {     \
+        cr_assert_lt(waited_ms, 200000, "timed out: %s", #condition); \
+        cluster_rig_run_ms(r, 20);                                    \
+    }
+
+#define SAYS(text) (strstr(last.out, text) != NULL || strstr(last.err, text) != NULL)
+#define EXPECT_SAID(text) cr_assert(SAYS(text), "%s%s", last.out, last.err)
+
+static void close_rig(void)
+{
+    cluster_rig_close(r);
+}
+
+TestSuite(bucket_commands, .fini = close_rig);
+
+static void run(int status, const char *line)
+{
+    last = command_run(&r->cluster, "%s", line);
+    cr_assert_eq(last.status, status, "%s: %d\n%s%s", line, last.status, last.out, last.err);
+}
+
+static const struct meta_image *image(void)
+{
+    return controller_image(cluster_active(&r->cluster));
+}
+
+static const struct meta_partition *state(void)
+{
+    return meta_partition_find(image(), r->topic_id, 0);
+}
+
+static struct partition *first(void)
+{
+    return cluster_rig_partition(r, 0);
+}
+
+static void open_with(uint32_t broker_count)
+{
+    struct cluster_options o = upload_rig_options(broker_count);
+    o.world.verbose = getenv("VERBOSE") != NULL;
+    upload_rig_open(r, &o, 1);
+}
+
+/* ---- partitions recover ---- */
+
+static void kill_broker(int32_t id)
+{
+    sim_node_kill(r->cluster.brokers[id - 1].node);
+    WAIT(meta_broker_find(image(), id)->fenced);
+}
+
+static void start_broker(int32_t id)
+{
+    cluster_start(&r->cluster.brokers[id - 1]);
+    r->client.conns[id - 1].retry_ms = 0; /* The client has no turns, so its clock stands still. */
+    WAIT(!meta_broker_find(image(), id)->fenced);
+    cluster_rig_run_ms(r, 1000);
+}
+
+static void expect_leader(int32_t id, int64_t end)
+{
+    cr_assert_eq(state()->leader, id);
+    r->leader = (uint32_t)id - 1;
+    cluster_rig_run_ms(r, 1000);
+    cr_assert_eq(first()->replica.high_watermark, end);
+}
+
+/* Broker 1 has set ten records aside. The partition has six, and no leader: only broker 3 runs,
+ * which is not eligible. */
+static void lose_leader_beside_a_copy(const char *settings)
+{
+    open_with(3);
+    run(0, "partitions move data-0 --to 1,2 --fewer --wait");
+    upload_rig_fill(r, 0, 5);
+    kill_broker(2);
+    upload_rig_fill(r, 0, 5);
+    kill_broker(1);
+    start_broker(2);
+    run(0, "partitions recover data-0 --yes");
+    expect_leader(2, 5);
+    run(0, "partitions move data-0 --to 2,3 --wait");
+    start_broker(1);
+    upload_rig_set(r, settings);
+    upload_rig_fill(r, 0, 1);
+    cluster_rig_run_ms(r, 20000);
+    kill_broker(3);
+    kill_broker(2);
+    start_broker(3);
+    cr_assert_eq(state()->leader, META_NOBODY);
+}
+
+Test(bucket_commands, copy_none_elects_a_replica_and_leaves_the_copy)
+{
+    lose_leader_beside_a_copy("remote.upload.interval.ms=200");
+    run(0, "partitions recover data-0");
+    EXPECT_SAID("broker 1 would take it back");
+    run(0, "partitions recover data-0 --copy none --yes");
+    expect_leader(3, 6);
+    run(0, "partitions recover data-0 --yes");
+    expect_leader(1, 10);
+}
+
+Test(bucket_commands, the_plan_uses_no_copy_that_is_older_than_the_bucket)
+{
+    lose_leader_beside_a_copy("remote.upload.interval.ms=200 remote.storage.enable=true");
+    cr_assert_eq(state()->tier->end, 6);
+    run(1, "partitions recover data-0 --copy 1:0:10 --yes");
+    EXPECT_SAID("the bucket has later records than the copy");
+    run(0, "partitions recover data-0 --yes");
+    EXPECT_SAID("it cannot be used, because the bucket has later records");
+    expect_leader(3, 6);
+}
+
+/* ---- quorum recover ---- */
+
+Test(bucket_commands, records_of_a_topic_whose_tiering_a_recovery_has_lost_are_restored)
+{
+    open_with(1);
+    struct cluster_node *controller = &r->cluster.controllers[0];
+    struct sim_node *archive = sim_files_archive(r->cluster.sim);
+    cluster_rig_run_ms(r, 1000);
+    cr_assert(
+        sim_files_copy(controller->node, CLUSTER_LOG_DIR, archive, "/backup", SIM_COPY_CURRENT));
+    upload_rig_set(r, "remote.storage.enable=true local.retention.bytes=1");
+    upload_rig_fill(r, 0, 45);
+    WAIT(journal_start(first()->journal) == 40);
+    sim_node_kill(r->cluster.brokers[0].node);
+    sim_node_kill(controller->node);
+    cr_assert(
+        sim_files_copy(archive, "/backup", controller->node, CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    last = command_run_on(controller, "quorum recover controller.properties --yes");
+    cr_assert_eq(last.status, 0, "%s", last.err);
+    cluster_start_all(&r->cluster);
+    cluster_rig_run_ms(r, 150000); /* The cluster owns its directory. */
+
+    char line[128];
+    (void)snprintf(line, sizeof line,
+                   "restore --config broker.properties --cluster %s --topic data=NEW",
+                   image()->cluster_id);
+    run(1, "doctor");
+    EXPECT_SAID(line);
+    run(0, line);
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    const struct meta_tier *t =
+        meta_topic_by_name(image(), slice_of_text("NEW"))->partitions[0].tier;
+    cr_expect(t->start == 0 && t->end == 40 && !t->is_copy && t->inherited_bytes == 0);
+    last = command_run(&r->cluster, "doctor");
+    cr_expect_not(SAYS("jackdaw restore"), "%s", last.out);
+}
+
+/* ---- A failover during a rewind ---- */
+
+/* The mirror is paused and has no source, so the test finds the divergence. */
+static void alter_mirror(enum mirror_action action)
+{
+    struct mirror_setting_entry settings[] = {
+        {slice_of_text("bootstrap.servers"), slice_of_text("source:9092")},
+        {slice_of_text("mirror.topics"), slice_of_text(CLUSTER_RIG_TOPIC)},
+        {slice_of_text("mirror.replication.factor"), slice_of_text("1")},
+        {slice_of_text("mirror.paused"), slice_of_text("true")}};
+    struct alter_mirror_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC)};
+    struct alter_mirror_request q = {.timeout_ms = 100,
+                                     .action = (int8_t)action,
+                                     .name = slice_of_text("m"),
+                                     .source_cluster_id = slice_of_text("source"),
+                                     .settings = {settings, action == MIRROR_CREATE ? 4 : 0},
+                                     .topics = {&topic, action != MIRROR_CREATE}};
+    cluster_rig_send(r, KAFKA_API_ALTER_MIRROR, &q);
+    int16_t error = cluster_rig_await(r);
+    cr_assert(error == KAFKA_NONE || error == KAFKA_REQUEST_TIMED_OUT, "%d: %d", action, error);
+    cluster_rig_run_ms(r, 100);
+}
+
+/* The log begins at 50, and the rewind has removed the objects from 30 on. */
+static void expect_gap_reported(const char *settings)
+{
+    open_with(1);
+    upload_rig_set(r, "remote.storage.enable=true local.retention.bytes=1");
+    upload_rig_fill(r, 0, 55);
+    WAIT(journal_start(first()->journal) == 50);
+    upload_rig_set(r, settings);
+    alter_mirror(MIRROR_CREATE);
+    alter_mirror(MIRROR_REWIND);
+    mirrored_cut_bucket(first(), 30);
+    WAIT(upload_rig_tier(r, 0)->end == 30);
+    last = command_run(&r->cluster, "doctor");
+    cr_assert_not(SAYS("the bucket lacks"), "%s", last.out);
+
+    run(0, "mirror failover m data --accept-missing");
+    cluster_rig_run_ms(r, 3000);
+    run(1, "doctor");
+    EXPECT_SAID("the bucket lacks 20 offsets of data-0");
+    EXPECT_SAID("--before-offset 50");
+    run(0, "topics trim data-0 --before-offset 50");
+    cluster_rig_run_ms(r, 3000);
+    last = command_run(&r->cluster, "doctor");
+    cr_expect_not(SAYS("the bucket lacks"), "%s", last.out);
+    cr_expect(partition_log_start(first()) == 50 && first()->replica.high_watermark == 55);
+}
+
+Test(bucket_commands, doctor_names_the_gap_that_a_failover_leaves_during_a_rewind)
+{
+    expect_gap_reported("remote.upload.interval.ms=600000");
+}
+
+Test(bucket_commands, so_it_does_before_the_next_upload)
+{
+    expect_gap_reported("remote.upload.interval.ms=-1");
+}
