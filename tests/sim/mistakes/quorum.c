@@ -401,9 +401,14 @@ static bool doctor_advises_recovery(struct cluster *c)
            strstr(r.err, "jackdaw quorum recover /") != NULL;
 }
 
-/* A broker that is refused at its start exits, so `doctor` cannot ask it. */
-static bool has_exit_advised_recovery(const struct cluster *c)
+/* A broker that is refused at its start exits, so `doctor` cannot ask it. Only the controllers of
+ * another cluster cause that. With the right ones, the message is old, or the broker is foreign. */
+static bool has_exit_advised_recovery(const struct cluster *c, const struct quorum_remedy *q)
 {
+    const struct controller *active = cluster_active(c);
+    if (active == NULL || strcmp(controller_image(active)->cluster_id, q->cluster_id) == 0)
+        return false;
+
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         const struct cluster_node *n = &c->brokers[i];
         if (refuses_controllers(n) && has_halted_with(n, "`jackdaw quorum recover ")) return true;
@@ -417,7 +422,8 @@ const char *remedy_quorum(struct mistake *m, struct quorum_remedy *q)
     struct cluster *c = &m->run->cluster;
     quorum_follow_advice(m, q);
     if (find_refusing(c) != 0) {
-        if (has_exit_advised_recovery(c) || (may_run_command(c, q) && doctor_advises_recovery(c)))
+        if (has_exit_advised_recovery(c, q) ||
+            (may_run_command(c, q) && doctor_advises_recovery(c)))
             recover(m, q);
         return "brokers refuse the controllers";
     }

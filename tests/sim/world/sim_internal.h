@@ -167,7 +167,7 @@ struct sim_node {
     bool is_halted;     /* Ends after this turn. */
     bool is_in_turn;
     bool is_guest; /* See sim_guest.h. */
-    char why[256];
+    char why[1024];
     uint64_t frozen_until_us;
     uint32_t actor_count;
     struct sim_actor actors[SIM_ACTORS_MAX];
