@@ -134,6 +134,7 @@ void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end,
 
         /* Its transaction ends anew if the marker is not inherited. */
         if (e->marker_offset >= end) copy.outcome = LEDGER_OPEN;
+        copy.is_outcome_reported = reports_cover_outcome(e);
         copy.skipped = copy.lost = 0;
         copy.leader_epoch = 0;
         copy.batch_epoch = -1;
@@ -158,6 +159,7 @@ void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from)
     for (uint32_t i = 0; i < from->count; i++) {
         struct ledger_entry copy = *from->entries[i];
         copy.excused = (uint16_t)~reports_omit(&copy, asked_to_keep(&copy, copy.batch.records));
+        copy.is_outcome_reported = reports_cover_outcome(&copy);
         copy.skipped = copy.lost = 0;
         copy.leader_epoch = 0;
         append(to, copy, 0)->bytes_before = copy.bytes_before;

@@ -37,6 +37,7 @@ struct ledger_entry {
     int64_t marker_offset;       /* Of that marker; -1: none. */
     bool reuses_offset;          /* Its log has had, and lost, another batch there. */
     bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
+    bool is_outcome_reported; /* reports_cover_outcome(), in the log that it is inherited from. */
     uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
     bool has_flipped;            /* ledger_before_flip() */
     uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
@@ -178,6 +179,8 @@ void restores_find_source(struct ledger_log *log);
 void reports_on_line(void *ledger, struct sim_node *node, const char *text);
 /* Returns whether a statement names this offset of the entry's log, and is not older than it. */
 bool reports_cover(const struct ledger_entry *e, int64_t offset);
+/* Returns whether its marker may be lost, so that its transaction may be aborted instead. */
+bool reports_cover_outcome(const struct ledger_entry *e);
 /* Returns those of the entry's `records` that no statement covers. */
 uint16_t reports_omit(const struct ledger_entry *e, uint16_t records);
 bool reports_have_any_since(const struct ledger_log *log, uint64_t since_us);

@@ -72,8 +72,7 @@ static void check_delivery(struct pass *p, const struct ledger_entry *e,
         e->outcome == LEDGER_ABORTED || e->log->ledger->records[batch->first_id].will_abort;
     if (delivery == PASS_DELIVERED && is_aborted)
         fail(e, batch->records, "[untrue]", "is aborted, but is read with read_committed");
-    if (delivery == PASS_FILTERED && e->outcome == LEDGER_COMMITTED &&
-        !reports_cover(e, e->marker_offset) && !reports_cover(e, e->base_offset))
+    if (delivery == PASS_FILTERED && e->outcome == LEDGER_COMMITTED && !reports_cover_outcome(e))
         fail(e, batch->records, "[untrue]", "is of a committed transaction, but is skipped");
     if (delivery == PASS_DELIVERED && batch->is_keyed)
         check_deleted(p, e, batch->records & (uint16_t)~batch->tombstones);

@@ -170,6 +170,12 @@ bool reports_cover(const struct ledger_entry *e, int64_t offset)
     return false;
 }
 
+bool reports_cover_outcome(const struct ledger_entry *e)
+{
+    return e->is_outcome_reported || reports_cover(e, e->marker_offset) ||
+           reports_cover(e, e->base_offset);
+}
+
 uint16_t reports_omit(const struct ledger_entry *e, uint16_t records)
 {
     for (uint16_t left = records; left != 0; left = mask_rest(left)) {

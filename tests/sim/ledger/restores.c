@@ -30,6 +30,7 @@ void restores_find_source(struct ledger_log *log)
     for (uint32_t i = 0; i < source->count; i++) {
         struct ledger_entry copy = *source->entries[i];
         copy.excused = UINT16_MAX;
+        copy.is_outcome_reported = reports_cover_outcome(&copy);
         copy.skipped = copy.lost = 0;
         copy.leader_epoch = 0;
         ledger_append(log, copy, size_of(source->entries[i]));
