@@ -18,10 +18,13 @@ void restores_find_source(struct ledger_log *log)
 {
     const struct ledger *l = log->ledger;
     struct ledger_log *source = NULL;
-    for (uint32_t i = 0; i < l->log_count && source == NULL; i++) {
-        if (l->logs[i] != log && l->logs[i]->number == log->number &&
-            restore_id_is_from(log->topic_id, l->logs[i]->topic_id))
-            source = l->logs[i];
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        struct ledger_log *other = l->logs[i];
+        if (other == log || other->number != log->number) continue;
+        /* The copy of a cluster has the topic IDs of the original, and restores its own topics. */
+        if (restore_id_is_from(log->topic_id, other->topic_id) &&
+            (source == NULL || other->cluster == log->cluster))
+            source = other;
     }
     if (source == NULL) return;
 
@@ -38,13 +41,28 @@ void restores_find_source(struct ledger_log *log)
     log->restored_count = log->count;
 }
 
+/* Returns whether it is from after a copy of the cluster, and the other one may have uploaded. */
+static bool is_after_copy(const struct ledger_entry *e)
+{
+    const struct ledger *l = e->log->ledger;
+    if (e->log->is_copy) return l->records[e->batch.first_id].produced_to == e->log;
+
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        const struct ledger_log *copy = l->logs[i];
+        if (copy->is_copy && copy->parent == e->log && copy->has_owned_bucket)
+            return ledger_find(copy, e->batch.first_id, e->base_offset) == NULL;
+    }
+    return false;
+}
+
 /* After a restore from files, or the loss of its log, the source has had two histories. The bucket
  * had one of them when the command began. The restore lets the source upload the other one. */
 static uint16_t expected_of(struct ledger_entry *e, bool is_called_complete, uint64_t began_us)
 {
     uint16_t records = reports_omit(e, asked_to_keep(e, e->batch.records));
     bool is_after_fork = e->log->forked_us != 0 && e->committed_us >= e->log->forked_us;
-    if (records != 0 && (is_after_fork || (e->reuses_offset && !is_called_complete)))
+    if (records != 0 &&
+        (is_after_fork || is_after_copy(e) || (e->reuses_offset && !is_called_complete)))
         records &= copies_in_bucket(e, began_us);
     return records;
 }
