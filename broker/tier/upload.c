@@ -211,12 +211,29 @@ static void clear_cause(struct tier_upload *u)
     set_cause(u, u->lost_cause);
 }
 
+/* A copy may have the only durable version of its records, so the log is synced before the copy is
+ * removed (DESIGN 6.18). */
+static enum tier_work plan_or_sync(struct tier_upload *u)
+{
+    struct journal *j = u->partition->journal;
+    enum tier_work work = plan_work(u);
+    if (work != WORK_CLEAR) return work;
+
+    int64_t end = u->partition->tier.committed->end;
+    if (end > journal_written(j)) end = journal_written(j);
+    if (journal_durable(j) >= end || journal_start(j) >= end) return work;
+
+    journal_sync(j);
+    check_soon(u);
+    return WORK_NONE;
+}
+
 static enum tier_work next_work(struct tier_upload *u)
 {
     const struct partition *p = u->partition;
     struct reconcile_step step;
     reconcile_advance(u, &step);
-    if (step.next == RECONCILE_DONE) return plan_work(u);
+    if (step.next == RECONCILE_DONE) return plan_or_sync(u);
 
     if (step.due_ms != ENV_NEVER) check_at(u, step.due_ms);
     if (p->tier.committed == NULL) return plan_work(u);

@@ -201,6 +201,20 @@ Test(upload_checks, a_copy_with_a_missing_object_is_replaced)
     cr_expect_null(tier_verify_missing(first()));
 }
 
+/* A mirror's rewind removes it in the same way. */
+Test(upload_checks, a_copy_is_removed_only_when_the_log_has_synced_its_records)
+{
+    open_uploaded(1, "cleanup.policy=compact remote.upload.interval.ms=200");
+    cr_assert_lt(journal_durable(first()->journal), 55);
+    upload_rig_set(r, "cleanup.policy=delete remote.upload.interval.ms=-1 " ENABLE);
+    for (uint32_t ms = 0; upload_rig_tier(r, 0)->end == 55; ms++) {
+        cr_assert_lt(ms, 5000);
+        cluster_rig_run_ms(r, 1);
+    }
+    cr_expect_eq(journal_durable(first()->journal), 55);
+    upload_rig_expect(r, 0, 0, 50);
+}
+
 Test(upload_checks, an_outage_keeps_local_records_unless_the_disk_is_full)
 {
     open_uploaded(1, ENABLE);
