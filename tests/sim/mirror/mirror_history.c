@@ -174,8 +174,9 @@ static void allow_share_offsets(struct mirror_history *m)
         const struct part_copy *copy = &h->parts[part].copy;
         for (uint32_t g = 0; copy->is_mirrored && g < h->cluster->options.share_group_count; g++) {
             struct share_part *own = share_history_part(&m->own->share, g, part);
-            int64_t start =
-                share_history_part(&m->source->share, g, copy->source_part)->start_offset;
+            const struct share_part *there =
+                share_history_part(&m->source->share, g, copy->source_part);
+            int64_t start = there->exists ? there->start_offset : there->stored_offset;
             own->offset_requested = higher(own->offset_requested, start);
             own->resets_requested += own->resets_requested == 0;
         }

@@ -248,7 +248,9 @@ static bool has_share_offsets(struct mirror_history *m, uint32_t group, char *wh
         if (t->name[0] != 't' || t->mirror_state != MIRROR_COPYING) continue;
         const struct share_part *there =
             share_history_part(&m->source->share, group, h->parts[part].copy.source_part);
-        int64_t here = share_history_part(&m->own->share, group, part)->start_offset;
+        const struct share_part *own = share_history_part(&m->own->share, group, part);
+        /* After a rewind, the mirror does not write an offset again that is stored already. */
+        int64_t here = own->exists ? own->start_offset : own->stored_offset;
         /* The source shows no offset until a delivery has ended. */
         if (here == there->start_offset || there->start_offset <= there->first_offset) continue;
         return waits(why, "%s starts %s at %" PRId64 ", and at %" PRId64 " at the source",

@@ -90,6 +90,7 @@ struct share_part {
     uint64_t leader_epoch_us; /* When it was stored. */
     int64_t first_offset;     /* Where the group began after the last reset; -1: not chosen yet. */
     int64_t start_offset;
+    int64_t stored_offset; /* In the last record of the state topic. It outlasts a rewind. */
     int64_t done_end; /* No offset from here on is done or dead. */
     uint64_t record_count;
     uint64_t record_capacity;

@@ -420,7 +420,8 @@ static void take_state(struct share_history *s, const struct record *record)
         return;
     }
     place.part = t->parts[key.partition];
-    const struct share_part *p = share_history_part(s, place.group, place.part);
+    struct share_part *p = share_history_part(s, place.group, place.part);
+    p->stored_offset = record->value.data != NULL ? start_of(s, &snapshot) : -1;
     if (p->start_offset > 0) place.offset = p->start_offset;
     if (record->value.data != NULL) take_snapshot(s, place, &snapshot);
     if (record->value.data == NULL && p->exists) on_reset(s, place);
