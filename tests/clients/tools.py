@@ -11,8 +11,8 @@ from lib.cluster import wait_for
 
 
 class Tools:
-    def __init__(self, java, archive, cluster, work, claims):
-        self.java, self.archive, self.cluster, self.work, self.claims = java, archive, cluster, work, claims
+    def __init__(self, java, cluster, work, claims):
+        self.java, self.cluster, self.work, self.claims = java, cluster, work, claims
 
     def run(self, name, *args, text="", status=0, bootstrap=True):
         """Returns the tool's output. Fails unless the tool exits with the given status."""
@@ -30,14 +30,7 @@ class Tools:
         self.claims.check(claim, not missing, f"no {missing} in: {printed.strip()[:700]}")
 
     def everything(self):
-        """Runs two tools at a time. JVM startup dominates, so the first run saves its loaded classes."""
-        if not self.archive.exists():
-            making = [f"-XX:ArchiveClassesAtExit={self.archive}" if "SharedArchiveFile" in word else word
-                      for word in self.java]
-            self.cluster.create_topic("tool-first", 1)
-            subprocess.run([*making, "org.apache.kafka.tools.ConsoleProducer", "--bootstrap-server",
-                            self.cluster.bootstrap, "--topic", "tool-first"],
-                           input="x\n", text=True, capture_output=True, timeout=300)
+        """Runs two tools at a time."""
         with concurrent.futures.ThreadPoolExecutor(2) as pool:
             for name in [n for n in dir(self) if n.startswith("check_")]:
                 pool.submit(self.claims.attempt, name.removeprefix("check_").replace("_", "-"),

@@ -78,6 +78,6 @@ def everything(tools, start_agent):
     try:
         unverified.up("--brokers", "1", "--controllers", "1")
         with start_agent(unverified) as agent:
-            hanging_transaction(Tools(tools.java, tools.archive, unverified, tools.work, tools.claims), agent)
+            hanging_transaction(Tools(tools.java, unverified, tools.work, tools.claims), agent)
     finally:
         unverified.down()

@@ -1,16 +1,20 @@
 """install.py -- puts each client where its agent finds it, by its own package manager, from its manifest.
 
-Everything goes below one directory (a part of the build's); a stamp with the manifest's digest says what is there.
+Everything goes into the user's cache, under the digest of its manifest, so all checkouts share it.
 """
+import fcntl
 import hashlib
 import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import threading
 
 HERE = pathlib.Path(__file__).resolve().parent.parent
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "jackdaw-clients")
+SHORT_RUN = ("-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1")  # Options of a JVM.
 
 
 class Missing(Exception):
@@ -55,21 +59,28 @@ failures = {}  # What could not be made is not tried twice in a run.
 
 
 def once(target, manifests, make):
-    """Makes target again unless it was made from these very files."""
+    """Returns the directory that was made from these very files, and makes it if there is none. `target` becomes a link to it."""
     if target in failures:
         raise failures[target]
-    digest = hashlib.sha256(b"".join(f.read_bytes() for f in manifests)).hexdigest()
-    stamp = target / "made-from"
-    if not stamp.exists() or stamp.read_text() != digest:
-        shutil.rmtree(target, ignore_errors=True)
-        target.mkdir(parents=True)
-        try:
-            make(target)
-        except (Missing, Broken) as reason:
-            failures[target] = reason
-            raise
-        stamp.write_text(digest)
-    return target
+    digest = hashlib.sha256(b"".join(f.read_bytes() for f in (pathlib.Path(__file__), *manifests))).hexdigest()
+    home = CACHE / f"{target.name}-{digest[:16]}"
+    CACHE.mkdir(parents=True, exist_ok=True)
+    with open(f"{home}.lock", "w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (home / "complete").exists():
+            shutil.rmtree(home, ignore_errors=True)
+            home.mkdir()
+            try:
+                make(home)
+            except (Missing, Broken) as reason:
+                failures[target] = reason
+                raise
+            (home / "complete").touch()
+        if target.resolve() != home.resolve():
+            subprocess.run(["rm", "-rf", str(target)], check=True)
+            target.parent.mkdir(parents=True, exist_ok=True)
+            target.symlink_to(home)
+    return home
 
 
 def kcat(directory):
@@ -130,9 +141,14 @@ def librdkafka(directory):
 
 
 def jvm(*more):
-    return ["java", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xmx256M", *more,
+    return ["java", *SHORT_RUN, "-Xmx256M", *more,
             "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",  # It starts sooner.
             f"-Dlog4j2.configurationFile={HERE / 'java/log4j2.properties'}"]
+
+
+def maven(*words):
+    os.environ.setdefault("MAVEN_OPTS", " ".join(SHORT_RUN))
+    run(need("mvn", "maven", "ca-certificates"), "-q", "-B", *words)
 
 
 def jars(directory, pom=HERE / "java/pom.xml"):
@@ -140,17 +156,25 @@ def jars(directory, pom=HERE / "java/pom.xml"):
     need("java", "default-jre-headless")
 
     def fetch(target):
-        mvn = need("mvn", "maven", "ca-certificates")
-        run(mvn, "-q", "-B", "-f", str(pom), "dependency:copy-dependencies",
-            "-DincludeScope=runtime", f"-DoutputDirectory={target}")
+        maven("-f", str(pom), "dependency:copy-dependencies", "-DincludeScope=runtime", f"-DoutputDirectory={target}")
 
     return once(directory / "jars", [pom], fetch)
 
 
 def java_tools(directory):
-    """A command line that takes a tool's class, and the archive that has Java start in half the time, once made."""
-    home = jars(directory)
-    return [*jvm(f"-XX:SharedArchiveFile={home / 'tools.jsa'}"), "-cp", f"{home}/*"], home / "tools.jsa"
+    """A command line that takes a class of Apache Kafka. An archive of the classes that a producer loads halves the time of a start."""
+    path = f"{jars(directory)}/*"
+
+    def make(target):
+        with socket.socket() as refusing:
+            refusing.bind(("127.0.0.1", 0))
+            subprocess.run([*jvm(f"-XX:ArchiveClassesAtExit={target / 'classes.jsa'}"), "-cp", path, "org.apache.kafka.tools.ConsoleProducer",
+                            "--bootstrap-server", f"127.0.0.1:{refusing.getsockname()[1]}", "--topic", "none", "--max-block-ms", "200"],
+                           input=b"x\n", capture_output=True, check=False)
+
+    archive = once(directory / "archive", [HERE / "java/pom.xml"], make) / "classes.jsa"
+    # Java ignores an archive that does not fit, but its warning would go to standard output.
+    return [*jvm(f"-XX:SharedArchiveFile={archive}", "-Xlog:disable"), "-cp", path]
 
 
 def compiled(directory, pom, sources):
@@ -159,15 +183,16 @@ def compiled(directory, pom, sources):
     home = jars(directory, pom)
 
     def compile_all(target):
-        run("javac", "-Xlint:all,-classfile,-processing", "-Werror", "-d", str(target),
+        run("javac", *(f"-J{option}" for option in SHORT_RUN), "-Xlint:all,-classfile,-processing", "-Werror", "-d", str(target),
             "-cp", f"{home}/*", *map(str, sources), problem=Broken)
 
     classes = once(directory / "classes", [pom, *sources], compile_all)
-    return [*jvm(), "-cp", f"{classes}:{home}/*"]
+    return [*jvm(), "-cp", f"{home}/*:{classes}"]  # An archive fits only if its jars come first.
 
 
 def java(directory):
-    return compiled(directory, HERE / "java/pom.xml", sorted((HERE / "java").glob("*.java")))
+    path = compiled(directory, HERE / "java/pom.xml", sorted((HERE / "java").glob("*.java")))[-1]
+    return [*java_tools(directory)[:-1], path]
 
 
 def flink(directory):
@@ -188,13 +213,12 @@ def old_java(version):
     """Our classes, with the client of that version alone, and what the newest one has beside it."""
     def install(directory):
         def fetch(target):
-            mvn = need("mvn", "maven", "ca-certificates")
-            run(mvn, "-q", "-B", "dependency:copy", f"-Dartifact=org.apache.kafka:kafka-clients:{version}", f"-DoutputDirectory={target}")
+            maven("dependency:copy", f"-Dartifact=org.apache.kafka:kafka-clients:{version}", f"-DoutputDirectory={target}")
 
-        newest = java(directory)
+        classes = java(directory)[-1].split(":")[-1]
         home = once(directory / f"jars-{version}", [], fetch)
         beside = [str(jar) for jar in jars(directory).glob("*.jar") if re.match("lz4|snappy|zstd|slf4j|log4j|jackson", jar.name)]
-        return [*newest[:-1], ":".join([newest[-1].split(":")[0], f"{home}/*", *beside])]
+        return [*jvm(), "-cp", ":".join([classes, f"{home}/*", *beside])]
     return install
 
 

@@ -43,7 +43,7 @@ KRAFT_KEYS = ("process.roles", "node.id", "listeners", "controller.", "authorize
 def java_with(clients, artifact, version):
     """A command line that takes a class of that artifact of Apache Kafka."""
     if (artifact, version) == ("kafka_2.13", NEWEST):
-        return [*install.jvm(), "-cp", f"{install.jars(clients)}/*"]
+        return install.java_tools(clients)
     home = clients / f"{artifact}-{version}"
     home.mkdir(parents=True, exist_ok=True)
     (home / "pom.xml").write_text(POM.format(artifact=artifact, version=version))
