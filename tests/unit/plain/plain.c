@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <criterion/redirect.h>
 #include <fnmatch.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -20,10 +21,15 @@ void plain_add(struct plain_test *test)
     *at = test;
 }
 
-void plain_check(bool ok, bool is_fatal, const char *file, int line, const char *what)
+void plain_fail(bool is_fatal, const char *file, int line, const char *what, const char *format,
+                ...)
 {
-    if (ok) return;
-    (void)dprintf(STDERR_FILENO, "%s:%d: not true: %s\n", file, line, what);
+    (void)dprintf(STDERR_FILENO, "%s:%d: not true: %s;", file, line, what);
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vdprintf(STDERR_FILENO, format, arguments);
+    va_end(arguments);
+    (void)dprintf(STDERR_FILENO, "\n");
     has_failed = true;
     if (is_fatal) _exit(EXIT_FAILURE);
 }
@@ -31,7 +37,7 @@ void plain_check(bool ok, bool is_fatal, const char *file, int line, const char 
 void cr_redirect_stderr(void)
 {
     stderr = open_memstream(&captured, &captured_size);
-    plain_check(stderr != NULL, true, __FILE__, __LINE__, "stderr is captured");
+    cr_assert_not_null(stderr, "it cannot be captured");
 }
 
 bool plain_stderr_is(const char *text)

@@ -8,7 +8,9 @@
 void cr_redirect_stderr(void);
 bool plain_stderr_is(const char *text);
 
-#define cr_assert_stderr_eq_str(a, ...) PLAIN_CHECK(true, plain_stderr_is(a), "stderr reads " #a)
-#define cr_expect_stderr_eq_str(a, ...) PLAIN_CHECK(false, plain_stderr_is(a), "stderr reads " #a)
+#define cr_assert_stderr_eq_str(a, ...) \
+    PLAIN_CHECK(true, plain_stderr_is(a), "stderr reads " #a, __VA_ARGS__)
+#define cr_expect_stderr_eq_str(a, ...) \
+    PLAIN_CHECK(false, plain_stderr_is(a), "stderr reads " #a, __VA_ARGS__)
 
 #endif
