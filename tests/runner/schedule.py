@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import pathlib
 import re
 import signal
 import subprocess
@@ -20,14 +21,26 @@ ENVIRONMENT = {
     "CCACHE_NOHASHDIR": "1",
     "CCACHE_DEPEND": "1",
 }
-SIDE_BY_SIDE = 2 * CORES  # Tests of real processes at once.
+PYTHON_HOME = TOP / "build-python"
+SIDE_BY_SIDE = 2 * CORES + CORES // 2  # Tests of real processes at once, ...
+HEAVY_SIDE_BY_SIDE = CORES + CORES // 2  # ... and heavy ones among them.
 LIMIT_S = 2700  # For one test or build.
 LINES_SHOWN = 80  # Of the end of what a failed test has printed.
 LINES_BEFORE = 8  # The summary repeats this many lines before a test's first failure, and this many failures.
 
 
+def python_environment() -> dict[str, str]:
+    """Tests start Python hundreds of times. Debian's starts in a tenth of the time that a version manager needs, and the tests share
+    their compiled modules."""
+    link = PYTHON_HOME / "bin/python3"
+    link.parent.mkdir(parents=True, exist_ok=True)
+    link.unlink(missing_ok=True)
+    link.symlink_to("/usr/bin/python3" if pathlib.Path("/etc/debian_version").exists() else os.path.realpath(sys.executable))
+    return {"PATH": f"{link.parent}:{os.environ['PATH']}", "PYTHONPYCACHEPREFIX": str(PYTHON_HOME / "cache"), "PYTHONDONTWRITEBYTECODE": ""}
+
+
 class Running:
-    def __init__(self, job: Job, has_own_network: bool) -> None:
+    def __init__(self, job: Job, has_own_network: bool, python: dict[str, str]) -> None:
         self.job, self.began = job, time.monotonic()
         self.cpu_s, self.skips, self.failures = 0.0, [], []  # type: float, list[str], list[str]
         self.output = tempfile.TemporaryFile("w+", errors="replace")
@@ -37,9 +50,11 @@ class Running:
         if job.cores > 0:
             command = ["nice", "-n", "15", *command]
         command = [sys.executable, "-S", str(TOP / "tests/runner/reaper.py"), *command]
+        # Installers keep the user's Python, which may have settings for its package sources.
+        environment = {**os.environ, **ENVIRONMENT, **({} if job.needs_network else python), **dict(job.environment)}
         # A process group, and not a session: the kernel may weigh priorities within a session only.
         self.process = subprocess.Popen(command, cwd=TOP, stdin=subprocess.DEVNULL, stdout=self.output, stderr=subprocess.STDOUT,
-                                        env={**os.environ, **ENVIRONMENT, **dict(job.environment)}, process_group=0)
+                                        env=environment, process_group=0)
 
     @property
     def seconds(self) -> float:
@@ -86,6 +101,7 @@ class Runner:
         self.total, self.failures = Counts(), []  # type: Counts, list[str]
         self.ended: list[Running] = []
         self.began = time.monotonic()
+        self.python = python_environment()
         self.has_networks = os.geteuid() == 0 and subprocess.run(["unshare", "--net", "true"], capture_output=True).returncode == 0
 
     def may_start(self, job: Job) -> bool:
@@ -95,6 +111,8 @@ class Runner:
         if job.cores > 0:
             return busy + job.cores <= CORES + CORES // 2 or busy == 0
         tests = [r.job for r in self.running if r.job.cores == 0]
+        if job.is_heavy and sum(test.is_heavy for test in tests) >= HEAVY_SIDE_BY_SIDE:
+            return False
         at_once = SIDE_BY_SIDE if self.has_networks and not job.is_alone else 1
         return len(tests) < at_once and not any(test.is_alone for test in tests)
 
@@ -110,7 +128,7 @@ class Runner:
                 is_held |= job.is_alone and all(self.done.get(name) for name in job.after)
             else:
                 self.waiting.remove(job)
-                self.running.append(Running(job, self.has_networks and isinstance(job, Script) and not job.needs_network))
+                self.running.append(Running(job, self.has_networks and isinstance(job, Script) and not job.needs_network, self.python))
 
     def count(self, job: Job, counts: Counts) -> None:
         self.total += counts

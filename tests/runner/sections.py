@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import subprocess
 from collections.abc import Iterator
 
@@ -39,6 +40,8 @@ WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
 WITH_KUBERNETES = ("chart", "pods", "release")
 WITH_S3 = ("compose", "everything", "load_s3", "s3_rules")
 WITH_JAVA = ("faults", "import", "load_s3")  # These use Apache's client.
+WITH_BROWSER = ("page", "page_admin", "page_records")
+HEAVY = ("compose", "chart", "pods", *WITH_BROWSER, *WITH_JAVA)
 WITH_ASAN = ("cli/bundle", "cli/spelling", "mirror/cutover", "tiered/restore")  # Most verbs, cheaply.
 
 
@@ -58,7 +61,8 @@ def shared_jobs() -> Iterator[Job]:
     else:
         reason = "skipped: the compiler and the libraries of the image: they need root and mount namespaces"
         yield Script(ROOT, ("printf", r"%s\n", reason, "0 passed, 0 failed, 1 skipped"), may_skip=not IS_STRICT)
-    yield Job(GCC, ("tests/runner/build-release", BUILD, "-Dtests=true", "-Dwerror=true", VERSION), (ROOT,), cores=CORES)
+    yield Job(GCC, ("tests/runner/build-release", BUILD, "-Dtests=true", "-Dcriterion=false", "-Dwerror=true", VERSION), (ROOT,),
+              cores=CORES)
     yield Job(INSTALLED, ("tests/clients/run", BUILD, "--install"), cores=1, needs_network=True, counts=False)
 
 
@@ -112,7 +116,7 @@ def section_tsan() -> Iterator[Job]:
 
 def section_sim() -> Iterator[Job]:
     """The simulator as fast as it goes: many seeds, optimised."""
-    yield meson_tests("simulator", BUILD, "--suite", "sim", after=(GCC,))
+    yield meson_tests("simulator", BUILD, "--suite", "sim", "--wrapper", shlex.quote(str(TOP / "tests/runner/background")), after=(GCC,))
 
 
 def section_e2e() -> Iterator[Job]:
@@ -124,17 +128,18 @@ def section_e2e() -> Iterator[Job]:
     servers = "the S3 servers are fetched"
     yield Job(servers, ("sh", "-c", "scripts/fetch-s3-servers" + " || true" * (not IS_STRICT)), needs_network=True, counts=False)
     prepared = "the clients and the previous release of the soak test are prepared"
-    yield Job(prepared, ("tests/e2e/soak/everything", BUILD, "--install"), (GCC, INSTALLED), cores=CORES, needs_network=True, counts=False)
+    yield Job(prepared, ("tests/e2e/soak/everything", BUILD, "--install"), (GCC, INSTALLED), cores=1, needs_network=True, counts=False)
     needs = {**dict.fromkeys(WITH_PROMETHEUS, fetched), **dict.fromkeys(WITH_KUBERNETES, kubernetes), **dict.fromkeys(WITH_JAVA, INSTALLED),
              "everything": prepared}
-    for script in sorted((TOP / "tests/e2e").glob("*/*"), key=lambda script: (script.name not in (*WITH_JAVA, "everything"), script.name)):
+    # The soak test comes last, when little but the simulator runs beside it.
+    for script in sorted((TOP / "tests/e2e").glob("*/*"), key=lambda s: (s.name == "everything", s.name not in HEAVY, s.name)):
         if script.parent.name == "fixtures" or not script.is_file() or not os.access(script, os.X_OK):
             continue
         after = (GCC, needs[script.name]) if script.name in needs else (GCC,)
         after += (servers,) * (script.name in WITH_S3)
         # `compose` installs packages, and then makes a network of its own.
         yield Script(f"e2e/{script.parent.name}/{script.name}", (str(script), str(TOP / BUILD)), after,
-                     needs_network=script.name == "compose", is_alone=script.name in ALONE,
+                     needs_network=script.name == "compose", is_alone=script.name in ALONE, is_heavy=script.name in HEAVY,
                      may_skip=not (IS_STRICT and script.name in WITH_S3))
 
 
@@ -147,10 +152,11 @@ def section_history() -> Iterator[Job]:
 
 def section_clients() -> Iterator[Job]:
     """Real clients, each installed by its own package manager; a line for each. Every part has a cluster of its own."""
-    yield Script("clients/moving", ("tests/clients/moving/run", str(TOP / BUILD)), (GCC, INSTALLED))
+    yield Script("clients/moving", ("tests/clients/moving/run", str(TOP / BUILD)), (GCC, INSTALLED), is_heavy=True)
     parts = subprocess.run(["tests/clients/run", "--list"], cwd=TOP, text=True, capture_output=True, check=True).stdout
     for part in parts.splitlines():
-        yield Script(f"clients/{part.split(',')[0]}", ("tests/clients/run", str(TOP / BUILD), "--only", part), (GCC, INSTALLED))
+        yield Script(f"clients/{part.split(',')[0]}", ("tests/clients/run", str(TOP / BUILD), "--only", part), (GCC, INSTALLED),
+                     is_heavy=True)
 
 
 def jobs_of(sections: list[str]) -> list[Job]:
