@@ -146,6 +146,8 @@ static int many(const struct flags *f)
                  (unsigned long long)m.failed);
     if (f->wants_all_faults && !totals_have_all(&m.sum, f->features, stdout))
         return STATUS_VIOLATION;
+    if (m.failed == 0 && !totals_have_mistake(&m.sum, f->mistake_kinds, stdout))
+        return STATUS_VIOLATION;
     return m.failed > 0 && !f->reports ? STATUS_VIOLATION : EXIT_SUCCESS;
 }
 

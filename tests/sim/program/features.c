@@ -140,7 +140,7 @@ bool features_take_flag(struct feature_choice *choice, const char *arg)
     uint32_t *to = forbids ? &choice->forbidden : &choice->forced;
     choice->forced &= ~(1u << row);
     *to |= 1u << row;
-    return true;
+    return forbids || source_row(row) == FEATURE_COUNT || features_take_flag(choice, "--mirror");
 }
 
 bool features_may_have(struct feature_choice choice, const char *name)

@@ -146,3 +146,16 @@ bool totals_have_all(const struct run_result *sum, struct feature_choice choice,
     }
     return has_all;
 }
+
+bool totals_have_mistake(const struct run_result *sum, uint64_t kinds, FILE *to)
+{
+    uint64_t made = 0;
+#define X(name) made += (kinds >> MISTAKE_##name & 1) * sum->mistakes.name;
+    MISTAKES(X)
+#undef X
+    if (kinds == 0 || made > 0) return true;
+
+    (void)fprintf(to, "No mistake of --mistake was made. Force the features that it needs "
+                      "(tests/sim/mistakes/README.md), or try other seeds.\n");
+    return false;
+}

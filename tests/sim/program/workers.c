@@ -110,7 +110,8 @@ int worker_run_here(const struct flags *f)
                                                          .logs = f->prints_logs ? stdout : NULL,
                                                          .failure_report = failure_report.to});
     report(&r, &failure_report);
-    return r.violation[0] == '\0' ? EXIT_SUCCESS : STATUS_VIOLATION;
+    if (r.violation[0] != '\0') return STATUS_VIOLATION;
+    return totals_have_mistake(&r, f->mistake_kinds, stdout) ? EXIT_SUCCESS : STATUS_VIOLATION;
 }
 
 /* ---- Many seeds, each in its own process, so that a crash is a result. ---- */
