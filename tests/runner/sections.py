@@ -61,8 +61,7 @@ def shared_jobs() -> Iterator[Job]:
     else:
         reason = "skipped: the compiler and the libraries of the image: they need root and mount namespaces"
         yield Script(ROOT, ("printf", r"%s\n", reason, "0 passed, 0 failed, 1 skipped"), may_skip=not IS_STRICT)
-    yield Job(GCC, ("tests/runner/build-release", BUILD, "-Dtests=true", "-Dcriterion=false", "-Dwerror=true", VERSION), (ROOT,),
-              cores=CORES)
+    yield Job(GCC, ("tests/runner/build-release", BUILD, "-Dtests=true", "-Dwerror=true", VERSION), (ROOT,), cores=CORES)
     yield Job(INSTALLED, ("tests/clients/run", BUILD, "--install"), cores=1, needs_network=True, counts=False)
 
 
