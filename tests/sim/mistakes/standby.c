@@ -114,8 +114,28 @@ static void maybe_exclude(struct standby *s, struct command_result r)
                    (int)(end - name), name);
 }
 
+/* `quorum recover` may lose a promotion (docs/mirrors.md). The operator then repeats it. */
+static bool maybe_repeat_failover(struct standby *s)
+{
+    struct run *const runs[] = {s->source, s->own};
+    for (size_t i = 0; i < 2; i++) {
+        const struct meta_mirror *m = runs[i]->oracles.committed_image.mirrors;
+        for (; m != NULL; m = m->hh.next) {
+            if (m->is_promoted || (runs[i] == s->own && strcmp(m->name, s->name) == 0)) continue;
+            s->stage = STANDBY_FAILING_OVER;
+            s->own = runs[i];
+            s->source = runs[1 - i];
+            (void)snprintf(s->name, sizeof s->name, "%.15s", m->name);
+            return true;
+        }
+    }
+    return false;
+}
+
 static const char *reverse(struct standby *s)
 {
+    if (maybe_repeat_failover(s)) return waits(s, "a promotion is lost");
+
     char source[COMMAND_ADDRESSES_SIZE], line[LINE_SIZE];
     const struct cluster_options *o = &s->own->cluster.options;
     command_addresses(&s->source->cluster, source);
