@@ -88,13 +88,19 @@ bool bucket_damage(struct mistake *m, bool only_backups)
     return has_any;
 }
 
+/* The objects of a copy are the original's, and a mirrored topic cannot be trimmed. */
+static bool may_lose_objects(const struct mistake *m)
+{
+    return bucket_applies(m) && !mistake_run_has_mirror(m);
+}
+
 static bool lose_objects(struct mistake *m)
 {
     return bucket_damage(m, false);
 }
 
 const struct mistake_type mistake_lost_objects = {.state_size = sizeof(struct bucket_care),
-                                                  .applies = bucket_applies,
+                                                  .applies = may_lose_objects,
                                                   .make = lose_objects,
                                                   .remedy = care_for_all};
 

@@ -81,6 +81,8 @@ void mistake_pause_writers(struct mistake *m, bool is_paused);
 
 /* Returns the mirror between the two clusters of a run (standby.h); NULL: there is no such pair. */
 struct standby *mistake_standby(const struct mistake *m);
+/* Returns whether there is such a pair, also if the mistake is made in a copy of a cluster. */
+bool mistake_run_has_mirror(const struct mistake *m);
 
 /* A restore or a copy has started another cluster (run_open() with a peer, which the mistake owns).
  * From now on it has writers and a reader, gets mistakes, and must serve at the end. */

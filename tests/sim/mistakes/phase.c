@@ -195,6 +195,11 @@ struct standby *mistake_standby(const struct mistake *m)
     return standby_has(&m->phase->standby, m->run) ? &m->phase->standby : NULL;
 }
 
+bool mistake_run_has_mirror(const struct mistake *m)
+{
+    return m->phase->sites[0].run->peer != NULL;
+}
+
 struct client *mistake_reassigner(const struct mistake *m)
 {
     return site_of(m->phase, m->run)->reassigner;
@@ -309,13 +314,29 @@ static void start_halted(struct cluster *c)
     }
 }
 
-/* A failover during a rewind may leave offsets that cannot be read (docs/mirrors.md). */
-static const char *follow_ended_rewinds(struct mistakes *m)
+/* A cluster and its copy have the same objects. */
+static bool shares_lost_objects(const struct mistakes *m, const struct run *r)
+{
+    const char *id = r->oracles.committed_image.cluster_id;
+    for (const struct made *made = m->made; made < m->made + m->made_count; made++) {
+        const struct run *other = made->mistake.run;
+        if (made->kind == MISTAKE_lost_objects && other != r &&
+            strcmp(other->oracles.committed_image.cluster_id, id) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Objects may be missing without a mistake of the cluster's own, also after a failover during a
+ * rewind (docs/mirrors.md). */
+static const char *care_for_buckets(struct mistakes *m)
 {
     const char *left = NULL;
     for (struct site *s = m->sites; s < m->sites + m->site_count; s++) {
         if (s->is_retired || !s->run->nemesis.is_over || sim_violated(m->sim) != NULL) continue;
-        if (m->standby.ended_rewinds[s->run->cluster.options.mirror.is_target] != s->run) continue;
+        bool has_ended_rewind =
+            m->standby.ended_rewinds[s->run->cluster.options.mirror.is_target] == s->run;
+        if (!has_ended_rewind && !shares_lost_objects(m, s->run)) continue;
         const char *own = remedy_bucket(&s->upkeep, &s->care);
         if (left == NULL) left = own;
     }
@@ -344,7 +365,7 @@ static const char *step(struct mistakes *m)
     for (uint32_t i = 0; i < m->site_count; i++) {
         if (!m->sites[i].is_retired) start_halted(&m->sites[i].run->cluster);
     }
-    const char *of_bucket = follow_ended_rewinds(m);
+    const char *of_bucket = care_for_buckets(m);
     if (left == NULL) left = of_bucket;
     const char *of_mirror = sim_violated(m->sim) == NULL ? standby_step(&m->standby) : NULL;
     return left != NULL ? left : of_mirror;
