@@ -4,14 +4,14 @@
 #include "common/base/zeroed.h"
 
 #define READ_MAX_BYTES (8u << 20)
-#define BLOCKS_MAX 64u
+#define READS_MAX 64u
 
 struct scan {
     struct store_call *call;
     const struct manifest *manifest;
     struct open_transaction **all;
     uint64_t bytes;
-    uint32_t block_count;
+    uint32_t read_count;
     bool is_over;
 };
 
@@ -46,7 +46,7 @@ void open_transactions_close(struct open_transaction **all)
 }
 
 /* A producer's last batch decides, and later blocks were read before. */
-static void note_block(struct scan *s, struct slice rest)
+static void note_blocks(struct scan *s, struct slice rest)
 {
     struct open_transaction *last = NULL;
     struct slice batch;
@@ -57,19 +57,27 @@ static void note_block(struct scan *s, struct slice rest)
         find_or_add(&last, h.producer_id, OPEN_NONE)->outcome =
             is_open ? OPEN_COMMITTED : OPEN_NONE;
     }
-    s->is_over = last == NULL || s->bytes >= READ_MAX_BYTES || s->block_count == BLOCKS_MAX;
+    s->is_over = last == NULL || s->bytes >= READ_MAX_BYTES || s->read_count == READS_MAX;
     for (const struct open_transaction *t = last; t != NULL; t = t->hh.next)
         (void)find_or_add(s->all, t->producer_id, t->outcome);
     open_transactions_close(&last);
 }
 
-static int scan_block(struct scan *s, const char *key, const struct object_block *block)
+/* Reads the last of the first *left blocks. An object's last block may have a single batch, so
+ * small ones are read together. */
+static int scan_blocks(struct scan *s, const char *key, const struct object_block *blocks,
+                       uint32_t *left)
 {
-    uint8_t *bytes = zeroed(block->size);
-    int rc = remote_load_blocks(s->call, key, block, 1, bytes);
-    s->bytes += block->size;
-    s->block_count++;
-    if (rc == 0) note_block(s, slice_of(bytes, block->size));
+    CHECK(*left > 0);
+
+    uint32_t end = *left;
+    size_t size = 0;
+    while (*left > 0 && size < OBJECT_BLOCK_BYTES) size += blocks[--*left].size;
+    uint8_t *bytes = zeroed(size);
+    int rc = remote_load_blocks(s->call, key, &blocks[*left], end - *left, bytes);
+    s->bytes += size;
+    s->read_count++;
+    if (rc == 0) note_blocks(s, slice_of(bytes, size));
     free(bytes);
     return rc;
 }
@@ -81,12 +89,12 @@ static int scan_object(struct scan *s, const struct object_entry *entry)
     int rc = remote_load_index(s->call, key.text, entry, &index);
     if (rc != 0) return rc;
 
-    for (uint32_t i = 0; s->block_count == 0 && i < index.aborted_count; i++) {
+    for (uint32_t i = 0; s->read_count == 0 && i < index.aborted_count; i++) {
         if (index.aborted[i].last_offset >= entry->end_offset)
             (void)find_or_add(s->all, index.aborted[i].producer_id, OPEN_ABORTED);
     }
-    for (uint32_t i = index.block_count; i > 0 && rc == 0 && !s->is_over; i--)
-        rc = scan_block(s, key.text, &index.blocks[i - 1]);
+    for (uint32_t left = index.block_count; left > 0 && rc == 0 && !s->is_over;)
+        rc = scan_blocks(s, key.text, index.blocks, &left);
     object_index_close(&index);
     return rc;
 }
@@ -114,5 +122,5 @@ int open_transactions_load(struct store_call *c, const struct manifest *m,
         object_entries_close(&page);
     }
     /* Damage further back hides only some committed ones. */
-    return s.block_count > 0 && (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) ? 0 : rc;
+    return s.read_count > 0 && (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) ? 0 : rc;
 }

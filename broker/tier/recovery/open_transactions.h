@@ -3,7 +3,8 @@
  *
  * Only stable records are uploaded, so all these transactions have ended. The index of the last
  * object lists each one that has aborted. The others have committed, and only their batches show
- * them. So those are read backwards, until a block has no transactional batch, or up to a limit.
+ * them. So those are read backwards, until 256 KiB or the rest of an object have no transactional
+ * batch, or up to a limit.
  */
 #ifndef BROKER_TIER_RECOVERY_OPEN_TRANSACTIONS_H
 #define BROKER_TIER_RECOVERY_OPEN_TRANSACTIONS_H

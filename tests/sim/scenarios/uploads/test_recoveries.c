@@ -341,7 +341,10 @@ static void write_in_transaction(int64_t producer_id, int32_t sequence)
 /* The bucket ends at 10, after the records of two transactions and before their markers. */
 static void open_with_cut_transactions(uint32_t broker_count)
 {
-    open_with(broker_count, ENABLE);
+    struct cluster_options o = upload_rig_options(broker_count);
+    o.broker.tier.block_bytes = 1; /* The last block has no transactional batch. */
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE);
     upload_rig_fill(r, 0, 7);
     write_in_transaction(ABORTS, 0);
     write_in_transaction(COMMITS, 0);
