@@ -19,7 +19,16 @@
 
 #define FINDINGS_MIN 3
 #define FINDINGS_CORRUPT_MIN 9 /* The source has some seconds to repair the batch. */
+#define FINDINGS_MARKER_MIN 18 /* Ten seconds, in which it may restore the marker. */
 #define EMPTY_RESULTS_MAX 3
+
+/* A source that continues from its bucket serves the records before it appends lost markers. */
+static uint32_t findings_needed(const struct mirror_fetch *f, enum mirror_stop stop)
+{
+    if (stop == MIRROR_STOP_CORRUPT) return FINDINGS_CORRUPT_MIN;
+    bool may_get_marker = stop == MIRROR_STOP_LOST_MARKER && !f->partition->config.is_compacted;
+    return may_get_marker ? FINDINGS_MARKER_MIN : FINDINGS_MIN;
+}
 
 void results_suspect(struct mirror_fetch *f, enum mirror_stop stop, const char *message)
 {
@@ -29,7 +38,7 @@ void results_suspect(struct mirror_fetch *f, enum mirror_stop stop, const char *
     f->stop = stop;
     f->stop_epoch = f->sent.source_epoch;
     f->has_probe = false;
-    if (f->stop_count < (stop == MIRROR_STOP_CORRUPT ? FINDINGS_CORRUPT_MIN : FINDINGS_MIN)) {
+    if (f->stop_count < findings_needed(f, stop)) {
         retries_add(f, message);
         return;
     }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 
+#include "broker/partition/producers/producers_deleted.h"
 #include "broker/partition/producers/producers_table.h"
 #include "common/base/check.h"
 
@@ -214,6 +215,24 @@ void producers_forget(struct producers *p, const struct producers_age *age)
     }
     refusals_expire(&p->refusals, age->now_ms, GONE_MS);
     spans_remove_below(&p->evicted, age->log_start);
+}
+
+bool producers_end_deleted(struct producers *p, int64_t log_start)
+{
+    bool has_any = false;
+    for (struct producer *known = p->open, *next; known != NULL; known = next) {
+        next = known->next;
+        if (known->txn_first_offset >= log_start) break;
+        if (known->seen_offset >= log_start) continue;
+
+        CHECK(known->txn_first_offset >= 0);
+        DL_DELETE(p->open, known);
+        known->txn_first_offset = -1;
+        producers_end_change(p, known);
+        has_any = true;
+    }
+    producers_evict(p);
+    return has_any;
 }
 
 static void clear_entry(struct producer *known)

@@ -1,6 +1,7 @@
 #include "broker/partition/storage/retention.h"
 
 #include "broker/log_dirs/aside.h"
+#include "broker/partition/producers/producers_deleted.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
@@ -284,11 +285,20 @@ static void apply_total(struct partition *p)
     partition_set_start(p, start);
 }
 
+/* The source may never send the marker, and a mirror can append none. The transaction would then
+ * hold back the last stable offset for ever. Its records must not return after a crash. */
+static void end_deleted_transactions(struct partition *p)
+{
+    int64_t start = lower(partition_log_start(p), p->checkpoint.stored.log_start);
+    if (producers_end_deleted(&p->producers, start)) waiters_on_watermark(p);
+}
+
 void retention_apply(struct partition *p)
 {
     if (p->state != PARTITION_READY || p->mover.is_swapping) return;
 
     retention_on_tier(p);
+    if (p->mirror.state == MIRROR_COPYING) end_deleted_transactions(p);
     journal_roll_if_expired(p->journal);
     if (!partition_leads(p) || partition_needs_download(p)) return;
 

@@ -3,14 +3,18 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/producers/producers_deleted.h"
+#include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/write/mirrored.h"
+#include "broker/partition/write/produce.h"
 #include "proto/msg/mirror/alter_mirror.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
 
 static struct cluster_rig rig, *const r = &rig;
+static struct cluster other;
 static struct command_result last;
 
 #define WAIT(condition)                                               \
@@ -25,6 +29,7 @@ static struct command_result last;
 static void close_rig(void)
 {
     cluster_rig_close(r);
+    if (other.sim != NULL) cluster_close(&other);
 }
 
 TestSuite(bucket_commands, .fini = close_rig);
@@ -222,4 +227,56 @@ Test(bucket_commands, doctor_names_the_gap_that_a_failover_leaves_during_a_rewin
 Test(bucket_commands, so_it_does_before_the_next_upload)
 {
     expect_gap_reported("remote.upload.interval.ms=-1");
+}
+
+/* ---- mirror ---- */
+
+/* As after a restore: the log has a record of a transaction, and does not know that. */
+static void write_without_marker(int64_t producer_id)
+{
+    struct record_spec record = {.timestamp_ms = env_wall_ms(first()->host->env)};
+    struct batch_spec spec = batch_spec_of(&record, 1);
+    spec.attributes = BATCH_TRANSACTIONAL;
+    spec.producer_id = producer_id;
+    spec.producer_epoch = 0;
+    spec.base_sequence = 0;
+    struct writer bytes = writer_with(1000);
+    kafka_batch_build(&spec, &bytes);
+    struct buf *batch = buf_of(writer_slice(&bytes));
+    int64_t end;
+    cr_assert_eq(partition_append_internal(first(), batch, &end), KAFKA_NONE);
+    buf_unref(batch);
+    writer_close(&bytes);
+    cr_assert(producers_end_deleted(&first()->producers, end));
+    upload_rig_fill(r, 0, 1);
+}
+
+Test(bucket_commands, a_mirror_waits_for_a_lost_marker_and_goes_on_after_a_trim_without_one)
+{
+    open_with(1);
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.broker.retention_first_ms = o.broker.retention_check_ms = 1000;
+    (void)snprintf(o.prefix, sizeof o.prefix, "b.");
+    cluster_open_in(&other, &o, r->cluster.sim);
+    cluster_start_all(&other);
+    cr_assert_eq(command_run(&other, "health --wait 30").status, 0);
+    last = command_run(&other, "mirror create m --from broker-1:9092 --wait --set "
+                               "mirror.replication.factor=1");
+    cr_assert_eq(last.status, 0, "%s", last.err);
+    const struct meta_topic *t =
+        meta_topic_by_name(controller_image(cluster_active(&other)), slice_of_text("data"));
+    const struct partition *copy = cluster_replica(&other.brokers[0], t->id, 0);
+
+    write_without_marker(7);
+    cluster_rig_run_ms(r, 5000);
+    cr_assert_eq(copy->mirror.state, MIRROR_COPYING);
+    produce_end_transaction(first(), 7, true);
+    upload_rig_fill(r, 0, 1);
+    WAIT(partition_last_stable(copy) == 4);
+
+    write_without_marker(8);
+    WAIT(copy->mirror.state == MIRROR_STOPPED);
+    run(0, "topics trim data-0 --before-offset 5");
+    cr_assert_eq(command_run(&other, "mirror resume m data").status, 0);
+    WAIT(partition_last_stable(copy) == 6);
 }

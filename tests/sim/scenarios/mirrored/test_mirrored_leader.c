@@ -402,6 +402,33 @@ Test(mirrored, a_lost_marker_stops_the_copy_and_a_rewind_repeats_the_transaction
     cr_expect_eq(stop_for(3, SOURCE_EMPTIED, 0), MIRROR_STOP_NONE);
 }
 
+static void delete_at_source(int64_t start)
+{
+    struct mirrored_records response = {.high_watermark = 1000, .log_start = start};
+    cr_assert_eq(source_respond(p, (struct slice){0}, response).result, MIRRORED_OK);
+    settle();
+    cr_assert_eq(journal_start(p->journal), start);
+}
+
+Test(mirrored, a_transaction_without_a_marker_ends_when_its_last_record_is_deleted)
+{
+    SOURCE_COPY(p, .offset = 0, .producer_id = 7, .kind = SOURCE_TRANSACTIONAL);
+    SOURCE_COPY(p, .offset = 1, .producer_id = 7, .sequence = 1, .count = 2,
+                .kind = SOURCE_TRANSACTIONAL);
+    SOURCE_COPY(p, .offset = 3, .count = 2);
+    delete_at_source(2);
+    cr_expect_eq(partition_last_stable(p), 2);
+    delete_at_source(3);
+    cr_expect_eq(partition_last_stable(p), 5);
+
+    SOURCE_COPY(p, .offset = 5, .producer_id = 7, .sequence = 3, .kind = SOURCE_TRANSACTIONAL);
+    settle();
+    cr_expect_eq(partition_last_stable(p), 5, "it may have been open at the source");
+    SOURCE_COPY(p, .offset = 6, .producer_id = 7, .kind = SOURCE_ABORT);
+    settle();
+    cr_expect_eq(partition_last_stable(p), 7);
+}
+
 static void set_unproved(void)
 {
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, rig.topic_id);
