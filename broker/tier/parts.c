@@ -91,7 +91,7 @@ static int add_batch(struct filling *f)
     x->at += batch_size(&h);
     f->buf->size += (uint32_t)batch_size(&h);
     f->ahead -= (uint32_t)batch_size(&h);
-    if (b->end_offset == x->limit) return 0;
+    if (b->end_offset == x->limit && !follows_gap) return 0;
     return b->bytes < x->object_bytes || follows_gap || x->is_epoch_mismatch;
 }
 

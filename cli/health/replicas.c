@@ -209,7 +209,11 @@ static void note_replicas(struct scan *x, int32_t broker,
         char *cause = format_text("`jackdaw log repair` removed corrupt or missing records from "
                                   "the replica on broker %d",
                                   broker);
-        note_loss_anywhere(x, row, p->repaired_ms, cause);
+        /* A broker of an earlier release reports no offset. */
+        if (has_note(x, row, broker, p->repaired_ms))
+            (void)note_loss(x, row, p->repaired_ms, cause);
+        else
+            note_loss_anywhere(x, row, p->repaired_ms, cause);
         free(cause);
     }
 }

@@ -20,6 +20,7 @@
 #include "journal/format/files.h"
 #include "journal/format/salvage.h"
 #include "journal/format/scan.h"
+#include "journal/repaired.h"
 #include "proto/kafka/kafka_rebatch.h"
 
 #define SMALL_MAX_BYTES 4096
@@ -293,10 +294,20 @@ static int remove_index(const struct repair *r, int64_t base, const char *extens
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
-/* The broker reports the time of this file, so that `jackdaw why` shows the loss. */
-static int note_loss(const struct repair *r)
+/* The broker reports the time of this file and the offset in it, so that `jackdaw why` shows the
+ * loss. A lower offset of a recent repair stays. */
+static int note_loss(const struct repair *r, const struct damage *d)
 {
-    return fs_replace_file(r->fs, files_named(r->dir, REPAIRED_NAME).text, "", 0);
+    int64_t offset = d->gaps[0].offset, earlier_ms, earlier;
+    if (r->txns.has_doubt && r->txns.doubt_from < offset) offset = r->txns.doubt_from;
+    repaired_load(r->fs, r->dir, &earlier_ms, &earlier);
+    if (earlier_ms > 0 && earlier_ms > clock_wall_ms() - LOSS_MERGE_MS && earlier < offset)
+        offset = earlier;
+
+    char *text = format_text("%" PRId64, offset);
+    int rc = fs_replace_file(r->fs, files_named(r->dir, REPAIRED_NAME).text, text, strlen(text));
+    free(text);
+    return rc;
 }
 
 /* The broker rebuilds the indexes when it opens the log. Old ones would point into the middle of
@@ -308,7 +319,7 @@ static int replace_segment(struct repair *r, const struct damage *d)
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION), kept;
     int rc = write_repaired(r, d, &temp);
     if (rc == 0) rc = save_original(&log, &kept);
-    if (rc == 0) rc = note_loss(r);
+    if (rc == 0) rc = note_loss(r, d);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = remove_index(r, d->base, ".index");
     if (rc == 0) rc = remove_index(r, d->base, ".timeindex");
@@ -332,7 +343,7 @@ static int create_first_segment(struct repair *r, const struct damage *d)
     struct path log = files_segment(r->dir, d->base, ".log");
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION);
     int rc = write_repaired(r, d, &temp);
-    if (rc == 0) rc = note_loss(r);
+    if (rc == 0) rc = note_loss(r, d);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = r->fs->ops->rename(r->fs, temp.text, log.text);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);

@@ -21,25 +21,30 @@ struct scan scan_of(struct scan_source source, int64_t segment_base, uint64_t at
                          .read_ahead = READ_FIRST};
 }
 
-static int read_at(struct scan *s, size_t size)
+static int read_at(struct scan *s, uint8_t *to, size_t size)
 {
     s->read_count++;
     if (s->source.env != NULL) {
-        return env_read_now(s->source.env, s->source.file, s->window, size, s->at);
+        return env_read_now(s->source.env, s->source.file, to, size, s->at);
     }
     size_t got = 0;
     struct fs *fs = s->source.fs;
-    int rc = fs->ops->pread(fs, s->source.file, s->window, size, s->at, &got);
+    int rc = fs->ops->pread(fs, s->source.file, to, size, s->at, &got);
     if (rc < 0) return rc;
     /* The file is shorter than expected: it was truncated meanwhile. */
     return got == size ? 0 : -ERR_CORRUPT;
+}
+
+static bool is_in_window(const struct scan *s, size_t size)
+{
+    return s->at >= s->window_at && s->at + size <= s->window_at + s->window_size;
 }
 
 /* Ensures that `need` bytes at s->at are in the read window. They must be below s->end. */
 static int fill(struct scan *s, size_t need)
 {
     CHECK(need <= s->end - s->at);
-    if (s->at >= s->window_at && s->at + need <= s->window_at + s->window_size) return 0;
+    if (is_in_window(s, need)) return 0;
 
     size_t size = s->reads_records ? READ_RECORDS : s->read_ahead;
     if (!s->reads_records && s->batch_bytes > SCAN_SMALL_BATCH) size = READ_HEADER;
@@ -52,7 +57,7 @@ static int fill(struct scan *s, size_t need)
         s->window_capacity = size;
     }
     s->window_size = 0;
-    int rc = read_at(s, size);
+    int rc = read_at(s, s->window, size);
     if (rc < 0) return rc;
 
     s->window_at = s->at;
@@ -99,9 +104,41 @@ int scan_next(struct scan *s)
     }
     s->batch_at = s->at;
     s->batch_bytes = size;
+    s->gap = s->header.base_offset - s->offset_min;
     s->at += size;
     s->offset_min = batch_last_offset(&s->header) + 1;
     return 1;
+}
+
+int scan_read_ahead(struct scan *s)
+{
+    return s->end - s->at < BATCH_HEADER_SIZE ? 0 : fill(s, BATCH_HEADER_SIZE);
+}
+
+int scan_peek(struct scan *s, struct record_batch_header *next)
+{
+    if (s->end - s->at < BATCH_HEADER_SIZE) return 0;
+
+    uint8_t copy[BATCH_HEADER_SIZE];
+    const uint8_t *bytes = copy;
+    if (is_in_window(s, sizeof copy)) {
+        bytes = s->window + (s->at - s->window_at);
+    } else {
+        int rc = read_at(s, copy, sizeof copy);
+        if (rc < 0) return rc;
+    }
+    return kafka_batch_peek(slice_of(bytes, sizeof copy), next) == BATCH_OK;
+}
+
+int scan_is_misplaced(struct scan *s, int64_t end_offset)
+{
+    if (s->gap == 0) return 0;
+
+    struct record_batch_header next;
+    int rc = scan_peek(s, &next);
+    if (rc < 0) return rc;
+    if (rc == 1 && next.base_offset < end_offset) end_offset = next.base_offset;
+    return end_offset < s->offset_min && end_offset >= s->offset_min - s->gap;
 }
 
 void scan_reread(struct scan *s)

@@ -40,6 +40,7 @@ struct scan {
     struct slice batch; /* Set if reads_records. */
     uint64_t batch_at;
     uint64_t batch_bytes;
+    int64_t gap; /* The number of offsets between the minimum and its base offset. */
     /* Set after -ERR_CORRUPT. */
     enum batch_fault fault;
     bool is_torn; /* The batch would extend past `end`. */
@@ -53,6 +54,18 @@ struct scan scan_of(struct scan_source source, int64_t segment_base, uint64_t at
 /* Returns 1: a batch. 0: the end. -ERR_CORRUPT: not a valid batch; scan->at stays there.
  * -ERR_AGAIN: not in the page cache. -ERR_IO. */
 MUST_USE int scan_next(struct scan *s);
+
+/* The checksum does not cover a base offset. Returns 1 if the current batch's is too high: it
+ * overlaps the next batch or `end_offset`, and would fit into the gap before it. Else 0, or an
+ * error. It reads only after a gap. */
+MUST_USE int scan_is_misplaced(struct scan *s, int64_t end_offset);
+
+/* Returns 1 and the next header, 0 if there is no valid one, or an error. The scan stays. */
+MUST_USE int scan_peek(struct scan *s, struct record_batch_header *next);
+
+/* Moves the read window to the next header, so that scan_peek() and scan_next() share one read.
+ * Only `header` remains of the current batch. */
+MUST_USE int scan_read_ahead(struct scan *s);
 
 /* Steps back: scan_next() returns the current batch again, and reads records from now on. */
 void scan_reread(struct scan *s);

@@ -11,10 +11,12 @@
 #include "journal/jobs/jobs.h"
 #include "journal/jobs/open_work.h"
 #include "journal/kept_epoch.h"
+#include "journal/repaired.h"
 
 /* At the end of a log that survived a process crash, this many bytes are validated by checksum. A
  * crash can leave only one write incomplete, so this is more than enough, and it is cheap. */
 #define FINAL_BYTES (256u * 1024)
+#define MISPLACED "the offsets conflict with adjacent batches"
 
 /* The state of the validation of one segment. */
 struct inspection {
@@ -90,9 +92,10 @@ static void note_epoch(struct inspection *x, const struct record_batch_header *h
 }
 
 /* Accepts a valid batch. */
-static void take(struct inspection *x, const struct scan *s)
+static void take(struct inspection *x, struct scan *s)
 {
     struct open_work *o = x->o;
+    if (s->header.partition_leader_epoch > epochs_last(&o->epochs)) open_check_epoch(o, x->fs, s);
     o->last.segment_base = x->c->base;
     o->last.at = s->batch_at;
     memcpy(o->last.header, s->window + (s->batch_at - s->window_at), sizeof o->last.header);
@@ -200,6 +203,10 @@ static int scan_rest(struct inspection *x)
             if (x->must_restart) break;
             note_prefix(x->o, s.header.base_offset);
         }
+        /* The index has confirmed the offsets of its batch. */
+        rc = is_first && x->index_last >= 0 ? 0 : scan_is_misplaced(&s, x->next_base);
+        if (rc == 1) rc = on_corrupt(x, &s, s.batch_at, false, MISPLACED);
+        if (rc < 0 || x->is_truncated) break;
         bool checksum = wants_checksum(x, &s);
         if (!s.reads_records && (checksum || wants_bytes(x, &s))) {
             scan_reread(&s);
@@ -220,8 +227,8 @@ static int scan_rest(struct inspection *x)
         bool reaches_end = false;
         x->must_restart = is_first && must_fit;
         rc = x->must_restart ? 0 : is_torn_end(x, &s, &reaches_end);
-        if (rc == 0 && !x->must_restart)
-            rc = on_corrupt(x, &s, s.at, reaches_end, batch_fault_text(s.fault));
+        const char *what = s.fault == BATCH_BAD_DELTA ? MISPLACED : batch_fault_text(s.fault);
+        if (rc == 0 && !x->must_restart) rc = on_corrupt(x, &s, s.at, reaches_end, what);
     }
     if (rc < 0 && x->o->w.why[0] == 0) {
         struct path path = files_segment(x->o->w.dir, x->c->base, ".log");
@@ -719,6 +726,11 @@ int64_t journal_repaired_ms(const struct journal *j)
     return j->repaired_ms;
 }
 
+int64_t journal_repaired_from(const struct journal *j)
+{
+    return j->repaired_from;
+}
+
 int64_t journal_truncated_ms(const struct journal *j)
 {
     return j->truncated_ms;
@@ -770,6 +782,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
     report(j, o);
     j->dropped_valid = o->dropped_valid;
     j->repaired_ms = o->repaired_ms;
+    j->repaired_from = o->repaired_from;
     if (o->has_truncated) j->truncated_ms = env_wall_ms(j->env);
     for (uint32_t i = 0; i < o->segment_count; i++) {
         struct segment *s = journal_push_segment(j, o->segments[i].c);
@@ -812,6 +825,7 @@ static unsigned open_finish(struct journal *j, struct work *w)
     journal_set_committed(j, j->ended.committed < j->assigned ? j->ended.committed : j->assigned);
     journal_mark_written(j);
     write_out_reset(j);
+    open_report_epoch(j, o);
     return JOURNAL_EVENT_OPENED;
 }
 
@@ -843,6 +857,7 @@ void open_begin(struct journal *j, const struct journal_options *options)
     o->options = *options;
     o->view.digest_ms = -1;
     o->last.segment_base = -1;
+    o->wrong_epoch.at = UINT64_MAX;
     /* An earlier process may have crashed before it synced the names. */
     o->names_dirty = true;
     o->parent_dirty = true;

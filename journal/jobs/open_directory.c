@@ -5,8 +5,10 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/text/text.h"
 #include "journal/format/kept.h"
 #include "journal/jobs/open_work.h"
+#include "journal/repaired.h"
 
 static bool ends_with(const char *name, const char *tail)
 {
@@ -193,13 +195,18 @@ static int check_first_segment(struct open_work *o, struct fs *fs)
     return remove_all_segments(o, fs);
 }
 
-/* The time only informs operators, so an error does not prevent opening the log. */
-static void read_repair_time(struct open_work *o, struct fs *fs)
+/* The file only informs operators, so an error does not prevent opening the log. */
+void repaired_load(struct fs *fs, const char *dir, int64_t *wall_ms, int64_t *offset)
 {
-    struct path path = files_named(o->w.dir, REPAIRED_NAME);
     struct file *file = NULL;
-    if (fs->ops->open(fs, path.text, FS_READ, &file) < 0) return;
-    if (fs->ops->changed(fs, file, &o->repaired_ms) < 0) o->repaired_ms = 0;
+    *wall_ms = *offset = 0;
+    if (fs->ops->open(fs, files_named(dir, REPAIRED_NAME).text, FS_READ, &file) < 0) return;
+
+    uint8_t text[sizeof "9223372036854775807"];
+    size_t size = 0;
+    if (fs->ops->changed(fs, file, wall_ms) < 0) *wall_ms = 0;
+    if (fs->ops->pread(fs, file, text, sizeof text, 0, &size) < 0) size = 0;
+    if (!text_to_i64(slice_of(text, size), offset) || *offset < 0) *offset = 0;
     fs->ops->close(fs, file);
 }
 
@@ -220,7 +227,7 @@ int open_list(struct open_work *o, struct fs *fs)
                          "%s/%s is not a valid segment file; nothing was changed", dir,
                          o->invalid_name);
     }
-    if (o->is_repaired) read_repair_time(o, fs);
+    if (o->is_repaired) repaired_load(fs, dir, &o->repaired_ms, &o->repaired_from);
     bases_sort(&o->logs);
     bases_sort(&o->swaps);
     rc = remove_leftovers(o, fs);

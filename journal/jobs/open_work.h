@@ -1,9 +1,10 @@
-/* open_work.h -- the recovery job of a directory: what open.c, open_directory.c and
- * open_observer.c share. Private to journal/. */
+/* open_work.h -- the recovery job of a directory: what open.c and the open_*.c files
+ * share. Private to journal/. */
 #ifndef JOURNAL_JOBS_OPEN_WORK_H
 #define JOURNAL_JOBS_OPEN_WORK_H
 
 #include "journal/format/kept.h"
+#include "journal/format/scan.h"
 #include "journal/state/state.h"
 
 #define NAME_MAX_BYTES 256
@@ -70,7 +71,14 @@ struct open_work {
     bool dropped_valid;        /* Valid batches followed the truncated ones. */
     bool has_truncated;        /* Recovery has removed an incomplete or corrupt batch. */
     bool is_repaired;          /* The directory has REPAIRED_NAME, ... */
-    int64_t repaired_ms;       /* ... which was written then. */
+    int64_t repaired_ms;       /* ... which was written then, ... */
+    int64_t repaired_from;     /* ... with this offset. */
+    /* The first batch whose leader epoch is too high; `at` is UINT64_MAX if there is none. */
+    struct {
+        int64_t segment_base;
+        uint64_t at;
+        int64_t offset;
+    } wrong_epoch;
 };
 
 /* Lists the directory, and completes or removes what a crash left unfinished. Fills in o->logs,
@@ -87,6 +95,13 @@ MUST_USE int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
 /* Saves the bytes of `file` after the valid ones of `c`, durably, under the same condition. */
 MUST_USE int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file,
                             const struct contents *c, uint64_t size);
+
+/* The current batch of `s` would begin a leader epoch. If the checkpoint and the next batches
+ * contradict that, the batch is corrupt. `s->header` then gets an epoch that keeps the order. */
+void open_check_epoch(struct open_work *o, struct fs *fs, struct scan *s);
+
+/* Makes that batch the journal's corruption. Its records stay readable. */
+void open_report_epoch(struct journal *j, const struct open_work *o);
 
 /* Loads the .txnindex files. The snapshot that is restored next must confirm them. */
 MUST_USE int open_load_aborted(struct open_work *o, struct fs *fs);

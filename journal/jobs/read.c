@@ -37,6 +37,83 @@ static enum journal_read return_range(struct journal *j, struct segment *s,
     return JOURNAL_READ_OK;
 }
 
+/* ---- Batch headers: no checksum covers their base offsets and leader epochs ---- */
+
+/* Where a scan begins, and what is known of the batch there. */
+struct origin {
+    uint64_t at;
+    int64_t offset_min;
+    int64_t last_offset; /* From an index; -1: unknown. */
+};
+
+struct cursor {
+    struct scan scan;
+    int64_t end_offset;            /* Of the written part of the segment. */
+    int64_t last_offset;           /* Of the first batch, until it is read; -1: unknown. */
+    int32_t epoch;                 /* Of the previous batch, ... */
+    struct journal_range previous; /* ... and its position. */
+    struct journal_range suspect;  /* Two batches whose epochs decrease; size 0: none. */
+};
+
+static struct origin origin_of(uint64_t at, int64_t offset_min)
+{
+    return (struct origin){.at = at, .offset_min = offset_min, .last_offset = -1};
+}
+
+static struct origin origin_of_entry(int64_t base, struct offset_entry entry)
+{
+    return (struct origin){.at = entry.at, .offset_min = base, .last_offset = base + entry.offset};
+}
+
+static int64_t written_end(const struct journal *j, const struct segment *s)
+{
+    return s->c.end_offset < j->mark.end_offset ? s->c.end_offset : j->mark.end_offset;
+}
+
+static struct cursor cursor_of(struct scan_source source, int64_t base, struct origin from,
+                               uint64_t end, int64_t end_offset)
+{
+    return (struct cursor){.scan = scan_of(source, base, from.at, end, from.offset_min),
+                           .end_offset = end_offset,
+                           .last_offset = from.last_offset,
+                           .epoch = INT32_MIN};
+}
+
+/* Returns 1 if the offsets of the current batch cannot be right; else 0, or an error. */
+static int is_misplaced(struct cursor *c)
+{
+    struct scan *s = &c->scan;
+    int64_t indexed = c->last_offset;
+    c->last_offset = -1;
+    if (s->offset_min > c->end_offset) return 1;
+    if (indexed >= 0) return batch_last_offset(&s->header) != indexed;
+    if (s->gap == 0) return 0;
+
+    int rc = scan_read_ahead(s);
+    return rc < 0 ? rc : scan_is_misplaced(s, c->end_offset);
+}
+
+/* As scan_next(), but a batch with wrong offsets is corrupt, too. */
+static int cursor_next(struct cursor *c)
+{
+    struct scan *s = &c->scan;
+    int rc = scan_next(s);
+    if (rc != 1) return rc;
+    rc = is_misplaced(c);
+    if (rc != 0) {
+        s->at = s->batch_at;
+        return rc < 0 ? rc : -ERR_CORRUPT;
+    }
+    if (s->header.partition_leader_epoch < c->epoch) {
+        c->suspect = c->previous;
+        c->suspect.size = (uint32_t)(s->at - c->previous.at);
+    }
+    c->epoch = s->header.partition_leader_epoch;
+    c->previous.at = s->batch_at;
+    c->previous.first_offset = s->header.base_offset;
+    return 1;
+}
+
 /* ---- Cached positions ---- */
 
 void lookups_clear(struct journal *j)
@@ -85,12 +162,14 @@ struct read_work {
     bool is_opened;
     bool is_active;
     uint64_t end;    /* The written size of the segment. */
-    int64_t log_end; /* A batch that ends after this offset is corrupt. */
-    uint64_t from;   /* A position at or before what is wanted. */
+    int64_t end_offset; /* A batch that ends after this offset is corrupt. */
+    struct origin from; /* A position at or before what is wanted. */
     bool use_index;  /* `from` may be improved by the index file. */
     uint64_t loaded_end;
     struct lookup found;
     int64_t corruption; /* Batches that end at or below it are valid. */
+    uint64_t failed_at;
+    struct journal_range suspect; /* As in struct cursor. */
 };
 
 /* Binary search in the index file. The caller must verify the entry against the log. False: there
@@ -151,53 +230,65 @@ static int load_batch(struct read_work *x, struct fs *fs, const struct scan *s)
 
 /* Scans to the wanted batch, then loads all that will be sent, so that sending does not wait for
  * the disk. */
-static int walk(struct read_work *x, struct fs *fs)
+static int walk(struct read_work *x, struct fs *fs, struct origin from)
 {
     struct scan_source source = {.fs = fs, .file = x->file};
-    struct scan s = scan_of(source, x->base, x->from, x->end, x->base);
+    struct cursor c = cursor_of(source, x->base, from, x->end, x->end_offset);
+    struct scan *s = &c.scan;
     struct lookup *f = &x->found;
+    f->at = from.at;
+    f->offset_min = from.offset_min;
     int64_t before = x->base;
     x->corruption = x->base;
     int rc;
-    while ((rc = scan_next(&s)) == 1) {
-        int64_t end = batch_last_offset(&s.header) + 1;
-        if (end > x->log_end) {
-            rc = -ERR_CORRUPT;
-            break;
-        }
+    while ((rc = cursor_next(&c)) == 1) {
+        int64_t end = batch_last_offset(&s->header) + 1;
         before = x->corruption;
         x->corruption = end;
         if (end <= x->want.offset) {
-            f->at = s.at;
+            f->at = s->at;
+            f->offset_min = end;
             continue;
         }
-        rc = load_batch(x, fs, &s);
+        rc = load_batch(x, fs, s);
         if (rc < 0) {
             x->corruption = before;
-            s.at = s.batch_at;
+            s->at = s->batch_at;
             break;
         }
-        if (!admit(&x->want, f->size, s.batch_bytes, end) && f->first_size > 0) break;
+        if (!admit(&x->want, f->size, s->batch_bytes, end) && f->first_size > 0) break;
         if (f->first_size == 0) {
-            f->at = s.batch_at;
-            f->first_offset = s.header.base_offset;
-            f->first_size = (uint32_t)s.batch_bytes;
+            f->at = s->batch_at;
+            f->first_offset = f->offset_min = s->header.base_offset;
+            f->first_size = (uint32_t)s->batch_bytes;
             f->first_end = end;
             f->is_bare = true;
         }
-        if (s.header.record_count > 0) f->is_bare = false;
-        f->size += (uint32_t)s.batch_bytes;
+        if (s->header.record_count > 0) f->is_bare = false;
+        f->size += (uint32_t)s->batch_bytes;
         f->end_offset = end;
         if (f->size >= READ_WORK_BYTES || end >= x->want.limit) break;
     }
-    uint64_t at = s.at;
+    x->failed_at = s->at;
+    x->suspect = c.suspect;
     /* If offsets do not increase, the previous batch may have the wrong offset. */
-    if (s.fault == BATCH_BAD_DELTA) x->corruption = before;
-    scan_close(&s);
-    if (rc >= 0 || f->first_size > 0) return 0;
+    if (s->fault == BATCH_BAD_DELTA) x->corruption = before;
+    scan_close(s);
+    return rc >= 0 || f->first_size > 0 ? 0 : rc;
+}
+
+static int find_batches(struct read_work *x, struct fs *fs)
+{
+    int rc = walk(x, fs, x->from);
+    /* Only the batches before it show which one is corrupt. */
+    if (rc == -ERR_CORRUPT && x->from.at > 0) {
+        x->loaded_end = 0;
+        rc = walk(x, fs, origin_of(0, x->base));
+    }
+    if (rc == 0) return 0;
     struct path path = files_segment(x->w.dir, x->base, ".log");
     return work_fail(&x->w, rc, "cannot find offset %" PRId64 " in %s at byte %" PRIu64,
-                     x->want.offset, path.text, at);
+                     x->want.offset, path.text, x->failed_at);
 }
 
 static void read_run(struct fs *fs, struct job *job)
@@ -215,13 +306,12 @@ static void read_run(struct fs *fs, struct job *job)
         }
     }
     struct offset_entry entry;
-    if (x->use_index && floor_on_disk(x, fs, &entry) && entry.at > x->from &&
+    if (x->use_index && floor_on_disk(x, fs, &entry) && entry.at > x->from.at &&
         entry_matches_log(x, fs, entry)) {
-        x->from = entry.at;
+        x->from = origin_of_entry(x->base, entry);
     }
-    x->found.at = x->from;
     uint64_t began_us = latency_begin(x->w.latencies);
-    job->rc = walk(x, fs);
+    job->rc = find_batches(x, fs);
     latency_end(x->w.latencies, LATENCY_READ, began_us);
 }
 
@@ -247,6 +337,7 @@ static unsigned read_finish(struct journal *j, struct work *w)
     }
     if (x->found.first_size == 0) x->found.cold_bytes = 0; /* The reader must scan on. */
     lookup_put(j, x->found, NULL);
+    journal_verify_range(j, &x->suspect);
     return JOURNAL_EVENT_READ;
 }
 
@@ -259,7 +350,7 @@ static void read_dispose(struct journal *j, struct work *w)
 static const struct work_kind read_kind = {.finish = read_finish, .dispose = read_dispose};
 
 static enum journal_read wait_for(struct journal *j, const struct segment *s,
-                                  const struct want *want, uint64_t from, bool use_index)
+                                  const struct want *want, struct origin from, bool use_index)
 {
     for (const struct work *w = j->works; w != NULL; w = w->next) {
         if (w->kind != &read_kind || !work_is_current(j, w)) continue;
@@ -275,7 +366,7 @@ static enum journal_read wait_for(struct journal *j, const struct segment *s,
     x->want = *want;
     x->base = s->c.base;
     x->from = from;
-    x->log_end = j->mark.end_offset;
+    x->end_offset = written_end(j, s);
     x->use_index = use_index;
     x->end = journal_segment_written(j, s);
     x->found = (struct lookup){
@@ -307,7 +398,8 @@ static enum journal_read read_tail(struct journal *j, uint32_t i, const struct w
     const struct tail_batch *first = tail_at(&j->tail, i);
     struct segment *s = journal_segment_of_base(j, first->segment_base);
     CHECK(s != NULL);
-    if (s->file == NULL) return wait_for(j, s, want, first->at, false);
+    if (s->file == NULL)
+        return wait_for(j, s, want, origin_of(first->at, first->base_offset), false);
 
     out->at = first->at;
     out->first_offset = first->base_offset;
@@ -330,6 +422,7 @@ static void note_next(struct journal *j, const struct segment *s, const struct j
     struct lookup next = {.offset = range->end_offset,
                           .segment_base = s->c.base,
                           .at = range->at + range->size,
+                          .offset_min = range->end_offset,
                           .cold_bytes = cold_bytes};
     lookup_put(j, next, instead);
 }
@@ -361,17 +454,18 @@ static enum journal_read read_found(struct journal *j, struct segment *s, struct
 
 /* Finds the position to scan from, in memory. False: the index file must be read. */
 static bool floor_in_memory(const struct segment *s, const struct lookup *known, int64_t offset,
-                            uint64_t *from)
+                            struct origin *from)
 {
-    *from = 0;
+    *from = origin_of(0, s->c.base);
     if (known != NULL && known->segment_base == s->c.base) {
-        *from = known->at;
+        *from = origin_of(known->at, known->offset_min);
         return true;
     }
     if (offset <= s->c.base) return true;
     if (!s->is_indexed) return false;
     struct offset_entry entry;
-    if (index_offset_floor(&s->c.offsets, offset - s->c.base, &entry)) *from = entry.at;
+    if (index_offset_floor(&s->c.offsets, offset - s->c.base, &entry))
+        *from = origin_of_entry(s->c.base, entry);
     return true;
 }
 
@@ -389,39 +483,37 @@ static int probe_pages(struct journal *j, const struct segment *s,
 
 /* Scans for the batches. *ended: no batch of the segment ends after the offset. */
 static int scan_inline(struct journal *j, struct segment *s, const struct want *want,
-                       uint64_t *from, struct journal_range *out, bool *ended)
+                       struct origin *from, struct journal_range *out, bool *ended)
 {
     struct scan_source source = {.env = j->env, .file = s->file};
     uint64_t end = journal_segment_written(j, s);
-    struct scan scan = scan_of(source, s->c.base, *from, end, s->c.base);
+    struct cursor c = cursor_of(source, s->c.base, *from, end, written_end(j, s));
+    struct scan *scan = &c.scan;
     *ended = false;
     int rc;
-    while ((rc = scan_next(&scan)) == 1) {
-        int64_t end_offset = batch_last_offset(&scan.header) + 1;
-        if (end_offset > j->mark.end_offset) {
-            rc = -ERR_CORRUPT;
-            break;
-        }
+    while ((rc = cursor_next(&c)) == 1) {
+        int64_t end_offset = batch_last_offset(&scan->header) + 1;
         if (end_offset <= want->offset) {
-            *from = scan.at;
-            if (scan.read_count < INLINE_READS_MAX) continue;
+            *from = origin_of(scan->at, end_offset);
+            if (scan->read_count < INLINE_READS_MAX) continue;
             rc = -ERR_AGAIN;
             break;
         }
-        if (!admit(want, out->size, scan.batch_bytes, end_offset)) break;
+        if (!admit(want, out->size, scan->batch_bytes, end_offset)) break;
         if (out->size == 0) {
-            out->at = scan.batch_at;
-            out->first_offset = scan.header.base_offset;
-            out->first_size = (uint32_t)scan.batch_bytes;
+            out->at = scan->batch_at;
+            out->first_offset = scan->header.base_offset;
+            out->first_size = (uint32_t)scan->batch_bytes;
             out->is_bare = true;
         }
-        if (scan.header.record_count > 0) out->is_bare = false;
-        out->size += (uint32_t)scan.batch_bytes;
+        if (scan->header.record_count > 0) out->is_bare = false;
+        out->size += (uint32_t)scan->batch_bytes;
         out->end_offset = end_offset;
-        if (scan.read_count >= INLINE_READS_MAX || out->size >= want->max_bytes) break;
+        if (scan->read_count >= INLINE_READS_MAX || out->size >= want->max_bytes) break;
     }
     *ended = rc == 0 && out->size == 0;
-    scan_close(&scan);
+    scan_close(scan);
+    journal_verify_range(j, &c.suspect);
     /* Batches that were found are returned now, even if a later one needs the disk. */
     return rc < 0 && out->size == 0 ? rc : 0;
 }
@@ -434,7 +526,7 @@ static enum journal_read read_old(struct journal *j, const struct want *want,
         if (s->c.base >= want->limit) break;
         struct lookup *known = lookup_find(j, want->offset);
         if (known != NULL && known->segment_base > s->c.base) continue;
-        uint64_t from = 0;
+        struct origin from;
         bool knows = floor_in_memory(s, known, want->offset, &from);
         if (!knows || s->file == NULL) return wait_for(j, s, want, from, !knows);
         bool here = known != NULL && known->segment_base == s->c.base;

@@ -108,6 +108,7 @@ struct lookup {
     int64_t offset; /* The requested offset; -1: unused entry. */
     int64_t segment_base;
     uint64_t at; /* The first batch that ends past `offset` begins here or later. */
+    int64_t offset_min; /* The batch at `at` does not begin below it. */
     /* Base offset of that batch. Valid, like the fields below, only if first_size > 0. */
     int64_t first_offset;
     uint32_t first_size;
@@ -241,6 +242,7 @@ struct journal {
     bool is_swapping;
     int fail_rc;          /* journal_fail_rc(). */
     int64_t repaired_ms;  /* journal_repaired_ms(). */
+    int64_t repaired_from; /* journal_repaired_from(). */
     int64_t truncated_ms; /* journal_truncated_ms(). */
     int32_t kept_epoch;   /* journal_kept_epoch(). */
     bool dropped_valid;   /* journal_dropped_valid(). */

@@ -6,6 +6,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/loss_note.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/retention.h"
 #include "proto/kafka/kafka_errors.h"
@@ -244,8 +245,9 @@ void partition_log_size(struct partition *p, struct op *op)
     op->log_size.is_corrupt = p->corruption.is_detected;
     op->log_size.repaired_ms = journal_repaired_ms(p->journal);
     op->log_size.truncated_ms = journal_truncated_ms(p->journal);
-    op->log_size.loss_ms = p->steps.loss_note.wall_ms;
-    op->log_size.loss_offset = p->steps.loss_note.offset;
+    struct loss_note loss = loss_note_of(p);
+    op->log_size.loss_ms = loss.wall_ms;
+    op->log_size.loss_offset = loss.offset;
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);
     op->log_size.lag = lag > 0 ? lag : 0;
     op->log_size.epoch = partition_last_epoch(p);

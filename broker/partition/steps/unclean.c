@@ -74,7 +74,7 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
     if (p->steps.reported_epoch == state->unclean_epoch || CANARY(unclean_unreported)) return;
 
     p->steps.reported_epoch = state->unclean_epoch;
-    int64_t offset = complete_below(p, state);
+    int64_t offset = loss_note_with_repair(p, complete_below(p, state));
     loss_note_add(p, state->unclean_epoch, offset);
     log_warn(p->host->env,
              "%s-%d: committed records from offset %lld on may be lost: this replica was elected "

@@ -7,8 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "journal/format/files.h"
-
-#define MERGE_MS 86400000 /* For this long, `jackdaw doctor` reports a loss. */
+#include "journal/repaired.h"
 
 struct note_job {
     struct job job;
@@ -49,13 +48,32 @@ void loss_note_set_epoch(struct partition *p, int32_t epoch)
     env_submit(p->host->env, &x->job);
 }
 
+struct loss_note loss_note_of(const struct partition *p)
+{
+    struct loss_note note = p->steps.loss_note;
+    int64_t wall_ms = journal_repaired_ms(p->journal), offset = journal_repaired_from(p->journal);
+    if (wall_ms <= 0 || wall_ms <= note.wall_ms - LOSS_MERGE_MS) return note;
+
+    bool is_recent = note.wall_ms > 0 && note.wall_ms > wall_ms - LOSS_MERGE_MS;
+    if (!is_recent || offset < note.offset) note.offset = offset;
+    if (wall_ms > note.wall_ms) note.wall_ms = wall_ms;
+    return note;
+}
+
+int64_t loss_note_with_repair(const struct partition *p, int64_t offset)
+{
+    int64_t wall_ms = journal_repaired_ms(p->journal), from = journal_repaired_from(p->journal);
+    bool is_recent = wall_ms > 0 && wall_ms > env_wall_ms(p->host->env) - LOSS_MERGE_MS;
+    return is_recent && from < offset ? from : offset;
+}
+
 void loss_note_add(struct partition *p, int32_t epoch, int64_t offset)
 {
     CHECK(offset >= 0);
 
     struct loss_note *note = &p->steps.loss_note;
     int64_t wall_ms = env_wall_ms(p->host->env);
-    bool is_recent = note->wall_ms > 0 && note->wall_ms > wall_ms - MERGE_MS;
+    bool is_recent = note->wall_ms > 0 && note->wall_ms > wall_ms - LOSS_MERGE_MS;
     if (!is_recent || offset < note->offset) note->offset = offset;
     note->wall_ms = wall_ms;
     loss_note_set_epoch(p, epoch);

@@ -216,6 +216,19 @@ static bool is_out_of_order(const struct partition *p, const struct record_batch
     return is_followed;
 }
 
+/* Nor does the checksum cover a base offset. One that is too high leaves a gap before its batch,
+ * which then overlaps the next one. One that is too low looks like a known batch before a gap. */
+static bool is_misplaced(const struct partition *p, const struct record_batch_header *header,
+                         struct slice rest, bool follows_known)
+{
+    if (header->base_offset <= journal_assigned(p->journal)) return false;
+    if (follows_known && !p->config.is_compacted) return true;
+
+    struct record_batch_header next;
+    return kafka_batch_peek(rest, &next) == BATCH_OK &&
+           next.base_offset <= batch_last_offset(header);
+}
+
 /* Appends the new batches. Returns false if one of them is invalid. */
 static bool append_batches(struct partition *p, const struct partition_fetch_result *result)
 {
@@ -224,14 +237,16 @@ static bool append_batches(struct partition *p, const struct partition_fetch_res
     struct record_batch_header header;
     bool any = false;
     while (kafka_batch_next(&rest, &batch, &header)) {
-        if (batch_last_offset(&header) < journal_assigned(p->journal)) continue;
+        if (!any && batch_last_offset(&header) < journal_assigned(p->journal)) continue;
         enum batch_fault fault = kafka_batch_check_crc(batch);
         bool has_invalid_epoch = is_out_of_order(p, &header, rest);
         if (fault == BATCH_OK && !has_invalid_epoch && begins_within(p, &header)) {
             reset_to_batch(p, batch, result->frame, &header);
             return true;
         }
+        bool follows_known = !any && batch.data != result->records.data;
         if (fault != BATCH_OK || has_invalid_epoch ||
+            is_misplaced(p, &header, rest, follows_known) ||
             header.base_offset < journal_assigned(p->journal)) {
             log_warn(p->host->env, "%s-%d: the leader sent an invalid batch at offset %lld: %s",
                      p->topic, p->key.partition, (long long)header.base_offset,

@@ -343,6 +343,28 @@ Test(commands, a_log_is_repaired_on_its_host)
     WAIT(end_of(&rig.cluster, "data") == 5);
     last = command_run(&rig.cluster, "why data-0");
     SAYS("repair");
+    SAYS("Committed records from offset 1 on may be lost.");
+    cluster_rig_close(&rig);
+}
+
+Test(commands, an_election_after_a_repair_names_the_offset_that_the_repair_has_lost)
+{
+    open_with(cluster_rig_options(1, 1));
+    sim_node_stop(broker(1)->node);
+    WAIT(sim_node_state(broker(1)->node) == SIM_DOWN);
+    cr_assert_eq(sim_disk_flip(broker(1)->node, REPLICA_DIR "/00000000000000000000.log", 700, 1),
+                 0);
+    sim_files_remove(broker(1)->node, REPLICA_DIR "/.jackdaw-digest");
+    cluster_start(broker(1));
+    WAIT(id_set_has(&state()->offline, 1));
+    kill_broker(1);
+    EXPECT(0, command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"));
+    start_broker(1);
+    WAIT(end_of(&rig.cluster, "data") == 5);
+    /* The broker logs this offset. */
+    cr_expect_eq(cluster_replica(broker(1), rig.topic_id, 0)->steps.loss_note.offset, 1);
+    last = command_run(&rig.cluster, "why data-0");
+    SAYS("Committed records from offset 1 on may be lost.");
     cluster_rig_close(&rig);
 }
 

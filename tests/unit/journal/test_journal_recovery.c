@@ -610,6 +610,63 @@ Test(journal_recovery, batches_win_over_the_checkpoint)
     }
 }
 
+/* Writes segments of five batches. Returns the size of a batch. */
+static size_t write_small_segments(void)
+{
+    rig_close(r);
+    rig_init(r);
+    rig_open(r);
+    rig_fill(r, 1, 1, 50);
+    size_t one = journal_size_bytes(r->j);
+    rig_stop(r);
+    r->options.segment_bytes = 5 * one;
+    rig_open(r);
+    rig_fill(r, 7, 1, 50);
+    rig_fill(r, 5, 2, 50);
+    rig_stop(r);
+    return one;
+}
+
+static void flip_in_batch(size_t one, int64_t offset, size_t at, uint8_t mask)
+{
+    char name[32];
+    size_t size = 0;
+    snprintf(name, sizeof name, "%020d.log", (int)(offset / 15 * 15));
+    uint8_t *bytes = rig_load(r, name, &size);
+    bytes[(size_t)(offset % 15 / 3) * one + at] ^= mask;
+    rig_store(r, name, bytes, size);
+    free(bytes);
+}
+
+Test(journal_recovery, a_log_is_truncated_before_a_batch_with_a_wrong_base_offset)
+{
+    /* All but the last batch of the log, which has no neighbour to contradict it. */
+    for (int64_t offset = 0; offset < 36; offset += 3) {
+        for (uint8_t mask = 1; mask != 0; mask = (uint8_t)(mask << 6)) {
+            flip_in_batch(write_small_segments(), offset, 7, mask);
+            expect_failure("the offsets conflict with adjacent batches; nothing was changed");
+            r->options.truncates_corrupt = true;
+            rig_open(r);
+            expect_end(offset);
+        }
+    }
+}
+
+Test(journal_recovery, a_leader_epoch_that_is_too_high_is_reported_and_hides_no_other)
+{
+    for (int64_t offset = 0; offset < 36; offset += 3) {
+        flip_in_batch(write_small_segments(), offset, 14, 1);
+        rig_open(r);
+        expect_end(39);
+        const struct epochs *e = journal_epochs(r->j);
+        cr_assert_eq(e->count, 2, "offset %lld", (long long)offset);
+        cr_expect(e->items[0].epoch == 1 && e->items[0].start_offset == 0);
+        cr_expect(e->items[1].epoch == 2 && e->items[1].start_offset == 24);
+        cr_assert_not_null(journal_corruption(r->j));
+        cr_expect_eq(journal_corruption(r->j)->offset, offset);
+    }
+}
+
 struct seen {
     int64_t next;
     uint32_t count;

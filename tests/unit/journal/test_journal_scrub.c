@@ -334,6 +334,73 @@ Test(journal_scrub, the_last_offset_of_a_segment_is_compared_with_where_the_next
     cr_expect_eq(journal_corruption(r->j)->offset, base + (int64_t)(3 * (size / one - 1)));
 }
 
+/* ---- Reads look at the batch headers ---- */
+
+/* Reads from `offset` to `end`, as far as that works. Each batch must be the expected one. */
+static enum journal_read read_in_order(int64_t offset, int64_t end, uint32_t max_bytes)
+{
+    while (offset < end) {
+        struct journal_range range;
+        uint8_t *bytes = NULL;
+        enum journal_read result = rig_read(r, offset, 300, max_bytes, true, &range, &bytes);
+        if (result != JOURNAL_READ_OK) return result;
+        cr_assert_gt(range.size, 0);
+        struct slice rest = slice_of(bytes, range.size), batch;
+        struct record_batch_header h;
+        for (; kafka_batch_next(&rest, &batch, &h); offset += 3) {
+            cr_assert_eq(h.base_offset, offset);
+            cr_assert_eq(h.base_timestamp, 1000 + offset * 10);
+        }
+        free(bytes);
+    }
+    return JOURNAL_READ_OK;
+}
+
+Test(journal_scrub, no_read_returns_a_batch_with_a_wrong_base_offset)
+{
+    static const int bits[] = {0, 1, 2, 3, 4, 5, 9, 40, 63};
+    r->options.index_interval_bytes = 300;
+    fill();
+    int64_t base = second_segment(), unused;
+    size_t one = fourth_batch(base, &unused) / 3;
+    for (int64_t offset = base; offset < 2 * base; offset += 3) {
+        for (size_t i = 0; i < 2 * sizeof bits / sizeof bits[0]; i++) {
+            int bit = bits[i / 2];
+            size_t at = (size_t)(offset - base) / 3 * one + 7 - (size_t)bit / 8;
+            rig_kill(r);
+            rig_open(r);
+            flip_mask(base, at, (uint8_t)(1 << bit % 8));
+            r->is_cold = (offset / 3 + bit) % 2 == 0;
+            int64_t from = i % 2 == 0 ? base : offset;
+            cr_assert_eq(read_in_order(from, 2 * base, bit % 3 == 0 ? 1 : 1000),
+                         JOURNAL_READ_FAILED, "offset %lld, bit %d", (long long)offset, bit);
+            int64_t found = journal_corruption(r->j)->offset;
+            cr_assert(found == offset || found == offset - 3);
+            cr_assert_eq(read_in_order(2 * base, 3 * base, 1000), JOURNAL_READ_OK);
+            flip_mask(base, at, (uint8_t)(1 << bit % 8));
+        }
+    }
+}
+
+Test(journal_scrub, a_read_reports_leader_epochs_that_decrease)
+{
+    fill();
+    int64_t base = second_segment(), offset;
+    size_t at = fourth_batch(base, &offset);
+    for (int i = 0; i < 4; i++) {
+        rig_kill(r);
+        rig_open(r);
+        uint8_t mask = i % 2 == 0 ? 1 : 4; /* Below its neighbours', and above. */
+        flip_mask(base, at + 15, mask);
+        r->is_cold = i >= 2;
+        cr_assert_eq(read_in_order(base, 2 * base, 2000), JOURNAL_READ_OK);
+        rig_run_all(r);
+        cr_assert_not_null(journal_corruption(r->j));
+        cr_expect_eq(journal_corruption(r->j)->offset, offset);
+        flip_mask(base, at + 15, mask);
+    }
+}
+
 /* Few files are open, as after a restart. This segment's file is missing. */
 static void lose(int64_t base)
 {

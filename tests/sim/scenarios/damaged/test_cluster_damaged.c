@@ -151,6 +151,98 @@ Test(damaged, a_log_without_its_first_segment_is_removed_only_when_another_broke
     expect_in_sync(2, 0, 25);
 }
 
+/* ---- Header fields that no checksum covers. The scrub is off. ---- */
+
+#define BATCH_BYTES 470
+#define OFFSET_AT 7 /* The lowest byte. */
+#define EPOCH_AT 14 /* The second lowest. */
+
+static void flip_header(int32_t id, int64_t offset, uint64_t at, uint32_t bit)
+{
+    struct path path = files_segment(REPLICA_DIR, offset / 10 * 10, ".log");
+    at += (uint64_t)(offset % 10) * BATCH_BYTES;
+    cr_assert_eq(sim_disk_flip(node(id), path.text, at, bit), 0);
+}
+
+/* Returns the first offset whose batch is missing, or not as it was written. */
+static int64_t valid_end(int32_t id)
+{
+    for (int64_t offset = 0;; offset++) {
+        struct path path = files_segment(REPLICA_DIR, offset / 10 * 10, ".log");
+        const struct sim_inode *file = sim_disk_find(&node(id)->host->disk, path.text);
+        uint64_t at = (uint64_t)(offset % 10) * BATCH_BYTES;
+        struct record_batch_header h;
+        if (file == NULL || file->size < at + BATCH_BYTES) return offset;
+        cr_assert_eq(kafka_batch_peek(slice_of(file->bytes + at, BATCH_BYTES), &h), BATCH_OK);
+        if (h.base_offset != offset || h.partition_leader_epoch != 0) return offset;
+    }
+}
+
+static void await_valid_logs(int64_t end)
+{
+    for (int32_t id = 1; id <= 3; id++) {
+        AWAIT(valid_end(id) == end && replica(id) != NULL && replica(id)->state == PARTITION_READY);
+        AWAIT(journal_written(replica(id)->journal) == end && id_set_has(&state()->isr, id));
+    }
+}
+
+static void open_without_scrub(void)
+{
+    open_with(3, "retention.ms=-1");
+    cr_assert_eq(r->cluster.options.broker.scrub_bytes_per_s, 0);
+}
+
+static void flip_while_stopped(uint64_t at, uint32_t bit)
+{
+    open_without_scrub();
+    upload_rig_fill(r, 0, 25);
+    sim_node_stop(node(2));
+    AWAIT(sim_node_state(node(2)) == SIM_DOWN);
+    flip_header(2, 11, at, bit);
+    sim_files_remove(node(2), REPLICA_DIR "/.jackdaw-digest");
+    sim_files_remove(node(2), files_segment(REPLICA_DIR, 10, ".index").text);
+    start_broker(2);
+    await_valid_logs(25);
+}
+
+Test(damaged, a_wrong_base_offset_that_a_start_finds_is_fetched_again)
+{
+    flip_while_stopped(OFFSET_AT, 6);
+}
+
+Test(damaged, a_wrong_leader_epoch_that_a_start_finds_is_fetched_again)
+{
+    flip_while_stopped(EPOCH_AT, 0);
+}
+
+/* Broker 3 fetches 25 records, in which the leader has a wrong base offset. */
+static void fetch_wrong_offset(uint64_t age_ms, int64_t offset, uint32_t bit)
+{
+    open_without_scrub();
+    kill_broker(3);
+    upload_rig_fill(r, 0, 25);
+    cluster_rig_run_ms(r, age_ms);
+    flip_header(1, offset, OFFSET_AT, bit);
+    start_broker(3);
+    await_valid_logs(25);
+}
+
+Test(damaged, a_leader_that_reads_a_wrong_base_offset_is_repaired)
+{
+    fetch_wrong_offset(7000, 11, 2);
+}
+
+/* The leader sends recent batches without looking at them. */
+Test(damaged, a_follower_refuses_a_base_offset_that_is_too_high)
+{
+    fetch_wrong_offset(0, 21, 1);
+}
+
+Test(damaged, a_follower_refuses_a_base_offset_that_is_too_low)
+{
+    fetch_wrong_offset(0, 20, 2);
+}
+
 /* ---- Followers after an unclean election ---- */
 
 /* Broker 2 has the offsets below 5. Broker 1 has those from `start` to 35. */

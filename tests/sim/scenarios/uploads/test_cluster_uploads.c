@@ -505,6 +505,19 @@ Test(uploads, uploads_stop_before_a_corrupt_batch_which_the_journal_reports)
     upload_rig_expect(r, 0, 15, 30);
 }
 
+Test(uploads, a_wrong_base_offset_at_the_upload_limit_is_not_uploaded)
+{
+    open_with("remote.upload.interval.ms=-1");
+    upload_rig_fill(r, 0, 25);
+    const char *path = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/00000000000000000010.log";
+    cr_assert_eq(sim_disk_flip(r->cluster.brokers[0].node, path, 7 * 470 + 7, 1), 0); /* 17: 19 */
+    upload_rig_set(r, ENABLE);
+    cluster_rig_run_ms(r, 10000);
+    cr_assert_not_null(journal_corruption(first()->journal));
+    cr_expect_eq(journal_corruption(first()->journal)->offset, 17);
+    upload_rig_expect(r, 0, 0, 17);
+}
+
 Test(uploads, inherited_objects_are_copied_and_their_source_is_not_changed)
 {
     struct cluster_options o = upload_rig_options(1);
