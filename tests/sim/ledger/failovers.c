@@ -1,4 +1,5 @@
-/* [unreported] at a failover: the copy is complete until the time that the command names. */
+/* [unreported] at a failover: the copy is complete until the time that the command names. Also
+ * what a reversal need not copy back. */
 #include "tests/sim/ledger/ledger_state.h"
 
 #define LOOKUP_US 30000000 /* The mirror asks for the source's leaders this often. */
@@ -31,4 +32,18 @@ void ledger_reported_complete(const struct ledger_log *copy, const struct ledger
             (unsigned long long)(e->committed_us / 1000));
         return;
     }
+}
+
+bool ledger_may_start_at(const struct ledger_log *log, int64_t offset)
+{
+    bool has_had_any = false;
+    for (uint32_t i = 0; i < log->count; i++) {
+        const struct ledger_entry *e = log->entries[i];
+        if (e->base_offset >= offset) continue;
+
+        uint16_t kept = asked_to_keep(e, e->batch.records);
+        if (kept != 0 && e->base_offset + mask_first(kept) < offset) return false;
+        has_had_any = true;
+    }
+    return has_had_any;
 }

@@ -83,6 +83,8 @@ void ledger_asked_trim_all(struct ledger_log *log, bool is_running);
 void ledger_asked_delete(struct ledger_log *log);
 /* remote.log.delete.on.disable, or remote.log.copy.disable of a compacted topic: its objects go. */
 void ledger_asked_untier(struct cluster *c, const char *topic);
+/* Returns whether the log has had records below `offset`, and all of those may be deleted. */
+bool ledger_may_start_at(const struct ledger_log *log, int64_t offset);
 
 /* A restore, or a copy of the cluster, has made `to` from `from`. It may hold records that were
  * produced there, and must serve or report those below `end`. With `replaces`, nobody needs to

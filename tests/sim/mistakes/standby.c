@@ -261,13 +261,21 @@ static const char *find_lag(struct standby *s, const struct meta_topic *t)
     return NULL;
 }
 
-/* A rewind cannot lower the start of the objects. The operator has accepted that gap. */
+/* A rewind cannot lower the start of the objects. The operator has accepted that gap. Nor does it
+ * copy the records before the divergence that retention or a trim has deleted here. */
 static bool starts_later(struct standby *s, const struct meta_topic *t)
 {
     for (uint32_t i = 0; i < t->partition_count; i++) {
         const struct partition *there = leader_of(s->source, t->name, i);
         const struct meta_tier *tier = t->partitions[i].tier;
-        if (tier != NULL && there != NULL && tier->start > partition_log_start(there)) return true;
+        if (there == NULL) continue;
+        if (tier != NULL && tier->start > partition_log_start(there)) return true;
+
+        const struct partition *here = leader_of(s->own, t->name, i);
+        if (here == NULL || partition_log_start(here) <= partition_log_start(there)) continue;
+        if (ledger_may_start_at(ledger_log(&s->own->cluster, t->id, t->name, (int32_t)i),
+                                partition_log_start(here)))
+            return true;
     }
     return false;
 }
