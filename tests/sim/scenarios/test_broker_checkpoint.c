@@ -1,4 +1,5 @@
-/* The checkpoint files: which of them are read, and which are replaced. */
+/* The checkpoint files: which of them are read, and which are replaced. The removal of deleted
+ * replicas, which waits for them or for the disk. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -198,4 +199,63 @@ Test(broker_checkpoint, more_shards_lose_no_entry)
 Test(broker_checkpoint, fewer_shards_lose_no_entry)
 {
     expect_no_entry_is_lost("/log/offset-checkpoint.3");
+}
+
+/* ---- Deleted topics ---- */
+
+#define RECORD_BYTES 100000
+
+/* Returns how many logs of one record the disk has space for. */
+static uint64_t stored_logs(const struct rig *r)
+{
+    return sim_disk_used(r->broker) / RECORD_BYTES;
+}
+
+static void open_filled(struct rig *r)
+{
+    rig_open(r, 1, 1);
+    for (uint32_t i = 0; i < RIG_PARTITIONS; i++)
+        (void)rig_produce(r, 1, &rig_partitions[i], 1, RECORD_BYTES);
+    rig_run_ms(r, 1000);
+    cr_assert_eq(stored_logs(r), RIG_PARTITIONS);
+}
+
+static void delete_for_good(struct rig *r)
+{
+    struct meta_record record = {.kind = META_TOPIC_DELETED, .topic_deleted = {r->topic_id}};
+    rig_apply(r, &record, 1);
+}
+
+Test(broker_checkpoint, a_topic_is_removed_also_if_the_only_directory_takes_no_checkpoint)
+{
+    struct rig r;
+    open_filled(&r);
+    sim_disk_break(r.broker, "/log/offset-checkpoint.tmp");
+    delete_for_good(&r);
+    rig_run_ms(&r, 1000);
+    cr_assert_gt(sim_counts(r.sim)->io_errors, 0);
+    cr_assert_eq(entry_count(&r, 0), 1);
+    cr_expect_eq(r.shards[0]->partition_count, 0);
+    cr_expect_eq(stored_logs(&r), 0);
+    rig_close(&r);
+}
+
+Test(broker_checkpoint, a_replica_is_removed_if_its_deletion_becomes_final_while_it_closes)
+{
+    struct rig r;
+    open_filled(&r);
+    sim_disk_stall(r.broker, 500000);
+    struct meta_record record = {.kind = META_TOPIC_SOFT_DELETED};
+    record.topic_soft_deleted.id = r.topic_id;
+    record.topic_soft_deleted.wall_ms = SIM_WALL_START_MS;
+    record.topic_soft_deleted.due_ms = SIM_WALL_START_MS + 1;
+    rig_apply(&r, &record, 1);
+    delete_for_good(&r);
+    cr_assert_eq(r.shards[0]->partition_count, RIG_PARTITIONS);
+    cr_assert(r.shards[0]->partitions->deletion.keeps_files);
+
+    rig_run_ms(&r, 2000);
+    cr_expect_eq(r.shards[0]->partition_count, 0);
+    cr_expect_eq(stored_logs(&r), 0);
+    rig_close(&r);
 }
