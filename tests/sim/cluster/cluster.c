@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/controller_link/link.h"
+#include "broker/controller_link/state.h"
 #include "broker/log_dirs/duplicates.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/shard.h"
@@ -129,6 +130,7 @@ static void open_controller(void *arg, struct sim_node *node, struct env *const 
 static void close_broker(void *process)
 {
     struct cluster_node *n = process;
+    link_refuse_requests(n->broker.link); /* The world then knows these posts as abandoned. */
     for (uint32_t i = 0; i < n->cluster->options.shard_count; i++) {
         shard_close(n->broker.shards[i], true);
         n->broker.shards[i] = NULL;

@@ -336,6 +336,7 @@ void sim_submit_op(struct env *env, struct job *job);
 void sim_on_lane(struct sim_node *node, uint32_t lane);
 void sim_lanes_kick(struct sim_node *node);
 void sim_lanes_drop(struct sim_node *node, bool may_run);
+void sim_abandon_undelivered(const struct sim_node *node);
 void sim_post_op(struct env *env, uint32_t to, struct post *post);
 void sim_give_back_op(struct env *env, struct post *post);
 

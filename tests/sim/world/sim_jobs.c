@@ -7,6 +7,34 @@
 
 #define POOL_THREADS 4
 
+/* NULL without LeakSanitizer. */
+__attribute__((weak)) void __lsan_ignore_object(const void *object);
+
+/* A real process that ends leaves its posts and jobs in flight to the kernel. That is no leak. */
+static void abandon(const void *post_or_job)
+{
+    if (__lsan_ignore_object != NULL) __lsan_ignore_object(post_or_job);
+}
+
+void sim_abandon_undelivered(const struct sim_node *node)
+{
+    for (uint32_t i = 0; i < node->sim->heap_count; i++) {
+        const struct sim_item *item = &node->sim->heap[i];
+        if (item->kind != ITEM_POST && item->kind != ITEM_JOB_DONE) continue;
+        const struct sim_actor *actor = item->who;
+        if (actor->node == node && item->incarnation == node->incarnation) abandon(item->what);
+    }
+    for (uint32_t i = 0; i < node->actor_count; i++) {
+        const struct sim_actor *actor = &node->actors[i];
+        for (uint32_t n = 0; n < actor->inbox_count; n++) {
+            const struct env_event *e =
+                &actor->inbox[(actor->inbox_head + n) % actor->inbox_capacity];
+            if (e->kind == ENV_POSTED) abandon(e->post);
+            if (e->kind == ENV_JOB_DONE) abandon(e->job);
+        }
+    }
+}
+
 static struct sim_actor *actor_of(struct env *env)
 {
     return (struct sim_actor *)env;
@@ -86,7 +114,10 @@ void sim_submit_op(struct env *env, struct job *job)
     struct sim_actor *actor = actor_of(env);
     struct sim_node *node = actor->node;
     CHECK(job->run != NULL);
-    if (node->ignores_calls) return;
+    if (node->ignores_calls) {
+        abandon(job);
+        return;
+    }
 
     bool is_pooled = job->lane == ENV_LANE_STORE_READS || job->lane == ENV_LANE_STORE_WRITES;
     struct sim_lane *lane = is_pooled ? thread_of_pool(node, job->lane) : lane_of(node, job->lane);
@@ -168,6 +199,7 @@ void sim_lanes_drop(struct sim_node *node, bool may_run)
         while (lane->first != NULL) {
             work = lane->first;
             lane->first = work->next;
+            abandon(work->job);
             free(work);
             sim->counts.jobs_dropped++;
         }
@@ -186,7 +218,10 @@ static void post_to(struct sim_actor *from, uint32_t to, struct post *post)
 {
     struct sim_node *node = from->node;
     CHECK(to < node->actor_count);
-    if (node->ignores_calls) return;
+    if (node->ignores_calls) {
+        abandon(post);
+        return;
+    }
 
     uint64_t at = sim_actor_now(from) + sim_draw(&node->sim->sched, node->sim->options.post_delay);
     uint64_t *last = &node->post_at_us[from->env.actor][to];

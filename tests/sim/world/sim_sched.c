@@ -100,6 +100,7 @@ static void node_end(struct sim_node *node, enum end_kind kind, const char *why)
     node->is_halted = false;
     (void)snprintf(node->why, sizeof node->why, "%s", why);
     sim_lanes_drop(node, kind != END_IN_ORDER);
+    sim_abandon_undelivered(node);
     sim_net_node_down(node, is_power_failure, kind == END_IN_ORDER);
     node->state = SIM_DOWN;
     for (uint32_t i = 0; i < node->actor_count; i++) inbox_drop(&node->actors[i]);
