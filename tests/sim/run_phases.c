@@ -15,6 +15,7 @@
 #define START_MAX_MS 60000u
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
+#define STORE_READS_MAX 1000u /* Of one reader, one after the other. */
 #define FULL_MAX_MS                                                              \
     180000u /* A single slow producer may need over a minute for all partitions. \
              */
@@ -235,9 +236,16 @@ static bool converge(struct run *r)
     return true;
 }
 
+/* A block in the bucket may have a single batch, so a reader may need a request for each. */
+static uint64_t reading_max_ms(const struct run *r)
+{
+    if (r->tier_client == NULL) return DRAIN_MAX_MS;
+    return DRAIN_MAX_MS + STORE_READS_MAX * r->cluster.options.tier.faults.delay_max_ms;
+}
+
 static bool drain(struct run *r)
 {
-    return run_until(r, run_is_drained, DRAIN_MAX_MS, "[liveness] draining");
+    return run_until(r, run_is_drained, reading_max_ms(r), "[liveness] draining");
 }
 
 static bool is_restored(struct run *r)
@@ -249,7 +257,7 @@ static bool is_restored(struct run *r)
 static bool settle_tiers(struct run *r)
 {
     if (r->tier_client == NULL) return true;
-    if (!run_until(r, is_restored, DRAIN_MAX_MS, "[restored] the restore")) return false;
+    if (!run_until(r, is_restored, reading_max_ms(r), "[restored] the restore")) return false;
 
     if (r->cluster.options.tier.elects_unclean) {
         if (!tier_phases_elect_unclean(&r->nemesis, r->tier_client, r->producers,
