@@ -606,6 +606,11 @@ static void send_one(struct controller *c, uint64_t conn, const struct raft_msg 
     msg.raft.flags = (m->granted ? FLAG_GRANTED : 0) | (m->transfer ? FLAG_TRANSFER : 0) |
                      (c->may_vote ? FLAG_MAY_VOTE : 0) | (c->is_stop_requested ? FLAG_STOPPING : 0);
     encode_numbers(m, msg.raft.numbers);
+    if (m->kind == RAFT_MSG_PREVOTE_REPLY || m->kind == RAFT_MSG_VOTE_REPLY) {
+        /* The candidate compares its log with the voter's, too (quorum.c). */
+        msg.raft.numbers[0] = raft_last_index(&c->raft);
+        msg.raft.numbers[1] = raft_term_map_last_term(&c->raft.terms);
+    }
     if (m->kind == RAFT_MSG_APPEND && m->last_index > m->prev_index) {
         entries = metalog_join(&c->log, m->prev_index + 1, m->last_index);
         msg.raft.entries = buf_slice(entries);

@@ -457,6 +457,16 @@ static bool is_on_other_disk(struct controller *c, uint32_t id)
     return memcmp(m->disk, conn->incarnation.bytes, sizeof m->disk) != 0;
 }
 
+/* A response goes to whichever process has the ID now. So a grant may be meant for an earlier one,
+ * whose disk had a longer log. Earlier releases do not send the end of their log. */
+static bool has_later_log(const struct controller *c, const struct raft_msg *grant)
+{
+    uint64_t term = raft_term_map_last_term(&c->raft.terms);
+    if (CANARY(vote_blindly)) return false;
+    if (grant->last_term != term) return grant->last_term > term;
+    return grant->last_index > raft_last_index(&c->raft);
+}
+
 bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
 {
     struct raft_event event = {.kind = RAFT_RECV};
@@ -465,6 +475,7 @@ bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
     bool is_vote =
         event.msg.kind == RAFT_MSG_VOTE_REPLY || event.msg.kind == RAFT_MSG_PREVOTE_REPLY;
     if (is_vote && event.msg.granted && is_on_other_disk(c, event.msg.from)) return true;
+    if (is_vote && event.msg.granted && has_later_log(c, &event.msg)) return true;
 
     bool has_entries =
         event.msg.kind == RAFT_MSG_APPEND && event.msg.last_index > event.msg.prev_index;

@@ -1,12 +1,15 @@
 /* Brokers find a new active controller soon after its election. Until then, they do not learn the
  * new leaders of the partitions of a broker that has died with the previous one. No response
- * depends on a decision that such a failover could lose. */
+ * depends on a decision that such a failover could lose, and no election on a vote for another log.
+ */
 #include <criterion/criterion.h>
 
 #include "controller/controller.h"
+#include "controller/quorum/quorum.h"
 #include "proto/msg/admin/create_partitions.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/world/sim_files.h"
 
 #define SEED_COUNT 20
 #define LIMIT_MS 10000
@@ -123,5 +126,43 @@ Test(cluster_failover, a_repeated_request_is_answered_when_the_first_one_is_comm
         cr_expect_eq(r.pending, 2, "case %zu", i);
         cr_expect_eq(cluster_rig_await(&r), cases[i].error);
     }
+    cluster_rig_close(&r);
+}
+
+/* Controller 1 becomes a voter with its disk unmounted, and then returns with its real disk. The
+ * requests of the run without it reach controller 2 only now, which sends the grants to that ID. */
+Test(cluster_failover, a_vote_for_the_successor_of_a_disk_does_not_elect_that_disk)
+{
+    struct cluster_rig r;
+    open_cluster(&r, 3, 1);
+    struct cluster_node *all = r.cluster.controllers;
+    sim_node_kill(all[0].node);
+    sim_files_unmount(all[0].node, CLUSTER_LOG_DIR);
+    cluster_start(&all[0]);
+    cluster_rig_run_ms(&r, 3000);
+    const struct raft *successor = &all[0].controller->raft;
+    cr_assert(raft_is_disk_registered(successor));
+    struct raft_event late = {.kind = RAFT_RECV,
+                              .msg = {.from = successor->config.self_id,
+                                      .to = all[1].controller->raft.config.self_id,
+                                      .last_index = raft_last_index(successor),
+                                      .last_term = successor->vote.term}};
+    for (uint32_t i = 0; i < 3; i++) sim_node_kill(all[i].node);
+    sim_files_mount(all[0].node, CLUSTER_LOG_DIR);
+    for (uint32_t i = 0; i < 2; i++) cluster_start(&all[i]);
+
+    uint32_t requests = 0;
+    for (uint32_t ms = 0; ms < 3000; ms++) {
+        cluster_rig_run_ms(&r, 1);
+        const struct raft *old = &all[0].controller->raft;
+        cr_assert_neq(old->role, RAFT_LEADER);
+        late.msg.kind = old->role == RAFT_CANDIDATE ? RAFT_MSG_VOTE : RAFT_MSG_PREVOTE;
+        late.msg.term = old->vote.term + (old->role != RAFT_CANDIDATE);
+        if (old->role == RAFT_FOLLOWER || !raft_msg_is_valid(&late.msg)) continue;
+
+        quorum_step(all[1].controller, &late);
+        requests++;
+    }
+    cr_expect_gt(requests, 0);
     cluster_rig_close(&r);
 }
