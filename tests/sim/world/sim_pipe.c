@@ -132,6 +132,8 @@ void sim_conn_reset(struct sim_conn *conn)
         if (!pipe->is_finished) sim_pipe_clear(pipe);
         /* The reset comes from the network, not from the host that lost power. */
         if (pipe->is_dead) pipe->is_finished = false;
+        /* After a timeout of this direction, the receiver has not seen its end. */
+        if (pipe->first == NULL && end_is_live(&conn->ends[1 - i])) pipe->is_finished = false;
         pipe->is_dead = false;
         sim_pipe_finish(pipe, ENV_REASON_RESET, conn->sim->now_us);
     }
