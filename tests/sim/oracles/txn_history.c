@@ -221,7 +221,11 @@ enum txn_outcome txn_history_outcome(struct txn_history *t, uint32_t part,
                                      const struct committed_batch *batch)
 {
     uint32_t span = addition_to(t, part, batch)->span;
-    return span == 0 ? OUTCOME_COMMITTED : t->parts[part].spans[span - 1].outcome;
+    if (span != 0) return t->parts[part].spans[span - 1].outcome;
+
+    /* After a rewind, a replica may still have what another one has compacted away. */
+    bool is_void = !batch->is_marker && t->history->records[batch->first_id].is_void;
+    return is_void ? OUTCOME_ABORTED : OUTCOME_COMMITTED;
 }
 
 /* ---- The last stable offset. ---- */
