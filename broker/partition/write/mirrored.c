@@ -236,7 +236,9 @@ static void check_open_at_end(const struct partition *p, const struct mirrored_r
     int64_t open = producers_first_open(&p->producers), end = journal_assigned(p->journal);
     if (open < 0 || end < records->high_watermark || end < records->last_stable) return;
     if (records->last_stable <= open || records->last_stable <= records->log_start) return;
-    if (open < records->log_start) return; /* The source may have forgotten it. */
+    /* The source may have forgotten it. Only a gap can have had the marker. */
+    bool has_gap = p->config.is_compacted && p->mirror.gap_offset > open;
+    if (open < records->log_start && !has_gap) return;
 
     report_lost_marker(p, out, producers_first_open_id(&p->producers), open);
 }

@@ -429,6 +429,29 @@ Test(mirrored, a_transaction_without_a_marker_ends_when_its_last_record_is_delet
     cr_expect_eq(partition_last_stable(p), 7);
 }
 
+Test(mirrored, a_gap_may_have_had_the_marker_of_a_transaction_from_before_the_log_start)
+{
+    open_transaction();
+    SOURCE_COPY(p, .offset = 3, .producer_id = 7, .sequence = 1, .count = 2,
+                .kind = SOURCE_TRANSACTIONAL);
+    settle();
+    struct mirrored_records end = {.high_watermark = 5, .last_stable = 5, .log_start = 3};
+    cr_expect_eq(source_respond(p, (struct slice){0}, end).result, MIRRORED_OK, "no gap");
+    SOURCE_COPY(p, .offset = 9);
+    settle();
+    cr_assert_eq(partition_last_stable(p), 3);
+    end.high_watermark = end.last_stable = 10;
+    cr_expect_eq(source_respond(p, (struct slice){0}, end).stop, MIRROR_STOP_LOST_MARKER);
+
+    set_state(MIRROR_REWINDING);
+    rewind_to(3);
+    set_state(MIRROR_COPYING);
+    SOURCE_COPY(p, .offset = 9);
+    settle();
+    cr_expect_eq(source_respond(p, (struct slice){0}, end).result, MIRRORED_OK);
+    cr_expect_eq(partition_last_stable(p), 10);
+}
+
 static void set_unproved(void)
 {
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, rig.topic_id);
