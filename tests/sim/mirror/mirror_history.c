@@ -61,6 +61,10 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
             copy->has_lost_marker = true;
             copy->lost_offset = b->base_offset;
             m->counts->lost_markers++;
+        } else if (open != 0 && is_absent && b->base_offset >= copy->start) {
+            /* Its records are deleted, but the leader notices only at the source's end. */
+            m->own->txns.parts[part].has_dropped = true;
+            copy->lost_offset = b->base_offset;
         }
     } else {
         bool is_compacted = is_absent && b->last_offset >= copy->start;

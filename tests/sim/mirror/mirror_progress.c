@@ -114,7 +114,7 @@ static bool has_records(struct mirror_history *m, uint32_t part, uint64_t since_
     const struct meta_topic *t =
         meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
     const struct partition *p = leader_of(m->own, t, (uint32_t)log->number);
-    if (log->copy.has_lost_marker &&
+    if (log->copy.lost_offset > 0 &&
         (p == NULL || partition_last_stable(p) <= log->copy.lost_offset))
         return waits(why, "%s lacks the marker at %" PRId64 ", and its transaction stays open",
                      history_part_name(h, part), log->copy.lost_offset);
