@@ -48,9 +48,10 @@ static bool is_aborted_at_source(struct mirror_history *m, const struct part_cop
     return txn_history_outcome(&m->source->txns, copy->source_part, b) == OUTCOME_ABORTED;
 }
 
-/* An absent batch takes its offsets. If it was deleted, a replica may know its transaction. */
+/* An absent batch takes its offsets. If it was deleted, a replica may know its transaction. After
+ * a reversal, this log may have a batch that the source never had, and knows no transaction of. */
 static void adopt(struct mirror_history *m, uint32_t part, const struct committed_batch *b,
-                  bool is_absent)
+                  bool is_absent, bool is_transactional)
 {
     struct history *h = m->own->history;
     struct part_copy *copy = &h->parts[part].copy;
@@ -68,8 +69,8 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
         }
     } else {
         bool is_compacted = is_absent && b->last_offset >= copy->start;
-        bool has_txn = !is_compacted && m->source->history->records[b->first_id].txn != 0;
-        uint32_t txn = has_txn ? transaction_of(m, part, b) : 0;
+        bool has_txn = is_transactional || m->source->history->records[b->first_id].txn != 0;
+        uint32_t txn = has_txn && !is_compacted ? transaction_of(m, part, b) : 0;
         bool is_void = is_compacted && (m->source->history->records[b->first_id].is_void ||
                                         is_aborted_at_source(m, copy, b));
         for (uint32_t i = 0; i < b->count; i++) {
@@ -109,7 +110,7 @@ static bool adopt_gap(struct mirror_history *m, uint32_t part, struct slice batc
         const struct committed_batch *b =
             history_find(m->source->history, log->copy.source_part, at);
         if (b != NULL && b->base_offset == at)
-            adopt(m, part, b, !is_in_bucket || b->last_offset < from);
+            adopt(m, part, b, !is_in_bucket || b->last_offset < from, false);
         at = b == NULL ? at + 1 : b->last_offset + 1;
     }
     return true;
@@ -132,7 +133,7 @@ static bool adopt_unobserved(struct mirror_history *m, uint32_t part, struct sli
     b.is_commit = marker.is_commit;
     b.first_id = b.is_marker ? HISTORY_NO_ID : history_ids_of(batch, &why);
     if (!b.is_marker && b.first_id >= from->record_count) return false;
-    adopt(m, part, &b, false);
+    adopt(m, part, &b, false, batch_is_transactional(header));
     return true;
 }
 
@@ -159,7 +160,7 @@ void mirror_history_batch(struct mirror_history *m, uint32_t part, struct slice 
                       history_part_name(h, part), m->source->history->parts[source].committed_end);
         return;
     }
-    adopt(m, part, known, header->record_count == 0);
+    adopt(m, part, known, header->record_count == 0, batch_is_transactional(header));
     m->counts->batches_copied++;
 
     const struct meta_partition *state = oracles_partition(m->own, part);
