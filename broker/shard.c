@@ -6,6 +6,7 @@
 
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
+#include "broker/api/raise_limits.h"
 #include "broker/api/share/sessions.h"
 #include "broker/api/streams_topics.h"
 #include "broker/image.h"
@@ -790,6 +791,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     log_file_limit(s);
     send_proposals(s);
     reports_ms = earlier(reports_ms, send_tier_commits(s));
+    reports_ms = earlier(reports_ms, raise_limits_turn(s));
     reports_ms = earlier(reports_ms, metadata_copy_turn(s));
     give_back_applied(s);
     maybe_store_ring(s);

@@ -7,6 +7,7 @@
 
 #include "broker/controller_link/state.h"
 #include "broker/log_dirs/boot_mark.h"
+#include "broker/log_dirs/later_settings.h"
 #include "broker/maintenance/checkpoint.h"
 #include "common/base/check.h"
 #include "common/base/read_error.h"
@@ -390,7 +391,16 @@ static void find_lost_replicas(struct fs *fs, struct boot_job *b, struct log_dir
 
 /* ---- The copy of the metadata ---- */
 
-/* Keeps the position of the newest one (maintenance/metadata_copy.h). */
+static int read_settings(struct boot_job *b, struct slice bytes)
+{
+    struct meta_image image = {0};
+    int rc = meta_snapshot_read(bytes, &image);
+    if (rc == 0) later_settings_read_image(log_dirs_later_settings(b->dirs), &image);
+    meta_image_close(&image);
+    return rc;
+}
+
+/* Keeps the position and the settings of the newest one (maintenance/metadata_copy.h). */
 static void read_copy(struct fs *fs, struct boot_job *b, const struct log_dir *d)
 {
     char path[FS_PATH_MAX];
@@ -402,13 +412,16 @@ static void read_copy(struct fs *fs, struct boot_job *b, const struct log_dir *d
     (void)snprintf(path, sizeof path, "%s/" META_COPY_FILE, d->path);
     int rc = fs_read_file(fs, path, META_COPY_MAX_BYTES, &bytes, &size);
     if (rc == 0) rc = meta_snapshot_read_head(slice_of(bytes, size), &head);
+    bool is_ours = rc == 0 && strcmp(head.cluster_id, b->cluster_id) == 0;
+    if (is_ours && meta_relation_to(&head, &b->dirs->seen) != META_LACKS) {
+        if (head.index != b->dirs->seen.index || head.term != b->dirs->seen.term)
+            rc = read_settings(b, slice_of(bytes, size));
+        b->dirs->seen = meta_position_of(&head);
+    }
     free(bytes);
     if (rc != 0 && rc != -ERR_ABSENT)
         (void)snprintf(b->unread_copy, sizeof b->unread_copy, "%s cannot be read: %.40s", path,
                        err_text(rc));
-    bool is_ours = rc == 0 && strcmp(head.cluster_id, b->cluster_id) == 0;
-    if (is_ours && meta_relation_to(&head, &b->dirs->seen) != META_LACKS)
-        b->dirs->seen = meta_position_of(&head);
     meta_image_close(&head);
 }
 

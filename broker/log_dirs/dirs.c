@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log_dirs/later_settings.h"
 #include "common/base/check.h"
 #include "common/text/text.h"
 
@@ -13,10 +14,20 @@
 #define DELETED_SUFFIX "-delete"
 #define HEX_SIZE (2 * sizeof(struct uuid))
 
+struct owned_dirs {
+    struct log_dirs dirs; /* Must be first. */
+    struct later_settings later;
+};
+
+struct later_settings *log_dirs_later_settings(struct log_dirs *d)
+{
+    return &((struct owned_dirs *)(void *)d)->later;
+}
+
 struct log_dirs *log_dirs_open(const struct broker_options *options)
 {
     CHECK(options->log_dir_count >= 1 && options->log_dir_count <= BROKER_DIRS_MAX);
-    struct log_dirs *d = calloc(1, sizeof *d);
+    struct log_dirs *d = calloc(1, sizeof(struct owned_dirs));
     CHECK(d != NULL);
     d->count = options->log_dir_count;
     for (uint32_t i = 0; i < d->count; i++) {
@@ -38,6 +49,7 @@ void log_dirs_close(struct log_dirs *d)
         free(entry->why);
         free(entry);
     }
+    later_settings_close(log_dirs_later_settings(d));
     free(d);
 }
 

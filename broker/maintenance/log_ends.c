@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/log_dirs/later_settings.h"
 #include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 
@@ -19,6 +20,15 @@ static bool needs_report(const struct partition *p)
 static bool may_need_report(const struct partition *p)
 {
     return p->state != PARTITION_READY && p->state != PARTITION_FAILED;
+}
+
+/* Another replica might be elected, and apply the older limits (api/raise_limits.h). */
+static bool awaits_limits(const struct shard *s, const struct partition *p)
+{
+    struct limit_change changes[LIMIT_CHANGES_MAX];
+    const struct later_topic *later =
+        later_settings_find(log_dirs_later_settings(s->host.log_dirs), &s->image, p->key.topic_id);
+    return later != NULL && later_settings_changes(&s->image, p->topic, later, changes) > 0;
 }
 
 static void add_log_end(struct post_log_ends *post, struct partition *p)
@@ -52,7 +62,7 @@ uint64_t log_ends_turn(struct shard *s, bool image_changed)
         if ((needs_report(p) || may_need_report(p)) && due_ms < s->log_ends_due_ms)
             s->log_ends_due_ms = due_ms;
         bool is_reported = !is_all && p->log_ends.reported_epoch == p->replica.leader_epoch;
-        if (!needs_report(p) || is_reported) continue;
+        if (!needs_report(p) || is_reported || awaits_limits(s, p)) continue;
         if (post == NULL) {
             post = calloc(1, sizeof *post);
             CHECK(post != NULL);

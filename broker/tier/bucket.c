@@ -3,10 +3,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/tier/generation.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "journal/remote/backup.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/node/describe_tiers.h"
 
@@ -98,11 +100,44 @@ int tier_bucket_read_marker(struct store_call *call, const struct remote_dir *di
     return rc == -ERR_LIMIT ? 0 : rc;
 }
 
+static int read_backup(struct tier_bucket *b, struct backup_name name)
+{
+    struct writer bytes = writer_with(BACKUP_MAX_BYTES);
+    struct backup backup = {0};
+    int rc = store_get(&b->request.call, backup_key_of(b->check.cluster.text, name).text,
+                       BACKUP_MAX_BYTES, &bytes);
+    if (rc == 0) rc = backup_decode(writer_slice(&bytes), &backup);
+    if (rc == 0) later_settings_read_backup(&b->read, &backup.cluster);
+    backup_close(&backup);
+    writer_close(&bytes);
+    return rc;
+}
+
+/* Rule 4. As in a restore, a damaged backup is skipped. */
+static int read_later_settings(struct tier_bucket *b)
+{
+    struct backup_names names;
+    int rc = backup_names_load(&b->request.call, b->check.cluster.text, &names);
+    for (uint32_t i = 0; rc == 0 && i < names.count; i++) {
+        rc = read_backup(b, names.items[i]);
+        if (rc == 0 || rc == -ERR_DENIED || tier_request_is_temporary(rc)) break;
+        rc = 0;
+    }
+    backup_names_close(&names);
+    return rc;
+}
+
 static int check(struct tier_request *r)
 {
     struct tier_bucket *b = (struct tier_bucket *)(void *)r;
     int rc = tier_bucket_read_marker(&r->call, &b->check.cluster);
-    return rc == 0 ? generation_check_run(&b->check, r) : rc;
+    if (rc == 0) rc = generation_check_run(&b->check, r);
+    if (rc != 0) return rc;
+
+    if (b->takeover != b->check.highest.number ||
+        meta_generation_compare(b->check.highest, b->check.own) <= 0)
+        b->takeover = 0;
+    return b->takeover != 0 ? read_later_settings(b) : 0;
 }
 
 static int delete_marker(struct tier_request *r)
@@ -146,6 +181,22 @@ static bool is_given_up(const struct partition_host *host)
 {
     return is_behind(host) && host->tier.uploads->bucket.highest.number ==
                                   (uint64_t)cluster_config_number(host->image, REMOTE_TAKEOVER);
+}
+
+struct later_settings *tier_bucket_later_settings(struct partition_host *host)
+{
+    if (host->tier.uploads == NULL) return NULL;
+
+    struct tier_bucket *b = &host->tier.uploads->bucket;
+    if (b->later_generation == 0 || b->later_generation != b->highest.number) return NULL;
+    return is_given_up(host) ? &b->later : NULL;
+}
+
+/* Rule 4. */
+static bool awaits_limits(struct partition_host *host)
+{
+    struct later_settings *later = tier_bucket_later_settings(host);
+    return is_given_up(host) && (later == NULL || !later_settings_check(later, host->image));
 }
 
 /* Returns whether the bucket's generation is this cluster's, or the operator has given it up. */
@@ -213,6 +264,8 @@ static void maybe_advance(struct partition_host *host)
     const struct meta_image *image = host->image;
     if (advance_due_ms(host) > env_now_ms(host->env) || host->is_stopping) return;
     if (!may_advance(host) || waits_for_original(host)) return;
+    b->awaits_limits = awaits_limits(host);
+    if (b->awaits_limits) return;
 
     uint64_t number = is_behind(host) ? b->highest.number : image->generation.number;
     b->proposed = (struct meta_generation){.number = number + 1, .term = image->term};
@@ -224,10 +277,15 @@ static void follow_image(struct partition_host *host)
 {
     struct tier_uploads *uploads = host->tier.uploads;
     struct tier_bucket *b = &uploads->bucket;
+    remote_cache_set_behind(host->tier.cache, is_behind(host));
     if (b->seen_term != host->image->term || b->is_given_up != is_given_up(host))
         b->pause_end_ms = 0;
     if (b->wait_end_ms != 0 && !b->is_owner && have_original_files(host))
         b->wait_end_ms = b->pause_end_ms = 0;
+    if (b->awaits_limits && !awaits_limits(host)) {
+        b->awaits_limits = false;
+        b->pause_end_ms = 0;
+    }
     b->is_given_up = is_given_up(host);
     b->seen_term = host->image->term;
     if (b->advance_ms != 0 && b->seen.number == host->image->generation.number) return;
@@ -272,6 +330,12 @@ static void on_verified(struct partition_host *host)
     b->verified_id = b->requested_id;
     b->verified_ms = b->requested_ms;
     b->highest = b->check.highest;
+    if (b->takeover != 0) {
+        later_settings_close(&b->later);
+        b->later = b->read;
+        b->read = (struct later_settings){0};
+        b->later_generation = b->takeover;
+    }
     b->check_count++;
     b->is_owner |= image->generation.term == image->term &&
                    meta_generation_compare(b->highest, image->generation) == 0;
@@ -310,6 +374,8 @@ static void start(struct partition_host *host, uint64_t id, int (*run)(struct ti
     b->requested_id = id;
     b->requested_ms = env_now_ms(host->env);
     b->check = (struct generation_check){dir, host->image->generation, !b->is_owner, {0}};
+    b->takeover = (uint64_t)cluster_config_number(host->image, REMOTE_TAKEOVER);
+    if (host->env->actor != 1 || b->takeover == b->later_generation) b->takeover = 0;
     b->request.kind = run == put_marker ? TIER_WRITE : TIER_READ;
     tier_request_start(host, &b->request, host, run, done);
 }
@@ -336,6 +402,12 @@ static uint64_t check_due_ms(const struct partition_host *host)
     bool is_due = b->is_wanted || (host->env->actor == 1 && !b->is_owner);
     uint64_t due_ms = is_due ? 0 : advance_due_ms(host);
     return due_ms > b->pause_end_ms ? due_ms : b->pause_end_ms;
+}
+
+void tier_bucket_close(struct tier_bucket *b)
+{
+    later_settings_close(&b->read);
+    later_settings_close(&b->later);
 }
 
 uint64_t tier_bucket_turn(struct partition_host *host, bool is_current)

@@ -18,6 +18,8 @@
  *       with valid boot marks. Unless it has passed rule 1, a broker proposes only then, or after
  *       two intervals, in which the original would advance. A restart begins that wait again. A
  *       takeover does not wait.
+ *   (4) A takeover first reads the newest backup. It takes effect when each topic keeps as much as
+ *       under those settings (api/raise_limits.h).
  */
 #ifndef BROKER_TIER_BUCKET_H
 #define BROKER_TIER_BUCKET_H
@@ -45,7 +47,12 @@ MUST_USE int tier_bucket_read_marker(struct store_call *call, const struct remot
 /* That has found none. The shard begins no more writes until a check succeeds. */
 void tier_bucket_recheck(struct partition_host *host);
 
+/* Returns the settings of rule 4, or NULL if no takeover waits for any. */
+struct later_settings *tier_bucket_later_settings(struct partition_host *host);
+
 /* ---- For the service ---- */
+
+void tier_bucket_close(struct tier_bucket *b);
 
 /* Returns the time of the next call. `is_current`: the image has this broker's registration. */
 uint64_t tier_bucket_turn(struct partition_host *host, bool is_current);

@@ -265,7 +265,8 @@ static void on_read(struct tier_request *r, int rc)
     if (rc == 0 || maybe_adopt(d)) return;
 
     d->host->tier.counters.read_errors++;
-    d->host->tier.counters.corrupt_reads += !tier_request_is_temporary(rc);
+    if (!tier_request_is_temporary(rc) && d->newer.object_count == 0)
+        d->host->tier.counters.corrupt_reads++;
     if (!tier_request_is_temporary(rc) && d->partition->config.tier.is_copy_disabled) {
         skip(d, r->call.cause);
     } else {

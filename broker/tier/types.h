@@ -2,6 +2,7 @@
 #ifndef BROKER_TIER_TYPES_H
 #define BROKER_TIER_TYPES_H
 
+#include "broker/log_dirs/later_settings.h"
 #include "broker/partition/state/types.h"
 #include "broker/tier/lag.h"
 #include "common/base/prng.h"
@@ -79,6 +80,8 @@ struct tier_bucket {
     char cause[STORE_CAUSE_SIZE]; /* While is_missing or is_foreign. */
 
     struct generation_check check;  /* Of the request. */
+    uint64_t takeover;              /* Of the request: it reads a backup at this generation. */
+    struct later_settings read;     /* Of the request: from that backup. */
     struct meta_generation highest; /* In the bucket, at the last check. */
     struct meta_generation seen;    /* In the image, in the last turn. */
     uint64_t seen_term;
@@ -94,6 +97,9 @@ struct tier_bucket {
     uint64_t wait_end_ms; /* Of rule 3; 0: it has not begun. */
     uint64_t behind_ms;   /* Since when the bucket has a higher generation; 0: it has none. */
     bool is_foreign;      /* That generation is another cluster's. */
+    struct later_settings later; /* Of rule 4, */
+    uint64_t later_generation;   /* at this generation; 0: none. */
+    bool awaits_limits;
 };
 
 /* ---- garbage.h ---- */

@@ -119,6 +119,8 @@ static void apply_local_limits(struct partition *p)
     const struct partition_config *c = &p->config;
     const struct meta_tier *t = p->tier.committed;
     if (!partition_is_tiered(p) || !c->has_retention || p->mover.is_swapping) return;
+    /* The other cluster may keep more, and a takeover would delete its objects below the start. */
+    if (tier_bucket_is_behind(p->host)) return;
 
     /* Timestamps need not ascend, so the bucket may have newer records than the first segment. */
     int64_t local = journal_start(p->journal), wall_ms = wall_earliest_ms(p->host->env);
@@ -617,6 +619,7 @@ void tier_uploads_close(struct partition_host *host)
     }
     sweep_close(uploads->sweep);
     tier_garbage_close(&uploads->garbage);
+    tier_bucket_close(&uploads->bucket);
     timers_close(&uploads->checks);
     timers_close(&uploads->sweeps);
     free(uploads);

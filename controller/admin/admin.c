@@ -162,7 +162,8 @@ static int find_context(struct call *call, struct config_context *out)
                                    .seed_count = count,
                                    .security = o->node.security,
                                    .is_forwarded = call->conn->client == NULL,
-                                   .broker = (int32_t)call->conn->node_id};
+                                   .broker = (int32_t)call->conn->node_id,
+                                   .only_raises = call->origin == RPC_ORIGIN_BROKER};
     return 0;
 }
 

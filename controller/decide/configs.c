@@ -403,6 +403,17 @@ static struct refusal check_cordoned(const struct resource *r, const struct conf
     return GRANTED;
 }
 
+/* -1 is no limit. */
+static bool lowers_limit(const struct resource *r, const struct config_key *key, struct slice value)
+{
+    int64_t wanted;
+    if (r->type != CONFIG_RESOURCE_TOPIC || key->type != CONFIG_LONG) return false;
+    if (!text_to_i64(value, &wanted) || wanted == -1) return false;
+
+    int64_t now = topic_config_number(r->image, r->text, key->name);
+    return now == -1 || wanted < now;
+}
+
 static struct refusal change(struct resource *r, int8_t operation, struct slice name,
                              struct slice value)
 {
@@ -447,6 +458,7 @@ static struct refusal change(struct resource *r, int8_t operation, struct slice 
     refusal =
         has_listener ? check_listener(r, &of_listener, name, value) : check_cordoned(r, key, value);
     if (refusal.error != 0) return refusal;
+    if (r->context->only_raises && lowers_limit(r, key, value)) return GRANTED;
     add_config(r, name, value);
     return maybe_drain(r, key, value);
 }

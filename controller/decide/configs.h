@@ -19,6 +19,9 @@ struct config_context {
     const struct security_options *security; /* This controller's; may be NULL. */
     bool is_forwarded;                       /* By `broker`, which has checked its own settings. */
     int32_t broker;
+    /* A broker's own request raises limits of retention and compaction. Another broker may have
+     * known higher ones, so it lowers none. */
+    bool only_raises;
 };
 
 /* Changes each resource completely or not at all. A refused resource does not affect the others of

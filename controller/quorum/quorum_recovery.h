@@ -18,12 +18,15 @@
 #include "controller/state/internal.h"
 
 /* The end of a plan. */
-#define QUORUM_RECOVERY_AFTERWARDS                                                               \
-    "  afterwards: start this controller. Never start the others on their old log.dirs: empty\n" \
-    "    the directories, and add each controller with `jackdaw quorum add`\n"                   \
-    "  brokers that have applied lost decisions exit when they connect: restart them. They\n"    \
-    "    keep the directories of lost topics and moves, but do not serve them\n"                 \
-    "  each partition waits until all replicas report their log end offsets, then elects the\n"  \
+#define QUORUM_RECOVERY_AFTERWARDS                                                                 \
+    "  afterwards: start this controller. Never start the others on their old log.dirs: empty\n"   \
+    "    the directories, and add each controller with `jackdaw quorum add`\n"                     \
+    "  brokers that have applied lost decisions exit when they connect: restart them. They\n"      \
+    "    keep the directories of lost topics and moves, but do not serve them\n"                   \
+    "  older limits of retention and compaction delete records. Brokers raise them to those in\n"  \
+    "    their metadata.copy, and log that. If no broker has that file, check the settings with\n" \
+    "    `jackdaw configs --bootstrap-controller` before you start the brokers\n"                  \
+    "  each partition waits until all replicas report their log end offsets, then elects the\n"    \
     "    most up-to-date one. If a broker is permanently lost: `jackdaw partitions recover`\n"
 
 /* Writes the state of the disk and the result of a recovery to c->report. False: the disk has

@@ -6,6 +6,7 @@
 #include "broker/api/tiers/store_check.h"
 #include "broker/coordinator/types.h"
 #include "broker/metrics/tiers.h"
+#include "broker/partition/remote/locate.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/tier/backups.h"
 #include "broker/tier/bucket.h"
@@ -112,6 +113,21 @@ static void list_partitions(struct shard *s, const struct describe_tiers_request
     }
 }
 
+/* The count is 0 again when the damage is gone, so that `doctor` does not advise a needless trim.
+ */
+static int64_t corrupt_reads_of(const struct shard *s)
+{
+    int64_t count = (int64_t)s->host.tier.counters.corrupt_reads;
+    for (const struct partition *p = s->partitions; count > 0 && p != NULL; p = p->hh.next) {
+        if (p->state != PARTITION_READY) continue;
+        if (remote_has_damage(p) || partition_needs_download(p)) return count;
+        if (tier_status_of(p).is_failing && p->tier.committed != NULL &&
+            p->tier.committed->inherited_bytes > 0)
+            return count;
+    }
+    return 0;
+}
+
 static struct tier_shard_state state_of(struct shard *s)
 {
     struct tier_shard_status status = tier_shard_status(&s->host);
@@ -120,7 +136,7 @@ static struct tier_shard_state state_of(struct shard *s)
         .is_marker_missing = status.is_marker_missing,
         .is_foreign = status.is_foreign,
         .fault = shown(s, status.cause),
-        .corrupt_reads = (int64_t)s->host.tier.counters.corrupt_reads,
+        .corrupt_reads = corrupt_reads_of(s),
         .backup_age_ms = tier_backup_age_ms(&s->host),
         .backup_overdue_ms = (int64_t)backups_overdue_ms(&s->host),
         .is_backup_pending = backups_is_pending(&s->host),

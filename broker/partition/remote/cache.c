@@ -37,6 +37,7 @@ struct remote_cache {
     bool is_continuing; /* A partition is woken for an item that leads to further ones. */
     uint64_t needed_ms; /* When a reader last asked for a needed item that is queued. */
     uint64_t outage_logged_ms;
+    bool is_behind;
 
     uint64_t limit_bytes;
     uint64_t chunk_bytes;  /* Of chunks that are LOADING or READY. */
@@ -231,6 +232,16 @@ bool remote_cache_count_copy(struct remote_cache *c, uint64_t bytes)
     c->copied_bytes += bytes;
     return c->copied_bytes <= COPIED_MAX_BYTES &&
            c->copied_bytes <= broker_shard_limit(c->host->options, MEMORY_RESPONSES) / 2;
+}
+
+void remote_cache_set_behind(struct remote_cache *c, bool is_behind)
+{
+    c->is_behind = is_behind;
+}
+
+bool remote_cache_is_behind(const struct remote_cache *c)
+{
+    return c->is_behind;
 }
 
 struct remote_reads *remote_reads_of(struct partition *p)

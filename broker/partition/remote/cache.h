@@ -35,6 +35,9 @@ struct remote_reads {
     struct partition *partition;
     struct timer timer; /* Wakes it. */
     uint64_t gap_logged_ms;
+    uint64_t wait_logged_ms;
+    int64_t damaged_end; /* Of the last records that could not be read; 0: none. */
+    enum item_kind damaged_kind;
     struct remote_stream streams[REMOTE_STREAMS_MAX];
 };
 
@@ -59,6 +62,10 @@ uint64_t remote_cache_share(struct remote_cache *c, uint64_t used_ms);
 /* Counts bytes that were copied for readers. Returns false if those of this millisecond are enough:
  * a turn is short, and the limit on responses applies only to later requests. */
 bool remote_cache_count_copy(struct remote_cache *c, uint64_t bytes);
+
+/* Whether the bucket has a later generation than the metadata (broker/tier/bucket.h). */
+void remote_cache_set_behind(struct remote_cache *c, bool is_behind);
+bool remote_cache_is_behind(const struct remote_cache *c);
 
 struct remote_reads *remote_reads_of(struct partition *p);
 void remote_reads_wake_at(struct partition *p, uint64_t time_ms);

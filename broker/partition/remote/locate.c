@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "proto/config/topic_configs.h"
@@ -92,14 +93,60 @@ static bool replace_outdated(struct locator *l)
     return true;
 }
 
-static enum remote_result fail(struct partition *p, int64_t offset, const char *why)
+static bool is_log_due(const struct partition *p, uint64_t *logged_ms)
+{
+    uint64_t now_ms = env_now_ms(p->host->env);
+    if (*logged_ms != 0 && now_ms - *logged_ms < GAP_LOGGED_MS) return false;
+
+    *logged_ms = now_ms;
+    return true;
+}
+
+/* The bucket may have a later manifest than the metadata, whose writer has deleted what it
+ * replaces. What is missing then proves no loss. */
+static bool may_be_superseded(const struct partition *p)
+{
+    return partition_needs_reconciling(p) || remote_cache_is_behind(p->host->tier.cache);
+}
+
+static enum remote_result fail_for_now(struct partition *p)
+{
+    if (is_log_due(p, &remote_reads_of(p)->wait_logged_ms))
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: reads from the bucket fail until the leader has compared it with the "
+                  "metadata, which may be older; delete no records",
+                  p->topic, p->key.partition);
+    return REMOTE_FAILED;
+}
+
+static void note_damage(struct partition *p, enum item_kind kind, int64_t end)
 {
     struct remote_reads *reads = remote_reads_of(p);
-    uint64_t now_ms = env_now_ms(p->host->env);
-    if (reads->gap_logged_ms != 0 && now_ms - reads->gap_logged_ms < GAP_LOGGED_MS)
-        return REMOTE_FAILED;
+    if (end < reads->damaged_end) return; /* A trim past the last damage removes all. */
 
-    reads->gap_logged_ms = now_ms;
+    reads->damaged_kind = kind;
+    reads->damaged_end = end;
+}
+
+static void note_intact(struct partition *p, const struct item *item, int64_t end)
+{
+    struct remote_reads *reads = p->tier.reads;
+    if (reads == NULL || reads->damaged_end == 0 || reads->damaged_kind != item->kind) return;
+    if (item->kind == ITEM_MANIFEST ? is_committed(p, item) : end == reads->damaged_end)
+        reads->damaged_end = 0;
+}
+
+bool remote_has_damage(const struct partition *p)
+{
+    if (p->tier.reads == NULL || p->state != PARTITION_READY) return false;
+    return p->tier.reads->damaged_end > partition_log_start(p);
+}
+
+static enum remote_result fail(struct partition *p, int64_t offset, const char *why)
+{
+    note_damage(p, ITEM_CHUNK, offset + 1);
+    if (!is_log_due(p, &remote_reads_of(p)->gap_logged_ms)) return REMOTE_FAILED;
+
     p->host->tier.counters.corrupt_reads++;
     log_burst(p->host->env, LOG_ERROR, "%s-%d: offset %lld is not on this broker's disk, and %s",
               p->topic, p->key.partition, (long long)offset, why);
@@ -109,24 +156,32 @@ static enum remote_result fail(struct partition *p, int64_t offset, const char *
 static enum remote_result on_gap(struct locator *l, int64_t offset)
 {
     if (l->mode != LOCATE_NEEDED || replace_outdated(l)) return REMOTE_WAIT;
+    if (may_be_superseded(l->partition)) return fail_for_now(l->partition);
     return fail(l->partition, offset, "the bucket has no object with it");
 }
 
 /* `item` is NULL if it was not requested. The records below `end` need it. */
 static enum remote_result use(struct locator *l, struct item *item, int64_t end)
 {
-    const struct partition *p = l->partition;
+    struct partition *p = l->partition;
     if (item == NULL) return REMOTE_WAIT;
 
     remote_cache_use(item, l->mode == LOCATE_NEEDED);
-    if (item->state == ITEM_READY) return REMOTE_OK;
+    if (item->state == ITEM_READY) {
+        note_intact(p, item, end);
+        return REMOTE_OK;
+    }
     if (item->error == 0 || l->mode != LOCATE_NEEDED || replace_outdated(l)) return REMOTE_WAIT;
+
+    bool is_lost = item->error == -ERR_ABSENT || item->error == -ERR_CORRUPT;
+    if (is_lost && may_be_superseded(p)) return fail_for_now(p);
+    if (item->error != -ERR_DENIED) note_damage(p, item->kind, end);
     if (item->is_reported || item->state == ITEM_LOADING) return REMOTE_FAILED;
 
     item->is_reported = true;
     char advice[96] = "";
     if (item->error != -ERR_DENIED) p->host->tier.counters.corrupt_reads++;
-    if (item->error == -ERR_ABSENT || item->error == -ERR_CORRUPT)
+    if (is_lost)
         (void)snprintf(advice, sizeof advice,
                        ". Put the object back, or delete the records below offset %lld",
                        (long long)end);

@@ -45,4 +45,7 @@ enum remote_result locate_search(struct locator *l, int64_t offset, int64_t time
 /* Sets l->manifest to one that covers the offset, or else to the committed one. */
 enum remote_result locate_manifest(struct locator *l, int64_t offset);
 
+/* Returns whether a reader has found damage that is neither repaired nor trimmed since. */
+bool remote_has_damage(const struct partition *p);
+
 #endif

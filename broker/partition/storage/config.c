@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log_dirs/later_settings.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_compress.h"
@@ -132,6 +133,27 @@ void partition_config_close(struct host_config *c)
     *c = (struct host_config){0};
 }
 
+/* -1 is no limit. */
+static void raise_limit(int64_t *value, int64_t later)
+{
+    if (*value >= 0 && later > *value) *value = later == INT64_MAX ? -1 : later;
+}
+
+/* They apply until the metadata have them, too. */
+static void apply_later_limits(const struct partition *p, struct partition_config *c)
+{
+    const struct later_topic *later = later_settings_find(
+        log_dirs_later_settings(p->host->log_dirs), p->host->image, p->key.topic_id);
+    if (later == NULL) return;
+
+    raise_limit(&c->retention_ms, later->limits[LIMIT_MS]);
+    raise_limit(&c->retention_bytes, later->limits[LIMIT_BYTES]);
+    if (later->limits[LIMIT_COMPACTION_LAG] > c->compaction_lag_min_ms && c->is_compacted)
+        c->compaction_lag_min_ms = later->limits[LIMIT_COMPACTION_LAG];
+    if (later->limits[LIMIT_TOMBSTONES] > c->delete_retention_ms && c->is_compacted)
+        c->delete_retention_ms = later->limits[LIMIT_TOMBSTONES];
+}
+
 static void fill_cache(const struct partition *p, struct host_config *c)
 {
     const struct meta_image *image = p->host->image;
@@ -143,6 +165,7 @@ static void fill_cache(const struct partition *p, struct host_config *c)
     c->image_index = image->index;
     c->partition_count = count;
     read_topic(image, p->topic, &c->values);
+    apply_later_limits(p, &c->values);
     c->values.is_mirrored = topic != NULL && meta_topic_is_mirrored(topic);
     /* The log start offset follows the source's. The local retention of a tiered topic stays. */
     if (c->values.is_mirrored) c->values.retention_ms = c->values.retention_bytes = -1;

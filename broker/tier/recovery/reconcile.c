@@ -552,6 +552,11 @@ static void apply_finding(struct tier_upload *u, bool may_act, struct reconcile_
         x->has_found_later = false;
         set_access(p, TIER_ACCESS_ALL);
     }
+    if (!may_act && x->finding == FOUND_MANIFEST)
+        (void)snprintf(out->fault, sizeof out->fault,
+                       "the metadata lack the bucket's last manifest, so older records may be "
+                       "unreadable until this cluster owns its directory there. After a recovery "
+                       "of the quorum, wait two minutes; delete no records");
     if (!may_act || tier_commit_result(p) == TIER_COMMIT_PENDING) return;
 
     switch (x->finding) {

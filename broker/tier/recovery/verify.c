@@ -199,8 +199,8 @@ static bool is_outdated(const struct tier_verify *v)
 /* Rule 2. */
 static bool may_be_superseded(const struct partition *p)
 {
-    return tier_bucket_is_behind(p->host) ||
-           (p->tier.takeover != 0 && partition_needs_reconciling(p));
+    bool may_be_older = p->tier.takeover != 0 || meta_last_recovery(p->host->image) != NULL;
+    return tier_bucket_is_behind(p->host) || (may_be_older && partition_needs_reconciling(p));
 }
 
 static bool may_upload(const struct partition *p)

@@ -6,8 +6,8 @@
  * is repeated every log.retention.check.interval.ms, and the leader uploads what its log has.
  *
  *   (1) An object counts as missing only if the cluster's marker exists.
- *   (2) It is not reported while the bucket may have a later manifest of another cluster, which has
- *       deleted what that replaces. Local retention keeps the records all the same.
+ *   (2) It is not reported while the bucket may have a later manifest than the metadata, whose
+ *       writer has deleted what it replaces. Local retention keeps the records all the same.
  */
 #ifndef BROKER_TIER_RECOVERY_VERIFY_H
 #define BROKER_TIER_RECOVERY_VERIFY_H

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/partition/read/batch_reader.h"
+#include "broker/partition/remote/locate.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/state/state.h"
 #include "common/store/store_options.h"
@@ -540,6 +541,22 @@ Test(remote, damage_gives_an_error_for_its_own_records_until_it_is_repaired)
     flipped->bytes->data[2 * BLOCK_BYTES + 100] ^= 1;
     for (int i = 0; fetch_at(144, 1)->error_code != KAFKA_NONE; i++) cr_assert_lt(i, 100);
     cr_expect_eq(verify(fetch_at(144, 1), 144), 147);
+    end();
+}
+
+Test(remote, damage_is_reported_until_the_object_is_back)
+{
+    begin(1);
+    fill(0, NO_GAP);
+    struct sim_object *flipped = sim_bucket_find(&s3.bucket, data_keys[1].text);
+    flipped->bytes->data[2 * BLOCK_BYTES + 100] ^= 1;
+    cr_assert_eq(fetch_at(144, 1)->error_code, KAFKA_KAFKA_STORAGE_ERROR);
+    cr_assert_eq(verify(fetch_at(156, 1), 156), 159);
+    cr_expect(remote_has_damage(rig.shards[0]->partitions));
+
+    flipped->bytes->data[2 * BLOCK_BYTES + 100] ^= 1;
+    for (int i = 0; fetch_at(144, 1)->error_code != KAFKA_NONE; i++) cr_assert_lt(i, 100);
+    cr_expect_not(remote_has_damage(rig.shards[0]->partitions));
     end();
 }
 

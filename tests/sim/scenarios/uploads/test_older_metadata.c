@@ -1,10 +1,14 @@
 /* The bucket has manifests that the metadata lack. */
 #include <criterion/criterion.h>
 
+#include "broker/partition/remote/locate.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/tier/recovery/verify.h"
 #include "broker/tier/status.h"
 #include "broker/tier/types.h"
+#include "proto/config/topic_configs.h"
 #include "proto/meta/saved_tier.h"
+#include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
@@ -44,9 +48,16 @@ static void start_all(void)
 
 /* ---- A recovery loses that tiering was switched on. ---- */
 
-static void recover_from_backup(void)
+static void back_up_controller(void)
 {
-    sim_node_kill(r->cluster.brokers[0].node);
+    cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
+                             BACKUP, SIM_COPY_CURRENT));
+}
+
+static void recover_quorum(void)
+{
+    for (uint32_t i = 0; i < r->cluster.options.broker_count; i++)
+        sim_node_kill(r->cluster.brokers[i].node);
     sim_node_kill(controller()->node);
     cr_assert(sim_files_copy(sim_files_archive(r->cluster.sim), BACKUP, controller()->node,
                              CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
@@ -55,6 +66,11 @@ static void recover_from_backup(void)
     cluster_rig_run_ms(r, 3000);
     cr_assert_eq(sim_node_state(controller()->node), SIM_DOWN);
     r->cluster.options.controller.recover = CONTROLLER_RECOVER_NO;
+}
+
+static void recover_from_backup(void)
+{
+    recover_quorum();
     start_all();
 }
 
@@ -93,8 +109,7 @@ static void make_backup(const char *before, const char *at_backup)
     upload_rig_set(r, at_backup);
     cluster_rig_run_ms(r, 3000);
     cr_assert_not(partition_is_tiered(first()));
-    cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
-                             BACKUP, SIM_COPY_CURRENT));
+    back_up_controller();
 }
 
 /* The settings `before` decide whether the partition has a state in the metadata. */
@@ -155,6 +170,183 @@ Test(older_metadata, a_trimmed_topic_that_was_never_tiered_gets_no_state_and_doe
     cr_assert_not_null(first()->tier.upload);
     cr_expect_eq(first()->tier.upload->reconcile.finding, FOUND_NOTHING);
     cr_expect(first()->tier.committed == NULL && !tier_status_of(first()).is_failing);
+}
+
+/* ---- A recovery loses the last uploads, which have replaced the manifest. ---- */
+
+static enum remote_result read_at(int64_t offset)
+{
+    enum remote_result result = REMOTE_WAIT;
+    for (int i = 0; i < 20 && result == REMOTE_WAIT; i++) {
+        struct locator l = {.partition = first(), .mode = LOCATE_NEEDED};
+        result = locate_block(&l, &offset, LOCATE_ANY_TIME);
+        cluster_rig_run_ms(r, 1000);
+    }
+    return result;
+}
+
+static void note_advice(void *is_advised, struct sim_node *node, const char *text)
+{
+    (void)node;
+    *(bool *)is_advised |= strstr(text, "delete the records") || strstr(text, "bucket lacks");
+}
+
+Test(older_metadata, nothing_counts_as_lost_while_the_newer_manifest_waits_for_its_adoption)
+{
+    static bool is_advised;
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " " LOCAL);
+    upload_rig_fill(r, 0, 15);
+    upload_rig_expect(r, 0, 0, 10);
+    back_up_controller();
+    upload_rig_fill(r, 0, 30);
+    upload_rig_expect(r, 0, 0, 40);
+
+    sim_watch(r->cluster.sim, (struct sim_watcher){.arg = &is_advised, .on_line = note_advice});
+    recover_from_backup();
+    tier_verify_all(first());
+    cr_assert_eq(read_at(0), REMOTE_FAILED);
+    cr_assert_eq(read_at(20), REMOTE_FAILED);
+    cr_expect_null(tier_verify_missing(first()));
+    cr_expect_not_null(strstr(tier_status_of(first()).cause, "wait two minutes"));
+
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    cr_expect(read_at(0) == REMOTE_OK && read_at(20) == REMOTE_OK);
+    cr_expect_not(is_advised || tier_status_of(first()).is_failing);
+    cr_expect_eq(first()->host->tier.counters.corrupt_reads, 0);
+}
+
+/* ---- The older metadata have settings that delete more. ---- */
+
+#define SHORT_MS 20000
+
+static int64_t setting(const char *key)
+{
+    return topic_config_number(controller_image(controller()->controller), CLUSTER_RIG_TOPIC, key);
+}
+
+static void set_default(const char *key, const char *value)
+{
+    struct incremental_alter_configs_request_config config = {slice_of_text(key), CONFIG_OP_SET,
+                                                              slice_of_text(value)};
+    struct incremental_alter_configs_request_resource cluster = {
+        CONFIG_RESOURCE_BROKER, slice_of_text(""), {&config, 1}};
+    struct incremental_alter_configs_request q = {.resources = {&cluster, 1}};
+    cluster_rig_send(r, KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+static void back_up_with(uint32_t broker_count, const char *settings)
+{
+    struct cluster_options o = upload_rig_options(broker_count);
+    upload_rig_open(r, &o, 1);
+    set_default("log.retention.ms", "20000");
+    upload_rig_set(r, settings);
+    back_up_controller();
+}
+
+/* The records have one key, and are older than the retention of the backup. */
+static void expect_kept_by_recovery(void)
+{
+    for (int i = 0; i < 25; i++) upload_rig_put(r, 0, 1, false);
+    cluster_rig_run_ms(r, SHORT_MS);
+    uint64_t bytes = journal_bytes_between(first()->journal, 0, 25);
+    recover_from_backup();
+    cr_assert(partition_leads(first()));
+    cr_assert_eq(partition_log_start(first()), 0);
+    cr_expect_eq(journal_bytes_between(first()->journal, 0, 25), bytes);
+}
+
+Test(older_metadata, a_recovery_keeps_the_higher_retention_until_a_command_lowers_it)
+{
+    back_up_with(1, "retention.bytes=1000000");
+    upload_rig_set(r, "retention.ms=-1 retention.bytes=500000");
+    expect_kept_by_recovery();
+    cr_expect(setting("retention.ms") == -1 && setting("retention.bytes") == 1000000);
+
+    upload_rig_set(r, "retention.ms=20000");
+    cluster_rig_run_ms(r, 1000);
+    sim_node_kill(r->cluster.brokers[0].node);
+    start_all();
+    cr_expect_eq(partition_log_start(first()), 25);
+}
+
+Test(older_metadata, so_it_does_with_a_default_of_the_cluster)
+{
+    back_up_with(1, "retention.bytes=-1");
+    set_default("log.retention.ms", "900000");
+    expect_kept_by_recovery();
+    cr_expect_eq(setting("retention.ms"), 900000);
+}
+
+Test(older_metadata, a_recovery_does_not_compact_a_topic_whose_policy_was_changed)
+{
+    back_up_with(1, "cleanup.policy=compact max.compaction.lag.ms=5000");
+    upload_rig_set(r, "cleanup.policy=delete retention.ms=-1");
+    expect_kept_by_recovery();
+    cr_expect_eq(setting(CONFIG_MIN_LAG), INT64_MAX);
+}
+
+/* Both have a copy with more than the backup, and send their requests at the same time. */
+static void expect_highest_limit(uint32_t behind)
+{
+    back_up_with(2, "min.insync.replicas=1");
+    upload_rig_set(r, "retention.ms=800000");
+    cluster_rig_run_ms(r, 1000);
+    sim_node_kill(r->cluster.brokers[behind].node);
+    r->leader = 1 - behind;
+    cluster_rig_run_ms(r, 1000);
+    upload_rig_set(r, "retention.ms=900000");
+    cluster_rig_run_ms(r, 1000);
+    recover_from_backup();
+    cr_expect_eq(setting("retention.ms"), 900000);
+}
+
+Test(older_metadata, the_first_broker_does_not_lower_the_limit_of_a_later_copy)
+{
+    expect_highest_limit(0);
+}
+
+Test(older_metadata, nor_does_the_last)
+{
+    expect_highest_limit(1);
+}
+
+static void copy_files(bool restores)
+{
+    struct sim_node *archive = sim_files_archive(r->cluster.sim);
+    struct sim_node *nodes[] = {r->cluster.brokers[0].node, controller()->node};
+    static const char *const paths[] = {"/broker", "/controller"};
+    for (size_t i = 0; i < 2; i++) sim_node_kill(nodes[i]);
+    cluster_rig_run_ms(r, 1000);
+    for (size_t i = 0; i < 2; i++)
+        cr_assert(
+            restores
+                ? sim_files_copy(archive, paths[i], nodes[i], CLUSTER_LOG_DIR, SIM_COPY_CURRENT)
+                : sim_files_copy(nodes[i], CLUSTER_LOG_DIR, archive, paths[i], SIM_COPY_CURRENT));
+    start_all();
+}
+
+/* The first records are in the copied files, too, and expire there before the takeover. */
+Test(older_metadata, a_takeover_keeps_the_higher_retention_of_the_last_backup)
+{
+    char generation[24];
+    back_up_with(1, ENABLE " local.retention.ms=10000");
+    upload_rig_fill(r, 0, 15);
+    copy_files(false);
+    upload_rig_set(r, "retention.ms=-1");
+    upload_rig_fill(r, 0, 30);
+    cluster_rig_run_ms(r, SHORT_MS);
+    upload_rig_expect(r, 0, 0, 45);
+
+    copy_files(true);
+    const struct tier_bucket *bucket = &first()->host->tier.uploads->bucket;
+    (void)snprintf(generation, sizeof generation, "%d", (int)bucket->highest.number);
+    set_default(REMOTE_TAKEOVER, generation);
+    cluster_rig_run_ms(r, SHORT_MS);
+    cr_expect(setting("retention.ms") == -1 && setting(TOPIC_LOCAL_MS) == 10000);
+    upload_rig_expect(r, 0, 0, 45);
 }
 
 /* ---- The leader fails during an adoption. ---- */
