@@ -1,6 +1,7 @@
 /* Decides which committed records a setting or a command has asked to delete. */
 #include <string.h>
 
+#include "broker/partition/state/types.h"
 #include "common/base/check.h"
 #include "tests/sim/ledger/ledger_state.h"
 
@@ -21,11 +22,61 @@ static bool is_older(const struct ledger_entry *e, int64_t limit_ms)
 static bool is_past_retention(const struct ledger_entry *e)
 {
     const struct ledger_log *log = e->log;
+    if (e->index < log->expired_count) return true;
+
     uint64_t later = (uint64_t)log->uncommitted_max * RECORD_MAX_BYTES;
     if (e->index + 1 < log->count) later += log->bytes - e->bytes_before - e->size_bytes;
     if (e->index + 1 == log->count) later += log->bytes - e->bytes_before;
     if (log->retention_bytes >= 0 && later >= (uint64_t)log->retention_bytes) return true;
     return is_older(e, log->retention_ms);
+}
+
+static bool keeps_more(int64_t limit, int64_t other)
+{
+    return (uint64_t)limit > (uint64_t)other; /* -1 is the highest. */
+}
+
+static bool has_raise(const struct ledger_log *log, const struct meta_position *p)
+{
+    for (uint32_t i = 0; i < log->raise_count; i++) {
+        if (p->term_id == log->raises[i].term_id && p->index >= log->raises[i].index) return true;
+    }
+    return false;
+}
+
+/* A recovery has lost the raise, but the broker has started with a copy that has it. */
+static bool ignores_raise(const struct ledger_log *log, const struct partition_host *host)
+{
+    for (uint32_t i = 0; i < log->raise_count; i++) {
+        if (meta_relation_to(host->image, &log->raises[i]) == META_CONTAINS) return false;
+    }
+    const struct meta_position *seen = &host->log_dirs->seen;
+    return has_raise(log, seen) && meta_relation_to(host->image, seen) == META_RECOVERED;
+}
+
+void asked_follow_retention(struct ledger_log *log, const struct partition *leader)
+{
+    const struct partition_config *c = &leader->config;
+    if (!c->has_retention || c->is_mirrored) return;
+
+    bool is_same =
+        c->retention_ms == log->retention_ms && c->retention_bytes == log->retention_bytes;
+    bool is_raised = keeps_more(c->retention_ms, log->retention_ms) ||
+                     keeps_more(c->retention_bytes, log->retention_bytes);
+    if (is_same ? log->raise_count == 0 : !is_raised && ignores_raise(log, leader->host)) return;
+
+    if (is_raised) {
+        uint32_t count = log->count;
+        while (count > 0 && !is_past_retention(log->entries[count - 1])) count--;
+        log->expired_count = count;
+    }
+    if (!is_same) log->raise_count = 0;
+    log->retention_ms = c->retention_ms;
+    log->retention_bytes = c->retention_bytes;
+
+    struct meta_position now = meta_position_of(leader->host->image);
+    if ((is_same || is_raised) && !has_raise(log, &now) && log->raise_count < LEDGER_RAISES_MAX)
+        log->raises[log->raise_count++] = now;
 }
 
 bool asked_untier(const struct ledger_log *log)

@@ -101,8 +101,7 @@ static void note_replica(struct ledger_log *log, const struct partition *p)
         log->uncommitted_max = r->written - r->high_watermark;
     if (r->role != REPLICA_LEADER && r->role != REPLICA_FOLLOWER) return;
 
-    if (p->config.has_retention) lower_limit(&log->retention_ms, p->config.retention_ms);
-    if (p->config.has_retention) lower_limit(&log->retention_bytes, p->config.retention_bytes);
+    if (r->role == REPLICA_LEADER) asked_follow_retention(log, p);
     if (p->config.is_compacted)
         lower_limit(&log->delete_retention_ms, p->config.delete_retention_ms);
     log->was_mirrored |= p->config.is_mirrored;

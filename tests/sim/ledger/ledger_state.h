@@ -7,6 +7,7 @@
 #include "tests/sim/world/sim_watch.h"
 
 #define LEDGER_CLUSTERS_MAX 4
+#define LEDGER_RAISES_MAX 8
 #define LEDGER_UNTIERED_MAX 16
 
 _Static_assert(HISTORY_BATCH_RECORDS_MAX <= 16, "a mask has a bit per record of a batch");
@@ -72,10 +73,13 @@ struct ledger_log {
     int32_t leader_epoch_max;
     int32_t deposed_epoch; /* Of the last leader that ran beside a successor, */
     uint64_t deposed_us;   /* and when; 0: never. */
-    /* The settings under which the least must be kept, of all that it has had. -1: no limit. */
+    /* The retention that was asked for last. -1: no limit. */
     int64_t retention_ms;
     int64_t retention_bytes;
-    int64_t delete_retention_ms; /* -1: it was never compacted. */
+    uint32_t expired_count; /* Of the first entries, when it was last raised. */
+    uint32_t raise_count;   /* 0: the last change was no raise. */
+    struct meta_position raises[LEDGER_RAISES_MAX]; /* Of each term, the first that has it. */
+    int64_t delete_retention_ms; /* The lowest that it has had. -1: it was never compacted. */
     bool is_mirrored;
     bool was_mirrored;
     int64_t uncommitted_max; /* Records of a replica above its high watermark. */
@@ -166,6 +170,8 @@ uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
 /* Returns whether a later committed record has the key of the one at this offset delta. */
 bool asked_is_replaced(const struct ledger_entry *e, uint32_t place);
 bool asked_untier(const struct ledger_log *log);
+struct partition;
+void asked_follow_retention(struct ledger_log *log, const struct partition *leader);
 
 /* copies.c. Returns the hooks for everything but log lines. */
 struct sim_watcher copies_watcher(struct ledger *l);

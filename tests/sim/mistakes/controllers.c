@@ -263,6 +263,20 @@ static bool restore_several(struct mistake *m, uint32_t count)
     return true;
 }
 
+/* Only a recovery without the brokers' copies brings the old limits back. */
+static void lift_retention(struct mistake *m)
+{
+    struct cluster *c = &m->run->cluster;
+    const struct accident *a = m->state;
+    if (a->remedy.source != SOURCE_CONTROLLER || c->options.mirror.is_on) return;
+
+    for (const struct meta_topic *t = a->saved.topics_by_name; t != NULL; t = t->by_name.next) {
+        if (!cluster_has_retention(c, t->name)) continue;
+        (void)command_run(c, "configs set topic %s retention.ms=-1 retention.bytes=-1", t->name);
+        return;
+    }
+}
+
 static bool restore_controllers(struct mistake *m)
 {
     uint32_t all = m->run->cluster.options.controller_count;
@@ -272,6 +286,7 @@ static bool restore_controllers(struct mistake *m)
 
     struct accident *a = m->state;
     meta_image_copy(&a->saved, image_of(m));
+    lift_retention(m);
     change_metadata(m);
     bool is_made =
         extent == 0 ? restore_one(m) : restore_several(m, extent == 1 ? all / 2 + 1 : all);
