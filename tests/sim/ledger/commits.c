@@ -116,6 +116,16 @@ static void note_leader(struct ledger_log *log, int32_t epoch)
     log->deposed_us = sim_now_us(log->ledger->sim);
 }
 
+static void note_election(struct ledger_log *log, const struct meta_image *image)
+{
+    const struct meta_partition *state = meta_partition_find(image, log->topic_id, log->number);
+    if (state == NULL || state->unclean_epoch <= log->unclean_epoch) return;
+
+    log->unclean_epoch = state->unclean_epoch;
+    log->unclean_index = image->index;
+    log->unclean_count = log->count;
+}
+
 static void read_on(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     const struct replica *r = &p->replica;
@@ -134,6 +144,7 @@ static void read_leader(struct scan *s, const struct cluster_node *n, const stru
     bool is_same = s->leader_epoch == r->leader_epoch && r->high_watermark >= s->high_watermark &&
                    s->truncation_count == p->steps.truncation_count;
     if (is_same && r->high_watermark == s->high_watermark) return;
+    if (!is_same) note_election(s->log, p->host->image);
 
     if (!is_same) {
         s->cursor = (struct disk_log){.repair = cluster_repair, .repair_arg = (void *)(uintptr_t)n};

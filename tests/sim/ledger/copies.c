@@ -221,6 +221,15 @@ uint16_t copies_in_bucket(struct ledger_entry *e, uint64_t before_us)
     return e->batch.records & (uint16_t)~w.anywhere;
 }
 
+bool copies_any_on_disk(struct ledger_entry *e)
+{
+    struct wanted w = {.entry = e, .anywhere = e->batch.records};
+    struct search s = {.ledger = e->log->ledger, .count = 1, .wanted = &w, .open_count = 1};
+    s.low = s.high = e->base_offset;
+    search_disks(&s, NULL);
+    return w.anywhere != e->batch.records;
+}
+
 /* ---- The verdict. ---- */
 
 /* The limits are log.set.aside.retention.ms, and a share of a full disk. */

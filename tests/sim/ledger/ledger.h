@@ -143,6 +143,10 @@ void ledger_saved_other_history(struct ledger_log *copy, int64_t end);
 void ledger_files_saved(struct cluster *c);
 void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct meta_image *last);
 
+/* `quorum recover` has succeeded, and no metadata that it saw or a broker runs with are later than
+ * `index`. The records after a later unclean election count as reported, if no disk has one. */
+void ledger_quorum_recovered(struct cluster *c, uint64_t index);
+
 /* Returns the marker of an aborted transaction that begins below `offset` and does not end there;
  * or -1. */
 int64_t ledger_abort_across(const struct ledger_log *log, int64_t offset);

@@ -71,6 +71,9 @@ struct ledger_log {
     int64_t seen_end;
     uint64_t acked_us;
     int32_t leader_epoch_max;
+    int32_t unclean_epoch;  /* Of the last unclean election; */
+    uint64_t unclean_index; /* the metadata with which its leader was first seen, */
+    uint32_t unclean_count; /* and the number of entries then. */
     int32_t deposed_epoch; /* Of the last leader that ran beside a successor, */
     uint64_t deposed_us;   /* and when; 0: never. */
     /* The retention that was asked for last. -1: no limit. */
@@ -177,6 +180,7 @@ void asked_follow_retention(struct ledger_log *log, const struct partition *lead
 struct sim_watcher copies_watcher(struct ledger *l);
 /* Returns the records that are in objects from before this time. */
 uint16_t copies_in_bucket(struct ledger_entry *e, uint64_t before_us);
+bool copies_any_on_disk(struct ledger_entry *e);
 
 /* restores.c. For a new log, which then has the entries of its source, all given up. */
 void restores_find_source(struct ledger_log *log);

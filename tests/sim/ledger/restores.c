@@ -133,6 +133,20 @@ void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct me
     }
 }
 
+void ledger_quorum_recovered(struct cluster *c, uint64_t index)
+{
+    const struct ledger *l = c->ledger;
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        const struct ledger_log *log = l->logs[i];
+        if (log->cluster != c || log->unclean_index <= index) continue;
+
+        uint32_t left = log->count;
+        while (left > log->unclean_count && !copies_any_on_disk(log->entries[left - 1])) left--;
+        if (left > log->unclean_count || left == log->count) continue;
+        ledger_reported(c, log->topic, log->number, log->entries[left]->base_offset, LEDGER_NO_END);
+    }
+}
+
 /* ---- For the choice of a moment. ---- */
 
 int64_t ledger_abort_across(const struct ledger_log *log, int64_t offset)

@@ -206,14 +206,33 @@ static void note_diverged(struct cluster *c, const char *report)
     }
 }
 
+/* Returns the latest decision that the command has found, or that a running broker has. */
+static uint64_t latest_known(const struct cluster *c, const char *report)
+{
+    static const char HEAD[] = ", decision ";
+    uint64_t latest = 0;
+    for (const char *at = strstr(report, HEAD); at != NULL; at = strstr(at + 1, HEAD)) {
+        uint64_t index = strtoull(at + strlen(HEAD), NULL, 10);
+        if (index > latest) latest = index;
+    }
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        const struct shard *s = c->brokers[i].broker.shards[0];
+        if (s != NULL && s->image.index > latest) latest = s->image.index;
+    }
+    return latest;
+}
+
 static bool run_recovery(struct cluster_node *host, const char *flags)
 {
     struct command_result r =
         command_run_on(host, "quorum recover controller.properties%s --yes", flags);
     if (r.status == 0 && strstr(r.out, "is the only voter as of") == NULL)
         sim_violation(host->cluster->sim, "[command] `quorum recover` has succeeded too early");
-    if (r.status == 0) note_diverged(host->cluster, r.out);
-    return r.status == 0;
+    if (r.status != 0) return false;
+
+    note_diverged(host->cluster, r.out);
+    ledger_quorum_recovered(host->cluster, latest_known(host->cluster, r.out));
+    return true;
 }
 
 /* `brokers` has a bit for each. */
