@@ -347,6 +347,20 @@ static bool belongs_to_peer(const struct sim_object *object, const struct ledger
     return false;
 }
 
+/* A move that is cancelled during its last rename deletes a copy with the name of the replica. */
+static bool is_cancelled_swap(const struct search *s, const struct ledger_log *log)
+{
+    bool is_marked = false;
+    for (uint32_t i = 0; s->inode != NULL && i < s->inode->now.count; i++)
+        is_marked |= strcmp(s->inode->now.at[i].name, DIR_MOVED_FILE) == 0;
+    const struct partition *p =
+        is_marked ? cluster_replica(s->node, log->topic_id, log->number) : NULL;
+    if (p == NULL) return false;
+
+    const char *dir = s->node->broker.options.log_dirs[p->dir];
+    return strncmp(s->what, dir, strlen(dir)) != 0;
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
@@ -362,7 +376,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     /* The command has asked to delete the objects, whether or not the log is synced. */
     if (s->object != NULL && asked_untier(e->log)) is_durable = false;
     if (s->object != NULL && is_above_tier_end(e)) is_durable = false;
-    if (is_repairing(s->node, e->log)) is_durable = false;
+    if (is_repairing(s->node, e->log) || is_cancelled_swap(s, e->log)) is_durable = false;
     if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
     if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
     s->wanted = grown32(s->wanted, s->count, &s->capacity, sizeof s->wanted[0]);
