@@ -16,6 +16,8 @@
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
 #define STORE_READS_MAX 1000u /* Of one reader, one after the other. */
+#define SMALL_CACHE_BYTES 20000u
+#define TURNS_MAX 3u /* Readers take turns in a small cache. */
 #define FULL_MAX_MS                                                              \
     180000u /* A single slow producer may need over a minute for all partitions. \
              */
@@ -240,7 +242,11 @@ static bool converge(struct run *r)
 static uint64_t reading_max_ms(const struct run *r)
 {
     if (r->tier_client == NULL) return DRAIN_MAX_MS;
-    return DRAIN_MAX_MS + STORE_READS_MAX * r->cluster.options.tier.faults.delay_max_ms;
+
+    const struct cluster_options *o = &r->cluster.options;
+    uint64_t count = STORE_READS_MAX;
+    if (o->broker.memory.limits[MEMORY_REMOTE_CACHE] <= SMALL_CACHE_BYTES) count *= TURNS_MAX;
+    return DRAIN_MAX_MS + count * o->tier.faults.delay_max_ms;
 }
 
 static bool drain(struct run *r)
