@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "journal/format/kept.h"
 #include "journal/remote/load.h"
@@ -28,6 +29,18 @@ static int save_list(struct store_call *c, const struct remote_dir *dir, const s
     return 0;
 }
 
+/* With a new list, a sweep would delete the objects, which may be intact. `why` may be c->cause. */
+static int refuse_lost_list(struct store_call *c, const char *why)
+{
+    char cause[sizeof c->cause];
+    (void)snprintf(cause, sizeof cause,
+                   "%.340s. The log lacks records of that copy. Restore that object, or delete "
+                   "the copy with remote.log.copy.disable=true",
+                   why);
+    memcpy(c->cause, cause, sizeof cause);
+    return -ERR_CORRUPT;
+}
+
 /* Saves the objects from *end on, and raises that. */
 static int save_all(struct store_call *c, const struct remote_dir *dir, const struct manifest *m,
                     int64_t *end)
@@ -35,6 +48,7 @@ static int save_all(struct store_call *c, const struct remote_dir *dir, const st
     for (uint32_t i = object_entries_find(&m->pages, *end); i < m->pages.count; i++) {
         struct object_entries list = {0};
         int rc = remote_load_page(c, m, &m->pages.items[i], &list);
+        if (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) return refuse_lost_list(c, c->cause);
         if (rc != 0) return rc;
 
         rc = save_list(c, dir, m, &list, end);
@@ -46,14 +60,8 @@ static int save_all(struct store_call *c, const struct remote_dir *dir, const st
 
 int save_copies(struct save_copies *s, const struct revision *r, struct store_call *c)
 {
-    if (s->wants_committed && r->is_lost) {
-        /* With a new list, a sweep would delete the objects, which may be intact. */
-        (void)snprintf(c->cause, sizeof c->cause,
-                       "%.340s. The log lacks records of that copy. Restore that object, or delete "
-                       "the copy with remote.log.copy.disable=true",
-                       r->why);
-        return -ERR_CORRUPT;
-    }
+    if (s->wants_committed && r->is_lost) return refuse_lost_list(c, r->why);
+
     int rc = s->wants_committed ? save_all(c, &r->dir, &r->manifest, &s->committed_end) : 0;
     if (rc != 0 || !s->wants_newer || r->newer.object_count == 0) return rc;
     if (!s->is_taken_over && !r->is_contradicted && r->newer.end <= r->local_end) return 0;

@@ -601,6 +601,18 @@ Test(recoveries, a_copy_that_may_lack_tombstones_is_saved_before_a_shorter_log_r
     cr_expect_eq(count_saved(), object_count);
 }
 
+Test(recoveries, a_copy_that_cannot_be_saved_stays_until_the_operator_gives_it_up)
+{
+    open_with_copy(COMPACT " delete.retention.ms=1");
+    upload_rig_lose_pages(r);
+    lose_unsynced_records();
+    cr_assert_eq(tier()->end, 35);
+    cr_expect_not_null(strstr(tier_status_of(first()).cause, "remote.log.copy.disable=true"));
+    r->client.conns[0].retry_ms = 0;
+    upload_rig_set(r, "remote.log.copy.disable=true");
+    AWAIT(tier()->object_count == 0 && !tier_status_of(first()).is_failing);
+}
+
 static void take_over(void)
 {
     upload_rig_take_over(r);
@@ -878,12 +890,7 @@ Test(recoveries, a_lost_page_that_stops_a_rewind_is_uploaded_again)
     upload_rig_fill(r, 0, 55);
     upload_rig_expect(r, 0, 0, 50);
     begin_rewind();
-    struct remote_key pages = layout_objects(upload_rig_dir(r, 0).text, OBJECT_PAGE);
-    for (uint32_t i = s3->bucket.count; i > 0; i--) {
-        struct sim_object *object = s3->bucket.objects[i - 1];
-        if (strncmp(object->key, pages.text, strlen(pages.text)) == 0) sim_object_delete(object);
-    }
-    cr_assert_eq(upload_rig_count_keys(r, pages.text), 0);
+    upload_rig_lose_pages(r);
     rewind_bucket(10);
     cr_expect_eq(upload_rig_committed(r, 0).record_count, 10);
 }

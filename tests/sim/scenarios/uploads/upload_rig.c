@@ -204,6 +204,17 @@ uint32_t upload_rig_count_keys(struct cluster_rig *r, const char *prefix)
     return count;
 }
 
+void upload_rig_lose_pages(struct cluster_rig *r)
+{
+    const struct sim_s3 *s3 = &r->cluster.s3;
+    struct remote_key pages = layout_objects(upload_rig_dir(r, 0).text, OBJECT_PAGE);
+    for (uint32_t i = s3->bucket.count; i > 0; i--) {
+        struct sim_object *object = s3->bucket.objects[i - 1];
+        if (strncmp(object->key, pages.text, strlen(pages.text)) == 0) sim_object_delete(object);
+    }
+    cr_assert_eq(upload_rig_count_keys(r, pages.text), 0);
+}
+
 void upload_rig_expect(struct cluster_rig *r, int32_t partition, int64_t start, int64_t end)
 {
     cluster_rig_run_ms(r, UPLOAD_DELETE_DELAY_MS + 1000);

@@ -47,6 +47,8 @@ struct bucket_log upload_rig_committed(struct cluster_rig *r, int32_t partition)
 
 uint32_t upload_rig_count_keys(struct cluster_rig *r, const char *prefix);
 
+void upload_rig_lose_pages(struct cluster_rig *r); /* Of partition 0. */
+
 /* Puts the objects and the manifest of partition 1 into the directory `to`.
  * Returns the number of data objects there. */
 uint32_t upload_rig_plant_copy(struct cluster_rig *r, struct remote_dir to);
