@@ -7,6 +7,7 @@
 #include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/data/list_offsets.h"
 
 static bool is_of_consumer(const struct op *op)
 {
@@ -135,6 +136,21 @@ static int16_t check_epoch_end(const struct partition *p, const struct op *op)
     return is_open ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_NONE;
 }
 
+/* The log begins after an empty list of objects. Restored controllers may lack the upload of the
+ * records between, even if no broker has noticed that. The leader searches the bucket, and then
+ * commits their manifest or the new start. Until then, consumers must not skip them. */
+static bool awaits_start(const struct partition *p, const struct op *op)
+{
+    if (!partition_is_tiered(p) || p->host->tier.uploads == NULL || !partition_leads(p))
+        return false;
+    int64_t start = partition_log_start(p);
+    if (start == p->tier.committed->start || !is_of_consumer(op)) return false;
+
+    if (op->group->kind == OP_FETCH) return op->fetch.offset < start;
+    return op->group->kind == OP_LIST_OFFSETS &&
+           (op->list.timestamp_ms == LIST_OFFSETS_EARLIEST || op->list.timestamp_ms >= 0);
+}
+
 int16_t reads_check(const struct partition *p, const struct op *op)
 {
     if (p->state != PARTITION_READY || !reads_has_role(p, op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
@@ -144,6 +160,7 @@ int16_t reads_check(const struct partition *p, const struct op *op)
     if (p->tier.takeover != 0 && is_of_consumer(op) && partition_leads(p) &&
         partition_access(p) == TIER_ACCESS_UNDECIDED)
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    if (awaits_start(p, op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
     /* The log may still have records that the source does not have. */
     if (partition_is_rewinding(p) && is_of_consumer(op)) return KAFKA_NOT_LEADER_OR_FOLLOWER;
 

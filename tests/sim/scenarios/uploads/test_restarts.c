@@ -3,11 +3,14 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/producers/producers.h"
+#include "broker/partition/read/reads.h"
 #include "broker/partition/remote/remote.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/write/follow.h"
 #include "journal/format/files.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/data/list_offsets.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
@@ -178,4 +181,41 @@ Test(restarts, records_below_the_log_do_not_count_as_deleted_before_the_comparis
     cr_assert_eq(partition_log_start(p), 0);
     cr_expect_eq(remote_prepare(p, &(struct remote_request){.max_bytes = 1000}), REMOTE_FAILED);
     *p->tier.committed = current;
+}
+
+/* `at` is the offset of a fetch, or the timestamp of a ListOffsets. */
+static bool is_refused(enum op_kind kind, int64_t at)
+{
+    struct op_group group = {.kind = kind, .replica_id = OP_OF_CONSUMER};
+    struct op op = {.group = &group, .current_leader_epoch = -1};
+    if (kind == OP_FETCH) {
+        op.fetch.offset = at;
+        op.fetch.last_epoch = -1;
+    } else {
+        op.list.timestamp_ms = at;
+    }
+    return reads_check(cluster_rig_partition(r, 0), &op) != KAFKA_NONE;
+}
+
+/* As if restored controllers lacked only the uploads, which metadata.copy gets late. */
+Test(restarts, consumers_do_not_skip_them_either_if_no_comparison_is_due)
+{
+    upload_rig_fill(r, 0, 25);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    struct partition *p = cluster_rig_partition(r, 0);
+    int64_t local = journal_start(p->journal);
+    cr_assert_gt(local, 0);
+
+    struct meta_tier current = *p->tier.committed;
+    *p->tier.committed = meta_tier_empty(0, -1, false);
+    cr_expect(is_refused(OP_FETCH, local - 1));
+    cr_expect(is_refused(OP_LIST_OFFSETS, LIST_OFFSETS_EARLIEST));
+    cr_expect(is_refused(OP_LIST_OFFSETS, 0));
+    cr_expect_not(is_refused(OP_FETCH, local));
+    cr_expect_not(is_refused(OP_LIST_OFFSETS, LIST_OFFSETS_LATEST));
+
+    *p->tier.committed = meta_tier_empty(local, -1, false);
+    cr_expect_not(is_refused(OP_LIST_OFFSETS, LIST_OFFSETS_EARLIEST));
+    *p->tier.committed = current;
+    cr_expect_not(is_refused(OP_FETCH, local - 1));
 }
