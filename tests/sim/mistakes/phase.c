@@ -22,6 +22,8 @@
 #define PATIENCE_MS 4000u  /* From the start of the last remedy until the faults end. */
 #define REMEDY_MAX_MS 180000u
 #define STUCK_MS 60000u /* A remedy that takes longer may depend on the advice of `doctor`. */
+#define APPLY_MAX_MS 2000u
+#define APPLY_STEP_MS 10u
 #define FAULTS_SLOWER 3
 #define DAY_MS 86400000
 #define REASONS_MAX 16
@@ -69,6 +71,7 @@ struct mistakes {
     struct standby standby;
     struct mistake_counts counts;
     uint64_t healthy_us; /* Since when all clusters are healthy; 0: they are not. */
+    bool is_late;        /* Half of the time for the remedies has passed. */
     char waits_for[320];
 };
 
@@ -412,13 +415,26 @@ static const char *find_stuck_group(struct mistakes *m, const struct site *s)
     return NULL;
 }
 
+/* Uploads keep changing the metadata, so all nodes have the same only for moments. A step with
+ * slow commands would seldom end in one. */
+static const char *await_healthy(struct mistakes *m, struct run *r)
+{
+    const char *left = run_find_unhealthy(r);
+    for (uint32_t ms = 0; ms < APPLY_MAX_MS && m->is_late; ms += APPLY_STEP_MS) {
+        if (left == NULL || strstr(left, " has not applied ") == NULL) break;
+        if (!sim_run_for_ms(m->sim, APPLY_STEP_MS)) break;
+        left = run_find_unhealthy(r);
+    }
+    return left;
+}
+
 /* Returns NULL if all clusters are healthy and, with `needs_records`, have accepted records since.
  */
 static const char *find_unhealthy(struct mistakes *m, bool needs_records)
 {
     const char *left = NULL;
     for (uint32_t i = 0; i < m->site_count && left == NULL; i++) {
-        if (!m->sites[i].is_retired) left = run_find_unhealthy(m->sites[i].run);
+        if (!m->sites[i].is_retired) left = await_healthy(m, m->sites[i].run);
     }
     if (left == NULL && m->healthy_us == 0) m->healthy_us = sim_now_us(m->sim);
     for (uint32_t i = 0; i < m->site_count && left == NULL && needs_records; i++) {
@@ -484,6 +500,7 @@ static bool await_service(struct mistakes *m, bool needs_records)
     uint64_t stuck_us = sim_now_us(m->sim) + STUCK_MS * 1000ull;
     while (sim_violated(m->sim) == NULL) {
         uint64_t begin_us = sim_now_us(m->sim);
+        m->is_late = begin_us + REMEDY_MAX_MS * 500ull > end_us;
         bool was_verified = m->standby.is_verified;
         const char *left = step(m);
         /* Reading all records through a small cache may take minutes. */
