@@ -124,9 +124,12 @@ struct ledger_advice {
     /* The same for a corrupt data object. It is logged once and stays true, so it is repeated. */
     int64_t corrupt_before;
     bool skips_download;
+    bool has_downloaded; /* It stays true. */
 };
 
 struct ledger_advice ledger_take_advice(struct ledger_log *log);
+/* Returns whether a leader of that topic, in any cluster, has downloaded records. */
+bool ledger_has_downloaded(const struct cluster *c, const char *topic);
 
 /* ---- Restores (restores.c). The ID of a restored topic shows its source. ---- */
 

@@ -48,8 +48,18 @@ struct ledger_advice ledger_take_advice(struct ledger_log *log)
 {
     struct ledger_advice advice = log->advice;
     log->advice = (struct ledger_advice){.trim_before = advice.corrupt_before,
-                                         .corrupt_before = advice.corrupt_before};
+                                         .corrupt_before = advice.corrupt_before,
+                                         .has_downloaded = advice.has_downloaded};
     return advice;
+}
+
+bool ledger_has_downloaded(const struct cluster *c, const char *topic)
+{
+    for (uint32_t i = 0; i < c->ledger->log_count; i++) {
+        const struct ledger_log *log = c->ledger->logs[i];
+        if (log->advice.has_downloaded && strcmp(log->topic, topic) == 0) return true;
+    }
+    return false;
 }
 
 static bool begins(const char *text, const char *head)
@@ -75,6 +85,7 @@ static void read_bucket_line(struct ledger_log *log, const char *text)
     if (begins(text, "cannot download offset") &&
         (strstr(text, "status 404") != NULL || strstr(text, "corrupt") != NULL))
         log->advice.skips_download = true;
+    log->advice.has_downloaded |= begins(text, "downloading the log from the bucket");
 
     log->is_uncompared |= begins(text, "accepting writes although the log could not be compared");
     if (log->is_uncompared &&

@@ -303,6 +303,8 @@ static const char *verify(struct standby *s)
     size_t size = strlen(line);
     const struct meta_topic *t = s->own->oracles.committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
+        /* Downloaded records have no producer (docs/mirrors.md). */
+        if (ledger_has_downloaded(&s->own->cluster, t->name)) continue;
         if (meta_topic_is_mirrored(t) && !starts_later(s, t) && !was_repaired(s, t->name))
             strbuf_printf(&names, " %s", t->name);
     }
