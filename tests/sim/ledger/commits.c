@@ -126,6 +126,16 @@ static void note_election(struct ledger_log *log, const struct meta_image *image
     log->unclean_count = log->count;
 }
 
+static void note_assignment(struct ledger_log *log, const struct replica *r)
+{
+    if (log->count > 0 && log->entries[log->count - 1]->leader_epoch > r->leader_epoch) return;
+
+    for (uint32_t i = 0; i < r->replicas.count; i++) {
+        uint32_t index = (uint32_t)r->replicas.ids[i] - 1;
+        if (index < CLUSTER_BROKERS_MAX) log->assigned_us[index] = sim_now_us(log->ledger->sim);
+    }
+}
+
 static void read_on(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     const struct replica *r = &p->replica;
@@ -190,6 +200,7 @@ void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, 
             s->leader_epoch = -1;
         }
         note_replica(s->log, p);
+        if (p->replica.role == REPLICA_LEADER) note_assignment(s->log, &p->replica);
         if (p->replica.role == REPLICA_LEADER) read_leader(s, n, p);
         if (p->replica.role != REPLICA_LEADER) end_leadership(s, n, p);
     }

@@ -361,6 +361,14 @@ static bool is_cancelled_swap(const struct search *s, const struct ledger_log *l
     return strncmp(s->what, dir, strlen(dir)) != 0;
 }
 
+/* A deposed leader of a mirror goes on copying from the source. The replicas sync when its broker
+ * leaves them, which cannot cover the records that they copy afterwards. */
+static bool is_after_removal(const struct cluster_node *n, const struct ledger_entry *e)
+{
+    return n != NULL && n->is_broker && e->log->is_mirrored &&
+           e->log->assigned_us[n->index] < e->committed_us;
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
@@ -377,6 +385,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     if (s->object != NULL && asked_untier(e->log)) is_durable = false;
     if (s->object != NULL && is_above_tier_end(e)) is_durable = false;
     if (is_repairing(s->node, e->log) || is_cancelled_swap(s, e->log)) is_durable = false;
+    if (is_inherited && is_after_removal(s->node, e)) is_durable = false;
     if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
     if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
     s->wanted = grown32(s->wanted, s->count, &s->capacity, sizeof s->wanted[0]);
