@@ -162,8 +162,7 @@ static int find_context(struct call *call, struct config_context *out)
                                    .seed_count = count,
                                    .security = o->node.security,
                                    .is_forwarded = call->conn->client == NULL,
-                                   .broker = (int32_t)call->conn->node_id,
-                                   .only_raises = call->origin == RPC_ORIGIN_BROKER};
+                                   .broker = (int32_t)call->conn->node_id};
     return 0;
 }
 
@@ -185,9 +184,11 @@ static int incremental_alter_configs(struct call *call)
     struct controller *c = call->c;
     struct config_context context;
     int rc = c->is_leading ? find_context(call, &context) : refuse_configs_on_standby(call);
-    if (rc == 0 && c->is_leading)
+    if (rc == 0 && c->is_leading) {
+        context.only_raises = call->origin == RPC_ORIGIN_BROKER;
         rc = decide_incremental_alter_configs(decision_image(c), &context, call->request, &call->d,
                                               call->response);
+    }
     if (rc != 0) return rc;
 
     struct incremental_alter_configs_response *response = call->response;
