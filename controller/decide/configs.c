@@ -691,6 +691,9 @@ static struct refusal check_units(const struct resource *r, uint32_t from)
 
 static struct refusal check_tiers(const struct resource *r, uint32_t from)
 {
+    /* An election or a takeover waits for this change, which deletes nothing. */
+    if (r->context->only_raises && r->type == CONFIG_RESOURCE_TOPIC) return GRANTED;
+
     struct refusal refusal = GRANTED;
     if (r->type == CONFIG_RESOURCE_TOPIC)
         refusal = tier_configs_check_topic(r->image, r->name, from, r->d);

@@ -288,6 +288,32 @@ Test(older_metadata, a_recovery_does_not_compact_a_topic_whose_policy_was_change
     cr_expect_eq(setting(CONFIG_MIN_LAG), INT64_MAX);
 }
 
+/* While the limits in bytes conflict, a client could not set retention.ms on the topic. */
+Test(older_metadata, a_conflict_between_local_and_total_limits_does_not_block_the_election)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " local.retention.bytes=2000000");
+    set_default("log.retention.bytes", "1000000");
+    back_up_controller();
+    set_default("log.retention.ms", "900000000");
+    cluster_rig_run_ms(r, 1000);
+    recover_from_backup();
+    cr_expect(partition_leads(first()));
+    cr_expect_eq(setting("retention.ms"), 900000000);
+}
+
+/* A client could not set the local limit to -1, because the total one is a number. */
+Test(older_metadata, nor_does_the_highest_number_as_the_total_limit)
+{
+    back_up_with(1, ENABLE " retention.ms=9223372036854775807 local.retention.ms=10000");
+    upload_rig_set(r, "local.retention.ms=-2");
+    cluster_rig_run_ms(r, 1000);
+    recover_from_backup();
+    cr_expect(partition_leads(first()));
+    cr_expect_eq(setting(TOPIC_LOCAL_MS), -1);
+}
+
 /* Both have a copy with more than the backup, and send their requests at the same time. */
 static void expect_highest_limit(uint32_t behind)
 {
