@@ -349,13 +349,18 @@ static const char *grow(struct mistake *m, struct quorum_remedy *q)
     return NULL;
 }
 
-static bool has_directory(struct cluster *c, const char *name)
+/* A new topic may have taken the name. The broker has then renamed the directory, and said so. */
+static bool has_directory(struct cluster *c, const struct meta_image *image, const char *name,
+                          int32_t number)
 {
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         for (uint32_t k = 0; k < cluster_dir_count(&c->brokers[i]); k++) {
             char path[FS_PATH_MAX];
             (void)snprintf(path, sizeof path, "%s/%s", cluster_dir(&c->brokers[i], k), name);
-            if (sim_files_exist(c->brokers[i].node, path)) return true;
+            struct uuid id;
+            bool is_known = dir_read_topic_id(sim_node_fs(c->brokers[i].node), path, &id) == 0 &&
+                            meta_partition_find(image, id, number) != NULL;
+            if (!is_known && sim_files_exist(c->brokers[i].node, path)) return true;
         }
     }
     return false;
@@ -372,7 +377,7 @@ static const char *find_lost_topics(struct mistake *m, struct quorum_remedy *q)
          ledger_next_unknown(c, &m->run->oracles.committed_image, &at, &topic, &number);) {
         char name[64];
         (void)snprintf(name, sizeof name, "%s-%d", topic, number);
-        if (!has_directory(c, name)) {
+        if (!has_directory(c, &m->run->oracles.committed_image, name, number)) {
             ledger_reported(c, topic, number, 0, LEDGER_NO_END);
             continue;
         }
