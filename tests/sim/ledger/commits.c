@@ -21,6 +21,7 @@ struct open_entry {
 struct scan {
     struct ledger_log *log; /* NULL: none. */
     int32_t leader_epoch;   /* -1: it does not lead. */
+    bool was_idle;          /* After the last turn, it neither led nor followed. */
     uint32_t truncation_count;
     int64_t high_watermark;
     int64_t next; /* Earlier batches are read, or deleted. */
@@ -147,6 +148,15 @@ static void read_on(struct scan *s, const struct cluster_node *n, const struct p
     (void)disk_log_read(&s->cursor, sim_node_fs(n->node), dir, r->high_watermark, visit_batch, s);
 }
 
+static void begin_scan(struct scan *s, const struct cluster_node *n, const struct partition *p)
+{
+    s->cursor = (struct disk_log){.repair = cluster_repair, .repair_arg = (void *)(uintptr_t)n};
+    s->open_count = 0;
+    s->next = p->replica.log_start;
+    s->leader_epoch = p->replica.leader_epoch;
+    s->truncation_count = p->steps.truncation_count;
+}
+
 static void read_leader(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     const struct replica *r = &p->replica;
@@ -156,24 +166,22 @@ static void read_leader(struct scan *s, const struct cluster_node *n, const stru
     if (is_same && r->high_watermark == s->high_watermark) return;
     if (!is_same) note_election(s->log, p->host->image);
 
-    if (!is_same) {
-        s->cursor = (struct disk_log){.repair = cluster_repair, .repair_arg = (void *)(uintptr_t)n};
-        s->open_count = 0;
-        s->next = r->log_start;
-        s->leader_epoch = r->leader_epoch;
-        s->truncation_count = p->steps.truncation_count;
-    }
+    if (!is_same) begin_scan(s, n, p);
     read_on(s, n, p);
 }
 
 /* The high watermark may have risen in the turn in which the leadership has ended. Compaction uses
- * those markers before there is another leader. */
+ * those batches before there is another leader. The leadership may also have begun in that turn. */
 static void end_leadership(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
-    if (s->leader_epoch >= 0 && p->replica.high_watermark > s->high_watermark &&
-        s->truncation_count == p->steps.truncation_count)
-        read_on(s, n, p);
+    const struct replica *r = &p->replica;
+    if (r->high_watermark > s->high_watermark && s->truncation_count == p->steps.truncation_count) {
+        if (s->leader_epoch < 0 && s->was_idle && r->role != REPLICA_FOLLOWER) begin_scan(s, n, p);
+        if (s->leader_epoch >= 0) read_on(s, n, p);
+    }
     s->leader_epoch = -1;
+    s->high_watermark = r->high_watermark;
+    s->truncation_count = p->steps.truncation_count;
 }
 
 void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard)
@@ -192,17 +200,20 @@ void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, 
         }
         struct scan *s = &all->scans[at];
         if (p->state != PARTITION_READY) s->leader_epoch = -1; /* It may get other files. */
+        if (p->state != PARTITION_READY) s->was_idle = false;
         if (p->state != PARTITION_READY || p->topic[0] == '_') continue;
         if (s->log == NULL || s->log->number != p->key.partition ||
             !uuid_equal(s->log->topic_id, p->key.topic_id)) {
             if (!ledger_follows(p->topic)) continue;
             s->log = ledger_log(c->cluster, p->key.topic_id, p->topic, p->key.partition);
             s->leader_epoch = -1;
+            s->was_idle = false;
         }
         note_replica(s->log, p);
         if (p->replica.role == REPLICA_LEADER) note_assignment(s->log, &p->replica);
         if (p->replica.role == REPLICA_LEADER) read_leader(s, n, p);
         if (p->replica.role != REPLICA_LEADER) end_leadership(s, n, p);
+        s->was_idle = p->replica.role != REPLICA_LEADER && p->replica.role != REPLICA_FOLLOWER;
     }
 }
 
