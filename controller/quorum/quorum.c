@@ -457,6 +457,14 @@ static bool is_on_other_disk(struct controller *c, uint32_t id)
     return memcmp(m->disk, conn->incarnation.bytes, sizeof m->disk) != 0;
 }
 
+/* The voter's own disk may return, without the entries that this one has acknowledged. A leader
+ * cannot always make it a learner at once (raft_can_change_members). */
+static bool is_ack_of_other_disk(struct controller *c, const struct raft_msg *m)
+{
+    bool is_ack = m->kind == RAFT_MSG_APPEND_REPLY || m->kind == RAFT_MSG_HEARTBEAT_REPLY;
+    return is_ack && m->term == c->raft.vote.term && is_on_other_disk(c, m->from);
+}
+
 /* A response goes to whichever process has the ID now. So a grant may be meant for an earlier one,
  * whose disk had a longer log. Earlier releases do not send the end of their log. */
 static bool has_later_log(const struct controller *c, const struct raft_msg *grant)
@@ -476,6 +484,7 @@ bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
         event.msg.kind == RAFT_MSG_VOTE_REPLY || event.msg.kind == RAFT_MSG_PREVOTE_REPLY;
     if (is_vote && event.msg.granted && is_on_other_disk(c, event.msg.from)) return true;
     if (is_vote && event.msg.granted && has_later_log(c, &event.msg)) return true;
+    if (is_ack_of_other_disk(c, &event.msg)) return true;
 
     bool has_entries =
         event.msg.kind == RAFT_MSG_APPEND && event.msg.last_index > event.msg.prev_index;

@@ -166,3 +166,43 @@ Test(cluster_failover, a_vote_for_the_successor_of_a_disk_does_not_elect_that_di
     cr_expect_gt(requests, 0);
     cluster_rig_close(&r);
 }
+
+/* A new leader cannot change the voters before its first commit. Controller 1 has its disk
+ * unmounted then, and the third controller dies. Those two later form a majority of their own. */
+Test(cluster_failover, a_disk_that_is_not_the_voters_does_not_count_for_a_commit)
+{
+    struct cluster_rig r;
+    open_cluster(&r, 3, 1);
+    struct cluster_node *all = r.cluster.controllers;
+    for (uint32_t i = 0; i < 3; i++) sim_node_kill(all[i].node);
+    sim_files_unmount(all[0].node, CLUSTER_LOG_DIR);
+    for (uint32_t i = 0; i < 3; i++) cluster_start(&all[i]);
+    uint32_t leader = 0;
+    for (uint32_t ms = 0; leader == 0; ms++) {
+        cr_assert_lt(ms, LIMIT_MS);
+        cluster_rig_run_ms(&r, 1);
+        for (uint32_t i = 1; i < 3; i++) {
+            if (all[i].controller != NULL && all[i].controller->is_leading) leader = i;
+        }
+    }
+    struct cluster_node *third = &all[3 - leader];
+    const struct raft *first = &all[leader].controller->raft;
+    cr_assert_not(raft_can_change_members(first));
+    sim_node_kill(third->node);
+    cluster_rig_run_ms(&r, 3000);
+    cr_expect_neq(first->role, RAFT_LEADER);
+    uint64_t index = first->commit_index;
+    uint64_t term = raft_term_map_term(&first->terms, index);
+
+    sim_node_kill(all[leader].node);
+    sim_node_kill(all[0].node);
+    sim_files_mount(all[0].node, CLUSTER_LOG_DIR);
+    cluster_start(&all[0]);
+    cluster_start(third);
+    cluster_rig_run_ms(&r, 3000);
+    const struct raft *second = &third->controller->raft;
+    cr_assert(raft_term_map_has(&second->terms, index));
+    cr_expect_eq(raft_term_map_term(&second->terms, index), term, "a committed entry was lost");
+    cr_expect_gt(second->commit_index, index);
+    cluster_rig_close(&r);
+}
