@@ -79,6 +79,19 @@ static struct cursor cursor_of(struct scan_source source, int64_t base, struct o
                            .epoch = INT32_MIN};
 }
 
+/* Kafka's followers index several batches at once: the position of the first, and the last offset
+ * of the last. The next batch must then continue this one. Returns as is_misplaced(). */
+static int contradicts_index(struct scan *s, int64_t indexed)
+{
+    int64_t last = batch_last_offset(&s->header);
+    if (last >= indexed) return last > indexed;
+
+    struct record_batch_header next;
+    int rc = scan_peek(s, &next);
+    if (rc < 0) return rc;
+    return rc == 0 || next.base_offset != last + 1;
+}
+
 /* Returns 1 if the offsets of the current batch cannot be right; else 0, or an error. */
 static int is_misplaced(struct cursor *c)
 {
@@ -86,7 +99,7 @@ static int is_misplaced(struct cursor *c)
     int64_t indexed = c->last_offset;
     c->last_offset = -1;
     if (s->offset_min > c->end_offset) return 1;
-    if (indexed >= 0) return batch_last_offset(&s->header) != indexed;
+    if (indexed >= 0) return contradicts_index(s, indexed);
     if (s->gap == 0) return 0;
 
     int rc = scan_read_ahead(s);

@@ -667,6 +667,47 @@ Test(journal_recovery, a_leader_epoch_that_is_too_high_is_reported_and_hides_no_
     }
 }
 
+Test(journal_recovery, an_index_entry_of_kafka_for_several_batches_saves_the_scan)
+{
+    r->options.segment_bytes = 1 << 20;
+    r->options.index_interval_bytes = 1000;
+    write_log(40);
+    size_t size = 0;
+    uint8_t *bytes = rig_load(r, INDEX0, &size);
+    int64_t offset = bytes[3] += 3; /* The last offset of the next batch. */
+    rig_store(r, INDEX0, bytes, size);
+    free(bytes);
+    rig_remove_digest(r);
+    rig_open(r);
+
+    struct journal_range range;
+    cr_assert_eq(journal_read(r->j, offset, 120, 1, true, &range), JOURNAL_READ_OK);
+    cr_expect_eq(range.first_offset, offset - 2);
+    env_file_unref(&r->env, range.file);
+    expect_end(120);
+}
+
+Test(journal_recovery, gaps_and_first_batches_without_an_epoch_are_valid)
+{
+    static const int32_t epochs[] = {-1, -1, -1, 0, 2, 3, 3, 3, 4, 4, 6, 7};
+    r->options.index_interval_bytes = 300;
+    rig_open(r);
+    for (int64_t i = 0; i < 12; i++)
+        (void)rig_append(r,
+                         (struct rig_batch){i * i + 3 * i, 3, epochs[i], 1000 + i, 50, 0, false});
+    rig_fill(r, 1, 7, 50);
+    int64_t end = journal_written(r->j);
+    for (int is_cold = 0; is_cold < 2; is_cold++) {
+        rig_stop(r);
+        rig_remove_digest(r);
+        r->is_cold = is_cold;
+        rig_open(r);
+        expect_end(end);
+        rig_run_all(r);
+        cr_expect_null(journal_corruption(r->j));
+    }
+}
+
 struct seen {
     int64_t next;
     uint32_t count;
