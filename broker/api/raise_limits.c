@@ -75,7 +75,7 @@ uint64_t raise_limits_turn(struct shard *s)
 {
     if (s->number != 1 || !s->is_current || s->host.is_stopping) return ENV_NEVER;
 
-    uint64_t copy_ms = raise_to(s, log_dirs_later_settings(s->host.log_dirs));
+    uint64_t copy_ms = raise_to(s, s->host.log_dirs->later);
     uint64_t bucket_ms = raise_to(s, tier_bucket_later_settings(&s->host));
     return copy_ms < bucket_ms ? copy_ms : bucket_ms;
 }

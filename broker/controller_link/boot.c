@@ -395,7 +395,7 @@ static int read_settings(struct boot_job *b, struct slice bytes)
 {
     struct meta_image image = {0};
     int rc = meta_snapshot_read(bytes, &image);
-    if (rc == 0) later_settings_read_image(log_dirs_later_settings(b->dirs), &image);
+    if (rc == 0) later_settings_read_image(b->dirs->later, &image);
     meta_image_close(&image);
     return rc;
 }

@@ -7,6 +7,7 @@
 
 #include "broker/log_dirs/later_settings.h"
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 #include "common/text/text.h"
 
 #define FUTURE_SUFFIX "-future" /* topic-0.UNIQUE-future, as in Kafka. */
@@ -14,21 +15,12 @@
 #define DELETED_SUFFIX "-delete"
 #define HEX_SIZE (2 * sizeof(struct uuid))
 
-struct owned_dirs {
-    struct log_dirs dirs; /* Must be first. */
-    struct later_settings later;
-};
-
-struct later_settings *log_dirs_later_settings(struct log_dirs *d)
-{
-    return &((struct owned_dirs *)(void *)d)->later;
-}
-
 struct log_dirs *log_dirs_open(const struct broker_options *options)
 {
     CHECK(options->log_dir_count >= 1 && options->log_dir_count <= BROKER_DIRS_MAX);
-    struct log_dirs *d = calloc(1, sizeof(struct owned_dirs));
+    struct log_dirs *d = calloc(1, sizeof *d);
     CHECK(d != NULL);
+    d->later = zeroed(sizeof *d->later);
     d->count = options->log_dir_count;
     for (uint32_t i = 0; i < d->count; i++) {
         memcpy(d->dirs[i].path, options->log_dirs[i], sizeof d->dirs[i].path);
@@ -49,7 +41,8 @@ void log_dirs_close(struct log_dirs *d)
         free(entry->why);
         free(entry);
     }
-    later_settings_close(log_dirs_later_settings(d));
+    later_settings_close(d->later);
+    free(d->later);
     free(d);
 }
 

@@ -60,6 +60,7 @@ struct log_dirs {
     struct log_dir dirs[BROKER_DIRS_MAX];
     struct dir_entry *entries; /* uthash, by name. */
     struct meta_position seen; /* Of the newest copy of the metadata; zeroed: there is none. */
+    struct later_settings *later; /* Those of that copy (later_settings.h). */
     uint64_t applied_index;    /* That of the previous run (last_run.h). */
     struct count created;      /* Directories of replicas that the shards have created. */
 };

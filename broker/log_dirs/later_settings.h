@@ -68,8 +68,4 @@ void later_settings_read_image(struct later_settings *s, const struct meta_image
 void later_settings_read_backup(struct later_settings *s, const struct saved_cluster *backup);
 void later_settings_close(struct later_settings *s);
 
-/* Returns those of the broker's copy of the metadata from before its start. */
-struct log_dirs;
-struct later_settings *log_dirs_later_settings(struct log_dirs *d);
-
 #endif

@@ -27,7 +27,7 @@ static bool awaits_limits(const struct shard *s, const struct partition *p)
 {
     struct limit_change changes[LIMIT_CHANGES_MAX];
     const struct later_topic *later =
-        later_settings_find(log_dirs_later_settings(s->host.log_dirs), &s->image, p->key.topic_id);
+        later_settings_find(s->host.log_dirs->later, &s->image, p->key.topic_id);
     return later != NULL && later_settings_changes(&s->image, p->topic, later, changes) > 0;
 }
 

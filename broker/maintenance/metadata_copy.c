@@ -176,8 +176,7 @@ void metadata_copy_on_change(struct shard *s, const struct meta_batch *batch)
 
 void metadata_copy_begin(struct shard *s, enum meta_relation relation)
 {
-    if (relation != META_RECOVERED)
-        count_set(&log_dirs_later_settings(s->host.log_dirs)->done_index, 0);
+    if (relation != META_RECOVERED) count_set(&s->host.log_dirs->later->done_index, 0);
     if (s->number != 1) return;
 
     CHECK(s->copy == NULL);
@@ -201,7 +200,7 @@ uint64_t metadata_copy_turn(struct shard *s)
     /* Until the broker has served, the logs may still show that the image is too old. */
     if (x == NULL || !s->has_served || x->is_busy || x->is_last || x->due_ms == ENV_NEVER)
         return ENV_NEVER;
-    if (later_settings_are_pending(log_dirs_later_settings(s->host.log_dirs))) return ENV_NEVER;
+    if (later_settings_are_pending(s->host.log_dirs->later)) return ENV_NEVER;
 
     uint64_t now_ms = env_now_ms(s->env), due_ms = x->due_ms;
     if (s->has_lost_contact && due_ms > now_ms + RETRY_MS) due_ms = x->due_ms = now_ms;

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <utlist.h>
 
-#include "broker/partition/producers/producers_deleted.h"
 #include "broker/partition/producers/producers_table.h"
 #include "common/base/check.h"
 

@@ -95,6 +95,10 @@ struct producer_txn producers_transaction(const struct producers *p, int64_t id)
 int64_t producers_first_open(const struct producers *p);
 int64_t producers_first_open_id(const struct producers *p); /* Its producer ID, or -1. */
 
+/* Ends the transactions whose last batch is below `log_start`, without a marker. A later batch of
+ * such a producer opens a new one. Returns whether there were any. */
+bool producers_end_deleted(struct producers *p, int64_t log_start);
+
 /* Notes the time for the transactions that were opened since the last call. Returns for how long
  * the oldest one has been noted. There must be one. */
 uint64_t producers_note_open(struct producers *p, uint64_t now_ms);

@@ -142,8 +142,8 @@ static void raise_limit(int64_t *value, int64_t later)
 /* They apply until the metadata have them, too. */
 static void apply_later_limits(const struct partition *p, struct partition_config *c)
 {
-    const struct later_topic *later = later_settings_find(
-        log_dirs_later_settings(p->host->log_dirs), p->host->image, p->key.topic_id);
+    const struct later_topic *later =
+        later_settings_find(p->host->log_dirs->later, p->host->image, p->key.topic_id);
     if (later == NULL) return;
 
     raise_limit(&c->retention_ms, later->limits[LIMIT_MS]);

@@ -1,7 +1,7 @@
 #include "broker/partition/storage/retention.h"
 
 #include "broker/log_dirs/aside.h"
-#include "broker/partition/producers/producers_deleted.h"
+#include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"

@@ -3,8 +3,8 @@
  * Tags from 10000 on are Jackdaw's; other clients skip them. `is_corrupt`: the replica has a
  * corrupt batch. `repaired_ms`: when `jackdaw log repair` last gave up records of it; 0: never.
  * `truncated_ms`: when the recovery of this start removed an invalid end of its log, or 0.
- * `loss_ms`: when it was last elected without being in sync, or 0. Committed records from
- * `loss_offset` on may be lost.
+ * `loss_ms`: when it was last elected without being in sync, or repaired; or 0. Committed records
+ * from `loss_offset` on may be lost.
  * `copies`: the logs that are set aside (DESIGN 6.18), if the request has `wants_copies`.
  * `is_behind_bucket`: the bucket has later records, so the copy cannot be taken back.
  * `kept`: then also the replicas with files of truncated records that may have been committed.

@@ -4,7 +4,8 @@
  * that it leads, if they have objects or upload records. A null `topics` selects all. With
  * `only_problems`, it lists only those whose uploads fail or are overdue, or that need a download.
  * proto/meta/meta_tier.h
- * and broker/tier/status.h describe the numbers.
+ * and broker/tier/status.h describe the numbers. `corrupt_reads` is 0 again when the damage is
+ * gone.
  *
  * `include_store` adds `store` and `status`, and needs Describe on the cluster. Both are null if
  * this broker has no store. `omits_users`: there are users, and it has no remote.backup.secret.

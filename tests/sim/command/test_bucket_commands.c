@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/partition/producers/producers_deleted.h"
+#include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/write/mirrored.h"
