@@ -112,6 +112,17 @@ static void rewind_unchecked(struct mirror_fetch *f, int64_t offset_max)
     propose_cut(f, offset < offset_max ? offset : offset_max, offset_max);
 }
 
+/* Our last epoch up to the source's is `own_epoch`. If that is an earlier one, the logs differ
+ * below `at`, too. So the search goes on, although our records there are deleted. */
+static struct mirrored_position search_below_start(const struct partition *p,
+                                                   struct mirrored_position at, int32_t epoch,
+                                                   int32_t own_epoch)
+{
+    bool is_deleted = at.last_epoch < 0 && at.offset > 0 && at.offset < partition_log_start(p);
+    if (is_deleted && own_epoch >= 0 && own_epoch < epoch) at.last_epoch = own_epoch;
+    return at;
+}
+
 /* Like mirrored_position_before(), but with the epochs that only the bucket has. Returns false if
  * the partition must wait for them. */
 static bool find_before(struct mirror_fetch *f, struct mirrored_position *at, int32_t epoch,
@@ -119,11 +130,12 @@ static bool find_before(struct mirror_fetch *f, struct mirrored_position *at, in
 {
     struct partition *p = f->partition;
     struct mirrored_position local = mirrored_position_before(p, *at, epoch, end);
+    struct epoch_end own = {-1, -1};
     if (local.last_epoch >= 0 || epoch < 0 || !partition_is_remote(p, partition_log_start(p))) {
-        *at = local;
+        (void)epochs_end_of(journal_epochs(p->journal), epoch, 0, &own.epoch, &own.end_offset);
+        *at = search_below_start(p, local, epoch, own.epoch);
         return true;
     }
-    struct epoch_end own;
     enum remote_result result = partition_reported_end(p, epoch, false, &own);
     if (result != REMOTE_OK) {
         retries_add(f, "the rewind waits for the leader epochs in the bucket");
@@ -132,7 +144,8 @@ static bool find_before(struct mirror_fetch *f, struct mirrored_position *at, in
     if (own.end_offset < end) end = own.end_offset;
     if (at->offset < end) end = at->offset;
     bool is_found = own.epoch >= 0 && end > partition_log_start(p);
-    *at = is_found ? (struct mirrored_position){end, own.epoch} : local;
+    *at = is_found ? (struct mirrored_position){end, own.epoch}
+                   : search_below_start(p, local, epoch, own.epoch);
     return true;
 }
 
