@@ -311,7 +311,10 @@ static const char *verify(struct standby *s)
     if (strlen(line) == size) return NULL;
 
     /* Readers take turns in a small cache for the bucket, so this needs the default timeout. */
-    s->is_verified = run_for(s, line, "", NULL).status == 0;
+    struct command_result r = run_for(s, line, "", NULL);
+    const char *error = strstr(r.out, "\nerror ");
+    if (error != NULL) (void)waits(s, "`jackdaw %.40s`: %.260s", line, error + 1);
+    s->is_verified = r.status == 0;
     s->counts->mirror_verified += s->is_verified;
     return s->is_verified ? NULL : s->waits_for;
 }
