@@ -304,6 +304,18 @@ const struct mistake_type mistake_old_controllers = {.state_size = sizeof(struct
 
 /* ---- Most controllers, or all, start with empty disks. ---- */
 
+/* `old_controllers` may have removed them all. Only the controllers then have any metadata. */
+static bool has_any_metadata_copy(const struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        struct sim_node *node = c->brokers[i].node;
+        if (sim_files_disk_has(node, CLUSTER_LOG_DIR, META_COPY_FILE) ||
+            sim_files_disk_has(node, CLUSTER_LOG_DIR_2, META_COPY_FILE))
+            return true;
+    }
+    return false;
+}
+
 static bool lose_controllers(struct mistake *m)
 {
     struct quorum_remedy *q = &((struct accident *)m->state)->remedy;
@@ -317,6 +329,11 @@ static bool lose_controllers(struct mistake *m)
         nemesis_inject(&m->run->nemesis, FAULT_isolate, survivor, NULL, CHANGES_MAX_MS * 1000);
     change_metadata(m);
     if (!quorum_hold(m, false)) {
+        release_brokers(m);
+        return false;
+    }
+    if (count == all && !has_any_metadata_copy(c)) {
+        quorum_release(c);
         release_brokers(m);
         return false;
     }

@@ -174,6 +174,17 @@ void sim_files_unmount(struct sim_node *node, const char *path)
     exchange(node, path, SIM_FILES_UNMOUNTED, SIM_FILES_COVERED, KEEPS_MARKS);
 }
 
+bool sim_files_disk_has(struct sim_node *node, const char *path, const char *name)
+{
+    struct sim_node *archive = node->sim->archive;
+    char tree[FS_PATH_MAX], file[FS_PATH_MAX];
+    CHECK(snprintf(tree, sizeof tree, SIM_FILES_UNMOUNTED "/%s%s", node->host->name, path) <
+          FS_PATH_MAX);
+    bool is_unmounted = archive != NULL && sim_files_exist(archive, tree);
+    CHECK(snprintf(file, sizeof file, "%s/%s", is_unmounted ? tree : path, name) < FS_PATH_MAX);
+    return sim_files_exist(is_unmounted ? archive : node, file);
+}
+
 /* Each mount has other boot marks, as with ext4 and XFS. */
 void sim_files_mount(struct sim_node *node, const char *path)
 {

@@ -34,6 +34,9 @@ bool sim_files_exist(struct sim_node *node, const char *path);
 void sim_files_unmount(struct sim_node *node, const char *path);
 void sim_files_mount(struct sim_node *node, const char *path);
 
+/* Returns whether the disk for `path` has the file, also while it is unmounted. */
+bool sim_files_disk_has(struct sim_node *node, const char *path, const char *name);
+
 /* Where the archive has a tree while it is unmounted, and what a mount covers. */
 #define SIM_FILES_UNMOUNTED "/unmounted" /* The host's name and the path follow. */
 #define SIM_FILES_COVERED "/covered"
