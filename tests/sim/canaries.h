@@ -253,7 +253,7 @@
     X(txn_no_timeout, TRANSACTIONS, \
       1, "transactions never time out") \
     X(txn_no_resend, TRANSACTIONS, \
-      5, "a new coordinator does not send the markers of prepared transactions") \
+      1, "a new coordinator does not send the markers of prepared transactions") \
     X(txn_markers_early, TRANSACTIONS, \
       5, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
