@@ -11,6 +11,7 @@
 
 #define PLAIN_MAX_BYTES (256u * 1024 * 1024)
 #define OLD_SEGMENT_MIN_MS 1000 /* has_old_timestamps */
+#define FUTURE_MIN_MS 3600000   /* Kafka's default of message.timestamp.after.max.ms */
 
 /* ---- Opening and closing ---- */
 
@@ -210,12 +211,22 @@ static void roll(struct journal *j, int64_t base)
     draw_jitter(j);
 }
 
+/* A marker has its leader's time, which may be wrong. Timestamps then never reach segment_ms. */
+static bool began_in_future(const struct journal *j, const struct record_batch_header *header)
+{
+    const struct contents *c = &journal_active(j)->c;
+    if (c->size == 0 || header->max_timestamp < 0) return false;
+    return c->first_timestamp > FUTURE_MIN_MS &&
+           c->first_timestamp - FUTURE_MIN_MS > header->max_timestamp;
+}
+
 static bool must_roll(const struct journal *j, const struct record_batch_header *header,
                       uint32_t size)
 {
     struct segment_limits limits = j->limits;
-    if (j->has_old_timestamps && env_now_ms(j->env) - j->rolled_ms < OLD_SEGMENT_MIN_MS)
-        limits.segment_ms = INT64_MAX;
+    uint64_t age_ms = env_now_ms(j->env) - j->rolled_ms;
+    if (j->has_old_timestamps && age_ms < OLD_SEGMENT_MIN_MS) limits.segment_ms = INT64_MAX;
+    if (age_ms > (uint64_t)limits.segment_ms && began_in_future(j, header)) return true;
     return contents_must_roll(&journal_active(j)->c, &limits, header, size);
 }
 

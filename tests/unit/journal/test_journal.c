@@ -195,6 +195,24 @@ Test(journal, a_segment_ends_when_its_time_is_over)
     cr_assert_not(rig_exists(r, "00000000000000000004.log"));
 }
 
+Test(journal, a_segment_that_begins_in_the_future_ends_by_the_clock)
+{
+    r->options.segment_ms = 1000;
+    rig_open(r);
+    static const int64_t times[] = {INT64_C(30) * 86400000, 5000, 5000, 5000};
+    static const uint64_t clock_ms[] = {0, 1000, 1001, 5000};
+    for (int i = 0; i < 4; i++) {
+        r->env.now_ms = clock_ms[i];
+        rig_append(
+            r, (struct rig_batch){.offset = i, .count = 1, .epoch = 1, .timestamp_ms = times[i]});
+    }
+    journal_flush(r->j);
+    rig_run_all(r);
+    cr_assert_not(rig_exists(r, "00000000000000000001.log"));
+    cr_assert(rig_exists(r, "00000000000000000002.log"));
+    cr_assert_not(rig_exists(r, "00000000000000000003.log"));
+}
+
 Test(journal, a_segment_ends_when_its_index_is_full)
 {
     r->options.segment_index_bytes = 10 * 12;
