@@ -22,7 +22,7 @@ ENVIRONMENT = {
     "CCACHE_DEPEND": "1",
 }
 PYTHON_HOME = TOP / "build-python"
-SIDE_BY_SIDE = 2 * CORES + CORES // 2  # Tests of real processes at once, ...
+SIDE_BY_SIDE = 2 * CORES  # Tests of real processes at once, ...
 HEAVY_SIDE_BY_SIDE = CORES + CORES // 2  # ... and heavy ones among them.
 LIMIT_S = 2700  # For one test or build.
 LINES_SHOWN = 80  # Of the end of what a failed test has printed.
