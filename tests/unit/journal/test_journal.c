@@ -3,11 +3,13 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/base/check.h"
 #include "journal/format/kept.h"
 #include "journal/kept_epoch.h"
+#include "journal/repaired.h"
 #include "proto/kafka/kafka_rebatch.h"
 #include "tests/unit/journal/journal_rig.h"
 
@@ -211,6 +213,24 @@ Test(journal, a_segment_that_begins_in_the_future_ends_by_the_clock)
     cr_assert_not(rig_exists(r, "00000000000000000001.log"));
     cr_assert(rig_exists(r, "00000000000000000002.log"));
     cr_assert_not(rig_exists(r, "00000000000000000003.log"));
+}
+
+Test(journal, the_empty_repair_note_of_an_earlier_release_means_offset_0)
+{
+    static const char *const notes[] = {"42", ""};
+    rig_open(r);
+    rig_fill(r, 5, 1, 10);
+    int64_t end = journal_written(r->j);
+    cr_assert_gt(end, 0);
+    cr_assert_eq(journal_repaired_ms(r->j), 0);
+    for (int i = 0; i < 2; i++) {
+        rig_kill(r);
+        rig_store(r, ".jackdaw-repaired", notes[i], strlen(notes[i]));
+        rig_open(r);
+        cr_expect_eq(journal_written(r->j), end);
+        cr_expect_gt(journal_repaired_ms(r->j), 0);
+        cr_expect_eq(journal_repaired_from(r->j), i == 0 ? 42 : 0);
+    }
 }
 
 Test(journal, a_segment_ends_when_its_index_is_full)
