@@ -64,6 +64,9 @@
  * not apply: its jobs run at the same time, in any order. */
 #define ENV_LANE_STORE_READS (ENV_LANE_COMPUTE - 5)
 #define ENV_LANE_STORE_WRITES (ENV_LANE_COMPUTE - 6)
+/* For the state of the schema registry. Like ENV_LANE_COMPUTE, it has a thread that starts with its
+ * first job. */
+#define ENV_LANE_SCHEMAS (ENV_LANE_COMPUTE - 7)
 
 /* Partitions open and close in large numbers. Both classes have a low priority: normal jobs of
  * other lanes run first. Neither class waits until the other is done. */

@@ -126,6 +126,7 @@
     X(10012, DESCRIBE_MIRRORS, describe_mirrors, "DescribeMirrors", 0, 0, 0)                 \
     X(10013, SYNC_MIRROR, sync_mirror, "SyncMirror", 0, 0, 0)                                \
     X(10014, QUERY_SOURCE, query_source, "QuerySource", 0, 0, 0)                             \
+    X(10015, CALL_REGISTRY, call_registry, "CallRegistry", 0, 0, 0)                          \
     X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)                          \
     X(20001, REPLICA_START, replica_start, "ReplicaStart", 0, 0, 0)                          \
     X(20002, COPY_OFFSETS, copy_offsets, "CopyOffsets", 0, 0, 0)

@@ -38,6 +38,7 @@ fuzzed = {
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
   'sasl': [sasl_signer, security, proto, crypto, common],
+  'schemas/json_tree': [schemas_base, common],
   'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],
   'streams': [replica, meta, proto, common],

@@ -16,7 +16,7 @@ from sections import BUILD, GCC, SECTIONS, jobs_of, meson_tests
 
 UNIT, SEEDS = "tests, gcc", "simulator, a few seeds"
 LINT = "shellcheck, ruff and mypy"
-NODES = "(broker|common|controller|journal|proto|security|web)/"
+NODES = "(broker|common|controller|journal|proto|schemas|security|web)/"
 PROGRAMS = f"({NODES}|cli/)"
 
 # A pattern for the beginning of a path, and patterns for the names of jobs. Every row that matches counts. Pages match none.

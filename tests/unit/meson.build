@@ -150,5 +150,6 @@ test('bench', executable('test_bench', 'cli/test_bench.c', bench_counts, include
 test('config_page', find_program('sh'), args: ['-c', '"$1" --help-config | diff -u "$2" -', 'sh',
   jackdaw_broker, files('../../docs/configuration-reference.md')])
 
+subdir('schemas')
 subdir('security')
 subdir('operations')

@@ -1,0 +1,4 @@
+#include "schemas/base/format.h"
+
+/* PLACEHOLDER */
+const struct schema_format avro_format = {0};

@@ -1,0 +1,110 @@
+/* format.h -- what each of the three schema languages provides. Pure: any thread.
+ *
+ * Schemas and payloads come from clients, and no function may run on a shard.
+ *
+ *   (1) A parsed schema is immutable, and owns copies of its texts. Threads may share it.
+ *   (2) Time, memory and stack are limited for every input. Past a limit, the result is -ERR_LIMIT.
+ *   (3) Results depend on the arguments only: not on addresses, the locale or the order of a hash.
+ */
+#ifndef SCHEMAS_BASE_FORMAT_H
+#define SCHEMAS_BASE_FORMAT_H
+
+#include "common/base/bytes.h"
+#include "common/base/err.h"
+
+#define SCHEMA_TEXT_MAX_BYTES (1024u * 1024)        /* Of one schema. */
+#define SCHEMA_IMPORTS_MAX 1000                     /* Direct and indirect references, ... */
+#define SCHEMA_IMPORTS_MAX_BYTES (8u * 1024 * 1024) /* ... and their texts together. */
+#define SCHEMA_PAYLOAD_DEPTH_MAX 100                /* Nested values in a record. */
+#define SCHEMA_REASONS_MAX 100                      /* Further ones are left out. */
+#define SCHEMA_WHY_SIZE 512
+
+/* The steps that the comparisons of one request may take together: about a second. */
+#define SCHEMA_COMPARISON_STEPS 20000000
+
+enum schema_type { SCHEMA_AVRO, SCHEMA_JSON, SCHEMA_PROTOBUF };
+
+/* A schema that another one refers to by this name. */
+struct schema_import {
+    struct slice name;
+    struct slice text;
+};
+
+struct schema_source {
+    enum schema_type type;
+    struct slice text; /* For Protobuf, also a FileDescriptorProto in base64. */
+    /* Direct and indirect references, each name once, and each after those that it refers to. */
+    const struct schema_import *imports;
+    uint32_t import_count;
+    /* Some registry has accepted it, or it is imported. The checks that a registry makes only of
+     * new schemas are left out. */
+    bool is_stored;
+    bool checks_defaults; /* Avro: a default must have its field's type. */
+};
+
+/* The first member of a language's own struct. */
+struct parsed_schema {
+    const struct schema_format *format;
+    size_t memory_bytes; /* An estimate, for the limits of caches. */
+};
+
+enum schema_form {
+    /* The text that is stored. Texts that differ only in their layout have the same one, and it is
+     * its own canonical form. */
+    SCHEMA_CANONICAL,
+    SCHEMA_NORMALIZED, /* The same for normalize=true. */
+    /* The values of the parameter `format`. A language without one writes the canonical form. */
+    SCHEMA_RESOLVED,
+    SCHEMA_SERIALIZED,
+    SCHEMA_IGNORE_EXTENSIONS,
+    SCHEMA_READABLE, /* The canonical form with line ends and indentation, for people. */
+};
+
+/* Whether a schema can read the data of another one. */
+struct schema_comparison {
+    const struct parsed_schema *reader;
+    const struct parsed_schema *writer; /* Of the same language. */
+    bool is_reader_new;                 /* For the words "new" and "old" in the reasons. */
+    uint64_t steps_left;                /* Lowered by the comparison. */
+    uint32_t reason_count;              /* Raised by it; also for those that are left out. */
+    struct writer *reasons;             /* Gets Confluent's messages, each with a zero byte. */
+};
+
+/* A payload is what follows the schema ID in a record. `message` has the indexes that select a
+ * Protobuf message type, as the record has them (framing.h); absent: the first type. */
+struct schema_payload {
+    struct slice message;
+    struct slice bytes;
+};
+
+/* Each function that can fail returns 0, or -ERR_INVALID or -ERR_LIMIT with `why`. */
+struct schema_format {
+    enum schema_type type;
+    int (*parse)(const struct schema_source *source, struct parsed_schema **out,
+                 char why[SCHEMA_WHY_SIZE]);
+    void (*free)(struct parsed_schema *s);
+    void (*write)(const struct parsed_schema *s, enum schema_form form, struct writer *out);
+
+    /* Returns 0 if the comparison is complete, with or without reasons; otherwise -ERR_LIMIT. */
+    int (*compare)(struct schema_comparison *c);
+
+    /* Appends the full name of the record or message type, or the title, as the subject name
+     * strategies use it. Returns false if there is none. */
+    bool (*write_name)(const struct parsed_schema *s, struct slice message, struct writer *out);
+
+    /* Checks the payload, and appends it as one line of JSON unless `out` is NULL. If `out` becomes
+     * full, the result is -ERR_LIMIT. `why` names the field. */
+    int (*decode)(const struct parsed_schema *s, struct schema_payload payload, struct writer *out,
+                  char why[SCHEMA_WHY_SIZE]);
+
+    /* The inverse: appends the payload to `out`, and for Protobuf the indexes to `message`.
+     * `message_name` selects the message type; absent: the first one. */
+    int (*encode)(const struct parsed_schema *s, struct slice json, struct slice message_name,
+                  struct writer *message, struct writer *out, char why[SCHEMA_WHY_SIZE]);
+};
+
+extern const struct schema_format avro_format;
+extern const struct schema_format json_schema_format;
+extern const struct schema_format protobuf_format;
+
+#endif

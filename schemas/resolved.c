@@ -1,0 +1,115 @@
+#include "schemas/resolved.h"
+
+#include <stdio.h>
+
+#include "common/base/check.h"
+#include "schemas/base/json_tree.h"
+#include "schemas/parse.h"
+
+void write_url_part(struct writer *out, struct slice text)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t c = text.data[i], letter = c | 0x20;
+        if ((letter >= 'a' && letter <= 'z') || (c >= '0' && c <= '9') || c == '-' || c == '_' ||
+            c == '.') {
+            write_u8(out, c);
+        } else {
+            write_format(out, "%%%02X", c);
+        }
+    }
+}
+
+void resolved_target_of_id(struct writer *out, const struct schema_id *id, struct slice subject)
+{
+    char guid[GUID_TEXT_SIZE];
+    guid_to_text(id->guid, guid);
+    if (id->has_guid) {
+        write_format(out, "/resolved?guid=%s", guid);
+    } else {
+        write_format(out, "/resolved?id=%d", id->number);
+    }
+    if (subject.data != NULL) write_text(out, "&subject=");
+    write_url_part(out, subject);
+}
+
+void resolved_target_of_subject(struct writer *out, struct slice subject, int32_t version)
+{
+    write_text(out, "/resolved?subject=");
+    write_url_part(out, subject);
+    write_format(out, "&version=%d", version);
+}
+
+static bool read_source(struct region *region, const struct json_node *root,
+                        struct schema_source *out)
+{
+    const struct json_node *list = json_node_get(root, "imports");
+    if (!json_node_is(list, JSON_KIND_ARRAY)) return false;
+
+    struct schema_import *imports = region_take(region, list->count, sizeof *imports);
+    for (uint32_t i = 0; i < list->count; i++) {
+        imports[i].name = json_node_string(json_node_get(&list->items[i], "name"));
+        imports[i].text = json_node_string(json_node_get(&list->items[i], "schema"));
+        if (imports[i].name.data == NULL || imports[i].text.data == NULL) return false;
+    }
+    *out = (struct schema_source){.text = json_node_string(json_node_get(root, "schema")),
+                                  .imports = imports,
+                                  .import_count = list->count,
+                                  .is_stored = true};
+    return out->text.data != NULL &&
+           schema_type_of_name(json_node_string(json_node_get(root, "schemaType")), &out->type);
+}
+
+int resolved_open(struct resolved_schema *s, struct slice body, char why[SCHEMA_WHY_SIZE])
+{
+    struct region region = {0};
+    struct schema_source source;
+    int64_t id = 0;
+    int rc = -ERR_MALFORMED;
+    *s = (struct resolved_schema){0};
+    const struct json_node *root = json_tree_parse(&region, body, 0, why);
+    if (json_node_integer(json_node_get(root, "id"), &id) && id >= 0 && id <= INT32_MAX &&
+        guid_from_text(json_node_string(json_node_get(root, "guid")), &s->guid) &&
+        read_source(&region, root, &source)) {
+        s->id = (int32_t)id;
+        rc = parsed_schema_open(&source, &s->parsed, why);
+    } else {
+        (void)snprintf(why, SCHEMA_WHY_SIZE, "the response of the registry is malformed");
+    }
+    region_close(&region);
+    return rc;
+}
+
+void resolved_close(struct resolved_schema *s)
+{
+    parsed_schema_close(s->parsed);
+    *s = (struct resolved_schema){0};
+}
+
+int resolved_decode(const struct resolved_schema *s, const struct framing *f, struct writer *out,
+                    char why[SCHEMA_WHY_SIZE])
+{
+    const struct schema_format *format = s->parsed->format;
+    struct schema_payload payload;
+    if (framing_payload(f, format->type, &payload))
+        return format->decode(s->parsed, payload, out, why);
+
+    (void)snprintf(why, SCHEMA_WHY_SIZE, "the message indexes after the schema ID are malformed");
+    return -ERR_INVALID;
+}
+
+int resolved_encode(const struct resolved_schema *s, struct slice json, struct slice message_name,
+                    struct writer *out, char why[SCHEMA_WHY_SIZE])
+{
+    struct writer message = writer_with(5 * (SCHEMA_PAYLOAD_DEPTH_MAX + 1));
+    write_u8(out, 0);
+    write_i32(out, s->id);
+    size_t payload_at = out->size;
+    int rc = s->parsed->format->encode(s->parsed, json, message_name, &message, out, why);
+    if (rc == 0 && message.size > 0) writer_insert(out, payload_at, message.base, message.size);
+    if (rc == 0 && !(writer_ok(out) && writer_ok(&message))) {
+        (void)snprintf(why, SCHEMA_WHY_SIZE, "the encoded data exceed %zu bytes", out->size_max);
+        rc = -ERR_LIMIT;
+    }
+    writer_close(&message);
+    return rc;
+}

@@ -1,0 +1,49 @@
+/* resolved.h -- a schema with all that a reader or writer of records needs, from one request.
+ *
+ * Brokers, the page and the command line use it. Pure: any thread, but a shard does not parse.
+ *
+ *   GET /resolved?id=7&subject=orders-value     The subject is optional, and selects the context.
+ *   GET /resolved?guid=0f8fad5b-...&subject=orders-value
+ *   GET /resolved?subject=orders-value&version=3                             Or version=latest.
+ *
+ *   {"id": 7, "guid": "0f8fad5b-...", "schemaType": "AVRO", "schema": "...",
+ *    "imports": [{"name": "...", "schema": "..."}],
+ *    "subjects": [{"subject": "orders-value", "version": 3, "deleted": false}]}
+ *
+ * `imports` are those of struct schema_source. `subjects` are those with the schema that the caller
+ * may describe, with their highest such version. Schemas that are deleted softly are found by ID or
+ * GUID. With `&imports=false`, "schema" and "imports" are left out.
+ */
+#ifndef SCHEMAS_RESOLVED_H
+#define SCHEMAS_RESOLVED_H
+
+#include "schemas/base/framing.h"
+
+struct resolved_schema {
+    int32_t id;
+    struct uuid guid;
+    struct parsed_schema *parsed;
+};
+
+/* Append the target of a request, with escapes. `subject` may be absent with an ID. A version of -1
+ * is the latest one. */
+void resolved_target_of_id(struct writer *out, const struct schema_id *id, struct slice subject);
+void resolved_target_of_subject(struct writer *out, struct slice subject, int32_t version);
+
+/* Parses the body of a response with status 200. Returns 0, or -ERR_X with `why`. */
+MUST_USE int resolved_open(struct resolved_schema *s, struct slice body, char why[SCHEMA_WHY_SIZE]);
+void resolved_close(struct resolved_schema *s);
+
+/* Appends a key or value as one line of JSON. Returns 0, or -ERR_X with `why`. */
+MUST_USE int resolved_decode(const struct resolved_schema *s, const struct framing *f,
+                             struct writer *out, char why[SCHEMA_WHY_SIZE]);
+
+/* The inverse: appends the ID as a prefix, and the payload. `message_name` may be absent. */
+MUST_USE int resolved_encode(const struct resolved_schema *s, struct slice json,
+                             struct slice message_name, struct writer *out,
+                             char why[SCHEMA_WHY_SIZE]);
+
+/* Appends a segment of a path or a value of a query, with percent escapes. */
+void write_url_part(struct writer *out, struct slice text);
+
+#endif

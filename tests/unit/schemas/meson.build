@@ -1,0 +1,7 @@
+schemas_tests = {
+  'json_tree': [schemas_base, common],
+}
+foreach name, libraries : schemas_tests
+  test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,
+    c_args: unit_args, dependencies: criterion, link_with: libraries))
+endforeach
