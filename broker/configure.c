@@ -290,6 +290,7 @@ static int fill_numbers(struct server_config *c, struct broker_options *o)
         o->queued_request_max_bytes =
             queued < QUEUED_MIN_BYTES ? QUEUED_MIN_BYTES : (uint64_t)queued;
     o->fetch_sessions_max = config_u32_of(c, "max.incremental.fetch.session.cache.slots");
+    o->has_registry = config_flag(c, "schema.registry.enable");
     o->auto_create_topics = config_flag(c, "auto.create.topics.enable");
     fill_groups(c, &o->groups);
     fill_transactions(c, &o->transactions);

@@ -12,6 +12,7 @@
 #define INCOMPLETE_MAX_BYTES (1024 * MIB) /* Per shard. */
 #define REMOTE_CACHE_MAX_BYTES (256 * MIB) /* The same. */
 #define UPLOADS_MAX_BYTES (128 * MIB)      /* The same. */
+#define SCHEMAS_PERCENT 4
 #define STORED_MAX_BYTES (256 * MIB)
 #define SOCKETS 2048u /* The buffers of so many directions of clients fill the budget. */
 #define SOCKET_MIN_BYTES (128u * 1024) /* The default of Linux. */
@@ -151,6 +152,8 @@ void memory_budget_divide(const struct memory_budget *budget, const struct serve
     limit_dirty_pages(budget, c, o);
     limit_logs(c, o);
     limit_tier(o);
+    /* One shard of one broker needs it, so it comes from the page cache's share, too. */
+    o->memory.limits[MEMORY_SCHEMAS] = budget->bytes / 100 * SCHEMAS_PERCENT;
 }
 
 uint32_t memory_budget_socket_bytes(const struct broker_options *o)

@@ -31,6 +31,8 @@ subdir('telemetry')
 subdir('share')
 subdir('tier')
 
+registry_placeholder = static_library('registry-placeholder', 'registry/placeholder.c', include_directories: root)
+
 broker = static_library('broker', net_sources, metrics_sources, telemetry_sources, lag_sources, share_sources, tier_sources, files(
   'configure.c', 'configure_tier.c', 'image.c', 'memory_budget.c', 'trim.c', 'base/options.c', 'base/peers.c', 'base/traffic.c', 'net/gate_metrics.c',
   'services.c', 'shard.c', 'state/state.c', 'unused_configs.c',
@@ -59,6 +61,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'mirror/source/addresses.c', 'mirror/source/causes.c', 'mirror/source/credentials.c',
   'mirror/source/exchanges.c', 'mirror/source/link.c', 'mirror/source/sources.c',
   'api/mirror/describe.c',
+  'api/registry/handler.c', 'registry/call.c', 'registry/changes.c', 'registry/job.c', 'registry/log.c', 'registry/others.c', 'registry/service.c',
   'calls/calls.c', 'calls/end_offsets.c',
   'coordinator/confirmation.c', 'coordinator/coordinator.c', 'coordinator/load.c',
   'coordinator/requests.c', 'coordinator/writes.c',
@@ -85,7 +88,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'transactions/coordinator.c', 'transactions/entries.c',
   'transactions/marker_sender.c', 'transactions/requests.c', 'transactions/requests_admin.c',
   'transactions/responses.c', 'transactions/verifier.c',
-), include_directories: root, link_with: [replica, journal, store, security, config, meta, proto, common])
+), include_directories: root, link_with: [replica, registry, registry_placeholder, journal, store, security, config, meta, proto, common])
 
 jackdaw_broker = executable('jackdaw-broker', 'main.c', include_directories: root,
   link_with: [broker, web, replica, journal, config, meta, proto, world, common], install: true)

@@ -3,6 +3,7 @@
 #include "broker/api/coordinated.h"
 #include "broker/api/handlers.h"
 #include "broker/api/mirror/query_source.h"
+#include "broker/api/registry/handler.h"
 #include "broker/api/share/sessions.h"
 #include "broker/api/share/stages.h"
 #include "broker/coordinator/coordinator.h"
@@ -16,6 +17,7 @@
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/registry/service.h"
 #include "broker/replication/starts.h"
 #include "broker/replication/throttles.h"
 #include "broker/share/leader/leaders.h"
@@ -434,6 +436,38 @@ static void on_lag_probe(struct shard *s, const struct metrics_report *report)
     if (report->is_scraped) lag_on_scrape(s->lag);
 }
 
+/* ---- The schema registry ---- */
+
+static void close_registry(struct shard *s)
+{
+    registry_service_close(s->registry);
+    s->registry = NULL;
+}
+
+static bool is_registry_idle(const struct shard *s)
+{
+    return registry_service_is_idle(s->registry);
+}
+
+static bool on_registry_job(struct shard *s, struct job *job)
+{
+    return registry_service_on_job(s->registry, job);
+}
+
+static void on_registry_moved(struct shard *s, struct partition *p)
+{
+    registry_service_on_moved(s->registry, p);
+}
+
+static void on_registry_probe(struct shard *s, const struct metrics_report *report)
+{
+    (void)report;
+    struct registry_counts counts = registry_service_counts(s->registry);
+    s->numbers.schemas = counts.schemas;
+    s->numbers.schema_subjects = counts.subjects;
+    s->numbers.schema_records_skipped = counts.skipped_records;
+}
+
 /* ---- The list ---- */
 
 /* A service may use those before it. They open, run and take turns in this order; everything else
@@ -547,6 +581,15 @@ static const struct service SERVICES[] = {
         .close = close_lag,
         .turn = turn_lag,
         .on_probe = on_lag_probe,
+    },
+    {
+        .close = close_registry,
+        .is_idle = is_registry_idle,
+        .on_job = on_registry_job,
+        .on_probe = on_registry_probe,
+        .serve = registry_calls_serve,
+        .on_post = registry_calls_on_post,
+        .on_moved = on_registry_moved,
     },
 };
 

@@ -7,6 +7,7 @@
 #include "broker/api/fetch_sessions.h"
 #include "broker/api/handlers.h"
 #include "broker/api/raise_limits.h"
+#include "broker/api/registry/handler.h"
 #include "broker/api/share/sessions.h"
 #include "broker/api/streams_topics.h"
 #include "broker/image.h"
@@ -269,6 +270,9 @@ static void on_admin_back(struct shard *s, struct post_admin *post)
     struct request *r = post->request;
     if (r != NULL && r->api->key == KAFKA_API_STREAMS_HEARTBEAT) {
         streams_topics_on_created(s, r, post->response);
+        post->request = NULL;
+    } else if (r != NULL && r->api->key == KAFKA_API_CALL_REGISTRY) {
+        registry_calls_on_created(s, r, post->response);
         post->request = NULL;
     }
     forward_on_back(s, post);

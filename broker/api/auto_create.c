@@ -3,9 +3,11 @@
 #include <stdio.h>
 
 #include "broker/api/handlers.h"
+#include "broker/registry/call.h"
 #include "broker/share/state/snapshot.h"
 #include "common/base/check.h"
 #include "proto/msg/admin/create_topics.h"
+#include "proto/msg/node/call_registry.h"
 #include "proto/records/txn_records.h"
 
 #define CREATE_VERSION 7
@@ -17,6 +19,7 @@ struct configs {
     struct create_topics_request_config items[CONFIGS_MAX];
     char segment_bytes[16];
     char min_isr[16];
+    char message_bytes[16];
 };
 
 static void add_config(struct create_topics_request_topic *t, const char *name, const char *value)
@@ -72,6 +75,18 @@ static void set_share_state(struct create_topics_request_topic *t, const struct 
     add_config(t, "max.message.bytes", SHARE_STATE_MESSAGE_BYTES);
 }
 
+/* An ID must not be given again, also after all replicas have lost power (DESIGN 18.4). */
+static void set_schemas(struct create_topics_request_topic *t, const struct groups_options *o,
+                        struct configs *c)
+{
+    set_offsets(t, o, c);
+    t->num_partitions = 1;
+    (void)snprintf(c->message_bytes, sizeof c->message_bytes, "%u", REGISTRY_BATCH_BYTES);
+    add_config(t, "max.message.bytes", c->message_bytes);
+    add_config(t, "flush.messages", "1");
+    add_config(t, "unclean.leader.election.enable", "false");
+}
+
 /* An internal topic gets its own settings, whoever names it first. */
 static struct post_admin *request_topics(struct shard *s, const struct request *cause,
                                          const struct slice *names, uint32_t count)
@@ -79,7 +94,7 @@ static struct post_admin *request_topics(struct shard *s, const struct request *
     struct create_topics_request_topic *topics = arena_take(&s->scratch, count, sizeof *topics);
     if (topics == NULL) return NULL;
 
-    struct configs offsets, transactions, shares;
+    struct configs offsets, transactions, shares, schemas;
     for (uint32_t i = 0; i < count; i++) {
         kafka_defaults(&schema_create_topics_request_topic, &topics[i]);
         topics[i].name = names[i];
@@ -91,6 +106,8 @@ static struct post_admin *request_topics(struct shard *s, const struct request *
             set_transactions(&topics[i], &s->options->transactions, &transactions);
         if (slice_equal(names[i], slice_of_text(SHARE_STATE_TOPIC)))
             set_share_state(&topics[i], &s->options->share, &shares);
+        if (slice_equal(names[i], slice_of_text(SCHEMAS_TOPIC)) && s->options->has_registry)
+            set_schemas(&topics[i], &s->options->groups, &schemas);
     }
     struct create_topics_request q;
     kafka_defaults(&schema_create_topics_request, &q);
@@ -142,4 +159,19 @@ void auto_create_transactions_topic(struct shard *s)
 void auto_create_share_topic(struct shard *s)
 {
     create_internal(s, SHARE_STATE_TOPIC, &s->share_topic_asked_ms);
+}
+
+void auto_create_schemas_topic(struct shard *s, struct request *r, bool only_checks,
+                               uint32_t timeout_ms)
+{
+    struct configs configs;
+    struct create_topics_request_topic topic = {.name = slice_of_text(SCHEMAS_TOPIC)};
+    set_schemas(&topic, &s->options->groups, &configs);
+    struct create_topics_request q = {
+        .topics = {&topic, 1}, .timeout_ms = (int32_t)timeout_ms, .validate_only = only_checks};
+    struct post_admin *post =
+        request_from_controllers(s, NULL, KAFKA_API_CREATE_TOPICS, CREATE_VERSION, &q);
+    CHECK(post != NULL);
+    post->request = r;
+    post->timeout_ms = timeout_ms;
 }

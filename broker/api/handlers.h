@@ -105,6 +105,7 @@
     X(DESCRIBE_MIRRORS, describe_mirrors)         /* mirror/describe.c */ \
     X(DESCRIBE_SHARES, describe_shares)           /* share/describe.c */ \
     X(QUERY_SOURCE, query_source)                 /* mirror/ */ \
+    X(CALL_REGISTRY, call_registry)               /* registry/ */    \
     X(FORWARD_CERTIFICATE, forward_certificate)   /* handshake.c */  \
     X(REPLICA_START, replica_start)               /* handshake.c */      \
     X(REPLICA_HELLO, replica_hello)               /* handshake.c */
@@ -193,6 +194,11 @@ struct create_topics_response_topic_array auto_create_results(struct shard *s,
 void auto_create_offsets_topic(struct shard *s);
 void auto_create_transactions_topic(struct shard *s);
 void auto_create_share_topic(struct shard *s);
+
+/* Creates _schemas for a CallRegistry request, or only finds out whether it exists. The response
+ * goes to registry_calls_on_created(). */
+void auto_create_schemas_topic(struct shard *s, struct request *r, bool only_checks,
+                               uint32_t timeout_ms);
 
 /* fetch_notices.c. fetch_notices_turn() returns whether this turn had notices. */
 bool fetch_notices_turn(struct shard *s);

@@ -26,6 +26,7 @@
     X(REMOTE_CACHE,   "remote_cache",    0, "records and indexes that were read from the bucket")  \
     X(UPLOADS,        "uploads",         0, "the buffers of uploads to the bucket")                \
     X(CLIENT_METRICS, "client_metrics",  0, "the values that clients have pushed")                 \
+    X(SCHEMAS,        "schemas",         0, "the state of the schema registry, at its leader")     \
     X(EVENT_RINGS,    "event_rings",     0, "the event rings; unused parts are not resident")
 
 enum memory_class {

@@ -94,6 +94,7 @@ void broker_options_default(struct broker_options *o)
     o->cleaner_enabled = true;
     o->cleaner_backoff_ms = 15000;
     o->cleaner_bytes_per_s = INT64_MAX;
+    o->has_registry = true;
     o->metrics_topics_max = 500;
     o->metrics_groups_max = 1000;
     o->metrics_client_series_max = 10000;

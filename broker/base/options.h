@@ -193,6 +193,7 @@ struct broker_options {
     uint32_t fetch_sessions_max;        /* max.incremental.fetch.session.cache.slots: 1000 */
     uint32_t fetch_session_parts_max;   /* In the sessions of a shard: 1,000,000 */
     bool auto_create_topics;            /* auto.create.topics.enable: true */
+    bool has_registry;                  /* schema.registry.enable: true */
     uint32_t metrics_topics_max;        /* metrics.topics.max: 500 */
     uint32_t metrics_groups_max;        /* metrics.groups.max: 1000 */
     uint32_t telemetry_max_bytes;       /* telemetry.max.bytes: 1 MiB */

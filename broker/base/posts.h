@@ -57,6 +57,7 @@ enum post_kind {
     POST_SHARE_WORK,    /* shard -> owner: a member's fetch or acknowledgements (share/leader/). */
     POST_MIRROR_SYNC,   /* shard -> shard 1: SyncMirror. Back: after a round. */
     POST_SHARE_RECALL,  /* shard -> owner: finish a waiting POST_SHARE_WORK. */
+    POST_REGISTRY,      /* shard -> owner of _schemas: a call (registry/service.h). */
 };
 
 /* The controllers that the metadata name. Filled in by shard 1 when it has applied the post, as are
@@ -167,6 +168,9 @@ struct shard_metrics {
     uint64_t audit_changes;
     uint64_t outdated_requests;
     uint64_t quota_connections_closed;
+    uint64_t schemas;
+    uint64_t schema_subjects;
+    uint64_t schema_records_skipped;
     uint64_t login_failures_by_cause[METRICS_CAUSES_MAX];
     uint64_t throttled_by_quota[METRICS_CAUSES_MAX];
     uint64_t throttled_ms_by_quota[METRICS_CAUSES_MAX];

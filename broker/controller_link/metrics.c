@@ -74,6 +74,9 @@
     X(memory_waits, MEMORY_WAITS)                   \
     X(audit_changes, CHANGES)                       \
     X(outdated_requests, OUTDATED)                  \
+    X(schemas, SCHEMAS)                             \
+    X(schema_subjects, SUBJECTS)                    \
+    X(schema_records_skipped, SCHEMAS_SKIPPED)      \
     X(quota_connections_closed, QUOTA_CLOSED)
 
 /* Keys of /status that monitoring configurations may still use. */

@@ -40,16 +40,19 @@ void coordinator_request_confirm(struct coordinators *cs, struct coordinator_req
 
 /* The leader responds to the waiting fetches of its followers, so that they send new ones. Only a
  * response of a later millisecond is known to follow the read. */
-static void request_fetches(const struct coordinator *c, uint64_t read_ms, uint64_t *next_ms)
+bool confirmation_has_come(struct partition *p, uint64_t read_ms, uint64_t *next_ms)
 {
-    uint64_t now_ms = env_now_ms(c->host->env);
+    if (replica_led_after(&p->replica, read_ms)) return true;
+
+    uint64_t now_ms = env_now_ms(p->host->env);
     uint64_t due_ms = now_ms + RECHECK_MS;
     if (now_ms <= read_ms) {
         due_ms = read_ms + 1;
-    } else if (waiters_release_followers(c->partition, read_ms)) {
+    } else if (waiters_release_followers(p, read_ms)) {
         due_ms = now_ms;
     }
     if (due_ms < *next_ms) *next_ms = due_ms;
+    return false;
 }
 
 static enum confirmation check(const struct coordinators *cs, const struct coordinator_request *req,
@@ -61,9 +64,7 @@ static enum confirmation check(const struct coordinators *cs, const struct coord
     for (uint32_t i = 0; i < req->read.count; i++) {
         const struct coordinator *c = req->read.from[i];
         if (!coordinator_holds_lease(c)) return REPLACED;
-        if (replica_led_after(&c->partition->replica, req->read.done_ms)) continue;
-        request_fetches(c, req->read.done_ms, next_ms);
-        result = WAITING;
+        if (!confirmation_has_come(c->partition, req->read.done_ms, next_ms)) result = WAITING;
     }
     return result;
 }

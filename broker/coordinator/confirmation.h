@@ -22,6 +22,10 @@ void coordinator_respond_confirmed(struct coordinators *cs, struct coordinator_r
 /* The same for a response that is prepared. */
 void coordinator_request_confirm(struct coordinators *cs, struct coordinator_request *req);
 
+/* Returns whether the followers have confirmed the leadership after `read_ms`. If not, it asks them
+ * to, and lowers *next_ms to the time of the next check. The caller checks the lease. */
+bool confirmation_has_come(struct partition *p, uint64_t read_ms, uint64_t *next_ms);
+
 /* Finishes the confirmed requests. Returns the time of the next turn. */
 uint64_t confirmations_turn(struct coordinators *cs);
 

@@ -8,6 +8,7 @@
 #include "broker/metrics/tiers.h"
 #include "broker/mirror/sync/sync.h"
 #include "broker/partition/steps/stable.h"
+#include "broker/registry/service.h"
 #include "broker/share/leader/leaders.h"
 #include "broker/share/state/coordinator.h"
 #include "broker/telemetry/telemetry.h"
@@ -195,6 +196,7 @@ void gauges_update(struct shard *s)
         bytes[MEMORY_DIRTY_PAGES] += s->host.dirs[i].dirty.bytes;
     bytes[MEMORY_METADATA] = metrics_image_bytes(&s->image) + mirror_syncs_bytes(&s->host);
     bytes[MEMORY_CLIENT_METRICS] = telemetry_pending_bytes(s); /* The link adds its list. */
+    bytes[MEMORY_SCHEMAS] = registry_service_counts(s->registry).memory_bytes;
     bytes[MEMORY_EVENT_RINGS] = s->host.ring.size;
     mirror_metrics_update(&s->host, &s->metrics->gauges);
     if (s->options->tier.store != NULL) tier_metrics_update(&s->host, &s->metrics->gauges);

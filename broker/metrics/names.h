@@ -93,6 +93,12 @@
       "Records that were rejected or reached the delivery limit. A new leader continues it.")      \
     X(SHARE_FAULT, GAUGE, "share_fault", "group,topic,partition", "",                              \
       "1 if the state or the dead letters cannot be written.")                                     \
+    X(SCHEMAS, GAUGE, "registry_schemas", "", "",                                                  \
+      "Schemas in the registry. The leader of _schemas has them, after its first request.")        \
+    X(SUBJECTS, GAUGE, "registry_subjects", "", "",                                                \
+      "Subjects in the registry, at the same broker.")                                             \
+    X(SCHEMAS_SKIPPED, GAUGE, "registry_skipped_records", "", "",                                  \
+      "Records of _schemas that the registry cannot read, at the same broker.")                    \
     X(DUPLICATES, COUNTER, "duplicate_batches_total", "", "duplicate_batches",                     \
       "Batches of idempotent producers seen again.")                                               \
     X(PRODUCERS, GAUGE, "producers", "", "", "Producer states in memory, in all replicas here.")   \

@@ -128,6 +128,7 @@ struct request {
     uint32_t throttle_ms;          /* That of the controller, for a forwarded request. */
     /* For quotas/: the jobs of a request are charged even if its connection has closed. */
     struct quota_limit time_limit;
+    uint64_t job_us; /* Beside those of its groups. */
     bool is_first; /* Of its connection. */
     uint32_t piece_count;
     struct env_piece *pieces; /* The response. */
@@ -301,6 +302,7 @@ struct shard {
     struct share_leaders *share_leaders;   /* share/leader/ */
     struct share_sessions *share_sessions; /* api/share/ */
     struct telemetry *telemetry;           /* telemetry/ */
+    struct registry_service *registry;     /* registry/; NULL until its first call. */
     uint64_t offsets_topic_asked_ms;       /* When its creation was last requested; 0: never. */
     uint64_t transactions_topic_asked_ms;
     uint64_t share_topic_asked_ms;

@@ -49,6 +49,7 @@ struct io_thread {
 };
 
 struct disk {
+    size_t stack_bytes; /* 0: STACK_BYTES. */
     const char *name;
     struct io_thread *threads; /* The last ones run background jobs and miscellaneous jobs. */
     uint32_t thread_count;
@@ -303,6 +304,11 @@ void disk_lower_priority(struct disk *d, uint64_t threads)
     }
 }
 
+void disk_set_stack(struct disk *d, size_t size_bytes)
+{
+    d->stack_bytes = size_bytes;
+}
+
 static bool start_thread(struct disk *d, uint32_t i)
 {
     struct io_thread *t = &d->threads[i];
@@ -310,7 +316,7 @@ static bool start_thread(struct disk *d, uint32_t i)
 
     pthread_attr_t attr;
     CHECK(pthread_attr_init(&attr) == 0);
-    CHECK(pthread_attr_setstacksize(&attr, STACK_BYTES) == 0);
+    CHECK(pthread_attr_setstacksize(&attr, d->stack_bytes > 0 ? d->stack_bytes : STACK_BYTES) == 0);
     t->is_running = pthread_create(&t->id, &attr, thread_main, t) == 0;
     (void)pthread_attr_destroy(&attr);
     char name[24];

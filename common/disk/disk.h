@@ -41,6 +41,9 @@ struct disk *disk_open_workers(const char *name, uint32_t thread_count, uint32_t
  * disk_start(). The thread for miscellaneous jobs keeps its priority. */
 void disk_lower_priority(struct disk *d, uint64_t threads);
 
+/* Replaces the stack size of 1 MiB. Call it before disk_start(). */
+void disk_set_stack(struct disk *d, size_t size_bytes);
+
 /* Creates and starts one such thread with a low priority. Returns NULL if the process has no
  * descriptor or thread left. */
 struct disk *disk_start_worker(const char *name, uint32_t actor_count, const int *wake_fds);

@@ -21,7 +21,7 @@
 #include "common/net/admission.h"
 #include "common/net/sock.h"
 
-#define ACTOR_DISKLESS_LANES 5 /* From ENV_LANE_COMPUTE down to ENV_LANE_BATCHES. */
+#define ACTOR_DISKLESS_LANES 6 /* ENV_LANE_COMPUTE down to ENV_LANE_BATCHES; ENV_LANE_SCHEMAS. */
 #define ACTOR_POOLS 2          /* ENV_LANE_STORE_READS and ENV_LANE_STORE_WRITES. */
 /* If a turn has more short jobs, the I/O threads run them, beside the next turn. */
 #define ACTOR_SHORT_JOBS_MAX 16

@@ -5,6 +5,7 @@
 #include "common/world/actor.h"
 
 #define WEB_WAITING_THREADS 3 /* Several, because the lookup of one name can hang. */
+#define PARSER_STACK_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
 
 /* ---- The threads for TLS. The last one reads files; the others compute. ---- */
 
@@ -120,10 +121,11 @@ void actor_finish_tls(struct world *w)
 
 void actor_submit_diskless(struct actor *s, struct job *job)
 {
-    static const char *const names[ACTOR_DISKLESS_LANES] = {"compute", "network", "audit",
-                                                            "mirror-kdc", "batches"};
+    static const char *const names[ACTOR_DISKLESS_LANES] = {"compute",    "network", "audit",
+                                                            "mirror-kdc", "batches", "schemas"};
     struct world *w = s->world;
-    uint32_t i = ENV_LANE_COMPUTE - job->lane;
+    bool is_schemas = job->lane == ENV_LANE_SCHEMAS;
+    uint32_t i = is_schemas ? ACTOR_DISKLESS_LANES - 1 : ENV_LANE_COMPUTE - job->lane;
     CHECK(i < ACTOR_DISKLESS_LANES);
 
     if (s->diskless[i] == NULL && job->lane == ENV_LANE_BATCHES) {
@@ -138,6 +140,7 @@ void actor_submit_diskless(struct actor *s, struct job *job)
         shared_lock(w->shared);
         if (w->diskless[i] == NULL) {
             w->diskless[i] = disk_open_workers(names[i], 1, w->actor_count, w->wake_fds);
+            if (is_schemas) disk_set_stack(w->diskless[i], PARSER_STACK_BYTES);
             disk_start(w->diskless[i]);
         }
         s->diskless[i] = w->diskless[i];

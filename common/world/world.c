@@ -155,7 +155,8 @@ static void real_submit(struct env *env, struct job *job)
     struct actor *s = actor_of(env);
     if (job->lane == ENV_LANE_COMPUTE && s->is_web)
         actor_submit_web(s, job, false);
-    else if (job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_BATCHES)
+    else if ((job->lane <= ENV_LANE_COMPUTE && job->lane >= ENV_LANE_BATCHES) ||
+             job->lane == ENV_LANE_SCHEMAS)
         actor_submit_diskless(s, job);
     else if (job->lane == ENV_LANE_STORE_READS || job->lane == ENV_LANE_STORE_WRITES)
         actor_submit_pooled(s, job);

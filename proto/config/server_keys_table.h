@@ -644,6 +644,8 @@ X("sasl.server.callback.handler.class", TEXT, SECURITY, BOTH, NULL, 0, 0,
   "only Kafka's handlers for PLAIN, SCRAM and signed tokens are accepted")
 X("sasl.server.max.receive.size", NUMBER, SECURITY, BOTH, "65536", -1, INT32_MAX,
   "maximum size of a request before authentication; a SASL listener needs at least 1024")
+X("schema.registry.enable", FLAG, SUPPORTED, BROKER, "true", 0, 0,
+  "serve the schema registry; its first change creates the topic _schemas")
 X("security.inter.broker.protocol", TEXT, SECURITY, BROKER, NULL, 0, 0,
   "selects the inter-broker listener by its protocol, if inter.broker.listener.name is not set")
 X("security.providers", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_OPENSSL)

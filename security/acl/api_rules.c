@@ -453,6 +453,9 @@ static const struct acl_api APIS[] = {
     API(RENEW_DELEGATION_TOKEN) = {OPEN},
     API(EXPIRE_DELEGATION_TOKEN) = {OPEN},
 
+    /* The handler checks each subject that the registry names (subjects.h). */
+    API(CALL_REGISTRY) = {OPEN},
+
     /* Every client may push its own metrics. */
     API(GET_TELEMETRY) = {OPEN},
     API(PUSH_TELEMETRY) = {OPEN},

@@ -425,8 +425,7 @@ static struct audit_event event_of(const struct acl_request *q, bool is_allowed)
                                 .api = slice_of_text(q->api->name)};
 }
 
-static void write_decision(const struct acl_request *q, const struct acl_decision *d,
-                           struct slice detail)
+void audit_decision(const struct acl_request *q, const struct acl_decision *d, struct slice detail)
 {
     const struct audit_source *source = q->audit_context;
     struct audit_event e = event_of(q, d->is_allowed);
@@ -446,7 +445,7 @@ static void write_decision(const struct acl_request *q, const struct acl_decisio
 void audit_on_decision(const struct acl_request *q, const struct acl_decision *d)
 {
     if (!d->is_allowed) {
-        write_decision(q, d, (struct slice){0});
+        audit_decision(q, d, (struct slice){0});
         return;
     }
     if ((d->action.operation & CHANGING_OPERATIONS) == 0) return;
@@ -462,14 +461,14 @@ void audit_on_decision(const struct acl_request *q, const struct acl_decision *d
     for (; change != NULL && change->print != NULL; count++) {
         struct strbuf detail = {.to = text, .size = sizeof text};
         if (!change->print(q, count, &detail)) break;
-        write_decision(q, d, slice_of(text, detail.used));
+        audit_decision(q, d, slice_of(text, detail.used));
     }
     if (count > 0) return;
 
     struct strbuf detail = {.to = text, .size = sizeof text};
     if (change != NULL && change->print_entry != NULL && d->entry != NULL)
         change->print_entry(q, d->entry, &detail);
-    write_decision(q, d, detail.used > 0 ? slice_of(text, detail.used) : (struct slice){0});
+    audit_decision(q, d, detail.used > 0 ? slice_of(text, detail.used) : (struct slice){0});
 }
 
 static void on_unchecked(const struct acl_request *q, const struct acl_decision *d)
@@ -502,5 +501,16 @@ void audit_token(const struct acl_request *q, struct slice token_id, int16_t err
     e.resource_type = slice_of_text(acl_resource_type_text(ACL_RESOURCE_DELEGATION_TOKEN));
     if (token_id.size > 0) e.resource = token_id;
     if (error != KAFKA_NONE) e.detail = slice_of_text(kafka_error_name(error));
+    audit_log_add(source->log, &e);
+}
+
+void audit_change(const struct acl_request *q, const char *type, struct slice name,
+                  struct slice detail)
+{
+    const struct audit_source *source = q->audit_context;
+    struct audit_event e = event_of(q, true);
+    if (name.data != NULL) e.resource_type = slice_of_text(type);
+    e.resource = name;
+    e.detail = detail;
     audit_log_add(source->log, &e);
 }

@@ -23,6 +23,12 @@ void audit_without_authorizer(const struct acl_request *q);
  * decides on tokens, also without an ACL. `token_id` may be absent. */
 void audit_token(const struct acl_request *q, struct slice token_id, int16_t error);
 
+/* For a handler that decides by itself: a decision, and a change of a resource that has no ACLs of
+ * its own. `name` may be absent. */
+void audit_decision(const struct acl_request *q, const struct acl_decision *d, struct slice detail);
+void audit_change(const struct acl_request *q, const char *type, struct slice name,
+                  struct slice detail);
+
 /* Returns true if the requests of this API are administrative changes. */
 bool audit_is_change(int16_t api_key);
 

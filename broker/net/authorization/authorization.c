@@ -39,7 +39,7 @@ static bool is_forbidden_token_request(const struct request *r)
 static bool checks_itself(int16_t key)
 {
     return key == KAFKA_API_PRODUCE || key == KAFKA_API_FETCH || key == KAFKA_API_SHARE_FETCH ||
-           key == KAFKA_API_SHARE_ACKNOWLEDGE;
+           key == KAFKA_API_SHARE_ACKNOWLEDGE || key == KAFKA_API_CALL_REGISTRY;
 }
 
 /* A change has happened when its response is due, so a denial would be false then. */
@@ -151,6 +151,32 @@ int16_t authorization_topic_error(struct shard *s, const struct request *r, void
     struct check c;
     check_init(&c, s, r, r->access, message);
     return acl_topic_error(&c.q, topic);
+}
+
+bool authorization_allows_all(const struct request *r)
+{
+    if (r->access == NULL) return true;
+
+    const struct acl_client *client = authorization_client(r);
+    return client->is_super || !client->options->is_enabled;
+}
+
+bool authorization_allows(struct shard *s, const struct request *r, struct acl_action action,
+                          struct slice detail)
+{
+    struct check c;
+    check_init(&c, s, r, r->access, NULL);
+    struct acl_decision decision = acl_decide(&s->image.security, c.q.client, action);
+    if (!decision.is_allowed && detail.data != NULL) audit_decision(&c.q, &decision, detail);
+    return decision.is_allowed;
+}
+
+void authorization_audit_change(struct shard *s, const struct request *r, const char *type,
+                                struct slice name, struct slice detail)
+{
+    struct check c;
+    check_init(&c, s, r, r->access, NULL);
+    audit_change(&c.q, type, name, detail);
 }
 
 enum authorization_age authorization_age(struct shard *s, const struct request *r)
@@ -274,11 +300,22 @@ static bool check_and_handle(struct shard *s, struct request *r, struct slice bo
     return handler(s, r, body);
 }
 
+static void open_access(struct shard *s, struct request *r, const struct kafka_request_header *h)
+{
+    r->access = zeroed(sizeof *r->access);
+    *r->access = (struct request_access){.sender = sender_of(s, r->conn),
+                                         .client_id = h->client_id,
+                                         .security_index = s->image.security.acls_index,
+                                         .denials = writer_with(ARENA_BYTES)};
+    r->access->sender->refs++;
+}
+
 static void audit_only(struct shard *s, struct request *r, const struct kafka_request_header *h,
                        struct slice body)
 {
     struct authorization *a = s->authorization;
     if (!a->audits_anonymous && r->conn->origin == RPC_ORIGIN_ANONYMOUS) return;
+    if (r->api->key == KAFKA_API_CALL_REGISTRY) open_access(s, r, h); /* Its handler audits. */
     if (!may_change_cluster(s, r->api->key)) return;
 
     struct request_access access = {.sender = sender_of(s, r->conn), .client_id = h->client_id};
@@ -300,12 +337,7 @@ bool authorization_handle(struct shard *s, struct request *r, const struct kafka
         return handler(s, r, body);
     }
 
-    r->access = zeroed(sizeof *r->access);
-    *r->access = (struct request_access){.sender = sender_of(s, r->conn),
-                                         .client_id = h->client_id,
-                                         .security_index = s->image.security.acls_index,
-                                         .denials = writer_with(ARENA_BYTES)};
-    r->access->sender->refs++;
+    open_access(s, r, h);
     /* Clients give up after an authorization error. After this they retry, at any broker. */
     if (authorization_age(s, r) == AUTHORIZATION_OUTDATED) {
         request_answer_nothing(s, r, true);

@@ -2,7 +2,7 @@
  * responses, and audits them. The connection's shard calls it. README.md has the rules.
  *
  * r->access is NULL if nothing has to be checked: without an authorizer, and for local calls, the
- * requests of brokers and those of a login.
+ * requests of brokers and those of a login. CallRegistry also has it for the audit log alone.
  */
 #ifndef BROKER_NET_AUTHORIZATION_AUTHORIZATION_H
 #define BROKER_NET_AUTHORIZATION_AUTHORIZATION_H
@@ -41,6 +41,14 @@ void authorization_close(struct shard *s);
 int16_t authorization_request_error(struct shard *s, const struct request *r, void *message);
 int16_t authorization_topic_error(struct shard *s, const struct request *r, void *message,
                                   struct slice topic);
+
+/* CallRegistry learns its resources only from the registry. The first function accepts any request.
+ * A denial is audited with `detail`, unless that is absent. */
+bool authorization_allows_all(const struct request *r);
+bool authorization_allows(struct shard *s, const struct request *r, struct acl_action action,
+                          struct slice detail);
+void authorization_audit_change(struct shard *s, const struct request *r, const char *type,
+                                struct slice name, struct slice detail);
 
 enum authorization_age {
     AUTHORIZATION_CURRENT,

@@ -314,10 +314,11 @@ uint64_t quotas_fetch_max_bytes(struct shard *s, const struct request *r, uint64
     return bytes < max_bytes ? bytes : max_bytes;
 }
 
-/* Charges the jobs that have validated the batches of a request. Returns the delay. */
-static uint32_t charge_validation(struct shard *s, const struct request *r)
+/* Charges the jobs of a request, such as those that have validated its batches. Returns the delay.
+ */
+static uint32_t charge_jobs(struct shard *s, const struct request *r)
 {
-    uint64_t took_us = 0;
+    uint64_t took_us = r->job_us;
     for (uint32_t i = 0; i < r->group_count; i++) took_us += r->groups[i]->validated_us;
     if (took_us == 0) return 0;
 
@@ -328,7 +329,7 @@ static uint32_t charge_validation(struct shard *s, const struct request *r)
 void quotas_on_abandoned(struct shard *s, struct request *r)
 {
     CHECK(r->conn == NULL);
-    (void)charge_validation(s, r);
+    (void)charge_jobs(s, r);
 }
 
 void quotas_on_response(struct shard *s, struct request *r)
@@ -347,7 +348,7 @@ void quotas_on_response(struct shard *s, struct request *r)
     }
     /* The quota may have changed since the handler. */
     if (r->time_limit.bucket == cq->usages[REQUEST].limit.bucket)
-        throttle(s, cq, REQUEST, charge_validation(s, r));
+        throttle(s, cq, REQUEST, charge_jobs(s, r));
     throttle(s, cq, MUTATION, r->throttle_ms);
     uint32_t throttle_ms = pause_left_ms(s, cq);
     if (throttle_ms > 0 && r->piece_count > 0)

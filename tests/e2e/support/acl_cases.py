@@ -314,6 +314,7 @@ case("RestoreBackup", "", ["Alter cluster"], {})
 case("DescribeMirrors", "", ["Describe cluster"], {})
 for api, fields in (("AlterMirror", dict(action=2)), ("SyncMirror", {}), ("QuerySource", dict(api_key=18))):
     case(api, "", ["Alter cluster"], dict(name="x", **fields))
+case("CallRegistry", "", [], dict(method="GET", target="/subjects", timeout_ms=10000))
 case("DescribeClientMetrics", "", ["Describe cluster"], {})
 case("DescribeTiers", "", [], {})
 case("DescribeTiers", "with the store", ["Describe cluster"], dict(include_store=True))

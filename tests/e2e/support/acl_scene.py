@@ -282,6 +282,8 @@ PushTelemetry
 UnregisterController
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =136
+CallRegistry
+  none  0  =0
 DescribeMirrors
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =0

@@ -97,7 +97,7 @@ static struct sim_lane *thread_of_pool(struct sim_node *node, uint32_t pool)
     struct sim_lane *best = NULL;
     uint32_t best_waiting = UINT32_MAX;
     for (uint32_t i = 0; i < (count == 0 ? POOL_THREADS : count); i++) {
-        struct sim_lane *lane = lane_of(node, pool - 2 * i);
+        struct sim_lane *lane = lane_of(node, pool - 4 * i);
         uint32_t waiting = 0;
         for (const struct sim_work *w = lane->first; w != NULL; w = w->next) waiting++;
         if (best == NULL || waiting < best_waiting ||
@@ -145,7 +145,7 @@ void sim_on_lane(struct sim_node *node, uint32_t number)
     struct sim_work *work = lane->first;
     if (node->state == SIM_PAUSED || work == NULL) return;
     uint64_t at = work->not_before_us;
-    bool uses_disk = work->job->lane != ENV_LANE_STORE_READS;
+    bool uses_disk = work->job->lane != ENV_LANE_STORE_READS && work->job->lane != ENV_LANE_SCHEMAS;
     if (uses_disk && at < node->host->stalled_until_us) at = node->host->stalled_until_us;
     if (at < node->frozen_until_us) at = node->frozen_until_us;
     if (at > sim->now_us) {

@@ -1,0 +1,118 @@
+#include "broker/registry/others.h"
+
+#include <stdio.h>
+
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/groups/list_groups.h"
+#include "proto/records/group_records.h"
+
+#define PROTOCOL_TYPE "sr"
+#define VALID_MS 1000
+#define ARENA_BYTES (64u * 1024 * 1024) /* Touched only as far as it is used. */
+
+static struct registry_search *search_of(struct broker_call *call)
+{
+    return (struct registry_search *)(void *)call;
+}
+
+static const struct meta_topic *offsets_topic(const struct calls *cs)
+{
+    return meta_topic_by_name(cs->image, slice_of_text(OFFSETS_TOPIC));
+}
+
+/* It rises when a group gets another coordinator. -1: a group has none. */
+static int64_t epoch_sum(const struct meta_topic *t)
+{
+    int64_t sum = 0;
+    for (uint32_t i = 0; t != NULL && i < t->partition_count; i++) {
+        if (t->partitions[i].leader == META_NOBODY) return -1;
+        sum += t->partitions[i].leader_epoch + 1;
+    }
+    return sum;
+}
+
+/* Returns the lowest ID of a coordinator that is at least `from`, or -1. */
+static int32_t next_coordinator(const struct meta_topic *t, int32_t from)
+{
+    int32_t next = -1;
+    for (uint32_t i = 0; t != NULL && i < t->partition_count; i++) {
+        int32_t id = t->partitions[i].leader;
+        if (id >= from && (next < 0 || id < next)) next = id;
+    }
+    return next;
+}
+
+static void end_search(struct registry_search *search)
+{
+    call_end(&search->call);
+    search->is_running = false;
+    search->valid_until_ms = ENV_NEVER;
+}
+
+static void attempt(struct broker_call *call)
+{
+    struct registry_search *search = search_of(call);
+    const struct meta_topic *t = offsets_topic(call->calls);
+    if (search->epoch_sum != epoch_sum(t)) search->broker_id = next_coordinator(t, 0);
+    search->epoch_sum = epoch_sum(t);
+    if (search->epoch_sum < 0) {
+        call_retry(call);
+        return;
+    }
+    if (search->broker_id < 0) {
+        end_search(search);
+        return;
+    }
+    struct slice states[] = {slice_of_text("Stable"), slice_of_text("PreparingRebalance"),
+                             slice_of_text("CompletingRebalance")};
+    call_send(call, search->broker_id, &(struct list_groups_request){.states_filter = {states, 3}});
+}
+
+static void on_response(struct broker_call *call, const void *message)
+{
+    struct registry_search *search = search_of(call);
+    const struct list_groups_response *response = message;
+    if (response->error_code != KAFKA_NONE) {
+        call_retry(call);
+        return;
+    }
+    const struct list_groups_response_group *groups = response->groups.items;
+    for (int32_t i = 0; i < response->groups.count; i++) {
+        if (!slice_equal(groups[i].protocol_type, slice_of_text(PROTOCOL_TYPE))) continue;
+        (void)snprintf(search->group, sizeof search->group, "'%.*s'",
+                       SLICE_TEXT(groups[i].group_id));
+        end_search(search);
+        return;
+    }
+    bool is_last = search->broker_id == INT32_MAX;
+    search->broker_id =
+        is_last ? -1 : next_coordinator(offsets_topic(call->calls), search->broker_id + 1);
+    call_start(call->calls, call, call->ops);
+}
+
+static const struct call_ops OPS = {KAFKA_API_LIST_GROUPS, 4, attempt, on_response, ARENA_BYTES};
+
+void registry_others_cancel(struct registry_service *rs)
+{
+    if (rs->search.is_running) call_end(&rs->search.call);
+    rs->search = (struct registry_search){0};
+}
+
+enum registry_others registry_others_find(struct registry_service *rs)
+{
+    struct registry_search *search = &rs->search;
+    if (rs->log.findings.own_end == rs->log.applied) return OTHERS_NONE;
+    if (offsets_topic(rs->calls) == NULL) return OTHERS_NONE;
+    if (search->is_running) return OTHERS_UNKNOWN;
+
+    uint64_t now_ms = env_now_ms(rs->host->env);
+    if (search->valid_until_ms == ENV_NEVER) search->valid_until_ms = now_ms + VALID_MS;
+    if (now_ms < search->valid_until_ms) {
+        if (search->group[0] != '\0') return OTHERS_ACTIVE;
+        if (search->log_end == rs->log.applied) return OTHERS_NONE;
+    }
+    *search =
+        (struct registry_search){.is_running = true, .log_end = rs->log.applied, .epoch_sum = -1};
+    call_start(rs->calls, &search->call, &OPS);
+    return OTHERS_UNKNOWN;
+}
