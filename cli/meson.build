@@ -22,7 +22,7 @@ consume_text = static_library('consume_text', files('records/consume_format.c', 
   'records/shown_record.c', 'worker/held.c'),
   include_directories: root, link_with: cli, dependencies: [rdkafka, jansson])
 consume_sources = files('records/consume_fetch.c', 'records/consume_group.c', 'records/consume_loop.c', 'records/consume_output.c',
-  'records/consume_partitions.c', 'records/consume_settings.c')
+  'records/consume_partitions.c', 'records/consume_settings.c', 'records/decoder.c')
 
 # Reads Apache Kafka's metadata log, for the import and its tests.
 kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'import/metadata.c'), include_directories: root,
@@ -35,10 +35,11 @@ subdir('health')
 subdir('manual')
 subdir('mirror')
 subdir('restore')
+subdir('schemas')
 subdir('why')
 subdir('worker')
 
-jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, mirror_sources, restore_sources, why_sources, worker_sources, files(
+jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sources, doctor_sources, health_sources, manual_sources, mirror_sources, restore_sources, schemas_command_sources, why_sources, worker_sources, files(
   'security/acls.c', 'security/command.c', 'security/certificates.c', 'cluster/features.c', 'base/password.c', 'security/quotas.c', 'security/tokens.c', 'security/users.c',
   'cluster/brokers.c', 'cluster/cluster.c', 'records/consume.c', 'groups/groups.c', 'groups/delete.c', 'groups/reset.c',
   'redrive/positions.c', 'redrive/reader.c', 'redrive/redrive.c',
@@ -49,14 +50,14 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'cluster/kubernetes.c', 'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/recover.c', 'topics/recover_copy.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
   'topics/topics_elect.c', 'topics/topics_show.c',
   'topics/details.c', 'topics/topics_trim.c',
-  'records/produce_client.c', 'records/produce_loop.c', 'records/produce_topic.c', 'records/produce_transaction.c',
+  'records/encoder.c', 'records/produce_client.c', 'records/produce_loop.c', 'records/produce_topic.c', 'records/produce_transaction.c',
   'local/local_grow.c', 'local/local_shrink.c', 'local/local_uploads.c',
   'balance/show.c', 'balance/state.c', 'balance/verb.c', 'base/interrupt.c', 'cluster/plan_facts.c', 'cluster/remove.c', 'topics/mover.c',
   'topics/topics_replicas.c',
   'import/keys.c', 'import/planner.c', 'import/verb.c', 'import/plan_overrides.c', 'import/plan_properties.c',
   'import/plan_shares.c', '../broker/share/state/snapshot.c', 'import/plan_transactions.c', 'import/txn_log.c', 'log/log_txns.c', 'log/repair_txns.c',
   'cluster/controller_program.c', 'cluster/cordon.c', 'cluster/disks.c', 'txn/abort.c', 'txn/coordinators.c', 'txn/open.c', 'txn/show.c', 'txn/verb.c',
-), include_directories: root, link_with: [cli, consume_text, mirror_compare, mirror_settings, pattern, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],
+), include_directories: root, link_with: [cli, consume_text, schemas, mirror_compare, mirror_settings, pattern, kafka_import, controller_replay, decide, raft, replica, journal, config, meta, proto, world, common], dependencies: [rdkafka, jansson],
   # Few tests run it with sanitizers, and optimizing that code is slow.
   override_options: get_option('b_sanitize') == 'none' ? [] : ['optimization=0'],
   install: true)

@@ -31,6 +31,7 @@ struct verb {
     X(disks,     "any cluster",       "show log directories, move replicas between them")        \
     X(produce,   "any cluster",       "send lines as records")                                   \
     X(consume,   "any cluster",       "read records")                                            \
+    X(schemas,   "any cluster",       "list, register, check, compare and copy schemas")         \
     X(bench,     "any cluster",       "measure throughput, latency, CPU and memory")             \
     X(groups,    "any cluster",       "list, describe, reset and delete consumer groups")        \
     X(mirror,    "any cluster",       "copy topics from another cluster, with their offsets")    \

@@ -92,6 +92,7 @@ static enum names_kind kind_of(const char *token, const char *after, const char 
         {"TOPIC", EVERY, NAMES_TOPICS},
         {"PARTITION", EVERY, NAMES_PARTITIONS},
         {"GROUP", EVERY, NAMES_GROUPS},
+        {"SUBJECT", EVERY, NAMES_SUBJECTS},
         {"NAME", "topic", NAMES_TOPICS},
         {"NAME", "group", NAMES_GROUPS},
         {"NAME", "create", NAMES_NONE},

@@ -6,6 +6,7 @@
 #include "cli/client/profile.h"
 #include "cli/client/queries/groups.h"
 #include "cli/cluster/from_brokers.h"
+#include "cli/schemas/queries.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/msg/mirror/describe_mirrors.h"
 
@@ -67,6 +68,17 @@ static void list_mirrors(struct admin *admin, names_fn *take)
     for (int32_t i = 0; i < response.mirrors.count; i++) take(mirrors[i].name);
 }
 
+static void list_subjects(const char *bootstrap, names_fn *take)
+{
+    struct schemas_client client;
+    struct strings subjects = {0};
+    if (schemas_open(&client, (struct schemas_address){0}, bootstrap, STEP_MS) == EXIT_OK)
+        (void)schemas_read_subjects(&client, false, &subjects);
+    EACH (subject, subjects) take(slice_of_text(*subject));
+    strings_close(&subjects);
+    schemas_close(&client);
+}
+
 static void list_of_files(enum names_kind kind, const char *dir, names_fn *take)
 {
     struct strings names = {0};
@@ -97,6 +109,8 @@ void names_list(enum names_kind kind, const struct where *where, bool with_inter
         list_controllers(bootstrap, take);
     else if (kind == NAMES_MIRRORS)
         list_mirrors(&admin, take);
+    else if (kind == NAMES_SUBJECTS)
+        list_subjects(bootstrap, take);
     else if (kind == NAMES_GROUPS)
         list_groups(&admin, take);
     else if (kind == NAMES_BROKERS)

@@ -24,6 +24,7 @@ struct option_texts {
     const char *print;
     const char *format;
     const char *isolation_level;
+    const char *decode_only;
     bool regex;
     bool from_beginning; /* The default. */
 };
@@ -125,6 +126,22 @@ static int parse_isolation_level(struct consume_options *o, const char *level)
     return EXIT_OK;
 }
 
+static int parse_decode(struct consume_options *o, const char *only)
+{
+    o->decode |= only != NULL;
+    o->decodes[PART_KEY] = only == NULL || strcasecmp(only, "key") == 0;
+    o->decodes[PART_VALUE] = only == NULL || strcasecmp(only, "value") == 0;
+    if (!o->decodes[PART_KEY] && !o->decodes[PART_VALUE])
+        return usage_error("consume: --decode-only must be key or value, not %s", only);
+    if (o->decode) return EXIT_OK;
+
+    for (size_t i = 0; i < o->format.count; i++) {
+        if (o->format.steps[i].is_field && strchr("IJ", o->format.steps[i].byte) != NULL)
+            return usage_error("consume: printing a schema ID requires --decode");
+    }
+    return o->registry.url == NULL ? EXIT_OK : usage_error("consume: --registry requires --decode");
+}
+
 /* A share group decides which records a member gets. */
 static int check_share(const struct consume_options *o, const struct option_texts *t)
 {
@@ -152,6 +169,7 @@ static int run(struct consume_options *o, const struct option_texts *t)
     if (status == EXIT_OK) status = parse_range(o, t);
     if (status == EXIT_OK) status = parse_partitions(o, t);
     if (status == EXIT_OK) status = parse_format(o, t);
+    if (status == EXIT_OK) status = parse_decode(o, t->decode_only);
     if (status == EXIT_OK) status = parse_isolation_level(o, t->isolation_level);
     if (status == EXIT_OK) status = consume_settings_choose_group(o);
     if (status == EXIT_OK) status = check_share(o, t);
@@ -193,12 +211,23 @@ static const char summary[] =
     "2026-01-31T10:00 (UTC unless it has a zone), -15m, now, or a Unix timestamp.\n"
     "An operand may also be a partition, such as orders-0. --dry-run starts at the\n"
     "offsets of the group, but neither joins it nor commits.\n\n"
+    "--decode prints keys and values that have a schema ID as JSON; with --json, as\n"
+    "key_decoded and value_decoded. The IDs are %J and %I, or the columns key-schema\n"
+    "and value-schema. What cannot be decoded is printed as it is, and the exit status\n"
+    "is 1. If the registry does not answer, it stops before the record.\n\n"
     "-X overrides an option, and both override --command-config. A warning names each\n"
     "setting without effect. The group.id of a file is never used.\n\n"
     "With --share it is a worker of a share group, which starts at the end of the\n"
     "log by default. It accepts each record that it has printed. With --exec, the\n"
     "command reads the record from standard input; status 0 accepts the record, 65\n"
     "rejects it, and any other releases it for another delivery.";
+
+/* clang-format off */
+#define ROWS_DECODE(o, t)                                                                        \
+    OPT_FLAG("decode", 0, &(o)->decode, "decode Avro, Protobuf and JSON Schema with their IDs"), \
+    OPT_TEXT("decode-only", 0, &(t)->decode_only, "key|value", "the same for only one of them"), \
+    ROWS_REGISTRY(&(o)->registry)
+/* clang-format on */
 
 int verb_consume(int argc, char **argv)
 {
@@ -237,6 +266,7 @@ int verb_consume(int argc, char **argv)
                  "read_committed or read_uncommitted (default)"),
         OPT_FLAG("read-committed", 0, &o.committed,
                  "skip aborted records; a partition ends at its first open transaction"),
+        ROWS_DECODE(&o, &t),
         OPT_DRY_RUN(&o.dry_run),
         OPT_FLAG("json", 0, &o.json, "print one JSON object per record; binary data in base64"),
         OPT_LIST("property", 'X', &o.properties, "KEY=VALUE",

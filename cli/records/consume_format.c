@@ -8,7 +8,7 @@
 #include "cli/base/text.h"
 #include "common/base/check.h"
 
-#define FIELD_LETTERS "svSRkKThtpoD"
+#define FIELD_LETTERS "svSRkKThtpoDIJ"
 
 static void add(struct consume_format *f, bool is_field, char byte)
 {
@@ -53,7 +53,7 @@ char *consume_format_parse(struct consume_format *f, const char *text)
         } else {
             return format_text("has no token %.2s; use %%s (value), %%k (key), %%t (topic), %%p "
                                "(partition), %%o (offset), %%T (timestamp), %%h (headers), %%S, "
-                               "%%K, %%R (sizes) or %%%%",
+                               "%%K, %%R (sizes), %%I, %%J (schema IDs) or %%%%",
                                at);
         }
     }
@@ -62,9 +62,10 @@ char *consume_format_parse(struct consume_format *f, const char *text)
 
 char *consume_format_columns(struct consume_format *f, const char *names)
 {
-    static const char *const columns[] = {"topic",   "partition", "offset", "timestamp",
-                                          "headers", "key",       "value"};
-    static const char letters[] = "tpoThks";
+    static const char *const columns[] = {"topic",     "partition",  "offset",
+                                          "timestamp", "headers",    "key",
+                                          "value",     "key-schema", "value-schema"};
+    static const char letters[] = "tpoThksJI";
     struct strings list = {0};
     char *why = NULL;
     strings_list(&list, names);
@@ -75,7 +76,7 @@ char *consume_format_columns(struct consume_format *f, const char *names)
         while (letters[k] != '\0' && strcasecmp(columns[k], list.items[i]) != 0) k++;
         if (letters[k] == '\0')
             why = format_text("takes topic, partition, offset, timestamp, headers, key, value, "
-                              "not %s",
+                              "key-schema, value-schema, not %s",
                               list.items[i]);
         if (i > 0) add(f, false, '\t');
         add(f, true, letters[k]);
@@ -116,6 +117,14 @@ static long long size_of(struct slice bytes)
     return bytes.data == NULL ? -1 : (long long)bytes.size;
 }
 
+static void print_schema(const struct shown_schema *s, const char *if_null, FILE *to)
+{
+    if (s->is_decoded && s->id >= 0)
+        fprintf(to, "%d", s->id);
+    else
+        fputs(s->is_decoded ? s->guid : if_null, to);
+}
+
 static void print_field(const struct consume_format *f, char letter, const struct shown_record *r,
                         FILE *to)
 {
@@ -136,6 +145,8 @@ static void print_field(const struct consume_format *f, char letter, const struc
     case 'p': fprintf(to, "%d", r->partition); return;
     case 'o': fprintf(to, "%lld", (long long)r->record.offset); return;
     case 'D': fprintf(to, "%d", r->delivery_count); return;
+    case 'I': print_schema(&r->schemas[PART_VALUE], if_null, to); return;
+    case 'J': print_schema(&r->schemas[PART_KEY], if_null, to); return;
     default: UNREACHABLE();
     }
 }

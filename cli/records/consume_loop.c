@@ -6,6 +6,7 @@
 #include "cli/records/consume_fetch.h"
 #include "cli/records/consume_group.h"
 #include "cli/records/consume_output.h"
+#include "cli/records/decoder.h"
 #include "cli/records/record_json.h"
 
 #define TICK_MS 100
@@ -23,6 +24,7 @@ struct consumer {
     struct fetcher fetcher;
     struct read_partitions all;
     struct consume_output output;
+    struct decoder decoder;
     int status;
     bool has_assignment; /* False before the group has assigned partitions, and in a rebalance. */
     bool has_new_end;    /* A partition has caught up since the last query for ends. */
@@ -316,10 +318,14 @@ static void on_record(struct consumer *c, struct read_partition *p, const rd_kaf
         finish(c, p);
         return;
     }
-    p->next = m->offset + 1;
+    struct shown_record shown = shown_record_of(m);
     p->is_early = p->is_early && time_ms < o->range.start.value;
+    if (!p->is_early && !decoder_apply(&c->decoder, &shown)) {
+        c->status = EXIT_FAILED;
+        return;
+    }
+    p->next = m->offset + 1;
     if (!p->is_early) {
-        struct shown_record shown = shown_record_of(m);
         if (o->json) {
             record_json_print(&shown, c->output.stream);
         } else {
@@ -473,6 +479,8 @@ int consume_loop(const struct consume_options *o, const char *bootstrap)
     struct consumer *c = &consumer;
     c->o = c->all.o = o;
     c->all.bootstrap = bootstrap;
+    c->status = decoder_open(&c->decoder, o, bootstrap);
+    if (c->status != EXIT_OK) return c->status;
     if (!fetcher_open(&c->fetcher, o, c->all.bootstrap, on_rebalance, c)) return EXIT_FAILED;
 
     consume_output_init(&c->output, o->group != NULL);
@@ -485,5 +493,5 @@ int consume_loop(const struct consume_options *o, const char *bootstrap)
     flush_and_commit(c);
     c->is_leaving = true;
     if (c->subscribed_count > 0) consume_group_leave(c->fetcher.rk);
-    consume_output_exit(&c->output, c->status);
+    consume_output_exit(&c->output, decoder_finish(&c->decoder, c->status));
 }

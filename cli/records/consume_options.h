@@ -5,6 +5,7 @@
 #include "cli/client/where.h"
 #include "cli/records/consume_format.h"
 #include "cli/records/consume_range.h"
+#include "cli/schemas/client.h"
 
 struct consume_options {
     struct where where;
@@ -29,6 +30,9 @@ struct consume_options {
     bool has_start, has_isolation_level; /* An option gives it. */
     bool resets_offset;                  /* An offset out of range is no error. */
     bool json;
+    bool decode;
+    bool decodes[2]; /* By enum record_part. */
+    struct schemas_address registry;
 };
 
 #endif

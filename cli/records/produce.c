@@ -7,6 +7,7 @@
 #include "cli/records/key_separator.h"
 #include "cli/records/produce_client.h"
 #include "cli/records/produce_loop.h"
+#include "cli/records/shown_record.h"
 #include "cli/verbs.h"
 
 #define TIMEOUT_DEFAULT_MS 300000
@@ -55,6 +56,23 @@ static int check_input(const struct produce_options *o)
     return EXIT_OK;
 }
 
+/* Lines of JSON may name their own schemas. */
+static int check_schemas(const struct produce_options *o)
+{
+    bool has_key = o->schemas[PART_KEY] != NULL,
+         has_value = o->schemas[PART_VALUE] != NULL || o->encode;
+    if (o->is_json_input) return EXIT_OK;
+    if (has_key && o->key == NULL && o->key_separator == NULL)
+        return usage_error("produce: --key-schema requires --key, --key-separator or --input json");
+    if (o->messages[PART_KEY] != NULL && !has_key)
+        return usage_error("produce: --key-message requires --key-schema");
+    if (o->messages[PART_VALUE] != NULL && !has_value)
+        return usage_error("produce: --value-message requires --encode or --value-schema");
+    if (o->registry.url != NULL && !has_key && !has_value)
+        return usage_error("produce: --registry requires --encode, --value-schema or --key-schema");
+    return EXIT_OK;
+}
+
 static int check_options(const struct produce_options *o)
 {
     static const char *const acks[] = {"0", "1", "all", "-1"};
@@ -69,7 +87,7 @@ static int check_options(const struct produce_options *o)
                            o->transaction ? "transaction" : "idempotent");
     if (o->transactional_id != NULL && *o->transactional_id == 0)
         return usage_error("produce: --transactional-id is empty");
-    return check_input(o);
+    return check_schemas(o) == EXIT_OK ? check_input(o) : EXIT_USAGE;
 }
 
 static void set_defaults(struct produce_options *o)
@@ -116,6 +134,9 @@ static const char SUMMARY[] =
     "With --input json, each line is an object as `consume --json` prints it, with a\n"
     "value and optionally key, headers, partition and timestamp (milliseconds). An\n"
     "invalid line ends the input. --dry-run checks the input, and sends nothing.\n\n"
+    "With a schema, each value or key is JSON, and is sent in the schema's encoding\n"
+    "with its ID. A SCHEMA is SUBJECT (its latest version), SUBJECT:VERSION or an ID.\n"
+    "The lines of `consume --decode --json` name their own schemas.\n\n"
     "-X overrides an option, and both override --command-config. A warning names each\n"
     "setting without effect. The transactional.id of a file is never used.\n\n"
     "Waits up to 30 seconds for the first broker. Stops reading when a record times\n"
@@ -125,7 +146,24 @@ static const char SUMMARY[] =
 static const char EXAMPLE[] =
     "seq 1000 | jackdaw produce numbers --acks all\n"
     "  echo 'user-7:signed up' | jackdaw produce events --key-separator : --header source=web\n"
+    "  echo '{\"id\": 7}' | jackdaw produce orders --encode\n"
     "  jackdaw consume events -e --read-committed --json | jackdaw produce copy --input json";
+
+static const char STATUSES[] =
+    "0 every record was acknowledged (acks=0: sent), 1 some were not, or got other offsets "
+    "with --check-offsets, 2 usage error";
+
+/* clang-format off */
+#define ROWS_ENCODE(o)                                                                           \
+    OPT_FLAG("encode", 0, &(o)->encode, "the same as --value-schema TOPIC-value",                \
+             .excludes = "value-schema"),                                                        \
+    OPT_TEXT("value-schema", 0, &(o)->schemas[PART_VALUE], "SCHEMA", "encode values with it"),   \
+    OPT_TEXT("key-schema", 0, &(o)->schemas[PART_KEY], "SCHEMA", "encode keys with it"),         \
+    OPT_TEXT("value-message", 0, &(o)->messages[PART_VALUE], "TYPE",                             \
+             "the Protobuf message of values (default: the schema's first one)"),                \
+    OPT_TEXT("key-message", 0, &(o)->messages[PART_KEY], "TYPE", "the same for keys"),           \
+    ROWS_REGISTRY(&(o)->registry)
+/* clang-format on */
 
 int verb_produce(int argc, char **argv)
 {
@@ -163,6 +201,7 @@ int verb_produce(int argc, char **argv)
         OPT_DURATION("timeout", 0, &o.timeout_ms, 1000, 1000, 86400000,
                      "timeout of a record, and of the whole transaction (default: 5m)",
                      .given = &o.has_timeout),
+        ROWS_ENCODE(&o),
         OPT_DRY_RUN(&o.dry_run),
         OPT_FLAG("json", 0, &o.json, "print the summary as JSON"),
         OPT_LIST("property", 'X', &o.properties, "KEY=VALUE",
@@ -176,9 +215,7 @@ int verb_produce(int argc, char **argv)
         .summary = SUMMARY,
         ROWS(rows),
         .example = EXAMPLE,
-        .statuses =
-            "0 every record was acknowledged (acks=0: sent), 1 some were not, or got other offsets "
-            "with --check-offsets, 2 usage error",
+        .statuses = STATUSES,
     };
     struct strings operands = {0};
     enum args_result result = args_parse(&usage, argc, argv, &operands);

@@ -15,6 +15,7 @@
 #include "cli/client/command_config.h"
 #include "cli/client/queries/rights.h"
 #include "cli/client/reach.h"
+#include "cli/records/encoder.h"
 #include "cli/records/produce_client.h"
 #include "cli/records/produce_topic.h"
 #include "cli/records/produce_transaction.h"
@@ -47,9 +48,11 @@ struct producer {
     struct produce_topic topic;
     struct produce_transaction transaction;
     enum transaction_outcome outcome;
+    struct encoder encoder;
     struct partition_count *partitions;
     size_t partition_count;
     uint64_t sent, acknowledged, failed;
+    uint64_t bystanders;      /* Failed records whose batch had another, invalid one. */
     uint64_t checked;         /* The records of a dry run. */
     uint64_t done_line_count; /* The lines before the first one that was not sent. */
     size_t queued_bytes, queue_max_bytes;
@@ -106,7 +109,9 @@ static bool is_lasting(rd_kafka_resp_err_t err)
     return false;
 }
 
-static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t line)
+/* `reason` is the broker's; NULL: there is none. */
+static void report_failure(struct producer *p, rd_kafka_resp_err_t err, const char *reason,
+                           uint64_t line)
 {
     p->failed++;
     if (p->has_given_up) return; /* The cause has been printed. */
@@ -116,7 +121,7 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t
     p->has_given_up = p->o->transaction || is_lasting(err) ||
                       now_ms - p->failing_since_ms >= (uint64_t)p->o->timeout_ms;
     p->timed_out |= err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT;
-    if (p->failed > ERRORS_LOGGED_MAX && !p->has_given_up) return;
+    if (p->failed - p->bystanders > ERRORS_LOGGED_MAX && !p->has_given_up) return;
     /* librdkafka reports its own limit with the broker's error. */
     const char *hint = err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE
                            ? "; raise the topic's max.message.bytes (and -X message.max.bytes, if "
@@ -124,15 +129,37 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t
                            : "";
     if (err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
         hint = "; a mirrored topic is read-only until `jackdaw mirror promote`";
-    if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD)
+    if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD && reason == NULL)
         hint = "; probably the topic is compacted, and a record of the batch has no key (see --key "
-               "and --key-separator)";
+               "and --key-separator), or the topic validates schemas (see --encode)";
+    if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD && reason != NULL)
+        hint = strcasestr(reason, "schema") != NULL ? "; see --encode and --key-schema"
+               : strcasestr(reason, "compacted") != NULL
+                   ? "; the record has no key (see --key and --key-separator)"
+                   : "";
     fail("line %llu: a record was not acknowledged: %s: %s%s%s", (unsigned long long)line,
-         rd_kafka_err2name(err), rd_kafka_err2str(err), hint,
-         p->failed == ERRORS_LOGGED_MAX ? " (further errors are only counted)" : "");
+         rd_kafka_err2name(err), reason != NULL ? reason : rd_kafka_err2str(err), hint,
+         p->failed - p->bystanders == ERRORS_LOGGED_MAX ? " (further errors are only counted)"
+                                                        : "");
     bool is_unknown =
         err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART || err == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC;
     if (is_unknown && p->topic.is_absent) produce_topic_report_absent(&p->topic);
+}
+
+/* From version 2.4, librdkafka tells which records of a batch are invalid, and why. */
+static void report_delivery(struct producer *p, const rd_kafka_message_t *m)
+{
+    const char *reason = NULL;
+#if RD_KAFKA_VERSION >= 0x02040000
+    if (m->err == RD_KAFKA_RESP_ERR__INVALID_DIFFERENT_RECORD) {
+        p->failed++;
+        p->bystanders++;
+        return;
+    }
+    if (m->err == RD_KAFKA_RESP_ERR_INVALID_RECORD) reason = rd_kafka_message_produce_errstr(m);
+#endif
+    report_failure(p, m->err, reason != NULL && *reason != 0 ? reason : NULL,
+                   (uintptr_t)m->_private);
 }
 
 /* The memory of a record in the queue. librdkafka's own limit counts only values. */
@@ -171,7 +198,7 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     p->queued_bytes -= size;
     p->waiting_since_ms = 0;
     if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
-        report_failure(p, m->err, (uintptr_t)m->_private);
+        report_delivery(p, m);
         return;
     }
     struct partition_count *count = count_of(p, m->partition);
@@ -282,9 +309,8 @@ static bool check_record(struct producer *p, const struct parsed_record *r)
     return true;
 }
 
-/* Adds the headers of the options, waits for room in the queue, and takes the headers from `r`.
- * False: the record was not sent, and the cause has been printed. */
-static bool send_record(struct producer *p, struct parsed_record *r)
+/* Adds the headers of the options, waits for room in the queue, and takes the headers from `r`. */
+static bool send_encoded(struct producer *p, struct parsed_record *r)
 {
     if (p->o->dry_run) return check_record(p, r);
     if (p->o->transaction && !produce_transaction_begin(&p->transaction)) return false;
@@ -306,7 +332,7 @@ static bool send_record(struct producer *p, struct parsed_record *r)
         r->headers = NULL;
         p->queued_bytes += size;
     } else {
-        report_failure(p, err, p->lines.count);
+        report_failure(p, err, NULL, p->lines.count);
     }
     /* The first record creates the topic. The next ones need its number of partitions. */
     if (p->topic.is_absent && p->acknowledged == 0 && err == RD_KAFKA_RESP_ERR_NO_ERROR) {
@@ -314,6 +340,16 @@ static bool send_record(struct producer *p, struct parsed_record *r)
         produce_topic_report_created(&p->topic, p->acknowledged > 0);
     }
     return true;
+}
+
+/* False: the record was not sent, and the cause has been printed. */
+static bool send_record(struct producer *p, struct parsed_record *r)
+{
+    struct slice key = r->key, value = r->value;
+    bool is_sent = encoder_apply(&p->encoder, r, p->lines.count) && send_encoded(p, r);
+    r->key = key; /* Their owner frees them. */
+    r->value = value;
+    return is_sent;
 }
 
 /* Runs at the end of the input, or earlier if that is long. */
@@ -329,6 +365,8 @@ static bool send_text(struct producer *p, struct slice line)
 {
     const struct produce_options *o = p->o;
     struct parsed_record r = {.value = line, .partition = (int32_t)o->partition};
+    bool skips_blank = (o->encode || o->schemas[PART_VALUE] != NULL) && o->null_text == NULL;
+    if (skips_blank && strspn((const char *)line.data, " \t") == line.size) return true;
     if (o->headers.count > 0) r.headers = rd_kafka_headers_new(o->headers.count);
     if (o->key != NULL) r.key = slice_of_text(o->key);
     if (o->key_separator != NULL) {
@@ -559,6 +597,9 @@ static void report_counts(const struct producer *p, bool is_input_complete)
     if (!is_input_complete)
         snprintf(rest, sizeof rest, "; the input was not sent from line %llu on",
                  (unsigned long long)p->done_line_count + 1);
+    if (p->bystanders > 0)
+        fail("%llu valid records failed, because their batches had an invalid one",
+             (unsigned long long)p->bystanders);
     fail("%llu records were sent, %llu failed%s", (unsigned long long)p->acknowledged,
          (unsigned long long)p->failed, rest);
 }
@@ -615,6 +656,9 @@ static int send_all(struct producer *p, struct produce_options *o, const char *b
         !rights_check(&p->topic.admin, (struct right){ACL_WRITE, .topic = o->topic}))
         return EXIT_FAILED;
 
+    int status = encoder_open(&p->encoder, o, bootstrap);
+    if (status != EXIT_OK) return status;
+
     rd_kafka_conf_t *conf = produce_client_conf(o, bootstrap, p->topic.batch_max_bytes);
     if (conf == NULL) return EXIT_FAILED;
 
@@ -630,7 +674,7 @@ static int send_all(struct producer *p, struct produce_options *o, const char *b
     else
         p->record_timeout_ms = setting_of(p, "message.timeout.ms");
 
-    int status = send_input(p, fd);
+    status = send_input(p, fd);
     if (p->lines.count < TYPED_LINES_MAX) maybe_warn_of_separator(p);
     if (o->dry_run) return status;
 
@@ -658,6 +702,7 @@ int produce_loop(struct produce_options *o)
     else if (status == EXIT_OK)
         print_dry_run(&p);
     if (p.rk != NULL) rd_kafka_destroy(p.rk);
+    encoder_close(&p.encoder);
     produce_topic_close(&p.topic);
     free(bootstrap);
     if (is_file) close(fd);

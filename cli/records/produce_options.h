@@ -3,6 +3,7 @@
 #define CLI_RECORDS_PRODUCE_OPTIONS_H
 
 #include "cli/client/where.h"
+#include "cli/schemas/client.h"
 
 struct produce_options {
     struct where where;
@@ -16,6 +17,8 @@ struct produce_options {
     const char *acks;
     const char *compression;
     const char *transactional_id;
+    const char *schemas[2], *messages[2]; /* By enum record_part. NULL: none. */
+    struct schemas_address registry;
     struct strings header_lists;
     struct strings headers;
     struct strings properties; /* -X */
@@ -27,6 +30,7 @@ struct produce_options {
     bool partition_by_key;
     bool checks_offsets;
     bool is_json_input;
+    bool encode;
     bool json;
     bool dry_run;
 };

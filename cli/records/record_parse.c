@@ -23,6 +23,7 @@ enum field {
     FIELD_PARTITION,
     FIELD_TIMESTAMP,
     FIELD_SOURCE, /* Describes where the record was read. It is not sent. */
+    FIELD_SCHEMA, /* Names the schema of the key or the value. */
 };
 
 static const struct member {
@@ -41,6 +42,15 @@ static const struct member {
     {"offset", FIELD_SOURCE, false},
     {"timestamp_type", FIELD_SOURCE, false},
     {"delivery_count", FIELD_SOURCE, false},
+    /* Of `consume --decode`. */
+    {"key_decoded", FIELD_KEY, false},
+    {"key_schema_id", FIELD_SCHEMA, false},
+    {"key_schema_guid", FIELD_SCHEMA, false},
+    {"key_message", FIELD_SCHEMA, false},
+    {"value_decoded", FIELD_VALUE, false},
+    {"value_schema_id", FIELD_SCHEMA, false},
+    {"value_schema_guid", FIELD_SCHEMA, false},
+    {"value_message", FIELD_SCHEMA, false},
     /* The names of kcat. */
     {"payload", FIELD_VALUE, false},
     {"ts", FIELD_TIMESTAMP, false},
@@ -377,6 +387,28 @@ static bool read_timestamp(struct parsed_record *r, const char *name, const json
 
 /* ---- The object. ---- */
 
+/* A GUID replaces the ID, because it is the same in every registry. */
+static bool store_schema(struct parsed_record *r, const char *name, const json_t *json)
+{
+    struct parsed_schema_name *s = &r->schemas[name[0] == 'k' ? PART_KEY : PART_VALUE];
+    char **to = strstr(name, "_message") != NULL ? &s->message : &s->id;
+    bool is_id = strstr(name, "_id") != NULL;
+    if (json_is_null(json) || (is_id && *to != NULL)) return true;
+    if (is_id ? !json_is_integer(json) : !json_is_string(json))
+        return refuse(r, "%s must be a %s", name, is_id ? "whole number" : "string");
+
+    free(*to);
+    *to = is_id ? format_text("%lld", (long long)json_integer_value(json))
+                : copy_text(json_string_value(json));
+    return true;
+}
+
+static enum parsed_form form_of(const struct member *m, const json_t *json)
+{
+    if (strstr(m->name, "_decoded") != NULL) return FORM_DECODED;
+    return m->is_base64 ? FORM_BINARY : json_is_string(json) ? FORM_STRING : FORM_JSON;
+}
+
 /* `text` is the value as it is written in the line. */
 static bool store(struct parsed_record *r, const struct member *m, json_t *json, struct slice text)
 {
@@ -385,11 +417,14 @@ static bool store(struct parsed_record *r, const struct member *m, json_t *json,
     switch (m->field) {
     case FIELD_KEY:
     case FIELD_VALUE:
-        if (m->is_base64 || json_is_string(json) || json_is_null(json))
+        r->schemas[m->field == FIELD_KEY ? PART_KEY : PART_VALUE].form = form_of(m, json);
+        if (form_of(m, json) != FORM_DECODED &&
+            (m->is_base64 || json_is_string(json) || json_is_null(json)))
             return decode_bytes(r, m->name, json, m->is_base64, bytes);
         *bytes = own(text);
         return true;
     case FIELD_HEADERS: break;
+    case FIELD_SCHEMA: return store_schema(r, m->name, json);
     case FIELD_PARTITION:
         if (json_is_null(json)) return true;
         if (!json_is_integer(json) || number < -1 || number > INT32_MAX)
@@ -428,7 +463,7 @@ static bool read_member(struct parser *p, json_t *name)
 {
     const struct member *m = find_member(p->r, name);
     if (m == NULL) return false;
-    if (m->field != FIELD_SOURCE) {
+    if (m->field < FIELD_SOURCE) {
         if (p->seen[m->field] != NULL)
             return refuse(p->r, "\"%s\" follows \"%s\"; a record has only one of them", m->name,
                           p->seen[m->field]->name);
@@ -498,6 +533,10 @@ void parsed_record_close(struct parsed_record *r)
 {
     release(r->key);
     release(r->value);
+    for (size_t i = 0; i < 2; i++) {
+        free(r->schemas[i].id);
+        free(r->schemas[i].message);
+    }
     if (r->headers != NULL) rd_kafka_headers_destroy(r->headers);
     *r = (struct parsed_record){0};
 }

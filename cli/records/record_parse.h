@@ -2,20 +2,32 @@
  * and of rpk, or a line written by hand. It does no I/O.
  *
  * A key or value that is a string stands for its UTF-8 bytes. Any other JSON value but null stands
- * for its own text in the line, byte for byte. The memory is a small multiple of the line. */
+ * for its own text in the line, byte for byte. So does every value of key_decoded and
+ * value_decoded. The memory is a small multiple of the line. */
 #ifndef CLI_RECORDS_RECORD_PARSE_H
 #define CLI_RECORDS_RECORD_PARSE_H
 
 #include <librdkafka/rdkafka.h>
 
+#include "cli/records/shown_record.h"
 #include "common/base/bytes.h"
 #include "common/base/err.h"
 
 #define RECORD_WHY_SIZE 400
 
+/* How a line gives a key or a value. */
+enum parsed_form { FORM_JSON, FORM_STRING, FORM_BINARY, FORM_DECODED };
+
+struct parsed_schema_name {
+    enum parsed_form form;
+    char *id;      /* A number or a GUID; NULL: none. */
+    char *message; /* NULL: none. */
+};
+
 /* It owns its bytes. Zeroed memory is an empty record. */
 struct parsed_record {
     struct slice key, value; /* Absent: null. */
+    struct parsed_schema_name schemas[2]; /* By enum record_part. */
     rd_kafka_headers_t *headers;
     int32_t partition; /* -1: none. */
     int64_t timestamp;

@@ -6,11 +6,22 @@
 #include <stdio.h>
 
 #include "proto/kafka/kafka_batch.h"
+#include "schemas/base/framing.h"
+
+enum record_part { PART_KEY, PART_VALUE };
+
+struct shown_schema {
+    bool is_decoded;           /* The key or value of the record is now JSON. */
+    int32_t id;                /* -1: the registry does not tell it. */
+    char guid[GUID_TEXT_SIZE]; /* Empty, unless the record names its schema by that. */
+    struct slice message;      /* The type of a Protobuf message; otherwise empty. */
+};
 
 struct shown_record {
     const char *topic;
     int32_t partition;
     struct record record;
+    struct shown_schema schemas[2]; /* By enum record_part. */
     bool is_append_time;
     int16_t delivery_count;            /* 0: it is not from a share group. */
     const rd_kafka_message_t *message; /* If it is not NULL, it has the headers. */

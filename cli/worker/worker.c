@@ -8,6 +8,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/records/consume_output.h"
+#include "cli/records/decoder.h"
 #include "cli/records/record_json.h"
 #include "cli/worker/command.h"
 #include "cli/worker/member.h"
@@ -26,6 +27,7 @@ struct worker {
     const struct consume_options *o;
     struct member member;
     struct consume_output output;
+    struct decoder decoder;
     struct held held;
     struct member_broker *leader; /* Of the held records. */
     FILE *stream;                 /* Their texts, in `text`. */
@@ -137,18 +139,22 @@ static void run_commands(struct worker *w)
 
 /* ---- Fetching ---- */
 
-static void print_record(const void *options, const struct shown_record *r, FILE *to)
+/* After a failure, all held records are released. */
+static void print_record(const void *worker, const struct shown_record *r, FILE *to)
 {
-    const struct consume_options *o = options;
-    if (o->json)
-        record_json_print(r, to);
+    struct worker *w = *(struct worker *const *)worker;
+    struct shown_record shown = *r;
+    if (w->status != EXIT_OK || !decoder_apply(&w->decoder, &shown))
+        w->status = EXIT_FAILED;
+    else if (w->o->json)
+        record_json_print(&shown, to);
     else
-        consume_format_print(&o->format, r, to);
+        consume_format_print(&w->o->format, &shown, to);
 }
 
 static void hold(struct worker *w, const struct share_fetch_response *a)
 {
-    const struct held_printer printer = {print_record, w->o, w->stream};
+    const struct held_printer printer = {print_record, &w, w->stream};
     const struct share_fetch_response_topic *listed = a->responses.items;
     rewind(w->stream);
     w->held.count = 0;
@@ -255,6 +261,9 @@ int worker_run(const struct consume_options *o, const char *bootstrap)
     static struct worker worker; /* It is too large for the stack. */
     struct worker *w = &worker;
     w->o = o;
+    w->status = decoder_open(&w->decoder, o, bootstrap);
+    if (w->status != EXIT_OK) return w->status;
+
     w->stream = open_memstream(&w->text, &w->text_size);
     CHECK(w->stream != NULL);
     block_alarm(SIG_BLOCK);
@@ -264,5 +273,5 @@ int worker_run(const struct consume_options *o, const char *bootstrap)
     if (w->member.has_failed) w->status = EXIT_FAILED;
     member_close(&w->member);
     held_close(&w->held);
-    consume_output_exit(&w->output, w->status);
+    consume_output_exit(&w->output, decoder_finish(&w->decoder, w->status));
 }

@@ -38,6 +38,8 @@ foreach name : ['admin', 'args', 'installed', 'lines', 'local', 'partition_name'
     include_directories: root, c_args: unit_args, dependencies: [criterion, jansson, rdkafka],
     link_with: [cli, proto, common]))
 endforeach
+test('cli_schemas', executable('test_cli_schemas', 'cli/test_cli_schemas.c', schemas_command_pure, include_directories: root,
+  c_args: unit_args, dependencies: [criterion, jansson], link_with: [cli, common]))
 test('cli_verify', executable('test_cli_verify', 'cli/test_cli_verify.c', include_directories: root, c_args: unit_args,
   dependencies: criterion, link_with: [mirror_compare, cli, crypto, proto, common]))
 foreach name : ['consume', 'produce']

@@ -1,0 +1,156 @@
+#include "cli/records/encoder.h"
+
+#include <string.h>
+
+#include "schemas/base/json_tree.h"
+
+#define ENCODED_MAX_BYTES (1u << 30)
+
+static const char *const PART_NAMES[] = {"key", "value"};
+static const char *const HEADERS[] = {FRAMING_KEY_HEADER, FRAMING_VALUE_HEADER};
+
+static void write_id(struct writer *out, const struct resolved_schema *s, bool prefers_guid)
+{
+    bool uses_guid = s->id < 0 || (prefers_guid && !uuid_is_zero(s->guid));
+    write_u8(out, uses_guid);
+    if (uses_guid)
+        write_uuid(out, s->guid);
+    else
+        write_i32(out, s->id);
+}
+
+static bool encode_payload(struct encoder *e, const struct resolved_schema *s, struct slice json,
+                           const char *message, struct writer *out, char why[SCHEMA_WHY_SIZE])
+{
+    struct slice name = message != NULL ? slice_of_text(message) : (struct slice){0};
+    writer_reset(out);
+    writer_reset(&e->indexes);
+    if (s->parsed->format->encode(s->parsed, json, name, &e->indexes, out, why) != 0) return false;
+
+    (void)snprintf(why, SCHEMA_WHY_SIZE, "it is too large");
+    return writer_ok(out);
+}
+
+/* Keys and the strings of JSON lines usually have no quotes of their own. */
+static bool encode_as_string(struct encoder *e, const struct resolved_schema *s, struct slice text,
+                             const char *message, struct writer *out)
+{
+    char why[SCHEMA_WHY_SIZE];
+    struct writer quoted = writer_with(ENCODED_MAX_BYTES);
+    json_tree_write_string(&quoted, text);
+    bool fits = encode_payload(e, s, writer_slice(&quoted), message, out, why);
+    writer_close(&quoted);
+    return fits;
+}
+
+/* The ID goes into the record's header for it, if there is one, and otherwise before the data. */
+static void add_id(struct encoder *e, const struct resolved_schema *s, struct parsed_record *r,
+                   enum record_part part, bool has_guid)
+{
+    struct writer id = writer_with(ENCODED_MAX_BYTES);
+    const void *old = NULL;
+    size_t old_size = 0;
+    if (r->headers != NULL)
+        (void)rd_kafka_header_get_last(r->headers, HEADERS[part], &old, &old_size);
+    write_id(&id, s, old != NULL ? old_size > 0 && *(const uint8_t *)old == 1 : has_guid);
+    write_slice(&id, writer_slice(&e->indexes));
+    if (old == NULL) {
+        writer_insert(&e->encoded[part], 0, id.base, id.size);
+    } else if (!slice_equal(writer_slice(&id), slice_of(old, old_size))) {
+        (void)rd_kafka_header_remove(r->headers, HEADERS[part]);
+        (void)rd_kafka_header_add(r->headers, HEADERS[part], -1, id.base, (ssize_t)id.size);
+    }
+    writer_close(&id);
+}
+
+/* Returns the schema that a line names. NULL: see `why`. */
+static const struct resolved_schema *find_schema(struct encoder *e,
+                                                 const struct parsed_schema_name *n,
+                                                 enum record_part part, char why[SCHEMA_WHY_SIZE])
+{
+    struct schema_id id;
+    if (n->id == NULL || !schemas_id_of(n->id, &id)) {
+        (void)snprintf(why, SCHEMA_WHY_SIZE, "the line has no valid %s_schema_id; give --%s-schema",
+                       PART_NAMES[part], PART_NAMES[part]);
+        return NULL;
+    }
+    char *subject = format_text("%s-%s", e->o->topic, PART_NAMES[part]);
+    const struct resolved_schema *s = schemas_cache_find(&e->cache, &id, subject, why);
+    free(subject);
+    return s;
+}
+
+static bool encode_part(struct encoder *e, struct parsed_record *r, enum record_part part,
+                        uint64_t line)
+{
+    struct slice *data = part == PART_KEY ? &r->key : &r->value;
+    const struct parsed_schema_name *named = &r->schemas[part];
+    const struct resolved_schema *s = &e->schemas[part];
+    bool has_option = s->parsed != NULL;
+    if (data->data == NULL || named->form == FORM_BINARY) return true;
+    if (!has_option && named->form != FORM_DECODED) return true;
+
+    char why[SCHEMA_WHY_SIZE];
+    const char *message = e->o->messages[part] != NULL ? e->o->messages[part] : named->message;
+    bool may_be_text = named->form == FORM_STRING || (part == PART_KEY && !e->o->is_json_input);
+    if (!has_option) s = find_schema(e, named, part, why);
+    if (s != NULL && (encode_payload(e, s, *data, message, &e->encoded[part], why) ||
+                      (may_be_text && encode_as_string(e, s, *data, message, &e->encoded[part])))) {
+        add_id(e, s, r, part, !has_option && strchr(named->id, '-') != NULL);
+        *data = slice_or_empty(writer_slice(&e->encoded[part]));
+        return true;
+    }
+    bool is_null = part == PART_VALUE && slice_equal(*data, slice_of_text("null"));
+    fail("line %llu: the %s %s: %s%s", (unsigned long long)line, PART_NAMES[part],
+         s != NULL ? "does not fit its schema" : "cannot be encoded", why,
+         is_null && !e->o->is_json_input ? "; for a tombstone, give --null null" : "");
+    return false;
+}
+
+bool encoder_apply(struct encoder *e, struct parsed_record *r, uint64_t line)
+{
+    return encode_part(e, r, PART_KEY, line) && encode_part(e, r, PART_VALUE, line);
+}
+
+static int read_schema(struct encoder *e, enum record_part part, const char *text)
+{
+    struct schema_id id;
+    int version = 0, status = EXIT_OK;
+    bool is_id = schemas_id_of(text, &id);
+    char *subject = is_id ? format_text("%s-%s", e->o->topic, PART_NAMES[part])
+                          : schemas_split_version(text, &version);
+    struct schemas_client *c = &e->cache.client;
+    if (!schemas_resolve(c, is_id ? &id : NULL, subject, version, &e->schemas[part]))
+        status =
+            fail("the schema %s: %s%s", text, c->cause,
+                 c->code == SCHEMAS_NO_SUBJECT ? "; see `jackdaw schemas register --help`" : "");
+    else if (e->o->messages[part] != NULL &&
+             e->schemas[part].parsed->format->type != SCHEMA_PROTOBUF)
+        status = fail("--%s-message is for Protobuf, which %s is not", PART_NAMES[part], text);
+    free(subject);
+    return status;
+}
+
+int encoder_open(struct encoder *e, const struct produce_options *o, const char *bootstrap)
+{
+    struct writer empty = writer_with(ENCODED_MAX_BYTES);
+    *e = (struct encoder){.o = o, .encoded = {empty, empty}, .indexes = empty};
+    int status = schemas_open(&e->cache.client, o->registry, bootstrap, SCHEMAS_TIMEOUT_MS);
+    char *subject = o->encode ? format_text("%s-value", o->topic) : NULL;
+    const char *names[] = {o->schemas[PART_KEY], o->encode ? subject : o->schemas[PART_VALUE]};
+    for (enum record_part part = PART_KEY; part <= PART_VALUE && status == EXIT_OK; part++) {
+        if (names[part] != NULL) status = read_schema(e, part, names[part]);
+    }
+    free(subject);
+    return status;
+}
+
+void encoder_close(struct encoder *e)
+{
+    for (size_t i = 0; i < 2; i++) {
+        resolved_close(&e->schemas[i]);
+        writer_close(&e->encoded[i]);
+    }
+    writer_close(&e->indexes);
+    schemas_cache_close(&e->cache);
+}

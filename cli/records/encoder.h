@@ -1,0 +1,27 @@
+/* encoder.h -- `produce`: encodes keys and values from JSON with a schema of the registry. */
+#ifndef CLI_RECORDS_ENCODER_H
+#define CLI_RECORDS_ENCODER_H
+
+#include "cli/records/produce_options.h"
+#include "cli/records/record_parse.h"
+#include "cli/schemas/cache.h"
+
+/* Zeroed memory is a closed encoder. */
+struct encoder {
+    const struct produce_options *o;
+    struct schemas_cache cache;        /* The schemas that the lines name. */
+    struct resolved_schema schemas[2]; /* Those of the options, for keys and values. */
+    struct writer encoded[2], indexes;
+};
+
+/* Reads the schemas of the options. Returns an exit status. */
+MUST_USE int encoder_open(struct encoder *e, const struct produce_options *o,
+                          const char *bootstrap);
+
+/* Replaces the key and the value with bytes that are valid until the next call, and may change the
+ * headers with their IDs. False: the error of this line has been printed. */
+MUST_USE bool encoder_apply(struct encoder *e, struct parsed_record *r, uint64_t line);
+
+void encoder_close(struct encoder *e);
+
+#endif

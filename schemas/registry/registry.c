@@ -1,0 +1,3 @@
+#include "schemas/registry/registry.h"
+
+/* PLACEHOLDER */
