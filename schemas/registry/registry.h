@@ -49,6 +49,7 @@ struct registry_request {
     /* Otherwise: the answers to all questions so far, in any order. */
     const struct registry_right *rights;
     uint32_t right_count;
+    struct slice cluster_id; /* For /v1/metadata/id; may be absent. */
 };
 
 struct registry_record {

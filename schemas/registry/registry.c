@@ -1,3 +1,0 @@
-#include "schemas/registry/registry.h"
-
-/* PLACEHOLDER */
