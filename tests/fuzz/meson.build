@@ -39,6 +39,7 @@ fuzzed = {
   'rpc': [meta, common],
   'sasl': [sasl_signer, security, proto, crypto, common],
   'schemas/json_tree': [schemas_base, common],
+  'schemas/protobuf': [schemas, common],
   'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],
   'streams': [replica, meta, proto, common],

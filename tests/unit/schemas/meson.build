@@ -1,5 +1,7 @@
 schemas_tests = {
   'json_tree': [schemas_base, common],
+  'protobuf': [schemas, common],
+  'protobuf_payloads': [schemas, common],
 }
 foreach name, libraries : schemas_tests
   test(name, executable('test_' + name, 'test_@0@.c'.format(name), include_directories: root,

@@ -1,0 +1,76 @@
+/* steps.h -- the steps between a text, its tree, a descriptor and a payload. For this directory.
+ *
+ * Each function that can fail returns 0, or -ERR_INVALID or -ERR_LIMIT with `why`.
+ */
+#ifndef SCHEMAS_PROTOBUF_STEPS_H
+#define SCHEMAS_PROTOBUF_STEPS_H
+
+#include <stdio.h>
+
+#include "schemas/protobuf/library.h"
+#include "schemas/protobuf/tree.h"
+
+/* Writes `why`, and has the value -error. */
+#define REFUSE(why, error, ...) ((void)snprintf(why, SCHEMA_WHY_SIZE, __VA_ARGS__), -(error))
+
+/* text_read.c: the tree and a copy of the text are in `region`. */
+MUST_USE int protobuf_read_text(struct region *region, struct slice text, struct element **file,
+                                char *why);
+
+/* text_write.c */
+void protobuf_write_text(const struct element *file, enum schema_form form, struct writer *out);
+void protobuf_write_string(struct writer *out, struct slice text);
+
+/* link.c: `files` is a list. Among equal names, the last file's counts. With `is_new`, all types of
+ * `s->file` must exist. */
+MUST_USE int protobuf_link(struct protobuf_schema *s, struct element *files, bool is_new,
+                           char *why);
+const struct element *protobuf_find(const struct protobuf_schema *s, enum symbol_space space,
+                                    struct slice full_name);
+const struct element *protobuf_find_payload_type(const struct protobuf_schema *s,
+                                                 struct slice full_name);
+
+/* built_in.c: the files that need no reference. The first call parses them. */
+const struct protobuf_schema *protobuf_built_in(void);
+
+/* descriptor_read.c: appends the text of a FileDescriptorProto, in any layout. */
+MUST_USE int protobuf_read_descriptor(struct slice descriptor, struct writer *text, char *why);
+
+/* descriptor_write.c */
+void protobuf_write_descriptor(const struct protobuf_schema *s, struct writer *out);
+
+/* descriptor_options.c: the options that a descriptor keeps. Each option's text is between `before`
+ * and `after`. */
+void protobuf_read_options(enum element_kind owner, struct slice options, const char *before,
+                           const char *after, struct writer *text);
+void protobuf_write_options(const struct element *owner, uint32_t number, struct writer *out);
+
+/* compare.c */
+int protobuf_compare(struct schema_comparison *c);
+
+/* payload.c */
+enum payload_use {
+    PAYLOAD_FOR_JSON,  /* From a record, for the library, which reads groups as messages. */
+    PAYLOAD_FROM_JSON, /* The reverse. */
+};
+MUST_USE int protobuf_check(const struct element *type, struct slice payload, char *why);
+
+/* Checks the payload, and appends it as a serializer writes it: known fields in the order of their
+ * numbers, each once, and maps in the order of their keys. */
+MUST_USE int protobuf_rewrite(const struct protobuf_schema *s, const struct element *type,
+                              struct slice payload, enum payload_use use, struct writer *out,
+                              char *why);
+
+/* A URL names the type of an Any, and each type for the library. */
+#define PROTOBUF_URL_PREFIX "type.googleapis.com/"
+#define PROTOBUF_BUILT_IN_URL_PREFIX "built-in/"
+const struct element *protobuf_find_url(const struct protobuf_schema *s, struct slice url);
+
+/* json.c */
+struct library_output protobuf_output_to(struct writer *out);
+MUST_USE int protobuf_to_json(const struct protobuf_schema *s, const struct element *type,
+                              struct slice payload, struct writer *out, char *why);
+MUST_USE int protobuf_from_json(const struct protobuf_schema *s, const struct element *type,
+                                struct slice json, struct writer *out, char *why);
+
+#endif

@@ -1,0 +1,191 @@
+/* tree.h -- the syntax tree of a .proto file, and a schema with its imports. For this directory.
+ *
+ *   (1) The tree keeps what the stored text keeps: names as they are written, and their order.
+ *   (2) Elements and option values are nested at most PROTOBUF_DEPTH_MAX deep.
+ *   (3) Nothing changes after protobuf_link().
+ */
+#ifndef SCHEMAS_PROTOBUF_TREE_H
+#define SCHEMAS_PROTOBUF_TREE_H
+
+#include "schemas/base/format.h"
+#include "schemas/base/region.h"
+
+#define PROTOBUF_DEPTH_MAX 64
+#define PROTOBUF_NAME_MAX_BYTES 1024                  /* With the package and the outer types. */
+#define PROTOBUF_MEMORY_MAX_BYTES (64u * 1024 * 1024) /* Of a schema with its imports. */
+#define PROTOBUF_NUMBER_MAX 536870911
+
+enum element_kind {
+    ELEMENT_FILE, /* `name` is that of the import, and `full_name` is the package. */
+    ELEMENT_IMPORT,
+    ELEMENT_PUBLIC_IMPORT,
+    ELEMENT_MESSAGE,
+    ELEMENT_ENUM,
+    ELEMENT_CONSTANT,
+    ELEMENT_FIELD, /* The children of a map are its key and its value. */
+    ELEMENT_GROUP,
+    ELEMENT_ONEOF,
+    ELEMENT_RESERVED,
+    ELEMENT_EXTENSIONS,
+    ELEMENT_RANGE, /* A child of the two above: a number, a range or a name. */
+    ELEMENT_EXTEND,
+    ELEMENT_SERVICE,
+    ELEMENT_METHOD,
+    ELEMENT_ARGUMENT, /* The request or the response of a method. */
+};
+
+/* These two have the numbers of FieldDescriptorProto. */
+enum field_label { LABEL_NONE, LABEL_OPTIONAL, LABEL_REQUIRED, LABEL_REPEATED };
+enum field_type {
+    FIELD_UNKNOWN,
+    FIELD_DOUBLE,
+    FIELD_FLOAT,
+    FIELD_INT64,
+    FIELD_UINT64,
+    FIELD_INT32,
+    FIELD_FIXED64,
+    FIELD_FIXED32,
+    FIELD_BOOL,
+    FIELD_STRING,
+    FIELD_GROUP,
+    FIELD_MESSAGE,
+    FIELD_BYTES,
+    FIELD_UINT32,
+    FIELD_ENUM,
+    FIELD_SFIXED32,
+    FIELD_SFIXED64,
+    FIELD_SINT32,
+    FIELD_SINT64,
+    FIELD_TYPE_COUNT,
+};
+
+enum option_kind {
+    OPTION_STRING,
+    OPTION_NUMBER,
+    OPTION_WORD,
+    OPTION_LIST,
+    OPTION_MAP,
+    OPTION_PATH, /* (a).b = 1: the only item is b. */
+};
+
+/* An option, or a part of its value. */
+struct option_value {
+    enum option_kind kind;
+    bool is_joined;    /* A list of the values of a repeated key. */
+    struct slice name; /* With its parentheses or brackets. */
+    struct slice text;
+    struct option_value *items;
+    struct option_value *next;
+    const struct element *extension; /* The field that a name in parentheses or brackets means. */
+};
+
+struct element {
+    enum element_kind kind;
+    enum field_label label;
+    enum field_type scalar; /* FIELD_UNKNOWN for other types. */
+    int32_t number;
+    int32_t last; /* Of a range. */
+    bool is_range;
+    bool is_stream;
+    bool is_proto3;
+    bool is_map_entry; /* A map field, or the message that stands for one in a descriptor. */
+    struct slice name;
+    struct slice type; /* Of a file: its syntax. */
+    struct option_value *options;
+    struct element *parent, *children, *last_child, *next;
+    const struct element *file;
+
+    /* protobuf_link() sets the rest. A map field and a group are their own targets. */
+    struct slice full_name;
+    const struct element *target;       /* What `type` means; NULL if it is a scalar or unknown. */
+    const struct element *payload_type; /* The same, but google.protobuf.* is always built in. */
+    const struct element **fields;      /* Also groups and those of oneofs, by distinct numbers. */
+    uint32_t field_count;
+    uint32_t oneof_count;
+    uint32_t index;           /* Of a message in the schema, or of a oneof in its message. */
+    enum field_type encoding; /* Of a field in a payload. */
+    uint64_t required;        /* A bit for each of a message's first 64 required fields. */
+    uint64_t required_bit;
+    bool is_packed;
+    bool has_presence;
+};
+
+/* A list for sorting and grouping. The owner frees `at`. */
+struct entry {
+    int64_t number;
+    struct slice name;
+    uint32_t order;
+    const void *item;
+    struct slice bytes;
+};
+
+struct entries {
+    struct entry *at;
+    uint32_t count;
+};
+
+enum symbol_space { SYMBOL_TYPE, SYMBOL_EXTENSION, SYMBOL_FILE };
+
+struct protobuf_schema {
+    struct parsed_schema parsed;
+    struct region region;
+    const struct element *file;
+    const struct protobuf_schema *built_in; /* NULL in that schema itself. */
+    struct entries symbols;
+    uint32_t message_count; /* With the built-in ones. */
+    uint32_t width_max;     /* The most fields or constants of one type. */
+};
+
+#define EACH_CHILD(child, parent) \
+    for (const struct element *child = (parent)->children; child != NULL; child = child->next)
+
+struct entry *entries_add(struct entries *list, const void *item, int64_t number,
+                          struct slice name);
+void entries_sort(struct entries *list);  /* By number, name and order of addition. */
+void entries_group(struct entries *list); /* Equal names follow the first of them. */
+
+/* Returns the index after the entries that have the number and name of the one at `from`. */
+uint32_t entries_run_end(const struct entries *list, uint32_t from);
+
+/* The items are the members of a map. Returns copies, in which a repeated name has one list. */
+struct option_value *options_join(struct region *region, struct entries *members);
+
+/* Returns the text of the last option with this name, or an absent slice. */
+struct slice element_option(const struct element *e, const char *name);
+
+const struct element *element_field(const struct element *message, int64_t number);
+const char *field_type_name(enum field_type type);    /* "" unless it is a scalar. */
+const char *field_label_name(enum field_label label); /* With a blank after it. */
+bool field_type_is_key(enum field_type type);
+
+/* Appends a name without its underscores, and the letter after each in upper case. */
+void write_camel_case(struct writer *out, struct slice name, bool starts_upper);
+
+static inline bool slice_is(struct slice s, const char *text)
+{
+    return slice_equal(s, slice_of_text(text));
+}
+
+static inline bool slice_begins(struct slice s, const char *text)
+{
+    return s.size >= strlen(text) && memcmp(s.data, text, strlen(text)) == 0;
+}
+
+/* Returns a name without its parentheses or brackets. */
+static inline struct slice option_bare_name(const struct option_value *o)
+{
+    bool is_enclosed = slice_begins(o->name, "(") || slice_begins(o->name, "[");
+    return is_enclosed ? slice_of(o->name.data + 1, o->name.size - 2) : o->name;
+}
+
+static inline bool element_is_field(const struct element *e)
+{
+    return e->kind == ELEMENT_FIELD || e->kind == ELEMENT_GROUP;
+}
+
+static inline bool element_is_repeated(const struct element *field)
+{
+    return field->label == LABEL_REPEATED || field->is_map_entry;
+}
+
+#endif
