@@ -68,6 +68,7 @@ struct schema_comparison {
     uint64_t steps_left;                /* Lowered by the comparison. */
     uint32_t reason_count;              /* Raised by it; also for those that are left out. */
     struct writer *reasons;             /* Gets Confluent's messages, each with a zero byte. */
+    bool is_lenient;                    /* JSON Schema: compatibilityPolicy is LENIENT. */
 };
 
 /* A payload is what follows the schema ID in a record. `message` has the indexes that select a

@@ -1,4 +1,162 @@
-#include "schemas/base/format.h"
+/* JSON Schema behind the interface of format.h. */
+#include <stdio.h>
+#include <stdlib.h>
 
-/* PLACEHOLDER */
-const struct schema_format json_schema_format = {0};
+#include "common/base/grow.h"
+#include "schemas/json/subschema.h"
+
+#define PAYLOAD_MAX_BYTES (16u * 1024 * 1024) /* Its tree can be 30 times as large. */
+#define VALIDATION_STEPS 20000000             /* About a second; and more for each byte: */
+#define VALIDATION_STEPS_PER_BYTE 10
+
+static void free_schema(struct parsed_schema *parsed)
+{
+    struct json_schema *s = (struct json_schema *)parsed;
+    region_close(&s->region);
+    free(s);
+}
+
+static int parse(const struct schema_source *source, struct parsed_schema **out,
+                 char why[SCHEMA_WHY_SIZE])
+{
+    struct json_schema *s = calloc(1, sizeof *s);
+    CHECK(s != NULL);
+
+    int rc = json_schema_load(s, source, why);
+    s->base = (struct parsed_schema){&json_schema_format, sizeof *s + s->region.size_bytes};
+    *out = rc == 0 ? &s->base : NULL;
+    if (rc != 0) free_schema(&s->base);
+    return rc;
+}
+
+/* Java sorts by UTF-16 units, so U+E000 to U+FFFF come after the characters beyond them. */
+static int order_names(const void *a, const void *b, void *members)
+{
+    struct slice x = ((const struct json_node *)members)[*(const uint32_t *)a].name;
+    struct slice y = ((const struct json_node *)members)[*(const uint32_t *)b].name;
+    size_t i = 0;
+    while (i < x.size && i < y.size && x.data[i] == y.data[i]) i++;
+    bool is_reversed = i < x.size && i < y.size && x.data[i] >= 0xee && y.data[i] >= 0xee &&
+                       (x.data[i] >= 0xf0) != (y.data[i] >= 0xf0);
+    return is_reversed ? slice_compare(y, x) : slice_compare(x, y);
+}
+
+static void write_line_end(enum schema_form form, uint32_t depth, struct writer *out)
+{
+    if (form == SCHEMA_READABLE)
+        write_format(out, "\n%*s", (int)(depth < 100 ? 2 * depth : 200), "");
+}
+
+static void write_value(const struct json_node *node, enum schema_form form, uint32_t depth,
+                        struct writer *out)
+{
+    if (node->count == 0) {
+        json_node_write(node, false, out);
+        return;
+    }
+    bool is_object = node->kind == JSON_KIND_OBJECT;
+    uint32_t *order = grow_exactly(NULL, node->count, sizeof *order);
+    for (uint32_t i = 0; i < node->count; i++) order[i] = i;
+    if (is_object && form == SCHEMA_NORMALIZED)
+        qsort_r(order, node->count, sizeof *order, order_names, node->items);
+
+    write_u8(out, is_object ? '{' : '[');
+    for (uint32_t i = 0; i < node->count; i++) {
+        const struct json_node *item = &node->items[order[i]];
+        if (i > 0) write_u8(out, ',');
+        write_line_end(form, depth + 1, out);
+        if (is_object) {
+            json_tree_write_string(out, item->name);
+            write_text(out, form == SCHEMA_READABLE ? ": " : ":");
+        }
+        write_value(item, form, depth + 1, out);
+    }
+    write_line_end(form, depth, out);
+    write_u8(out, is_object ? '}' : ']');
+    free(order);
+}
+
+static void write_schema(const struct parsed_schema *parsed, enum schema_form form,
+                         struct writer *out)
+{
+    write_value(((const struct json_schema *)parsed)->json, form, 0, out);
+}
+
+static bool write_name(const struct parsed_schema *parsed, struct slice message, struct writer *out)
+{
+    (void)message;
+    struct slice title =
+        json_node_string(json_node_get(((const struct json_schema *)parsed)->json, "title"));
+    write_slice(out, title);
+    return title.data != NULL;
+}
+
+static bool is_too_deep(const struct json_node *node, uint32_t depth)
+{
+    for (uint32_t i = 0; i < node->count; i++) {
+        if (depth == SCHEMA_PAYLOAD_DEPTH_MAX || is_too_deep(&node->items[i], depth + 1))
+            return true;
+    }
+    return false;
+}
+
+/* Parses a document, validates it unless `s` is NULL, and appends it on one line. */
+static int rewrite(const struct json_schema *s, struct slice text, struct writer *out,
+                   char why[SCHEMA_WHY_SIZE])
+{
+    if (text.size > PAYLOAD_MAX_BYTES) {
+        (void)snprintf(why, SCHEMA_WHY_SIZE, "the document exceeds %u bytes", PAYLOAD_MAX_BYTES);
+        return -ERR_LIMIT;
+    }
+    struct region region = {0};
+    char cause[JSON_TREE_WHY_SIZE];
+    const struct json_node *document = json_tree_parse(&region, text, 0, cause);
+    int rc = 0;
+    if (document == NULL) {
+        (void)snprintf(why, SCHEMA_WHY_SIZE, "the document is not valid JSON: %s", cause);
+        rc = -ERR_INVALID;
+    } else if (is_too_deep(document, 0)) {
+        (void)snprintf(why, SCHEMA_WHY_SIZE, "values are nested more than %d levels deep",
+                       SCHEMA_PAYLOAD_DEPTH_MAX);
+        rc = -ERR_LIMIT;
+    } else if (s != NULL) {
+        rc = json_schema_validate(s, document,
+                                  VALIDATION_STEPS + VALIDATION_STEPS_PER_BYTE * text.size, why);
+    }
+    if (rc == 0 && out != NULL) json_node_write(document, false, out);
+    region_close(&region);
+    if (rc != 0 || out == NULL || writer_ok(out)) return rc;
+
+    (void)snprintf(why, SCHEMA_WHY_SIZE, "the document is too large");
+    return -ERR_LIMIT;
+}
+
+static int decode(const struct parsed_schema *parsed, struct schema_payload payload,
+                  struct writer *out, char why[SCHEMA_WHY_SIZE])
+{
+    (void)parsed;
+    return rewrite(NULL, payload.bytes, out, why);
+}
+
+static int encode(const struct parsed_schema *parsed, struct slice json, struct slice message_name,
+                  struct writer *message, struct writer *out, char why[SCHEMA_WHY_SIZE])
+{
+    (void)message_name;
+    (void)message;
+    const struct json_schema *s = (const struct json_schema *)parsed;
+    if (s->fault == NULL) return rewrite(s, json, out, why);
+
+    (void)snprintf(why, SCHEMA_WHY_SIZE, "the stored schema is invalid: %.470s", s->fault);
+    return -ERR_INVALID;
+}
+
+const struct schema_format json_schema_format = {
+    .type = SCHEMA_JSON,
+    .parse = parse,
+    .free = free_schema,
+    .write = write_schema,
+    .compare = json_schema_compare,
+    .write_name = write_name,
+    .decode = decode,
+    .encode = encode,
+};

@@ -38,6 +38,7 @@ fuzzed = {
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
   'sasl': [sasl_signer, security, proto, crypto, common],
+  'schemas/json_schema': [schemas_json, schemas_base, pattern, common],
   'schemas/json_tree': [schemas_base, common],
   'schemas/protobuf': [schemas, common],
   'share_state': [replica, meta, proto, common],

@@ -1,4 +1,5 @@
 schemas_tests = {
+  'json_schema': [schemas_json, schemas_base, pattern, common],
   'json_tree': [schemas_base, common],
   'protobuf': [schemas, common],
   'protobuf_payloads': [schemas, common],
