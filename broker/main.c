@@ -82,7 +82,7 @@ static int run_actors(struct world *world, const struct broker_options *o,
         actors[n] = shards[n] = shard_open(world_env(world, n), o);
     }
     struct web_host hosts[2] = {0};
-    if (o->node.http_count > 0) {
+    if (web_options->listener_count > 0) {
         web_host_wrap(&hosts[0], world_env(world, 0), link_answer_web, &turns[0], &actors[0]);
         web_host_wrap(&hosts[1], world_env(world, 1), shard_answer_web, &turns[1], &actors[1]);
         uint32_t n = o->shard_count + 1;
@@ -121,7 +121,7 @@ static int run(const struct broker_options *o, const struct memory_budget *budge
     char prefix[32];
     (void)snprintf(prefix, sizeof prefix, "broker-%d", o->id);
     _Static_assert(RPC_SHARDS_MAX + 1 <= ENV_ACTORS_MAX, "the link is an actor too");
-    bool has_web = o->node.http_count > 0;
+    bool has_web = web_options->listener_count > 0;
     uint64_t small_write_threads = 0;
     for (uint32_t dir = 0; dir < o->log_dir_count; dir++)
         small_write_threads |= 1ull << dir_small_lane(o, dir, 0);
@@ -176,7 +176,8 @@ static uint32_t default_shard_count(const struct server_config *c, const struct 
 
 /* Divides the file descriptor limit. Logs get half, and slow down rather than exceed it. Clients
  * get the rest, less a reserve; a refused client retries. Returns false if the limit is too low. */
-static bool share_descriptors(struct broker_options *o)
+static bool share_descriptors(struct broker_options *o, struct web_options *web,
+                              uint64_t memory_bytes)
 {
     uint32_t all = world_descriptors_max();
     uint32_t least = MIN_DESCRIPTORS + o->shard_count * SHARD_DESCRIPTORS;
@@ -188,6 +189,7 @@ static bool share_descriptors(struct broker_options *o)
         return false;
     }
     uint32_t reserved = all / 4 < RESERVED_DESCRIPTORS ? all / 4 : RESERVED_DESCRIPTORS;
+    reserved += web_raise_limits(web, all, memory_bytes);
     o->open_files_limit = all / 2;
     uint32_t kept = o->open_files_limit - o->open_files_limit / 4;
     if (o->open_files_max > kept) o->open_files_max = kept;
@@ -199,11 +201,11 @@ static bool share_descriptors(struct broker_options *o)
 
 static int configure_web(struct server_config *c, struct broker_options *o, struct web_options *web)
 {
-    if (o->node.http_count > 0 && o->shard_count + 2 > ENV_ACTORS_MAX) {
+    int rc = web_configure(c, &o->node, o->id, true, web);
+    if (web->listener_count > 0 && o->shard_count + 2 > ENV_ACTORS_MAX) {
         o->shard_count = ENV_ACTORS_MAX - 2;
         config_note(c, "with http.listeners, num.shards is at most %u", o->shard_count);
     }
-    int rc = web_configure(c, &o->node, o->id, true, web);
     for (uint32_t i = 0; i < o->listener_count; i++) {
         const struct broker_listener *l = &o->listeners[i];
         web_add_own_listener(web, l->name, l->advertised_host,
@@ -246,7 +248,8 @@ int main(int argc, char **argv)
         memory_budget_find(&config, facts.host.memory_limit_bytes, facts.host.memory_total_bytes);
     if (!config_is_set(&config, "num.shards"))
         options.shard_count = default_shard_count(&config, &facts, &budget);
-    if (!share_descriptors(&options)) return service_refusal_status(EXIT_FAILURE);
+    if (!share_descriptors(&options, &web, budget.bytes))
+        return service_refusal_status(EXIT_FAILURE);
     if (options.dirty_bytes_max == 0) options.dirty_bytes_max = world_dirty_bytes_max();
     memory_budget_divide(&budget, &config, &options);
     warn(&config, &options, &web);

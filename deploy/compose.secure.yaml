@@ -6,6 +6,7 @@
 #
 # The service "secrets" creates the CA, the certificates and the password of admin at the first start. They exist only in volumes.
 # A client on the host uses 127.0.0.1:9092 (EXTERNAL), a client in the network broker-1:19092 (NETWORK).
+# The schema registry is at https://127.0.0.1:8081, and in the network at https://broker-1:8081.
 # The brokers' pages are at https://127.0.0.1:9640/, 9641 and 9642, with certificates of that CA. This prints the password of admin:
 #
 #   docker compose run --rm admin grep password /secrets/admin/client.properties
@@ -53,6 +54,7 @@ x-broker-keys: &broker-keys
   KAFKA_LISTENERS: INTERNAL://0.0.0.0:29092,NETWORK://0.0.0.0:19092,EXTERNAL://0.0.0.0:9092
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:SSL,NETWORK:SASL_SSL,EXTERNAL:SASL_SSL,CONTROLLER:SSL
   KAFKA_HTTP_LISTENERS: http://0.0.0.0:9640,https://0.0.0.0:9643
+  KAFKA_SCHEMA_REGISTRY_LISTENERS: https://0.0.0.0:8081
   KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
   KAFKA_LISTENER_NAME_INTERNAL_SSL_CLIENT_AUTH: required
   KAFKA_SASL_ENABLED_MECHANISMS: SCRAM-SHA-512,SCRAM-SHA-256
@@ -126,6 +128,7 @@ services:
     ports:
       - "127.0.0.1:${JACKDAW_PORT_1:-9092}:9092"
       - "127.0.0.1:${JACKDAW_PORT_PAGE:-9640}:9643"
+      - "127.0.0.1:${JACKDAW_PORT_SCHEMAS:-8081}:8081"
     environment:
       <<: *broker-keys
       KAFKA_NODE_ID: 1

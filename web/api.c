@@ -15,7 +15,7 @@
 #define BOOTSTRAP_MAX 3
 #define LOGIN_MAX_BYTES (64u * 1024)
 #define SMALL_BODY_BYTES 4096
-#define BODIES_MAX_BYTES (2 * HTTP_BODY_MAX_BYTES)
+#define BODIES_MAX_BYTES (2 * WEB_PAGE_BODY_MAX_BYTES)
 
 /* ---- Sessions. ---- */
 
@@ -126,16 +126,7 @@ static struct slice string_of(json_t *object, const char *name)
 /* Returns the subject of a JSON Web Token, for display. The broker verifies the token. */
 static void write_subject(struct slice token, struct writer *out)
 {
-    const uint8_t *end = token.data + token.size, *first = memchr(token.data, '.', token.size);
-    const uint8_t *second =
-        first == NULL ? NULL : memchr(first + 1, '.', (size_t)(end - first - 1));
-    uint8_t text[8192];
-    size_t size;
-    json_t *claims = NULL;
-    if (second != NULL &&
-        base64_decode(BASE64_URL, slice_of(first + 1, (size_t)(second - first - 1)), text,
-                      sizeof text, &size))
-        claims = json_loadb((const char *)text, size, 0, NULL);
+    json_t *claims = web_token_claims(token);
     struct slice subject = string_of(claims, "sub");
     bool is_usable = subject.size > 0 && subject.size <= SASL_NAME_MAX;
     write_slice(out, is_usable ? subject : slice_of_text("token"));

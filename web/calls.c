@@ -31,6 +31,7 @@ static void aim(struct web *w, struct web_call *c, int32_t node)
 bool web_call_aim_at_next(struct web *w, struct web_call *c, bool may_be_fenced)
 {
     if (c->node != WEB_ANY_NODE || c->try_count == WEB_TRIES_MAX) return false;
+    if (c->is_sent_once && c->may_have_arrived) return false;
 
     const struct web_broker *best = NULL;
     uint32_t best_rank = UINT32_MAX;
@@ -53,13 +54,15 @@ bool web_call_aim_at_next(struct web *w, struct web_call *c, bool may_be_fenced)
 void web_call_start(struct web *w, struct exchange *x, struct web_call call)
 {
     CHECK(x->call.api == NULL);
-    CHECK(x->session != NULL);
 
     uint32_t count = 0;
     const struct exchange *other;
-    TAILQ_FOREACH(other, &w->exchanges, link) count += other->call.api != NULL;
+    TAILQ_FOREACH(other, &w->exchanges, link)
+    count += other->use == USE_PAGE && other->call.api != NULL;
     x->call = call;
-    if (count >= WEB_CALLS_MAX) {
+    if (x->session == NULL) {
+        web_call_fail(w, x, 401, "the session has ended");
+    } else if (x->use == USE_PAGE && count >= WEB_CALLS_MAX) {
         web_call_fail(w, x, 503, "too many requests are in progress");
     } else if (call.node != WEB_ANY_NODE) {
         aim(w, &x->call, call.node);
@@ -113,7 +116,7 @@ void web_call_on_lost(struct web *w, struct exchange *x, const struct web_peer *
     if (p->node != web_call_target(c)) return;
 
     /* The broker may have closed an idle connection at the same moment. */
-    if (p->is_reused && !c->was_repeated) {
+    if (p->is_reused && !c->was_repeated && !c->is_sent_once) {
         c->was_repeated = true;
         c->is_sent = false;
         w->is_dirty = true;

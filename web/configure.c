@@ -7,10 +7,15 @@
 #include <unistd.h>
 
 #include "common/base/check.h"
+#include "proto/config/http_listeners.h"
 #include "security/config/listener_tls.h"
 #include "security/contexts.h"
 
 #define CHOICE_KEY "http.broker.listener.name"
+#define CONNS_MIN 128 /* Also of peers. A node's reserve of descriptors covers both. */
+#define CONNS_MAX 8192
+#define DESCRIPTORS_PER_CONN 16
+#define MEMORY_PER_CONN_BYTES (128u * 1024)
 
 /* Appends the hosts of a list of addresses. With `name`, only those of that entry. */
 static const char *add_hosts(struct settings *s, const char *names, const char *key,
@@ -33,6 +38,7 @@ static const char *read_host_names(struct settings *s, int32_t id)
     const char *allowed = config_text(s->c, "http.allowed.hosts");
     const char *names = settings_format(s, "%s,%s", own, allowed != NULL ? allowed : "");
     names = add_hosts(s, names, "http.listeners", "://", NULL);
+    names = add_hosts(s, names, REGISTRY_LISTENERS_KEY, "://", NULL);
     names = add_hosts(s, names, "listeners", "://", NULL);
     names = add_hosts(s, names, "advertised.listeners", "://", NULL);
     return add_hosts(s, names, "controller.quorum.voters", "@", settings_format(s, "%d", id));
@@ -117,7 +123,13 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     o->https = node->security->https;
     o->rules.security = node->security;
     o->rules.self.id = id;
-    if (node->http_count == 0) return 0;
+    o->conns_max = o->peers_max = CONNS_MIN;
+    o->listener_count = node->http_count;
+    memcpy(o->listeners, node->http, sizeof node->http);
+    if (is_broker &&
+        node_http_listeners(c, REGISTRY_LISTENERS_KEY, o->listeners, &o->listener_count) != 0)
+        return -ERR_INVALID;
+    if (o->listener_count == 0) return 0;
 
     struct settings s = {.c = c, .listener = HTTP_LISTENER_NAME};
     o->allows_plaintext_login = config_flag(c, "http.allow.plaintext.login");
@@ -127,8 +139,8 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     o->host_names = read_host_names(&s, id);
     read_client_tls(c, o);
     read_choice(&s, o);
-    for (uint32_t i = 0; i < node->http_count; i++) {
-        if (node->http[i].has_tls && !o->https->has_tls) read_server_tls(&s, o->https);
+    for (uint32_t i = 0; i < o->listener_count; i++) {
+        if (o->listeners[i].has_tls && !o->https->has_tls) read_server_tls(&s, o->https);
     }
     o->may_request_certificates =
         o->https->has_tls && has_trust(&o->https->tls) &&
@@ -151,6 +163,17 @@ void web_add_own_listener(struct web_options *o, const char *name, const char *a
     if (is_internal) memcpy(self->internal, l->name, sizeof self->internal);
 }
 
+uint32_t web_raise_limits(struct web_options *o, uint32_t descriptor_count, uint64_t memory_bytes)
+{
+    uint64_t count = descriptor_count / DESCRIPTORS_PER_CONN;
+    if (count > memory_bytes / MEMORY_PER_CONN_BYTES) count = memory_bytes / MEMORY_PER_CONN_BYTES;
+    if (o->listener_count == 0 || count <= 2 * CONNS_MIN) return 0;
+
+    o->conns_max = count < CONNS_MAX ? (uint32_t)count : CONNS_MAX;
+    o->peers_max = CONNS_MIN + o->conns_max / 8;
+    return o->conns_max + o->peers_max - 2 * CONNS_MIN;
+}
+
 /* Returns what anyone can do through http.listeners, or NULL. */
 static const char *danger_of(const struct web_options *o)
 {
@@ -169,6 +192,11 @@ void web_warn_open(const struct node_program *program, const struct web_options 
 {
     for (uint32_t i = 0; i < o->node->http_count && danger_of(o) != NULL; i++)
         node_warn_open(program, "http.listeners", o->node->http[i].host, danger_of(o));
+    for (uint32_t i = o->node->http_count; i < o->listener_count; i++) {
+        if (listeners_access(&o->rules, NULL, 0) != ACCESS_OPEN) continue;
+        node_warn_open(program, REGISTRY_LISTENERS_KEY, o->listeners[i].host,
+                       "can read and change the schemas");
+    }
 }
 
 int web_open_context(struct web_options *o, char error[TLS_ERROR_MAX])

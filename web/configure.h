@@ -8,6 +8,11 @@
 /* Texts point into the configuration. */
 struct web_options {
     const struct node_options *node;
+    /* Those of node->http, and then those of the registry. Without one, there is no web actor. */
+    struct node_http_listener listeners[2 * NODE_HTTP_MAX];
+    uint32_t listener_count;
+    uint32_t conns_max; /* HTTP connections, ... */
+    uint32_t peers_max; /* ... and connections to brokers. */
     int32_t node_id;
     bool is_broker;
     bool allows_plaintext_login;
@@ -28,6 +33,10 @@ MUST_USE int web_configure(struct server_config *c, const struct node_options *n
 /* A broker adds each of its listeners. */
 void web_add_own_listener(struct web_options *o, const char *name, const char *advertised_host,
                           bool is_internal);
+
+/* Raises the limits on connections as far as a broker's resources allow. Returns the number of file
+ * descriptors that this adds. */
+uint32_t web_raise_limits(struct web_options *o, uint32_t descriptor_count, uint64_t memory_bytes);
 
 void web_warn_open(const struct node_program *program, const struct web_options *o);
 

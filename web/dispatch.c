@@ -1,8 +1,8 @@
 /* Gives the waiting calls to connections, and decides when a broker has taken too long.
  *
  * A browser has only six connections to a host, so a broker that hangs must not hold requests for
- * long. All requests only read; one that any broker can answer is therefore sent to the next broker
- * while the first is slow. */
+ * long. A request that only reads, and that any broker can answer, is therefore sent to the next
+ * broker while the first is slow. */
 #include <stdio.h>
 
 #include "web/state.h"

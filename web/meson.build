@@ -5,8 +5,9 @@ web_page_data = custom_target('page-data', input: ['embed.py', web_page], output
   command: [find_program('python3'), '@INPUT@', '@OUTPUT@'])
 
 web = static_library('web', web_page_data, files(
-  'api.c', 'calls.c', 'configure.c', 'controller.c', 'dispatch.c', 'fetches.c', 'filter.c', 'host.c', 'http.c',
-  'json_request.c', 'json_response.c', 'json_text.c', 'listeners.c', 'monitoring.c', 'peers.c', 'questions.c',
-  'records.c', 'scan.c', 'server.c', 'sessions.c', 'trust.c', 'web.c',
+  'api.c', 'calls.c', 'configure.c', 'conns.c', 'controller.c', 'dispatch.c', 'exchanges.c', 'fetches.c', 'filter.c',
+  'host.c', 'http.c', 'json_request.c', 'json_response.c', 'json_text.c', 'listeners.c', 'monitoring.c', 'peers.c', 'questions.c',
+  'records.c', 'scan.c', 'sessions.c', 'trust.c', 'web.c',
+  'rest/gate.c', 'rest/registry.c', 'rest/schemas.c',
 ), include_directories: root, dependencies: dependency('jansson'),
-  link_with: [security, config, meta, proto, crypto, tls, common])
+  link_with: [schemas, security, config, meta, proto, crypto, tls, common])

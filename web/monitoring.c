@@ -166,7 +166,7 @@ static bool find_user(struct web *w, struct exchange *x)
     } else if (!exchange_is_private(w, x)) {
         deny(w, x, 403, WEB_NOT_PRIVATE);
     } else {
-        x->session = web_session_of_basic(w, user, password);
+        x->session = web_session_of_basic(w, x, user, password);
         if (x->session == NULL) deny(w, x, 503, "too many logins are in progress");
     }
     crypto_wipe(buffer, sizeof buffer);

@@ -16,8 +16,7 @@
 #include "proto/msg/cluster/forward_certificate.h"
 #include "web/state.h"
 
-#define PEERS_MAX 128
-#define PEERS_PER_BROKER_MAX 16 /* Of one session. Without a login, all browsers share one. */
+#define PEERS_PER_BROKER_MAX 16 /* Of one session and use. Without a login, there is one. */
 #define DIAL_MS 1500
 #define OPEN_MS 3000 /* Until the response to ApiVersions. */
 #define RESPONSE_MS 10000
@@ -26,7 +25,10 @@
 #define CERTIFICATE_MS 10000
 #define ARENA_MAX_BYTES (128u * 1024 * 1024)
 #define NO_MECHANISM "the brokers do not offer a SASL mechanism for this login"
-#define CLIENT_ID "jackdaw-page"
+
+static const char *const CLIENT_IDS[WEB_USES] = {[USE_PAGE] = "jackdaw-page",
+                                                 [USE_REGISTRY] = "jackdaw-registry",
+                                                 [USE_PRODUCE] = "jackdaw-http"};
 
 static bool is_opening(const struct web_peer *p)
 {
@@ -353,7 +355,7 @@ static void send_call(struct web *w, struct web_peer *p, struct exchange *x)
         web_call_fail(w, x, 400, text);
         return;
     }
-    c->is_sent = true;
+    c->is_sent = c->may_have_arrived = true;
     p->exchange = x;
     p->phase = PEER_BUSY;
     p->deadline_ms = env_now_ms(w->env) + RESPONSE_MS;
@@ -361,35 +363,45 @@ static void send_call(struct web *w, struct web_peer *p, struct exchange *x)
 
 bool web_peers_send_idle(struct web *w, struct exchange *x, int32_t node)
 {
-    struct web_peer *p = TAILQ_FIRST(&w->peers);
-    while (p != NULL && (p->session != x->session || p->node != node || p->phase != PEER_IDLE))
-        p = TAILQ_NEXT(p, link);
+    struct web_peer *p = LIST_FIRST(&x->session->peers);
+    while (p != NULL && (p->use != x->use || p->node != node || p->phase != PEER_IDLE))
+        p = LIST_NEXT(p, session_link);
     if (p != NULL) send_call(w, p, x);
     return p != NULL;
 }
 
-void web_peers_add(struct web *w, struct exchange *x, int32_t node)
+static bool make_room(struct web *w)
 {
     struct web_peer *spare = NULL;
-    uint32_t count = 0, own_count = 0;
-    bool is_one_opening = false;
+    uint32_t count = 0;
     for (struct web_peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link)) {
-        bool is_own = p->session == x->session && p->node == node;
         count += p->phase != PEER_ENDED;
-        own_count += is_own;
-        is_one_opening |= is_own && is_opening(p);
         bool is_spare = p->phase == PEER_IDLE || (p->phase == PEER_BUSY && p->exchange == NULL);
         if (is_spare && (spare == NULL || p->deadline_ms < spare->deadline_ms)) spare = p;
     }
-    if (is_one_opening || own_count >= PEERS_PER_BROKER_MAX) return;
-    if (count >= PEERS_MAX && spare == NULL) return;
-    if (count >= PEERS_MAX) web_peer_end(w, spare);
+    if (count < w->options->peers_max) return true;
 
-    struct web_peer *p = zeroed(sizeof *p);
+    if (spare != NULL) web_peer_end(w, spare);
+    return spare != NULL;
+}
+
+void web_peers_add(struct web *w, struct exchange *x, int32_t node)
+{
+    uint32_t own_count = 0;
+    struct web_peer *p;
+    for (p = LIST_FIRST(&x->session->peers); p != NULL; p = LIST_NEXT(p, session_link)) {
+        if (p->use != x->use || p->node != node) continue;
+        if (is_opening(p) || ++own_count >= PEERS_PER_BROKER_MAX) return;
+    }
+    if (!make_room(w)) return;
+
+    p = zeroed(sizeof *p);
     p->session = x->session;
+    LIST_INSERT_HEAD(&x->session->peers, p, session_link);
+    p->use = x->use;
     p->node = node;
-    p->client =
-        (struct kafka_session){.id = CLIENT_ID, .cluster_id = w->cluster_id, .node_id = node};
+    p->client = (struct kafka_session){
+        .id = CLIENT_IDS[x->use], .cluster_id = w->cluster_id, .node_id = node};
     p->address = web_broker_of(w, node)->address_first;
     TAILQ_INSERT_TAIL(&w->peers, p, link);
     dial(w, p);

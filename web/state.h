@@ -3,16 +3,19 @@
  *   http_conn --request--> exchange --question--> another actor of this node
  *                                   --call------> peer: a connection to a broker, of one session
  *
- * An exchange is one HTTP request until its response. It waits for one question or one call at a
- * time. Objects that have ended are only marked, and freed at the end of the turn, so that any
- * function may end any of them.
+ * An exchange is one HTTP request until its response. It waits for one question, call or job at a
+ * time. Requests of applications (rest/) wait in queues first, so w->exchanges stays short. Objects
+ * that have ended are only marked, and freed at the end of the turn, so that any function may end
+ * any of them.
  */
 #ifndef WEB_STATE_H
 #define WEB_STATE_H
 
 #include <jansson.h>
 #include <sys/queue.h>
+#include <uthash.h>
 
+#include "common/base/timers.h"
 #include "security/kafka_session.h"
 #include "web/configure.h"
 #include "web/host.h"
@@ -22,7 +25,9 @@
 #define WEB_FRAME_MAX_BYTES (16u * 1024 * 1024)    /* Of a broker's response. */
 #define WEB_ANY_NODE (-1)
 #define WEB_TRIES_MAX 4 /* Brokers that are asked if any may answer. */
-#define WEB_CALLS_MAX 96
+#define WEB_CALLS_MAX 96  /* Of the page. */
+#define WEB_LOGINS_MAX 16 /* In progress: of the page, and of applications. */
+#define WEB_PAGE_BODY_MAX_BYTES (1024u * 1024)
 #define WEB_TEXT_SIZE 512
 
 #define WEB_PASSWORD_MECHANISMS \
@@ -31,27 +36,48 @@
 struct web;
 struct exchange;
 
+/* Each has its own limits and connections to brokers, so that none holds up another. */
+enum web_use {
+    USE_PAGE,  /* Also monitoring. It has no queue. */
+    USE_LOGIN, /* The first step of the other two, with new credentials. */
+    USE_REGISTRY,
+    USE_PRODUCE,
+};
+
+#define WEB_USES (USE_PRODUCE + 1)
+
+TAILQ_HEAD(conn_list, http_conn);
+TAILQ_HEAD(exchange_list, exchange);
+
 enum conn_phase { CONN_READING, CONN_ANSWERING, CONN_SENDING, CONN_ENDED };
 
 struct http_conn {
     TAILQ_ENTRY(http_conn) link;
+    TAILQ_ENTRY(http_conn) queue_link;
+    struct conn_list *queue; /* One of those in struct web, or NULL. */
+    UT_hash_handle hh;
     uint64_t id;
+    char address[ENV_ADDRESS_MAX];
     const struct node_http_listener *listener;
     enum conn_phase phase;
-    bool is_local; /* The client has a loopback address. */
-    bool has_news; /* `input` may hold a request. */
-    bool closes;   /* After the response. */
-    bool was_answered;
+    bool is_local;             /* The client has a loopback address. */
+    bool closes;               /* After the response. */
     struct exchange *exchange; /* While it is CONN_ANSWERING. */
     struct writer input;
-    size_t request_size; /* 0 until the headers are complete. */
-    uint64_t deadline_ms;
+    size_t head_size; /* 0 until the headers are complete. */
+    size_t body_size; /* With chunks: their limit. */
+    bool is_chunked;
+    struct http_chunks chunks;
+    size_t reserved_bytes; /* For a large body. */
+    uint64_t began_ms;     /* Of the request. */
+    struct timer timer;
 };
 
 enum session_kind {
     SESSION_ANONYMOUS,
     SESSION_COOKIE, /* `token` is random. */
     SESSION_BASIC,  /* `token` is a keyed hash of the credentials. */
+    SESSION_BEARER, /* The same. */
     /* `secret` is the browser's certificate, and `token` its keyed hash. A broker names the `user`;
      * there is none if the broker's listener takes no certificates. */
     SESSION_CERTIFICATE,
@@ -59,6 +85,9 @@ enum session_kind {
 
 struct session {
     TAILQ_ENTRY(session) link;
+    UT_hash_handle hh;
+    bool is_findable; /* It is in w->session_table. */
+    LIST_HEAD(, web_peer) peers;
     enum session_kind kind;
     uint8_t token[WEB_TOKEN_SIZE];
     struct writer user;
@@ -71,7 +100,7 @@ struct session {
     uint64_t checked_ms;  /* ... as a broker said at this time; 0: never. */
     uint64_t valid_index; /* Its user had not been deleted at this decision. */
     uint64_t used_ms;
-    uint64_t created_ms;
+    uint64_t expiry_ms;
 };
 
 typedef void call_response_fn(struct web *w, struct exchange *x, void *response);
@@ -84,6 +113,8 @@ struct web_call {
     int32_t node;    /* Or WEB_ANY_NODE. */
     call_response_fn *on_response;
     call_failure_fn *on_failure; /* NULL: exchange_fail(). */
+    bool is_sent_once;           /* Otherwise it may go to several brokers, or to one twice. */
+    bool may_have_arrived;       /* For on_failure(). */
 
     /* Private to calls.c, dispatch.c and peers.c. */
     uint32_t try_count;
@@ -117,9 +148,33 @@ struct web_download {
     char cause[200];
 };
 
+#define WEB_EXCHANGE_JOB_KIND 0x57450003u
+
+/* Memory that an exchange owns. It is the first member of its struct. */
+struct exchange_part {
+    struct exchange_part *next;
+    void (*close)(struct web *w, struct exchange_part *part); /* Then it is freed. */
+};
+
 struct exchange {
+    struct job job;
+    void (*work)(struct exchange *x); /* Not NULL: the job is running. */
+    exchange_fn *after_job;
+
     TAILQ_ENTRY(exchange) link;
+    enum web_use use;  /* By its route. */
+    enum web_use slot; /* It counts as this one; USE_PAGE also before its first queue. */
+    enum web_use next_slot;
+    exchange_fn *on_admitted; /* Not NULL: it waits for `next_slot`. */
+    exchange_fn *serve;       /* For rest/gate.c. */
+    const char *type;         /* Of the responses to an application. */
+    struct exchange_part *parts;
+    struct registry_call *registry; /* These two are parts, or NULL. */
+    struct schema_lookups *lookups;
+    size_t reserved_bytes;
+
     uint64_t conn;
+    char address[ENV_ADDRESS_MAX];
     const struct node_http_listener *listener;
     bool is_local;
     bool is_ended;
@@ -161,6 +216,8 @@ enum peer_phase {
 struct web_peer {
     struct job job; /* Hashes the password. */
     TAILQ_ENTRY(web_peer) link;
+    LIST_ENTRY(web_peer) session_link;
+    enum web_use use;
     uint64_t conn;
     struct session *session;
     int32_t node;
@@ -210,9 +267,23 @@ struct web {
     bool is_stopped;
     bool is_dirty; /* Another pass over connections and calls may make progress. */
     uint8_t key[WEB_TOKEN_SIZE];
-    TAILQ_HEAD(, http_conn) conns;
-    TAILQ_HEAD(, exchange) exchanges;
+    struct conn_list conns;       /* Those that have not ended, oldest first, ... */
+    struct http_conn *conn_table; /* ... and by their IDs. */
+    struct conn_list idle;
+    struct conn_list ready;   /* `input` may hold a request. */
+    struct conn_list starved; /* A large body waits for memory. */
+    struct conn_list ended;
+    struct timers conn_timers;
+    size_t reserved_bytes;
+
+    struct exchange_list exchanges; /* Those that are in no queue. */
+    struct exchange_list queues[WEB_USES];
+    uint32_t slot_counts[WEB_USES]; /* Of `exchanges`. */
+    uint32_t queued_count;
+
     TAILQ_HEAD(, session) sessions;
+    struct session *session_table; /* By their tokens. */
+    uint64_t sessions_due_ms;      /* No session ends by itself before this time. */
     TAILQ_HEAD(, web_peer) peers;
     struct session anonymous;
     struct asked asked[WEB_QUESTION_KINDS];
@@ -230,6 +301,10 @@ struct web {
     uint64_t certificate_until_ms; /* A listener with ACCESS_TLS has asked for a certificate. */
     uint64_t omission_warn_ms;     /* No warning about /metrics before this time. */
     struct web_trust trust;
+
+    int32_t registry_leader;       /* Or WEB_ANY_NODE. */
+    struct cached_schema *schemas; /* By their keys, the most recently used one last. */
+    size_t schema_bytes;
 };
 
 static inline uint64_t earlier_of(uint64_t a_ms, uint64_t b_ms)
@@ -245,16 +320,49 @@ static inline struct web_broker *web_broker_of(const struct web *w, int32_t id)
     return NULL;
 }
 
-/* ---- server.c: HTTP connections and exchanges ---- */
+static inline bool web_is_registry_listener(const struct web *w, const struct node_http_listener *l)
+{
+    return l >= &w->options->listeners[w->options->node->http_count];
+}
+
+/* ---- conns.c: HTTP connections ---- */
 
 void server_listen(struct web *w);
 void server_on_accepted(struct web *w, const struct env_event *e);
 bool server_on_event(struct web *w, const struct env_event *e); /* False: not its connection. */
-struct exchange *server_read(struct web *w, struct http_conn *c); /* NULL: no request to route. */
 void server_run(struct web *w);
 uint64_t server_sweep(struct web *w); /* Frees what has ended. Returns the next deadline. */
 void server_end_all(struct web *w);
 void server_close(struct web *w);
+
+struct http_conn *http_conn_find(const struct web *w, uint64_t id); /* NULL: it has ended. */
+void http_conn_move(struct http_conn *c, struct conn_list *queue);  /* NULL: into none. */
+void http_conn_send(struct web *w, const struct http_conn *c, struct slice bytes);
+void http_conn_on_answered(struct web *w, struct http_conn *c, bool closes);
+/* Reads more of the request. A body that will have `size` bytes may have to wait for memory. */
+void http_conn_read_more(struct web *w, struct http_conn *c, size_t size);
+
+/* ---- exchanges.c: from a request to its response ---- */
+
+/* Takes a connection of w->ready. NULL: it has no request to route. */
+struct exchange *exchanges_read(struct web *w, struct http_conn *c);
+uint64_t exchanges_run(struct web *w);   /* Returns the time of its next run. */
+uint64_t exchanges_sweep(struct web *w); /* Frees what has ended. Returns the next deadline. */
+void exchanges_on_job(struct web *w, struct job *job);
+void exchanges_close(struct web *w);
+
+/* Gives up its slot, and calls `then` when it has one of `slot`. It has no session meanwhile. */
+void exchange_queue(struct web *w, struct exchange *x, enum web_use slot, exchange_fn *then);
+
+/* These call `then` later, unless the exchange has ended. Its session may have ended meanwhile.
+ * `work` runs on another thread, and may use x->body, x->out, x->state and the parts. */
+void exchange_wait(struct web *w, struct exchange *x, uint64_t wait_ms, exchange_fn *then);
+void exchange_run_job(struct web *w, struct exchange *x, void (*work)(struct exchange *x),
+                      exchange_fn *then);
+
+/* Returns `size` zeroed bytes that begin with a struct exchange_part. */
+void *exchange_add_part(struct exchange *x, size_t size,
+                        void (*close)(struct web *w, struct exchange_part *part));
 
 /* Reads `json` into a new message in the arena. NULL: the exchange has failed. */
 void *exchange_read(struct web *w, struct exchange *x, const struct schema *schema, json_t *json);
@@ -266,8 +374,13 @@ void exchange_end_call(struct web *w, struct exchange *x);
 void exchange_respond(struct web *w, struct exchange *x, int status, const char *type,
                       struct slice body);
 void exchange_respond_json(struct web *w, struct exchange *x); /* With x->out. */
+/* For an application, `status` may be a code of put_rest_error(). */
 void exchange_fail(struct web *w, struct exchange *x, int status, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+
+/* Appends an error in the form of Confluent's APIs. `code` is a status, or begins with one. */
+void put_rest_error(struct writer *out, int code, const char *text);
+int rest_status_of(int code);
 
 /* False: the name in Host is not one of this node, and the exchange has failed. */
 bool exchange_check_host(struct web *w, struct exchange *x);
@@ -302,13 +415,17 @@ void questions_close(struct web *w);
 struct session *web_session_open(struct web *w, enum session_kind kind, struct slice user,
                                  struct slice secret, uint32_t mechanisms);
 struct session *web_session_of_cookie(struct web *w, const struct exchange *x);
-struct session *web_session_of_basic(struct web *w, struct slice user, struct slice password);
-/* Sets x->session if the brokers may ask for a certificate and the browser has one. False: it has,
- * but too many logins are in progress. */
+/* These three open a session for new credentials, unless the exchange is an application's without
+ * a slot of USE_LOGIN, or too many logins are in progress. Then they return NULL or false. */
+struct session *web_session_of_basic(struct web *w, const struct exchange *x, struct slice user,
+                                     struct slice password);
+struct session *web_session_of_bearer(struct web *w, const struct exchange *x, struct slice token);
+/* Sets x->session if the brokers may ask for a certificate and the client has one. */
 bool web_session_of_certificate(struct web *w, struct exchange *x);
 #define WEB_NO_CERTIFICATE                                                                \
     "the brokers accept clients only with a certificate (mutual TLS); present one to an " \
     "https:// listener of http.listeners, with listener.name.http.ssl.client.auth=requested"
+json_t *web_token_claims(struct slice token); /* Of a JSON Web Token, unverified; or NULL. */
 void web_session_set_cookie(struct exchange *x, const struct session *s); /* NULL removes it. */
 /* Asks a broker whether x->session may describe the cluster. That also verifies the login. */
 void web_session_check(struct web *w, struct exchange *x, call_response_fn *on_response,
@@ -319,7 +436,6 @@ void web_peer_end(struct web *w, struct web_peer *p); /* One connection of a ses
 /* The logins for a question WEB_BROKERS; its answer ends the sessions of deleted users. */
 void web_sessions_list_logins(const struct web *w, struct web_question *q);
 void web_sessions_on_logins(struct web *w, const struct web_question *q);
-void web_sessions_run(struct web *w);
 uint64_t web_sessions_sweep(struct web *w);
 void web_sessions_close(struct web *w);
 

@@ -2,11 +2,13 @@
 
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
-#include "web/state.h"
+#include "web/rest/rest.h"
+
+#define REQUESTS_PER_TURN 512
 
 struct web *web_open(struct env *env, const struct web_options *options, uint32_t metadata_actor)
 {
-    CHECK(options->node->http_count > 0);
+    CHECK(options->listener_count > 0);
     CHECK(metadata_actor < env->actor);
 
     struct web *w = zeroed(sizeof *w);
@@ -15,11 +17,17 @@ struct web *web_open(struct env *env, const struct web_options *options, uint32_
     w->metadata_actor = metadata_actor;
     env_random(env, w->key, sizeof w->key);
     TAILQ_INIT(&w->conns);
+    TAILQ_INIT(&w->idle);
+    TAILQ_INIT(&w->ready);
+    TAILQ_INIT(&w->starved);
+    TAILQ_INIT(&w->ended);
     TAILQ_INIT(&w->exchanges);
+    for (enum web_use use = 0; use < WEB_USES; use++) TAILQ_INIT(&w->queues[use]);
     TAILQ_INIT(&w->sessions);
     TAILQ_INIT(&w->peers);
     web_trust_init(w);
     w->anonymous.is_verified = true;
+    w->registry_leader = WEB_ANY_NODE;
     w->access = listeners_access(&options->rules, NULL, 0);
     const struct security_options *security = options->node->security;
     for (uint32_t i = 0; options->is_broker && i < security->listener_count; i++) {
@@ -48,6 +56,8 @@ static void on_event(struct web *w, const struct env_event *e)
         questions_on_answer(w, (struct web_question *)(void *)e->post);
     } else if (e->kind == ENV_JOB_DONE && e->job->link.kind == WEB_CONTROLLER_JOB_KIND) {
         web_controller_on_job(w, e->job);
+    } else if (e->kind == ENV_JOB_DONE && e->job->link.kind == WEB_EXCHANGE_JOB_KIND) {
+        exchanges_on_job(w, e->job);
     } else if (e->kind == ENV_JOB_DONE) {
         web_peers_on_job(w, e->job);
     } else if (e->kind != ENV_UNTRUSTED && !server_on_event(w, e)) {
@@ -57,9 +67,15 @@ static void on_event(struct web *w, const struct env_event *e)
 
 static void route_requests(struct web *w)
 {
-    for (struct http_conn *c = TAILQ_FIRST(&w->conns); c != NULL; c = TAILQ_NEXT(c, link)) {
-        struct exchange *x = server_read(w, c);
-        if (x != NULL && !monitoring_on_request(w, x)) api_on_request(w, x);
+    for (uint32_t i = 0; i < REQUESTS_PER_TURN && !TAILQ_EMPTY(&w->ready); i++) {
+        struct exchange *x = exchanges_read(w, TAILQ_FIRST(&w->ready));
+        if (x == NULL) continue;
+
+        if (x->use == USE_REGISTRY) {
+            rest_on_registry(w, x);
+        } else if (!monitoring_on_request(w, x)) {
+            api_on_request(w, x);
+        }
     }
 }
 
@@ -74,12 +90,13 @@ uint64_t web_turn(void *web, const struct env_event *events, uint32_t count)
     if (w->is_stopped) return ENV_NEVER;
 
     w->is_dirty = false;
-    web_sessions_run(w);
     web_peers_run(w);
     route_requests(w);
     server_run(w);
-    uint64_t next_ms = web_dispatch_run(w);
+    uint64_t next_ms = exchanges_run(w);
+    next_ms = earlier_of(next_ms, web_dispatch_run(w));
     questions_send(w);
+    next_ms = earlier_of(next_ms, exchanges_sweep(w));
     next_ms = earlier_of(next_ms, server_sweep(w));
     next_ms = earlier_of(next_ms, web_peers_sweep(w));
     next_ms = earlier_of(next_ms, web_sessions_sweep(w));
@@ -97,7 +114,9 @@ void web_close(struct web *w)
 {
     if (w == NULL) return;
 
+    exchanges_close(w);
     server_close(w);
+    rest_close_schemas(w);
     web_peers_close(w);
     web_trust_close(w);
     web_sessions_close(w);

@@ -1,9 +1,11 @@
-/* web.h -- the web actor: serves http.listeners on a thread of its own. Main programs use it.
+/* web.h -- the web actor: serves HTTP on a thread of its own. Main programs use it.
  *
- *   (1) It is a Kafka client of the brokers, with the credentials of the browser's user. No request
- *       of a browser gets the node's rights there, and it decides no access to Kafka's data.
+ *   (1) It is a Kafka client of the brokers, with the credentials of the HTTP client. No request
+ *       over HTTP gets the node's rights there, and it decides no access to Kafka's data.
  *   (2) It connects only to listeners that brokers have registered.
- *   (3) It sends only requests that change nothing.
+ *   (3) For the page and its cookie, it sends only requests that change nothing.
+ *   (4) The routes of rest/ may change something. They take no cookie and no request of a foreign
+ *       site, and repeat a request that may have arrived only if that is harmless.
  */
 #ifndef WEB_WEB_H
 #define WEB_WEB_H

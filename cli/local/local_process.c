@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/local/local_registry.h"
 #include "common/base/check.h"
 #include "common/fs.h"
 
@@ -173,6 +174,7 @@ static void become_daemon(const struct node *n, const char *program)
     if (null < 0 || log < 0 || setsid() < 0) return;
     if (dup2(null, 0) < 0 || dup2(log, 1) < 0 || dup2(log, 2) < 0) return;
     if (chdir(n->home) != 0 || !write_pid_file(n, program)) return;
+    local_registry_choose(n);
 
     /* Reset the caller's signal settings and close its descriptors. */
     sigset_t none;

@@ -1,11 +1,9 @@
 #include "cli/local/local_start.h"
 
-#include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -17,6 +15,7 @@
 #include "cli/client/http_get.h"
 #include "cli/client/queries/metadata.h"
 #include "cli/local/local_process.h"
+#include "cli/local/local_registry.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/msg/cluster/metadata.h"
 
@@ -38,20 +37,6 @@ struct starting_node {
     char response[160]; /* The last response of /health. */
 };
 
-static bool is_free(uint16_t port)
-{
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
-    if (fd < 0) return true;
-
-    /* A port in TIME_WAIT counts as free; one with a listener does not. */
-    struct sockaddr_in at = {
-        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    bool free_port = bind(fd, (struct sockaddr *)&at, sizeof at) == 0;
-    close(fd);
-    return free_port;
-}
-
 int ports_require_free(const struct cluster *c, const struct node *const *nodes, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -59,7 +44,7 @@ int ports_require_free(const struct cluster *c, const struct node *const *nodes,
         if (process_inspect(nodes[i]).state != PROCESS_DOWN) continue;
         size_t port_count = node_ports(c, nodes[i], ports);
         for (size_t j = 0; j < port_count; j++) {
-            if (is_free(ports[j])) continue;
+            if (local_port_is_free(ports[j])) continue;
             char path[LOCAL_PATH_SIZE];
             path_of(path, "%s/cluster.properties", c->dir);
             bool is_made = access(path, F_OK) == 0;

@@ -193,8 +193,8 @@ static int wipe_dir(const struct node *n, const char *dir)
 
 int node_wipe(const struct node *n)
 {
-    static const char *const files[] = {"server.properties", "server.properties.new", "log", "pid",
-                                        "pid.new"};
+    static const char *const files[] = {
+        "server.properties", "server.properties.new", "log", "pid", "pid.new", "registry"};
     char path[LOCAL_PATH_SIZE];
     struct strings dirs = {0};
     node_dirs(n, &dirs);

@@ -16,6 +16,7 @@
 #include "cli/configs/values.h"
 #include "cli/local/local_grow.h"
 #include "cli/local/local_process.h"
+#include "cli/local/local_registry.h"
 #include "cli/local/local_shrink.h"
 #include "cli/local/local_start.h"
 #include "cli/local/local_stop.h"
@@ -338,6 +339,13 @@ static void print_page(const struct cluster *c, const char *given_dir)
     printf("\n");
 }
 
+static void print_schemas(const struct cluster *c)
+{
+    char *url = local_registry_url(&c->nodes[0]);
+    if (url != NULL) display_line(stdout, "schemas %s", url);
+    free(url);
+}
+
 static void print_bucket(const struct cluster *c)
 {
     char *url = node_get(&c->nodes[0], STORE_KEY_URL);
@@ -420,6 +428,7 @@ static int up(struct up_options *o)
         char *bootstrap = cluster_bootstrap(&c);
         printf("bootstrap %s (start took %.3f s)\n", bootstrap, (double)(clock_ms() - began) / 1e3);
         print_page(&c, o->dir);
+        print_schemas(&c);
         print_bucket(&c);
         if (c.layout.is_secure) print_clients(&c, o->dir);
         if (!is_new) cluster_print_added(&c, &o->before, o->dir);
@@ -520,9 +529,12 @@ static void print_node(const struct node *n, bool is_terminal)
 static json_t *node_json(const struct node *n)
 {
     struct process p = process_inspect(n);
-    return json_pack("{s:s, s:i, s:s, s:i, s:s, s:s}", "name", n->name, "node_id", n->id, "state",
-                     process_state_text(p.state), "pid", (int)p.pid, "address", n->address, "http",
-                     n->http_address);
+    char *schemas = local_registry_url(n);
+    json_t *json = json_pack("{s:s, s:i, s:s, s:i, s:s, s:s, s:s?}", "name", n->name, "node_id",
+                             n->id, "state", process_state_text(p.state), "pid", (int)p.pid,
+                             "address", n->address, "http", n->http_address, "schemas", schemas);
+    free(schemas);
+    return json;
 }
 
 int verb_ps(int argc, char **argv)

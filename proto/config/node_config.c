@@ -12,6 +12,7 @@
 #include "common/ring/ring.h"
 #include "common/text/strbuf.h"
 #include "common/text/text.h"
+#include "proto/config/http_listeners.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/voter_ids.h"
 
@@ -350,11 +351,11 @@ int node_listeners(struct server_config *c, struct node_listener out[NODE_LISTEN
                          rest[0] == '\0' ? "nothing" : rest);
 }
 
-static int read_http(struct server_config *c, struct node_options *o)
+int node_http_listeners(struct server_config *c, const char *key, struct node_http_listener *out,
+                        uint32_t *count)
 {
-    static const char key[] = "http.listeners";
     const char *rest = config_text(c, key);
-    o->http_count = 0;
+    uint32_t first = *count;
     while (rest != NULL) {
         struct node_http_listener l = {0};
         char scheme[16] = "";
@@ -365,13 +366,15 @@ static int read_http(struct server_config *c, struct node_options *o)
         if (rc != 1 || (!l.has_tls && strcasecmp(scheme, "http") != 0))
             return config_refuse(c, "%s=%.200s: http://host:port or https://host:port is expected",
                                  key, config_text(c, key));
-        if (o->http_count == NODE_HTTP_MAX)
+        if (*count - first == NODE_HTTP_MAX)
             return config_refuse(c, "%s: at most %u listeners are allowed", key, NODE_HTTP_MAX);
-        for (uint32_t i = 0; i < o->http_count; i++) {
-            if (o->http[i].port == l.port && strcmp(o->http[i].host, l.host) == 0)
-                return config_refuse(c, "%s has port %u twice", key, l.port);
+        for (uint32_t i = 0; i < *count; i++) {
+            if (out[i].port != l.port || strcmp(out[i].host, l.host) != 0) continue;
+            if (i >= first) return config_refuse(c, "%s has port %u twice", key, l.port);
+            return config_refuse(c, "%s: %u is a port of http.listeners; use another one", key,
+                                 l.port);
         }
-        if (l.port != 0) o->http[o->http_count++] = l;
+        if (l.port != 0) out[(*count)++] = l;
     }
     return 0;
 }
@@ -614,7 +617,7 @@ int node_configure(struct server_config *c, const char *role, int32_t *id, struc
             (unsigned long long)o->ring_bytes, RING_MIN_BYTES);
     int rc = config_check_above(c, "broker.session.timeout.ms", "broker.heartbeat.interval.ms");
     if (rc == 0) rc = read_connection_limits(c, o);
-    if (rc == 0) rc = read_http(c, o);
+    if (rc == 0) rc = node_http_listeners(c, "http.listeners", o->http, &o->http_count);
     if (rc == 0) rc = read_controller_port(c, role, o);
     return rc == 0 ? read_seeds(c, o) : rc;
 }

@@ -303,8 +303,8 @@ X("http.controller.port", NUMBER, SUPPORTED, BOTH, NULL, 1, 65535,
   "with both process.roles: the controller serves HTTP at this port of 127.0.0.1, and the broker "
   "passes its metrics, /status and /health on to http.listeners; the container chooses a port")
 X("http.listeners", TEXT, SUPPORTED, BOTH, NULL, 0, 0,
-  "list of http://host:port and https://host:port for the page, /health, /ready, /metrics and "
-  "/status; default: disabled")
+  "list of http://host:port and https://host:port for the page, /health, /ready, /metrics, "
+  "/status and /registry; default: disabled")
 X("http.metrics.login.required", FLAG, SUPPORTED, BOTH, "false", 0, 0,
   "/metrics and /status need the password of a user who may describe the cluster")
 X("http.metrics.names.login.required", FLAG, SUPPORTED, BOTH, "true", 0, 0,
@@ -646,6 +646,9 @@ X("sasl.server.max.receive.size", NUMBER, SECURITY, BOTH, "65536", -1, INT32_MAX
   "maximum size of a request before authentication; a SASL listener needs at least 1024")
 X("schema.registry.enable", FLAG, SUPPORTED, BROKER, "true", 0, 0,
   "serve the schema registry; its first change creates the topic _schemas")
+X("schema.registry.listeners", TEXT, SUPPORTED, BROKER, NULL, 0, 0,
+  "list of http://host:port and https://host:port for the schema registry, usually with port 8081; "
+  "default: only at /registry of http.listeners")
 X("security.inter.broker.protocol", TEXT, SECURITY, BROKER, NULL, 0, 0,
   "selects the inter-broker listener by its protocol, if inter.broker.listener.name is not set")
 X("security.providers", TEXT, NO_EFFECT, BOTH, NULL, 0, 0, BY_OPENSSL)

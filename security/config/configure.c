@@ -135,10 +135,15 @@ static void check_spelling(struct settings *s)
     }
 }
 
+static bool has_https(struct settings *s, const char *key)
+{
+    const char *listeners = config_text(s->c, key);
+    return listeners != NULL && strcasestr(listeners, "https:") != NULL;
+}
+
 static void check_https_spelling(struct settings *s)
 {
-    const char *listeners = config_text(s->c, "http.listeners");
-    if (listeners == NULL || strcasestr(listeners, "https:") == NULL) return;
+    if (!has_https(s, "http.listeners") && !has_https(s, "schema.registry.listeners")) return;
     s->listener = "HTTP";
     check_spelling(s);
     s->listener = NULL;

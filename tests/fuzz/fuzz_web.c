@@ -26,6 +26,35 @@ static void check_json(const struct writer *text)
     json_decref(json);
 }
 
+/* The result does not depend on where the input is divided. */
+static void fuzz_chunks(struct slice input)
+{
+    if (input.size == 0) return;
+
+    uint8_t *whole = malloc(input.size), *parts = malloc(input.size);
+    CHECK(whole != NULL && parts != NULL);
+    struct http_chunks a = {0}, b = {0};
+    size_t whole_size = input.size, parts_size = 0;
+    memcpy(whole, input.data, input.size);
+    int status = http_dechunk(&a, whole, &whole_size, 100), other = HTTP_INCOMPLETE;
+    for (size_t i = 0; i < input.size && other == HTTP_INCOMPLETE; i++) {
+        parts[parts_size++] = input.data[i];
+        other = http_dechunk(&b, parts, &parts_size, 100);
+    }
+    CHECK(status == other && a.body_size <= 100);
+    CHECK(slice_equal(slice_of(whole, a.body_size), slice_of(parts, b.body_size)));
+    free(whole);
+    free(parts);
+}
+
+static void build_chunks(struct reader in, struct writer *out)
+{
+    static const char *const words[] = {
+        "1\r\nx\r\n", "2;a\r\nxy\r\n", "0\r\n", "\r\n", "a: b\r\n", "f", "\n", ";"};
+    for (uint32_t n = read_u8(&in) % 12; n > 0; n--)
+        put_text(out, words[read_u8(&in) % COUNT(words)]);
+}
+
 static void fuzz_http(struct slice input)
 {
     struct http_request r, shorter;
@@ -39,18 +68,34 @@ static void fuzz_http(struct slice input)
     (void)http_host_port(r.host);
     (void)http_origin_is_own(&r, false);
     (void)http_is_json(r.content_type);
+    (void)http_choose_type(&r, (const char *const[]){"application/json", NULL});
+    (void)http_is_from_browser(&r);
+    (void)http_is_cross_site(&r);
+    (void)http_bearer(r.authorization);
+    CHECK(!r.is_chunked || r.body_size == 0);
     (void)http_cookie(r.cookie, "a");
     (void)http_basic(r.authorization, buffer, sizeof buffer, &user, &password);
 }
 
 static void build_http(struct reader in, struct writer *out)
 {
-    static const char *const names[] = {
-        "Host:",           "Origin:",  "Cookie:", "Authorization:", "Connection:", "Content-Type:",
-        "Content-Length:", " folded:", ""};
-    static const char *const words[] = {"a", ":", "[",       "]",      "9",    "=",  ";",   " ",
-                                        ".", ",", "http://", "Basic ", "YTpi", "\r", "\xff"};
-    put_text(out, "POST http://a/b?c HTTP/1.0\r\n");
+    static const char *const names[] = {"Host:",
+                                        "Origin:",
+                                        "Cookie:",
+                                        "Authorization:",
+                                        "Connection:",
+                                        "Content-Type:",
+                                        "Content-Length:",
+                                        " folded:",
+                                        "",
+                                        "Accept:",
+                                        "Transfer-Encoding:",
+                                        "User-Agent:"};
+    static const char *const words[] = {"a",    ":",       "[",   "]",       "9",      "=",    ";",
+                                        " ",    ".",       ",",   "http://", "Basic ", "YTpi", "\r",
+                                        "\xff", "chunked", "*/*", ";q=",     "Bearer "};
+    put_text(out, "POST http://a/b?c HTTP/1.");
+    put_text(out, read_u8(&in) % 2 == 0 ? "0\r\n" : "1\r\nHost: a\r\n");
     for (uint32_t lines = read_u8(&in) % 5; lines > 0; lines--) {
         put_text(out, names[read_u16(&in) % COUNT(names)]);
         for (uint32_t n = read_u8(&in) % 6; n > 0; n--)
@@ -171,12 +216,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader in = reader_of(input);
     const struct kafka_api *api = kafka_api_at(read_u32(&in) % kafka_api_count);
     fuzz_http(input);
+    fuzz_chunks(input);
     fuzz_request(api, slice_of(in.at, reader_left(&in)));
     fuzz_records(input);
 
     struct writer built = writer_with(TEXT_MAX_BYTES);
     build_http(in, &built);
     fuzz_http(writer_slice(&built));
+    writer_reset(&built);
+    build_chunks(in, &built);
+    fuzz_chunks(writer_slice(&built));
     writer_reset(&built);
     build_request(api->request, &in, &built);
     fuzz_request(api, writer_slice(&built));

@@ -113,6 +113,7 @@ allow.unauthenticated.listeners: "true"
 min.insync.replicas: {{ $minimum }}
 {{- if eq (last .) "broker" }}
 transaction.state.log.min.isr: {{ $minimum }}
+schema.registry.listeners: {{ ternary "https" "http" $.Values.security.enabled }}://:8081
 {{- if $.Values.security.enabled }}
 sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256{{ if $.Values.security.kerberosSecret }},GSSAPI{{ end }}
 {{- if $.Values.security.kerberosSecret }}

@@ -3,7 +3,7 @@ The Services for bootstrapping have only the ready brokers: the pod of a lost ho
 for its connection. The others also have the pods that are not ready. A node becomes ready only after the others have reached it, and a
 broker leads some partitions while it catches up with others.
 */ -}}
-# For bootstrapping inside Kubernetes, and for the page.
+# For bootstrapping inside Kubernetes, and for the page and the schema registry.
 apiVersion: v1
 kind: Service
 metadata: {{- include "jackdaw.metadata" (list . "bootstrap" "") | nindent 2 }}
@@ -12,6 +12,7 @@ spec:
   ports:
     - {name: clients, port: 9092, targetPort: clients}
     - {name: http, port: 9640, targetPort: http}
+    - {name: schemas, port: 8081, targetPort: schemas}
 {{- range $role := list "controller" "broker" }}
 ---
 apiVersion: v1

@@ -21,6 +21,9 @@ static _Alignas(max_align_t) uint8_t memory[4 * MIB];
 
 /* ---- HTTP. ---- */
 
+#define POST "POST / HTTP/1.1\r\nHost: a\r\n"
+#define CHUNKED "Transfer-Encoding: Chunked\r\n"
+
 Test(web, a_request_is_incomplete_until_its_last_byte)
 {
     struct slice all = TEXT("\r\nPOST /api/kafka?x=1 HTTP/1.1\r\nhOsT:  a:1 \r\nContent-Length: 2\n"
@@ -31,6 +34,7 @@ Test(web, a_request_is_incomplete_until_its_last_byte)
     cr_assert_eq(http_parse(all, &r), HTTP_PARSED);
     cr_assert(slice_equal(r.path, TEXT("/api/kafka")) && slice_equal(r.host, TEXT("a:1")));
     cr_assert(r.method == HTTP_POST && r.head_size == all.size && r.body_size == 2);
+    cr_assert(slice_equal(r.query, TEXT("x=1")));
     cr_assert_not(r.keeps_alive);
 }
 
@@ -56,9 +60,17 @@ Test(web, ambiguous_and_foreign_requests_are_refused)
         {"GET / HTTP/1.1\r\nHost:\r\n\r\n", HTTP_PARSED},
         {"GET / HTTP/1.0\r\n\r\n", HTTP_PARSED},
         {"POST / HTTP/1.0\r\nContent-Length: -1\r\n\r\n", 400},
-        {"POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n", 411},
-        {"POST / HTTP/1.0\r\nContent-Length: 1048576\r\n\r\n", HTTP_PARSED},
-        {"POST / HTTP/1.0\r\nContent-Length: 1048577\r\n\r\n", 413},
+        {POST CHUNKED "\r\n", HTTP_PARSED},
+        {POST CHUNKED CHUNKED, 400},
+        {POST CHUNKED "Content-Length: 0\r\n\r\n", 400},
+        {POST "Content-Length: 5\r\n" CHUNKED "\r\n", 400},
+        {POST "A: b\n" CHUNKED "\r\n", 400},
+        {POST "Transfer-Encoding : chunked\r\n\r\n", 400},
+        {POST "Transfer-Encoding: gzip, chunked\r\n\r\n", 501},
+        {POST "Transfer-Encoding:\r\n\r\n", 501},
+        {"POST / HTTP/1.0\r\n" CHUNKED "\r\n", 400},
+        {"POST / HTTP/1.0\r\nContent-Length: 8388608\r\n\r\n", HTTP_PARSED},
+        {"POST / HTTP/1.0\r\nContent-Length: 8388609\r\n\r\n", 413},
         {"POST / HTTP/1.0\r\nContent-Length: 99999999999999999999\r\n\r\n", 413},
     };
     struct http_request r;
@@ -67,6 +79,105 @@ Test(web, ambiguous_and_foreign_requests_are_refused)
     memset(memory, 'a', HTTP_HEAD_MAX_BYTES);
     memcpy(memory, "GET /", 5);
     cr_assert_eq(http_parse(slice_of(memory, HTTP_HEAD_MAX_BYTES), &r), 431);
+}
+
+/* Passes the text in pieces. `memory` then has the body and what follows it. */
+static int dechunk(const char *text, size_t piece_size, struct http_chunks *c, size_t *size)
+{
+    int status = HTTP_INCOMPLETE;
+    *c = (struct http_chunks){0};
+    *size = 0;
+    for (size_t left = strlen(text); left > 0;) {
+        size_t part = left < piece_size ? left : piece_size;
+        memcpy(memory + *size, text, part);
+        *size += part;
+        text += part;
+        left -= part;
+        if (status == HTTP_INCOMPLETE) status = http_dechunk(c, memory, size, 20);
+    }
+    return status;
+}
+
+Test(web, chunks_are_joined_however_they_arrive)
+{
+    static const char text[] = "3;a=\"b\"\r\nx\r\n\r\n00A\r\n0123456789\r\n0\r\nT: 1\r\n\r\nGET";
+    for (size_t piece_size = 1; piece_size < sizeof text; piece_size++) {
+        struct http_chunks c;
+        size_t size;
+        cr_assert_eq(dechunk(text, piece_size, &c, &size), HTTP_PARSED);
+        cr_assert(c.body_size == 13 &&
+                  slice_equal(slice_of(memory, size), TEXT("x\r\n0123456789GET")));
+    }
+}
+
+Test(web, ambiguous_chunks_are_refused)
+{
+    static const char *const malformed[] = {"\r\n",
+                                            "1\nx\r\n",
+                                            "1\r\nx\n",
+                                            "1\r\nxy\r\n",
+                                            "0x1\r\n",
+                                            "+1\r\n",
+                                            " 1\r\n",
+                                            "1 \r\n",
+                                            "1;a\nb\r\n",
+                                            "1;a\rb\r\n",
+                                            "0\r\n\n",
+                                            "0\r\n a: b\r\n",
+                                            "0\r\nGET / HTTP/1.1\r\n"};
+    struct http_chunks c;
+    size_t size;
+    for (size_t i = 0; i < COUNT(malformed); i++)
+        cr_expect_eq(dechunk(malformed[i], 1, &c, &size), 400, "%zu", i);
+    cr_expect_eq(dechunk("10000000000000000001\r\n", 1, &c, &size), 413);
+    cr_expect_eq(dechunk("1\r\nx\r\n14\r\n", 1, &c, &size), 413);
+    char endless[2000] = "";
+    memset(endless, '0', sizeof endless - 1);
+    cr_expect_eq(dechunk(endless, 100, &c, &size), 400);
+}
+
+static struct http_request with_headers(const char *lines)
+{
+    struct http_request r;
+    (void)snprintf((char *)memory, 1000, POST "%s\r\n\r\n", lines);
+    cr_assert_eq(http_parse(TEXT((char *)memory), &r), HTTP_PARSED);
+    return r;
+}
+
+Test(web, the_most_wanted_type_is_chosen)
+{
+    static const char *const types[] = {"application/a", "application/b", NULL};
+    static const char *const cases[][2] = {
+        {"A: b", "application/a"},
+        {"Accept:", "application/a"},
+        {"Accept: text/html, *; q=.2, */*; q=.2", "application/a"},
+        {"Accept: */*, Application/B", "application/b"},
+        {"Accept: application/a;q=0.5, application/b; x=y; q=0.75", "application/b"},
+        {"Accept: application/*, application/a;q=0", "application/b"},
+        {"Accept: text/html\r\nAccept: application/b;q=1.0", "application/b"},
+        {"Accept: text/*, application/ab", "none"},
+    };
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        struct http_request r = with_headers(cases[i][0]);
+        const char *type = http_choose_type(&r, types);
+        cr_expect_str_eq(type != NULL ? type : "none", cases[i][1], "%s", cases[i][0]);
+    }
+}
+
+Test(web, a_browser_is_told_from_other_clients)
+{
+    static const char *const browsers[] = {
+        "Origin: null", "Accept-Language:", "User-Agent: Mozilla/5.0",
+        "User-Agent: node\r\nAccept-Language: *", "Sec-Fetch-Mode: cors\r\nSec-Fetch-Site: none"};
+    static const char *const others[] = {"User-Agent: Java/21",
+                                         "User-Agent: Mozilla/5.0 PowerShell/7",
+                                         "accept-language: *\r\nsec-fetch-mode: cors"};
+    for (size_t i = 0; i < COUNT(browsers) + COUNT(others); i++) {
+        bool is_browser = i < COUNT(browsers);
+        struct http_request r =
+            with_headers(is_browser ? browsers[i] : others[i - COUNT(browsers)]);
+        cr_expect_eq(http_is_from_browser(&r), is_browser, "%zu", i);
+    }
 }
 
 Test(web, a_date_has_the_fixed_format)

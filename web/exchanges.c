@@ -1,0 +1,472 @@
+/* Exchanges: takes requests from their connections, lets them wait, and sends the responses. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "common/tls/tls_context.h"
+#include "web/json_request.h"
+#include "web/json_text.h"
+#include "web/rest/routes.h"
+#include "web/state.h"
+
+#define UNREAD_MAX_BYTES (64u * 1024 * 1024) /* Of all responses that clients have not read. */
+#define SMALL_RESPONSE_BYTES (16u * 1024)
+#define UNREAD_POLL_MS 50
+#define ANSWER_MS 10000
+#define REST_ANSWER_MS 25000 /* Longer than a failover, shorter than the timeouts of clients. */
+#define ARENA_MIN_BYTES 4096
+#define ARENA_BYTES_PER_BYTE 16
+
+#define GUARD_HEADERS                                                \
+    "X-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n" \
+    "Referrer-Policy: no-referrer\r\nCross-Origin-Resource-Policy: same-origin\r\n"
+#define CLOSED_POLICY "default-src 'none'; frame-ancestors 'none'"
+
+/* ---- Responses. ---- */
+
+/* The requests of applications wait for room before they begin. */
+static bool has_room_for(struct web *w, const struct exchange *x, size_t size)
+{
+    if (x->use != USE_PAGE || size <= SMALL_RESPONSE_BYTES) return true;
+
+    uint64_t limit_bytes = size <= ENV_LOW_WATER_BYTES ? 2 * UNREAD_MAX_BYTES : UNREAD_MAX_BYTES;
+    return env_queued_memory(w->env, ENV_ALL_CONNS) < limit_bytes;
+}
+
+static void send_response(struct web *w, struct http_conn *c, const struct exchange *x, int status,
+                          const char *type, struct slice body)
+{
+    struct writer head = writer_with(HTTP_HEAD_MAX_BYTES);
+    put_format(&head, "HTTP/1.1 %d %s\r\nContent-Type: %s\r\nContent-Length: %zu\r\n", status,
+               http_status_text(status), type, body.size);
+    char date[HTTP_DATE_SIZE];
+    http_date(env_wall_ms(w->env), date);
+    put_format(&head, "Date: %s\r\n", date);
+    put_text(&head, GUARD_HEADERS "Content-Security-Policy: ");
+    put_text(&head, x->policy != NULL ? x->policy : CLOSED_POLICY);
+    put_text(&head, x->request.keeps_alive ? "\r\n" : "\r\nConnection: close\r\n");
+    put_text(&head, x->header);
+    put_text(&head, "\r\n");
+    CHECK(writer_ok(&head));
+    http_conn_send(w, c, writer_slice(&head));
+    writer_close(&head);
+    if (x->request.method != HTTP_HEAD) http_conn_send(w, c, body);
+    http_conn_on_answered(w, c, !x->request.keeps_alive);
+}
+
+void exchange_end_call(struct web *w, struct exchange *x)
+{
+    if (x->call.api == NULL) return;
+
+    x->call.api = NULL;
+    for (struct web_peer *p = TAILQ_FIRST(&w->peers); p != NULL; p = TAILQ_NEXT(p, link)) {
+        if (p->exchange == x) p->exchange = NULL;
+    }
+}
+
+void exchange_respond(struct web *w, struct exchange *x, int status, const char *type,
+                      struct slice body)
+{
+    CHECK(!x->is_ended);
+    if (!has_room_for(w, x, body.size)) {
+        exchange_fail(w, x, 503, "too many large responses are being sent");
+        return;
+    }
+    exchange_end_call(w, x);
+    x->on_answer = NULL;
+    x->session = NULL;
+    x->is_ended = true;
+    struct http_conn *c = http_conn_find(w, x->conn);
+    if (c != NULL) send_response(w, c, x, status, type, body);
+}
+
+void exchange_respond_json(struct web *w, struct exchange *x)
+{
+    if (writer_ok(&x->out)) {
+        exchange_respond(w, x, 200, "application/json", writer_slice(&x->out));
+    } else {
+        exchange_fail(w, x, 502, "the response exceeds %u bytes; ask for less",
+                      WEB_RESPONSE_MAX_BYTES);
+    }
+}
+
+int rest_status_of(int code)
+{
+    return code < 1000 ? code : code / 100;
+}
+
+void put_rest_error(struct writer *out, int code, const char *text)
+{
+    put_format(out, "{\"error_code\":%d,\"message\":", code);
+    put_string(out, slice_of_text(text));
+    put_text(out, "}");
+}
+
+void exchange_fail(struct web *w, struct exchange *x, int status, const char *format, ...)
+{
+    char text[WEB_TEXT_SIZE];
+    va_list args;
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+
+    struct writer out = writer_with(8 * sizeof text);
+    if (x->use != USE_PAGE) {
+        put_rest_error(&out, status, text);
+    } else if (x->is_api) {
+        put_text(&out, "{\"error\":");
+        put_string(&out, slice_of_text(text));
+        put_text(&out, "}");
+    } else {
+        put_text(&out, text);
+        put_text(&out, "\n");
+    }
+    exchange_respond(w, x, rest_status_of(status),
+                     x->is_api || x->use != USE_PAGE ? x->type : "text/plain", writer_slice(&out));
+    writer_close(&out);
+}
+
+bool exchange_is_private(const struct web *w, const struct exchange *x)
+{
+    return x->listener->has_tls || x->is_local || w->options->allows_plaintext_login;
+}
+
+bool exchange_check_host(struct web *w, struct exchange *x)
+{
+    if (http_host_is_allowed(x->request.host, w->options->host_names)) return true;
+
+    exchange_fail(w, x, 403,
+                  "this node does not know the host name %s; add it to http.allowed.hosts",
+                  SASL_QUOTE(x->request.host));
+    return false;
+}
+
+/* ---- Requests. ---- */
+
+void *exchange_read(struct web *w, struct exchange *x, const struct schema *schema, json_t *json)
+{
+    if (x->arena.base == NULL) {
+        x->arena.size = ARENA_MIN_BYTES + ARENA_BYTES_PER_BYTE * x->body.size;
+        x->arena.base = malloc(x->arena.size);
+        CHECK(x->arena.base != NULL);
+    }
+    char why[JSON_WHY_SIZE];
+    void *message = arena_take(&x->arena, 1, schema->size);
+    CHECK(message != NULL);
+    int rc = json_read_message(schema, json, &x->arena, message, why);
+    if (rc != 0) exchange_fail(w, x, rc == -ERR_LIMIT ? 413 : 400, "%s", why);
+    return rc == 0 ? message : NULL;
+}
+
+static size_t body_max_of(enum web_use use)
+{
+    return use == USE_PAGE ? WEB_PAGE_BODY_MAX_BYTES : HTTP_BODY_MAX_BYTES;
+}
+
+static enum web_use use_of(const struct web *w, const struct http_conn *c, struct slice path)
+{
+    return rest_route_of(w, c->listener, &path);
+}
+
+static struct exchange *new_exchange(struct web *w, struct http_conn *c, struct slice path)
+{
+    struct exchange *x = zeroed(sizeof *x);
+    x->conn = c->id;
+    memcpy(x->address, c->address, sizeof x->address);
+    x->listener = c->listener;
+    x->is_local = c->is_local;
+    x->use = use_of(w, c, path);
+    x->type = x->use == USE_REGISTRY ? REGISTRY_TYPE : "application/json";
+    x->deadline_ms = env_now_ms(w->env) + (x->use == USE_PAGE ? ANSWER_MS : REST_ANSWER_MS);
+    x->out = writer_with(WEB_RESPONSE_MAX_BYTES);
+    x->reserved_bytes = c->reserved_bytes;
+    c->reserved_bytes = 0;
+    TAILQ_INSERT_TAIL(&w->exchanges, x, link);
+    w->slot_counts[x->slot]++;
+    c->exchange = x;
+    c->phase = CONN_ANSWERING;
+    timers_cancel(&w->conn_timers, &c->timer);
+    env_pause(w->env, c->id, true);
+    return x;
+}
+
+static void refuse(struct web *w, struct http_conn *c, int status)
+{
+    struct http_request r;
+    (void)http_parse(writer_slice(&c->input), &r);
+    struct exchange *x = new_exchange(w, c, r.path);
+    x->is_api = r.path.size >= 5 && memcmp(r.path.data, "/api/", 5) == 0;
+    if (status == 413) {
+        exchange_fail(w, x, status, "the body exceeds %zu bytes", body_max_of(x->use));
+    } else if (status == 431) {
+        exchange_fail(w, x, status, "the headers exceed %u bytes", HTTP_HEAD_MAX_BYTES);
+    } else if (status == 501) {
+        exchange_fail(w, x, status, "the only Transfer-Encoding is chunked");
+    } else {
+        exchange_fail(w, x, status, "not a valid HTTP request; %s",
+                      r.is_chunked ? "its chunks are malformed"
+                                   : "HTTP/1.1 needs one Host header, and a body needs either "
+                                     "Content-Length or Transfer-Encoding");
+    }
+}
+
+/* After a start, a broker's metadata may deny a certificate that its file accepts. Returns false
+ * if the exchange has ended. */
+static bool check_certificate(struct web *w, struct exchange *x)
+{
+    const struct listener_security *https = w->options->https;
+    if (!x->listener->has_tls || https->tls.client_auth == TLS_CLIENT_AUTH_NONE) return true;
+
+    bool is_early = w->options->is_broker && !tls_context_is_current(https->tls_context);
+    struct env_certificate certificate;
+    enum env_peer peer = env_peer_certificate(w->env, x->conn, &certificate);
+    if (peer == ENV_PEER_ANONYMOUS || (peer == ENV_PEER_CERTIFIED && !is_early)) return true;
+    bool is_probe = slice_equal(x->request.path, slice_of_text("/health")) ||
+                    slice_equal(x->request.path, slice_of_text("/ready"));
+    if (peer == ENV_PEER_CERTIFIED && is_probe) return true;
+
+    exchange_fail(w, x, 503,
+                  "this broker accepts certificates when it has the TLS settings of the metadata");
+    return false;
+}
+
+static struct exchange *begin_exchange(struct web *w, struct http_conn *c)
+{
+    struct writer *input = &c->input;
+    size_t body_size = c->is_chunked ? c->chunks.body_size : c->body_size;
+    size_t size = c->head_size + body_size;
+    struct buf *bytes = buf_of(slice_of(input->base, size));
+    input->size -= size;
+    memmove(input->base, input->base + size, input->size);
+    crypto_wipe(input->base + input->size, size);
+    c->head_size = 0;
+    if (input->size == 0) {
+        size_t size_max = input->size_max;
+        writer_close(input);
+        *input = writer_with(size_max);
+    }
+    struct http_request r;
+    int status = http_parse(buf_slice(bytes), &r);
+    CHECK(status == HTTP_PARSED);
+    /* Moving the rest after each of many pipelined requests would take quadratic time. */
+    if (input->size > HTTP_HEAD_MAX_BYTES) r.keeps_alive = false;
+
+    struct exchange *x = new_exchange(w, c, r.path);
+    x->bytes = bytes;
+    x->request = r;
+    x->body = slice_of(bytes->data + r.head_size, body_size);
+    env_count_http_request(w->env);
+    return check_certificate(w, x) ? x : NULL;
+}
+
+static int read_head(struct web *w, struct http_conn *c)
+{
+    struct http_request r;
+    int status = http_parse(writer_slice(&c->input), &r);
+    if (status != HTTP_PARSED) return status;
+
+    size_t body_max = body_max_of(use_of(w, c, r.path));
+    if (r.body_size > body_max) return 413;
+
+    c->head_size = r.head_size;
+    c->body_size = r.is_chunked ? body_max : r.body_size;
+    c->is_chunked = r.is_chunked;
+    c->chunks = (struct http_chunks){0};
+    if (r.expects_continue && c->input.size < c->head_size + c->body_size)
+        http_conn_send(w, c, slice_of_text("HTTP/1.1 100 Continue\r\n\r\n"));
+    return HTTP_PARSED;
+}
+
+static int read_body(struct http_conn *c)
+{
+    size_t size = c->input.size - c->head_size;
+    if (!c->is_chunked) return size >= c->body_size ? HTTP_PARSED : HTTP_INCOMPLETE;
+
+    int status = http_dechunk(&c->chunks, c->input.base + c->head_size, &size, c->body_size);
+    crypto_wipe(c->input.base + c->head_size + size, c->input.size - c->head_size - size);
+    c->input.size = c->head_size + size;
+    return status;
+}
+
+struct exchange *exchanges_read(struct web *w, struct http_conn *c)
+{
+    CHECK(c->phase == CONN_READING);
+
+    http_conn_move(c, NULL);
+    int status = c->head_size == 0 ? read_head(w, c) : HTTP_PARSED;
+    if (status == HTTP_PARSED) status = read_body(c);
+    if (status == HTTP_PARSED) return begin_exchange(w, c);
+
+    if (status != HTTP_INCOMPLETE) {
+        refuse(w, c, status);
+    } else if (c->head_size == 0) {
+        http_conn_read_more(w, c, 0);
+    } else {
+        http_conn_read_more(w, c, c->is_chunked ? c->chunks.body_size : c->body_size);
+    }
+    return NULL;
+}
+
+/* ---- Waiting. ---- */
+
+/* A quarter of the connections stays for the page and for monitoring. */
+void exchange_queue(struct web *w, struct exchange *x, enum web_use slot, exchange_fn *then)
+{
+    CHECK(slot != USE_PAGE);
+    CHECK(x->call.api == NULL);
+
+    if (x->slot == USE_PAGE && w->queued_count >= w->options->conns_max / 4 * 3) {
+        (void)snprintf(x->header, sizeof x->header, "Retry-After: 1\r\n");
+        x->request.keeps_alive = false;
+        exchange_fail(w, x, 503, "too many requests are waiting; try again");
+        return;
+    }
+    x->session = NULL;
+    x->next_slot = slot;
+    x->on_admitted = then;
+    w->queued_count++;
+    w->is_dirty = true;
+}
+
+void exchange_wait(struct web *w, struct exchange *x, uint64_t wait_ms, exchange_fn *then)
+{
+    CHECK(x->on_answer == NULL);
+
+    x->round = UINT64_MAX; /* No question ends it. */
+    x->on_answer = then;
+    x->patience_ms = earlier_of(env_now_ms(w->env) + wait_ms, x->deadline_ms);
+}
+
+static void run_work(struct fs *fs, struct job *job)
+{
+    (void)fs;
+    struct exchange *x = (struct exchange *)(void *)job;
+    x->work(x);
+}
+
+void exchange_run_job(struct web *w, struct exchange *x, void (*work)(struct exchange *x),
+                      exchange_fn *then)
+{
+    CHECK(x->work == NULL);
+
+    x->work = work;
+    x->after_job = then;
+    x->job =
+        (struct job){.link.kind = WEB_EXCHANGE_JOB_KIND, .run = run_work, .lane = ENV_LANE_COMPUTE};
+    env_submit(w->env, &x->job);
+}
+
+void exchanges_on_job(struct web *w, struct job *job)
+{
+    struct exchange *x = (struct exchange *)(void *)job;
+    x->work = NULL;
+    if (!x->is_ended) x->after_job(w, x);
+}
+
+/* Takes the first exchange of a queue, if it can begin or has no reason to wait. */
+static bool admit_first(struct web *w, enum web_use slot, bool has_room)
+{
+    struct exchange *x = TAILQ_FIRST(&w->queues[slot]);
+    if (x == NULL) return false;
+
+    uint32_t count_max = slot == USE_LOGIN ? WEB_LOGINS_MAX : w->options->peers_max / 8;
+    bool is_over = x->deadline_ms <= env_now_ms(w->env) || http_conn_find(w, x->conn) == NULL;
+    if (!is_over && (!has_room || w->slot_counts[slot] >= count_max)) return false;
+
+    TAILQ_REMOVE(&w->queues[slot], x, link);
+    TAILQ_INSERT_TAIL(&w->exchanges, x, link);
+    w->slot_counts[slot]++;
+    exchange_fn *then = x->on_admitted;
+    x->on_admitted = NULL;
+    w->queued_count--;
+    if (is_over) {
+        exchange_fail(w, x, 503, "too many requests are waiting; try again");
+    } else {
+        then(w, x);
+    }
+    return true;
+}
+
+uint64_t exchanges_run(struct web *w)
+{
+    uint64_t now_ms = env_now_ms(w->env), next_ms = ENV_NEVER;
+    for (struct exchange *x = TAILQ_FIRST(&w->exchanges), *next; x != NULL; x = next) {
+        next = TAILQ_NEXT(x, link);
+        exchange_fn *on_answer = x->on_answer;
+        if (on_answer != NULL && x->patience_ms <= now_ms) {
+            x->on_answer = NULL;
+            on_answer(w, x);
+        } else if (on_answer != NULL && x->deadline_ms <= now_ms) {
+            exchange_fail(w, x, 503, "this node does not answer");
+        }
+        if (x->on_admitted == NULL) continue;
+
+        /* Only here, so that no other loop loses its place. */
+        TAILQ_REMOVE(&w->exchanges, x, link);
+        w->slot_counts[x->slot]--;
+        x->slot = x->next_slot;
+        TAILQ_INSERT_TAIL(&w->queues[x->slot], x, link);
+    }
+    bool has_room = env_queued_memory(w->env, ENV_ALL_CONNS) < UNREAD_MAX_BYTES;
+    for (enum web_use slot = USE_LOGIN; slot < WEB_USES; slot++) {
+        while (admit_first(w, slot, has_room)) continue;
+        if (!TAILQ_EMPTY(&w->queues[slot])) next_ms = now_ms + UNREAD_POLL_MS;
+    }
+    return next_ms;
+}
+
+/* ---- The end. ---- */
+
+void *exchange_add_part(struct exchange *x, size_t size,
+                        void (*close)(struct web *w, struct exchange_part *part))
+{
+    struct exchange_part *part = zeroed(size);
+    *part = (struct exchange_part){.next = x->parts, .close = close};
+    return x->parts = part;
+}
+
+static void free_exchange(struct web *w, struct exchange *x)
+{
+    TAILQ_REMOVE(&w->exchanges, x, link);
+    w->slot_counts[x->slot]--;
+    w->is_dirty |= !TAILQ_EMPTY(&w->queues[x->slot]);
+    w->reserved_bytes -= x->reserved_bytes;
+    for (struct exchange_part *part = x->parts, *next; part != NULL; part = next) {
+        next = part->next;
+        part->close(w, part);
+        free(part);
+    }
+    if (x->bytes != NULL) crypto_wipe(x->bytes->data, x->bytes->size);
+    buf_unref(x->bytes);
+    json_decref(x->json);
+    free(x->arena.base);
+    writer_close(&x->out);
+    free(x);
+}
+
+uint64_t exchanges_sweep(struct web *w)
+{
+    uint64_t next_ms = ENV_NEVER;
+    for (struct exchange *x = TAILQ_FIRST(&w->exchanges), *next; x != NULL; x = next) {
+        next = TAILQ_NEXT(x, link);
+        if (x->work != NULL) continue;
+        if (x->is_ended) {
+            free_exchange(w, x);
+        } else {
+            next_ms = earlier_of(next_ms, x->deadline_ms);
+            if (x->on_answer != NULL) next_ms = earlier_of(next_ms, x->patience_ms);
+        }
+    }
+    return next_ms;
+}
+
+void exchanges_close(struct web *w)
+{
+    for (enum web_use slot = 0; slot < WEB_USES; slot++)
+        TAILQ_CONCAT(&w->exchanges, &w->queues[slot], link);
+    for (struct exchange *x = TAILQ_FIRST(&w->exchanges), *next; x != NULL; x = next) {
+        next = TAILQ_NEXT(x, link);
+        free_exchange(w, x);
+    }
+}
