@@ -46,6 +46,8 @@ static int read_sides(struct creation *n, struct mirror_command *c)
                             n->here.cluster_id);
 
     struct mirror_filter *filter = settings_filter(&c->settings, "mirror.topics");
+    const char *warning = mirror_schemas_warning(&n->source, &n->here, filter, &n->mirrors);
+    if (warning != NULL && !c->rewind) control_say(c, "%s", warning);
     metadata_keep(&n->source, filter_keeps, filter);
     mirror_filter_close(filter);
     return EXIT_OK;

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_compress.h"
+#include "proto/msg/node/call_registry.h"
 
 static const char *text_of(const struct meta_image *image, const char *topic, const char *name,
                            struct config_value *value)
@@ -16,6 +17,7 @@ static const char *text_of(const struct meta_image *image, const char *topic, co
 }
 
 #define INDEX_BYTES_MIN 64
+#define SCHEMAS_UPLOAD_MS 500
 
 static int64_t number(const struct meta_image *image, const char *topic, const char *name)
 {
@@ -65,6 +67,15 @@ static int64_t number_or(const struct meta_image *image, const char *topic, cons
     return value == reference ? other : value;
 }
 
+/* A restored record needs its schema, whose ID must not be given again. */
+static int64_t upload_interval_ms(const struct meta_image *image, const char *topic)
+{
+    int64_t interval_ms = number(image, topic, TOPIC_UPLOAD_INTERVAL);
+    if (strcmp(topic, SCHEMAS_TOPIC) != 0) return interval_ms;
+
+    return interval_ms >= 0 && interval_ms < SCHEMAS_UPLOAD_MS ? interval_ms : SCHEMAS_UPLOAD_MS;
+}
+
 static void read_tier(const struct meta_image *image, const char *topic, struct partition_config *c)
 {
     struct tier_config *t = &c->tier;
@@ -75,7 +86,7 @@ static void read_tier(const struct meta_image *image, const char *topic, struct 
     t->copy_lag_ms = number_or(image, topic, "remote.copy.lag.ms", -1, t->local_retention_ms);
     t->copy_lag_bytes =
         number_or(image, topic, "remote.copy.lag.bytes", -1, t->local_retention_bytes);
-    t->upload_interval_ms = number(image, topic, TOPIC_UPLOAD_INTERVAL);
+    t->upload_interval_ms = upload_interval_ms(image, topic);
 }
 
 static void read_topic(const struct meta_image *image, const char *topic,

@@ -149,6 +149,9 @@ static void run_checks(struct inspection *x)
 {
     if (!inspect_connections(x)) return;
 
+    const char *warning =
+        mirror_schemas_warning(&x->theirs, &x->ours, x->topic_filter, &x->mirrors);
+    if (warning != NULL) findings_add(&x->findings, FINDING_WARNING, "topics", "%s", warning);
     metadata_keep(&x->theirs, filter_keeps, x->topic_filter);
     x->is_unreadable = pool_take(x->command->pool, x->theirs.topic_count, sizeof *x->is_unreadable);
     read_offsets(x);
