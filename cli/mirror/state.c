@@ -5,6 +5,7 @@
 
 #include "cli/client/message_copy.h"
 #include "cli/client/queries/leaders.h"
+#include "cli/client/queries/metadata.h"
 #include "common/base/check.h"
 #include "proto/msg/node/call_registry.h"
 

@@ -88,7 +88,7 @@ static int apply_config(struct change *c, struct subject *s)
     struct registry_settings settings = {0};
     enum registry_setting invalid =
         settings_update(&c->region, c->value, SETTINGS_STORED, &settings);
-    if (invalid != SET_COUNT) return refuse_member(c, settings_name(invalid, SETTINGS_STORED));
+    if (invalid != SET_COUNT) return refuse_member(c, setting_member(invalid, SETTINGS_STORED));
 
     state_set_settings(c->r, s, c->value != NULL ? &settings : NULL);
     return 0;

@@ -70,7 +70,7 @@ static bool read_settings(struct call *c, struct registry_settings *settings)
                          "full, backward_transitive, forward_transitive, and full_transitive");
     if (invalid != SET_COUNT)
         return call_fail(c, API_BAD_REQUEST, "The member \"%s\" has the wrong type",
-                         settings_name(invalid, SETTINGS_UPDATE));
+                         setting_member(invalid, SETTINGS_UPDATE));
 
     for (int i = SET_DEFAULT_RULE_SET; i <= SET_OVERRIDE_RULE_SET; i++) {
         struct slice fault = rule_set_fault(c->region, settings->values[i]);

@@ -35,7 +35,7 @@ enum registry_mode registry_mode_of(struct slice name)
     return mode;
 }
 
-const char *settings_name(enum registry_setting setting, enum settings_form form)
+const char *setting_member(enum registry_setting setting, enum settings_form form)
 {
     return setting == SET_LEVEL && form == SETTINGS_UPDATE ? "compatibility"
                                                            : SETTINGS[setting].name;
@@ -45,9 +45,9 @@ void settings_write(const struct registry_settings *s, enum settings_form form, 
 {
     for (enum registry_setting i = 0; i < SET_COUNT; i++) {
         if (SETTINGS[i].form < FORM_FLAG) {
-            member_write_text(out, settings_name(i, form), s->values[i]);
+            member_write_text(out, setting_member(i, form), s->values[i]);
         } else {
-            member_write_json(out, settings_name(i, form), s->values[i]);
+            member_write_json(out, setting_member(i, form), s->values[i]);
         }
     }
 }
@@ -73,7 +73,7 @@ enum registry_setting settings_update(struct region *region, const struct json_n
                                       enum settings_form form, struct registry_settings *s)
 {
     for (enum registry_setting i = 0; i < SET_COUNT; i++) {
-        const struct json_node *node = json_node_get(object, settings_name(i, form));
+        const struct json_node *node = json_node_get(object, setting_member(i, form));
         if (node != NULL && !read_value(region, SETTINGS[i].form, node, &s->values[i])) return i;
     }
     return SET_COUNT;

@@ -44,7 +44,7 @@ enum registry_setting settings_update(struct region *region, const struct json_n
 
 /* Appends members to an open object. */
 void settings_write(const struct registry_settings *s, enum settings_form form, struct writer *out);
-const char *settings_name(enum registry_setting setting, enum settings_form form);
+const char *setting_member(enum registry_setting setting, enum settings_form form);
 
 enum registry_mode {
     MODE_UNSET,

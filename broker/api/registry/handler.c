@@ -27,6 +27,7 @@ struct registry_state {
     struct registry_call call; /* First. */
     struct request *request;
     struct slice client_address;
+    char cluster_id[META_CLUSTER_ID_SIZE + 1];
     struct region rights_memory;
     uint64_t acls_index; /* Of the first answer in call.request.rights. */
 };
@@ -270,6 +271,8 @@ bool handle_call_registry(struct shard *s, struct request *r, struct slice body)
                                                 .target = q.target,
                                                 .body = q.body,
                                                 .is_allowed_all = authorization_allows_all(r)};
+    memcpy(x->cluster_id, s->image.cluster_id, sizeof x->cluster_id);
+    x->call.request.cluster_id = slice_of_text(x->cluster_id);
     x->call.cost = registry_cost_of(q.method, q.target);
     x->call.deadline_ms = env_now_ms(s->env) + (uint64_t)timeout_ms;
     r->state = x;
