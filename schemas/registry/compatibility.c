@@ -182,7 +182,9 @@ struct slice compatibility_check(struct call *c, const struct candidate *k,
         .candidate = k,
         .is_forward = is_full || words_begin(level, slice_of_text("FORWARD")),
         .is_backward = is_full || words_begin(level, slice_of_text("BACKWARD")),
-        .comparison = {.steps_left = SCHEMA_COMPARISON_STEPS, .reasons = reasons},
+        .comparison = {.steps_left = SCHEMA_COMPARISON_STEPS,
+                       .reasons = reasons,
+                       .is_lenient = words_are(k->settings.values[SET_POLICY], "LENIENT")},
     };
     while (count > 0 && versions[count - 1]->is_deleted) count--;
     if (validates_fields) check_reserved(c, k, count > 0 ? versions[count - 1] : NULL, reasons);
