@@ -602,8 +602,10 @@ static bool index_candidates(struct parser *p, struct avro_type *t)
     struct avro_candidates *c = t->candidates = region_take(p->region, 1, sizeof *c);
     c->names = name_list_with(p->region, (uint32_t)count);
     c->branches = region_take(p->region, count, sizeof *c->branches);
-    for (uint32_t i = 0, at = 0; i < t->count; i++) {
+    for (uint32_t i = 0, at = 0, kinds = 0; i < t->count; i++) {
         const struct avro_type *branch = t->children[i];
+        if ((kinds & 1u << branch->kind) == 0) c->firsts[c->first_count++] = branch;
+        kinds |= 1u << branch->kind;
         struct slice name = avro_is_named(branch) ? branch->name.simple : slice_of_text("");
         for (uint32_t k = 0; k <= branch->aliases.count; k++, at++) {
             c->names.items[at] = k == 0 ? name : branch->aliases.items[k - 1];

@@ -16,7 +16,7 @@
 #define AVRO_NAME_MAX_BYTES 1024 /* With the namespace. */
 #define AVRO_DEPTH_MAX 1024      /* Of a walk through the types; a job has 1 MiB of stack. */
 
-/* A union with more branches has an index for comparisons. */
+/* A union with more branches has an index. */
 #define AVRO_SMALL_UNION_MAX 16
 
 /* clang-format off */
@@ -51,10 +51,12 @@ struct avro_field {
     struct name_list aliases;
 };
 
-/* The branches of a large union that may read a type. */
+/* Finds the branches of a large union that may fit a type or a value. */
 struct avro_candidates {
     struct name_list names; /* Simple names and aliases; "" for a branch without a name. */
     uint32_t *branches;     /* For each of them. */
+    const struct avro_type *firsts[AVRO_KIND_COUNT]; /* The first of each kind, in their order. */
+    uint32_t first_count;
 };
 
 struct avro_type {

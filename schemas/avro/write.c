@@ -147,8 +147,10 @@ static const struct avro_type *type_of_value(const struct avro_type *t,
 {
     if (t == NULL || t->kind != AVRO_UNION) return t != NULL && has_form_of(t, value) ? t : NULL;
 
-    for (uint32_t i = 0; i < t->count; i++) {
-        if (has_form_of(t->children[i], value)) return t->children[i];
+    const struct avro_candidates *c = t->candidates;
+    for (uint32_t i = 0; i < (c != NULL ? c->first_count : t->count); i++) {
+        const struct avro_type *branch = c != NULL ? c->firsts[i] : t->children[i];
+        if (has_form_of(branch, value)) return branch;
     }
     return NULL;
 }

@@ -38,6 +38,7 @@ fuzzed = {
   'ring': [controller_replay, decide, raft, replica, meta, proto, common],
   'rpc': [meta, common],
   'sasl': [sasl_signer, security, proto, crypto, common],
+  'schemas/avro': [schemas_avro, schemas_base, common],
   'schemas/json_schema': [schemas_json, schemas_base, pattern, common],
   'schemas/json_tree': [schemas_base, common],
   'schemas/protobuf': [schemas, common],
@@ -52,6 +53,9 @@ fuzzed = {
   'txn_records': [replica, proto, common],
   'web': web_libraries,
 }
+corpora = {
+  'avro': files('corpus/avro/evolved', 'corpus/avro/imported', 'corpus/avro/recursive', 'corpus/avro/union'),
+}
 foreach what, libraries : fuzzed
   base = what.split('/')[-1]
   name = 'fuzz_' + base
@@ -60,8 +64,12 @@ foreach what, libraries : fuzzed
     executable(name, source, include_directories: root, link_with: libraries,
       dependencies: [jansson, openssl], link_args: '-fsanitize=fuzzer')
   else
-    test(name, executable(name, source, 'replay.c', include_directories: root,
-      dependencies: [jansson, openssl, fast_linker], link_with: libraries))
+    target = executable(name, source, 'replay.c', include_directories: root,
+      dependencies: [jansson, openssl, fast_linker], link_with: libraries)
+    test(name, target)
+    if base in corpora
+      test(name + '_corpus', target, args: corpora[base])
+    endif
   endif
 endforeach
 

@@ -38,6 +38,7 @@ RULES = (
     ("broker/(api|calls|coordinator|groups|net|share|transactions)/|proto/(kafka|msg|records)/", "e2e/protocol/*", "clients/kcat"),
     ("web/|" + PROGRAMS + ".*(metrics|telemetry|lag/)|deploy/monitoring/", "e2e/monitoring/*"),
     ("cli/(?!mirror/|restore/|security/|import/)|proto/config/", "e2e/cli/*"),
+    ("schemas/(avro|base)/|tests/unit/schemas/avro_check", "clients/avro"),
     ("tests/(unit|fuzz)/", UNIT),
     ("tests/bench/", UNIT, "e2e/replication/budget", "e2e/replication/failover"),
     ("tests/sim/", UNIT, "simulator"),

@@ -156,6 +156,9 @@ def section_clients() -> Iterator[Job]:
     """Real clients, each installed by its own package manager; a line for each. Every part has a cluster of its own."""
     yield Script("clients/moving", ("tests/clients/moving/run", str(TOP / BUILD)), (GCC, INSTALLED), is_heavy=True)
     yield Script("clients/moving-old", ("tests/clients/moving/old", str(TOP / BUILD)), (GCC, INSTALLED), is_heavy=True)
+    avro = "Apache Avro is installed"
+    yield Job(avro, ("tests/clients/avro/run", BUILD, "--install"), (INSTALLED,), cores=1, needs_network=True, counts=False)
+    yield Script("clients/avro", ("tests/clients/avro/run", str(TOP / BUILD)), (GCC, avro))
     parts = subprocess.run(["tests/clients/run", "--list"], cwd=TOP, text=True, capture_output=True, check=True).stdout
     for part in parts.splitlines():
         yield Script(f"clients/{part.split(',')[0]}", ("tests/clients/run", str(TOP / BUILD), "--only", part), (GCC, INSTALLED),

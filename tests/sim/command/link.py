@@ -27,7 +27,7 @@ REPLACED = {
 # All other symbols of the C library count as the outside.
 PURE = re.compile(
     r"(__)?(isoc\d+_)?(str\w+|stp\w+|mem\w+|bcmp|v?(sn|s|as|f)printf|sscanf|explicit_bzero)(_chk)?"
-    r"|malloc|calloc|realloc|free|mmap(64)?|munmap|qsort|bsearch|abort|l*abs|to(lower|upper)"
+    r"|malloc|calloc|realloc|free|mmap(64)?|munmap|qsort(_r)?|bsearch|abort|l*abs|to(lower|upper)"
     r"|is(alnum|alpha|digit|lower|print|space|upper|xdigit)|__ctype_\w+|__errno_location"
     r"|__stack_chk_\w+|ato(f|i|l+)|gmtime(_r)?|timegm|gai_strerror|ntoh[ls]|hton[ls]|fnmatch"
     r"|open_memstream|f?putc|fputs|fwrite|(__)?fread(_chk)?|fflush|ferror|fclose|ftell|rewind"

@@ -1,4 +1,9 @@
+# For tests/clients/avro.
+executable('avro_check', 'avro_check.c', include_directories: root, dependencies: fast_linker,
+  link_with: [schemas_avro, schemas_base, common])
+
 schemas_tests = {
+  'avro': [schemas_avro, schemas_base, common],
   'json_schema': [schemas_json, schemas_base, pattern, common],
   'json_tree': [schemas_base, common],
   'protobuf': [schemas, common],
