@@ -30,8 +30,9 @@ subdir('net')
 subdir('telemetry')
 subdir('share')
 subdir('tier')
+subdir('validation')
 
-broker = static_library('broker', net_sources, metrics_sources, telemetry_sources, lag_sources, share_sources, tier_sources, files(
+broker = static_library('broker', net_sources, metrics_sources, telemetry_sources, lag_sources, share_sources, tier_sources, validation_sources, files(
   'configure.c', 'configure_tier.c', 'image.c', 'memory_budget.c', 'trim.c', 'base/options.c', 'base/peers.c', 'base/traffic.c', 'net/gate_metrics.c',
   'services.c', 'shard.c', 'state/state.c', 'unused_configs.c',
   'controller_link/boot.c', 'controller_link/directory_files.c', 'controller_link/http.c',
@@ -86,7 +87,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'transactions/coordinator.c', 'transactions/entries.c',
   'transactions/marker_sender.c', 'transactions/requests.c', 'transactions/requests_admin.c',
   'transactions/responses.c', 'transactions/verifier.c',
-), include_directories: root, link_with: [replica, registry, journal, store, security, config, meta, proto, common])
+), include_directories: root, link_with: [replica, registry, journal, schemas, store, security, config, meta, proto, common])
 
 jackdaw_broker = executable('jackdaw-broker', 'main.c', include_directories: root,
   link_with: [broker, web, replica, journal, config, meta, proto, world, common], install: true)

@@ -27,6 +27,7 @@
 #include "broker/tier/recovery/verify.h"
 #include "broker/tier/upload.h"
 #include "broker/transactions/coordinator.h"
+#include "broker/validation/cache.h"
 
 /* The functions are those of services.h. All but close may be NULL. */
 struct service {
@@ -85,6 +86,35 @@ static bool on_calls_event(struct shard *s, const struct env_event *e)
 static void on_calls_image(struct shard *s)
 {
     calls_on_image(&s->calls);
+}
+
+/* ---- Schemas for validation ---- */
+
+static void open_schema_cache(struct shard *s)
+{
+    s->schema_cache = schema_cache_open(&s->host, &s->calls);
+}
+
+static void close_schema_cache(struct shard *s)
+{
+    schema_cache_close(s->schema_cache);
+    s->schema_cache = NULL;
+}
+
+static uint64_t turn_schema_cache(struct shard *s)
+{
+    return schema_cache_turn(s->schema_cache);
+}
+
+static bool is_schema_cache_idle(const struct shard *s)
+{
+    return s->schema_cache->job_count == 0 && s->validating == NULL;
+}
+
+static bool on_schema_cache_job(struct shard *s, struct job *job)
+{
+    (void)s;
+    return schema_cache_on_job(job);
 }
 
 /* ---- The sources of mirrors ---- */
@@ -481,6 +511,13 @@ static const struct service SERVICES[] = {
         .stop = stop_calls,
         .on_event = on_calls_event,
         .on_image = on_calls_image,
+    },
+    {
+        .open = open_schema_cache,
+        .close = close_schema_cache,
+        .turn = turn_schema_cache,
+        .is_idle = is_schema_cache_idle,
+        .on_job = on_schema_cache_job,
     },
     {
         .close = close_sources,

@@ -693,6 +693,7 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
         next_ms = earlier(next_ms, s->next_tick_ms + (may_delay_tick ? QUIET_TICK_DELAY_MS : 0));
     next_ms = earlier(next_ms, metadata_deadline(s));
     next_ms = earlier(next_ms, conns_deadline(s));
+    next_ms = earlier(next_ms, validator_deadline(s));
     next_ms = earlier(next_ms, cleaner_turn(s));
     next_ms = earlier(next_ms, scrubber_turn(s));
     next_ms = earlier(next_ms, surplus_replicas_turn(s));

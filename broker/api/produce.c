@@ -8,6 +8,7 @@
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/router.h"
 #include "broker/partition/batch/keys.h"
+#include "broker/partition/batch/schema_rules.h"
 #include "proto/kafka/kafka_errors.h"
 
 #define FIRST_VERSION_WITH_IDS 13
@@ -15,6 +16,7 @@
 #define FIRST_VERSION_WITH_ABORTABLE 11
 #define FIRST_VERSION_WITH_LEADERS 10
 #define FIRST_VERSION_WITH_ZSTD 7
+#define RECORD_ERRORS_MAX 1000 /* Because of schemas, in a response; then one per partition. */
 #define READ_ONLY_TEXT "the topic is read-only until it is promoted: mirror %s copies it"
 #define READ_ONLY_TEXT_SIZE (sizeof READ_ONLY_TEXT + META_MIRROR_NAME_MAX)
 
@@ -64,6 +66,27 @@ static void name_records(struct shard *s, const struct op *op,
     out->record_errors.count = count > 0 ? count : 0;
 }
 
+/* Returns how many records it has listed. */
+static uint32_t name_refused(struct shard *s, const struct op *op, uint32_t listed_count,
+                             struct produce_response_partition *out)
+{
+    const struct schema_verdict *v = op->produce.verdict;
+    if (v == NULL || v->count == 0) return 0;
+    uint32_t count = listed_count < RECORD_ERRORS_MAX ? v->count : 1;
+    struct produce_response_record_error *errors = arena_take(&s->scratch, count, sizeof *errors);
+    if (errors == NULL) return 0;
+
+    for (uint32_t i = 0; i < count; i++) {
+        errors[i] = (struct produce_response_record_error){
+            .batch_index = v->records[i].index,
+            .batch_index_error_message = slice_of_text(v->records[i].why),
+        };
+    }
+    out->record_errors.items = errors;
+    out->record_errors.count = (int32_t)count;
+    return count;
+}
+
 /* Only a mirrored partition refuses with this error. */
 static void name_mirror(struct shard *s, const struct op *op,
                         struct produce_response_partition *out)
@@ -106,7 +129,7 @@ static bool fill_response(struct shard *s, struct request *r, struct produce_res
         arena_take(&s->scratch, (size_t)topic_count, sizeof *topics);
     if (topics == NULL && topic_count > 0) return false;
     const struct produce_request_topic *requested = request.topic_data.items;
-    uint32_t slot = 0;
+    uint32_t slot = 0, listed_count = 0;
     for (int32_t i = 0; i < topic_count; i++) {
         int32_t count = requested[i].partition_data.count;
         struct produce_response_partition *parts =
@@ -119,6 +142,7 @@ static bool fill_response(struct shard *s, struct request *r, struct produce_res
                 r->version.number < FIRST_VERSION_WITH_ABORTABLE)
                 parts[j].error_code = KAFKA_INVALID_TXN_STATE;
             if (op->error == 0) continue;
+            listed_count += name_refused(s, op, listed_count, &parts[j]);
             *any_error = true;
             metrics_on_error(s, r, parts[j].error_code);
         }

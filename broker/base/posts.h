@@ -141,6 +141,7 @@ struct shard_metrics {
     uint64_t produce_requests;
     uint64_t fetch_requests;
     uint64_t duplicate_batches;
+    uint64_t schema_refusals;
     uint64_t transactions_committed;
     uint64_t transactions_aborted;
     uint64_t transactions_timed_out;

@@ -46,6 +46,7 @@
     X(produce_requests, OLD_PRODUCE)                \
     X(fetch_requests, OLD_FETCH)                    \
     X(duplicate_batches, DUPLICATES)                \
+    X(schema_refusals, SCHEMA_REFUSALS)             \
     X(producers, PRODUCERS)                         \
     X(producer_lookups, PRODUCER_LOOKUPS)           \
     X(corrupt, CORRUPT)                             \

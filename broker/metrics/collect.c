@@ -19,6 +19,7 @@ static void update_numbers(struct shard *s)
     n->records_in = s->host.produce.records;
     n->bytes_in = s->host.produce.bytes;
     n->duplicate_batches = s->host.produce.duplicates;
+    n->schema_refusals = s->host.produce.schema_refusals;
     n->producer_lookups = s->host.produce.lookups;
     n->isr_shrinks = s->host.isr_shrinks;
     n->isr_expands = s->host.isr_expands;

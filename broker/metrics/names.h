@@ -101,6 +101,8 @@
       "Records of _schemas that the registry cannot read, at the same broker.")                    \
     X(DUPLICATES, COUNTER, "duplicate_batches_total", "", "duplicate_batches",                     \
       "Batches of idempotent producers seen again.")                                               \
+    X(SCHEMA_REFUSALS, COUNTER, "schema_refused_records_total", "", "",                            \
+      "Records in the batches that schema validation has refused.")                                \
     X(PRODUCERS, GAUGE, "producers", "", "", "Producer states in memory, in all replicas here.")   \
     X(PRODUCER_LOOKUPS, COUNTER, "producer_lookups_total", "", "producer_lookups",                 \
       "Reads of a log for the state of a producer.")                                               \

@@ -303,7 +303,7 @@ void router_start_group(struct shard *s, struct op_group *g)
 
 void router_on_validated(struct shard *s, struct job *job)
 {
-    start_ops(s, validator_on_job(s, job));
+    validator_on_job(s, job, start_ops);
 }
 
 /* False: it must wait for the disk. */
@@ -436,6 +436,7 @@ bool router_turn(struct shard *s)
     bool any = false;
     struct op_group *g;
     struct timer *timer;
+    validator_turn(s, start_ops);
     while ((timer = timers_due(&s->deadlines, env_now_ms(s->env))) != NULL) {
         timers_cancel(&s->deadlines, timer);
         expire(s, TIMER_OWNER(timer, struct op_group, timer));

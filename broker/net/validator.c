@@ -5,18 +5,26 @@
 #include "broker/partition/batch/validate.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/write/produce.h"
+#include "broker/validation/cache.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "proto/config/schema_keys.h"
+#include "proto/config/topic_configs.h"
+#include "proto/kafka/kafka_errors.h"
+
+/* A group waits for the registry for half of its request's timeout, within these limits. */
+#define WAIT_MIN_MS 500
+#define WAIT_MAX_MS 5000
 
 struct conn_key {
     uint64_t home;
     uint64_t conn;
 };
 
-/* A connection that has jobs on this shard. */
+/* A connection with groups that have not started on this shard. */
 struct validating_conn {
     struct conn_key key;
-    uint32_t job_count;
+    STAILQ_HEAD(, validator_job) groups;
     UT_hash_handle hh;
 };
 
@@ -24,7 +32,15 @@ struct validator_job {
     struct job job;
     struct env *env;
     struct op_group *group;
+    STAILQ_ENTRY(validator_job) link;
+    bool is_out;
+    bool is_expensive;
+    bool has_schemas;
+    bool is_repeated;
     uint64_t submitted_ms;
+    uint64_t until_ms;           /* The end of its wait for the registry. */
+    uint64_t checked;            /* The cache's sequence number when the last validation began. */
+    struct schema_table *table;  /* Held during a validation. */
     struct validation results[]; /* One per op. */
 };
 
@@ -41,42 +57,206 @@ static struct validating_conn *find_conn(const struct shard *s, const struct op_
     return c;
 }
 
-/* Returns false if the op has no batch, or this shard would refuse it unread. */
-static bool read_rules(const struct shard *s, const struct op *op, struct batch_rules *out)
+static struct schema_check *check_of(const struct validation *v)
 {
-    if (op->error != 0 || op->produce.marker != NULL) return false;
-    const struct partition *p = shard_partition(s, op->topic_id, op->partition);
-    if (p == NULL || !partition_can_produce(p, op)) return false;
-    *out = partition_batch_rules(p);
-    return true;
+    return (struct schema_check *)(void *)v->visitor;
 }
 
-static bool is_expensive(const struct shard *s, const struct op_group *g)
+/* Returns NULL if the op has no batch, or this shard would refuse it unread. */
+static const struct partition *partition_of(const struct shard *s, const struct op *op)
+{
+    if (op->error != 0 || op->produce.marker != NULL) return NULL;
+    const struct partition *p = shard_partition(s, op->topic_id, op->partition);
+    return p != NULL && partition_can_produce(p, op) ? p : NULL;
+}
+
+static bool is_expensive(const struct shard *s, const struct op_group *g, bool *has_schemas)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < g->count; i++) {
         struct slice batch = g->ops[i].produce.records;
-        struct batch_rules rules;
-        if (!read_rules(s, &g->ops[i], &rules)) continue;
+        const struct partition *p = partition_of(s, &g->ops[i]);
+        if (p == NULL) continue;
+        struct batch_rules rules = partition_batch_rules(p);
         bytes += batch.size;
-        if (bytes > s->options->validate_inline_bytes || batch_needs_codec(batch, &rules))
+        *has_schemas |= schema_rules_reach(&rules.schemas, LEVEL_ID);
+        if (bytes > s->options->validate_inline_bytes || batch_needs_codec(batch, &rules) ||
+            schema_rules_reach(&rules.schemas, LEVEL_PAYLOAD))
             return true;
     }
     return false;
 }
 
+/* ---- One validation of a group ---- */
+
+/* The first refusal waits for one round of answers, so that it lists the unknown IDs, too. */
+static bool needs_registry(const struct validator_job *v, const struct validation *result)
+{
+    const struct schema_check *check = check_of(result);
+    return check != NULL && check->miss_count > 0 && result->error.code == KAFKA_NONE &&
+           (check->verdict.count == 0 || !v->is_repeated) && !CANARY(schema_unvalidated);
+}
+
+static void validate_batches(struct validator_job *v)
+{
+    for (uint32_t i = 0; i < v->group->count; i++) {
+        struct op *op = &v->group->ops[i];
+        struct validation *result = op->produce.validation;
+        if (result == NULL || result->is_done) continue;
+
+        if (result->visitor != NULL) schema_check_begin(check_of(result), v->table);
+        batch_validate(op_batch(op), op->produce.records.size, result);
+        if (result->visitor != NULL) schema_check_end(check_of(result));
+    }
+}
+
 static void run(struct fs *fs, struct job *job)
 {
     (void)fs;
-    const struct validator_job *v = (const struct validator_job *)(void *)job;
-    struct op_group *g = v->group;
+    struct validator_job *v = (struct validator_job *)(void *)job;
     uint64_t began_us = env_clock_us(v->env);
-    for (uint32_t i = 0; i < g->count; i++) {
-        struct op *op = &g->ops[i];
-        if (op->produce.validation != NULL)
-            batch_validate(op_batch(op), op->produce.records.size, op->produce.validation);
+    validate_batches(v);
+    v->group->validated_us += env_clock_us(v->env) - began_us;
+}
+
+static void validate(struct shard *s, struct validator_job *v)
+{
+    CHECK(!v->is_out);
+
+    v->table = v->has_schemas ? schema_cache_hold(s->schema_cache) : NULL;
+    v->checked = s->schema_cache->sequence;
+    if (!v->is_expensive) {
+        validate_batches(v);
+        schema_cache_release(s->schema_cache, v->table);
+        return;
     }
-    g->validated_us = env_clock_us(v->env) - began_us;
+    v->job = (struct job){.link.kind = VALIDATOR_JOB_KIND, .run = run, .lane = ENV_LANE_BATCHES};
+    v->is_out = true;
+    s->jobs_out++;
+    env_submit(s->env, &v->job);
+}
+
+static void validate_again(struct shard *s, struct validator_job *v)
+{
+    for (uint32_t i = 0; i < v->group->count; i++) {
+        struct validation *result = &v->results[i];
+        if (!needs_registry(v, result)) continue;
+        buf_unref(result->converted);
+        *result = (struct validation){
+            .rules = result->rules, .visitor = result->visitor, .verdict = result->verdict};
+    }
+    v->is_repeated = true;
+    validate(s, v);
+}
+
+/* ---- The wait for the registry ---- */
+
+enum answers { ANSWERS_NOT_NEEDED, ANSWERS_AWAITED, ANSWERS_READY };
+
+/* A connection has few requests at a time, so that it cannot displace those of others. */
+static enum answers ask_registry(struct shard *s, const struct validator_job *v)
+{
+    uint32_t awaited_count = 0, ready_count = 0;
+    for (uint32_t i = 0; i < v->group->count && v->has_schemas; i++) {
+        if (!needs_registry(v, &v->results[i])) continue;
+        const struct schema_check *check = check_of(&v->results[i]);
+        for (uint32_t j = 0; j < check->miss_count && awaited_count < CHECK_MISSES_MAX; j++) {
+            bool is_ready = schema_cache_ask(s->schema_cache, &check->misses[j], check->context,
+                                             v->checked, v->until_ms);
+            ready_count += is_ready;
+            awaited_count += !is_ready;
+        }
+    }
+    if (s->host.is_stopping) return ANSWERS_NOT_NEEDED;
+    if (awaited_count > 0 && env_now_ms(s->env) < v->until_ms) return ANSWERS_AWAITED;
+    return ready_count > 0 ? ANSWERS_READY : ANSWERS_NOT_NEEDED;
+}
+
+/* Returns whether the group may start. */
+static bool advance_group(struct shard *s, struct validator_job *v)
+{
+    enum answers answers = ANSWERS_AWAITED;
+    while (!v->is_out && (answers = ask_registry(s, v)) == ANSWERS_READY) validate_again(s, v);
+    if (v->is_out) return false;
+
+    if (answers == ANSWERS_AWAITED && v->until_ms < s->validating_due_ms)
+        s->validating_due_ms = v->until_ms;
+    return answers == ANSWERS_NOT_NEEDED;
+}
+
+static void advance_conn(struct shard *s, struct validating_conn *c, group_starter *start)
+{
+    struct validator_job *v;
+    bool has_waited = false;
+    while ((v = STAILQ_FIRST(&c->groups)) != NULL && advance_group(s, v)) {
+        STAILQ_REMOVE_HEAD(&c->groups, link);
+        has_waited |= v->is_repeated;
+        v->group->deadline_ms += env_now_ms(s->env) - v->submitted_ms;
+        start(s, v->group);
+    }
+    if (v != NULL && !has_waited) return;
+
+    /* The table's order is that in which connections may ask. */
+    HASH_DEL(s->validating, c);
+    if (v != NULL) HASH_ADD(hh, s->validating, key, sizeof c->key, c);
+    if (v == NULL) free(c);
+}
+
+uint64_t validator_deadline(const struct shard *s)
+{
+    if (s->validating == NULL) return ENV_NEVER;
+    return s->schema_cache->has_changed ? env_now_ms(s->env) : s->validating_due_ms;
+}
+
+void validator_turn(struct shard *s, group_starter *start)
+{
+    if (s->validating == NULL) return;
+    if (validator_deadline(s) > env_now_ms(s->env) && !s->host.is_stopping) return;
+
+    s->schema_cache->has_changed = false;
+    s->validating_due_ms = ENV_NEVER;
+    struct validating_conn *c, *next;
+    HASH_ITER(hh, s->validating, c, next) advance_conn(s, c, start);
+}
+
+/* ---- Groups ---- */
+
+static void add_check(struct shard *s, const struct partition *p, struct validation *result)
+{
+    _Static_assert(META_NAME_MAX < CHECK_TOPIC_SIZE, "the name of a topic fits");
+
+    struct schema_check *check = malloc(sizeof *check);
+    CHECK(check != NULL);
+    const char *context =
+        p->config.has_schema_context
+            ? meta_config_find(&s->image, CONFIG_RESOURCE_TOPIC, p->topic, TOPIC_SCHEMA_CONTEXT)
+            : NULL;
+    schema_check_init(check, result->rules.schemas, p->topic, context, s->schema_cache->sequence);
+    result->visitor = &check->visitor;
+    result->verdict = &check->verdict;
+}
+
+static struct validator_job *new_job(struct shard *s, struct op_group *g)
+{
+    struct validator_job *v = zeroed(sizeof *v + g->count * sizeof v->results[0]);
+    v->env = s->env;
+    v->group = g;
+    v->submitted_ms = env_now_ms(s->env);
+    uint64_t wait_ms =
+        g->deadline_ms > v->submitted_ms ? (g->deadline_ms - v->submitted_ms) / 2 : 0;
+    if (wait_ms < WAIT_MIN_MS) wait_ms = WAIT_MIN_MS;
+    if (wait_ms > WAIT_MAX_MS || g->acks == 0) wait_ms = WAIT_MAX_MS;
+    v->until_ms = v->submitted_ms + wait_ms;
+    for (uint32_t i = 0; i < g->count; i++) {
+        const struct partition *p = partition_of(s, &g->ops[i]);
+        if (p == NULL) continue;
+        v->results[i].rules = partition_batch_rules(p);
+        g->ops[i].produce.validation = &v->results[i];
+        if (!schema_rules_reach(&p->config.schemas, LEVEL_ID)) continue;
+        add_check(s, p, &v->results[i]);
+        v->has_schemas = true;
+    }
+    return v;
 }
 
 bool validator_submit(struct shard *s, struct op_group *g)
@@ -84,52 +264,49 @@ bool validator_submit(struct shard *s, struct op_group *g)
     CHECK(g->kind == OP_PRODUCE && g->validator == NULL);
 
     struct validating_conn *c = find_conn(s, g);
-    bool must_follow = c != NULL && !CANARY(overtake_validation);
-    if (!must_follow && !is_expensive(s, g)) return false;
+    bool must_follow = c != NULL && !CANARY(overtake_validation), has_schemas = false;
+    bool needs_job = must_follow || is_expensive(s, g, &has_schemas);
+    if (!needs_job && !has_schemas) return false;
+
+    struct validator_job *v = g->validator = new_job(s, g);
+    v->is_expensive = needs_job;
+    validate(s, v);
+    if (s->validating == NULL) s->validating_due_ms = ENV_NEVER;
+    if (advance_group(s, v)) return false;
 
     if (c == NULL) {
         c = zeroed(sizeof *c);
         c->key = key_of(g);
+        STAILQ_INIT(&c->groups);
         HASH_ADD(hh, s->validating, key, sizeof c->key, c);
     }
-    c->job_count++;
-    struct validator_job *v = zeroed(sizeof *v + g->count * sizeof v->results[0]);
-    v->job = (struct job){.link.kind = VALIDATOR_JOB_KIND, .run = run, .lane = ENV_LANE_BATCHES};
-    v->env = s->env;
-    v->group = g;
-    v->submitted_ms = env_now_ms(s->env);
-    for (uint32_t i = 0; i < g->count; i++) {
-        if (read_rules(s, &g->ops[i], &v->results[i].rules))
-            g->ops[i].produce.validation = &v->results[i];
-    }
-    g->validator = v;
-    s->jobs_out++;
-    env_submit(s->env, &v->job);
+    STAILQ_INSERT_TAIL(&c->groups, v, link);
     return true;
 }
 
-struct op_group *validator_on_job(struct shard *s, struct job *job)
+void validator_on_job(struct shard *s, struct job *job, group_starter *start)
 {
-    const struct validator_job *v = (const struct validator_job *)(void *)job;
-    struct op_group *g = v->group;
-    struct validating_conn *c = find_conn(s, g);
-    CHECK(c != NULL && c->job_count > 0);
+    struct validator_job *v = (struct validator_job *)(void *)job;
+    struct validating_conn *c = find_conn(s, v->group);
+    CHECK(c != NULL && v->is_out);
     CHECK(s->jobs_out > 0);
 
     s->jobs_out--;
-    g->deadline_ms += env_now_ms(s->env) - v->submitted_ms;
-    if (--c->job_count == 0) {
-        HASH_DEL(s->validating, c);
-        free(c);
-    }
-    return g;
+    v->is_out = false;
+    schema_cache_release(s->schema_cache, v->table);
+    advance_conn(s, c, start);
 }
 
 void validator_free(struct op_group *g)
 {
     if (g->validator == NULL) return;
 
-    for (uint32_t i = 0; i < g->count; i++) buf_unref(g->validator->results[i].converted);
+    for (uint32_t i = 0; i < g->count; i++) {
+        struct validation *result = &g->validator->results[i];
+        buf_unref(result->converted);
+        if (result->visitor != NULL) schema_check_close(check_of(result));
+        free(result->visitor);
+    }
     free(g->validator);
     g->validator = NULL;
 }

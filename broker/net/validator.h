@@ -1,11 +1,13 @@
-/* validator.h -- validates expensive batches on a worker thread, so that they delay no other
- * connection. Runs on the shard that owns their partitions.
+/* validator.h -- validates the batches of a produce group before it starts, if that is expensive or
+ * needs schemas. Runs on the shard that owns their partitions.
  *
- * A produce group is expensive if it is large, or if a batch must be decompressed or compressed. It
- * starts when its job is done, as if the request had arrived then. No partition knows it before.
+ * A group is expensive if it is large, if a batch must be decompressed or compressed, or if
+ * payloads must be decoded. A worker thread validates it, so that it delays no other connection. A
+ * group with an unknown schema ID waits for the registry, and is validated again. It starts when
+ * that is done, as if the request had arrived then. No partition knows it before.
  *
- *   (1) The produce groups of a connection start in the order of their requests. While one has a
- *       job, the following ones get jobs, too.
+ *   (1) The produce groups of a connection start in the order of their requests. While one has not
+ *       started, the following ones get jobs, too. Only the first one asks the registry.
  *   (2) A result counts only if the topic still has the rules that it was made with.
  */
 #ifndef BROKER_NET_VALIDATOR_H
@@ -15,11 +17,18 @@
 
 #define VALIDATOR_JOB_KIND 0x56410000u
 
-/* Submits a job for a produce group. False: it needs none, and may start now. */
+typedef void group_starter(struct shard *s, struct op_group *g);
+
+/* False: the group may start now. Otherwise one of the next two functions starts it. */
 bool validator_submit(struct shard *s, struct op_group *g);
 
-/* Returns the group of a completed job. The caller must start it. */
-struct op_group *validator_on_job(struct shard *s, struct job *job);
+void validator_on_job(struct shard *s, struct job *job, group_starter *start);
+
+/* Continues the groups that wait for the registry. */
+void validator_turn(struct shard *s, group_starter *start);
+
+/* Returns the time of the next turn. */
+uint64_t validator_deadline(const struct shard *s);
 
 /* Frees the job and the results of a group, on its home shard. */
 void validator_free(struct op_group *g);

@@ -280,6 +280,8 @@ struct shard {
     struct request_list requests; /* All requests. */
     struct request_list held;
     struct validating_conn *validating; /* uthash (net/validator.h). */
+    uint64_t validating_due_ms;         /* When the first of their waits ends. */
+    struct schema_cache *schema_cache;  /* validation/ */
     uint64_t create_refused_logged_ms;
     uint64_t files_short_count;   /* Of host.descriptors, when it was last logged. */
     uint64_t files_logged_due_ms; /* When it may be logged again. */

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "common/text/text.h"
+#include "proto/config/schema_keys.h"
 #include "proto/meta/topic_names.h"
 
 #define DAY_MS "86400000"
@@ -15,6 +16,10 @@
 
 /* The syntax of a list of throttled replicas, for messages. Its address marks such keys. */
 static const char REPLICAS[] = "PARTITION:BROKER or *";
+
+/* A value may have the package of Confluent's classes. Its address marks such keys. */
+static const char STRATEGIES[] = "TopicNameStrategy,RecordNameStrategy,TopicRecordNameStrategy";
+#define STRATEGY_PACKAGE "io.confluent.kafka.serializers.subject."
 
 /* clang-format off */
 /*    name, type, default, min, max, valid values, synonym, has effect, text */
@@ -30,6 +35,16 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "compression.type", true, "codec of stored batches; producer: keep the producer's codec") \
     X("compression.zstd.level", INT, "3", -131072, 22, NULL, "compression.zstd.level", true, \
       "level of zstd when batches are recompressed") \
+    X("confluent.key.schema.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "a key must have the ID of a schema that is registered under its subject") \
+    X("confluent.key.subject.name.strategy", STRING, STRATEGY_PACKAGE "TopicNameStrategy", 0, 0, \
+      STRATEGIES, NULL, true, "how the subject of a key is named") \
+    X(TOPIC_SCHEMA_CONTEXT, STRING, "default", 0, 0, NULL, NULL, true, \
+      "the schema context in which IDs are validated") \
+    X("confluent.value.schema.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "a value must have the ID of a schema that is registered under its subject") \
+    X("confluent.value.subject.name.strategy", STRING, STRATEGY_PACKAGE "TopicNameStrategy", 0, 0, \
+      STRATEGIES, NULL, true, "how the subject of a value is named") \
     X("delete.retention.ms", LONG, DAY_MS, 0, INT64_MAX, NULL, "log.cleaner.delete.retention.ms", \
       true, "how long a compacted topic keeps tombstones") \
     X("errors.deadletterqueue.group.enable", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
@@ -45,6 +60,8 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "sync: PARTITION:BROKER,... or *") \
     X("index.interval.bytes", INT, "4096", 0, INT32_MAX, NULL, "log.index.interval.bytes", true, \
       "bytes of log between two entries of the offset index") \
+    X("key.schema.payload.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "a key must have a valid schema ID, and must decode with that schema") \
     X(TOPIC_LEADER_RACKS, LIST, "", 0, 0, NULL, "default.leader.racks", true, \
       "racks for the preferred leaders, the first choice first; empty: any rack") \
     X("leader.replication.throttled.replicas", LIST, "", 0, 0, REPLICAS, NULL, true, \
@@ -77,6 +94,14 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "minimum number of in-sync replicas for acks=all; capped at the replication factor") \
     X("preallocate", BOOLEAN, "false", 0, 1, "false", "log.preallocate", true, \
       "segment files are not preallocated; they grow as they are written") \
+    X("redpanda.key.schema.id.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "the same as confluent.key.schema.validation; either one enables the check") \
+    X("redpanda.key.subject.name.strategy", STRING, "TopicNameStrategy", 0, 0, \
+      STRATEGIES, NULL, true, "unless it is the default, it replaces Confluent's key") \
+    X("redpanda.value.schema.id.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "the same as confluent.value.schema.validation; either one enables the check") \
+    X("redpanda.value.subject.name.strategy", STRING, "TopicNameStrategy", 0, 0, \
+      STRATEGIES, NULL, true, "unless it is the default, it replaces Confluent's key") \
     X("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, NULL, "log.remote.copy.lag.bytes", true, \
       "a closed segment is uploaded when this many bytes follow it, or after remote.copy.lag.ms; " \
       "-1: local.retention.bytes") \
@@ -106,7 +131,9 @@ static const char REPLICAS[] = "PARTITION:BROKER or *";
       "age at which a new segment is rolled") \
     X(TOPIC_UNCLEAN_ELECTION, BOOLEAN, "false", 0, 1, NULL, TOPIC_UNCLEAN_ELECTION, true, \
       "if no complete replica returns within 5 to 30 s, the most up-to-date other one is " \
-      "elected, and records may be lost; internal topics ignore the cluster default")
+      "elected, and records may be lost; internal topics ignore the cluster default") \
+    X("value.schema.payload.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
+      "a value must have a valid schema ID, and must decode with that schema")
 
 static const struct config_key topic_keys[] = {
 #define X(name_, type_, default_, min_, max_, valid_, synonym_, effect_, doc_) \
@@ -487,6 +514,10 @@ static bool value_fits(const struct config_key *key, struct slice value)
     int64_t number;
     uint32_t ratio;
     struct decimal any;
+    size_t skipped = sizeof STRATEGY_PACKAGE - 1;
+    if (key->valid == STRATEGIES && value.size > skipped &&
+        memcmp(value.data, STRATEGY_PACKAGE, skipped) == 0)
+        value = slice_of(value.data + skipped, value.size - skipped);
     switch (key->type) {
     case CONFIG_BOOLEAN: return has_word(key->valid != NULL ? key->valid : "true,false", value);
     case CONFIG_INT:

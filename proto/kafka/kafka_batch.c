@@ -3,6 +3,7 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/kafka/kafka_walk.h"
 
 #define OFFSET_LENGTH 8
 #define OFFSET_LEADER_EPOCH 12
@@ -215,7 +216,25 @@ enum batch_fault kafka_batch_check_crc(struct slice batch)
     return batch_crc(batch) == h.crc ? BATCH_OK : BATCH_BAD_CRC;
 }
 
-enum batch_fault kafka_records_walk(struct slice records, struct batch_facts *facts)
+INLINED bool matches(struct slice data, struct record_pattern pattern)
+{
+    return data.data == NULL || (record_prefix(data) & pattern.mask) == pattern.bits;
+}
+
+INLINED void maybe_visit(struct record_visitor *v, const struct record *record)
+{
+    size_t size = record->headers.size;
+    if (matches(record->key, v->key) && matches(record->value, v->value) &&
+        size == v->headers.size &&
+        (size == 0 || memcmp(record->headers.data, v->headers.data, size) == 0))
+        return;
+
+    struct record copy = *record; /* The original stays in registers. */
+    v->visit(v, &copy);
+}
+
+INLINED enum batch_fault walk(struct slice records, struct batch_facts *facts,
+                              struct record_visitor *v)
 {
     const struct record_batch_header *h = &facts->header;
     struct reader in = reader_of(records);
@@ -228,6 +247,7 @@ enum batch_fault kafka_records_walk(struct slice records, struct batch_facts *fa
         struct record record;
         if (!read_record(&in, h, &record)) return BATCH_BAD_RECORD;
         if (record.offset_delta != i) return BATCH_BAD_DELTA;
+        if (v != NULL) maybe_visit(v, &record);
 
         if (record.timestamp_ms > facts->timestamp_max) facts->timestamp_max = record.timestamp_ms;
         bool has_time = record.timestamp_ms != NO_TIMESTAMP;
@@ -236,6 +256,17 @@ enum batch_fault kafka_records_walk(struct slice records, struct batch_facts *fa
     }
     facts->walked = true;
     return reader_left(&in) == 0 ? BATCH_OK : BATCH_TRAILING;
+}
+
+enum batch_fault kafka_records_walk(struct slice records, struct batch_facts *facts)
+{
+    return walk(records, facts, NULL);
+}
+
+bool kafka_records_visit(struct slice records, struct batch_facts *facts, struct record_visitor *v)
+{
+    v->headers = (struct slice){0};
+    return walk(records, facts, v) == BATCH_OK;
 }
 
 enum batch_fault kafka_records_check(struct slice records, const struct record_batch_header *h)
@@ -254,7 +285,7 @@ static bool has_valid_producer(const struct record_batch_header *h)
     return h->base_sequence >= 0 || batch_is_control(h);
 }
 
-enum batch_fault kafka_batch_check(struct slice batch, struct batch_facts *facts)
+static enum batch_fault check_header(struct slice batch, struct batch_facts *facts)
 {
     *facts = (struct batch_facts){0};
     const struct record_batch_header *h = &facts->header;
@@ -267,9 +298,28 @@ enum batch_fault kafka_batch_check(struct slice batch, struct batch_facts *facts
 
     facts->timestamp_max = h->max_timestamp;
     facts->timestamp_min = h->base_timestamp;
-    if (batch_codec(h) != BATCH_CODEC_NONE) return BATCH_OK;
-    struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
-    return kafka_records_walk(records, facts);
+    return BATCH_OK;
+}
+
+static struct slice records_of(struct slice batch)
+{
+    return slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
+}
+
+bool kafka_batch_visit(struct slice batch, struct batch_facts *facts, struct record_visitor *v)
+{
+    if (check_header(batch, facts) != BATCH_OK) return false;
+
+    return batch_codec(&facts->header) != BATCH_CODEC_NONE ||
+           kafka_records_visit(records_of(batch), facts, v);
+}
+
+enum batch_fault kafka_batch_check(struct slice batch, struct batch_facts *facts)
+{
+    enum batch_fault fault = check_header(batch, facts);
+    if (fault != BATCH_OK || batch_codec(&facts->header) != BATCH_CODEC_NONE) return fault;
+
+    return kafka_records_walk(records_of(batch), facts);
 }
 
 /* ---- Patches ---- */

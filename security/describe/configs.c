@@ -127,10 +127,10 @@ static int8_t source_of(const struct config_rows *rows, const struct config_valu
 static void add_topic_row(struct config_rows *rows, const char *topic, const struct config_key *key)
 {
     struct config_value *value = new_value(rows);
-    struct config_value *below = new_value(rows);
+    struct config_value below;
     if (rows->is_full) return;
     topic_config_value(rows->node->image, topic, key, value);
-    topic_config_value(rows->node->image, NULL, key, below);
+    topic_config_value(rows->node->image, NULL, key, &below);
 
     struct describe_configs_response_config *row =
         add_row(rows, key->name, value->text, source_of(rows, value));
@@ -140,8 +140,8 @@ static void add_topic_row(struct config_rows *rows, const char *topic, const str
     if (value->source == CONFIG_FROM_TOPIC) {
         add_synonym(row, key->name, value->text, CONFIG_SOURCE_TOPIC);
     }
-    if (below->source == CONFIG_FROM_CLUSTER) {
-        add_synonym(row, below->from_key, set_in_cluster(rows, below), source_of(rows, below));
+    if (below.source == CONFIG_FROM_CLUSTER) {
+        add_synonym(row, below.from_key, set_in_cluster(rows, &below), source_of(rows, &below));
     }
     add_synonym(row, key->synonym != NULL ? key->synonym : key->name, key->default_value,
                 CONFIG_SOURCE_DEFAULT);

@@ -52,6 +52,9 @@ foreach name : ['assignor', 'consumer', 'consumer_racks', 'consumer_runs', 'grou
     c_args: unit_args, dependencies: criterion, link_with: [replica, meta, proto, common]))
 endforeach
 
+test('schema_check', executable('test_schema_check', 'broker/test_schema_check.c', schema_check_sources,
+  include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [replica, schemas, proto, common]))
+
 # Functions that a test replaces. (preadv64v2 is how preadv2 is called with large files.)
 kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
           'world': ['-Wl,--wrap=preadv64v2']}

@@ -4,6 +4,7 @@
 #include "broker/partition/batch/recompress.h"
 #include "broker/partition/batch/timestamps.h"
 #include "common/base/check.h"
+#include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_errors.h"
 
 #define RECORD_BYTES_UNLIMITED (INT32_MAX - 8) /* max.decompressed.message.bytes */
@@ -24,7 +25,13 @@ bool batch_rules_equal(const struct batch_rules *a, const struct batch_rules *b)
            a->max_record_bytes == b->max_record_bytes && a->plain_max_bytes == b->plain_max_bytes &&
            a->compression_level == b->compression_level && a->codec == b->codec &&
            a->is_compacted == b->is_compacted && a->is_log_append_time == b->is_log_append_time &&
-           a->needs_oldest == b->needs_oldest;
+           a->needs_oldest == b->needs_oldest &&
+           memcmp(&a->schemas, &b->schemas, sizeof a->schemas) == 0;
+}
+
+static struct slice records_of(struct slice batch)
+{
+    return slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
 }
 
 static bool is_compressed(const struct record_batch_header *h)
@@ -57,6 +64,7 @@ bool batch_needs_codec(struct slice batch, const struct batch_rules *rules)
     if (kafka_batch_peek(batch, &facts.header) != BATCH_OK) return false;
     if (must_convert(h, rules)) return true;
     if (!is_compressed(h)) return false;
+    if (schema_rules_reach(&rules->schemas, LEVEL_ID)) return true;
     return rules->is_compacted || must_check_sizes(h, rules) || must_scan_timestamps(&facts, rules);
 }
 
@@ -70,12 +78,32 @@ static struct batch_error check_frame(struct slice batch, struct validation *v)
         return (struct batch_error){KAFKA_MESSAGE_TOO_LARGE,
                                     "the batch is larger than max.message.bytes of the topic"};
     }
-    enum batch_fault fault = kafka_batch_check(batch, &v->facts);
+    bool is_valid = v->visitor != NULL && kafka_batch_visit(batch, &v->facts, v->visitor);
+    enum batch_fault fault = is_valid ? BATCH_OK : kafka_batch_check(batch, &v->facts);
     if (fault != BATCH_OK)
         return (struct batch_error){batch_fault_error(fault), batch_fault_text(fault)};
     if (v->facts.header.base_offset != 0)
         return invalid("the base offset of a produced batch must be 0");
     if (batch_is_control(&v->facts.header)) return invalid("clients may not write control batches");
+    return no_error;
+}
+
+/* Shows the records of a compressed batch to the visitor. `plain` gets the batch without its codec,
+ * so that the further steps do not decompress it again. */
+static struct batch_error visit_compressed(struct slice batch, struct validation *v,
+                                           struct writer *plain)
+{
+    struct batch_facts found = {.header = v->facts.header};
+    found.header.attributes &= ~BATCH_LOG_APPEND_TIME; /* As in batch_scan_timestamps(). */
+    write_bytes(plain, batch.data, BATCH_HEADER_SIZE);
+    if (!kafka_decompress(batch_codec(&found.header), records_of(batch), plain) ||
+        !kafka_records_visit(records_of(writer_slice(plain)), &found, v->visitor)) {
+        return invalid("the records of a batch for a topic that validates schemas cannot be "
+                       "decompressed or do not match the header" OR_TOO_LARGE);
+    }
+    plain->base[BATCH_CHECKED_FROM + 1] &= (uint8_t)~BATCH_CODEC_MASK;
+    found.header = v->facts.header;
+    v->facts = found;
     return no_error;
 }
 
@@ -114,9 +142,11 @@ static void correct_time(uint8_t *batch, size_t size, struct batch_facts *facts)
     CHECK(kafka_batch_peek(slice_of(batch, size), h) == BATCH_OK);
 }
 
-static struct batch_error convert(struct slice batch, struct validation *v)
+static struct batch_error convert(struct slice batch, bool is_plain, struct validation *v)
 {
-    v->converted = batch_recompress(batch, &v->facts.header, (enum batch_codec)v->rules.codec,
+    struct record_batch_header header = v->facts.header;
+    if (is_plain) header.attributes &= ~BATCH_CODEC_MASK;
+    v->converted = batch_recompress(batch, &header, (enum batch_codec)v->rules.codec,
                                     v->rules.compression_level, v->rules.plain_max_bytes);
     if (v->converted == NULL) {
         return invalid("the batch cannot be converted to compression.type: its records cannot be "
@@ -139,9 +169,19 @@ void batch_validate(uint8_t *batch, size_t size, struct validation *v)
     struct slice bytes = slice_of(batch, size);
     v->is_done = true;
     v->error = check_frame(bytes, v);
-    if (v->error.code == KAFKA_NONE) v->error = check_records(bytes, v);
     if (v->error.code != KAFKA_NONE) return;
 
-    if (!v->rules.is_log_append_time) correct_time(batch, size, &v->facts);
-    if (must_convert(&v->facts.header, &v->rules)) v->conversion_error = convert(bytes, v);
+    struct writer plain = writer_with((size_t)v->rules.plain_max_bytes + BATCH_HEADER_SIZE);
+    bool is_plain = v->visitor != NULL && is_compressed(&v->facts.header);
+    if (is_plain) {
+        v->error = visit_compressed(bytes, v, &plain);
+        bytes = writer_slice(&plain);
+    }
+    if (v->error.code == KAFKA_NONE) v->error = check_records(bytes, v);
+    if (v->error.code == KAFKA_NONE) {
+        if (!v->rules.is_log_append_time) correct_time(batch, size, &v->facts);
+        if (must_convert(&v->facts.header, &v->rules))
+            v->conversion_error = convert(bytes, is_plain, v);
+    }
+    if (is_plain) writer_close(&plain);
 }

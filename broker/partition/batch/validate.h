@@ -5,8 +5,10 @@
 #ifndef BROKER_PARTITION_BATCH_VALIDATE_H
 #define BROKER_PARTITION_BATCH_VALIDATE_H
 
+#include "broker/partition/batch/schema_rules.h"
 #include "common/base/buf.h"
 #include "proto/kafka/kafka_batch.h"
+#include "proto/kafka/kafka_walk.h"
 
 /* The part of a topic's configuration that the result depends on. */
 struct batch_rules {
@@ -18,6 +20,7 @@ struct batch_rules {
     bool is_compacted;
     bool is_log_append_time;
     bool needs_oldest; /* message.timestamp.before.max.ms is set. */
+    struct schema_rules schemas;
 };
 
 /* Kafka's error code, and a static text for error_message. */
@@ -28,6 +31,9 @@ struct batch_error {
 
 struct validation {
     struct batch_rules rules;
+    /* If the rules have schemas: the check of the records, and its result. NULL: there is none. */
+    struct record_visitor *visitor;
+    const struct schema_verdict *verdict;
     bool is_done;
     struct batch_error error;
     int32_t keyless; /* Records without a required key, or KEYS_UNREADABLE. */

@@ -61,6 +61,7 @@ struct op_group;
 struct op_lag; /* read/lag.h */
 struct partition;
 struct producer_state; /* producers.h */
+struct schema_verdict; /* schema_rules.h */
 struct validation;     /* validate.h */
 struct validator_job;  /* net/validator.h */
 
@@ -93,7 +94,8 @@ struct op {
             int64_t end_offset; /* Acknowledged when the log has reached this offset. */
             int64_t log_append_ms;
             int64_t log_start;
-            const char *why;         /* Text for error_message; NULL: none. Static. */
+            const struct schema_verdict *verdict; /* If that has refused the batch. */
+            const char *why;         /* For error_message: static, the verdict's, or NULL. */
             int32_t keyless;         /* Number of records without a required key. */
             bool is_old_duplicate;   /* Its offset is unknown; success has its own code. */
             bool is_written;         /* With acks=all: it only waits for followers. */

@@ -12,9 +12,10 @@ struct partition_produce {
 
 /* Totals for the metrics. */
 struct host_produce {
-    uint64_t records, bytes, duplicates, lookups;
+    uint64_t records, bytes, duplicates, lookups, schema_refusals;
     uint64_t second_records, second_bytes; /* Of clients, in the current second. */
     uint64_t lookup_quiet_until_ms; /* No failed look-up is logged before this time. */
+    uint64_t schema_quiet_until_ms; /* The same for a refusal because of schemas. */
 };
 
 #endif

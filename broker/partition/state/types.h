@@ -20,6 +20,7 @@
 #include "broker/base/options.h"
 #include "broker/base/traffic.h"
 #include "broker/log_dirs/dirs.h"
+#include "broker/partition/batch/schema_rules.h"
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/replica/cleaned.h"
 #include "broker/partition/replica/replica.h"
@@ -81,6 +82,8 @@ struct partition_config {
     bool flush_each;          /* flush.messages == 1 */
     bool throttles_leading;   /* This replica is in leader.replication.throttled.replicas. */
     bool throttles_following; /* This replica is in follower.replication.throttled.replicas. */
+    bool has_schema_context;  /* The topic sets TOPIC_SCHEMA_CONTEXT. */
+    struct schema_rules schemas;
     int64_t timestamp_before_max_ms;
     int64_t timestamp_after_max_ms;
     uint64_t segment_bytes;

@@ -5,6 +5,7 @@
 
 #include "broker/log_dirs/later_settings.h"
 #include "common/base/check.h"
+#include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_compress.h"
 #include "proto/msg/node/call_registry.h"
@@ -89,6 +90,47 @@ static void read_tier(const struct meta_image *image, const char *topic, struct 
     t->upload_interval_ms = upload_interval_ms(image, topic);
 }
 
+/* A check is on if any key enables it. Of two strategies that are not the default, the first one
+ * here applies, as in Redpanda. */
+static const struct {
+    const char *ids[2];
+    const char *strategies[2];
+    const char *payload;
+} schema_keys[FIELD_COUNT] = {
+    {{"redpanda.key.schema.id.validation", "confluent.key.schema.validation"},
+     {"redpanda.key.subject.name.strategy", "confluent.key.subject.name.strategy"},
+     "key.schema.payload.validation"},
+    {{"redpanda.value.schema.id.validation", "confluent.value.schema.validation"},
+     {"redpanda.value.subject.name.strategy", "confluent.value.subject.name.strategy"},
+     "value.schema.payload.validation"},
+};
+
+/* These keys have no cluster defaults. */
+static bool contains(const struct meta_image *image, const char *topic, const char *key,
+                     const char *word)
+{
+    const char *text = meta_config_find(image, CONFIG_RESOURCE_TOPIC, topic, key);
+    return text != NULL && strstr(text, word) != NULL;
+}
+
+static void read_schemas(const struct meta_image *image, const char *topic,
+                         struct partition_config *c)
+{
+    for (size_t field = 0; field < FIELD_COUNT; field++) {
+        uint8_t *level = &c->schemas.levels[field], *strategy = &c->schemas.strategies[field];
+        for (size_t i = 0; i < 2; i++) {
+            if (contains(image, topic, schema_keys[field].ids[i], "true")) *level = LEVEL_ID;
+        }
+        if (contains(image, topic, schema_keys[field].payload, "true")) *level = LEVEL_PAYLOAD;
+        for (size_t i = 0; i < 2 && *level != LEVEL_NONE && *strategy == STRATEGY_TOPIC; i++) {
+            const char *key = schema_keys[field].strategies[i];
+            if (contains(image, topic, key, "RecordName")) *strategy = STRATEGY_RECORD;
+            if (contains(image, topic, key, "TopicRecordName")) *strategy = STRATEGY_TOPIC_RECORD;
+        }
+    }
+    c->has_schema_context = contains(image, topic, TOPIC_SCHEMA_CONTEXT, "");
+}
+
 static void read_topic(const struct meta_image *image, const char *topic,
                        struct partition_config *out)
 {
@@ -118,6 +160,7 @@ static void read_topic(const struct meta_image *image, const char *topic,
     };
     read_codec(image, topic, out);
     read_tier(image, topic, out);
+    read_schemas(image, topic, out);
     /* The index of a segment must have space for at least one entry. */
     if (out->segment_index_bytes < INDEX_BYTES_MIN) out->segment_index_bytes = INDEX_BYTES_MIN;
     out->is_log_append_time =

@@ -21,6 +21,7 @@ static inline struct batch_rules partition_batch_rules(const struct partition *p
 {
     const struct partition_config *c = &p->config;
     return (struct batch_rules){.max_message_bytes = c->max_message_bytes,
+                                .schemas = c->schemas,
                                 .max_record_bytes = c->max_record_bytes,
                                 .plain_max_bytes = p->host->options->memory.produced_max_bytes,
                                 .compression_level = c->compression_level,

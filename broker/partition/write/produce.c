@@ -19,6 +19,7 @@
 
 #define ACKS_ALL (-1)
 #define GAP_LOGGED_MS 10000
+#define SCHEMA_LOGGED_MS 10000
 #define GAP_GRACE_MS 5000 /* Clients wait a second before they send again. */
 
 static int16_t check_replica(const struct partition *p, const struct op *op)
@@ -174,6 +175,35 @@ static int16_t check_producer(struct partition *p, struct op *op,
     case PRODUCERS_FENCED: return KAFKA_INVALID_PRODUCER_EPOCH;
     }
     UNREACHABLE();
+}
+
+/* A batch that the log has already is acknowledged, whatever has become of its schemas. */
+static int16_t check_schemas(struct partition *p, struct op *op, const struct validation *v)
+{
+    if (!schema_rules_reach(&v->rules.schemas, LEVEL_ID)) return KAFKA_NONE;
+    if (v->verdict != NULL && v->verdict->error == KAFKA_NONE) return KAFKA_NONE;
+
+    struct producer_batch found;
+    enum producers_verdict sequence = producers_check(&p->producers, &v->facts.header, &found);
+    if (sequence == PRODUCERS_DUPLICATE || sequence == PRODUCERS_OLD_DUPLICATE) return KAFKA_NONE;
+    if (v->verdict == NULL || v->verdict->error != KAFKA_INVALID_RECORD) {
+        waiters_note_refusal(p, op); /* The producer sends it again. */
+    } else {
+        p->host->produce.schema_refusals += (uint64_t)v->facts.header.record_count;
+    }
+    if (v->verdict == NULL) {
+        return refuse(op, KAFKA_NOT_ENOUGH_REPLICAS,
+                      "the partition has changed while the batch waited for its validation");
+    }
+    /* Old clients, and those with acks=0, do not get the reason. */
+    uint64_t now_ms = env_now_ms(p->host->env);
+    if (now_ms >= p->host->produce.schema_quiet_until_ms) {
+        p->host->produce.schema_quiet_until_ms = now_ms + SCHEMA_LOGGED_MS;
+        log_warn(p->host->env, "%s-%d: schema validation: %s", p->topic, p->key.partition,
+                 v->verdict->why);
+    }
+    op->produce.verdict = v->verdict;
+    return refuse(op, v->verdict->error, v->verdict->why);
 }
 
 /* Sets the offset and the epoch in place. Returns the log append time, or -1 for CreateTime. */
@@ -375,6 +405,7 @@ static void produce_validated(struct partition *p, struct op *op, struct validat
     struct record_batch_header *header = &v->facts.header;
     int16_t error = refuse(op, v->error.code, v->error.why);
     if (error == KAFKA_NONE) error = check_time(p, op, v);
+    if (error == KAFKA_NONE) error = check_schemas(p, op, v);
     bool is_duplicate = false;
     if (error == KAFKA_NONE) error = check_producer(p, op, header, &is_duplicate);
     if (error == KAFKA_NOT_LEADER_OR_FOLLOWER) {

@@ -10,6 +10,7 @@
 #include "controller/decide/topics/capacity.h"
 #include "controller/decide/topics/deleted_topics.h"
 #include "proto/balance/placement.h"
+#include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
@@ -336,23 +337,30 @@ static struct refusal place_by_load(struct creation *c,
     return GRANTED;
 }
 
-/* Lists every key with the value that will be in effect, for the reply from version 5 on. */
+/* Lists every key with the value that will be in effect, for the reply from version 5 on. Those of
+ * schema validation only if they are given: they would make each topic's part half as large again.
+ */
 static bool list_configs(struct creation *c, const struct create_topics_request_topic *topic,
                          struct create_topics_response_topic *out)
 {
-    uint32_t count = topic_config_count();
-    struct create_topics_response_config *configs = decision_alloc(c->d, count, sizeof *configs);
+    uint32_t count = 0;
+    struct create_topics_response_config *configs =
+        decision_alloc(c->d, topic_config_count(), sizeof *configs);
     if (configs == NULL) return false;
 
-    for (uint32_t i = 0; i < count; i++) {
+    for (uint32_t i = 0; i < topic_config_count(); i++) {
         const struct config_key *key = topic_config_at(i);
         struct slice given = given_config(c, topic, key->name);
+        if (given.data == NULL && is_schema_key(key->name)) continue;
         struct config_value value;
         topic_config_value(c->image, NULL, key, &value);
 
-        configs[i].name = slice_of_text(key->name);
-        configs[i].value = given.data != NULL ? given : decision_text(c->d, "%s", value.text);
-        configs[i].config_source =
+        struct slice text = value.source == CONFIG_FROM_DEFAULT
+                                ? slice_of_text(value.text)
+                                : decision_text(c->d, "%s", value.text);
+        configs[count].name = slice_of_text(key->name);
+        configs[count].value = given.data != NULL ? given : text;
+        configs[count++].config_source =
             given.data != NULL ? (int8_t)CONFIG_FROM_TOPIC : (int8_t)value.source;
     }
     out->configs = (struct create_topics_response_config_array){configs, (int32_t)count};
