@@ -74,6 +74,13 @@ const struct json_node *call_body(struct call *c)
     return NULL;
 }
 
+bool call_set_context(struct call *c, struct slice text)
+{
+    c->context = name_of_context(c->region, text);
+    return c->context.data != NULL ||
+           call_fail(c, API_BAD_REQUEST, "Context name '%.*s' cannot contain a colon", WHOLE(text));
+}
+
 bool call_check_subject(struct call *c, bool is_for_settings)
 {
     struct slice name = c->subject;

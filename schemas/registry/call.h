@@ -83,6 +83,7 @@ struct slice call_parameter(const struct call *c, const char *name); /* The firs
 bool call_flag(const struct call *c, const char *name);
 bool call_version(struct call *c, struct slice text, int32_t *out);
 const struct json_node *call_body(struct call *c);
+bool call_set_context(struct call *c, struct slice text);
 bool call_check_subject(struct call *c, bool is_for_settings);
 bool call_check_writable(struct call *c);
 

@@ -127,7 +127,10 @@ void candidate_parse(struct call *c, struct candidate *k, bool is_new)
 
     /* What is refused now may have been registered by an earlier release or another registry. */
     if (k->parsed == NULL) (void)try_parse(c, k, false, false);
-    if (k->parsed == NULL) return;
+    if (k->parsed == NULL) {
+        content_hash(c->region, &k->content); /* The very text can still be found. */
+        return;
+    }
 
     if (k->normalizes) sort_references(&k->content);
     if (k->normalizes || !imports || is_descriptor(k))
@@ -186,7 +189,7 @@ static struct id_entry *id_of_content(struct call *c, const struct candidate *k,
 struct id_entry *candidate_find_id(struct call *c, const struct candidate *k)
 {
     struct id_entry *id = id_of_content(c, k, &k->content);
-    if (id != NULL || k->normalizes) return id;
+    if (id != NULL || k->normalizes || k->parsed == NULL) return id;
 
     /* An imported text need not be canonical. */
     struct content other = k->content;
@@ -251,14 +254,14 @@ static bool has_sound_id(struct call *c, struct version *v)
 struct version *candidate_find(struct call *c, struct candidate *k, bool with_deleted, int32_t id)
 {
     const struct subject *s = state_subject(c->r, k->subject);
-    if (s == NULL || k->parsed == NULL) return NULL;
+    if (s == NULL) return NULL;
 
     struct version *v = state_version_with_id(s, candidate_find_id(c, k));
     if (v != NULL && v->schema == v->id->schema && (with_deleted || !v->is_deleted) &&
         (id < 0 || id == v->id->number))
         return v;
 
-    for (uint32_t i = s->version_count; i > 0; i--) {
+    for (uint32_t i = s->version_count; i > 0 && k->parsed != NULL; i--) {
         v = s->versions[i - 1];
         if ((with_deleted || !v->is_deleted) && (id < 0 || id == v->id->number) &&
             candidate_equals(c, k, v) && has_sound_id(c, v))

@@ -106,8 +106,11 @@ void route_delete_subject(struct call *c)
 
 void route_delete_context(struct call *c)
 {
-    if (!call_require(c, (struct slice){0}, REGISTRY_ADMINISTER)) return;
+    if (!call_require(c, (struct slice){0}, REGISTRY_ADMINISTER) ||
+        !call_set_context(c, c->argument))
+        return;
 
+    c->subject = name_join(c->region, c->context, (struct slice){0});
     const struct context *context = state_context(c->r, c->context);
     if (context != NULL && context->version_count > 0) {
         call_fail(c, API_CONTEXT_NOT_EMPTY, "The specified context '%.*s' is not empty.",

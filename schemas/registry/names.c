@@ -107,6 +107,17 @@ struct slice name_within(struct region *region, struct slice context, struct sli
                      parts.subject);
 }
 
+struct slice name_of_context(struct region *region, struct slice text)
+{
+    if (text.size > 0 && text.data[0] == ':') text = words_after(text, 1);
+    if (text.size > 0 && text.data[text.size - 1] == ':') text.size--;
+    if (memchr(text.data, ':', text.size) != NULL || memchr(text.data, 0, text.size) != NULL)
+        return (struct slice){0};
+
+    return words_begin(text, slice_of_text(".")) ? text
+                                                 : words_format(region, ".%.*s", WHOLE(text));
+}
+
 bool name_is_in_scope(struct slice name, struct slice scope)
 {
     struct name_parts parts = name_split(scope);

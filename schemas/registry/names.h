@@ -24,6 +24,9 @@ struct slice name_join(struct region *region, struct slice context, struct slice
 /* Returns the normal name. It is in `context` unless it has a prefix. */
 struct slice name_within(struct region *region, struct slice context, struct slice name);
 
+/* A context in a path may have its colons, and may lack its dot. Absent if it is invalid. */
+struct slice name_of_context(struct region *region, struct slice text);
+
 /* Whether `scope` is the name or its context. The empty name and the global context have all. */
 bool name_is_in_scope(struct slice name, struct slice scope);
 

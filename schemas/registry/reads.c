@@ -63,12 +63,12 @@ static struct version *readable_holder(struct call *c, struct holders h, struct 
 
     /* The denial is audited with a subject, but does not reveal one that the client has not named.
      */
-    if (!call_require(c, v->subject->name, REGISTRY_READ) &&
-        !slice_equal(v->subject->name, c->subject))
+    if (call_require(c, v->subject->name, REGISTRY_READ)) return v;
+    if (!slice_equal(v->subject->name, c->subject))
         call_fail(c, API_DENIED,
                   "The user is not authorized to read any subject of the schema %.*s",
                   WHOLE(shown));
-    return call_may(c, v->subject->name, REGISTRY_READ) ? v : NULL;
+    return NULL;
 }
 
 /* ---- By ID and by GUID. ---- */
@@ -79,7 +79,8 @@ static bool read_subject_parameter(struct call *c)
     return call_follow_alias(c, &c->subject);
 }
 
-/* A subject without a context is looked for in all contexts. Otherwise it only selects one. */
+/* A subject with a context must have the ID. One without is looked for in all contexts, and then
+ * ignored. */
 static struct version *find_by_id(struct call *c, int32_t number)
 {
     struct name_parts parts = name_split(c->subject);
@@ -101,7 +102,10 @@ static struct version *find_by_id(struct call *c, int32_t number)
     return v != NULL ? v : state_first_version(id);
 }
 
-static struct version *readable_by_id(struct call *c, struct slice text, bool names_id)
+/* What differs between the routes with an ID. */
+enum id_use { ID_FOR_SCHEMA, ID_FOR_LIST, ID_FOR_RESOLVED };
+
+static struct version *readable_by_id(struct call *c, struct slice text, enum id_use use)
 {
     int32_t number;
     if (!words_to_i32(text, &number)) {
@@ -111,10 +115,16 @@ static struct version *readable_by_id(struct call *c, struct slice text, bool na
     if (!read_subject_parameter(c)) return NULL;
 
     struct version *v = find_by_id(c, number);
+    if (v == NULL && use == ID_FOR_RESOLVED)
+        v = state_first_version(
+            state_id(state_context(c->r, name_split(c->subject).context), number));
     if (v != NULL) return readable_holder(c, (struct holders){.id = v->id}, v, text);
 
-    if (names_id) call_fail(c, API_NO_SCHEMA, "Schema %d not found", number);
-    if (!names_id) call_fail(c, API_NO_SCHEMA, "Schema not found");
+    if (use == ID_FOR_LIST) {
+        call_fail(c, API_NO_SCHEMA, "Schema not found");
+    } else {
+        call_fail(c, API_NO_SCHEMA, "Schema %d not found", number);
+    }
     return NULL;
 }
 
@@ -179,12 +189,12 @@ static void respond_text(struct call *c, struct version *v)
 
 void route_get_by_id(struct call *c)
 {
-    respond_schema(c, readable_by_id(c, c->argument, true), true);
+    respond_schema(c, readable_by_id(c, c->argument, ID_FOR_SCHEMA), true);
 }
 
 void route_get_text_by_id(struct call *c)
 {
-    respond_text(c, readable_by_id(c, c->argument, true));
+    respond_text(c, readable_by_id(c, c->argument, ID_FOR_SCHEMA));
 }
 
 void route_get_by_guid(struct call *c)
@@ -196,7 +206,7 @@ void route_get_by_guid(struct call *c)
 static void list_holders_of_id(struct call *c, bool with_versions)
 {
     struct page page;
-    const struct version *found = readable_by_id(c, c->argument, false);
+    const struct version *found = readable_by_id(c, c->argument, ID_FOR_LIST);
     c->d->is_stable = false;
     if (found == NULL || !page_open(c, &page, INT32_MAX)) return;
 
@@ -413,7 +423,7 @@ void route_get_resolved(struct call *c)
     }
     if (id.data == NULL && !read_subject_parameter(c)) return;
 
-    struct version *v = id.data != NULL ? readable_by_id(c, id, true)
+    struct version *v = id.data != NULL ? readable_by_id(c, id, ID_FOR_RESOLVED)
                         : guid.data != NULL
                             ? readable_by_guid(c, guid)
                             : readable_version(c, version.data ? version : slice_of_text("latest"),

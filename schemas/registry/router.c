@@ -158,18 +158,10 @@ struct path {
     struct slice argument;
 };
 
-/* The name of a context may have its colons, and may lack its dot. */
 static bool read_prefix(struct call *c, struct path *path)
 {
-    struct slice name = path->segments[1];
-    if (name.data[0] == ':') name = words_after(name, 1);
-    if (name.size > 0 && name.data[name.size - 1] == ':') name.size--;
-    if (memchr(name.data, ':', name.size) != NULL || memchr(name.data, 0, name.size) != NULL)
-        return call_fail(c, API_BAD_REQUEST, "Context name '%.*s' cannot contain a colon",
-                         WHOLE(name));
+    if (!call_set_context(c, path->segments[1])) return false;
 
-    bool has_dot = name.size > 0 && name.data[0] == '.';
-    c->context = words_format(c->region, "%s%.*s", has_dot ? "" : ".", WHOLE(name));
     c->has_prefix = true;
     if (path->count > 2 || words_are(c->context, DEFAULT_CONTEXT)) path->first = 2;
     return true;
@@ -225,8 +217,11 @@ static const struct route *find_route(struct call *c, struct path *path)
         if (words_are(method, ROUTES[i].method)) return &ROUTES[i];
         has_path = true;
     }
-    if (has_path) call_fail(c, API_NO_METHOD, "HTTP 405 Method Not Allowed");
-    if (!has_path) call_fail_no_route(c);
+    if (has_path) {
+        call_fail(c, API_NO_METHOD, "HTTP 405 Method Not Allowed");
+    } else {
+        call_fail_no_route(c);
+    }
     return NULL;
 }
 

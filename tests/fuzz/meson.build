@@ -41,6 +41,7 @@ fuzzed = {
   'schemas/avro': [schemas_avro, schemas_base, common],
   'schemas/json_schema': [schemas_json, schemas_base, pattern, common],
   'schemas/json_tree': [schemas_base, common],
+  'schemas/registry': [registry, schemas, crypto, common],
   'schemas/protobuf': [schemas, common],
   'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],
