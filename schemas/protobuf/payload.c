@@ -236,6 +236,28 @@ static int put_field(struct walk *w, const struct element *field, struct entries
     return rc;
 }
 
+static struct slice zero_of(const struct element *field)
+{
+    static const uint8_t ZEROS[8];
+    static const size_t SIZES[WIRE_32 + 1] = {[WIRE_VARINT] = 1, [WIRE_64] = 8, [WIRE_32] = 4};
+    return slice_of(ZEROS, SIZES[wire_type_of(field)]);
+}
+
+/* The library leaves "value" out of an Any without bytes, so this writes some that mean nothing. */
+static void pad_well_known(struct walk *w, const struct element *type)
+{
+    if (!slice_begins(type->full_name, "google.protobuf.") || !type->is_proto3 ||
+        type->field_count == 0)
+        return;
+
+    struct element first = *type->fields[0];
+    first.has_presence = true;
+    if (is_message(&first))
+        wire_put_number(w->out, PROTOBUF_NUMBER_MAX, 0);
+    else
+        put_scalar(w, &first, zero_of(&first));
+}
+
 /* The content of an unknown type becomes the only field of a message; see json.c. */
 static int put_any(struct walk *w, struct entries values, uint32_t depth)
 {
@@ -243,17 +265,20 @@ static int put_any(struct walk *w, struct entries values, uint32_t depth)
     for (uint32_t i = 0; i < values.count; i++) last[values.at[i].number] = values.at[i];
     const struct element *type = protobuf_find_url(w->s, last[ANY_URL].bytes);
     if (last[ANY_URL].bytes.size > 0) wire_put_bytes(w->out, ANY_URL, last[ANY_URL].bytes);
-    if (last[ANY_VALUE].bytes.size == 0) return 0;
 
-    size_t start = wire_begin(w->out, ANY_VALUE);
+    size_t before = w->out->size, start = wire_begin(w->out, ANY_VALUE);
     int rc = 0;
-    if (type == NULL || type->kind == ELEMENT_ENUM) {
-        wire_put_bytes(w->out, 1, last[ANY_VALUE].bytes);
-    } else {
+    if (type != NULL && type->kind != ELEMENT_ENUM) {
         rc = check(w, type, last[ANY_VALUE].bytes, depth + 1);
         if (rc == 0) rc = rewrite(w, type, &last[ANY_VALUE], 1, depth + 1);
+        if (w->out->size == start && w->use == PAYLOAD_FOR_JSON) pad_well_known(w, type);
+    } else if (last[ANY_VALUE].bytes.size > 0) {
+        wire_put_bytes(w->out, 1, last[ANY_VALUE].bytes);
     }
-    wire_end(w->out, start);
+    if (w->out->size == start)
+        w->out->size = before;
+    else
+        wire_end(w->out, start);
     return rc;
 }
 
@@ -280,12 +305,9 @@ static void drop_replaced(const struct element *type, struct entries *values)
 /* The entry of a map always has its key and its value. */
 static void add_defaults(const struct element *entry, struct entries *values)
 {
-    static const uint8_t ZEROS[8];
-    static const size_t SIZES[WIRE_32 + 1] = {[WIRE_VARINT] = 1, [WIRE_64] = 8, [WIRE_32] = 4};
     for (int i = 0; i < 2; i++) {
         const struct element *field = entry->fields[i];
-        entries_add(values, field, field->number, (struct slice){0})->bytes =
-            slice_of(ZEROS, SIZES[wire_type_of(field)]);
+        entries_add(values, field, field->number, (struct slice){0})->bytes = zero_of(field);
     }
 }
 

@@ -43,18 +43,6 @@ static int read_file(struct protobuf_schema *s, struct slice text, struct elemen
     return rc;
 }
 
-/* Indentation makes the stored text longer, and it must be parsed again. */
-static int check_stored_size(const struct protobuf_schema *s, char *why)
-{
-    struct writer text = writer_with(SCHEMA_TEXT_MAX_BYTES);
-    protobuf_write_text(s->file, SCHEMA_CANONICAL, &text);
-    bool fits = writer_ok(&text);
-    writer_close(&text);
-    return fits ? 0
-                : REFUSE(why, ERR_LIMIT, "the stored text would exceed %u bytes",
-                         SCHEMA_TEXT_MAX_BYTES);
-}
-
 static void free_schema(struct parsed_schema *parsed)
 {
     struct protobuf_schema *s = (struct protobuf_schema *)parsed;
@@ -86,7 +74,6 @@ static int parse(const struct schema_source *source, struct parsed_schema **out,
         file->next = files;
     }
     if (rc == 0) rc = protobuf_link(s, files, !source->is_stored, why);
-    if (rc == 0 && !source->is_stored) rc = check_stored_size(s, why);
     s->parsed.memory_bytes =
         sizeof *s + s->region.size_bytes + s->symbols.count * sizeof(struct entry);
     *out = rc == 0 ? &s->parsed : NULL;

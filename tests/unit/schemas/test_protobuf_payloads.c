@@ -58,6 +58,9 @@ Test(protobuf_payloads, json_and_bytes_convert_to_each_other)
         {ALL, BYTES("\x52\x02\x08\x3c"), "{\"at\":\"1970-01-01T00:01:00Z\"}"},
         {ALL, BYTES("\x5a\x0f\x0a\x09x/p.All.B\x12\x02\x08\x01"),
          "{\"any\":{\"@type\":\"x/p.All.B\",\"b\":1}}"},
+        {ALL, BYTES("\x5a\x2e\x0a\x2ctype.googleapis.com/google.protobuf.Duration"),
+         "{\"any\":{\"@type\":\"type.googleapis.com/google.protobuf.Duration\","
+         "\"value\":\"0s\"}}"},
         {ALL, BYTES("\x62\x09\x0a\x07\x0a\x01k\x12\x02\x08\x00"), "{\"free\":{\"k\":null}}"},
         {ALL, BYTES("\x72\x00\x7a\x02\x10\x02"), "{\"big\":\"0\",\"day\":{\"month\":2}}"},
         {OLD, BYTES("\x08\x00\x10\x01\x10\x02\x1b\x08\x07\x1c"),
