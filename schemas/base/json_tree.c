@@ -149,16 +149,21 @@ static bool unescape(struct parser *p, struct slice *text)
 {
     const uint8_t *close = text->data + text->size;
     uint8_t *base = region_take(p->region, text->size, 1), *to = base;
-    for (p->at = text->data; p->at < close;) {
-        uint32_t character = 0;
-        if (*p->at != '\\') {
-            *to++ = *p->at++;
-        } else if (take_escape(p, &character)) {
-            to = put_character(to, character);
-        } else {
-            return false;
+    for (const uint8_t *at = text->data; at < close;) {
+        /* Fast path: a schema inside a string is full of escaped quotes. */
+        bool is_quote = at[0] == '\\' && at[1] == '"';
+        if (is_quote || *at != '\\') {
+            at += is_quote;
+            *to++ = *at++;
+            continue;
         }
+        uint32_t character = 0;
+        p->at = at;
+        if (!take_escape(p, &character)) return false;
+        to = put_character(to, character);
+        at = p->at;
     }
+    p->at = close;
     *text = slice_of(base, (size_t)(to - base));
     return true;
 }
@@ -169,6 +174,10 @@ static bool parse_string(struct parser *p, struct slice *out)
     const uint8_t *at = p->at, *end = p->end;
     bool has_escapes = false;
     while (at < end && *at != '"' && *at >= 0x20) {
+        if (*at < 0x80 && *at != '\\') {
+            at++;
+            continue;
+        }
         size_t size = *at >= 0x80 ? character_size(at, end) : 1;
         if (size == 0) break;
         if (*at == '\\' && end - at > 1) {

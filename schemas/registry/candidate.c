@@ -221,12 +221,17 @@ static bool metadata_matches(struct call *c, struct slice sent, const struct ver
 
 bool candidate_equals(struct call *c, struct candidate *k, struct version *v)
 {
+    /* Most versions differ, and this finds out without reading their schemas. */
+    struct fingerprint *ours = &k->fingerprint;
+    if (ours->epoch != 0 && v->fingerprint.epoch == c->r->epoch &&
+        !uuid_equal(ours->normalized, v->fingerprint.normalized))
+        return false;
+
     const struct content *sent = &k->content, *stored = &v->schema->content;
     if (!slice_equal(sent->type, stored->type) || !slice_equal(sent->rule_set, stored->rule_set) ||
         (sent->reference_count > 0 && !content_references_equal(sent, stored)))
         return false;
 
-    struct fingerprint *ours = &k->fingerprint;
     if (ours->epoch == 0) {
         parsing_fingerprint(k->parsed, sent, ours);
         if (k->normalizes) ours->strict = ours->normalized;

@@ -349,6 +349,7 @@ Test(registry_api, each_language_has_its_own_idea_of_equal_schemas)
          {"POST /subjects/j?normalize=true", JSON("{`type`:`string`, `title`:`t`}"), "200 *"},
          {"POST /subjects/j/versions", AVRO("`string`"), "409 *different schema type*"},
          {"POST /subjects/p/versions", PROTOBUF("int32 x = 1;"), ID(3, 1)},
+         {"POST /subjects/p/versions", PROTOBUF("string x = 1;"), ERROR(409, 40901)},
          {"POST /subjects/p/versions", PROTOBUF("int32  x=1;"), ID(3, 1)},
          {"GET /schemas/ids/3/schema?format=serialized", NULL, "200 C*"},
          {"PUT /config", "{'validateFields':true}", "200 *"},
