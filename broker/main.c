@@ -129,6 +129,7 @@ static int run(const struct broker_options *o, const struct memory_budget *budge
     struct world *world = world_open(
         &(struct world_options){.actor_count = o->shard_count + 1 + has_web,
                                 .has_web_actor = has_web,
+                                .web_connection_max = web_sockets_max(web_options),
                                 .io_thread_count = o->log_dir_count * dir_thread_count(o),
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,

@@ -12,6 +12,7 @@
 #include "security/contexts.h"
 
 #define CHOICE_KEY "http.broker.listener.name"
+#define SEES_RECORDS "sees the cluster's state, and all records that need no login"
 #define CONNS_MIN 128 /* Also of peers. A node's reserve of descriptors covers both. */
 #define CONNS_MAX 8192
 #define DESCRIPTORS_PER_CONN 16
@@ -133,6 +134,7 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
 
     struct settings s = {.c = c, .listener = HTTP_LISTENER_NAME};
     o->allows_plaintext_login = config_flag(c, "http.allow.plaintext.login");
+    o->allows_produce = is_broker && config_flag(c, "http.produce.enable");
     o->metrics_need_login = config_flag(c, "http.metrics.login.required");
     o->names_need_login = config_flag(c, "http.metrics.names.login.required");
     o->allows_open_records = allows_open_listener(c);
@@ -169,9 +171,10 @@ uint32_t web_raise_limits(struct web_options *o, uint32_t descriptor_count, uint
     if (count > memory_bytes / MEMORY_PER_CONN_BYTES) count = memory_bytes / MEMORY_PER_CONN_BYTES;
     if (o->listener_count == 0 || count <= 2 * CONNS_MIN) return 0;
 
+    uint32_t before = web_sockets_max(o) + o->peers_max;
     o->conns_max = count < CONNS_MAX ? (uint32_t)count : CONNS_MAX;
     o->peers_max = CONNS_MIN + o->conns_max / 8;
-    return o->conns_max + o->peers_max - 2 * CONNS_MIN;
+    return web_sockets_max(o) + o->peers_max - before;
 }
 
 /* Returns what anyone can do through http.listeners, or NULL. */
@@ -179,8 +182,10 @@ static const char *danger_of(const struct web_options *o)
 {
     bool is_open = o->is_broker ? listeners_access(&o->rules, NULL, 0) == ACCESS_OPEN
                                 : !security_authenticates(o->node->security->controller_listener);
-    if (is_open && o->allows_open_records)
-        return "sees the cluster's state, and all records that need no login";
+    if (is_open && o->allows_open_records && o->is_broker)
+        return o->allows_produce ? SEES_RECORDS ", and can change schemas and write records"
+                                 : SEES_RECORDS ", and can change schemas";
+    if (is_open && o->allows_open_records) return SEES_RECORDS;
     if (is_open) return "sees the cluster's state, but no records";
     if (o->metrics_need_login) return NULL;
     return o->is_broker && !o->names_need_login

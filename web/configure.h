@@ -16,6 +16,7 @@ struct web_options {
     int32_t node_id;
     bool is_broker;
     bool allows_plaintext_login;
+    bool allows_produce;
     bool allows_open_records;      /* Without a login, to other hosts. */
     bool may_request_certificates; /* listener.name.http.ssl.client.auth is not set. */
     bool metrics_need_login;
@@ -33,6 +34,12 @@ MUST_USE int web_configure(struct server_config *c, const struct node_options *n
 /* A broker adds each of its listeners. */
 void web_add_own_listener(struct web_options *o, const char *name, const char *advertised_host,
                           bool is_internal);
+
+/* The accepted sockets, with those in a handshake and those that are closing. */
+static inline uint32_t web_sockets_max(const struct web_options *o)
+{
+    return o->conns_max + o->conns_max / 2;
+}
 
 /* Raises the limits on connections as far as a broker's resources allow. Returns the number of file
  * descriptors that this adds. */

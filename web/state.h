@@ -99,6 +99,7 @@ struct session {
     bool may_describe;    /* The cluster, ... */
     uint64_t checked_ms;  /* ... as a broker said at this time; 0: never. */
     uint64_t valid_index; /* Its user had not been deleted at this decision. */
+    uint64_t throttled_until_ms; /* Its records over HTTP. */
     uint64_t used_ms;
     uint64_t expiry_ms;
 };

@@ -73,6 +73,8 @@ static void route_requests(struct web *w)
 
         if (x->use == USE_REGISTRY) {
             rest_on_registry(w, x);
+        } else if (x->use == USE_PRODUCE) {
+            rest_on_proxy(w, x);
         } else if (!monitoring_on_request(w, x)) {
             api_on_request(w, x);
         }

@@ -1,4 +1,5 @@
 #include "proto/msg/data/produce.h"
+#include "proto/msg/data/not_appended.h"
 
 #include <stdio.h>
 
@@ -39,6 +40,7 @@ static void set_leader(struct produce_response_partition *out, const struct op *
     out->current_leader.leader_id = -1;
     out->current_leader.leader_epoch = -1;
     if (op->error != KAFKA_NOT_LEADER_OR_FOLLOWER) return;
+    if (op->produce.base_offset < 0) out->error_message = slice_of_text(NOT_APPENDED_TEXT);
     out->current_leader.leader_id = op->leader_id;
     out->current_leader.leader_epoch = op->leader_epoch;
 }

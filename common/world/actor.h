@@ -52,6 +52,7 @@ struct actor {
     struct disk *web_workers; /* The web actor's threads; NULL until it submits a job. */
     uint32_t web_worker_next;
     uint32_t web_connection_count;
+    uint32_t web_connection_max;
     bool is_web;       /* See world_options.has_web_actor. */
     bool is_more;      /* The mailboxes were not drained completely. */
     bool has_polled;   /* Before the last turn. */

@@ -412,9 +412,9 @@ static int web_hook_enter(void *arg, const struct listening *listening, const ui
     (void)listening;
     (void)ip;
     struct actor *s = arg;
-    if (s->web_connection_count == WORLD_WEB_CONNECTIONS_MAX && !sock_evict_lingering(&s->socks))
+    if (s->web_connection_count == s->web_connection_max && !sock_evict_lingering(&s->socks))
         drop_oldest_closing(&s->socks);
-    if (s->web_connection_count == WORLD_WEB_CONNECTIONS_MAX) return -ERR_FULL;
+    if (s->web_connection_count == s->web_connection_max) return -ERR_FULL;
 
     s->web_connection_count++;
     (void)count_add(&s->world->http_connections, 1);
@@ -524,6 +524,8 @@ static void open_actor(struct world *w, uint32_t actor, const struct world_optio
                                          .accept_delay_ms = web_hook_accept_delay_ms,
                                          .throttle_ms = web_hook_throttle_ms};
     s->is_web = actor == w->main_count;
+    s->web_connection_max =
+        options->web_connection_max > 0 ? options->web_connection_max : WORLD_WEB_CONNECTIONS_MAX;
     socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters,
                s->is_web ? &web_hooks : &hooks);
     s->socks.in_held_max =

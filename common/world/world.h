@@ -28,6 +28,7 @@ struct world_options {
      * its own for TLS, DNS and ENV_LANE_COMPUTE, and its own limit on connections. It gets ENV_STOP
      * when all other actors have ended. Close its shell after the world. */
     bool has_web_actor;
+    uint32_t web_connection_max; /* 0: WORLD_WEB_CONNECTIONS_MAX. */
     uint32_t io_thread_count;  /* 0 means 2. There is one more for miscellaneous jobs (disk.h). */
     uint32_t background_count; /* Threads for the background lanes; 0 means 1. */
     /* How many of them, the last ones, have private file descriptors (disk.h). */

@@ -310,6 +310,8 @@ X("http.metrics.login.required", FLAG, SUPPORTED, BOTH, "false", 0, 0,
 X("http.metrics.names.login.required", FLAG, SUPPORTED, BOTH, "true", 0, 0,
   "with authentication or an authorizer, the series of topics and groups in /metrics need a user "
   "who may describe the cluster; false: they are as open as the other series")
+X("http.produce.enable", FLAG, SUPPORTED, BROKER, "false", 0, 0,
+  "accept records at /v3/clusters/ID/topics/TOPIC/records of http.listeners")
 X("initial.broker.registration.timeout.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT32_MAX,
   "a broker retries until it is registered")
 X("inter.broker.listener.name", TEXT, SUPPORTED, BROKER, NULL, 0, 0,

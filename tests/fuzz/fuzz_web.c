@@ -10,6 +10,7 @@
 #include "web/json_request.h"
 #include "web/json_response.h"
 #include "web/json_text.h"
+#include "web/rest/produce_body.h"
 #include "web/scan.h"
 
 #define TEXT_MAX_BYTES (16u * 1024 * 1024)
@@ -103,6 +104,36 @@ static void build_http(struct reader in, struct writer *out)
         put_text(out, "\r\n");
     }
     put_text(out, "\r\n");
+}
+
+static void fuzz_produce(struct slice input)
+{
+    struct produce_body b = {.topic = slice_of_text("t")};
+    struct writer out = writer_with(TEXT_MAX_BYTES);
+    if (produce_body_read(&b, input) && b.count > 0) {
+        b.count = 1;
+        if (b.records->code == 0) b.records->code = REST_STORED;
+        (void)partition_of_key(input, 3);
+        produce_body_report(&b, "c", &out);
+        check_json(&out);
+    }
+    writer_close(&out);
+    region_close(&b.region);
+}
+
+static void build_produce(struct reader in, struct writer *out)
+{
+    static const char *const fields[] = {"type", "data", "subject", "schema_id", "name", "value"};
+    static const char *const values[] = {"\"BINARY\"", "\"JSON\"", "\"STRING\"", "\"eA==\"",
+                                         "1",          "null",     "[]",         "\"\\u0000}\""};
+    bool is_header = read_u8(&in) % 3 == 0;
+    put_text(out, is_header ? "{\"headers\":[{" : "{\"key\":{");
+    for (uint32_t n = read_u8(&in) % 4; n > 0; n--) {
+        put_format(out, "\"%s\":", fields[is_header ? 4 + read_u8(&in) % 2 : read_u8(&in) % 4]);
+        put_format(out, "%s%s", values[read_u8(&in) % COUNT(values)], n > 1 ? "," : "");
+    }
+    put_text(out, is_header ? "}]}" : "}}");
+    write_bytes(out, "{", read_u8(&in) % 2);
 }
 
 static void fuzz_request(const struct kafka_api *api, struct slice input)
@@ -217,12 +248,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct kafka_api *api = kafka_api_at(read_u32(&in) % kafka_api_count);
     fuzz_http(input);
     fuzz_chunks(input);
+    fuzz_produce(input);
     fuzz_request(api, slice_of(in.at, reader_left(&in)));
     fuzz_records(input);
 
     struct writer built = writer_with(TEXT_MAX_BYTES);
     build_http(in, &built);
     fuzz_http(writer_slice(&built));
+    writer_reset(&built);
+    build_produce(in, &built);
+    fuzz_produce(writer_slice(&built));
     writer_reset(&built);
     build_chunks(in, &built);
     fuzz_chunks(writer_slice(&built));

@@ -38,6 +38,7 @@ RULES = (
     (PROGRAMS + ".*balance", "e2e/*/balance*", "e2e/replication/moves"),
     ("broker/(api|calls|coordinator|groups|net|share|transactions)/|proto/(kafka|msg|records)/", "e2e/protocol/*", "clients/kcat"),
     ("web/|" + PROGRAMS + ".*(metrics|telemetry|lag/)|deploy/monitoring/", "e2e/monitoring/*"),
+    ("web/|cli/local/local_registry", "e2e/schemas/http"),
     ("cli/(?!mirror/|restore/|security/|import/)|proto/config/", "e2e/cli/*"),
     ("schemas/(avro|base)/|tests/unit/schemas/avro_check", "clients/avro"),
     ("tests/(unit|fuzz)/", UNIT),

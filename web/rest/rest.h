@@ -43,6 +43,11 @@ const struct schema_lookup *web_schema_of(const struct exchange *x, struct slice
 
 void rest_close_schemas(struct web *w); /* After the exchanges. */
 
+/* ---- proxy.c and produce.c ---- */
+
+void rest_on_proxy(struct web *w, struct exchange *x);
+void rest_produce(struct web *w, struct exchange *x, struct slice topic); /* Of x->body. */
+
 /* ---- gate.c ---- */
 
 /* Refuses foreign sites, finds the user, waits for a slot, and calls `serve` with x->session. */

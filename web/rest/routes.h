@@ -23,7 +23,8 @@ static inline enum web_use rest_route_of(const struct web *w, const struct node_
 {
     if (!w->options->is_broker) return USE_PAGE;
     if (web_is_registry_listener(w, l) || path_take(path, "/registry")) return USE_REGISTRY;
-    return USE_PAGE;
+    (void)path_take(path, "/kafka");
+    return path_take(path, "/v3") ? USE_PRODUCE : USE_PAGE;
 }
 
 #endif
