@@ -113,13 +113,29 @@ static void remove_reserving(struct copy *c, const char *subject)
     if (!is_removed || !schemas_set_mode(target, subject, NULL)) report(c, "remove", subject, 0);
 }
 
+/* A reserved ID can never be imported. It may belong to a schema that the source has not listed. */
+static bool is_unused(struct copy *c, const struct highest_id *h)
+{
+    struct schemas_client *source = c->plan.source;
+    char *context = copy_slice(slice_of(h->subject, subject_context_size(h->subject)));
+    json_t *schema = schemas_get_id(source, &(struct schema_id){.number = h->given}, context);
+    free(context);
+    if (!schemas_discard(schema) && source->status == 404) return true;
+
+    fail("%s: ID %d was not listed: %s", source->name, h->given,
+         source->status / 100 == 2 ? "its schema is new, or this user cannot list its subject"
+                                   : source->cause);
+    c->has_failed = true;
+    return false;
+}
+
 /* The REST API can raise the highest ID only with a schema that has it. */
 static void reserve_id(struct copy *c, const struct highest_id *h)
 {
     struct schemas_client *target = c->plan.target;
     if (h->given <= h->listed) return;
     int highest = copy_read_highest_id(target, h->subject, h->listed);
-    if (highest >= h->given) return;
+    if (highest >= h->given || !is_unused(c, h)) return;
 
     c->reserved_count++;
     if (c->is_dry_run) return;
@@ -218,15 +234,16 @@ static int run(struct copy *c)
     struct copy_plan *p = &c->plan;
     if (!copy_plan_read_source(p) || !copy_plan_compare(p)) return EXIT_FAILED;
     if (p->conflict_count > 0)
-        return fail("%zu versions conflict, so nothing was copied; delete the schemas here "
-                    "permanently if no record has their IDs",
+        return fail("%zu versions conflict, so nothing was copied. An ID "
+                    "never gets another schema, even after a permanent deletion; copy "
+                    "into a registry that has not given these IDs",
                     p->conflict_count);
 
     EACH (step, p->steps) ++*(step->is_deletion ? &c->deleted_count : &c->imported_count);
     c->settings_count = count_settings(p);
     if (c->is_dry_run) {
         EACH (h, p->highest) reserve_id(c, h);
-        return EXIT_OK;
+        return c->has_failed ? EXIT_FAILED : EXIT_OK;
     }
     write_all(c);
     if (c->has_failed) return fail("the copy is incomplete; another run continues it");
@@ -244,7 +261,6 @@ int schemas_run_copy(struct schemas_command *o)
                      NULL, o->timeout_ms);
     if (status == EXIT_OK) status = run(&c);
     if (status == EXIT_OK) print_result(o, &c);
-    if (c.plan.is_incomplete) status = EXIT_FAILED;
     copy_plan_close(&c.plan);
     schemas_close(&source);
     return status;

@@ -149,21 +149,6 @@ static bool read_highest_ids(struct copy_plan *p)
     EACH (h, p->highest) {
         if (h->listed > 0) h->given = copy_read_highest_id(p->source, h->subject, h->listed);
         if (h->given < 0) return report(p->source, "the highest ID", "");
-        if (h->given <= h->listed) continue;
-
-        /* The ID may belong to a schema that is new, or that this user cannot list. */
-        const char *context =
-            pool_text(&p->pool, slice_of(h->subject, subject_context_size(h->subject)));
-        json_t *json = schemas_get_id(p->source, &(struct schema_id){.number = h->given}, context);
-        if (schemas_discard(json) || p->source->status == 403) {
-            fail("%s has the ID %d, but has not listed its subject: it is new, or this user may "
-                 "not read it; run the command again",
-                 p->source->name, h->given);
-            p->is_incomplete = true;
-            h->given = 0;
-        } else if (p->source->status != 404) {
-            return report(p->source, "the highest ID", "");
-        }
     }
     return true;
 }

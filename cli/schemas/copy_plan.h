@@ -43,7 +43,6 @@ struct copy_plan {
         struct highest_id *items;
         size_t count;
     } highest;
-    bool is_incomplete; /* The source has a schema that it has not listed. */
 
     /* The results of copy_plan_compare(). */
     struct {
