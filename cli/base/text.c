@@ -267,7 +267,8 @@ static void explain_denial(void)
 static void print_error(const char *format, va_list args)
 {
     static const char *const denials[] = {"_AUTHORIZATION_FAILED", "not authorized for",
-                                          "needs the permission", "authorization failed"};
+                                          "The user is not authorized to", "needs the permission",
+                                          "authorization failed"};
     char *text = NULL;
     int size = vasprintf(&text, format, args);
     CHECK(size >= 0);

@@ -109,9 +109,7 @@ static bool is_lasting(rd_kafka_resp_err_t err)
     return false;
 }
 
-/* `reason` is the broker's; NULL: there is none. */
-static void report_failure(struct producer *p, rd_kafka_resp_err_t err, const char *reason,
-                           uint64_t line)
+static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t line)
 {
     p->failed++;
     if (p->has_given_up) return; /* The cause has been printed. */
@@ -129,16 +127,13 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err, const ch
                            : "";
     if (err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION)
         hint = "; a mirrored topic is read-only until `jackdaw mirror promote`";
-    if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD && reason == NULL)
+    /* rd_kafka_message_produce_errstr() would have the broker's reason, but in librdkafka 2.8 it
+     * returns memory that has been freed. */
+    if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD)
         hint = "; probably the topic is compacted, and a record of the batch has no key (see --key "
-               "and --key-separator), or the topic validates schemas (see --encode)";
-    if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD && reason != NULL)
-        hint = strcasestr(reason, "schema") != NULL ? "; see --encode and --key-schema"
-               : strcasestr(reason, "compacted") != NULL
-                   ? "; the record has no key (see --key and --key-separator)"
-                   : "";
+               "and --key-separator), or it validates schemas (see --encode and --key-schema)";
     fail("line %llu: a record was not acknowledged: %s: %s%s%s", (unsigned long long)line,
-         rd_kafka_err2name(err), reason != NULL ? reason : rd_kafka_err2str(err), hint,
+         rd_kafka_err2name(err), rd_kafka_err2str(err), hint,
          p->failed - p->bystanders == ERRORS_LOGGED_MAX ? " (further errors are only counted)"
                                                         : "");
     bool is_unknown =
@@ -146,20 +141,17 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err, const ch
     if (is_unknown && p->topic.is_absent) produce_topic_report_absent(&p->topic);
 }
 
-/* From version 2.4, librdkafka tells which records of a batch are invalid, and why. */
+/* From version 2.4, librdkafka tells which records of a batch are invalid. */
 static void report_delivery(struct producer *p, const rd_kafka_message_t *m)
 {
-    const char *reason = NULL;
 #if RD_KAFKA_VERSION >= 0x02040000
     if (m->err == RD_KAFKA_RESP_ERR__INVALID_DIFFERENT_RECORD) {
         p->failed++;
         p->bystanders++;
         return;
     }
-    if (m->err == RD_KAFKA_RESP_ERR_INVALID_RECORD) reason = rd_kafka_message_produce_errstr(m);
 #endif
-    report_failure(p, m->err, reason != NULL && *reason != 0 ? reason : NULL,
-                   (uintptr_t)m->_private);
+    report_failure(p, m->err, (uintptr_t)m->_private);
 }
 
 /* The memory of a record in the queue. librdkafka's own limit counts only values. */
@@ -332,7 +324,7 @@ static bool send_encoded(struct producer *p, struct parsed_record *r)
         r->headers = NULL;
         p->queued_bytes += size;
     } else {
-        report_failure(p, err, NULL, p->lines.count);
+        report_failure(p, err, p->lines.count);
     }
     /* The first record creates the topic. The next ones need its number of partitions. */
     if (p->topic.is_absent && p->acknowledged == 0 && err == RD_KAFKA_RESP_ERR_NO_ERROR) {

@@ -13,6 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static const char *const VALID[] = {
     ("{\"topic\":\"t\",\"partition\":1,\"offset\":2,\"timestamp\":3,\"headers\":[{\"name_base64\":"
      "\"AP8=\",\"value\":null}],\"key_base64\":\"/g==\",\"value\":\"\\u0000\\ud83d\\ude00\"}"),
+    "{\"key_schema_guid\":\"a\",\"key_schema_id\":1,\"value_decoded\":null}",
     "{\"ts\":-1,\"headers\":[\"a\",\"b\",\"c\",null],\"key\":null,\"payload\":\"\xC3\xA4\"}",
     "\xEF\xBB\xBF { \"key\" : 1e3 , \"headers\" : {\"a\":\"b\"}, \"value\" : [{\"a\":true}] }",
 };

@@ -28,6 +28,7 @@ RULES = (
     (PROGRAMS + ".*(crash|ring/)", "e2e/cli/crashes", "e2e/controllers/replay"),
     (PROGRAMS + ".*mirror", "e2e/mirror/*"),
     (PROGRAMS + ".*(tier|remote|store)", "e2e/tiered/*"),
+    ("cli/(schemas|records|worker)/", "e2e/schemas/command"),
     ("broker/(validation/|net/validator|partition/batch/)", "e2e/schemas/validation"),
     ("schemas/registry/|broker/(api/)?registry/|security/acl/subjects", "e2e/schemas/*", "e2e/security/acl_changes"),
     ("scripts/(fetch-)?azurite", "e2e/tiered/*"),
