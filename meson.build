@@ -38,7 +38,7 @@ test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow 
   ['--seeds', files('tests/sim/seeds.txt'), '--seed', '1001', '--count', '60', '--all-faults', '--jobs', '2'])
 test('sim_all_features', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: ['--balancer', '--classic', '--consumer', '--streams', '--transactions', '--security', '--share', '--tiered',
-    '--compaction', '--retention', '--seed', '2', '--count', is_slow ? '1' : '2', '--jobs', '2'])
+    '--compaction', '--retention', '--schemas', '--seed', '2', '--count', is_slow ? '1' : '2', '--jobs', '2'])
 test('sim_same_trace', sim, suite: 'sim', timeout: 900,
   args: ['--seed', '1001', '--count', is_slow ? '1' : '3', '--same-trace'])
 test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,

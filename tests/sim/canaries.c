@@ -15,6 +15,7 @@
 #define MIRROR_DURATION_MS 8000
 #define CLOCK_AHEAD_MS (INT64_C(1000) * 86400000)
 #define MISTAKES_DURATION_MS 4000
+#define SCHEMAS_DURATION_MS 12000
 
 #define X(name, scenario, seed, text) {#name, CANARY_##name, SCENARIO_##scenario, seed, text},
 const struct canary_case canary_cases[] = {CANARIES(X){.name = NULL}};
@@ -166,6 +167,23 @@ static void set_mirror_scenario(enum canary_scenario scenario, struct cluster_op
     options->mirror.has_long_tail = true;
 }
 
+static void set_schemas_scenario(enum canary_scenario scenario, struct cluster_options *options)
+{
+    cluster_options_no_faults(options);
+    cluster_options_schemas(options);
+    options->world.latency = (struct sim_range){2000, 10000}; /* Changes overlap. */
+    options->duration_ms = SCHEMAS_DURATION_MS;
+    options->acked_min = options->admin_pause_ms = options->consumer_count = 0;
+    options->controller_count = options->producer_count = options->topic_count = 1;
+    options->broker.cleaner_backoff_ms = 200;
+    options->schemas = (struct schema_run_options){
+        .pause_ms = 100, .foreign_pause_ms = 300, .calm_ms = 4000, .delete_retention_ms = 1};
+    if (scenario == SCENARIO_SCHEMAS)
+        options->schemas.move_pause_ms = 1000;
+    else
+        only_isolate_leaders(options);
+}
+
 static void set_share_clock(struct cluster_options *options)
 {
     set_share_scenario(SCENARIO_SHARE, options);
@@ -286,6 +304,8 @@ void canary_set_scenario(enum canary_scenario scenario, struct cluster_options *
         set_tiered_scenario(scenario, options);
     if (scenario >= SCENARIO_MIRROR && scenario <= SCENARIO_MIRROR_LOSSES)
         set_mirror_scenario(scenario, options);
+    if (scenario == SCENARIO_SCHEMAS || scenario == SCENARIO_SCHEMAS_DEPOSED)
+        set_schemas_scenario(scenario, options);
     if (scenario == SCENARIO_SHARE_CLOCK) set_share_clock(options);
     if (scenario == SCENARIO_TIERED_ABSENCES) {
         cluster_options_transactions(options);

@@ -86,6 +86,20 @@
       8, "a mirror that was away passes the gaps of compaction without a doubt") \
     X(mirror_keeps_outdated, MIRROR_DRAWN, \
       24, "a replica that has missed a new copy of a mirror continues its old log") \
+    X(schema_ack_uncommitted, SCHEMAS, \
+      1, "the registry acknowledges a change before it is committed") \
+    X(schema_any_offset, SCHEMAS, \
+      2, "the registry appends a change after records that it has not read") \
+    X(schema_version_reused, SCHEMAS, \
+      1, "a new version gets the number of one that is deleted softly") \
+    X(schema_loads_partly, SCHEMAS, \
+      6, "a new leader of _schemas misses the last batch") \
+    X(schema_forgets_highest_id, SCHEMAS, \
+      7, "compaction removes the last trace of the highest ID") \
+    X(schema_stale_read, SCHEMAS_DEPOSED, \
+      7, "a deposed leader of _schemas answers from its old state") \
+    X(schema_unvalidated, SCHEMAS_DEPOSED, \
+      1, "a record is accepted if the registry does not respond") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
       3, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
@@ -400,8 +414,10 @@ enum canary_scenario {
     SCENARIO_MIRROR_DRAWN, /* As --only --mirror --compaction. */
     SCENARIO_ABSENCES,     /* These two only force features. */
     SCENARIO_TIERED_ABSENCES,
-    SCENARIO_SHARE_CLOCK, /* One clock is years ahead, and a group starts by the time. */
-    SCENARIO_RAFT,        /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
+    SCENARIO_SHARE_CLOCK,     /* One clock is years ahead, and a group starts by the time. */
+    SCENARIO_SCHEMAS,         /* Few other clients. _schemas moves often. */
+    SCENARIO_SCHEMAS_DEPOSED, /* Instead, leaders are isolated. */
+    SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 
 struct canary_case {

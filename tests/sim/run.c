@@ -10,6 +10,7 @@
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run_phases.h"
+#include "tests/sim/schemas/schema_run.h"
 #include "tests/sim/share/share_clients.h"
 
 #define HALT_GRACE_US 5000000u /* The longest delay until a node notices a disk error. */
@@ -45,6 +46,7 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
     struct run *r = run_of(arg, node);
     check_busy(arg, node);
     oracles_after_turn(&r->oracles, node, actor);
+    schema_run_after_turn(r, node, actor);
     ledger_after_turn(&r->cluster, node, actor);
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
 }
@@ -105,6 +107,7 @@ static struct run_result result_of(struct run *r)
         .txns = r->oracles.txns.counts,
         .access = r->oracles.access.counts,
         .share = r->oracles.share.counts,
+        .schemas = schema_run_counts(r->schemas),
         .tiers = r->oracles.tiers.counts,
         .absences = r->absences.counts,
         .ledger = ledger_counts(&r->cluster),
@@ -126,6 +129,7 @@ static void close_cluster(struct run *r)
     ledger_leave(&r->cluster);
     cluster_close(&r->cluster);
     mistakes_close(r->mistakes);
+    schema_run_close(r->schemas);
     client_close(r->reader);
     client_close(r->admin);
     for (uint32_t i = 0; i < r->producer_count; i++) client_close(r->producers[i]);
@@ -310,7 +314,7 @@ struct run_result run_seed(const struct cluster_options *options, const struct r
         if (options->mirror.is_on) mirror_options_print(options, print->out);
     }
     struct run *r = run_open(options);
-    if (run_start(r) && safety(r) && run_finish(r)) (void)mistakes_run(r);
+    if (run_start(r) && safety(r) && run_finish(r) && schema_run_restore(r)) (void)mistakes_run(r);
     struct run_result result = run_conclude(r, print);
     run_close(r);
     return result;

@@ -11,6 +11,7 @@
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/mistakes/mistakes.h"
+#include "tests/sim/schemas/schema_history.h"
 #include "tests/sim/security/access_history.h"
 #include "tests/sim/share/share_history.h"
 #include "tests/sim/tiered/tier_history.h"
@@ -37,6 +38,7 @@ struct run_result {
     struct txn_counts txns;
     struct access_counts access;
     struct share_counts share;
+    struct schema_counts schemas;
     struct tier_counts tiers;
     struct mirror_counts mirror;
     struct absence_counts absences;

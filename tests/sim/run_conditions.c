@@ -3,6 +3,7 @@
 #include <stdarg.h>
 
 #include "broker/state/state.h"
+#include "tests/sim/schemas/schema_run.h"
 #include "tests/sim/share/share_clients.h"
 #include "tests/sim/share/share_outcomes.h"
 #include "tests/sim/tiered/restore_client.h"
@@ -156,6 +157,16 @@ static bool are_users_served(struct run *r)
            waits(r, "no token of the current key is accepted");
 }
 
+static bool has_nothing_left(struct run *r, const char *left)
+{
+    return left == NULL || waits(r, "%s", left);
+}
+
+bool run_has_schema_topics(struct run *r)
+{
+    return has_nothing_left(r, schema_run_lacks_topics(r));
+}
+
 bool run_has_converged(struct run *r)
 {
     if (!r->is_settled) {
@@ -170,7 +181,8 @@ bool run_has_converged(struct run *r)
     if (corruption != NULL)
         return waits(r, "%s on %s is still corrupt", corruption->path,
                      sim_node_name(r->cluster.brokers[corruption->broker].node));
-    return is_progress_made(r) && are_groups_stable(r) && are_users_served(r);
+    return is_progress_made(r) && are_groups_stable(r) && are_users_served(r) &&
+           has_nothing_left(r, schema_run_lacks_progress(r));
 }
 
 bool run_has_failed_over(struct run *r)
@@ -238,6 +250,7 @@ bool run_is_drained(struct run *r)
     for (uint32_t i = 0; i < r->user_count; i++) {
         if (!user_is_idle(r->users[i])) return waits(r, "%s is not done", r->users[i]->name);
     }
+    if (!has_nothing_left(r, schema_run_lacks_responses(r))) return false;
     if (!run_is_healthy(r) || !are_logs_committed(r) || !have_readers_caught_up(r)) return false;
     return r->share_admin == NULL ||
            share_outcomes_is_drained(&r->oracles.share, r->waits_for, sizeof r->waits_for);

@@ -13,6 +13,7 @@ bool run_until(struct run *r, bool (*condition)(struct run *), uint64_t max_ms, 
 
 bool run_has_brokers(struct run *r);  /* All but those that join later. */
 bool run_has_settings(struct run *r); /* Of the users and the share groups. */
+bool run_has_schema_topics(struct run *r);
 bool run_has_started(struct run *r);  /* It also has its topics, and has acknowledged a record. */
 
 /* ---- After the faults. ---- */

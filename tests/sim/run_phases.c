@@ -6,6 +6,7 @@
 #include "tests/sim/ledger/reader.h"
 #include "tests/sim/oracles/final_check.h"
 #include "tests/sim/run_conditions.h"
+#include "tests/sim/schemas/schema_run.h"
 #include "tests/sim/share/share_clients.h"
 #include "tests/sim/share/share_outcomes.h"
 #include "tests/sim/tiered/restore_client.h"
@@ -109,7 +110,10 @@ bool run_start_cluster(struct run *r)
     open_members(r);
     open_transactions(r);
     open_users(r);
-    return true;
+    schema_run_open(r);
+    /* Without a mirror, the registry creates its topic under the faults. */
+    return r->peer == NULL || r->schemas == NULL ||
+           run_until(r, run_has_schema_topics, START_MAX_MS, "[liveness] startup");
 }
 
 static void open_restore(struct run *r)
@@ -132,6 +136,7 @@ void run_open_groups(struct run *r)
     CHECK(r->cluster.options.mirror.is_target);
     open_members(r);
     open_users(r);
+    schema_run_take_over(r);
 }
 
 /* ---- The faults. ---- */
@@ -288,7 +293,9 @@ static bool liveness(struct run *r)
     if (r->token_user != NULL) r->token_user->is_slow = true;
     if (r->share_admin != NULL) r->share_admin->is_quiet = true;
     for (uint32_t i = 0; i < r->worker_count; i++) r->workers[i]->is_slow = true;
+    schema_run_set_slow(r);
     if (!converge(r)) return false;
+    schema_run_set_quiet(r);
     if (r->access_admin != NULL) r->access_admin->is_quiet = true;
     if (r->token_user != NULL) r->token_user->is_quiet = true;
     for (uint32_t i = 0; i < r->user_count; i++) r->users[i]->is_quiet = true;

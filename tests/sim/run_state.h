@@ -13,6 +13,7 @@
 #define CLIENTS_MAX 16
 
 struct mirror_run;
+struct schema_run;
 
 struct run {
     struct run *peer; /* The other cluster of a run with a mirror; or NULL. */
@@ -43,6 +44,7 @@ struct run {
     struct client *tier_client;    /* NULL: the run has no tiered storage. */
     struct client *restore_client; /* NULL: nothing is restored. */
     struct client *reader;         /* NULL: the scenario of a canary has none. */
+    struct schema_run *schemas;    /* NULL: the run has no schema registry. */
     struct mistakes *mistakes;     /* NULL before that phase, and in a peer. */
     struct store_faults store_faults;
     struct group_history groups;

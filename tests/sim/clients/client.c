@@ -179,6 +179,7 @@ static void take_topic(struct client *c, const struct metadata_response_topic *f
 {
     if (from->error_code != KAFKA_NONE || c->topic_count == CLIENT_TOPICS_MAX) return;
     if (from->is_internal || topic_has_dead_letters((const char *)from->name.data)) return;
+    if (from->name.data[0] == '_') return; /* Those of the schema registry. */
     if (topic_is_restored((const char *)from->name.data)) return;
     if (topic_is_unclean((const char *)from->name.data)) return;
 

@@ -173,6 +173,15 @@ struct absence_options {
     int64_t clock_ahead_ms; /* Of one host, at times; 0: never. */
 };
 
+struct schema_run_options {
+    uint32_t pause_ms;         /* Between the requests of a client, at most; 0: no registry. */
+    uint32_t foreign_pause_ms; /* Between the records of another registry, at most. */
+    uint32_t move_pause_ms;    /* Between reassignments of _schemas, at most; 0: none. */
+    uint32_t calm_ms;          /* Every second period of this length has no new ID; 0: none. */
+    uint32_t delete_retention_ms;
+    bool checks_payloads;
+};
+
 /* How the mistakes phase switches unclean.leader.election.enable on. */
 enum unclean_setting { UNCLEAN_OFF, UNCLEAN_BY_TOPIC, UNCLEAN_BY_DEFAULT };
 
@@ -226,6 +235,7 @@ struct cluster_options {
     struct tier_run_options tier;
     struct mirror_run_options mirror;
     struct absence_options absence;
+    struct schema_run_options schemas;
     bool has_reader;        /* Of the ledger (ledger/reader.h). */
     uint32_t mistake_count; /* 0: the run has no mistakes phase. */
     uint64_t mistake_kinds; /* Bit per enum mistake_kind that may be drawn. */
@@ -264,6 +274,8 @@ void cluster_options_make_streams(struct cluster_options *o, uint32_t groups);
 /* Adds an authorizer and users. */
 void cluster_options_security(struct cluster_options *o);
 void cluster_options_share(struct cluster_options *o);
+/* Adds the clients of the schema registry. */
+void cluster_options_schemas(struct cluster_options *o);
 /* Adds a store, and tiers all topics, or all but one. */
 void cluster_options_tiered(struct cluster_options *o);
 void cluster_options_compaction(struct cluster_options *o);

@@ -261,6 +261,7 @@ void cluster_options_print(const struct cluster_options *o, FILE *to)
     if (o->txn_id_count > 0) print_transactions(o, to);
     if (o->share_group_count > 0) print_share(o, to);
     if (o->tier.is_on) print_tiers(o, to);
+    if (o->schemas.pause_ms > 0) print_schemas(o, to);
     if (o->access_pause_ms > 0) {
         (void)fprintf(to, "security: a change each %u ms, staleness <= %u ms\n", o->access_pause_ms,
                       o->staleness_max_ms);

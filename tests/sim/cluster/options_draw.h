@@ -61,6 +61,7 @@ void print_topics(const struct cluster_options *o, FILE *to);
 void print_groups(const struct cluster_options *o, FILE *to);
 void print_transactions(const struct cluster_options *o, FILE *to);
 void print_share(const struct cluster_options *o, FILE *to);
+void print_schemas(const struct cluster_options *o, FILE *to);
 void print_tiers(const struct cluster_options *o, FILE *to);
 
 #endif

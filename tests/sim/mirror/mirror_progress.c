@@ -8,8 +8,10 @@
 #include "broker/partition/steps/tier.h"
 #include "common/base/crc32c.h"
 #include "proto/config/topic_configs.h"
+#include "proto/msg/node/call_registry.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/oracles.h"
+#include "tests/sim/schemas/schema_texts.h"
 
 #define RECOPIES_MAX 5 /* Then the product waits for an operator. */
 
@@ -44,7 +46,11 @@ bool mirror_has_topics(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
         if (t == NULL || t->partition_count < o->partition_count[i])
             return waits(why, "%s is missing", name);
     }
-    return true;
+    if (o->schemas.pause_ms == 0) return true;
+
+    const struct meta_topic *validated = topic_named(m->own, VALIDATED_TOPIC);
+    return (topic_named(m->own, SCHEMAS_TOPIC) != NULL && validated != NULL) ||
+           waits(why, "a topic of the registry is missing");
 }
 
 /* ---- The topic with unclean elections has no committed log, so the disks are compared. ---- */
@@ -203,7 +209,8 @@ bool mirror_is_proved(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
 {
     const struct meta_topic *t = m->own->committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        bool is_compacted = cluster_compacts(m->own->cluster, t->name);
+        bool is_compacted =
+            cluster_compacts(m->own->cluster, t->name) || strcmp(t->name, SCHEMAS_TOPIC) == 0;
         if (is_compacted && !has_topic(m, t, UINT64_MAX, why)) return false;
     }
     return true;

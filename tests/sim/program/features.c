@@ -44,6 +44,7 @@ static const struct feature FEATURES[] = {
                                                              "some topics are compacted"},
     {"retention",    30, cluster_options_retention,    cluster_options_no_retention,
                                                              "some topics have a retention limit"},
+    {"schemas",      20, cluster_options_schemas,      NULL, "the schema registry, and validation"},
     {"operator",     45, operator_faults_draw,         NULL, "mistakes that must lose nothing"},
     {"absences",     25, cluster_options_absences,     NULL, "absences that outlast all timers"},
     {"mistakes",     40, cluster_options_mistakes,     NULL, "mistakes beyond the guarantees"},

@@ -32,6 +32,7 @@ static const struct line LINES[] = {
     {"transactions", "transactions", COUNTERS(txns, TXN_COUNTS(NAME))},
     {"security",     "security",     COUNTERS(access, ACCESS_COUNTS(NAME))},
     {"share",        "share",        COUNTERS(share, SHARE_COUNTS(NAME))},
+    {"schemas",      "schemas",      COUNTERS(schemas, SCHEMA_COUNTS(NAME))},
     {"tiers",        "tiered",       COUNTERS(tiers, TIER_COUNTS(NAME))},
     {"store",        "tiered",       COUNTERS(store, SIM_S3_COUNTS(NAME))},
     {"mirror",       "mirror",       COUNTERS(mirror, MIRROR_COUNTS(NAME))},
@@ -53,6 +54,8 @@ static const struct {
     {"wrong_key", "tiered"},    {"bucket", "tiered"},        {"member", "classic"},
     {"share_member", "share"},  {"txn_producer", "transactions"},
     {"lagging_replicas", "unclean"}, {"automatic_election", "unclean"},
+    {"user_registered", "security"}, {"user_denied", "security"}, {"mirrored_reads", "mirror"},
+    {"promoted", "mirror"},          {"restored", "tiered"},
 };
 /* clang-format on */
 

@@ -94,7 +94,7 @@ static bool choose_grant(struct access_admin *a)
     uint32_t count = 0;
     for (uint32_t user = 0; user < ACCESS_USERS; user++) {
         const uint8_t *fields = access_fields(a->access, user);
-        for (uint32_t f = 0; f < FIELD_COUNT; f++) {
+        for (uint32_t f = 0; f < ACCESS_FIELDS; f++) {
             uint8_t value = f != FIELD_DENY(f / 2);
             if (f == FIELD_PASSWORD ? fields[f] != ACCESS_NO_PASSWORD : fields[f] == value)
                 continue;

@@ -89,7 +89,7 @@ static bool is_same_acl(const struct meta_acl_binding *x, struct meta_acl_bindin
 
 /* The states come from the records, so that they do not depend on meta_apply(). */
 static void apply(const struct access_history *a, const struct meta_record *r, uint32_t user,
-                  uint8_t fields[FIELD_COUNT])
+                  uint8_t fields[ACCESS_FIELDS])
 {
     struct slice name = slice_of_text(access_user_name(user));
     for (uint32_t f = 0; f < FIELD_PASSWORD; f++) {
@@ -179,7 +179,7 @@ static struct access_confirmation oldest_allowed(const struct access_history *a,
     return (struct access_confirmation){0};
 }
 
-static bool allows(const uint8_t fields[FIELD_COUNT], enum access_action action)
+static bool allows(const uint8_t fields[ACCESS_FIELDS], enum access_action action)
 {
     for (uint32_t right = 0; right < RIGHT_COUNT; right++) {
         bool has_right = fields[FIELD_ALLOW(right)] && !fields[FIELD_DENY(right)];
@@ -252,6 +252,15 @@ void access_denied(struct access_history *a, struct access_attempt at, enum acce
     if (action == ACCESS_CREATE && a->open_revocations[at.user] > 0) return;
     if (!may_decide(a, at, action, false))
         report(a, at, "denied", "denies the", ACTIONS[action].name);
+}
+
+void access_registered(struct access_history *a, struct access_attempt at, bool is_allowed)
+{
+    if (is_allowed) check_session(a, at, "a registration");
+    if (may_decide(a, at, ACCESS_PRODUCE, is_allowed)) return;
+
+    report(a, at, is_allowed ? "revoked" : "denied", is_allowed ? "serves" : "denies",
+           "the registration");
 }
 
 void access_delivered(struct access_history *a, struct access_attempt at, uint32_t part,

@@ -34,7 +34,7 @@ enum right { RIGHT_WRITE, RIGHT_READ, RIGHT_GROUP, RIGHT_CREATE, RIGHT_COUNT };
 #define FIELD_ALLOW(right) (2 * (uint32_t)(right))
 #define FIELD_DENY(right) (2 * (uint32_t)(right) + 1)
 #define FIELD_PASSWORD (2 * (uint32_t)RIGHT_COUNT)
-#define FIELD_COUNT (FIELD_PASSWORD + 1)
+#define ACCESS_FIELDS (FIELD_PASSWORD + 1)
 
 enum access_action { ACCESS_PRODUCE, ACCESS_FETCH, ACCESS_COMMIT, ACCESS_CREATE, ACCESS_ACTIONS };
 
@@ -53,7 +53,7 @@ struct access_counts {
 };
 
 struct access_state {
-    uint8_t fields[ACCESS_USERS][FIELD_COUNT];
+    uint8_t fields[ACCESS_USERS][ACCESS_FIELDS];
 };
 
 struct access_change {
@@ -100,6 +100,8 @@ struct access_history {
 
 void access_served(struct access_history *a, struct access_attempt at, enum access_action action);
 void access_denied(struct access_history *a, struct access_attempt at, enum access_action action);
+/* The registry has allowed or denied a registration, which needs the right to write. */
+void access_registered(struct access_history *a, struct access_attempt at, bool is_allowed);
 /* A fetch has returned the batch at this offset. */
 void access_delivered(struct access_history *a, struct access_attempt at, uint32_t part,
                       int64_t offset);

@@ -1,0 +1,130 @@
+/* schema_history.h -- what the committed records of _schemas mean, and the oracles of those
+ * records. It reads them from the disks. Each cluster has one history.
+ *
+ * *State* n is the result of the first n batches. Records that a mirror or a restore has copied
+ * are only compared with their origin, because compaction has left gaps there.
+ *
+ *   [id]           No ID of a context ever has two schemas. A stored schema keeps its ID.
+ *   [version]      A version keeps its schema. A new one is above all others, also those that are
+ *                  deleted softly.
+ *   [compatible]   A new version is compatible with the latest one.
+ *   [referenced]   A referenced version exists, and is live if its referrer is.
+ *   [unchanged]    A request that was refused has no effect.
+ *   [copied]       A copy has the IDs of its origin. A complete one also has the same versions.
+ *   [unvalidated]  The ID of a record in the validated topic has been registered under its subject.
+ */
+#ifndef TESTS_SIM_SCHEMAS_SCHEMA_HISTORY_H
+#define TESTS_SIM_SCHEMAS_SCHEMA_HISTORY_H
+
+#include "tests/sim/cluster/history.h"
+#include "tests/sim/schemas/schema_texts.h"
+
+#define SCHEMA_CONTEXTS 2
+#define VALIDATED_PARTITIONS 2
+#define STATE_NEVER UINT32_MAX
+
+/* clang-format off */
+#define SCHEMA_COUNTS(X)                                                                          \
+    X(registered) X(shared_ids) X(references) X(soft_deletes) X(hard_deletes) X(highest_deleted)  \
+    X(reads) X(incompatible) X(races_lost) X(unknown_outcomes) X(foreign_won) X(foreign_lost)     \
+    X(failovers) X(compacted_failovers) X(highest_compacted) X(user_registered) X(user_denied)    \
+    X(valid_records) X(invalid_records) X(mirrored_reads) X(promoted) X(restored)
+/* clang-format on */
+
+struct schema_counts {
+#define X(name) uint64_t name;
+    SCHEMA_COUNTS(X)
+#undef X
+};
+
+/* The last three are the first states in which it is so; or STATE_NEVER. */
+struct stored_version {
+    enum sim_subject subject;
+    int32_t number;
+    int32_t id;
+    uint32_t schema;
+    uint32_t added;
+    uint32_t deleted; /* Softly. */
+    uint32_t removed;
+};
+
+struct id_space {
+    int32_t highest; /* Of any record. */
+    uint32_t capacity;
+    uint32_t *schemas; /* By ID. */
+};
+
+/* Of a cluster whose _schemas begins as a copy. */
+struct schema_copy {
+    const struct schema_history *origin; /* NULL: it is none. */
+    bool is_mirrored;                    /* The log may still go back, and is not read. */
+    int32_t own_epoch;                   /* Earlier epochs are copies; 0: those below `end` are. */
+    int64_t end;                         /* It must reach this offset; 0: it may be behind. */
+    bool is_unproved;                    /* It may have missed tombstones. */
+    uint32_t complete_state;             /* The first one that may be served. */
+};
+
+struct schema_history {
+    struct cluster *cluster;
+    struct history *history;
+    const struct meta_image *committed;
+    struct schema_counts *counts; /* Of all clusters. */
+    struct schema_copy copy;
+
+    int64_t end; /* The log is read up to here. */
+    uint32_t state;
+    int32_t leader_epoch;
+    uint32_t version_count;
+    uint32_t version_capacity;
+    struct stored_version *versions;
+    struct id_space ids[SCHEMA_CONTEXTS];
+    uint32_t unique_count;
+    uint32_t refused_count;
+    uint32_t refused_capacity;
+    uint32_t *refused;
+    int64_t validated_ends[VALIDATED_PARTITIONS];
+
+    /* When the last successful request of each kind was sent. */
+    uint64_t registered_us;
+    uint64_t read_us;
+    uint64_t validated_us;
+};
+
+/* Call it after each turn of a shard. */
+void schema_history_follow(struct schema_history *h, struct cluster_node *n, uint32_t shard);
+void schema_history_close(struct schema_history *h);
+
+/* Returns a serial number that no other request has. */
+uint32_t schema_history_unique_serial(struct schema_history *h);
+/* The only request with this schema was refused. */
+void schema_history_refused(struct schema_history *h, uint32_t schema);
+
+/* ---- States. ---- */
+
+static inline bool version_exists(const struct stored_version *v, uint32_t state)
+{
+    return v->added <= state && state < v->removed;
+}
+
+static inline bool version_is_live(const struct stored_version *v, uint32_t state)
+{
+    return version_exists(v, state) && state < v->deleted;
+}
+
+/* `number` 0 stands for the highest one. NULL: there is none. */
+struct stored_version *schema_history_version(const struct schema_history *h, uint32_t state,
+                                              enum sim_subject subject, int32_t number,
+                                              bool with_deleted);
+/* Whether a version refers to this one of SUBJECT_BASE. */
+bool schema_history_is_referenced(const struct schema_history *h, uint32_t state, int32_t number,
+                                  bool by_deleted);
+/* The schema that the ID has ever had, or NO_SCHEMA. */
+uint32_t schema_history_schema(const struct schema_history *h, uint32_t context, int32_t id);
+
+/* The first byte of the key of a validated record tells where it was produced. */
+static inline uint8_t schema_history_key(const struct schema_history *h)
+{
+    return (uint8_t)h->cluster->options.prefix[0];
+}
+
+#endif
