@@ -12,6 +12,7 @@ struct parser {
     const uint8_t *at;
     const uint8_t *end;
     const char *fault;       /* At `at`. */
+    uint8_t *spare;          /* Room for all further strings with escapes. */
     struct json_node *stack; /* The items of the arrays and objects that are open. */
     uint32_t stack_count;
     uint32_t stack_capacity;
@@ -144,27 +145,40 @@ static uint8_t *put_character(uint8_t *to, uint32_t c)
     return to;
 }
 
-/* Replaces the escapes in a string whose end is known. */
+/* Returns the size of a character that stands for itself in a string, or 0. */
+static size_t plain_size(const uint8_t *at, const uint8_t *end)
+{
+    if (at == end || *at < 0x20 || *at == '"' || *at == '\\') return 0;
+    return *at < 0x80 ? 1 : character_size(at, end);
+}
+
+/* Reads on from the first escape. `text` is what precedes it, and becomes the whole string. */
 static bool unescape(struct parser *p, struct slice *text)
 {
-    const uint8_t *close = text->data + text->size;
-    uint8_t *base = region_take(p->region, text->size, 1), *to = base;
-    for (const uint8_t *at = text->data; at < close;) {
-        /* Fast path: a schema inside a string is full of escaped quotes. */
-        bool is_quote = at[0] == '\\' && at[1] == '"';
-        if (is_quote || *at != '\\') {
-            at += is_quote;
-            *to++ = *at++;
-            continue;
-        }
+    const uint8_t *at = p->at, *end = p->end;
+    if (p->spare == NULL) p->spare = region_take(p->region, (size_t)(end - text->data), 1);
+    uint8_t *to = (uint8_t *)memcpy(p->spare, text->data, text->size) + text->size;
+    while (at < end) {
+        size_t size = plain_size(at, end);
         uint32_t character = 0;
-        p->at = at;
-        if (!take_escape(p, &character)) return false;
-        to = put_character(to, character);
-        at = p->at;
+        if (size == 1) {
+            *to++ = *at++;
+        } else if (size > 1) {
+            while (size-- > 0) *to++ = *at++;
+        } else if (*at != '\\') {
+            break;
+        } else if (++at < end && *at == '"') { /* A schema inside a string is full of these. */
+            *to++ = *at++;
+        } else if (at < end) {
+            p->at = at - 1;
+            if (!take_escape(p, &character)) return false;
+            to = put_character(to, character);
+            at = p->at;
+        }
     }
-    p->at = close;
-    *text = slice_of(base, (size_t)(to - base));
+    *text = slice_of(p->spare, (size_t)(to - p->spare));
+    p->spare = to;
+    p->at = at;
     return true;
 }
 
@@ -172,25 +186,13 @@ static bool unescape(struct parser *p, struct slice *text)
 static bool parse_string(struct parser *p, struct slice *out)
 {
     const uint8_t *at = p->at, *end = p->end;
-    bool has_escapes = false;
-    while (at < end && *at != '"' && *at >= 0x20) {
-        if (*at < 0x80 && *at != '\\') {
-            at++;
-            continue;
-        }
-        size_t size = *at >= 0x80 ? character_size(at, end) : 1;
-        if (size == 0) break;
-        if (*at == '\\' && end - at > 1) {
-            has_escapes = true;
-            size = 2;
-        }
-        at += size;
-    }
+    for (size_t size; (size = plain_size(at, end)) > 0;) at += size;
     *out = slice_of(p->at, (size_t)(at - p->at));
     p->at = at;
-    if (at == end || *at < 0x20) return fail(p, "a string has a line end or a control character");
-    if (*at != '"') return fail(p, "the text is not UTF-8");
-    if (has_escapes && !unescape(p, out)) return false;
+    if (at < end && *at == '\\' && !unescape(p, out)) return false;
+    if (p->at == end || *p->at < 0x20)
+        return fail(p, "a string has a line end or a control character");
+    if (*p->at != '"') return fail(p, "the text is not UTF-8");
 
     p->at++;
     return true;

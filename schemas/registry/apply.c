@@ -189,13 +189,32 @@ static void track_spelling(struct change *c, struct registry_record record)
 }
 
 /* Even the ID of a record that is skipped may be in somebody's data. */
-static void reserve_id(struct change *c)
+static void reserve_id(struct change *c, struct slice value)
 {
-    int32_t id = 0;
-    if (c->key.type != KEY_SCHEMA || !member_i32(member_of(c->value, "id"), &id) || id <= 0) return;
+    static const char NAME[] = "\"id\":";
+    char why[JSON_TREE_WHY_SIZE];
+    const struct json_node *node = member_of(c->value, "id");
+    const uint8_t *at = value.size > 0 ? memmem(value.data, value.size, NAME, strlen(NAME)) : NULL;
+    if (c->value == NULL && at != NULL)
+        node = json_tree_parse(&c->region,
+                               words_after(value, (size_t)(at - value.data) + strlen(NAME)),
+                               JSON_TREE_TRAILING, why);
 
-    struct context *context = state_open_context(c->r, name_split(c->key.name).context);
-    if (id > context->highest_id) context->highest_id = id;
+    int32_t id = 0;
+    if (member_i32(node, &id) && id > 0)
+        (void)state_open_id(c->r, name_split(c->key.name).context, id);
+}
+
+/* Redpanda's writers race, and the loser's record lands after its offset. In a copy of the topic
+ * without the gaps, records are before their offsets, and the loser repeats an earlier number. */
+static bool has_lost_race(struct change *c, int64_t offset)
+{
+    int64_t sequence = c->key.sequence;
+    if (c->value == NULL || sequence < 0) return false;
+    if (sequence < offset || (sequence > offset && sequence <= c->r->sequence)) return true;
+
+    if (c->key.type != KEY_CONTEXT) c->r->sequence = sequence;
+    return false;
 }
 
 static int apply_record(struct change *c, struct registry_record record, int64_t offset)
@@ -215,11 +234,7 @@ static int apply_record(struct change *c, struct registry_record record, int64_t
             return refuse(c, "the value is not a JSON object");
         }
     }
-    reserve_id(c);
-
-    /* Redpanda's writers race, and the loser's record lands after its offset. One that is before
-     * its offset is in a copy of the topic without the gaps. */
-    if (c->value != NULL && c->key.sequence >= 0 && c->key.sequence < offset)
+    if (has_lost_race(c, offset))
         return refuse(c, "Redpanda wrote it for an earlier offset, and ignores it");
     return apply_value(c);
 }
@@ -229,6 +244,7 @@ int registry_apply(struct registry *r, struct registry_record record, int64_t of
 {
     struct change c = {.r = r, .time_ms = time_ms, .why = why};
     int rc = apply_record(&c, record, offset);
+    if (rc == -ERR_MALFORMED && c.key.type == KEY_SCHEMA) reserve_id(&c, record.value);
     r->counts.skipped_records += rc == -ERR_MALFORMED;
     region_close(&c.region);
     return rc;

@@ -2,6 +2,9 @@
 
 #include "common/base/grow.h"
 
+/* The references that one request follows in search of a right. Beyond them, it is denied. */
+#define FOLLOWED_MAX 300000
+
 bool call_fail_with(struct call *c, enum api_error code, struct slice message)
 {
     c->d->status = (int)(code < 1000 ? code : code / 100);
@@ -20,9 +23,14 @@ bool call_fail_with(struct call *c, enum api_error code, struct slice message)
     return false;
 }
 
-bool call_fail_no_subject(struct call *c, struct slice name)
+bool call_fail_no_subject(struct call *c)
 {
-    return call_fail(c, API_NO_SUBJECT, "Subject '%.*s' not found.", WHOLE(name));
+    return call_fail(c, API_NO_SUBJECT, "Subject '%.*s' not found.", WHOLE(c->subject));
+}
+
+bool call_fail_no_version(struct call *c, int32_t number)
+{
+    return call_fail(c, API_NO_VERSION, "Version %d not found.", number);
 }
 
 bool call_fail_no_route(struct call *c)
@@ -102,10 +110,19 @@ bool call_check_writable(struct call *c)
     enum registry_mode mode = state_mode_for(c->r, c->region, c->subject);
     if (mode != MODE_READONLY && mode != MODE_READONLY_OVERRIDE) return true;
 
-    struct slice context = name_join(c->region, name_split(c->subject).context, (struct slice){0});
+    struct slice context = name_prefix(c->region, c->subject);
     struct slice name = c->subject.size > 0 ? c->subject : slice_of_text("null");
     return call_fail(c, API_NOT_PERMITTED, "Subject %.*s in context %.*s is in read-only mode",
                      WHOLE(name), WHOLE(context));
+}
+
+const struct subject *call_find_subject(struct call *c, bool with_deleted)
+{
+    const struct subject *s = state_subject(c->r, c->subject);
+    if (s != NULL && (with_deleted ? s->version_count : s->live_count) > 0) return s;
+
+    call_fail_no_subject(c);
+    return NULL;
 }
 
 bool call_follow_alias(struct call *c, struct slice *name)
@@ -208,20 +225,23 @@ bool call_may_follow(struct call *c, const struct version *v)
         const struct version *version;
         UT_hash_handle hh;
     } *all = NULL, start = {.version = v}, *other;
+    struct region region = {0};
     bool is_allowed = false;
     HASH_ADD_PTR(all, version, &start);
     for (const struct seen *at = all; at != NULL && !is_allowed; at = at->hh.next) {
         const struct referral *by = state_referrals(c->r, at->version);
-        for (; by != NULL && !is_allowed; by = by->next) {
+        for (; by != NULL && !is_allowed && c->followed_count < FOLLOWED_MAX; by = by->next) {
+            c->followed_count++;
             HASH_FIND_PTR(all, &by->from, other);
             if (other != NULL) continue;
-            other = region_take(c->region, 1, sizeof *other);
+            other = region_take(&region, 1, sizeof *other);
             other->version = by->from;
             HASH_ADD_PTR(all, version, other);
             is_allowed = call_may(c, by->from->subject->name, REGISTRY_READ);
         }
     }
     HASH_CLEAR(hh, all);
+    region_close(&region);
     return is_allowed;
 }
 
@@ -261,7 +281,7 @@ bool page_takes(struct call *c, struct page *p)
         p->skipped_left--;
         return false;
     }
-    if (p->room == 0) return false;
+    if (p->room == 0 || !writer_ok(c->out)) return false;
 
     p->room--;
     member_separate(c->out);
@@ -293,6 +313,11 @@ void call_finish(struct call *c)
     if (!writer_ok(c->out))
         call_fail(c, API_NOT_PERMITTED, "The response exceeds %u bytes; use offset and limit",
                   REGISTRY_RESPONSE_MAX_BYTES);
+    if (c->is_unfinished)
+        call_fail(c, API_INCOMPLETE,
+                  "Only a part of the versions of subject '%.*s' is parsed yet. Send the request "
+                  "again.",
+                  WHOLE(c->subject));
 
     if (call_waits(c)) {
         publish_questions(c);

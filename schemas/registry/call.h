@@ -66,12 +66,19 @@ struct call {
     uint32_t record_count;
     uint32_t record_capacity;
     size_t records_bytes;
+
+    /* The work so far. Other requests wait for this one, so each has a limit. */
+    uint32_t followed_count;
+    size_t parsed_bytes;
+    size_t fingerprinted_bytes;
+    bool is_unfinished; /* A fingerprint is missing, so the result is replaced by an error. */
 };
 
 /* Replaces the response, and drops the records. Returns false. */
 #define call_fail(c, code, ...) call_fail_with(c, code, words_format((c)->region, __VA_ARGS__))
 bool call_fail_with(struct call *c, enum api_error code, struct slice message);
-bool call_fail_no_subject(struct call *c, struct slice name);
+bool call_fail_no_subject(struct call *c);
+bool call_fail_no_version(struct call *c, int32_t number);
 bool call_fail_no_route(struct call *c);
 
 /* Completes the decision. */
@@ -86,6 +93,9 @@ const struct json_node *call_body(struct call *c);
 bool call_set_context(struct call *c, struct slice text);
 bool call_check_subject(struct call *c, bool is_for_settings);
 bool call_check_writable(struct call *c);
+
+/* Returns the call's subject, if it has a version. */
+const struct subject *call_find_subject(struct call *c, bool with_deleted);
 
 /* Replaces a name by the target of its alias. */
 bool call_follow_alias(struct call *c, struct slice *name);

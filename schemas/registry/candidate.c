@@ -4,6 +4,8 @@
 
 #include "schemas/parse.h"
 
+#define VERSION_PROPERTY_MAX_BYTES 64 /* With the object around it. */
+
 static bool require_references(struct call *c, const struct content *content)
 {
     if (content->reference_count > SCHEMA_IMPORTS_MAX)
@@ -13,7 +15,7 @@ static bool require_references(struct call *c, const struct content *content)
     /* It goes on after a question, so that one round asks all of them. */
     for (uint32_t i = 0; i < content->reference_count; i++) {
         const struct reference *reference = &content->references[i];
-        if (reference->subject.size == 0) continue;
+        if (reference->subject.data == NULL) continue;
         struct slice name =
             name_within(c->region, name_split(c->subject).context, reference->subject);
         const struct version *v =
@@ -37,10 +39,8 @@ bool candidate_read(struct call *c, struct candidate *out)
 
     const struct json_node *added = member_of(body, "schemaTagsToAdd");
     const struct json_node *removed = member_of(body, "schemaTagsToRemove");
-    if ((added != NULL && added->count > 0) || (removed != NULL && removed->count > 0))
-        return call_fail(c, API_INVALID_SCHEMA,
-                         "Changes of tags are not supported. Send a schema that has its tags.");
-
+    out->changes_tags =
+        (added != NULL && added->count > 0) || (removed != NULL && removed->count > 0);
     out->sent_text = out->content.text;
     candidate_aim(c, out, c->subject);
     return require_references(c, &out->content);
@@ -56,6 +56,19 @@ void candidate_aim(struct call *c, struct candidate *k, struct slice subject)
 }
 
 /* ---- Parsing. ---- */
+
+void candidate_hash(struct call *c, struct content *content)
+{
+    c->parsed_bytes += content->metadata.size + content->rule_set.size;
+    content_hash(c->region, content);
+    const struct stored_schema *other = state_schema(c->r, content->guid);
+    if (other != NULL && content_equal(&other->content, content)) return;
+
+    /* The other one may have been deleted since this one was stored. */
+    struct content apart = *content;
+    content_hash_apart(&apart);
+    if (other != NULL || state_schema(c->r, apart.guid) != NULL) *content = apart;
+}
 
 static int compare_references(const void *a, const void *b)
 {
@@ -128,7 +141,7 @@ void candidate_parse(struct call *c, struct candidate *k, bool is_new)
     /* What is refused now may have been registered by an earlier release or another registry. */
     if (k->parsed == NULL) (void)try_parse(c, k, false, false);
     if (k->parsed == NULL) {
-        content_hash(c->region, &k->content); /* The very text can still be found. */
+        candidate_hash(c, &k->content); /* The very text can still be found. */
         return;
     }
 
@@ -140,7 +153,7 @@ void candidate_parse(struct call *c, struct candidate *k, bool is_new)
         k->fault = parsing_fault(c, &k->content, slice_of_text("its stored form is too large"));
         k->content.text = k->sent_text;
     }
-    content_hash(c->region, &k->content);
+    candidate_hash(c, &k->content);
 }
 
 static struct slice inherit(struct call *c, const struct candidate *k, enum annotation kind,
@@ -155,9 +168,9 @@ static struct slice inherit(struct call *c, const struct candidate *k, enum anno
                             values[is_metadata ? SET_OVERRIDE_METADATA : SET_OVERRIDE_RULE_SET]);
 }
 
-static struct slice version_property(struct call *c, struct slice metadata)
+static struct slice version_property(struct region *region, struct slice metadata)
 {
-    return metadata_property(c->region, metadata, slice_of_text(VERSION_PROPERTY));
+    return metadata_property(region, metadata, slice_of_text(VERSION_PROPERTY));
 }
 
 bool candidate_inherit(struct call *c, struct candidate *k, const struct version *previous,
@@ -167,11 +180,11 @@ bool candidate_inherit(struct call *c, struct candidate *k, const struct version
     struct content from = previous != NULL ? previous->schema->content : (struct content){0};
     to->metadata = inherit(c, k, ANNOTATION_METADATA, to->metadata, from.metadata);
     to->rule_set = inherit(c, k, ANNOTATION_RULE_SET, to->rule_set, from.rule_set);
-    if (number > 0 && (k->version != 0 || version_property(c, to->metadata).data != NULL))
+    if (number > 0 && (k->version != 0 || version_property(c->region, to->metadata).data != NULL))
         to->metadata = metadata_with_version(c->region, to->metadata, number);
     if (content_equal(&before, to)) return false;
 
-    content_hash(c->region, to);
+    candidate_hash(c, to);
     return true;
 }
 
@@ -198,25 +211,30 @@ struct id_entry *candidate_find_id(struct call *c, const struct candidate *k)
                      : k->sent_text;
     if (slice_equal(other.text, k->content.text)) return NULL;
 
-    content_hash(c->region, &other);
+    candidate_hash(c, &other);
     return id_of_content(c, k, &other);
 }
 
 /* Only one of the two needs the property with the number of the version. */
-static bool metadata_matches(struct call *c, struct slice sent, const struct version *v)
+static bool metadata_matches(struct slice sent, const struct version *v)
 {
     struct slice stored = v->schema->content.metadata;
     if (slice_equal(sent, stored)) return true;
+    if (sent.size > stored.size + VERSION_PROPERTY_MAX_BYTES ||
+        stored.size > sent.size + VERSION_PROPERTY_MAX_BYTES)
+        return false;
 
-    int32_t sent_number = 0, stored_number = 0;
-    bool is_sent = words_to_i32(version_property(c, sent), &sent_number);
-    bool is_stored = words_to_i32(version_property(c, stored), &stored_number);
-    if (is_sent == is_stored) return false;
-    if (is_stored)
-        return slice_equal(metadata_with_version(c->region, sent, stored_number), stored);
-
-    return sent_number == v->number &&
-           slice_equal(metadata_with_version(c->region, stored, sent_number), sent);
+    /* The text with the property is the longer one. */
+    struct region region = {0};
+    bool is_sent = sent.size > stored.size;
+    struct slice with = is_sent ? sent : stored, without = is_sent ? stored : sent;
+    int32_t number, other;
+    bool matches = words_to_i32(version_property(&region, with), &number) &&
+                   (!is_sent || number == v->number) &&
+                   !words_to_i32(version_property(&region, without), &other) &&
+                   slice_equal(metadata_with_version(&region, without, number), with);
+    region_close(&region);
+    return matches;
 }
 
 bool candidate_equals(struct call *c, struct candidate *k, struct version *v)
@@ -243,7 +261,7 @@ bool candidate_equals(struct call *c, struct candidate *k, struct version *v)
     return ours->is_parsed && theirs->is_parsed &&
            (uuid_equal(ours->strict, theirs->strict) ||
             (is_loose && uuid_equal(ours->normalized, theirs->normalized))) &&
-           metadata_matches(c, sent->metadata, v);
+           metadata_matches(sent->metadata, v);
 }
 
 /* Records with the ID of a version must be readable with the schema that the ID stands for. */

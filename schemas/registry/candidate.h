@@ -9,6 +9,7 @@ struct candidate {
     struct slice sent_text;
     int32_t id;      /* Negative: none. */
     int32_t version; /* 0: none. */
+    bool changes_tags;
 
     struct slice subject;
     struct registry_settings settings; /* Those that apply to the subject. */
@@ -28,6 +29,9 @@ void candidate_aim(struct call *c, struct candidate *k, struct slice subject);
 
 /* `is_new` adds the checks of a schema that gets an ID. The caller closes `k->parsed`. */
 void candidate_parse(struct call *c, struct candidate *k, bool is_new);
+
+/* Sets the GUID: Confluent's, unless another schema has that one. */
+void candidate_hash(struct call *c, struct content *content);
 
 /* Adds the metadata and the rule set of `previous`, which may be NULL, and those of the settings.
  * `number` is that of the new version, or 0. Returns whether that changed it. */

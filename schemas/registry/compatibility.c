@@ -6,6 +6,7 @@
 #include "common/text/text.h"
 
 #define SHOWN_SCHEMA_MAX_BYTES 10240
+#define COMPARED_MAX_BYTES (4 * PARSED_PER_SECOND_BYTES) /* Of all versions with their imports. */
 #define RESERVED_PROPERTY "confluent:reserved"
 
 /* The numbers of the fields of FileDescriptorProto, DescriptorProto and FieldDescriptorProto that
@@ -138,6 +139,14 @@ static void describe_old(struct call *c, const struct version *v, struct writer 
                             WHOLE(text), is_long ? "..." : ""));
 }
 
+static struct slice too_long(struct call *c, const struct version *v)
+{
+    return words_format(c->region,
+                        "Invalid schema: the comparison with version %d takes too long. "
+                        "Simplify it, or lower the compatibility level.",
+                        v->number);
+}
+
 static struct slice compare_with(struct call *c, struct check *check, struct version *v)
 {
     struct slice fault = {0};
@@ -158,11 +167,7 @@ static struct slice compare_with(struct call *c, struct check *check, struct ver
         comparison->reader = backward ? new : old;
         comparison->writer = backward ? old : new;
         comparison->is_reader_new = backward;
-        if (new->format->compare(comparison) != 0)
-            return words_format(c->region,
-                                "Invalid schema: the comparison with version %d takes too long. "
-                                "Simplify it, or lower the compatibility level.",
-                                v->number);
+        if (new->format->compare(comparison) != 0) return too_long(c, v);
         has_reasons = comparison->reason_count > before;
     }
     if (has_reasons) describe_old(c, v, comparison->reasons);
@@ -192,6 +197,8 @@ struct slice compatibility_check(struct call *c, const struct candidate *k,
     for (uint32_t i = count; i > 0 && (check.is_forward || check.is_backward); i--) {
         struct version *v = versions[i - 1];
         if (v->is_deleted) continue;
+        if (c->parsed_bytes > COMPARED_MAX_BYTES) return too_long(c, v);
+        if (group.size > 0) c->parsed_bytes += v->schema->content.metadata.size;
         if (group.size > 0 &&
             !slice_equal(own_group,
                          metadata_property(c->region, v->schema->content.metadata, group)))

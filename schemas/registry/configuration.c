@@ -1,8 +1,10 @@
-/* The requests for settings and modes. Their subject may be a context, or empty for the registry.
- */
+/* The requests for settings and modes. Their subject may be a context, or empty: the registry. */
 #include "common/base/grow.h"
 #include "schemas/registry/changes.h"
 #include "schemas/registry/routes.h"
+
+/* A registry without room still takes a request of this size for settings that exist. */
+#define SMALL_BODY_BYTES 1024
 
 static bool is_context(const struct call *c)
 {
@@ -82,9 +84,10 @@ static bool read_settings(struct call *c, struct registry_settings *settings)
 void route_put_settings(struct call *c)
 {
     struct registry_settings settings = {0};
+    bool needs_room = !has_settings(c) || c->q->body.size > SMALL_BODY_BYTES;
     if (has_settings(c)) settings = *state_subject(c->r, c->subject)->settings;
     if (!require_change(c) || !read_settings(c, &settings) || !call_check_subject(c, true) ||
-        !call_check_writable(c) || (!has_settings(c) && !change_check_room(c)))
+        !call_check_writable(c) || (needs_room && !change_check_room(c)))
         return;
 
     struct slice level = settings.values[SET_LEVEL];
@@ -98,7 +101,7 @@ void route_delete_settings(struct call *c)
 {
     if (!require_change(c)) return;
     if (!has_settings(c) && !has_default(c)) {
-        call_fail_no_subject(c, c->subject);
+        call_fail_no_subject(c);
         return;
     }
     if (!call_check_writable(c)) return;
@@ -133,9 +136,10 @@ void route_get_mode(struct call *c)
 {
     if (!require_read(c)) return;
 
-    enum registry_mode mode = call_flag(c, "defaultToGlobal")
-                                  ? state_mode_for(c->r, c->region, c->subject)
-                                  : own_or_default_mode(c);
+    enum registry_mode mode =
+        call_flag(c, "defaultToGlobal") || state_is_overridden(c->r, c->region)
+            ? state_mode_for(c->r, c->region, c->subject)
+            : own_or_default_mode(c);
     if (mode != MODE_UNSET) {
         respond_mode(c, mode);
     } else {
@@ -218,7 +222,7 @@ void route_delete_mode(struct call *c)
 
     bool is_recursive = call_flag(c, "recursive");
     if (own_or_default_mode(c) == MODE_UNSET && !is_recursive) {
-        call_fail_no_subject(c, c->subject);
+        call_fail_no_subject(c);
         return;
     }
     if (own_mode(c) != MODE_UNSET) change_remove(c, KEY_MODE, c->subject, 0);

@@ -36,10 +36,32 @@ const char *content_read(struct region *region, const struct json_node *object, 
     return NULL;
 }
 
-void content_hash(struct region *region, struct content *c)
+struct uuid content_digest(struct slice text)
+{
+    struct uuid result;
+    uint8_t hash[CRYPTO_HASH_MAX];
+    crypto_digest(CRYPTO_SHA_256, text, hash);
+    memcpy(result.bytes, hash, sizeof result.bytes);
+    return result;
+}
+
+void content_hash_apart(struct content *c)
 {
     struct writer all = writer_with(SIZE_MAX / 2);
-    write_slice(&all, c->text);
+    json_tree_write_string(&all, c->type);
+    json_tree_write_string(&all, c->text);
+    content_write_additions(c, &all);
+    c->guid = content_digest(writer_slice(&all));
+    c->is_guid_stored = true;
+    writer_close(&all);
+}
+
+void content_hash(struct region *region, struct content *c)
+{
+    _Static_assert(sizeof c->guid.bytes == CRYPTO_MD5_BYTES, "the hash is the GUID");
+    bool is_plain = c->reference_count == 0 && c->metadata.data == NULL && c->rule_set.data == NULL;
+    struct writer all = writer_with(SIZE_MAX / 2);
+    if (!is_plain) write_slice(&all, c->text);
     for (uint32_t i = 0; i < c->reference_count; i++) {
         write_slice(&all, c->references[i].name);
         write_slice(&all, c->references[i].subject);
@@ -48,10 +70,8 @@ void content_hash(struct region *region, struct content *c)
     annotation_write_hashed(region, ANNOTATION_METADATA, c->metadata, &all);
     annotation_write_hashed(region, ANNOTATION_RULE_SET, c->rule_set, &all);
 
-    uint8_t hash[CRYPTO_HASH_MAX];
-    c->is_guid_stored = !crypto_md5(writer_slice(&all), hash);
-    if (c->is_guid_stored) crypto_digest(CRYPTO_SHA_256, writer_slice(&all), hash);
-    memcpy(c->guid.bytes, hash, sizeof c->guid.bytes);
+    c->is_guid_stored = false;
+    if (!crypto_md5(is_plain ? c->text : writer_slice(&all), c->guid.bytes)) content_hash_apart(c);
     writer_close(&all);
 }
 
@@ -80,9 +100,10 @@ void content_write_additions(const struct content *c, struct writer *out)
     if (c->reference_count > 0) member_write_json(out, "references", slice_of_text("["));
     for (uint32_t i = 0; i < c->reference_count; i++) {
         member_separate(out);
-        write_u8(out, '{');
-        member_write_text(out, "name", c->references[i].name);
-        member_write_text(out, "subject", c->references[i].subject);
+        write_text(out, "{\"name\":");
+        json_tree_write_string(out, c->references[i].name);
+        member_begin(out, "subject");
+        json_tree_write_string(out, c->references[i].subject);
         member_write_number(out, "version", c->references[i].version);
         write_u8(out, '}');
     }

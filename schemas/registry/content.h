@@ -28,9 +28,14 @@ struct content {
 const char *content_read(struct region *region, const struct json_node *object,
                          struct content *out);
 
-/* Sets the GUID. Where OpenSSL refuses MD5, it comes from SHA-256: the GUIDs of other registries
- * are then not found, but none leads to a wrong schema. */
+/* Sets the GUID. Where OpenSSL refuses MD5, it is that of content_hash_apart(): the GUIDs of other
+ * registries are then not found, but none leads to a wrong schema. */
 void content_hash(struct region *region, struct content *c);
+
+/* Sets a GUID that no other schema has. MD5 has collisions, and Confluent's hash covers neither the
+ * type nor the ends of the parts. */
+void content_hash_apart(struct content *c);
+struct uuid content_digest(struct slice text); /* The first half of SHA-256. */
 
 bool content_equal(const struct content *a, const struct content *b);
 bool content_references_equal(const struct content *a, const struct content *b);

@@ -35,17 +35,10 @@ void route_delete_version(struct call *c)
         return;
 
     bool is_permanent = call_flag(c, "permanent");
-    const struct subject *s = state_subject(c->r, c->subject);
+    const struct subject *s = call_find_subject(c, true);
     struct version *v = state_version(s, number, true);
-    if (s == NULL || s->version_count == 0) {
-        call_fail_no_subject(c, c->subject);
-        return;
-    }
-    if (v == NULL) {
-        call_fail(c, API_NO_VERSION, "Version %d not found.", number);
-        return;
-    }
-    if (!check_version(c, v, is_permanent)) return;
+    if (s != NULL && v == NULL) call_fail_no_version(c, number);
+    if (v == NULL || !check_version(c, v, is_permanent)) return;
 
     if (is_permanent || v->id->is_contested) change_record_id(c, v->id);
     if (is_permanent) {
@@ -61,7 +54,6 @@ void route_delete_version(struct call *c)
 
 static bool check_subject(struct call *c, const struct subject *s, bool is_permanent)
 {
-    if (s == NULL || s->version_count == 0) return call_fail_no_subject(c, c->subject);
     if (s->live_count == 0 && !is_permanent)
         return call_fail(c, API_SUBJECT_DELETED,
                          "Subject '%.*s' was soft deleted.Set permanent=true to delete permanently",
@@ -83,9 +75,11 @@ static bool check_subject(struct call *c, const struct subject *s, bool is_perma
 
 void route_delete_subject(struct call *c)
 {
+    if (!call_require(c, c->subject, REGISTRY_DELETE)) return;
+
     bool is_permanent = call_flag(c, "permanent");
-    const struct subject *s = state_subject(c->r, c->subject);
-    if (!call_require(c, c->subject, REGISTRY_DELETE) || !check_subject(c, s, is_permanent)) return;
+    const struct subject *s = call_find_subject(c, true);
+    if (s == NULL || !check_subject(c, s, is_permanent)) return;
 
     if (is_permanent) {
         if (!change_remove_versions(c, s->versions, s->version_count)) return;

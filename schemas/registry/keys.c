@@ -18,8 +18,12 @@ struct slice schemas_object_take(struct region *region, struct writer *object)
     write_u8(object, '}');
 
     /* Jackson escapes the characters that take two units of UTF-16. */
-    struct writer out = writer_with(SIZE_MAX / 2);
     const uint8_t *plain = object->base, *end = plain + object->size;
+    uint8_t highest = 0;
+    for (const uint8_t *at = plain; at < end; at++) highest = *at > highest ? *at : highest;
+    if (highest < 0xf0) return words_take(region, object);
+
+    struct writer out = writer_with(SIZE_MAX / 2);
     for (const uint8_t *at = plain; at < end;) {
         if (*at++ < 0xf0) continue;
         write_bytes(&out, plain, (size_t)(--at - plain));

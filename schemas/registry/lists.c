@@ -58,13 +58,11 @@ void route_list_versions(struct call *c)
     struct page page;
     if (!call_require(c, c->subject, REGISTRY_READ) || !page_open(c, &page, INT32_MAX)) return;
 
-    const struct subject *s = state_subject(c->r, c->subject);
     bool only_deleted = call_flag(c, "deletedOnly"), negates = call_flag(c, "deletedAsNegative");
     bool with_deleted = only_deleted || call_flag(c, "deleted");
-    if (s == NULL || (with_deleted ? s->version_count : s->live_count) == 0) {
-        call_fail_no_subject(c, c->subject);
-        return;
-    }
+    const struct subject *s = call_find_subject(c, with_deleted);
+    if (s == NULL) return;
+
     for (uint32_t i = 0; i < s->version_count; i++) {
         const struct version *v = s->versions[i];
         if ((negates || (v->is_deleted ? with_deleted : !only_deleted)) && page_takes(c, &page))

@@ -100,6 +100,11 @@ struct slice name_join(struct region *region, struct slice context, struct slice
     return slice_of(name, context.size + subject.size + 2);
 }
 
+struct slice name_prefix(struct region *region, struct slice name)
+{
+    return name_join(region, name_split(name).context, (struct slice){0});
+}
+
 struct slice name_within(struct region *region, struct slice context, struct slice name)
 {
     struct name_parts parts = name_split(name);

@@ -9,8 +9,7 @@
 #include "schemas/base/json_tree.h"
 
 #define DEFAULT_CONTEXT "."
-#define GLOBAL_CONTEXT ".__GLOBAL" /* Has only the settings and the mode that all contexts share. \
-                                    */
+#define GLOBAL_CONTEXT ".__GLOBAL" /* Has only the settings and the mode of all contexts. */
 #define ANY_CONTEXT "*"
 
 struct name_parts {
@@ -20,6 +19,7 @@ struct name_parts {
 
 struct name_parts name_split(struct slice name);
 struct slice name_join(struct region *region, struct slice context, struct slice subject);
+struct slice name_prefix(struct region *region, struct slice name); /* The name of its context. */
 
 /* Returns the normal name. It is in `context` unless it has a prefix. */
 struct slice name_within(struct region *region, struct slice context, struct slice name);

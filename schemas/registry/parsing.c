@@ -7,6 +7,10 @@
 /* A form of a schema may contain all that it refers to. */
 #define FORM_MAX_BYTES (SCHEMA_TEXT_MAX_BYTES + SCHEMA_IMPORTS_MAX_BYTES)
 
+/* What a text and a reference cost besides their bytes. */
+#define TEXT_COST_BYTES 256
+#define REFERENCE_COST_BYTES 32
+
 /* A schema on the path of the search for imports. */
 struct visit {
     struct slice name;
@@ -44,15 +48,18 @@ struct slice parsing_gather(struct call *c, struct slice context, const struct c
     struct visit root = {.context = context, .content = content}, *at = &root, *seen = NULL, *next;
     struct schema_import *imports = NULL;
     struct slice fault = {0};
+    c->parsed_bytes += content->text.size + TEXT_COST_BYTES;
     while (fault.data == NULL && (at != &root || at->next < content->reference_count)) {
         if (at->next == at->content->reference_count) {
             imports = grow_for_one(imports, out->import_count, sizeof *imports);
             imports[out->import_count++] = (struct schema_import){at->name, at->content->text};
+            c->parsed_bytes += at->content->text.size + TEXT_COST_BYTES;
             at = at->parent;
             continue;
         }
         const struct reference *reference = &at->content->references[at->next++];
         const struct version *v = NULL;
+        c->parsed_bytes += REFERENCE_COST_BYTES;
         fault = find_target(c, at, reference, with_deleted, &v);
         if (v == NULL) break;
         HASH_FIND(hh, seen, reference->name.data, reference->name.size, next);
@@ -97,6 +104,7 @@ const struct parsed_schema *parsing_stored(struct call *c, struct version *v, st
     if (cause.data == NULL && parsed_schema_open(&source, &parsed, why) != 0)
         cause = parsing_fault(&scratch, content, slice_of_text(why));
 
+    c->parsed_bytes += scratch.parsed_bytes;
     if (parsed != NULL) {
         state_cache_parsed(c->r, v, parsed);
     } else {
@@ -119,15 +127,6 @@ struct slice parsing_write(struct region *region, const struct parsed_schema *pa
 }
 
 /* ---- Fingerprints. ---- */
-
-static struct uuid hash_of(struct slice text)
-{
-    struct uuid result;
-    uint8_t hash[CRYPTO_HASH_MAX];
-    crypto_digest(CRYPTO_SHA_256, text, hash);
-    memcpy(result.bytes, hash, sizeof result.bytes);
-    return result;
-}
 
 /* Returns NULL if the types that an Avro schema refers to cannot be written into it. */
 static struct parsed_schema *open_inlined(struct region *region, const struct parsed_schema *parsed)
@@ -153,8 +152,8 @@ void parsing_fingerprint(const struct parsed_schema *parsed, const struct conten
     struct slice normalized = parsing_write(&region, inlined ? inlined : parsed, SCHEMA_NORMALIZED);
     out->is_parsed = canonical.data != NULL && normalized.data != NULL;
     out->is_canonical = slice_equal(canonical, content->text);
-    out->normalized = hash_of(normalized);
-    out->strict = is_avro ? out->normalized : hash_of(canonical);
+    out->normalized = content_digest(normalized);
+    out->strict = is_avro ? out->normalized : content_digest(canonical);
     parsed_schema_close(inlined);
     region_close(&region);
 }
@@ -165,8 +164,15 @@ const struct fingerprint *parsing_fingerprint_of(struct call *c, struct version 
     const struct content *content = &v->schema->content;
     if (f->epoch == c->r->epoch || (f->epoch != 0 && content->reference_count == 0)) return f;
 
+    /* They are kept, so the next request goes on where this one ends. */
+    static const struct fingerprint MISSING;
+    c->is_unfinished = c->fingerprinted_bytes > PARSED_PER_SECOND_BYTES;
+    if (c->is_unfinished) return &MISSING;
+
     struct slice fault;
-    const struct parsed_schema *parsed = parsing_stored(c, v, &fault);
+    struct call scratch = {.r = c->r, .region = c->region};
+    const struct parsed_schema *parsed = parsing_stored(&scratch, v, &fault);
+    c->fingerprinted_bytes += scratch.parsed_bytes;
     *f = (struct fingerprint){.epoch = c->r->epoch};
     if (parsed != NULL) parsing_fingerprint(parsed, content, f);
     return f;

@@ -4,6 +4,9 @@
 
 #include "schemas/registry/call.h"
 
+/* For the limits of a request: about what is parsed, written and hashed in a second. */
+#define PARSED_PER_SECOND_BYTES (16u * 1024 * 1024)
+
 /* Sets the type, the text and the imports of `out`. Returns the fault, or an absent slice. */
 struct slice parsing_gather(struct call *c, struct slice context, const struct content *content,
                             bool with_deleted, struct schema_source *out);

@@ -61,13 +61,10 @@ static struct version *readable_holder(struct call *c, struct holders h, struct 
     if (found != NULL) c->question_count = 0;
     if (found != NULL || call_waits(c)) return found;
 
-    /* The denial is audited with a subject, but does not reveal one that the client has not named.
-     */
+    /* The denial is audited with a subject, but the response does not say which has the schema. */
     if (call_require(c, v->subject->name, REGISTRY_READ)) return v;
-    if (!slice_equal(v->subject->name, c->subject))
-        call_fail(c, API_DENIED,
-                  "The user is not authorized to read any subject of the schema %.*s",
-                  WHOLE(shown));
+    call_fail(c, API_DENIED, "The user is not authorized to read any subject of the schema %.*s",
+              WHOLE(shown));
     return NULL;
 }
 
@@ -288,19 +285,14 @@ static struct version *readable_version(struct call *c, struct slice text, bool 
     int32_t number;
     if (!call_version(c, text, &number)) return NULL;
 
-    const struct subject *s = state_subject(c->r, c->subject);
-    struct version *v = state_version(s, number, with_deleted);
+    struct version *v = state_version(state_subject(c->r, c->subject), number, with_deleted);
     if (v != NULL) return call_require_version(c, c->subject, v) ? v : NULL;
 
     v = find_elsewhere(c, number, with_deleted);
     if (call_waits(c)) return NULL;
     if (v != NULL || !call_require(c, c->subject, REGISTRY_READ)) return v;
 
-    if (s == NULL || (with_deleted ? s->version_count : s->live_count) == 0) {
-        call_fail_no_subject(c, c->subject);
-    } else {
-        call_fail(c, API_NO_VERSION, "Version %d not found.", number);
-    }
+    if (call_find_subject(c, with_deleted) != NULL) call_fail_no_version(c, number);
     return NULL;
 }
 
@@ -374,11 +366,9 @@ void route_get_by_metadata(struct call *c)
     if (!call_require(c, c->subject, REGISTRY_READ)) return;
 
     bool with_deleted = call_flag(c, "deleted");
-    const struct subject *s = state_subject(c->r, c->subject);
-    if (s == NULL || (with_deleted ? s->version_count : s->live_count) == 0) {
-        call_fail_no_subject(c, c->subject);
-        return;
-    }
+    const struct subject *s = call_find_subject(c, with_deleted);
+    if (s == NULL) return;
+
     for (uint32_t i = s->version_count; i > 0; i--) {
         struct version *v = s->versions[i - 1];
         struct slice metadata = v->schema->content.metadata;

@@ -5,11 +5,6 @@
 #include "schemas/registry/compatibility.h"
 #include "schemas/registry/routes.h"
 
-static struct slice context_prefix(struct call *c)
-{
-    return name_join(c->region, name_split(c->subject).context, (struct slice){0});
-}
-
 /* Confluent leaves out "ts" and "deleted" if it has found the very text. */
 static void maybe_write_state(struct call *c, const struct candidate *k, const struct version *v)
 {
@@ -54,7 +49,7 @@ static bool check_mode(struct call *c, const struct candidate *k)
 {
     if (!call_check_writable(c)) return false;
     if (registry_mode_imports(k->mode) != (k->id >= 0)) {
-        struct slice context = context_prefix(c);
+        struct slice context = name_prefix(c->region, c->subject);
         return call_fail(c, API_NOT_PERMITTED, "Subject %.*s in context %.*s is not in %s mode",
                          WHOLE(c->subject), WHOLE(context), k->id >= 0 ? "import" : "read-write");
     }
@@ -84,7 +79,7 @@ static bool check_compatible(struct call *c, const struct candidate *k, const st
 /* An import may name an ID only for the schema that has or had it. */
 static bool check_imported_id(struct call *c, struct candidate *k, struct id_entry *id)
 {
-    struct slice context = context_prefix(c);
+    struct slice context = name_prefix(c->region, c->subject);
     if (id->schema != NULL) {
         struct version *v = state_first_version(id);
         if (!content_equal(&k->content, &id->schema->content) &&
@@ -96,10 +91,10 @@ static bool check_imported_id(struct call *c, struct candidate *k, struct id_ent
         k->content = id->schema->content;
         return true;
     }
-    if (uuid_equal(k->content.guid, id->guid)) return true;
+    if (uuid_equal(k->content.guid, id->guid) || uuid_is_zero(id->guid)) return true;
 
     k->content.text = parsing_write(c->region, k->parsed, SCHEMA_CANONICAL);
-    content_hash(c->region, &k->content);
+    candidate_hash(c, &k->content);
     return uuid_equal(k->content.guid, id->guid) ||
            call_fail(c, API_NOT_PERMITTED,
                      "Overwrite new schema with id %d in context %.*s is not permitted. The ID "
@@ -113,21 +108,13 @@ static bool assign_id(struct call *c, struct candidate *k, const struct context 
 {
     struct id_entry *id = k->id >= 0 ? state_id(context, k->id) : candidate_find_id(c, k);
     int32_t highest = context != NULL ? context->highest_id : 0;
-    if (k->id >= 0) {
-        if (id != NULL && !check_imported_id(c, k, id)) return false;
-    } else if (id != NULL) {
-        k->id = id->number;
-        k->content = id->schema->content;
-    } else if (highest == INT32_MAX) {
+    if (k->id >= 0) return id == NULL || check_imported_id(c, k, id);
+    if (id == NULL && highest == INT32_MAX)
         return call_fail(c, API_NOT_PERMITTED, "The context has no IDs left. Use another context.");
-    } else {
-        k->id = highest + 1;
-    }
-    /* MD5 has collisions, and the hash covers neither the type nor the ends of its parts. */
-    const struct stored_schema *other = state_schema(c->r, k->content.guid);
-    return other == NULL || content_equal(&other->content, &k->content) ||
-           call_fail(c, API_NOT_PERMITTED,
-                     "Another schema has the same GUID. Change the text, for example its doc.");
+
+    k->id = id != NULL ? id->number : highest + 1;
+    if (id != NULL) k->content = id->schema->content;
+    return true;
 }
 
 /* A version that is deleted softly goes when its schema is registered again. */
@@ -209,7 +196,7 @@ static void register_new(struct call *c, struct candidate *k, const struct subje
         respond_existing(c, k, v);
         return;
     }
-    if (!imports && !check_compatible(c, k, s)) return;
+    if (c->is_unfinished || (!imports && !check_compatible(c, k, s))) return;
 
     if (imports && k->version > 0) number = k->version;
     if (number == 0 || (k->version > 0 && k->version != number)) {
@@ -224,6 +211,11 @@ void route_register(struct call *c)
     struct candidate k;
     if (!call_require(c, c->subject, REGISTRY_REGISTER) || !candidate_read(c, &k)) return;
 
+    if (k.changes_tags) {
+        call_fail(c, API_INVALID_SCHEMA,
+                  "Changes of tags are not supported. Send a schema that has its tags.");
+        return;
+    }
     struct slice fault = rule_set_fault(c->region, k.content.rule_set);
     if (fault.data != NULL) {
         call_fail_with(c, API_INVALID_RULE_SET, fault);
@@ -288,16 +280,20 @@ void route_look_up(struct call *c)
     bool is_plain = words_are(name_split(c->subject).context, DEFAULT_CONTEXT);
     for (uint32_t i = 0; is_plain && !is_empty && i < c->r->context_count; i++) {
         struct slice name = name_join(c->region, c->r->contexts[i]->name, c->subject);
-        if (name.size > c->subject.size && state_subject(c->r, name) != NULL &&
-            call_may(c, name, REGISTRY_READ) && look_up_in(c, k, name, &fault))
+        if (name.size == c->subject.size || state_subject(c->r, name) == NULL ||
+            !call_may(c, name, REGISTRY_READ))
+            continue;
+        if (c->parsed_bytes > PARSED_PER_SECOND_BYTES) {
+            call_fail(
+                c, API_NOT_PERMITTED,
+                "The search for subject '%.*s' in all contexts takes too long. Name the context.",
+                WHOLE(c->subject));
             return;
+        }
+        if (look_up_in(c, k, name, &fault)) return;
     }
-    const struct subject *s = state_subject(c->r, c->subject);
-    if (s == NULL || (call_flag(c, "deleted") ? s->version_count : s->live_count) == 0) {
-        call_fail_no_subject(c, c->subject);
-    } else {
+    if (call_find_subject(c, call_flag(c, "deleted")) != NULL)
         call_fail(c, API_NO_SCHEMA, "Schema not found");
-    }
 }
 
 /* ---- The test of compatibility. ---- */
@@ -327,7 +323,7 @@ void route_test_compatibility(struct call *c)
     const struct subject *s = state_subject(c->r, c->subject);
     struct version *v = state_version(s, number, false);
     if (v == NULL && number != LATEST_VERSION) {
-        call_fail(c, API_NO_VERSION, "Version %d not found.", number);
+        call_fail_no_version(c, number);
         return;
     }
     struct writer reasons = writer_with(SIZE_MAX / 2);

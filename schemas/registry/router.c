@@ -25,6 +25,11 @@ static void get_cluster_id(struct call *c)
     write_text(c->out, "}}}");
 }
 
+static void get_deployment(struct call *c)
+{
+    write_text(c->out, "{\"attributes\":[]}");
+}
+
 static void get_release(struct call *c)
 {
     write_u8(c->out, '{');
@@ -82,6 +87,7 @@ static const struct route {
     {"DELETE", "contexts/A",                          route_delete_context,      CHANGES},
     {"GET",    "v1/metadata/id",                      get_cluster_id,            READS},
     {"GET",    "v1/metadata/version",                 get_release,               READS},
+    {"GET",    "v1/metadata/deployment",              get_deployment,            READS},
     {"GET",    "",                                    get_root,                  READS},
     {"POST",   "",                                    get_root,                  READS},
     /* clang-format on */
@@ -255,7 +261,7 @@ enum registry_cost registry_cost_of(struct slice method, struct slice target)
     return cost;
 }
 
-/* If another registry has deleted the highest ID, only its tombstone is left after compaction. */
+/* Compaction may remove the highest ID if another registry has deleted it, or it was skipped. */
 static void maybe_record_highest_id(struct call *c)
 {
     const struct context *context = state_context(c->r, name_split(c->subject).context);

@@ -136,7 +136,7 @@ void state_set_settings(struct registry *r, struct subject *s, const struct regi
 static const struct subject *scope_of(const struct registry *r, struct region *region,
                                       struct slice name, int index)
 {
-    if (index == 1) name = name_join(region, name_split(name).context, (struct slice){0});
+    if (index == 1) name = name_prefix(region, name);
     if (index == 2) name = slice_of_text(":" GLOBAL_CONTEXT ":");
     return state_subject(r, name);
 }
@@ -145,25 +145,39 @@ struct registry_settings state_settings_for(const struct registry *r, struct reg
                                             struct slice name, bool inherits)
 {
     struct registry_settings settings = {0};
-    for (int i = 0; i < (inherits ? SCOPE_COUNT : 1); i++) {
+    bool is_found = false;
+    for (int i = 0; i < SCOPE_COUNT && settings.values[SET_LEVEL].data == NULL; i++) {
+        if (i > 0 && !inherits && !is_found) break;
         const struct subject *s = scope_of(r, region, name, i);
         if (s == NULL || s->settings == NULL) continue;
-        settings = *s->settings;
-        break;
+        if (!is_found) settings = *s->settings;
+        settings.values[SET_LEVEL] = s->settings->values[SET_LEVEL];
+        is_found = true;
     }
     if (settings.values[SET_LEVEL].data == NULL)
         settings.values[SET_LEVEL] = slice_of_text("BACKWARD");
     return settings;
 }
 
-enum registry_mode state_mode_for(const struct registry *r, struct region *region,
-                                  struct slice name)
+static enum registry_mode nearest_mode(const struct registry *r, struct region *region,
+                                       struct slice name)
 {
     for (int i = 0; i < SCOPE_COUNT; i++) {
         const struct subject *s = scope_of(r, region, name, i);
         if (s != NULL && s->mode != MODE_UNSET) return s->mode;
     }
     return MODE_READWRITE;
+}
+
+bool state_is_overridden(const struct registry *r, struct region *region)
+{
+    return nearest_mode(r, region, (struct slice){0}) == MODE_READONLY_OVERRIDE;
+}
+
+enum registry_mode state_mode_for(const struct registry *r, struct region *region,
+                                  struct slice name)
+{
+    return state_is_overridden(r, region) ? MODE_READONLY_OVERRIDE : nearest_mode(r, region, name);
 }
 
 /* ---- Contexts and IDs. ---- */
@@ -208,7 +222,7 @@ struct id_entry *state_id(const struct context *context, int32_t number)
     return id;
 }
 
-static struct id_entry *open_id(struct registry *r, struct slice context_name, int32_t number)
+struct id_entry *state_open_id(struct registry *r, struct slice context_name, int32_t number)
 {
     struct context *context = state_open_context(r, context_name);
     struct id_entry *id = state_id(context, number);
@@ -243,7 +257,7 @@ static void settle(struct id_entry *id)
 
 void state_record_id(struct registry *r, struct slice context, int32_t number, struct uuid guid)
 {
-    struct id_entry *id = open_id(r, context, number);
+    struct id_entry *id = state_open_id(r, context, number);
     id->is_recorded = true;
     id->guid = guid;
     settle(id);
@@ -268,8 +282,14 @@ struct stored_schema *state_schema(const struct registry *r, struct uuid guid)
     return schema;
 }
 
-static struct stored_schema *open_schema(struct registry *r, const struct content *from)
+static struct stored_schema *open_schema(struct registry *r, const struct content *from,
+                                         struct stored_schema *of_id)
 {
+    /* That of the ID may be missing in the index. */
+    if (of_id != NULL && uuid_equal(of_id->content.guid, from->guid) &&
+        content_equal(&of_id->content, from))
+        return of_id;
+
     struct stored_schema *other = state_schema(r, from->guid);
     if (other != NULL && content_equal(&other->content, from)) return other;
 
@@ -499,9 +519,9 @@ struct version *state_add_version(struct registry *r, struct subject *s, int32_t
     v->subject = s;
     v->number = number;
 
-    v->schema = open_schema(r, content);
+    v->id = state_open_id(r, name_split(s->name).context, id);
+    v->schema = open_schema(r, content, v->id->schema);
     DL_APPEND2(v->schema->versions, v, schema_prev, schema_next);
-    v->id = open_id(r, name_split(s->name).context, id);
     if (v->id->schema == NULL && !v->id->is_recorded) v->id->guid = content->guid;
     if (v->id->schema != NULL && v->id->schema != v->schema) v->id->is_contested = true;
     DL_APPEND2(v->id->versions, v, id_prev, id_next);

@@ -35,7 +35,7 @@ struct id_entry {
     int32_t number;
     bool is_recorded; /* A record has the ID with `guid`, whatever becomes of its versions. */
     bool is_contested;
-    struct uuid guid; /* Of its first schema, or from that record. */
+    struct uuid guid; /* Of its first schema, or from that record. Zero if it is unknown. */
     struct context *context;
     struct stored_schema *schema; /* NULL: it is deleted permanently. */
     struct version *versions;
@@ -118,6 +118,7 @@ struct registry {
     struct version *parsed[PARSED_CACHE_COUNT]; /* A ring; NULL in free slots. */
     uint32_t parsed_next;
     size_t parsed_bytes;
+    int64_t sequence; /* Of Redpanda's last record that is applied. */
     struct registry_counts counts;
 };
 
@@ -144,11 +145,15 @@ const struct referral *state_referrals(const struct registry *r, const struct ve
 const struct spelling *state_spellings(const struct registry *r, struct slice our_key);
 struct subject *const *state_sorted_subjects(struct registry *r, uint32_t *count);
 
-/* The settings or mode that apply to a name. They come from one place, and are not merged. */
+/* The settings or mode that apply to a name. They come from the nearest place, and are not merged.
+ * Only a missing level comes from a further one. */
 struct registry_settings state_settings_for(const struct registry *r, struct region *region,
                                             struct slice name, bool inherits);
 enum registry_mode state_mode_for(const struct registry *r, struct region *region,
                                   struct slice name);
+
+/* Whether the registry has the mode READONLY_OVERRIDE, which then applies to every name. */
+bool state_is_overridden(const struct registry *r, struct region *region);
 
 /* Takes the parsed form of a version. That of another one may be freed. */
 void state_cache_parsed(struct registry *r, struct version *v, struct parsed_schema *parsed);
@@ -164,6 +169,7 @@ struct version *state_add_version(struct registry *r, struct subject *s, int32_t
                                   const struct content *content);
 void state_delete_softly(struct version *v);
 void state_remove_version(struct registry *r, struct version *v);
+struct id_entry *state_open_id(struct registry *r, struct slice context, int32_t number);
 void state_record_id(struct registry *r, struct slice context, int32_t number, struct uuid guid);
 void state_set_settings(struct registry *r, struct subject *s, const struct registry_settings *to);
 void state_add_spelling(struct registry *r, struct slice our_key, struct slice key);

@@ -44,6 +44,9 @@ Test(registry_api, a_schema_is_found_by_each_of_its_names)
          {"GET /subjects/%FF/versions", NULL, "200 [1]"},
          {"GET /", NULL, "200 {}"},
          {"GET /schemas/types", NULL, "200 ['JSON','PROTOBUF','AVRO']"},
+         {"GET /v1/metadata/deployment", NULL, "200 {'attributes':[]}"},
+         {"POST /subjects/s", "{'schema':'`string`','schemaTagsToAdd':[{}]}", "200 *"},
+         {"POST /subjects/s/versions", "{'schemaTagsToAdd':[{}]}", ERROR(422, 42201)},
          {"GET /v1/metadata/version", NULL, "200 {'version':'*','commitId':'jackdaw'}"});
 }
 
@@ -127,6 +130,7 @@ Test(registry_api, settings_come_from_the_nearest_place)
          {"PUT /contexts/c/config", LEVEL("FORWARD"), "200 *"},
          {"GET /config/:.c:s?defaultToGlobal=true", NULL, "200 {'compatibilityLevel':'FORWARD'}"},
          {"PUT /config/s", "{'normalize':true}", "200 {'normalize':true}"},
+         {"GET /config/s", NULL, "200 {'normalize':true,'compatibilityLevel':'NONE'}"},
          {"PUT /config/s", LEVEL("FULL"), "200 {'normalize':true,'compatibility':'FULL'}"},
          {"PUT /config/s", "{'normalize':null}", "200 " LEVEL("FULL")},
          {"DELETE /config/s", NULL, "200 {'compatibilityLevel':'FULL'}"},
@@ -206,7 +210,10 @@ Test(registry_api, a_version_stays_while_another_refers_to_it)
          {"GET /resolved?id=3", NULL, "200 *"},
          {"DELETE /subjects/b/versions/1?permanent=true", NULL, ERROR(422, 42206)},
          {"DELETE /subjects/c?permanent=true", NULL, "200 [1]"},
-         {"DELETE /subjects/b/versions/1?permanent=true", NULL, "200 1"});
+         {"DELETE /subjects/b/versions/1?permanent=true", NULL, "200 1"},
+         {"POST /subjects/e/versions", "{'schema':'" USER_OF("A") "','references':[{'name':'',"
+                                       "'subject':'a','version':1}]}", ID(4, 1)},
+         {"GET /resolved?id=4", NULL, "200 *"});
 }
 
 Test(registry_api, modes_refuse_changes_or_take_ids)
@@ -244,6 +251,17 @@ Test(registry_api, modes_refuse_changes_or_take_ids)
          {"POST /subjects/w/versions", IMPORTED(A1, 2147483647, 1), ID(2147483647, 1)},
          {"POST /subjects/x/versions", AVRO("`null`"), "422 *no IDs left*"},
          {"PUT /mode?force=true", IMPORT, "200 *"});
+}
+
+Test(registry_api, readonly_override_wins_over_other_modes)
+{
+    PLAY({"PUT /mode/s", "{'mode':'READWRITE'}", "200 *"},
+         {"PUT /mode", "{'mode':'READONLY_OVERRIDE'}", "200 *"},
+         {"GET /mode/s", NULL, "200 {'mode':'READONLY_OVERRIDE'}"},
+         {"POST /subjects/s/versions", AVRO(A1), ERROR(422, 42205)},
+         {"POST /subjects/:.c:s/versions", AVRO(A1), ERROR(422, 42205)},
+         {"PUT /mode", "{'mode':'READONLY'}", "200 *"},
+         {"POST /subjects/s/versions", AVRO(A1), ID(1, 1)});
 }
 
 Test(registry_api, contexts_have_their_own_ids)
@@ -305,7 +323,6 @@ Test(registry_api, metadata_and_rules_are_merged_and_part_of_the_guid)
          {"POST /subjects/r/versions", RULES("{'name':'r','type':'T'},{'name':'r','type':'T'}"),
           "422 *duplicate name*"},
          {"POST /subjects/s/versions", WITH(A1, "'a':'bc'"), ID(2, 1)},
-         {"POST /subjects/t/versions", WITH(A1, "'ab':'c'"), "422 *the same GUID*"},
          {"POST /subjects/s/versions", AVRO(A1), ID(2, 1)},
          {"POST /subjects/s", AVRO(A1), "200 *'id':2,*"},
          {"POST /subjects/s/versions", AVRO(A2), "200 {'id':3,*{'a':'bc'}*"},
@@ -358,6 +375,23 @@ Test(registry_api, each_language_has_its_own_idea_of_equal_schemas)
           "'metadata':{'properties':{'confluent:reserved':'x'}}}", "409 *reserved field x.*"});
 }
 
+Test(registry_api, schemas_with_one_md5_hash_get_their_own_guids)
+{
+#define AS_JSON JSON("{`type`:`string`}")
+#define HASH "2809284b-6e54-d0d3-4017-715ffe5636bd"
+    PLAY({"PUT /mode/a", IMPORT, "200 *"},
+         {"POST /subjects/a/versions", IMPORTED("{`type`:`string`}", 1, 1), "200 *" HASH "*"},
+         {"POST /subjects/j/versions", AS_JSON, ID(2, 1)},
+         {"GET /schemas/guids/" HASH, NULL, "200 *'AVRO'*"},
+         {"DELETE /subjects/a", NULL, "200 *"},
+         {"DELETE /subjects/a?permanent=true", NULL, "200 *"},
+         {"COMPACT", NULL, ""},
+         {"GET /schemas/guids/" HASH, NULL, ERROR(404, 40403)},
+         {"POST /subjects/k/versions", AS_JSON, ID(2, 1)},
+         {"POST /subjects/s/versions", WITH(A1, "'a':'bc'"), ID(3, 1)},
+         {"POST /subjects/t/versions", WITH(A1, "'ab':'c'"), ID(4, 1)});
+}
+
 Test(registry_api, a_user_sees_and_changes_only_what_is_allowed)
 {
     PLAY({"POST /subjects/a/versions", AVRO(A1), ID(1, 1)},
@@ -367,7 +401,11 @@ Test(registry_api, a_user_sees_and_changes_only_what_is_allowed)
          {"POST /subjects/d/versions", AVRO(A1), ID(1, 1)},
          {"POST /subjects/:.x:e/versions", AVRO(A3), ID(1, 1)},
          {"PUT /config/own", "{'alias':'a'}", "200 *"},
+         {"POST /subjects/:.x:/versions", AVRO(A1), ID(2, 1)},
+         {"AS", " W:.x:f ", ""},
+         {"POST /subjects/:.x:f/versions", REFERRING("A", "", 1), ERROR(403, 40301)},
          {"AS", " Rd Wd Cd Rown Wown ", ""},
+         {"GET /schemas/ids/2?subject=a", NULL, "403 *any subject of the schema 2'}"},
          {"GET /subjects?limit=1", NULL, "200 ['d']"},
          {"GET /schemas?subjectPrefix=:*:&aliases=true", NULL, "200 [{'subject':'d',*false}]"},
          {"GET /contexts", NULL, "200 ['.']"},
@@ -440,6 +478,7 @@ Test(registry_api, limits_refuse_new_schemas_but_no_deletes)
     for (int i = 0; i < 50; i++)
         (void)fixture_call(&f, "POST /subjects/s/versions",
                            fixture_format(&f, AVRO("{`type`:`int`,`n`:%d}"), i));
+    (void)fixture_call(&f, "PUT /config/t", "{}");
     f.records_max_bytes = 100;
     cr_expect(fixture_matches(fixture_call(&f, "POST /subjects/t/versions", AVRO(A1)),
                               ERROR(422, 42209)));
@@ -447,6 +486,9 @@ Test(registry_api, limits_refuse_new_schemas_but_no_deletes)
     f.is_full = true;
     cr_expect(fixture_matches(fixture_call(&f, "POST /subjects/t/versions", AVRO(A1)),
                               "422 *limit of memory*"));
+    cr_expect(fixture_matches(fixture_call(&f, "PUT /config/t", LEVEL("NONE")), "200 *"));
+    const char *large = fixture_format(&f, "{'alias':'%01500d'}", 0);
+    cr_expect(fixture_matches(fixture_call(&f, "PUT /config/t", large), "422 *limit of memory*"));
     cr_expect(fixture_matches(fixture_call(&f, "DELETE /subjects/s", NULL), "200 [1,*,50]"));
 
     int repeats = 0;

@@ -62,6 +62,27 @@ Test(registry_log, an_id_outlasts_its_tombstone)
          {"POST /subjects/v/versions", AVRO("`float`"), ID(10, 1)});
 }
 
+Test(registry_log, the_id_of_a_skipped_record_is_not_given_again)
+{
+    PLAY({"POST /subjects/s/versions", AVRO("`int`"), ID(1, 1)},
+         {KEY("t", 1), VALUE(7, "Latin-1: \xe4"), "the value is not a JSON object"},
+         {"POST /subjects/t/versions", AVRO("`int`"), ID(1, 1)},
+         COMPACT,
+         {"POST /subjects/u/versions", AVRO("`long`"), ID(8, 1)},
+         {"PUT /mode/v", IMPORT, "200 *"},
+         {"POST /subjects/v/versions", IMPORTED("`null`", 7, 1), ID(7, 1)});
+}
+
+Test(registry_log, one_text_in_two_languages_is_no_fault)
+{
+#define AS_JSON "{'id':2,'schemaType':'JSON','schema':'{`type`:`string`}'}"
+    PLAY({KEY("a", 1), VALUE(1, "{`type`:`string`}"), ""},
+         {KEY("j", 1), AS_JSON, ""},
+         {KEY("k", 1), AS_JSON, ""},
+         {"PUT /mode/l", IMPORT, "200 *"},
+         {"POST /subjects/l/versions", AS_JSON, ID(2, 1)});
+}
+
 Test(registry_log, a_delete_removes_every_spelling_of_a_key)
 {
     PLAY({OLD_KEY("s", 1), VALUE(1, "{`type`: `int`}"), ""},
@@ -90,6 +111,7 @@ Test(registry_log, redpanda_ignores_the_loser_of_a_race)
           "{'subject':'s'}", ""},
          {REDPANDA_KEY("u", 1, 1), VALUE(7, "`null`"), "Redpanda *"},
          {REDPANDA_KEY("v", 1, 50), VALUE(3, "`null`"), ""},
+         {REDPANDA_KEY("x", 1, 50), VALUE(3, "`float`"), "Redpanda *"}, /* Without the gaps. */
          {"GET /subjects?deleted=true", NULL, "200 ['s','v']"},
          {"GET /subjects/s/versions?deletedOnly=true", NULL, "200 [1,2]"},
          {REDPANDA_KEY("s", 2, 2), NULL, ""},
@@ -180,6 +202,43 @@ Test(registry_log, what_cannot_be_read_or_parsed_stops_nothing)
 }
 /* clang-format on */
 
+static const char *repeated(struct fixture *f, const char *head, const char *part, size_t count,
+                            const char *tail)
+{
+    char *text = region_take(&f->memory, strlen(head) + count * strlen(part) + strlen(tail) + 1, 1);
+    char *at = stpcpy(text, head);
+    while (count-- > 0) at = stpcpy(at, part);
+    (void)stpcpy(at, tail);
+    return text;
+}
+
+Test(registry_log, a_request_parses_a_limited_amount)
+{
+    struct fixture f;
+    fixture_open(&f);
+    (void)fixture_append(&f, KEY("a", 1),
+                         repeated(&f, "{'id':1,'schema':'", " ", 900000, RECORD("A", "") "'}"));
+    for (int i = 1; i <= 80; i++) {
+        static const char *const KEY_FORMAT = "{'keytype':'SCHEMA','subject':'%s','version':%d}";
+        (void)fixture_append(&f, fixture_format(&f, KEY_FORMAT, "s", i), REFERS(2, "A", "a"));
+        (void)fixture_append(&f, fixture_format(&f, KEY_FORMAT, fixture_format(&f, ":.%d:t", i), 1),
+                             VALUE(1, "`int`"));
+    }
+    static const struct step steps[] = {
+        {"POST /subjects/t", REFERRING("A", ":.:a", 1), "422 *Name the context*"},
+        {"PUT /config", "{'compatibility':'FULL_TRANSITIVE'}", "200 *"},
+        {"POST /compatibility/subjects/s/versions", REFERRING("A", "a", 1), "422 *too long*"},
+        {"DELETE /subjects/s/versions/80", NULL, "200 *"},
+        {"POST /subjects/s/versions", AVRO("`int`"), "500 *50002*"},
+    };
+    cr_expect_eq(fixture_play(&f, steps, sizeof steps / sizeof *steps), 0);
+    const char *got;
+    for (int i = 0; (got = fixture_call(&f, "POST /subjects/s", AVRO("`int`")))[0] == '5'; i++)
+        cr_assert_lt(i, 10);
+    cr_expect(fixture_matches(got, "404 *40403*"), "%s", got);
+    fixture_close(&f);
+}
+
 Test(registry_log, a_long_chain_of_references_needs_no_stack)
 {
     struct fixture f;
@@ -196,6 +255,16 @@ Test(registry_log, a_long_chain_of_references_needs_no_stack)
     cr_expect(fixture_matches(fixture_call(&f, "GET /resolved?id=5000", NULL), "422 *exceed*"));
     f.rights = " ";
     cr_expect(fixture_matches(fixture_call(&f, "GET /subjects/s/versions/1", NULL), "403 *"));
+
+    /* The search for a right through references is limited for the whole request. */
+#define TO(version) "{'name':'n','subject':'s','version':" #version "}"
+    (void)fixture_append(&f, KEY("top", 1), "{'id':0,'schema':'1','references':[" TO(5000) "]}");
+    f.rights = " Rtop ";
+    for (size_t count = 1; count <= 100; count += 99) {
+        const char *body = repeated(&f, "{'references':[", TO(1) ",", count, TO(1) "]}");
+        cr_expect(fixture_matches(fixture_call(&f, "POST /subjects/top", body),
+                                  count == 1 ? "404 *" : "403 *"));
+    }
     fixture_close(&f);
 }
 
