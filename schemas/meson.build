@@ -1,4 +1,4 @@
-schemas_base = static_library('schemas-base', files('base/framing.c', 'base/json_tree.c', 'base/region.c'),
+schemas_base = static_library('schemas-base', files('base/fault.c', 'base/framing.c', 'base/json_tree.c', 'base/numbers.c', 'base/region.c'),
   include_directories: root, link_with: common)
 
 subdir('avro')

@@ -2,9 +2,9 @@
 #include <inttypes.h>
 
 #include "common/base/check.h"
-#include "schemas/avro/fault.h"
-#include "schemas/avro/numbers.h"
 #include "schemas/avro/types.h"
+#include "schemas/base/fault.h"
+#include "schemas/base/numbers.h"
 
 /* Nulls and records take no bytes, so the size of a payload does not limit their number. */
 #define VALUES_FREE 4096
@@ -15,11 +15,11 @@ struct decoder {
     struct reader in;
     struct writer *out; /* Or NULL. */
     int64_t values_left;
-    struct avro_fault *fault;
+    struct payload_fault *fault;
 };
 
-#define FAIL(d, ...) avro_fault_set((d)->fault, -ERR_INVALID, __VA_ARGS__)
-#define FAIL_LIMIT(d, ...) avro_fault_set((d)->fault, -ERR_LIMIT, __VA_ARGS__)
+#define FAIL(d, ...) payload_fault_set((d)->fault, -ERR_INVALID, __VA_ARGS__)
+#define FAIL_LIMIT(d, ...) payload_fault_set((d)->fault, -ERR_LIMIT, __VA_ARGS__)
 
 static void put(struct decoder *d, char c)
 {
@@ -138,9 +138,9 @@ static void put_floating(struct decoder *d, struct slice bytes)
     } else {
         value.bits64 = le64toh(value.bits64);
     }
-    char buffer[AVRO_NUMBER_TEXT_SIZE];
+    char buffer[NUMBER_TEXT_SIZE];
     double number = is_float ? value.as_float : value.as_double;
-    write_slice(d->out, avro_number_to_text(number, is_float, buffer));
+    write_slice(d->out, number_to_text(number, is_float, buffer));
 }
 
 static bool decode_value(struct decoder *d, const struct avro_type *t, uint32_t depth);
@@ -150,13 +150,13 @@ static bool decode_item(struct decoder *d, const struct avro_type *t, uint64_t i
 {
     if (t->kind == AVRO_ARRAY) {
         put(d, index == 0 ? '[' : ',');
-        return decode_value(d, t->children[0], depth) || avro_fault_in_item(d->fault, index);
+        return decode_value(d, t->children[0], depth) || payload_fault_in_item(d->fault, index);
     }
     struct slice key;
-    if (!take_string(d, &key)) return avro_fault_in_item(d->fault, index);
+    if (!take_string(d, &key)) return payload_fault_in_item(d->fault, index);
 
     put_key(d, index == 0 ? '{' : ',', key);
-    return decode_value(d, t->children[0], depth) || avro_fault_in_entry(d->fault, key);
+    return decode_value(d, t->children[0], depth) || payload_fault_in_entry(d->fault, key);
 }
 
 /* The items come in blocks. A negative count is followed by the size of its block. */
@@ -186,7 +186,7 @@ static bool decode_record(struct decoder *d, const struct avro_type *t, uint32_t
     for (uint32_t i = 0; i < t->count; i++) {
         put_key(d, i == 0 ? '{' : ',', t->members.items[i]);
         if (!decode_value(d, t->children[i], depth))
-            return avro_fault_in_field(d->fault, t->members.items[i]);
+            return payload_fault_in_field(d->fault, t->members.items[i]);
     }
     if (t->count == 0) put(d, '{');
     put(d, '}');
@@ -261,7 +261,7 @@ int avro_decode(const struct parsed_schema *parsed, struct schema_payload payloa
     CHECK(parsed->format == &avro_format);
 
     const struct avro_schema *s = avro_schema_of(parsed);
-    struct avro_fault fault;
+    struct payload_fault fault;
     struct decoder d = {
         .in = reader_of(slice_or_empty(payload.bytes)), .out = out, .fault = &fault};
     d.values_left = VALUES_FREE + s->type_count + VALUES_PER_BYTE * (int64_t)payload.bytes.size;
@@ -276,5 +276,5 @@ int avro_decode(const struct parsed_schema *parsed, struct schema_payload payloa
     if (ok && check_output(&d)) return 0;
 
     if (out != NULL) out->size = start;
-    return avro_fault_explain(&fault, why);
+    return payload_fault_explain(&fault, why);
 }

@@ -6,9 +6,9 @@
 
 #include "common/base/check.h"
 #include "common/text/text.h"
-#include "schemas/avro/fault.h"
-#include "schemas/avro/numbers.h"
 #include "schemas/avro/types.h"
+#include "schemas/base/fault.h"
+#include "schemas/base/numbers.h"
 
 /* Defaults and attempts at branches can take time that is exponential in the depth. */
 #define STEPS_FREE 1000000
@@ -21,11 +21,11 @@ struct encoder {
     int64_t steps_left;
     uint32_t depth;
     bool is_in_default; /* It has no wrappers, and may have unknown fields. */
-    struct avro_fault fault;
+    struct payload_fault fault;
 };
 
-#define FAIL(e, ...) avro_fault_set(&(e)->fault, -ERR_INVALID, __VA_ARGS__)
-#define FAIL_LIMIT(e, ...) avro_fault_set(&(e)->fault, -ERR_LIMIT, __VA_ARGS__)
+#define FAIL(e, ...) payload_fault_set(&(e)->fault, -ERR_INVALID, __VA_ARGS__)
+#define FAIL_LIMIT(e, ...) payload_fault_set(&(e)->fault, -ERR_LIMIT, __VA_ARGS__)
 
 static const char *const JSON_KIND_NAMES[] = {
     [JSON_KIND_NULL] = "null",        [JSON_KIND_FALSE] = "a boolean",
@@ -63,7 +63,7 @@ static bool encode_integer(struct encoder *e, const struct avro_type *t, struct 
     int64_t number = 0;
     double real;
     bool fits = text_to_i64(text, &number);
-    if (!fits && avro_number_from_text(text, false, &real) && fabs(real) <= EXACT_INTEGER_MAX) {
+    if (!fits && number_from_text(text, false, &real) && fabs(real) <= EXACT_INTEGER_MAX) {
         number = (int64_t)real; /* 1.0 and 1e3 are integers, too. */
         fits = (double)number == real;
     }
@@ -77,7 +77,7 @@ static bool encode_integer(struct encoder *e, const struct avro_type *t, struct 
 static bool encode_floating(struct encoder *e, const struct avro_type *t, struct slice text)
 {
     double real;
-    if (!avro_number_from_text(text, t->kind == AVRO_FLOAT, &real) ||
+    if (!number_from_text(text, t->kind == AVRO_FLOAT, &real) ||
         (isinf(real) && !e->is_in_default && !is_nonfinite_word(text)))
         return FAIL(e, "%.*s is too large for a %s", SLICE_TEXT(text), AVRO_KIND_NAMES[t->kind]);
 
@@ -134,8 +134,8 @@ static bool encode_collection(struct encoder *e, const struct avro_type *t,
         const struct json_node *item = &value->items[i];
         if (t->kind == AVRO_MAP) write_string(e->out, item->name);
         if (encode_value(e, t->children[0], item)) continue;
-        if (t->kind == AVRO_MAP) return avro_fault_in_entry(&e->fault, item->name);
-        return avro_fault_in_item(&e->fault, i);
+        if (t->kind == AVRO_MAP) return payload_fault_in_entry(&e->fault, item->name);
+        return payload_fault_in_item(&e->fault, i);
     }
     write_u8(e->out, 0);
     return true;
@@ -160,13 +160,13 @@ static bool encode_record(struct encoder *e, const struct avro_type *t,
     for (uint32_t i = 0; i < value->count && !e->is_in_default; i++, e->steps_left--) {
         if (name_list_find(&t->members, value->items[i].name) != NAME_LIST_NONE) continue;
         (void)FAIL(e, "%.*s has no such field", SLICE_TEXT(t->name.full));
-        return avro_fault_in_field(&e->fault, value->items[i].name);
+        return payload_fault_in_field(&e->fault, value->items[i].name);
     }
     for (uint32_t i = 0; i < t->count; i++) {
         const struct json_node *item = json_node_find(value, t->members.items[i]);
         bool ok = item != NULL ? encode_value(e, t->children[i], item)
                                : encode_default(e, t->children[i], t->fields[i].default_value);
-        if (!ok) return avro_fault_in_field(&e->fault, t->members.items[i]);
+        if (!ok) return payload_fault_in_field(&e->fault, t->members.items[i]);
     }
     return true;
 }
@@ -208,7 +208,7 @@ static bool encode_union(struct encoder *e, const struct avro_type *t,
                          const struct json_node *value)
 {
     uint32_t named = NAME_LIST_NONE, attempt_count = 0;
-    struct avro_fault of_named;
+    struct payload_fault of_named;
     if (value->kind == JSON_KIND_OBJECT && value->count == 1 && !e->is_in_default)
         named = name_list_find(&t->members, value->items[0].name);
     if (named != NAME_LIST_NONE) {
@@ -299,5 +299,5 @@ int avro_encode(const struct parsed_schema *parsed, struct slice json, struct sl
     if (ok) return 0;
 
     out->size = start;
-    return avro_fault_explain(&e.fault, why);
+    return payload_fault_explain(&e.fault, why);
 }

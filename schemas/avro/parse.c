@@ -5,8 +5,8 @@
 #include <uthash.h>
 
 #include "common/base/check.h"
-#include "schemas/avro/numbers.h"
 #include "schemas/avro/types.h"
+#include "schemas/base/numbers.h"
 
 #define MEMORY_MAX_BYTES (128u * 1024 * 1024)
 #define STEPS_MAX 10000000
@@ -125,9 +125,9 @@ static enum avro_kind kind_of(struct slice name)
 
 static void set_double(struct parser *p, struct json_node *node, double value)
 {
-    char buffer[AVRO_NUMBER_TEXT_SIZE];
+    char buffer[NUMBER_TEXT_SIZE];
     node->kind = JSON_KIND_NUMBER;
-    node->text = region_copy(p->region, avro_number_to_text(value, false, buffer));
+    node->text = region_copy(p->region, number_to_text(value, false, buffer));
 }
 
 static bool rewrite_numbers(struct parser *p, struct json_node *node)
@@ -138,10 +138,10 @@ static bool rewrite_numbers(struct parser *p, struct json_node *node)
     if (node->kind != JSON_KIND_NUMBER) return true;
 
     double value;
-    if (!avro_number_from_text(node->text, false, &value))
+    if (!number_from_text(node->text, false, &value))
         return fail_limit(p, "A number has more than 1000 digits");
     if (is_text(node->text, "-0")) node->text = slice_of_text("0");
-    if (avro_number_is_integer(node->text)) return true;
+    if (number_is_integer(node->text)) return true;
 
     set_double(p, node, value);
     return spend(p, COSTLY_STEP);
@@ -435,7 +435,7 @@ static bool parse_default(struct parser *p, struct avro_field *f, enum avro_kind
     if (text.data == NULL || (kind != AVRO_FLOAT && kind != AVRO_DOUBLE)) return true;
 
     double value;
-    if (memchr(text.data, '"', text.size) != NULL || !avro_number_from_text(text, false, &value))
+    if (memchr(text.data, '"', text.size) != NULL || !number_from_text(text, false, &value))
         return fail_at(p, "The default is not a number", f->default_value);
     struct json_node *number = region_take(p->region, 1, sizeof *number);
     set_double(p, number, value);

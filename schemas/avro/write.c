@@ -8,8 +8,8 @@
 
 #include "common/base/check.h"
 #include "common/text/text.h"
-#include "schemas/avro/numbers.h"
 #include "schemas/avro/types.h"
+#include "schemas/base/numbers.h"
 
 struct printer {
     struct writer *out;
@@ -128,7 +128,7 @@ static bool has_form_of(const struct avro_type *t, const struct json_node *value
     enum avro_kind kind = t->kind;
     switch (value->kind) {
     case JSON_KIND_NUMBER:
-        if (kind == AVRO_INT || kind == AVRO_LONG) return avro_number_is_integer(value->text);
+        if (kind == AVRO_INT || kind == AVRO_LONG) return number_is_integer(value->text);
         return kind == AVRO_FLOAT || kind == AVRO_DOUBLE;
     case JSON_KIND_STRING:
         return kind == AVRO_STRING || kind == AVRO_ENUM || kind == AVRO_BYTES || kind == AVRO_FIXED;
@@ -197,11 +197,11 @@ static void write_value(struct printer *p, const struct avro_type *t, const stru
     } else if (kind == AVRO_BYTES || kind == AVRO_FIXED) {
         write_bytes_default(p, value->text);
     } else if (kind == AVRO_FLOAT || kind == AVRO_DOUBLE) {
-        char buffer[AVRO_NUMBER_TEXT_SIZE];
+        char buffer[NUMBER_TEXT_SIZE];
         double number;
-        CHECK(avro_number_from_text(value->text, false, &number));
+        CHECK(number_from_text(value->text, false, &number));
         if (kind == AVRO_FLOAT) number = (float)number;
-        write_slice(p->out, avro_number_to_text(number, kind == AVRO_FLOAT, buffer));
+        write_slice(p->out, number_to_text(number, kind == AVRO_FLOAT, buffer));
     } else {
         json_node_write(value, true, p->out);
     }

@@ -1,14 +1,17 @@
-/* The files that a schema may import without a reference, as in Confluent's registry. The library
- * has those of google/protobuf/. */
+/* The files that a schema may import without a reference, as in Confluent's registry. */
+#include <pthread.h>
+
 #include "common/base/check.h"
-#include "schemas/protobuf/descriptor.h"
 #include "schemas/protobuf/steps.h"
-#include "schemas/protobuf/wire.h"
 
 #define PACKAGE(name) "syntax = 'proto3'; package " name ";"
 #define GOOGLE(name, text)                                        \
     {                                                             \
         "google/type/" name ".proto", PACKAGE("google.type") text \
+    }
+#define WELL_KNOWN(name, text)                                            \
+    {                                                                     \
+        "google/protobuf/" name ".proto", PACKAGE("google.protobuf") text \
     }
 #define META(owner, name) "extend google.protobuf." owner "Options { Meta " name "_meta = 1088; }"
 
@@ -17,6 +20,112 @@ static const struct {
     const char *name;
     const char *text;
 } FILES[] = {
+    WELL_KNOWN("any",
+        "message Any { string type_url = 1; bytes value = 2; }"),
+    WELL_KNOWN("api",
+        "message Api { string name = 1; repeated Method methods = 2; repeated Option options = 3;"
+        "  string version = 4; SourceContext source_context = 5; repeated Mixin mixins = 6;"
+        "  Syntax syntax = 7; string edition = 8; }"
+        "message Method { string name = 1; string request_type_url = 2;"
+        "  bool request_streaming = 3; string response_type_url = 4; bool response_streaming = 5;"
+        "  repeated Option options = 6; Syntax syntax = 7; string edition = 8; }"
+        "message Mixin { string name = 1; string root = 2; }"),
+    WELL_KNOWN("duration",
+        "message Duration { int64 seconds = 1; int32 nanos = 2; }"),
+    WELL_KNOWN("empty",
+        "message Empty {}"),
+    WELL_KNOWN("field_mask",
+        "message FieldMask { repeated string paths = 1; }"),
+    WELL_KNOWN("source_context",
+        "message SourceContext { string file_name = 1; }"),
+    WELL_KNOWN("struct",
+        "message Struct { map<string, Value> fields = 1; }"
+        "message Value { oneof kind { NullValue null_value = 1; double number_value = 2;"
+        "  string string_value = 3; bool bool_value = 4; Struct struct_value = 5;"
+        "  ListValue list_value = 6; } }"
+        "message ListValue { repeated Value values = 1; }"
+        "enum NullValue { NULL_VALUE = 0; }"),
+    WELL_KNOWN("timestamp",
+        "message Timestamp { int64 seconds = 1; int32 nanos = 2; }"),
+    WELL_KNOWN("type",
+        "message Type { string name = 1; repeated Field fields = 2; repeated string oneofs = 3;"
+        "  repeated Option options = 4; SourceContext source_context = 5; Syntax syntax = 6;"
+        "  string edition = 7; }"
+        "message Field { Kind kind = 1; Cardinality cardinality = 2; int32 number = 3;"
+        "  string name = 4; string type_url = 6; int32 oneof_index = 7; bool packed = 8;"
+        "  repeated Option options = 9; string json_name = 10; string default_value = 11;"
+        "  enum Kind { TYPE_UNKNOWN = 0; TYPE_DOUBLE = 1; TYPE_FLOAT = 2; TYPE_INT64 = 3;"
+        "  TYPE_UINT64 = 4; TYPE_INT32 = 5; TYPE_FIXED64 = 6; TYPE_FIXED32 = 7; TYPE_BOOL = 8;"
+        "  TYPE_STRING = 9; TYPE_GROUP = 10; TYPE_MESSAGE = 11; TYPE_BYTES = 12;"
+        "  TYPE_UINT32 = 13; TYPE_ENUM = 14; TYPE_SFIXED32 = 15; TYPE_SFIXED64 = 16;"
+        "  TYPE_SINT32 = 17; TYPE_SINT64 = 18; } enum Cardinality { CARDINALITY_UNKNOWN = 0;"
+        "  CARDINALITY_OPTIONAL = 1; CARDINALITY_REQUIRED = 2; CARDINALITY_REPEATED = 3; } }"
+        "message Enum { string name = 1; repeated EnumValue enumvalue = 2;"
+        "  repeated Option options = 3; SourceContext source_context = 4; Syntax syntax = 5;"
+        "  string edition = 6; }"
+        "message EnumValue { string name = 1; int32 number = 2; repeated Option options = 3; }"
+        "message Option { string name = 1; Any value = 2; }"
+        "enum Syntax { SYNTAX_PROTO2 = 0; SYNTAX_PROTO3 = 1; SYNTAX_EDITIONS = 2; }"),
+    WELL_KNOWN("wrappers",
+        "message DoubleValue { double value = 1; }"
+        "message FloatValue { float value = 1; }"
+        "message Int64Value { int64 value = 1; }"
+        "message UInt64Value { uint64 value = 1; }"
+        "message Int32Value { int32 value = 1; }"
+        "message UInt32Value { uint32 value = 1; }"
+        "message BoolValue { bool value = 1; }"
+        "message StringValue { string value = 1; }"
+        "message BytesValue { bytes value = 1; }"),
+    /* It has the fields that descriptor_read.c needs. Other types have only their names. */
+    {"google/protobuf/descriptor.proto", "package google.protobuf;"
+        "message FileDescriptorSet { repeated FileDescriptorProto file = 1; }"
+        "message FileDescriptorProto { optional string name = 1; optional string package = 2;"
+        "  repeated string dependency = 3; repeated DescriptorProto message_type = 4;"
+        "  repeated EnumDescriptorProto enum_type = 5;"
+        "  repeated ServiceDescriptorProto service = 6;"
+        "  repeated FieldDescriptorProto extension = 7; optional FileOptions options = 8;"
+        "  repeated int32 public_dependency = 10; repeated int32 weak_dependency = 11;"
+        "  optional string syntax = 12; }"
+        "message DescriptorProto { optional string name = 1;"
+        "  repeated FieldDescriptorProto field = 2; repeated DescriptorProto nested_type = 3;"
+        "  repeated EnumDescriptorProto enum_type = 4;"
+        "  repeated ExtensionRange extension_range = 5;"
+        "  repeated FieldDescriptorProto extension = 6; optional MessageOptions options = 7;"
+        "  repeated OneofDescriptorProto oneof_decl = 8;"
+        "  repeated ReservedRange reserved_range = 9; repeated string reserved_name = 10;"
+        "  message ExtensionRange { optional int32 start = 1; optional int32 end = 2; }"
+        "  message ReservedRange { optional int32 start = 1; optional int32 end = 2; } }"
+        "message FieldDescriptorProto { optional string name = 1; optional string extendee = 2;"
+        "  optional int32 number = 3; optional Label label = 4; optional Type type = 5;"
+        "  optional string type_name = 6; optional string default_value = 7;"
+        "  optional FieldOptions options = 8; optional int32 oneof_index = 9;"
+        "  optional string json_name = 10; optional bool proto3_optional = 17; enum Type {"
+        "  TYPE_DOUBLE = 1; TYPE_FLOAT = 2; TYPE_INT64 = 3; TYPE_UINT64 = 4; TYPE_INT32 = 5;"
+        "  TYPE_FIXED64 = 6; TYPE_FIXED32 = 7; TYPE_BOOL = 8; TYPE_STRING = 9; TYPE_GROUP = 10;"
+        "  TYPE_MESSAGE = 11; TYPE_BYTES = 12; TYPE_UINT32 = 13; TYPE_ENUM = 14;"
+        "  TYPE_SFIXED32 = 15; TYPE_SFIXED64 = 16; TYPE_SINT32 = 17; TYPE_SINT64 = 18; }"
+        "  enum Label { LABEL_OPTIONAL = 1; LABEL_REQUIRED = 2; LABEL_REPEATED = 3; } }"
+        "message OneofDescriptorProto { optional string name = 1; }"
+        "message EnumDescriptorProto { optional string name = 1;"
+        "  repeated EnumValueDescriptorProto value = 2; optional EnumOptions options = 3;"
+        "  repeated EnumReservedRange reserved_range = 4; repeated string reserved_name = 5;"
+        "  message EnumReservedRange { optional int32 start = 1; optional int32 end = 2; } }"
+        "message EnumValueDescriptorProto { optional string name = 1; optional int32 number = 2;"
+        "  optional EnumValueOptions options = 3; }"
+        "message ServiceDescriptorProto { optional string name = 1;"
+        "  repeated MethodDescriptorProto method = 2; optional ServiceOptions options = 3; }"
+        "message MethodDescriptorProto { optional string name = 1;"
+        "  optional string input_type = 2; optional string output_type = 3;"
+        "  optional MethodOptions options = 4; optional bool client_streaming = 5;"
+        "  optional bool server_streaming = 6; }"
+        "message FileOptions { enum OptimizeMode {} }"
+        "message FieldOptions { enum CType {} enum JSType {} enum OptionRetention {}"
+        "  enum OptionTargetType {} }"
+        "message MethodOptions { enum IdempotencyLevel {} }"
+        "message MessageOptions {} message OneofOptions {} message EnumOptions {}"
+        "  message EnumValueOptions {} message ServiceOptions {} message ExtensionRangeOptions {}"
+        "  message UninterpretedOption {} message FeatureSet {} message FeatureSetDefaults {}"
+        "  message SourceCodeInfo {} message GeneratedCodeInfo {} enum Edition {}"},
     {"confluent/meta.proto", PACKAGE("confluent")
         "message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3;"
         "  repeated Rule rules = 4; }"
@@ -75,39 +184,23 @@ static const struct {
 };
 /* clang-format on */
 
-static void add_file(struct protobuf_schema *s, struct element **files, struct slice name,
-                     struct slice text)
-{
-    char why[SCHEMA_WHY_SIZE];
-    struct element *file;
-    CHECK(protobuf_read_text(&s->region, text, &file, why) == 0);
-    file->name = region_copy(&s->region, name);
-    file->next = *files;
-    *files = file;
-}
+static struct protobuf_schema built_in;
 
-static const void *parse_all(void)
+static void parse_all(void)
 {
-    static struct protobuf_schema s;
-    struct writer descriptor = writer_with(SIZE_MAX), text = writer_with(SIZE_MAX);
-    struct element *files = NULL;
+    struct element *files = NULL, *file;
     char why[SCHEMA_WHY_SIZE];
-    for (size_t i = 0; protobuf_library_file(i, protobuf_output_to(&descriptor)); i++) {
-        CHECK(protobuf_read_descriptor(writer_slice(&descriptor), &text, why) == 0);
-        add_file(&s, &files, wire_find(writer_slice(&descriptor), D_NAME).bytes,
-                 writer_slice(&text));
-        writer_reset(&descriptor);
-        writer_reset(&text);
+    for (size_t i = 0; i < sizeof FILES / sizeof *FILES; i++, files = file) {
+        CHECK(protobuf_read_text(&built_in.region, slice_of_text(FILES[i].text), &file, why) == 0);
+        file->name = slice_of_text(FILES[i].name);
+        file->next = files;
     }
-    for (size_t i = 0; i < sizeof FILES / sizeof *FILES; i++)
-        add_file(&s, &files, slice_of_text(FILES[i].name), slice_of_text(FILES[i].text));
-    CHECK(protobuf_link(&s, files, false, why) == 0);
-    writer_close(&text);
-    writer_close(&descriptor);
-    return &s;
+    CHECK(protobuf_link(&built_in, files, false, why) == 0);
 }
 
 const struct protobuf_schema *protobuf_built_in(void)
 {
-    return protobuf_library_once(parse_all);
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    CHECK(pthread_once(&once, parse_all) == 0);
+    return &built_in;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "schemas/base/json_tree.h"
 #include "schemas/protobuf/steps.h"
 
 #define LOOKUPS_MAX 2000000
@@ -11,6 +12,9 @@ struct linker {
     struct protobuf_schema *s;
     bool is_new;
     uint32_t lookups;
+    struct entries extensions; /* By the index of the message that they extend. */
+    uint32_t next_extension;
+    struct writer name;
     char *why;
 };
 
@@ -38,17 +42,27 @@ const struct element *protobuf_find(const struct protobuf_schema *s, enum symbol
     return e == NULL && s->built_in != NULL ? find_own(s->built_in, space, full_name) : e;
 }
 
-/* The library knows these types by their names, and relies on their fields. */
+/* A JSON form relies on the fields of its type, so a schema cannot redefine that. */
 const struct element *protobuf_find_payload_type(const struct protobuf_schema *s,
                                                  struct slice full_name)
 {
     const struct element *e = NULL;
     if (s->built_in != NULL && slice_begins(full_name, "google.protobuf."))
         e = find_own(s->built_in, SYMBOL_TYPE, full_name);
-    return e != NULL ? e : protobuf_find(s, SYMBOL_TYPE, full_name);
+    return e != NULL && e->form != FORM_PLAIN ? e : protobuf_find(s, SYMBOL_TYPE, full_name);
 }
 
-static struct slice join(struct slice scope, char separator, struct slice name,
+const struct element *protobuf_find_url(const struct protobuf_schema *s, struct slice url)
+{
+    const uint8_t *slash = url.size == 0 ? NULL : memrchr(url.data, '/', url.size);
+    if (slash == NULL) return NULL;
+
+    const struct element *type = protobuf_find_payload_type(
+        s, slice_of(slash + 1, (size_t)(url.data + url.size - slash - 1)));
+    return type != NULL && type->kind == ELEMENT_MESSAGE ? type : NULL;
+}
+
+static struct slice join(struct slice scope, struct slice name,
                          uint8_t to[2 * PROTOBUF_NAME_MAX_BYTES + 1])
 {
     CHECK(scope.size <= PROTOBUF_NAME_MAX_BYTES);
@@ -56,7 +70,7 @@ static struct slice join(struct slice scope, char separator, struct slice name,
     if (scope.size == 0) return name;
 
     memcpy(to, scope.data, scope.size);
-    to[scope.size] = (uint8_t)separator;
+    to[scope.size] = '.';
     memcpy(to + scope.size + 1, name.data, name.size);
     return slice_of(to, scope.size + 1 + name.size);
 }
@@ -70,7 +84,7 @@ static const struct element *resolve(struct linker *l, enum symbol_space space, 
 
     uint8_t buffer[2 * PROTOBUF_NAME_MAX_BYTES + 1];
     while (++l->lookups <= LOOKUPS_MAX) {
-        const struct element *e = protobuf_find(l->s, space, join(scope, '.', name, buffer));
+        const struct element *e = protobuf_find(l->s, space, join(scope, name, buffer));
         if (e != NULL || scope.size == 0) return e;
 
         const uint8_t *dot = memrchr(scope.data, '.', scope.size);
@@ -84,49 +98,27 @@ static bool has_fields(const struct element *e)
     return e->kind == ELEMENT_MESSAGE || e->kind == ELEMENT_GROUP || e->is_map_entry;
 }
 
-static void index_fields(struct protobuf_schema *s, struct element *e)
+static enum json_form form_of(const struct element *built_in)
 {
-    struct entries list = {0};
-    for (struct element *c = e->children; c != NULL; c = c->next) {
-        if (element_is_field(c)) entries_add(&list, c, c->number, (struct slice){0});
-        if (c->kind != ELEMENT_ONEOF || c->children == NULL) continue;
+    static const char *const NAMES[] = {
+        [FORM_ANY] = "Any",           [FORM_TIMESTAMP] = "Timestamp",
+        [FORM_DURATION] = "Duration", [FORM_FIELD_MASK] = "FieldMask",
+        [FORM_VALUE] = "Value",       [FORM_NULL] = "NullValue"};
+    if (!slice_is(built_in->file->full_name, "google.protobuf")) return FORM_PLAIN;
 
-        c->index = e->oneof_count++;
-        EACH_CHILD (f, c) entries_add(&list, f, f->number, (struct slice){0});
+    for (enum json_form form = FORM_ANY; form <= FORM_NULL; form++) {
+        if (slice_is(built_in->name, NAMES[form])) return form;
     }
-    entries_sort(&list);
-    e->fields = region_take(&s->region, list.count, sizeof *e->fields);
-    for (uint32_t i = 0; i < list.count; i++) {
-        i = entries_run_end(&list, i) - 1;
-        e->fields[e->field_count++] = list.at[i].item;
-    }
-    free(list.at);
-    for (struct element *c = e->children; c != NULL; c = c->next) {
-        if (c->label != LABEL_REQUIRED || element_field(e, c->number) != c) continue;
-
-        c->required_bit = e->required + 1;
-        e->required |= c->required_bit;
-    }
-    if (e->kind != ELEMENT_MESSAGE) return;
-
-    const struct element **f = e->fields;
-    e->index = s->message_count++;
-    e->is_map_entry = slice_is(element_option(e, "map_entry"), "true") && e->field_count == 2 &&
-                      e->oneof_count == 0 && f[0]->number == 1 && f[1]->number == 2 &&
-                      field_type_is_key(f[0]->scalar) && f[1]->kind == ELEMENT_FIELD &&
-                      !element_is_repeated(f[0]) && !element_is_repeated(f[1]);
+    bool wraps = slice_is(built_in->file->name, "google/protobuf/wrappers.proto") ||
+                 slice_is(built_in->file->name, "google/protobuf/struct.proto");
+    return wraps ? FORM_WRAPPER : FORM_PLAIN;
 }
 
 static int add_symbol(struct linker *l, struct element *e, enum symbol_space space,
                       struct slice scope)
 {
-    /* A map or group is a type only in payloads. No text can name "Message#7". */
-    bool is_unnamed = space == SYMBOL_TYPE && element_is_field(e);
-    char number[16];
-    (void)snprintf(number, sizeof number, "%d", e->number);
     uint8_t buffer[2 * PROTOBUF_NAME_MAX_BYTES + 1];
-    struct slice name = is_unnamed ? join(scope, '#', slice_of_text(number), buffer)
-                                   : join(scope, '.', e->name, buffer);
+    struct slice name = join(scope, e->name, buffer);
     if (name.size > PROTOBUF_NAME_MAX_BYTES)
         return REFUSE(l->why, ERR_LIMIT, "the full name of %.*s exceeds %d bytes",
                       SLICE_TEXT(e->name), PROTOBUF_NAME_MAX_BYTES);
@@ -135,23 +127,21 @@ static int add_symbol(struct linker *l, struct element *e, enum symbol_space spa
 
     e->full_name = region_copy(&l->s->region, name);
     entries_add(&l->s->symbols, e, space, e->full_name);
+    if (e->kind == ELEMENT_MESSAGE) e->index = l->s->message_count++;
+    if (l->s->built_in == NULL) e->form = form_of(e);
     return 0;
 }
 
 static int declare(struct linker *l, struct element *parent, struct slice scope)
 {
     int rc = 0;
-    uint32_t width = 0;
-    for (struct element *e = parent->children; rc == 0 && e != NULL; e = e->next, width++) {
+    for (struct element *e = parent->children; rc == 0 && e != NULL; e = e->next) {
         if (parent->kind == ELEMENT_EXTEND)
             rc = add_symbol(l, e, SYMBOL_EXTENSION, scope);
-        else if (has_fields(e) || e->kind == ELEMENT_ENUM)
+        else if (e->kind == ELEMENT_MESSAGE || e->kind == ELEMENT_ENUM)
             rc = add_symbol(l, e, SYMBOL_TYPE, scope);
-        if (rc == 0 && has_fields(e)) index_fields(l->s, e);
         if (rc == 0) rc = declare(l, e, e->full_name.data != NULL ? e->full_name : scope);
     }
-    if (parent->kind != ELEMENT_ENUM) width = parent->field_count;
-    if (width > l->s->width_max) l->s->width_max = width;
     return rc;
 }
 
@@ -164,8 +154,36 @@ static void link_options(struct linker *l, struct option_value *first, struct sl
     }
 }
 
-static void set_encoding(const struct protobuf_schema *s, struct element *f)
+/* An extension has its full name in brackets. The field of a group has the name in lower case. */
+static struct slice json_name_of(struct linker *l, const struct element *f)
 {
+    bool is_extension = f->parent->kind == ELEMENT_EXTEND;
+    struct slice given = element_option(f, "json_name");
+    if (given.size > 0 && !is_extension) return given;
+
+    uint8_t lower[PROTOBUF_NAME_MAX_BYTES];
+    CHECK(f->name.size <= sizeof lower);
+    for (size_t i = 0; i < f->name.size; i++) {
+        uint8_t c = f->name.data[i];
+        lower[i] = f->kind == ELEMENT_GROUP && c >= 'A' && c <= 'Z' ? c | 32 : c;
+    }
+    writer_reset(&l->name);
+    if (is_extension) {
+        write_u8(&l->name, '[');
+        write_bytes(&l->name, f->full_name.data, f->full_name.size - f->name.size);
+        write_bytes(&l->name, lower, f->name.size);
+        write_u8(&l->name, ']');
+    } else {
+        write_camel_case(&l->name, slice_of(lower, f->name.size), false);
+    }
+    struct slice name = slice_or_empty(writer_slice(&l->name));
+    return slice_equal(name, f->name) ? f->name : region_copy(&l->s->region, name);
+}
+
+static void link_field(struct linker *l, struct element *f)
+{
+    const struct protobuf_schema *s = l->s;
+    f->json_name = json_name_of(l, f);
     f->encoding = f->scalar;
     if (has_fields(f)) {
         f->target = f->payload_type = f;
@@ -176,8 +194,14 @@ static void set_encoding(const struct protobuf_schema *s, struct element *f)
     }
     struct slice packed = element_option(f, "packed");
     f->is_packed = packed.data == NULL ? f->is_proto3 : slice_is(packed, "true");
-    f->has_presence =
-        f->label != LABEL_NONE || f->parent->kind == ELEMENT_ONEOF || f->parent->is_map_entry;
+    f->has_presence = f->label != LABEL_NONE || f->parent->kind != ELEMENT_MESSAGE ||
+                      (f->scalar == FIELD_UNKNOWN && f->encoding != FIELD_ENUM);
+
+    /* All schemas share the built-in types, so those get no extensions. */
+    const struct element *base = f->parent->kind == ELEMENT_EXTEND ? f->parent->target : NULL;
+    if (base != NULL && base->kind == ELEMENT_MESSAGE && s->built_in != NULL &&
+        base->index >= s->built_in->message_count)
+        entries_add(&l->extensions, f, base->index, (struct slice){0});
 }
 
 /* Confluent's registry accepts an unknown type as a map's value, and in an empty `extend`. */
@@ -200,11 +224,90 @@ static int link_children(struct linker *l, struct element *parent, struct slice 
         if (is_named && e->target == NULL && is_own && l->is_new && needs_type(e))
             return REFUSE(l->why, ERR_INVALID, "Could not resolve type: %.*s", SLICE_TEXT(e->type));
 
-        if (element_is_field(e)) set_encoding(l->s, e);
+        if (element_is_field(e)) link_field(l, e);
         bool is_scope = e->kind == ELEMENT_MESSAGE || e->kind == ELEMENT_ENUM;
         rc = link_children(l, e, is_scope ? e->full_name : scope);
     }
     return rc;
+}
+
+/* Of equal names, that in JSON counts. */
+static void index_names(struct protobuf_schema *s, struct element *type, struct entries *members)
+{
+    struct entries list = {0};
+    for (uint32_t i = 0; i < 2 * members->count; i++) {
+        const struct element *e = members->at[i % members->count].item;
+        struct slice name = i < members->count ? e->json_name : e->name;
+        bool is_valid = e->kind == ELEMENT_CONSTANT ||
+                        (e->number > 0 && e->number <= PROTOBUF_NUMBER_MAX &&
+                         element_field(type, e->number) == e &&
+                         (i < members->count || e->parent->kind != ELEMENT_EXTEND));
+        if (is_valid && name.data != NULL) entries_add(&list, e, 0, name);
+    }
+    entries_sort(&list);
+    for (uint32_t i = 0; i < list.count; i = entries_run_end(&list, i)) type->name_count++;
+    struct named *next = region_take(&s->region, type->name_count, sizeof *next);
+    type->names = next;
+    for (uint32_t i = 0; i < list.count; i = entries_run_end(&list, i))
+        *next++ = (struct named){list.at[i].name, list.at[i].item};
+    free(list.at);
+}
+
+/* Of equal numbers, the last field counts, and the first constant. */
+static void index_members(struct linker *l, struct element *e)
+{
+    struct entries list = {0};
+    for (; e->kind == ELEMENT_MESSAGE && l->next_extension < l->extensions.count &&
+           l->extensions.at[l->next_extension].number == e->index;
+         l->next_extension++) {
+        const struct element *f = l->extensions.at[l->next_extension].item;
+        entries_add(&list, f, f->number, (struct slice){0});
+    }
+    for (struct element *c = e->children; c != NULL; c = c->next) {
+        if (element_is_field(c) || c->kind == ELEMENT_CONSTANT)
+            entries_add(&list, c, c->number, (struct slice){0});
+        if (c->kind != ELEMENT_ONEOF || c->children == NULL) continue;
+
+        c->index = e->oneof_count++;
+        EACH_CHILD (f, c) entries_add(&list, f, f->number, (struct slice){0});
+    }
+    entries_sort(&list);
+    e->fields = region_take(&l->s->region, list.count, sizeof *e->fields);
+    for (uint32_t i = 0, end; i < list.count; i = end) {
+        end = entries_run_end(&list, i);
+        e->fields[e->field_count++] = list.at[e->kind == ELEMENT_ENUM ? i : end - 1].item;
+    }
+    index_names(l->s, e, &list);
+    free(list.at);
+}
+
+static bool is_map_entry(const struct element *message)
+{
+    const struct element **f = message->fields;
+    return slice_is(element_option(message, "map_entry"), "true") && message->field_count == 2 &&
+           message->oneof_count == 0 && f[0]->number == 1 && f[1]->number == 2 &&
+           field_type_is_key(f[0]->scalar) && f[1]->kind == ELEMENT_FIELD &&
+           !element_is_repeated(f[0]) && !element_is_repeated(f[1]);
+}
+
+/* Makes the tables for payloads. It visits the messages in the order of their indexes. */
+static void index_all(struct linker *l, struct element *e)
+{
+    if (has_fields(e) || e->kind == ELEMENT_ENUM) index_members(l, e);
+    if (e->kind == ELEMENT_MESSAGE) e->is_map_entry = is_map_entry(e);
+
+    uint32_t count = 0;
+    EACH_CHILD (c, e) count += c->kind == ELEMENT_MESSAGE;
+    e->messages = region_take(&l->s->region, count, sizeof *e->messages);
+    for (struct element *c = e->children; c != NULL; c = c->next) {
+        if (c->kind == ELEMENT_MESSAGE) e->messages[e->message_count++] = c;
+        if (c->label == LABEL_REQUIRED && element_field(e, c->number) == c) {
+            c->required_bit = e->required + 1;
+            e->required |= c->required_bit;
+        }
+        if (e->is_map_entry) c->has_presence = true;
+        index_all(l, c);
+    }
 }
 
 /* Confluent's registry checks only the outermost names. */
@@ -229,7 +332,7 @@ int protobuf_link(struct protobuf_schema *s, struct element *files, bool is_new,
 {
     CHECK(s->symbols.count == 0);
 
-    struct linker l = {.s = s, .is_new = is_new, .why = why};
+    struct linker l = {.s = s, .is_new = is_new, .name = writer_with(SIZE_MAX), .why = why};
     int rc = is_new ? check_distinct(s->file, why) : 0;
     if (s->built_in != NULL) s->message_count = s->built_in->message_count;
     for (struct element *f = files; rc == 0 && f != NULL; f = f->next) {
@@ -239,5 +342,10 @@ int protobuf_link(struct protobuf_schema *s, struct element *files, bool is_new,
     entries_sort(&s->symbols);
     for (struct element *f = files; rc == 0 && f != NULL; f = f->next)
         rc = link_children(&l, f, f->full_name);
+    entries_sort(&l.extensions);
+    for (struct element *f = files; rc == 0 && f != NULL; f = f->next) index_all(&l, f);
+    CHECK(IMPLIES(rc == 0, l.next_extension == l.extensions.count));
+    free(l.extensions.at);
+    writer_close(&l.name);
     return rc;
 }

@@ -14,9 +14,7 @@ static bool decode_base64(struct slice text, struct writer *out)
 {
     if (slice_begins(text, "\xef\xbb\xbf")) text = slice_of(text.data + 3, text.size - 3);
     while (text.size > 0 && text.data[text.size - 1] <= ' ') text.size--;
-    return text.size > 0 && memchr(text.data, ' ', text.size) == NULL &&
-           protobuf_library_from_base64((struct library_bytes){text.data, text.size},
-                                        protobuf_output_to(out));
+    return text.size > 0 && wire_from_base64(text, out);
 }
 
 /* If the text is neither a .proto file nor a descriptor, `why` has its fault as a file. */
@@ -29,7 +27,7 @@ static int read_file(struct protobuf_schema *s, struct slice text, struct elemen
     const struct element *type = protobuf_find(
         s->built_in, SYMBOL_TYPE, slice_of_text("google.protobuf.FileDescriptorProto"));
     char fault[SCHEMA_WHY_SIZE];
-    int checked = decode_base64(text, &bytes) ? protobuf_check(type, writer_slice(&bytes), fault)
+    int checked = decode_base64(text, &bytes) ? protobuf_check(type, writer_slice(&bytes), 0, fault)
                                               : -ERR_INVALID;
     if (checked == -ERR_LIMIT) rc = REFUSE(why, ERR_LIMIT, "%s", fault);
     if (checked == 0) {
@@ -93,8 +91,7 @@ static void write_schema(const struct parsed_schema *parsed, enum schema_form fo
     if (!writer_ok(&bytes))
         out->bad = true;
     else
-        protobuf_library_to_base64((struct library_bytes){bytes.base, bytes.size},
-                                   protobuf_output_to(out));
+        wire_to_base64(writer_slice(&bytes), out);
     writer_close(&bytes);
 }
 
@@ -107,13 +104,9 @@ static const struct element *file_of_types(const struct protobuf_schema *s)
     return imported != NULL ? imported : s->file;
 }
 
-static const struct element *child_at(const struct element *parent, enum element_kind kind,
-                                      int32_t index)
+static const struct element *child_at(const struct element *parent, int32_t index)
 {
-    EACH_CHILD (e, parent) {
-        if (e->kind == kind && index-- == 0) return e;
-    }
-    return NULL;
+    return index >= 0 && (uint32_t)index < parent->message_count ? parent->messages[index] : NULL;
 }
 
 static const struct element *message_at(const struct protobuf_schema *s, struct slice indexes)
@@ -121,11 +114,8 @@ static const struct element *message_at(const struct protobuf_schema *s, struct 
     struct reader r = reader_of(indexes);
     int32_t count = indexes.size == 0 ? 0 : read_varint(&r);
     const struct element *e = file_of_types(s);
-    if (count == 0) e = child_at(e, ELEMENT_MESSAGE, 0);
-    for (int32_t i = 0; i < count && e != NULL; i++) {
-        int32_t index = read_varint(&r);
-        e = index < 0 ? NULL : child_at(e, ELEMENT_MESSAGE, index);
-    }
+    if (count == 0) e = child_at(e, 0);
+    for (int32_t i = 0; i < count && e != NULL; i++) e = child_at(e, read_varint(&r));
     return count >= 0 && reader_ok(&r) ? e : NULL;
 }
 
@@ -133,7 +123,10 @@ static bool write_name(const struct parsed_schema *parsed, struct slice message,
 {
     const struct protobuf_schema *s = schema_of(parsed);
     const struct element *type = message_at(s, message);
-    if (type == NULL && message.size == 0) type = child_at(file_of_types(s), ELEMENT_ENUM, 0);
+    if (type == NULL && message.size == 0) {
+        type = file_of_types(s)->children;
+        while (type != NULL && type->kind != ELEMENT_ENUM) type = type->next;
+    }
     if (type != NULL) write_slice(out, type->full_name);
     return type != NULL;
 }
@@ -154,8 +147,8 @@ static int decode(const struct parsed_schema *parsed, struct schema_payload payl
     const struct element *type = payload_type_of(s, message_at(s, payload.message));
     if (type == NULL)
         return REFUSE(why, ERR_INVALID, "the schema has no message type at the record's indexes");
-    if (out == NULL) return protobuf_check(type, payload.bytes, why);
-    return protobuf_to_json(s, type, payload.bytes, out, why);
+    if (out == NULL) return protobuf_check(type, payload.bytes, 0, why);
+    return protobuf_decode(s, type, payload.bytes, out, why);
 }
 
 /* The name may be without the package. */
@@ -203,7 +196,7 @@ static int encode(const struct parsed_schema *parsed, struct slice json, struct 
                       message_name.size > 0 ? " " : "", SLICE_TEXT(message_name));
 
     write_indexes(message, 0, indexes);
-    return protobuf_from_json(s, type, json, out, why);
+    return protobuf_encode(s, type, json, out, why);
 }
 
 const struct schema_format protobuf_format = {

@@ -7,7 +7,6 @@
 
 #include <stdio.h>
 
-#include "schemas/protobuf/library.h"
 #include "schemas/protobuf/tree.h"
 
 /* Writes `why`, and has the value -error. */
@@ -30,6 +29,9 @@ const struct element *protobuf_find(const struct protobuf_schema *s, enum symbol
 const struct element *protobuf_find_payload_type(const struct protobuf_schema *s,
                                                  struct slice full_name);
 
+/* Returns the message type that the URL of an Any names, or NULL. */
+const struct element *protobuf_find_url(const struct protobuf_schema *s, struct slice url);
+
 /* built_in.c: the files that need no reference. The first call parses them. */
 const struct protobuf_schema *protobuf_built_in(void);
 
@@ -48,29 +50,26 @@ void protobuf_write_options(const struct element *owner, uint32_t number, struct
 /* compare.c */
 int protobuf_compare(struct schema_comparison *c);
 
-/* payload.c */
-enum payload_use {
-    PAYLOAD_FOR_JSON,  /* From a record, for the library, which reads groups as messages. */
-    PAYLOAD_FROM_JSON, /* The reverse. */
+/* payload.c: `depth` messages are around this one. */
+#define PROTOBUF_TOO_DEEP "the messages are nested deeper than %d levels"
+MUST_USE int protobuf_check(const struct element *type, struct slice bytes, uint32_t depth,
+                            char *why);
+
+/* decode.c and encode.c: to and from JSON. After a failure, nothing is appended. */
+MUST_USE int protobuf_decode(const struct protobuf_schema *s, const struct element *type,
+                             struct slice payload, struct writer *out, char *why);
+MUST_USE int protobuf_encode(const struct protobuf_schema *s, const struct element *type,
+                             struct slice json, struct writer *out, char *why);
+
+/* well_known.c: the first two append a JSON string, or nothing if the value has no text. The others
+ * return false if the text is invalid. */
+struct protobuf_time {
+    int64_t seconds;
+    int32_t nanos;
 };
-MUST_USE int protobuf_check(const struct element *type, struct slice payload, char *why);
-
-/* Checks the payload, and appends it as a serializer writes it: known fields in the order of their
- * numbers, each once, and maps in the order of their keys. */
-MUST_USE int protobuf_rewrite(const struct protobuf_schema *s, const struct element *type,
-                              struct slice payload, enum payload_use use, struct writer *out,
-                              char *why);
-
-/* A URL names the type of an Any, and each type for the library. */
-#define PROTOBUF_URL_PREFIX "type.googleapis.com/"
-#define PROTOBUF_BUILT_IN_URL_PREFIX "built-in/"
-const struct element *protobuf_find_url(const struct protobuf_schema *s, struct slice url);
-
-/* json.c */
-struct library_output protobuf_output_to(struct writer *out);
-MUST_USE int protobuf_to_json(const struct protobuf_schema *s, const struct element *type,
-                              struct slice payload, struct writer *out, char *why);
-MUST_USE int protobuf_from_json(const struct protobuf_schema *s, const struct element *type,
-                                struct slice json, struct writer *out, char *why);
+bool protobuf_write_time(enum json_form form, struct protobuf_time t, struct writer *out);
+bool protobuf_write_mask(struct entries paths, struct writer *out);
+bool protobuf_read_time(enum json_form form, struct slice text, struct protobuf_time *t);
+bool protobuf_read_mask(struct slice text, struct writer *payload);
 
 #endif

@@ -21,7 +21,10 @@ static int compare_entries(const void *left, const void *right)
 
 void entries_sort(struct entries *list)
 {
-    if (list->count > 1) qsort(list->at, list->count, sizeof *list->at, compare_entries);
+    /* The fields of a payload are nearly always in order. */
+    uint32_t i = 1;
+    while (i < list->count && compare_entries(&list->at[i - 1], &list->at[i]) < 0) i++;
+    if (i < list->count) qsort(list->at, list->count, sizeof *list->at, compare_entries);
 }
 
 uint32_t entries_run_end(const struct entries *list, uint32_t from)
@@ -105,6 +108,24 @@ const struct element *element_field(const struct element *message, int64_t numbe
             high = middle;
     }
     return NULL;
+}
+
+static int compare_named(const void *name, const void *named)
+{
+    return slice_compare(*(const struct slice *)name, ((const struct named *)named)->name);
+}
+
+const struct element *element_named(const struct element *type, struct slice name)
+{
+    const struct named *found =
+        bsearch(&name, type->names, type->name_count, sizeof *found, compare_named);
+    return found == NULL ? NULL : found->element;
+}
+
+struct slice element_title(const struct element *type)
+{
+    if (type->kind == ELEMENT_EXTEND) return type->type;
+    return type->kind == ELEMENT_MESSAGE ? type->full_name : type->name;
 }
 
 const char *field_type_name(enum field_type type)

@@ -9,6 +9,7 @@
 
 #include "schemas/base/format.h"
 #include "schemas/base/region.h"
+#include "schemas/protobuf/wire.h"
 
 #define PROTOBUF_DEPTH_MAX 64
 #define PROTOBUF_NAME_MAX_BYTES 1024                  /* With the package and the outer types. */
@@ -59,6 +60,18 @@ enum field_type {
     FIELD_TYPE_COUNT,
 };
 
+/* The well-known types that have their own form in JSON. */
+enum json_form {
+    FORM_PLAIN,
+    FORM_ANY,
+    FORM_TIMESTAMP,
+    FORM_DURATION,
+    FORM_FIELD_MASK,
+    FORM_VALUE,
+    FORM_NULL,
+    FORM_WRAPPER, /* That of its only field. Also Struct and ListValue. */
+};
+
 enum option_kind {
     OPTION_STRING,
     OPTION_NUMBER,
@@ -77,6 +90,11 @@ struct option_value {
     struct option_value *items;
     struct option_value *next;
     const struct element *extension; /* The field that a name in parentheses or brackets means. */
+};
+
+struct named {
+    struct slice name;
+    const struct element *element;
 };
 
 struct element {
@@ -98,9 +116,14 @@ struct element {
     /* protobuf_link() sets the rest. A map field and a group are their own targets. */
     struct slice full_name;
     const struct element *target;       /* What `type` means; NULL if it is a scalar or unknown. */
-    const struct element *payload_type; /* The same, but google.protobuf.* is always built in. */
-    const struct element **fields;      /* Also groups and those of oneofs, by distinct numbers. */
-    uint32_t field_count;
+    const struct element *payload_type; /* The same, or the built-in type with a JSON form. */
+    struct slice json_name;
+    /* By distinct numbers: the fields, groups and extensions, or the constants of an enum. */
+    const struct element **fields;
+    const struct named *names;       /* The same, by their declared names and those in JSON. */
+    const struct element **messages; /* The children that a record's indexes select. */
+    uint32_t field_count, name_count, message_count;
+    enum json_form form;
     uint32_t oneof_count;
     uint32_t index;           /* Of a message in the schema, or of a oneof in its message. */
     enum field_type encoding; /* Of a field in a payload. */
@@ -133,7 +156,6 @@ struct protobuf_schema {
     const struct protobuf_schema *built_in; /* NULL in that schema itself. */
     struct entries symbols;
     uint32_t message_count; /* With the built-in ones. */
-    uint32_t width_max;     /* The most fields or constants of one type. */
 };
 
 #define EACH_CHILD(child, parent) \
@@ -154,6 +176,8 @@ struct option_value *options_join(struct region *region, struct entries *members
 struct slice element_option(const struct element *e, const char *name);
 
 const struct element *element_field(const struct element *message, int64_t number);
+const struct element *element_named(const struct element *type, struct slice name);
+struct slice element_title(const struct element *type); /* Its name in an error message. */
 const char *field_type_name(enum field_type type);    /* "" unless it is a scalar. */
 const char *field_label_name(enum field_label label); /* With a blank after it. */
 bool field_type_is_key(enum field_type type);
@@ -186,6 +210,46 @@ static inline bool element_is_field(const struct element *e)
 static inline bool element_is_repeated(const struct element *field)
 {
     return field->label == LABEL_REPEATED || field->is_map_entry;
+}
+
+static inline enum wire_type field_wire_type(const struct element *field)
+{
+    static const enum wire_type TYPES[FIELD_TYPE_COUNT] = {
+        [FIELD_DOUBLE] = WIRE_64,    [FIELD_FIXED64] = WIRE_64,   [FIELD_SFIXED64] = WIRE_64,
+        [FIELD_FLOAT] = WIRE_32,     [FIELD_FIXED32] = WIRE_32,   [FIELD_SFIXED32] = WIRE_32,
+        [FIELD_STRING] = WIRE_BYTES, [FIELD_BYTES] = WIRE_BYTES,  [FIELD_MESSAGE] = WIRE_BYTES,
+        [FIELD_GROUP] = WIRE_GROUP,  [FIELD_UNKNOWN] = WIRE_BYTES};
+    return TYPES[field->encoding];
+}
+
+static inline bool field_is_message(const struct element *field)
+{
+    return field->encoding == FIELD_MESSAGE || field->encoding == FIELD_GROUP;
+}
+
+static inline bool field_is_map(const struct element *field)
+{
+    return element_is_repeated(field) && field_is_message(field) &&
+           field->payload_type->is_map_entry;
+}
+
+static inline bool field_is_number(const struct element *field)
+{
+    return field_wire_type(field) != WIRE_BYTES && field_wire_type(field) != WIRE_GROUP;
+}
+
+/* Whether it is an integer of 32 bits. */
+static inline bool field_is_narrow(const struct element *field)
+{
+    enum field_type t = field->encoding;
+    return t == FIELD_INT32 || t == FIELD_UINT32 || t == FIELD_SINT32 || t == FIELD_FIXED32 ||
+           t == FIELD_SFIXED32 || t == FIELD_ENUM;
+}
+
+static inline bool field_is_unsigned(const struct element *field)
+{
+    enum field_type t = field->encoding;
+    return t == FIELD_UINT32 || t == FIELD_UINT64 || t == FIELD_FIXED32 || t == FIELD_FIXED64;
 }
 
 #endif

@@ -1,5 +1,6 @@
 #include "schemas/protobuf/wire.h"
 
+#include "common/crypto/crypto.h"
 #include "schemas/base/format.h"
 
 bool wire_next_value(struct reader *r, struct wire_field *f)
@@ -97,4 +98,32 @@ void wire_end(struct writer *w, size_t start)
     for (; size >= 0x80; size >>= 7) length[count++] = (uint8_t)(size | 0x80);
     length[count++] = (uint8_t)size;
     writer_insert(w, start, length, count);
+}
+
+void wire_to_base64(struct slice bytes, struct writer *text)
+{
+    enum { PART_BYTES = 96 };
+    char part[BASE64_TEXT_SIZE(PART_BYTES)];
+    for (size_t at = 0; at < bytes.size && writer_ok(text); at += PART_BYTES) {
+        size_t size = bytes.size - at < PART_BYTES ? bytes.size - at : PART_BYTES;
+        write_bytes(text, part,
+                    base64_encode(BASE64_STANDARD, slice_of(bytes.data + at, size), part));
+    }
+}
+
+bool wire_from_base64(struct slice text, struct writer *bytes)
+{
+    uint8_t digits[128], part[96];
+    for (size_t at = 0; at < text.size;) {
+        size_t count = 0, size;
+        for (; at < text.size && count < sizeof digits; at++) {
+            uint8_t c = text.data[at];
+            if (c != '\n' && c != '\r') digits[count++] = c == '-' ? '+' : c == '_' ? '/' : c;
+        }
+        if (!base64_decode(BASE64_STANDARD, slice_of(digits, count), part, sizeof part, &size))
+            return false;
+
+        write_bytes(bytes, part, size);
+    }
+    return true;
 }

@@ -3,6 +3,7 @@
 #define SCHEMAS_PROTOBUF_WIRE_H
 
 #include "common/base/bytes.h"
+#include "common/base/err.h"
 
 enum wire_type { WIRE_VARINT, WIRE_64, WIRE_BYTES, WIRE_GROUP, WIRE_GROUP_END, WIRE_32 };
 
@@ -11,6 +12,13 @@ struct wire_field {
     enum wire_type type;
     uint64_t value;     /* Of a number. */
     struct slice bytes; /* Without the tag, the length and the end of a group. */
+};
+
+union real {
+    uint64_t bits;
+    double as_double;
+    uint32_t float_bits;
+    float as_float;
 };
 
 /* Returns false at the end. If the input is malformed, the reader has then failed. */
@@ -34,5 +42,9 @@ void wire_put_bytes(struct writer *w, uint32_t number, struct slice bytes); /* U
 /* What is written between these two is the value. */
 size_t wire_begin(struct writer *w, uint32_t number);
 void wire_end(struct writer *w, size_t start);
+
+/* Both append. The text may have either alphabet, and line ends. */
+void wire_to_base64(struct slice bytes, struct writer *text);
+MUST_USE bool wire_from_base64(struct slice text, struct writer *bytes);
 
 #endif

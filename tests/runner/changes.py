@@ -42,6 +42,7 @@ RULES = (
     ("web/|cli/local/local_registry", "e2e/schemas/http"),
     ("cli/(?!mirror/|restore/|security/|import/)|proto/config/", "e2e/cli/*"),
     ("schemas/(avro|base)/|tests/unit/schemas/avro_check", "clients/avro"),
+    ("schemas/(protobuf|base)/|tests/unit/schemas/protobuf_check", "clients/protobuf"),
     ("tests/(unit|fuzz)/", UNIT),
     ("tests/bench/", UNIT, "e2e/replication/budget", "e2e/replication/failover"),
     ("tests/sim/", UNIT, "simulator"),

@@ -159,6 +159,9 @@ def section_clients() -> Iterator[Job]:
     avro = "Apache Avro is installed"
     yield Job(avro, ("tests/clients/avro/run", BUILD, "--install"), (INSTALLED,), cores=1, needs_network=True, counts=False)
     yield Script("clients/avro", ("tests/clients/avro/run", str(TOP / BUILD)), (GCC, avro))
+    protobuf = "Python's protobuf is installed"
+    yield Job(protobuf, ("tests/clients/protobuf/run", BUILD, "--install"), (INSTALLED,), cores=1, needs_network=True, counts=False)
+    yield Script("clients/protobuf", ("tests/clients/protobuf/run", str(TOP / BUILD)), (GCC, protobuf))
     parts = subprocess.run(["tests/clients/run", "--list"], cwd=TOP, text=True, capture_output=True, check=True).stdout
     for part in parts.splitlines():
         yield Script(f"clients/{part.split(',')[0]}", ("tests/clients/run", str(TOP / BUILD), "--only", part), (GCC, INSTALLED),

@@ -16,7 +16,7 @@ static const char SCHEMA[] =
     "optional google.protobuf.FieldMask k=10;enum E{A=0;B=1;}}"
     "extend M{optional M o=90;}service S{rpc R(M)returns(stream M);}";
 static const char JSON[] =
-    "{\"a\":1,\"m\":{\"k\":{\"e\":\"B\"}},\"n\":{},\"d\":[1,\"NaN\"],\"G\":[{\"b\":\"AA==\"}],"
+    "{\"a\":1,\"m\":{\"k\":{\"e\":\"B\"}},\"n\":{},\"d\":[1,\"NaN\"],\"g\":[{\"b\":\"AA==\"}],"
     "\"y\":{\"@type\":\"/google.protobuf.Any\",\"value\":{\"@type\":\"/p.M\",\"a\":2}},"
     "\"v\":{\"x\":[null,true,\"s\",{}]},\"t\":\"2020-01-02T03:04:05.6Z\",\"k\":\"aB,c\"}";
 
@@ -92,8 +92,7 @@ static void try_descriptor(struct slice bytes, const struct parsed_schema *valid
                            struct slice payload)
 {
     struct writer text = writer_with(SIZE_MAX);
-    protobuf_library_to_base64((struct library_bytes){bytes.data, bytes.size},
-                               protobuf_output_to(&text));
+    wire_to_base64(bytes, &text);
     try_schema(writer_slice(&text), valid, payload);
     writer_close(&text);
 }

@@ -15,9 +15,9 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
-#include "schemas/avro/numbers.h"
 #include "schemas/base/format.h"
 #include "schemas/base/json_tree.h"
+#include "schemas/base/numbers.h"
 
 #define PARTS_MAX (2 + 3 * SCHEMA_REASONS_MAX)
 #define FAILURES_SHOWN 5
@@ -142,7 +142,7 @@ static bool is_same_value(const struct json_node *ours, const struct json_node *
             return false;
     }
     if (slice_equal(ours->text, java->text)) return true;
-    if (ours->kind != JSON_KIND_NUMBER || avro_number_is_integer(java->text)) return false;
+    if (ours->kind != JSON_KIND_NUMBER || number_is_integer(java->text)) return false;
 
     const char *a = (const char *)ours->text.data, *b = (const char *)java->text.data;
     return strtod(a, NULL) == strtod(b, NULL) || strtof(a, NULL) == strtod(b, NULL) ||
@@ -187,8 +187,8 @@ static void check_value(char **parts, const char *line)
 
 static void check_number(char **parts)
 {
-    char buffer[AVRO_NUMBER_TEXT_SIZE];
-    write_slice(&run.out, avro_number_to_text(strtod(parts[1], NULL), parts[0][0] == 'f', buffer));
+    char buffer[NUMBER_TEXT_SIZE];
+    write_slice(&run.out, number_to_text(strtod(parts[1], NULL), parts[0][0] == 'f', buffer));
     const char *ours = take_text();
     count(NUMBERS, strcmp(ours, parts[2]) == 0, parts[2], ours);
 }

@@ -2,6 +2,10 @@
 executable('avro_check', 'avro_check.c', include_directories: root, dependencies: fast_linker,
   link_with: [schemas_avro, schemas_base, common])
 
+# For tests/clients/protobuf.
+executable('protobuf_check', 'protobuf_check.c', include_directories: root, dependencies: fast_linker,
+  link_with: [schemas_protobuf, schemas_base, common])
+
 schemas_tests = {
   'avro': [schemas_avro, schemas_base, common],
   'json_schema': [schemas_json, schemas_base, pattern, common],

@@ -162,8 +162,7 @@ Test(protobuf, deep_nesting_and_long_names_reach_a_limit)
             wire_end(&bytes, 0);
             writer_insert(&bytes, 0, i + 1 < depth ? "\x1a" : "\x22", 1);
         }
-        protobuf_library_to_base64((struct library_bytes){bytes.base, bytes.size},
-                                   protobuf_output_to(&text));
+        wire_to_base64(writer_slice(&bytes), &text);
         cr_expect_eq(try_parse(writer_slice(&text), NULL, true, &s), -ERR_LIMIT, "%s", why);
         writer_reset(&text);
         writer_reset(&bytes);

@@ -63,8 +63,19 @@ Test(protobuf_payloads, json_and_bytes_convert_to_each_other)
          "\"value\":\"0s\"}}"},
         {ALL, BYTES("\x62\x09\x0a\x07\x0a\x01k\x12\x02\x08\x00"), "{\"free\":{\"k\":null}}"},
         {ALL, BYTES("\x72\x00\x7a\x02\x10\x02"), "{\"big\":\"0\",\"day\":{\"month\":2}}"},
+        {ALL, BYTES("\x5a\x1c\x0a\x1a/google.protobuf.ListValue"),
+         "{\"any\":{\"@type\":\"/google.protobuf.ListValue\",\"value\":[]}}"},
+        /* The mapping cannot express these four. */
+        {ALL, BYTES("\x5a\x08\x0a\x03x/Y\x12\x01\xff"),
+         "{\"any\":{\"typeUrl\":\"x/Y\",\"value\":\"/w==\"}}"},
+        {ALL, BYTES("\x5a\x0b\x0a\x06/p.All\x12\x01\xff"),
+         "{\"any\":{\"typeUrl\":\"/p.All\",\"value\":\"/w==\"}}"},
+        {ALL, BYTES("\x52\x07\x08\x80\x80\x80\x80\x80\x20"),
+         "{\"at\":{\"seconds\":\"1099511627776\"}}"},
+        {P3 "message M { google.protobuf.FieldMask m = 1; }", BYTES("\x0a\x04\x0a\x02xY"),
+         "{\"m\":{\"paths\":[\"xY\"]}}"},
         {OLD, BYTES("\x08\x00\x10\x01\x10\x02\x1b\x08\x07\x1c"),
-         "{\"id\":0,\"list\":[1,2],\"Part\":{\"n\":7}}"},
+         "{\"id\":0,\"list\":[1,2],\"part\":{\"n\":7}}"},
     };
     for (const struct sample *c = CASES; c < CASES + COUNT(CASES); c++) {
         struct parsed_schema *s = parsed(c->schema, NULL);
@@ -87,8 +98,6 @@ Test(protobuf_payloads, fields_in_any_order_are_merged_as_by_a_parser)
         {ALL, BYTES("\x6a\x05\x10\x01\x0a\x01z\x6a\x02\x10\x01\x6a\x03\x0a\x01z"),
          "{\"set\":{\"\":true,\"z\":false}}"},
         {ALL, BYTES("\x62\x05\x0a\x03\x0a\x01k"), "{\"free\":{\"k\":null}}"},
-        {ALL, BYTES("\x5a\x08\x0a\x03x/Y\x12\x01\xff"),
-         "{\"any\":{\"@type\":\"x/Y\",\"value\":\"/w==\"}}"},
     };
     struct parsed_schema *s = parsed(ALL, NULL);
     for (size_t i = 0; i < COUNT(CASES); i++) expect_json(s, CASES[i].bytes, CASES[i].text);
@@ -126,6 +135,10 @@ Test(protobuf_payloads, json_of_another_type_is_refused)
         {ALL, "{\"any\": {\"@type\": \"x/Y\"}}", "x/Y"},
         {ALL, "[]", "p.All"},
         {ALL, "7", "p.All"},
+        {ALL, "{\"smallOne\": 1, \"small_one\": 2}", "the same field"},
+        {ALL, "{\"byId\": {\"7\": {\"list\": [1, 1.5]}}}",
+         "field by_id[\"7\"].list[1]: expected sint64, found 1.5"},
+        {ALL, "{\"at\": \"2030-02-30T00:00:00Z\"}", "field at: expected a time"},
         {OLD, "{}", "is required"},
     };
     for (size_t i = 0; i < COUNT(CASES); i++) {
@@ -177,7 +190,7 @@ Test(protobuf_payloads, depth_and_output_are_limited)
         cr_assert_eq(try_decode(s, writer_slice(&bytes), NULL),
                      depth > SCHEMA_PAYLOAD_DEPTH_MAX ? -ERR_LIMIT : 0);
         int rc = try_decode(s, writer_slice(&bytes), &out);
-        cr_assert(rc == 0 || (rc == -ERR_LIMIT && depth > 64), "%d: %s", depth, why);
+        cr_assert_eq(rc, depth > SCHEMA_PAYLOAD_DEPTH_MAX ? -ERR_LIMIT : 0, "%d: %s", depth, why);
     }
     writer_reset(&bytes);
     for (int i = 0; i < 3000; i++) wrap(&bytes, "\x0a\x14/google.protobuf.Any\x12");

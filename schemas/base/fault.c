@@ -1,4 +1,4 @@
-#include "schemas/avro/fault.h"
+#include "schemas/base/fault.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -8,7 +8,7 @@
 
 #define PART_MAX_BYTES 64
 
-bool avro_fault_set(struct avro_fault *f, int rc, const char *format, ...)
+bool payload_fault_set(struct payload_fault *f, int rc, const char *format, ...)
 {
     CHECK(rc < 0);
 
@@ -22,7 +22,8 @@ bool avro_fault_set(struct avro_fault *f, int rc, const char *format, ...)
     return false;
 }
 
-static bool prepend(struct avro_fault *f, const char *before, struct slice name, const char *after)
+static bool prepend(struct payload_fault *f, const char *before, struct slice name,
+                    const char *after)
 {
     char part[PART_MAX_BYTES + 8];
     int shown = name.size < PART_MAX_BYTES ? (int)name.size : PART_MAX_BYTES;
@@ -37,24 +38,24 @@ static bool prepend(struct avro_fault *f, const char *before, struct slice name,
     return false;
 }
 
-bool avro_fault_in_field(struct avro_fault *f, struct slice name)
+bool payload_fault_in_field(struct payload_fault *f, struct slice name)
 {
     return prepend(f, ".", name, "");
 }
 
-bool avro_fault_in_item(struct avro_fault *f, uint64_t index)
+bool payload_fault_in_item(struct payload_fault *f, uint64_t index)
 {
     char text[24];
     (void)snprintf(text, sizeof text, "%" PRIu64, index);
     return prepend(f, "[", slice_of_text(text), "]");
 }
 
-bool avro_fault_in_entry(struct avro_fault *f, struct slice key)
+bool payload_fault_in_entry(struct payload_fault *f, struct slice key)
 {
     return prepend(f, "[\"", key, "\"]");
 }
 
-int avro_fault_explain(const struct avro_fault *f, char why[SCHEMA_WHY_SIZE])
+int payload_fault_explain(const struct payload_fault *f, char why[SCHEMA_WHY_SIZE])
 {
     if (f->path_size == 0) {
         (void)snprintf(why, SCHEMA_WHY_SIZE, "%s", f->cause);

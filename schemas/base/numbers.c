@@ -1,4 +1,4 @@
-#include "schemas/avro/numbers.h"
+#include "schemas/base/numbers.h"
 
 #include <float.h>
 #include <inttypes.h>
@@ -61,7 +61,7 @@ static struct decimal shortest(double value, bool is_float)
     }
 }
 
-struct slice avro_number_to_text(double value, bool is_float, char buffer[AVRO_NUMBER_TEXT_SIZE])
+struct slice number_to_text(double value, bool is_float, char buffer[NUMBER_TEXT_SIZE])
 {
     if (isnan(value)) return slice_of_text("\"NaN\"");
     if (isinf(value)) return slice_of_text(value > 0 ? "\"Infinity\"" : "\"-Infinity\"");
@@ -83,14 +83,14 @@ struct slice avro_number_to_text(double value, bool is_float, char buffer[AVRO_N
     return slice_of(buffer, (size_t)(to - buffer));
 }
 
-bool avro_number_from_text(struct slice text, bool is_float, double *out)
+bool number_from_text(struct slice text, bool is_float, double *out)
 {
     if (text.size > 2 && text.data[0] == '"') text = slice_of(text.data + 1, text.size - 2);
     while (text.size > 0 && text.data[0] <= ' ') text = slice_of(text.data + 1, text.size - 1);
     while (text.size > 0 && text.data[text.size - 1] <= ' ') text.size--;
-    if (text.size == 0 || text.size > AVRO_NUMBER_DIGITS_MAX) return false;
+    if (text.size == 0 || text.size > NUMBER_DIGITS_MAX) return false;
 
-    char copy[AVRO_NUMBER_DIGITS_MAX + 1], *end;
+    char copy[NUMBER_DIGITS_MAX + 1], *end;
     memcpy(copy, text.data, text.size);
     copy[text.size] = '\0';
     *out = parse(copy, is_float, &end);
@@ -104,7 +104,7 @@ bool avro_number_from_text(struct slice text, bool is_float, double *out)
     return left == 0 || (left == 1 && strspn(end, "fFdD") == 1);
 }
 
-bool avro_number_is_integer(struct slice text)
+bool number_is_integer(struct slice text)
 {
     for (size_t i = 0; i < text.size; i++) {
         if (text.data[i] != '-' && (text.data[i] < '0' || text.data[i] > '9')) return false;
