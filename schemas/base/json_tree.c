@@ -152,6 +152,21 @@ static size_t plain_size(const uint8_t *at, const uint8_t *end)
     return *at < 0x80 ? 1 : character_size(at, end);
 }
 
+/* Copies eight bytes, and returns how many at their start are ASCII and stand for themselves. */
+static size_t copy_plain(uint8_t *to, const uint8_t *at)
+{
+    const uint64_t ones = 0x0101010101010101;
+    uint64_t word;
+    memcpy(to, memcpy(&word, at, sizeof word), sizeof word);
+    word = le64toh(word);
+
+    /* Each term sets the high bit of a byte that is too high, too low, a quote or a backslash. */
+    uint64_t others =
+        word | (word - ' ' * ones) | ((word ^ '"' * ones) - ones) | ((word ^ '\\' * ones) - ones);
+    others &= 0x80 * ones;
+    return others != 0 ? (size_t)__builtin_ctzll(others) / 8 : sizeof word;
+}
+
 /* Reads on from the first escape. `text` is what precedes it, and becomes the whole string. */
 static bool unescape(struct parser *p, struct slice *text)
 {
@@ -159,14 +174,14 @@ static bool unescape(struct parser *p, struct slice *text)
     if (p->spare == NULL) p->spare = region_take(p->region, (size_t)(end - text->data), 1);
     uint8_t *to = (uint8_t *)memcpy(p->spare, text->data, text->size) + text->size;
     while (at < end) {
-        size_t size = plain_size(at, end);
+        size_t size = end - at > 8 ? copy_plain(to, at) : 0;
+        at += size;
+        to += size;
         uint32_t character = 0;
-        if (size == 1) {
-            *to++ = *at++;
-        } else if (size > 1) {
-            while (size-- > 0) *to++ = *at++;
-        } else if (*at != '\\') {
-            break;
+        if (*at != '\\') {
+            size = plain_size(at, end);
+            if (size == 0) break;
+            for (size_t i = 0; i < size; i++) *to++ = *at++;
         } else if (++at < end && *at == '"') { /* A schema inside a string is full of these. */
             *to++ = *at++;
         } else if (at < end) {

@@ -1,4 +1,5 @@
 #include <criterion/criterion.h>
+#include <stdio.h>
 
 #include "common/base/prng.h"
 #include "schemas/base/framing.h"
@@ -52,6 +53,22 @@ Test(json_tree, texts_keep_their_values_or_are_refused_with_a_position)
                          rows[i].wanted);
     cr_expect_str_eq(rewritten(slice_of_text("{\"b\":{\"d\":1,\"c\":2},\"a\":0}"), 0, true),
                      "{\"a\":0,\"b\":{\"c\":2,\"d\":1}}");
+}
+
+Test(json_tree, a_string_with_escapes_is_read_the_same_at_every_position)
+{
+    static const char *const PARTS[] = {"\\\"",     "\\\\", "\\n",  "\u00e9", " !#[]\x7f",
+                                        "\",\"\\t", "\x1f", "\xff", "\\x"};
+    enum { VALID_COUNT = 6 };
+    for (size_t i = 0; i < sizeof PARTS / sizeof *PARTS; i++) {
+        for (int before = 0; before <= 20; before++) {
+            char text[64];
+            (void)snprintf(text, sizeof text, "[\"\\t%*s%s%*s\"]", before, "", PARTS[i],
+                           20 - before, "");
+            const char *got = rewritten(slice_of_text(text), 0, false);
+            cr_assert(i < VALID_COUNT ? strcmp(got, text) == 0 : got[0] == 'l', "%s", got);
+        }
+    }
 }
 
 Test(json_tree, depth_is_limited)
