@@ -85,13 +85,29 @@ void resolved_close(struct resolved_schema *s)
     *s = (struct resolved_schema){0};
 }
 
+bool resolved_payload(const struct resolved_schema *s, const struct framing *f,
+                      struct schema_payload *out)
+{
+    const struct schema_format *format = s->parsed->format;
+    bool is_valid = framing_payload(f, format->type, out);
+    if (format->type != SCHEMA_PROTOBUF || f->is_in_header) return is_valid;
+
+    /* Fewer than four indexes begin with a byte that would be the tag of field 0. */
+    if (f->rest.size > 0 && f->rest.data[0] < 8) return is_valid;
+
+    struct writer name = writer_with(SCHEMA_WHY_SIZE);
+    if (!is_valid || !format->write_name(s->parsed, out->message, &name))
+        *out = (struct schema_payload){.bytes = f->rest};
+    writer_close(&name);
+    return true;
+}
+
 int resolved_decode(const struct resolved_schema *s, const struct framing *f, struct writer *out,
                     char why[SCHEMA_WHY_SIZE])
 {
-    const struct schema_format *format = s->parsed->format;
     struct schema_payload payload;
-    if (framing_payload(f, format->type, &payload))
-        return format->decode(s->parsed, payload, out, why);
+    if (resolved_payload(s, f, &payload))
+        return s->parsed->format->decode(s->parsed, payload, out, why);
 
     (void)snprintf(why, SCHEMA_WHY_SIZE, "the message indexes after the schema ID are malformed");
     return -ERR_INVALID;

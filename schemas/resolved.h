@@ -34,6 +34,11 @@ void resolved_target_of_subject(struct writer *out, struct slice subject, int32_
 MUST_USE int resolved_open(struct resolved_schema *s, struct slice body, char why[SCHEMA_WHY_SIZE]);
 void resolved_close(struct resolved_schema *s);
 
+/* Like framing_payload(), but it also takes Protobuf without message indexes, as KafkaJS's client
+ * writes it. Validation does not, because Confluent's deserializers fail on such records. */
+bool resolved_payload(const struct resolved_schema *s, const struct framing *f,
+                      struct schema_payload *out);
+
 /* Appends a key or value as one line of JSON. Returns 0, or -ERR_X with `why`. */
 MUST_USE int resolved_decode(const struct resolved_schema *s, const struct framing *f,
                              struct writer *out, char why[SCHEMA_WHY_SIZE]);

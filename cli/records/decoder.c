@@ -87,7 +87,7 @@ static bool decode_part(struct decoder *d, struct shown_record *r, enum record_p
     }
     struct schema_payload payload;
     const struct schema_format *format = s->parsed->format;
-    if (format->type == SCHEMA_PROTOBUF && framing_payload(&f, format->type, &payload))
+    if (format->type == SCHEMA_PROTOBUF && resolved_payload(s, &f, &payload))
         (void)format->write_name(s->parsed, payload.message, name);
     r->schemas[part] = (struct shown_schema){.is_decoded = true, .id = s->id};
     r->schemas[part].message = writer_slice(name);

@@ -1,4 +1,5 @@
 #include "schemas/protobuf/wire.h"
+#include "schemas/resolved.h"
 #include "tests/unit/schemas/protobuf_rig.h"
 
 #define BYTES(literal)                                  \
@@ -213,4 +214,35 @@ Test(protobuf_payloads, a_schema_cannot_redefine_a_well_known_type)
                P3 "package google.protobuf; message Duration { Duration d = 1; }");
     expect_json(s, slice_of_text("\x0a\x02\x08\x03"), "{\"d\":\"3s\"}");
     parsed_schema_close(s);
+}
+
+Test(protobuf_payloads, a_record_without_message_indexes_has_the_first_type)
+{
+    static const char BODY[] =
+        "{\"id\":1,\"guid\":\"30313233-3435-3637-3839-6162636465ff\",\"schemaType\":\"PROTOBUF\","
+        "\"imports\":[],\"schema\":\"syntax = 'proto3'; message A { int32 a = 1; repeated int32 r "
+        "= 2; message B { message C { message D { int32 d = 1; } } } }\"}";
+    static const struct {
+        const char *rest;
+        size_t size;
+        const char *json; /* NULL: refused. */
+    } CASES[] = {
+        {"\x08\x07", 2, "{\"a\":7}"},
+        {"", 0, "{}"},
+        {"\x08\x02\x12\x02\x04\x06", 6, "{\"a\":2,\"r\":[4,6]}"}, /* Indexes that name no type. */
+        {"\x08\0\0\0\0\x08\x07", 7, "{\"d\":7}"},
+        {"\x02\x0a\x08\x07", 4, NULL},
+        {"\x08", 1, NULL},
+    };
+    struct resolved_schema s;
+    cr_assert_eq(resolved_open(&s, slice_of_text(BODY), why), 0, "%s", why);
+    for (size_t i = 0; i < sizeof CASES / sizeof *CASES; i++) {
+        struct framing f = {.rest = slice_of(CASES[i].rest, CASES[i].size)};
+        struct writer out = writer_with(100);
+        int rc = resolved_decode(&s, &f, &out, why);
+        cr_assert_eq(rc == 0, CASES[i].json != NULL, "case %zu", i);
+        cr_assert(rc != 0 || slice_equal(writer_slice(&out), slice_of_text(CASES[i].json)));
+        writer_close(&out);
+    }
+    resolved_close(&s);
 }
