@@ -43,6 +43,7 @@ RULES = (
     ("cli/(?!mirror/|restore/|security/|import/)|proto/config/", "e2e/cli/*"),
     ("schemas/(avro|base)/|tests/unit/schemas/avro_check", "clients/avro"),
     ("schemas/(protobuf|base)/|tests/unit/schemas/protobuf_check", "clients/protobuf"),
+    ("schemas/|web/rest/|broker/validation/", "clients/schemas"),
     ("tests/(unit|fuzz)/", UNIT),
     ("tests/bench/", UNIT, "e2e/replication/budget", "e2e/replication/failover"),
     ("tests/sim/", UNIT, "simulator"),

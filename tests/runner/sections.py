@@ -162,6 +162,9 @@ def section_clients() -> Iterator[Job]:
     protobuf = "Python's protobuf is installed"
     yield Job(protobuf, ("tests/clients/protobuf/run", BUILD, "--install"), (INSTALLED,), cores=1, needs_network=True, counts=False)
     yield Script("clients/protobuf", ("tests/clients/protobuf/run", str(TOP / BUILD)), (GCC, protobuf))
+    schemas = "the clients of the schema registry are installed"
+    yield Job(schemas, ("tests/clients/schemas/run", BUILD, "--install"), (INSTALLED,), cores=1, needs_network=True, counts=False)
+    yield Script("clients/schemas", ("tests/clients/schemas/run", str(TOP / BUILD)), (GCC, schemas), is_heavy=True)
     parts = subprocess.run(["tests/clients/run", "--list"], cwd=TOP, text=True, capture_output=True, check=True).stdout
     for part in parts.splitlines():
         yield Script(f"clients/{part.split(',')[0]}", ("tests/clients/run", str(TOP / BUILD), "--only", part), (GCC, INSTALLED),
