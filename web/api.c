@@ -9,10 +9,11 @@
 #include "web/json_response.h"
 #include "web/json_text.h"
 #include "web/page_data.h"
-#include "web/state.h"
+#include "web/rest/rest.h"
 
 #define METADATA_AGE_MS 200
 #define BOOTSTRAP_MAX 3
+#define REGISTRY_ANSWER_MS 3000 /* The page gives up after 4 s. */
 #define LOGIN_MAX_BYTES (64u * 1024)
 #define SMALL_BODY_BYTES 4096
 #define BODIES_MAX_BYTES (2 * WEB_PAGE_BODY_MAX_BYTES)
@@ -90,6 +91,7 @@ static void write_state(struct web *w, struct exchange *x, const struct session 
     put_string(out, has_user(s) ? writer_slice(&s->user) : (struct slice){0});
 
     uint32_t count_max = problem == NULL && (has_user(s) || !needs_login) ? BOOTSTRAP_MAX : 0;
+    put_format(out, ",\"has_schemas\":%s", count_max > 0 && w->has_schemas ? "true" : "false");
     put_text(out, ",\"bootstrap\":{\"local\":");
     write_bootstrap(w, true, count_max, out);
     put_text(out, ",\"remote\":");
@@ -266,6 +268,27 @@ static void on_kafka(struct web *w, struct exchange *x)
                                      .on_response = on_kafka_response});
 }
 
+/* ---- The schema registry. ---- */
+
+static void on_registry_response(struct web *w, struct exchange *x, int status, struct slice body)
+{
+    put_format(&x->out, "{\"status\":%d,\"body\":", status);
+    put_string(&x->out, body);
+    put_text(&x->out, "}");
+    exchange_respond_json(w, x);
+}
+
+static void on_registry(struct web *w, struct exchange *x)
+{
+    struct slice target = string_of(x->json, "target");
+    if (target.size == 0 || target.data[0] != '/' || json_object_size(x->json) != 1) {
+        exchange_fail(w, x, 400, "only target is expected: the path and query of a GET request");
+        return;
+    }
+    x->deadline_ms = earlier_of(x->deadline_ms, env_now_ms(w->env) + REGISTRY_ANSWER_MS);
+    web_registry_call(w, x, HTTP_GET, target, (struct slice){0}, on_registry_response);
+}
+
 /* ---- Routing. ---- */
 
 enum route_kind { ROUTE_STATE, ROUTE_LOGOUT, ROUTE_LOGIN, ROUTE_DATA };
@@ -280,6 +303,7 @@ static const struct route {
     {"/api/logout", ROUTE_LOGOUT, on_logout},
     {"/api/kafka", ROUTE_DATA, on_kafka},
     {"/api/records", ROUTE_DATA, fetches_on_records},
+    {"/api/registry", ROUTE_DATA, on_registry},
     {"/api/scan", ROUTE_DATA, fetches_on_scan},
     {"/api/timestamps", ROUTE_DATA, fetches_on_timestamps},
 };
@@ -328,7 +352,8 @@ static bool read_body(struct web *w, struct exchange *x)
 
 static bool shows_records(const struct route *route)
 {
-    return route->handle == fetches_on_records || route->handle == fetches_on_scan;
+    return route->handle == fetches_on_records || route->handle == fetches_on_scan ||
+           route->handle == on_registry;
 }
 
 static void dispatch(struct web *w, struct exchange *x)
@@ -348,8 +373,9 @@ static void dispatch(struct web *w, struct exchange *x)
         exchange_fail(w, x, 413, "the body exceeds %u bytes", LOGIN_MAX_BYTES);
     } else if (shows_records(route) && !may_see_records(w, x)) {
         exchange_fail(w, x, 403,
-                      "without a login, this node shows records only on a loopback address; on a "
-                      "trusted network, add HTTP to allow.unauthenticated.listeners");
+                      "without a login, this node shows %s only on a loopback address; on a "
+                      "trusted network, add HTTP to allow.unauthenticated.listeners",
+                      route->handle == on_registry ? "schemas" : "records");
     } else if (!has_room_to_parse(w, x->body.size)) {
         exchange_fail(w, x, 503, "too many large requests are in progress");
     } else if (read_body(w, x)) {

@@ -3,10 +3,10 @@
 
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
+#include "web/decoder.h"
 #include "web/json_text.h"
 #include "web/records.h"
 #include "web/scan.h"
-#include "web/state.h"
 
 #define LAST_VERSION_WITH_NAMES 12
 #define RECORDS_LIMIT_MAX 200
@@ -71,6 +71,9 @@ static void start_fetch(struct web *w, struct exchange *x, const struct fetch_re
 struct records_state {
     struct times_query_partition where;
     struct records_reader reader;
+    struct records_reader before;            /* The last response. */
+    struct fetch_response_partition fetched; /* Of that; only its numbers stay valid. */
+    int rc;
     uint32_t fetch_count;
     struct fetch_request request;
     struct fetch_request_topic topic;
@@ -94,19 +97,27 @@ static struct fetch_response_partition *first_partition(struct fetch_response *r
     return r->responses.count > 0 && t->partitions.count > 0 ? t->partitions.items : NULL;
 }
 
-static void on_records_fetched(struct web *w, struct exchange *x, void *response)
+static void read_records(struct exchange *x, struct fetch_response *r, struct decoding *d)
 {
     struct records_state *s = x->state;
-    struct records_reader *reader = &s->reader;
-    struct fetch_response *r = response;
     struct fetch_response_partition none = {.error_code = r->error_code,
                                             .high_watermark = -1,
                                             .last_stable_offset = -1,
                                             .log_start_offset = -1};
-    struct fetch_response_partition *p = first_partition(r) != NULL ? first_partition(r) : &none;
+    s->fetched = first_partition(r) != NULL ? *first_partition(r) : none;
+    s->reader = s->before;
+    s->reader.decoding = d;
+    s->rc = records_write(&s->reader, &s->fetched,
+                          s->request.isolation_level == FETCH_READ_COMMITTED, &x->out);
+}
+
+static void on_records_read(struct web *w, struct exchange *x)
+{
+    struct records_state *s = x->state;
+    const struct records_reader *reader = &s->reader;
+    const struct fetch_response_partition *p = &s->fetched;
     bool is_committed = s->request.isolation_level == FETCH_READ_COMMITTED;
-    int rc = records_write(reader, p, is_committed, &x->out);
-    if (rc != 0 && reader->count == 0) {
+    if (s->rc != 0 && reader->count == 0) {
         exchange_fail(w, x, 502,
                       "the batch at offset %" PRId64 " is corrupt, or has more than %u bytes after "
                       "decompression",
@@ -117,7 +128,8 @@ static void on_records_fetched(struct web *w, struct exchange *x, void *response
     bool is_at_stable = is_committed && reader->next_offset >= p->last_stable_offset;
     bool has_more = p->error_code == KAFKA_NONE && reader->next_offset < p->high_watermark &&
                     (is_at_stable || reader->next_offset > s->where.offset);
-    if (rc == 0 && has_more && !records_is_full(reader, &x->out) && s->fetch_count < FETCHES_MAX) {
+    if (s->rc == 0 && has_more && !records_is_full(reader, &x->out) &&
+        s->fetch_count < FETCHES_MAX) {
         if (is_at_stable) s->request.isolation_level = FETCH_READ_UNCOMMITTED;
         fetch_records(w, x);
         return;
@@ -128,6 +140,13 @@ static void on_records_fetched(struct web *w, struct exchange *x, void *response
                p->error_code, p->high_watermark, p->last_stable_offset, p->log_start_offset,
                reader->next_offset);
     exchange_respond_json(w, x);
+}
+
+static void on_records_fetched(struct web *w, struct exchange *x, void *response)
+{
+    struct records_state *s = x->state;
+    s->before = s->reader;
+    decoder_run(w, x, s->where.topic, response, read_records, on_records_read);
 }
 
 void fetches_on_records(struct web *w, struct exchange *x)
@@ -157,10 +176,15 @@ void fetches_on_records(struct web *w, struct exchange *x)
 
 /* ---- Scans. ---- */
 
+static void read_scan(struct exchange *x, struct fetch_response *r, struct decoding *d)
+{
+    scan_write(x->state, r, d, &x->out);
+}
+
 static void on_scan_fetched(struct web *w, struct exchange *x, void *response)
 {
-    scan_write(x->state, response, &x->out);
-    exchange_respond_json(w, x);
+    const struct scan_query *q = x->state;
+    decoder_run(w, x, q->topic, response, read_scan, exchange_respond_json);
 }
 
 void fetches_on_scan(struct web *w, struct exchange *x)

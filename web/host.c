@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "proto/msg/node/call_registry.h"
 #include "security/config/renewable_keys.h"
 
 /* The trust stores that the metadata have for the inter-broker listener and for those that the page
@@ -51,6 +52,7 @@ void web_answer_brokers(struct web_question *q, const struct meta_image *image)
 
     q->index = image->index;
     memcpy(q->cluster_id, image->cluster_id, sizeof q->cluster_id);
+    q->has_schemas = meta_topic_by_name(image, slice_of_text(SCHEMAS_TOPIC)) != NULL;
     q->broker_count = 0;
     q->brokers = zeroed((HASH_COUNT(image->brokers) + 1) * sizeof *q->brokers);
     for (const struct meta_broker *from = image->brokers; from != NULL; from = from->hh.next) {

@@ -45,6 +45,7 @@ struct web_question {
     uint32_t broker_count;
     struct tls_settings trust; /* With `brokers`: to verify them. It owns its renewable texts. */
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
+    bool has_schemas;
     struct web_login *logins; /* WEB_BROKERS checks them against the metadata. */
     uint32_t login_count;
 };

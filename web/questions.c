@@ -77,6 +77,7 @@ static void on_brokers(struct web *w, struct web_question *q)
     w->broker_count = q->broker_count;
     q->brokers = NULL;
     w->index = q->index;
+    w->has_schemas = q->has_schemas;
     memcpy(w->cluster_id, q->cluster_id, sizeof w->cluster_id);
     web_trust_on_settings(w, &q->trust);
 

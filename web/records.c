@@ -90,6 +90,7 @@ static void write_record(struct records_reader *r, struct record *record,
     put_text(out, ",\"value\":");
     put_base64(out, first_bytes(record->value, r->value_max_bytes));
     put_format(out, ",\"key_size\":%zu,\"value_size\":%zu", record->key.size, record->value.size);
+    if (r->decoding != NULL) decoding_write(r->decoding, r->value_max_bytes, out);
     write_headers(r, record, out);
     put_format(out,
                ",\"producer_id\":%" PRId64 ",\"transactional\":%s,\"control\":%s,\"aborted\":%s}",
@@ -102,6 +103,7 @@ static void write_record(struct records_reader *r, struct record *record,
 
 bool records_is_full(const struct records_reader *r, const struct writer *out)
 {
+    if (r->decoding != NULL && r->decoding->work_bytes >= DECODING_WORK_MAX_BYTES) return true;
     return r->count >= r->count_max || out->size >= RECORDS_TEXT_BYTES;
 }
 
@@ -117,7 +119,7 @@ static bool is_selected(struct records_reader *r, const struct record *record,
     if (batch_is_control(h)) return false;
 
     if (r->scanned_count++ == 0) r->first_time_ms = time_of(record, h);
-    return filter_matches(r->filter, record, time_of(record, h));
+    return filter_matches(r->filter, record, time_of(record, h), r->decoding);
 }
 
 static int write_batch(struct records_reader *r, struct record_cursor *cursor,
@@ -136,7 +138,10 @@ static int write_batch(struct records_reader *r, struct record_cursor *cursor,
     while (kafka_record_next(cursor, &record) && !is_past_end(r, record.offset)) {
         if (record.offset < r->next_offset) continue;
         if (records_is_full(r, out)) return 0;
+        if (r->decoding != NULL)
+            decoding_begin(r->decoding, batch_is_control(&h) ? &(struct record){0} : &record);
         if (is_selected(r, &record, &h)) write_record(r, &record, &h, verdict, out);
+        r->undecoded_count += r->decoding != NULL && decoding_has_failed(r->decoding);
         pass(r, record.offset);
     }
     if (!record_cursor_ok(cursor)) return -ERR_MALFORMED;
@@ -188,6 +193,43 @@ int records_write(struct records_reader *r, struct fetch_response_partition *p, 
     }
     writer_close(&plain);
     return rc;
+}
+
+static void copy_partition(const struct fetch_response_partition *from, struct region *region,
+                           struct fetch_response_partition *to)
+{
+    const struct fetch_response_aborted_transaction *all = from->aborted_transactions.items;
+    int32_t count = from->aborted_transactions.count > 0 ? from->aborted_transactions.count : 0;
+    struct fetch_response_aborted_transaction *aborted =
+        region_take(region, (size_t)count, sizeof *aborted);
+    for (int32_t i = 0; i < count; i++) {
+        aborted[i] = all[i];
+        if (all[i].producer_id < 0) aborted[i].producer_id = ~all[i].producer_id;
+    }
+    *to = *from;
+    to->aborted_transactions.items = aborted;
+    to->records.data =
+        region_copy(region, slice_of(from->records.data, from->records.size_bytes)).data;
+}
+
+void records_copy(const struct fetch_response *from, struct region *region,
+                  struct fetch_response *to)
+{
+    const struct fetch_response_topic *all = from->responses.items;
+    struct fetch_response_topic *topics =
+        region_take(region, (size_t)from->responses.count, sizeof *topics);
+    for (int32_t t = 0; t < from->responses.count; t++) {
+        const struct fetch_response_partition *given = all[t].partitions.items;
+        struct fetch_response_partition *copies =
+            region_take(region, (size_t)all[t].partitions.count, sizeof *copies);
+        for (int32_t i = 0; i < all[t].partitions.count; i++)
+            copy_partition(&given[i], region, &copies[i]);
+        topics[t].partitions.items = copies;
+        topics[t].partitions.count = all[t].partitions.count;
+    }
+    *to = (struct fetch_response){.throttle_time_ms = from->throttle_time_ms,
+                                  .error_code = from->error_code,
+                                  .responses = {.items = topics, .count = from->responses.count}};
 }
 
 /* The header is enough if the first record is wanted and compaction has not changed the batch. */

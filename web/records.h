@@ -20,12 +20,14 @@ struct records_reader {
     uint32_t count_max;
     uint32_t value_max_bytes;
     size_t plain_bytes; /* Decompressed so far. */
+    struct decoding *decoding; /* NULL: schema IDs are ignored. */
 
     /* Not NULL: a scan. It writes only the matches before `end_offset`, and no markers. */
     const struct record_filter *filter;
     int64_t end_offset;
     uint64_t work; /* Entries of the list of aborted transactions that were compared. */
     uint64_t scanned_count;
+    uint64_t undecoded_count; /* Records that matched or might have, but do not decode. */
     uint64_t scanned_bytes; /* As stored. A part of a batch counts by its share of the offsets. */
     int64_t first_time_ms;  /* Of the first scanned record. */
 };
@@ -35,6 +37,10 @@ struct records_reader {
  * Returns 0, or -ERR_MALFORMED for a batch that is corrupt or too large. */
 MUST_USE int records_write(struct records_reader *r, struct fetch_response_partition *p,
                            bool is_committed, struct writer *out);
+
+/* Copies a response as it was before records_write(), without the names of its topics. */
+void records_copy(const struct fetch_response *from, struct region *region,
+                  struct fetch_response *to);
 
 bool records_is_full(const struct records_reader *r, const struct writer *out);
 

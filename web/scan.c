@@ -83,13 +83,14 @@ static void write_partition(struct records_reader *r, struct fetch_response_part
                "],\"error_code\":%d,\"high_watermark\":%" PRId64 ",\"last_stable_offset\":%" PRId64
                ",\"next_offset\":%" PRId64 ",\"scanned_records\":%" PRIu64
                ",\"scanned_bytes\":%" PRIu64 ",\"first_timestamp\":%" PRId64
-               ",\"fetched_bytes\":%" PRIu64 "}",
+               ",\"fetched_bytes\":%" PRIu64 ",\"undecoded_records\":%" PRIu64 "}",
                rc != 0 ? KAFKA_CORRUPT_MESSAGE : p->error_code, p->high_watermark,
                p->last_stable_offset, r->next_offset, r->scanned_count, r->scanned_bytes,
-               r->first_time_ms, (uint64_t)p->records.size_bytes);
+               r->first_time_ms, (uint64_t)p->records.size_bytes, r->undecoded_count);
 }
 
-void scan_write(const struct scan_query *q, struct fetch_response *response, struct writer *out)
+void scan_write(const struct scan_query *q, struct fetch_response *response, struct decoding *d,
+                struct writer *out)
 {
     CHECK(q->partitions.count <= SCAN_PARTITIONS_MAX);
     CHECK(q->limit > 0);
@@ -106,6 +107,7 @@ void scan_write(const struct scan_query *q, struct fetch_response *response, str
                                     .count_max = r.count_max - r.count,
                                     .value_max_bytes = (uint32_t)q->max_value_bytes,
                                     .plain_bytes = r.plain_bytes,
+                                    .decoding = d,
                                     .filter = &q->filter,
                                     .end_offset =
                                         ranges[i].end_offset < 0 ? INT64_MAX : ranges[i].end_offset,

@@ -35,7 +35,8 @@ DECLARE(SCAN_QUERY, scan_query);
 const char *scan_request(const struct scan_query *q, struct arena *arena,
                          struct fetch_request *request);
 
-/* Appends the JSON response for a query that scan_request() has accepted. */
-void scan_write(const struct scan_query *q, struct fetch_response *response, struct writer *out);
+/* Appends the JSON response for a query that scan_request() has accepted. `d` may be NULL. */
+void scan_write(const struct scan_query *q, struct fetch_response *response, struct decoding *d,
+                struct writer *out);
 
 #endif

@@ -170,8 +170,9 @@ struct exchange {
     exchange_fn *serve;       /* For rest/gate.c. */
     const char *type;         /* Of the responses to an application. */
     struct exchange_part *parts;
-    struct registry_call *registry; /* These two are parts, or NULL. */
+    struct registry_call *registry; /* These are parts, or NULL. */
     struct schema_lookups *lookups;
+    struct decoder *decoder;
     size_t reserved_bytes;
 
     uint64_t conn;
@@ -297,6 +298,7 @@ struct web {
     struct web_broker *brokers;
     uint32_t broker_count;
     enum web_access access;
+    bool has_schemas; /* The registry's topic exists. */
 
     uint32_t mechanisms;           /* Those that the brokers offer; 0: unknown. */
     uint64_t certificate_until_ms; /* A listener with ACCESS_TLS has asked for a certificate. */
@@ -306,6 +308,8 @@ struct web {
     int32_t registry_leader;       /* Or WEB_ANY_NODE. */
     struct cached_schema *schemas; /* By their keys, the most recently used one last. */
     size_t schema_bytes;
+    size_t copied_bytes; /* These two are for decoder.c. */
+    uint64_t registry_silent_until_ms;
 };
 
 static inline uint64_t earlier_of(uint64_t a_ms, uint64_t b_ms)

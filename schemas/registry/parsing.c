@@ -186,10 +186,11 @@ bool parsing_wanted_form(const struct call *c, enum schema_form *out)
         [SCHEMA_RESOLVED] = "resolved",
         [SCHEMA_SERIALIZED] = "serialized",
         [SCHEMA_IGNORE_EXTENSIONS] = "ignore_extensions",
+        [SCHEMA_READABLE] = "readable", /* Jackdaw's own, for the page. */
     };
     struct slice name = words_trim(call_parameter(c, "format"));
     *out = SCHEMA_CANONICAL;
-    for (enum schema_form form = SCHEMA_RESOLVED; form <= SCHEMA_IGNORE_EXTENSIONS; form++) {
+    for (enum schema_form form = SCHEMA_RESOLVED; form <= SCHEMA_READABLE; form++) {
         if (words_are_any_case(name, NAMES[form])) *out = form;
     }
     return name.size > 0;

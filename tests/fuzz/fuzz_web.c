@@ -210,8 +210,17 @@ static void fuzz_scan(struct slice text, struct slice batches)
     struct writer out = writer_with(TEXT_MAX_BYTES);
     if (json_read_message(&schema_scan_query, json, &arena, &query, why) == 0 &&
         scan_request(&query, &arena, &request) == NULL) {
-        scan_write(&query, &response, &out);
+        static struct decoding d;
+        d.is_collecting = true;
+        scan_write(&query, &response, &d, &out);
         check_json(&out);
+        for (size_t i = 0; i < DECODING_PARTS * DECODING_IDS_MAX; i++)
+            d.entries[i % DECODING_PARTS][i / DECODING_PARTS].why = "no schema";
+        d.is_collecting = false;
+        writer_reset(&out);
+        scan_write(&query, &response, &d, &out);
+        check_json(&out);
+        decoding_close(&d);
     }
     writer_close(&out);
     json_decref(json);

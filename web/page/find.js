@@ -143,7 +143,7 @@ function searchCommand(search) {
   const { from_ms: from, until_ms: until } = search.filter, at = ms => (ms == null ? null : `@${ms < 253402300800000 ? new Date(ms).toISOString() : ms}`);
   const isNewest = from == null && until == null && !hasConditions(search.filter);
   const range = [from != null && `from ${dateTime(from)}`, until != null && `before ${dateTime(until)}`].filter(Boolean).join(", ");
-  return consumeCommand(search.topic,
+  return consumeCommand(search.topic, search.records,
     { "--partition": naturalNumber(route.query.in), "--offset": isNewest ? -search.limit : at(from) ?? "start", "--until": at(until), "--exit-at-end": true },
     isNewest ? `the last ${number(search.limit)} offsets of each partition`
       : [range, hasConditions(search.filter) && "all records of the range, without the filter"].filter(Boolean).join("; "));
@@ -159,7 +159,7 @@ function searchContent(topic) {
   const none = state !== "ended" || failed.length > 0 ? "Nothing was found so far."
     : isSearch ? "No record matches." : `This ${only == null ? "topic" : "partition"} has no records.`;
   return [
-    conditionNotices(filter), searchProgress(topic, search, state, isSearch), failureNotices(failed, "The page could not read"),
+    conditionNotices(filter), searchProgress(topic, search, state, isSearch), failureNotices(failed, "The page could not read"), undecodedNotice(search),
     state === "ended" && search.cursors.some(cursor => cursor.endsEarly) && h("p.note",
       "In each partition, the range ends at the first record that is too new. Later records can have earlier timestamps. ",
       anchor(route.path, { ...route.query, late: 1 }, "Scan those, too")),
@@ -188,11 +188,11 @@ function tailContent(topic) {
         button(link.isPaused ? "Resume the tail" : "Pause the tail", pause)),
       tail.skipped > 0 && notice("warn", `The tail has skipped ${plural(tail.skipped, "offset")} to keep up. A search reads all of them.`),
       // One failure is normal when a leader changes.
-      failureNotices(tail.cursors.filter(cursor => cursor.failures > 1), "The tail cannot read"),
+      failureNotices(tail.cursors.filter(cursor => cursor.failures > 1), "The tail cannot read"), undecodedNotice(tail),
       held.length > 0 && notice("info", `An open transaction holds back ${plural(sum(held, cursor => cursor.held), "offset")} in `,
         `${partitionsText(held)}. The tail shows them when it ends.`),
       foundTable(tail, tail.records, "Waiting for new records\u2026"),
-      consumeCommand(tail.topic, { "--partition": tail.only, "--offset": "end" }, hasConditions(filter) && "without the filter"),
+      consumeCommand(tail.topic, tail.records, { "--partition": tail.only, "--offset": "end" }, hasConditions(filter) && "without the filter"),
     ];
   });
 }

@@ -1,7 +1,7 @@
 // main.js -- the header, the choice of the view, and the timers.
 
 const SESSION_EVERY_MS = 250;
-const SECTIONS = [["", "Overview", "brokers"], ["topics", "Topics", "partitions", "mirrors"], ["groups", "Groups"],
+const SECTIONS = [["", "Overview", "brokers"], ["topics", "Topics", "partitions", "mirrors"], ["schemas", "Schemas"], ["groups", "Groups"],
   ["transactions", "Transactions"], ["clients", "Clients", "client-metrics"], ["disks", "Disks"], ["balance", "Balance"], ["users", "Security", "acls", "quotas"],
   ["settings", "Settings"], ["events", "Events"]];
 const THEMES = ["auto", "light", "dark"];
@@ -63,6 +63,7 @@ function currentView() {
     topics: cluster => (name ? topicView(cluster, name, tab) : topicsView(cluster)),
     partitions: partitionsView,
     mirrors: () => (name ? mirrorView(name) : mirrorsView()),
+    schemas: () => (name ? subjectView(name) : subjectsView()),
     groups: () => (name == null ? groupsView() : groupView(name)),
     transactions: transactionsView,
     clients: () => (name ? clientView(name) : clientsView()),

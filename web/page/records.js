@@ -3,6 +3,7 @@
 
 const RECORDS_SHOWN = 25, VALUE_BYTES = 512, ONE_VALUE_BYTES = 1 << 20;
 const FORMATS = [["", "Text"], ["json", "JSON"], ["hex", "Hex"]];
+const SCHEMA_HEADERS = ["__key_schema_id", "__value_schema_id"];
 
 function hexDump(data) {
   const lines = [];
@@ -63,15 +64,44 @@ function recordField(owner, name, format) {
   return h("pre", isHex ? text : withMarks(text), isCut && muted(" \u2026"));
 }
 
+const shownAsBytes = { key: new WeakSet(), value: new WeakSet() }; // Records for which the user has chosen that.
+
+// The `key_schema` or `value_schema` of a record, if its JSON is shown.
+function shownSchema(record, name, format) {
+  const schema = record[`${name}_schema`];
+  return schema?.json != null && format !== "hex" && !shownAsBytes[name].has(record) ? schema : null;
+}
+
+// A key or a value. If it has a schema ID, a line below it names the schema.
+function contentField(record, name, format) {
+  const schema = record[`${name}_schema`], isDecoded = shownSchema(record, name, format) != null;
+  if (!schema) return recordField(record, name, format);
+  const toggle = () => {
+    shownAsBytes[name][isDecoded ? "add" : "delete"](record);
+    redraw();
+  };
+  const isBinary = schema.error == null || /^[\0\x01]/.test(atob(record[name].slice(0, 4)));
+  return [
+    isDecoded ? h("pre", withMarks(format === "json" ? schema.indented ??= indentJson(schema.json) : schema.json), schema.is_cut && muted(" \u2026"))
+      : recordField(record, name, isBinary ? "hex" : format),
+    h("div.decoded",
+      schema.subject == null ? h("span", `Schema ${schema.id}`) : h("a", { href: href(["schemas", schema.subject], { version: schema.version }),
+        title: `${schema.subject}, version ${schema.version}` }, `Schema ${schema.id}`),
+      schema.error != null ? state("info", `Not decoded: ${schema.error}`) : format !== "hex" && button(isDecoded ? "Show bytes" : "Show JSON", toggle)),
+  ];
+}
+
 function valueCell(record, format, isAlone) {
   if (record.control) return muted(`${capitalized(record.control)} marker of producer ${record.producer_id}`);
-  const shown = record.value == null ? 0 : record.value.replace(/=+$/, "").length * 3 >> 2;
+  const shown = record.value == null ? 0 : record.value.replace(/=+$/, "").length * 3 >> 2, schema = shownSchema(record, "value", format);
+  const isCut = (schema ? schema.is_cut : shown < record.value_size) || (!isAlone && record.key_schema?.is_cut);
   return [
-    recordField(record, "value", format),
-    shown < record.value_size && (isAlone ? muted(`The first ${bytes(shown)} are shown.`)
+    contentField(record, "value", format),
+    isCut && (isAlone ? muted(`The first ${bytes(schema ? ONE_VALUE_BYTES : shown)} are shown.`)
       : anchor(route.path, { partition: record.partition, format, offset: record.offset, one: 1 }, "Show the whole value")),
     record.headers.length > 0 && h("div.headers", muted("Headers"), h("dl", record.headers.map(header =>
-      h("div", h("dt", header.key ? h("bdi", withMarks(header.key)) : named("")), h("dd", recordField(header, "value", format)))))),
+      h("div", h("dt", header.key ? h("bdi", withMarks(header.key)) : named("")),
+        h("dd", recordField(header, "value", SCHEMA_HEADERS.includes(header.key) ? "hex" : format)))))),
     record.header_count > record.headers.length && muted(`and ${plural(record.header_count - record.headers.length, "more header")}`),
   ];
 }
@@ -93,15 +123,17 @@ function recordTags(record, data) {
 
 function contentColumns(format, isAlone) {
   return [
-    { title: "Key", class: "key", cell: r => (r.control ? muted(UNKNOWN) : recordField(r, "key", format)) },
+    { title: "Key", class: "key", cell: r => (r.control ? muted(UNKNOWN) : contentField(r, "key", format)) },
     { title: "Value", class: "value", cell: r => valueCell(r, format, isAlone) },
     unsorted(numberColumn("Size", r => (r.value == null ? null : r.value_size), bytes)),
   ];
 }
 
 // `remark` says how the command's output differs from the page.
-function consumeCommand(topic, options, remark) {
-  return h("div.equivalent", muted("In a shell", remark && ` (${remark})`, ":"), command("consume", [topic], { ...options, "--json": true }));
+function consumeCommand(topic, records, options, remark) {
+  const [key, value] = ["key", "value"].map(name => records.some(record => record[`${name}_schema`]?.json != null));
+  const decodes = { "--decode": key && value, "--decode-only": key !== value && (key ? "key" : "value") };
+  return h("div.equivalent", muted("In a shell", remark && ` (${remark})`, ":"), command("consume", [topic], { ...options, ...decodes, "--json": true }));
 }
 
 // Without an offset or a time, the newest records.
@@ -177,5 +209,5 @@ function partitionRecords(topic) {
         cell: r => r.transactional && r.producer_id },
       ...contentColumns(format, position.isAlone),
     ],
-  }), consumeCommand(topic.name, { "--partition": partition, "--offset": data.from, "--count": position.isAlone ? 1 : RECORDS_SHOWN, "--exit-at-end": true })])];
+  }), consumeCommand(topic.name, data.records, { "--partition": partition, "--offset": data.from, "--count": position.isAlone ? 1 : RECORDS_SHOWN, "--exit-at-end": true })])];
 }

@@ -7,6 +7,7 @@
 const REQUEST_TIMEOUT_MS = 4000, CONTROLLER_PAUSE_MS = 6000, CONTROLLER_LATE_MS = 700;
 const BROKER_CONNECTIONS = 3;
 const METADATA_QUEUE = "metadata", CONTROLLER_QUEUE = "controller";
+const REGISTRY_QUEUE = -1; // It counts as a broker.
 
 // `status` is that of HTTP; 0: no response. `isDenied`: the user lacks a right.
 class Failure extends Error {
@@ -65,7 +66,7 @@ async function http(path, body, { timeoutMs = REQUEST_TIMEOUT_MS * sizeFactor(),
 }
 
 let waitingRequests = [];
-const runningRequests = new Map(); // By queue: a broker's ID, or one of the two names.
+const runningRequests = new Map(); // By queue: a broker's ID, or one of the constants.
 const silentBrokers = new Map(); // The time of the last timeout, by ID.
 
 function sendWaiting() {

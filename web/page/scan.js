@@ -6,7 +6,7 @@
 const SCAN_PARTITIONS = 500, SCAN_BYTES = 4 << 20, FIRST_FETCH_BYTES = 64 << 10, PARTITIONS_NAMED = 10;
 
 function newRun(topic, filter) {
-  return { topic: topic.name, topicId: topic.id, filter, cursors: [], records: [], throttledUntil: 0 };
+  return { topic: topic.name, topicId: topic.id, filter, cursors: [], records: [], undecoded: 0, throttledUntil: 0 };
 }
 
 // `stable` is the last stable offset. `failures` counts those since the last progress.
@@ -100,6 +100,7 @@ async function readRanges(run, leader, reads, isCommitted, limit) {
       // The next batch may be larger than what was asked for.
       if (part.next_offset === offset && offset < end) cursor.fetchBytes = Math.min(4 * cursor.fetchBytes, SCAN_BYTES);
     }
+    run.undecoded += part.undecoded_records ?? 0;
     for (const record of part.records) Object.assign(record, { partition: cursor.partition, stable: cursor.stable });
     return { ...part, read };
   });
@@ -109,6 +110,11 @@ function partitionsText(cursors) {
   const numbers = cursors.map(cursor => cursor.partition).sort((a, b) => a - b);
   if (numbers.length > PARTITIONS_NAMED) return `${plural(numbers.length, "partition")} (${ranges(numbers.slice(0, PARTITIONS_NAMED))}, \u2026)`;
   return `${numbers.length === 1 ? "partition" : "partitions"} ${ranges(numbers)}`;
+}
+
+function undecodedNotice({ undecoded, filter }) {
+  return undecoded > 0 && (filter.text != null || filter.key != null) && notice("warn",
+    `${plural(undecoded, "record", "seems", "seem")} to have a schema ID, but could not be decoded. Only the bytes were searched there.`);
 }
 
 // One notice for each cause.

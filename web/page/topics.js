@@ -181,12 +181,15 @@ function useReassignments(topic) {
   }, { everyMs: 30000, followsMetadata: true });
 }
 
-function configCard(topic) {
-  const configs = use(`configs ${topic.id}`, async () => {
+function useTopicConfigs(topic) {
+  return use(`configs ${topic.id}`, async () => {
     const [result] = await describeTopicConfigs([topic.name]);
     return checked(result, { right: "DescribeConfigs", resource: `the topic ${topic.name}` }).configs;
   }, { everyMs: 30000, followsMetadata: true });
-  const showsAll = route.query.configs === "all";
+}
+
+function configCard(topic) {
+  const configs = useTopicConfigs(topic), showsAll = route.query.configs === "all";
   return card("Configuration", choice("Keys", "configs", [["", "Not at the default"], ["all", "All"]], {}), loaded(configs, all => table({
     label: "Configuration", rows: all.filter(c => showsAll || c.config_source !== DEFAULT_CONFIG_SOURCE), keyOf: c => c.name,
     prefix: "configs-", none: "All keys have their default values.",
@@ -245,7 +248,7 @@ function topicView(cluster, name, tab) {
     head,
     partitionsCard(plural(topic.partitions.length, "partition"), topic.partitions,
       { topic, moves: movesOf(events.data?.events), reassignments: useReassignments(topic).data }),
-    topicMirrorCard(topic), topicTiersCard(topic),
+    topicSchemasCard(topic), topicMirrorCard(topic), topicTiersCard(topic),
     card(filter.partition < 0 ? "Events of this topic" : `Events of partition ${partition}`, anchor(["events"], { topic: name }, "All events"),
       loaded(events, data => eventList(data.events, filter))),
     h("div.pair", topicGroupsCard(topic), configCard(topic)),

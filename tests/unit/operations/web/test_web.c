@@ -5,6 +5,7 @@
 #include "proto/kafka/kafka_apis.h"
 #include "proto/kafka/kafka_compress.h"
 #include "proto/msg/cluster/metadata.h"
+#include "schemas/parse.h"
 #include "tests/unit/proto/kafka_fill.h"
 #include "web/http.h"
 #include "web/json_request.h"
@@ -355,6 +356,28 @@ Test(web, decompression_is_bounded)
 
 /* ---- Scans. ---- */
 
+static struct resolved_schema schemas[3]; /* By ID. If there is one with ID 1, scans decode. */
+
+static void write_scan(const struct scan_query *q, struct fetch_response *r, struct writer *out)
+{
+    struct decoding d = {.topic = TEXT("t"), .is_collecting = true};
+    scan_write(q, r, schemas[1].parsed != NULL ? &d : NULL, out);
+    for (size_t i = 0; i < DECODING_PARTS * DECODING_IDS_MAX; i++) {
+        struct decoding_entry *e = &d.entries[i % DECODING_PARTS][i / DECODING_PARTS];
+        if (e->id.number < 3) e->schema = &schemas[e->id.number];
+        e->subject = e->topic;
+        e->why = "unknown";
+    }
+    struct region region = {0};
+    struct fetch_response copy;
+    records_copy(r, &region, &copy);
+    d.is_collecting = false;
+    if (d.has_ids) writer_reset(out);
+    if (d.has_ids) scan_write(q, &copy, &d, out);
+    region_close(&region);
+    decoding_close(&d);
+}
+
 /* Returns the response, or NULL and `why`. Partitions 0 and 1 both have `batches`. */
 static json_t *scan(const char *text, const struct writer *batches, char why[JSON_WHY_SIZE])
 {
@@ -372,7 +395,7 @@ static json_t *scan(const char *text, const struct writer *batches, char why[JSO
         const char *fault = scan_request(&query, &arena, &request);
         (void)snprintf(why, JSON_WHY_SIZE, "%s", fault != NULL ? fault : "");
         struct writer out = writer_with(16 * MIB);
-        if (fault == NULL) scan_write(&query, &response, &out);
+        if (fault == NULL) write_scan(&query, &response, &out);
         if (fault == NULL) result = parse(&out);
     }
     json_decref(json);
@@ -479,6 +502,105 @@ Test(web, the_partitions_of_a_scan_share_its_limits)
         writer_close(&batch);
     }
     free(zeros);
+}
+
+#define BYTES(text) slice_of(text, sizeof text - 1)
+#define LONG_MAX_BYTES "\xfe\xff\xff\xff\xff\xff\xff\xff\xff\x01"
+
+/* Scans with two Avro schemas: the ID 1 is a string, and 2 has the type `second`. */
+static json_t *scan_decoded(const char *second, const struct record_spec *records, size_t count,
+                            const char *members)
+{
+    char text[200], why[SCHEMA_WHY_SIZE], scan_why[JSON_WHY_SIZE];
+    for (int32_t id = 1; id <= 2; id++) {
+        struct schema_source source = {.text = TEXT(id == 1 ? "\"string\"" : second)};
+        schemas[id].id = id;
+        cr_assert_eq(parsed_schema_open(&source, &schemas[id].parsed, why), 0, "%s", why);
+    }
+    struct batch_spec spec = batch_spec_of(records, count);
+    struct writer batch = writer_with(16 * MIB);
+    kafka_batch_build(&spec, &batch);
+    (void)snprintf(text, sizeof text, "{\"partitions\":[{}],%s}", members);
+    json_t *response = scan(text, &batch, scan_why);
+    cr_assert_not_null(response, "%s", scan_why);
+    for (int32_t id = 1; id <= 2; id++) resolved_close(&schemas[id]);
+    writer_close(&batch);
+    return response;
+}
+
+static json_t *scan_mixed(const char *members)
+{
+    struct record_header headers[] = {{TEXT("__value_schema_id"), BYTES("\0\0\0\0\2")},
+                                      {TEXT("__dlq.errors.topic"), TEXT("jobs")}};
+    struct record_spec records[] = {
+        {.key = BYTES("\0\0\0\0\1\4\xc3\xa4"), .value = BYTES("\0\0\0\0\2" LONG_MAX_BYTES)},
+        {.value = BYTES("\x54"), .headers = headers, .header_count = 2},
+        {.value = BYTES("\0\0\0\0\2\xff")},
+        {.value = BYTES("\0\0\0\0\x09x")},
+        {.key = BYTES("\0\0\0\0\0\0\0\7"), .headers = headers, .header_count = 1}};
+    return scan_decoded("\"long\"", records, COUNT(records), members);
+}
+
+Test(web, a_filter_matches_decoded_text_and_counts_what_it_cannot_decode)
+{
+    static const struct {
+        const char *filter, *offsets;
+        int undecoded_count;
+    } cases[] = {
+        {"\"filter\":{}", "01234", 2},
+        {"\"filter\":{\"text\":\"9223372036854775807\"}", "0", 2},
+        {"\"filter\":{\"text\":\"42\"}", "1", 2},
+        {"\"filter\":{\"text\":\"x\"}", "3", 2},
+        {"\"filter\":{\"key\":\"\\u00e4\"}", "0", 0},
+        {"\"filter\":{\"key\":\"\\\"\\u00e4\\\"\"}", "0", 0},
+        {"\"filter\":{\"key\":\"\\u00e4\",\"text\":\"42\"}", "", 0},
+        {"\"filter\":{\"text\":\"42\",\"header\":\"other\"}", "", 0},
+    };
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        char offsets[8] = "";
+        json_t *response = scan_mixed(cases[i].filter), *found = scanned(response, 0, "records");
+        for (size_t n = 0; n < json_array_size(found); n++)
+            offsets[n] =
+                '0' + json_integer_value(json_object_get(json_array_get(found, n), "offset"));
+        cr_expect_str_eq(offsets, cases[i].offsets, "%s: %s", cases[i].filter, offsets);
+        cr_expect_eq(json_integer_value(scanned(response, 0, "undecoded_records")),
+                     cases[i].undecoded_count, "%s", cases[i].filter);
+        json_decref(response);
+    }
+}
+
+Test(web, a_record_has_its_decoded_text_or_the_reason)
+{
+    static const struct {
+        size_t offset;
+        const char *part, *name, *text;
+    } cases[] = {
+        {0, "key_schema", "json", "\""}, /* It is not cut inside a character. */
+        {0, "value_schema", "subject", "t"},     {1, "value_schema", "json", "42"},
+        {1, "value_schema", "subject", "jobs"},  {2, "value_schema", "json", "none"},
+        {3, "value_schema", "error", "unknown"}, {4, "key_schema", "error", "none"},
+        {4, "value_schema", "error", "none"},
+    };
+    json_t *response = scan_mixed("\"max_value_bytes\":2");
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        json_t *record = json_array_get(scanned(response, 0, "records"), cases[i].offset);
+        const char *text = json_string_value(
+            json_object_get(json_object_get(record, cases[i].part), cases[i].name));
+        cr_expect_str_eq(text != NULL ? text : "none", cases[i].text, "case %zu", i);
+    }
+    json_decref(response);
+}
+
+Test(web, a_scan_ends_within_a_batch_that_decodes_to_too_much)
+{
+    struct record_spec records[40];
+    for (size_t i = 0; i < COUNT(records); i++) /* 131,072 nulls each. */
+        records[i] = (struct record_spec){.value = BYTES("\0\0\0\0\2\x80\x80\x10\0")};
+    json_t *response = scan_decoded("{\"type\":\"array\",\"items\":\"null\"}", records,
+                                    COUNT(records), "\"filter\":{\"text\":\"x\"}");
+    json_int_t next = json_integer_value(scanned(response, 0, "next_offset"));
+    cr_expect(next > 0 && next < 40, "%d", (int)next);
+    json_decref(response);
 }
 
 Test(web, a_wrong_scan_is_refused_with_its_field)
