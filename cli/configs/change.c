@@ -17,6 +17,7 @@
 #include "proto/config/key_names.h"
 #include "proto/config/server_keys.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/node/call_registry.h"
 
 #define ALTER_CONFIGS_VERSION 1
 #define VISIBLE_MS 5000
@@ -329,6 +330,19 @@ static void warn_of_racks(const struct change *c)
     if (p != NULL && !t->admin.is_controller) leader_racks_warn(key, p->value, &t->nodes);
 }
 
+static void warn_of_schemas(const struct change *c)
+{
+    static const char KEY[] = "cleanup.policy";
+    const struct target *t = c->target;
+    if (t->kind != TARGET_TOPIC || strcmp(t->name, SCHEMAS_TOPIC) != 0) return;
+    if (config_changes_find(&c->pairs, KEY) == NULL) return;
+    if (!setting_list_has(configs_value(&c->after, KEY), "delete")) return;
+
+    fail("warning: with delete in the %s of %s, retention deletes the schemas of the schema "
+         "registry. Records that use them cannot be decoded then, and the registry refuses changes",
+         KEY, t->name);
+}
+
 static int run(struct target *t, const struct configs_options *o, struct config_changes pairs)
 {
     struct change c = {.target = t, .options = o, .pairs = pairs, .before = &t->settings};
@@ -352,6 +366,7 @@ static int run(struct target *t, const struct configs_options *o, struct config_
         print_text(&c, losses);
     (void)fflush(stdout);
     warn_of_racks(&c);
+    warn_of_schemas(&c);
     if (!o->dry_run && !reads_back) wait_until_visible(&c);
     return EXIT_OK;
 }

@@ -11,6 +11,7 @@
 #include "cli/health/mirrors.h"
 #include "cli/topics/topics.h"
 #include "proto/config/key_names.h"
+#include "proto/msg/node/call_registry.h"
 
 /* `done` follows a topic's name, and `would` precedes it. `model` is that of new topics, or NULL.
  */
@@ -99,6 +100,16 @@ int topics_grow(struct topics_command *c)
 
 /* ---- Deletion. DeleteTopics cannot validate, so a dry run makes its own checks. ---- */
 
+static void warn_of_schemas(const char *topic, bool is_dry_run)
+{
+    if (strcmp(topic, SCHEMAS_TOPIC) != 0) return;
+
+    (void)fflush(stdout);
+    fail("warning: %s holds the schemas of the schema registry. Without it, records that use them "
+         "cannot be decoded, and their IDs are given to other schemas%s",
+         topic, is_dry_run ? "" : "; `jackdaw topics undelete` restores it for a short time");
+}
+
 static int preview_deletion(struct topics_command *c)
 {
     static const char *const keys[] = {"delete.topic.enable", NULL};
@@ -122,6 +133,7 @@ static int preview_deletion(struct topics_command *c)
         }
         table_printf("Dry run: would delete %s with its %d partition%s\n", t->name,
                      t->partition_count, t->partition_count == 1 ? "" : "s");
+        warn_of_schemas(t->name, true);
         if (copy != NULL && !copy->is_paused && copy->state != MIRROR_STOPPED)
             fail("warning: the deletion of %s is refused as long as mirror %s selects it", t->name,
                  copied_text(copy->mirror));
@@ -132,6 +144,11 @@ static int preview_deletion(struct topics_command *c)
 int topics_delete(struct topics_command *c)
 {
     if (c->o->dry_run) return preview_deletion(c);
-    return print_results(c, topic_changes_delete(&c->admin, &c->pool, c->names), "deleted",
-                         "delete", NULL);
+
+    struct topic_changes changes = topic_changes_delete(&c->admin, &c->pool, c->names);
+    int status = print_results(c, changes, "deleted", "delete", NULL);
+    for (const struct topic_change *t = changes.items; t < changes.items + changes.count; t++) {
+        if (t->error == KAFKA_NONE) warn_of_schemas(t->name, false);
+    }
+    return status;
 }

@@ -16,6 +16,7 @@
 #include "cli/topics/trim_file.h"
 #include "proto/config/properties.h"
 #include "proto/msg/data/delete_records.h"
+#include "proto/msg/node/call_registry.h"
 
 #define DELETE_RECORDS_VERSION 2
 #define SILENCE_MS 1000 /* After this time, print the reason of a wait. */
@@ -337,6 +338,20 @@ static void print_table(const struct trim *t)
     if (!is_confirmed) puts("The partitions with - have not confirmed a deletion.");
 }
 
+static void warn_of_schemas(const struct trim *t)
+{
+    const struct partition_info *p = metadata_partition(t->m, slice_of_text(SCHEMAS_TOPIC), 0);
+    if (p == NULL) return;
+    size_t i = metadata_index(t->m, p);
+    if (!t->logs[i].is_wanted || deleted_count(t, i) == 0) return;
+
+    (void)fflush(stdout);
+    fail("warning: the records of " SCHEMAS_TOPIC
+         " are the schemas of the schema registry. Without "
+         "them, records that use those schemas cannot be decoded, and the registry refuses changes "
+         "until you accept the loss");
+}
+
 int topics_trim(struct topics_command *c)
 {
     struct admin *admin = &c->admin;
@@ -367,5 +382,6 @@ int topics_trim(struct topics_command *c)
         print_json(&t);
     else
         print_table(&t);
+    warn_of_schemas(&t);
     return admin->cause == NULL ? EXIT_OK : admin_report(admin);
 }
