@@ -12,7 +12,9 @@
  *
  * `imports` are those of struct schema_source. `subjects` are those with the schema that the caller
  * may describe, with their highest such version. Schemas that are deleted softly are found by ID or
- * GUID. With `&imports=false`, "schema" and "imports" are left out.
+ * GUID. With `&imports=false`, "schema" and "imports" are left out. With `&aliases=true`,
+ * `subjects` are the names that lead to the schema: an alias has the version of its target, and not
+ * its own.
  */
 #ifndef SCHEMAS_RESOLVED_H
 #define SCHEMAS_RESOLVED_H

@@ -17,6 +17,7 @@
 struct call_conn {
     int32_t broker_id;
     int64_t broker_epoch;
+    bool is_of_registry;
     uint64_t conn;
     struct peer_conn login;
     struct writer held; /* Requests that wait until the connection is authenticated. */
@@ -94,10 +95,23 @@ void call_retry(struct broker_call *call)
 
 /* ---- Connections ---- */
 
-static struct call_conn *find_peer(const struct calls *cs, int32_t broker_id)
+/* These calls have a connection of their own. Their responses may be large or late, and a broker of
+ * an earlier release closes the connection at CallRegistry. */
+static bool is_of_registry(const struct broker_call *call)
 {
-    struct call_conn *peer = LIST_FIRST(&cs->peers);
-    while (peer != NULL && peer->broker_id != broker_id) peer = LIST_NEXT(peer, link);
+    return call->ops->api_key == KAFKA_API_CALL_REGISTRY ||
+           call->ops->api_key == KAFKA_API_LIST_GROUPS;
+}
+
+static bool carries(const struct call_conn *peer, const struct broker_call *call, int32_t broker_id)
+{
+    return peer->broker_id == broker_id && peer->is_of_registry == is_of_registry(call);
+}
+
+static struct call_conn *find_peer(const struct broker_call *call, int32_t broker_id)
+{
+    struct call_conn *peer = LIST_FIRST(&call->calls->peers);
+    while (peer != NULL && !carries(peer, call, broker_id)) peer = LIST_NEXT(peer, link);
     return peer;
 }
 
@@ -106,7 +120,7 @@ static void remove_peer(struct calls *cs, struct call_conn *peer)
     struct broker_call *call, *next;
     HASH_ITER(hh, cs->sent, call, next)
     {
-        if (call->broker_id == peer->broker_id) call_retry(call);
+        if (carries(peer, call, call->broker_id)) call_retry(call);
     }
     LIST_REMOVE(peer, link);
     peer_close(&peer->login);
@@ -161,9 +175,10 @@ static void on_login_step(struct calls *cs, struct call_conn *peer, enum node_st
     }
 }
 
-static struct call_conn *find_or_dial(struct calls *cs, int32_t broker_id)
+static struct call_conn *find_or_dial(const struct broker_call *call, int32_t broker_id)
 {
-    struct call_conn *peer = find_peer(cs, broker_id);
+    struct calls *cs = call->calls;
+    struct call_conn *peer = find_peer(call, broker_id);
     if (peer != NULL) return peer;
     const struct meta_broker *self = meta_broker_find(cs->image, cs->options->id);
     const struct meta_broker *broker = meta_broker_find(cs->image, broker_id);
@@ -174,6 +189,7 @@ static struct call_conn *find_or_dial(struct calls *cs, int32_t broker_id)
     peer = zeroed(sizeof *peer);
     *peer = (struct call_conn){.broker_id = broker_id,
                                .broker_epoch = broker->epoch,
+                               .is_of_registry = is_of_registry(call),
                                .conn = conn,
                                .login = login,
                                .held = writer_with(HELD_MAX_BYTES)};
@@ -187,7 +203,7 @@ void call_send(struct broker_call *call, int32_t broker_id, const void *request)
 
     struct calls *cs = call->calls;
     bool is_local = broker_id == cs->options->id;
-    struct call_conn *peer = is_local ? NULL : find_or_dial(cs, broker_id);
+    struct call_conn *peer = is_local ? NULL : find_or_dial(call, broker_id);
     writer_reset(&cs->out);
     if ((!is_local && peer == NULL) ||
         kafka_session_encode(&cs->client, call->ops->api_key, call->ops->version, request, &cs->out,
@@ -281,7 +297,7 @@ bool calls_run(struct calls *cs)
         } else if (call->broker_id == cs->options->id) {
             call_retry(call);
         } else {
-            close_peer(cs, find_peer(cs, call->broker_id));
+            close_peer(cs, find_peer(call, call->broker_id));
         }
         any = true;
     }

@@ -56,6 +56,13 @@ static bool refuse_for_topic(const struct registry_log *log, struct registry_cal
                         "The registry is read-only, because it might give an ID twice: the records "
                         "of the topic %s below offset %lld were deleted. " REMEDY_FOR_LOSS,
                         SCHEMAS_TOPIC, (long long)log->start);
+    } else if (registry_log_loss_ms(log) > log->findings.accepted_ms &&
+               !registry_accepts_loss(call)) {
+        registry_refuse(d, STATUS_REFUSED, CODE_REFUSED,
+                        "The registry is read-only, because it might give an ID twice: the topic "
+                        "%s may have lost records in an election, a repair or a restore; see "
+                        "`jackdaw why %s`. " REMEDY_FOR_LOSS,
+                        SCHEMAS_TOPIC, SCHEMAS_TOPIC);
     }
     return d->record_count == 0;
 }
@@ -75,16 +82,18 @@ const char *registry_change_obstacle(const struct registry_service *rs)
 }
 
 static struct buf *build_batch(struct registry_service *rs, const struct registry_decision *d,
-                               int64_t accepted_end)
+                               int64_t accepted_end, int64_t accepted_ms)
 {
-    char digits[24];
-    (void)snprintf(digits, sizeof digits, "%lld", (long long)accepted_end);
-    struct record_header header = {slice_of_text(REGISTRY_HEADER), slice_of_text(digits)};
+    char end[24], time[24];
+    (void)snprintf(end, sizeof end, "%lld", (long long)accepted_end);
+    (void)snprintf(time, sizeof time, "%lld", (long long)accepted_ms);
+    struct record_header headers[] = {{slice_of_text(REGISTRY_HEADER), slice_of_text(end)},
+                                      {slice_of_text(REGISTRY_LOSS_HEADER), slice_of_text(time)}};
     struct record_spec *specs = zeroed(d->record_count * sizeof *specs);
     int64_t wall_ms = env_wall_ms(rs->host->env);
     for (uint32_t i = 0; i < d->record_count; i++)
-        specs[i] =
-            (struct record_spec){d->records[i].key, d->records[i].value, wall_ms, &header, 1};
+        specs[i] = (struct record_spec){d->records[i].key, d->records[i].value, wall_ms, headers,
+                                        accepted_ms > 0 ? 2 : 1};
     struct batch_spec spec = batch_spec_of(specs, (int32_t)d->record_count);
     struct writer out = writer_with(rs->log.partition->config.max_message_bytes);
     kafka_batch_build(&spec, &out);
@@ -107,9 +116,12 @@ static enum change_result append(struct registry_service *rs, struct registry_ca
     int64_t lost_end =
         log->findings.damaged_end > log->start ? log->findings.damaged_end : log->start;
     bool accepts_loss = lost_end > log->findings.accepted_end;
-    CHECK(IMPLIES(accepts_loss, registry_accepts_loss(call)));
+    int64_t loss_ms = registry_log_loss_ms(log);
+    bool accepts_time = loss_ms > log->findings.accepted_ms;
+    CHECK(IMPLIES(accepts_loss || accepts_time, registry_accepts_loss(call)));
     struct buf *batch =
-        build_batch(rs, &call->decision, accepts_loss ? lost_end : log->findings.accepted_end);
+        build_batch(rs, &call->decision, accepts_loss ? lost_end : log->findings.accepted_end,
+                    accepts_time ? loss_ms : log->findings.accepted_ms);
     if (batch == NULL) {
         registry_refuse(&call->decision, STATUS_REFUSED, CODE_REFUSED,
                         "The change is larger than max.message.bytes of the topic %s. Raise that "
@@ -127,9 +139,9 @@ static enum change_result append(struct registry_service *rs, struct registry_ca
         return fail(call, "fewer than min.insync.replicas replicas of " SCHEMAS_TOPIC
                           " are in sync; see `jackdaw doctor`");
 
-    if (accepts_loss)
+    if (accepts_loss || accepts_time)
         log_warn(rs->host->env, "%s-0: the loss of records below offset %lld is accepted",
-                 SCHEMAS_TOPIC, (long long)lost_end);
+                 SCHEMAS_TOPIC, (long long)(accepts_time ? log->applied : lost_end));
     call->is_appended = true;
     rs->write = (struct registry_write){
         .call = call, .end = end, .crc = header.crc, .appended_ms = env_now_ms(rs->host->env)};

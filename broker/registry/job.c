@@ -7,23 +7,26 @@
 
 #define RESPONSES_MAX_BYTES (1024u * 1024) /* After that, a job decides no further call. */
 
-static void read_header(struct registry_findings *f, struct record record)
+static void read_headers(struct registry_findings *f, struct record record)
 {
     struct record_header header;
-    int64_t accepted_end;
     while (kafka_record_header_next(&record, &header)) {
-        if (!slice_equal(header.key, slice_of_text(REGISTRY_HEADER))) continue;
-        f->own_end = record.offset + 1;
-        if (text_to_i64(slice_or_empty(header.value), &accepted_end) &&
-            accepted_end > f->accepted_end && accepted_end <= record.offset)
-            f->accepted_end = accepted_end;
+        int64_t number;
+        if (!text_to_i64(slice_or_empty(header.value), &number)) number = 0;
+        if (slice_equal(header.key, slice_of_text(REGISTRY_HEADER))) {
+            f->own_end = record.offset + 1;
+            if (number > f->accepted_end && number <= record.offset) f->accepted_end = number;
+        } else if (slice_equal(header.key, slice_of_text(REGISTRY_LOSS_HEADER))) {
+            if (number > f->accepted_ms) f->accepted_ms = number;
+        }
     }
+    f->has_foreign |= f->own_end != record.offset + 1;
 }
 
 static void apply_record(struct registry_job *j, const struct record *record)
 {
     char why[SCHEMA_WHY_SIZE] = "";
-    read_header(&j->findings, *record);
+    read_headers(&j->findings, *record);
     int rc = registry_apply(j->registry, (struct registry_record){record->key, record->value},
                             record->offset, record->timestamp_ms, why);
     if (rc == 0 || j->skipped_offset >= 0) return;

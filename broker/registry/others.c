@@ -2,12 +2,15 @@
 
 #include <stdio.h>
 
+#include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/groups/list_groups.h"
 #include "proto/records/group_records.h"
 
 #define PROTOCOL_TYPE "sr"
-#define VALID_MS 1000
+#define FOUND_VALID_MS 1000
+#define NONE_VALID_MS 3000
+#define SEARCH_MS 500                   /* Of one that is not strict. */
 #define ARENA_BYTES (64u * 1024 * 1024) /* Touched only as far as it is used. */
 
 static struct registry_search *search_of(struct broker_call *call)
@@ -49,14 +52,28 @@ static void end_search(struct registry_search *search)
     search->valid_until_ms = ENV_NEVER;
 }
 
+static void next_broker(struct registry_search *search)
+{
+    struct broker_call *call = &search->call;
+    bool is_last = search->broker_id == INT32_MAX;
+    search->broker_id =
+        is_last ? -1 : next_coordinator(offsets_topic(call->calls), search->broker_id + 1);
+    call_start(call->calls, call, call->ops);
+}
+
 static void attempt(struct broker_call *call)
 {
     struct registry_search *search = search_of(call);
-    const struct meta_topic *t = offsets_topic(call->calls);
-    if (search->epoch_sum != epoch_sum(t)) search->broker_id = next_coordinator(t, 0);
-    search->epoch_sum = epoch_sum(t);
-    if (search->epoch_sum < 0) {
-        call_retry(call);
+    if (search->is_strict) {
+        const struct meta_topic *t = offsets_topic(call->calls);
+        if (search->epoch_sum != epoch_sum(t)) search->broker_id = next_coordinator(t, 0);
+        search->epoch_sum = epoch_sum(t);
+        if (search->epoch_sum < 0) {
+            call_retry(call);
+            return;
+        }
+    } else if (call->retry_count > 0) {
+        next_broker(search);
         return;
     }
     if (search->broker_id < 0) {
@@ -72,7 +89,7 @@ static void on_response(struct broker_call *call, const void *message)
 {
     struct registry_search *search = search_of(call);
     const struct list_groups_response *response = message;
-    if (response->error_code != KAFKA_NONE) {
+    if (response->error_code != KAFKA_NONE && search->is_strict) {
         call_retry(call);
         return;
     }
@@ -84,10 +101,7 @@ static void on_response(struct broker_call *call, const void *message)
         end_search(search);
         return;
     }
-    bool is_last = search->broker_id == INT32_MAX;
-    search->broker_id =
-        is_last ? -1 : next_coordinator(offsets_topic(call->calls), search->broker_id + 1);
-    call_start(call->calls, call, call->ops);
+    next_broker(search);
 }
 
 static const struct call_ops OPS = {KAFKA_API_LIST_GROUPS, 4, attempt, on_response, ARENA_BYTES};
@@ -98,21 +112,53 @@ void registry_others_cancel(struct registry_service *rs)
     rs->search = (struct registry_search){0};
 }
 
+static void maybe_start_expiry(struct registry_search *search, uint64_t now_ms)
+{
+    if (search->valid_until_ms != ENV_NEVER) return;
+
+    search->valid_until_ms = now_ms + (search->group[0] != '\0' ? FOUND_VALID_MS : NONE_VALID_MS);
+}
+
+void registry_others_turn(struct registry_service *rs, bool has_calls)
+{
+    struct registry_search *search = &rs->search;
+    uint64_t now_ms = env_now_ms(rs->host->env);
+    if (search->is_running && search->is_strict && !has_calls) registry_others_cancel(rs);
+    if (search->is_running && !search->is_strict && now_ms >= search->until_ms) end_search(search);
+    if (!has_calls) maybe_start_expiry(search, now_ms);
+}
+
+/* Karapace writes nothing when it starts, so an empty topic may be its own. It does not set this
+ * key, and this registry does. */
+static bool is_only_ours(const struct registry_service *rs)
+{
+    const struct registry_findings *f = &rs->log.findings;
+    if (f->has_foreign) return false;
+
+    return f->own_end >= 0 || meta_config_find(rs->host->image, CONFIG_RESOURCE_TOPIC,
+                                               SCHEMAS_TOPIC, "flush.messages") != NULL;
+}
+
 enum registry_others registry_others_find(struct registry_service *rs)
 {
     struct registry_search *search = &rs->search;
-    if (rs->log.findings.own_end == rs->log.applied) return OTHERS_NONE;
-    if (offsets_topic(rs->calls) == NULL) return OTHERS_NONE;
+    const struct meta_topic *t = offsets_topic(rs->calls);
+    if (t == NULL || is_only_ours(rs)) return OTHERS_NONE;
     if (search->is_running) return OTHERS_UNKNOWN;
 
     uint64_t now_ms = env_now_ms(rs->host->env);
-    if (search->valid_until_ms == ENV_NEVER) search->valid_until_ms = now_ms + VALID_MS;
+    bool is_strict = rs->log.findings.own_end != rs->log.applied;
+    maybe_start_expiry(search, now_ms);
     if (now_ms < search->valid_until_ms) {
         if (search->group[0] != '\0') return OTHERS_ACTIVE;
-        if (search->log_end == rs->log.applied) return OTHERS_NONE;
+        if (!is_strict || search->log_end == rs->log.applied) return OTHERS_NONE;
     }
-    *search =
-        (struct registry_search){.is_running = true, .log_end = rs->log.applied, .epoch_sum = -1};
+    *search = (struct registry_search){.is_running = true,
+                                       .is_strict = is_strict,
+                                       .until_ms = now_ms + SEARCH_MS,
+                                       .log_end = is_strict ? rs->log.applied : -1,
+                                       .epoch_sum = -1,
+                                       .broker_id = next_coordinator(t, 0)};
     call_start(rs->calls, &search->call, &OPS);
     return OTHERS_UNKNOWN;
 }

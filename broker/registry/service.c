@@ -449,9 +449,7 @@ uint64_t registry_service_run(struct registry_service *rs)
     check_write(rs);
     check_confirmations(rs, &next_ms);
     check_waiting(rs);
+    registry_others_turn(rs, call_count(rs) > 0);
     maybe_submit(rs);
-    if (call_count(rs) > 0) return next_ms;
-
-    registry_others_cancel(rs);
-    return ENV_NEVER;
+    return call_count(rs) > 0 ? next_ms : ENV_NEVER;
 }

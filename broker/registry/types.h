@@ -13,6 +13,8 @@
 /* Marks the records of this registry. Its value is an offset, in decimal digits: an administrator
  * has accepted the loss of records below it. */
 #define REGISTRY_HEADER "jackdaw.registry"
+/* Follows it if there was a loss with a time (registry_log_loss_ms()): the last accepted one. */
+#define REGISTRY_LOSS_HEADER "jackdaw.registry.loss"
 
 TAILQ_HEAD(registry_call_list, registry_call);
 
@@ -21,6 +23,8 @@ struct registry_findings {
     struct registry_counts counts;
     int64_t own_end;      /* The offset after the last record with REGISTRY_HEADER; -1: none. */
     int64_t accepted_end; /* The highest value of that header. */
+    int64_t accepted_ms;  /* That of REGISTRY_LOSS_HEADER. */
+    bool has_foreign;     /* A record lacks REGISTRY_HEADER. */
     int64_t damaged_at;   /* The last batch that could not be read, ... */
     int64_t damaged_end;  /* ... and its end; 0: none. */
 };
@@ -76,6 +80,8 @@ struct registry_write {
 struct registry_search {
     struct broker_call call; /* First. */
     bool is_running;
+    bool is_strict;          /* Otherwise it leaves out the coordinators that do not respond, ... */
+    uint64_t until_ms;       /* ... and ends at this time. */
     int64_t log_end;         /* The result is for this one. */
     int64_t epoch_sum;       /* Of the partitions of the groups, when it began. */
     int32_t broker_id;       /* The one that is asked. They are asked in the order of their IDs. */

@@ -13,6 +13,10 @@
 #define REQUEST_GAP_MS 4 /* Between requests for batches, ... */
 #define REQUEST_BURST 64 /* ... after this many. */
 #define RENEWAL_GAP_MS 10
+#define RETRY_MS 20
+#define QUIET_MS                                                                    \
+    500 /* After a lost connection. A broker of an earlier release closes each one. \
+         */
 #define UNUSED_MAX_MS 3600000
 #define TARGET_MAX_BYTES 1024
 
@@ -30,6 +34,7 @@ struct cache_entry {
     bool is_asking;
     bool is_awaited;
     bool needs_text;
+    bool is_unanswered; /* The last attempt was sent. */
     uint64_t until_ms;
     uint64_t asked;
     struct buf *body;
@@ -42,20 +47,18 @@ static uint64_t now_of(const struct schema_cache *c)
     return env_now_ms(c->calls->env);
 }
 
-static const struct meta_topic *registry_topic(const struct schema_cache *c)
+/* The metadata may lack a new topic. This broker's handler then asks the controllers. */
+static int32_t registry_broker(const struct schema_cache *c)
 {
-    return meta_topic_by_name(c->calls->image, slice_of_text(SCHEMAS_TOPIC));
+    const struct meta_topic *t = meta_topic_by_name(c->calls->image, slice_of_text(SCHEMAS_TOPIC));
+    return t != NULL && t->partition_count > 0 ? t->partitions[0].leader : c->host->options->id;
 }
 
 /* ---- Tables ---- */
 
 struct schema_table *schema_cache_hold(struct schema_cache *c)
 {
-    /* Without a controller, the metadata may lack a topic that was created meanwhile. */
-    const struct partition_host *host = c->host;
-    if (registry_topic(c) == NULL &&
-        env_clock_ms(host->env) - host->session_ms <= host->options->session_ms)
-        return NULL;
+    if (!c->host->options->has_registry) return NULL;
 
     c->table->refs++;
     return c->table;
@@ -157,18 +160,42 @@ static void end_request(struct cache_entry *e, struct known_schema *k)
     if (e->known == NULL) remove_entry(c, e);
 }
 
+/* Reserves the next time for a request, and returns the wait until then. */
+static uint64_t reserve_request(struct schema_cache *c)
+{
+    uint64_t now_ms = now_of(c), allowed_ms = now_ms + REQUEST_BURST * REQUEST_GAP_MS;
+    if (c->next_request_ms < now_ms) c->next_request_ms = now_ms;
+    c->next_request_ms += REQUEST_GAP_MS;
+    return c->next_request_ms > allowed_ms ? c->next_request_ms - allowed_ms : 0;
+}
+
+static void retry(struct cache_entry *e)
+{
+    struct schema_cache *c = e->cache;
+    uint64_t now_ms = now_of(c), wait_ms = RETRY_MS + reserve_request(c);
+    if (now_ms + wait_ms < c->quiet_until_ms) wait_ms = c->quiet_until_ms - now_ms;
+    call_start_after(c->calls, &e->call, e->call.ops, (uint32_t)wait_ms);
+}
+
 static void attempt(struct broker_call *call)
 {
     struct cache_entry *e = (struct cache_entry *)(void *)call;
     struct schema_cache *c = e->cache;
+    if (e->is_unanswered) c->quiet_until_ms = now_of(c) + QUIET_MS;
+    e->is_unanswered = false;
     if (now_of(c) > e->until_ms || c->host->is_stopping) {
         end_request(e, NULL);
+        return;
+    }
+    if (now_of(c) < c->quiet_until_ms) {
+        retry(e);
         return;
     }
     bool has_text = e->known != NULL && e->known->text != NULL;
     struct writer target = writer_with(TARGET_MAX_BYTES);
     struct slice context = slice_of_text(e->key.context);
     resolved_target_of_id(&target, &e->key.id, context.size > 0 ? context : (struct slice){0});
+    write_text(&target, "&aliases=true");
     if (!e->needs_text || has_text) write_text(&target, "&imports=false");
     CHECK(writer_ok(&target));
 
@@ -176,9 +203,9 @@ static void attempt(struct broker_call *call)
                                       .target = writer_slice(&target),
                                       .body = slice_of_text(""),
                                       .timeout_ms = CALL_RESPONSE_MS};
-    const struct meta_topic *topic = registry_topic(c);
     e->asked = ++c->sequence;
-    call_send(call, topic != NULL ? topic->partitions[0].leader : META_NOBODY, &q);
+    call_send(call, registry_broker(c), &q);
+    e->is_unanswered = call->is_sent;
     writer_close(&target);
 }
 
@@ -213,6 +240,7 @@ static void on_response(struct broker_call *call, const void *response)
     struct cache_entry *e = (struct cache_entry *)(void *)call;
     const struct call_registry_response *a = response;
     int status = a->error_code == KAFKA_NONE ? a->status : 0;
+    e->is_unanswered = false;
     if (status == 200 && !e->cache->host->is_stopping) {
         e->body = buf_of(a->body);
         e->job = (struct job){.link.kind = JOB_KIND, .run = read_body, .lane = ENV_LANE_BATCHES};
@@ -221,7 +249,7 @@ static void on_response(struct broker_call *call, const void *response)
     } else if (status == 404 || status == 400 || status == 422) { /* No such ID or context. */
         end_request(e, known_schema_read(&e->key, (struct slice){0}));
     } else {
-        call_retry(call);
+        retry(e);
     }
 }
 
@@ -234,15 +262,6 @@ static void start_request(struct cache_entry *e, uint64_t delay_ms)
     e->is_scheduled = false;
     timers_cancel(&e->cache->timers, &e->timer);
     call_start_after(e->cache->calls, &e->call, &ops, (uint32_t)delay_ms);
-}
-
-/* Reserves the next time for a request, and returns the wait until then. */
-static uint64_t reserve_request(struct schema_cache *c)
-{
-    uint64_t now_ms = now_of(c), allowed_ms = now_ms + REQUEST_BURST * REQUEST_GAP_MS;
-    if (c->next_request_ms < now_ms) c->next_request_ms = now_ms;
-    c->next_request_ms += REQUEST_GAP_MS;
-    return c->next_request_ms > allowed_ms ? c->next_request_ms - allowed_ms : 0;
 }
 
 bool schema_cache_ask(struct schema_cache *c, const struct schema_miss *miss, const char *context,

@@ -1,6 +1,6 @@
 /* cache.h -- a shard's answers from the schema registry, and its requests for them.
  *
- *   (1) The rate and the number of requests are limited, and so is the memory.
+ *   (1) The rate and the number of requests are limited, also with retries, and so is the memory.
  *   (2) An answer that has accepted a record is renewed in the background. It stays while the
  *       registry does not respond. Any other one is dropped after CACHE_RENEWAL_MS.
  *   (3) `sequence` rises when a request is sent, and when an answer is stored.
@@ -27,10 +27,11 @@ struct schema_cache {
     uint32_t job_count;
     uint64_t next_request_ms;
     uint64_t next_renewal_ms;
+    uint64_t quiet_until_ms; /* A request has got no response. */
 };
 
-/* Returns the current answers, which do not change until they are released. NULL: the cluster has
- * no registry. */
+/* Returns the current answers, which do not change until they are released. NULL: the registry is
+ * turned off. */
 struct schema_table *schema_cache_hold(struct schema_cache *c);
 void schema_cache_release(struct schema_cache *c, struct schema_table *table); /* Also NULL. */
 

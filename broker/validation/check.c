@@ -143,8 +143,8 @@ static struct known_schema *find_schema(struct schema_check *c, const struct ite
 {
     const struct slice none = {0};
     if (c->table == NULL) {
-        refuse(c, item, NULL, none, "no schema is registered",
-               ": the cluster has no topic _schemas");
+        refuse(c, item, NULL, none, "the schema registry is turned off",
+               ": the broker has schema.registry.enable=false");
         return NULL;
     }
     bool wants_text = needs_text(c, item->field);

@@ -50,7 +50,7 @@ void schema_check_init(struct schema_check *c, struct schema_rules rules, const 
                        const char *context, uint64_t arrived);
 
 /* Drops the results. The caller then walks the records with c->visitor, while the table is valid.
- * Without a table, the cluster has no registry. */
+ * Without a table, the registry is turned off. */
 void schema_check_begin(struct schema_check *c, const struct schema_table *table);
 
 /* Completes c->verdict. Misses give an error that clients retry, unless a record is refused. */

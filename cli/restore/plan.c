@@ -1,6 +1,7 @@
 #include "cli/restore/plan.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -13,16 +14,18 @@
 #include "common/store/store_status.h"
 #include "common/text/text.h"
 #include "proto/config/key_names.h"
+#include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/topic_names.h"
+#include "proto/msg/node/call_registry.h"
 
 #define RETENTION "retention.ms"
 #define LOCAL_RETENTION "local.retention.ms"
 #define RETENTION_BYTES "retention.bytes"
 #define POLICY "cleanup.policy"
 #define FOR_EVER "9223372036854775807"
-/* These four, TOPIC_LOCAL_BYTES, TOPIC_TIERED and both compaction lags. */
-#define ADDED_KEYS_MAX 8
+/* These four, TOPIC_LOCAL_BYTES, TOPIC_TIERED, TOPIC_REGISTRY_LOSS and both compaction lags. */
+#define ADDED_KEYS_MAX 9
 
 /* ---- The settings of a topic ---- */
 
@@ -249,6 +252,19 @@ static void note_ends(struct restore *r, struct topic_plan *t)
     t->is_copy_disabled = is_true(value_of(r, t, TOPIC_COPY_DISABLE));
 }
 
+/* The missing records may have had IDs (DESIGN 18.4). */
+static void note_lost_schemas(struct restore *r, struct topic_plan *t, int64_t now_ms)
+{
+    const struct partition_plan *p = &t->partitions[0];
+    if (strcmp(t->name, SCHEMAS_TOPIC) != 0 || t->outcome == OUTCOME_FAILED) return;
+    if (p->lost_count == 0 && p->known_end <= p->tier.end) return;
+
+    (void)snprintf(t->loss_ms, sizeof t->loss_ms, "%" PRId64, now_ms);
+    set_config(t, TOPIC_REGISTRY_LOSS, t->loss_ms);
+    restore_warn(r, "the bucket lacks records of " SCHEMAS_TOPIC ": the schema registry refuses "
+                    "changes until you accept that loss, because it might give an ID twice");
+}
+
 /* The backup may be from before tiering was enabled. Without the key, the leaders would drop the
  * records in the bucket. */
 static void keep_tiered(struct topic_plan *t)
@@ -407,6 +423,7 @@ int plan_restore(struct restore *r)
     for (struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
         report_damage(r, t);
         note_ends(r, t);
+        note_lost_schemas(r, t, now_ms);
         keep_tiered(t);
         warn_of_mirror(r, t);
         if (r->options.keep_retention && is_in_backup(t)) continue;

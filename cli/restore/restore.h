@@ -76,6 +76,7 @@ struct topic_plan {
     struct partition_plan *partitions;
     struct create_topics_request_config_array configs; /* Owns its items. */
     char retention_ms[24];                             /* The value, if it is extended. */
+    char loss_ms[24];                                  /* That of TOPIC_REGISTRY_LOSS. */
     int16_t replication_factor;
     enum outcome outcome;
     UT_hash_handle by_name; /* That of the source. */

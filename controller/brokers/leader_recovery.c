@@ -37,9 +37,11 @@ static void propose_elections(struct controller *c, struct decision *d)
     uint64_t index;
     /* If it cannot be proposed now, the broker reports again in a second. */
     bool is_done = d->count > 0 && quorum_propose_bulk(c, d, &index) == 0;
-    for (uint32_t i = 0; i < d->count && is_done; i++)
+    for (uint32_t i = 0; i < d->count && is_done; i++) {
+        if (d->records[i].kind != META_PARTITION) continue;
         log_ends_remove(&c->ends, &c->tentative, d->records[i].partition.topic_id,
                         d->records[i].partition.partition);
+    }
     decision_close(d);
 }
 

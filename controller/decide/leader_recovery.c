@@ -6,6 +6,9 @@
 #include "common/base/check.h"
 #include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
+#include "proto/config/schema_keys.h"
+#include "proto/config/topic_configs.h"
+#include "proto/msg/node/call_registry.h"
 
 static struct log_end_key key_of(struct uuid topic_id, int32_t number, int32_t broker)
 {
@@ -238,6 +241,25 @@ bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_
     return is_starting;
 }
 
+void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
+                        int32_t number, struct decision *d)
+{
+    /* A mirror copies the records again. */
+    if (number != 0 || strcmp(topic->name, SCHEMAS_TOPIC) != 0 || meta_topic_is_mirrored(topic))
+        return;
+
+    int64_t last_ms = topic_config_number(image, topic->name, TOPIC_REGISTRY_LOSS);
+    int64_t time_ms = d->wall_ms > last_ms || last_ms == INT64_MAX ? d->wall_ms : last_ms + 1;
+    struct slice value = decision_text(d, "%lld", (long long)time_ms);
+    if (value.size == 0) return; /* The arena is full. */
+
+    struct meta_record *r = decision_add(d, META_CONFIG);
+    r->config.type = CONFIG_RESOURCE_TOPIC;
+    r->config.name = slice_of_text(SCHEMAS_TOPIC);
+    r->config.key = slice_of_text(TOPIC_REGISTRY_LOSS);
+    r->config.value = value;
+}
+
 /* An operator has chosen a copy. Its broker reports that log when it has taken it back. */
 static void elect_copy(struct partition_change *c, const struct log_ends *ends, struct decision *d)
 {
@@ -255,6 +277,7 @@ static void elect_copy(struct partition_change *c, const struct log_ends *ends, 
                        c->topic->name, c->number, id, e->epoch, (long long)e->end);
         partition_set_sole_leader(c, id);
         partition_change_end(d, c, false);
+        recovery_note_loss(c->image, c->topic, c->number, d);
         return;
     }
 }
@@ -297,4 +320,5 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
         loss);
     partition_set_sole_leader(&c, id);
     partition_change_end(d, &c, false);
+    if (e->had_more) recovery_note_loss(image, topic, number, d);
 }

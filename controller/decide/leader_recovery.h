@@ -90,4 +90,9 @@ bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_
 void decide_unclean_recovery(const struct meta_image *image, const struct log_ends *ends,
                              const struct meta_topic *topic, int32_t number, struct decision *d);
 
+/* Follows an election that loses committed records. For _schemas, it sets TOPIC_REGISTRY_LOSS.
+ * unclean_epoch cannot serve for that: it also rises after a power failure or an import. */
+void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
+                        int32_t number, struct decision *d);
+
 #endif

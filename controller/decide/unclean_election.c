@@ -22,6 +22,7 @@ void unclean_elect(const struct meta_image *image, const struct meta_topic *topi
     c.to.elr = (struct id_set){0};
     partition_set_sole_leader(&c, id);
     partition_change_end(d, &c, false);
+    recovery_note_loss(image, topic, number, d);
 }
 
 bool topic_allows_unclean_election(const struct meta_image *image, const struct meta_topic *topic)

@@ -9,6 +9,7 @@
 #include "common/text/text.h"
 #include "proto/config/schema_keys.h"
 #include "proto/meta/topic_names.h"
+#include "proto/msg/node/call_registry.h"
 
 #define DAY_MS "86400000"
 #define WEEK_MS "604800000"
@@ -102,6 +103,8 @@ static const char STRATEGIES[] = "TopicNameStrategy,RecordNameStrategy,TopicReco
       "the same as confluent.value.schema.validation; either one enables the check") \
     X("redpanda.value.subject.name.strategy", STRING, "TopicNameStrategy", 0, 0, \
       STRATEGIES, NULL, true, "unless it is the default, it replaces Confluent's key") \
+    X(TOPIC_REGISTRY_LOSS, LONG, "0", 0, INT64_MAX, NULL, NULL, true, \
+      "the cluster sets it on _schemas when that topic may have lost records") \
     X("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, NULL, "log.remote.copy.lag.bytes", true, \
       "a closed segment is uploaded when this many bytes follow it, or after remote.copy.lag.ms; " \
       "-1: local.retention.bytes") \
@@ -131,7 +134,8 @@ static const char STRATEGIES[] = "TopicNameStrategy,RecordNameStrategy,TopicReco
       "age at which a new segment is rolled") \
     X(TOPIC_UNCLEAN_ELECTION, BOOLEAN, "false", 0, 1, NULL, TOPIC_UNCLEAN_ELECTION, true, \
       "if no complete replica returns within 5 to 30 s, the most up-to-date other one is " \
-      "elected, and records may be lost; internal topics ignore the cluster default") \
+      "elected, and records may be lost; internal topics and _schemas ignore the cluster " \
+      "default") \
     X("value.schema.payload.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \
       "a value must have a valid schema ID, and must decode with that schema")
 
@@ -645,12 +649,13 @@ static bool take_cluster_default(const struct meta_image *image, const struct co
     return true;
 }
 
-/* The internal topics also serve the topics that must not lose records (DESIGN 6.16). */
+/* The internal topics and _schemas also serve the topics that must not lose records (DESIGN 6.16).
+ */
 static bool inherits(const char *topic, const struct config_key *key)
 {
     if (topic == NULL || topic[0] != '_' || strcmp(key->name, TOPIC_UNCLEAN_ELECTION) != 0)
         return true;
-    return !topic_name_is_internal(slice_of_text(topic));
+    return !topic_name_is_internal(slice_of_text(topic)) && strcmp(topic, SCHEMAS_TOPIC) != 0;
 }
 
 void topic_config_value(const struct meta_image *image, const char *topic,

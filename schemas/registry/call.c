@@ -128,7 +128,7 @@ const struct subject *call_find_subject(struct call *c, bool with_deleted)
 bool call_follow_alias(struct call *c, struct slice *name)
 {
     const struct subject *s = name->size > 0 ? state_subject(c->r, *name) : NULL;
-    if (s == NULL || s->settings == NULL || s->settings->values[SET_ALIAS].size == 0) return true;
+    if (!state_is_alias(s)) return true;
     if (!call_require(c, *name, REGISTRY_READ)) return false;
 
     *name = name_within(c->region, name_split(*name).context, s->settings->values[SET_ALIAS]);

@@ -128,10 +128,8 @@ static int compare_aliases(const void *a, const void *b)
 
 static void find_aliases(struct call *c, const struct prefix *prefix, struct listing *l)
 {
-    for (const struct subject *s = c->r->subjects; s != NULL; s = s->hh.next) {
-        if (s->settings == NULL || s->settings->values[SET_ALIAS].size == 0 ||
-            !has_prefix(s, prefix))
-            continue;
+    for (const struct subject *s = c->r->aliases; s != NULL; s = s->next) {
+        if (!has_prefix(s, prefix)) continue;
         struct slice target =
             name_within(c->region, name_split(s->name).context, s->settings->values[SET_ALIAS]);
         (void)call_may(c, target, REGISTRY_READ); /* In the same round. */

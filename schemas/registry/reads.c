@@ -403,6 +403,55 @@ static bool write_imports(struct call *c, const struct version *v)
     return true;
 }
 
+struct named_version {
+    struct slice name;
+    const struct version *version;
+};
+
+/* Names are unique, so the order is total. */
+static int compare_names(const void *a, const void *b)
+{
+    const struct named_version *x = a, *y = b;
+    return slice_compare(x->name, y->name);
+}
+
+static void write_subjects(struct call *c, struct holders holders)
+{
+    uint32_t holder_count, count = 0;
+    struct version **list = list_holders(c, holders, &holder_count);
+    struct named_version *own = region_take(c->region, holder_count, sizeof *own), *all = NULL;
+    bool with_aliases = call_flag(c, "aliases");
+    for (uint32_t i = 0; i < holder_count; i++) {
+        own[i] = (struct named_version){list[i]->subject->name, list[i]};
+        if (with_aliases && state_is_alias(list[i]->subject)) continue;
+        all = grow_for_one(all, count, sizeof *all);
+        all[count++] = own[i];
+    }
+    for (const struct subject *s = with_aliases ? c->r->aliases : NULL; s != NULL; s = s->next) {
+        struct named_version target = {.name = name_within(c->region, name_split(s->name).context,
+                                                           s->settings->values[SET_ALIAS])};
+        const struct named_version *found =
+            holder_count > 0 ? bsearch(&target, own, holder_count, sizeof *own, compare_names)
+                             : NULL;
+        if (found == NULL || !call_may(c, s->name, REGISTRY_READ)) continue;
+        all = grow_for_one(all, count, sizeof *all);
+        all[count++] = (struct named_version){s->name, found->version};
+    }
+    if (all != NULL) qsort(all, count, sizeof *all, compare_names);
+
+    member_write_json(c->out, "subjects", slice_of_text("["));
+    for (uint32_t i = 0; i < count; i++) {
+        member_separate(c->out);
+        write_u8(c->out, '{');
+        member_write_text(c->out, "subject", all[i].name);
+        member_write_number(c->out, "version", all[i].version->number);
+        member_write_bool(c->out, "deleted", all[i].version->is_deleted);
+        write_u8(c->out, '}');
+    }
+    write_u8(c->out, ']');
+    free(all);
+}
+
 void route_get_resolved(struct call *c)
 {
     struct slice id = call_parameter(c, "id"), guid = call_parameter(c, "guid");
@@ -427,18 +476,7 @@ void route_get_resolved(struct call *c)
     member_write_text(c->out, "schemaType", v->schema->content.type);
     if (!words_are_any_case(call_parameter(c, "imports"), "false") && !write_imports(c, v)) return;
 
-    uint32_t count;
     bool is_by_guid = id.data == NULL && guid.data != NULL;
-    struct holders holders = {.id = is_by_guid ? NULL : v->id, .schema = v->schema};
-    struct version **list = list_holders(c, holders, &count);
-    member_write_json(c->out, "subjects", slice_of_text("["));
-    for (uint32_t i = 0; i < count; i++) {
-        member_separate(c->out);
-        write_u8(c->out, '{');
-        member_write_text(c->out, "subject", list[i]->subject->name);
-        member_write_number(c->out, "version", list[i]->number);
-        member_write_bool(c->out, "deleted", list[i]->is_deleted);
-        write_u8(c->out, '}');
-    }
-    write_text(c->out, "]}");
+    write_subjects(c, (struct holders){.id = is_by_guid ? NULL : v->id, .schema = v->schema});
+    write_u8(c->out, '}');
 }

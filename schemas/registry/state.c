@@ -119,8 +119,14 @@ static size_t size_of_settings(const struct registry_settings *settings)
     return size;
 }
 
+bool state_is_alias(const struct subject *s)
+{
+    return s != NULL && s->settings != NULL && s->settings->values[SET_ALIAS].size > 0;
+}
+
 void state_set_settings(struct registry *r, struct subject *s, const struct registry_settings *to)
 {
+    if (state_is_alias(s)) DL_DELETE(r->aliases, s);
     if (s->settings != NULL) release(r, s->settings, size_of_settings(s->settings));
     s->settings = NULL;
     if (to == NULL) return;
@@ -128,6 +134,7 @@ void state_set_settings(struct registry *r, struct subject *s, const struct regi
     s->settings = take(r, size_of_settings(to));
     uint8_t *at = (uint8_t *)(s->settings + 1);
     for (int i = 0; i < SET_COUNT; i++) s->settings->values[i] = place(&at, to->values[i]);
+    if (state_is_alias(s)) DL_APPEND(r->aliases, s);
 }
 
 /* The name itself, its context, and the global context. */

@@ -97,6 +97,7 @@ struct subject {
     int32_t *cleared;
     uint32_t cleared_count;
     uint32_t cleared_capacity;
+    struct subject *prev, *next; /* Among the registry's aliases. */
     UT_hash_handle hh;
 };
 
@@ -108,6 +109,7 @@ struct spelling {
 
 struct registry {
     struct subject *subjects;
+    struct subject *aliases; /* Those for which state_is_alias() holds. */
     struct subject **sorted; /* A cache for state_sorted_subjects(). */
     struct stored_schema *schemas;
     struct context **contexts; /* By name. */
@@ -125,6 +127,7 @@ struct registry {
 /* ---- Reading. The results are NULL if there is none, also for an argument that is NULL. ---- */
 
 struct subject *state_subject(const struct registry *r, struct slice name);
+bool state_is_alias(const struct subject *s);
 
 /* LATEST_VERSION is never one that is deleted. */
 struct version *state_version(const struct subject *s, int32_t number, bool with_deleted);

@@ -19,6 +19,7 @@
  * topic_configs.h are renamed here. */
 #define config_type table_config_type
 #define config_source table_config_source
+#include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
 #undef config_type
 #undef config_source
@@ -130,6 +131,8 @@ static void add_topic_row(struct config_rows *rows, const char *topic, const str
     struct config_value below;
     if (rows->is_full) return;
     topic_config_value(rows->node->image, topic, key, value);
+    if (value->source != CONFIG_FROM_TOPIC && strcmp(key->name, TOPIC_REGISTRY_LOSS) == 0) return;
+
     topic_config_value(rows->node->image, NULL, key, &below);
 
     struct describe_configs_response_config *row =

@@ -55,6 +55,9 @@ endforeach
 test('schema_check', executable('test_schema_check', 'broker/test_schema_check.c', schema_check_sources,
   include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [replica, schemas, proto, common]))
 
+test('schema_cache', executable('test_schema_cache', 'broker/test_schema_cache.c', validation_sources, '../../broker/calls/calls.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [schemas, security, meta, proto, common]))
+
 # Functions that a test replaces. (preadv64v2 is how preadv2 is called with large files.)
 kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
           'world': ['-Wl,--wrap=preadv64v2']}

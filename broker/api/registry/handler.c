@@ -22,6 +22,7 @@
 #define TIMEOUT_MIN_MS 100
 #define TIMEOUT_MAX_MS 60000
 #define ADDRESS_MAX_BYTES 64
+#define SMALL_BODY_BYTES (64u * 1024)
 
 struct registry_state {
     struct registry_call call; /* First. */
@@ -54,6 +55,12 @@ static void answer_error(struct shard *s, struct request *r, int16_t error, int3
 static void answer(struct shard *s, struct registry_state *x)
 {
     const struct registry_decision *d = &x->call.decision;
+    /* The gate has admitted the request before its response was known. */
+    if (d->body.size > SMALL_BODY_BYTES && !x->call.is_appended && shard_responses_are_full(s)) {
+        answer_error(s, x->request, KAFKA_COORDINATOR_NOT_AVAILABLE, -1,
+                     "the broker has too many responses that clients have not read");
+        return;
+    }
     request_answer(
         s, x->request,
         &(struct call_registry_response){.leader_id = -1,

@@ -135,13 +135,16 @@ static void read_topic(const struct meta_image *image, const char *topic,
                        struct partition_config *out)
 {
     struct config_value type, policy, ratio;
+    /* An ID is durable before it is given, whoever has created the topic (DESIGN 18.4). */
+    int64_t flush_messages =
+        strcmp(topic, SCHEMAS_TOPIC) == 0 ? 1 : number(image, topic, "flush.messages");
     *out = (struct partition_config){
         .max_message_bytes = (uint32_t)number(image, topic, "max.message.bytes"),
         .max_record_bytes = (uint32_t)number(image, topic, "max.decompressed.message.bytes"),
         .min_isr = (uint32_t)number(image, topic, "min.insync.replicas"),
         .flush_ms = number(image, topic, "flush.ms"),
-        .flush_messages = number(image, topic, "flush.messages"),
-        .flush_each = number(image, topic, "flush.messages") == 1,
+        .flush_messages = flush_messages,
+        .flush_each = flush_messages == 1,
         .timestamp_before_max_ms = number(image, topic, "message.timestamp.before.max.ms"),
         .timestamp_after_max_ms = number(image, topic, "message.timestamp.after.max.ms"),
         .segment_bytes = (uint64_t)number(image, topic, "segment.bytes"),

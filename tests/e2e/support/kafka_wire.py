@@ -63,11 +63,11 @@ def varint(n):
     return uvarint(((n << 1) ^ (n >> 63)) & ((1 << 64) - 1))
 
 
-def record(value, delta=0, key=None):
+def record(value, delta=0, key=None, headers=()):
     body = b"\0" + varint(0) + varint(delta)
     body += varint(-1) if key is None else varint(len(key)) + key
     body += varint(-1) if value is None else varint(len(value)) + value
-    body += varint(0)
+    body += varint(len(headers)) + b"".join(varint(len(part)) + part for pair in headers for part in pair)
     return varint(len(body)) + body
 
 

@@ -139,7 +139,7 @@ Test(schema_check, only_a_fresh_answer_refuses)
 Test(schema_check, without_a_registry_only_null_passes)
 {
     has_registry = false;
-    REFUSES(ID("\7"), "no topic _schemas");
+    REFUSES(ID("\7"), "schema.registry.enable=false");
     REFUSES("", "has no schema ID");
     cr_expect_eq(produce_value((struct slice){0}), KAFKA_NONE);
 }

@@ -6,6 +6,7 @@
 #include "controller/decide/partitions.h"
 #include "controller/decide/quorum_recovery.h"
 #include "controller/decide/unclean_election.h"
+#include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/meta_terms.h"
@@ -577,7 +578,8 @@ Test(unclean, which_topics_allow_it)
         bool by_default;
         bool by_own_value;
     } rows[] = {{"logs", true, true},
-                {"_schemas", true, true},
+                {"_logs", true, true},
+                {"_schemas", false, true},
                 {"__consumer_offsets", false, true},
                 {"__transaction_state", false, false},
                 {"__share_group_state", false, false}};
@@ -598,4 +600,35 @@ Test(unclean, which_topics_allow_it)
         cr_expect_not(topic_allows_unclean_election(&f->image, t));
         fixture_close(f);
     }
+}
+
+/* ---- The topic of the schema registry. ---- */
+
+/* Its only replica returns after a power failure. Returns TOPIC_REGISTRY_LOSS. */
+static int64_t recover_schemas(struct fixture *f, uint8_t incarnation, bool had_more)
+{
+    struct log_ends ends = {0};
+    fixture_fence(f, 1);
+    cr_assert_eq(fixture_register(f, 1, incarnation, NULL, false), 0);
+    fixture_commit(f);
+    fixture_unfence(f, 1);
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("_schemas"));
+    struct rpc_log_end reported = {.topic_id = t->id, .end = 5, .had_more = had_more};
+    log_ends_put(&ends, &f->image, 1, &reported, 0);
+    decide_unclean_recovery(&f->image, &ends, t, 0, &f->d);
+    fixture_commit(f);
+    log_ends_close(&ends);
+    cr_assert_eq(fixture_partition(f, "_schemas", 0)->leader, 1);
+    return topic_config_number(&f->image, "_schemas", TOPIC_REGISTRY_LOSS);
+}
+
+Test(recover, each_known_loss_of_schemas_is_noted_and_a_power_failure_is_none)
+{
+    struct fixture *f = fixture_with(1, "1");
+    (void)fixture_topic(f, "_schemas", "1");
+    cr_expect_eq(recover_schemas(f, 20, false), 0);
+    int64_t first_ms = recover_schemas(f, 21, true);
+    cr_expect_gt(first_ms, 0);
+    cr_expect_gt(recover_schemas(f, 22, true), first_ms);
+    fixture_close(f);
 }

@@ -140,7 +140,14 @@ Test(registry_api, settings_come_from_the_nearest_place)
          {"POST /subjects/other/versions", AVRO(A1), ID(1, 1)},
          {"GET /subjects/other/versions/1", NULL, "200 {'subject':'s',*"},
          {"GET /schemas?subjectPrefix=o&aliases=true", NULL,
-          "200 [{'subject':'s',*,'aliases':['other']}]"});
+          "200 [{'subject':'s',*,'aliases':['other']}]"},
+         {"GET /resolved?id=1&aliases=true", NULL,
+          "200 *'subjects':[{'subject':'other','version':1,*},{'subject':'s',*"},
+         {"PUT /config/s", "{'alias':'none'}", "200 *"},
+         {"GET /resolved?id=1&aliases=true", NULL,
+          "200 *'subjects':[{'subject':'other','version':1,'deleted':false}]}"},
+         {"DELETE /config/other", NULL, "200 *"},
+         {"GET /resolved?id=1&aliases=true", NULL, "200 *'subjects':[]}"});
 }
 
 Test(registry_api, an_invalid_default_is_refused_only_in_a_new_schema)
