@@ -42,7 +42,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'security/access_admin.c', 'security/access_history.c', 'security/node_security.c',
   'security/token_user.c', 'security/user.c',
   'share/share_admin.c', 'share/share_history.c', 'share/share_member.c', 'share/share_outcomes.c', 'share/member_session.c',
-  'schemas/registry_client.c', 'schemas/responses.c', 'schemas/schema_history.c',
+  'schemas/registry_client.c', 'schemas/responses.c', 'schemas/restore.c', 'schemas/schema_history.c',
   'schemas/schema_options.c', 'schemas/schema_run.c', 'schemas/schema_texts.c', 'schemas/topic_client.c',
   'tiered/bucket_check.c', 'tiered/restore_client.c', 'tiered/store_faults.c', 'tiered/tier_client.c', 'tiered/tier_history.c', 'tiered/tier_phases.c')
 

@@ -3,17 +3,11 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/msg/node/call_registry.h"
-#include "tests/sim/command/command.h"
-#include "tests/sim/run.h"
-#include "tests/sim/run_conditions.h"
+#include "tests/sim/run_state.h"
 #include "tests/sim/schemas/schema_clients.h"
 
 #define REGISTRY_CLIENTS 3
 #define SCHEMA_CLIENTS_MAX (REGISTRY_CLIENTS + 1 + ROLE_COUNT)
-#define RESTORE_MAX_MS 60000u
-#define RESTORE_ATTEMPTS_MAX 10
-#define RESTORE_RETRY_MS 3000 /* The next backup of the metadata may be the first with the topic. \
-                               */
 
 struct schema_run {
     struct schema_history history;
@@ -91,6 +85,20 @@ void schema_run_take_over(struct run *r)
     open_writers(r);
 }
 
+void schema_run_open_restored(struct run *r, const struct schema_history *origin)
+{
+    open_history(r, origin);
+    r->schemas->is_restored = true;
+    r->schemas->history.copy.end = origin->end;
+    r->schemas->history.copy.complete_state = STATE_NEVER;
+    schema_run_set_slow(r);
+}
+
+const struct schema_history *schema_run_history(const struct schema_run *s)
+{
+    return &s->history;
+}
+
 void schema_run_after_turn(struct run *r, struct sim_node *node, uint32_t actor)
 {
     struct schema_run *s = r->schemas;
@@ -154,74 +162,4 @@ const char *schema_run_lacks_responses(const struct run *r)
         }
     }
     return NULL;
-}
-
-/* ---- The restore. ---- */
-
-static bool is_uploaded(struct run *r)
-{
-    const struct meta_tier *tier = find_topic(r)->partitions[0].tier;
-    (void)snprintf(r->waits_for, sizeof r->waits_for, "the bucket lacks records");
-    return tier != NULL && tier->end == r->schemas->history.end;
-}
-
-static bool has_progress(struct run *r)
-{
-    const char *left = schema_run_lacks_progress(r);
-    if (left != NULL) (void)snprintf(r->waits_for, sizeof r->waits_for, "%s", left);
-    return left == NULL;
-}
-
-/* It has one broker and one controller, and only the oracles of the registry. */
-static struct run *open_new_cluster(struct run *old)
-{
-    struct cluster_options o = old->cluster.options;
-    (void)snprintf(o.prefix, sizeof o.prefix, "n.");
-    o.salt += 700000;
-    o.broker_count = o.controller_count = 1;
-    o.first_broker_count = 0;
-    struct run *r = run_open_beside(old, &o);
-    r->cluster.is_past_guarantees = true;
-    cluster_start_all(&r->cluster);
-    return r;
-}
-
-static bool restore_topic(const struct run *old, struct run *r)
-{
-    struct command_result result = {0};
-    for (uint32_t i = 0; i < RESTORE_ATTEMPTS_MAX; i++) {
-        if (!sim_run_for_ms(r->cluster.sim, RESTORE_RETRY_MS)) return false;
-        result =
-            command_run(&r->cluster,
-                        "restore --config broker.properties --cluster %s --topic " SCHEMAS_TOPIC
-                        " --without offsets --replication-factor 1",
-                        old->oracles.committed_image.cluster_id);
-        if (result.status == 0) return true;
-    }
-    sim_violation(r->cluster.sim, "[command] `jackdaw restore` keeps failing: %s", result.err);
-    return false;
-}
-
-bool schema_run_restore(struct run *r)
-{
-    const struct cluster_options *o = &r->cluster.options;
-    if (r->schemas == NULL || !o->tier.is_on || o->mirror.is_on || o->mistake_count > 0)
-        return true;
-    if (!run_until(r, is_uploaded, RESTORE_MAX_MS, "[settled] the upload of " SCHEMAS_TOPIC))
-        return false;
-
-    struct run *restored = open_new_cluster(r);
-    if (!restore_topic(r, restored)) return false;
-
-    open_history(restored, &r->schemas->history);
-    struct schema_run *s = restored->schemas;
-    s->is_restored = true;
-    s->history.copy.end = r->schemas->history.end;
-    s->history.copy.complete_state = STATE_NEVER;
-    schema_run_set_slow(restored);
-    if (!run_until(restored, has_progress, RESTORE_MAX_MS, "[liveness] the restored registry"))
-        return false;
-
-    r->schemas->counts.restored++;
-    return true;
 }

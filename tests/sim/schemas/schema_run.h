@@ -12,6 +12,9 @@ struct schema_run;
 void schema_run_open(struct run *r);
 /* The target is promoted, and gets all clients. */
 void schema_run_take_over(struct run *r);
+/* The cluster has all records of `origin`, and gets one client. */
+void schema_run_open_restored(struct run *r, const struct schema_history *origin);
+const struct schema_history *schema_run_history(const struct schema_run *s);
 void schema_run_after_turn(struct run *r, struct sim_node *node, uint32_t actor);
 void schema_run_close(struct schema_run *s);
 struct schema_counts schema_run_counts(const struct schema_run *s);
