@@ -142,10 +142,11 @@ func (r *request) write() any {
 	} else {
 		record.Value = append(must(header.AppendEncode(nil, schema.ID, index)), payload...)
 	}
-	if producers[r.Login.Bootstrap] == nil {
-		producers[r.Login.Bootstrap] = r.kafka()
+	cluster := r.Login.Bootstrap + r.Login.Ca // A later cluster may have the same ports.
+	if producers[cluster] == nil {
+		producers[cluster] = r.kafka()
 	}
-	check(producers[r.Login.Bootstrap].ProduceSync(background, record).FirstErr())
+	check(producers[cluster].ProduceSync(background, record).FirstErr())
 	return map[string]any{}
 }
 

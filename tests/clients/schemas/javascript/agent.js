@@ -42,11 +42,12 @@ async function write(request) {
   const { login, topic } = request
   const headers = {}
   const value = await registry(login)(c => client.serialize(c, request, headers))
-  if (!producers.has(login.bootstrap)) {
-    producers.set(login.bootstrap, kafka(login).producer({ createPartitioner: Partitioners.DefaultPartitioner }))
-    await producers.get(login.bootstrap).connect()
+  const cluster = `${login.bootstrap} ${login.ca}` // A later cluster may have the same ports.
+  if (!producers.has(cluster)) {
+    producers.set(cluster, kafka(login).producer({ createPartitioner: Partitioners.DefaultPartitioner }))
+    await producers.get(cluster).connect()
   }
-  await producers.get(login.bootstrap).send({ topic, messages: [{ value, headers }] })
+  await producers.get(cluster).send({ topic, messages: [{ value, headers }] })
 }
 
 let groupCount = 0

@@ -1,7 +1,7 @@
 """agent.py -- the agent for Confluent's Python serializers. See ../README.md for the requests."""
 import base64
-import contextlib
 import functools
+import os
 import pathlib
 import sys
 
@@ -19,6 +19,7 @@ from agent_loop import serve  # noqa: E402
 
 STRATEGIES = {"RecordNameStrategy": sr.record_subject_name_strategy, "TopicRecordNameStrategy": sr.topic_record_subject_name_strategy}
 producers = {}
+consumers = []  # Never closed: librdkafka 2.16 can crash if it frees topics while a Fetch response arrives.
 
 
 def registry(login):
@@ -118,14 +119,17 @@ def deserialize(client, record, format, descriptors, message, **_):
 def read(login, topics, types):
     values = {topic: [] for topic in topics}
     settings = {**kafka(login), "group.id": "readers", "enable.auto.commit": False, "fetch.wait.max.ms": 100}
-    with registry(login) as client, contextlib.closing(Consumer(settings)) as consumer:
+    consumer = Consumer(settings)
+    consumers.append(consumer)
+    with registry(login) as client:
         consumer.assign([TopicPartition(topic, 0, 0) for topic in topics])
         while any(len(values[topic]) < count for topic, count in topics.items()):
             record = consumer.poll()
             if record.error() is None:
                 values[record.topic()].append(deserialize(client, record, **types[record.topic()]))
+    consumer.pause(consumer.assignment())
     return {"values": values}
 
 
 serve({"register": register, "write": write, "read": read, "admin": lambda login: {"claims": list(admin.claims(registry(login)))}})
-producers.clear()
+os._exit(0)
