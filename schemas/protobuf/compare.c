@@ -278,16 +278,17 @@ static void compare_messages(struct comparer *m, struct pair types)
 
     struct visit *v = &m->visits[types.writer->index];
     if (++m->depth > CHAIN_MAX) m->rc = -ERR_LIMIT;
-    if (!v->is_open) {
-        v->is_open = true;
+    bool was_open = v->is_open;
+    v->is_open = true;
+    if (!was_open) {
         EACH_CHILD (e, types.reader) {
             if (e->kind == ELEMENT_ONEOF) check_moves(m, e, types.writer);
         }
         match(m, types, ELEMENT_ONEOF, compare_oneof);
         match(m, types, ELEMENT_FIELD, compare_field);
-        v->is_open = false;
     }
     match(m, types, ELEMENT_MESSAGE, compare_nested);
+    v->is_open = was_open;
     m->depth--;
 }
 

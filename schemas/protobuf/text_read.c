@@ -132,6 +132,22 @@ static struct slice read_word(struct parser *p)
     return word;
 }
 
+/* Reads the rest of a type's name. Formatters break a long one at a dot, as protoc allows. */
+static struct slice end_type(struct parser *p, struct slice name)
+{
+    struct writer joined = writer_with(PROTOBUF_NAME_MAX_BYTES);
+    while (p->rc == 0 && (name.data[name.size - 1] == '.' || peek(p) == '.')) {
+        if (joined.size == 0) write_slice(&joined, name);
+        write_slice(&joined, read_word(p));
+        if (!writer_ok(&joined))
+            fail(p, ERR_LIMIT, "a name exceeds %d bytes", PROTOBUF_NAME_MAX_BYTES);
+        name = writer_slice(&joined);
+    }
+    if (joined.size > 0) name = region_copy(p->region, name);
+    writer_close(&joined);
+    return name;
+}
+
 static int digit_value(uint8_t c)
 {
     if (is_digit(c)) return c - '0';
@@ -371,7 +387,7 @@ static void read_map_types(struct parser *p, struct element *map)
         struct element *part = add(p, map, ELEMENT_FIELD);
         part->name = slice_of_text(number == 1 ? "key" : "value");
         part->number = number;
-        set_type(part, read_word(p));
+        set_type(part, end_type(p, read_word(p)));
         if (number == 1 && !field_type_is_key(part->scalar))
             fail(p, ERR_INVALID, "map key must be non-byte, non-floating point scalar: %.*s",
                  SLICE_TEXT(part->type));
@@ -400,7 +416,7 @@ static void read_field(struct parser *p, struct element *parent, struct slice wo
     else if (slice_is(word, "group"))
         field->kind = ELEMENT_GROUP;
     else
-        set_type(field, word);
+        set_type(field, end_type(p, word));
 
     if (is_digit(peek(p)))
         fail(p, ERR_INVALID, "field and constant names cannot start with a digit");
@@ -458,6 +474,7 @@ static void read_method(struct parser *p, struct element *method)
         argument->type = read_word(p);
         argument->is_stream = slice_is(argument->type, "stream");
         if (argument->is_stream) argument->type = read_word(p);
+        argument->type = end_type(p, argument->type);
         require(p, ')');
     }
     if (!skip(p, ';')) read_block(p, method);

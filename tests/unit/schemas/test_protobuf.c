@@ -141,6 +141,16 @@ Test(protobuf, what_only_protoc_refuses_is_accepted)
     parsed_schema_close(s);
 }
 
+Test(protobuf, a_type_name_may_have_white_space_around_its_dots)
+{
+    expect_form(P3 "package p; message M { p\n .M a = 1; repeated . p. /* */ M b = 2;"
+                   "map<bool, p .M> c = 3; } service S { rpc R(stream .p .M) returns (p. M); }",
+                SCHEMA_CANONICAL,
+                P3 "package p;\n\nmessage M {\n  p.M a = 1;\n  repeated .p.M b = 2;\n"
+                   "  map<bool, p.M> c = 3;\n}\n\n"
+                   "service S {\n  rpc R (stream .p.M) returns (p.M);\n}\n");
+}
+
 Test(protobuf, deep_nesting_and_long_names_reach_a_limit)
 {
     static const char *const CASES[][2] = {
@@ -243,6 +253,16 @@ Test(protobuf, an_imported_type_is_compared_where_it_is_used)
                      "schema\"}\n{errorType:\"FIELD_NAMED_TYPE_CHANGED\", description:\"The type "
                      "of a MESSAGE field at path '#/M/4' in the old schema does not match its "
                      "type in the new schema\"}\n");
+}
+
+Test(protobuf, a_nested_type_that_refers_to_its_parent_repeats_no_reason)
+{
+    const char *text = P3 "message M { T t = 4; }";
+    const char *old[] = {text, P3 "message T { int32 a = 1; message I { T t = 1; } }"};
+    const char *new[] = {text, P3 "message T { string a = 1; message I { T t = 1; } }"};
+    const char *first = strstr(reasons_of(old, new, true), "#/T/1");
+    cr_assert_not_null(first);
+    cr_expect_null(strstr(first + 1, "#/T"), "%s", first);
 }
 
 Test(protobuf, a_type_that_is_reached_on_many_paths_is_compared_once)
