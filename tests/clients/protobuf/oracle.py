@@ -190,7 +190,8 @@ def count(what, agrees, *details):
 
 
 def compare_messages(cls, flipped):
-    payload = b"".join(fill(cls(), 0).SerializeToString(deterministic=True) for _ in range(random.choice([1, 1, 2, 4])))
+    parts = [fill(cls(), 0).SerializeToString(deterministic=True) for _ in range(random.choice([1, 1, 2, 4]))]
+    payload = b"".join(parts)
     if random.random() < 0.3:
         payload = flipped.FromString(payload).SerializeToString(deterministic=True) + b"\xf8\xff\x01\x05"
     message = cls.FromString(payload)
@@ -199,6 +200,8 @@ def compare_messages(cls, flipped):
     except (json_format.Error, ValueError):  # Merged parts can be a Duration with two signs.
         return
     ours = ask("decode", base64.b64encode(payload).decode())
+    if len(parts) > 1 and '{"typeUrl":"type.googleapis.com/' in (ours or ""):
+        return  # A merged Any has the content of another type. Python drops it, and we show its bytes.
     # Python cannot read its own JSON for a list or map of NullValue. Then only the shapes count.
     agrees = ours is not None and shape(ours) == shape(theirs) and from_json(cls, ours) == from_json(cls, theirs)
     count("payloads to JSON", agrees, payload.hex(), theirs, ours)
