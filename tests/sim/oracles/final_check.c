@@ -235,14 +235,15 @@ static void validate_record(struct validate *j, uint64_t id)
                   history_part_name(h, r->part), r->found, (long long)r->found_offset);
 }
 
-/* Each shard has at most two fetchers and one connection for calls to another broker. */
+/* Each shard has at most two fetchers and one connection for calls to another broker. The
+ * schema registry adds one. */
 static void check_connections(const struct cluster *c)
 {
-    uint32_t count = c->options.broker_count;
+    uint32_t count = c->options.broker_count, per_shard = c->options.schemas.pause_ms > 0 ? 4 : 3;
     for (uint32_t i = 0; i < count * count; i++) {
         uint32_t from = i / count, to = i % count;
         uint32_t open = sim_count_dialled(c->brokers[from].node, c->brokers[to].node);
-        if (open <= 3 * c->options.shard_count) continue;
+        if (open <= per_shard * c->options.shard_count) continue;
         sim_violation(c->sim, "[connections] broker %u has %u connections to broker %u", from + 1,
                       open, to + 1);
     }
