@@ -35,12 +35,32 @@ static bool encode_payload(struct encoder *e, const struct resolved_schema *s, s
 static bool encode_as_string(struct encoder *e, const struct resolved_schema *s, struct slice text,
                              const char *message, struct writer *out)
 {
+    json_t *checked = json_stringn((const char *)text.data, text.size);
+    if (checked == NULL) return false; /* It is not UTF-8. */
+    json_decref(checked);
+
     char why[SCHEMA_WHY_SIZE];
     struct writer quoted = writer_with(ENCODED_MAX_BYTES);
     json_tree_write_string(&quoted, text);
     bool fits = encode_payload(e, s, writer_slice(&quoted), message, out, why);
     writer_close(&quoted);
     return fits;
+}
+
+/* A string of a JSON line may hold the text of an object or an array. Otherwise it is a string if
+ * the schema has one, also if it looks like a number or null. */
+static bool encode_text(struct encoder *e, const struct resolved_schema *s, struct slice text,
+                        enum parsed_form form, enum record_part part, const char *message,
+                        char why[SCHEMA_WHY_SIZE])
+{
+    struct writer *out = &e->encoded[part];
+    bool is_nested = text.size > 0 && (text.data[0] == '{' || text.data[0] == '[');
+    bool may_be_string = form == FORM_STRING || (part == PART_KEY && !e->o->is_json_input);
+    if (form == FORM_STRING && !is_nested && encode_as_string(e, s, text, message, out))
+        return true;
+
+    return encode_payload(e, s, text, message, out, why) ||
+           (may_be_string && encode_as_string(e, s, text, message, out));
 }
 
 /* The ID goes into the record's header for it, if there is one, and otherwise before the data. */
@@ -87,15 +107,18 @@ static bool encode_part(struct encoder *e, struct parsed_record *r, enum record_
     const struct parsed_schema_name *named = &r->schemas[part];
     const struct resolved_schema *s = &e->schemas[part];
     bool has_option = s->parsed != NULL;
-    if (data->data == NULL || named->form == FORM_BINARY) return true;
-    if (!has_option && named->form != FORM_DECODED) return true;
-
+    bool is_named = named->form == FORM_DECODED || named->id != NULL || named->message != NULL;
+    if (data->data == NULL || (!is_named && (!has_option || named->form == FORM_BINARY)))
+        return true;
+    if (named->form == FORM_BINARY) {
+        fail("line %llu: %s_base64 is sent as it is, so the line cannot name its schema",
+             (unsigned long long)line, PART_NAMES[part]);
+        return false;
+    }
     char why[SCHEMA_WHY_SIZE];
     const char *message = e->o->messages[part] != NULL ? e->o->messages[part] : named->message;
-    bool may_be_text = named->form == FORM_STRING || (part == PART_KEY && !e->o->is_json_input);
     if (!has_option) s = find_schema(e, named, part, why);
-    if (s != NULL && (encode_payload(e, s, *data, message, &e->encoded[part], why) ||
-                      (may_be_text && encode_as_string(e, s, *data, message, &e->encoded[part])))) {
+    if (s != NULL && encode_text(e, s, *data, named->form, part, message, why)) {
         add_id(e, s, r, part, !has_option && strchr(named->id, '-') != NULL);
         *data = slice_or_empty(writer_slice(&e->encoded[part]));
         return true;

@@ -131,7 +131,8 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t
      * returns memory that has been freed. */
     if (err == RD_KAFKA_RESP_ERR_INVALID_RECORD)
         hint = "; probably the topic is compacted, and a record of the batch has no key (see --key "
-               "and --key-separator), or it validates schemas (see --encode and --key-schema)";
+               "and --key-separator), or it validates schemas (see --encode and --key-schema; "
+               "the broker's log has the reason)";
     fail("line %llu: a record was not acknowledged: %s: %s%s%s", (unsigned long long)line,
          rd_kafka_err2name(err), rd_kafka_err2str(err), hint,
          p->failed - p->bystanders == ERRORS_LOGGED_MAX ? " (further errors are only counted)"
@@ -590,7 +591,7 @@ static void report_counts(const struct producer *p, bool is_input_complete)
         snprintf(rest, sizeof rest, "; the input was not sent from line %llu on",
                  (unsigned long long)p->done_line_count + 1);
     if (p->bystanders > 0)
-        fail("%llu valid records failed, because their batches had an invalid one",
+        fail("%llu other records failed, because their batches had an invalid one",
              (unsigned long long)p->bystanders);
     fail("%llu records were sent, %llu failed%s", (unsigned long long)p->acknowledged,
          (unsigned long long)p->failed, rest);

@@ -25,6 +25,7 @@
 #define BATCH_RECORDS 1000
 #define BATCH_BYTES (512u * 1024)
 #define BATCH_MAX_BYTES (512u << 20)
+#define REFUSAL_SIZE 512
 
 struct letter {
     int64_t offset;
@@ -78,6 +79,7 @@ struct redrive {
     int32_t partition; /* Of the letters. */
     struct batch batch;
     int32_t count_max; /* Of the next batch. */
+    char refusal[REFUSAL_SIZE]; /* Why the partition has not taken the last one. */
 };
 
 /* ---- Letters ---- */
@@ -314,8 +316,14 @@ static bool produce_bytes(struct redrive *r, struct slice bytes, int16_t *error)
 
     const struct produce_response_topic *t = a.responses.items;
     *error = KAFKA_UNKNOWN_SERVER_ERROR;
-    if (a.responses.count == 1 && t->partition_responses.count == 1)
-        *error = t->partition_responses.items->error_code;
+    if (a.responses.count != 1 || t->partition_responses.count != 1) return true;
+
+    const struct produce_response_partition *p = t->partition_responses.items;
+    *error = p->error_code;
+    struct slice why = slice_of_text(kafka_error_text(*error));
+    if (p->record_errors.count > 0 && p->record_errors.items->batch_index_error_message.size > 0)
+        why = p->record_errors.items->batch_index_error_message;
+    (void)snprintf(r->refusal, sizeof r->refusal, "%.*s", (int)why.size, (const char *)why.data);
     return true;
 }
 
@@ -370,7 +378,7 @@ static bool send_batch(struct redrive *r, struct position *at)
     } else if (b->count > 1) {
         r->count_max = b->count / 2;
         return true;
-    } else if (!on_failed(r, topic, b->first_offset, kafka_error_text(error))) {
+    } else if (!on_failed(r, topic, b->first_offset, r->refusal)) {
         return false;
     }
     at->offset = b->end_offset;

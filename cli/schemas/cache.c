@@ -70,7 +70,9 @@ const struct resolved_schema *schemas_cache_find(struct schemas_cache *c,
             c->memory_bytes += e->schema.parsed->memory_bytes;
             return &e->schema;
         }
-        e->status = c->client.status;
+        /* A wrong URL says nothing about the ID. Some registries lack the route for GUIDs. */
+        bool is_no_route = c->client.status == 404 && c->client.code / 100 != 404 && !id->has_guid;
+        e->status = is_no_route ? 0 : c->client.status;
         e->retry_ms = clock_ms() + REFUSAL_MS;
         (void)snprintf(e->why, sizeof e->why, "%s", c->client.cause);
     }

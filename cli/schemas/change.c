@@ -95,11 +95,7 @@ static int show_setting(struct schemas_command *o, enum schemas_setting kind)
     struct schemas_client *c = &o->client;
     json_t *json = schemas_setting(c, "GET", kind, o->subject, NULL);
     bool is_inherited = json == NULL && c->status == 404 && *o->subject != 0;
-    if (is_inherited)
-        json = schemas_call(c, "GET", NULL, "/%s/%s?defaultToGlobal=true",
-                            kind == SCHEMAS_MODE ? "mode" : "config", o->subject);
-    if (is_inherited && json == NULL && c->status == 404)
-        json = schemas_setting(c, "GET", kind, "", NULL);
+    if (is_inherited) json = schemas_setting_in_effect(c, kind, o->subject);
     if (json == NULL) return schemas_report(o);
 
     const char *value = schemas_text(json, KINDS[kind].member);

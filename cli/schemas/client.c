@@ -20,7 +20,7 @@
 #define PAUSE_MAX_MS 1000
 #define BODY_MAX_BYTES (256u << 20)
 #define TARGET_MAX_BYTES (8u << 20) /* More than the arguments of a process, with escapes. */
-#define PAGE_ITEMS 500
+#define PAGE_ITEMS 5000             /* A registry passes over all earlier items for each page. */
 #define KEY_PREFIX "schema.registry."
 #define MEDIA_TYPE "application/vnd.schemaregistry.v1+json"
 #define OTHER_REGISTRY "name another registry with --registry URL"
@@ -251,6 +251,14 @@ json_t *schemas_setting(struct schemas_client *c, const char *method, enum schem
     return schemas_call(c, method, body, "/%s/%s", path, subject);
 }
 
+json_t *schemas_setting_in_effect(struct schemas_client *c, enum schemas_setting kind,
+                                  const char *subject)
+{
+    json_t *json = schemas_call(c, "GET", NULL, "/%s/%s?defaultToGlobal=true",
+                                kind == SCHEMAS_MODE ? "mode" : "config", subject);
+    return json == NULL && c->status == 404 ? schemas_setting(c, "GET", kind, "", NULL) : json;
+}
+
 bool schemas_set_mode(struct schemas_client *c, const char *subject, const char *mode)
 {
     if (mode == NULL)
@@ -349,7 +357,7 @@ static int read_url(struct schemas_client *c, const char *url)
     }
     const char *host = at != NULL ? at + 1 : start;
     size_t size = strlen(host);
-    if (strpbrk(host, "?#,") != NULL)
+    if (strpbrk(host, "?#,") != NULL || strstr(start, "://") != NULL)
         return usage_error("give one URL of the registry, without a query");
     while (size > 0 && strchr("/ \r\n", host[size - 1]) != NULL) size--;
     c->name = c->url = format_text("%.*s%.*s", (int)(start - url), url, (int)size, host);

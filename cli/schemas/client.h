@@ -16,7 +16,6 @@
 
 /* The error codes that the command tells apart. */
 #define SCHEMAS_NO_SUBJECT 40401
-#define SCHEMAS_NO_VERSION 40402
 #define SCHEMAS_NOT_PERMITTED 42205
 
 struct schemas_address {
@@ -74,6 +73,10 @@ json_t *schemas_list(struct schemas_client *c, const char *format, ...)
 enum schemas_setting { SCHEMAS_CONFIG, SCHEMAS_MODE };
 json_t *schemas_setting(struct schemas_client *c, const char *method, enum schemas_setting kind,
                         const char *subject, const json_t *body);
+
+/* Returns those of a subject, or else those that it inherits. */
+json_t *schemas_setting_in_effect(struct schemas_client *c, enum schemas_setting kind,
+                                  const char *subject);
 
 /* NULL removes the mode. IMPORT is forced, because it would otherwise delete schemas for good. */
 bool schemas_set_mode(struct schemas_client *c, const char *subject, const char *mode);

@@ -1,6 +1,8 @@
 /* `schemas copy`: carries out the plan, and compares the registries again.
  *
- * A subject has the mode IMPORT from its first to its last step. The others stay usable. */
+ * A subject has the mode IMPORT from its first to its last step. The others stay usable. The
+ * highest IDs come first, so that a client that registers a schema meanwhile gets none of the
+ * source's. */
 #include <signal.h>
 #include <string.h>
 
@@ -13,6 +15,7 @@ struct copy {
     size_t imported_count, deleted_count, settings_count, reserved_count;
     bool is_dry_run;
     bool has_failed;
+    bool is_partial; /* The source has a schema that it has not listed. */
     bool is_stuck; /* The next requests would fail, too. */
 };
 
@@ -51,9 +54,13 @@ static bool set_mode(struct copy *c, struct scope *s, const char *mode)
 
     bool is_set = schemas_set_mode(c->plan.target, s->name, mode);
     /* Without a response, the mode may have changed. */
-    if (is_set || c->plan.target->status == 0) s->target_mode = is_set ? mode : "unknown";
-    if (!is_set) report(c, "set the mode of", s->name, 0);
-    return is_set;
+    bool is_unknown = c->plan.target->status == 0 || c->plan.target->status >= 500;
+    if (is_set || is_unknown) s->target_mode = is_set ? mode : "unknown";
+    if (is_set) return true;
+
+    report(c, "set the mode of", s->name, 0);
+    c->is_stuck |= c->plan.target->code == SCHEMAS_NOT_PERMITTED;
+    return false;
 }
 
 static void copy_config(struct copy *c, struct scope *s)
@@ -95,10 +102,29 @@ static bool import(struct schemas_client *target, const char *subject, json_t *s
     return schemas_discard(response);
 }
 
+/* An import would replace a version that a client has registered since the comparison. In the mode
+ * IMPORT, no further one arrives. */
+static bool begin_scope(struct copy *c, struct scope *s)
+{
+    struct schemas_client *target = c->plan.target;
+    if (!set_mode(c, s, "IMPORT")) return false;
+
+    json_t *list = schemas_list(target, "/subjects/%s/versions?deleted=true", s->name);
+    size_t count = json_array_size(list);
+    bool is_read = schemas_discard(list) || target->status == 404;
+    if (is_read && count == s->target_version_count) return true;
+
+    if (is_read) schemas_fail(target, 409, "a client has changed the subject here meanwhile");
+    report(c, "import", s->name, 0);
+    return false;
+}
+
 static void take_step(struct copy *c, const struct copy_step *step)
 {
     const struct version *v = step->version;
-    if (!set_mode(c, step->scope, "IMPORT")) return;
+    if (!step->scope->has_begun) step->scope->is_skipped = !begin_scope(c, step->scope);
+    step->scope->has_begun = true;
+    if (step->scope->is_skipped) return;
 
     bool is_done = step->is_deletion ? schemas_delete(c->plan.target, v->subject, v->number, false)
                                      : import(c->plan.target, v->subject, v->json);
@@ -113,30 +139,18 @@ static void remove_reserving(struct copy *c, const char *subject)
     if (!is_removed || !schemas_set_mode(target, subject, NULL)) report(c, "remove", subject, 0);
 }
 
-/* A reserved ID can never be imported. It may belong to a schema that the source has not listed. */
-static bool is_unused(struct copy *c, const struct highest_id *h)
-{
-    struct schemas_client *source = c->plan.source;
-    char *context = copy_slice(slice_of(h->subject, subject_context_size(h->subject)));
-    json_t *schema = schemas_get_id(source, &(struct schema_id){.number = h->given}, context);
-    free(context);
-    if (!schemas_discard(schema) && source->status == 404) return true;
-
-    fail("%s: ID %d was not listed: %s", source->name, h->given,
-         source->status / 100 == 2 ? "its schema is new, or this user cannot list its subject"
-                                   : source->cause);
-    c->has_failed = true;
-    return false;
-}
-
 /* The REST API can raise the highest ID only with a schema that has it. */
 static void reserve_id(struct copy *c, const struct highest_id *h)
 {
     struct schemas_client *target = c->plan.target;
     if (h->given <= h->listed) return;
     int highest = copy_read_highest_id(target, h->subject, h->listed);
-    if (highest >= h->given || !is_unused(c, h)) return;
-
+    if (highest >= h->given) return;
+    /* A reserved ID can never be imported. */
+    if (!copy_plan_check_id(&c->plan, h->subject, h->given)) {
+        c->is_partial = true;
+        return;
+    }
     c->reserved_count++;
     if (c->is_dry_run) return;
 
@@ -165,8 +179,10 @@ static void write_all(struct copy *c)
     struct copy_plan *p = &c->plan;
     set_handlers(on_signal);
     EACH (subject, p->leftovers) remove_reserving(c, *subject);
-    for (size_t i = 0; i < p->steps.count && goes_on(c); i++) take_step(c, &p->steps.items[i]);
+    for (size_t i = 0; i < p->early_count && goes_on(c); i++) take_step(c, &p->steps.items[i]);
     for (size_t i = 0; i < p->highest.count && goes_on(c); i++) reserve_id(c, &p->highest.items[i]);
+    for (size_t i = p->early_count; i < p->steps.count && goes_on(c); i++)
+        take_step(c, &p->steps.items[i]);
     /* A context sorts before its subjects, and its mode may forbid their changes. */
     for (size_t i = p->scopes.count; i > 0 && goes_on(c); i--)
         finish_scope(c, &p->scopes.items[i - 1]);
@@ -191,11 +207,18 @@ static size_t count_settings(const struct copy_plan *p)
     return count;
 }
 
+/* Every subject then reports that mode instead of its own. */
+static bool is_overridden(const struct copy_plan *p)
+{
+    const char *mode = p->scopes.items[0].target_mode;
+    return mode != NULL && strcmp(mode, "READONLY_OVERRIDE") == 0;
+}
+
 static int verify(struct copy_plan *p)
 {
     if (!copy_plan_compare(p)) return EXIT_FAILED;
     if (p->steps.count > 0)
-        return fail("after the copy, %s version %d is not as in the source",
+        return fail("after the copy, %s version %d is not as in the source; run it again",
                     p->steps.items[0].version->subject, p->steps.items[0].version->number);
     EACH (s, p->scopes) {
         if (scope_needs_config(s) || scope_needs_mode(s))
@@ -208,7 +231,6 @@ static int verify(struct copy_plan *p)
 static void print_result(const struct schemas_command *o, const struct copy *c)
 {
     const struct copy_plan *p = &c->plan;
-    const char *mode = p->scopes.items[0].final_mode;
     if (o->json) {
         json_t *all =
             json_pack("{s:I, s:I, s:I, s:I, s:I, s:b}", "versions", (json_int_t)p->versions.count,
@@ -223,10 +245,24 @@ static void print_result(const struct schemas_command *o, const struct copy *c)
                      p->versions.count, p->source->name, c->deleted_count, c->settings_count,
                      o->dry_run ? "" : "; the result is verified");
     }
-    if (!o->dry_run && mode != NULL && strcmp(mode, "READWRITE") != 0)
-        fail("warning: the registry has the mode %s; before clients register schemas here, run "
-             "`jackdaw schemas mode --set READWRITE`",
-             mode);
+}
+
+static void print_warnings(const struct copy *c)
+{
+    const struct copy_plan *p = &c->plan;
+    if (p->extra_count > 0)
+        fail("warning: %zu version%s here, such as %s, %s not in the source; the copy removes none",
+             p->extra_count, p->extra_count == 1 ? "" : "s", p->extra,
+             p->extra_count == 1 ? "is" : "are");
+    EACH (s, p->scopes) {
+        bool is_locked = s->final_mode != NULL && strcmp(s->final_mode, "READWRITE") != 0;
+        if (c->is_dry_run || !is_locked || s->name[subject_context_size(s->name)] != 0) continue;
+        fail("warning: %s has the mode %s; before clients register schemas here, run "
+             "`jackdaw schemas mode %s%s--set READWRITE`",
+             *s->name != 0 ? s->name : "the registry", s->final_mode, s->name,
+             *s->name != 0 ? " " : "");
+        if (is_overridden(p)) return;
+    }
 }
 
 static int run(struct copy *c)
@@ -241,15 +277,23 @@ static int run(struct copy *c)
 
     EACH (step, p->steps) ++*(step->is_deletion ? &c->deleted_count : &c->imported_count);
     c->settings_count = count_settings(p);
+    bool has_work = p->steps.count + c->settings_count > 0;
+    if (has_work && is_overridden(p))
+        return fail("the registry has the mode READONLY_OVERRIDE, so nothing was copied; run "
+                    "`jackdaw schemas mode --set READWRITE` first");
     if (c->is_dry_run) {
         EACH (h, p->highest) reserve_id(c, h);
-        return c->has_failed ? EXIT_FAILED : EXIT_OK;
+    } else {
+        write_all(c);
     }
-    write_all(c);
     if (c->has_failed) return fail("the copy is incomplete; another run continues it");
+    if (has_work && !c->is_dry_run && verify(p) != EXIT_OK) return EXIT_FAILED;
+    if (!c->is_partial && copy_plan_check_gaps(p)) return EXIT_OK;
 
-    bool has_written = p->steps.count + c->settings_count > 0;
-    return has_written ? verify(p) : EXIT_OK;
+    print_warnings(c);
+    return fail("only the %zu listed versions %s copied; run it again, as a user who may read all "
+                "subjects",
+                p->versions.count, c->is_dry_run ? "would be" : "are");
 }
 
 int schemas_run_copy(struct schemas_command *o)
@@ -261,6 +305,7 @@ int schemas_run_copy(struct schemas_command *o)
                      NULL, o->timeout_ms);
     if (status == EXIT_OK) status = run(&c);
     if (status == EXIT_OK) print_result(o, &c);
+    if (status == EXIT_OK) print_warnings(&c);
     copy_plan_close(&c.plan);
     schemas_close(&source);
     return status;

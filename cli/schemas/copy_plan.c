@@ -6,6 +6,7 @@
 #include "schemas/parse.h"
 
 #define CONFLICTS_PRINTED_MAX 20
+#define NEAR_IDS 20 /* Old releases of Confluent skip up to that many IDs at a restart. */
 #define GLOBAL_CONTEXT ":.__GLOBAL:"
 
 static bool report(const struct schemas_client *c, const char *what, const char *name)
@@ -107,11 +108,25 @@ static bool read_scopes(struct copy_plan *p)
             p->scopes.items[count++] = *s;
     }
     p->scopes.count = count;
+    return true;
+}
 
-    bool has_other_default = false;
+/* Some registries answer for any subject with what it inherits, and all do in the mode
+ * READONLY_OVERRIDE. A copy of that would outlast a change of the registry's own settings. */
+static bool read_own_settings(struct copy_plan *p)
+{
+    bool has_other_default = false, is_read = true;
+    json_t *mode = schemas_setting(p->source, "GET", SCHEMAS_MODE, COPY_RESERVING_SUBJECT, NULL);
+    json_t *config =
+        schemas_setting(p->source, "GET", SCHEMAS_CONFIG, COPY_RESERVING_SUBJECT, NULL);
     EACH (s, p->scopes) {
-        if (!read_settings(p, p->source, s->name, &s->config, &s->mode)) return false;
-        if (is_same_text(s->mode, "IMPORT")) s->mode = NULL;
+        is_read = is_read && read_settings(p, p->source, s->name, &s->config, &s->mode);
+        if (*s->name != 0 && json_equal(s->config, config)) {
+            json_decref(s->config);
+            s->config = NULL;
+        }
+        bool is_inherited = *s->name != 0 && is_same_text(s->mode, schemas_text(mode, "mode"));
+        if (is_inherited || is_same_text(s->mode, "IMPORT")) s->mode = NULL;
         has_other_default |= !is_subject(s->name) && s->mode && strcmp(s->mode, "READWRITE") != 0;
     }
     /* Karapace reports the registry's mode as that of each subject. */
@@ -119,7 +134,9 @@ static bool read_scopes(struct copy_plan *p)
         if (!has_other_default && is_subject(s->name) && is_same_text(s->mode, "READWRITE"))
             s->mode = NULL;
     }
-    return true;
+    json_decref(config);
+    json_decref(mode);
+    return is_read;
 }
 
 int copy_read_highest_id(struct schemas_client *c, const char *subject, int id)
@@ -144,9 +161,10 @@ static bool read_highest_ids(struct copy_plan *p)
         struct highest_id *h =
             &p->highest.items[subject_context_size(v->subject) > 0 ? p->highest.count - 1 : 0];
         if (compare_contexts(h->subject, v->subject) != 0) h = POOL_ADD(&p->pool, p->highest);
-        if (v->id >= h->listed) *h = (struct highest_id){v->subject, v->id, 0};
+        if (v->id >= h->listed) *h = (struct highest_id){v->subject, v->id, 0, v};
     }
     EACH (h, p->highest) {
+        if (h->version != NULL) h->version->is_highest = true;
         if (h->listed > 0) h->given = copy_read_highest_id(p->source, h->subject, h->listed);
         if (h->given < 0) return report(p->source, "the highest ID", "");
     }
@@ -155,7 +173,8 @@ static bool read_highest_ids(struct copy_plan *p)
 
 bool copy_plan_read_source(struct copy_plan *p)
 {
-    return read_all_versions(p->source, &p->versions) && read_highest_ids(p) && read_scopes(p);
+    return read_all_versions(p->source, &p->versions) && read_highest_ids(p) && read_scopes(p) &&
+           read_own_settings(p);
 }
 
 /* ---- Comparing. ---- */
@@ -249,40 +268,79 @@ static void check_conflict(struct copy_plan *p, const struct version *v, const s
              v->subject, v->number, v->id, other->subject, other->number, other->id, problem);
 }
 
+static struct scope *scope_of(const struct copy_plan *p, const struct version *v)
+{
+    return LIST_FIND(p->scopes, &(struct scope){.name = v->subject}, compare_scopes);
+}
+
 static void add_step(struct copy_plan *p, const struct version *v, bool is_deletion)
 {
-    struct scope *scope = LIST_FIND(p->scopes, &(struct scope){.name = v->subject}, compare_scopes);
+    struct scope *scope = scope_of(p, v);
     CHECK(scope != NULL);
 
     scope->step_count++;
     *POOL_ADD(&p->pool, p->steps) = (struct copy_step){v, scope, is_deletion};
 }
 
-/* A version is deleted after those that refer to it. */
-static void add_steps(struct copy_plan *p, const struct versions *target)
+/* Returns the target's versions in the order of compare_ids(). The list owns no response. */
+static struct versions survey_target(struct copy_plan *p, const struct versions *target)
 {
     struct versions by_id = {0};
     EACH (v, *target) {
-        bool is_leftover =
-            strcmp(v->subject + subject_context_size(v->subject), COPY_RESERVING_SUBJECT) == 0;
-        if (is_leftover)
+        if (strcmp(v->subject + subject_context_size(v->subject), COPY_RESERVING_SUBJECT) == 0) {
             strings_add(&p->leftovers, v->subject);
-        else
-            *POOL_ADD(&by_id.pool, by_id) = *v;
+            continue;
+        }
+        *POOL_ADD(&by_id.pool, by_id) = *v;
+        struct scope *scope = scope_of(p, v);
+        if (scope != NULL) scope->target_version_count++;
+        if (!v->is_deleted && versions_find(&p->versions, v->subject, v->number) == NULL &&
+            p->extra_count++ == 0)
+            p->extra = pool_format(&p->pool, "%s version %d", v->subject, v->number);
     }
     LIST_SORT(by_id, compare_ids);
+    return by_id;
+}
 
+/* Returns, for each version of the source, whether a live one refers to it. */
+static bool *find_referenced(struct copy_plan *p)
+{
+    bool *is_referenced = pool_take(&p->pool, p->versions.count, sizeof *is_referenced);
+    EACH (v, p->versions) {
+        const json_t *references = json_object_get(v->json, "references");
+        for (size_t i = 0; !v->is_deleted && i < json_array_size(references); i++) {
+            const struct version *other =
+                versions_find_referenced(&p->versions, v, json_array_get(references, i));
+            if (other != NULL) is_referenced[other - p->versions.items] = true;
+        }
+    }
+    return is_referenced;
+}
+
+static bool needs_deletion(const struct version *v, const struct version *twin)
+{
+    return v->is_deleted && (twin == NULL || !twin->is_deleted);
+}
+
+/* No version can be deleted while a live one refers to it. So it is deleted after those that refer
+ * to it, or else before they are imported. */
+static void add_steps(struct copy_plan *p, const struct versions *target)
+{
+    struct versions by_id = survey_target(p, target);
+    const bool *is_referenced = find_referenced(p);
     const size_t *order = versions_order(&p->versions);
     for (size_t i = 0; i < p->versions.count; i++) {
         const struct version *v = &p->versions.items[order[i]];
         const struct version *twin = versions_find(target, v->subject, v->number);
         check_conflict(p, v, twin, &by_id);
         if (twin == NULL || (twin->is_deleted && !v->is_deleted)) add_step(p, v, false);
+        if (needs_deletion(v, twin) && is_referenced[order[i]]) add_step(p, v, true);
+        if (v->is_highest) p->early_count = p->steps.count;
     }
     for (size_t i = p->versions.count; i > 0; i--) {
         const struct version *v = &p->versions.items[order[i - 1]];
         const struct version *twin = versions_find(target, v->subject, v->number);
-        if (v->is_deleted && (twin == NULL || !twin->is_deleted)) add_step(p, v, true);
+        if (needs_deletion(v, twin) && !is_referenced[order[i - 1]]) add_step(p, v, true);
     }
     pool_close(&by_id.pool);
 }
@@ -290,7 +348,7 @@ static void add_steps(struct copy_plan *p, const struct versions *target)
 bool copy_plan_compare(struct copy_plan *p)
 {
     struct versions target = {0};
-    p->steps.count = p->conflict_count = 0;
+    p->steps.count = p->early_count = p->extra_count = p->conflict_count = 0;
     strings_close(&p->leftovers);
     EACH (s, p->scopes) {
         if (!read_settings(p, p->target, s->name, &s->target_config, &s->target_mode)) return false;
@@ -298,12 +356,85 @@ bool copy_plan_compare(struct copy_plan *p)
         /* A subject's IMPORT is that of an interrupted run. */
         bool is_left = is_subject(s->name) && is_same_text(s->target_mode, "IMPORT");
         s->final_mode = s->mode != NULL || is_left ? s->mode : s->target_mode;
-        s->step_count = 0;
+        s->step_count = s->target_version_count = 0;
     }
     bool is_read = read_all_versions(p->target, &target);
     if (is_read) add_steps(p, &target);
     versions_close(&target);
     return is_read;
+}
+
+/* ---- Schemas that the source has not listed. ---- */
+
+static bool has_id(struct schemas_client *c, const char *context, int id)
+{
+    return schemas_discard(schemas_get_id(c, &(struct schema_id){.number = id}, context));
+}
+
+/* Some registries still return a schema that is deleted permanently, but without a version. */
+static bool has_no_version(struct schemas_client *c, const char *context, int id)
+{
+    json_t *list = schemas_call(c, "GET", NULL, "/schemas/ids/%d/versions?deleted=true&subject=%s",
+                                id, context);
+    bool is_empty_list = json_is_array(list) && json_array_size(list) == 0;
+    json_decref(list);
+    return is_empty_list;
+}
+
+bool copy_plan_check_id(struct copy_plan *p, const char *subject, int id)
+{
+    struct schemas_client *c = p->source;
+    char *context = copy_slice(slice_of(subject, subject_context_size(subject)));
+    bool exists = has_id(c, context, id);
+    bool is_unused = exists ? has_no_version(c, context, id) : c->status == 404;
+    if (!is_unused)
+        fail("%s has not listed the schema with ID %d%s%s, so it is not copied: %s", c->name, id,
+             *context != 0 ? " in " : "", context,
+             exists ? "it is new, or this user cannot list its subject, or the registry cannot "
+                      "list deleted versions"
+                    : c->cause);
+    free(context);
+    return is_unused;
+}
+
+/* Checks the IDs between two listed ones, as far as they are near one of them. */
+static bool check_gap(struct copy_plan *p, const char *subject, int64_t low, int64_t high)
+{
+    for (int64_t id = low + 1; id < high && id <= INT32_MAX; id++) {
+        if (id > low + NEAR_IDS && id < high - NEAR_IDS) id = high - NEAR_IDS;
+        if (id <= INT32_MAX && !copy_plan_check_id(p, subject, (int)id)) return false;
+    }
+    return true;
+}
+
+static int compare_in_contexts(const void *left, const void *right)
+{
+    const struct version *a = left, *b = right;
+    int order = compare_contexts(a->subject, b->subject);
+    return order != 0 ? order : ORDER(a->id, b->id);
+}
+
+bool copy_plan_check_gaps(struct copy_plan *p)
+{
+    /* A registry may deny every ID that it does not have. */
+    if (has_id(p->source, "", INT32_MAX) || p->source->status == 403) return true;
+
+    struct versions sorted = {0};
+    POOL_ADD(&sorted.pool, sorted)->subject = "";
+    EACH (v, p->versions) *POOL_ADD(&sorted.pool, sorted) = *v;
+    LIST_SORT(sorted, compare_in_contexts);
+
+    bool is_complete = true;
+    int previous = 0;
+    for (size_t i = 0; is_complete && i < sorted.count; i++) {
+        const struct version *v = &sorted.items[i];
+        bool is_last = i + 1 == sorted.count || compare_contexts(v->subject, v[1].subject) != 0;
+        is_complete = check_gap(p, v->subject, previous, v->id) &&
+                      (!is_last || check_gap(p, v->subject, v->id, INT64_MAX));
+        previous = is_last ? 0 : v->id;
+    }
+    pool_close(&sorted.pool);
+    return is_complete;
 }
 
 void copy_plan_close(struct copy_plan *p)

@@ -15,6 +15,8 @@ struct scope {
     const char *target_mode;        /* The present one. */
     const char *final_mode;         /* The source's, or else the one that the target had. */
     size_t step_count;              /* The imports and deletions that are still to do. */
+    size_t target_version_count;
+    bool has_begun, is_skipped; /* With its steps. */
 };
 
 struct copy_step {
@@ -28,6 +30,7 @@ struct highest_id {
     const char *subject; /* That has `listed`. */
     int listed;
     int given; /* It is higher if the source has deleted schemas permanently. */
+    struct version *version; /* With `listed`. NULL: the context has none. */
 };
 
 /* Zeroed memory is an empty plan. The caller sets the clients. */
@@ -49,6 +52,9 @@ struct copy_plan {
         struct copy_step *items; /* In the order in which the target can take them. */
         size_t count;
     } steps;
+    size_t early_count;       /* These first steps import the highest IDs. */
+    size_t extra_count;       /* The target's live versions that the source lacks. */
+    const char *extra;        /* The first of them. */
     size_t conflict_count;    /* They have been printed. */
     struct strings leftovers; /* Reserving subjects of an interrupted run. */
 };
@@ -56,6 +62,11 @@ struct copy_plan {
 /* These print a failure, and return false. */
 bool copy_plan_read_source(struct copy_plan *p);
 bool copy_plan_compare(struct copy_plan *p); /* It reads the target, and may be repeated. */
+
+/* These ask the source for IDs that it has not listed: for one, or for those near the listed ones.
+ * False: it has such a schema, or a request has failed; they have printed that. */
+bool copy_plan_check_id(struct copy_plan *p, const char *subject, int id);
+bool copy_plan_check_gaps(struct copy_plan *p);
 
 /* Returns the highest ID that a registry has given in the context of a subject with the ID `id`.
  * 0: it does not tell. -1: the request has failed. */

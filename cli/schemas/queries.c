@@ -222,7 +222,7 @@ bool schemas_read_versions(struct schemas_client *c, const char *subject, struct
 
         bool is_deleted = LIST_FIND(live, number, compare_numbers) == NULL;
         *POOL_ADD(&out->pool, *out) =
-            (struct version){name, *number, schemas_number(json, "id"), is_deleted, json};
+            (struct version){name, *number, schemas_number(json, "id"), is_deleted, .json = json};
     }
     return true;
 }

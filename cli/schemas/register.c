@@ -54,11 +54,31 @@ static int read_text(const char *path, json_t *body)
     return status;
 }
 
-/* Avro's schemas are often saved as .json, too. No JSON Schema has one of these types. */
+/* The REST API and `show --json` print a schema as a string in an object, which would itself be a
+ * valid JSON Schema. */
+static void maybe_unwrap(json_t *body)
+{
+    static const char *const members[] = {"schema", "schemaType", "references", "metadata",
+                                          "ruleSet"};
+    json_t *json = json_loads(schemas_text(body, "schema"), 0, NULL);
+    bool is_wrapped = json_is_string(json_object_get(json, "schema")) &&
+                      !json_object_get(json, "type") && !json_object_get(json, "$schema") &&
+                      !json_object_get(json, "properties");
+    if (is_wrapped) json_object_set_new(body, "schemaType", json_string("AVRO"));
+    for (size_t i = 0; is_wrapped && i < sizeof members / sizeof members[0]; i++) {
+        json_t *value = json_object_get(json, members[i]);
+        if (value != NULL && !json_is_null(value)) json_object_set(body, members[i], value);
+    }
+    json_decref(json);
+}
+
+/* Avro's schemas are often saved as .json, too. No JSON Schema has one of these forms. */
 static bool is_avro(const char *text)
 {
-    json_t *json = json_loads(text, JSON_DECODE_INT_AS_REAL, NULL);
-    bool has_type = usage_lists("record enum fixed map", schemas_text(json, "type"));
+    json_t *json = json_loads(text, JSON_DECODE_INT_AS_REAL | JSON_DECODE_ANY, NULL);
+    bool has_type = json_is_string(json) || json_is_array(json) ||
+                    usage_lists("record enum fixed map int long float double bytes",
+                                schemas_text(json, "type"));
     json_decref(json);
     return has_type;
 }
@@ -108,9 +128,16 @@ static int add_reference(struct schemas_command *o, const char *text, json_t *li
 int schemas_read_file(struct schemas_command *o, const char *path, const json_t *like, json_t **out)
 {
     *out = json_object();
+    const char *dot = strrchr(path, '.');
+    if (dot != NULL && (strcasecmp(dot, ".avdl") == 0 || strcasecmp(dot, ".avpr") == 0))
+        return reject(path, "a registry takes neither Avro IDL nor a protocol; give an .avsc file, "
+                            "as `avro-tools idl2schemata` writes it");
+
     int status = read_text(path, *out);
     if (status != EXIT_OK) return status;
 
+    maybe_unwrap(*out);
+    if (json_object_get(*out, "schemaType") != NULL) like = *out;
     const char *type = choose_type(o->type, path, like, schemas_text(*out, "schema"));
     if (type == NULL)
         return usage_error("schemas: the type of %s is unknown; give --type avro, protobuf or json",
@@ -156,6 +183,36 @@ static char *readable_reason(const char *message)
     return format_text("%.*s", (int)(end - at), at);
 }
 
+/* For a registry that compares only with one version. Returns the answer for the latest one that is
+ * incompatible, among those that the subject's level includes. */
+static json_t *ask_each(struct schemas_command *o, const json_t *body, const char *verbose)
+{
+    struct schemas_client *c = &o->client;
+    json_t *list = schemas_list(c, "/subjects/%s/versions?deleted=false", o->subject);
+    json_t *config = list != NULL ? schemas_setting_in_effect(c, SCHEMAS_CONFIG, o->subject) : NULL;
+    json_t *answer = NULL;
+    bool is_transitive = strstr(schemas_text(config, "compatibilityLevel"), "TRANSITIVE") != NULL;
+    if (config != NULL) answer = json_pack("{s:b}", "is_compatible", true);
+    for (size_t i = json_array_size(list); i > 0; i--) {
+        if (!json_is_true(json_object_get(answer, "is_compatible"))) break;
+        json_decref(answer);
+        answer = schemas_call(c, "POST", body,
+                              "/compatibility/subjects/%s/versions/%d?normalize=%s&verbose=%s",
+                              o->subject, (int)json_integer_value(json_array_get(list, i - 1)),
+                              o->normalize ? "true" : "false", verbose);
+        if (!is_transitive) break;
+    }
+    /* Only the subject's absence means that there is nothing to compare with. */
+    if (list == NULL && c->code / 100 == 404) {
+        struct parsed_schema *parsed = schemas_parse(c, o->subject, body, false);
+        if (parsed != NULL) answer = json_pack("{s:b}", "is_compatible", true);
+        parsed_schema_close(parsed);
+    }
+    json_decref(config);
+    json_decref(list);
+    return answer;
+}
+
 static json_t *ask(struct schemas_command *o, const json_t *body, const char *verbose)
 {
     struct schemas_client *c = &o->client;
@@ -164,15 +221,8 @@ static json_t *ask(struct schemas_command *o, const json_t *body, const char *ve
         schemas_call(c, "POST", body, "/compatibility/subjects/%s/versions?normalize=%s&verbose=%s",
                      o->subject, normalize, verbose);
     /* Other registries may lack that route. */
-    if (answer == NULL && c->url != NULL && (c->status == 404 || c->status == 405))
-        answer = schemas_call(c, "POST", body,
-                              "/compatibility/subjects/%s/versions/latest?normalize=%s&verbose=%s",
-                              o->subject, normalize, verbose);
-    if (answer == NULL && (c->code == SCHEMAS_NO_SUBJECT || c->code == SCHEMAS_NO_VERSION)) {
-        struct parsed_schema *parsed = schemas_parse(c, o->subject, body, false);
-        if (parsed != NULL) answer = json_pack("{s:b}", "is_compatible", true);
-        parsed_schema_close(parsed);
-    }
+    if (answer == NULL && (c->status == 404 || c->status == 405))
+        answer = ask_each(o, body, verbose);
     if (answer == NULL || json_is_boolean(json_object_get(answer, "is_compatible"))) return answer;
 
     json_decref(answer);
@@ -237,11 +287,29 @@ static int check(struct schemas_command *o, const json_t *body, FILE *to)
     return status;
 }
 
+/* Any valid schema passes with a misspelled subject. */
+static void maybe_warn_of_new_subject(struct schemas_command *o)
+{
+    struct schemas_client *c = &o->client;
+    if (schemas_discard(schemas_call(c, "GET", NULL, "/subjects/%s/versions", o->subject)) ||
+        c->status != 404)
+        return;
+
+    struct strings all = {0};
+    (void)schemas_read_subjects(c, false, &all);
+    const char *similar = nearest_name(o->subject, (const char *const *)all.items, all.count);
+    fail("warning: the subject %s does not exist, so nothing was compared%s%s", o->subject,
+         similar != NULL ? "; a subject with a similar name exists: " : "",
+         similar != NULL ? similar : "");
+    strings_close(&all);
+}
+
 int schemas_run_check(struct schemas_command *o)
 {
     json_t *body = NULL;
     int status = schemas_read_file(o, o->operands.items[1], NULL, &body);
     if (status == EXIT_OK) status = check(o, body, stdout);
+    if (status == EXIT_OK) maybe_warn_of_new_subject(o);
     json_decref(body);
     return status;
 }

@@ -36,11 +36,11 @@ struct version *versions_find(const struct versions *all, const char *subject, i
     return LIST_FIND(*all, &key, compare_versions);
 }
 
-static const struct version *find_referenced(const struct versions *all, const struct version *v,
-                                             const json_t *reference)
+struct version *versions_find_referenced(const struct versions *all, const struct version *v,
+                                         const json_t *reference)
 {
     char *subject = subject_of_reference(v->subject, reference);
-    const struct version *found =
+    struct version *found =
         versions_find(all, subject, (int)json_integer_value(json_object_get(reference, "version")));
     free(subject);
     return found;
@@ -54,7 +54,9 @@ size_t *versions_order(struct versions *all)
     } *stack = pool_take(&all->pool, all->count, sizeof *stack);
     bool *is_seen = pool_take(&all->pool, all->count, sizeof *is_seen);
     size_t *order = pool_take(&all->pool, all->count, sizeof *order), count = 0, depth = 0;
-    for (size_t first = 0; first < all->count; first++) {
+    for (size_t i = 0; i < 2 * all->count; i++) {
+        size_t first = i % all->count;
+        if (i < all->count && !all->items[first].is_highest) continue;
         if (!is_seen[first]) stack[depth++] = (struct visit){first, 0};
         is_seen[first] = true;
         while (depth > 0) {
@@ -66,7 +68,7 @@ size_t *versions_order(struct versions *all)
                 order[count++] = stack[--depth].index;
                 continue;
             }
-            const struct version *other = find_referenced(all, v, reference);
+            const struct version *other = versions_find_referenced(all, v, reference);
             if (other == NULL || is_seen[other - all->items]) continue;
             is_seen[other - all->items] = true;
             stack[depth++] = (struct visit){(size_t)(other - all->items), 0};

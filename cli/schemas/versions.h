@@ -11,7 +11,8 @@ struct version {
     int number;
     int id;
     bool is_deleted;
-    json_t *json; /* The registry's response. */
+    json_t *json;    /* The registry's response. */
+    bool is_highest; /* Of the IDs in its context. */
 };
 
 /* Zeroed memory is an empty list. It owns the responses. */
@@ -24,8 +25,13 @@ struct versions {
 /* NULL: there is none. */
 struct version *versions_find(const struct versions *all, const char *subject, int number);
 
+/* The same for a reference in the schema of `v`. */
+struct version *versions_find_referenced(const struct versions *all, const struct version *v,
+                                         const json_t *reference);
+
 /* Returns the indexes of all versions, in the list's pool. Each comes after those that it refers
- * to, and otherwise they keep their order. A missing or circular reference is ignored. */
+ * to. Otherwise those with `is_highest` are first, and the others keep their order. A missing or
+ * circular reference is ignored. */
 size_t *versions_order(struct versions *all);
 
 void versions_close(struct versions *all);
