@@ -129,7 +129,6 @@ static int run(const struct broker_options *o, const struct memory_budget *budge
     struct world *world = world_open(
         &(struct world_options){.actor_count = o->shard_count + 1 + has_web,
                                 .has_web_actor = has_web,
-                                .web_connection_max = web_sockets_max(web_options),
                                 .io_thread_count = o->log_dir_count * dir_thread_count(o),
                                 .background_count = o->log_dir_count * 2, /* dir_write_out() */
                                 .private_count = o->log_dir_count,
@@ -177,8 +176,7 @@ static uint32_t default_shard_count(const struct server_config *c, const struct 
 
 /* Divides the file descriptor limit. Logs get half, and slow down rather than exceed it. Clients
  * get the rest, less a reserve; a refused client retries. Returns false if the limit is too low. */
-static bool share_descriptors(struct broker_options *o, struct web_options *web,
-                              uint64_t memory_bytes)
+static bool share_descriptors(struct broker_options *o)
 {
     uint32_t all = world_descriptors_max();
     uint32_t least = MIN_DESCRIPTORS + o->shard_count * SHARD_DESCRIPTORS;
@@ -190,7 +188,6 @@ static bool share_descriptors(struct broker_options *o, struct web_options *web,
         return false;
     }
     uint32_t reserved = all / 4 < RESERVED_DESCRIPTORS ? all / 4 : RESERVED_DESCRIPTORS;
-    reserved += web_raise_limits(web, all, memory_bytes);
     o->open_files_limit = all / 2;
     uint32_t kept = o->open_files_limit - o->open_files_limit / 4;
     if (o->open_files_max > kept) o->open_files_max = kept;
@@ -203,6 +200,8 @@ static bool share_descriptors(struct broker_options *o, struct web_options *web,
 static int configure_web(struct server_config *c, struct broker_options *o, struct web_options *web)
 {
     int rc = web_configure(c, &o->node, o->id, true, web);
+    web->applications = &WEB_APPLICATIONS;
+    web->lend = world_lend_to_web;
     if (web->listener_count > 0 && o->shard_count + 2 > ENV_ACTORS_MAX) {
         o->shard_count = ENV_ACTORS_MAX - 2;
         config_note(c, "with http.listeners, num.shards is at most %u", o->shard_count);
@@ -249,8 +248,8 @@ int main(int argc, char **argv)
         memory_budget_find(&config, facts.host.memory_limit_bytes, facts.host.memory_total_bytes);
     if (!config_is_set(&config, "num.shards"))
         options.shard_count = default_shard_count(&config, &facts, &budget);
-    if (!share_descriptors(&options, &web, budget.bytes))
-        return service_refusal_status(EXIT_FAILURE);
+    if (!share_descriptors(&options)) return service_refusal_status(EXIT_FAILURE);
+    web_plan_growth(&web, world_descriptors_max(), options.connection_limit, budget.bytes);
     if (options.dirty_bytes_max == 0) options.dirty_bytes_max = world_dirty_bytes_max();
     memory_budget_divide(&budget, &config, &options);
     warn(&config, &options, &web);

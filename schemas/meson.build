@@ -5,7 +5,7 @@ subdir('avro')
 subdir('json')
 subdir('protobuf')
 
-schemas = static_library('schemas', files('parse.c', 'resolved.c'), include_directories: root,
+schemas = static_library('schemas', files('parse.c', 'resolved.c', 'resolved_open.c'), include_directories: root,
   link_with: [schemas_avro, schemas_json, schemas_protobuf, schemas_base, common])
 
 subdir('registry')

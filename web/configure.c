@@ -13,10 +13,9 @@
 
 #define CHOICE_KEY "http.broker.listener.name"
 #define SEES_RECORDS "sees the cluster's state, and all records that need no login"
-#define CONNS_MIN 128 /* Also of peers. A node's reserve of descriptors covers both. */
 #define CONNS_MAX 8192
 #define DESCRIPTORS_PER_CONN 16
-#define MEMORY_PER_CONN_BYTES (128u * 1024)
+#define MEMORY_PER_CONN_BYTES (256u * 1024)
 
 /* Appends the hosts of a list of addresses. With `name`, only those of that entry. */
 static const char *add_hosts(struct settings *s, const char *names, const char *key,
@@ -104,13 +103,12 @@ static void read_choice(struct settings *s, struct web_options *o)
         settings_refuse(s, CHOICE_KEY ": %s is not one of this broker's listeners", name);
 }
 
-static bool allows_open_listener(struct server_config *c)
+static bool allows_open(struct server_config *c, const char *name)
 {
     const char *list = settings_text(&(struct settings){.c = c}, "allow.unauthenticated.listeners");
     struct slice word;
     while (list != NULL && config_next_word(&list, &word)) {
-        if (settings_is_word(word, "true") || settings_is_word(word, HTTP_LISTENER_NAME))
-            return true;
+        if (settings_is_word(word, name)) return true;
     }
     return false;
 }
@@ -124,7 +122,6 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     o->https = node->security->https;
     o->rules.security = node->security;
     o->rules.self.id = id;
-    o->conns_max = o->peers_max = CONNS_MIN;
     o->listener_count = node->http_count;
     memcpy(o->listeners, node->http, sizeof node->http);
     if (is_broker &&
@@ -137,7 +134,9 @@ int web_configure(struct server_config *c, const struct node_options *node, int3
     o->allows_produce = is_broker && config_flag(c, "http.produce.enable");
     o->metrics_need_login = config_flag(c, "http.metrics.login.required");
     o->names_need_login = config_flag(c, "http.metrics.names.login.required");
-    o->allows_open_records = allows_open_listener(c);
+    /* Whoever has opened the page with one of the last two has agreed only to its reading. */
+    o->allows_open_changes = is_broker && allows_open(c, "HTTP_SCHEMAS");
+    o->allows_open_records = allows_open(c, HTTP_LISTENER_NAME) || allows_open(c, "true");
     o->host_names = read_host_names(&s, id);
     read_client_tls(c, o);
     read_choice(&s, o);
@@ -165,16 +164,20 @@ void web_add_own_listener(struct web_options *o, const char *name, const char *a
     if (is_internal) memcpy(self->internal, l->name, sizeof self->internal);
 }
 
-uint32_t web_raise_limits(struct web_options *o, uint32_t descriptor_count, uint64_t memory_bytes)
+void web_plan_growth(struct web_options *o, uint32_t descriptor_count, uint32_t client_count,
+                     uint64_t memory_bytes)
 {
     uint64_t count = descriptor_count / DESCRIPTORS_PER_CONN;
     if (count > memory_bytes / MEMORY_PER_CONN_BYTES) count = memory_bytes / MEMORY_PER_CONN_BYTES;
-    if (o->listener_count == 0 || count <= 2 * CONNS_MIN) return 0;
+    if (count <= 2 * WEB_CONNS_MIN) return;
 
-    uint32_t before = web_sockets_max(o) + o->peers_max;
-    o->conns_max = count < CONNS_MAX ? (uint32_t)count : CONNS_MAX;
-    o->peers_max = CONNS_MIN + o->conns_max / 8;
-    return web_sockets_max(o) + o->peers_max - before;
+    struct web_growth *g = &o->growth;
+    g->conns_max = count < CONNS_MAX ? (uint32_t)count : CONNS_MAX;
+    g->sockets_max = g->conns_max + g->conns_max / 2;
+    g->peers_max = WEB_CONNS_MIN + g->conns_max / 8;
+    uint32_t added = g->sockets_max + g->peers_max - 2 * WEB_CONNS_MIN;
+    CHECK(added < client_count);
+    g->clients_max = client_count - added;
 }
 
 /* Returns what anyone can do through http.listeners, or NULL. */
@@ -182,10 +185,12 @@ static const char *danger_of(const struct web_options *o)
 {
     bool is_open = o->is_broker ? listeners_access(&o->rules, NULL, 0) == ACCESS_OPEN
                                 : !security_authenticates(o->node->security->controller_listener);
-    if (is_open && o->allows_open_records && o->is_broker)
-        return o->allows_produce ? SEES_RECORDS ", and can change schemas and write records"
-                                 : SEES_RECORDS ", and can change schemas";
-    if (is_open && o->allows_open_records) return SEES_RECORDS;
+    if (is_open && o->allows_open_records && o->allows_produce)
+        return SEES_RECORDS ", and can write records";
+    if (is_open && o->allows_open_records)
+        return o->allows_open_changes ? SEES_RECORDS ", and can change schemas" : SEES_RECORDS;
+    if (is_open && o->allows_open_changes)
+        return "sees the cluster's state, and can change schemas";
     if (is_open) return "sees the cluster's state, but no records";
     if (o->metrics_need_login) return NULL;
     return o->is_broker && !o->names_need_login

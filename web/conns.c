@@ -14,6 +14,7 @@
 #define READ_MS 5000         /* For the first byte, and from there to the end of the request, ... */
 #define READ_BYTES_PER_MS 64 /* ... plus the time for its size at this rate. */
 #define STARVED_MS 30000
+#define STARVED_MAX 256 /* Each holds what one turn has read: up to 256 KiB. */
 #define SEND_MS 30000
 
 void server_listen(struct web *w)
@@ -84,7 +85,7 @@ static bool waits_for_broker(const struct http_conn *c)
  * oldest one. So no client can keep a new connection out. */
 static void make_room(struct web *w)
 {
-    if (HASH_COUNT(w->conn_table) < w->options->conns_max) return;
+    if (HASH_COUNT(w->conn_table) < w->conns_max) return;
 
     struct http_conn *c = TAILQ_FIRST(&w->idle);
     while (c != NULL && env_queued_bytes(w->env, c->id) > 0) c = TAILQ_NEXT(c, queue_link);
@@ -155,18 +156,29 @@ static bool reserve(struct web *w, struct http_conn *c)
     return true;
 }
 
-void http_conn_read_more(struct web *w, struct http_conn *c, size_t size)
+/* Also for a body that has arrived in one turn: it is copied, and may stay in a queue. */
+enum body_room http_conn_reserve(struct web *w, struct http_conn *c)
 {
-    bool is_starved = size > SMALL_BODY_BYTES && c->reserved_bytes == 0 &&
-                      (!TAILQ_EMPTY(&w->starved) || !reserve(w, c));
-    env_pause(w->env, c->id, is_starved);
-    if (is_starved) {
-        http_conn_move(c, &w->starved);
-        set_deadline(w, c, STARVED_MS);
-    } else {
-        timers_set(&w->conn_timers, &c->timer,
-                   c->began_ms + READ_MS + c->input.size / READ_BYTES_PER_MS);
-    }
+    size_t size = c->is_chunked ? c->input.size - c->head_size : c->body_size;
+    if (size <= SMALL_BODY_BYTES || c->reserved_bytes > 0) return BODY_HAS_ROOM;
+    if (TAILQ_EMPTY(&w->starved) && reserve(w, c)) return BODY_HAS_ROOM;
+
+    uint32_t count = 0;
+    const struct http_conn *other;
+    TAILQ_FOREACH(other, &w->starved, queue_link) count++;
+    if (count == STARVED_MAX) return BODY_IS_REFUSED;
+
+    env_pause(w->env, c->id, true);
+    http_conn_move(c, &w->starved);
+    set_deadline(w, c, STARVED_MS);
+    return BODY_WAITS;
+}
+
+void http_conn_read_more(struct web *w, struct http_conn *c)
+{
+    env_pause(w->env, c->id, false);
+    timers_set(&w->conn_timers, &c->timer,
+               c->began_ms + READ_MS + c->input.size / READ_BYTES_PER_MS);
 }
 
 static void on_bytes(struct web *w, struct http_conn *c, struct buf *bytes)

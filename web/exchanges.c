@@ -25,12 +25,15 @@
 
 /* ---- Responses. ---- */
 
-/* The requests of applications wait for room before they begin. */
+/* The requests of applications wait for room before they begin. The outcome of a change is always
+ * sent. */
 static bool has_room_for(struct web *w, const struct exchange *x, size_t size)
 {
-    if (x->use != USE_PAGE || size <= SMALL_RESPONSE_BYTES) return true;
+    bool is_page = x->use == USE_PAGE;
+    if (size <= SMALL_RESPONSE_BYTES || (!is_page && x->request.method != HTTP_GET)) return true;
 
-    uint64_t limit_bytes = size <= ENV_LOW_WATER_BYTES ? 2 * UNREAD_MAX_BYTES : UNREAD_MAX_BYTES;
+    bool goes_first = !is_page || size <= ENV_LOW_WATER_BYTES;
+    uint64_t limit_bytes = goes_first ? 2 * UNREAD_MAX_BYTES : UNREAD_MAX_BYTES;
     return env_queued_memory(w->env, ENV_ALL_CONNS) < limit_bytes;
 }
 
@@ -201,6 +204,9 @@ static void refuse(struct web *w, struct http_conn *c, int status)
         exchange_fail(w, x, status, "the body exceeds %zu bytes", body_max_of(x->use));
     } else if (status == 431) {
         exchange_fail(w, x, status, "the headers exceed %u bytes", HTTP_HEAD_MAX_BYTES);
+    } else if (status == 503) {
+        (void)snprintf(x->header, sizeof x->header, "Retry-After: 1\r\n");
+        exchange_fail(w, x, status, "too many large requests are waiting; try again");
     } else if (status == 501) {
         exchange_fail(w, x, status, "the only Transfer-Encoding is chunked");
     } else {
@@ -237,20 +243,22 @@ static struct exchange *begin_exchange(struct web *w, struct http_conn *c)
     size_t body_size = c->is_chunked ? c->chunks.body_size : c->body_size;
     size_t size = c->head_size + body_size;
     struct buf *bytes = buf_of(slice_of(input->base, size));
-    input->size -= size;
-    memmove(input->base, input->base + size, input->size);
-    crypto_wipe(input->base + input->size, size);
-    c->head_size = 0;
-    if (input->size == 0) {
-        size_t size_max = input->size_max;
-        writer_close(input);
-        *input = writer_with(size_max);
-    }
     struct http_request r;
     int status = http_parse(buf_slice(bytes), &r);
     CHECK(status == HTTP_PARSED);
-    /* Moving the rest after each of many pipelined requests would take quadratic time. */
-    if (input->size > HTTP_HEAD_MAX_BYTES) r.keeps_alive = false;
+
+    /* Copying the rest after each of many pipelined requests would take quadratic time. */
+    struct writer rest = writer_with(input->size_max);
+    if (input->size - size > HTTP_HEAD_MAX_BYTES) r.keeps_alive = false;
+    if (r.keeps_alive && input->size > size)
+        write_slice(&rest, slice_of(input->base + size, input->size - size));
+    sasl_wipe(input);
+    *input = rest;
+    c->head_size = 0;
+    if (c->reserved_bytes > body_size) { /* That of chunks was their limit. */
+        w->reserved_bytes -= c->reserved_bytes - body_size;
+        c->reserved_bytes = body_size;
+    }
 
     struct exchange *x = new_exchange(w, c, r.path);
     x->bytes = bytes;
@@ -295,15 +303,17 @@ struct exchange *exchanges_read(struct web *w, struct http_conn *c)
 
     http_conn_move(c, NULL);
     int status = c->head_size == 0 ? read_head(w, c) : HTTP_PARSED;
-    if (status == HTTP_PARSED) status = read_body(c);
+    if (status == HTTP_PARSED) {
+        enum body_room room = http_conn_reserve(w, c);
+        if (room == BODY_WAITS) return NULL;
+        status = room == BODY_HAS_ROOM ? read_body(c) : 503;
+    }
     if (status == HTTP_PARSED) return begin_exchange(w, c);
 
-    if (status != HTTP_INCOMPLETE) {
-        refuse(w, c, status);
-    } else if (c->head_size == 0) {
-        http_conn_read_more(w, c, 0);
+    if (status == HTTP_INCOMPLETE) {
+        http_conn_read_more(w, c);
     } else {
-        http_conn_read_more(w, c, c->is_chunked ? c->chunks.body_size : c->body_size);
+        refuse(w, c, status);
     }
     return NULL;
 }
@@ -316,7 +326,7 @@ void exchange_queue(struct web *w, struct exchange *x, enum web_use slot, exchan
     CHECK(slot != USE_PAGE);
     CHECK(x->call.api == NULL);
 
-    if (x->slot == USE_PAGE && w->queued_count >= w->options->conns_max / 4 * 3) {
+    if (x->slot == USE_PAGE && w->queued_count >= w->conns_max / 4 * 3) {
         (void)snprintf(x->header, sizeof x->header, "Retry-After: 1\r\n");
         x->request.keeps_alive = false;
         exchange_fail(w, x, 503, "too many requests are waiting; try again");
@@ -370,7 +380,7 @@ static bool admit_first(struct web *w, enum web_use slot, bool has_room)
     struct exchange *x = TAILQ_FIRST(&w->queues[slot]);
     if (x == NULL) return false;
 
-    uint32_t count_max = slot == USE_LOGIN ? WEB_LOGINS_MAX : w->options->peers_max / 8;
+    uint32_t count_max = slot == USE_LOGIN ? WEB_LOGINS_MAX : w->peers_max / 8;
     bool is_over = x->deadline_ms <= env_now_ms(w->env) || http_conn_find(w, x->conn) == NULL;
     if (!is_over && (!has_room || w->slot_counts[slot] >= count_max)) return false;
 

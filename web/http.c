@@ -377,6 +377,16 @@ bool http_is_cross_site(const struct http_request *r)
     return site.data != NULL && !is_word(site, "same-origin") && !is_word(site, "none");
 }
 
+bool http_is_forwarded(const struct http_request *r)
+{
+    static const char *const names[] = {"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Proto",
+                                        "X-Real-IP"};
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (header_of(r, names[i]).data != NULL) return true;
+    }
+    return false;
+}
+
 bool http_type_is(struct slice content_type, const char *type)
 {
     return is_word(trim(take_until(&content_type, ';')), type);

@@ -70,6 +70,9 @@ bool http_is_from_browser(const struct http_request *r);
 /* Whether the browser says that a page of another origin has caused the request. */
 bool http_is_cross_site(const struct http_request *r);
 
+/* Whether a proxy says that it has passed the request on. */
+bool http_is_forwarded(const struct http_request *r);
+
 bool http_is_json(struct slice content_type);
 bool http_type_is(struct slice content_type, const char *type);
 

@@ -379,7 +379,7 @@ static bool make_room(struct web *w)
         bool is_spare = p->phase == PEER_IDLE || (p->phase == PEER_BUSY && p->exchange == NULL);
         if (is_spare && (spare == NULL || p->deadline_ms < spare->deadline_ms)) spare = p;
     }
-    if (count < w->options->peers_max) return true;
+    if (count < w->peers_max) return true;
 
     if (spare != NULL) web_peer_end(w, spare);
     return spare != NULL;

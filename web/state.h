@@ -269,6 +269,8 @@ struct web {
     bool is_stopped;
     bool is_dirty; /* Another pass over connections and calls may make progress. */
     uint8_t key[WEB_TOKEN_SIZE];
+    uint32_t conns_max; /* These two rise to options->growth. */
+    uint32_t peers_max;
     struct conn_list conns;       /* Those that have not ended, oldest first, ... */
     struct http_conn *conn_table; /* ... and by their IDs. */
     struct conn_list idle;
@@ -344,8 +346,12 @@ struct http_conn *http_conn_find(const struct web *w, uint64_t id); /* NULL: it 
 void http_conn_move(struct http_conn *c, struct conn_list *queue);  /* NULL: into none. */
 void http_conn_send(struct web *w, const struct http_conn *c, struct slice bytes);
 void http_conn_on_answered(struct web *w, struct http_conn *c, bool closes);
-/* Reads more of the request. A body that will have `size` bytes may have to wait for memory. */
-void http_conn_read_more(struct web *w, struct http_conn *c, size_t size);
+void http_conn_read_more(struct web *w, struct http_conn *c);
+
+enum body_room { BODY_HAS_ROOM, BODY_WAITS, BODY_IS_REFUSED };
+
+/* Gets the memory for a large body. After BODY_WAITS, the connection becomes ready again. */
+enum body_room http_conn_reserve(struct web *w, struct http_conn *c);
 
 /* ---- exchanges.c: from a request to its response ---- */
 

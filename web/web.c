@@ -9,11 +9,13 @@
 struct web *web_open(struct env *env, const struct web_options *options, uint32_t metadata_actor)
 {
     CHECK(options->listener_count > 0);
+    CHECK(options->is_broker == (options->applications != NULL));
     CHECK(metadata_actor < env->actor);
 
     struct web *w = zeroed(sizeof *w);
     w->env = env;
     w->options = options;
+    w->conns_max = w->peers_max = WEB_CONNS_MIN;
     w->metadata_actor = metadata_actor;
     env_random(env, w->key, sizeof w->key);
     TAILQ_INIT(&w->conns);
@@ -72,9 +74,9 @@ static void route_requests(struct web *w)
         if (x == NULL) continue;
 
         if (x->use == USE_REGISTRY) {
-            rest_on_registry(w, x);
+            w->options->applications->on_registry(w, x);
         } else if (x->use == USE_PRODUCE) {
-            rest_on_proxy(w, x);
+            w->options->applications->on_proxy(w, x);
         } else if (!monitoring_on_request(w, x)) {
             api_on_request(w, x);
         }

@@ -1,5 +1,4 @@
 #include "proto/msg/data/produce.h"
-#include "proto/msg/data/not_appended.h"
 
 #include <stdio.h>
 
@@ -11,6 +10,7 @@
 #include "broker/partition/batch/keys.h"
 #include "broker/partition/batch/schema_rules.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/msg/data/not_appended.h"
 
 #define FIRST_VERSION_WITH_IDS 13
 #define FIRST_VERSION_ADDING_PARTITIONS 12 /* To the transaction (KIP-890). */
@@ -114,6 +114,8 @@ static void fill_partition(struct shard *s, struct produce_response_partition *o
     out->log_append_time_ms = op->error == 0 ? op->produce.log_append_ms : -1;
     out->log_start_offset = op->error == 0 ? op->produce.log_start : -1;
     if (op->produce.why != NULL) out->error_message = slice_of_text(op->produce.why);
+    if (op->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION && op->produce.base_offset >= 0)
+        out->error_message = slice_of_text(REMOVED_AFTER_APPEND_TEXT);
     name_records(s, op, out);
     name_mirror(s, op, out);
     set_leader(out, op);

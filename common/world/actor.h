@@ -115,6 +115,9 @@ MUST_USE int shared_enter(struct shared *shared, const struct listening *listeni
                           const uint8_t ip[16], int choice);
 void shared_leave(struct shared *shared, uint32_t actor, const uint8_t ip[16]);
 
+/* Admits no more than `count` connections, whatever the other limits say. False: there are more. */
+bool shared_set_ceiling(struct shared *shared, uint32_t count);
+
 /* The rates of new connections (admission_rate.h). */
 void shared_set_rates(struct shared *shared, const struct env_connection_rates *rates);
 uint32_t shared_accept_delay_ms(struct shared *shared);

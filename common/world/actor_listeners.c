@@ -24,6 +24,7 @@ struct shared {
     pthread_mutex_t lock;
     struct listening *listening;
     struct admission admission;
+    uint32_t ceiling;                     /* Of admission.count. */
     uint32_t connections[ENV_ACTORS_MAX]; /* Accepted connections of each actor. */
     struct admission_rates rates;
 };
@@ -34,6 +35,7 @@ struct shared *shared_open(uint32_t connection_max, uint32_t connection_max_per_
     struct shared *shared = calloc(1, sizeof *shared);
     CHECK(shared != NULL);
     CHECK(pthread_mutex_init(&shared->lock, NULL) == 0);
+    shared->ceiling = UINT32_MAX;
     shared->admission.max = connection_max;
     shared->admission.max_per_address = connection_max_per_address;
     shared->admission.seed = seed;
@@ -130,7 +132,9 @@ int shared_enter(struct shared *shared, const struct listening *listening, const
                  int choice)
 {
     shared_lock(shared);
-    int rc = admission_enter(&shared->admission, ip, listening->port);
+    int rc = -ERR_FULL;
+    if (shared->admission.count < shared->ceiling)
+        rc = admission_enter(&shared->admission, ip, listening->port);
     if (rc == 0) {
         rc = (int)(choice < 0 ? least_busy(shared, listening) : chosen(listening, choice));
         shared->connections[rc]++;
@@ -148,6 +152,15 @@ void shared_leave(struct shared *shared, uint32_t actor, const uint8_t ip[16])
     shared->connections[actor]--;
     admission_leave(&shared->admission, ip);
     shared_unlock(shared);
+}
+
+bool shared_set_ceiling(struct shared *shared, uint32_t count)
+{
+    shared_lock(shared);
+    bool fits = shared->admission.count <= count;
+    if (fits) shared->ceiling = count;
+    shared_unlock(shared);
+    return fits;
 }
 
 void shared_set_rates(struct shared *shared, const struct env_connection_rates *rates)

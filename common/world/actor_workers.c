@@ -61,6 +61,7 @@ void actor_submit_web(struct actor *s, struct job *job, bool may_wait)
     if (s->web_workers == NULL) {
         s->web_workers =
             disk_open_workers("web", 1 + WEB_WAITING_THREADS, w->actor_count, w->wake_fds);
+        disk_set_stack(s->web_workers, PARSER_STACK_BYTES);
         disk_start(s->web_workers);
     }
     uint32_t thread = may_wait ? 1 + s->web_worker_next++ % WEB_WAITING_THREADS : 0;

@@ -452,6 +452,17 @@ static uint32_t web_hook_throttle_ms(void *arg, const uint8_t ip[16])
     return 0;
 }
 
+bool world_lend_to_web(struct env *env, uint32_t web_max, uint32_t others_max)
+{
+    struct actor *s = actor_of(env);
+    CHECK(s->is_web);
+    CHECK(web_max >= s->web_connection_max);
+
+    if (!shared_set_ceiling(s->world->shared, others_max)) return false;
+    s->web_connection_max = web_max;
+    return true;
+}
+
 /* ---- The process. ---- */
 
 /* Raises the limit of open files: each connection and each open segment needs a descriptor. */
@@ -524,8 +535,7 @@ static void open_actor(struct world *w, uint32_t actor, const struct world_optio
                                          .accept_delay_ms = web_hook_accept_delay_ms,
                                          .throttle_ms = web_hook_throttle_ms};
     s->is_web = actor == w->main_count;
-    s->web_connection_max =
-        options->web_connection_max > 0 ? options->web_connection_max : WORLD_WEB_CONNECTIONS_MAX;
+    s->web_connection_max = WORLD_WEB_CONNECTIONS_MAX;
     socks_init(&s->socks, &s->env, s->loop, &s->inbox, &s->counters,
                s->is_web ? &web_hooks : &hooks);
     s->socks.in_held_max =

@@ -28,7 +28,6 @@ struct world_options {
      * its own for TLS, DNS and ENV_LANE_COMPUTE, and its own limit on connections. It gets ENV_STOP
      * when all other actors have ended. Close its shell after the world. */
     bool has_web_actor;
-    uint32_t web_connection_max; /* 0: WORLD_WEB_CONNECTIONS_MAX. */
     uint32_t io_thread_count;  /* 0 means 2. There is one more for miscellaneous jobs (disk.h). */
     uint32_t background_count; /* Threads for the background lanes; 0 means 1. */
     /* How many of them, the last ones, have private file descriptors (disk.h). */
@@ -64,6 +63,11 @@ int64_t world_dirty_bytes_max(void);
 uint32_t world_descriptors_max(void);
 
 struct env *world_env(struct world *world, uint32_t actor);
+
+/* Moves file descriptors to the web actor, on its thread: from now on it may accept `web_max`
+ * connections, and the other actors `others_max`. False: they have more, and nothing has changed.
+ */
+bool world_lend_to_web(struct env *env, uint32_t web_max, uint32_t others_max);
 
 /* Runs the event loops until every actor has called env_stop(). Actor 0 has the calling thread.
  * Each actor's first turn has no events; it returns the first deadline. An actor that has stopped

@@ -49,7 +49,8 @@ X("advertised.listeners", WORDS, SUPPORTED, BROKER, NULL, 0, 0,
 X("allow.unauthenticated.listeners", TEXT, SECURITY, BOTH, "false", 0, 0,
   "true, or the names of the listeners that may have neither SASL nor required client "
   "certificates on an address other than loopback when a cluster is created; with true or HTTP, "
-  "the page of a cluster without a login shows records to other hosts")
+  "the page of a cluster without a login shows records to other hosts; only with HTTP_SCHEMAS, "
+  "they may change schemas at /registry")
 X("alter.config.policy.class.name", TEXT, REFUSED, BOTH, "", 0, 0, NO_PLUGIN)
 X("alter.log.dirs.replication.quota.window.num", NUMBER, NO_EFFECT, BOTH, NULL, 1, INT32_MAX,
   NO_WINDOWS)

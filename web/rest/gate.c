@@ -41,8 +41,7 @@ void rest_fail_login(struct web *w, struct exchange *x, const char *why)
     exchange_fail(w, x, x->use == USE_PRODUCE ? 40101 : 401, "Unauthorized: %s", why);
 }
 
-/* ---- The user. These set x->session, or leave it NULL for new credentials. False: refused. ----
- */
+/* ---- The user. These set x->session; to NULL for new credentials. False: refused. ---- */
 
 static bool find_by_header(struct web *w, struct exchange *x)
 {
@@ -80,12 +79,41 @@ static bool find_user(struct web *w, struct exchange *x)
     return true;
 }
 
-/* A firewall may admit more hosts to http.listeners, for monitoring, than to the brokers. The
- * registry's own listeners have no other purpose. */
-static bool may_enter(const struct web *w, const struct exchange *x)
+/* A firewall or a proxy may admit more hosts to http.listeners, for the page and for monitoring,
+ * than to the brokers. The registry's own listeners have no other purpose. False: refused. */
+static bool check_entry(struct web *w, struct exchange *x)
 {
-    return x->session->user.size > 0 || x->is_local || w->options->allows_open_records ||
-           web_is_registry_listener(w, x->listener);
+    const struct web_options *o = w->options;
+    bool is_registry = x->use == USE_REGISTRY;
+    if (x->session->user.size > 0 || web_is_registry_listener(w, x->listener)) return true;
+    if (is_registry && o->allows_open_changes) return true;
+
+    if (is_registry && x->request.method != HTTP_GET && x->request.method != HTTP_HEAD) {
+        if (x->is_local && !http_is_forwarded(&x->request)) return true;
+    } else if (x->is_local || o->allows_open_records) {
+        return true;
+    }
+    exchange_fail(w, x, 403,
+                  "without a login, http.listeners takes this request only from a loopback "
+                  "address; on a trusted network, add %s to allow.unauthenticated.listeners%s",
+                  is_registry ? "HTTP_SCHEMAS" : "HTTP",
+                  is_registry ? ", or set schema.registry.listeners" : "");
+    return false;
+}
+
+/* Kafka's clients keep all their file descriptors until an application comes. */
+static void maybe_grow(struct web *w)
+{
+    const struct web_growth *g = &w->options->growth;
+    if (g->conns_max <= w->conns_max) return;
+    if (!w->options->lend(w->env, g->sockets_max, g->clients_max)) return;
+
+    w->conns_max = g->conns_max;
+    w->peers_max = g->peers_max;
+    log_info(w->env,
+             "applications use HTTP, so it takes up to %u connections; %u file descriptors remain "
+             "for Kafka's clients",
+             g->conns_max, g->clients_max);
 }
 
 /* ---- The steps. ---- */
@@ -123,13 +151,10 @@ static void advance(struct web *w, struct exchange *x)
     const struct session *s = x->session;
     bool is_known = s == &w->anonymous || (s != NULL && s->checked_ms != 0);
     enum web_use slot = is_known ? x->use : USE_LOGIN;
-    if (is_known && !may_enter(w, x)) {
-        exchange_fail(
-            w, x, 403,
-            "without a login, http.listeners serves this route only on a loopback "
-            "address; on a trusted network, add HTTP to allow.unauthenticated.listeners%s",
-            x->use == USE_REGISTRY ? ", or set schema.registry.listeners" : "");
-    } else if (x->slot != slot) {
+    if (is_known && !check_entry(w, x)) return;
+
+    maybe_grow(w);
+    if (x->slot != slot) {
         exchange_queue(w, x, slot, renew_and_advance);
     } else if (is_known) {
         x->serve(w, x);

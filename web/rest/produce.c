@@ -46,21 +46,28 @@ struct production {
 
 static void proceed(struct web *w, struct exchange *x);
 
+/* The sender of a webhook sees only the status, so it is 200 only if a record is stored. A doubt
+ * comes before all failures, and an invalid record last: sending that again does not help. */
+static int status_of(const struct produce_body *b)
+{
+    int status = 0;
+    bool is_in_doubt = false;
+    for (const struct rest_record *r = b->records; r < b->records + b->count; r++) {
+        if (r->code == REST_STORED) return 200;
+        is_in_doubt |= r->code == REST_IN_DOUBT;
+        if (status == 0 || status == 400 || status == 422) status = rest_status_of(r->code);
+    }
+    return is_in_doubt ? 500 : status;
+}
+
 static void respond(struct web *w, struct exchange *x)
 {
     const struct produce_body *b = &((struct production *)x->state)->body;
-    /* As with Confluent, an invalid record has only its report. For other causes, the sender of a
-     * webhook must see that nothing was stored. */
-    int status = 200;
-    for (uint32_t i = 0; i < b->count; i++) {
-        int own = rest_status_of(b->records[i].code);
-        if (own == REST_STORED) status = 0;
-        if (status == 200 && own != 400 && own != 422) status = own;
-    }
+    int status = status_of(b);
     if (status == 401) rest_ask_for_login(w, x);
     produce_body_report(b, w->cluster_id, &x->out);
     if (writer_ok(&x->out)) {
-        exchange_respond(w, x, status != 0 ? status : 200, x->type, writer_slice(&x->out));
+        exchange_respond(w, x, status, x->type, writer_slice(&x->out));
     } else {
         exchange_fail(w, x, REST_IN_DOUBT, "the reports are too long; records may be stored");
     }
@@ -183,9 +190,10 @@ static bool may_send_again(const struct produce_response_partition *r)
 {
     if (r->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER)
         return slice_equal(r->error_message, slice_of_text(NOT_APPENDED_TEXT));
+    if (r->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+        return !slice_equal(r->error_message, slice_of_text(REMOVED_AFTER_APPEND_TEXT));
     return r->error_code == KAFKA_NOT_ENOUGH_REPLICAS ||
-           r->error_code == KAFKA_LEADER_NOT_AVAILABLE ||
-           r->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+           r->error_code == KAFKA_LEADER_NOT_AVAILABLE;
 }
 
 /* `index` is the record's place in a batch of `count`. */

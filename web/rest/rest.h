@@ -10,6 +10,13 @@
 #include "schemas/resolved.h"
 #include "web/rest/routes.h"
 
+struct web_applications {
+    exchange_fn *on_registry;
+    exchange_fn *on_proxy;
+    int (*open_schema)(struct resolved_schema *s, struct slice body, char why[SCHEMA_WHY_SIZE]);
+    void (*close_schema)(struct resolved_schema *s);
+};
+
 /* ---- registry.c ---- */
 
 /* `body` is valid during the call. Without an answer, it is an error in the registry's form. */

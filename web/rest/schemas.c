@@ -14,6 +14,7 @@
 struct cached_schema {
     UT_hash_handle hh;
     uint8_t key[KEY_SIZE];
+    const struct web_applications *parsers;
     uint32_t user_count;
     size_t size_bytes;
     struct region region;
@@ -44,7 +45,7 @@ static void free_cached(struct cached_schema *s)
 {
     if (s == NULL) return;
 
-    resolved_close(&s->schema);
+    s->parsers->close_schema(&s->schema);
     region_close(&s->region);
     free(s);
 }
@@ -101,7 +102,7 @@ static void parse(struct exchange *x)
     struct cached_schema *s = x->lookups->parsing;
     char why[JSON_TREE_WHY_SIZE];
     s->result.code = 42201; /* Confluent's code for an invalid schema. */
-    if (resolved_open(&s->schema, s->body, s->result.why) == 0) {
+    if (s->parsers->open_schema(&s->schema, s->body, s->result.why) == 0) {
         const struct json_node *root = json_tree_parse(&s->region, s->body, 0, why);
         s->result = (struct schema_lookup){.schema = &s->schema,
                                            .subjects = json_node_get(root, "subjects")};
@@ -154,6 +155,7 @@ static void on_resolved(struct web *w, struct exchange *x, int status, struct sl
     }
     struct cached_schema *s = l->parsing = zeroed(sizeof *s);
     memcpy(s->key, key, sizeof key);
+    s->parsers = w->options->applications;
     s->body = region_copy(&s->region, body);
     exchange_run_job(w, x, parse, on_parsed);
 }
@@ -173,11 +175,18 @@ const struct schema_lookup *web_schema_of(const struct exchange *x, struct slice
 
 void web_schema_look_up(struct web *w, struct exchange *x, struct slice target, exchange_fn *then)
 {
+    static const struct schema_lookup no_parser = {
+        .code = 404, .why = "a controller decodes no records; open the page of a broker"};
     CHECK(web_schema_of(x, target) == NULL);
 
     if (x->lookups == NULL) x->lookups = exchange_add_part(x, sizeof *x->lookups, close_lookups);
     struct schema_lookups *l = x->lookups;
     l->entries[l->count].target = region_copy(&l->region, target);
     l->then = then;
-    web_registry_call(w, x, HTTP_GET, target, (struct slice){0}, on_resolved);
+    if (w->options->applications != NULL) {
+        web_registry_call(w, x, HTTP_GET, target, (struct slice){0}, on_resolved);
+    } else {
+        l->entries[l->count++].result = &no_parser;
+        then(w, x);
+    }
 }
