@@ -36,7 +36,7 @@ USER 9092
 WORKDIR /var/lib/jackdaw
 # A named volume that is mounted here gets the owner and mode of this directory.
 VOLUME /var/lib/jackdaw/data
-EXPOSE 8081 9092 9640
+EXPOSE 9092 9640
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s CMD ["jackdaw", "health", "--http", "127.0.0.1:9640"]
 ENTRYPOINT ["/usr/local/libexec/jackdaw/entrypoint"]

@@ -6,7 +6,7 @@
 #
 # The service "secrets" creates the CA, the certificates and the password of admin at the first start. They exist only in volumes.
 # A client on the host uses 127.0.0.1:9092 (EXTERNAL), a client in the network broker-1:19092 (NETWORK).
-# The schema registry is at https://127.0.0.1:8081, and in the network at https://broker-1:8081.
+# The schema registry is at https://127.0.0.1:9640/registry, and in the network at https://broker-1:8081.
 # The brokers' pages are at https://127.0.0.1:9640/, 9641 and 9642, with certificates of that CA. This prints the password of admin:
 #
 #   docker compose run --rm admin grep password /secrets/admin/client.properties
@@ -128,7 +128,7 @@ services:
     ports:
       - "127.0.0.1:${JACKDAW_PORT_1:-9092}:9092"
       - "127.0.0.1:${JACKDAW_PORT_PAGE:-9640}:9643"
-      - "127.0.0.1:${JACKDAW_PORT_SCHEMAS:-8081}:8081"
+      - "127.0.0.1:${JACKDAW_PORT_SCHEMAS:-0}:8081"
     environment:
       <<: *broker-keys
       KAFKA_NODE_ID: 1

@@ -5,9 +5,10 @@
 #   a client in the network "jackdaw": broker-1:29092,...          INTERNAL
 #   http://127.0.0.1:9640/, 9641 and 9642                          the pages of the brokers
 #   http://127.0.0.1:9643/                                         the page of controller-1, which outlives any broker
-#   http://127.0.0.1:8081; in the network, http://broker-1:8081    the schema registry
+#   http://127.0.0.1:9640/registry                                 the schema registry; in the network, http://broker-1:8081
 #
-# JACKDAW_PORT_1, _2 and _3, and JACKDAW_PORT_PAGE, _PAGE_2, _PAGE_3, _PAGE_CONTROLLER and _SCHEMAS set the host ports.
+# JACKDAW_PORT_1, _2 and _3, and JACKDAW_PORT_PAGE, _PAGE_2, _PAGE_3 and _PAGE_CONTROLLER set the host ports.
+# JACKDAW_PORT_SCHEMAS=8081 gives the registry a URL without a path; by default, Docker chooses that port.
 # JACKDAW_NETWORK sets the network name.
 
 x-node: &node
@@ -37,7 +38,7 @@ x-controller-keys: &controller-keys
 x-broker-keys: &broker-keys
   KAFKA_PROCESS_ROLES: broker
   KAFKA_NUM_BROKERS_PER_HOST: 3 # Each has a shard for every third CPU.
-  KAFKA_ALLOW_UNAUTHENTICATED_LISTENERS: INTERNAL,EXTERNAL,HTTP # HTTP: the page shows records.
+  KAFKA_ALLOW_UNAUTHENTICATED_LISTENERS: INTERNAL,EXTERNAL,HTTP,HTTP_SCHEMAS # The page shows records, and /registry takes changes.
   KAFKA_LISTENERS: INTERNAL://0.0.0.0:29092,EXTERNAL://0.0.0.0:9092
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,EXTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
   KAFKA_SCHEMA_REGISTRY_LISTENERS: http://0.0.0.0:8081
@@ -89,7 +90,7 @@ services:
     ports:
       - "127.0.0.1:${JACKDAW_PORT_1:-9092}:9092"
       - "127.0.0.1:${JACKDAW_PORT_PAGE:-9640}:9640"
-      - "127.0.0.1:${JACKDAW_PORT_SCHEMAS:-8081}:8081"
+      - "127.0.0.1:${JACKDAW_PORT_SCHEMAS:-0}:8081"
     environment:
       <<: *broker-keys
       KAFKA_NODE_ID: 1

@@ -8,9 +8,7 @@
 #include <unistd.h>
 
 #define KEY "schema.registry.listeners"
-#define KAFKA_PORT 9092
-#define USUAL_PORT 8081
-#define ABOVE_HTTP_PORT 150
+#define ABOVE_HTTP_PORT 154 /* No port of a second cluster whose --port differs by tens. */
 
 bool local_port_is_free(uint16_t port)
 {
@@ -36,8 +34,6 @@ static int64_t port_of(const char *address)
 /* Returns 0 if there is none. */
 static int64_t free_port_of(const struct node *n)
 {
-    if (port_of(n->address) == KAFKA_PORT && local_port_is_free(USUAL_PORT)) return USUAL_PORT;
-
     int64_t port = port_of(n->http_address) + ABOVE_HTTP_PORT;
     bool is_valid = port > ABOVE_HTTP_PORT && port <= UINT16_MAX;
     return is_valid && local_port_is_free((uint16_t)port) ? port : 0;

@@ -1,8 +1,8 @@
 /* local_registry.h -- the schema registry's listeners of a local cluster. Main thread.
  *
- * A broker gets its listener at each start, unless its server.properties has the key: port 8081 if
- * it has the port 9092, or else its HTTP port + 150. A busy port is left out, so it stops no
- * cluster. The file DIR/NAME/registry has the choice.
+ * A broker gets its listener at each start, unless its server.properties has the key: its HTTP
+ * port + 154. A busy port is left out, so it stops no cluster. It never gets 8081, because another
+ * registry may start there after the cluster. The file DIR/NAME/registry has the choice.
  */
 #ifndef CLI_LOCAL_LOCAL_REGISTRY_H
 #define CLI_LOCAL_LOCAL_REGISTRY_H

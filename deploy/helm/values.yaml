@@ -56,7 +56,7 @@ hooks:
 replicationFactor: 3
 
 # Further keys of docs/configuration-reference.md, for all nodes. A change restarts the pods in turn.
-# The schema registry has port 8081; schema.registry.listeners: "" closes it.
+# The schema registry has port 8081 of the Service; schema.registry.listeners: "" closes it.
 config: {}
 
 # Access to the bucket of tiered storage. `config` has its remote.log.storage.url.

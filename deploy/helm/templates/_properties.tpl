@@ -113,7 +113,8 @@ allow.unauthenticated.listeners: "true"
 min.insync.replicas: {{ $minimum }}
 {{- if eq (last .) "broker" }}
 transaction.state.log.min.isr: {{ $minimum }}
-schema.registry.listeners: {{ ternary "https" "http" $.Values.security.enabled }}://:8081
+{{- /* The Service has 8081. In the pod, an injected sidecar may have that port. */}}
+schema.registry.listeners: {{ ternary "https" "http" $.Values.security.enabled }}://:9641
 {{- if $.Values.security.enabled }}
 sasl.enabled.mechanisms: SCRAM-SHA-512,SCRAM-SHA-256{{ if $.Values.security.kerberosSecret }},GSSAPI{{ end }}
 {{- if $.Values.security.kerberosSecret }}

@@ -64,7 +64,7 @@ spec:
             {{- if $isBroker }}
             - {name: internal, containerPort: 9091}
             - {name: clients, containerPort: 9092}
-            - {name: schemas, containerPort: 8081}
+            - {name: schemas, containerPort: 9641}
             {{- if $hasExternal }}
             - {name: external, containerPort: 9094}
             {{- end }}
