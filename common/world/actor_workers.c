@@ -141,9 +141,7 @@ void actor_submit_diskless(struct actor *s, struct job *job)
         shared_lock(w->shared);
         if (w->diskless[i] == NULL) {
             w->diskless[i] = disk_open_workers(names[i], 1, w->actor_count, w->wake_fds);
-            /* The web actor parses schemas on ENV_LANE_COMPUTE. */
-            if (is_schemas || job->lane == ENV_LANE_COMPUTE)
-                disk_set_stack(w->diskless[i], PARSER_STACK_BYTES);
+            if (is_schemas) disk_set_stack(w->diskless[i], PARSER_STACK_BYTES);
             disk_start(w->diskless[i]);
         }
         s->diskless[i] = w->diskless[i];
