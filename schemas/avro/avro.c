@@ -42,7 +42,6 @@ static int check_can_be_stored(const struct avro_schema *s, struct schema_source
     avro_write(s, s->root, SCHEMA_CANONICAL, &text);
     source.text = writer_slice(&text);
     source.is_stored = true;
-    source.checks_defaults = false;
 
     int rc = writer_ok(&text) ? avro_parse(&again, &source, cause) : -ERR_LIMIT;
     if (rc != 0)

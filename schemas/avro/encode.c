@@ -36,9 +36,8 @@ static const char *const JSON_KIND_NAMES[] = {
 
 static bool is_nonfinite_word(struct slice text)
 {
-    return slice_equal(text, slice_of_text("NaN")) ||
-           slice_equal(text, slice_of_text("Infinity")) ||
-           slice_equal(text, slice_of_text("-Infinity"));
+    return json_text_is(text, "NaN") || json_text_is(text, "Infinity") ||
+           json_text_is(text, "-Infinity");
 }
 
 static bool has_form_of(const struct avro_type *t, const struct json_node *value)

@@ -37,7 +37,6 @@ struct parser {
     struct region *region;
     struct region scratch;
     bool is_new;
-    bool checks_defaults;
     struct definition *definitions;
     struct task *tasks;
     struct task **tasks_end;
@@ -103,11 +102,6 @@ static void add_task(struct parser *p, const struct avro_type **reference, struc
     p->tasks_end = &task->next;
 }
 
-static bool is_text(struct slice s, const char *text)
-{
-    return slice_equal(s, slice_of_text(text));
-}
-
 static struct slice string_member(const struct json_node *object, const char *name)
 {
     return json_node_string(json_node_get(object, name));
@@ -117,7 +111,7 @@ static struct slice string_member(const struct json_node *object, const char *na
 static enum avro_kind kind_of(struct slice name)
 {
     enum avro_kind kind = 0;
-    while (kind < AVRO_KIND_COUNT && !is_text(name, AVRO_KIND_NAMES[kind])) kind++;
+    while (kind < AVRO_KIND_COUNT && !json_text_is(name, AVRO_KIND_NAMES[kind])) kind++;
     return kind;
 }
 
@@ -140,7 +134,7 @@ static bool rewrite_numbers(struct parser *p, struct json_node *node)
     double value;
     if (!number_from_text(node->text, false, &value))
         return fail_limit(p, "A number has more than 1000 digits");
-    if (is_text(node->text, "-0")) node->text = slice_of_text("0");
+    if (json_text_is(node->text, "-0")) node->text = slice_of_text("0");
     if (number_is_integer(node->text)) return true;
 
     set_double(p, node, value);
@@ -154,9 +148,9 @@ bool avro_is_property(const struct avro_type *t, struct slice name)
     static const char *const OF_FIELDS[] = {"type", "name", "doc", "aliases", "default", "order"};
     size_t count = t != NULL ? sizeof OF_TYPES / sizeof(char *) : sizeof OF_FIELDS / sizeof(char *);
     for (size_t i = 0; i < count; i++) {
-        if (is_text(name, t != NULL ? OF_TYPES[i] : OF_FIELDS[i])) return false;
+        if (json_text_is(name, t != NULL ? OF_TYPES[i] : OF_FIELDS[i])) return false;
     }
-    return t == NULL || t->kind != AVRO_ENUM || !is_text(name, "default");
+    return t == NULL || t->kind != AVRO_ENUM || !json_text_is(name, "default");
 }
 
 /* ---- Names. ---- */
@@ -375,7 +369,7 @@ static bool check_default(struct parser *p, const struct avro_type *record, uint
 {
     const struct json_node *value = record->fields[index].default_value;
     const struct avro_type *t = record->children[index];
-    if (!p->checks_defaults || value == NULL || is_valid_default(p, t, value, 0)) return true;
+    if (!p->is_new || value == NULL || is_valid_default(p, t, value, 0)) return true;
 
     struct writer text = writer_with(SIZE_MAX / 2);
     json_node_write(value, false, &text);
@@ -478,7 +472,7 @@ static bool parse_record(struct parser *p, struct avro_type *t)
     if (repeat != NAME_LIST_NONE)
         return fail(p, "Duplicate field %.*s in record %.*s", SLICE_TEXT(t->members.items[repeat]),
                     SLICE_TEXT(t->name.full));
-    if (p->checks_defaults) add_task(p, NULL, t);
+    if (p->is_new) add_task(p, NULL, t);
     return true;
 }
 
@@ -578,7 +572,7 @@ static bool parse_type(struct parser *p, const struct json_node *json, struct sl
         if (name.data == NULL)
             return fail_at(p, is_object ? "No type" : "Schema not yet supported", json);
 
-        is_error = is_text(name, "error");
+        is_error = json_text_is(name, "error");
         kind = is_error ? AVRO_RECORD : kind_of(name);
         if (kind == AVRO_KIND_COUNT || kind == AVRO_UNION || (kind > AVRO_STRING && !is_object))
             return parse_reference(p, name, space, out);
@@ -670,11 +664,7 @@ static struct avro_type *parse_text(struct parser *p, struct slice text)
 
 int avro_parse(struct avro_schema *s, const struct schema_source *source, char why[SCHEMA_WHY_SIZE])
 {
-    struct parser p = {.schema = s,
-                       .region = &s->region,
-                       .is_new = !source->is_stored,
-                       .checks_defaults = !source->is_stored || source->checks_defaults,
-                       .why = why};
+    struct parser p = {.schema = s, .region = &s->region, .is_new = !source->is_stored, .why = why};
     for (uint32_t i = 0; i < source->import_count && p.rc == 0; i++) {
         p.import = source->imports[i].name;
         struct avro_type *root = parse_text(&p, source->imports[i].text);

@@ -19,11 +19,6 @@ struct printer {
     uint32_t depth;
 };
 
-static bool is_text(struct slice s, const char *text)
-{
-    return slice_equal(s, slice_of_text(text));
-}
-
 static void write_key(struct printer *p, const char *key)
 {
     write_text(p->out, ",\"");
@@ -79,8 +74,8 @@ static uint32_t count_logical_properties(const struct avro_type *t)
         if (json_node_is(json_node_get(t->json, CONFLICTS[i]), JSON_KIND_STRING)) return 0;
     }
     for (size_t i = 0; i < sizeof TYPES / sizeof *TYPES; i++) {
-        if (TYPES[i].kind != t->kind || !is_text(name, TYPES[i].name)) continue;
-        if (!is_text(name, "decimal"))
+        if (TYPES[i].kind != t->kind || !json_text_is(name, TYPES[i].name)) continue;
+        if (!json_text_is(name, "decimal"))
             return TYPES[i].size_bytes == 0 || TYPES[i].size_bytes == t->size_bytes;
 
         int64_t scale = 0;
@@ -108,7 +103,8 @@ static void write_properties(struct printer *p, const struct avro_type *t,
     for (uint32_t i = 0; i < json->count; i++) {
         const struct json_node *item = &json->items[p->normalizes ? json->sorted[i] : i];
         bool is_due = avro_is_property(t, item->name);
-        for (uint32_t k = 0; k < logical_count; k++) is_due &= !is_text(item->name, LOGICAL[k]);
+        for (uint32_t k = 0; k < logical_count; k++)
+            is_due &= !json_text_is(item->name, LOGICAL[k]);
         if (is_due) write_property(p, item);
     }
 }
@@ -227,7 +223,7 @@ static void write_default(struct printer *p, const struct avro_type *t,
 static struct slice name_within(struct avro_name name, struct slice space)
 {
     for (enum avro_kind kind = 0; kind < AVRO_KIND_COUNT; kind++) {
-        if (is_text(name.simple, AVRO_KIND_NAMES[kind])) return name.full;
+        if (json_text_is(name.simple, AVRO_KIND_NAMES[kind])) return name.full;
     }
     return slice_equal(name.space, space) ? name.simple : name.full;
 }
@@ -325,35 +321,6 @@ static void write_type(struct printer *p, const struct avro_type *t, struct slic
     p->depth--;
 }
 
-/* ---- The readable form. ---- */
-
-static void write_line_end(struct writer *out, uint32_t depth)
-{
-    write_u8(out, '\n');
-    for (uint32_t i = 0; i < depth && writer_ok(out); i++) write_text(out, "  ");
-}
-
-/* `json` has no white space. */
-static void write_indented(struct slice json, struct writer *out)
-{
-    uint32_t depth = 0;
-    bool is_in_string = false, is_escaped = false, has_opened = false;
-    for (size_t i = 0; i < json.size; i++) {
-        uint8_t c = json.data[i];
-        bool closes = !is_in_string && (c == '}' || c == ']');
-        if (closes) depth--;
-        if (closes != has_opened) write_line_end(out, depth);
-        write_u8(out, c);
-
-        has_opened = !is_in_string && (c == '{' || c == '[');
-        if (has_opened) depth++;
-        if (!is_in_string && c == ',') write_line_end(out, depth);
-        if (!is_in_string && c == ':') write_u8(out, ' ');
-        if (c == '"' && !is_escaped) is_in_string = !is_in_string;
-        is_escaped = c == '\\' && !is_escaped;
-    }
-}
-
 void avro_write(const struct avro_schema *s, const struct avro_type *t, enum schema_form form,
                 struct writer *out)
 {
@@ -367,7 +334,7 @@ void avro_write(const struct avro_schema *s, const struct avro_type *t, enum sch
     write_type(&p, t, (struct slice){0});
     CHECK(p.depth == 0);
     if (!writer_ok(&compact)) out->bad = true;
-    if (writer_ok(out)) write_indented(writer_slice(&compact), out);
+    json_text_write_indented(writer_slice(&compact), out);
     writer_close(&compact);
     free(p.is_written);
 }

@@ -1,6 +1,7 @@
 /* format.h -- what each of the three schema languages provides. Pure: any thread.
  *
- * Schemas and payloads come from clients, and no function may run on a shard.
+ * Schemas and payloads come from clients, so the functions run in jobs. A shard may call only
+ * write_name(), which neither parses nor searches much.
  *
  *   (1) A parsed schema is immutable, and owns copies of its texts. Threads may share it.
  *   (2) Time, memory and stack are limited for every input. Past a limit, the result is -ERR_LIMIT.
@@ -39,7 +40,6 @@ struct schema_source {
     /* Some registry has accepted it, or it is imported. The checks that a registry makes only of
      * new schemas are left out. */
     bool is_stored;
-    bool checks_defaults; /* Avro: a default must have its field's type. */
 };
 
 /* The first member of a language's own struct. */

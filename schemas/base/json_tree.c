@@ -6,6 +6,8 @@
 #include "common/base/grow.h"
 #include "common/text/text.h"
 
+#define INDENTATION_LEVELS_MAX 100
+
 struct parser {
     struct region *region;
     unsigned flags;
@@ -16,6 +18,7 @@ struct parser {
     struct json_node *stack; /* The items of the arrays and objects that are open. */
     uint32_t stack_count;
     uint32_t stack_capacity;
+    uint32_t value_count;
 };
 
 static bool fail(struct parser *p, const char *fault)
@@ -298,8 +301,11 @@ static bool parse_items(struct parser *p, uint32_t depth, enum json_kind kind,
 static bool parse_value(struct parser *p, uint32_t depth, struct json_node *out)
 {
     _Static_assert(JSON_TREE_DEPTH_MAX == 256, "the message names it");
+    _Static_assert(JSON_TREE_VALUES_MAX == 2000000, "the message names it");
     skip_space(p);
     if (depth > JSON_TREE_DEPTH_MAX) return fail(p, "values are nested more than 256 levels deep");
+    if (++p->value_count > JSON_TREE_VALUES_MAX)
+        return fail(p, "there are more than 2,000,000 values");
     if (take(p, "{")) return parse_items(p, depth, JSON_KIND_OBJECT, out);
     if (take(p, "[")) return parse_items(p, depth, JSON_KIND_ARRAY, out);
 
@@ -465,5 +471,31 @@ void json_node_write(const struct json_node *node, bool sorts, struct writer *ou
     case JSON_KIND_STRING: json_tree_write_string(out, node->text); break;
     case JSON_KIND_ARRAY:
     case JSON_KIND_OBJECT: write_items(node, sorts, out); break;
+    }
+}
+
+static void write_line_end(struct writer *out, uint32_t depth)
+{
+    write_u8(out, '\n');
+    for (uint32_t i = 0; i < depth && i < INDENTATION_LEVELS_MAX; i++) write_text(out, "  ");
+}
+
+void json_text_write_indented(struct slice json, struct writer *out)
+{
+    uint32_t depth = 0;
+    bool is_in_string = false, is_escaped = false, has_opened = false;
+    for (size_t i = 0; i < json.size && writer_ok(out); i++) {
+        uint8_t c = json.data[i];
+        bool closes = !is_in_string && (c == '}' || c == ']');
+        if (closes) depth--;
+        if (closes != has_opened) write_line_end(out, depth);
+        write_u8(out, c);
+
+        has_opened = !is_in_string && (c == '{' || c == '[');
+        if (has_opened) depth++;
+        if (!is_in_string && c == ',') write_line_end(out, depth);
+        if (!is_in_string && c == ':') write_u8(out, ' ');
+        if (c == '"' && !is_escaped) is_in_string = !is_in_string;
+        is_escaped = c == '\\' && !is_escaped;
     }
 }

@@ -14,6 +14,7 @@
 #include "schemas/base/region.h"
 
 #define JSON_TREE_DEPTH_MAX 256
+#define JSON_TREE_VALUES_MAX 2000000 /* Two bytes of text can take 112 bytes during parsing. */
 #define JSON_TREE_WHY_SIZE 128
 
 enum json_kind {
@@ -57,8 +58,16 @@ static inline bool json_node_is(const struct json_node *node, enum json_kind kin
     return node != NULL && node->kind == kind;
 }
 
+static inline bool json_text_is(struct slice text, const char *word)
+{
+    return slice_equal(text, slice_of_text(word));
+}
+
 /* Appends the value without white space. With `sorts`, members are in the order of their names. */
 void json_node_write(const struct json_node *node, bool sorts, struct writer *out);
+
+/* Appends JSON that has no white space, with line ends and indentation. */
+void json_text_write_indented(struct slice json, struct writer *out);
 
 /* Appends a string with Jackson's escapes, or null for an absent slice. Bytes that are not UTF-8
  * become U+FFFD. */

@@ -6,6 +6,7 @@
 #include <uthash.h>
 
 #include "common/base/grow.h"
+#include "schemas/base/numbers.h"
 #include "schemas/json/regex.h"
 #include "schemas/json/shape.h"
 
@@ -212,6 +213,17 @@ static bool is_subset(struct comparer *c, const struct json_node *a, const struc
     return true;
 }
 
+/* Confluent compares limits as doubles, so this is an exception to the rule against floating point.
+ * JavaScript writes the largest integer of 64 bits as 9223372036854776000. */
+OWN_FRAME static int order_limits(struct comparer *c, struct slice a, struct slice b)
+{
+    double x, y;
+    c->steps += 4 + (a.size + b.size) / 2;
+    CHECK(number_from_text(a, false, &x));
+    CHECK(number_from_text(b, false, &y));
+    return (x > y) - (x < y);
+}
+
 static void compare_limit(struct comparer *c, enum json_keyword keyword, const char *subject,
                           const struct json_node *w, const struct json_node *r)
 {
@@ -222,7 +234,7 @@ static void compare_limit(struct comparer *c, enum json_keyword keyword, const c
         report(c, name, subject, "ADDED", ADDED);
         return;
     }
-    int order = json_value_order(r, w, JSON_SAME_VALUE, &c->steps);
+    int order = order_limits(c, r->text, w->text);
     bool is_maximum = strstr(subject, "MAX") != NULL;
     if (is_maximum && order < 0) report(c, name, subject, "DECREASED", DECREASED);
     if (!is_maximum && order > 0) report(c, name, subject, "INCREASED", INCREASED);
@@ -271,7 +283,7 @@ static void compare_numbers(struct comparer *c, const struct json_shape *w,
     const struct json_node *was = json_of(w, KEYWORD_EXCLUSIVE_MAXIMUM),
                            *is = json_of(r, KEYWORD_EXCLUSIVE_MAXIMUM);
     if (was != NULL && is != NULL && json_of(r, KEYWORD_MAXIMUM) != NULL &&
-        json_value_order(is, was, JSON_SAME_VALUE, &c->steps) < 0)
+        order_limits(c, is->text, was->text) < 0)
         is = json_of(r, KEYWORD_MAXIMUM);
     compare_limit(c, KEYWORD_EXCLUSIVE_MAXIMUM, "EXCLUSIVE_MAXIMUM", was, is);
     COMPARE_LIMIT(c, EXCLUSIVE_MINIMUM, w, r);

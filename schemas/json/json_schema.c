@@ -5,7 +5,7 @@
 #include "common/base/grow.h"
 #include "schemas/json/subschema.h"
 
-#define PAYLOAD_MAX_BYTES (16u * 1024 * 1024) /* Its tree can be 30 times as large. */
+#define PAYLOAD_MAX_BYTES (16u * 1024 * 1024)
 #define VALIDATION_STEPS 20000000             /* About a second; and more for each byte: */
 #define VALIDATION_STEPS_PER_BYTE 10
 
@@ -41,14 +41,7 @@ static int order_names(const void *a, const void *b, void *members)
     return is_reversed ? slice_compare(y, x) : slice_compare(x, y);
 }
 
-static void write_line_end(enum schema_form form, uint32_t depth, struct writer *out)
-{
-    if (form == SCHEMA_READABLE)
-        write_format(out, "\n%*s", (int)(depth < 100 ? 2 * depth : 200), "");
-}
-
-static void write_value(const struct json_node *node, enum schema_form form, uint32_t depth,
-                        struct writer *out)
+static void write_normalized(const struct json_node *node, struct writer *out)
 {
     if (node->count == 0) {
         json_node_write(node, false, out);
@@ -57,21 +50,18 @@ static void write_value(const struct json_node *node, enum schema_form form, uin
     bool is_object = node->kind == JSON_KIND_OBJECT;
     uint32_t *order = grow_exactly(NULL, node->count, sizeof *order);
     for (uint32_t i = 0; i < node->count; i++) order[i] = i;
-    if (is_object && form == SCHEMA_NORMALIZED)
-        qsort_r(order, node->count, sizeof *order, order_names, node->items);
+    if (is_object) qsort_r(order, node->count, sizeof *order, order_names, node->items);
 
     write_u8(out, is_object ? '{' : '[');
     for (uint32_t i = 0; i < node->count; i++) {
         const struct json_node *item = &node->items[order[i]];
         if (i > 0) write_u8(out, ',');
-        write_line_end(form, depth + 1, out);
         if (is_object) {
             json_tree_write_string(out, item->name);
-            write_text(out, form == SCHEMA_READABLE ? ": " : ":");
+            write_u8(out, ':');
         }
-        write_value(item, form, depth + 1, out);
+        write_normalized(item, out);
     }
-    write_line_end(form, depth, out);
     write_u8(out, is_object ? '}' : ']');
     free(order);
 }
@@ -79,7 +69,17 @@ static void write_value(const struct json_node *node, enum schema_form form, uin
 static void write_schema(const struct parsed_schema *parsed, enum schema_form form,
                          struct writer *out)
 {
-    write_value(((const struct json_schema *)parsed)->json, form, 0, out);
+    const struct json_node *json = ((const struct json_schema *)parsed)->json;
+    if (form == SCHEMA_NORMALIZED) {
+        write_normalized(json, out);
+    } else if (form == SCHEMA_READABLE) {
+        struct writer compact = writer_with(SIZE_MAX / 2);
+        json_node_write(json, false, &compact);
+        json_text_write_indented(writer_slice(&compact), out);
+        writer_close(&compact);
+    } else {
+        json_node_write(json, false, out);
+    }
 }
 
 static bool write_name(const struct parsed_schema *parsed, struct slice message, struct writer *out)

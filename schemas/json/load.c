@@ -45,12 +45,14 @@ struct loader {
     struct json_schema *schema;
     struct json_references references;
     uint64_t scanned_bytes; /* Work that takes no memory counts against the same limit. */
+    uint64_t steps;         /* So do these, as 8 bytes each. */
 };
 
 static bool is_full(const struct loader *l)
 {
     const struct json_references *r = &l->references;
-    return r->region->size_bytes - r->tree_bytes + r->scratch.size_bytes + l->scanned_bytes >
+    return r->region->size_bytes - r->tree_bytes + r->scratch.size_bytes + l->scanned_bytes +
+               8 * l->steps >
            LOADED_MAX_BYTES;
 }
 
@@ -136,7 +138,7 @@ OWN_FRAME static const struct subschema *load_reference(struct loader *l, struct
                  wanted);
     struct subschema *s = region_take(&l->schema->region, 1, sizeof *s);
     *s = (struct subschema){.json = node, .resource = scope->resource, .draft = scope->draft};
-    s->shape = json_shape_make(l->schema, s);
+    s->shape = json_shape_make(l->schema, s, &l->steps);
     return s;
 }
 
@@ -276,7 +278,7 @@ static void load_subschema(struct loader *l, struct json_scope *scope, const str
         s->values[count++] =
             (struct keyword_value){node, load_children(l, scope, &at, keyword, node)};
     }
-    if (!is_full(l)) s->shape = json_shape_make(l->schema, s);
+    if (!is_full(l)) s->shape = json_shape_make(l->schema, s, &l->steps);
 }
 
 static void load_all(struct loader *l)

@@ -13,6 +13,7 @@ static const enum json_shape_kind KINDS[] = {JSON_KEYWORDS(X)};
 struct builder {
     struct json_schema *schema;
     const struct subschema *source;
+    uint64_t *steps;
     struct json_shape *parts[PARTS_MAX];
     uint32_t count;
     struct json_shape **types; /* The members of the part for a list of types. */
@@ -59,40 +60,44 @@ static uint32_t traits_of(const struct json_shape *s)
 }
 
 /* Two shapes are equal if they would have the same JSON. */
-static int order_shapes(const struct json_shape *a, const struct json_shape *b)
+static int order_shapes(const struct json_shape *a, const struct json_shape *b, uint64_t *steps)
 {
-    uint64_t steps = 0;
     uint32_t a_traits = traits_of(a), b_traits = traits_of(b);
     if (a_traits != b_traits) return a_traits > b_traits ? 1 : -1;
     if (a->keywords != b->keywords) return a->keywords > b->keywords ? 1 : -1;
     if (a_traits % 2 != 0)
-        return json_value_order(a->source->json, b->source->json, JSON_SAME_TEXT, &steps);
+        return json_value_order(a->source->json, b->source->json, JSON_SAME_TEXT, steps);
 
     int order = 0;
     for (uint64_t rest = a->keywords; rest != 0 && order == 0; rest &= rest - 1) {
         enum json_keyword k = (enum json_keyword)__builtin_ctzll(rest);
         order = json_value_order(json_shape_value(a, k)->json, json_shape_value(b, k)->json,
-                                 JSON_SAME_TEXT, &steps);
+                                 JSON_SAME_TEXT, steps);
     }
     return order;
 }
 
-static int order_members(const void *a, const void *b, void *shape)
+struct sorting {
+    const struct json_shape **members;
+    uint64_t *steps;
+};
+
+static int order_members(const void *a, const void *b, void *context)
 {
-    const struct json_shape *const *members = ((const struct json_shape *)shape)->members;
+    const struct sorting *s = context;
     uint32_t i = *(const uint32_t *)a, k = *(const uint32_t *)b;
-    int order = order_shapes(members[i], members[k]);
+    int order = order_shapes(s->members[i], s->members[k], s->steps);
     return order != 0 ? order : (i > k) - (i < k);
 }
 
-static void remove_repetitions(struct json_shape *shape)
+static void remove_repetitions(struct json_shape *shape, uint64_t *steps)
 {
     uint32_t count = shape->member_count, *sorted = calloc(count + 1, sizeof *sorted);
     CHECK(sorted != NULL);
     for (uint32_t i = 0; i < count; i++) sorted[i] = i;
-    qsort_r(sorted, count, sizeof *sorted, order_members, shape);
+    qsort_r(sorted, count, sizeof *sorted, order_members, &(struct sorting){shape->members, steps});
     for (uint32_t i = count; i-- > 1;) {
-        if (order_shapes(shape->members[sorted[i - 1]], shape->members[sorted[i]]) == 0)
+        if (order_shapes(shape->members[sorted[i - 1]], shape->members[sorted[i]], steps) == 0)
             shape->members[sorted[i]] = NULL;
     }
     free(sorted);
@@ -159,7 +164,7 @@ static struct json_shape *new_combination(struct builder *b, enum json_keyword k
             *to++ = member;
         }
     }
-    remove_repetitions(shape);
+    remove_repetitions(shape, b->steps);
     return shape;
 }
 
@@ -252,13 +257,14 @@ static void add_keywords(struct builder *b)
         order[at] = keyword;
     }
     for (uint32_t i = 0; i < count; i++) add_keyword(b, order[i]);
-    if (b->type_list != NULL) remove_repetitions(b->type_list);
+    if (b->type_list != NULL) remove_repetitions(b->type_list, b->steps);
 }
 
-const struct json_shape *json_shape_make(struct json_schema *schema, const struct subschema *s)
+const struct json_shape *json_shape_make(struct json_schema *schema, const struct subschema *s,
+                                         uint64_t *steps)
 {
     _Static_assert(KEYWORD_TYPE == 0, "it is first");
-    struct builder b = {.schema = schema, .source = s};
+    struct builder b = {.schema = schema, .source = s, .steps = steps};
     add_keywords(&b);
 
     struct json_shape *shape = b.parts[0];

@@ -50,8 +50,10 @@ struct json_shape {
     bool is_singleton; /* It had one member before repetitions were removed. */
 };
 
-/* The subschemas within `s` have their shapes, except the targets of references. */
-const struct json_shape *json_shape_make(struct json_schema *schema, const struct subschema *s);
+/* The subschemas within `s` have their shapes, except the targets of references. Adds the cost of
+ * sorting members to `steps`. */
+const struct json_shape *json_shape_make(struct json_schema *schema, const struct subschema *s,
+                                         uint64_t *steps);
 
 /* Returns SHAPE_NONE for an unknown name. "integer" is SHAPE_NUMBER. */
 enum json_shape_kind json_shape_of_type(struct slice name);

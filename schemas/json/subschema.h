@@ -150,11 +150,6 @@ static inline const struct subschema *keyword_member(const struct keyword_value 
     return member != NULL ? v->children[member - v->json->items] : NULL;
 }
 
-static inline bool json_text_is(struct slice text, const char *word)
-{
-    return slice_equal(text, slice_of_text(word));
-}
-
 static inline const char *json_keyword_name(enum json_keyword keyword)
 {
 #define X(key, name, ...) name,

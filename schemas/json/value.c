@@ -6,8 +6,8 @@
 
 #include "common/base/check.h"
 #include "common/text/text.h"
+#include "schemas/base/numbers.h"
 
-#define NUMBER_MAX_BYTES 1000               /* Jackson's limit. */
 #define EXPONENT_MAX INT64_C(1000000000000) /* Larger ones count as this one. */
 
 /* The value is 0.DIGITS times ten to the power of `magnitude`. */
@@ -97,7 +97,7 @@ bool json_number_is_multiple(struct slice number, struct slice divisor, uint64_t
                              uint64_t steps_max)
 {
     struct decimal n = decimal_of(number), d = decimal_of(divisor);
-    CHECK(d.count <= NUMBER_MAX_BYTES);
+    CHECK(d.count <= NUMBER_DIGITS_MAX);
     int64_t zeros = (n.magnitude - n.count) - (d.magnitude - d.count);
     if (n.sign == 0) return true;
     if (d.sign == 0 || zeros < 0) return false;
@@ -108,7 +108,7 @@ bool json_number_is_multiple(struct slice number, struct slice divisor, uint64_t
     if (*steps > steps_max) return false;
 
     size_t size = (size_t)d.count + 1;
-    uint8_t rest[NUMBER_MAX_BYTES + 1] = {0}, by[NUMBER_MAX_BYTES + 1] = {0};
+    uint8_t rest[NUMBER_DIGITS_MAX + 1] = {0}, by[NUMBER_DIGITS_MAX + 1] = {0};
     for (int64_t i = 0; i < d.count; i++) by[i + 1] = digit_of(&d, i);
     for (int64_t i = 0; i < n.count + zeros; i++) {
         memmove(rest, rest + 1, size - 1);
@@ -128,12 +128,12 @@ bool json_number_is_multiple(struct slice number, struct slice divisor, uint64_t
 struct slice json_number_as_java_text(struct region *region, struct slice number)
 {
     struct decimal d = decimal_of(number);
-    if (number.size > NUMBER_MAX_BYTES || llabs(d.scale) > INT32_MAX - NUMBER_MAX_BYTES)
+    if (number.size > NUMBER_DIGITS_MAX || llabs(d.scale) > INT32_MAX - NUMBER_DIGITS_MAX)
         return (struct slice){0};
 
     int64_t digits = d.sign == 0 ? 1 : d.magnitude + d.scale, whole = digits - d.scale;
     bool is_plain = d.scale >= 0 && whole > -6;
-    char text[NUMBER_MAX_BYTES + 32], *to = text;
+    char text[NUMBER_DIGITS_MAX + 32], *to = text;
     if (d.sign < 0) *to++ = '-';
     if (is_plain && whole <= 0) to = mempcpy(to, "0.00000", (size_t)(2 - whole));
     for (int64_t i = 0; i < digits; i++) {
@@ -143,7 +143,7 @@ struct slice json_number_as_java_text(struct region *region, struct slice number
     if (!is_plain) to += snprintf(to, 24, "E%+" PRId64, whole - 1);
 
     struct slice result = slice_of(text, (size_t)(to - text));
-    if (result.size > NUMBER_MAX_BYTES) return (struct slice){0};
+    if (result.size > NUMBER_DIGITS_MAX) return (struct slice){0};
     return slice_equal(result, number) ? number : region_copy(region, result);
 }
 

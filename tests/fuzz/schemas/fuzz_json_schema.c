@@ -1,5 +1,6 @@
 /* A JSON Schema that parses has a stable text and is compatible with itself. The input is used as a
- * schema, as a document, and as the seed for edits of valid ones. */
+ * schema, as a document, and as the seed for edits of valid ones. With three lines, it is two
+ * schemas and a document. */
 #include "schemas/base/format.h"
 #include "tests/fuzz/edits.h"
 
@@ -41,7 +42,7 @@ static uint32_t reason_count(const struct parsed_schema *reader, const struct pa
     return rc == 0 ? c.reason_count : 0;
 }
 
-static void check_schema(struct slice text, struct slice document, const char *other_text)
+static void check_schema(struct slice text, struct slice document, struct slice other_text)
 {
     struct parsed_schema *s = parsed(text, true);
     if (s == NULL) return;
@@ -49,18 +50,19 @@ static void check_schema(struct slice text, struct slice document, const char *o
     struct writer once = writer_with(SIZE_MAX / 2), twice = once;
     json_schema_format.write(s, SCHEMA_CANONICAL, &once);
     struct parsed_schema *again = parsed(writer_slice(&once), true),
-                         *other = parsed(slice_of_text(other_text), false);
+                         *other = parsed(other_text, true);
     CHECK(again != NULL);
-    CHECK(other != NULL);
     json_schema_format.write(again, SCHEMA_CANONICAL, &twice);
     CHECK(slice_equal(writer_slice(&once), writer_slice(&twice)));
     CHECK(reason_count(s, again) == 0);
-    (void)reason_count(s, other);
-    (void)reason_count(other, s);
+    if (other != NULL) {
+        (void)reason_count(s, other);
+        (void)reason_count(other, s);
+        json_schema_format.free(other);
+    }
 
     char why[SCHEMA_WHY_SIZE];
     (void)json_schema_format.encode(s, document, (struct slice){0}, NULL, &once, why);
-    json_schema_format.free(other);
     json_schema_format.free(again);
     json_schema_format.free(s);
     writer_close(&twice);
@@ -69,12 +71,22 @@ static void check_schema(struct slice text, struct slice document, const char *o
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    const uint8_t *first = size > 0 ? memchr(data, '\n', size) : NULL;
+    if (first != NULL) {
+        const uint8_t *last = memrchr(data, '\n', size);
+        check_schema(slice_of(data, (size_t)(first - data)),
+                     slice_of(last, (size_t)(data + size - last)),
+                     slice_of(first, (size_t)(last - first)));
+    }
     struct prng prng = prng_from_bytes(data, size);
-    const char *valid = SCHEMAS[prng_next(&prng) % 2];
+    struct slice valid = slice_of_text(SCHEMAS[prng_next(&prng) % 2]);
+    struct parsed_schema *known = parsed(valid, false);
+    CHECK(known != NULL);
+    json_schema_format.free(known);
     check_schema(slice_of(data, size), slice_of_text(DOCUMENT), valid);
-    check_schema(edited(&prng, slice_of_text(valid)), slice_of_text(DOCUMENT), valid);
+    check_schema(edited(&prng, valid), slice_of_text(DOCUMENT), valid);
     if (prng_chance(&prng, 1, 8))
-        check_schema(slice_of_text(valid),
+        check_schema(valid,
                      size > 300 ? slice_of(data, size) : edited(&prng, slice_of_text(DOCUMENT)),
                      valid);
     return 0;

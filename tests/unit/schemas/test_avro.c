@@ -1,5 +1,6 @@
 /* tests/clients/avro compares much more with Apache Avro. In the texts here, ` stands for ". */
 #include <criterion/criterion.h>
+#include <sys/resource.h>
 
 #include "schemas/base/format.h"
 #include "schemas/base/json_tree.h"
@@ -292,6 +293,9 @@ Test(avro, shared_types_do_not_take_exponential_time)
 
 Test(avro, a_long_chain_of_references_does_not_exhaust_the_stack)
 {
+#ifndef __SANITIZE_ADDRESS__
+    cr_assert_eq(setrlimit(RLIMIT_STACK, &(struct rlimit){900 * 1024, 900 * 1024}), 0);
+#endif
     const char *chain =
         repeated("[", "{`type`:`record`,`name`:`R%d`,`fields`:[" FIELD("a", "`R%d`") "]}", 5000,
                  ",{`type`:`record`,`name`:`R5000`,`fields`:[]}]");

@@ -173,6 +173,32 @@ Test(json_schema, schemas_are_refused_as_in_confluent)
     }
 }
 
+/* Each reference loads the long members again, and equal members take long to sort. */
+Test(json_schema, sorting_members_counts_against_the_limit_of_a_schema)
+{
+    struct writer text = writer_with(SCHEMA_TEXT_MAX_BYTES);
+    write_text(&text, "{'allOf':[true");
+    for (int i = 1; i < 200; i++) {
+        write_text(&text, ",{'$ref':'#");
+        for (int k = 0; k < i; k++) write_text(&text, "/not");
+        write_text(&text, "'}");
+    }
+    write_text(&text, "],");
+    for (int i = 0; i < 200; i++) write_text(&text, "'not':{");
+    write_text(&text, "'anyOf':[true");
+    for (int i = 0; i < 64; i++) {
+        write_text(&text, ",{'const':[null");
+        for (int k = 0; k < 500; k++) write_text(&text, ",null");
+        write_text(&text, "]}");
+    }
+    write_text(&text, "]");
+    for (int i = 0; i <= 200; i++) write_text(&text, "}");
+    write_u8(&text, 0);
+    cr_assert_null(parsed((char *)text.base, false));
+    cr_assert_str_eq(why, "the schema has too many parts");
+    writer_close(&text);
+}
+
 Test(json_schema, a_stored_schema_may_be_invalid_but_encodes_nothing)
 {
     struct parsed_schema *s =
@@ -212,6 +238,8 @@ static const char *const PAIRS[][4] = {
     {"{'pattern':'a'}", "{'pattern':'a|b'}", "PATTERN_CHANGED", "PATTERN_CHANGED"},
     {"{'type':'string','format':'date'}", "{'type':'string','format':'email'}", "", ""},
     {"{'maximum':1e1,'minimum':0.5}", "{'maximum':10,'minimum':0.25}", "", "MINIMUM_INCREASED"},
+    {"{'maximum':9223372036854775807}", "{'maximum':9223372036854776000}", "", ""},
+    {"{'maximum':9007199254740991}", "{'maximum':9007199254740992}", "", "MAXIMUM_DECREASED"},
     {"{'exclusiveMaximum':5}", "{'exclusiveMaximum':6}", "", "EXCLUSIVE_MAXIMUM_DECREASED"},
     {"{'exclusiveMaximum':5,'maximum':9}", "{'exclusiveMaximum':6,'maximum':9}", "", ""},
     {"{@4,'minimum':1}", "{@4,'minimum':1,'exclusiveMinimum':true}", "", ""},
@@ -295,6 +323,18 @@ static const char *const PAIRS[][4] = {
     {"{'properties':{'n':{'$ref':'#'},'v':" INT "}}",
      "{'properties':{'n':{'$ref':'#'},'v':" NUM "}}",
      "", "TYPE_NARROWED TYPE_NARROWED"},
+
+    /* As pydantic, zod and Kafka Connect write them. */
+    {"{'properties':{'a':{'$ref':'#/$defs/E'}},'$defs':{'E':{'enum':['x'],'type':'string'}}}",
+     "{'properties':{'a':{'anyOf':[{'$ref':'#/$defs/E'},{'type':'null'}],'default':null}},"
+     "'$defs':{'E':{'enum':['x'],'type':'string'}}}",
+     MEMBERS, "COMBINED_TYPE_CHANGED"},
+    {"{'properties':{'a':{'$ref':'#/$defs/s','default':''}},'required':['a'],"
+     "'$defs':{'s':" STR "}}",
+     "{'properties':{'a':" STR "}}", "", "REQUIRED_ATTRIBUTE_ADDED"},
+    {"{'type':'string','const':'a'}", "{'type':'string','enum':['a','b']}", MEMBERS, MEMBERS},
+    {"{'oneOf':[{'type':'null'},{'type':'integer','connect.type':'int64'}]}",
+     "{'oneOf':[{'type':'null'},{'type':'integer','connect.type':'int32'}]}", "", ""},
 };
 /* clang-format on */
 
@@ -480,6 +520,14 @@ Test(json_schema, the_deepest_schemas_fit_into_the_stack_of_a_job)
     char *chain = network(1200, 1, INT);
     cr_assert_eq(compared(chain, chain, &(struct schema_comparison){0}), -ERR_LIMIT);
     free(chain);
+
+    /* These recurse through the search for a compatible member, and through attempts. */
+    cr_assert_eq(compared("{'items':[{'$ref':'#'}]}", "{'anyOf':[{'$ref':'#'}]}",
+                          &(struct schema_comparison){0}),
+                 -ERR_LIMIT);
+    s = valid("{'dependencies':{'a':{'oneOf':[{'$ref':'#'}]}}}");
+    cr_assert_eq(encoded(s, "{'a':1}"), -ERR_LIMIT);
+    json_schema_format.free(s);
 }
 
 Test(json_schema, decoding_keeps_numbers_and_does_not_validate)

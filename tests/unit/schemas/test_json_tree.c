@@ -81,6 +81,16 @@ Test(json_tree, depth_is_limited)
     cr_assert_not_null(strstr(rewritten(slice_of(text, sizeof text), 0, false), "nested"));
 }
 
+Test(json_tree, the_number_of_values_is_limited)
+{
+    struct writer text = writer_with(SIZE_MAX / 2);
+    write_u8(&text, '[');
+    for (int i = 0; i < JSON_TREE_VALUES_MAX; i++) write_bytes(&text, "{},", 3);
+    cr_assert_str_eq(rewritten(writer_slice(&text), 0, false),
+                     "line 1, column 5999999: there are more than 2,000,000 values");
+    writer_close(&text);
+}
+
 Test(json_tree, a_written_text_parses_to_itself)
 {
     static const char *const TOKENS[] = {
