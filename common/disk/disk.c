@@ -330,7 +330,8 @@ void disk_start(struct disk *d)
     for (uint32_t i = 0; i < d->thread_count; i++) CHECK(start_thread(d, i));
 }
 
-struct disk *disk_start_worker(const char *name, uint32_t actor_count, const int *wake_fds)
+struct disk *disk_start_worker(const char *name, size_t stack_bytes, uint32_t actor_count,
+                               const int *wake_fds)
 {
     int wake_fd = eventfd(0, EFD_CLOEXEC);
     if (wake_fd < 0) return NULL;
@@ -338,6 +339,7 @@ struct disk *disk_start_worker(const char *name, uint32_t actor_count, const int
     struct disk *d = new_disk(name, 1, actor_count, wake_fds);
     d->threads[0].wake_fd = wake_fd;
     d->threads[0].has_low_priority = true;
+    d->stack_bytes = stack_bytes;
     if (start_thread(d, 0)) return d;
     disk_close(d);
     return NULL;

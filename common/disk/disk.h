@@ -46,7 +46,8 @@ void disk_set_stack(struct disk *d, size_t size_bytes);
 
 /* Creates and starts one such thread with a low priority. Returns NULL if the process has no
  * descriptor or thread left. */
-struct disk *disk_start_worker(const char *name, uint32_t actor_count, const int *wake_fds);
+struct disk *disk_start_worker(const char *name, size_t stack_bytes, uint32_t actor_count,
+                               const int *wake_fds);
 
 /* Starts the threads. Jobs that were submitted earlier run then. */
 void disk_start(struct disk *d);

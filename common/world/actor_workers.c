@@ -130,7 +130,8 @@ void actor_submit_diskless(struct actor *s, struct job *job)
     CHECK(i < ACTOR_DISKLESS_LANES);
 
     if (s->diskless[i] == NULL && job->lane == ENV_LANE_BATCHES) {
-        s->diskless[i] = disk_start_worker(names[i], w->actor_count, w->wake_fds);
+        s->diskless[i] =
+            disk_start_worker(names[i], PARSER_STACK_BYTES, w->actor_count, w->wake_fds);
         if (s->diskless[i] == NULL) {
             /* Clients can use up the descriptors. The job does not block, so it may run here. */
             job->run(NULL, job);

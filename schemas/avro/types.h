@@ -14,7 +14,7 @@
 #include "schemas/base/json_tree.h"
 
 #define AVRO_NAME_MAX_BYTES 1024 /* With the namespace. */
-#define AVRO_DEPTH_MAX 1024      /* Of a walk through the types; a job has 1 MiB of stack. */
+#define AVRO_DEPTH_MAX 1024      /* Of a walk through the types; it limits the stack. */
 
 /* A union with more branches has an index. */
 #define AVRO_SMALL_UNION_MAX 16
