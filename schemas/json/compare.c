@@ -770,12 +770,13 @@ static void compare_resolved(struct comparer *c, const struct json_shape *w,
     *visit = VISIT_NONE;
 }
 
-/* Confluent follows one reference, and not a second one that it leads to. */
+/* Confluent follows only the first reference, and so misses changes behind a second one. */
 static const struct json_shape *resolved(const struct json_shape *shape)
 {
-    if (shape->kind != SHAPE_REFERENCE) return shape;
-
-    return child_of(shape, (enum json_keyword)__builtin_ctzll(shape->keywords));
+    enum { CHAIN_MAX = 32 }; /* References may form a cycle. */
+    for (uint32_t i = 0; i < CHAIN_MAX && shape->kind == SHAPE_REFERENCE; i++)
+        shape = child_of(shape, (enum json_keyword)__builtin_ctzll(shape->keywords));
+    return shape;
 }
 
 /* Returns NULL for a pair whose result is not kept. */

@@ -319,7 +319,9 @@ static const char *const PAIRS[][4] = {
 
     {"{'$ref':'#/$defs/a','definitions':{'a':" INT "}}", NUM, "", "TYPE_NARROWED"},
     {"{'$ref':'types/money.json#/definitions/cents'}", NUM, "", "TYPE_NARROWED"},
-    {"{'$ref':'#/x','x':{'$ref':'#/y'},'y':" INT "}", INT, "TYPE_CHANGED", "TYPE_CHANGED"},
+    {"{'$ref':'#/x','x':{'$ref':'#/y'},'y':" INT "}", INT, "", ""},
+    {"{'$ref':'#/x','x':{'$ref':'#/y'},'y':" INT "}", "{'$ref':'#/x','x':{'$ref':'#/y'},'y':" STR "}",
+     "TYPE_CHANGED", "TYPE_CHANGED"},
     {"{'properties':{'n':{'$ref':'#'},'v':" INT "}}",
      "{'properties':{'n':{'$ref':'#'},'v':" NUM "}}",
      "", "TYPE_NARROWED TYPE_NARROWED"},
