@@ -118,11 +118,11 @@ static struct slice try_parse(struct call *c, struct candidate *k, bool is_new, 
 }
 
 /* A descriptor in base64 has none of the punctuation that any schema needs. */
-static bool is_descriptor(const struct candidate *k)
+bool candidate_is_descriptor(const struct candidate *k)
 {
     struct slice text = k->sent_text;
-    return k->parsed->format->type == SCHEMA_PROTOBUF && !memchr(text.data, ';', text.size) &&
-           !memchr(text.data, '{', text.size);
+    return k->parsed != NULL && k->parsed->format->type == SCHEMA_PROTOBUF &&
+           !memchr(text.data, ';', text.size) && !memchr(text.data, '{', text.size);
 }
 
 void candidate_parse(struct call *c, struct candidate *k, bool is_new)
@@ -145,7 +145,7 @@ void candidate_parse(struct call *c, struct candidate *k, bool is_new)
     }
 
     if (k->normalizes) sort_references(&k->content);
-    if (k->normalizes || !imports || is_descriptor(k))
+    if (k->normalizes || !imports || candidate_is_descriptor(k))
         k->content.text = parsing_write(c->region, k->parsed,
                                         k->normalizes ? SCHEMA_NORMALIZED : SCHEMA_CANONICAL);
     if (k->content.text.data == NULL || k->content.text.size > SCHEMA_TEXT_MAX_BYTES) {

@@ -30,6 +30,9 @@ void candidate_aim(struct call *c, struct candidate *k, struct slice subject);
 /* `is_new` adds the checks of a schema that gets an ID. The caller closes `k->parsed`. */
 void candidate_parse(struct call *c, struct candidate *k, bool is_new);
 
+/* Whether it was sent as a Protobuf descriptor, and could be parsed. */
+bool candidate_is_descriptor(const struct candidate *k);
+
 /* Sets the GUID: Confluent's, unless another schema has that one. */
 void candidate_hash(struct call *c, struct content *content);
 

@@ -11,6 +11,15 @@ static void maybe_write_state(struct call *c, const struct candidate *k, const s
     if (!content_equal(&k->content, &v->schema->content)) parsing_write_state(v, c->out);
 }
 
+/* Confluent responds to a descriptor with text. Its Python client caches that, and a deserializer
+ * that shares the client then takes it for a descriptor. */
+static void maybe_return_descriptor(const struct call *c, const struct candidate *k,
+                                    struct content *shown)
+{
+    enum schema_form form;
+    if (candidate_is_descriptor(k) && !parsing_wanted_form(c, &form)) shown->text = k->sent_text;
+}
+
 /* ---- Registration. ---- */
 
 static void begin_response(struct call *c, int32_t id, int32_t number,
@@ -27,6 +36,7 @@ static void respond_existing(struct call *c, const struct candidate *k, struct v
     struct content content;
     if (!parsing_present(c, v, &content)) return;
 
+    maybe_return_descriptor(c, k, &content);
     begin_response(c, v->id->number, v->number, &content);
     maybe_write_state(c, k, v);
     write_u8(c->out, '}');
@@ -155,6 +165,7 @@ static void store(struct call *c, struct candidate *k, const struct subject *s, 
     enum schema_form form;
     struct content shown = k->content;
     if (parsing_wanted_form(c, &form)) shown.text = parsing_write(c->region, k->parsed, form);
+    maybe_return_descriptor(c, k, &shown);
     begin_response(c, k->id, number, &shown);
     write_u8(c->out, '}');
     c->d->change = words_format(c->region, "%s version %d with ID %d",
@@ -255,6 +266,7 @@ static bool look_up_in(struct call *c, struct candidate k, struct slice subject,
 
     struct content content;
     if (v != NULL && parsing_present(c, v, &content)) {
+        maybe_return_descriptor(c, &k, &content);
         write_u8(c->out, '{');
         parsing_write_version(v, &content, c->out);
         maybe_write_state(c, &k, v);

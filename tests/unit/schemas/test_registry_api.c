@@ -382,6 +382,18 @@ Test(registry_api, each_language_has_its_own_idea_of_equal_schemas)
           "'metadata':{'properties':{'confluent:reserved':'x'}}}", "409 *reserved field x.*"});
 }
 
+Test(registry_api, the_response_to_a_descriptor_has_that_descriptor)
+{
+#define DESCRIPTOR "'schema':'CgdtLnByb3RvIgMKAU1iBnByb3RvMw=='}"
+#define AS_DESCRIPTOR "{'schemaType':'PROTOBUF'," DESCRIPTOR
+    PLAY({"POST /subjects/p/versions", AS_DESCRIPTOR, ID(1, 1) DESCRIPTOR},
+         {"POST /subjects/p/versions", AS_DESCRIPTOR, ID(1, 1) DESCRIPTOR},
+         {"POST /subjects/p", AS_DESCRIPTOR, "200 {'subject':'p',*" DESCRIPTOR},
+         {"POST /subjects/p?format=ignore_extensions", AS_DESCRIPTOR, "200 *message M*"},
+         {"POST /subjects/p/versions", PROTOBUF(""), ID(1, 1) "message M*"},
+         {"GET /schemas/ids/1", NULL, "200 *message M*"});
+}
+
 Test(registry_api, schemas_with_one_md5_hash_get_their_own_guids)
 {
 #define AS_JSON JSON("{`type`:`string`}")
