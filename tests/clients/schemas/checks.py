@@ -9,6 +9,8 @@ import urllib.request
 import cases
 from cases import FORMATS
 
+STEP_SECONDS = 180  # For a request that a kill may interrupt, on a busy machine.
+
 
 @dataclasses.dataclass
 class Topic:
@@ -28,19 +30,21 @@ class Command:
     """`jackdaw schemas register` and `jackdaw produce`, with the requests of an agent."""
 
     def __init__(self, cluster):
-        self.cluster, self.references = cluster, set()
+        self.cluster, self.versions = cluster, {}
 
     def ask(self, op, topic, subject, format, files, message, value, normalize, **_):
         if op == "write":
             chosen = ["--value-message", message] if format == "PROTOBUF" else []
             return self.cluster.jackdaw("produce", topic, "--value-schema", subject, *chosen, input=json.dumps(value))
         for file in files:
-            if file is not files[-1] and file["name"] in self.references:
+            if file is not files[-1] and file["name"] in self.versions:
                 continue
-            self.references.add(file["name"])
-            references = [word for name in file["imports"] for word in ("--reference", f"{name}={name}")]
-            self.cluster.jackdaw("schemas", "register", subject if file is files[-1] else file["name"], "-", "--type", format.lower(),
-                                 *references, *["--normalize"] * normalize, input=file["text"])
+            # The latest version may be another writer's. With it, a schema would import two versions of one file.
+            references = [word for name in file["imports"] for word in ("--reference", f"{name}={name}:{self.versions[name]}")]
+            target = subject if file is files[-1] else file["name"]
+            printed = self.cluster.jackdaw("schemas", "register", target, "-", "--type", format.lower(), *references,
+                                           *["--normalize"] * normalize, input=file["text"])
+            self.versions[target] = re.search(r" version (\d+) has ID", printed)[1]
 
 
 def refusal(agent, **request):
@@ -78,9 +82,11 @@ class Checks:
 
     def write(self, agent, login_of, topic):
         if topic.steps[0][0] == "latest":
-            agent.ask(op="register", login=login_of(topic, "register"), **topic.request)
+            agent.ask(op="register", login=login_of(topic, "register"), seconds=STEP_SECONDS, **topic.request)
         for mode, header in topic.steps:
-            agent.ask(op="write", login=login_of(topic, mode), mode=mode, header=header, **topic.request)
+            response = agent.ask(op="write", login=login_of(topic, mode), mode=mode, header=header, seconds=STEP_SECONDS, **topic.request)
+            if topic.writer not in ("franz", "jackdaw"):
+                self.claims.equal(f"one client writes and reads {topic.name} ({mode})", topic.request["value"], response["shared"])
         return True
 
     def under_kill(self, cluster, work):
@@ -119,7 +125,7 @@ class Checks:
 
     def values(self, reader, login, topics):
         return self.agents[reader].ask(op="read", login=login, topics={topic.name: len(topic.records) for topic in topics},
-                                       types={topic.name: topic.request for topic in topics}, seconds=120)["values"]
+                                       types={topic.name: topic.request for topic in topics}, seconds=STEP_SECONDS)["values"]
 
     def read(self, reader, login, topics):
         topics = [topic for topic in topics if topic.records]

@@ -23,19 +23,33 @@ class Verbs:
             raise RuntimeError(f"jackdaw {words[0]}: {done.stderr}")
         return done.stdout
 
+    def await_partitions(self, what, condition, *words):
+        """Returns the result of the condition for the output of `topics describe`, once it is true."""
+        def holds():
+            try:
+                if result := condition(json.loads(self.jackdaw("topics", "describe", *words, "--json"))):
+                    return result
+            except RuntimeError as error:  # A partition may be between two leaders.
+                print(f"waiting until {what}: {error}", file=sys.stderr)
+            time.sleep(0.3)  # Each call starts a process.
+            return None
+
+        return wait_for(what, holds, 120)
+
+    def await_leader(self, other_than=None):
+        names = {node: f"broker-{node}" for node in BROKERS if f"broker-{node}" != other_than}
+        return self.await_partitions("_schemas has a leader", lambda partitions: names.get(partitions[0]["leader"]), "_schemas")
+
     def kill_registry(self):
         """Kills the leader of _schemas, and returns its name."""
-        name = f"broker-{json.loads(self.jackdaw('topics', 'describe', '_schemas', '--json'))[0]['leader']}"
+        name = self.await_leader()
         self.kill(name)
         return name
 
     def restart(self, name):
+        self.await_leader(other_than=name)  # Until then, the dead broker counts as in sync.
         self.start(name)
-        wait_for(f"{name} is in sync", self.has_all_replicas)
-
-    def has_all_replicas(self):
-        time.sleep(0.3)  # Each call starts a process.
-        return not json.loads(self.jackdaw("topics", "describe", "--under-replicated", "--json"))
+        self.await_partitions(f"{name} is in sync", lambda partitions: not partitions, "--under-replicated")
 
 
 class Plain(Verbs, Cluster):

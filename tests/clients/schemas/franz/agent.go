@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sr"
@@ -124,6 +126,24 @@ func (r *request) resolve(find func(context.Context, string, sr.Schema) (sr.Subj
 	return found
 }
 
+// franz-go may take a connection that breaks during a login for a wrong setting, and fail the record. Then a new client sends it.
+func (r *request) produce(record kgo.Record) error {
+	cluster := r.Login.Bootstrap + r.Login.Ca // A later cluster may have the same ports.
+	for count := 1; ; count++ {
+		if producers[cluster] == nil {
+			producers[cluster] = r.kafka()
+		}
+		sent := record
+		err := producers[cluster].ProduceSync(background, &sent).FirstErr()
+		if code, ok := errors.AsType[*kerr.Error](err); err == nil || count == 5 || (ok && !code.Retriable) {
+			return err
+		}
+		fmt.Fprintln(os.Stderr, "trying again after", err)
+		producers[cluster].Close()
+		delete(producers, cluster)
+	}
+}
+
 func (r *request) write() any {
 	client := r.registry()
 	var schema sr.SubjectSchema
@@ -142,11 +162,7 @@ func (r *request) write() any {
 	} else {
 		record.Value = append(must(header.AppendEncode(nil, schema.ID, index)), payload...)
 	}
-	cluster := r.Login.Bootstrap + r.Login.Ca // A later cluster may have the same ports.
-	if producers[cluster] == nil {
-		producers[cluster] = r.kafka()
-	}
-	check(producers[cluster].ProduceSync(background, record).FirstErr())
+	check(r.produce(*record))
 	return map[string]any{}
 }
 

@@ -7,6 +7,7 @@ const readline = require('readline')
 const { Kafka, Partitioners, logLevel } = require('kafkajs')
 const client = require(`./${process.argv[2]}`)
 
+const RETRY = { initialRetryTime: 100, maxRetryTime: 300, retries: 60 }
 const producers = new Map()
 const describe = error => `${error.errorCode ?? error.status ?? error.type ?? error.name} ${error.message}`
 
@@ -17,8 +18,7 @@ function tls({ ca, identity }) {
 
 function kafka(login) {
   const sasl = login.user && { mechanism: 'plain', username: login.user, password: login.password }
-  const retry = { initialRetryTime: 100, maxRetryTime: 300, retries: 200 }
-  return new Kafka({ brokers: login.bootstrap.split(','), ssl: tls(login), sasl, retry, connectionTimeout: 10000, logLevel: logLevel.NOTHING })
+  return new Kafka({ brokers: login.bootstrap.split(','), ssl: tls(login), sasl, retry: RETRY, connectionTimeout: 10000, logLevel: logLevel.NOTHING })
 }
 
 // Each request has new clients, whose caches are empty. KafkaJS's client takes one URL, and Confluent's fails if the last of several is
@@ -28,34 +28,61 @@ function registry(login) {
   const clients = []
   let at = 0
   return async action => {
-    for (; ; at++) {
+    for (let left = 2 * login.urls.length; ; at = (at + 1) % login.urls.length) {
       try {
         return await action((clients[at] ??= client.connect(login.urls[at], login, agent)))
       } catch (error) {
-        if (at === login.urls.length - 1 || !/ECONN|EPIPE|socket|aborted/.test(error.message)) throw error
+        if (--left === 0 || !/ECONN|EPIPE|socket|aborted/.test(`${error.code} ${error.message}`)) throw error
       }
+    }
+  }
+}
+
+// KafkaJS gives up after some results of a kill, such as a connection that breaks during a login. Then `action` makes a new client.
+async function despiteKill(action) {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await action()
+    } catch (error) {
+      let cause = error
+      while (cause.cause) cause = cause.cause
+      const isRefusal = cause.name === 'KafkaJSProtocolError' && !cause.retriable
+      const isWrongLogin = cause.name === 'KafkaJSSASLAuthenticationError' && !/connect|timed out/i.test(cause.message)
+      if (attempt === 5 || !cause.name.startsWith('KafkaJS') || isRefusal || isWrongLogin) throw error
+      console.error(`trying again after ${describe(error)}`)
     }
   }
 }
 
 async function write(request) {
   const { login, topic } = request
-  const headers = {}
-  const value = await registry(login)(c => client.serialize(c, request, headers))
+  const { message, shared } = await registry(login)(async c => {
+    const headers = {}
+    const message = { value: await client.serialize(c, request, headers), headers }
+    return { message, shared: await client.deserialize(c, topic, message, request) }
+  })
   const cluster = `${login.bootstrap} ${login.ca}` // A later cluster may have the same ports.
-  if (!producers.has(cluster)) {
-    producers.set(cluster, kafka(login).producer({ createPartitioner: Partitioners.DefaultPartitioner }))
-    await producers.get(cluster).connect()
-  }
-  await producers.get(cluster).send({ topic, messages: [{ value, headers }] })
+  await despiteKill(async () => {
+    const producer = producers.get(cluster) ?? kafka(login).producer({ createPartitioner: Partitioners.DefaultPartitioner })
+    try {
+      if (!producers.delete(cluster)) await producer.connect()
+      await producer.send({ topic, messages: [message] })
+      producers.set(cluster, producer)
+    } catch (error) {
+      await producer.disconnect().catch(console.error)
+      throw error
+    }
+  })
+  return { shared }
 }
 
 let groupCount = 0
 
-// After a failure, a record may come again.
-async function read({ login, topics, types }) {
+// After a failure, a record may come again. Each attempt has its own group, which waits for no earlier member.
+async function readOnce({ login, topics, types }) {
   const use = registry(login)
-  const consumer = kafka(login).consumer({ groupId: `readers-${process.pid}-${groupCount++}`, maxWaitTimeInMs: 100 })
+  const groupId = `readers-${process.pid}-${groupCount++}`
+  const consumer = kafka(login).consumer({ groupId, maxWaitTimeInMs: 100, retry: { ...RETRY, restartOnFailure: async () => false } })
   const values = Object.fromEntries(Object.keys(topics).map(topic => [topic, []]))
   try {
     await consumer.connect()
@@ -66,14 +93,16 @@ async function read({ login, topics, types }) {
         values[topic][Number(message.offset)] = await value.catch(error => ({ error: describe(error) }))
         if (Object.entries(topics).every(([name, count]) => values[name].length >= count)) done()
       }
-      consumer.on(consumer.events.CRASH, ({ payload }) => payload.restart || fail(payload.error))
+      consumer.on(consumer.events.CRASH, ({ payload }) => fail(payload.error))
       consumer.run({ autoCommit: false, eachMessage }).catch(fail)
     })
   } finally {
-    await consumer.disconnect()
+    await consumer.disconnect().catch(console.error)
   }
   return { values }
 }
+
+const read = request => despiteKill(() => readOnce(request))
 
 async function admin({ login }) {
   const claims = []

@@ -95,6 +95,7 @@ def write(login, topic, format, files, descriptors, message, value, mode, strate
             serializer = AvroSerializer(client, schema, conf=settings) if format == "AVRO" else JSONSerializer(schema, client, conf=settings)
         key = AvroSerializer(client, '"string"', conf=place)(topic, SerializationContext(topic, MessageField.KEY, headers))
         value = serializer(value, SerializationContext(topic, MessageField.VALUE, headers))
+        shared = deserialize(client, topic, value, headers, format, descriptors, message)
     if login["bootstrap"] not in producers:
         producers[login["bootstrap"]] = Producer({**kafka(login), "enable.idempotence": True})
     producer = producers[login["bootstrap"]]
@@ -102,16 +103,17 @@ def write(login, topic, format, files, descriptors, message, value, mode, strate
     producer.flush()
     if results != [None]:
         raise KafkaException(*results)
+    return {"shared": shared}
 
 
-def deserialize(client, record, format, descriptors, message, **_):
-    context = SerializationContext(record.topic(), MessageField.VALUE, record.headers())
+def deserialize(client, topic, data, headers, format, descriptors, message, **_):
+    context = SerializationContext(topic, MessageField.VALUE, headers)
     try:
         if format == "PROTOBUF":
             deserializer = ProtobufDeserializer(message_class(descriptors, message), schema_registry_client=client)
-            return json_format.MessageToDict(deserializer(record.value(), context))
+            return json_format.MessageToDict(deserializer(data, context))
         deserializer = AvroDeserializer(client) if format == "AVRO" else JSONDeserializer(None, schema_registry_client=client)
-        return deserializer(record.value(), context)
+        return deserializer(data, context)
     except Exception as error:  # Returned to the caller.
         return {"error": f"{type(error).__name__}: {error}"}
 
@@ -126,7 +128,7 @@ def read(login, topics, types):
         while any(len(values[topic]) < count for topic, count in topics.items()):
             record = consumer.poll()
             if record.error() is None:
-                values[record.topic()].append(deserialize(client, record, **types[record.topic()]))
+                values[record.topic()].append(deserialize(client, data=record.value(), headers=record.headers(), **types[record.topic()]))
     consumer.pause(consumer.assignment())
     return {"values": values}
 
