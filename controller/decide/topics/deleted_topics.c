@@ -107,7 +107,7 @@ static struct refusal check_restorable(const struct meta_image *image, const str
             "topics undelete --replace` deletes the new topic, which can also be restored",
             x->topic->name);
     const struct meta_topic *colliding = topic_name_collision(image, name);
-    if (colliding != NULL)
+    if (colliding != NULL && colliding != *newer)
         return REFUSE(d, KAFKA_INVALID_TOPIC_EXCEPTION,
                       "topic %s collides with %s: they differ in '.' and '_' only", x->topic->name,
                       colliding->name);

@@ -222,6 +222,20 @@ Test(deleted_topics, a_restored_topic_reclaims_its_name_and_the_other_stays_rest
     fixture_close(f);
 }
 
+Test(deleted_topics, a_name_with_a_dot_replaces_only_itself)
+{
+    struct fixture *f = open_cluster();
+    struct uuid first = fixture_topic(f, "a.b", "1,2,3");
+    delete_topic(f, "a.b");
+    fixture_topic(f, "a_b", "1,2,3");
+    cr_expect_eq(act(f, DELETED_REPLACE, "a.b"), KAFKA_INVALID_TOPIC_EXCEPTION);
+    delete_topic(f, "a_b");
+    (void)recreate(f, "a.b");
+    cr_expect_eq(act(f, DELETED_REPLACE, "a.b"), KAFKA_NONE);
+    cr_expect(uuid_equal(meta_topic_by_name(&f->image, slice_of_text("a.b"))->id, first));
+    fixture_close(f);
+}
+
 Test(deleted_topics, deletion_is_final_when_the_delay_is_over_or_at_once_where_there_is_none)
 {
     struct fixture *f = open_cluster();
