@@ -17,10 +17,10 @@
 #define CODE_STORE 50001
 
 #define ACCEPTING_TARGET "/mode?force=true"
-#define REMEDY_FOR_LOSS                                                                           \
-    "Restore the topic. Or accept the loss with PUT " ACCEPTING_TARGET " and the mode IMPORT, "   \
-    "import the missing schemas or one with the highest ID that was ever used, and set the mode " \
-    "READWRITE."
+#define REMEDY_FOR_LOSS                                                                            \
+    "Accept the loss with `jackdaw schemas mode --set READWRITE --ids-above N`, where N is above " \
+    "all IDs that were ever given. Or send PUT " ACCEPTING_TARGET " with the mode IMPORT, import " \
+    "the missing schemas, and set the mode READWRITE."
 
 bool registry_accepts_loss(const struct registry_call *call)
 {
@@ -60,9 +60,9 @@ static bool refuse_for_topic(const struct registry_log *log, struct registry_cal
                !registry_accepts_loss(call)) {
         registry_refuse(d, STATUS_REFUSED, CODE_REFUSED,
                         "The registry is read-only, because it might give an ID twice: the topic "
-                        "%s may have lost records in an election, a repair or a restore; see "
-                        "`jackdaw why %s`. " REMEDY_FOR_LOSS,
-                        SCHEMAS_TOPIC, SCHEMAS_TOPIC);
+                        "%s may have lost records in an election, a repair, a restore or the "
+                        "failover of a mirror. " REMEDY_FOR_LOSS,
+                        SCHEMAS_TOPIC);
     }
     return d->record_count == 0;
 }

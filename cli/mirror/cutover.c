@@ -9,6 +9,8 @@
 #include "cli/mirror/control.h"
 #include "cli/mirror/gaps.h"
 #include "cli/mirror/show.h"
+#include "proto/config/schema_keys.h"
+#include "proto/msg/node/call_registry.h"
 
 #define TRANSACTIONS_SHOWN_MAX 20
 
@@ -46,6 +48,7 @@ static json_t *result_json(const struct cutover *x)
     json_t *result =
         json_pack("{s:o, s:I, s:o}", "topics", names_json(x->topics), "partition_count",
                   (json_int_t)x->partition_count, "aborted_transactions", aborted);
+    json_object_set_new(result, "registry_refuses_changes", json_boolean(x->locks_registry));
     json_object_update(result, x->result);
     return result;
 }
@@ -144,6 +147,15 @@ static struct alter_mirror_partition_array ends_of(struct pool *pool, const stru
     return (struct alter_mirror_partition_array){ends, count};
 }
 
+/* The controller chooses the time, and sets it in the decision that promotes the topic. */
+static void maybe_lock_registry(struct cutover *x, struct alter_mirror_topic *topic)
+{
+    if (x->has_all_schemas || !slice_equal(topic->name, slice_of_text(SCHEMAS_TOPIC))) return;
+
+    POOL_ADD(x->command->pool, topic->configs)->key = slice_of_text(TOPIC_REGISTRY_LOSS);
+    x->locks_registry = true;
+}
+
 int cutover_apply(struct cutover *x)
 {
     struct mirror_command *c = x->command;
@@ -160,11 +172,12 @@ int cutover_apply(struct cutover *x)
         if (!cutover_takes(x, t)) continue;
         gaps_say_promoted(c, t);
         x->partition_count += t->partition_count;
-        topics[request.topics.count++] =
+        topics[request.topics.count] =
             (struct alter_mirror_topic){.name = slice_of_text(t->name),
                                         .topic_id = t->id,
                                         .partition_count = t->partition_count,
                                         .partitions = ends_of(c->pool, t)};
+        maybe_lock_registry(x, &topics[request.topics.count++]);
         names_append(c->pool, &x->topics, t->name);
     }
     if (!c->dry_run) interrupt_note("topics may be promoted; repeat the command");
@@ -233,6 +246,13 @@ int cutover_wait(struct cutover *x)
     else if (c->names.count > 0 || x->mirrors.items[0].is_promoted)
         control_say(c, "the topics are already promoted");
     say_transactions(x);
+    if (x->locks_registry)
+        control_say(c,
+                    "the schema registry %s changes, because " SCHEMAS_TOPIC " may lack IDs that "
+                    "the source has given; known schemas keep working. Accept that loss with "
+                    "`jackdaw schemas mode --set READWRITE --ids-above N`, where N is above all "
+                    "IDs of the source",
+                    c->dry_run ? "would refuse" : "refuses");
     if (is_ready) return EXIT_OK;
     return command_fail(c, "the topics are promoted, but not all accept writes yet: %s",
                         c->here.cause);

@@ -28,6 +28,8 @@ struct cutover {
     } aborted;
     bool is_applied;
     bool leaves_stopped; /* Stopped topics stay as they are. */
+    bool has_all_schemas; /* The caller has proved that the copy of _schemas is complete. */
+    bool locks_registry;  /* _schemas is promoted without that proof (DESIGN 18.4). */
 };
 
 int cutover_open(struct cutover *x, struct mirror_command *c);

@@ -18,6 +18,7 @@
 #include "cli/mirror/omissions.h"
 #include "cli/mirror/rewind.h"
 #include "cli/mirror/show.h"
+#include "proto/msg/node/call_registry.h"
 
 #define CHANGES_SHOWN_MAX 20
 #define IDLE_POLL_MS 250
@@ -316,6 +317,12 @@ static int check_ahead(const struct promotion *p)
     return EXIT_OK;
 }
 
+static bool has_all_schemas(const struct promotion *p)
+{
+    const struct copied_topic *t = mirrors_topic(&p->cutover.mirrors, SCHEMAS_TOPIC);
+    return follows_source(&p->cutover, t) && !gaps_exist(t) && !is_left_out(p, t->name);
+}
+
 /* ---- After the promotion. ---- */
 
 static json_t *changes_json(struct end_changes changes)
@@ -431,6 +438,7 @@ int mirror_promote(struct mirror_command *c)
     if (status == EXIT_OK) accept_stopped(&p);
     if (status == EXIT_OK) status = wait_until_ready(&p);
     if (status == EXIT_OK) status = check_ahead(&p);
+    p.cutover.has_all_schemas = status == EXIT_OK && has_all_schemas(&p);
     if (status == EXIT_OK) status = cutover_apply(&p.cutover);
     if (status == EXIT_OK) {
         status = cutover_wait(&p.cutover);

@@ -4,6 +4,7 @@
 
 #include "cli/base/display.h"
 #include "cli/schemas/commands.h"
+#include "cli/schemas/reserving.h"
 
 #define LEVELS "NONE BACKWARD BACKWARD_TRANSITIVE FORWARD FORWARD_TRANSITIVE FULL FULL_TRANSITIVE"
 #define MODES "READWRITE READONLY READONLY_OVERRIDE IMPORT"
@@ -108,10 +109,48 @@ static int show_setting(struct schemas_command *o, enum schemas_setting kind)
     return EXIT_OK;
 }
 
+static bool reserve_id(struct schemas_client *c, const char *name, int id)
+{
+    char *subject = reserving_subject(name);
+    /* If another schema has or had the ID, new ones are above it already. */
+    bool is_done = reserving_import(c, subject, id) ||
+                   (c->code == SCHEMAS_NOT_PERMITTED && strstr(c->cause, "Overwrite") != NULL);
+    char *cause = is_done ? NULL : copy_text(c->cause);
+    is_done = reserving_remove(c, subject) && is_done;
+    if (cause != NULL) schemas_fail(c, 0, "%s: %s", subject, cause);
+    free(cause);
+    free(subject);
+    return is_done;
+}
+
+/* The mode IMPORT accepts a loss, and keeps clients of the default context from getting IDs. */
+static bool raise_ids(struct schemas_command *o)
+{
+    struct schemas_client *c = &o->client;
+    if (*o->subject != 0) return reserve_id(c, o->subject, (int)o->ids_above);
+    if (!schemas_set_mode(c, "", "IMPORT")) return false;
+
+    json_t *contexts = schemas_list(c, "/contexts?");
+    bool is_done = (contexts != NULL || c->status == 404) && reserve_id(c, "", (int)o->ids_above);
+    for (size_t i = 0; i < json_array_size(contexts) && is_done; i++) {
+        const char *context = json_string_value(json_array_get(contexts, i));
+        if (context == NULL || strcmp(context, ".") == 0) continue;
+        char *name = format_text(":%s:", context);
+        is_done = reserve_id(c, name, (int)o->ids_above);
+        free(name);
+    }
+    json_decref(contexts);
+    if (!is_done)
+        schemas_fail(c, 0, "%s; the registry keeps the mode IMPORT until you repeat the command",
+                     c->cause);
+    return is_done;
+}
+
 /* NULL removes the setting. */
 static bool send_setting(struct schemas_command *o, enum schemas_setting kind, const char *value)
 {
     struct schemas_client *c = &o->client;
+    if (o->ids_above > 0 && !raise_ids(o)) return false;
     if (kind == SCHEMAS_MODE) return schemas_set_mode(c, o->subject, value);
 
     json_t *body = value != NULL ? json_pack("{s:s}", KINDS[kind].name, value) : NULL;
@@ -144,6 +183,9 @@ static int run_setting(struct schemas_command *o, enum schemas_setting kind)
         display_line(stdout, "%s%s the %s of %s%s%s", o->dry_run ? "Dry run: would " : "",
                      o->reset ? "reset" : "set", k->name,
                      *o->subject != 0 ? o->subject : "the registry", o->reset ? "" : " to ", word);
+    if (!o->json && o->ids_above > 0)
+        display_line(stdout, "new IDs %s above %lld", o->dry_run ? "would be" : "are",
+                     (long long)o->ids_above);
     return EXIT_OK;
 }
 

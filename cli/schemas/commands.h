@@ -18,6 +18,7 @@ struct schemas_command {
     const char *value; /* --set */
     const char *source_config;
     int64_t timeout_ms;
+    int64_t ids_above; /* 0: it is not given. */
     bool normalize, deleted, permanent, yes, reset, json, dry_run;
 
     const char *subject; /* The first operand, or "". */

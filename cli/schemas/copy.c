@@ -134,12 +134,9 @@ static void take_step(struct copy *c, const struct copy_step *step)
 
 static void remove_reserving(struct copy *c, const char *subject)
 {
-    struct schemas_client *target = c->plan.target;
-    bool is_removed = schemas_delete(target, subject, 0, true) || target->status == 404;
-    if (!is_removed || !schemas_set_mode(target, subject, NULL)) report(c, "remove", subject, 0);
+    if (!reserving_remove(c->plan.target, subject)) report(c, "remove", subject, 0);
 }
 
-/* The REST API can raise the highest ID only with a schema that has it. */
 static void reserve_id(struct copy *c, const struct highest_id *h)
 {
     struct schemas_client *target = c->plan.target;
@@ -154,16 +151,10 @@ static void reserve_id(struct copy *c, const struct highest_id *h)
     c->reserved_count++;
     if (c->is_dry_run) return;
 
-    char *subject = format_text("%.*s" COPY_RESERVING_SUBJECT,
-                                (int)subject_context_size(h->subject), h->subject);
-    json_t *schema =
-        json_pack("{s:i, s:i, s:s}", "id", h->given, "version", 1, "schema",
-                  "{\"type\":\"record\",\"name\":\"JackdawReservedId\",\"fields\":[]}");
-    if (highest < 0 || !schemas_set_mode(target, subject, "IMPORT") ||
-        !import(target, subject, schema))
+    char *subject = reserving_subject(h->subject);
+    if (highest < 0 || !reserving_import(target, subject, h->given))
         report(c, "reserve the highest ID with the subject", subject, 0);
     remove_reserving(c, subject);
-    json_decref(schema);
     free(subject);
 }
 

@@ -116,9 +116,8 @@ static bool read_scopes(struct copy_plan *p)
 static bool read_own_settings(struct copy_plan *p)
 {
     bool has_other_default = false, is_read = true;
-    json_t *mode = schemas_setting(p->source, "GET", SCHEMAS_MODE, COPY_RESERVING_SUBJECT, NULL);
-    json_t *config =
-        schemas_setting(p->source, "GET", SCHEMAS_CONFIG, COPY_RESERVING_SUBJECT, NULL);
+    json_t *mode = schemas_setting(p->source, "GET", SCHEMAS_MODE, RESERVING_SUBJECT, NULL);
+    json_t *config = schemas_setting(p->source, "GET", SCHEMAS_CONFIG, RESERVING_SUBJECT, NULL);
     EACH (s, p->scopes) {
         is_read = is_read && read_settings(p, p->source, s->name, &s->config, &s->mode);
         if (*s->name != 0 && json_equal(s->config, config)) {
@@ -287,7 +286,7 @@ static struct versions survey_target(struct copy_plan *p, const struct versions 
 {
     struct versions by_id = {0};
     EACH (v, *target) {
-        if (strcmp(v->subject + subject_context_size(v->subject), COPY_RESERVING_SUBJECT) == 0) {
+        if (strcmp(v->subject + subject_context_size(v->subject), RESERVING_SUBJECT) == 0) {
             strings_add(&p->leftovers, v->subject);
             continue;
         }

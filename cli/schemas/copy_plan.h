@@ -3,9 +3,7 @@
 #define CLI_SCHEMAS_COPY_PLAN_H
 
 #include "cli/schemas/queries.h"
-
-/* It holds the source's highest ID for a moment, so that the target never gives that ID. */
-#define COPY_RESERVING_SUBJECT "jackdaw-reserved-id"
+#include "cli/schemas/reserving.h"
 
 /* What has settings and a mode: a subject, a context, or the registry with the name "". */
 struct scope {

@@ -153,6 +153,9 @@ static const char EXAMPLE[] =
     OPT_FLAG("reset", 0, &(o)->reset,                                                              \
              "compatibility: remove the level and the other settings; mode: remove the mode",      \
              .of = SETTINGS, .excludes = "set"),                                                   \
+    OPT_NUMBER("ids-above", 0, &(o)->ids_above, "N", 1, INT32_MAX - 1,                             \
+               "first make new IDs begin above N, in the subject's context or else in all",        \
+               .of = "mode", .needs = "set"),                                                      \
     OPT_TEXT("source-config", 0, &(o)->source_config, "FILE",                                      \
              "the source's basic.auth.user.info, bearer.auth.token and ssl.* properties",          \
              .of = "copy")

@@ -9,6 +9,7 @@
 #include "cli/topics/topics.h"
 #include "common/text/text.h"
 #include "proto/msg/admin/restore_topics.h"
+#include "proto/msg/node/call_registry.h"
 
 /* *out has a result for each topic, in their order. False: an error has been printed. */
 static bool send_request(struct topics_command *c, enum deleted_action action,
@@ -81,6 +82,17 @@ static int preview(struct topics_command *c, enum deleted_action action,
     return status;
 }
 
+static void warn_of_schemas(struct slice topic)
+{
+    if (!slice_equal(topic, slice_of_text(SCHEMAS_TOPIC))) return;
+
+    (void)fflush(stdout);
+    fail("warning: the schema registry forgets the schemas of the topic that is replaced. Their "
+         "IDs may name other schemas, so records with them may be decoded wrongly. Restart the "
+         "clients that have used them. `jackdaw schemas mode --set READWRITE --ids-above N` keeps "
+         "new schemas from getting IDs up to N");
+}
+
 static int execute(struct topics_command *c, enum deleted_action action, const char *done)
 {
     char **names = c->names->items;
@@ -108,6 +120,7 @@ static int execute(struct topics_command *c, enum deleted_action action, const c
                          SLICE_TEXT(note));
         else
             status = refused(t, names[i]);
+        if (t->error_code == KAFKA_NONE && action == DELETED_REPLACE) warn_of_schemas(t->name);
     }
     return status;
 }

@@ -241,12 +241,10 @@ bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_
     return is_starting;
 }
 
-void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
-                        int32_t number, struct decision *d)
+void decide_registry_loss(const struct meta_image *image, const struct meta_topic *topic,
+                          struct decision *d)
 {
-    /* A mirror copies the records again. */
-    if (number != 0 || strcmp(topic->name, SCHEMAS_TOPIC) != 0 || meta_topic_is_mirrored(topic))
-        return;
+    if (strcmp(topic->name, SCHEMAS_TOPIC) != 0) return;
 
     int64_t last_ms = topic_config_number(image, topic->name, TOPIC_REGISTRY_LOSS);
     int64_t time_ms = d->wall_ms > last_ms || last_ms == INT64_MAX ? d->wall_ms : last_ms + 1;
@@ -258,6 +256,13 @@ void recovery_note_loss(const struct meta_image *image, const struct meta_topic 
     r->config.name = slice_of_text(SCHEMAS_TOPIC);
     r->config.key = slice_of_text(TOPIC_REGISTRY_LOSS);
     r->config.value = value;
+}
+
+void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
+                        int32_t number, struct decision *d)
+{
+    /* A mirror copies the records again. */
+    if (number == 0 && !meta_topic_is_mirrored(topic)) decide_registry_loss(image, topic, d);
 }
 
 /* An operator has chosen a copy. Its broker reports that log when it has taken it back. */

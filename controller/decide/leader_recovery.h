@@ -95,4 +95,8 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
 void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
                         int32_t number, struct decision *d);
 
+/* Raises TOPIC_REGISTRY_LOSS if the topic is _schemas. */
+void decide_registry_loss(const struct meta_image *image, const struct meta_topic *topic,
+                          struct decision *d);
+
 #endif

@@ -1,8 +1,10 @@
 #include "controller/decide/mirrors/states.h"
 
 #include "common/base/check.h"
+#include "controller/decide/leader_recovery.h"
 #include "controller/decide/mirrors/logs.h"
 #include "controller/decide/partitions.h"
+#include "proto/config/schema_keys.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/topic_names.h"
 #include "proto/mirror/settings.h"
@@ -174,6 +176,19 @@ static struct refusal check_rewind(const struct mirror_change *c, uint32_t index
     return refusal.error != 0 ? refusal : check_not_recreated(topic, c->d);
 }
 
+/* The rewind cuts the record that has accepted a loss. The source's value is copied, if it has one.
+ */
+static void forget_registry_loss(const struct mirror_change *c, const struct meta_topic *topic)
+{
+    if (meta_config_find(c->image, CONFIG_RESOURCE_TOPIC, topic->name, TOPIC_REGISTRY_LOSS) == NULL)
+        return;
+
+    *decision_add(c->d, META_CONFIG) =
+        (struct meta_record){META_CONFIG, .config = {.type = CONFIG_RESOURCE_TOPIC,
+                                                     .name = slice_of_text(topic->name),
+                                                     .key = slice_of_text(TOPIC_REGISTRY_LOSS)}};
+}
+
 static struct refusal rewind_topic(const struct mirror_change *c, uint32_t index)
 {
     const struct meta_topic *topic = c->topics[index];
@@ -195,6 +210,7 @@ static struct refusal rewind_topic(const struct mirror_change *c, uint32_t index
     mirror_logs_on_rewind(c, topic);
     for (uint32_t i = 0; i < topic->partition_count; i++)
         begin_epoch(topic, i, mirror_first_epoch(c->requested[index].source_epoch), c->d);
+    if (!meta_topic_is_mirrored(topic)) forget_registry_loss(c, topic);
     decision_cause(c->d, "mirror %s: topic %s is read-only, and rewinds to its source",
                    c->mirror->name, topic->name);
     return GRANTED;
@@ -218,6 +234,10 @@ static struct refusal promote_topic(const struct mirror_change *c, uint32_t inde
     if (refusal.error == 0) refusal = mirror_check_room(topic, c->d);
     if (refusal.error != 0) return refusal;
 
+    /* With this key, the request says that the copy may lack records (DESIGN 18.4). */
+    struct mirror_setting_entry_array configs = c->requested[index].configs;
+    if (configs.count > 0 && slice_equal(configs.items[0].key, slice_of_text(TOPIC_REGISTRY_LOSS)))
+        decide_registry_loss(c->image, topic, c->d);
     promote(topic, c->requested[index].partitions, c->d);
     decision_cause(c->d, "mirror %s: topic %s promoted", c->mirror->name, topic->name);
     return GRANTED;
@@ -229,10 +249,12 @@ uint32_t mirror_promote_rest(const struct mirror_change *c)
     for (const struct meta_topic *t = c->image->topics_by_id; t != NULL; t = t->by_id.next) {
         if (!meta_topic_is_mirrored(t) || !uuid_equal(t->mirror->mirror_id, c->mirror->id))
             continue;
-        if (has_room(t, c->d))
+        if (has_room(t, c->d)) {
+            decide_registry_loss(c->image, t, c->d); /* Nobody has compared it with the source. */
             promote(t, (struct alter_mirror_partition_array){0}, c->d);
-        else
+        } else {
             left_count++;
+        }
     }
     return left_count;
 }
@@ -425,6 +447,7 @@ bool mirror_maybe_promote_restored(const struct meta_image *image, const struct 
     const struct meta_mirror *mirror = meta_mirror_by_id(image, topic->mirror->mirror_id);
     if (mirror != NULL && !mirror->is_promoted) return false;
 
+    decide_registry_loss(image, topic, d);
     (void)set_state(topic, MIRROR_PROMOTED, d);
     return true;
 }

@@ -1,5 +1,7 @@
 /* A client of the registry. It mostly stays with a broker until a request fails, and so also
  * reaches deposed leaders. */
+#include <string.h>
+
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/msg/node/call_registry.h"
@@ -12,6 +14,7 @@
 #define RETRY_MS 20
 #define RESTING_MS 1000
 #define STATUS_DENIED 403
+#define LOSS_TEXT "may have lost records"
 
 struct registry_client {
     struct client c; /* First. */
@@ -20,6 +23,8 @@ struct registry_client {
     uint32_t broker;
     bool is_waiting;
     bool is_redirected;
+    bool has_seen_loss; /* The next request accepts it. */
+    bool is_accepting;
     uint64_t next_ms;
 
     struct access_history *access; /* NULL: it is a super user. */
@@ -190,8 +195,22 @@ static void write_target(struct schema_call *call)
     if (call->with_deleted) strbuf_printf(&out, "?deleted=true");
 }
 
+/* After the failover of a mirror. The response does not matter: a change may be refused again. */
+static bool send_acceptance(struct registry_client *r)
+{
+    struct call_registry_request q = {.method = slice_of_text("PUT"),
+                                      .target = slice_of_text("/mode?force=true"),
+                                      .body = slice_of_text("{\"mode\":\"READWRITE\"}"),
+                                      .timeout_ms = (int32_t)r->c.request_timeout_ms};
+    return client_send(&r->c, r->broker, KAFKA_API_CALL_REGISTRY, &q, NULL, true);
+}
+
 static bool send_call(struct registry_client *r)
 {
+    r->is_accepting = r->has_seen_loss && !r->c.is_quiet;
+    r->has_seen_loss = false;
+    if (r->is_accepting) return send_acceptance(r);
+
     struct schema_call *call = &r->call;
     *call = draw_call(r);
     write_target(call);
@@ -240,6 +259,8 @@ static void on_call(struct registry_client *r, const struct call_registry_respon
     if (m->error_code == KAFKA_NONE) {
         if (r->access == NULL || !check_rights(r, m->status))
             response_check(r->h, call, m->status, m->body);
+        r->has_seen_loss = r->access == NULL && m->body.size > 0 &&
+                           memmem(m->body.data, m->body.size, LOSS_TEXT, strlen(LOSS_TEXT)) != NULL;
         return;
     }
     if (m->error_code == KAFKA_REQUEST_TIMED_OUT)
@@ -306,7 +327,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
         send_login_step(r);
     else if (api == KAFKA_API_SASL_AUTHENTICATE)
         on_login_step(r, message);
-    else
+    else if (!r->is_accepting)
         on_call(r, message);
 }
 

@@ -218,7 +218,8 @@ static bool fits_any_state(struct claim *c)
     return false;
 }
 
-/* A disk may fail during a read, and a deposed leader may not know of the promotion. */
+/* A disk may fail during a read. A deposed leader may not know of the promotion, and a failover
+ * is a loss until a client accepts it. */
 static bool is_excused(const struct schema_history *h, const struct claim *c)
 {
     const struct cluster_options *o = &h->cluster->options;

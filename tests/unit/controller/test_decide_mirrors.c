@@ -16,6 +16,7 @@
 
 #define TEXT slice_of_text
 #define GAP MIRROR_EPOCH_GAP
+#define LOSS "registry.loss.time.ms"
 #define PASSWORD "hunter2"
 #define LIST(item, ...)                                  \
     ((struct item##_array){(struct item[]){__VA_ARGS__}, \
@@ -504,6 +505,38 @@ Test(mirrors, a_topic_is_deleted_only_if_it_would_not_return)
     cr_assert_eq(undelete("a", DELETED_RESTORE), 0);
     cr_expect_eq(topic("a")->mirror->state, MIRROR_PROMOTED);
     cr_expect_eq(fixture_partition(f, "a", 0)->promoted_epoch, epoch_of("a", 0));
+}
+
+static bool has_registry_loss(void)
+{
+    return meta_config_find(&f->image, CONFIG_RESOURCE_TOPIC, "_schemas", LOSS) != NULL;
+}
+
+Test(mirrors, only_a_promotion_without_proof_is_a_loss_for_the_registry)
+{
+    cr_assert_eq(TOPIC(MIRROR_FOLLOW, "_schemas", .partition_count = 1), 0);
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "_schemas", .configs = SETTINGS({.key = TEXT(LOSS)})), 0);
+    cr_expect(has_registry_loss());
+    cr_expect_neq(TOPIC(MIRROR_FOLLOW, "_schemas", .partition_count = 1,
+                        .configs = SETTINGS({.key = TEXT(LOSS)})),
+                  0);
+    cr_expect(has_registry_loss(), "a late round does not remove it");
+    cr_assert_eq(TOPIC(MIRROR_REWIND, "_schemas"), 0);
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "_schemas"), 0);
+    cr_expect_not(has_registry_loss());
+    cr_assert_eq(TOPIC(MIRROR_REWIND, "_schemas"), 0);
+    cr_assert_eq(ALTER(.action = MIRROR_FINISH), 0);
+    cr_expect(has_registry_loss());
+}
+
+Test(mirrors, a_copy_of_the_registry_that_is_restored_after_its_mirror_is_a_loss)
+{
+    cr_assert_eq(TOPIC(MIRROR_FOLLOW, "_schemas", .partition_count = 1), 0);
+    cr_assert_eq(set("mirror.paused", "true"), 0);
+    cr_assert_eq(delete_topic("_schemas"), 0);
+    cr_assert_eq(ALTER(.action = MIRROR_FINISH), 0);
+    cr_assert_eq(undelete("_schemas", DELETED_RESTORE), 0);
+    cr_expect(has_registry_loss());
 }
 
 Test(mirrors, a_late_round_does_not_create_an_excluded_topic_again)
