@@ -1,11 +1,14 @@
 #include "cli/local/local_registry.h"
 
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include "common/fs.h"
 
 #define KEY "schema.registry.listeners"
 #define ABOVE_HTTP_PORT 154 /* No port of a second cluster whose --port differs by tens. */
@@ -49,10 +52,10 @@ void local_registry_choose(const struct node *n)
     if (port == 0) return;
 
     char *url = format_text("http://127.0.0.1:%lld", (long long)port);
-    FILE *f = fopen(path, "we");
-    if (f != NULL) {
-        fprintf(f, "%s\n", url);
-        fclose(f);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, FS_FILE_MODE);
+    if (fd >= 0) {
+        dprintf(fd, "%s\n", url);
+        close(fd);
     }
     (void)setenv("JACKDAW_SCHEMA_REGISTRY_LISTENERS", url, 1);
     free(url);
