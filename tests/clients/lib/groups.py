@@ -156,8 +156,10 @@ def share(name, commands, agent, cluster, directory, claims):
         new = group.join(commands[0])
         group.steady([*group.members[2:-1], new])
         claims.check("a new member replaces one that leaves", True)
-        for m in group.members[2:]:
+        for m in group.members[2:-1]:
             m.leave()
+        group.steady([new])  # A member that leaves during a rebalance may be unable to commit.
+        new.leave()
         late = group.join(commands[-1])
         group.round(1)
         late.leave()
