@@ -25,6 +25,7 @@ struct response {
     const struct http_node *node;
     struct node_status *status;
     const char *why; /* Why it did not answer, as --json prints it. */
+    bool is_from_another;
 };
 
 static const char *error_of(const struct response *a)
@@ -72,7 +73,7 @@ static struct response fetch_status(struct pool *pool, const struct http_node *n
         if (rc == -ERR_LIMIT) a.why = HTTP_TOO_LONG;
     } else if (strcmp(path, "/status") == 0 && is_another_node(n, a.status)) {
         json_decref(a.status->json);
-        a = (struct response){.node = n, .why = ANOTHER_NODE};
+        a = (struct response){.node = n, .why = ANOTHER_NODE, .is_from_another = true};
     }
     free(body);
     return a;
@@ -342,7 +343,9 @@ static int show_reported(const char *bootstrap, bool json)
         struct http_node *n = pool_take(pool, 1, sizeof *n);
         snprintf(n->name, sizeof n->name, "controller-%d", c->id);
         p.responses[p.count] =
-            (struct response){n, c->role != NULL ? reported_status(&r, c) : NULL, "unreachable"};
+            (struct response){.node = n,
+                              .status = c->role != NULL ? reported_status(&r, c) : NULL,
+                              .why = "unreachable"};
     }
     choose_source(&p);
     struct node_status *metadata = r.error == 0 && !p.leads ? reported_status(&r, NULL) : NULL;
@@ -438,7 +441,7 @@ static bool has_lost_address(const struct http_node *n)
     struct response a = fetch_status(&pool, n, "/status", &rc);
     if (a.status != NULL) json_decref(a.status->json);
     pool_close(&pool);
-    return a.why != NULL && strcmp(a.why, ANOTHER_NODE) == 0;
+    return a.is_from_another;
 }
 
 /* Prints one line per node. False: the node fails the check. */
