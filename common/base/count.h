@@ -35,10 +35,10 @@ static inline uint64_t count_add(struct count *c, uint64_t difference)
     return atomic_fetch_add_explicit(&c->n, difference, memory_order_acq_rel) + difference;
 }
 
-/* For a counter that is a set of bits: adds some, and takes all. */
-static inline void count_add_bits(struct count *c, uint64_t bits)
+/* For a counter that is a set of bits: adds some, and takes all. Both return the set before. */
+static inline uint64_t count_add_bits(struct count *c, uint64_t bits)
 {
-    (void)atomic_fetch_or_explicit(&c->n, bits, memory_order_release);
+    return atomic_fetch_or_explicit(&c->n, bits, memory_order_release);
 }
 
 static inline uint64_t count_take_bits(struct count *c)

@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/base/bit_set.h"
 #include "common/base/check.h"
 #include "common/disk/fs_real.h"
 #include "common/loop/loop.h"
@@ -48,7 +49,14 @@ struct io_thread {
     uint32_t held_lanes[HELD_CLASSES][HELD_LANES];
 };
 
+/* The threads that have jobs of an actor. It reads no other lanes, so the cost of its turns does
+ * not grow with the number of threads. */
+struct busy_threads {
+    alignas(64) uint64_t bits;
+};
+
 struct disk {
+    struct busy_threads *busy; /* One per actor, for its own use. */
     size_t stack_bytes; /* 0: STACK_BYTES. */
     const char *name;
     struct io_thread *threads; /* The last ones run background jobs and miscellaneous jobs. */
@@ -258,7 +266,9 @@ static struct disk *new_disk(const char *name, uint32_t thread_count, uint32_t a
     d->actor_count = actor_count;
     d->wake_fds = wake_fds;
     d->threads = calloc(d->thread_count, sizeof *d->threads);
-    CHECK(d->threads != NULL);
+    d->busy = aligned_alloc(64, actor_count * sizeof *d->busy);
+    CHECK(d->threads != NULL && d->busy != NULL);
+    memset(d->busy, 0, actor_count * sizeof *d->busy);
     for (uint32_t i = 0; i < d->thread_count; i++) {
         struct io_thread *t = &d->threads[i];
         t->disk = d;
@@ -367,6 +377,7 @@ void disk_close(struct disk *d)
         free(d->threads[i].held);
     }
     free(d->threads);
+    free(d->busy);
     free(d);
 }
 
@@ -390,6 +401,7 @@ void disk_put(struct disk *d, uint32_t actor, uint32_t thread, struct job *job)
     CHECK(job->run != NULL);
 
     lane_put(&d->threads[thread].boxes[actor].there, &job->link);
+    d->busy[actor].bits |= 1ull << thread;
 }
 
 void disk_wake(struct disk *d, uint32_t thread)
@@ -403,13 +415,13 @@ bool disk_is_idle(const struct disk *d, uint32_t actor, uint32_t thread)
 {
     CHECK(thread < d->thread_count);
 
-    return mailbox_is_idle(&d->threads[thread].boxes[actor]);
+    return (d->busy[actor].bits >> thread & 1) == 0;
 }
 
 uint64_t disk_flush(struct disk *d, uint32_t actor)
 {
     uint64_t moved = 0;
-    for (uint32_t i = 0; i < d->thread_count; i++) {
+    BIT_SET_EACH (i, d->busy[actor].bits) {
         struct lane *lane = &d->threads[i].boxes[actor].there;
         if (lane->waiting_first == NULL) continue;
         (void)lane_flush(lane);
@@ -420,9 +432,12 @@ uint64_t disk_flush(struct disk *d, uint32_t actor)
 
 struct job *disk_get(struct disk *d, uint32_t actor)
 {
-    for (uint32_t i = 0; i < d->thread_count; i++) {
-        struct message *m = lane_get(&d->threads[i].boxes[actor].back);
-        if (m != NULL) return job_of(m);
+    BIT_SET_EACH (i, d->busy[actor].bits) {
+        struct mailbox *box = &d->threads[i].boxes[actor];
+        struct message *m = lane_get(&box->back);
+        if (m == NULL) continue;
+        if (mailbox_is_idle(box)) d->busy[actor].bits &= ~(1ull << i);
+        return job_of(m);
     }
     return NULL;
 }

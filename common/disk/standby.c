@@ -16,6 +16,9 @@
 #define SLOW_US 1000
 #define PAUSE_FACTOR 20 /* After a slow job, I/O threads run the jobs this many times as long. */
 #define PAUSE_MAX_US 1000000
+/* Recent time without slow jobs counts for a pause. A job also seems slow if it was preempted, and
+ * I/O threads would then add to the contention for the CPU. */
+#define PAUSE_CREDIT_US 1000000
 
 enum state { STATE_IDLE, STATE_RUNNING, STATE_REPLACED, STATE_STOPPED };
 
@@ -30,7 +33,7 @@ struct standby {
     atomic_bool is_blocked;
     struct job *job;
     uint64_t began_us;
-    uint64_t timer_us; /* When the timer expires. */
+    uint64_t timer_us; /* When the timer expires; 0: it is cancelled. */
     uint64_t ready_us;
 };
 
@@ -44,12 +47,19 @@ static void set_timer(const struct standby *s, uint64_t at_us)
     CHECK(timerfd_settime(s->timer, TFD_TIMER_ABSTIME, &when, NULL) == 0);
 }
 
+static void cancel_timer(struct standby *s)
+{
+    s->timer_us = 0;
+    CHECK(timerfd_settime(s->timer, 0, &(struct itimerspec){0}, NULL) == 0);
+}
+
 static void on_job_end(struct standby *s)
 {
     uint64_t now_us = loop_clock_us(), took_us = now_us - s->began_us;
     if (took_us < SLOW_US) return;
-    uint64_t pause_us = took_us * PAUSE_FACTOR;
-    s->ready_us = now_us + (pause_us < PAUSE_MAX_US ? pause_us : PAUSE_MAX_US);
+    if (s->ready_us + PAUSE_CREDIT_US < now_us) s->ready_us = now_us - PAUSE_CREDIT_US;
+    s->ready_us += took_us * PAUSE_FACTOR;
+    if (s->ready_us > now_us + PAUSE_MAX_US) s->ready_us = now_us + PAUSE_MAX_US;
 }
 
 static void run_proxy(struct fs *fs, struct job *job)
@@ -90,8 +100,9 @@ bool standby_run(struct standby *s, struct job *job)
     CHECK(!s->is_blocked);
 
     s->job = job;
+    uint64_t previous_us = s->began_us;
     s->began_us = loop_clock_us();
-    /* The timer is never cancelled. While jobs keep coming, it is postponed and wakes nobody. */
+    /* While jobs keep coming, the timer is postponed and wakes nobody. */
     if (s->timer_us < s->began_us + STANDBY_MAX_US / 2) {
         s->timer_us = s->began_us + STANDBY_MAX_US;
         set_timer(s, s->timer_us);
@@ -107,6 +118,8 @@ bool standby_run(struct standby *s, struct job *job)
         return false;
     }
     on_job_end(s);
+    /* If jobs are rare, it would wake the standby thread after each. */
+    if (s->began_us - previous_us > STANDBY_MAX_US) cancel_timer(s);
     return true;
 }
 

@@ -12,7 +12,8 @@
  *
  *   (1) One thread at a time is the actor. It calls all functions but standby_wait().
  *   (2) A job stops the actor for at most STANDBY_MAX_US, plus the time to wake a thread.
- *   (3) Jobs that are slow but not slow enough for the timer take 5 % of the actor's time at most.
+ *   (3) Jobs that are slow but not slow enough for the timer take 5 % of the actor's time at most,
+ *       plus 50 ms.
  *
  * Private to the real implementation of env.h (world.h).
  */
@@ -33,7 +34,7 @@ MUST_USE bool standby_open(struct standby **out, void *(*main)(void *), void *ar
 void standby_join(struct standby *s);
 void standby_close(struct standby *s);
 
-/* False while a job is blocked, and for some time after a slow one. */
+/* False while a job is blocked, and for some time after slow ones. */
 bool standby_is_ready(const struct standby *s, uint64_t now_us);
 
 /* Runs the job. Returns false if the other thread has become the actor meanwhile. The caller must

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/check.h"
+#include "common/base/count.h"
 #include "common/base/zeroed.h"
 #include "common/env.h"
 #include "common/loop/textlog.h"
@@ -31,7 +32,7 @@ struct loop {
     int wake_fd;
     int timer;
     uint64_t armed_ms; /* When the timer fires; ENV_NEVER: not set. */
-    bool is_stop_requested;
+    struct count stop_requests;
     struct watch *wake_watch;
     struct watch *timer_watch;
     uint32_t call_count;  /* In the current poll. */
@@ -85,7 +86,8 @@ struct watch *watch_open(struct loop *loop, int fd, enum watch_kind kind, watch_
     w->loop = loop;
     w->fn = fn;
     w->arg = arg;
-    short what = (short)((kind == WATCH_READ ? EV_READ : EV_WRITE) | EV_PERSIST);
+    short what = (short)((kind == WATCH_WRITE ? EV_WRITE : EV_READ) | EV_PERSIST);
+    if (kind == WATCH_ARRIVAL) what |= EV_ET;
     CHECK(event_assign(&w->event, loop->base, fd, what, on_event, w) == 0);
     return w;
 }
@@ -105,13 +107,10 @@ void watch_close(struct watch *w)
     free(w);
 }
 
+/* Each write to an eventfd is an event, so it is never read. Its counter has 64 bits. */
 static void on_wake(void *arg)
 {
-    struct loop *loop = arg;
-    uint64_t what = 0;
-    ssize_t rc = read(loop->wake_fd, &what, sizeof what);
-    MAYBE(rc < 0); /* EAGAIN: it was already reset. */
-    if (rc == sizeof what && what >= LOOP_WAKE_STOP) loop->is_stop_requested = true;
+    (void)arg;
 }
 
 static void on_timer(void *arg)
@@ -149,6 +148,7 @@ struct loop *loop_open(void)
     CHECK(config != NULL);
     /* One thread at a time uses a base. No EVENT_* variable changes its backend. */
     CHECK(event_config_set_flag(config, EVENT_BASE_FLAG_NOLOCK | EVENT_BASE_FLAG_IGNORE_ENV) == 0);
+    CHECK(event_config_require_features(config, EV_FEATURE_ET) == 0);
     loop->base = event_base_new_with_config(config);
     event_config_free(config);
     CHECK(loop->base != NULL);
@@ -157,7 +157,7 @@ struct loop *loop_open(void)
     loop->timer = timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
     CHECK(loop->timer >= 0);
     loop->armed_ms = ENV_NEVER;
-    loop->wake_watch = watch_open(loop, loop->wake_fd, WATCH_READ, on_wake, loop);
+    loop->wake_watch = watch_open(loop, loop->wake_fd, WATCH_ARRIVAL, on_wake, loop);
     loop->timer_watch = watch_open(loop, loop->timer, WATCH_READ, on_timer, loop);
     watch_set(loop->wake_watch, true);
     watch_set(loop->timer_watch, true);
@@ -195,11 +195,15 @@ void loop_wait(struct loop *loop, uint64_t until_ms)
     }
 }
 
-bool loop_take_stop(struct loop *loop)
+void loop_request_stop(struct loop *loop)
 {
-    bool requested = loop->is_stop_requested;
-    loop->is_stop_requested = false;
-    return requested;
+    (void)count_add(&loop->stop_requests, 1);
+    loop_wake(loop->wake_fd, LOOP_WAKE_WORK);
+}
+
+bool loop_is_stop_requested(const struct loop *loop)
+{
+    return count_get(&loop->stop_requests) > 0;
 }
 
 int loop_wake_fd(const struct loop *loop)

@@ -17,9 +17,10 @@ struct loop;
 struct watch;
 
 #define LOOP_WAKE_WORK 1ull         /* Check the mailboxes. */
-#define LOOP_WAKE_STOP (1ull << 32) /* Shutdown is requested. */
+#define LOOP_WAKE_STOP (1ull << 32) /* For a thread without a loop: shutdown is requested. */
 
-enum watch_kind { WATCH_READ, WATCH_WRITE };
+/* WATCH_ARRIVAL reports new input once, even if it is not read (edge-triggered). */
+enum watch_kind { WATCH_READ, WATCH_WRITE, WATCH_ARRIVAL };
 typedef void watch_fn(void *arg);
 
 struct loop *loop_open(void);
@@ -29,8 +30,9 @@ void loop_close(struct loop *loop);
  * the functions of the ready watches. With 0, it does not wait. It may return early. */
 void loop_wait(struct loop *loop, uint64_t until_ms);
 
-/* Returns true once after LOOP_WAKE_STOP. */
-bool loop_take_stop(struct loop *loop);
+/* Any thread may request the stop. That wakes the loop. */
+void loop_request_stop(struct loop *loop);
+bool loop_is_stop_requested(const struct loop *loop);
 
 int loop_wake_fd(const struct loop *loop);
 

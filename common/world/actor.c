@@ -146,9 +146,9 @@ static void drain_mailboxes(struct actor *s)
     const struct world *w = s->world;
     uint32_t me = s->env.actor;
     s->is_more = false;
-    actor_take_diskless_jobs(s);
+    if (s->diskless_count > 0) actor_take_diskless_jobs(s);
     take_jobs(s);
-    s->undrained |= count_take_bits(&s->senders);
+    s->undrained |= count_take_bits(&s->senders) & ~(1ull << me);
     BIT_SET_EACH (other, s->undrained) {
         take_posts(s, &actor_box(w, other, me)->there);
         take_posts(s, &actor_box(w, me, other)->back);
@@ -187,9 +187,9 @@ void actor_wake_threads(struct actor *s)
     BIT_SET_EACH (other, receivers) {
         if (!flush_lane(&actor_box(w, me, other)->there)) s->full_lanes |= 1ull << other;
         if (!flush_lane(&actor_box(w, other, me)->back)) s->full_lanes |= 1ull << other;
-        count_add_bits(&w->actors[other].senders, 1ull << me);
+        if (count_add_bits(&w->actors[other].senders, 1ull << me) == 1ull << other)
+            loop_wake(w->wake_fds[other], LOOP_WAKE_WORK);
     }
-    BIT_SET_EACH (other, receivers) loop_wake(w->wake_fds[other], LOOP_WAKE_WORK);
     BIT_SET_EACH (thread, s->wake_io_threads) disk_wake(w->disk, thread);
     s->wake_io_threads = 0;
 }
@@ -198,7 +198,7 @@ void actor_wake_threads(struct actor *s)
 static void flush_mailboxes(struct actor *s)
 {
     s->wake_io_threads |= disk_flush(s->world->disk, s->env.actor);
-    actor_flush_diskless_jobs(s);
+    if (s->diskless_count > 0) actor_flush_diskless_jobs(s);
     s->wake_actors |= s->full_lanes;
     s->full_lanes = 0;
     actor_wake_threads(s);
@@ -224,7 +224,10 @@ uint64_t actor_prepare_wait(struct actor *s)
     /* The reader of a full lane does not signal when it has read it, so this actor retries. (I/O
      * threads signal, because they return the jobs.) */
     if (s->full_lanes != 0) until_ms = earlier(until_ms, now_ms + RETRY_MS);
-    return s->is_more || !inbox_is_empty(&s->inbox) || until_ms <= now_ms ? 0 : until_ms;
+    if (s->is_more || !inbox_is_empty(&s->inbox) || until_ms <= now_ms) return 0;
+
+    /* Those that have sent something during the turn have not woken this actor. */
+    return count_add_bits(&s->senders, 1ull << s->env.actor) != 0 ? 0 : until_ms;
 }
 
 static void deliver_events(struct actor *s)
@@ -245,7 +248,7 @@ void actor_take_turn(struct actor *s, uint64_t now_us)
 
     s->env.now_us = now_us;
     s->env.now_ms = now_us / 1000;
-    if (loop_take_stop(s->loop) && !s->is_stop_reported) {
+    if (loop_is_stop_requested(s->loop) && !s->is_stop_reported) {
         s->is_stop_reported = true;
         inbox_add(&s->inbox, ENV_STOP);
     }

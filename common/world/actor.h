@@ -23,8 +23,10 @@
 
 #define ACTOR_DISKLESS_LANES 6 /* ENV_LANE_COMPUTE down to ENV_LANE_BATCHES; ENV_LANE_SCHEMAS. */
 #define ACTOR_POOLS 2          /* ENV_LANE_STORE_READS and ENV_LANE_STORE_WRITES. */
-/* If a turn has more short jobs, the I/O threads run them, beside the next turn. */
-#define ACTOR_SHORT_JOBS_MAX 16
+/* If a turn has more short jobs, or they take longer, the I/O threads run them beside the next
+ * turn. That should be rare, because all shards share a directory's thread for small writes. */
+#define ACTOR_SHORT_JOBS_MAX 256
+#define ACTOR_SHORT_JOBS_MAX_US 5000
 
 struct actor {
     struct env env; /* Must be first: the env is converted to its actor. */
@@ -49,6 +51,7 @@ struct actor {
     uint32_t tls_worker_next;
     struct disk *diskless[ACTOR_DISKLESS_LANES]; /* NULL until this actor uses the lane. */
     struct pool *pools[ACTOR_POOLS];             /* The same. */
+    uint32_t diskless_count;                     /* Jobs that are out in these two. */
     struct disk *web_workers; /* The web actor's threads; NULL until it submits a job. */
     uint32_t web_worker_next;
     uint32_t web_connection_count;
@@ -63,7 +66,8 @@ struct actor {
     bool is_buffered_only;
     env_turn_fn *turn;
     void *shell;
-    /* Other actors add themselves when they have sent messages. */
+    /* Other actors add themselves when they have sent messages. This one adds itself before it
+     * sleeps, and only the first sender after that wakes it. */
     alignas(64) struct count senders;
 };
 

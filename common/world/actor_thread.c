@@ -22,8 +22,12 @@ static bool run_short_jobs(struct actor *s)
 
     bool has_standby = s->standby != NULL || standby_open(&s->standby, standby_main, s);
     actor_wake_threads(s);
-    while (s->short_next < s->short_count && has_standby && !s->is_stopped &&
-           standby_is_ready(s->standby, loop_clock_us())) {
+    uint64_t until_us = 0;
+    while (s->short_next < s->short_count && has_standby && !s->is_stopped) {
+        uint64_t now_us = loop_clock_us();
+        if (until_us == 0) until_us = now_us + ACTOR_SHORT_JOBS_MAX_US;
+        if (now_us >= until_us || !standby_is_ready(s->standby, now_us)) break;
+
         struct job *job = s->short_jobs[s->short_next++];
         if (!standby_run(s->standby, job)) return false;
         s->counters.jobs++;
@@ -103,7 +107,7 @@ static void on_signal(void *arg)
     ssize_t n = read(signals->fd, &info, sizeof info);
     if (n != sizeof info) return;
     for (uint32_t i = 0; i < signals->world->main_count; i++) {
-        loop_wake(signals->world->wake_fds[i], LOOP_WAKE_STOP);
+        loop_request_stop(signals->world->actors[i].loop);
     }
 }
 
@@ -136,7 +140,7 @@ int actor_run_all(struct world *w, env_turn_fn *const turns[], void *const shell
     }
     (void)thread_main(&w->actors[0]);
     for (uint32_t i = 1; i < w->actor_count; i++) {
-        if (w->actors[i].is_web) loop_wake(w->wake_fds[i], LOOP_WAKE_STOP);
+        if (w->actors[i].is_web) loop_request_stop(w->actors[i].loop);
         CHECK(pthread_join(threads[i], NULL) == 0);
     }
     disk_stop(w->disk);

@@ -148,6 +148,7 @@ void actor_submit_diskless(struct actor *s, struct job *job)
         s->diskless[i] = w->diskless[i];
         shared_unlock(w->shared);
     }
+    s->diskless_count++;
     disk_put(s->diskless[i], s->env.actor, 0, job);
     disk_wake(s->diskless[i], 0);
 }
@@ -166,11 +167,13 @@ void actor_submit_pooled(struct actor *s, struct job *job)
         s->pools[i] = w->pools[i];
         shared_unlock(w->shared);
     }
+    s->diskless_count++;
     pool_put(s->pools[i], s->env.actor, job);
 }
 
 static void on_diskless_job(struct actor *s, struct job *job)
 {
+    s->diskless_count--;
     s->counters.jobs++;
     inbox_add(&s->inbox, ENV_JOB_DONE)->job = job;
 }

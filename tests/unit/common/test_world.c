@@ -586,6 +586,33 @@ Test(world, posts_return_from_every_actor)
     world_close(w);
 }
 
+/* Two posts go back and forth, so they arrive at every moment of a turn. After a lost wake-up,
+ * an actor sleeps until the watchdog fails the test. */
+static void on_rally(struct shell *s, const struct env_event *e)
+{
+    if (e->kind != ENV_POSTED) return;
+    struct ping *ping = (void *)e->post;
+    if (!e->post->is_back) {
+        if (++ping->number == 10 * POSTS) env_stop(s->env);
+        env_give_back(s->env, e->post);
+    } else if (ping->number < 10 * POSTS) {
+        env_post(s->env, e->post->link.kind, e->post);
+    } else if (++s->count == 2) {
+        env_stop(s->env);
+    }
+}
+
+Test(world, a_post_wakes_an_actor_that_is_about_to_sleep)
+{
+    struct shell s[3] = {{.on = on_rally}, {.on = on_rally}, {.on = on_rally}};
+    struct ping pings[2] = {{.post.link.kind = 1}, {.post.link.kind = 2}};
+    struct world *w = open_world(s, 3);
+    for (uint32_t i = 0; i < 2; i++) env_post(s[0].env, i + 1, &pings[i].post);
+    run(w, s, 3);
+    cr_assert_eq(pings[0].number + pings[1].number, 20 * POSTS);
+    world_close(w);
+}
+
 static void tick(struct shell *s)
 {
     uint64_t now_ms = env_now_ms(s->env);

@@ -6,6 +6,7 @@
 
 #include "common/base/prng.h"
 #include "common/disk/standby.h"
+#include "common/world/actor.h"
 #include "tests/unit/common/world_rig.h"
 
 struct test_job {
@@ -129,6 +130,9 @@ static void submit_at_random(struct shell *s)
     struct prng *prng = s->own;
     if (s->count2 >= 5000 && s->count == s->count2) env_stop(s->env);
     if (s->count2 >= 5000 || s->count2 - s->count > prng_range(prng, 0, 2)) return;
+    if (s->count2 == 0) {
+        for (uint32_t i = 0; i <= ACTOR_SHORT_JOBS_MAX; i++) submit(s, i % 2, true, NULL);
+    }
     for (uint64_t n = prng_range(prng, 1, prng_range(prng, 1, 40)); n > 0; n--)
         submit(s, (uint32_t)prng_range(prng, 0, 1), prng_range(prng, 0, 20) > 0, NULL);
 }
