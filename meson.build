@@ -5,6 +5,8 @@ project('jackdaw', 'c', 'cpp', version: '0.1.0',
 add_project_arguments(meson.get_compiler('c').get_supported_arguments([
   '-Wshadow', '-Wconversion', '-Wsign-conversion', '-Wstrict-prototypes', '-Wmissing-prototypes',
   '-Wswitch-enum', '-Wvla', '-Wundef', '-Wcast-qual', '-Wwrite-strings', '-fno-common',
+  # Static libraries are position-independent. Without this, no function with external linkage is inlined.
+  '-fno-semantic-interposition',
 ]) + ['-D_GNU_SOURCE'], language: 'c')
 
 root = include_directories('.')

@@ -33,6 +33,8 @@
 struct service {
     void (*open)(struct shard *s);
     void (*close)(struct shard *s);
+    /* While it returns false, the service has no state, and gets no turn, late_turn or serve. */
+    bool (*is_used)(const struct shard *s);
     uint64_t (*turn)(struct shard *s);
     uint64_t (*late_turn)(struct shard *s);
     bool (*must_run)(const struct shard *s);
@@ -68,6 +70,11 @@ static void close_calls(struct shard *s)
     calls_close(&s->calls);
 }
 
+static bool has_calls(const struct shard *s)
+{
+    return s->calls.timers.count > 0;
+}
+
 static uint64_t turn_calls(struct shard *s)
 {
     return calls_turn(&s->calls);
@@ -101,6 +108,11 @@ static void close_schema_cache(struct shard *s)
     s->schema_cache = NULL;
 }
 
+static bool has_schemas(const struct shard *s)
+{
+    return s->schema_cache->entries != NULL;
+}
+
 static uint64_t turn_schema_cache(struct shard *s)
 {
     return schema_cache_turn(s->schema_cache);
@@ -122,6 +134,16 @@ static bool on_schema_cache_job(struct shard *s, struct job *job)
 static void close_sources(struct shard *s)
 {
     sources_close(&s->host);
+}
+
+static bool has_sources(const struct shard *s)
+{
+    return s->host.mirror.sources != NULL;
+}
+
+static bool has_source_queries(const struct shard *s)
+{
+    return s->host.mirror.queries != NULL;
 }
 
 static uint64_t turn_sources(struct shard *s)
@@ -149,6 +171,11 @@ static bool on_sources_event(struct shard *s, const struct env_event *e)
 static void close_mirror_fetchers(struct shard *s)
 {
     mirror_fetchers_close(&s->host);
+}
+
+static bool has_mirror_fetchers(const struct shard *s)
+{
+    return s->host.mirror.fetchers != NULL;
 }
 
 static uint64_t turn_mirror_fetchers(struct shard *s)
@@ -190,6 +217,11 @@ static void close_remote(struct shard *s)
     remote_cache_close(&s->host);
 }
 
+static bool has_remote(const struct shard *s)
+{
+    return s->host.tier.cache != NULL;
+}
+
 static bool serve_remote(struct shard *s, uint64_t *next_ms)
 {
     return remote_cache_turn(&s->host, next_ms);
@@ -228,6 +260,11 @@ static void close_uploads(struct shard *s)
     tier_uploads_close(&s->host);
 }
 
+static bool has_uploads(const struct shard *s)
+{
+    return s->host.tier.uploads != NULL;
+}
+
 static uint64_t turn_uploads(struct shard *s)
 {
     return tier_uploads_turn(&s->host, s->is_current);
@@ -256,6 +293,11 @@ static void close_downloads(struct shard *s)
     tier_downloads_close(&s->host);
 }
 
+static bool has_downloads(const struct shard *s)
+{
+    return s->host.tier.downloads != NULL;
+}
+
 static uint64_t turn_downloads(struct shard *s)
 {
     return tier_downloads_turn(&s->host);
@@ -272,6 +314,11 @@ static void on_downloads_moved(struct shard *s, struct partition *p)
 static void close_verify(struct shard *s)
 {
     tier_verify_close(&s->host);
+}
+
+static bool has_verifies(const struct shard *s)
+{
+    return s->host.tier.verifies != NULL;
 }
 
 static uint64_t turn_verify(struct shard *s)
@@ -295,6 +342,11 @@ static void open_backups(struct shard *s)
 static void close_backups(struct shard *s)
 {
     backups_close(&s->host);
+}
+
+static bool has_backups(const struct shard *s)
+{
+    return s->host.tier.backup != NULL;
 }
 
 static uint64_t turn_backups(struct shard *s)
@@ -439,6 +491,11 @@ static uint64_t run_groups(struct shard *s)
 
 /* ---- The coordinators of mirrors ---- */
 
+static bool has_mirrors(const struct shard *s)
+{
+    return s->host.mirror.syncs != NULL || s->image.mirrors != NULL;
+}
+
 static void close_syncs(struct shard *s)
 {
     mirror_syncs_close(&s->host);
@@ -474,6 +531,11 @@ static void close_registry(struct shard *s)
     s->registry = NULL;
 }
 
+static bool has_registry(const struct shard *s)
+{
+    return s->registry != NULL;
+}
+
 static bool is_registry_idle(const struct shard *s)
 {
     return registry_service_is_idle(s->registry);
@@ -507,6 +569,7 @@ static const struct service SERVICES[] = {
     {
         .open = open_calls,
         .close = close_calls,
+        .is_used = has_calls,
         .turn = turn_calls,
         .stop = stop_calls,
         .on_event = on_calls_event,
@@ -515,12 +578,14 @@ static const struct service SERVICES[] = {
     {
         .open = open_schema_cache,
         .close = close_schema_cache,
+        .is_used = has_schemas,
         .turn = turn_schema_cache,
         .is_idle = is_schema_cache_idle,
         .on_job = on_schema_cache_job,
     },
     {
         .close = close_sources,
+        .is_used = has_sources,
         .late_turn = turn_sources,
         .is_idle = are_sources_idle,
         .on_job = on_sources_job,
@@ -528,10 +593,12 @@ static const struct service SERVICES[] = {
     },
     {
         .close = source_queries_close,
+        .is_used = has_source_queries,
         .turn = source_queries_turn,
     },
     {
         .close = close_mirror_fetchers,
+        .is_used = has_mirror_fetchers,
         .late_turn = turn_mirror_fetchers,
         .on_topics_changed = on_mirror_fetchers_topics_changed,
         .on_moved = on_mirror_fetchers_moved,
@@ -539,6 +606,7 @@ static const struct service SERVICES[] = {
     {
         .open = open_remote,
         .close = close_remote,
+        .is_used = has_remote,
         .turn = turn_remote,
         .is_idle = is_remote_idle,
         .on_job = on_remote_job,
@@ -547,6 +615,7 @@ static const struct service SERVICES[] = {
     {
         .open = open_uploads,
         .close = close_uploads,
+        .is_used = has_uploads,
         .turn = turn_uploads,
         .is_idle = are_uploads_idle,
         .on_job = on_uploads_job,
@@ -554,11 +623,13 @@ static const struct service SERVICES[] = {
     },
     {
         .close = close_downloads,
+        .is_used = has_downloads,
         .turn = turn_downloads,
         .on_moved = on_downloads_moved,
     },
     {
         .close = close_verify,
+        .is_used = has_verifies,
         .turn = turn_verify,
         .on_moved = on_verify_moved,
     },
@@ -569,6 +640,7 @@ static const struct service SERVICES[] = {
     {
         .open = open_backups,
         .close = close_backups,
+        .is_used = has_backups,
         .turn = turn_backups,
         .on_topic_deleted = on_backups_topic_deleted,
     },
@@ -610,6 +682,7 @@ static const struct service SERVICES[] = {
     },
     {
         .close = close_syncs,
+        .is_used = has_mirrors,
         .turn = sync_mirror_turn,
         .on_post = sync_mirror_on_post,
     },
@@ -621,6 +694,7 @@ static const struct service SERVICES[] = {
     },
     {
         .close = close_registry,
+        .is_used = has_registry,
         .is_idle = is_registry_idle,
         .on_job = on_registry_job,
         .on_probe = on_registry_probe,
@@ -632,63 +706,69 @@ static const struct service SERVICES[] = {
 
 #define SERVICE_COUNT (sizeof SERVICES / sizeof SERVICES[0])
 
+/* The table is constant, so an unrolled loop has direct calls, and nothing for a NULL. */
+_Static_assert(SERVICE_COUNT <= 32, "the loops are unrolled completely");
+#define EACH_SERVICE(i) _Pragma("GCC unroll 32") for (size_t i = 0; i < SERVICE_COUNT; i++)
+#define EACH_SERVICE_BACKWARD(i) \
+    _Pragma("GCC unroll 32") for (size_t i = SERVICE_COUNT - 1; i != SIZE_MAX; i--)
+
 void services_open(struct shard *s)
 {
-    for (size_t i = 0; i < SERVICE_COUNT; i++) {
+    EACH_SERVICE (i) {
         if (SERVICES[i].open != NULL) SERVICES[i].open(s);
     }
 }
 
 void services_close(struct shard *s)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) SERVICES[i].close(s);
+    EACH_SERVICE_BACKWARD (i) SERVICES[i].close(s);
 }
 
 void services_stop(struct shard *s)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].stop != NULL) SERVICES[i].stop(s);
     }
 }
 
 void services_on_image(struct shard *s)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_image != NULL) SERVICES[i].on_image(s);
     }
 }
 
 void services_on_topics_changed(struct shard *s)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_topics_changed != NULL) SERVICES[i].on_topics_changed(s);
     }
 }
 
 void services_on_topic_deleted(struct shard *s, struct uuid topic_id)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_topic_deleted != NULL) SERVICES[i].on_topic_deleted(s, topic_id);
     }
 }
 
 void services_on_topic_restored(struct shard *s, const char *topic)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_topic_restored != NULL) SERVICES[i].on_topic_restored(s, topic);
     }
 }
 
 void services_on_probe(struct shard *s, const struct metrics_report *report)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_probe != NULL) SERVICES[i].on_probe(s, report);
     }
 }
 
 void services_on_moved(struct shard *s, struct partition *p)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].coordinators != NULL) coordinators_on_moved(SERVICES[i].coordinators(s), p);
         if (SERVICES[i].on_moved != NULL) SERVICES[i].on_moved(s, p);
     }
@@ -696,7 +776,7 @@ void services_on_moved(struct shard *s, struct partition *p)
 
 bool services_on_event(struct shard *s, const struct env_event *e)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_event != NULL && SERVICES[i].on_event(s, e)) return true;
     }
     return false;
@@ -708,7 +788,7 @@ bool services_on_job(struct shard *s, struct job *job)
         coordinators_on_job(job);
         return true;
     }
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_job != NULL && SERVICES[i].on_job(s, job)) return true;
     }
     return false;
@@ -716,7 +796,7 @@ bool services_on_job(struct shard *s, struct job *job)
 
 bool services_are_idle(const struct shard *s)
 {
-    for (size_t i = 0; i < SERVICE_COUNT; i++) {
+    EACH_SERVICE (i) {
         if (SERVICES[i].is_idle != NULL && !SERVICES[i].is_idle(s)) return false;
     }
     return true;
@@ -724,7 +804,7 @@ bool services_are_idle(const struct shard *s)
 
 bool services_on_post(struct shard *s, struct post *post)
 {
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
+    EACH_SERVICE_BACKWARD (i) {
         if (SERVICES[i].on_post != NULL && SERVICES[i].on_post(s, post)) return true;
         if (SERVICES[i].coordinators == NULL || SERVICES[i].post_kind != post->link.kind) continue;
         struct coordinator_request *req = (struct coordinator_request *)(void *)post;
@@ -744,11 +824,17 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static bool is_used(const struct service *service, const struct shard *s)
+{
+    return service->is_used == NULL || service->is_used(s);
+}
+
 uint64_t services_turn(struct shard *s)
 {
     uint64_t next_ms = ENV_NEVER;
-    for (size_t i = 0; i < SERVICE_COUNT; i++) {
-        if (SERVICES[i].turn != NULL) next_ms = earlier(next_ms, SERVICES[i].turn(s));
+    EACH_SERVICE (i) {
+        if (SERVICES[i].turn != NULL && is_used(&SERVICES[i], s))
+            next_ms = earlier(next_ms, SERVICES[i].turn(s));
     }
     return next_ms;
 }
@@ -756,15 +842,16 @@ uint64_t services_turn(struct shard *s)
 uint64_t services_late_turn(struct shard *s)
 {
     uint64_t next_ms = ENV_NEVER;
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
-        if (SERVICES[i].late_turn != NULL) next_ms = earlier(next_ms, SERVICES[i].late_turn(s));
+    EACH_SERVICE_BACKWARD (i) {
+        if (SERVICES[i].late_turn != NULL && is_used(&SERVICES[i], s))
+            next_ms = earlier(next_ms, SERVICES[i].late_turn(s));
     }
     return next_ms;
 }
 
 bool services_must_run(const struct shard *s)
 {
-    for (size_t i = 0; i < SERVICE_COUNT; i++) {
+    EACH_SERVICE (i) {
         if (SERVICES[i].must_run != NULL && SERVICES[i].must_run(s)) return true;
     }
     return false;
@@ -773,15 +860,18 @@ bool services_must_run(const struct shard *s)
 bool services_run(struct shard *s, uint64_t *next_ms)
 {
     *next_ms = ENV_NEVER;
-    for (size_t i = 0; i < SERVICE_COUNT; i++) {
+    EACH_SERVICE (i) {
         if (SERVICES[i].coordinators != NULL) *next_ms = earlier(*next_ms, SERVICES[i].run(s));
     }
     bool any = false;
-    for (size_t i = SERVICE_COUNT; i-- > 0;) {
-        if (SERVICES[i].coordinators != NULL)
-            any |= coordinated_send_finished(s, SERVICES[i].coordinators(s));
+    EACH_SERVICE_BACKWARD (i) {
+        if (SERVICES[i].coordinators != NULL) {
+            struct coordinators *cs = SERVICES[i].coordinators(s);
+            if (!TAILQ_EMPTY(&cs->finished)) any |= coordinated_send_finished(s, cs);
+        }
+        if (SERVICES[i].serve == NULL || !is_used(&SERVICES[i], s)) continue;
         uint64_t due_ms = ENV_NEVER;
-        if (SERVICES[i].serve != NULL) any |= SERVICES[i].serve(s, &due_ms);
+        any |= SERVICES[i].serve(s, &due_ms);
         *next_ms = earlier(*next_ms, due_ms);
     }
     return any;

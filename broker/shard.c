@@ -541,6 +541,7 @@ static void send_proposals(struct shard *s)
 static uint64_t send_tier_commits(struct shard *s)
 {
     if (s->options->tier.store != NULL) auto_upgrade_request_tiers(s);
+    if (s->host.tier.commits == NULL) return ENV_NEVER;
 
     uint64_t next_ms;
     struct post *post = tier_commits_take(&s->host, &next_ms, partition_on_tier);
@@ -681,6 +682,11 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static uint64_t end_log_bursts(struct shard *s)
+{
+    return s->log_bursts.open_count > 0 ? log_bursts_turn(s->env, env_now_ms(s->env)) : ENV_NEVER;
+}
+
 static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
 {
     if (!TAILQ_EMPTY(&s->ready)) return env_now_ms(s->env); /* A connection has a backlog. */
@@ -696,9 +702,9 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
     next_ms = earlier(next_ms, validator_deadline(s));
     next_ms = earlier(next_ms, cleaner_turn(s));
     next_ms = earlier(next_ms, scrubber_turn(s));
-    next_ms = earlier(next_ms, surplus_replicas_turn(s));
-    next_ms = earlier(next_ms, aside_copies_turn(s));
-    next_ms = earlier(next_ms, log_bursts_turn(s->env, env_now_ms(s->env)));
+    if (s->surplus != NULL) next_ms = earlier(next_ms, surplus_replicas_turn(s));
+    if (s->aside != NULL) next_ms = earlier(next_ms, aside_copies_turn(s));
+    next_ms = earlier(next_ms, end_log_bursts(s));
     return earlier(next_ms, checkpoint_turn(s));
 }
 
@@ -755,12 +761,12 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
 
     metrics_begin_turn(s);
     note_pause(s);
-    (void)log_bursts_turn(s->env, env_now_ms(s->env));
+    (void)end_log_bursts(s);
     s->host.stop_count = 0;
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);
     uint64_t roles_index = s->roles_index;
     bool image_changed = apply_incoming(s);
-    sessions_check(s);
+    if (s->authentication != NULL) sessions_check(s);
     if (image_changed) {
         size_scratch(s);
         note_change(s);

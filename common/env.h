@@ -248,6 +248,8 @@ struct env_ops {
     void (*close)(struct env *env, uint64_t conn, bool flush_first);
     void (*submit)(struct env *env, struct job *job);
     int (*read_now)(struct env *env, struct file *file, void *to, size_t size, uint64_t at);
+    /* May be NULL: nothing is compared. */
+    int (*check_copy)(struct env *env, struct file *file, void *copy, size_t size, uint64_t at);
     void (*file_unref)(struct env *env, struct file *file);
     /* May be NULL, if queued data is a copy. */
     void (*revoke)(struct env *env, const struct file *file);
@@ -422,6 +424,14 @@ MUST_USE static inline int env_read_now(struct env *env, struct file *file, void
                                         uint64_t at)
 {
     return env->ops->read_now(env, file, to, size, at);
+}
+
+/* Replaces env_read_now() if the caller has copied the bytes from the memory from which they were
+ * written. The simulator compares them with the file, and applies the faults of a read. */
+MUST_USE static inline int env_check_copy(struct env *env, struct file *file, void *copy,
+                                          size_t size, uint64_t at)
+{
+    return env->ops->check_copy != NULL ? env->ops->check_copy(env, file, copy, size, at) : 0;
 }
 
 static inline struct file *file_ref(struct file *file)

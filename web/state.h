@@ -13,8 +13,8 @@
 
 #include <jansson.h>
 #include <sys/queue.h>
-#include <uthash.h>
 
+#include "common/base/hash_table.h"
 #include "common/base/timers.h"
 #include "security/kafka_session.h"
 #include "web/configure.h"

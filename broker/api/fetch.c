@@ -9,6 +9,7 @@
 #include "broker/net/authorization/authorization.h"
 #include "broker/net/quotas/quotas.h"
 #include "broker/net/router.h"
+#include "broker/partition/read/fetch.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/zeroed.h"
@@ -41,7 +42,9 @@ static void free_fetch_state(struct shard *s, void *state)
 {
     (void)s;
     struct fetch_state *fetch = state;
-    for (uint32_t i = 0; i < fetch->name_count; i++) free(fetch->names[i]);
+    for (uint32_t i = 0; i < fetch->name_count; i++) {
+        if (fetch->names[i] != NULL) free(fetch->names[i]);
+    }
     free(fetch->rack);
     free(fetch);
 }
@@ -148,6 +151,17 @@ static uint64_t copy_bytes_max(const struct shard *s)
     return shard_response_bytes(s) + bytes <= limit / 2 ? bytes : 0;
 }
 
+/* A follower usually fetches batches whose requests are still in memory. */
+static int copy_range(struct shard *s, const struct op *op, uint8_t *to)
+{
+    const struct journal_range *range = &op->fetch.range;
+    bool may_wait = op->group->replica_id >= 0 && op->owner == s->number;
+    const struct partition *p = may_wait ? shard_partition(s, op->topic_id, op->partition) : NULL;
+    if (p != NULL && partition_copy_waiting(p, op, to))
+        return env_check_copy(s->env, range->file, to, range->size, range->at);
+    return env_read_now(s->env, range->file, to, range->size, range->at);
+}
+
 /* Small ranges are copied into the response; large ones are sent from their file. */
 static void set_records(struct shard *s, struct fetch_response_partition *out, struct op *op,
                         uint64_t *copy_bytes)
@@ -158,8 +172,8 @@ static void set_records(struct shard *s, struct fetch_response_partition *out, s
 
     if (range->file != NULL && range->size <= SMALL_RANGE_BYTES && range->size <= *copy_bytes) {
         *copy_bytes -= range->size;
-        uint8_t *copy = arena_take(&s->scratch, range->size, 1);
-        if (copy != NULL && env_read_now(s->env, range->file, copy, range->size, range->at) == 0) {
+        uint8_t *copy = arena_take_bytes(&s->scratch, range->size);
+        if (copy != NULL && copy_range(s, op, copy) == 0) {
             out->records = (struct records){.data = copy, .size_bytes = range->size};
             env_file_unref(s->env, range->file);
             range->file = NULL;
@@ -362,16 +376,15 @@ static void join_fetch(struct shard *s, struct request *r)
 static struct uuid resolve(const struct shard *s, const struct request *r, struct uuid id,
                            struct slice name)
 {
-    const struct meta_topic *topic =
-        has_ids(r) ? meta_topic_by_id(&s->image, id) : meta_topic_by_name(&s->image, name);
-    if (topic != NULL) return topic->id;
-    return has_ids(r) ? id : (struct uuid){0};
+    if (has_ids(r)) return id;
+
+    const struct meta_topic *topic = meta_topic_by_name(&s->image, name);
+    return topic != NULL ? topic->id : (struct uuid){0};
 }
 
-static int16_t check_known(const struct shard *s, const struct request *r, struct uuid id,
+static int16_t check_known(const struct request *r, const struct meta_topic *topic,
                            int32_t partition)
 {
-    const struct meta_topic *topic = meta_topic_by_id(&s->image, id);
     if (topic == NULL) {
         return has_ids(r) ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
@@ -384,7 +397,8 @@ static struct op *add_op(struct shard *s, struct request *r, struct route *route
 {
     struct fetch_state *state = r->state;
     struct op *op = route_add(route, id, partition);
-    op->error = check_known(s, r, id, partition);
+    const struct meta_topic *topic = meta_topic_by_id(&s->image, id);
+    op->error = check_known(r, topic, partition);
     op->fetch.reported_watermark = -1;
     op->fetch.reported_stable = -1;
     op->fetch.reported_start = -1;
@@ -395,7 +409,7 @@ static struct op *add_op(struct shard *s, struct request *r, struct route *route
     op->fetch.diverging_epoch = -1;
     op->fetch.diverging_end = -1;
     state->names[op->slot] = NULL;
-    if (meta_topic_by_id(&s->image, id) == NULL && name.size > 0) {
+    if (topic == NULL && name.size > 0) {
         state->names[op->slot] = strndup((const char *)name.data, name.size);
     }
     return op;

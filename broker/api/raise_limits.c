@@ -74,6 +74,8 @@ static uint64_t raise_to(struct shard *s, struct later_settings *later)
 uint64_t raise_limits_turn(struct shard *s)
 {
     if (s->number != 1 || !s->is_current || s->host.is_stopping) return ENV_NEVER;
+    if (s->host.tier.uploads == NULL && !later_settings_are_pending(s->host.log_dirs->later))
+        return ENV_NEVER;
 
     uint64_t copy_ms = raise_to(s, s->host.log_dirs->later);
     uint64_t bucket_ms = raise_to(s, tier_bucket_later_settings(&s->host));

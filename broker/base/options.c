@@ -134,10 +134,3 @@ void broker_options_default(struct broker_options *o)
     o->streams = STREAMS_DEFAULT;
     o->tier = TIER_DEFAULT;
 }
-
-uint32_t broker_fetch_wait_ms(const struct broker_options *o)
-{
-    /* The leader removes a follower from the ISR if its fetches are too far apart. */
-    uint32_t max_ms = (o->replica_hang_ms + 1) / 2;
-    return o->replica_fetch_wait_ms < max_ms ? o->replica_fetch_wait_ms : max_ms;
-}

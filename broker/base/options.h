@@ -219,6 +219,11 @@ static inline uint64_t broker_shard_limit(const struct broker_options *o, enum m
 }
 
 /* Returns the maximum time that a follower's fetch waits for records. */
-uint32_t broker_fetch_wait_ms(const struct broker_options *o);
+static inline uint32_t broker_fetch_wait_ms(const struct broker_options *o)
+{
+    /* The leader removes a follower from the ISR if its fetches are too far apart. */
+    uint32_t max_ms = (o->replica_hang_ms + 1) / 2;
+    return o->replica_fetch_wait_ms < max_ms ? o->replica_fetch_wait_ms : max_ms;
+}
 
 #endif

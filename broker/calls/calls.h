@@ -13,10 +13,10 @@
 #define BROKER_CALLS_CALLS_H
 
 #include <sys/queue.h>
-#include <uthash.h>
 
 #include "broker/base/options.h"
 #include "common/base/arena.h"
+#include "common/base/hash_table.h"
 #include "common/base/timers.h"
 #include "security/kafka_session.h"
 #include "security/nodes/node_auth.h"

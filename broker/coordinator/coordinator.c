@@ -114,6 +114,8 @@ uint64_t coordinators_turn(struct coordinators *cs)
 {
     uint64_t next_ms = ENV_NEVER;
     cs->is_loading = false;
+    if (TAILQ_EMPTY(&cs->busy) && TAILQ_EMPTY(&cs->unconfirmed)) return ENV_NEVER;
+
     struct coordinator *c, *next;
     for (c = TAILQ_FIRST(&cs->busy); c != NULL; c = next) {
         bool is_busy = turn_of(c);

@@ -7,11 +7,11 @@
 #define BROKER_COORDINATOR_TYPES_H
 
 #include <sys/queue.h>
-#include <uthash.h>
 
 #include "broker/base/options.h"
 #include "broker/partition/state/types.h"
 #include "common/base/arena.h"
+#include "common/base/hash_table.h"
 #include "common/env.h"
 #include "proto/kafka/kafka_apis.h"
 #include "proto/records/txn_marker.h"

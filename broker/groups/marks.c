@@ -1,8 +1,7 @@
 #include "broker/groups/marks.h"
 
-#include <uthash.h>
-
 #include "broker/coordinator/owned_slice.h"
+#include "common/base/hash_table.h"
 #include "common/base/zeroed.h"
 
 #define MAY_BE_LEFT_OUT (MARKS_OF_MEMBER | MARK_PATTERN | MARK_TOPICS)

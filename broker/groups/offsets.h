@@ -18,9 +18,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
 #include "common/base/bytes.h"
+#include "common/base/hash_table.h"
 
 struct offset_value {
     int64_t offset;

@@ -10,11 +10,10 @@
 #ifndef BROKER_LOG_DIRS_DIRS_H
 #define BROKER_LOG_DIRS_DIRS_H
 
-#include <uthash.h>
-
 #include "broker/base/options.h"
 #include "common/base/bytes.h"
 #include "common/base/count.h"
+#include "common/base/hash_table.h"
 #include "common/fs.h"
 #include "proto/meta/meta_terms.h"
 #include "proto/rpc.h"

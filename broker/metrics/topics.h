@@ -7,9 +7,8 @@
 #ifndef BROKER_METRICS_TOPICS_H
 #define BROKER_METRICS_TOPICS_H
 
-#include <uthash.h>
-
 #include "broker/base/traffic.h"
+#include "common/base/hash_table.h"
 
 #define TOPIC_SERIES_IDLE_MS (10u * 60 * 1000)
 #define TOPIC_SERIES_OTHER "(other)" /* No topic can have this name. */

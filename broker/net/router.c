@@ -13,6 +13,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/state/preferences.h"
+#include "common/base/bit_set.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
@@ -47,7 +48,9 @@ struct op *route_add(struct route *route, struct uuid topic_id, int32_t partitio
 static struct op_group *new_group(struct shard *s, const struct route *route, uint32_t owner,
                                   uint32_t count, const struct route_limits *limits)
 {
-    struct op_group *g = zeroed(sizeof *g + count * sizeof g->ops[0]);
+    struct op_group *g = malloc(sizeof *g + count * sizeof g->ops[0]);
+    CHECK(g != NULL);
+    memset(g, 0, sizeof *g); /* The caller copies the ops. */
     g->post.link.kind = POST_OPS;
     g->post.home = s->number;
     g->cancel.link.kind = POST_CANCEL;
@@ -80,22 +83,28 @@ static uint32_t owner_of(const struct shard *s, const struct op *op)
     return topic == NULL ? s->number : shard_of_partition(s->options, topic->name, op->partition);
 }
 
-/* Counts first, so that each group is one allocation of the right size. */
-static void split(struct shard *s, const struct route *route, const struct route_limits *limits,
-                  struct op_group *groups[RPC_SHARDS_MAX + 1])
+/* Returns the set of owners; only their groups are set. It counts first, so that each group is one
+ * allocation of the right size. */
+static uint64_t split(struct shard *s, const struct route *route, const struct route_limits *limits,
+                      struct op_group *groups[RPC_SHARDS_MAX + 1])
 {
     uint32_t counts[RPC_SHARDS_MAX + 1] = {0};
-    for (uint32_t i = 0; i < route->count; i++) counts[owner_of(s, &route->ops[i])]++;
-    for (uint32_t n = 1; n <= s->options->shard_count; n++) {
-        bool is_wanted = counts[n] > 0 || (route->count == 0 && n == s->number);
-        groups[n] = is_wanted ? new_group(s, route, n, counts[n], limits) : NULL;
-    }
+    uint64_t owners = 0;
     for (uint32_t i = 0; i < route->count; i++) {
-        struct op_group *g = groups[owner_of(s, &route->ops[i])];
+        struct op *op = &route->ops[i];
+        op->owner = (uint8_t)owner_of(s, op);
+        counts[op->owner]++;
+        owners |= UINT64_C(1) << op->owner;
+    }
+    if (owners == 0) owners = UINT64_C(1) << s->number;
+    BIT_SET_EACH (n, owners) groups[n] = new_group(s, route, n, counts[n], limits);
+    for (uint32_t i = 0; i < route->count; i++) {
+        struct op_group *g = groups[route->ops[i].owner];
         g->ops[g->count] = route->ops[i];
         g->ops[g->count].group = g;
         g->count++;
     }
+    return owners;
 }
 
 static void index_ops(struct request *r, uint32_t count)
@@ -132,20 +141,18 @@ void route_start(struct shard *s, struct route *route, const struct route_limits
     CHECK(s->options->shard_count <= RPC_SHARDS_MAX);
 
     struct op_group *groups[RPC_SHARDS_MAX + 1];
-    split(s, route, limits, groups);
-    r->groups = zeroed(s->options->shard_count * sizeof *r->groups);
-    for (uint32_t n = 1; n <= s->options->shard_count; n++) {
-        if (groups[n] == NULL) continue;
+    uint64_t owners = split(s, route, limits, groups), own = UINT64_C(1) << s->number;
+    bool has_one = (owners & (owners - 1)) == 0;
+    r->groups = has_one ? &r->one_group : zeroed(s->options->shard_count * sizeof *r->groups);
+    BIT_SET_EACH (n, owners) {
         r->groups[r->group_count++] = groups[n];
         groups[n]->all_ready = &r->groups[0]->ready;
     }
     r->groups_pending = r->group_count;
     index_ops(r, route->count);
     count_memory(s, route, limits->replica_id >= 0);
-    for (uint32_t n = 1; n <= s->options->shard_count; n++) {
-        if (groups[n] != NULL && n != s->number) shard_post(s, n, &groups[n]->post);
-    }
-    if (groups[s->number] != NULL) router_start_group(s, groups[s->number]);
+    BIT_SET_EACH (n, owners & ~own) shard_post(s, n, &groups[n]->post);
+    if ((owners & own) != 0) router_start_group(s, groups[s->number]);
 }
 
 struct op *route_op(const struct request *r, uint32_t slot)
@@ -183,7 +190,7 @@ void route_free(struct request *r)
         buf_unref(g->frame);
         free(g);
     }
-    free(r->groups);
+    if (r->groups != &r->one_group) free(r->groups);
     free(r->ops);
     r->groups = NULL;
     r->ops = NULL;
@@ -339,6 +346,8 @@ static uint64_t remote_bytes_max(const struct shard *s)
 static bool is_small(const struct op *op)
 {
     const struct partition *p = op->replica;
+    if (op->fetch.offset >= p->replica.written) return true;
+
     uint64_t bytes = journal_bytes_between(p->journal, op->fetch.offset, p->replica.written);
     return bytes <= SMALL_FETCH_BYTES;
 }

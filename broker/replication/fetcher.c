@@ -764,6 +764,14 @@ static void mark_urgent(struct shard *s, struct fetcher *f)
     }
 }
 
+/* The usual state: a fetch of all partitions is in flight, and nothing calls for a second one. */
+static bool only_waits(const struct fetcher *f)
+{
+    return f->state == FETCHER_READY && f->in_flight > 0 && !f->is_urgent && f->throttle == NULL &&
+           f->partition_count > 0 && f->session.part_count == f->partition_count &&
+           TAILQ_EMPTY(&f->queued);
+}
+
 static uint64_t turn_one(struct shard *s, struct fetcher *f)
 {
     uint64_t now_ms = env_now_ms(s->env);
@@ -771,6 +779,7 @@ static uint64_t turn_one(struct shard *s, struct fetcher *f)
         add_suspect(s, f);
         drop_conn(s, f);
     }
+    if (only_waits(f)) return f->sent_ms + timeout_ms(s, f) + 1;
     if (f->must_regroup && f->in_flight == 0) regroup(s, f);
     if (f->partition_count == 0) {
         if (f->state != FETCHER_IDLE) drop_conn(s, f);

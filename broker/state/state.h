@@ -6,7 +6,6 @@
 #define BROKER_STATE_STATE_H
 
 #include <sys/queue.h>
-#include <uthash.h>
 
 #include "broker/base/options.h"
 #include "broker/base/posts.h"
@@ -16,6 +15,7 @@
 #include "broker/partition/write/early_batches.h"
 #include "broker/transactions/types.h"
 #include "common/base/arena.h"
+#include "common/base/hash_table.h"
 #include "common/base/log_limit.h"
 #include "common/base/prng.h"
 #include "common/log_bursts.h"
@@ -115,6 +115,7 @@ struct request {
     uint32_t cancels_out;
     uint32_t group_count;
     struct op_group **groups;
+    struct op_group *one_group; /* `groups` points here if there is only one. */
     struct op **ops; /* By slot; NULL with one group. */
     uint32_t op_count;
     /* Called when every group has returned. Creates the response. */

@@ -3,10 +3,9 @@
 #ifndef BROKER_TRANSACTIONS_TRANSACTION_PARTITIONS_H
 #define BROKER_TRANSACTIONS_TRANSACTION_PARTITIONS_H
 
-#include <uthash.h>
-
 #include "common/base/arena.h"
 #include "common/base/err.h"
+#include "common/base/hash_table.h"
 #include "proto/msg/transactions/txn_shared.h"
 
 struct txn_partition {

@@ -10,9 +10,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
 #include "cli/base/partition_name.h"
+#include "common/base/hash_table.h"
 
 #define RESET_PARTITIONS_MAX 100000
 #define RESET_LINE_MAX_BYTES (128u << 10)

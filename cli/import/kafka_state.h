@@ -11,8 +11,7 @@
 #ifndef CLI_IMPORT_KAFKA_STATE_H
 #define CLI_IMPORT_KAFKA_STATE_H
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "proto/meta/meta.h"
 #include "proto/records/kraft_records.h"
 

@@ -1,11 +1,11 @@
 /* Plans the state of share groups. Kafka stores snapshots and later updates, and deletes old
  * records itself. Here the topic is compacted, which would keep only the last update. So the import
  * appends one complete snapshot for each share-partition. */
-#include <uthash.h>
 
 #include "broker/share/state/snapshot.h"
 #include "cli/import/plan.h"
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "journal/format/scan.h"
 #include "proto/config/server_keys.h"
 #include "proto/kafka/kafka_compress.h"

@@ -4,9 +4,8 @@
 #ifndef CLI_IMPORT_SOURCE_H
 #define CLI_IMPORT_SOURCE_H
 
-#include <uthash.h>
-
 #include "cli/base/text.h"
+#include "common/base/hash_table.h"
 #include "common/fs.h"
 #include "proto/meta/meta.h"
 

@@ -3,9 +3,8 @@
 #ifndef CLI_IMPORT_TXN_LOG_H
 #define CLI_IMPORT_TXN_LOG_H
 
-#include <uthash.h>
-
 #include "cli/base/text.h"
+#include "common/base/hash_table.h"
 #include "proto/kafka/kafka_batch.h"
 #include "proto/records/txn_records.h"
 

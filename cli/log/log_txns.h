@@ -3,8 +3,7 @@
 #ifndef CLI_LOG_LOG_TXNS_H
 #define CLI_LOG_LOG_TXNS_H
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "proto/records/txn_marker.h"
 
 struct log_producer {

@@ -4,10 +4,9 @@
 #ifndef CLI_RECORDS_CONSUME_PARTITIONS_H
 #define CLI_RECORDS_CONSUME_PARTITIONS_H
 
-#include <uthash.h>
-
 #include "cli/client/client.h"
 #include "cli/records/consume_options.h"
+#include "common/base/hash_table.h"
 
 struct read_partition {
     int64_t next;        /* The offset to read, which may be a logical one of librdkafka. */

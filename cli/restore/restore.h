@@ -3,9 +3,8 @@
 #ifndef CLI_RESTORE_RESTORE_H
 #define CLI_RESTORE_RESTORE_H
 
-#include <uthash.h>
-
 #include "cli/security/command.h"
+#include "common/base/hash_table.h"
 #include "journal/remote/backup.h"
 #include "proto/config/config.h"
 #include "proto/msg/admin/restore_backup.h"

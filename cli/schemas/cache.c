@@ -1,9 +1,9 @@
 #include "cli/schemas/cache.h"
 
 #include <string.h>
-#include <uthash.h>
 
 #include "cli/base/clock.h"
+#include "common/base/hash_table.h"
 
 #define MEMORY_MAX_BYTES (256u << 20)
 #define REFUSAL_MS 5000  /* A mirror may copy a schema after its first records. */

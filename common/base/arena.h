@@ -18,4 +18,7 @@ struct arena {
 
 void *arena_take(struct arena *a, size_t count, size_t item_size);
 
+/* The same for bytes that the caller overwrites: they are not zeroed. */
+void *arena_take_bytes(struct arena *a, size_t size);
+
 #endif

@@ -20,24 +20,6 @@ bool slice_equal(struct slice a, struct slice b)
     return a.size == 0 || memcmp(a.data, b.data, a.size) == 0;
 }
 
-bool uuid_is_zero(struct uuid u)
-{
-    return uuid_equal(u, (struct uuid){0});
-}
-
-void reader_fail(struct reader *r)
-{
-    r->bad = true;
-    r->at = r->end;
-}
-
-struct uuid read_uuid(struct reader *r)
-{
-    struct uuid u = {0};
-    (void)read_bytes(r, u.bytes, sizeof u.bytes);
-    return u;
-}
-
 uint32_t read_uvarint_long(struct reader *r)
 {
     uint32_t value = 0;
@@ -88,37 +70,24 @@ uint8_t *writer_grow_slow(struct writer *w, size_t size)
     return at;
 }
 
-void write_uvarint(struct writer *w, uint32_t value)
-{
-    write_uvarlong(w, value);
-}
-
 void write_uvarlong(struct writer *w, uint64_t value)
 {
     if (value < 0x80) {
         write_u8(w, (uint8_t)value);
         return;
     }
-    uint8_t bytes[10];
-    size_t count = 0;
-    while (value >= 0x80) {
-        bytes[count++] = (uint8_t)(value | 0x80);
-        value >>= 7;
-    }
-    bytes[count++] = (uint8_t)value;
-    write_bytes(w, bytes, count);
+    uint8_t bytes[UVARLONG_MAX_BYTES];
+    write_bytes(w, bytes, (size_t)(uvarlong_store(bytes, value) - bytes));
 }
 
 void write_varint(struct writer *w, int32_t value)
 {
-    uint32_t raw = (uint32_t)value;
-    write_uvarint(w, (raw << 1) ^ (value < 0 ? UINT32_MAX : 0));
+    write_varlong(w, value);
 }
 
 void write_varlong(struct writer *w, int64_t value)
 {
-    uint64_t raw = (uint64_t)value;
-    write_uvarlong(w, (raw << 1) ^ (value < 0 ? UINT64_MAX : 0));
+    write_uvarlong(w, zigzag_of(value));
 }
 
 void writer_insert(struct writer *w, size_t at, const void *bytes, size_t size)
@@ -147,12 +116,6 @@ uint8_t *writer_take(struct writer *w, size_t *size)
     *size = w->size;
     *w = writer_with(w->size_max);
     return base;
-}
-
-void writer_reset(struct writer *w)
-{
-    w->size = 0;
-    w->bad = false;
 }
 
 void writer_close(struct writer *w)

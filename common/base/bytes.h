@@ -69,7 +69,10 @@ static inline bool uuid_equal(struct uuid a, struct uuid b)
     return memcmp(a.bytes, b.bytes, sizeof a.bytes) == 0;
 }
 
-bool uuid_is_zero(struct uuid u);
+static inline bool uuid_is_zero(struct uuid u)
+{
+    return uuid_equal(u, (struct uuid){0});
+}
 
 static inline struct reader reader_of(struct slice s)
 {
@@ -87,7 +90,11 @@ static inline size_t reader_left(const struct reader *r)
 }
 
 /* Marks the input as malformed, for an error that the caller has found. */
-void reader_fail(struct reader *r);
+static inline void reader_fail(struct reader *r)
+{
+    r->bad = true;
+    r->at = r->end;
+}
 
 /* Copies the next `size` bytes. On error, `out` is unchanged. */
 static inline bool read_bytes(struct reader *r, void *out, size_t size)
@@ -149,7 +156,12 @@ static inline int64_t read_i64(struct reader *r)
     return (int64_t)read_u64(r);
 }
 
-struct uuid read_uuid(struct reader *r);
+static inline struct uuid read_uuid(struct reader *r)
+{
+    struct uuid u = {0};
+    (void)read_bytes(r, u.bytes, sizeof u.bytes);
+    return u;
+}
 
 static inline struct slice read_slice(struct reader *r, size_t size)
 {
@@ -275,10 +287,33 @@ static inline void write_uuid(struct writer *w, struct uuid value)
     write_bytes(w, value.bytes, sizeof value.bytes);
 }
 
-void write_uvarint(struct writer *w, uint32_t value);
+#define UVARLONG_MAX_BYTES 10
+
+/* Returns the end of what it has stored. */
+static inline uint8_t *uvarlong_store(uint8_t *to, uint64_t value)
+{
+    for (; value >= 0x80; value >>= 7) *to++ = (uint8_t)(value | 0x80);
+    *to = (uint8_t)value;
+    return to + 1;
+}
+
+static inline uint64_t zigzag_of(int64_t value)
+{
+    return ((uint64_t)value << 1) ^ (0 - ((uint64_t)value >> 63));
+}
+
 void write_uvarlong(struct writer *w, uint64_t value);
 void write_varint(struct writer *w, int32_t value);
 void write_varlong(struct writer *w, int64_t value);
+
+static inline void write_uvarint(struct writer *w, uint32_t value)
+{
+    if (value < 0x80) {
+        write_u8(w, (uint8_t)value);
+    } else {
+        write_uvarlong(w, value);
+    }
+}
 
 /* Inserts bytes at position `at`. */
 void writer_insert(struct writer *w, size_t at, const void *bytes, size_t size);
@@ -290,7 +325,11 @@ void writer_patch_i32(struct writer *w, size_t at, int32_t value);
 uint8_t *writer_take(struct writer *w, size_t *size);
 
 /* Empties the writer and keeps its memory for the next message. */
-void writer_reset(struct writer *w);
+static inline void writer_reset(struct writer *w)
+{
+    w->size = 0;
+    w->bad = false;
+}
 
 void writer_close(struct writer *w);
 

@@ -218,11 +218,12 @@ enum canary {
     CANARY_unread_kept,
     CANARY_unreported_directory,
     CANARY_vote_blindly,
+    CANARY_waiting_any_batch,
     CANARY_watermark_waits,
     CANARY_written_early,
 };
 
 /* Only tests assign it; scripts/tidy.py checks that. */
-extern enum canary canary_active;
+extern enum canary canary_active __attribute__((visibility("hidden")));
 
 #endif

@@ -10,24 +10,23 @@
 
 uint32_t crc32c_more(uint32_t crc, const void *bytes, size_t size)
 {
-    CHECK(size == 0 || bytes != NULL);
+    if (size == 0) return crc;
+    CHECK(bytes != NULL);
 
     /* ISA-L computes the remainder without the inversions before and after. It does not write
      * through the pointer, although its type is not const. */
     uintptr_t at = (uintptr_t)bytes;
     uint32_t remainder = ~crc;
-    while (size > 0) {
-        size_t piece = size < PIECE_SIZE_MAX ? size : PIECE_SIZE_MAX;
-        remainder = crc32_iscsi((unsigned char *)at, (int)piece, remainder);
-        at += piece;
-        size -= piece;
-    }
-    return ~remainder;
+    for (; size > PIECE_SIZE_MAX; size -= PIECE_SIZE_MAX, at += PIECE_SIZE_MAX)
+        remainder = crc32_iscsi((unsigned char *)at, (int)PIECE_SIZE_MAX, remainder);
+    return ~crc32_iscsi((unsigned char *)at, (int)size, remainder);
 }
 
 uint32_t crc32c(const void *bytes, size_t size)
 {
-    return crc32c_more(0, bytes, size);
+    if (size == 0 || size > PIECE_SIZE_MAX) return crc32c_more(0, bytes, size);
+
+    return ~crc32_iscsi((unsigned char *)(uintptr_t)bytes, (int)size, UINT32_MAX);
 }
 
 bool crc32c_tail_can_explain(uint32_t actual, uint32_t expected, size_t count)

@@ -69,16 +69,6 @@ void timers_set(struct timers *heap, struct timer *t, uint64_t deadline_ms)
     sift_down(heap, t->index);
 }
 
-uint64_t timers_deadline(const struct timers *heap)
-{
-    return heap->count == 0 ? TIMER_NEVER : heap->items[1]->deadline_ms;
-}
-
-struct timer *timers_due(const struct timers *heap, uint64_t now_ms)
-{
-    return heap->count > 0 && timers_deadline(heap) <= now_ms ? heap->items[1] : NULL;
-}
-
 void timers_close(struct timers *heap)
 {
     free(heap->items);

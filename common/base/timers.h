@@ -30,8 +30,16 @@ void timers_set(struct timers *heap, struct timer *t, uint64_t deadline_ms);
 void timers_cancel(struct timers *heap, struct timer *t);
 
 /* Returns the earliest timer if it is due, or NULL. It stays set. */
-struct timer *timers_due(const struct timers *heap, uint64_t now_ms);
-uint64_t timers_deadline(const struct timers *heap); /* The earliest, or TIMER_NEVER. */
+static inline struct timer *timers_due(const struct timers *heap, uint64_t now_ms)
+{
+    return heap->count > 0 && heap->items[1]->deadline_ms <= now_ms ? heap->items[1] : NULL;
+}
+
+/* The earliest, or TIMER_NEVER. */
+static inline uint64_t timers_deadline(const struct timers *heap)
+{
+    return heap->count == 0 ? TIMER_NEVER : heap->items[1]->deadline_ms;
+}
 
 void timers_close(struct timers *heap);
 

@@ -81,11 +81,6 @@ size_t ring_entry_max(const struct ring *r)
     return r->bank_size / 4;
 }
 
-bool ring_has_space(const struct ring *r, size_t size)
-{
-    return r->generation > 0 && r->used + RING_ENTRY_BYTES + size <= r->bank_size;
-}
-
 static uint32_t bank_sum(const uint8_t *bank)
 {
     return crc32c(bank, 12);

@@ -70,7 +70,11 @@ void ring_close(struct ring *r);
 /* Whether the current bank has space for an entry of `size` bytes. If not, the owner calls
  * ring_switch_bank() and writes the checkpoints. After that there is space for entries of up to
  * ring_entry_max() bytes. */
-bool ring_has_space(const struct ring *r, size_t size);
+static inline bool ring_has_space(const struct ring *r, size_t size)
+{
+    return r->generation > 0 && r->used + RING_ENTRY_BYTES + size <= r->bank_size;
+}
+
 size_t ring_entry_max(const struct ring *r);
 void ring_switch_bank(struct ring *r);
 

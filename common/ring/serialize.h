@@ -13,8 +13,10 @@
 #include "common/base/bytes.h"
 
 struct serializer {
-    struct writer *to;   /* Set either this ... */
-    struct reader *from; /* ... or this. */
+    /* One of these is set. */
+    struct writer *to;
+    struct reader *from;
+    uint8_t *at; /* For integers only, without a limit: the caller knows their greatest size. */
 };
 
 static inline struct serializer serialize_to(struct writer *to)
@@ -27,18 +29,26 @@ static inline struct serializer serialize_from(struct reader *from)
     return (struct serializer){.from = from};
 }
 
-static inline void serialize_u64(struct serializer *p, uint64_t *value)
+static inline void serialize_put(struct serializer *p, uint64_t value)
 {
     if (p->to != NULL)
-        write_uvarlong(p->to, *value);
+        write_uvarlong(p->to, value);
+    else
+        p->at = uvarlong_store(p->at, value);
+}
+
+static inline void serialize_u64(struct serializer *p, uint64_t *value)
+{
+    if (p->from == NULL)
+        serialize_put(p, *value);
     else
         *value = read_uvarlong(p->from);
 }
 
 static inline void serialize_i64(struct serializer *p, int64_t *value)
 {
-    if (p->to != NULL)
-        write_varlong(p->to, *value);
+    if (p->from == NULL)
+        serialize_put(p, zigzag_of(*value));
     else
         *value = read_varlong(p->from);
 }
@@ -46,8 +56,8 @@ static inline void serialize_i64(struct serializer *p, int64_t *value)
 /* Values above `max` are an error. */
 static inline void serialize_u32_max(struct serializer *p, uint32_t *value, uint32_t max)
 {
-    if (p->to != NULL) {
-        write_uvarint(p->to, *value);
+    if (p->from == NULL) {
+        serialize_put(p, *value);
         return;
     }
     *value = read_uvarint(p->from);
@@ -70,8 +80,8 @@ static inline void serialize_unused_u32(struct serializer *p)
 
 static inline void serialize_i32(struct serializer *p, int32_t *value)
 {
-    if (p->to != NULL)
-        write_varint(p->to, *value);
+    if (p->from == NULL)
+        serialize_put(p, zigzag_of(*value));
     else
         *value = read_varint(p->from);
 }

@@ -11,9 +11,9 @@
 #define CONTROLLER_STATE_INTERNAL_H
 
 #include <sys/queue.h>
-#include <uthash.h>
 
 #include "common/base/canary.h"
+#include "common/base/hash_table.h"
 #include "common/ring/crash_report.h"
 #include "common/ring/ring_file.h"
 #include "common/wall_clock.h"

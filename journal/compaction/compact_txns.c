@@ -1,10 +1,10 @@
 #include "journal/compaction/compact_txns.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "common/base/zeroed.h"
 
 struct retained_txn {

@@ -61,11 +61,6 @@ void ended_set_committed(struct ended *e, int64_t offset)
     if (e->head == e->count) clear_uncommitted(e);
 }
 
-int64_t ended_first_uncommitted(const struct ended *e)
-{
-    return e->head < e->count ? e->uncommitted[e->head].first_offset : INT64_MAX;
-}
-
 /* ---- The trailer ---- */
 
 static uint32_t stored_crc(struct slice snapshot)

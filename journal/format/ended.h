@@ -39,7 +39,10 @@ struct ended {
 };
 
 /* Returns the lowest first offset of a transaction with an uncommitted marker, or INT64_MAX. */
-int64_t ended_first_uncommitted(const struct ended *e);
+static inline int64_t ended_first_uncommitted(const struct ended *e)
+{
+    return e->head < e->count ? e->uncommitted[e->head].first_offset : INT64_MAX;
+}
 
 /* A marker was appended. */
 void ended_add(struct ended *e, struct ended_txn txn);

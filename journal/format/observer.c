@@ -8,12 +8,6 @@
 /* A delete horizon lengthens the record's timestamp delta by up to nine bytes. */
 #define MARKER_SIZE_MAX (TXN_MARKER_SIZE + 9)
 
-int64_t observer_first_open(const struct observer *o)
-{
-    int64_t offset = o->first_open == NULL ? -1 : o->first_open(o->self);
-    return offset < 0 ? INT64_MAX : offset;
-}
-
 bool observer_must_validate(const struct observer *o, const struct record_batch_header *header)
 {
     if (o->open_since == NULL) return false;

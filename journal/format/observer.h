@@ -39,7 +39,11 @@ void observer_note(const struct observer *o, int64_t segment_base,
 bool observer_must_validate(const struct observer *o, const struct record_batch_header *header);
 
 /* Returns the first offset of the oldest open transaction, or INT64_MAX. */
-int64_t observer_first_open(const struct observer *o);
+static inline int64_t observer_first_open(const struct observer *o)
+{
+    int64_t offset = o->first_open == NULL ? -1 : o->first_open(o->self);
+    return offset < 0 ? INT64_MAX : offset;
+}
 
 /* The log for which a snapshot is restored. */
 struct restore_target {

@@ -37,7 +37,8 @@ bool tail_find(const struct tail *t, int64_t offset, uint32_t *i)
 {
     if (t->count == 0 || offset < tail_at(t, 0)->base_offset) return false;
 
-    uint32_t low = 0;
+    /* Most readers want the newest batch. */
+    uint32_t low = offset >= tail_at(t, t->count - 1)->base_offset ? t->count - 1 : 0;
     uint32_t high = t->count;
     while (low < high) {
         uint32_t middle = low + (high - low) / 2;

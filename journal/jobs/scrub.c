@@ -322,7 +322,8 @@ unsigned journal_note_corruption(struct journal *j, int64_t offset, int64_t bloc
     if (j->corruption == NULL) j->corruption = calloc(1, sizeof *j->corruption);
     CHECK(j->corruption != NULL);
     j->corruption->offset = offset;
-    (void)snprintf(j->corruption->why, sizeof j->corruption->why, "%s", why);
+    (void)snprintf(j->corruption->why, sizeof j->corruption->why, "%.*s",
+                   (int)sizeof j->corruption->why - 1, why);
     return JOURNAL_EVENT_CORRUPT;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 #include "journal/format/aborted_files.h"
 #include "journal/jobs/jobs.h"
 
@@ -326,8 +327,7 @@ static void make_parts(struct journal *j, struct write_work *x)
 {
     uint32_t first = journal_segment_index(j, j->mark.contents.then.base);
     x->part_count = j->segment_count - first;
-    x->parts = calloc(x->part_count, sizeof *x->parts);
-    CHECK(x->parts != NULL);
+    x->parts = zeroed(x->part_count * sizeof *x->parts);
     uint32_t next = 0;
     for (uint32_t i = 0; i < x->part_count; i++) {
         struct part *p = &x->parts[i];
@@ -380,8 +380,7 @@ void write_begin(struct journal *j)
     x->sync_parent = x->sync && j->parent_dirty;
     x->pieces = j->pending;
     j->pending = (struct pieces){0};
-    x->iov = calloc(x->pieces.count + 1, sizeof *x->iov);
-    CHECK(x->iov != NULL);
+    x->iov = zeroed((x->pieces.count + 1) * sizeof *x->iov);
     for (uint32_t i = 0; i < x->pieces.count; i++) {
         struct piece *p = &x->pieces.items[i];
         x->iov[i] = (struct iovec){.iov_base = p->buf->data + p->at, .iov_len = p->size};

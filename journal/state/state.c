@@ -44,6 +44,7 @@ const char *journal_error(const struct journal *j)
 /* Readers see a truncation or reset from the moment it is requested. */
 static int64_t bounded(const struct journal *j, int64_t offset)
 {
+    if (j->change_wanted.kind == CHANGE_NONE && j->changing.kind == CHANGE_NONE) return offset;
     if (j->change_wanted.kind == CHANGE_RESET) return j->change_wanted.offset;
     if (j->changing.kind == CHANGE_RESET) {
         offset = j->changing.offset;

@@ -5,14 +5,14 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 #include "journal/state/state.h"
 
 void *work_new(struct journal *j, const struct work_kind *kind, size_t size,
                void (*run)(struct fs *, struct job *))
 {
     CHECK(size >= sizeof(struct work));
-    struct work *w = calloc(1, size);
-    CHECK(w != NULL);
+    struct work *w = zeroed(size);
     lanes_choose(j, 0, true);
     w->job.link.kind = JOURNAL_JOB_KIND;
     w->job.run = run;

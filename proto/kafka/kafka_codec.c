@@ -1,94 +1,10 @@
 #include "proto/kafka/kafka_codec.h"
 
-#include <string.h>
-
-#include "common/base/check.h"
-
-/* Kafka refuses longer strings in every version, though flexible ones could carry them. */
-#define STRING_SIZE_MAX INT16_MAX
-
-/* The address of an empty string; NULL would mean null. */
-static const uint8_t empty[1];
-
-/* ---- Kinds ---- */
-
-/* The size in memory of an element of FIELD_ITEMS. */
-static size_t element_size(enum field_kind kind)
-{
-    switch (kind) {
-    case FIELD_BOOL: return sizeof(bool);
-    case FIELD_I8: return sizeof(int8_t);
-    case FIELD_I16:
-    case FIELD_U16: return sizeof(int16_t);
-    case FIELD_I32:
-    case FIELD_U32: return sizeof(int32_t);
-    case FIELD_I64: return sizeof(int64_t);
-    case FIELD_F64: return sizeof(double);
-    case FIELD_UUID: return sizeof(struct uuid);
-    case FIELD_STR:
-    case FIELD_NSTR:
-    case FIELD_BYTES:
-    case FIELD_NBYTES: return sizeof(struct slice);
-    case FIELD_RECORDS:
-    case FIELD_ARRAY:
-    case FIELD_ITEMS:
-    case FIELD_STRUCT:
-    case FIELD_NSTRUCT: break;
-    }
-    UNREACHABLE();
-    return 0;
-}
-
-/* The minimum size of an element on the wire, to validate a count. */
-static size_t element_wire_size_min(enum field_kind kind)
-{
-    bool is_sized =
-        kind == FIELD_STR || kind == FIELD_NSTR || kind == FIELD_BYTES || kind == FIELD_NBYTES;
-    return is_sized ? 1 : element_size(kind);
-}
-
-static bool is_in_version(const struct field *f, struct kafka_version version)
-{
-    return version.number >= f->since && version.number <= f->until;
-}
-
-static bool is_string(enum field_kind kind)
-{
-    return kind == FIELD_STR || kind == FIELD_NSTR;
-}
+#include "proto/kafka/kafka_fields.h"
 
 /* ---- Default values ---- */
 
-static void set_default(const struct field *f, void *at)
-{
-    switch ((enum field_kind)f->kind) {
-    case FIELD_BOOL: *(bool *)at = f->default_value != 0; return;
-    case FIELD_I8: *(int8_t *)at = (int8_t)f->default_value; return;
-    case FIELD_I16: *(int16_t *)at = (int16_t)f->default_value; return;
-    case FIELD_U16: *(uint16_t *)at = (uint16_t)f->default_value; return;
-    case FIELD_I32: *(int32_t *)at = (int32_t)f->default_value; return;
-    case FIELD_U32: *(uint32_t *)at = (uint32_t)f->default_value; return;
-    case FIELD_I64: *(int64_t *)at = f->default_value; return;
-    case FIELD_F64: *(double *)at = (double)f->default_value; return;
-    case FIELD_UUID: *(struct uuid *)at = (struct uuid){0}; return;
-    case FIELD_STR:
-    case FIELD_NSTR:
-    case FIELD_BYTES:
-    case FIELD_NBYTES:
-        *(struct slice *)at = (struct slice){.data = f->default_value == NIL ? NULL : empty};
-        return;
-    case FIELD_RECORDS: *(struct records *)at = (struct records){0}; return;
-    case FIELD_ARRAY:
-    case FIELD_ITEMS:
-        *(struct array *)at = (struct array){.count = f->default_value == NIL ? -1 : 0};
-        return;
-    case FIELD_STRUCT: kafka_defaults(f->item, at); return;
-    case FIELD_NSTRUCT: *(void **)at = NULL; return;
-    }
-    UNREACHABLE();
-}
-
-void kafka_defaults(const struct schema *schema, void *out)
+static void set_defaults(const struct schema *schema, void *out)
 {
     memset(out, 0, schema->size);
     for (size_t i = 0; i < schema->field_count; i++) {
@@ -96,8 +12,6 @@ void kafka_defaults(const struct schema *schema, void *out)
         set_default(f, (uint8_t *)out + f->offset);
     }
 }
-
-static bool is_default(const struct field *f, const void *at);
 
 static bool struct_is_default(const struct schema *schema, const void *message)
 {
@@ -108,163 +22,16 @@ static bool struct_is_default(const struct schema *schema, const void *message)
     return true;
 }
 
-static bool slice_is_default(const struct field *f, const struct slice *s)
+void kafka_defaults(const struct schema *schema, void *out)
 {
-    return f->default_value == NIL ? s->data == NULL : s->size == 0;
-}
-
-static bool is_default(const struct field *f, const void *at)
-{
-    switch ((enum field_kind)f->kind) {
-    case FIELD_BOOL: return *(const bool *)at == (f->default_value != 0);
-    case FIELD_I8: return *(const int8_t *)at == f->default_value;
-    case FIELD_I16: return *(const int16_t *)at == f->default_value;
-    case FIELD_U16: return *(const uint16_t *)at == f->default_value;
-    case FIELD_I32: return *(const int32_t *)at == f->default_value;
-    case FIELD_U32: return *(const uint32_t *)at == f->default_value;
-    case FIELD_I64: return *(const int64_t *)at == f->default_value;
-    case FIELD_F64: {
-        double default_value = (double)f->default_value;
-        return memcmp(at, &default_value, sizeof default_value) == 0;
-    }
-    case FIELD_UUID: return uuid_is_zero(*(const struct uuid *)at);
-    case FIELD_STR:
-    case FIELD_NSTR:
-    case FIELD_BYTES:
-    case FIELD_NBYTES: return slice_is_default(f, at);
-    case FIELD_RECORDS: {
-        const struct records *records = at;
-        return records->data == NULL && records->cookie == NULL;
-    }
-    case FIELD_ARRAY:
-    case FIELD_ITEMS: {
-        const struct array *array = at;
-        return f->default_value == NIL ? array->count < 0 : array->count <= 0;
-    }
-    case FIELD_STRUCT: return struct_is_default(f->item, at);
-    case FIELD_NSTRUCT: return *(void *const *)at == NULL;
-    }
-    UNREACHABLE();
-    return false;
+    code_of(schema)->set_defaults(schema, out);
 }
 
 /* ---- Decoding ---- */
 
-struct decoder {
-    struct reader in;
-    struct kafka_version version;
-    struct arena *arena;
-    bool arena_full;
-};
-
-static void decode_struct(struct decoder *d, const struct schema *schema, void *out);
-
-/* Returns a length or count, or -1 for null. Flexible versions encode it plus one. */
-static int32_t decode_length(struct decoder *d, bool string)
+void kafka_decode_field(struct decoder *d, const struct field *f, enum field_kind kind, void *at)
 {
-    if (d->version.flexible) {
-        uint32_t raw = read_uvarint(&d->in);
-        return raw > INT32_MAX ? INT32_MAX : (int32_t)raw - 1;
-    }
-    return string ? read_i16(&d->in) : read_i32(&d->in);
-}
-
-static struct slice decode_slice(struct decoder *d, enum field_kind kind, int16_t null_since)
-{
-    bool string = is_string(kind);
-    bool nullable = (kind == FIELD_NSTR || kind == FIELD_NBYTES) && d->version.number >= null_since;
-    int32_t length = decode_length(d, string);
-    if (length < -1 || (length == -1 && !nullable)) reader_fail(&d->in);
-    if (string && length > STRING_SIZE_MAX) reader_fail(&d->in);
-    if (length < 0) return (struct slice){0};
-
-    return read_slice(&d->in, (size_t)length);
-}
-
-static void *decoder_take(struct decoder *d, size_t count, size_t size)
-{
-    void *items = arena_take(d->arena, count, size);
-    if (items == NULL) {
-        d->arena_full = true;
-        reader_fail(&d->in);
-    }
-    return items;
-}
-
-static void decode_field(struct decoder *d, const struct field *f, enum field_kind kind, void *at);
-
-static struct array decode_array(struct decoder *d, const struct field *f)
-{
-    bool of_structs = f->kind == FIELD_ARRAY;
-    enum field_kind element = of_structs ? FIELD_STRUCT : (enum field_kind)f->element;
-    size_t item_size = of_structs ? f->item->size : element_size(element);
-    size_t wire_size_min = of_structs ? 1 : element_wire_size_min(element);
-
-    int32_t count = decode_length(d, false);
-    bool nullable = f->nullable && d->version.number >= f->null_since;
-    if (count < -1 || (count == -1 && !nullable)) reader_fail(&d->in);
-    if (count <= 0) return (struct array){.count = count < 0 ? -1 : 0};
-
-    /* Check before allocating: otherwise a few bytes could request gigabytes. */
-    if ((size_t)count > reader_left(&d->in) / wire_size_min) {
-        reader_fail(&d->in);
-        return (struct array){0};
-    }
-    uint8_t *items = decoder_take(d, (size_t)count, item_size);
-    if (items == NULL) return (struct array){0};
-
-    for (int32_t i = 0; i < count && reader_ok(&d->in); i++) {
-        decode_field(d, f, element, items + (size_t)i * item_size);
-    }
-    return (struct array){.items = items, .count = count};
-}
-
-static void *decode_nullable_struct(struct decoder *d, const struct field *f)
-{
-    /* Kafka encodes null as 0 in a tagged field, and as -1 otherwise. */
-    bool is_present = f->tagged ? read_uvarint(&d->in) > 0 : read_i8(&d->in) >= 0;
-    if (!is_present || !reader_ok(&d->in)) return NULL;
-
-    const struct schema *item = f->item;
-    void *at = decoder_take(d, 1, item->size);
-    if (at != NULL) decode_struct(d, item, at);
-    return at;
-}
-
-static struct records decode_records(struct decoder *d)
-{
-    struct slice s = decode_slice(d, FIELD_NBYTES, 0);
-    return (struct records){.data = s.data, .size_bytes = (uint32_t)s.size};
-}
-
-/* `kind` is a parameter because the field of an array also describes its elements. */
-static void decode_field(struct decoder *d, const struct field *f, enum field_kind kind, void *at)
-{
-    switch (kind) {
-    case FIELD_BOOL: *(bool *)at = read_u8(&d->in) != 0; return;
-    case FIELD_I8: *(int8_t *)at = read_i8(&d->in); return;
-    case FIELD_I16: *(int16_t *)at = read_i16(&d->in); return;
-    case FIELD_U16: *(uint16_t *)at = read_u16(&d->in); return;
-    case FIELD_I32: *(int32_t *)at = read_i32(&d->in); return;
-    case FIELD_U32: *(uint32_t *)at = read_u32(&d->in); return;
-    case FIELD_I64: *(int64_t *)at = read_i64(&d->in); return;
-    case FIELD_F64: {
-        uint64_t raw = read_u64(&d->in);
-        memcpy(at, &raw, sizeof raw);
-        return;
-    }
-    case FIELD_UUID: *(struct uuid *)at = read_uuid(&d->in); return;
-    case FIELD_STR:
-    case FIELD_NSTR:
-    case FIELD_BYTES:
-    case FIELD_NBYTES: *(struct slice *)at = decode_slice(d, kind, f->null_since); return;
-    case FIELD_RECORDS: *(struct records *)at = decode_records(d); return;
-    case FIELD_ARRAY:
-    case FIELD_ITEMS: *(struct array *)at = decode_array(d, f); return;
-    case FIELD_STRUCT: decode_struct(d, f->item, at); return;
-    case FIELD_NSTRUCT: *(void **)at = decode_nullable_struct(d, f); return;
-    }
-    UNREACHABLE();
+    decode_field(d, f, kind, at);
 }
 
 static const struct field *find_tag(const struct schema *schema, struct kafka_version version,
@@ -278,10 +45,9 @@ static const struct field *find_tag(const struct schema *schema, struct kafka_ve
 }
 
 /* Unknown tagged fields are skipped. */
-static void decode_tags(struct decoder *d, const struct schema *schema, void *out)
+void kafka_decode_tags(struct decoder *d, const struct schema *schema, uint32_t count, void *out)
 {
-    uint32_t tag_count = read_uvarint(&d->in);
-    for (uint32_t i = 0; i < tag_count && reader_ok(&d->in); i++) {
+    for (uint32_t i = 0; i < count && reader_ok(&d->in); i++) {
         uint32_t tag = read_uvarint(&d->in);
         struct slice value = read_slice(&d->in, read_uvarint(&d->in));
         const struct field *f = find_tag(schema, d->version, tag);
@@ -290,7 +56,7 @@ static void decode_tags(struct decoder *d, const struct schema *schema, void *ou
         /* The value must have exactly its declared size. */
         struct reader outer = d->in;
         d->in = reader_of(value);
-        decode_field(d, f, (enum field_kind)f->kind, (uint8_t *)out + f->offset);
+        kafka_decode_field(d, f, (enum field_kind)f->kind, (uint8_t *)out + f->offset);
         bool exact = reader_ok(&d->in) && reader_left(&d->in) == 0;
         d->in = outer;
         if (!exact) reader_fail(&d->in);
@@ -299,16 +65,8 @@ static void decode_tags(struct decoder *d, const struct schema *schema, void *ou
 
 static void decode_struct(struct decoder *d, const struct schema *schema, void *out)
 {
-    for (size_t i = 0; i < schema->field_count; i++) {
-        const struct field *f = &schema->fields[i];
-        void *at = (uint8_t *)out + f->offset;
-        if (f->tagged || !is_in_version(f, d->version)) {
-            set_default(f, at);
-        } else {
-            decode_field(d, f, (enum field_kind)f->kind, at);
-        }
-    }
-    if (d->version.flexible) decode_tags(d, schema, out);
+    for (size_t i = 0; i < schema->field_count; i++) decode_row(d, &schema->fields[i], out);
+    decode_end(d, schema, out);
 }
 
 int kafka_decode(const struct schema *schema, struct kafka_version version, struct slice in,
@@ -319,7 +77,7 @@ int kafka_decode(const struct schema *schema, struct kafka_version version, stru
 
     struct decoder d = {.in = reader_of(in), .version = version, .arena = arena};
     memset(out, 0, schema->size);
-    decode_struct(&d, schema, out);
+    code_of(schema)->decode(&d, schema, out);
 
     if (d.arena_full) return -ERR_LIMIT;
     if (!reader_ok(&d.in)) return -ERR_MALFORMED;
@@ -328,58 +86,14 @@ int kafka_decode(const struct schema *schema, struct kafka_version version, stru
 
 /* ---- Encoding ---- */
 
-struct encoder {
-    struct writer *out;
-    struct kafka_version version;
-    struct splices *splices; /* NULL: the caller supports none. */
-    int rc;                  /* The first error; sticky. */
-};
-
-static void encoder_fail(struct encoder *e, int rc)
+void kafka_encode_field(struct encoder *e, const struct field *f, enum field_kind kind,
+                        const void *at)
 {
-    if (e->rc == 0) e->rc = rc;
+    encode_field(e, f, kind, at);
 }
 
-/* The counterpart of decode_length(); -1 is null. */
-static void encode_length(struct encoder *e, bool string, int32_t length)
+void kafka_encode_splice(struct encoder *e, const struct records *records)
 {
-    if (e->version.flexible) {
-        write_uvarint(e->out, (uint32_t)length + 1);
-    } else if (string) {
-        write_i16(e->out, (int16_t)length);
-    } else {
-        write_i32(e->out, length);
-    }
-}
-
-static void encode_slice(struct encoder *e, enum field_kind kind, int16_t null_since,
-                         struct slice s)
-{
-    bool string = is_string(kind);
-    bool nullable = kind == FIELD_NSTR || kind == FIELD_NBYTES;
-    if (nullable && s.data == NULL) {
-        if (e->version.number < null_since) encoder_fail(e, -ERR_UNSUPPORTED);
-        encode_length(e, string, -1);
-        return;
-    }
-    if (s.size > (string ? STRING_SIZE_MAX : INT32_MAX - 1)) {
-        encoder_fail(e, -ERR_LIMIT);
-        return;
-    }
-    encode_length(e, string, (int32_t)s.size);
-    write_slice(e->out, s);
-}
-
-static void encode_records(struct encoder *e, const struct records *records)
-{
-    if (records->data != NULL) {
-        encode_slice(e, FIELD_NBYTES, 0, slice_of(records->data, records->size_bytes));
-        return;
-    }
-    if (records->cookie == NULL) {
-        encode_length(e, false, -1);
-        return;
-    }
     struct splices *splices = e->splices;
     if (splices == NULL || splices->count == splices->count_max ||
         records->size_bytes >= INT32_MAX) {
@@ -391,112 +105,33 @@ static void encode_records(struct encoder *e, const struct records *records)
         .out_offset = e->out->size, .size_bytes = records->size_bytes, .cookie = records->cookie};
 }
 
-static void encode_struct(struct encoder *e, const struct schema *schema, const void *message);
-static void encode_field(struct encoder *e, const struct field *f, enum field_kind kind,
-                         const void *at);
-
-static void encode_array(struct encoder *e, const struct field *f, const struct array *array)
-{
-    CHECK(array->count >= -1);
-    CHECK(IMPLIES(array->count > 0, array->items != NULL));
-
-    if (array->count < 0 && (!f->nullable || e->version.number < f->null_since)) {
-        encoder_fail(e, -ERR_UNSUPPORTED);
-    }
-    encode_length(e, false, array->count);
-
-    bool of_structs = f->kind == FIELD_ARRAY;
-    enum field_kind element = of_structs ? FIELD_STRUCT : (enum field_kind)f->element;
-    size_t item_size = of_structs ? f->item->size : element_size(element);
-    for (int32_t i = 0; i < array->count; i++) {
-        encode_field(e, f, element, (const uint8_t *)array->items + (size_t)i * item_size);
-    }
-}
-
-static void encode_field(struct encoder *e, const struct field *f, enum field_kind kind,
-                         const void *at)
-{
-    switch (kind) {
-    case FIELD_BOOL: write_u8(e->out, *(const bool *)at ? 1 : 0); return;
-    case FIELD_I8: write_i8(e->out, *(const int8_t *)at); return;
-    case FIELD_I16:
-    case FIELD_U16: write_i16(e->out, *(const int16_t *)at); return;
-    case FIELD_I32:
-    case FIELD_U32: write_i32(e->out, *(const int32_t *)at); return;
-    case FIELD_I64: write_i64(e->out, *(const int64_t *)at); return;
-    case FIELD_F64: {
-        int64_t raw;
-        memcpy(&raw, at, sizeof raw);
-        write_i64(e->out, raw);
-        return;
-    }
-    case FIELD_UUID: write_uuid(e->out, *(const struct uuid *)at); return;
-    case FIELD_STR:
-    case FIELD_NSTR:
-    case FIELD_BYTES:
-    case FIELD_NBYTES: encode_slice(e, kind, f->null_since, *(const struct slice *)at); return;
-    case FIELD_RECORDS: encode_records(e, at); return;
-    case FIELD_ARRAY:
-    case FIELD_ITEMS: encode_array(e, f, at); return;
-    case FIELD_STRUCT: encode_struct(e, f->item, at); return;
-    case FIELD_NSTRUCT: {
-        const void *item = *(void *const *)at;
-        write_i8(e->out, item != NULL ? 1 : f->tagged ? 0 : -1); /* As decode_nullable_struct(). */
-        if (item != NULL) encode_struct(e, f->item, item);
-        return;
-    }
-    }
-    UNREACHABLE();
-}
-
 /* The size precedes a tagged value, but is known only after encoding. Tagged values are small and
  * rare, so moving them costs less than a separate pass to measure them. */
-static void encode_tag(struct encoder *e, const struct field *f, const void *at)
+void kafka_encode_tag(struct encoder *e, const struct field *f, const void *at)
 {
     write_uvarint(e->out, (uint32_t)f->tag);
     size_t start = e->out->size;
-    encode_field(e, f, (enum field_kind)f->kind, at);
+    kafka_encode_field(e, f, (enum field_kind)f->kind, at);
     if (!writer_ok(e->out)) return;
 
-    uint8_t digits[5];
-    size_t digit_count = 0;
-    size_t size = e->out->size - start;
-    for (; size >= 0x80; size >>= 7) digits[digit_count++] = (uint8_t)(size | 0x80);
-    digits[digit_count++] = (uint8_t)size;
-    writer_insert(e->out, start, digits, digit_count);
-}
-
-static bool is_omitted(const struct field *f, const void *at)
-{
-    return !f->is_explicit && is_default(f, at);
+    uint8_t digits[UVARLONG_MAX_BYTES];
+    const uint8_t *end = uvarlong_store(digits, e->out->size - start);
+    writer_insert(e->out, start, digits, (size_t)(end - digits));
 }
 
 static void encode_struct(struct encoder *e, const struct schema *schema, const void *message)
 {
     uint32_t tag_count = 0;
-    for (size_t i = 0; i < schema->field_count; i++) {
-        const struct field *f = &schema->fields[i];
-        const void *at = (const uint8_t *)message + f->offset;
-        if (!is_in_version(f, e->version)) {
-            if (!f->ignorable && !is_default(f, at)) encoder_fail(e, -ERR_UNSUPPORTED);
-        } else if (f->tagged) {
-            if (!is_omitted(f, at)) tag_count++;
-        } else {
-            encode_field(e, f, (enum field_kind)f->kind, at);
-        }
-    }
-    if (!e->version.flexible) return;
+    for (size_t i = 0; i < schema->field_count; i++)
+        tag_count += encode_row(e, &schema->fields[i], message);
+    if (!encode_tag_count(e, tag_count)) return;
 
-    write_uvarint(e->out, tag_count);
-    for (size_t i = 0; tag_count > 0 && i < schema->field_count; i++) {
-        const struct field *f = &schema->fields[i];
-        const void *at = (const uint8_t *)message + f->offset;
-        if (!f->tagged || !is_in_version(f, e->version) || is_omitted(f, at)) continue;
-
-        encode_tag(e, f, at);
-        tag_count--;
-    }
+    for (size_t i = 0; i < schema->field_count; i++)
+        encode_tag_of_row(e, &schema->fields[i], message);
 }
+
+const struct schema_code kafka_table_code = {set_defaults, struct_is_default, decode_struct,
+                                             encode_struct};
 
 int kafka_encode_spliced(const struct schema *schema, struct kafka_version version,
                          const void *message, struct writer *out, struct splices *splices)
@@ -505,7 +140,7 @@ int kafka_encode_spliced(const struct schema *schema, struct kafka_version versi
     CHECK(message != NULL);
 
     struct encoder e = {.out = out, .version = version, .splices = splices};
-    encode_struct(&e, schema, message);
+    code_of(schema)->encode(&e, schema, message);
     return e.rc == 0 && !writer_ok(out) ? -ERR_LIMIT : e.rc;
 }
 

@@ -10,11 +10,6 @@
 #include "common/base/err.h"
 #include "proto/kafka/kafka_schema.h"
 
-struct kafka_version {
-    int16_t number;
-    bool flexible;
-};
-
 /* A gap in an encoded message: `size_bytes` of the records that `cookie` identifies belong at
  * out_offset. Fetch responses are therefore sent from files without a copy. */
 struct splice {

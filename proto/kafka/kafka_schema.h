@@ -45,6 +45,11 @@
 
 #include "common/base/bytes.h"
 
+struct kafka_version {
+    int16_t number;
+    bool flexible;
+};
+
 enum field_kind {
     FIELD_BOOL,
     FIELD_I8,
@@ -109,6 +114,7 @@ struct schema {
     size_t size;
     size_t field_count;
     const struct field *fields;
+    const struct schema_code *code; /* Of an unrolled table (kafka_fields.h); else NULL. */
 };
 
 /* An array of any type, only for code that walks messages by their tables. All other code uses the
@@ -218,12 +224,13 @@ struct records {
     {.kind = FIELD_STRUCT, .item = &schema_##item_tag, DEFINE_ROW(T, field, __VA_ARGS__)},
 #define DEFINE_N(T, item_tag, field, ...) \
     {.kind = FIELD_NSTRUCT, .item = &schema_##item_tag, DEFINE_ROW(T, field, __VA_ARGS__)},
-#define DEFINE(LIST, T)                                                   \
-    static const struct field fields_##T[] = {                            \
-        LIST(T, DEFINE_F, DEFINE_A, DEFINE_P, DEFINE_S, DEFINE_N)         \
-    };                                                                    \
-    const struct schema schema_##T = {#T, sizeof(struct T),               \
-                                      sizeof fields_##T / sizeof fields_##T[0], fields_##T}
+#define DEFINE_ROWS(LIST, T) \
+    static const struct field fields_##T[] = { \
+        LIST(T, DEFINE_F, DEFINE_A, DEFINE_P, DEFINE_S, DEFINE_N)}
+#define DEFINE_SCHEMA(T, code)                              \
+    const struct schema schema_##T = {#T, sizeof(struct T), \
+                                      sizeof fields_##T / sizeof fields_##T[0], fields_##T, code}
+#define DEFINE(LIST, T) DEFINE_ROWS(LIST, T); DEFINE_SCHEMA(T, NULL)
 /* clang-format on */
 
 #endif

@@ -23,11 +23,11 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
 #include "common/base/arena.h"
 #include "common/base/bytes.h"
 #include "common/base/err.h"
+#include "common/base/hash_table.h"
 #include "proto/meta/meta_mirror.h"
 #include "proto/meta/meta_security.h"
 #include "proto/meta/meta_terms.h"
@@ -98,7 +98,14 @@ struct id_set {
     int32_t ids[META_REPLICAS_MAX];
 };
 
-bool id_set_has(const struct id_set *s, int32_t id);
+static inline bool id_set_has(const struct id_set *s, int32_t id)
+{
+    for (uint32_t i = 0; i < s->count; i++) {
+        if (s->ids[i] == id) return true;
+    }
+    return false;
+}
+
 bool id_set_add(struct id_set *s, int32_t id);    /* False: already a member, or the set is full. */
 bool id_set_remove(struct id_set *s, int32_t id); /* Keeps the order. False: it is not a member. */
 bool id_set_equal(const struct id_set *a, const struct id_set *b); /* Same members, any order. */

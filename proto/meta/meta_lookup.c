@@ -9,14 +9,6 @@
 
 /* ---- Sets of broker ids. ---- */
 
-bool id_set_has(const struct id_set *s, int32_t id)
-{
-    for (uint32_t i = 0; i < s->count; i++) {
-        if (s->ids[i] == id) return true;
-    }
-    return false;
-}
-
 bool id_set_add(struct id_set *s, int32_t id)
 {
     CHECK(s->count <= META_REPLICAS_MAX);

@@ -14,9 +14,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
 #include "common/base/bytes.h"
+#include "common/base/hash_table.h"
 
 #define META_MIRRORS_MAX 16
 #define META_MIRROR_NAME_MAX 63 /* Its characters are those of a topic's name. */

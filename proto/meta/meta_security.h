@@ -8,9 +8,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
 #include "common/base/bytes.h"
+#include "common/base/hash_table.h"
 
 /* Sizes in bytes. No record exceeds them. */
 #define META_PRINCIPAL_MAX 1024                /* "User:name" */

@@ -3,9 +3,9 @@
  * It compares each pair of types once. A pair that is still being compared counts as compatible. A
  * pair that occurs again repeats its reasons, with the paths of its first occurrence.
  */
-#include <uthash.h>
 
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "schemas/avro/types.h"
 
 #define ALLOCATION_STEPS 16     /* This limits the memory. */

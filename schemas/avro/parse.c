@@ -2,9 +2,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <strings.h>
-#include <uthash.h>
 
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "schemas/avro/types.h"
 #include "schemas/base/numbers.h"
 

@@ -3,9 +3,9 @@
  * reader's. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/grow.h"
+#include "common/base/hash_table.h"
 #include "schemas/base/numbers.h"
 #include "schemas/json/regex.h"
 #include "schemas/json/shape.h"

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "common/text/text.h"
 
 #define NAMES_MAX_BYTES (64u * 1024 * 1024)

@@ -1,9 +1,9 @@
 #include "schemas/json/regex.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "common/text/pattern.h"
 #include "schemas/base/json_tree.h"
 

@@ -11,8 +11,7 @@
 #ifndef SCHEMAS_REGISTRY_STATE_H
 #define SCHEMAS_REGISTRY_STATE_H
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "schemas/registry/content.h"
 #include "schemas/registry/registry.h"
 #include "schemas/registry/settings.h"

@@ -9,9 +9,9 @@
 #define SECURITY_CONFIG_JAAS_H
 
 #include <stdint.h>
-#include <uthash.h>
 
 #include "common/base/err.h"
+#include "common/base/hash_table.h"
 
 #define JAAS_WHY_SIZE 512
 #define JAAS_ENTRIES_MAX 256

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <uthash.h>
 
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "common/text/pattern.h"
 #include "proto/config/properties.h"
 #include "security/config/provider_masks.h"

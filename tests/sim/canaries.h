@@ -20,6 +20,8 @@
       14, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
+    X(waiting_any_batch, DEFAULT, \
+      3, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
       9, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \

@@ -61,7 +61,7 @@ test('schema_cache', executable('test_schema_cache', 'broker/test_schema_cache.c
 # Functions that a test replaces. (preadv64v2 is how preadv2 is called with large files.)
 kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
           'world': ['-Wl,--wrap=preadv64v2']}
-foreach name : ['backoff', 'buf_cache', 'crash', 'escape', 'grow', 'log_bursts', 'frame_in', 'fs', 'fs_cache', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf',
+foreach name : ['backoff', 'buf_cache', 'crash', 'escape', 'grow', 'hash_table', 'log_bursts', 'frame_in', 'fs', 'fs_cache', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf',
                 'world', 'world_sending',
                 'world_short_jobs']
   test(name, executable('test_' + name, 'common/test_@0@.c'.format(name), include_directories: root,

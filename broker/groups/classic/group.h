@@ -28,10 +28,10 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
 #include "common/base/arena.h"
 #include "common/base/bytes.h"
+#include "common/base/hash_table.h"
 #include "proto/msg/groups/group_records.h"
 
 #define GROUP_NEVER UINT64_MAX

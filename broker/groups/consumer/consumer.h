@@ -31,7 +31,6 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
 
 #include "broker/groups/classic/group.h"
 #include "broker/groups/consumer/assignor.h"
@@ -40,6 +39,7 @@
 #include "broker/groups/marks.h"
 #include "common/base/arena.h"
 #include "common/base/bytes.h"
+#include "common/base/hash_table.h"
 #include "proto/meta/meta.h"
 #include "proto/records/group_records.h"
 

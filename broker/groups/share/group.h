@@ -26,11 +26,10 @@
 #ifndef BROKER_GROUPS_SHARE_GROUP_H
 #define BROKER_GROUPS_SHARE_GROUP_H
 
-#include <uthash.h>
-
 #include "broker/groups/consumer/part_set.h"
 #include "broker/groups/consumer/topic_table.h"
 #include "broker/groups/marks.h"
+#include "common/base/hash_table.h"
 
 #define SHARE_GROUP_JOIN_EPOCH 0
 #define SHARE_GROUP_LEAVE_EPOCH (-1)

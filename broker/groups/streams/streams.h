@@ -19,12 +19,11 @@
 #ifndef BROKER_GROUPS_STREAMS_STREAMS_H
 #define BROKER_GROUPS_STREAMS_STREAMS_H
 
-#include <uthash.h>
-
 #include "broker/groups/classic/group.h"
 #include "broker/groups/marks.h"
 #include "broker/groups/streams/tasks.h"
 #include "broker/groups/streams/topology.h"
+#include "common/base/hash_table.h"
 #include "proto/msg/streams/streams_describe.h"
 #include "proto/msg/streams/streams_records.h"
 #include "proto/records/group_records.h"

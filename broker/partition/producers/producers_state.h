@@ -2,9 +2,8 @@
 #ifndef BROKER_PARTITION_PRODUCERS_PRODUCERS_STATE_H
 #define BROKER_PARTITION_PRODUCERS_PRODUCERS_STATE_H
 
-#include <uthash.h>
-
 #include "broker/partition/producers/refusals.h"
+#include "common/base/hash_table.h"
 #include "common/base/spans.h"
 
 #define PRODUCERS_BATCHES 5

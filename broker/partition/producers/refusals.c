@@ -1,7 +1,6 @@
 #include "broker/partition/producers/refusals.h"
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "common/base/zeroed.h"
 
 struct refusal {

@@ -18,6 +18,7 @@
 #define EMPTY_RANGES_MAX 100 /* Skipped in one read. */
 /* A request may list a partition any number of times. Further ops wait for the next event. */
 #define CONTINUED_MAX 1024
+#define WAITING_VISITS_MAX 64 /* A read of the file is cheaper than a longer search. */
 
 static bool is_follower(const struct op *op)
 {
@@ -78,6 +79,7 @@ static void note_follower(struct partition *p, const struct op *op)
 
 static void set_member(struct id_set *set, int32_t id, bool is_member)
 {
+    if (id_set_has(set, id) == is_member) return;
     (void)(is_member ? id_set_add(set, id) : id_set_remove(set, id));
 }
 
@@ -245,7 +247,7 @@ void partition_watch(struct partition *p, struct op *op)
     op->fetch.diverging_end = -1;
     if (is_follower(op)) idle_sessions_remove(p, op->group->session_id);
     int16_t error = reads_check(p, op);
-    if (error == KAFKA_NONE && replica_start_is_needed(p, op))
+    if (error == KAFKA_NONE && partition_is_tiered(p) && replica_start_is_needed(p, op))
         error = KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE;
     if (error != KAFKA_NONE) {
         fail_fetch(p, op, error);
@@ -379,6 +381,30 @@ static void count_read(struct partition *p, struct op *op, struct throttle *thro
     op->fetch.throttle = (uint8_t)(throttle - p->host->throttles);
 }
 
+/* It goes backward, because the oldest requests may wait for a slower follower. */
+bool partition_copy_waiting(const struct partition *p, const struct op *op, uint8_t *to)
+{
+    /* Within its epoch, a leader never replaces a batch that it has written. */
+    if (op->current_leader_epoch != p->replica.leader_epoch) return false;
+
+    const struct journal_range *range = &op->fetch.range;
+    int64_t end = range->end_offset;
+    size_t left = range->size;
+    const struct op *w = TAILQ_LAST(&p->waiters.committed, op_list);
+    for (uint32_t i = 0; w != NULL && i < WAITING_VISITS_MAX; i++) {
+        struct slice batch = w->produce.records;
+        bool is_next = w->produce.end_offset == end || CANARY(waiting_any_batch);
+        if (w->produce.is_verbatim && is_next && batch.size <= left) {
+            left -= batch.size;
+            memcpy(to + left, batch.data, batch.size);
+            end = w->produce.base_offset;
+            if (left == 0) return end == range->first_offset || CANARY(waiting_any_batch);
+        }
+        w = TAILQ_PREV(w, op_list, wait);
+    }
+    return false;
+}
+
 enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_least_one)
 {
     CHECK(op->is_waiting);
@@ -403,7 +429,7 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     }
     if (result == JOURNAL_READ_WAIT) return result;
 
-    if (op->fetch.remote == NULL) {
+    if (op->fetch.remote == NULL && op->fetch.range.size > 0) {
         if (!CANARY(unclean_lists_no_aborted) || p->steps.reported_epoch == 0)
             partition_list_aborted(p, op);
         corruption_note_read(p, op->fetch.offset, &op->fetch.range);

@@ -18,4 +18,8 @@ void partition_continue_fetches(struct partition *p);
  * none; op->fetch.remote may hold records from the bucket instead. It never waits for the store. */
 enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_least_one);
 
+/* Copies the range that partition_read() has found for a follower, if all its batches are in
+ * produce requests that wait for their acknowledgement. False: the caller must read the file. */
+bool partition_copy_waiting(const struct partition *p, const struct op *op, uint8_t *to);
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "broker/base/posts.h"
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 
 struct loan {
     struct post post;     /* Returns when the last reference to `lent` is dropped. */
@@ -33,8 +34,7 @@ struct file *loan_make(struct partition *p, struct file *file, uint32_t borrower
     CHECK(file != NULL);
     CHECK(borrower != p->host->env->actor);
 
-    struct loan *loan = calloc(1, sizeof *loan);
-    CHECK(loan != NULL);
+    struct loan *loan = zeroed(sizeof *loan);
     loan->post.link.kind = POST_LOAN;
     loan->revoke.link.kind = POST_REVOKE;
     loan->file = file;

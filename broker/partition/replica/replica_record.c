@@ -99,7 +99,7 @@ void replica_serialize_event(struct serializer *p, struct replica_event *e,
     serialize_i64(p, &e->assigned);
     switch (e->kind) {
     case REPLICA_ASSIGN:
-        if (p->to != NULL) *assigned = *e->assign.state;
+        if (p->from == NULL) *assigned = *e->assign.state;
         serialize_assigned(p, assigned);
         e->assign.state = assigned;
         serialize_u32(p, &e->assign.min_isr);
@@ -162,6 +162,29 @@ void replica_serialize_outcome(struct serializer *p, struct replica_outcome *o)
     serialize_bool(p, &o->is_proposing);
     serialize_ids(p, &o->proposal);
     serialize_i64(p, &o->high_watermark);
+}
+
+/* No field takes more than two bytes for each of its own. */
+_Static_assert(2 * (sizeof(uint64_t) + sizeof(struct replica_event) +
+                    sizeof(struct meta_partition) + sizeof(struct replica_outcome)) <=
+                   REPLICA_RECORD_MAX_BYTES,
+               "a step fits");
+
+/* Each fetch causes steps. With all calls inlined, the serializer is one pointer in a register. */
+__attribute__((flatten)) size_t replica_store_step(uint8_t to[REPLICA_RECORD_MAX_BYTES],
+                                                   uint32_t slot, const struct replica *r,
+                                                   const struct replica_event *event,
+                                                   const struct replica_effects *effects)
+{
+    struct replica_event copy = *event;
+    struct meta_partition assigned;
+    struct replica_outcome outcome = replica_outcome_of(r, effects);
+    struct serializer p = {.at = to};
+    serialize_put(&p, REPLICA_RECORD_STEP);
+    serialize_u32(&p, &slot);
+    replica_serialize_event(&p, &copy, &assigned);
+    replica_serialize_outcome(&p, &outcome);
+    return (size_t)(p.at - to);
 }
 
 bool replica_outcome_equal(const struct replica_outcome *a, const struct replica_outcome *b)

@@ -36,6 +36,11 @@ struct replica_outcome replica_outcome_of(const struct replica *r,
 void replica_serialize_outcome(struct serializer *p, struct replica_outcome *o);
 bool replica_outcome_equal(const struct replica_outcome *a, const struct replica_outcome *b);
 
+/* Writes a REPLICA_RECORD_STEP entry, and returns its size. `r` is the core after the step. */
+size_t replica_store_step(uint8_t to[REPLICA_RECORD_MAX_BYTES], uint32_t slot,
+                          const struct replica *r, const struct replica_event *event,
+                          const struct replica_effects *effects);
+
 /* Describe an event and an outcome as text. */
 void replica_format_event(const struct replica_event *e, char *to, size_t size);
 void replica_format_outcome(const struct replica_outcome *o, char *to, size_t size);

@@ -1,10 +1,10 @@
 #include "broker/partition/replica/replica_replay.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "broker/partition/replica/replica_record.h"
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 
 #define TEXT_SIZE 512
 #define NAME_SIZE (META_NAME_MAX + 16)

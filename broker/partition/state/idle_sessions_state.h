@@ -3,9 +3,8 @@
 #ifndef BROKER_PARTITION_STATE_IDLE_SESSIONS_STATE_H
 #define BROKER_PARTITION_STATE_IDLE_SESSIONS_STATE_H
 
-#include <uthash.h>
-
 #include "broker/base/posts.h"
+#include "common/base/hash_table.h"
 
 /* The fetch session of a follower, as the owner of its partitions knows it. */
 struct follower_session {

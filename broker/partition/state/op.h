@@ -75,6 +75,7 @@ struct op {
     bool is_done;
     bool is_waiting;      /* In one of the partition's lists. */
     bool reads_committed; /* Fetch and ListOffsets: the isolation level is read_committed. */
+    uint8_t owner;        /* The shard of its group. */
     /* KIP-951: the current leader, if the error says that it is not this broker. -1: unknown. */
     int32_t leader_id;
     int32_t leader_epoch;
@@ -98,6 +99,7 @@ struct op {
             const char *why;         /* For error_message: static, the verdict's, or NULL. */
             int32_t keyless;         /* Number of records without a required key. */
             bool is_old_duplicate;   /* Its offset is unknown; success has its own code. */
+            bool is_verbatim;        /* `records` are exactly what was appended. */
             bool is_written;         /* With acks=all: it only waits for followers. */
             struct op_list *held_in; /* The list where it waits to be appended; NULL: none. */
         } produce;

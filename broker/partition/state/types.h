@@ -15,7 +15,6 @@
 #define BROKER_PARTITION_STATE_TYPES_H
 
 #include <sys/queue.h>
-#include <uthash.h>
 
 #include "broker/base/options.h"
 #include "broker/base/traffic.h"
@@ -47,6 +46,7 @@
 #include "broker/partition/state/tier_state.h"
 #include "broker/partition/state/verification_state.h"
 #include "broker/partition/state/waiters_state.h"
+#include "common/base/hash_table.h"
 #include "common/ring/ring.h"
 #include "journal/journal.h"
 #include "proto/meta/meta.h"

@@ -59,14 +59,9 @@ void recorder_after_step(struct partition *p, const struct replica_event *event,
     if (event->kind == REPLICA_TICK) prepare(p, &p->host->recorder.before_tick);
     if (effects->role_changed || effects->propose_isr) ring->is_urgent = true;
 
-    struct serializer to = ring_begin(ring, REPLICA_RECORD_STEP);
-    struct replica_event copy = *event;
-    struct meta_partition assigned;
-    struct replica_outcome outcome = replica_outcome_of(&p->replica, effects);
-    serialize_u32(&to, &p->recorder.slot);
-    replica_serialize_event(&to, &copy, &assigned);
-    replica_serialize_outcome(&to, &outcome);
-    CHECK(ring_put(ring));
+    uint8_t entry[REPLICA_RECORD_MAX_BYTES];
+    size_t size = replica_store_step(entry, p->recorder.slot, &p->replica, event, effects);
+    ring_add(ring, slice_of(entry, size));
 }
 
 void recorder_on_new_core(struct partition *p)

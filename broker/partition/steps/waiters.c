@@ -339,7 +339,9 @@ static void recount(struct partition *p, struct op *op)
 void waiters_watch(struct partition *p, struct op *op)
 {
     waiters_add(p, op);
-    recount(p, op);
+    /* Most partitions of a fetch have nothing new. */
+    bool is_at_end = op->fetch.offset >= p->replica.written && op->fetch.ready_bytes == 0;
+    if (!is_at_end || partition_is_remote(p, op->fetch.offset)) recount(p, op);
 }
 
 void waiters_recount(struct partition *p)

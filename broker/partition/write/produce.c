@@ -438,6 +438,7 @@ static void produce_validated(struct partition *p, struct op *op, struct validat
     } else {
         append(p, op, frame, (size_t)(op_batch(op) - frame->data), op->produce.records.size,
                header);
+        op->produce.is_verbatim = true;
         if (CANARY(append_twice) && is_canary_offset(p) && header->producer_id < 0)
             append_twice(p, op, header);
     }

@@ -9,8 +9,7 @@
 #ifndef BROKER_TIER_RECOVERY_OPEN_TRANSACTIONS_H
 #define BROKER_TIER_RECOVERY_OPEN_TRANSACTIONS_H
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "journal/remote/load.h"
 
 enum open_outcome { OPEN_ABORTED, OPEN_COMMITTED, OPEN_NONE /* Its marker is in the bucket. */ };

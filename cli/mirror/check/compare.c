@@ -1,10 +1,10 @@
 #include "cli/mirror/check/compare.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "cli/base/text.h"
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 
 #define KEY_HASH_BYTES 16
 #define OPEN_MAX 100000 /* Transactions that are open at one offset. More are not checked. */

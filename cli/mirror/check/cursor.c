@@ -1,10 +1,10 @@
 #include "cli/mirror/check/cursor.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "cli/base/text.h"
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
 #include "proto/kafka/kafka_compress.h"
 
 #define PLAIN_MAX_BYTES (128u << 20)

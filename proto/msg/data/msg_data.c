@@ -1,4 +1,5 @@
 /* The tables of the APIs that move records, and of the structs they share. */
+#include "proto/kafka/kafka_fields.h"
 #include "proto/msg/data/delete_records.h"
 #include "proto/msg/data/describe_producers.h"
 #include "proto/msg/data/fetch.h"
@@ -8,29 +9,29 @@
 #include "proto/msg/data/produce.h"
 #include "proto/msg/shared.h"
 
-DEFINE(LEADER_ID_AND_EPOCH, leader_id_and_epoch);
+DEFINE_UNROLLED(LEADER_ID_AND_EPOCH, leader_id_and_epoch);
 DEFINE(NODE_ENDPOINT, node_endpoint);
 DEFINE(ALTERED_RESOURCE, altered_resource);
 
-DEFINE(PRODUCE_REQUEST_PARTITION, produce_request_partition);
-DEFINE(PRODUCE_REQUEST_TOPIC, produce_request_topic);
-DEFINE(PRODUCE_REQUEST, produce_request);
+DEFINE_UNROLLED(PRODUCE_REQUEST_PARTITION, produce_request_partition);
+DEFINE_UNROLLED(PRODUCE_REQUEST_TOPIC, produce_request_topic);
+DEFINE_UNROLLED(PRODUCE_REQUEST, produce_request);
 DEFINE(PRODUCE_RESPONSE_RECORD_ERROR, produce_response_record_error);
-DEFINE(PRODUCE_RESPONSE_PARTITION, produce_response_partition);
-DEFINE(PRODUCE_RESPONSE_TOPIC, produce_response_topic);
-DEFINE(PRODUCE_RESPONSE, produce_response);
+DEFINE_UNROLLED(PRODUCE_RESPONSE_PARTITION, produce_response_partition);
+DEFINE_UNROLLED(PRODUCE_RESPONSE_TOPIC, produce_response_topic);
+DEFINE_UNROLLED(PRODUCE_RESPONSE, produce_response);
 
-DEFINE(FETCH_REQUEST_REPLICA_STATE, fetch_request_replica_state);
-DEFINE(FETCH_REQUEST_PARTITION, fetch_request_partition);
-DEFINE(FETCH_REQUEST_TOPIC, fetch_request_topic);
+DEFINE_UNROLLED(FETCH_REQUEST_REPLICA_STATE, fetch_request_replica_state);
+DEFINE_UNROLLED(FETCH_REQUEST_PARTITION, fetch_request_partition);
+DEFINE_UNROLLED(FETCH_REQUEST_TOPIC, fetch_request_topic);
 DEFINE(FETCH_REQUEST_FORGOTTEN_TOPIC, fetch_request_forgotten_topic);
-DEFINE(FETCH_REQUEST, fetch_request);
-DEFINE(FETCH_RESPONSE_EPOCH_END_OFFSET, fetch_response_epoch_end_offset);
-DEFINE(FETCH_RESPONSE_SNAPSHOT_ID, fetch_response_snapshot_id);
+DEFINE_UNROLLED(FETCH_REQUEST, fetch_request);
+DEFINE_UNROLLED(FETCH_RESPONSE_EPOCH_END_OFFSET, fetch_response_epoch_end_offset);
+DEFINE_UNROLLED(FETCH_RESPONSE_SNAPSHOT_ID, fetch_response_snapshot_id);
 DEFINE(FETCH_RESPONSE_ABORTED_TRANSACTION, fetch_response_aborted_transaction);
-DEFINE(FETCH_RESPONSE_PARTITION, fetch_response_partition);
-DEFINE(FETCH_RESPONSE_TOPIC, fetch_response_topic);
-DEFINE(FETCH_RESPONSE, fetch_response);
+DEFINE_UNROLLED(FETCH_RESPONSE_PARTITION, fetch_response_partition);
+DEFINE_UNROLLED(FETCH_RESPONSE_TOPIC, fetch_response_topic);
+DEFINE_UNROLLED(FETCH_RESPONSE, fetch_response);
 
 DEFINE(LAG_RANGE, lag_range);
 DEFINE(LAG_RESULT, lag_result);

@@ -58,6 +58,7 @@ struct sim_inode {
     uint32_t undo_count;
     uint32_t undo_capacity;
     bool is_dirty;      /* In the disk's list of dirty files. */
+    bool has_flipped_bit;
     int64_t changed_ms; /* By the wall clock of its host. */
     /* A directory. */
     struct sim_names now;

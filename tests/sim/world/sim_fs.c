@@ -500,6 +500,15 @@ int sim_read_now_op(struct env *env, struct file *file, void *to, size_t size, u
     return sim_disk_read(open->inode, to, size, at) == size ? 0 : -ERR_IO;
 }
 
+int sim_check_copy_op(struct env *env, struct file *file, void *copy, size_t size, uint64_t at)
+{
+    const struct sim_inode *inode = open_of(&((struct sim_actor *)env)->node->fs, file)->inode;
+    bool is_equal = at + size <= inode->size && memcmp(copy, inode->bytes + at, size) == 0;
+    int rc = sim_read_now_op(env, file, copy, size, at);
+    CHECK(rc != 0 || inode->has_flipped_bit || is_equal);
+    return rc;
+}
+
 void sim_file_unref_op(struct env *env, struct file *file)
 {
     struct sim_node *node = ((struct sim_actor *)env)->node;
@@ -579,6 +588,7 @@ int sim_disk_flip(struct sim_node *node, const char *path, uint64_t at, uint32_t
 
     sim_watch_fault(node, inode, false);
     inode->bytes[at] = (uint8_t)(inode->bytes[at] ^ (1u << bit));
+    inode->has_flipped_bit = true;
     node->sim->counts.bits_flipped++;
     return 0;
 }

@@ -345,6 +345,7 @@ void sim_give_back_op(struct env *env, struct post *post);
 void sim_fs_init(struct sim_fs *fs, struct sim_node *node, bool is_outside);
 void sim_fs_drop(struct sim_fs *fs); /* Closes what is open. */
 void sim_fs_unlock(struct sim_node *node);
+int sim_check_copy_op(struct env *env, struct file *file, void *copy, size_t size, uint64_t at);
 int sim_read_now_op(struct env *env, struct file *file, void *to, size_t size, uint64_t at);
 void sim_file_unref_op(struct env *env, struct file *file);
 

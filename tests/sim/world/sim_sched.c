@@ -311,6 +311,7 @@ static const struct env_ops ops = {
     .close = sim_close_op,
     .submit = sim_submit_op,
     .read_now = sim_read_now_op,
+    .check_copy = sim_check_copy_op,
     .file_unref = sim_file_unref_op,
     .post = sim_post_op,
     .give_back = sim_give_back_op,

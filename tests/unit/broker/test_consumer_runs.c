@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uthash.h>
 
 #include "broker/groups/consumer/consumer.h"
+#include "common/base/hash_table.h"
 #include "common/base/prng.h"
 #include "proto/kafka/kafka_errors.h"
 

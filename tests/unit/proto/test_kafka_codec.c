@@ -460,3 +460,53 @@ Test(kafka_codec, log_dirs_report_their_disk_in_versions_that_support_it)
                    "00000003 0000000000000102 0000000000000005 00 00 00"
                    "0000000000000009 0000000000000008 00 00 00");
 }
+
+/* ---- Unrolled tables ---- */
+
+static const struct schema *without_code(const struct schema *schema, struct arena *arena)
+{
+    struct schema *copy = arena_take(arena, 1, sizeof *copy);
+    struct field *fields = arena_take(arena, schema->field_count, sizeof *fields);
+    for (size_t i = 0; i < schema->field_count; i++) {
+        fields[i] = schema->fields[i];
+        if (fields[i].item != NULL) fields[i].item = without_code(fields[i].item, arena);
+    }
+    *copy = (struct schema){schema->name, schema->size, schema->field_count, fields, NULL};
+    return copy;
+}
+
+/* Half of the messages get a wrong byte before they are decoded. */
+static void compare_with_loops(const struct schema *schema, struct kafka_version version,
+                               struct prng *prng)
+{
+    static uint8_t space[1 << 22] __attribute__((aligned(16)));
+    struct arena arena = {.base = space, .size = sizeof space};
+    const struct schema *plain = without_code(schema, &arena);
+    void *a = arena_take(&arena, 1, schema->size), *b = arena_take(&arena, 1, schema->size);
+    struct writer x = writer_with(1 << 20), y = writer_with(1 << 20);
+    cr_assert_not_null(schema->code);
+    kafka_fill(schema, version, prng, &arena, a);
+    cr_assert_eq(kafka_encode(schema, version, a, &x), 0);
+    cr_assert_eq(kafka_encode(plain, version, a, &y), 0);
+    cr_assert(slice_equal(writer_slice(&x), writer_slice(&y)), "%s", schema->name);
+
+    uint8_t flipped = (uint8_t)(1u << prng_range(prng, 0, 15));
+    x.base[prng_range(prng, 0, x.size - 1)] ^= flipped;
+    int rc = kafka_decode(schema, version, writer_slice(&x), &arena, a);
+    cr_assert_eq(kafka_decode(plain, version, writer_slice(&x), &arena, b), rc);
+    if (rc == 0) cr_assert_null(kafka_difference(schema, a, b));
+    writer_close(&x);
+    writer_close(&y);
+}
+
+Test(kafka_codec, unrolled_tables_agree_with_the_loops)
+{
+    struct prng prng = prng_from_seed(1);
+    for (int i = 0; i < 1000; i++) {
+        const struct kafka_api *api = kafka_api_find(i % 2 ? KAFKA_API_FETCH : KAFKA_API_PRODUCE);
+        int16_t number =
+            (int16_t)prng_range(&prng, (uint64_t)api->version_min, (uint64_t)api->version_max);
+        compare_with_loops(api->request, kafka_api_version(api, number), &prng);
+        compare_with_loops(api->response, kafka_api_version(api, number), &prng);
+    }
+}
