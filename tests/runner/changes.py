@@ -60,7 +60,7 @@ PAGES = (
     ("README.md", "e2e/deployment/readme", "e2e/deployment/compose"),
     ("docs/test-broker.md", "e2e/deployment/compose"),
     ("docs/tutorial.md", "e2e/deployment/tutorial"),
-    ("broker/README.md", "e2e/replication/budget"),
+    ("broker/README.md", "e2e/replication/budget", "e2e/replication/request_budget"),
     ("docs/kubernetes.md", "e2e/deployment/chart"),
     ("docs/moving.md", "clients/moving"),
     ("docs/(backup|balancing|mirrors|moving|operations(/.*)?).md", "e2e/soak/checks"),

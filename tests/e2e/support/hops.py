@@ -4,6 +4,8 @@ import contextlib
 import dataclasses
 import functools
 import os
+import struct
+import subprocess
 
 from kafka_wire import batch
 from rig import until
@@ -13,6 +15,9 @@ BATCHES = {"1 KiB": 1, "512 KiB": 512}
 # No broker is fenced for being slow, and no write waits for the disk.
 SETTINGS = [*(f"{key}=30000" for key in ("broker.session.timeout.ms", "broker.hang.timeout.ms", "replica.hang.time.max.ms")),
             "log.dirty.bytes.target=-1", "log.dirty.bytes.max=-1"]
+# The file in which tests/bench/counting.c counts.
+COUNTER_NAMES = ("system calls", "kernel copies", "user copies", "allocations", "wake-ups", "locks")
+COUNTERS = struct.Struct("6Q")
 
 
 @functools.cache
@@ -66,6 +71,28 @@ def hops(cluster):
             yield "produce, acks=all: leader", size, p.produce
         with Partition(cluster, f"follows-{number}", "2:1:3", size) as p:
             yield "produce, acks=all: follower", size, p.produce
+
+
+@contextlib.contextmanager
+def in_callgrind(cluster, build, nodes, options=()):
+    """Starts those brokers again in callgrind, and yields their process IDs. An ApiVersions request makes one write its counts to
+    callgrind-NODE.NUMBER beside the cluster's directory, and reset them."""
+    brokers = []
+    try:
+        for node in nodes:
+            cluster.run("stop", node)
+            home = os.path.join(cluster.dir, node)
+            command = ["valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes", "--dump-before=handle_api_versions", *options,
+                       f"--callgrind-out-file={cluster.parent}/callgrind-{node}", os.path.abspath(f"{build}/broker/jackdaw-broker"),
+                       "--config", os.path.join(home, "server.properties")]
+            brokers.append(subprocess.Popen(command, cwd=home, stderr=subprocess.DEVNULL))
+        until("the brokers serve", lambda: all(cluster.http(node, "/health")[0] == 200 for node in nodes), timeout=300)
+        cluster.wait_until_healthy()
+        yield [broker.pid for broker in brokers]
+    finally:
+        for broker in brokers:
+            broker.kill()
+            broker.wait()
 
 
 def stat(path):

@@ -1,0 +1,150 @@
+"""request_counts.py -- counts what three brokers do for one produce request. For `request_budget` and tests/bench/request.
+
+The request has one record of 1 KiB and acks=all, and goes to one of 16 partitions. A consumer without a fetch session waits at each broker
+for all partitions that it leads, gets the record, and fetches again. The next request follows when all brokers sleep. A figure is the mean
+of the cheapest of several series, which leaves out most background work."""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import os
+import pathlib
+import random
+import re
+import shutil
+import struct
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+
+from hops import COUNTER_NAMES, COUNTERS, SETTINGS, in_callgrind, is_running, records_of
+from kafka_wire import API_VERSIONS, FETCH, array, string
+from rig import PORT_FIRST, Cluster, until
+
+TOPIC, PARTITIONS, SIZE = "counted", 16, "1 KiB"
+ORDER = random.Random(1).sample(2 * list(range(PARTITIONS)), 2 * PARTITIONS)  # The partitions of a series.
+COLUMNS = ("instructions", "system calls", "sleeps", "locks", "allocations", "kernel copies", "user copies")
+# Few timers fire during a series, however slow the machine is.
+QUIET = ["broker.heartbeat.interval.ms=2000", "leader.lease.ms=20000", "replica.fetch.wait.max.ms=5000"]
+SERIES_FACTOR_MAX = 30
+Counts = dict[str, float]
+
+
+class Load:
+    def __init__(self, cluster: Cluster, pids: list[int], stack: contextlib.ExitStack) -> None:
+        self.pids, self.offsets = pids, [0] * PARTITIONS
+        replicas = (":".join(str((p + i) % 3 + 1) for i in range(3)) for p in range(PARTITIONS))
+        cluster.run("topics", "create", TOPIC, "--assignment", ",".join(replicas))
+        self.producers, self.consumers = ([stack.enter_context(cluster.connect(node)) for node in cluster.brokers] for _ in range(2))
+        until("the leaders serve", lambda: all(self.producers[p % 3].end_offset(TOPIC, p)[0] == 0 for p in range(PARTITIONS)))
+        for broker in range(3):
+            self.fetch(broker)
+        self.run_series()
+
+    def fetch(self, broker: int) -> None:
+        parts = array(struct.pack(">iiqqi", p, -1, self.offsets[p], -1, 1 << 20) for p in range(broker, PARTITIONS, 3))
+        head = struct.pack(">iiiibii", -1, 300_000, 1, 1 << 20, 0, 0, -1)
+        self.consumers[broker].send(FETCH, 11, head + array([string(TOPIC) + parts]) + array([]) + string(""))
+
+    def run_series(self) -> None:
+        for partition in ORDER:
+            broker = partition % 3
+            error = self.producers[broker].produce(TOPIC, partition, records_of(SIZE))[0]
+            assert error == 0, f"produce: error {error}"
+            fetched = [(number, len(records)) for number, _, _, records in self.consumers[broker].receive_fetched()[1] if records]
+            assert fetched == [(partition, len(records_of(SIZE)))], f"the consumer got {fetched} after a write to partition {partition}"
+            self.offsets[partition] += 1
+            self.fetch(broker)
+            while any(map(is_running, self.pids)):
+                time.sleep(0.0002)
+
+    def least(self, read_totals: Callable[[], Counts], series: int, limits: Counts) -> Counts:
+        """Each count per request, in the series where it is lowest, without the cost of reading the totals. A busy machine adds background
+        work to a series, so more of them follow while a count exceeds its limit."""
+        loaded: dict[str, list[float]] = collections.defaultdict(list)
+        idle: dict[str, list[float]] = collections.defaultdict(list)
+        last = read_totals()
+        for done in range(1, series * SERIES_FACTOR_MAX + 1):
+            before = read_totals()
+            self.run_series()
+            after = read_totals()
+            for name in after:
+                idle[name].append(before[name] - last[name])
+                loaded[name].append(after[name] - before[name])
+            last = after
+            counts = {name: (min(loaded[name]) - min(idle[name])) / len(ORDER) for name in loaded}
+            if done >= series and not excess(counts, limits):
+                break
+        return counts
+
+
+def excess(counts: Counts, limits: Counts) -> Counts:
+    return {name: count for name, count in counts.items() if count > limits.get(name, count)}
+
+
+def cluster_of(build: str, shards: int) -> Cluster:
+    return Cluster(build, int(os.environ.get("PORT", PORT_FIRST)), [*SETTINGS, *QUIET, f"num.shards={shards}"], controllers=1)
+
+
+@contextlib.contextmanager
+def one_thread_at_a_time() -> Iterator[None]:
+    """On one core, and with a policy under which a woken thread does not preempt, each thread finishes its step before the next begins."""
+    cores, policy = os.sched_getaffinity(0), os.sched_getscheduler(0)
+    os.sched_setaffinity(0, {max(cores)})
+    os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+    try:
+        yield
+    finally:
+        os.sched_setscheduler(0, policy, os.sched_param(0))
+        os.sched_setaffinity(0, cores)
+
+
+@one_thread_at_a_time()
+def count_instructions(build: str, shards: int, series: int, limits: Counts, keep: str | None = None) -> Counts:
+    """`keep` is a directory for the profiles of the last series."""
+    with cluster_of(build, shards) as cluster, in_callgrind(cluster, build, cluster.brokers) as pids, contextlib.ExitStack() as stack:
+        load = Load(cluster, pids, stack)
+        totals = {"instructions": 0.0}
+
+        def read_totals() -> Counts:
+            for connection in load.producers:
+                connection.call(API_VERSIONS, 0, b"")
+            for path in pathlib.Path(cluster.parent).glob("callgrind-*.*"):
+                totals["instructions"] += int(re.findall(r"^totals: (\d+)", path.read_text(), re.MULTILINE)[0])
+                if keep:
+                    shutil.copy(path, pathlib.Path(keep, f"{path.stem}-shards-{shards}"))
+                path.unlink()
+            return totals.copy()
+
+        return load.least(read_totals, series, limits)
+
+
+def sleeps_of(pid: int) -> int:
+    texts = (path.read_text() for path in pathlib.Path(f"/proc/{pid}/task").glob("*/status"))
+    return sum(int(re.findall(r"^voluntary_ctxt_switches:\s*(\d+)", text, re.MULTILINE)[0]) for text in texts)
+
+
+@one_thread_at_a_time()
+def count_calls(build: str, shards: int, series: int, limits: Counts, library: pathlib.Path) -> Counts:
+    """The other columns. Copies are multiples of the batch."""
+    with tempfile.TemporaryDirectory(prefix="jackdaw-e2e-") as directory, contextlib.ExitStack() as stack:
+        os.environ.update(LD_PRELOAD=str(library), COUNTING_DIR=directory)
+        try:
+            cluster = stack.enter_context(cluster_of(build, shards))
+        finally:
+            del os.environ["LD_PRELOAD"], os.environ["COUNTING_DIR"]
+        pids = [cluster.pid(node) for node in cluster.brokers]
+
+        def read_totals() -> Counts:
+            totals = collections.Counter(sleeps=sum(map(sleeps_of, pids)))
+            for pid in pids:
+                totals.update(dict(zip(COUNTER_NAMES, COUNTERS.unpack_from(pathlib.Path(directory, str(pid)).read_bytes()))))
+            return {name: totals[name] / (len(records_of(SIZE)) if "copies" in name else 1) for name in COLUMNS[1:]}
+
+        return Load(cluster, pids, stack).least(read_totals, series, limits)
+
+
+def cell(name: str, count: float) -> str:
+    return f"{round(count, -2):,.0f}" if name == "instructions" else f"{count:.1f}"
