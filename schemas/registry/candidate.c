@@ -53,6 +53,8 @@ void candidate_aim(struct call *c, struct candidate *k, struct slice subject)
     k->mode = state_mode_for(c->r, c->region, subject);
     k->normalizes =
         call_flag(c, "normalize") || words_are(k->settings.values[SET_NORMALIZE], "true");
+    /* Another text would have another GUID than the one in the records. */
+    if (k->id >= 0 && registry_mode_imports(k->mode)) k->normalizes = false;
 }
 
 /* ---- Parsing. ---- */

@@ -260,6 +260,18 @@ Test(registry_api, modes_refuse_changes_or_take_ids)
          {"PUT /mode?force=true", IMPORT, "200 *"});
 }
 
+Test(registry_api, an_import_is_not_normalized)
+{
+    PLAY({"PUT /config", "{'normalize':true}", "200 *"},
+         {"PUT /mode", IMPORT, "200 *"},
+         {"POST /subjects/s/versions", IMPORTED("{ `type`: `long` }", 7, 1), ID(7, 1)},
+         {"GET /schemas/ids/7", NULL, "200 *'schema':'{ `type`: `long` }'*"},
+         {"POST /subjects/t/versions?normalize=true", IMPORTED("{ `type`: `int` }", 8, 1),
+          "200 *'schema':'{ `type`: `int` }'}"},
+         {"DELETE /mode", NULL, "200 *"},
+         {"POST /subjects/s/versions", AVRO("`long`"), ID(7, 1)});
+}
+
 Test(registry_api, readonly_override_wins_over_other_modes)
 {
     PLAY({"PUT /mode/s", "{'mode':'READWRITE'}", "200 *"},
