@@ -107,6 +107,13 @@ static bool import(struct schemas_client *target, const char *subject, json_t *s
 static bool begin_scope(struct copy *c, struct scope *s)
 {
     struct schemas_client *target = c->plan.target;
+    if (*schemas_text(s->target_config, "alias") != 0) {
+        schemas_fail(target, 409,
+                     "it is an alias here, so another subject would change; "
+                     "remove that with `jackdaw schemas compatibility SUBJECT --reset`");
+        report(c, "import", s->name, 0);
+        return false;
+    }
     if (!set_mode(c, s, "IMPORT")) return false;
 
     json_t *list = schemas_list(target, "/subjects/%s/versions?deleted=true", s->name);

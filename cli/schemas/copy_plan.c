@@ -22,12 +22,32 @@ static bool is_same_text(const char *a, const char *b)
 
 /* ---- Reading. ---- */
 
+static bool is_alias(struct schemas_client *c, const char *subject)
+{
+    json_t *config = schemas_setting(c, "GET", SCHEMAS_CONFIG, subject, NULL);
+    bool has_alias = *schemas_text(config, "alias") != 0;
+    json_decref(config);
+    return has_alias;
+}
+
+static bool read_subject(struct schemas_client *c, const char *subject, struct versions *out)
+{
+    size_t first = out->count;
+    bool is_read = schemas_read_versions(c, subject, out);
+    const char *owner = out->count > first ? schemas_text(out->items[first].json, "subject") : "";
+    if (is_read ? *owner == 0 || strcmp(owner, subject) == 0 : c->status != 404) return is_read;
+
+    while (out->count > first) json_decref(out->items[--out->count].json);
+    return is_alias(c, subject) ? schemas_read_hidden_versions(c, subject, out)
+                                : schemas_read_versions(c, subject, out);
+}
+
 static bool read_all_versions(struct schemas_client *c, struct versions *out)
 {
     struct strings subjects = {0};
     bool is_read = schemas_read_subjects(c, true, &subjects) || report(c, "the subjects", "");
     for (size_t i = 0; is_read && i < subjects.count; i++)
-        is_read = schemas_read_versions(c, subjects.items[i], out) ||
+        is_read = read_subject(c, subjects.items[i], out) ||
                   report(c, "the subject ", subjects.items[i]);
     strings_close(&subjects);
     return is_read;

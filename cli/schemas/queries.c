@@ -226,3 +226,34 @@ bool schemas_read_versions(struct schemas_client *c, const char *subject, struct
     }
     return true;
 }
+
+static bool read_listed(struct schemas_client *c, const char *subject, bool with_deleted,
+                        struct versions *out)
+{
+    json_t *list = schemas_list(c, "/schemas?subjectPrefix=%s&deleted=%s", subject,
+                                with_deleted ? "true" : "false");
+    const char *name = pool_text(&out->pool, slice_of_text(subject));
+    int previous = 0; /* The versions ascend, and pages may overlap. */
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *json = json_array_get(list, i);
+        int number = schemas_number(json, "version");
+        if (strcmp(schemas_text(json, "subject"), subject) != 0 || number <= previous) continue;
+
+        previous = number;
+        *POOL_ADD(&out->pool, *out) =
+            (struct version){name, number, schemas_number(json, "id"), .json = json_incref(json)};
+    }
+    return schemas_discard(list);
+}
+
+bool schemas_read_hidden_versions(struct schemas_client *c, const char *subject,
+                                  struct versions *out)
+{
+    struct versions live = {0};
+    size_t first = out->count;
+    bool is_read = read_listed(c, subject, true, out) && read_listed(c, subject, false, &live);
+    for (size_t i = first; i < out->count; i++)
+        out->items[i].is_deleted = versions_find(&live, subject, out->items[i].number) == NULL;
+    versions_close(&live);
+    return is_read;
+}

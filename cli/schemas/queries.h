@@ -15,6 +15,10 @@ bool schemas_read_subjects(struct schemas_client *c, bool with_deleted, struct s
 /* Appends the versions of a subject, also those that are deleted softly. */
 bool schemas_read_versions(struct schemas_client *c, const char *subject, struct versions *out);
 
+/* The same for the versions that a subject had before it became an alias. */
+bool schemas_read_hidden_versions(struct schemas_client *c, const char *subject,
+                                  struct versions *out);
+
 /* These return an object with "schema", or NULL. They also find a schema that is deleted softly,
  * but not as the latest one. The subject of an ID selects its context, and may be "". */
 json_t *schemas_get_version(struct schemas_client *c, const char *subject, int version);
