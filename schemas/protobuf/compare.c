@@ -115,13 +115,13 @@ static void spend(struct comparer *m, uint64_t steps)
 /* Confluent's reasons are in the order of the buckets of Java's HashSet. */
 static uint32_t bucket_of(const struct entry *key, uint32_t count)
 {
-    uint32_t hash = (uint32_t)key->number, capacity = 16;
+    uint32_t hash = 0, capacity = 16;
     for (size_t i = 0; i < key->name.size; i++) hash = 31 * hash + key->name.data[i];
     while (count > capacity / 4 * 3) capacity *= 2;
     return (hash ^ hash >> 16) & (capacity - 1);
 }
 
-/* Calls `compare` for each name or number among the children of one kind. */
+/* Calls `compare` for each name among the children of one kind. */
 static void match(struct comparer *m, struct pair parents, enum element_kind kind,
                   void (*compare)(struct comparer *m, struct pair parents, struct pair children))
 {
@@ -131,9 +131,7 @@ static void match(struct comparer *m, struct pair parents, enum element_kind kin
         writer_count = all.count;
         EACH_CHILD (e, side == 0 ? parents.writer : parents.reader) {
             spend(m, e->kind == kind ? 4 + e->name.size / 16 : 1);
-            if (e->kind == kind)
-                entries_add(&all, e, e->number,
-                            kind == ELEMENT_FIELD ? (struct slice){0} : e->name);
+            if (e->kind == kind) entries_add(&all, e, 0, e->name);
         }
     }
     entries_sort(&all);
@@ -217,47 +215,73 @@ static void compare_types(struct comparer *m, struct pair fields, const struct e
     m->depth--;
 }
 
-/* Returns the kind of the element that declares the field, or ELEMENT_FILE if there is none. */
-static enum element_kind holder_of(const struct element *message, int32_t number)
+/* Returns NULL for a group or an extension, too. */
+static const struct element *field_of(const struct element *message, int32_t number)
 {
     const struct element *f = element_field(message, number);
-    return f == NULL || f->kind != ELEMENT_FIELD ? ELEMENT_FILE : f->parent->kind;
+    return f != NULL && f->kind == ELEMENT_FIELD && f->parent->kind != ELEMENT_EXTEND ? f : NULL;
 }
 
-static void compare_field(struct comparer *m, struct pair parents, struct pair fields)
+static int32_t number_at(const struct element *message, uint32_t index)
 {
-    const struct element *r = fields.reader, *w = fields.writer;
-    if (r != NULL && w != NULL)
-        compare_types(m, fields, r);
-    else if (r != NULL && r->label == LABEL_REQUIRED)
-        report(m, &REQUIRED_ADDED, r);
-    else if (w != NULL && parents.writer->kind == ELEMENT_ONEOF)
-        report(m, &ONEOF_REMOVED, w);
-    else if (w != NULL && w->label == LABEL_REQUIRED &&
-             holder_of(parents.reader, w->number) != ELEMENT_ONEOF)
-        report(m, &REQUIRED_REMOVED, w);
+    return index < message->field_count ? message->fields[index]->number : INT32_MAX;
 }
 
+/* A payload does not show oneofs, so fields are matched across them. */
+static void compare_fields(struct comparer *m, struct pair types)
+{
+    uint32_t i = 0, k = 0;
+    while ((i < types.reader->field_count || k < types.writer->field_count) && m->rc == 0) {
+        int32_t a = number_at(types.reader, i), b = number_at(types.writer, k);
+        const struct element *r = a <= b ? field_of(types.reader, a) : NULL;
+        const struct element *w = b <= a ? field_of(types.writer, b) : NULL;
+        i += a <= b;
+        k += b <= a;
+        spend(m, 8);
+        if (r != NULL && w != NULL)
+            compare_types(m, (struct pair){r, w}, r);
+        else if (r != NULL && r->label == LABEL_REQUIRED)
+            report(m, &REQUIRED_ADDED, r);
+        else if (w != NULL && w->label == LABEL_REQUIRED)
+            report(m, &REQUIRED_REMOVED, w);
+    }
+}
+
+/* The fields of a oneof may only be removed all at once, together with its name. */
 static void compare_oneof(struct comparer *m, struct pair parents, struct pair oneofs)
 {
-    (void)parents;
-    if (oneofs.reader != NULL && oneofs.writer != NULL)
-        match(m, oneofs, ELEMENT_FIELD, compare_field);
+    if (oneofs.writer == NULL) return;
+
+    bool remains = oneofs.reader != NULL;
+    EACH_CHILD (f, oneofs.writer) {
+        spend(m, 2);
+        remains |= f->kind == ELEMENT_FIELD && field_of(parents.reader, f->number) != NULL;
+    }
+    EACH_CHILD (f, oneofs.writer) {
+        if (remains && f->kind == ELEMENT_FIELD && field_of(parents.reader, f->number) == NULL)
+            report(m, &ONEOF_REMOVED, f);
+    }
 }
 
 /* Fields that a writer may set together must not come to exclude each other. */
 static void check_moves(struct comparer *m, const struct element *oneof, const struct element *old)
 {
-    uint32_t moved_count = 0, kept_count = 0;
+    const struct element *origin = NULL;
+    uint32_t moved_count = 0;
+    bool is_mixed = false;
     EACH_CHILD (f, oneof) {
         spend(m, 1);
-        if (f->kind != ELEMENT_FIELD) continue;
+        const struct element *was = f->kind == ELEMENT_FIELD ? field_of(old, f->number) : NULL;
+        if (was == NULL) continue;
 
-        moved_count += holder_of(old, f->number) == ELEMENT_MESSAGE;
-        kept_count += holder_of(old, f->number) == ELEMENT_ONEOF;
+        moved_count += was->parent == old;
+        is_mixed |= origin != NULL && origin != was->parent;
+        origin = was->parent;
     }
-    if (moved_count > 1) report(m, &MOVED_SEVERAL, oneof);
-    if (moved_count == 1 && kept_count > 0) report(m, &MOVED_TO_EXISTING, oneof);
+    if (moved_count > 1)
+        report(m, &MOVED_SEVERAL, oneof);
+    else if (is_mixed)
+        report(m, &MOVED_TO_EXISTING, oneof);
 }
 
 static void compare_nested(struct comparer *m, struct pair parents, struct pair types)
@@ -285,7 +309,7 @@ static void compare_messages(struct comparer *m, struct pair types)
             if (e->kind == ELEMENT_ONEOF) check_moves(m, e, types.writer);
         }
         match(m, types, ELEMENT_ONEOF, compare_oneof);
-        match(m, types, ELEMENT_FIELD, compare_field);
+        compare_fields(m, types);
     }
     match(m, types, ELEMENT_MESSAGE, compare_nested);
     v->is_open = was_open;

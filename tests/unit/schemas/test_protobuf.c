@@ -207,7 +207,10 @@ Test(protobuf, changes_are_judged_by_confluents_rules)
     static const char *const CASES[][4] = {
         {M3("int32 a = 1; string b = 2;"), M3("E x = 1; repeated bytes y = 2; N c = 3;"), NULL},
         {M3("int32 a = 1;"), M3("repeated bool a = 1;"), NULL},
-        {M3("int32 a = 1;"), M3("oneof o { string a = 1; int32 b = 2; }"), NULL},
+        {M3("int32 a = 1;"), M3("oneof o { int64 a = 1; int32 b = 2; }"), NULL},
+        {M3("oneof o { N a = 1; N b = 2; }"), M3("oneof p { N a = 1; N b = 2; }"), NULL},
+        {M3("oneof o { N a = 1; N b = 2; }"), M3("oneof o { N a = 1; } N b = 2;"), NULL},
+        {M3("oneof o { N a = 1; N b = 2; }"), M3(""), NULL},
         {M3("oneof o { int32 a = 1; }"), M3("int32 a = 1;"), NULL},
         {M3("N a = 1; enum F { B = 0; }"), M3(".N a = 1;"), NULL},
         {M2("required int32 a = 1;"), M2("oneof o { int32 a = 1; }"), NULL},
@@ -228,6 +231,13 @@ Test(protobuf, changes_are_judged_by_confluents_rules)
         {M3("N a = 1; N b = 2;"), M3("oneof o { N a = 1; N b = 2; }"), "MULTIPLE_FIELDS", "#/M/o'"},
         {M3("N a = 1; oneof o { N b = 2; }"), M3("oneof o { N a = 1; N b = 2; }"), "EXISTING",
          "/o'"},
+        {M3("int32 a = 1;"), M3("oneof o { string a = 1; }"), "SCALAR_KIND", "'#/M/o/1'"},
+        {M3("oneof o { int32 a = 1; }"), M3("string a = 1;"), "SCALAR_KIND", "'#/M/1'"},
+        {M3("oneof o { N a = 1; }"), M3("oneof p { O a = 1; }"), "NAMED_TYPE", "'#/M/p/1'"},
+        {M3("oneof o { N a = 1; N b = 2; }"), M3("oneof p { N a = 1; }"), "ONEOF_FIELD_R", "M/o/2"},
+        {M3("oneof o { N a = 1; }"), M3("oneof o { N b = 2; }"), "ONEOF_FIELD_R", "M/o/1"},
+        {M3("oneof o { N a = 1; } oneof p { N b = 2; }"), M3("oneof o { N a = 1; N b = 2; }"),
+         "EXISTING", "'#/M/o'"},
     };
     for (size_t i = 0; i < COUNT(CASES); i++) {
         const char *const *c = CASES[i];
