@@ -41,7 +41,13 @@
     "The < schema has a property or item at path '@' which is missing in the > schema and is not " \
     "covered by its partially open content model"
 
-enum visit { VISIT_NONE, VISIT_OPEN, VISIT_ASSUMED };
+/* A pair that is being compared. Within itself, it is assumed to be compatible. */
+struct visit {
+    const struct json_shape *reader;
+    struct visit *outer; /* With the same shape of the writer. */
+    bool is_assumed;
+};
+
 enum verdict { VERDICT_UNKNOWN, VERDICT_COMPATIBLE, VERDICT_INCOMPATIBLE };
 
 struct result {
@@ -59,7 +65,7 @@ struct comparer {
     bool is_quiet;        /* Only the verdict matters, so the first difference ends the attempt. */
     bool is_incompatible; /* The current attempt has found a difference. */
     uint32_t first_index[2]; /* Of the shapes of `w` and of `r`, which `not` swaps. */
-    uint8_t *visits;         /* By that index. A shape of `w` within itself counts as compatible. */
+    struct visit **visits;   /* The innermost one, by that index of the writer's shape. */
     struct result *results;
     struct result *compatible; /* The latest one. */
     struct region region;
@@ -256,19 +262,15 @@ static void compare_strings(struct comparer *c, const struct json_shape *w,
     }
 }
 
-/* Confluent divides the integer parts. Where it would divide by zero, this is exact. */
 static void compare_divisors(struct comparer *c, struct slice w, struct slice r)
 {
-    c->steps += (w.size + r.size) / 4;
-    if (slice_equal(w, r)) return;
-
-    int64_t was = json_number_as_java_int(w), is = json_number_as_java_int(r);
     uint64_t steps_max = c->request->steps_left;
-    if (was == 0 && json_number_is_multiple(w, r, &c->steps, steps_max)) return;
+    c->steps += (w.size + r.size) / 4;
+    if (slice_equal(w, r) || json_number_is_multiple(w, r, &c->steps, steps_max)) return;
 
-    if (was == 0 ? json_number_is_multiple(r, w, &c->steps, steps_max) : is % was == 0) {
+    if (json_number_is_multiple(r, w, &c->steps, steps_max)) {
         report(c, "multipleOf", "MULTIPLE_OF", "EXPANDED", INCREASED);
-    } else if (was == 0 || was % is != 0) {
+    } else {
         report(c, "multipleOf", "MULTIPLE_OF", "CHANGED", CHANGED);
     }
 }
@@ -744,6 +746,14 @@ static bool is_connect_bytes(const struct json_shape *shape)
                         "bytes");
 }
 
+static struct visit *visit_of(struct comparer *c, const struct json_shape *w,
+                              const struct json_shape *r)
+{
+    struct visit *visit = c->visits[c->first_index[0] + w->index];
+    for (; visit != NULL && visit->reader != r; visit = visit->outer) c->steps++;
+    return visit;
+}
+
 static void compare_resolved(struct comparer *c, const struct json_shape *w,
                              const struct json_shape *r)
 {
@@ -755,19 +765,21 @@ static void compare_resolved(struct comparer *c, const struct json_shape *w,
             report(c, NULL, "TYPE", "CHANGED", RETYPED);
         return;
     }
-    uint8_t *visit = &c->visits[c->first_index[0] + w->index];
-    if (*visit != VISIT_NONE) {
-        *visit = VISIT_ASSUMED;
+    struct visit *open = visit_of(c, w, r);
+    if (open != NULL) {
+        open->is_assumed = true;
         return;
     }
     struct result *known = c->compatible;
-    *visit = VISIT_OPEN;
+    struct visit **innermost = &c->visits[c->first_index[0] + w->index];
+    struct visit visit = {.reader = r, .outer = *innermost};
+    *innermost = &visit;
     compare_alike(c, w, r);
+    *innermost = visit.outer;
     /* Results that may rest on a wrong assumption are dropped. */
-    for (; *visit == VISIT_ASSUMED && c->is_incompatible && c->compatible != known;
+    for (; visit.is_assumed && c->is_incompatible && c->compatible != known;
          c->compatible = c->compatible->earlier)
         c->compatible->verdict = VERDICT_UNKNOWN;
-    *visit = VISIT_NONE;
 }
 
 /* Confluent follows only the first reference, and so misses changes behind a second one. */
@@ -784,7 +796,7 @@ static struct result *result_of(struct comparer *c, const struct json_shape *w,
                                 const struct json_shape *r)
 {
     if (c->steps < STEPS_WITHOUT_CACHE || (w->kind < SHAPE_ARRAY && r->kind < SHAPE_ARRAY) ||
-        c->visits[c->first_index[0] + w->index] != VISIT_NONE)
+        visit_of(c, w, r) != NULL)
         return NULL;
 
     uint64_t pair = (uint64_t)(c->first_index[0] + w->index) << 32 | (c->first_index[1] + r->index);
@@ -838,7 +850,7 @@ int json_schema_compare(struct schema_comparison *request)
     uint32_t count = w->shape_count + r->shape_count;
     struct comparer c = {
         .request = request, .steps = count / 256, .first_index = {0, w->shape_count}};
-    c.visits = region_take(&c.region, count, 1);
+    c.visits = region_take(&c.region, count, sizeof *c.visits);
     compare(&c, w->root->shape, r->root->shape);
 
     int rc = is_exhausted(&c) ? -ERR_LIMIT : 0;

@@ -84,15 +84,6 @@ bool json_number_is_integer(struct slice number)
     return d.magnitude >= d.count;
 }
 
-int32_t json_number_as_java_int(struct slice number)
-{
-    struct decimal d = decimal_of(number);
-    uint32_t value = 0;
-    for (int64_t i = 0; i < d.magnitude && i < d.count + 32; i++)
-        value = value * 10 + digit_of(&d, i);
-    return (int32_t)(d.sign < 0 ? 0u - value : value);
-}
-
 bool json_number_is_multiple(struct slice number, struct slice divisor, uint64_t *steps,
                              uint64_t steps_max)
 {

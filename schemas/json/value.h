@@ -25,7 +25,6 @@ bool json_set_has(const struct json_node *set, const struct json_node *value,
 /* Numbers are texts in JSON's syntax. */
 int json_number_order(struct slice a, struct slice b);
 bool json_number_is_integer(struct slice number);
-int32_t json_number_as_java_int(struct slice number); /* The low bits, without the fraction. */
 
 /* Returns false at once if `steps` would exceed `steps_max`; it is still raised. */
 bool json_number_is_multiple(struct slice number, struct slice divisor, uint64_t *steps,

@@ -245,7 +245,9 @@ static const char *const PAIRS[][4] = {
     {"{@4,'minimum':1}", "{@4,'minimum':1,'exclusiveMinimum':true}", "", ""},
     {"{'multipleOf':6}", "{'multipleOf':3}", "", "MULTIPLE_OF_EXPANDED"},
     {"{'multipleOf':6}", "{'multipleOf':4}", "MULTIPLE_OF_CHANGED", "MULTIPLE_OF_CHANGED"},
-    {"{'multipleOf':2}", "{'multipleOf':2.0}", "MULTIPLE_OF_EXPANDED", "MULTIPLE_OF_EXPANDED"},
+    {"{'multipleOf':2}", "{'multipleOf':2.0}", "", ""},
+    {"{'multipleOf':1}", "{'multipleOf':0.5}", "", "MULTIPLE_OF_EXPANDED"},
+    {"{'multipleOf':4}", "{'multipleOf':2.5}", "MULTIPLE_OF_CHANGED", "MULTIPLE_OF_CHANGED"},
     {"{'multipleOf':0.1}", "{'multipleOf':0.01}", "", "MULTIPLE_OF_EXPANDED"},
     {"{'enum':['b',{'x':1,'y':2}]}", "{'enum':[{'y':2,'x':1},3,'b']}", "", "ENUM_ARRAY_NARROWED"},
     {"{'enum':[1]}", "{'enum':[1.0]}", "ENUM_ARRAY_CHANGED", "ENUM_ARRAY_CHANGED"},
@@ -325,6 +327,10 @@ static const char *const PAIRS[][4] = {
     {"{'properties':{'n':{'$ref':'#'},'v':" INT "}}",
      "{'properties':{'n':{'$ref':'#'},'v':" NUM "}}",
      "", "TYPE_NARROWED TYPE_NARROWED"},
+    {"{'$ref':'#/a','a':{'properties':{'n':{'$ref':'#/a'},'v':" NUM "}}}",
+     "{'$ref':'#/a','a':{'properties':{'n':{'$ref':'#/b'},'v':" NUM "}},"
+     "'b':{'properties':{'n':{'$ref':'#/b'},'v':" INT "}}}",
+     "TYPE_NARROWED", ""},
 
     /* As pydantic, zod and Kafka Connect write them. */
     {"{'properties':{'a':{'$ref':'#/$defs/E'}},'$defs':{'E':{'enum':['x'],'type':'string'}}}",
