@@ -148,6 +148,21 @@ static const struct subject *scope_of(const struct registry *r, struct region *r
     return state_subject(r, name);
 }
 
+/* Confluent takes these from the default context, also for a name in another one. */
+static void inherit_checks(const struct registry *r, struct registry_settings *settings)
+{
+    static const enum registry_setting CHECKS[] = {
+        SET_NORMALIZE,      SET_VALIDATE_FIELDS, SET_VALIDATE_NEW_SCHEMAS,
+        SET_VALIDATE_RULES, SET_POLICY,          SET_GROUP};
+    const struct subject *from = state_subject(r, slice_of_text(""));
+    if (from == NULL || from->settings == NULL) return;
+
+    for (size_t i = 0; i < sizeof CHECKS / sizeof *CHECKS; i++) {
+        struct slice *value = &settings->values[CHECKS[i]];
+        if (value->data == NULL) *value = from->settings->values[CHECKS[i]];
+    }
+}
+
 struct registry_settings state_settings_for(const struct registry *r, struct region *region,
                                             struct slice name, bool inherits)
 {
@@ -158,6 +173,7 @@ struct registry_settings state_settings_for(const struct registry *r, struct reg
         const struct subject *s = scope_of(r, region, name, i);
         if (s == NULL || s->settings == NULL) continue;
         if (!is_found) settings = *s->settings;
+        if (i == 0 && inherits) inherit_checks(r, &settings);
         settings.values[SET_LEVEL] = s->settings->values[SET_LEVEL];
         is_found = true;
     }

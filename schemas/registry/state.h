@@ -147,8 +147,9 @@ const struct referral *state_referrals(const struct registry *r, const struct ve
 const struct spelling *state_spellings(const struct registry *r, struct slice our_key);
 struct subject *const *state_sorted_subjects(struct registry *r, uint32_t *count);
 
-/* The settings or mode that apply to a name. They come from the nearest place, and are not merged.
- * Only a missing level comes from a further one. */
+/* The settings or mode that apply to a name. They come from the nearest place. A missing level
+ * comes from a further one. With `inherits`, so do the flags, the policy and the group that the
+ * name's own settings lack. */
 struct registry_settings state_settings_for(const struct registry *r, struct region *region,
                                             struct slice name, bool inherits);
 enum registry_mode state_mode_for(const struct registry *r, struct region *region,

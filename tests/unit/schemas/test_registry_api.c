@@ -150,6 +150,18 @@ Test(registry_api, settings_come_from_the_nearest_place)
          {"GET /resolved?id=1&aliases=true", NULL, "200 *'subjects':[]}"});
 }
 
+Test(registry_api, a_subject_with_its_own_level_keeps_the_checks_of_the_registry)
+{
+    PLAY({"PUT /config", "{'normalize':true,'compatibilityPolicy':'LENIENT',"
+                         "'defaultMetadata':{'properties':{'a':'b'}}}", "200 *"},
+         {"PUT /config/s", LEVEL("FULL"), "200 " LEVEL("FULL")},
+         {"GET /config/s", NULL, "200 {'compatibilityLevel':'FULL'}"},
+         {"GET /config/s?defaultToGlobal=true", NULL,
+          "200 {'normalize':true,'compatibilityLevel':'FULL','compatibilityPolicy':'LENIENT'}"},
+         {"PUT /config/s", "{'normalize':false}", "200 *"},
+         {"GET /config/s?defaultToGlobal=true", NULL, "200 {'normalize':false,*"});
+}
+
 Test(registry_api, an_invalid_default_is_refused_only_in_a_new_schema)
 {
 #define BAD_DEFAULT AVRO(RECORD("A", "{`name`:`x`,`type`:`int`,`default`:null}"))
