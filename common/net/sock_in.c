@@ -153,8 +153,9 @@ static bool decrypt(struct sock *c)
         size_t space = 0;
         bool is_rest = true;
         uint8_t *at = frame_in_buffer(&c->in, &space, &is_rest);
+        /* The scratch buffer is copied, so it gets only the start of a large frame. */
         if (at == NULL) {
-            space = c->pause_after_first ? sizeof c->in.head - c->in.head_size : SOCK_SCRATCH_BYTES;
+            space = c->pause_after_first ? sizeof c->in.head - c->in.head_size : TLS_RECORD_BYTES;
         }
         size_t got = 0;
         struct tls_failure failure;
