@@ -263,7 +263,10 @@ static enum env_reason send_encrypted(struct sock *c)
         size_t used = 0;
         reason = encrypt(c, &used);
         if (reason != ENV_REASON_NONE) break;
-        ssize_t n = send(c->fd, s->encrypted, used, MSG_NOSIGNAL | MSG_DONTWAIT);
+        /* Records do not end where TCP segments do. The next send fills the last segment. */
+        bool continues = c->out_count > 0 && sent + used < SOCK_SEND_BUDGET_BYTES;
+        int flags = MSG_NOSIGNAL | MSG_DONTWAIT | (continues ? MSG_MORE : 0);
+        ssize_t n = send(c->fd, s->encrypted, used, flags);
         s->counters->sends++;
         if (n < 0 && errno != EAGAIN && errno != EINTR) return sock_reason_of(errno);
         size_t taken = n > 0 ? (size_t)n : 0;

@@ -4,6 +4,7 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 
+#include "common/net/sock.h"
 #include "common/tls/tls_client.h"
 #include "common/tls/tls_session.h"
 #include "tests/unit/security/tls/tls_rig.h"
@@ -143,6 +144,42 @@ Test(tls_world, a_large_frame_arrives_with_its_last_byte)
     cr_expect(c.has_seen_low_water);
     tls_session_close(c.session);
     close(c.fd);
+    close_node(&n);
+}
+
+static _Thread_local struct {
+    uint32_t more_count;
+    bool awaits_more; /* The kernel may hold back bytes of the last call. */
+} sends;
+
+/* Replaces the function of the C library. */
+ssize_t send(int fd, const void *bytes, size_t size, int flags)
+{
+    ssize_t n = sendto(fd, bytes, size, flags, NULL, 0);
+    sends.more_count += (flags & MSG_MORE) != 0;
+    sends.awaits_more = (flags & MSG_MORE) != 0 && n == (ssize_t)size;
+    return n;
+}
+
+static void on_long_frame(struct shell *s, const struct env_event *e)
+{
+    CHECK(e->kind != ENV_CLOSED);
+    if (e->kind == ENV_FRAME) env_stop(s->env);
+}
+
+static void check_nothing_is_held_back(struct shell *s)
+{
+    (void)s;
+    cr_assert_not(sends.awaits_more);
+}
+
+Test(tls_world, the_sends_of_a_turn_share_segments_and_the_last_one_does_not_wait)
+{
+    struct node n = {.s = {.on = on_long_frame, .each_turn = check_nothing_is_held_back}};
+    open_node(&n);
+    send_frame(&n.s, dial(&n), 0, 3 * SOCK_SEND_BUDGET_BYTES);
+    run(n.world, &n.s, 1);
+    cr_expect_gt(sends.more_count, 0);
     close_node(&n);
 }
 
