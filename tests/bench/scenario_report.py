@@ -16,12 +16,12 @@ from scenario_table import SCENARIOS
 # scenario -> cluster -> the values of the rounds
 Rows = dict[str, dict[str, list[float]]]
 BEGIN, END = "<!-- tests/bench/scenarios writes from here -->", "<!-- to here -->"
-COLOURS = ("#8a8f98", "#1f6feb", "#d97706", "#15803d")
+COLOURS = ("#8a8f98", "#1f6feb", "#d97706", "#15803d", "#9333ea", "#dc2626", "#0891b2", "#713f12")
 # Each has a table and a plot. The other measures share one table, in the order of OTHERS.
 PLOTTED = ("throughput, MB/s", "CPU, s/GB", "p99 beside it, ms")
 OTHERS = ("CPU, floors", "CPU of the floor, s/GB", "p50, ms", "p50 of the echo, ms", "p99, ms", "p99 of the echo, ms")
 # The table has these measures only for some scenarios. The JSON file has all.
-ONLY_FOR = {"memory, MB": ("idle", "acks-all", "producers-50", "partitions-1000"),
+ONLY_FOR = {"memory, MB": ("idle", "full-speed", "acks-all", "producers-50", "partitions-1000"),
             scenario_timer.MEASURE: ("one-by-one-1000", "one-by-one-10000", "after-burst", "cold-reader", "cold-reader-of-neighbour")}
 # One table per cluster has these, with a row per disturbance.
 STOLEN = "stolen CPU time, %"  # Only in the progress lines and the JSON.

@@ -11,13 +11,28 @@ import subprocess
 import time
 from collections.abc import Iterator
 
-from kafka_wire import Connection
+from kafka_wire import Closed, Connection, Silence
 from lib import wire
 from lib.cluster import Cluster, free_port, wait_for
+from scenario_host import CPUS, cpu_s
 
 BYTES = 600000 * 1024
 PARTITIONS = 6
-CPUS = sorted(os.sched_getaffinity(0))
+FAILURES = (AssertionError, OSError, RuntimeError, ValueError, Closed, wire.Refused, Silence, subprocess.SubprocessError)
+CIPHER = "TLS_AES_128_GCM_SHA256"  # By default, Java and Jackdaw choose different ones.
+KEYS = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "rsa": ["rsa:2048"]}
+LISTENERS = ("PLAINTEXT", "EXTERNAL", "INTERNAL", "CONTROLLER")
+
+
+def tls_settings(directory: pathlib.Path, kind: str = "ec") -> tuple[pathlib.Path, list[str]]:
+    """A self-signed certificate that all nodes share, and the settings for TLS on all links."""
+    key, certificate, store = directory / "key.pem", directory / "certificate.pem", directory / "store.pem"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", *KEYS[kind], "-nodes", "-keyout", key, "-out", certificate, "-subj", "/CN=localhost",
+                    "-days", "2", "-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1"], check=True, capture_output=True)
+    store.write_bytes(key.read_bytes() + certificate.read_bytes())
+    return certificate, ["listener.security.protocol.map=" + ",".join(f"{name}:SSL" for name in LISTENERS),
+                         "ssl.enabled.protocols=TLSv1.3", f"ssl.cipher.suites={CIPHER}", "ssl.keystore.type=PEM",
+                         f"ssl.keystore.location={store}", "ssl.truststore.type=PEM", f"ssl.truststore.location={certificate}"]
 
 
 @dataclasses.dataclass
@@ -33,6 +48,8 @@ class Subject:
     is_yielding: bool = False  # The clients of disturbances have the policy SCHED_IDLE.
     is_pinning: bool = False  # They have a CPU of their own.
     tries: int = 1  # For a run from which a hypervisor steals CPU time.
+    certificate: pathlib.Path | None = None  # None: without TLS.
+    jackdaw: str = ""  # The command for loads and topics, if it is not that of `build`.
     round: int = 0
     runs: list[subprocess.Popen[str]] = dataclasses.field(default_factory=list)
     kept: dict[str, str] = dataclasses.field(default_factory=dict)
@@ -45,11 +62,14 @@ class Subject:
         return self.scaled(round(BYTES * share / size))
 
     def pids(self) -> list[str]:
-        return [node[2] for node in self.cluster.nodes()]
+        nodes = self.cluster.nodes()
+        for name, state, *_ in nodes:
+            if state == "down":
+                raise RuntimeError(f"{name} is down")
+        return [node[2] for node in nodes]
 
     def cpu_s(self) -> float:
-        """From the clocks that clock_getcpuclockid() names."""
-        return sum(time.clock_gettime(~int(pid) << 3 | 2) for pid in self.pids())
+        return cpu_s(self.pids())
 
     def resident_bytes(self) -> int:
         return sum(int(pathlib.Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in self.pids()) * os.sysconf("SC_PAGESIZE")
@@ -87,7 +107,13 @@ class Subject:
         return f"broker-{self.cluster.bootstrap.split(',').index(address) + 1}"
 
     def command(self, *words: str) -> list[str]:
-        return [str(self.build / "cli/jackdaw"), *words, "-b", self.cluster.bootstrap]
+        tls = ["-X", "security.protocol=ssl", "-X", f"ssl.ca.location={self.certificate}"] if self.certificate else []
+        return [self.jackdaw or str(self.build / "cli/jackdaw"), *words, "-b", self.cluster.bootstrap, *tls]
+
+    def run(self, *words: str) -> None:
+        done = subprocess.run(self.command(*words), capture_output=True, text=True)
+        if done.returncode != 0:
+            raise RuntimeError(f"jackdaw {' '.join(words)}: {done.stderr.strip()}")
 
     def files(self, pattern: str) -> set[str]:
         """In the log directories of all nodes. They may change meanwhile."""
@@ -122,7 +148,7 @@ class Subject:
         return name
 
     def delete(self, topic: str) -> None:
-        subprocess.run(self.command("topics", "delete", topic), check=True, stdout=subprocess.DEVNULL)
+        self.run("topics", "delete", topic)
 
     @contextlib.contextmanager
     def topic(self, *configs: tuple[str, str]) -> Iterator[str]:

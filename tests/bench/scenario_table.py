@@ -7,6 +7,7 @@ import mmap
 import os
 import random
 import socket
+import ssl
 import statistics
 import struct
 import subprocess
@@ -19,13 +20,17 @@ import scenario_timer
 import scenario_turns
 from kafka_wire import API_VERSIONS, PRODUCE, Connection, array, batch, octets, string
 from lib.cluster import wait_for
-from scenario_subject import Subject
+from scenario_subject import CIPHER, Subject
 
 Figures = dict[str, float]
 Scenario = Callable[[Subject], Figures]
 Disturbance = Callable[[Subject], contextlib.AbstractContextManager[Figures]]
 MADV_POPULATE_WRITE = 23
 ONE_BY_ONE = "--linger-ms 0 --consumers 1"
+SPREAD = "-X sticky.partitioning.linger.ms=0"  # Each record goes to a random partition, as with keys or with many producers.
+# Kafka handles the requests of a connection one at a time. With this default of the Java client, batches grow instead of a queue.
+FIVE_REQUESTS = "-X max.in.flight=5"
+FOLLOWERS_START_S = 1.2  # A follower of Kafka may wait for a second before it fetches a new partition.
 
 
 def rates(result: dict, flow: str = "produce") -> Figures:
@@ -35,6 +40,52 @@ def rates(result: dict, flow: str = "produce") -> Figures:
 
 def throughput(options: str = "", size: int = 1024, share: float = 1) -> Scenario:
     return lambda s: rates(s.bench(f"--records {s.records(size, share)} --size {size} {options}"))
+
+
+def acknowledged(s: Subject, options: str) -> Figures:
+    """A load on 16 new partitions. Only `jackdaw` connects to the cluster, so it works with TLS."""
+    topic = f"scenario-{time.time_ns()}"
+    s.run("topics", "create", topic, "--partitions", "16", "--replication-factor", "3")
+    time.sleep(FOLLOWERS_START_S)
+    result = s.bench(f"--topic {topic} {options}")
+    s.delete(topic)
+    produced = result["produce"]
+    return {**rates(result), "CPU per record, µs": 1e6 * result["cluster"]["cpu_s"] / produced["records"],
+            "CPU of the client per record, µs": 1e6 * result["client"]["cpu_s"] / produced["records"],
+            **{f"acknowledgement {name}, ms": produced["latency_ms"][name] for name in ("p50", "p99") if "--rate" in options}}
+
+
+def full_speed(s: Subject) -> Figures:
+    """It has no latencies: they would be the time in the client's queue."""
+    return acknowledged(s, f"--records {s.records(1024)}")
+
+
+def at_rate(rate: int, options: str) -> Scenario:
+    return lambda s: least_stolen(s, lambda: acknowledged(s, f"--rate {rate} --seconds {s.seconds} --warm-up 2 {SPREAD} {options}"))
+
+
+def new_connections(s: Subject, count: int = 0) -> Figures:
+    """Each has one ApiVersions request, and with TLS a full handshake."""
+    count = count or s.scaled(300)
+    context = ssl.create_default_context(cafile=s.certificate) if s.certificate else None
+    if context:
+        context.set_ecdh_curve("X25519")  # As most clients do, whatever the host's openssl.cnf prefers.
+    before = s.cpu_s()
+    for _ in range(count):
+        with Connection(s.port("broker-1")) as c:
+            if context:
+                c.socket = context.wrap_socket(c.socket, server_hostname="127.0.0.1")
+                assert c.socket.cipher()[0] == CIPHER, f"the cipher is not {CIPHER}"
+            c.call(API_VERSIONS, 0, b"")
+    return {"CPU per connection, ms": 1000 * (s.cpu_s() - before) / count}
+
+
+def mixed_loads(s: Subject) -> None:
+    """A JVM compiles a method after thousands of calls, which large batches do not reach. It compiles the method again when another load
+    takes a new branch. The low rate leaves CPU time to the compilers."""
+    s.bench(f"--partitions 16 --records {s.records(1024, 0.25)} --consumers 1")
+    s.bench(f"--partitions 16 --rate 50000 --seconds 2 --linger-ms 1 {SPREAD} {FIVE_REQUESTS}")
+    s.bench(f"--partitions 16 --rate 1000 --seconds 12 --producers 4 {ONE_BY_ONE} {SPREAD} {FIVE_REQUESTS}")
 
 
 def wait_until_replicated(s: Subject, topic: str, records: int) -> None:
@@ -124,7 +175,24 @@ def consume(s: Subject) -> Figures:
     return rates(s.bench(f"--topic {backlog(s, is_cold=False)} --producers 0"), "consume")
 
 
+def consume_after_write(s: Subject) -> Figures:
+    """The pages of the records are still dirty."""
+    with s.topic() as topic:
+        s.bench(f"--topic {topic} --records {s.records(1024)}")
+        return rates(s.bench(f"--topic {topic} --producers 0"), "consume")
+
+
+def start(s: Subject) -> Figures:
+    """Of a new cluster, including the formatting of its directories."""
+    s.close()
+    began = time.monotonic()
+    s.cluster.up()
+    return {"time, s": time.monotonic() - began}
+
+
 def idle(s: Subject) -> Figures:
+    if s.round == 0:
+        time.sleep(2)  # For the work that follows a start or a load.
     before, began = s.cpu_s(), time.monotonic()
     time.sleep(s.seconds)
     return {"CPU, % of a core": 100 * (s.cpu_s() - before) / (time.monotonic() - began), "memory, MB": s.resident_bytes() / 1e6}
@@ -210,7 +278,7 @@ def connection_memory(s: Subject) -> Figures:
 def idle_groups(s: Subject) -> Iterator[Figures]:
     """New groups in each round, which need not wait for the dead members of the last."""
     words = [s.build / "tests/bench/members", "--bootstrap", s.address("broker-1"), "--groups", s.scaled(1000), "--members", 1,
-             "--seconds", 3600, "--prefix", f"idle-{s.round}"]
+             "--seconds", 3600, "--prefix", f"idle-{time.time_ns()}"]
     with subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE, text=True) as members:
         try:
             s.become_disturbance(members.pid)
@@ -399,8 +467,10 @@ def same_rates(partitions: int) -> dict[str, Scenario]:
 BASELINE = "undisturbed"
 # The rounds of a group are interleaved, and share their kept topics. The last group leaves a broker that has just started.
 GROUPS: list[dict[str, Scenario]] = [
+    {"start": start},
     {"idle": idle},
     {"connection-memory": connection_memory},
+    {"full-speed": full_speed},
     {f"acks-{acks}": beside_floor(acks) for acks in ("0", "1", "all")},
     {
         **{f"producers-{n}": throughput(f"--producers {n}") for n in (10, 50)},
@@ -411,6 +481,7 @@ GROUPS: list[dict[str, Scenario]] = [
         "client-compression": throughput("--compression lz4"),
         "broker-compression": throughput("--config compression.type=lz4"),
         "consume": consume,
+        "consume-after-write": consume_after_write,
         "tail-reader": throughput("--consumers 1"),
         "fan-out-10": throughput("--groups 10", share=0.25),
         "partitions-1": throughput("--partitions 1"),
@@ -418,6 +489,9 @@ GROUPS: list[dict[str, Scenario]] = [
     {"partitions-100": many_partitions(100)},
     {"partitions-1000": many_partitions(1000)},
     {**same_rates(6), **same_rates(1000)},
+    {"rate-50000": at_rate(50000, "--linger-ms 1")},
+    {"rate-50000-five-requests": at_rate(50000, f"--linger-ms 1 {FIVE_REQUESTS}")},
+    {"rate-1000": at_rate(1000, "--producers 4 --linger-ms 0 -X batch.num.messages=1")},
     {f"one-by-one-{rate}": functools.partial(beside_echo, rate=rate, warm_up_s=1) for rate in (1000, 10000)},
     {"after-burst": after_burst},
     {"transactions": throughput("--producers 10 --transaction-records 100", share=0.05)},
@@ -430,8 +504,13 @@ GROUPS: list[dict[str, Scenario]] = [
         **{f.__name__.replace("_", "-") + "-of-neighbour": beside(of_neighbour(f))
            for f in (cold_reader, huge_requests, connection_bursts, compaction)},
     },
+    {"idle-after-load": idle},
+    {"new-connections": new_connections},
     {"leader-killed": leader_killed},
 ]
 SCENARIOS = {name: scenario for group in GROUPS for name, scenario in group.items()}
 WARM_UP = throughput()
-BEFORE_WARM_UP = ("idle", "connection-memory")
+BEFORE_WARM_UP = ("start", "idle", "connection-memory")
+# Repeating these would not warm a JVM: they have no load, or start nodes.
+WITHOUT_OWN_WARM_UP = (*BEFORE_WARM_UP, "idle-after-load", "leader-killed")
+WITH_TLS = ("full-speed", "rate-50000", "rate-50000-five-requests", "rate-1000", "new-connections")
