@@ -45,7 +45,7 @@ RULES = (
     ("schemas/(protobuf|base)/|tests/unit/schemas/protobuf_check", "clients/protobuf"),
     ("schemas/|web/rest/|broker/validation/", "clients/schemas"),
     ("tests/(unit|fuzz)/", UNIT),
-    ("tests/bench/", UNIT, "e2e/replication/budget", "e2e/replication/failover"),
+    ("tests/bench/", UNIT, "e2e/cli/bench*", "e2e/replication/budget", "e2e/replication/failover"),
     ("tests/sim/", UNIT, "simulator"),
     ("tests/clients/|examples/", "clients/*"),
     ("tests/history/", "history/*"),
