@@ -14,7 +14,6 @@ import random
 import re
 import shutil
 import struct
-import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
