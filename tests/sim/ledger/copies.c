@@ -307,16 +307,39 @@ static bool is_above_tier_end(const struct ledger_entry *e)
     return state != NULL && state->tier != NULL && e->base_offset >= state->tier->end;
 }
 
-/* A follower truncates at a corrupt batch, and fetches the rest again. */
-static bool is_repairing(const struct cluster_node *n, const struct ledger_log *log)
+/* Unlike cluster_replica(), in any state. */
+static const struct partition *find_replica(const struct cluster_node *n,
+                                            const struct ledger_log *log)
 {
-    for (uint32_t i = 0; n != NULL && i < n->cluster->options.shard_count; i++) {
+    for (uint32_t i = 0; i < n->cluster->options.shard_count; i++) {
         const struct shard *shard = n->broker.shards[i];
         const struct partition *p =
             shard == NULL ? NULL : shard_partition(shard, log->topic_id, log->number);
-        if (p != NULL && partition_is_below_reported_end(p)) return true;
+        if (p != NULL) return p;
     }
-    return false;
+    return NULL;
+}
+
+/* The removal of a segment below the checkpoint's start is not synced. A power failure or a copy of
+ * the disk may bring the file back, and recovery removes it again. Returns whether this is such a
+ * repetition; the first removal was judged. */
+static bool note_removal(const struct search *s, struct ledger_entry *e)
+{
+    if (s->node == NULL || s->is_stray || !ends_with(s->what, ".log")) return false;
+    const struct partition *p = find_replica(s->node, e->log);
+    if (p == NULL || e->base_offset >= p->checkpoint.stored.log_start) return false;
+
+    uint32_t broker = 1u << s->node->index;
+    bool is_repeated = p->state == PARTITION_OPENING && (e->removed_by & broker) != 0;
+    e->removed_by |= broker;
+    return is_repeated;
+}
+
+/* A follower truncates at a corrupt batch, and fetches the rest again. */
+static bool is_repairing(const struct cluster_node *n, const struct ledger_log *log)
+{
+    const struct partition *p = n == NULL ? NULL : find_replica(n, log);
+    return p != NULL && partition_is_below_reported_end(p);
 }
 
 static bool is_in_directory_of(const struct search *s, const struct ledger_log *log)
@@ -392,6 +415,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
 {
     struct search *s = search;
     if (s->node != NULL && cluster_joined_by(s->node) != e->log->cluster) return;
+    if (note_removal(s, e)) return;
     if (s->object != NULL && belongs_to_peer(s->object, e)) return;
     bool is_inherited = s->ledger->records[e->batch.first_id].produced_to != e->log;
     if (s->object != NULL && e->log->borrows_objects && is_inherited) return;

@@ -44,6 +44,7 @@ struct ledger_entry {
     uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
     bool has_flipped;            /* ledger_before_flip() */
     uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
+    uint32_t removed_by;         /* Bit per broker: it has removed it below its local start. */
     uint16_t excused;            /* Records that a restore has left out. */
     uint16_t not_downloaded;     /* restores_on_skip() */
     /* Of the reader. */
