@@ -48,6 +48,20 @@ static bool is_aborted_at_source(struct mirror_history *m, const struct part_cop
     return txn_history_outcome(&m->source->txns, copy->source_part, b) == OUTCOME_ABORTED;
 }
 
+/* Returns whether a rewind for a lost marker has cut between the batch and its own marker. */
+static bool is_reopened(const struct mirror_history *m, const struct part_copy *copy,
+                        const struct committed_batch *b)
+{
+    if (copy->recopied_end == 0 || b->base_offset >= copy->cut_offset) return false;
+
+    for (int64_t at = b->last_offset + 1; at < copy->cut_offset; at++) {
+        const struct committed_batch *next =
+            history_find(m->source->history, copy->source_part, at);
+        if (next != NULL && next->is_marker && next->producer_id == b->producer_id) return false;
+    }
+    return true;
+}
+
 /* An absent batch takes its offsets. If it was deleted, a replica may know its transaction. After
  * a reversal, this log may have a batch that the source never had, and knows no transaction of. */
 static void adopt(struct mirror_history *m, uint32_t part, const struct committed_batch *b,
@@ -73,6 +87,11 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
         uint32_t txn = has_txn && !is_compacted ? transaction_of(m, part, b) : 0;
         bool is_void = is_compacted && (m->source->history->records[b->first_id].is_void ||
                                         is_aborted_at_source(m, copy, b));
+        if (has_txn && is_compacted && is_reopened(m, copy, b)) {
+            /* A replica may know the transaction from a snapshot, and wait for its marker. */
+            m->own->txns.parts[part].has_dropped = true;
+            copy->lost_offset = b->base_offset;
+        }
         for (uint32_t i = 0; i < b->count; i++) {
             struct record_info *r = &h->records[b->first_id + i];
             r->part = part;
