@@ -248,9 +248,13 @@ static uint64_t reading_max_ms(const struct run *r)
     if (r->tier_client == NULL) return DRAIN_MAX_MS;
 
     const struct cluster_options *o = &r->cluster.options;
-    uint64_t count = STORE_READS_MAX;
-    if (o->broker.memory.limits[MEMORY_REMOTE_CACHE] <= SMALL_CACHE_BYTES) count *= TURNS_MAX;
-    return DRAIN_MAX_MS + count * o->tier.faults.delay_max_ms;
+    uint64_t count = STORE_READS_MAX, read_us = o->tier.faults.delay_max_ms * 1000ull;
+    if (o->broker.memory.limits[MEMORY_REMOTE_CACHE] <= SMALL_CACHE_BYTES) {
+        count *= TURNS_MAX;
+        /* Nothing is read ahead, so each request also costs the mean round trip of a fetch. */
+        read_us += o->world.latency.min_us + o->world.latency.max_us;
+    }
+    return DRAIN_MAX_MS + count * read_us / 1000;
 }
 
 static bool drain(struct run *r)
