@@ -14,5 +14,6 @@ if get_option('b_sanitize') == 'none'
   test('keys', keys, args: ['200000', '1'])
   shared_module('counting', 'counting.c', name_prefix: '', c_args: '-U_FILE_OFFSET_BITS',
     override_options: ['b_lto=false'])
+  shared_module('stopped_clock', 'stopped_clock.c', name_prefix: '')
   shared_module('turns', 'turns.c', name_prefix: '')
 endif

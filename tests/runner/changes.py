@@ -24,6 +24,7 @@ RULES = (
     (PROGRAMS, UNIT, "compiler", "e2e/deployment/readme"),
     (NODES, SEEDS),
     ("(broker|controller)/[^/]*$|broker/(base|state)/|common/([^/]*$|base/)", "e2e/replication/failover", "e2e/replication/shards", "e2e/cli/local_cluster"),
+    ("broker/|journal/|common/base/|proto/kafka/|tests/bench/", "e2e/replication/request_budget"),
     ("(broker|controller)/main|common/world/service|web/configure", "e2e/deployment/service"),
     (PROGRAMS + ".*(crash|ring/)", "e2e/cli/crashes", "e2e/controllers/replay"),
     (PROGRAMS + ".*mirror", "e2e/mirror/*"),

@@ -35,7 +35,7 @@ ROOT = "the root of Debian 13 is prepared"
 CLANG = "clang builds the programs with ThreadSanitizer, without a warning"
 THREAD_TESTS = ("world", "world_sending", "world_short_jobs", "mailbox", "spread", "fs", "controller")
 INSTALLED = "real clients are installed"
-ALONE = ("planned", "together", "request_budget")  # Of tests/e2e: they check time limits, or counts to which timers add.
+ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
 WITH_KUBERNETES = ("chart", "pods", "release")
 WITH_S3 = ("compose", "everything", "load_s3", "s3_rules")
@@ -142,7 +142,7 @@ def section_e2e() -> Iterator[Job]:
         # `compose` installs packages, and then makes a network of its own.
         yield Script(f"e2e/{script.parent.name}/{script.name}", (str(script), str(TOP / BUILD)), after,
                      needs_network=script.name == "compose", is_alone=script.name in ALONE, is_heavy=script.name in HEAVY,
-                     may_skip=not (IS_STRICT and script.name in (*WITH_S3, "azure")))
+                     may_skip=not (IS_STRICT and script.name in (*WITH_S3, "azure", "request_budget")))
 
 
 def section_history() -> Iterator[Job]:

@@ -82,7 +82,7 @@ def in_callgrind(cluster, build, nodes, options=()):
         for node in nodes:
             cluster.run("stop", node)
             home = os.path.join(cluster.dir, node)
-            command = ["valgrind", "--quiet", "--tool=callgrind", "--fair-sched=yes", "--dump-before=handle_api_versions", *options,
+            command = ["valgrind", "--quiet", "--vgdb=no", "--tool=callgrind", "--fair-sched=yes", "--dump-before=handle_api_versions", *options,
                        f"--callgrind-out-file={cluster.parent}/callgrind-{node}", os.path.abspath(f"{build}/broker/jackdaw-broker"),
                        "--config", os.path.join(home, "server.properties")]
             brokers.append(subprocess.Popen(command, cwd=home, stderr=subprocess.DEVNULL))

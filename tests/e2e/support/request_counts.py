@@ -1,8 +1,8 @@
 """request_counts.py -- counts what three brokers do for one produce request. For `request_budget` and tests/bench/request.
 
 The request has one record of 1 KiB and acks=all, and goes to one of 16 partitions. A consumer without a fetch session waits at each broker
-for all partitions that it leads, gets the record, and fetches again. The next request follows when all brokers sleep. A figure is the mean
-of the cheapest of several series, which leaves out most background work."""
+for all partitions that it leads, gets the record, and fetches again. The next request follows when all brokers sleep. The nodes' clocks stand
+still, so no periodic work is counted. A figure is the median of several series."""
 
 from __future__ import annotations
 
@@ -13,10 +13,12 @@ import pathlib
 import random
 import re
 import shutil
+import statistics
 import struct
 import tempfile
 import time
 from collections.abc import Callable, Iterator
+from unittest import mock
 
 from hops import COUNTER_NAMES, COUNTERS, SETTINGS, in_callgrind, is_running, records_of
 from kafka_wire import API_VERSIONS, FETCH, array, string
@@ -25,9 +27,10 @@ from rig import PORT_FIRST, Cluster, until
 TOPIC, PARTITIONS, SIZE = "counted", 16, "1 KiB"
 ORDER = random.Random(1).sample(2 * list(range(PARTITIONS)), 2 * PARTITIONS)  # The partitions of a series.
 COLUMNS = ("instructions", "system calls", "sleeps", "locks", "allocations", "kernel copies", "user copies")
-# Few timers fire during a series, however slow the machine is.
-QUIET = ["broker.heartbeat.interval.ms=2000", "leader.lease.ms=20000", "replica.fetch.wait.max.ms=5000"]
-SERIES_FACTOR_MAX = 30
+# The stopped clock jumps ahead, which ends the work of the start. No fetch or lease expires because of that.
+JUMP_S = 4
+PATIENT = ["replica.fetch.wait.max.ms=10000", "leader.lease.ms=20000"]
+LIBRARIES = ("tests/bench/counting.so", "tests/bench/stopped_clock.so")
 Counts = dict[str, float]
 
 
@@ -40,6 +43,9 @@ class Load:
         until("the leaders serve", lambda: all(self.producers[p % 3].end_offset(TOPIC, p)[0] == 0 for p in range(PARTITIONS)))
         for broker in range(3):
             self.fetch(broker)
+        self.run_series()
+        with open(os.environ["STOPPED_CLOCK"], "r+b") as f:
+            f.write(struct.pack("q", int(time.clock_gettime(time.CLOCK_BOOTTIME)) + JUMP_S))
         self.run_series()
 
     def fetch(self, broker: int) -> None:
@@ -59,32 +65,32 @@ class Load:
             while any(map(is_running, self.pids)):
                 time.sleep(0.0002)
 
-    def least(self, read_totals: Callable[[], Counts], series: int, limits: Counts) -> Counts:
-        """Each count per request, in the series where it is lowest, without the cost of reading the totals. A busy machine adds background
-        work to a series, so more of them follow while a count exceeds its limit."""
-        loaded: dict[str, list[float]] = collections.defaultdict(list)
-        idle: dict[str, list[float]] = collections.defaultdict(list)
+    def measure(self, read_totals: Callable[[], Counts], series: int) -> Counts:
+        """Each count per request, without the cost of reading the totals."""
+        samples: dict[str, list[float]] = collections.defaultdict(list)
         last = read_totals()
-        for done in range(1, series * SERIES_FACTOR_MAX + 1):
+        for _ in range(series):
             before = read_totals()
             self.run_series()
             after = read_totals()
             for name in after:
-                idle[name].append(before[name] - last[name])
-                loaded[name].append(after[name] - before[name])
+                samples[name].append((after[name] - before[name]) - (before[name] - last[name]))
             last = after
-            counts = {name: (min(loaded[name]) - min(idle[name])) / len(ORDER) for name in loaded}
-            if done >= series and not excess(counts, limits):
-                break
-        return counts
+        return {name: statistics.median(values) / len(ORDER) for name, values in samples.items()}
 
 
-def excess(counts: Counts, limits: Counts) -> Counts:
-    return {name: count for name, count in counts.items() if count > limits.get(name, count)}
-
-
-def cluster_of(build: str, shards: int) -> Cluster:
-    return Cluster(build, int(os.environ.get("PORT", PORT_FIRST)), [*SETTINGS, *QUIET, f"num.shards={shards}"], controllers=1)
+@contextlib.contextmanager
+def cluster_of(build: str, shards: int, libraries: list[pathlib.Path]) -> Iterator[Cluster]:
+    with tempfile.TemporaryDirectory(prefix="jackdaw-e2e-") as directory:
+        clock = pathlib.Path(directory, "clock")
+        clock.write_bytes(bytes(8))
+        with mock.patch.dict(os.environ, LD_PRELOAD=":".join(map(str, libraries)), STOPPED_CLOCK=str(clock), COUNTING_DIR=directory), \
+                Cluster(build, int(os.environ.get("PORT", PORT_FIRST)), [*SETTINGS, *PATIENT, f"num.shards={shards}"], controllers=1) as cluster:
+            try:
+                yield cluster
+            finally:
+                del os.environ["LD_PRELOAD"]
+                cluster.kill(*filter(cluster.pid, cluster.nodes))  # An orderly stop needs a clock.
 
 
 @contextlib.contextmanager
@@ -101,9 +107,10 @@ def one_thread_at_a_time() -> Iterator[None]:
 
 
 @one_thread_at_a_time()
-def count_instructions(build: str, shards: int, series: int, limits: Counts, keep: str | None = None) -> Counts:
-    """`keep` is a directory for the profiles of the last series."""
-    with cluster_of(build, shards) as cluster, in_callgrind(cluster, build, cluster.brokers) as pids, contextlib.ExitStack() as stack:
+def count_instructions(build: str, shards: int, series: int, tools: pathlib.Path, keep: str | None = None) -> Counts:
+    """`tools` is a build with the LIBRARIES. `keep` is a directory for the profiles of the last series."""
+    with cluster_of(build, shards, [tools / LIBRARIES[1]]) as cluster, in_callgrind(cluster, build, cluster.brokers) as pids, \
+            contextlib.ExitStack() as stack:
         load = Load(cluster, pids, stack)
         totals = {"instructions": 0.0}
 
@@ -117,7 +124,7 @@ def count_instructions(build: str, shards: int, series: int, limits: Counts, kee
                 path.unlink()
             return totals.copy()
 
-        return load.least(read_totals, series, limits)
+        return load.measure(read_totals, series)
 
 
 def sleeps_of(pid: int) -> int:
@@ -126,23 +133,18 @@ def sleeps_of(pid: int) -> int:
 
 
 @one_thread_at_a_time()
-def count_calls(build: str, shards: int, series: int, limits: Counts, library: pathlib.Path) -> Counts:
+def count_calls(build: str, shards: int, series: int, tools: pathlib.Path) -> Counts:
     """The other columns. Copies are multiples of the batch."""
-    with tempfile.TemporaryDirectory(prefix="jackdaw-e2e-") as directory, contextlib.ExitStack() as stack:
-        os.environ.update(LD_PRELOAD=str(library), COUNTING_DIR=directory)
-        try:
-            cluster = stack.enter_context(cluster_of(build, shards))
-        finally:
-            del os.environ["LD_PRELOAD"], os.environ["COUNTING_DIR"]
+    with cluster_of(build, shards, [tools / name for name in LIBRARIES]) as cluster, contextlib.ExitStack() as stack:
         pids = [cluster.pid(node) for node in cluster.brokers]
 
         def read_totals() -> Counts:
             totals = collections.Counter(sleeps=sum(map(sleeps_of, pids)))
             for pid in pids:
-                totals.update(dict(zip(COUNTER_NAMES, COUNTERS.unpack_from(pathlib.Path(directory, str(pid)).read_bytes()))))
+                totals.update(dict(zip(COUNTER_NAMES, COUNTERS.unpack_from(pathlib.Path(os.environ["COUNTING_DIR"], str(pid)).read_bytes()))))
             return {name: totals[name] / (len(records_of(SIZE)) if "copies" in name else 1) for name in COLUMNS[1:]}
 
-        return Load(cluster, pids, stack).least(read_totals, series, limits)
+        return Load(cluster, pids, stack).measure(read_totals, series)
 
 
 def cell(name: str, count: float) -> str:
