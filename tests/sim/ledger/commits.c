@@ -124,7 +124,7 @@ static void note_election(struct ledger_log *log, const struct meta_image *image
     if (state == NULL || state->unclean_epoch <= log->unclean_epoch) return;
 
     log->unclean_epoch = state->unclean_epoch;
-    log->unclean_index = image->index;
+    log->unclean_at = meta_position_of(image);
     log->unclean_count = log->count;
 }
 

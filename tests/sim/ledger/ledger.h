@@ -150,9 +150,11 @@ void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct me
  * has committed after `copied_us`, at offsets that the files have used for other records. */
 void ledger_brokers_copied(struct cluster *copy, uint64_t copied_us);
 
-/* `quorum recover` has succeeded, and no metadata that it saw or a broker runs with are later than
- * `index`. The records after a later unclean election count as reported, if no disk has one. */
-void ledger_quorum_recovered(struct cluster *c, uint64_t index);
+/* `quorum recover` has succeeded. `is_known` tells whether that command or a running broker has
+ * seen a decision. The records after any other unclean election count as reported, if no disk has
+ * one. */
+void ledger_quorum_recovered(struct cluster *c,
+                             bool (*is_known)(void *arg, const struct meta_position *p), void *arg);
 
 /* Returns the marker of an aborted transaction that begins below `offset` and does not end there;
  * or -1. */

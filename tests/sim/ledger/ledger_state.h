@@ -75,8 +75,8 @@ struct ledger_log {
     int64_t seen_end;
     uint64_t acked_us;
     int32_t leader_epoch_max;
-    int32_t unclean_epoch;  /* Of the last unclean election; */
-    uint64_t unclean_index; /* the metadata with which its leader was first seen, */
+    int32_t unclean_epoch;           /* Of the last unclean election; */
+    struct meta_position unclean_at; /* the metadata with which its leader was first seen, */
     uint32_t unclean_count; /* and the number of entries then. */
     int32_t deposed_epoch; /* Of the last leader that ran beside a successor, */
     uint64_t deposed_us;   /* and when; 0: never. */

@@ -203,12 +203,14 @@ void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct me
     }
 }
 
-void ledger_quorum_recovered(struct cluster *c, uint64_t index)
+void ledger_quorum_recovered(struct cluster *c,
+                             bool (*is_known)(void *arg, const struct meta_position *p), void *arg)
 {
     const struct ledger *l = c->ledger;
     for (uint32_t i = 0; i < l->log_count; i++) {
         const struct ledger_log *log = l->logs[i];
-        if (log->cluster != c || log->unclean_index <= index) continue;
+        if (log->cluster != c || log->unclean_at.index == 0 || is_known(arg, &log->unclean_at))
+            continue;
 
         uint32_t left = log->count;
         while (left > log->unclean_count && !copies_any_on_disk(log->entries[left - 1])) left--;

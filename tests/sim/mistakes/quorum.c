@@ -206,20 +206,49 @@ static void note_diverged(struct cluster *c, const char *report)
     }
 }
 
-/* Returns the latest decision that the command has found, or that a running broker has. */
-static uint64_t latest_known(const struct cluster *c, const char *report)
+/* A higher index is no proof: restored controllers use the same ones again. */
+static bool has_decision(const struct meta_image *image, const struct meta_position *p)
+{
+    enum meta_relation relation = meta_relation_to(image, p);
+    return relation == META_CONTAINS || relation == META_UNPROVEN;
+}
+
+struct recovery {
+    struct cluster_node *host;
+    const char *report;
+};
+
+static bool fetched_copy_has(const struct recovery *r, uint32_t broker,
+                             const struct meta_position *p)
+{
+    char line[32], path[FS_PATH_MAX];
+    (void)snprintf(line, sizeof line, FETCHED_DIR "/%u: cluster ", broker + 1);
+    if (strstr(r->report, line) == NULL) return false;
+
+    struct meta_image image = {0};
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    (void)snprintf(path, sizeof path, FETCHED_DIR "/%u/" META_COPY_FILE, broker + 1);
+    bool has =
+        fs_read_file(sim_node_fs(r->host->node), path, META_COPY_MAX_BYTES, &bytes, &size) != 0 ||
+        meta_snapshot_read(slice_of(bytes, size), &image) != 0 || has_decision(&image, p);
+    meta_image_close(&image);
+    free(bytes);
+    return has;
+}
+
+/* Returns whether the command has found the decision, or a running broker has it; true in doubt. */
+static bool is_decision_known(void *recovery, const struct meta_position *p)
 {
     static const char HEAD[] = ", decision ";
-    uint64_t latest = 0;
-    for (const char *at = strstr(report, HEAD); at != NULL; at = strstr(at + 1, HEAD)) {
-        uint64_t index = strtoull(at + strlen(HEAD), NULL, 10);
-        if (index > latest) latest = index;
-    }
+    const struct recovery *r = recovery;
+    const struct cluster *c = r->host->cluster;
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         const struct shard *s = c->brokers[i].broker.shards[0];
-        if (s != NULL && s->image.index > latest) latest = s->image.index;
+        if ((s != NULL && has_decision(&s->image, p)) || fetched_copy_has(r, i, p)) return true;
     }
-    return latest;
+    const char *own = strstr(r->report, CLUSTER_LOG_DIR ": cluster ");
+    return own != NULL && strtoull(strstr(own, HEAD) + strlen(HEAD), NULL, 10) >= p->index;
 }
 
 static bool run_recovery(struct cluster_node *host, const char *flags)
@@ -231,7 +260,7 @@ static bool run_recovery(struct cluster_node *host, const char *flags)
     if (r.status != 0) return false;
 
     note_diverged(host->cluster, r.out);
-    ledger_quorum_recovered(host->cluster, latest_known(host->cluster, r.out));
+    ledger_quorum_recovered(host->cluster, is_decision_known, &(struct recovery){host, r.out});
     return true;
 }
 
