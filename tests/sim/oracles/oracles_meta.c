@@ -109,11 +109,11 @@ static bool log_end(const struct oracles *o, int32_t broker, const struct meta_r
         if (p == NULL || p->state != PARTITION_READY) continue;
         *epoch = epochs_last(journal_epochs(p->journal));
         *end = journal_written(p->journal);
-        /* Its last record may be only in the bucket. */
+        /* Its last record may be only in the bucket. Internal topics have no committed log. */
         uint32_t part = history_part(o->history, p->key.topic_id, p->topic, p->key.partition);
         const struct committed_batch *last = history_find(o->history, part, *end - 1);
-        if (partition_is_tiered(p) && journal_start(p->journal) == *end && last != NULL)
-            *epoch = last->leader_epoch;
+        if (partition_is_tiered(p) && journal_start(p->journal) == *end)
+            *epoch = last != NULL ? last->leader_epoch : partition_last_epoch(p);
         return true;
     }
     return false;
