@@ -403,12 +403,11 @@ static bool is_cancelled_swap(const struct search *s, const struct ledger_log *l
     return strncmp(s->what, dir, strlen(dir)) != 0;
 }
 
-/* A deposed leader of a mirror goes on copying from the source. The replicas sync when its broker
- * leaves them, which cannot cover the records that they copy afterwards. */
+/* The replicas sync when a broker leaves them, which cannot cover later records. That broker may
+ * still get some: by a fetch that was waiting, or from the source as a mirror's deposed leader. */
 static bool is_after_removal(const struct cluster_node *n, const struct ledger_entry *e)
 {
-    return n != NULL && n->is_broker && e->log->is_mirrored &&
-           e->log->assigned_us[n->index] < e->committed_us;
+    return n != NULL && n->is_broker && e->log->assigned_us[n->index] < e->committed_us;
 }
 
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
@@ -430,7 +429,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     if (s->object != NULL && asked_untier(e->log)) is_durable = false;
     if (s->object != NULL && is_above_tier_end(e)) is_durable = false;
     if (is_repairing(s->node, e->log) || is_cancelled_swap(s, e->log)) is_durable = false;
-    if (is_inherited && is_after_removal(s->node, e)) is_durable = false;
+    if ((!is_inherited || e->log->is_mirrored) && is_after_removal(s->node, e)) is_durable = false;
     if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
     if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
     s->wanted = grown32(s->wanted, s->count, &s->capacity, sizeof s->wanted[0]);
