@@ -218,12 +218,21 @@ static bool fits_any_state(struct claim *c)
     return false;
 }
 
-/* A disk may fail during a read. A deposed leader may not know of the promotion, and a failover
- * is a loss until a client accepts it. */
+/* A disk may fail during a read, or an operator may have deleted the files of a running broker. */
+static bool may_be_unreadable(const struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        if (c->brokers[i].is_mistaken) return true;
+    }
+    return c->options.disk_pause_ms > 0;
+}
+
+/* A deposed leader may not know of the promotion, and a failover is a loss until a client accepts
+ * it. */
 static bool is_excused(const struct schema_history *h, const struct claim *c)
 {
     const struct cluster_options *o = &h->cluster->options;
-    if (c->r.code == CODE_STORE) return o->disk_pause_ms > 0;
+    if (c->r.code == CODE_STORE) return may_be_unreadable(h->cluster);
     return c->r.code == CODE_READ_ONLY && o->mirror.is_target && c->call->kind < CALL_LOOK_UP;
 }
 
