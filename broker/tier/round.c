@@ -213,6 +213,9 @@ static void start_finishing(struct tier_round *r)
     (void)snprintf(m->topic, sizeof m->topic, "%s", p->topic);
     m->written_ms = tier_wall_ms(r->host);
     m->high_watermark = p->replica.high_watermark;
+    /* For rule 5. A new leader's high watermark may be behind. */
+    if (r->work == WORK_CLEAR && !p->config.is_compacted && m->high_watermark < m->end)
+        m->high_watermark = m->end;
     m->is_copy = (r->mode != TIER_TIERED && r->work != WORK_REWIND) || v->base.is_copy;
     start(r, ROUND_FINISHING, finish);
 }
@@ -301,7 +304,7 @@ static void maybe_open_transfer(struct tier_round *r)
     int64_t from = r->next_offset, limit = plan_upload_limit(p);
     r->is_all_begun = from >= r->must_reach && (is_long(r) || !plan_is_due(r->upload, from));
     if (r->is_all_begun) return;
-    if (from >= limit) {
+    if (from >= limit || (r->must_reach > limit && r->revision.base.object_count == 0)) {
         stop_reading(r, -ERR_AGAIN, "the records that the bucket had are not stable yet");
         return;
     }
@@ -490,6 +493,27 @@ static bool recover_from_loss(struct tier_round *r)
     return true;
 }
 
+/* Rule 5. Returns an offset above which no follower's log starts. */
+static int64_t follower_start_max(const struct tier_round *r)
+{
+    const struct partition *p = r->upload->partition;
+    const struct replica *replica = &p->replica;
+    const struct manifest *m = &r->revision.manifest;
+    CHECK(r->mode == TIER_TIERED);
+    if (replica->peer_count == 0) return 0;
+
+    /* A follower may be absent. It has removed only records from before tiering ended. */
+    int64_t start = m->is_copy ? m->high_watermark : 0;
+    for (uint32_t i = 0; i < replica->peer_count; i++) {
+        const struct replica_peer *peer = &replica->peers[i];
+        if (peer->has_fetched && peer->start > start) start = peer->start;
+    }
+    /* Those were stable, which a new leader may not know yet. */
+    int64_t limit = plan_upload_limit(p);
+    if (replica->high_watermark < replica->epoch_start) limit = replica->epoch_start;
+    return start < limit ? start : limit;
+}
+
 /* Sets where the uploads begin, and how far they must go. */
 static void choose_range(struct tier_round *r)
 {
@@ -501,6 +525,8 @@ static void choose_range(struct tier_round *r)
     r->next_offset = r->work == WORK_REPLACE ? v->base.start : v->manifest.end;
     r->must_reach = is_copy ? 0 : v->base.end;
     if (is_copy && r->work == WORK_REPLACE) r->must_reach = partition_last_stable(p);
+    if (r->mode == TIER_TIERED && v->base.start == v->base.end && plan_uploads(p))
+        r->must_reach = follower_start_max(r);
     r->is_all_begun =
         r->work == WORK_CLEAR || r->work == WORK_REWIND || !reconcile_is_done(r->upload);
     if (r->is_all_begun || skip_deleted(r)) return;

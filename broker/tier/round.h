@@ -13,6 +13,8 @@
  *   (4) Names have a higher epoch than the leader's only if the bucket has such a name, and the
  *       controller has accepted a state from this leader since it was seen (CONFIRMING). The
  *       metadata were lost then. Otherwise the name is that of a later leader.
+ *   (5) The first objects of a tiered log reach the local start of every follower. That may be
+ * above the leader's, if the log was tiered before. Otherwise the next leader would have a gap.
  */
 #ifndef BROKER_TIER_ROUND_H
 #define BROKER_TIER_ROUND_H

@@ -219,3 +219,27 @@ Test(restarts, consumers_do_not_skip_them_either_if_no_comparison_is_due)
     *p->tier.committed = current;
     cr_expect_not(is_refused(OP_FETCH, local - 1));
 }
+
+static bool has_objects(void *leader)
+{
+    return ((const struct partition *)leader)->tier.committed->object_count > 0;
+}
+
+/* Only the follower has removed its segments, and one round would not upload them all again. */
+Test(restarts, tiering_that_begins_again_leaves_no_gap_below_the_log_of_a_follower)
+{
+    upload_rig_set(r, "local.retention.bytes=-2");
+    upload_rig_fill(r, 0, 705);
+    upload_rig_expect(r, 0, 0, 700);
+    partition_set_start(follower(), 700);
+    upload_rig_set(r, "remote.storage.enable=false remote.log.delete.on.disable=true");
+    sim_node_kill(cluster_rig_follower(r));
+    upload_rig_expect(r, 0, 0, 0);
+
+    struct sim *sim = r->cluster.sim;
+    struct partition *leader = cluster_rig_partition(r, 0);
+    r->cluster.s3.faults.delay_max_ms = 50;
+    upload_rig_set(r, "remote.storage.enable=true");
+    cr_assert(sim_run_while_not(sim, has_objects, leader, sim_now_us(sim) + SETTLE_MS * 3000));
+    cr_expect_geq(leader->tier.committed->end, 700);
+}
