@@ -111,6 +111,20 @@ static bool maybe_set_aside(struct partition *p, const struct partition_fetch_re
     return doubt != NULL;
 }
 
+/* After a mirror's rewind, the leader may have new records below the start of this log. The cuts do
+ * not tell, because each rewind replaces them. The start of a tiered log is in the metadata. */
+static bool may_have_missed_rewind(const struct partition *p)
+{
+    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    if (topic == NULL || topic->mirror == NULL || partition_is_tiered(p)) return false;
+    if ((uint32_t)p->key.partition >= topic->mirror->cut_count) return false;
+
+    const struct meta_partition *state = &topic->partitions[p->key.partition];
+    int32_t self = p->host->options->id;
+    if (id_set_has(&state->isr, self) || id_set_has(&state->elr, self)) return false;
+    return state->promoted_epoch == 0 || partition_last_epoch(p) < state->promoted_epoch;
+}
+
 /* Rules 2 and 3: truncates to the end of the last common epoch that this response shows. The next
  * fetch may require a further truncation. Returns false if other shards are still sending from the
  * log; the caller retries. */
@@ -129,7 +143,8 @@ static bool on_divergence(struct partition *p, const struct partition_fetch_resu
                         journal_assigned(p->journal), &epoch, &end);
     if (result->diverging_end < end) end = result->diverging_end;
     if (end <= journal_start(p->journal) && maybe_set_aside(p, result)) return false;
-    if (end < journal_start(p->journal)) {
+    bool would_start_later = end == journal_start(p->journal) && result->log_start < end;
+    if (end < journal_start(p->journal) || (would_start_later && may_have_missed_rewind(p))) {
         reset_keeping_segments(p, result);
         return true;
     }
@@ -415,8 +430,11 @@ bool follow_maybe_reset(struct partition *p, const struct meta_partition *state)
         id_set_has(&state->elr, self))
         return false;
     /* After a fetch, that leader may be adding this replica to the ISR (rule 7). */
-    if (p->follow.reported_epoch >= unclean || p->steps.loss_note.epoch >= unclean) return false;
-    if (!may_have_only_copy(p)) return false;
+    bool missed_election = p->follow.reported_epoch < unclean &&
+                           p->steps.loss_note.epoch < unclean && may_have_only_copy(p);
+    bool missed_rewind =
+        p->follow.reported_epoch < state->leader_epoch && may_have_missed_rewind(p);
+    if (!missed_election && !missed_rewind) return false;
 
     if (partition_leads(p)) partition_resign(p); /* The reset may have to wait. */
     if (!p->mover.is_swapping) partition_reset(p, 0);

@@ -426,14 +426,11 @@ void mirrored_cut_bucket(struct partition *p, int64_t offset)
     partition_mark_changed(p);
 }
 
-/* The tail has ended this transaction, and the source may end it otherwise. A replica may have
- * compacted its records as aborted, or the values that they had replaced. */
+/* The tail has ended this transaction, and the source or a failover may end it otherwise. A replica
+ * may have compacted its records as aborted, or the values that they had replaced. */
 static bool may_have_compacted_open(const struct partition *p, int64_t open)
 {
-    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
-    if (!p->config.is_compacted || meta_mirror_log_of(topic, p->key.partition)->is_recopying)
-        return false;
-    return open >= 0 && open < p->mirror.rewind_offset &&
+    return p->config.is_compacted && open >= 0 && open < p->mirror.rewind_offset &&
            partition_log_start(p) < p->mirror.rewind_offset;
 }
 

@@ -188,7 +188,9 @@ struct meta_mirror_log mirror_log_after_rewind(const struct meta_image *image,
         if (is_emptied || log.is_recopying || state->tier != NULL || is_compacted(image, topic))
             list_outdated(&log, state);
         log.is_recopying = false;
-    } else if (!log.is_recopying) {
+    } else if (log.is_recopying) {
+        if (p->offset < log.recopy_offset) log.recopy_offset = p->offset;
+    } else {
         log.known_end = p->end_offset > p->offset ? p->end_offset : p->offset;
         if (state->tier == NULL) return log;
 

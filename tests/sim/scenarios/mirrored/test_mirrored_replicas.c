@@ -53,7 +53,7 @@ static void alter(enum mirror_action action, int64_t offset)
     struct alter_mirror_partition part = {.leader_epoch = leader()->replica.leader_epoch,
                                           .offset = offset};
     if (action == MIRROR_REPORT) {
-        part.report = MIRROR_REPORT_LOST_TOMBSTONE;
+        part.report = offset > 0 ? MIRROR_REPORT_LOST_MARKER : MIRROR_REPORT_LOST_TOMBSTONE;
         part.end_offset = journal_assigned(leader()->journal);
         part.log_version = leader()->mirror.log_version;
     }
@@ -77,6 +77,14 @@ static void finish_rewind(void)
 {
     if (partition_is_rewinding(leader())) alter(MIRROR_REWIND_TO, MIRROR_REWIND_DONE);
     cr_assert_eq(leader()->mirror.state, MIRROR_COPYING);
+}
+
+static void await_rewind(void)
+{
+    for (int i = 0; partition_is_rewinding(leader()); i++) {
+        cr_assert_lt(i, 100);
+        cluster_rig_run_ms(&rig, 100);
+    }
 }
 
 static void open_mirror(void)
@@ -381,12 +389,31 @@ Test(mirrored_replicas, a_rewind_copies_a_transaction_again_that_the_tail_has_en
     settle_for(3 * SETTLE_MS);
     alter(MIRROR_REWIND, 0);
     alter(MIRROR_REWIND_TO, 22);
-    for (int i = 0; partition_is_rewinding(leader()); i++) {
-        cr_assert_lt(i, 100);
-        cluster_rig_run_ms(&rig, 100);
-    }
+    await_rewind();
     settle_for(SETTLE_MS);
     expect_logs(0, 21, 3);
+}
+
+/* The transaction at 21 has replaced the value at 20, and its commit follows the open one at 22. */
+Test(mirrored_replicas,
+     a_failover_after_a_lost_marker_aborts_no_transaction_that_has_replaced_values)
+{
+    copy_compacted();
+    SOURCE_COPY(leader(), .offset = 21, .epoch = 3, .producer_id = 8, .kind = SOURCE_TRANSACTIONAL);
+    settle_for(SETTLE_MS);
+    journal_roll(leader()->journal);
+    SOURCE_COPY(leader(), .offset = 22, .epoch = 3, .producer_id = 9, .kind = SOURCE_TRANSACTIONAL);
+    SOURCE_COPY(leader(), .offset = 23, .epoch = 3, .producer_id = 8, .kind = SOURCE_COMMIT);
+    settle_for(3 * SETTLE_MS);
+    cr_assert_eq(journal_cleaned(leader()->journal), 22);
+
+    alter(MIRROR_REPORT, 22);
+    if (leader()->mirror.rewind_offset == MIRROR_REWIND_UNKNOWN) alter(MIRROR_REWIND_TO, 22);
+    await_rewind();
+    alter(MIRROR_PROMOTE, 0);
+    cluster_rig_run_ms(&rig, SETTLE_MS);
+    expect_logs(0, 0, -1);
+    cr_expect(has_kept_file(0, "00000000000000000000-3.log.kept"));
 }
 
 /* The log is copied again with the same epochs and end, but without the offsets 0 to 9. Returns
@@ -398,10 +425,7 @@ static bool keeps_old_copy(void)
     cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
     alter(MIRROR_REWIND, 0);
     alter(MIRROR_REWIND_TO, 0);
-    for (int i = 0; partition_is_rewinding(leader()); i++) {
-        cr_assert_lt(i, 100);
-        cluster_rig_run_ms(&rig, 100);
-    }
+    await_rewind();
     copy(10, 21, 3);
     settle_for(SETTLE_MS);
     restart(1);
@@ -437,10 +461,7 @@ static void expect_lower_start(int64_t start, int64_t cut)
     partition_set_start(leader(), 15);
     alter(MIRROR_REWIND, 0);
     alter(MIRROR_REWIND_TO, cut);
-    for (int i = 0; partition_is_rewinding(leader()); i++) {
-        cr_assert_lt(i, 100);
-        cluster_rig_run_ms(&rig, 100);
-    }
+    await_rewind();
     copy(cut, 12, 3);
     copy(12, 30, 5);
     settle_for(SETTLE_MS);
@@ -461,6 +482,55 @@ Test(mirrored_replicas, so_does_one_that_has_deleted_all_records)
 Test(mirrored_replicas, so_does_one_that_has_records_of_the_source)
 {
     expect_lower_start(8, 4);
+}
+
+/* Broker 1 leaves with a log from `start` to 20. As after its own retention, no other knows that.
+ */
+static void lose_replica_with_start(int64_t start)
+{
+    copy(0, 12, 3);
+    copy(12, 20, 7);
+    settle_for(4 * SETTLE_MS);
+    partition_set_start((struct partition *)(uintptr_t)replica(1), start);
+    settle_for(10 * SETTLE_MS);
+    sim_node_kill(node(1));
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    alter(MIRROR_REWIND, 0);
+}
+
+static void expect_start_of_leader(int64_t start)
+{
+    lose_replica_with_start(start);
+    alter(MIRROR_REWIND_TO, 12);
+    await_rewind();
+    copy(12, 30, 5);
+    settle_for(SETTLE_MS);
+    restart(1);
+    expect_logs(0, 30, 5);
+}
+
+Test(mirrored_replicas, an_absent_replica_that_starts_above_the_cut_gets_the_new_records_below_that)
+{
+    expect_start_of_leader(15);
+}
+
+Test(mirrored_replicas, so_does_an_empty_one)
+{
+    expect_start_of_leader(20);
+}
+
+Test(mirrored_replicas, so_does_one_after_a_promotion_during_the_rewind)
+{
+    lose_replica_with_start(20);
+    sim_block(node(2), node(0), true);
+    alter(MIRROR_REWIND_TO, 0);
+    cr_assert(partition_is_rewinding(leader()));
+    alter(MIRROR_PROMOTE, 0);
+    sim_heal_all(rig.cluster.sim);
+    cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
+    for (int i = 0; i < 25; i++) cluster_rig_write(&rig, 0);
+    restart(1);
+    expect_logs(0, 25, leader()->producers.promoted_epoch);
 }
 
 /* Broker 1 has the offsets 0 to 9. A response with 10 to 19 reaches it in about 300 ms. */
@@ -507,10 +577,7 @@ static void copy_again(int64_t end)
 {
     alter(MIRROR_REPORT, 0);
     if (leader()->mirror.rewind_offset == MIRROR_REWIND_UNKNOWN) alter(MIRROR_REWIND_TO, 0);
-    for (int i = 0; partition_is_rewinding(leader()); i++) {
-        cr_assert_lt(i, 100);
-        cluster_rig_run_ms(&rig, 100);
-    }
+    await_rewind();
     copy(10, end, 3);
     settle_for(SETTLE_MS);
 }
