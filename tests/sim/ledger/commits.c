@@ -218,6 +218,21 @@ void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, 
     }
 }
 
+void commits_after_misled_turn(const struct cluster_node *n, uint32_t shard)
+{
+    const struct shard *owner = n->broker.shards[shard];
+    if (owner == NULL || owner->is_halted) return;
+
+    for (const struct partition *p = owner->partitions; p != NULL; p = p->hh.next) {
+        bool leads = p->state == PARTITION_READY && p->replica.role == REPLICA_LEADER;
+        if (!leads || !p->config.is_compacted || !ledger_follows(p->topic)) continue;
+
+        struct ledger_log *log =
+            ledger_log(n->wrong_quorum, p->key.topic_id, p->topic, p->key.partition);
+        log->misled_end = p->replica.high_watermark;
+    }
+}
+
 void commits_close(struct ledger_cluster *c)
 {
     for (uint32_t i = 0; c->scans != NULL && i < CLUSTER_BROKERS_MAX * CLUSTER_SHARDS_MAX; i++) {

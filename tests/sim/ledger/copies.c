@@ -410,11 +410,17 @@ static bool is_after_removal(const struct cluster_node *n, const struct ledger_e
     return n != NULL && n->is_broker && e->log->assigned_us[n->index] < e->committed_us;
 }
 
+/* Compaction may use markers and records that the ledger has not read yet. */
+static bool may_follow_misled_leader(const struct search *s, const struct ledger_entry *e)
+{
+    return e->log->misled_end > e->log->seen_end && e->batch.is_keyed && ends_with(s->what, ".log");
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
     if (s->node != NULL && cluster_joined_by(s->node) != e->log->cluster) return;
-    if (note_removal(s, e)) return;
+    if (note_removal(s, e) || may_follow_misled_leader(s, e)) return;
     if (s->object != NULL && belongs_to_peer(s->object, e)) return;
     bool is_inherited = s->ledger->records[e->batch.first_id].produced_to != e->log;
     if (s->object != NULL && e->log->borrows_objects && is_inherited) return;

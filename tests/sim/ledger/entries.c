@@ -273,7 +273,10 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
     const struct cluster_node *n = cluster_node_of(c, node);
     if (n == NULL || c->ledger->sim == NULL) return;
     /* No client reaches it, and the next leader shows what it has committed. */
-    if (n->wrong_quorum != NULL) return;
+    if (n->wrong_quorum != NULL) {
+        if (actor > 0) commits_after_misled_turn(n, actor - 1);
+        return;
+    }
 
     if (!n->is_broker) follow_deletions(ledger_cluster(c), n->controller);
     if (c->is_past_guarantees && n->controller != NULL && n->controller == cluster_active(c))

@@ -73,6 +73,7 @@ struct ledger_log {
     struct ledger_entry **entries; /* In the order in which they were committed. */
     uint64_t bytes;                /* Of those, and of markers. */
     int64_t seen_end;
+    int64_t misled_end; /* Committed by a broker of the other cluster, which is not read. */
     uint64_t acked_us;
     int32_t leader_epoch_max;
     int32_t unclean_epoch;           /* Of the last unclean election; */
@@ -172,6 +173,8 @@ struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batc
 
 /* commits.c */
 void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard);
+/* The same for a broker that has the other cluster's controllers. */
+void commits_after_misled_turn(const struct cluster_node *n, uint32_t shard);
 void commits_close(struct ledger_cluster *c);
 
 /* asked.c. Returns those of the entry's `records` that must still exist. */
