@@ -156,8 +156,10 @@ static bool on_divergence(struct partition *p, const struct partition_fetch_resu
         partition_reset_to_snapshot(p, result->log_start >= 0 ? result->log_start : 0,
                                     journal_start(p->journal), (struct slice){0});
     } else if (partition_may_have_compacted(p, end) && !CANARY(unproven_log_kept)) {
-        /* After an unclean election, the leader has records that the tail has replaced here. */
-        partition_reset_keeping(p, result->log_start >= 0 ? result->log_start : 0, end);
+        /* After an unclean election, the leader has records that the tail has replaced here. It
+         * may not have synced those below the tail, so they are kept, too (DESIGN 6.18). */
+        partition_reset_keeping(p, result->log_start >= 0 ? result->log_start : 0,
+                                journal_start(p->journal));
     } else {
         partition_truncate(p, end);
     }
