@@ -165,10 +165,10 @@ static bool is_empty_copy(const struct meta_tier *t)
 }
 
 /* The offsets that only the newer manifest has: local retention has removed them, and the metadata
- * have lost their upload. */
+ * have lost their upload, or name a manifest that was deleted when the newer one replaced it. */
 static int64_t unlisted_from(const struct revision *v)
 {
-    int64_t from = v->base.is_copy ? v->base.start : v->base.end;
+    int64_t from = v->base.is_copy || v->is_lost ? v->base.start : v->base.end;
     return from > v->newer.start ? from : v->newer.start;
 }
 

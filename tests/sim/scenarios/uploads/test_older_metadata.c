@@ -217,6 +217,32 @@ Test(older_metadata, nothing_counts_as_lost_while_the_newer_manifest_waits_for_i
     cr_expect_eq(first()->host->tier.counters.corrupt_reads, 0);
 }
 
+/* The log is as old as the metadata, and gets other records while the store is down. */
+Test(older_metadata, a_newer_manifest_that_cannot_be_adopted_is_saved_before_any_trim)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " " LOCAL);
+    upload_rig_fill(r, 0, 15);
+    upload_rig_expect(r, 0, 0, 10);
+    back_up_controller();
+    struct sim_node *broker = r->cluster.brokers[0].node;
+    struct sim_node *archive = sim_files_archive(r->cluster.sim);
+    cr_assert(sim_files_copy(broker, CLUSTER_LOG_DIR, archive, "/log", SIM_COPY_CURRENT));
+    upload_rig_fill(r, 0, 30);
+    upload_rig_expect(r, 0, 0, 40);
+
+    recover_quorum();
+    cr_assert(sim_files_copy(archive, "/log", broker, CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    r->cluster.s3.outage = OUTAGE_RESETS;
+    start_all();
+    upload_rig_fill(r, 0, 30);
+    r->cluster.s3.outage = OUTAGE_NONE;
+    cluster_rig_run_ms(r, 2 * OWNER_WAIT_MS);
+    const char *cause = tier_status_of(first()).cause;
+    cr_expect_not_null(strstr(cause, "before the recovery. Save them"), "%s", cause);
+}
+
 /* ---- The older metadata have settings that delete more. ---- */
 
 #define SHORT_MS 20000
