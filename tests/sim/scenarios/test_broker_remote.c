@@ -32,6 +32,7 @@
 #define LOG_BYTES (END / BATCH_RECORDS * BATCH_BYTES)
 #define EPOCH_RECORDS 300
 #define LEADER_EPOCH 40
+#define NEWEST_MS 5000000
 #define NO_GAP (-1)
 #define WAIT_MS 500
 #define LIST_VERSION 11
@@ -134,7 +135,7 @@ static void add_object(struct manifest *m, int32_t partition, int64_t number, st
 /* Its only batch is the first local one. Compaction has removed the others. */
 static void add_compacted_object(struct manifest *m, struct writer *out)
 {
-    struct record_spec record = {.value = slice_of_text("v")};
+    struct record_spec record = {.value = slice_of_text("v"), .timestamp_ms = NEWEST_MS};
     struct batch_spec spec = batch_spec_of(&record, 1);
     spec.base_offset = END;
     spec.partition_leader_epoch = LEADER_EPOCH;
@@ -737,6 +738,17 @@ Test(remote, lookups_by_time_find_the_first_record_that_is_not_deleted)
         expect_time(start, 850000);
         expect_time(start, 900000);
     }
+    end();
+}
+
+/* As if the record was written and uploaded after the search of the local log. */
+Test(remote, a_later_upload_does_not_hide_the_largest_timestamp)
+{
+    begin(1);
+    fill(0, NO_GAP);
+    produce_at(1);
+    upload(0, OBJECTS - 1);
+    cr_expect_eq(list(LIST_OFFSETS_MAX_TIMESTAMP, 0).timestamp, NEWEST_MS);
     end();
 }
 
