@@ -203,15 +203,13 @@ void partition_on_tier(struct partition *p)
 
 /* ---- Opening. ---- */
 
-void partition_fail(struct partition *p, const char *why)
+static void become_failed(struct partition *p, const char *why)
 {
     if (p->state == PARTITION_FAILED || p->state == PARTITION_GONE) return;
 
     log_burst(p->host->env, LOG_ERROR, "%s-%d: replica is offline: %s", p->topic, p->key.partition,
               why);
-    if (p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING) {
-        p->host->opening_count--;
-    }
+    if (p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING) p->host->opening_count--;
     p->state = PARTITION_FAILED;
     p->failure.is_rebuilding = false;
     ticks_add(p);
@@ -220,21 +218,6 @@ void partition_fail(struct partition *p, const char *why)
     if (p->journal != NULL) journal_set_failed(p->journal, why);
     mover_stop(p);
     partition_mark_changed(p);
-}
-
-/* Fails only this replica, for example on a full disk or a corrupt batch. The disk stays online. */
-static void fail_replica(struct partition *p, int rc, const char *why)
-{
-    const struct meta_partition *state = image_state(p);
-    char text[DIR_WHY_SIZE];
-    bool is_alone = rc == -ERR_CORRUPT && state != NULL && state->replicas.count == 1;
-    (void)snprintf(text, sizeof text, "%.1200s%s", why,
-                   is_alone ? "; there is no other replica: run `jackdaw log repair`" : "");
-    partition_fail(p, text);
-    p->failure.is_disk_full = rc == -ERR_FULL;
-    p->failure.is_corrupt = rc == -ERR_CORRUPT;
-    p->failure.retry_at_ms = env_now_ms(p->host->env) + REOPEN_MS;
-    p->host->health_changed = true;
 }
 
 bool partition_is_idle(const struct partition *p)
@@ -269,6 +252,28 @@ static void maybe_finish_failed(struct partition *p)
     if (!partition_is_idle(p) || maybe_mark_deleted(p)) return;
     p->state = PARTITION_GONE;
     partition_mark_changed(p);
+}
+
+void partition_fail(struct partition *p, const char *why)
+{
+    become_failed(p, why);
+    maybe_finish_failed(p);
+}
+
+/* Fails only this replica, for example on a full disk or a corrupt batch. The disk stays online. */
+static void fail_replica(struct partition *p, int rc, const char *why)
+{
+    const struct meta_partition *state = image_state(p);
+    char text[DIR_WHY_SIZE];
+    bool is_alone = rc == -ERR_CORRUPT && state != NULL && state->replicas.count == 1;
+    (void)snprintf(text, sizeof text, "%.1200s%s", why,
+                   is_alone ? "; there is no other replica: run `jackdaw log repair`" : "");
+    become_failed(p, text);
+    p->failure.is_disk_full = rc == -ERR_FULL;
+    p->failure.is_corrupt = rc == -ERR_CORRUPT;
+    p->failure.retry_at_ms = env_now_ms(p->host->env) + REOPEN_MS;
+    p->host->health_changed = true;
+    maybe_finish_failed(p);
 }
 
 /* The boot mark covers only logs that were open when it was written. A restored replica was not,
@@ -574,7 +579,7 @@ void partitions_on_sync(struct partition_host *host, struct job *job)
 {
     struct partition *p;
     while ((p = shared_sync_take(host, job)) != NULL) {
-        if (host->dirs[p->dir].is_offline) partition_fail(p, host->dirs[p->dir].why);
+        if (host->dirs[p->dir].is_offline) become_failed(p, host->dirs[p->dir].why);
         if (p->prepare != NULL) {
             on_prepared(p);
         } else if (p->state == PARTITION_FAILED) {
@@ -623,7 +628,7 @@ static void on_journal_job(struct partition *p, struct job *job)
         return;
     }
     if ((events & JOURNAL_EVENT_OPENED) != 0) on_opened(p);
-    if (p->state == PARTITION_FAILED) return;
+    if (p->state == PARTITION_FAILED || p->state == PARTITION_GONE) return;
     if ((events & JOURNAL_EVENT_STOPPED) != 0) {
         on_stopped(p);
         return;

@@ -482,3 +482,19 @@ Test(cluster_removal, the_leader_syncs_when_an_in_sync_replica_is_reported_as_lo
     cr_expect_eq(journal_durable(j), 2);
     cluster_rig_close(r);
 }
+
+Test(cluster_removal, a_replica_that_is_removed_before_its_creation_fails_can_be_added_again)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1));
+    struct sim_node *node = broker(&r, 2)->node;
+    sim_disk_limit(node, 1);
+    sim_disk_stall(node, 10000000);
+    send_move(&r, IDS(1, 2));
+    move(&r, IDS(1));
+    cluster_rig_run_ms(&r, 11000);
+
+    sim_disk_limit(node, 1u << 30);
+    move(&r, IDS(1, 2));
+    cluster_rig_close(&r);
+}
