@@ -246,7 +246,8 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
 {
     struct node_view *node = &o->brokers[n->index];
     bool is_ready = p->state == PARTITION_READY || p->state == PARTITION_TRUNCATING;
-    if (!is_ready && p->state != PARTITION_FAILED) return;
+    /* A replica that is added again during its removal reopens its log, as after a restart. */
+    if (!is_ready && p->state != PARTITION_FAILED && !p->deletion.keeps_files) return;
 
     const struct partition_cache *place = refresh_cache(o, note, p);
     uint32_t part = place->part;
@@ -256,7 +257,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
         return;
     }
     /* The state from before its disk failed, in the same turn. */
-    bool has_just_failed = !is_ready && view->incarnation == node->incarnation &&
+    bool has_just_failed = p->state == PARTITION_FAILED && view->incarnation == node->incarnation &&
                            view->leader_epoch >= 0 && p->replica.high_watermark > view->read_up_to;
     if (has_just_failed) {
         mirror_history_replica(o->mirror, part, p, sim_node_name(n->node));
