@@ -339,7 +339,11 @@ static bool note_removal(const struct search *s, struct ledger_entry *e)
 static bool is_repairing(const struct cluster_node *n, const struct ledger_log *log)
 {
     const struct partition *p = n == NULL ? NULL : find_replica(n, log);
-    return p != NULL && partition_is_below_reported_end(p);
+    if (p == NULL) return false;
+
+    /* If its first fetch of the epoch was for that batch, it has reported no higher offset. */
+    bool is_truncating = p->state == PARTITION_TRUNCATING && p->corruption.is_detected;
+    return (is_truncating && p->follow.may_be_behind) || partition_is_below_reported_end(p);
 }
 
 static bool is_in_directory_of(const struct search *s, const struct ledger_log *log)
