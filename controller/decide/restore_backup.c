@@ -157,11 +157,19 @@ static int report_existing(const struct restoring *r, const struct saved_topic *
     int64_t *ends = decision_alloc(r->d, (uint32_t)t->partitions.count, sizeof *ends);
     if (ends == NULL) return -ERR_LIMIT;
 
+    bool has_own = false;
+    const struct saved_partition *saved = t->partitions.items;
     for (int32_t i = 0; i < t->partitions.count; i++) {
         const struct meta_tier *tier = old->partitions[t->first_partition + i].tier;
         ends[i] = tier != NULL ? tier->end : 0;
+        has_own |= tier != NULL && tier->end_epoch > last_epoch(&saved[i]);
     }
     *out = (struct restore_result){.existed = true, .ends = {ends, t->partitions.count}};
+    /* The metadata do not keep the offset at which the restored records end. */
+    if (has_own)
+        out->error_message =
+            slice_of_text("its end offsets may include what was written after the earlier restore; "
+                          "only the report of that one shows all that is missing");
     return 0;
 }
 

@@ -75,8 +75,18 @@ static int64_t complete_until_ms(const struct cluster *c, const json_t *row)
     return json_integer_value(json_object_get(row, "missing_after_ms")) - slack_ms;
 }
 
+static bool defers_to_earlier_report(const json_t *warnings, const char *topic)
+{
+    char text[META_NAME_MAX + 64];
+    (void)snprintf(text, sizeof text, "topic %s: its end offsets may include ", topic);
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        if (strstr(json_string_value(json_array_get(warnings, i)), text) != NULL) return true;
+    }
+    return false;
+}
+
 static void read_topic(struct run *to, enum restore_kind kind, uint64_t began_us,
-                       const json_t *topic)
+                       const json_t *topic, const json_t *warnings)
 {
     struct cluster *c = &to->cluster;
     const char *name = text_of(topic, "topic"), *state = text_of(topic, "state");
@@ -88,12 +98,13 @@ static void read_topic(struct run *to, enum restore_kind kind, uint64_t began_us
         sim_violation(c->sim, "[command] `jackdaw restore` has not created all of %s", name);
         return;
     }
+    bool defers = defers_to_earlier_report(warnings, name);
     for (size_t i = 0; i < json_array_size(rows) && ledger_follows(name); i++) {
         const json_t *row = json_array_get(rows, i);
         struct ledger_log *log = ledger_log(c, t->id, name, (int32_t)i);
         int64_t end = json_integer_value(json_object_get(row, "end_offset"));
-        int64_t until_ms = kind == RESTORE_SAVES ? 0 : complete_until_ms(c, row);
-        ledger_restored(log, &to->oracles.committed_image, began_us, end, until_ms,
+        int64_t until_ms = kind == RESTORE_SAVES || defers ? 0 : complete_until_ms(c, row);
+        ledger_restored(log, &to->oracles.committed_image, began_us, defers ? 0 : end, until_ms,
                         kind == RESTORE_REPLACES);
         if (kind == RESTORE_SAVES) ledger_saved_other_history(log, end);
     }
@@ -107,7 +118,7 @@ static int restore_once(struct run *to, enum restore_kind kind, const char *argu
     const json_t *report = command_json(r), *topics = json_object_get(report, "topics");
     const json_t *warnings = json_object_get(report, "warnings");
     for (size_t i = 0; i < json_array_size(topics); i++)
-        read_topic(to, kind, began_us, json_array_get(topics, i));
+        read_topic(to, kind, began_us, json_array_get(topics, i), warnings);
     for (size_t i = 0; i < json_array_size(warnings); i++)
         read_warning(&to->cluster, json_string_value(json_array_get(warnings, i)));
 

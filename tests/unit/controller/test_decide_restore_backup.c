@@ -250,6 +250,21 @@ Test(restore, a_topic_inherits_its_objects_above_the_old_epochs_and_producers)
     cr_expect_eq(target->image.index, index);
 }
 
+Test(restore, a_repetition_warns_if_the_ends_include_later_writes)
+{
+    add_tier(false);
+    save(NULL);
+    cr_assert_eq(RESTORE(.topics = backup.cluster.topics)->error_code, 0);
+    cr_expect_eq(RESTORE(.topics = backup.cluster.topics)->error_message.size, 0);
+
+    const struct meta_partition *p = fixture_partition(target, "t", 0);
+    p->tier->end++;
+    p->tier->end_epoch = p->leader_epoch;
+    const struct restore_result *result = RESTORE(.topics = backup.cluster.topics);
+    cr_expect(result->error_code == 0 && result->existed);
+    cr_expect_gt(result->error_message.size, 0);
+}
+
 Test(restore, another_topic_of_that_name_stays_and_the_next_one_is_restored)
 {
     add_tier(false);
