@@ -14,6 +14,7 @@ struct page {
     char prefix[2 * STORE_KEY_SIZE]; /* With that of the bucket. */
     char entries_max[16];
     struct s3_response response;
+    bool is_encoded;
 };
 
 static void page_init(struct page *p, const struct store_call *c, const struct store_listing *l)
@@ -25,13 +26,19 @@ static void page_init(struct page *p, const struct store_call *c, const struct s
 
 /* Keys come percent-encoded, because XML cannot carry every character of other programs' keys.
  * Some servers ignore that wish. */
+static int page_request(struct store_call *c, const struct s3_request *q, struct page *p)
+{
+    int rc = s3_send(c, q, &p->response);
+    p->is_encoded = rc == 0 && strcmp(xml_text(p->response.document, "EncodingType"), "url") == 0;
+    return rc;
+}
+
 static bool decode(const struct page *p, const char *text, char out[FULL_KEY_SIZE])
 {
-    bool is_encoded = strcmp(xml_text(p->response.document, "EncodingType"), "url") == 0;
     size_t size = 0;
     for (; *text != '\0' && size + 1 < FULL_KEY_SIZE; text++) {
-        char c = is_encoded && *text == '+' ? ' ' : *text;
-        if (is_encoded && c == '%' && strspn(text + 1, "0123456789abcdefABCDEF") >= 2) {
+        char c = p->is_encoded && *text == '+' ? ' ' : *text;
+        if (p->is_encoded && c == '%' && strspn(text + 1, "0123456789abcdefABCDEF") >= 2) {
             c = (char)strtol((char[]){text[1], text[2], '\0'}, NULL, 16);
             text += 2;
         }
@@ -124,7 +131,7 @@ int s3_list(struct store_call *c, struct store_listing *l, store_visit_fn *visit
                        {"max-keys", p.entries_max},
                        {"prefix", p.prefix}},
         .root = "ListBucketResult"};
-    int rc = s3_send(c, &q, &p.response);
+    int rc = page_request(c, &q, &p);
     if (rc == -ERR_ABSENT)
         rc = store_fail(c->cause, -ERR_DENIED,
                         "the server takes the bucket for an object; remove the bucket's name from "
@@ -174,7 +181,7 @@ int s3_list_uploads(struct store_call *c, struct store_listing *l, store_visit_u
                                                 {"upload-id-marker", id[0] == '\0' ? NULL : id},
                                                 {"uploads", ""}},
                                  .root = "ListMultipartUploadsResult"};
-    int rc = s3_send(c, &q, &p.response);
+    int rc = page_request(c, &q, &p);
     if (rc == 0) {
         char key[FULL_KEY_SIZE], next[sizeof l->position + FULL_KEY_SIZE + 1] = "";
         const char *next_id = xml_text(p.response.document, "NextUploadIdMarker");
