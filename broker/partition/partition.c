@@ -131,11 +131,7 @@ static bool reconcile_checkpoint(struct partition *p)
 
 void partition_assign(struct partition *p)
 {
-    if (p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING) return;
-    if (p->state == PARTITION_TRUNCATING) {
-        p->assign_is_due = true;
-        return;
-    }
+    if (p->state == PARTITION_TRUNCATING) p->assign_is_due = true;
     if (p->state != PARTITION_READY) return;
 
     const struct meta_partition *state = image_state(p);
@@ -454,9 +450,8 @@ bool partition_checkpoint_now(const struct partition *p, struct partition_checkp
     *out = p->checkpoint.stored;
     if (state == PARTITION_DELETING) return false;
     if (p->deletion.is_requested && !p->checkpoint.is_stale) return false;
-    if (state == PARTITION_PREPARING || state == PARTITION_OPENING || state == PARTITION_FAILED) {
+    if (state == PARTITION_PREPARING || state == PARTITION_OPENING || state == PARTITION_FAILED)
         return true; /* Unchanged. */
-    }
     /* A partition that is GONE may have failed before its journal was opened. */
     if (p->journal == NULL || journal_state_of(p->journal) == JOURNAL_FAILED) return true;
     if (p->loss.is_detected) return true; /* The next start must detect the loss, too. */
@@ -628,7 +623,6 @@ static void on_journal_job(struct partition *p, struct job *job)
         return;
     }
     if ((events & JOURNAL_EVENT_OPENED) != 0) on_opened(p);
-    if (p->state == PARTITION_FAILED || p->state == PARTITION_GONE) return;
     if ((events & JOURNAL_EVENT_STOPPED) != 0) {
         on_stopped(p);
         return;
