@@ -9,7 +9,8 @@
  * A data object from before an unclean election may have the only copy of committed records: its
  * leader failed before the manifest, and the successor had a shorter log. So may any data object
  * after a takeover or a loss of metadata. It is saved first (save.h), unless the log has its
- * records.
+ * records. In the last two cases, the manifest must also have its last batch, unless compaction may
+ * have removed that.
  *
  * While a restored partition has inherited objects, all its data objects stay. An orphan may be the
  * uncommitted copy of an object that the source has deleted since.

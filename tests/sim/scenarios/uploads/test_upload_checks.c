@@ -339,9 +339,27 @@ static void take_over(void)
     upload_rig_take_over(r);
 }
 
-/* The log of partition 0 ends at 19. It gets the four objects of partition 1 as orphans, and lacks
- * the records of the last one. */
-static void expect_one_saved(int32_t leader_epoch, void (*prepare)(void))
+/* Copies the first objects of a partition into the directory of partition 0. */
+static void plant_orphans(int32_t partition, uint32_t wanted, struct object_id id)
+{
+    struct remote_key from = layout_objects(upload_rig_dir(r, partition).text, OBJECT_DATA);
+    struct buf *contents[4];
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < s3->bucket.count && count < wanted; i++) {
+        const struct sim_object *x = s3->bucket.objects[i];
+        if (x->bytes != NULL && strstr(x->key, from.text) == x->key) contents[count++] = x->bytes;
+    }
+    cr_assert_eq(count, wanted);
+    for (uint32_t i = 0; i < count; i++, id.sequence++) {
+        struct remote_key key = layout_object(upload_rig_dir(r, 0).text, OBJECT_DATA, id);
+        bool was_different;
+        (void)sim_bucket_put(&s3->bucket, key.text, buf_slice(contents[i]), &was_different);
+    }
+}
+
+/* The log of partition 0 ends at 19. Its orphans are duplicates of its own two objects, and the
+ * four of partition 1. Those have other records with the same leader epoch, up to offset 19. */
+static void expect_others_saved(int32_t leader_epoch, void (*prepare)(void))
 {
     struct cluster_options o = upload_rig_options(1);
     upload_rig_open(r, &o, 2);
@@ -352,35 +370,23 @@ static void expect_one_saved(int32_t leader_epoch, void (*prepare)(void))
     upload_rig_expect(r, 1, 0, 20);
     if (prepare != NULL) prepare();
 
-    struct remote_dir dir = upload_rig_dir(r, 0);
-    struct remote_key from = layout_objects(upload_rig_dir(r, 1).text, OBJECT_DATA);
-    struct buf *contents[4];
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < s3->bucket.count && count < 4; i++) {
-        const struct sim_object *x = s3->bucket.objects[i];
-        if (x->bytes != NULL && strstr(x->key, from.text) == x->key) contents[count++] = x->bytes;
-    }
-    cr_assert_eq(count, 4);
-    for (uint32_t i = 0; i < count; i++) {
-        struct remote_key key =
-            layout_object(dir.text, OBJECT_DATA, (struct object_id){leader_epoch, i + 1});
-        bool was_different;
-        (void)sim_bucket_put(&s3->bucket, key.text, buf_slice(contents[i]), &was_different);
-    }
+    plant_orphans(0, 2, (struct object_id){leader_epoch, 1});
+    plant_orphans(1, 4, (struct object_id){leader_epoch, 3});
     cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
 
+    struct remote_dir dir = upload_rig_dir(r, 0);
     struct remote_key kept;
     (void)snprintf(kept.text, sizeof kept.text, "%s" SAVE_DIR, dir.text);
-    cr_expect_eq(upload_rig_count_keys(r, kept.text), 1);
+    cr_expect_eq(upload_rig_count_keys(r, kept.text), 4);
     cr_expect_eq(upload_rig_count_keys(r, layout_objects(dir.text, OBJECT_DATA).text), 2);
 }
 
 Test(upload_checks, after_a_takeover_a_sweep_saves_an_orphan_whose_records_the_log_lacks)
 {
-    expect_one_saved(0, take_over);
+    expect_others_saved(0, take_over);
 }
 
 Test(upload_checks, so_it_does_with_an_orphan_of_an_epoch_that_the_metadata_have_lost)
 {
-    expect_one_saved(5, NULL);
+    expect_others_saved(5, NULL);
 }
