@@ -378,8 +378,14 @@ static bool has_object(const struct cluster *c, const struct sim_object *object)
     return sim_bucket_find(&c->s3.bucket, object->key) == object;
 }
 
-/* Each cluster of a mirror has its own entry of a batch. The one that owns the bucket is judged,
- * because only its settings and commands apply to the object. */
+static bool has_peer(const struct ledger_log *log)
+{
+    return log->was_mirrored || (log->is_copy && !log->borrows_objects);
+}
+
+/* Each cluster of a mirror has its own entry of a batch, and so has a copy with its own bucket. The
+ * one that owns the bucket is judged, because only its settings and commands apply to the object.
+ */
 static bool belongs_to_peer(const struct sim_object *object, const struct ledger_entry *e)
 {
     if (has_object(e->log->cluster, object)) return false;
@@ -387,7 +393,7 @@ static bool belongs_to_peer(const struct sim_object *object, const struct ledger
     const struct ledger_entry *other = e->log->ledger->records[e->batch.first_id].entries;
     for (; other != NULL; other = other->same_id) {
         if (other->base_offset == e->base_offset && has_object(other->log->cluster, object) &&
-            (other->log->was_mirrored || e->log->was_mirrored))
+            (has_peer(other->log) || has_peer(e->log)))
             return true;
     }
     return false;
