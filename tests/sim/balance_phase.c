@@ -55,6 +55,11 @@ static struct cluster_node *draw_victim(struct nemesis *n)
         if (!broker_is_drained(image, (int32_t)i + 1)) serving[count++] = &n->cluster->brokers[i];
     }
     bool has_room = count > n->cluster->options.first_broker_count;
+    /* In a mirror's target, a reassignment may have the source's replication factor. */
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++)
+            has_room &= count > t->partitions[i].replicas.count;
+    }
     return has_room ? serving[prng_range(&n->prng, 0, count - 1)] : NULL;
 }
 
