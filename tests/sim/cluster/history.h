@@ -95,6 +95,7 @@ struct part_copy {
     bool is_cut;           /* The committed log is truncated; the replicas may not be. */
     bool is_first_rewind;  /* Its log had its own records. */
     int64_t cut_offset;    /* Group offsets up to it may stay. */
+    int64_t common_end;    /* With the source, before the cut. A new copy cuts below it. */
     uint32_t unchecked;    /* Bit per broker: it has not been in sync since. */
     uint32_t tail_count;   /* 0: it had not diverged. */
     int64_t *tail_bases;   /* Of its batches. */

@@ -130,6 +130,8 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
     /* While a log is copied again, the offsets stay until the next round or the promotion. */
     bool is_from_before =
         log->copy.is_cut || offset <= log->copy.cut_offset || offset <= log->copy.recopied_end;
+    /* A rewind does not wait until the coordinators have committed the lowered offsets. */
+    is_from_before |= log->copy.is_mirrored && offset <= log->copy.common_end;
     if (is_copy && !is_from_before && offset > log->committed_end && offset > log->copy.start) {
         sim_violation(c->cluster->sim,
                       "[ahead] %s has the copied offset %" PRId64 " for %s-%u, whose committed log "

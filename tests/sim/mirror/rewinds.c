@@ -151,6 +151,7 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
         note_tail(log, end);
         m->counts->rewinds++;
         copy->recopied_end = 0;
+        copy->common_end = end;
     } else {
         if (copy->recopied_end < end) copy->recopied_end = end;
         m->counts->recopies++;
