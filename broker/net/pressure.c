@@ -59,7 +59,7 @@ uint64_t pressure_turn(struct shard *s)
     uint64_t now_ms = env_now_ms(s->env);
     bool holds = requests_are_full(s);
     env_hold_frames(s->env, holds);
-    if (!holds && TAILQ_EMPTY(&s->deferred)) {
+    if (!holds && TAILQ_EMPTY(&s->starved) && TAILQ_EMPTY(&s->deferred)) {
         s->relief_due_ms = 0;
         return ENV_NEVER;
     }

@@ -569,8 +569,10 @@ static struct request *admit(struct shard *s, struct conn *c, struct buf *frame,
 {
     c->is_unordered |= c->replica_id >= 0 && calls_use(h->api_key);
     if (!c->is_unordered) conn_recall_fetches(s, c);
-    /* A client that has not logged in must not pause others. Its frames have a small limit. */
-    struct request *r = new_request(s, frame, h, c->principal != NULL);
+    /* A client that has not logged in must not pause others. Its frames have a small limit. Nor
+     * must the fetches of followers: some always wait, so that pause might never end. */
+    bool is_replication = c->replica_id >= 0 && h->api_key == KAFKA_API_FETCH;
+    struct request *r = new_request(s, frame, h, c->principal != NULL && !is_replication);
     r->conn = c;
     TAILQ_INSERT_TAIL(&c->requests, r, link);
     s->numbers.requests++;

@@ -149,6 +149,30 @@ Test(broker_pressure, more_connections_are_served_while_one_floods)
     rig_close(&r);
 }
 
+/* A pause ends only at half of the limit. */
+Test(broker_pressure, a_waiting_fetch_below_the_limit_keeps_no_client_paused)
+{
+    struct rig r;
+    rig_open(&r, 1, 3);
+    struct rig_fetch f = {.min_bytes = 1000000,
+                          .wait_ms = 20000,
+                          .max_bytes = 1000000,
+                          .partition_max_bytes = 1000000,
+                          .partitions = rig_partitions,
+                          .count = RIG_PARTITIONS};
+    (void)rig_fetch(&r, &f);
+    rig_run_ms(&r, 100);
+    r.options.queued_request_max_bytes = frame_bytes(&r) + 1;
+    (void)rig_dial(&r);
+    (void)rig_produce(&r, 1, rig_partitions, 1, 100);
+    rig_run_ms(&r, 100);
+    cr_assert_not(TAILQ_EMPTY(&r.shards[0]->starved));
+
+    rig_run_ms(&r, 1500);
+    cr_expect(TAILQ_EMPTY(&r.shards[0]->starved));
+    rig_close(&r);
+}
+
 /* Clients choose how many partitions a session caches, so the total over all sessions is
  * limited. */
 Test(broker_pressure, partitions_cached_by_sessions_are_bounded)

@@ -30,6 +30,22 @@ Test(cluster_memory, followers_fetch_while_responses_have_no_memory)
     cr_expect_not(is_acknowledged_with_full_responses(CANARY_followers_wait_for_memory));
 }
 
+Test(cluster_memory, the_waiting_fetches_of_followers_pause_no_client)
+{
+    struct cluster_options options = cluster_rig_options(3, 1);
+    options.broker.queued_request_max_bytes = 100;
+    struct cluster_rig r;
+    cluster_rig_open(&r, &options);
+    cluster_rig_create_topic(&r, 1);
+    cluster_rig_write(&r, 0);
+    cluster_rig_run_ms(&r, 100);
+    const struct shard *leader = cluster_rig_owner(&r, 0);
+    cr_assert_not(TAILQ_EMPTY(&leader->requests));
+    cr_expect_eq(leader->frame_bytes, 0);
+    cr_expect(TAILQ_EMPTY(&leader->starved));
+    cluster_rig_close(&r);
+}
+
 #define PARTITIONS 32
 #define VALUE_BYTES 30000
 #define REPLICATION_MAX_BYTES (256u * 1024)
