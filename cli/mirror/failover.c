@@ -249,6 +249,25 @@ static size_t report_stopped(struct cutover *x)
     return count;
 }
 
+/* A recovery of the quorum gives a message only to a topic that it stops during a rewind. */
+static void warn_of_rewinds(const struct cutover *x)
+{
+    struct pool *pool = x->command->pool;
+    struct slice_array names = {0};
+    for (size_t i = 0; i < x->mirrors.topic_count; i++) {
+        const struct copied_topic *t = &x->mirrors.topics[i];
+        bool is_unfinished = t->state == MIRROR_REWINDING ||
+                             (t->stop == MIRROR_STOP_RECOVERED && t->message[0] != '\0');
+        if (is_unfinished && cutover_takes(x, t)) names_append(pool, &names, t->name);
+    }
+    if (names.count == 0) return;
+
+    control_warn("a failover ends the unfinished rewind of: %s. Records that were to be cut may "
+                 "stay. A transaction whose commit marker is cut already is aborted; in a "
+                 "compacted topic, its keys may then have no value",
+                 names_text(pool, names));
+}
+
 /* ---- Groups that may skip records. ---- */
 
 /* Adds the topics that may lack records from before the last copied commit. */
@@ -373,6 +392,7 @@ static int fail_over(struct cutover *x, const struct probed *p)
         if (is_whole) report_omitted(x, round);
         size_t left_count = report_stopped(x);
         if (!x->leaves_stopped) left_count = 0;
+        warn_of_rewinds(x);
         status = cutover_wait(x);
         if (left_count == 0 && cutover_finish(x) != EXIT_OK) status = EXIT_FAILED;
         warn_of_pipelines(x, older);

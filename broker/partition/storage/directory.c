@@ -116,8 +116,8 @@ static void clear_unfinished(struct fs *fs, const struct prepare_job *prepare)
     (void)!fs->ops->rmdir(fs, prepare->dir);
 }
 
-/* A deleted topic is restored, or a replica is added again: renames its directory back. Returns -ERR_ABSENT if there
- * is none. */
+/* A deleted topic is restored, or a replica is added again: renames its directory back. Returns
+ * -ERR_ABSENT if there is none. */
 static int restore_directory(struct fs *fs, struct prepare_job *prepare)
 {
     char stray[FS_PATH_MAX];
@@ -424,7 +424,7 @@ void directory_log_findings(const struct partition *p, const struct prepare_job 
         log_warn(env, "%s-%d: took back the copy %s", p->topic, p->key.partition, prepare->aside);
     if (prepare->is_restored) {
         log_burst(env, LOG_INFO,
-                  "%s-%d: restored the directory, because the topic or this replica is back", p->topic,
-                  p->key.partition);
+                  "%s-%d: restored the directory, because the topic or this replica is back",
+                  p->topic, p->key.partition);
     }
 }

@@ -286,6 +286,7 @@ static void expect_gap_reported(const char *settings)
     cr_assert_not(SAYS("the bucket lacks"), "%s", last.out);
 
     run(0, "mirror failover m data --accept-missing");
+    EXPECT_SAID("a failover ends the unfinished rewind of: data.");
     cluster_rig_run_ms(r, 3000);
     run(1, "doctor");
     EXPECT_SAID("the bucket lacks 20 offsets of data-0");
