@@ -45,6 +45,17 @@ static bool await_balance(struct nemesis *n, const char *when)
     return false;
 }
 
+static bool has_only_replica(const struct meta_image *image, const struct cluster_node *node)
+{
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            const struct id_set *replicas = &t->partitions[i].replicas;
+            if (replicas->count == 1 && id_set_has(replicas, (int32_t)node->index + 1)) return true;
+        }
+    }
+    return false;
+}
+
 /* Returns a broker whose replicas the others can take, or NULL. */
 static struct cluster_node *draw_victim(struct nemesis *n)
 {
@@ -60,7 +71,14 @@ static struct cluster_node *draw_victim(struct nemesis *n)
         for (uint32_t i = 0; i < t->partition_count; i++)
             has_room &= count > t->partitions[i].replicas.count;
     }
-    return has_room ? serving[prng_range(&n->prng, 0, count - 1)] : NULL;
+    if (!has_room) return NULL;
+
+    uint64_t first = prng_range(&n->prng, 0, count - 1);
+    for (uint32_t i = 0; i < count; i++) {
+        struct cluster_node *node = serving[(first + i) % count];
+        if (!has_only_replica(image, node)) return node;
+    }
+    return NULL;
 }
 
 bool balance_phase_run(struct nemesis *n)
