@@ -30,7 +30,7 @@ static bool is_on(const struct meta_image *image, const struct meta_topic *t)
 {
     const char *value =
         meta_config_find(image, CONFIG_RESOURCE_TOPIC, t->name, TOPIC_UNCLEAN_ELECTION);
-    if (value == NULL && t->name[0] != '_')
+    if (value == NULL && strncmp(t->name, "__", 2) != 0 && strcmp(t->name, "_schemas") != 0)
         value = meta_config_find(image, CONFIG_RESOURCE_BROKER, "", TOPIC_UNCLEAN_ELECTION);
     return value != NULL && strcmp(value, "true") == 0;
 }
