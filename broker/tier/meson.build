@@ -3,5 +3,6 @@ tier_sources = files(
   'bucket.c', 'garbage.c', 'generation.c', 'lag.c', 'parts.c', 'plan.c', 'request.c', 'revision.c', 'round.c',
   'copy_reader.c', 'download.c', 'inheritance.c',
   'status.c', 'sweep.c', 'transfer.c', 'upload.c',
-  'recovery/open_transactions.c', 'recovery/reconcile.c', 'recovery/repair.c', 'recovery/rewind.c', 'recovery/save.c', 'recovery/verify.c',
+  'recovery/compare.c', 'recovery/open_transactions.c',
+  'recovery/reconcile.c', 'recovery/repair.c', 'recovery/rewind.c', 'recovery/save.c', 'recovery/verify.c',
 )

@@ -112,6 +112,9 @@ void plan_revision(const struct partition *p, struct revision *out)
     out->local_start = journal_start(p->journal);
     out->local_end = journal_assigned(p->journal);
     out->own_from = partition_unreconciled_from(p);
+    int64_t other_end = p->tier.upload->reconcile.other_end;
+    if (p->tier.takeover != 0 && other_end > 0 && other_end <= out->own_from)
+        out->own_from = other_end - 1;
     out->is_unrelated = out->base.takeover == TIER_NEVER_COMPARED && out->base.manifest_size == 0 &&
                         (out->local_end > 0 || plan_is_rewound(p));
     epochs_copy(&out->local_epochs, journal_epochs(p->journal));

@@ -2,6 +2,7 @@
 
 #include "broker/tier/bucket.h"
 #include "broker/tier/garbage.h"
+#include "broker/tier/recovery/compare.h"
 #include "broker/tier/recovery/save.h"
 #include "common/base/canary.h"
 #include "common/base/grow.h"
@@ -86,75 +87,16 @@ static void add_orphan(struct tier_sweep *s, enum object_kind kind, struct store
     s->doubtful[s->doubtful_count++] = object;
 }
 
-/* Reads the header of the object's batch with that offset. Without one, *out stays. */
-static int load_header(struct store_call *c, const char *key, const struct object_entry *entry,
-                       int64_t offset, struct record_batch_header *out)
-{
-    CHECK(offset < entry->end_offset);
-
-    struct object_index index;
-    int rc = remote_load_index(c, key, entry, &index);
-    if (rc != 0) return rc;
-
-    uint32_t number = object_index_find(&index, offset);
-    CHECK(number < index.block_count);
-    const struct object_block *block = &index.blocks[number];
-    uint8_t *bytes = zeroed(block->size);
-    rc = remote_load_blocks(c, key, block, 1, bytes);
-    struct slice rest = slice_of(bytes, block->size), batch;
-    for (struct record_batch_header h; rc == 0 && kafka_batch_next(&rest, &batch, &h);) {
-        if (h.base_offset <= offset && offset <= batch_last_offset(&h)) *out = h;
-    }
-    free(bytes);
-    object_index_close(&index);
-    return rc;
-}
-
-/* The same among all objects of a manifest. */
-static int load_listed_header(struct store_call *c, const struct manifest *m, int64_t offset,
-                              struct record_batch_header *out)
-{
-    struct object_entries page = {0};
-    const struct object_entries *list = &m->objects;
-    uint32_t at = object_entries_find(&m->pages, offset);
-    if (at < m->pages.count) {
-        int rc = remote_load_page(c, m, &m->pages.items[at], &page);
-        if (rc != 0) return rc;
-        list = &page;
-    }
-    int rc = 0;
-    at = object_entries_find(list, offset);
-    if (at < list->count) {
-        const struct object_entry *entry = &list->items[at];
-        rc = load_header(c, manifest_key_of(m, OBJECT_DATA, entry).text, entry, offset, out);
-    }
-    object_entries_close(&page);
-    return rc;
-}
-
-/* Compaction removes a batch or some of its records, or gives it a delete horizon. */
-static bool may_be_compacted_to(const struct record_batch_header *old,
-                                const struct record_batch_header *now)
-{
-    if (now->base_offset < 0) return true;
-    return now->base_offset == old->base_offset &&
-           now->last_offset_delta == old->last_offset_delta &&
-           now->producer_id == old->producer_id &&
-           (now->record_count != old->record_count || now->attributes != old->attributes);
-}
-
 /* Two histories may have other records with the same offsets and leader epoch. */
 static int compare_last_batch(const struct tier_sweep *s, struct store_call *c, const char *key,
                               const struct object_entry *entry, bool *differs)
 {
     struct record_batch_header own = {.base_offset = -1}, listed = own;
-    int rc = load_listed_header(c, &s->manifest, entry->end_offset - 1, &listed);
+    int rc = compare_load_listed(c, &s->manifest, entry->end_offset - 1, &listed);
     if (rc == 0 && listed.base_offset >= 0)
-        rc = load_header(c, key, entry, entry->end_offset - 1, &own);
+        rc = compare_load(c, key, entry, entry->end_offset - 1, &own);
 
-    bool is_same =
-        listed.base_offset >= 0 && listed.base_offset == own.base_offset && listed.crc == own.crc;
-    *differs = !is_same && !(s->base.is_copy && may_be_compacted_to(&own, &listed));
+    *differs = compare_differs(&own, &listed, s->base.is_copy);
     return rc;
 }
 

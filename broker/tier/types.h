@@ -135,6 +135,7 @@ struct tier_reconcile {
     bool has_found_later;
     int64_t marked_end;  /* The tier end whose transactions have got their markers. */
     int64_t markers_end; /* The log end after those. */
+    int64_t other_end;   /* The bucket has another record just below this offset; 0: unknown. */
 
     bool is_queued; /* In tier_uploads.unsearched. */
     TAILQ_ENTRY(tier_upload) link;

@@ -3,15 +3,18 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "broker/partition/read/batch_reader.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/write/produce.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/plan.h"
+#include "broker/tier/recovery/compare.h"
 #include "broker/tier/recovery/open_transactions.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
+#include "journal/remote/load.h"
 #include "proto/msg/admin/restore_backup.h"
 
 #define PATIENCE_MS 5000 /* Of rule 2. */
@@ -26,12 +29,16 @@ struct tier_search {
     bool was_owner;
     uint64_t generation;
     LIST_ENTRY(tier_search) link;
+    struct batch_reader reader; /* Rule 9. It is open only after the job. */
 
     /* The job has these. */
     struct revision revision;
     bool needs_transactions;
     int transactions_rc;
     struct open_transaction *transactions;
+    bool is_taken_over;
+    int64_t common_offset; /* Of rule 9; -1: nothing is compared. */
+    struct record_batch_header common_batch;
 };
 
 static uint64_t now_of(const struct tier_upload *u)
@@ -257,11 +264,31 @@ static void take_result(struct tier_upload *u, struct tier_search *s)
 
 /* ---- Searches ---- */
 
+/* Rule 9. A tiered log that ends before the bucket keeps its segments in any case. */
+static int load_common_batch(struct tier_search *s, struct store_call *c)
+{
+    const struct revision *v = &s->revision;
+    bool has_more = v->newer.end > v->local_end;
+    int64_t offset = (has_more ? v->local_end : v->newer.end) - 1;
+    s->common_offset = s->common_batch.base_offset = -1;
+    if (!s->is_taken_over || v->newer.object_count == 0 || v->is_contradicted) return 0;
+    if (has_more && !v->base.is_copy) return 0;
+    if (offset < v->base.end || offset < v->local_start || offset >= v->own_from) return 0;
+
+    struct manifest newer = {0};
+    int rc = remote_load_manifest(c, v->dir.text, &v->newer, &newer);
+    if (rc == 0) rc = compare_load_listed(c, &newer, offset, &s->common_batch);
+    manifest_close(&newer);
+    if (rc == 0) s->common_offset = offset;
+    return rc == -ERR_ABSENT || rc == -ERR_CORRUPT ? 0 : rc;
+}
+
 static int run(struct tier_request *r)
 {
     struct tier_search *s = r->owner;
     struct revision *v = &s->revision;
     int rc = revision_load(v, &r->call);
+    if (rc == 0) rc = load_common_batch(s, &r->call);
     /* Readers report the damage. */
     s->transactions_rc = -ERR_ABSENT;
     if (rc != 0 || !s->needs_transactions || v->is_lost || v->manifest.end != v->base.end)
@@ -278,9 +305,46 @@ static void close_search(struct tier_uploads *uploads, struct tier_search *s)
     if (s->upload != NULL) s->upload->reconcile.search = NULL;
     LIST_REMOVE(s, link);
     uploads->search_count--;
+    batch_reader_close(&s->reader);
     revision_close(&s->revision);
     open_transactions_close(&s->transactions);
     free(s);
+}
+
+static void on_readable(void *upload)
+{
+    check_now(upload);
+}
+
+/* Rule 9. After a difference, the next search knows of it. Returns false while the log is read. */
+static bool maybe_take_result(struct tier_upload *u, struct tier_search *s)
+{
+    struct partition *p = u->partition;
+    if (!partition_leads(p) || p->replica.leader_epoch != u->leader_epoch || is_outdated(s, p))
+        return true;
+
+    if (s->common_offset >= 0) {
+        if (s->reader.partition == NULL) batch_reader_init(&s->reader, p, 1, on_readable, u);
+        struct read_batch own = {0};
+        enum batch_read result =
+            batch_reader_next(&s->reader, s->common_offset, journal_written(p->journal), &own);
+        if (result == BATCH_READ_WAIT) return false;
+
+        if (result != BATCH_READ_OK || own.header.base_offset > s->common_offset)
+            own.header.base_offset = -1;
+        if (compare_differs(&own.header, &s->common_batch, s->revision.base.is_copy)) {
+            u->reconcile.other_end = s->common_offset + 1;
+            u->reconcile.finding = FOUND_UNKNOWN;
+            return true;
+        }
+    }
+    take_result(u, s);
+    return true;
+}
+
+static bool awaits_log(const struct tier_search *s)
+{
+    return s != NULL && s->reader.partition != NULL;
 }
 
 static void on_searched(struct tier_request *r, int rc)
@@ -296,9 +360,7 @@ static void on_searched(struct tier_request *r, int rc)
             log_burst(s->host->env, LOG_ERROR, "%s-%d: uploads fail: %s", u->partition->topic,
                       u->partition->key.partition, r->call.cause);
         if (rc == 0 && u->reconcile.finding == FOUND_UNKNOWN) uploads->searched_ms = now_of(u);
-        bool is_leader =
-            partition_leads(u->partition) && u->partition->replica.leader_epoch == u->leader_epoch;
-        if (rc == 0 && is_leader && !is_outdated(s, u->partition)) take_result(u, s);
+        if (rc == 0 && !maybe_take_result(u, s)) return;
         check_now(u);
     }
     close_search(uploads, s);
@@ -314,6 +376,7 @@ static void start_search(struct tier_upload *u)
     s->truncation_count = p->steps.truncation_count;
     s->was_owner = tier_bucket_is_ready(p->host);
     s->generation = uploads->bucket.highest.number;
+    s->is_taken_over = p->tier.takeover != 0 && p->tier.committed != NULL;
     s->needs_transactions = may_lack_markers(u);
     plan_revision(p, &s->revision);
     s->revision.searches = true;
@@ -368,6 +431,7 @@ static void forget_search(struct tier_upload *u)
     struct tier_reconcile *x = &u->reconcile;
     set_queued(u, false);
     x->finding = FOUND_UNKNOWN;
+    if (awaits_log(x->search)) close_search(u->partition->host->tier.uploads, x->search);
     if (x->search == NULL) return;
 
     x->search->upload = NULL;
@@ -579,6 +643,8 @@ void reconcile_advance(struct tier_upload *u, struct reconcile_step *out)
     CHECK(p->state == PARTITION_READY);
     CHECK(u->round == NULL);
     *out = (struct reconcile_step){.next = RECONCILE_DONE, .due_ms = ENV_NEVER};
+    if (awaits_log(x->search) && maybe_take_result(u, x->search))
+        close_search(p->host->tier.uploads, x->search);
     if (reconcile_may_lack_tiering(p)) {
         search_untiered(u, out);
         return;
@@ -593,6 +659,7 @@ void reconcile_advance(struct tier_upload *u, struct reconcile_step *out)
         x->began_ms = now_of(u);
         x->takeover = p->tier.takeover;
         x->is_done = false;
+        x->other_end = 0;
     }
     out->next = RECONCILE_WAIT;
     if (p->tier.committed == NULL) { /* The caller proposes the first state. */

@@ -550,3 +550,80 @@ Test(older_metadata, nor_if_the_log_ends_below_it)
 {
     expect_kept_despite_start(22, 15);
 }
+
+/* ---- Another cluster has used the same leader epoch, and this one has had no election. ---- */
+
+/* The log has 19 records, and this cluster has uploaded 11 of them. Partition 1 plays the
+ * other cluster, which uploads `count` records. */
+static void take_back(const char *settings, int count)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, settings);
+    for (int key = 0; key < 11; key++) upload_rig_put(r, 0, key, false);
+    for (int key = 0; key < 11; key++) upload_rig_put(r, 1, key, false);
+    upload_rig_set(r, "remote.upload.interval.ms=200");
+    upload_rig_expect(r, 0, 0, 11);
+    for (int key = 11; key < count; key++) upload_rig_put(r, 1, key, false);
+    upload_rig_expect(r, 1, 0, count);
+    upload_rig_set(r, "remote.upload.interval.ms=-1");
+    for (int key = 31; key < 39; key++) upload_rig_put(r, 0, key, false);
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 11);
+
+    (void)upload_rig_plant_copy(r, upload_rig_dir(r, 0));
+    upload_rig_take_over(r);
+    cluster_rig_run_ms(r, 10000);
+}
+
+static void expect_conflict(void)
+{
+    cr_expect_eq(upload_rig_tier(r, 0)->end, 11);
+    cr_assert(tier_status_of(first()).is_failing);
+    cr_expect_not_null(strstr(tier_status_of(first()).cause, "before the takeover. Save them"));
+}
+
+Test(older_metadata, an_equal_epoch_does_not_let_other_records_replace_those_of_the_log)
+{
+    take_back(ENABLE, 15);
+    upload_rig_set(r, LOCAL);
+    upload_rig_fill(r, 0, 2);
+    cluster_rig_run_ms(r, 10000);
+    cr_expect_eq(journal_start(first()->journal), 10);
+    expect_conflict();
+
+    follow_advice();
+    cr_expect_not(tier_status_of(first()).is_failing);
+    cr_expect_eq(upload_rig_committed(r, 0).latest[31], 11);
+}
+
+Test(older_metadata, an_equal_epoch_does_not_let_a_log_continue_with_another_copy)
+{
+    take_back("cleanup.policy=compact", 25);
+    expect_conflict();
+}
+
+Test(older_metadata, an_equal_epoch_does_not_make_a_shorter_copy_garbage)
+{
+    take_back("cleanup.policy=compact", 15);
+    expect_conflict();
+}
+
+Test(older_metadata, an_equal_batch_lets_a_takeover_adopt_the_manifest)
+{
+    struct cluster_options o = upload_rig_options(1);
+    o.world.read_again_ppm = 1000000;
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE);
+    upload_rig_fill(r, 0, 15);
+    upload_rig_expect(r, 0, 0, 10);
+    back_up_controller();
+    upload_rig_fill(r, 0, 10);
+    upload_rig_expect(r, 0, 0, 20);
+    recover_from_backup();
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 10);
+
+    upload_rig_take_over(r);
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    cr_expect_eq(upload_rig_tier(r, 0)->end, 20);
+    cr_expect_not(tier_status_of(first()).is_failing || partition_needs_reconciling(first()));
+}

@@ -390,3 +390,28 @@ Test(upload_checks, so_it_does_with_an_orphan_of_an_epoch_that_the_metadata_have
 {
     expect_others_saved(5, NULL);
 }
+
+/* The orphans end at offsets 6 and 9, and compaction has removed offset 6 from the log. */
+Test(upload_checks, of_a_compacted_topic_it_saves_only_an_orphan_with_another_batch)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, "cleanup.policy=compact min.cleanable.dirty.ratio=0.01 "
+                      "remote.log.copy.disable=true");
+    for (int i = 0; i < 11; i++) upload_rig_put(r, 0, i == 7 ? 6 : i, false);
+    for (int key = 0; key < 11; key++) upload_rig_put(r, 1, key, false);
+    cluster_rig_run_ms(r, 30000);
+    upload_rig_set(r, "remote.log.copy.disable=false remote.upload.interval.ms=200");
+    cluster_rig_run_ms(r, 5000);
+    cr_assert_eq(upload_rig_committed(r, 0).record_count, 10);
+    uint32_t count = upload_rig_count_data(r, CLUSTER_RIG_TOPIC);
+    take_over();
+
+    plant_orphans(1, 2, (struct object_id){0, 1});
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+
+    struct remote_key kept;
+    (void)snprintf(kept.text, sizeof kept.text, "%s" SAVE_DIR, upload_rig_dir(r, 0).text);
+    cr_expect_eq(upload_rig_count_keys(r, kept.text), 1);
+    cr_expect_eq(upload_rig_count_data(r, CLUSTER_RIG_TOPIC), count);
+}
