@@ -58,7 +58,7 @@ static void note_down(struct partition_host *host, const char *cause)
     struct tier_requests *requests = &host->tier.uploads->requests;
     uint64_t now_ms = env_now_ms(host->env);
     if (!requests->is_down) requests->down_ms = now_ms;
-    requests->is_down = true;
+    requests->is_down = host->tier.is_store_down = true;
     (void)snprintf(requests->cause, sizeof requests->cause, "%s", cause);
     if (requests->is_logged || now_ms < requests->log_due_ms) return;
 
@@ -77,7 +77,7 @@ static void note_up(struct partition_host *host)
         log_info(host->env, "the object store %s works again after %llu s",
                  store_url(host->options->tier.store),
                  (unsigned long long)(env_now_ms(host->env) - requests->down_ms) / 1000);
-    requests->is_down = requests->is_logged = false;
+    requests->is_down = requests->is_logged = host->tier.is_store_down = false;
     requests->is_write_failing = false;
     requests->cause[0] = '\0';
 }

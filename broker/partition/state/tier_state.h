@@ -33,6 +33,8 @@ struct tier_removal {
     int64_t verified_end; /* Their objects were found below this offset. */
     bool has_missing;
     int64_t missing_from; /* The first local record whose object is known to be missing. */
+    int64_t reset_end;    /* A follower's reset waits for the check up to here; 0: none does. */
+    uint64_t reset_ms;    /* Since when. */
 };
 
 /* What clients may do while the leader compares its log with the bucket (steps/tier.h). */
@@ -80,6 +82,7 @@ struct host_tier {
     struct tier_backup *backup;
     struct tier_verifies *verifies;
     struct tier_counters counters;
+    bool is_store_down; /* Its requests keep failing (broker/tier/request.h). */
 };
 
 #endif

@@ -13,6 +13,8 @@
 
 /* For the check of the bucket, with a full disk or a corrupt batch. */
 #define URGENT_WAIT_MS 5000
+/* For that before a reset, unless the store is down. Many partitions may need one at once. */
+#define RESET_WAIT_MS 30000
 
 static int64_t lower(int64_t a, int64_t b)
 {
@@ -168,9 +170,42 @@ static int64_t verified_limit(struct partition *p, int64_t wanted, bool is_urgen
         r->wanted_ms = now_ms;
         partition_mark_changed(p);
     }
-    r->wanted_end = wanted;
+    r->wanted_end = wanted > r->reset_end ? wanted : r->reset_end;
     if (is_urgent && now_ms >= r->wanted_ms + URGENT_WAIT_MS) done = wanted;
     return lower(wanted, r->has_missing ? lower(done, r->missing_from) : done);
+}
+
+static bool may_delay_reset(const struct partition *p)
+{
+    /* The leader accepts the position of such a log, so the replica may be joining the ISR. */
+    if (journal_assigned(p->journal) >= p->tier.committed->end &&
+        journal_corruption(p->journal) == NULL)
+        return false;
+
+    uint64_t wait_ms = p->host->tier.is_store_down ? URGENT_WAIT_MS : RESET_WAIT_MS;
+    return env_now_ms(p->host->env) < p->tier.removal.reset_ms + wait_ms;
+}
+
+bool retention_check_reset(struct partition *p, int64_t offset, int64_t *keep_from)
+{
+    CHECK(partition_is_tiered(p));
+    CHECK(!partition_leads(p));
+
+    struct tier_removal *r = &p->tier.removal;
+    const struct meta_tier *t = p->tier.committed;
+    int64_t end = lower(lower(offset, *keep_from), lower(t->end, journal_assigned(p->journal)));
+    if (end <= journal_start(p->journal) || end <= t->start) return true;
+
+    if (r->reset_end == 0) r->reset_ms = env_now_ms(p->host->env);
+    r->reset_end = end;
+    int64_t found_end = verified_limit(p, end, false);
+    if (found_end < end && !r->has_missing && may_delay_reset(p)) return false;
+
+    r->reset_end = 0;
+    /* As in rule 4. */
+    bool is_urgent = p->host->dirs[p->dir].is_full || journal_corruption(p->journal) != NULL;
+    if (found_end < end && (r->has_missing || !is_urgent)) *keep_from = found_end;
+    return true;
 }
 
 static void apply_local(struct partition *p)

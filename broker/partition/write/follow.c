@@ -55,6 +55,7 @@ bool partition_is_below_reported_end(const struct partition *p)
 void follow_on_assign(struct partition *p, const struct meta_partition *state)
 {
     int32_t id = p->host->options->id;
+    if (state->leader == id) p->tier.removal.reset_end = 0;
     p->follow.is_added = id_set_has(&state->adding, id);
     /* A snapshot of the metadata can hide that the replica was removed in between. */
     if (p->follow.is_added && state->partition_epoch - 1 > p->replica.partition_epoch)
@@ -592,17 +593,18 @@ bool follow_on_start(struct partition *p, const struct replica_start_response *s
         p->follow.lacks_producers = false;
         return true;
     }
+    bool is_repair = corruption_refetch_offset(p) >= 0;
+    int64_t keep_from = keep_in_doubt(p, is_repair ? INT64_MAX : start->offset);
+    if (!retention_check_reset(p, start->offset, &keep_from)) return false;
 
     log_burst(p->host->env, LOG_INFO,
               "%s-%d: replicating from offset %lld (had %lld to %lld): earlier records are in the "
               "bucket",
               p->topic, p->key.partition, (long long)start->offset,
               (long long)journal_start(p->journal), (long long)journal_assigned(p->journal));
-    bool is_repair = corruption_refetch_offset(p) >= 0;
     p->follow.has_asked = true;
     p->follow.may_be_behind |= is_repair;
-    partition_reset_to_snapshot(p, start->offset,
-                                keep_in_doubt(p, is_repair ? INT64_MAX : start->offset),
+    partition_reset_to_snapshot(p, start->offset, keep_from,
                                 CANARY(tier_no_producers) ? (struct slice){0} : start->producers);
     p->follow.lacks_producers = false;
     return true;
@@ -636,6 +638,7 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
         return false;
     }
     p->follow.matched_epoch = result->leader_epoch;
+    p->tier.removal.reset_end = 0; /* This log is continued. */
     cleaned_on_response(&p->cleaned, result->leader_epoch, result->cleaned_by_all);
     cleaned_on_removal(&p->cleaned, result->removed_below);
     if (journal_start(p->journal) == journal_assigned(p->journal)) p->follow.is_proven = true;

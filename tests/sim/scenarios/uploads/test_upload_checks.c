@@ -101,6 +101,56 @@ Test(upload_checks, a_replica_that_trusts_the_manifest_loses_the_records)
     cr_expect_eq(tier_verify_missing(first())->end, 30);
 }
 
+static void count_kept(void *count, const struct fs_entry *entry)
+{
+    *(uint32_t *)count += strstr(entry->name, ".log.kept") != NULL;
+}
+
+/* The follower has six segments, and the leader's log starts above them. */
+static void leave_follower_behind(void)
+{
+    open_uploaded(2, ENABLE " min.insync.replicas=1");
+    sim_node_kill(r->cluster.brokers[1].node);
+    cluster_rig_run_ms(r, 3000);
+    upload_rig_set(r, LOCAL);
+    upload_rig_fill(r, 0, 20);
+    upload_rig_expect(r, 0, 0, 70);
+    upload_rig_set(r, "local.retention.bytes=-2");
+}
+
+static uint32_t count_kept_after_return(void)
+{
+    cluster_start(&r->cluster.brokers[1]);
+    cluster_rig_run_ms(r, 15000);
+    cr_assert_eq(first()->replica.isr.count, 2);
+
+    uint32_t count = 0;
+    struct fs *fs = sim_node_fs(r->cluster.brokers[1].node);
+    const char *dir = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
+    cr_assert_eq(fs->ops->list(fs, dir, count_kept, &count), 0);
+    return count;
+}
+
+Test(upload_checks, a_follower_that_begins_again_saves_its_segments_from_a_missing_object_on)
+{
+    leave_follower_behind();
+    sim_object_delete(object_at(OBJECT_DATA, 5));
+    cr_expect_eq(count_kept_after_return(), 4);
+}
+
+Test(upload_checks, a_follower_that_begins_again_saves_all_while_the_store_is_down)
+{
+    leave_follower_behind();
+    s3->outage = OUTAGE_RESETS;
+    cr_expect_eq(count_kept_after_return(), 6);
+}
+
+Test(upload_checks, a_follower_that_begins_again_saves_nothing_that_the_bucket_has)
+{
+    leave_follower_behind();
+    cr_expect_eq(count_kept_after_return(), 0);
+}
+
 /* Broker 0 has 15 records. Broker 1 is elected without them, and uploads 40 others. */
 static void upload_other_records(void)
 {
