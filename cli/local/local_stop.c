@@ -1,5 +1,6 @@
 #include "cli/local/local_stop.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <ftw.h>
@@ -167,6 +168,53 @@ static int remove_tree(const char *path)
     return rc;
 }
 
+static bool is_real_directory(const char *path)
+{
+    struct stat st;
+    return lstat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+/* Calls `remove_one` for each directory whose path is `path`, `suffix` and a number. */
+static int remove_numbered(const char *path, const char *suffix, int (*remove_one)(const char *))
+{
+    char parent[LOCAL_PATH_SIZE], found[LOCAL_PATH_SIZE];
+    path_of(parent, "%s%s", path, suffix);
+    char *prefix = strrchr(parent, '/'); /* The path is absolute. */
+    *prefix++ = 0;
+    DIR *d = opendir(parent);
+    if (d == NULL) return EXIT_OK; /* The removal of `path` reports it. */
+
+    int status = EXIT_OK;
+    for (const struct dirent *e; status == EXIT_OK && (e = readdir(d)) != NULL;) {
+        if (strncmp(e->d_name, prefix, strlen(prefix)) != 0) continue;
+        const char *number = e->d_name + strlen(prefix);
+        if (*number == 0 || number[strspn(number, "0123456789")] != 0) continue;
+
+        path_of(found, "%s/%s", parent, e->d_name);
+        if (is_real_directory(found)) status = remove_one(found);
+    }
+    closedir(d);
+    return status;
+}
+
+/* `quorum recover` moves a controller's earlier files into the subdirectory replaced-N. */
+static int remove_log_dir(const char *path)
+{
+    if (is_real_directory(path) && remove_numbered(path, "/replaced-", remove_log_dir) != EXIT_OK)
+        return EXIT_FAILED;
+    return remove_tree(path) == 0 ? EXIT_OK : fail("%s: %s", path, strerror(errno));
+}
+
+/* The controller of a node with both roles has a log directory inside the broker's. */
+static int remove_log_dirs(const char *path)
+{
+    char controller[LOCAL_PATH_SIZE];
+    path_of(controller, "%s/controller", path);
+    bool has_controller = is_real_directory(path) && is_real_directory(controller);
+    if (has_controller && remove_log_dir(controller) != EXIT_OK) return EXIT_FAILED;
+    return remove_log_dir(path);
+}
+
 /* Removes one of the node's log.dirs. Everything in the cluster's directory was created by its
  * nodes. */
 static int wipe_dir(const struct node *n, const char *dir)
@@ -180,15 +228,8 @@ static int wipe_dir(const struct node *n, const char *dir)
     }
     path_of(path, "%s%s%s", dir[0] == '/' ? "" : n->home, dir[0] == '/' ? "" : "/", dir);
 
-    /* The controller of a node with both roles has a log directory inside the broker's. */
-    char controller[LOCAL_PATH_SIZE];
-    struct stat st;
-    path_of(controller, "%s/controller", path);
-    if (lstat(path, &st) == 0 && S_ISDIR(st.st_mode) && lstat(controller, &st) == 0 &&
-        S_ISDIR(st.st_mode) && remove_tree(controller) != 0)
-        return fail("%s: %s", controller, strerror(errno));
-    if (remove_tree(path) != 0) return fail("%s: %s", path, strerror(errno));
-    return EXIT_OK;
+    int status = remove_numbered(path, ".old-", remove_log_dirs); /* As `doctor` advises. */
+    return status == EXIT_OK ? remove_log_dirs(path) : status;
 }
 
 int node_wipe(const struct node *n)
