@@ -161,7 +161,8 @@ static void check_uploads(struct report *r, const struct tiers_health *tiers,
                 ? say(r, "uploads have been due for %s, so records stay on the disks",
                       say_duration(r, amount_of(first->overdue_ms)))
                 : say(r, "uploads fail, so records stay on the disks: %s", chars_of(first->fault)),
-            say(r, "See the leader's log, and: jackdaw why %s%s",
+            say(r, "%sSee the leader's log, and: jackdaw why %s%s",
+                names.count > NAMES_MAX ? "`jackdaw why --json` lists all partitions. " : "",
                 operand_prefix(chars_of(first->topic)), chars_of(first->topic)));
 }
 

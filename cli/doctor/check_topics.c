@@ -123,7 +123,8 @@ static void report_shortage(struct report *r, const struct facts *facts, const s
     char *operand = partition_name_operand(topic, s->first->number, metadata_lookup(&metadata));
     report_finding(r, s->is_below_min ? DOCTOR_UNDER_MIN_ISR : DOCTOR_UNDER_REPLICATED,
                    say(r, "topic%s %s", s->topics.count > 1 ? "s" : "", say_names(r, &s->topics)),
-                   say(r, "%s: %s", state, say_names(r, &s->partitions)),
+                   say(r, "%s: %s%s", state, say_names(r, &s->partitions),
+                       count > NAMES_MAX ? " (`jackdaw why --json` lists all)" : ""),
                    say(r, "%s See: jackdaw why %s%s", say_remedy(r, s->cause, s->broker),
                        operand_prefix(topic), operand));
     free(operand);
@@ -366,41 +367,53 @@ static void check_broker_settings(struct report *r, const struct facts *facts)
     }
 }
 
+/* This list and the next may be cut short, so the users' topics come first. */
 static void note_kept(struct report *r, struct kept_files_array kept)
 {
-    size_t count = ARRAY_LENGTH(kept);
-    for (size_t i = 0; i < count && i < KEPT_NAMED_MAX; i++)
-        report_note(r, kept_files_text(&r->pool, &kept.items[i]));
+    size_t count = 0;
+    for (int internal = 0; internal <= 1; internal++) {
+        EACH (files, kept) {
+            if (is_internal_topic(chars_of(files->topic)) != internal) continue;
+            if (count++ < KEPT_NAMED_MAX) report_note(r, kept_files_text(&r->pool, files));
+        }
+    }
     if (count > KEPT_NAMED_MAX)
         report_note(
             r, say(r, "replicas with saved truncated records: %zu more (see `jackdaw why --json`)",
                    count - KEPT_NAMED_MAX));
 }
 
-static const char *say_losses(struct report *r, struct record_loss_array losses)
+static void note_losses(struct report *r, struct record_loss_array losses)
 {
+    if (losses.count <= 0) return;
+
     struct names names = {0};
-    EACH (loss, losses)
-        names_add(r, &names, ", ", "%s-%d%s", chars_of(loss->topic), loss->partition,
-                  loss->from_offset >= 0
-                      ? say(r, " from offset %lld on", (long long)loss->from_offset)
-                      : "");
-    return say_names(r, &names);
+    bool is_one_topic = true;
+    for (int internal = 0; internal <= 1; internal++) {
+        EACH (loss, losses) {
+            if (is_internal_topic(chars_of(loss->topic)) != internal) continue;
+            is_one_topic &= slice_equal(loss->topic, losses.items->topic);
+            names_add(r, &names, ", ", "%s-%d%s", chars_of(loss->topic), loss->partition,
+                      loss->from_offset >= 0
+                          ? say(r, " from offset %lld on", (long long)loss->from_offset)
+                          : "");
+        }
+    }
+    const char *topic = chars_of(losses.items->topic);
+    report_note(r, say(r,
+                       "partitions that may have lost records in the last 24 hours: %s (see "
+                       "`jackdaw why%s%s`)",
+                       say_names(r, &names), names.count > NAMES_MAX ? " --json" : "",
+                       is_one_topic ? say(r, " %s%s", operand_prefix(topic), topic) : ""));
 }
 
 /* A loss is only a note: nothing can undo it, and it would be a finding for a day. */
 static void check_damage(struct report *r, const struct replicas_health *replicas)
 {
-    const struct record_loss *first = replicas->losses.items;
     if (replicas->error.size > 0)
         report_not_checked(r, "lost records and corruption", "the replicas",
                            chars_of(replicas->error));
-    if (replicas->losses.count > 0)
-        report_note(r, say(r,
-                           "partitions that may have lost records in the last 24 hours: %s (see "
-                           "`jackdaw why %s%s`)",
-                           say_losses(r, replicas->losses), operand_prefix(chars_of(first->topic)),
-                           chars_of(first->topic)));
+    note_losses(r, replicas->losses);
     note_kept(r, replicas->kept);
     EACH (c, replicas->copies) {
         report_finding(r, DOCTOR_SET_ASIDE, say_partition_object(r, c->topic, c->partition),

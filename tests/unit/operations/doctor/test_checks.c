@@ -138,6 +138,8 @@ static char *examine(const char *changes, char **dump)
 #define HOST NODE_2 "node/host/"
 #define DISK NODE_2 "node/directories/0/"
 #define VOTERS "cluster/quorum/current_voters/"
+#define TWO_INTERNAL "{'topic': '__consumer_offsets'}, {'topic': '__transaction_state'},"
+#define TEN_INTERNAL TWO_INTERNAL TWO_INTERNAL TWO_INTERNAL TWO_INTERNAL TWO_INTERNAL
 #define P0 "topics/partitions/0/"
 #define INTER(node, address) "nodes/" #node "/inter_broker={'address': '" address "'};"
 #define INTERS INTER(0, "i1:1") INTER(1, "i2:1") INTER(2, "i3:1")
@@ -322,7 +324,11 @@ static const struct {
     {"replicas={'copies': [{'topic': 't', 'broker': 2, 'end': 9}]}", "set-aside", "offsets 0 to 8"},
     {"replicas={'kept': [{'topic': 't', 'file_count': 2}]}", "", "records in 2 files"},
     {"replicas={'losses': [{'topic': 't', 'from_offset': 7}, {'topic': 'u'}]}",
-     "", "t-0 from offset 7 on, u-0 (see"},
+     "", "t-0 from offset 7 on, u-0 (see `jackdaw why`)"},
+    {"replicas={'losses': [{'topic': 't'}, {'topic': 't'}]}", "", "(see `jackdaw why t`)"},
+    {"replicas={'losses': [" TEN_INTERNAL "{'topic': 't'}]}", "", "hours: t-0, __consumer"},
+    {"replicas={'losses': [" TEN_INTERNAL "{'topic': 't'}]}", "", "(see `jackdaw why --json`)"},
+    {"replicas={'kept': [" TEN_INTERNAL "{'topic': 'mine'}]}", "", "mine-0"},
     {"mismatch={'brokers': [1,2], 'advice': 'Run:', 'commands': ['a', 'b']}",
      "metadata-mismatch", "Run: a && b"},
     {TIERS UPLOAD "fault='use `jackdaw restore x`'", "uploads", "The uploads of t continue"},
