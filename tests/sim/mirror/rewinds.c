@@ -284,6 +284,14 @@ static void follow_reset(struct mirror_history *m, uint32_t part, const struct p
     shorten(m, part, p->replica.written);
 }
 
+/* A failover may end the rewind before the followers have truncated. */
+static bool has_promoted_log(const struct part_copy *copy, const struct partition *p)
+{
+    if (copy->is_mirrored) return false;
+    return p->replica.role == REPLICA_LEADER ||
+           epochs_last(journal_epochs(p->journal)) >= copy->own_epoch;
+}
+
 bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct partition *p,
                            uint32_t broker)
 {
@@ -292,7 +300,8 @@ bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct
 
     const struct meta_partition *state = oracles_partition(m->own, part);
     if (copy->is_cut && state != NULL) follow_reset(m, part, p);
-    if (copy->is_cut || state == NULL || p->state != PARTITION_READY) return true;
+    if (state == NULL || p->state != PARTITION_READY) return true;
+    if (copy->is_cut && !has_promoted_log(copy, p)) return true;
     if (!id_set_has(&state->isr, (int32_t)broker + 1)) return true;
     if (p->replica.leader_epoch != state->leader_epoch) return true;
 
