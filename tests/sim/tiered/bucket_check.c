@@ -99,6 +99,8 @@ static const char *check_batch(struct checking *c, const struct object_index *in
     enum txn_outcome outcome = txn_history_outcome(c->t->txns, c->part, b);
     if (outcome == OUTCOME_OPEN) return "is in an open transaction";
     if (is_listed_as_aborted(index, b) == (outcome == OUTCOME_ABORTED)) return NULL;
+    /* Without its marker, a later abort may discard a transaction that the source has replaced. */
+    if (outcome != OUTCOME_ABORTED && h->parts[c->part].copy.has_lost_marker) return NULL;
     return outcome == OUTCOME_ABORTED ? "is aborted, but not by the index"
                                       : "is committed, but aborted by the index";
 }
