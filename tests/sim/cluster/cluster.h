@@ -345,6 +345,7 @@ struct cluster_node {
     struct uuid wiped;             /* Controller: the id of its last wiped disk. */
     uint64_t isolated_us;          /* Isolated from brokers and controllers since then; 0: not. */
     struct cluster *wrong_quorum;  /* Broker: it gets that cluster's controllers; or NULL. */
+    bool had_wrong_quorum;         /* Broker: its files may still be of that cluster. */
     struct controller *controller; /* NULL: down, or a broker. */
     struct broker_process broker;
 };

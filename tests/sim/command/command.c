@@ -108,9 +108,10 @@ void command_addresses(const struct cluster *c, char out[COMMAND_ADDRESSES_SIZE]
 {
     size_t size = 0;
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        /* Through such a broker, a command would act on the other cluster. */
+        int port = CLUSTER_KAFKA_PORT + (c->brokers[i].wrong_quorum != NULL);
         size += (size_t)snprintf(out + size, COMMAND_ADDRESSES_SIZE - size, "%s%s:%d",
-                                 i == 0 ? "" : ",", sim_node_host(c->brokers[i].node),
-                                 CLUSTER_KAFKA_PORT);
+                                 i == 0 ? "" : ",", sim_node_host(c->brokers[i].node), port);
         CHECK(size < COMMAND_ADDRESSES_SIZE);
     }
 }

@@ -143,6 +143,7 @@ static void correct_voters(struct mistake *m)
     bool was_running = sim_node_state(s->misled->node) == SIM_RUNNING;
     sim_node_kill(s->misled->node);
     s->misled->wrong_quorum = NULL;
+    s->misled->had_wrong_quorum = true;
     if (was_running) cluster_start(s->misled);
 }
 
@@ -204,6 +205,7 @@ static void empty_misled(struct mistake *m)
     bool has_joined_other = shard->mismatch != META_MISMATCH_NONE;
     struct cluster_node *n = s->misled;
     if (has_joined_other || shard->has_served) s->misled = NULL;
+    if (s->misled == NULL) n->had_wrong_quorum = false;
     if (has_joined_other) nemesis_wipe(&r->nemesis, n);
 }
 

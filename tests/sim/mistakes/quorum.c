@@ -100,6 +100,13 @@ static bool is_foreign(const struct quorum_remedy *q, const struct cluster_node 
     return file_has(n, path, "cluster.id=") && !file_has(n, path, q->cluster_id);
 }
 
+/* A recovery from its files would bring in the metadata and the records of the other cluster. */
+static bool has_joined_copy(const struct cluster_node *n)
+{
+    const struct shard *s = n->broker.shards[0];
+    return n->had_wrong_quorum && s != NULL && !s->has_served && refuses_controllers(n);
+}
+
 /* ---- Stopping the controllers. ---- */
 
 static void release_some(struct cluster *c, uint32_t held)
@@ -348,7 +355,8 @@ void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q)
     }
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         struct cluster_node *n = &c->brokers[i];
-        if (n->busy == 0 && is_foreign(q, n)) nemesis_wipe(&m->run->nemesis, n);
+        if (n->busy == 0 && (is_foreign(q, n) || has_joined_copy(n)))
+            nemesis_wipe(&m->run->nemesis, n);
     }
 }
 
