@@ -10,7 +10,7 @@ import manual
 from history import JOBS, TOPICS
 from load import WRITERS
 from scene import SPARED, Scene
-from sites import ABSENCE_S, Site, number_of, wait
+from sites import ABSENCE_S, LONG_ABSENCE_S, Site, number_of, wait
 
 HOLDS_S = (0.2, 1, 2.5, 4, 7)  # Below and above the timeouts of brokers, groups and healing.
 
@@ -98,11 +98,15 @@ def kill_client(s: Scene) -> None:
 
 # ---- Long absences.
 
+def absence_s(s: Scene) -> int:
+    return s.draw.choice((ABSENCE_S, LONG_ABSENCE_S))
+
+
 def broker_away(s: Scene) -> None:
     """It returns when the balancer has rebuilt its replicas elsewhere."""
     (node,) = s.victims()
     s.main.kill(node)
-    time.sleep(ABSENCE_S)
+    time.sleep(absence_s(s))
     wait(f"{node} is healed", lambda: not any(int(number_of(node)) in row["replicas"] for row in s.main.describe(*TOPICS).values()),
          lambda: s.main.run("balance", check=False).stdout)
     s.await_writes()
@@ -110,17 +114,17 @@ def broker_away(s: Scene) -> None:
 
 
 def rack_away(s: Scene) -> None:
-    kill(s, ["broker-1", "broker-4"], ABSENCE_S)
+    kill(s, ["broker-1", "broker-4"], absence_s(s))
 
 
 def mirror_away(s: Scene) -> None:
-    freeze(s.standby, s.standby.nodes, ABSENCE_S + 8)  # Retention also waits for the end of a segment.
+    freeze(s.standby, s.standby.nodes, absence_s(s) + 8)  # Retention also waits for the end of a segment.
 
 
 def bucket_away(s: Scene) -> None:
     is_killed = s.draw.random() < 0.5
     (s.s3.kill if is_killed else s.s3.freeze)()
-    time.sleep(ABSENCE_S)
+    time.sleep(absence_s(s))
     s.await_writes()
     (s.s3.start if is_killed else s.s3.thaw)()
 
@@ -129,6 +133,6 @@ def consumers_away(s: Scene) -> None:
     processes = [process for role, process in s.load.processes.items() if role not in WRITERS]
     for process in processes:
         process.send_signal(signal.SIGSTOP)
-    time.sleep(ABSENCE_S)
+    time.sleep(absence_s(s))
     for process in processes:
         process.send_signal(signal.SIGCONT)

@@ -17,7 +17,8 @@ from rig import Cluster
 
 PATIENCE_S = 180  # For anything that must happen.
 SHORT_RETENTION_S = 10
-ABSENCE_S = 14  # Longer than each of the timers.
+ABSENCE_S = 14  # Longer than each of the timers below, except for log.set.aside.retention.ms.
+LONG_ABSENCE_S = 65  # Also longer than that.
 TIMERS = """
     log.initial.task.delay.ms=1000 log.retention.check.interval.ms=2000 log.segment.delete.delay.ms=2000 log.roll.ms=8000
     log.cleaner.backoff.ms=2000 log.cleaner.delete.retention.ms=6000 log.cleaner.min.cleanable.ratio=0.1 log.set.aside.retention.ms=60000
