@@ -332,7 +332,9 @@ static bool maybe_take_result(struct tier_upload *u, struct tier_search *s)
 
         if (result != BATCH_READ_OK || own.header.base_offset > s->common_offset)
             own.header.base_offset = -1;
-        if (compare_differs(&own.header, &s->common_batch, s->revision.base.is_copy)) {
+        /* Compaction explains a missing batch, but not one that cannot be read. */
+        if (result == BATCH_READ_FAILED ||
+            compare_differs(&own.header, &s->common_batch, s->revision.base.is_copy)) {
             u->reconcile.other_end = s->common_offset + 1;
             u->reconcile.finding = FOUND_UNKNOWN;
             return true;
