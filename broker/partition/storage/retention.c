@@ -13,7 +13,7 @@
 
 /* For the check of the bucket, with a full disk or a corrupt batch. */
 #define URGENT_WAIT_MS 5000
-/* For that before a reset, unless the store is down. Many partitions may need one at once. */
+/* For that before a reset, unless the store is down. The time in a moving queue does not count. */
 #define RESET_WAIT_MS 30000
 
 static int64_t lower(int64_t a, int64_t b)
@@ -186,6 +186,25 @@ static bool may_delay_reset(const struct partition *p)
     return env_now_ms(p->host->env) < p->tier.removal.reset_ms + wait_ms;
 }
 
+bool retention_delays_reset(const struct partition *p)
+{
+    const struct tier_removal *r = &p->tier.removal;
+    if (!partition_is_tiered(p) || r->has_missing || r->wanted_end < r->reset_end) return false;
+
+    return r->reset_end > r->verified_end && r->reset_end > journal_start(p->journal) &&
+           may_delay_reset(p);
+}
+
+static void log_saved(const struct partition *p, int64_t from)
+{
+    const char *cause = "the store has not confirmed their objects in time";
+    if (journal_assigned(p->journal) >= p->tier.committed->end)
+        cause = "this replica may be in sync, and cannot wait for a check of their objects";
+    if (p->tier.removal.has_missing) cause = "the bucket lacks an object";
+    log_burst(p->host->env, LOG_WARN, "%s-%d: saving the segments from offset %lld on: %s",
+              p->topic, p->key.partition, (long long)from, cause);
+}
+
 bool retention_check_reset(struct partition *p, int64_t offset, int64_t *keep_from)
 {
     CHECK(partition_is_tiered(p));
@@ -204,7 +223,10 @@ bool retention_check_reset(struct partition *p, int64_t offset, int64_t *keep_fr
     r->reset_end = 0;
     /* As in rule 4. */
     bool is_urgent = p->host->dirs[p->dir].is_full || journal_corruption(p->journal) != NULL;
-    if (found_end < end && (r->has_missing || !is_urgent)) *keep_from = found_end;
+    if (found_end < end && (r->has_missing || !is_urgent)) {
+        *keep_from = found_end;
+        log_saved(p, found_end);
+    }
     return true;
 }
 

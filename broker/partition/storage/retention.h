@@ -10,7 +10,7 @@
  *   (4) It removes records only after this replica has found their objects. With a full disk or a
  *       corrupt batch, it waits a few seconds at most, and keeps only what is known to be missing.
  *   (5) The log start offset of another history deletes no records of later leader epochs.
- *   (6) A follower that begins again above the bucket's records makes the same check. It saves the
+ *   (6) A follower that begins again above the bucket's records checks by a listing. It saves the
  *       segments whose objects it has not found.
  */
 #ifndef BROKER_PARTITION_STORAGE_RETENTION_H
@@ -33,6 +33,8 @@ void retention_on_tier(struct partition *p);
 /* Rule 6, before a reset to `offset`. Returns false while the check runs; the caller tries again.
  * Otherwise it lowers *keep_from to the first record that the bucket may lack. */
 bool retention_check_reset(struct partition *p, int64_t offset, int64_t *keep_from);
+/* Returns whether that check still runs, so that another try would be in vain. */
+bool retention_delays_reset(const struct partition *p);
 
 /* Raises the local start, if the snapshot was stored for that. */
 void retention_on_snapshot(struct partition *p, const struct built_snapshot *built);

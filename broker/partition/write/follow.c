@@ -502,6 +502,9 @@ static bool repair_corruption(struct partition *p, const struct partition_fetch_
 /* Returns false, so that the fetcher ignores the responses that are still in flight. */
 static bool request_start(struct partition *p, int64_t offset)
 {
+    /* The leader builds a snapshot of its producers for each request. */
+    if (retention_delays_reset(p)) return false;
+
     p->follow.wants_start = true;
     p->follow.wanted_start = offset;
     partition_mark_changed(p);

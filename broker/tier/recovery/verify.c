@@ -51,6 +51,7 @@ struct tier_verifies {
     struct timers timers;
     uint32_t running_count;
     uint32_t pending_count;
+    uint64_t extend_due_ms; /* Of extend_resets(). */
 };
 
 /* ---- In a job ---- */
@@ -309,6 +310,20 @@ static void take_result(struct tier_verify *v)
     if (missing_from < 0) v->due_ms[SCOPE_REMOVAL] = now_of(v);
 }
 
+/* A check has succeeded, so the resets that wait for theirs begin their time limits again. */
+static void extend_resets(struct tier_verifies *all, uint64_t now_ms)
+{
+    if (now_ms < all->extend_due_ms) return;
+
+    all->extend_due_ms = now_ms + REPEAT_MIN_MS;
+    struct tier_verify *v;
+    LIST_FOREACH(v, &all->all, link)
+    {
+        if (v->partition != NULL && v->failure_count == 0)
+            v->partition->tier.removal.reset_ms = now_ms;
+    }
+}
+
 static void on_checked(struct tier_request *r, int rc)
 {
     struct tier_verify *v = r->owner;
@@ -331,6 +346,7 @@ static void on_checked(struct tier_request *r, int rc)
     } else {
         v->outdated_count = 0;
         take_result(v);
+        extend_resets(v->host->tier.verifies, now_of(v));
     }
     close_check(v);
     update(v);
@@ -354,6 +370,7 @@ static void start(struct tier_verify *v, enum scope scope)
         if (journal_start(p->journal) > v->inventory.from)
             v->inventory.from = journal_start(p->journal);
         v->inventory.to = p->tier.removal.wanted_end;
+        v->inventory.lists = p->tier.removal.reset_end != 0; /* It concerns the whole log. */
     }
     v->host->tier.verifies->running_count++;
     tier_request_start(v->host, &v->request, v, run, on_checked);

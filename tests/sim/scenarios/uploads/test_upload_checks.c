@@ -151,6 +151,34 @@ Test(upload_checks, a_follower_that_begins_again_saves_nothing_that_the_bucket_h
     cr_expect_eq(count_kept_after_return(), 0);
 }
 
+Test(upload_checks, a_follower_that_begins_again_saves_nothing_while_its_checks_are_queued)
+{
+    enum { PARTITIONS = 40 };
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(r, &o, PARTITIONS);
+    upload_rig_set(r, ENABLE " min.insync.replicas=1");
+    for (int32_t i = 0; i < PARTITIONS; i++) upload_rig_fill(r, i, 25);
+    sim_node_kill(r->cluster.brokers[1].node);
+    cluster_rig_run_ms(r, 3000);
+    upload_rig_set(r, LOCAL);
+    for (int32_t i = 0; i < PARTITIONS; i++) upload_rig_fill(r, i, 20);
+    cluster_rig_run_ms(r, 5000);
+    upload_rig_set(r, "local.retention.bytes=-2");
+
+    s3->faults.delay_max_ms = 1900;
+    cluster_start(&r->cluster.brokers[1]);
+    cluster_rig_run_ms(r, 120000);
+    uint32_t count = 0;
+    struct fs *fs = sim_node_fs(r->cluster.brokers[1].node);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        char dir[FS_PATH_MAX];
+        (void)snprintf(dir, sizeof dir, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-%d", i);
+        cr_assert_eq(cluster_rig_partition(r, i)->replica.isr.count, 2);
+        cr_assert_eq(fs->ops->list(fs, dir, count_kept, &count), 0);
+    }
+    cr_expect_eq(count, 0);
+}
+
 /* Broker 0 has 15 records. Broker 1 is elected without them, and uploads 40 others. */
 static void upload_other_records(void)
 {
