@@ -14,6 +14,7 @@
 #define RETRY_MS 20
 #define RESTING_MS 1000
 #define STATUS_DENIED 403
+#define STATUS_STORE 500
 #define LOSS_TEXT "may have lost records"
 
 struct registry_client {
@@ -236,6 +237,9 @@ static bool send_call(struct registry_client *r)
 /* Returns true if the response is a denial. */
 static bool check_rights(struct registry_client *r, int status)
 {
+    /* An unreadable log replaces any response, also a denial. response_check() judges that. */
+    if (status == STATUS_STORE) return false;
+
     const struct schema_call *call = &r->call;
     bool is_denied = status == STATUS_DENIED;
     r->h->counts->user_denied += is_denied;
