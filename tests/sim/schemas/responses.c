@@ -264,7 +264,7 @@ void response_check(struct schema_history *h, const struct schema_call *call, in
         if (schema != NO_SCHEMA && schema == c.r.schema) return;
     } else if (call->only_ids_of != NULL || is_excused(h, &c)) {
         return;
-    } else if (fits_any_state(&c)) {
+    } else if (fits_any_state(&c) || h->copy.may_revive) {
         count(h, &c);
         return;
     }

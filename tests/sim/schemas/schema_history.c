@@ -194,6 +194,18 @@ static bool has_lost_race(struct schema_history *h, const struct parsed_record *
     return has_lost;
 }
 
+/* An unproved copy may have missed the tombstone of a key with "seq". That of the plain key hides
+ * the version only until compaction removes it. */
+static void note_tombstone(struct schema_history *h, const struct parsed_record *r, int32_t number)
+{
+    for (uint32_t i = 0; i < h->version_count; i++) {
+        struct stored_version *v = &h->versions[i];
+        if (v->subject != r->subject || v->number != number) continue;
+        if (json_object_get(r->key, "seq") != NULL) v->has_seq_key = false;
+        h->copy.may_revive |= v->has_seq_key && r->is_copy && h->copy.is_unproved;
+    }
+}
+
 static void apply_schema(struct schema_history *h, const struct parsed_record *r)
 {
     struct stored_version v = {.subject = r->subject,
@@ -211,6 +223,7 @@ static void apply_schema(struct schema_history *h, const struct parsed_record *r
     }
     struct stored_version *old = schema_history_version(h, h->state, v.subject, v.number, true);
     if (r->value == NULL) {
+        note_tombstone(h, r, v.number);
         if (old != NULL) delete_version(h, r, old, true);
         return;
     }
@@ -223,6 +236,7 @@ static void apply_schema(struct schema_history *h, const struct parsed_record *r
     }
     if (!r->is_copy) check_new(h, r, &v);
     if (old != NULL) old->removed = h->state;
+    v.has_seq_key = json_object_get(r->key, "seq") != NULL;
     if (is_deleted) v.deleted = h->state;
     h->versions = grown32(h->versions, h->version_count, &h->version_capacity, sizeof v);
     h->versions[h->version_count++] = v;

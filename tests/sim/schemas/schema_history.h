@@ -46,6 +46,7 @@ struct stored_version {
     uint32_t added;
     uint32_t deleted; /* Softly. */
     uint32_t removed;
+    bool has_seq_key; /* Its key has "seq", and no tombstone yet. */
 };
 
 struct id_space {
@@ -62,6 +63,7 @@ struct schema_copy {
     int64_t end;                         /* It must reach this offset; 0: it may be behind. */
     bool is_unproved;                    /* It may have missed tombstones. */
     uint32_t complete_state;             /* The first one that may be served. */
+    bool may_revive;                     /* A removed version may be back after a compaction. */
 };
 
 struct schema_history {
