@@ -87,8 +87,13 @@ static bool awaits_first_batch(const struct partition *p, const struct meta_part
     const struct meta_tier *t = p->tier.committed;
     if (p->mirror.state != MIRROR_COPYING || state->leader_epoch != p->replica.leader_epoch)
         return false;
-    return t->start == t->end && p->mirror.skip_offset == t->start &&
-           journal_start(p->journal) == journal_assigned(p->journal);
+    if (t->start != t->end || journal_start(p->journal) < journal_assigned(p->journal))
+        return false;
+    if (p->mirror.skip_offset <= t->start) return p->mirror.skip_offset == t->start;
+
+    /* The source starts later in that batch. A leader resigns to go back to the batch's beginning.
+     * Otherwise a tiered one has committed that beginning as the start, and is reset to it. */
+    return t->is_copy || !partition_leads(p);
 }
 
 bool retention_maybe_reset_leader(struct partition *p, const struct meta_partition *state)

@@ -792,3 +792,30 @@ Test(mirrored, a_rewind_forgets_the_epoch_of_a_deleted_tail_whose_copy_starts_lo
     set_state(MIRROR_COPYING);
     cr_expect_eq(mirrored_position(p).last_epoch, -1);
 }
+
+/* Both the objects and the source start within one batch, the source later. */
+static void expect_batch_below_objects(bool is_copy)
+{
+    struct meta_record empty = {META_TIER,
+                                .tier = {rig.topic_id, 0, meta_tier_empty(103, -1, is_copy)}};
+    if (!is_copy) configure("remote.storage.enable", "true");
+    rig_apply(&rig, &empty, 1);
+    settle();
+    cr_assert_eq(journal_start(p->journal), 103);
+
+    mirrored_skip_to(p, 105);
+    cr_expect_eq(pass_split_batch(), MIRRORED_WAIT);
+    cr_expect_eq(pass_split_batch(), MIRRORED_OK);
+    cr_expect_eq(fetch(102, -1)->error_code, KAFKA_OFFSET_OUT_OF_RANGE);
+    cr_expect_gt(fetch(105, -1)->records.size_bytes, 0);
+}
+
+Test(mirrored, the_first_batch_after_a_gap_may_begin_below_the_start_of_a_copy)
+{
+    expect_batch_below_objects(true);
+}
+
+Test(mirrored, the_first_batch_after_a_gap_may_begin_below_the_tier_start)
+{
+    expect_batch_below_objects(false);
+}
