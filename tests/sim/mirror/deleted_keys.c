@@ -41,6 +41,20 @@ static bool is_aborted_by_failover(struct mirror_history *m, uint32_t part, int6
     return b != NULL && txn_history_outcome(&m->own->txns, part, b) == OUTCOME_ABORTED;
 }
 
+/* Compaction removes a tombstone at once if the promoted log has a later record of its key. */
+static bool is_written_again(struct mirror_history *m, uint32_t part, struct cluster_node *n,
+                             const char *dir, uint32_t key)
+{
+    const struct part_info *own = &m->own->history->parts[part];
+    if (own->copy.is_mirrored) return false;
+
+    struct last_records l = {.source = &m->own->txns, .source_part = part};
+    l.offsets[key] = -1;
+    struct disk_log log = {.is_compacted = true, .repair = cluster_repair, .repair_arg = n};
+    (void)disk_log_read(&log, sim_node_fs(n->node), dir, own->committed_end, visit_batch, &l);
+    return l.offsets[key] >= own->copy.end;
+}
+
 static void check_replica(struct mirror_history *m, uint32_t part, struct cluster_node *n,
                           const struct partition *p)
 {
@@ -64,6 +78,7 @@ static void check_replica(struct mirror_history *m, uint32_t part, struct cluste
         if (!is_tombstone(from, l.source_part, newest[key])) continue;
         if (is_tombstone(from, l.source_part, value)) continue;
         if (is_aborted_by_failover(m, part, newest[key])) continue;
+        if (is_written_again(m, part, n, dir, key)) continue;
         sim_violation(from->sim,
                       "[proved] %s has key %u at %" PRId64 " of %s, but not its tombstone at "
                       "%" PRId64 ", and the partition is not unproved",
