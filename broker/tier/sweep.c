@@ -231,7 +231,13 @@ static int32_t trusted_epoch_of(const struct tier_upload *u)
 
     const struct meta_partition *state =
         meta_partition_find(image, p->key.topic_id, p->key.partition);
-    return state != NULL ? state->unclean_epoch : 0;
+    if (state == NULL || state->unclean_epoch <= 0) return 0;
+
+    /* If the logs were lost, too, nothing has shown that the metadata are older. The elected log
+     * may then continue a manifest of a later epoch, without the last uploads of that epoch. */
+    const struct epochs *epochs = journal_epochs(p->journal);
+    int32_t first = epochs->count > 0 ? epochs->items[0].epoch : u->leader_epoch;
+    return first > state->unclean_epoch ? first : state->unclean_epoch;
 }
 
 struct tier_sweep *sweep_open(struct tier_upload *u, struct object_id running)
