@@ -168,6 +168,17 @@ static void set_probe(struct mirror_fetch *f, struct mirrored_position probe)
     }
 }
 
+/* An earlier leader may have cut the bucket below an empty log. The last record is then there. */
+static struct mirrored_position search_start(const struct partition *p)
+{
+    struct mirrored_position at = mirrored_position(p);
+    if (at.last_epoch >= 0 || !partition_is_tiered(p)) return at;
+
+    const struct meta_tier *t = p->tier.committed;
+    if (t->end == t->start || t->end >= journal_start(p->journal)) return at;
+    return (struct mirrored_position){t->end, t->end_epoch};
+}
+
 void results_maybe_search(struct mirror_fetch *f)
 {
     const struct partition *p = f->partition;
@@ -180,7 +191,7 @@ void results_maybe_search(struct mirror_fetch *f)
     }
 
     /* The source cannot compare an epoch that is later than its own, and has no such records. */
-    struct mirrored_position at = mirrored_position(p);
+    struct mirrored_position at = search_start(p);
     bool is_later = f->source_epoch >= 0 && at.last_epoch > f->source_epoch;
     if (!is_later || find_before(f, &at, f->source_epoch, at.offset)) set_probe(f, at);
 }
