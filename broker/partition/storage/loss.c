@@ -28,12 +28,20 @@ static bool is_from_earlier_run(const struct partition *p)
            (int64_t)t->created_index < self->epoch;
 }
 
+/* A topic that is created, deleted and restored in one run has kept its checkpoint. */
+static bool had_directory(const struct partition *p)
+{
+    const struct partition_checkpoint *stored = &p->checkpoint.stored;
+    if (stored->watermark > stored->log_start && !CANARY(unreported_directory)) return true;
+    return is_from_earlier_run(p);
+}
+
 bool loss_needs_directory(const struct partition *p)
 {
     const struct meta_partition *state = state_of(p);
     int32_t id = p->host->options->id;
     /* A partition that is added to an old topic begins with its replicas in the ISR. */
-    if (state == NULL || state->partition_epoch == 0 || !is_from_earlier_run(p)) return false;
+    if (state == NULL || state->partition_epoch == 0 || !had_directory(p)) return false;
     return id_set_has(&state->isr, id) || id_set_has(&state->elr, id);
 }
 
@@ -46,7 +54,7 @@ bool loss_needs_segment(const struct partition *p)
 
 void loss_on_prepared(struct partition *p, const struct prepare_job *prepare)
 {
-    p->loss.was_missing = prepare->has_no_log && is_from_earlier_run(p);
+    p->loss.was_missing = prepare->has_no_log && had_directory(p);
     p->loss.awaits_report = prepare->has_no_log && prepare->must_exist;
     if (prepare->created) (void)count_add(&p->host->log_dirs->created, 1);
 }

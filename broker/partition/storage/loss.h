@@ -26,7 +26,7 @@
 #include "broker/partition/state/types.h"
 #include "broker/partition/storage/directory.h"
 
-/* Returns whether the metadata count on the records in a directory of an earlier run. */
+/* Returns whether the metadata count on the records in a directory that has existed. */
 bool loss_needs_directory(const struct partition *p);
 /* Returns whether that directory had a segment, whose loss the checkpoint would not reveal. */
 bool loss_needs_segment(const struct partition *p);
