@@ -72,8 +72,24 @@ static void maybe_back_up(struct nemesis *n)
     operator_back_up(node, one_in(n, 3) ? SIM_COPY_SYNCED : SIM_COPY_CURRENT);
 }
 
+/* Since the mistake was drawn, other faults may have made the metadata rely on this broker alone. */
+static bool has_only_known_copy(const struct nemesis *n, int32_t id)
+{
+    const struct meta_image *image = &n->oracles->committed_image;
+    for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
+        for (uint32_t i = 0; i < t->partition_count; i++) {
+            const struct meta_partition *p = &t->partitions[i];
+            bool is_known = id_set_has(&p->isr, id) || id_set_has(&p->elr, id);
+            if (is_known && p->isr.count + p->elr.count + p->last_known_elr.count == 1) return true;
+        }
+    }
+    return false;
+}
+
 static void restore_backup(struct nemesis *n, struct cluster_node *node)
 {
+    if (has_only_known_copy(n, id_of(node))) return;
+
     uint32_t only = one_in(n, 2) ? draw_dir(n, node) : UINT32_MAX;
     for (uint32_t i = 0; i < cluster_dir_count(node); i++) {
         char path[FS_PATH_MAX];

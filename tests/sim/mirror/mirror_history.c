@@ -82,7 +82,8 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
             copy->lost_offset = b->base_offset;
         }
     } else {
-        bool is_compacted = is_absent && b->last_offset >= copy->start;
+        /* Only a batch that was read can be known as transactional. If absent, it is empty. */
+        bool is_compacted = is_absent && (is_transactional || b->last_offset >= copy->start);
         bool has_txn = is_transactional || m->source->history->records[b->first_id].txn != 0;
         uint32_t txn = has_txn && !is_compacted ? transaction_of(m, part, b) : 0;
         bool is_void = is_compacted && (m->source->history->records[b->first_id].is_void ||
