@@ -34,6 +34,8 @@ void first_sync_on_assign(struct partition *p, const struct meta_partition *stat
         p->first_sync.is_due = true;
     }
     p->first_sync.has_adding = state->adding.count > 0;
+    if (!id_set_within(&state->adding, &p->replica.replicas))
+        p->first_sync.added_at = p->replica.replicas.count > 0 ? p->replica.high_watermark : 0;
     /* The replica that has left may be the only one that had synced the latest records. */
     bool has_one_left = !id_set_within(&p->replica.replicas, &state->replicas);
     /* So may one that is lost. If it is corrupt, it may truncate them. */

@@ -5,7 +5,7 @@
 #include "common/base/check.h"
 
 /* The remaining replicas sync when they learn of the removal (steps/first_sync.h). */
-#define FEWER_HOLD_MS 5000u
+#define SYNC_HOLD_MS 5000u
 /* An earlier release leaves that to the kernel, which takes about 35 s. */
 #define EARLIER_RELEASE_HOLD_MS 60000u
 /* Every hold lasts until the leader has answered (maintenance/leader_check.h). */
@@ -34,10 +34,17 @@ static uint32_t hold_ms(const struct partition *p, const struct meta_partition *
         /* The releases that sync are those that register with this field. */
         if (broker != NULL && uuid_is_zero(broker->dir_incarnation)) return EARLIER_RELEASE_HOLD_MS;
     }
-    if (!p->first_sync.has_adding) return FEWER_HOLD_MS;
+    if (!p->first_sync.has_adding) return SYNC_HOLD_MS;
     /* Only a replica that was in sync a moment ago knows that the others are alive. */
     if (!id_set_has(&p->replica.isr, p->host->options->id)) return ANSWER_HOLD_MS;
     return p->deletion.hold_ms;
+}
+
+/* The sync of an added replica need not cover the records that were written during the move. */
+static bool has_synced_in_move(const struct partition *p)
+{
+    if (p->config.flush_each || CANARY(join_unsynced)) return false;
+    return journal_durable(p->journal) > p->first_sync.added_at;
 }
 
 static void set_aside(struct partition *p)
@@ -72,6 +79,7 @@ void removal_decide(struct partition *p)
     if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
     d->doubt = aside_find_doubt(state, epoch);
     d->hold_ms = hold_ms(p, state);
+    if (d->hold_ms < SYNC_HOLD_MS && has_synced_in_move(p)) d->hold_ms = SYNC_HOLD_MS;
     if (d->doubt != NULL || d->hold_ms > 0 || state->leader == META_NOBODY) set_aside(p);
 }
 

@@ -190,6 +190,32 @@ Test(cluster_removal, a_replica_is_held_while_the_remaining_one_may_not_have_syn
     cluster_rig_close(&r);
 }
 
+Test(cluster_removal, a_replica_is_held_if_it_has_synced_more_than_the_added_one)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(3, 1));
+    sim_block_both(broker(&r, 2)->node, broker(&r, 3)->node, true);
+    send_move(&r, IDS(3, 2));
+    sim_node_pause(r.cluster.controllers[0].node);
+    sim_block_both(broker(&r, 2)->node, broker(&r, 3)->node, false);
+    cluster_rig_run_ms(&r, 1500); /* Broker 2 has synced, and the leader proposes it. */
+    cluster_rig_write(&r, 0);
+    r.leader = 0;
+    journal_sync(cluster_rig_partition(&r, 0)->journal);
+    cluster_rig_run_ms(&r, 50);
+    cr_assert_eq(journal_durable(cluster_rig_partition(&r, 0)->journal), RECORDS + 1);
+
+    for (int32_t id = 2; id <= 3; id++) sim_disk_stall(broker(&r, id)->node, 400000);
+    sim_node_resume(r.cluster.controllers[0].node);
+    settle(&r);
+    cluster_rig_run_ms(&r, 100);
+    for (int32_t id = 2; id <= 3; id++) sim_node_power_fail(broker(&r, id)->node);
+    cluster_rig_run_ms(&r, 10000);
+    for (int32_t id = 2; id <= 3; id++) start(&r, id);
+    cr_expect_eq(copy_count(&r, 1), 1);
+    cluster_rig_close(&r);
+}
+
 Test(cluster_removal, a_replica_joins_a_busy_partition)
 {
     struct cluster_rig r;
