@@ -103,6 +103,17 @@ static void unlist(struct item *item)
     item->list = NULL;
 }
 
+/* The reader of the oldest unread chunk may have to load its metadata again. They must not wait
+ * behind a chunk that waits for the memory of that one. */
+static bool leads_to_unread(const struct item *item)
+{
+    const struct item *unread = TAILQ_FIRST(&item->cache->unread);
+    if (item->kind == ITEM_CHUNK || unread == NULL) return false;
+
+    const struct item_name *a = &item->slots[0].name, *b = &unread->slots[0].name;
+    return a->partition == b->partition && uuid_equal(a->topic_id, b->topic_id);
+}
+
 static void enlist(struct item *item, enum item_state state, struct item_list *list)
 {
     struct remote_cache *c = item->cache;
@@ -111,7 +122,7 @@ static void enlist(struct item *item, enum item_state state, struct item_list *l
     item->state = state;
     item->list = list;
     /* A reader that has its manifest goes first, or that might be evicted before it is used. */
-    if (list == &c->needed && c->is_continuing) {
+    if (list == &c->needed && (c->is_continuing || leads_to_unread(item))) {
         TAILQ_INSERT_HEAD(list, item, link);
     } else {
         TAILQ_INSERT_TAIL(list, item, link);
@@ -172,7 +183,7 @@ void remote_cache_use(struct item *item, bool is_needed)
     if (item->state != ITEM_QUEUED || !is_needed) return;
 
     c->needed_ms = item->used_ms;
-    if (item->list != &c->needed) move(item, ITEM_QUEUED, &c->needed);
+    if (item->list != &c->needed || leads_to_unread(item)) move(item, ITEM_QUEUED, &c->needed);
 }
 
 struct item *remote_cache_add(struct remote_cache *c, struct item *item, bool is_needed)

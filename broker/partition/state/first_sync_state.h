@@ -6,8 +6,8 @@
 #include <stdint.h>
 
 struct partition_first_sync {
-    bool is_due;     /* Also set by a reset of the log. */
-    bool has_adding; /* At the last assignment, a reassignment was adding a replica. */
+    bool is_due;      /* Also set by a reset of the log. */
+    bool has_adding;  /* At the last assignment, a reassignment was adding a replica. */
     int64_t added_at; /* The high watermark when it began; 0: unknown. */
 };
 

@@ -72,7 +72,8 @@ static void maybe_back_up(struct nemesis *n)
     operator_back_up(node, one_in(n, 3) ? SIM_COPY_SYNCED : SIM_COPY_CURRENT);
 }
 
-/* Since the mistake was drawn, other faults may have made the metadata rely on this broker alone. */
+/* Since the mistake was drawn, other faults may have made the metadata rely on this broker alone.
+ */
 static bool has_only_known_copy(const struct nemesis *n, int32_t id)
 {
     const struct meta_image *image = &n->oracles->committed_image;

@@ -48,7 +48,8 @@ static const struct aborted_txn ABORTED[] = {
 
 static struct rig rig;
 static struct sim_s3 s3;
-static uint64_t cache_bytes; /* 0: enough for all. */
+static uint64_t cache_bytes;    /* 0: enough for all. */
+static uint32_t reader_threads; /* 0: the default. */
 static uint64_t sequence;
 static struct writer logs[RIG_PARTITIONS];
 static struct remote_key data_keys[OBJECTS]; /* Of the partition that was filled last, ... */
@@ -233,6 +234,7 @@ static void prepare(struct rig *r)
     cr_assert_eq(store_open(&options, &r->options.tier.store, why), 0, "%s", why);
     r->options.tier.read_bytes = 4 * BLOCK_BYTES;
     r->options.memory.limits[MEMORY_REMOTE_CACHE] = cache_bytes > 0 ? cache_bytes : 4u << 20;
+    if (reader_threads > 0) r->options.tier.reader_threads = reader_threads;
     sim_node_store_threads(r->broker, r->options.tier.reader_threads, 1);
 }
 
@@ -628,6 +630,19 @@ Test(remote, a_reader_that_waits_for_memory_does_not_keep_its_own_read_ahead)
     cr_assert_eq(verify(fetch_at(offset, BLOCK_BYTES), offset), offset);
     while (verify(fetch_at(offset, BLOCK_BYTES), offset) == offset)
         cr_assert_lt(now_ms() - began_ms, 2000);
+    end();
+}
+
+Test(remote, an_index_does_not_wait_for_the_memory_of_the_chunk_that_it_leads_to)
+{
+    cache_bytes =
+        (sizeof(struct item) + sizeof(struct item_slot) + BLOCK_BYTES) * 2; /* One chunk. */
+    reader_threads = 1; /* The metadata of two partitions stay. */
+    begin(1);
+    for (int32_t i = 0; i < RIG_PARTITIONS; i++) fill(i, NO_GAP);
+    uint64_t began_ms = now_ms();
+    (void)consume(RIG_PARTITIONS, BLOCK_BYTES, 0);
+    cr_expect_lt(now_ms() - began_ms, 60000, "%llu", (unsigned long long)(now_ms() - began_ms));
     end();
 }
 
