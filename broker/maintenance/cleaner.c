@@ -29,11 +29,19 @@ static int64_t delete_retention_ms(const struct shard *s, const struct partition
     return ms > INT64_MAX - doubt_ms ? INT64_MAX : ms + doubt_ms;
 }
 
+/* After a crash, only the checkpoint tells a restored follower what it may have missed. So a pass
+ * uses the limit that an earlier one has noted there. */
+static int64_t stored_marker_limit(const struct partition *p)
+{
+    int64_t limit = partition_marker_limit(p), stored = p->checkpoint.stored.removed_below;
+    return limit < stored || p->replica.replicas.count == 1 ? limit : stored;
+}
+
 static struct journal_cleaning cleaning_of(const struct shard *s, const struct partition *p)
 {
     /* A tombstone may delete a value that has already been copied to another disk. */
     int64_t keeps_from = p->mover.move != NULL ? 0 : tier_tombstones_from(p);
-    int64_t by_all = partition_marker_limit(p), wall_ms = wall_earliest_ms(s->env);
+    int64_t by_all = stored_marker_limit(p), wall_ms = wall_earliest_ms(s->env);
     if (by_all < keeps_from && !CANARY(tombstones_early)) keeps_from = by_all;
     return (struct journal_cleaning){
         .wall_ms = wall_ms,
@@ -98,7 +106,7 @@ static bool begin(struct shard *s)
                     s->options->shard_count;
     how.budget = &s->clean_budget;
     if (!journal_clean(best->journal, &how)) return false;
-    cleaned_on_removal(&best->cleaned, how.marker_limit);
+    cleaned_on_removal(&best->cleaned, partition_marker_limit(best));
     best->cleaner.last_pass = ++s->clean_pass_count;
     s->cleaning = best;
     s->cleaning_from = journal_cleaned(best->journal);

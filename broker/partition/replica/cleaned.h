@@ -10,8 +10,9 @@
  * in sync or not, the round ends, and its responses carry the minimum. It is not stored: a new
  * leader epoch begins at 0. Pure; the partition owns the struct.
  *
- * `removed_below` is the highest such offset that a compaction has used, here or on a leader. It is
- * in the checkpoint. A log that ends below it may have missed a tombstone or a marker (follow.h).
+ * `removed_below` is the highest such offset that a compaction has seen, here or on a leader. It
+ * is in the checkpoint before it is used. A log that ends below it may have missed a tombstone or a
+ * marker (follow.h).
  */
 #ifndef BROKER_PARTITION_REPLICA_CLEANED_H
 #define BROKER_PARTITION_REPLICA_CLEANED_H

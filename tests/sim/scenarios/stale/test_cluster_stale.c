@@ -477,7 +477,7 @@ Test(compaction, a_new_replica_does_not_continue_a_log_that_has_missed_a_tombsto
 }
 
 /* What has compacted the partition, and so could not say what it has removed. */
-enum compactor { THIS_RELEASE, BEFORE_UPGRADE, EARLIER_LEADER };
+enum compactor { THIS_RELEASE, KILLED_AT_ONCE, BEFORE_UPGRADE, EARLIER_LEADER };
 
 /* Only Kafka's files remain. Like those of earlier releases, they have only the compacted offset.
  */
@@ -497,6 +497,16 @@ static void act_as_earlier_release(struct cluster_rig *r, const struct shard *s)
         b->dir_incarnation = (struct uuid){0};
 }
 
+/* Returns as soon as brokers 2 and 3 have removed the tombstone. */
+static void compact_until_removal(void)
+{
+    for (uint32_t i = 0; key_on(2) != KEY_ABSENT || key_on(3) != KEY_ABSENT; i++) {
+        cr_assert_lt(i, 10000);
+        if (i % 120 == 0) put("filler", "x");
+        cluster_rig_run_ms(&rig, 1);
+    }
+}
+
 static enum key_state key_after_restored_copy(enum compactor compactor)
 {
     open_compacted(3);
@@ -504,10 +514,16 @@ static enum key_state key_after_restored_copy(enum compactor compactor)
     move_path(1, CLUSTER_LOG_DIR, "/copy");
     start(1);
     wait_for_isr(3);
+    cluster_rig_run_ms(&rig, 1000); /* The next segment causes a checkpoint at once. */
     put("key", NULL);
-    compact();
-    cr_assert_eq(key_on(1), KEY_ABSENT);
-    cluster_rig_run_ms(&rig, 6000); /* Until the next checkpoint. */
+    if (compactor == KILLED_AT_ONCE) {
+        compact_until_removal();
+        for (int32_t id = 2; id <= 3; id++) sim_node_kill(broker(id)->node);
+    } else {
+        compact();
+        cr_assert_eq(key_on(1), KEY_ABSENT);
+        cluster_rig_run_ms(&rig, 6000); /* Until the next checkpoint. */
+    }
     for (int32_t id = 1; id <= 3; id++) kill_broker(id);
     move_path(1, CLUSTER_LOG_DIR, "/newer");
     move_path(1, "/copy", CLUSTER_LOG_DIR);
@@ -515,9 +531,10 @@ static enum key_state key_after_restored_copy(enum compactor compactor)
         if (compactor == BEFORE_UPGRADE) remove_checkpoint(id);
         start(id);
     }
+    if (compactor == KILLED_AT_ONCE) start(1); /* It may have been the last one in the ISR. */
     WAIT(state()->leader != META_NOBODY);
     rig.leader = (uint32_t)state()->leader - 1;
-    cluster_start(broker(1));
+    if (compactor != KILLED_AT_ONCE) cluster_start(broker(1));
     if (compactor == EARLIER_LEADER) rig.after_turn = act_as_earlier_release;
     wait_for_isr(3);
     enum key_state found = key_on(1);
@@ -528,6 +545,7 @@ static enum key_state key_after_restored_copy(enum compactor compactor)
 Test(compaction, nor_does_a_restored_broker)
 {
     cr_expect_eq(key_after_restored_copy(THIS_RELEASE), KEY_ABSENT);
+    cr_expect_eq(key_after_restored_copy(KILLED_AT_ONCE), KEY_ABSENT);
     cr_expect_eq(key_after_restored_copy(BEFORE_UPGRADE), KEY_ABSENT);
     cr_expect_eq(key_after_restored_copy(EARLIER_LEADER), KEY_ABSENT);
     canary_active = CANARY_unproven_log_kept;
