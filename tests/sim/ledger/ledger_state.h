@@ -41,12 +41,12 @@ struct ledger_entry {
     bool is_outcome_reported; /* reports_cover_outcome(), in the log that it is inherited from. */
     bool was_committed;       /* Before a restore from files made it open again. */
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
-    uint64_t fault_us;           /* When a fault last destroyed a copy; 0: never. */
-    bool has_flipped;            /* ledger_before_flip() */
-    uint64_t aside_us;           /* When a copy was first set aside; 0: never. */
-    uint32_t removed_by;         /* Bit per broker: it has removed it below its local start. */
-    uint16_t excused;            /* Records that a restore has left out. */
-    uint16_t not_downloaded;     /* restores_on_skip() */
+    uint64_t fault_us;        /* When a fault last destroyed a copy; 0: never. */
+    bool has_flipped;         /* ledger_before_flip() */
+    uint64_t aside_us;        /* When a copy was first set aside; 0: never. */
+    uint32_t removed_by;      /* Bit per broker: it has removed it below its local start. */
+    uint16_t excused;         /* Records that a restore has left out. */
+    uint16_t not_downloaded;  /* restores_on_skip() */
     /* Of the reader. */
     uint64_t pass;    /* The last one that has found it, */
     uint16_t found;   /* with these records. */
@@ -78,9 +78,9 @@ struct ledger_log {
     int32_t leader_epoch_max;
     int32_t unclean_epoch;           /* Of the last unclean election; */
     struct meta_position unclean_at; /* the metadata with which its leader was first seen, */
-    uint32_t unclean_count; /* and the number of entries then. */
-    int32_t deposed_epoch; /* Of the last leader that ran beside a successor, */
-    uint64_t deposed_us;   /* and when; 0: never. */
+    uint32_t unclean_count;          /* and the number of entries then. */
+    int32_t deposed_epoch;           /* Of the last leader that ran beside a successor, */
+    uint64_t deposed_us;             /* and when; 0: never. */
     /* The retention that was asked for last. -1: no limit. */
     int64_t retention_ms;
     int64_t retention_bytes;
@@ -94,8 +94,8 @@ struct ledger_log {
     uint64_t assigned_us[CLUSTER_BROKERS_MAX]; /* When a current leader last had it as a replica. */
     int64_t tier_end_max; /* Of all manifests that were committed, also in lost metadata. */
     /* Restores. */
-    bool is_restored;        /* From the bucket of `parent`, */
-    uint32_t restored_count; /* whose entries are its first ones. */
+    bool is_restored;                 /* From the bucket of `parent`, */
+    uint32_t restored_count;          /* whose entries are its first ones. */
     struct meta_position restored_at; /* Of metadata that have the topic. Zeroed: unknown. */
     bool is_given_up;                 /* A recovery of the quorum has lost the topic since. */
     bool is_source;
@@ -122,6 +122,7 @@ struct ledger_record {
     struct ledger_log *produced_to;
     struct ledger_entry *entries; /* If it is the first of its batch. */
     bool will_abort;
+    bool is_commit_requested; /* If it is the first of its batch. */
 };
 
 struct ledger_statement {

@@ -68,8 +68,11 @@ static void check_delivery(struct pass *p, const struct ledger_entry *e,
     /* A rewind can change an outcome between the response and this check. */
     if (e->has_other_outcome && e->log->was_mirrored) return;
 
-    bool is_aborted = (e->outcome == LEDGER_ABORTED && !e->has_other_commit) ||
-                      e->log->ledger->records[batch->first_id].will_abort;
+    /* An older log of the coordinator may have the commit that a later one has not got. */
+    const struct ledger_record *r = &e->log->ledger->records[batch->first_id];
+    bool may_commit = e->has_other_commit ||
+                      (r->is_commit_requested && e->has_other_outcome && reports_cover_outcome(e));
+    bool is_aborted = (e->outcome == LEDGER_ABORTED && !may_commit) || r->will_abort;
     if (delivery == PASS_DELIVERED && is_aborted)
         fail(e, batch->records, "[untrue]", "is aborted, but is read with read_committed");
     if (delivery == PASS_FILTERED && e->outcome == LEDGER_COMMITTED && !reports_cover_outcome(e))

@@ -34,6 +34,7 @@ struct writer_client {
     uint32_t written_count;
     struct {
         struct ledger_log *log;
+        uint64_t first_id;
         int32_t count;
     } written[TXN_BATCHES_MAX];
 };
@@ -94,6 +95,7 @@ static struct batch_spec draw_spec(struct writer_client *w)
     }
     w->may_be_open = true;
     w->written[w->written_count].log = w->log;
+    w->written[w->written_count].first_id = ledger_next_id(w->c.cluster);
     w->written[w->written_count++].count = count;
     return spec;
 }
@@ -198,6 +200,13 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
 /* ---- The turn. ---- */
 
+static bool send_end(struct writer_client *w)
+{
+    for (uint32_t i = 0; i < w->written_count && w->will_commit; i++)
+        ledger_commit_requested(w->written[i].log, w->written[i].first_id);
+    return txn_send_end(&w->sender, w->coordinator, w->will_commit);
+}
+
 static bool send_next(struct writer_client *w)
 {
     uint32_t timeout_ms = w->c.cluster->options.broker.transactions.timeout_max_ms;
@@ -205,7 +214,7 @@ static bool send_next(struct writer_client *w)
     case STEP_FIND: return group_send_coordinator(&w->c, COORDINATOR_TRANSACTION, w->sender.name);
     case STEP_INIT: return txn_send_init(&w->sender, w->coordinator, timeout_ms);
     case STEP_WRITE: return send_batch(w);
-    case STEP_END: return txn_send_end(&w->sender, w->coordinator, w->will_commit);
+    case STEP_END: return send_end(w);
     }
     UNREACHABLE();
 }
