@@ -396,7 +396,8 @@ static bool is_unreadable(const struct mistake *m, const struct partition *p)
 {
     if (p == NULL || p->tier.upload == NULL || !partition_is_tiered(p)) return false;
     const struct meta_tier *t = p->tier.committed;
-    if (p->tier.upload->reconcile.finding != FOUND_CONFLICT || t->manifest_size == 0) return false;
+    if (p->tier.upload->reconcile.finding != FOUND_CONFLICT) return false;
+    if (t->manifest_size == 0) return journal_start(p->journal) > t->start;
 
     struct remote_key key = layout_object(tier_partition_dir(p).text, OBJECT_MANIFEST, t->manifest);
     const struct sim_object *manifest = sim_bucket_find(&mistake_store(m)->bucket, key.text);
