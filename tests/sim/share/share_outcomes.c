@@ -420,7 +420,9 @@ static void take_snapshot(struct share_history *s, struct share_place place,
         p->noticed_us = sim_now_us(s->history->sim);
 
     bool is_copied = place.offset <= log->copy.start || place.offset <= log->copy.recopied_end;
-    if (place.offset < p->start_offset || (place.offset > log->committed_end && !is_copied)) {
+    /* A leader may delete a batch in the turn in which it commits it, before an oracle reads it. */
+    bool is_past_end = place.offset > log->committed_end && place.offset > log->delete_before;
+    if (place.offset < p->start_offset || (is_past_end && !is_copied)) {
         sim_violation(s->history->sim,
                       "[reset] the start offset of %s in %s goes from %lld to %lld; the committed "
                       "log ends at %lld",
