@@ -99,10 +99,12 @@ struct ledger_log {
     struct meta_position restored_at; /* Of metadata that have the topic. Zeroed: unknown. */
     bool is_given_up;                 /* A recovery of the quorum has lost the topic since. */
     bool is_source;
-    int64_t saved_end;  /* When the files were copied. */
-    uint64_t forked_us; /* The time of the first copies that were put back; 0: none. */
-    uint64_t rolled_us; /* When the last ones were put back. */
-    bool is_uncompared; /* A leader has said that it accepts writes without the comparison. */
+    int64_t saved_end;    /* When the files were copied. */
+    uint64_t forked_us;   /* The time of the first copies that were put back; 0: none. */
+    uint64_t rolled_us;   /* When the last ones were put back. */
+    bool is_uncompared;   /* A leader has said that it accepts writes without the comparison. */
+    int64_t elected_from; /* The last elected leader has named a possible loss from here on, */
+    int64_t elected_end;  /* and its log has ended here. */
     struct ledger_advice advice;
     /* Commands. */
     bool is_trimming; /* To its end. */

@@ -6,6 +6,9 @@
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
+#define ELECTED \
+    "committed records from offset %lld on may be lost: this replica was elected in epoch "
+
 /* How the numbers of a line give the offsets. */
 enum reading { FROM_FIRST_ON, FIRST_TO_SECOND, FIRST_BELOW_SECOND, SECOND_BELOW_FIRST, ALL };
 
@@ -15,8 +18,7 @@ static const struct {
     const char *format;
     enum reading reading;
 } LINES[] = {
-    {"committed records from offset %lld on may be lost: this replica was elected in epoch %lld%n",
-     FROM_FIRST_ON},
+    {ELECTED "%lld%n", FROM_FIRST_ON},
     {"truncating to %lld, below the high watermark %lld:%n", FIRST_BELOW_SECOND},
     {"rewinding from %lld to %lld for the mirror; the removed%n", SECOND_BELOW_FIRST},
     {"rewinding from %lld to %lld for the mirror: the whole log%n", ALL},
@@ -89,6 +91,10 @@ static void read_bucket_line(struct ledger_log *log, const char *text)
         restores_on_skip(log, from, to + 1);
     log->advice.has_downloaded |= begins(text, "downloading the log from the bucket");
 
+    if (sscanf(text, ELECTED "%*d without being in sync; its log ends at %lld", &from, &to) == 2) {
+        log->elected_from = from;
+        log->elected_end = to;
+    }
     log->is_uncompared |= begins(text, "accepting writes although the log could not be compared");
     if (sscanf(text, "the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
                &from, &to, &next) != 3)
@@ -96,6 +102,9 @@ static void read_bucket_line(struct ledger_log *log, const char *text)
 
     restores_on_reset(log, from, next);
     if (log->is_uncompared) ledger_reported(log->cluster, log->topic, log->number, from, to);
+    /* The election has committed this tail after it was named as a possible loss. */
+    if (log->elected_from < to && log->elected_end == to)
+        ledger_reported(log->cluster, log->topic, log->number, log->elected_from, to);
 }
 
 static void read_line(struct cluster *c, const char *topic, int32_t number, const char *text)

@@ -47,7 +47,8 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
 {
     struct scan *s = scan;
     const struct committed_batch *b = history_find(s->o->history, s->part, header->base_offset);
-    if (b == NULL || b->last_offset < s->start || header->record_count == 0) return true;
+    /* After a rewind, a deleted batch in the files may be shorter than the source's there. */
+    if (b == NULL || batch_last_offset(header) < s->start || header->record_count == 0) return true;
     if (b->is_marker) {
         note_marker(s, b->base_offset);
         return true;
