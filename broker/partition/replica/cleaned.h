@@ -11,8 +11,8 @@
  * leader epoch begins at 0. Pure; the partition owns the struct.
  *
  * `removed_below` is the highest such offset that a compaction has seen, here or on a leader. It
- * is in the checkpoint before it is used. A log that ends below it may have missed a tombstone or a
- * marker (follow.h).
+ * is in the checkpoint before it is used. If the checkpoint has no record of a log, it is that
+ * log's end. A log that ends below it may have missed a tombstone or a marker (follow.h).
  */
 #ifndef BROKER_PARTITION_REPLICA_CLEANED_H
 #define BROKER_PARTITION_REPLICA_CLEANED_H

@@ -69,6 +69,12 @@ void follow_on_opened(struct partition *p)
     int64_t start = journal_start(p->journal);
     p->follow.lacks_producers = start > 0 && start == journal_assigned(p->journal) &&
                                 p->producers.by_id == NULL && p->producers.evicted.count == 0;
+
+    /* The checkpoint is lost, or older than all records. They may be from a compacted log. */
+    const struct partition_checkpoint *stored = &p->checkpoint.stored;
+    int64_t end = journal_assigned(p->journal);
+    if (p->config.is_compacted && stored->watermark <= stored->log_start && end > start)
+        cleaned_on_removal(&p->cleaned, end);
 }
 
 void follow_on_reopen(struct partition *p)

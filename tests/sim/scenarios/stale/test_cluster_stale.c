@@ -507,7 +507,7 @@ static void compact_until_removal(void)
     }
 }
 
-static enum key_state key_after_restored_copy(enum compactor compactor)
+static void delete_key_after_copy(void)
 {
     open_compacted(3);
     kill_broker(1);
@@ -516,6 +516,11 @@ static enum key_state key_after_restored_copy(enum compactor compactor)
     wait_for_isr(3);
     cluster_rig_run_ms(&rig, 1000); /* The next segment causes a checkpoint at once. */
     put("key", NULL);
+}
+
+static enum key_state key_after_restored_copy(enum compactor compactor)
+{
+    delete_key_after_copy();
     if (compactor == KILLED_AT_ONCE) {
         compact_until_removal();
         for (int32_t id = 2; id <= 3; id++) sim_node_kill(broker(id)->node);
@@ -550,6 +555,31 @@ Test(compaction, nor_does_a_restored_broker)
     cr_expect_eq(key_after_restored_copy(EARLIER_LEADER), KEY_ABSENT);
     canary_active = CANARY_unproven_log_kept;
     cr_assert_eq(key_after_restored_copy(THIS_RELEASE), KEY_PRESENT);
+}
+
+/* Broker 2 has copied the compacted log, and leads before it has written a checkpoint. */
+Test(compaction, a_leader_without_a_checkpoint_does_not_vouch_for_a_restored_broker)
+{
+    delete_key_after_copy();
+    compact();
+    cr_assert_eq(key_on(1), KEY_ABSENT);
+    kill_broker(1);
+    move_path(1, CLUSTER_LOG_DIR, "/newer");
+    move_path(1, "/copy", CLUSTER_LOG_DIR);
+    kill_broker(2);
+    move_path(2, CLUSTER_LOG_DIR, "/lost");
+    start(2);
+    WAIT(state()->isr.count == 2);
+    sim_node_kill(broker(3)->node);
+    WAIT(state()->leader == 2);
+    cr_assert_eq(replica(2)->checkpoint.stored.removed_below, 0);
+    kill_broker(2);
+    start(2);
+    WAIT(state()->leader == 2);
+    start(1);
+    wait_for_isr(2);
+    cr_expect_eq(key_on(1), KEY_ABSENT);
+    cluster_rig_close(&rig);
 }
 
 Test(compaction, a_replica_that_was_only_away_continues_its_log)
