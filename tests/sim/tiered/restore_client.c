@@ -385,6 +385,17 @@ static void check_added(const struct restore_client *r, struct restored *p, stru
     }
 }
 
+/* The metadata do not have the log start offset of a compacted log without a copy. */
+static void follow_local_start(const struct restore_client *r, struct restored *p,
+                               const struct fetch_response_partition *response)
+{
+    const struct meta_tier *tier = find_topic(r, TOPIC)->partitions[r->number].tier;
+    if (!p->tier.is_copy || (tier != NULL && tier->start < tier->end)) return;
+
+    if (response->log_start_offset > p->tier.start)
+        p->tier.start = p->expired_end = response->log_start_offset;
+}
+
 static void on_fetched(struct restore_client *r, const struct fetch_response *m)
 {
     if (m->responses.count == 0) return;
@@ -394,6 +405,7 @@ static void on_fetched(struct restore_client *r, const struct fetch_response *m)
     const struct fetch_response_partition *response = topic->partitions.items;
     if (response->error_code == KAFKA_OFFSET_OUT_OF_RANGE && !may_expire(r))
         report(r, p->position, "is out of range");
+    if (response->error_code == KAFKA_OFFSET_OUT_OF_RANGE) follow_local_start(r, p, response);
     if (response->error_code != KAFKA_NONE) return;
 
     struct slice bytes = slice_of(response->records.data, response->records.size_bytes), batch;
