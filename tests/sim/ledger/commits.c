@@ -154,7 +154,12 @@ static void read_on(struct scan *s, const struct cluster_node *n, const struct p
     s->high_watermark = r->high_watermark;
     s->log->is_mirrored = p->config.is_mirrored;
     s->cursor.is_compacted = p->config.is_compacted;
-    (void)disk_log_read(&s->cursor, sim_node_fs(n->node), dir, r->high_watermark, visit_batch, s);
+    struct fs *fs = sim_node_fs(n->node);
+    if (disk_log_read(&s->cursor, fs, dir, r->high_watermark, visit_batch, s)) return;
+
+    /* The leader goes on in the open files of a directory that was deleted by hand. */
+    cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
+    (void)disk_log_read(&s->cursor, fs, dir, r->high_watermark, visit_batch, s);
 }
 
 static void begin_scan(struct scan *s, const struct cluster_node *n, const struct partition *p)
