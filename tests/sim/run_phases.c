@@ -17,7 +17,7 @@
 #define CONVERGE_MAX_MS 90000u
 #define DRAIN_MAX_MS 90000u
 #define STORE_READS_MAX 1000u        /* Of one reader, one after the other. */
-#define SMALL_RESPONSES_BYTES 16000u /* Of a shard; one share fetch gets a sixteenth. */
+#define SMALL_RESPONSES_BYTES 16000u /* For all responses of a broker. */
 #define TURNS_MAX 3u                 /* Readers take turns in a small cache. */
 #define FULL_MAX_MS                                                              \
     180000u /* A single slow producer may need over a minute for all partitions. \
@@ -258,16 +258,17 @@ static uint64_t reading_max_ms(const struct run *r)
     return DRAIN_MAX_MS + count * read_us / 1000;
 }
 
-/* A share fetch may then get a single batch, and each waits for the state of the last one. */
-static bool has_small_share_responses(const struct run *r)
+/* A fetch may get a single batch. That of a share group then waits for the state of the last one,
+ * and a reader of the bucket keeps its chunk for seconds, while the others wait for the cache. */
+static bool is_slowed_by_small_responses(const struct run *r)
 {
-    uint64_t bytes = broker_shard_limit(&r->cluster.brokers[0].broker.options, MEMORY_RESPONSES);
-    return r->worker_count > 0 && bytes <= SMALL_RESPONSES_BYTES;
+    uint64_t bytes = r->cluster.options.broker.memory.limits[MEMORY_RESPONSES];
+    return (r->worker_count > 0 || r->tier_client != NULL) && bytes <= SMALL_RESPONSES_BYTES;
 }
 
 static bool drain(struct run *r)
 {
-    uint64_t max_ms = reading_max_ms(r) + (has_small_share_responses(r) ? DRAIN_MAX_MS : 0);
+    uint64_t max_ms = reading_max_ms(r) * (is_slowed_by_small_responses(r) ? 2 : 1);
     return run_until(r, run_is_drained, max_ms, "[liveness] draining");
 }
 
