@@ -351,6 +351,9 @@ static void take_delay(struct share_history *s, struct share_place place, int16_
 {
     struct share_record *r = share_history_record(s, place);
     int64_t skew_ms = share_history_skew_ms(s);
+    /* A leader takes the time that is left from the beginning of its turn. */
+    if (skew_ms >= 0 && sim_counts(s->history->sim)->freezes > 0)
+        skew_ms += (int64_t)s->history->cluster->options.world.freeze.max_us / 1000;
     bool is_later =
         r->delay_end_ms == 0 ? end_ms > 0 : skew_ms >= 0 && end_ms > r->delay_end_ms + skew_ms;
     if (r->delay_count == count && is_later) {
