@@ -588,6 +588,9 @@ static void on_fetched(struct consumer_client *s, uint32_t broker, const struct 
             /* Ignores a response from a previous leader or follower. */
             if (r == NULL || source_of(s, r, &epoch) != (int32_t)broker) continue;
             if (!is_settled(s, r, epoch)) continue;
+            /* As in the Java client, a position is not reset for the offset of an older fetch. */
+            bool is_outdated = r->reported[broker].position != r->position.offset;
+            if (is_outdated && parts[j].error_code == KAFKA_OFFSET_OUT_OF_RANGE) continue;
             take_partition(s, r, broker, &parts[j]);
         }
     }
