@@ -594,12 +594,28 @@ static void download_copy(struct tier_upload *u)
     u->reconcile.retry_due_ms = now_of(u) + RETRY_MS;
 }
 
+/* The partition is going to start at its local start. The metadata may have lost an upload whose
+ * manifest is gone, too. */
+static void report_unlisted_start(const struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    int64_t local = journal_start(p->journal);
+    if (plan_mode(p) != TIER_TIERED || t->start < t->end || local <= t->start) return;
+    if (meta_last_recovery(p->host->image) == NULL) return;
+
+    log_warn(p->host->env,
+             "%s-%d: offsets %lld to %lld are in no manifest and not in the local log after a "
+             "recovery of the quorum; they are lost unless retention or a trim has deleted them",
+             p->topic, p->key.partition, (long long)t->start, (long long)local - 1);
+}
+
 /* The next leader must have the markers. */
 static void finish(struct tier_upload *u)
 {
     struct partition *p = u->partition;
     if (p->replica.high_watermark < u->reconcile.markers_end) return;
 
+    report_unlisted_start(p);
     struct meta_tier next = *p->tier.committed;
     partition_set_reconciled(p, &next);
     tier_commit_state(p, &next);

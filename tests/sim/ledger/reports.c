@@ -27,6 +27,7 @@ static const struct {
     {"skipping the lost offsets %lld to %lld:%n", FIRST_TO_SECOND},
     {"offsets %lld to %lld are neither in the bucket nor in the local log%n", FIRST_TO_SECOND},
     {"offsets %lld to %lld are only in the bucket, in a manifest that%n", FIRST_TO_SECOND},
+    {"offsets %lld to %lld are in no manifest and not in the local log%n", FIRST_TO_SECOND},
 };
 /* clang-format on */
 
