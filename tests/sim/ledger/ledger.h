@@ -157,6 +157,9 @@ void ledger_brokers_copied(struct cluster *copy, uint64_t copied_us);
  * one. */
 void ledger_quorum_recovered(struct cluster *c,
                              bool (*is_known)(void *arg, const struct meta_position *p), void *arg);
+/* Restored controllers run on without a recovery. Nothing shows a record from between their backup
+ * and the restore if later faults have destroyed all its copies. */
+void ledger_restore_unnoticed(struct cluster *c, uint64_t saved_us, uint64_t restored_us);
 
 /* Returns the marker of an aborted transaction that begins below `offset` and does not end there;
  * or -1. */

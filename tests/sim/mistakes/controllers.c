@@ -19,6 +19,9 @@ struct accident {
     struct quorum_remedy remedy;
     uint32_t held;           /* Bit per broker. */
     struct meta_image saved; /* As of the backup. */
+    uint64_t saved_us;
+    uint64_t restored_us;
+    uint64_t recovery_count; /* At that time. */
 };
 
 static bool is_in_order(const struct mistake *m)
@@ -286,20 +289,33 @@ static bool restore_controllers(struct mistake *m)
 
     struct accident *a = m->state;
     meta_image_copy(&a->saved, image_of(m));
+    a->saved_us = sim_now_us(m->run->cluster.sim);
     lift_retention(m);
     change_metadata(m);
     bool is_made =
         extent == 0 ? restore_one(m) : restore_several(m, extent == 1 ? all / 2 + 1 : all);
     meta_image_close(&a->saved);
+    a->restored_us = sim_now_us(m->run->cluster.sim);
+    a->recovery_count = m->counts->quorum_recovery;
     if (!is_made) release_brokers(m);
     return is_made;
+}
+
+/* The brokers that have refused the controllers may lose their disks before the recovery. */
+static const char *remedy_restored(struct mistake *m)
+{
+    const struct accident *a = m->state;
+    const char *left = remedy(m);
+    if (left == NULL && m->counts->quorum_recovery == a->recovery_count)
+        ledger_restore_unnoticed(&m->run->cluster, a->saved_us, a->restored_us);
+    return left;
 }
 
 const struct mistake_type mistake_old_controllers = {.state_size = sizeof(struct accident),
                                                      .applies = is_in_order,
                                                      .make = restore_controllers,
                                                      .end = release_brokers,
-                                                     .remedy = remedy,
+                                                     .remedy = remedy_restored,
                                                      .halts = QUORUM_HALTS};
 
 /* ---- Most controllers, or all, start with empty disks. ---- */
