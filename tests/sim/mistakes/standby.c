@@ -12,6 +12,7 @@
 #include "tests/sim/run_state.h"
 
 #define TIMEOUT " --timeout 4"
+#define IN_FLIGHT_RECORDS_MAX 50
 #define LINE_SIZE 1024
 #define PAUSE_MAX_MS 2000    /* Between two commands. */
 #define DIVERGE_MAX_MS 6000  /* From a promotion to the reversal. */
@@ -283,7 +284,9 @@ static const char *find_lag(struct standby *s, const struct meta_topic *t)
     for (uint32_t i = 0; i < t->partition_count; i++) {
         int64_t here = standby_end_of(s->own, t->name, i);
         int64_t there = standby_end_of(s->source, t->name, i);
-        if (here == there && here >= 0) continue;
+        /* In a slow world, the operator looks too seldom to see all partitions equal at once. */
+        int64_t lag_max = s->may_lag ? IN_FLIGHT_RECORDS_MAX : 0;
+        if (here >= 0 && here <= there && there - here <= lag_max) continue;
         return waits(s, "the mirror has %s-%u up to %lld, and its source up to %lld", t->name, i,
                      (long long)here, (long long)there);
     }
