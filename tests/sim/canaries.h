@@ -157,7 +157,7 @@
     X(tier_deletes_inherited, HASTY_COPY, \
       1, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
-      1, "after a takeover, a leader does not compare its log with the bucket") \
+      4, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
       3, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
@@ -277,7 +277,7 @@
     X(groups_no_wait, CONSUMER_GROUPS, \
       4, "a member is assigned a partition that another member still owns (KIP-848)") \
     X(groups_no_session, CONSUMER_GROUPS, \
-      1, "sessions of consumer protocol members never expire") \
+      3, "sessions of consumer protocol members never expire") \
     X(streams_no_revoke, STREAMS_GROUPS, \
       4, "a member is assigned an active task that another member still runs (KIP-1071)") \
     X(txn_skip_marker, TRANSACTIONS, \
