@@ -386,11 +386,14 @@ static void compact(void)
     cluster_rig_run_ms(&rig, 700);
 }
 
+static const char *min_isr = "1";
+
 static void open_compacted(uint32_t broker_count)
 {
     open_cluster(broker_count, 1);
     create(3, (const char *[]){"cleanup.policy", "compact", "delete.retention.ms", "100",
-                               "segment.ms", "100", "min.cleanable.dirty.ratio", "0.01", NULL});
+                               "segment.ms", "100", "min.cleanable.dirty.ratio", "0.01",
+                               "min.insync.replicas", min_isr, NULL});
     put("key", "value");
 }
 
@@ -558,7 +561,7 @@ Test(compaction, nor_does_a_restored_broker)
 }
 
 /* Broker 2 has copied the compacted log, and leads before it has written a checkpoint. */
-Test(compaction, a_leader_without_a_checkpoint_does_not_vouch_for_a_restored_broker)
+static enum key_state key_after_leader_without_checkpoint(void)
 {
     delete_key_after_copy();
     compact();
@@ -578,8 +581,16 @@ Test(compaction, a_leader_without_a_checkpoint_does_not_vouch_for_a_restored_bro
     WAIT(state()->leader == 2);
     start(1);
     wait_for_isr(2);
-    cr_expect_eq(key_on(1), KEY_ABSENT);
+    enum key_state found = key_on(1);
     cluster_rig_close(&rig);
+    return found;
+}
+
+Test(compaction, a_leader_without_a_checkpoint_does_not_vouch_for_a_restored_broker)
+{
+    cr_expect_eq(key_after_leader_without_checkpoint(), KEY_ABSENT);
+    min_isr = "2"; /* Its high watermark stays at 0, below the end of the restored log. */
+    cr_expect_eq(key_after_leader_without_checkpoint(), KEY_ABSENT);
 }
 
 Test(compaction, a_replica_that_was_only_away_continues_its_log)
