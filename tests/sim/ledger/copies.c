@@ -426,11 +426,22 @@ static bool may_follow_misled_leader(const struct search *s, const struct ledger
     return e->log->misled_end > e->log->seen_end && e->batch.is_keyed && ends_with(s->what, ".log");
 }
 
+/* The rename for a topic's deletion has waited for a stalled disk until the topic was restored.
+ * The broker takes that directory back; otherwise [unreported] fails. */
+static bool is_late_deletion(const struct search *s, const struct ledger_log *log)
+{
+    if (s->node == NULL || !s->inode->is_dir || log->undeleted_us == 0) return false;
+
+    uint64_t until_us = sim_disk_stalled_until_us(s->node->node);
+    return log->undeleted_us <= until_us && sim_now_us(s->ledger->sim) < until_us + DECISION_US;
+}
+
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
     if (s->node != NULL && cluster_joined_by(s->node) != e->log->cluster) return;
     if (note_removal(s, e) || may_follow_misled_leader(s, e)) return;
+    if (is_late_deletion(s, e->log)) return;
     if (s->object != NULL && belongs_to_peer(s->object, e)) return;
     bool is_inherited = s->ledger->records[e->batch.first_id].produced_to != e->log;
     if (s->object != NULL && e->log->borrows_objects && is_inherited) return;

@@ -270,7 +270,9 @@ static void follow_deletions(struct ledger_cluster *c, const struct controller *
     for (uint32_t i = 0; i < l->log_count; i++) {
         struct ledger_log *log = l->logs[i];
         if (log->cluster != c->cluster || log->topic[0] != 'v') continue;
-        log->is_deleted = meta_topic_by_id(image, log->topic_id) == NULL;
+        bool is_deleted = meta_topic_by_id(image, log->topic_id) == NULL;
+        if (log->is_deleted && !is_deleted) log->undeleted_us = sim_now_us(l->sim);
+        log->is_deleted = is_deleted;
     }
 }
 

@@ -111,6 +111,7 @@ struct ledger_log {
     int64_t trim_before;
     uint64_t trim_us;
     bool is_deleted;
+    uint64_t undeleted_us; /* When its deletion was last undone; 0: never. */
     bool is_replaced;
     bool is_copy; /* ledger_inherit_files() */
     bool has_owned_bucket;
