@@ -235,6 +235,7 @@ static void fill_partition(const struct shard *s, struct conn *c,
     out->log_start_offset = op->fetch.start;
     out->cleaned_by_all = op->fetch.cleaned_by_all;
     out->removed_below = op->fetch.removed_below;
+    out->epoch_start = op->fetch.epoch_start;
     out->preferred_read_replica = op->fetch.read_replica;
     maybe_return_to_leader(s, c, op, out);
     out->aborted_transactions = (struct fetch_response_aborted_transaction_array){.count = -1};

@@ -611,6 +611,7 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
         .log_start = a->log_start_offset,
         .cleaned_by_all = a->cleaned_by_all,
         .removed_below = a->removed_below,
+        .epoch_start = a->epoch_start,
         .diverging_epoch = a->diverging_epoch.epoch,
         .diverging_end = a->diverging_epoch.end_offset,
         .records = slice_of(a->records.data, is_unwanted ? 0 : a->records.size_bytes),

@@ -103,12 +103,24 @@ static void exchange_cleaned(struct partition *p, struct op *op)
     op->fetch.cleaned_by_all = cleaned_by_all(c, r->leader_epoch);
 }
 
+/* A follower that may have missed a tombstone copies its log again, unless it may be about to join
+ * the ISR (write/follow.h). Returns 0 if it can tell that without this offset. */
+static int64_t epoch_start_for(const struct partition *p, int64_t offset)
+{
+    const struct replica *r = &p->replica;
+    if (offset >= p->cleaned.removed_below || r->high_watermark >= r->epoch_start) return 0;
+    return partition_gets_gaps(p) ? r->epoch_start : 0;
+}
+
 static void fill_state(const struct partition *p, struct op *op)
 {
     op->fetch.high_watermark = p->replica.high_watermark;
     op->fetch.last_stable = partition_last_stable(p);
     op->fetch.start = partition_log_start(p);
-    if (is_follower(op)) op->fetch.removed_below = p->cleaned.removed_below;
+    if (is_follower(op)) {
+        op->fetch.removed_below = p->cleaned.removed_below;
+        op->fetch.epoch_start = epoch_start_for(p, op->fetch.offset);
+    }
     if (op->fetch.reported_watermark != op->fetch.high_watermark) op->fetch.has_update = true;
     if (op->fetch.reported_stable != op->fetch.last_stable) op->fetch.has_update = true;
     if (op->fetch.reported_start != op->fetch.start) op->fetch.has_update = true;

@@ -126,10 +126,12 @@ struct op {
             int64_t last_stable;
             int64_t cleaned_by_all;
             int64_t removed_below;
+            int64_t epoch_start;
             int64_t start;
             int32_t read_replica;    /* The consumer is redirected to it; or META_NOBODY. */
             bool is_from_follower;   /* A follower has served the consumer. */
             bool has_update;         /* An error, a divergence, or new offsets. */
+            uint32_t aborted_count;  /* Of `aborted`. */
             int32_t diverging_epoch; /* -1: the logs do not diverge. */
             int64_t diverging_end;
             struct journal_range range;
@@ -137,7 +139,6 @@ struct op {
             struct buf *remote;
             /* The aborted transactions of the range. The home shard frees them. */
             struct fetch_response_aborted_transaction *aborted;
-            uint32_t aborted_count;
         } fetch;
         struct {
             int64_t timestamp_ms;

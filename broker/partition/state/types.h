@@ -301,6 +301,7 @@ struct partition_fetch_result {
     int64_t log_start;
     int64_t cleaned_by_all; /* cleaned.h */
     int64_t removed_below;
+    int64_t epoch_start; /* Of the leader; 0: not sent. */
     int32_t diverging_epoch;
     int64_t diverging_end;
     struct slice records;

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
@@ -100,4 +101,9 @@ int64_t partition_visible_end(const struct partition *p, const struct op *op)
     if (!is_consumer || CANARY(fetch_uncommitted)) return p->replica.written;
     if (CANARY(follower_uncommitted) && !partition_leads(p)) return p->replica.written;
     return op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
+}
+
+bool partition_gets_gaps(const struct partition *p)
+{
+    return p->config.is_mirrored || partition_needs_download(p);
 }

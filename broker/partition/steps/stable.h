@@ -47,4 +47,7 @@ void partition_build_snapshot(struct partition *p, int64_t offset, bool stores);
 /* Makes `producers` the observer of a journal. */
 void partition_observer_options(struct producers *producers, struct journal_options *options);
 
+/* Returns whether the leader appends batches of a log that was compacted elsewhere. */
+bool partition_gets_gaps(const struct partition *p);
+
 #endif

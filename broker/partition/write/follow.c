@@ -322,8 +322,8 @@ static bool may_have_missed_removals(const struct partition *p,
     if (p->follow.is_proven || CANARY(unproven_log_kept)) return false;
     /* A log that reaches the high watermark may be about to join the ISR (rule 7). It is not if a
      * gap follows it: that is below the epoch's start offset, unless the leader appends gaps. */
-    bool appends_gaps = p->config.is_mirrored || partition_needs_download(p);
-    if ((end >= result->high_watermark && appends_gaps) || result->log_start < 0) return false;
+    bool may_join = end >= result->high_watermark && end >= result->epoch_start;
+    if ((may_join && partition_gets_gaps(p)) || result->log_start < 0) return false;
     bool is_in_doubt =
         p->follow.is_added || end < p->cleaned.removed_below || follows_earlier_release(p);
     return is_in_doubt && has_gap(p, result->records);

@@ -10,7 +10,7 @@
  *
  * `cleaned` and `cleaned_by_all` are Jackdaw's, too: the offsets up to which the follower, and all
  * replicas, have compacted the partition. Below `removed_below`, tombstones and markers may be
- * missing. */
+ * missing. A follower below `epoch_start` cannot join the ISR, whatever the high watermark is. */
 #ifndef PROTO_MSG_DATA_FETCH_H
 #define PROTO_MSG_DATA_FETCH_H
 
@@ -90,6 +90,7 @@ enum fetch_isolation_level {
     S(T, fetch_response_snapshot_id, snapshot_id, 12, ANY, TAG(2))                                 \
     F(T, I64,     cleaned_by_all,         17, ANY, 0, TAG(20000), IGNORABLE)                       \
     F(T, I64,     removed_below,          17, ANY, 0, TAG(20001), IGNORABLE)                       \
+    F(T, I64,     epoch_start,            17, ANY, 0, TAG(20002), IGNORABLE)                       \
     A(T, fetch_response_aborted_transaction, aborted_transactions, 4, ANY, IGNORABLE, NULLABLE(0)) \
     F(T, I32,     preferred_read_replica, 11, ANY, -1)                                             \
     F(T, RECORDS, records,                0,  ANY, 0)

@@ -14,7 +14,10 @@
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "proto/msg/data/produce.h"
+#include "proto/msg/mirror/alter_mirror.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/scenarios/mirrored/source_batches.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
 
 #define REPLICA_DIR CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0"
 #define MONTH_MS (30 * 86400000LL)
@@ -105,6 +108,18 @@ static void create(int32_t factor, const char *const *settings)
 }
 
 /* `value` NULL: a tombstone. */
+static bool maybe_copy_from_source(struct writer *batch)
+{
+    struct partition *p = cluster_rig_partition(&rig, 0);
+    if (!p->config.is_mirrored) return false;
+
+    int64_t offset = mirrored_position(p).offset;
+    kafka_batch_set_base_offset(batch->base, offset);
+    struct mirrored_records response = {.high_watermark = offset + 1, .last_stable = offset + 1};
+    cr_assert_eq(source_respond(p, writer_slice(batch), response).result, MIRRORED_OK);
+    return true;
+}
+
 static void put(const char *key, const char *value)
 {
     struct record_spec record = {.key = slice_of_text(key),
@@ -120,8 +135,10 @@ static void put(const char *key, const char *value)
     struct produce_request q = {.acks = -1, .timeout_ms = 60000, .topic_data = {&topic, 1}};
     rig.leader = (uint32_t)state()->leader - 1;
     cluster_rig_send(&rig, KAFKA_API_PRODUCE, &q);
+    bool is_copied = maybe_copy_from_source(&batch); /* The request then only starts a turn. */
     writer_close(&batch);
-    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    cr_assert_eq(cluster_rig_await(&rig), is_copied ? KAFKA_POLICY_VIOLATION : KAFKA_NONE);
+    if (is_copied) cluster_rig_run_ms(&rig, 20);
 }
 
 static void wait_for_isr(uint32_t count)
@@ -386,7 +403,40 @@ static void compact(void)
     cluster_rig_run_ms(&rig, 700);
 }
 
+static void alter_mirror(enum mirror_action action)
+{
+    struct mirror_setting_entry settings[] = {
+        {slice_of_text("bootstrap.servers"), slice_of_text("source:9092")},
+        {slice_of_text("mirror.topics"), slice_of_text(CLUSTER_RIG_TOPIC)},
+        {slice_of_text("mirror.paused"), slice_of_text("true")}};
+    struct alter_mirror_partition part = {.leader_epoch = state()->leader_epoch,
+                                          .offset = journal_assigned(replica(1)->journal)};
+    struct alter_mirror_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                       .partitions = {&part, action == MIRROR_REWIND_TO}};
+    struct alter_mirror_request q = {.timeout_ms = 100,
+                                     .action = (int8_t)action,
+                                     .name = slice_of_text("old"),
+                                     .source_cluster_id = slice_of_text("source"),
+                                     .settings = {settings, action == MIRROR_CREATE ? 3 : 0},
+                                     .topics = {&topic, action != MIRROR_CREATE}};
+    cluster_rig_send(&rig, KAFKA_API_ALTER_MIRROR, &q);
+    (void)cluster_rig_await(&rig); /* It may time out, because there is no source. */
+    cluster_rig_run_ms(&rig, 100);
+}
+
+/* After the rewind of a compacted topic, no restored log would be used at all. */
+static void become_mirror(void)
+{
+    upload_rig_set(&rig, "cleanup.policy=delete");
+    alter_mirror(MIRROR_CREATE);
+    alter_mirror(MIRROR_REWIND);
+    alter_mirror(MIRROR_REWIND_TO);
+    WAIT(replica(1)->mirror.state == MIRROR_COPYING);
+    upload_rig_set(&rig, "cleanup.policy=compact");
+}
+
 static const char *min_isr = "1";
+static bool is_mirrored;
 
 static void open_compacted(uint32_t broker_count)
 {
@@ -395,6 +445,7 @@ static void open_compacted(uint32_t broker_count)
                                "segment.ms", "100", "min.cleanable.dirty.ratio", "0.01",
                                "min.insync.replicas", min_isr, NULL});
     put("key", "value");
+    if (is_mirrored) become_mirror();
 }
 
 static enum key_state key_after_absence(void)
@@ -590,6 +641,13 @@ Test(compaction, a_leader_without_a_checkpoint_does_not_vouch_for_a_restored_bro
 {
     cr_expect_eq(key_after_leader_without_checkpoint(), KEY_ABSENT);
     min_isr = "2"; /* Its high watermark stays at 0, below the end of the restored log. */
+    cr_expect_eq(key_after_leader_without_checkpoint(), KEY_ABSENT);
+}
+
+Test(compaction, nor_does_the_leader_of_a_mirrored_topic)
+{
+    min_isr = "2";
+    is_mirrored = true;
     cr_expect_eq(key_after_leader_without_checkpoint(), KEY_ABSENT);
 }
 
