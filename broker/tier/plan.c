@@ -105,6 +105,14 @@ bool plan_is_rewound(const struct partition *p)
            t->mirror->cut_offsets[p->key.partition] >= 0;
 }
 
+bool plan_may_have_lost_start(const struct partition *p)
+{
+    const struct meta_tier *t = p->tier.committed;
+    if (t == NULL || plan_mode(p) != TIER_TIERED || t->start < t->end) return false;
+
+    return journal_start(p->journal) > t->start && meta_last_recovery(p->host->image) != NULL;
+}
+
 void plan_revision(const struct partition *p, struct revision *out)
 {
     out->dir = tier_partition_dir(p);

@@ -68,4 +68,7 @@ struct revision_limits plan_limits(const struct partition *p, int64_t end);
 /* Returns whether a mirror's rewind may have emptied the log. Only the source may fill it then. */
 bool plan_is_rewound(const struct partition *p);
 
+/* Returns whether a recovery of the quorum may have lost the uploads below the local log. */
+bool plan_may_have_lost_start(const struct partition *p);
+
 #endif

@@ -141,6 +141,7 @@ void round_close(struct tier_round *r)
     if (!r->has_manifest && r->work != WORK_INHERIT)
         tier_garbage_add(r->host, &r->revision.dir, &r->written, 0);
     object_names_close(&r->written);
+    stored_objects_close(&r->unlisted.objects);
     revision_close(&r->revision);
     TAILQ_REMOVE(&uploads->rounds, r, link);
     uploads->round_count--;
@@ -161,6 +162,7 @@ static int load(struct tier_request *request)
     if (rc == 0 && r->missing.entry.end_offset > 0)
         rc = repair_cut(&r->revision, &request->call, &r->missing);
     if (rc == 0) rc = save_copies(&r->saves, &r->revision, &request->call);
+    if (rc == 0) rc = save_unlisted(&r->unlisted, &r->revision, &request->call);
     if (rc != 0 || r->work != WORK_INHERIT) return rc;
 
     return revision_open_inherited(&r->revision, &request->call, r->next_offset);
@@ -661,6 +663,7 @@ void round_open(struct tier_upload *u, enum tier_work work)
         .wants_committed = (work == WORK_REPLACE || work == WORK_CLEAR) && plan_copy_has_more(u),
         .wants_newer = plan_doubts_copy(u),
         .is_taken_over = p->tier.takeover != 0};
+    r->unlisted.is_wanted = work == WORK_ADOPT && plan_may_have_lost_start(p);
     /* A later history may have records that the log has not, and a sweep would delete them. */
     r->revision.searches = work == WORK_ADOPT || r->saves.wants_newer ||
                            object_id_compare(u->foreign, r->revision.base.manifest) > 0;

@@ -47,6 +47,7 @@ struct tier_round {
     struct remote_dir cluster_dir;
     struct inventory_gap missing; /* It is uploaded again (repair.h); zeroed: none. */
     struct save_copies saves;
+    struct save_unlisted unlisted;
     bool lacks_marker; /* Set by a job. */
     struct tier_request request;
     struct revision revision; /* A job has it while the request is active. */

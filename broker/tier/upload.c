@@ -347,11 +347,23 @@ static uint64_t pause_ms(struct tier_upload *u, const struct tier_round *r)
     return earlier((wait_ms + now_of(u) - r->began_ms) * u->failure_count, PAUSE_MAX_MS);
 }
 
+static void log_saved(const struct partition *p, int64_t from, int64_t end,
+                      const struct remote_dir *dir)
+{
+    if (end <= from) return;
+
+    log_warn(p->host->env,
+             "%s-%d: objects with offsets %lld to %lld are in no manifest, and the log may lack "
+             "their records; they are saved in %s" SAVE_DIR,
+             p->topic, p->key.partition, (long long)from, (long long)end - 1, dir->text);
+}
+
 static void on_round_over(struct tier_upload *u, const struct tier_round *r)
 {
     struct tier_uploads *uploads = uploads_of(u);
     const struct revision *v = &r->revision;
     bool has_advanced = r->is_committed || (r->work == WORK_ADOPT && u->has_searched);
+    log_saved(u->partition, r->unlisted.from, r->unlisted.end, &v->dir);
     if (r->is_committed) {
         log_round(r);
         if (v->needs_sweep || u->needs_manifest) timers_set(&uploads->sweeps, &u->sweep, now_of(u));
@@ -429,13 +441,7 @@ static void on_sweep_over(struct tier_upload *u, const struct tier_sweep *s)
     }
     if (s->rc != 0 || s->has_higher || s->has_deferred) sweep_soon(u);
     if (s->rc != 0) s->host->tier.counters.delete_errors++;
-    if (s->saved_end > s->saved_from)
-        log_warn(
-            s->host->env,
-            "%s-%d: objects with offsets %lld to %lld are in no manifest, and the log may lack "
-            "their records; they are saved in %s" SAVE_DIR,
-            u->partition->topic, u->partition->key.partition, (long long)s->saved_from,
-            (long long)s->saved_end - 1, s->dir.text);
+    log_saved(u->partition, s->saved_from, s->saved_end, &s->dir);
     if (s->rc != 0 && is_current && !s->is_manifest_lost && !tier_request_is_temporary(s->rc))
         log_burst(s->host->env, LOG_ERROR, "%s-%d: cannot search for orphans: %s",
                   u->partition->topic, u->partition->key.partition, s->request.call.cause);

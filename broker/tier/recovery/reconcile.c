@@ -600,8 +600,7 @@ static void report_unlisted_start(const struct partition *p)
 {
     const struct meta_tier *t = p->tier.committed;
     int64_t local = journal_start(p->journal);
-    if (plan_mode(p) != TIER_TIERED || t->start < t->end || local <= t->start) return;
-    if (meta_last_recovery(p->host->image) == NULL) return;
+    if (!plan_may_have_lost_start(p)) return;
 
     log_warn(p->host->env,
              "%s-%d: offsets %lld to %lld are in no manifest and not in the local log after a "

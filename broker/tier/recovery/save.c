@@ -6,6 +6,7 @@
 
 #include "journal/format/kept.h"
 #include "journal/remote/load.h"
+#include "journal/remote/unlisted.h"
 
 int save_object(struct store_call *c, const struct remote_dir *dir, const struct manifest *m,
                 const struct object_entry *entry)
@@ -72,5 +73,35 @@ int save_copies(struct save_copies *s, const struct revision *r, struct store_ca
 
     rc = save_all(c, &r->dir, &newer, &s->newer_end);
     manifest_close(&newer);
+    return rc;
+}
+
+static int save_below_log(struct save_unlisted *s, const struct revision *r, struct store_call *c,
+                          const struct stored_object *object)
+{
+    struct object_entry entry;
+    struct remote_key key = layout_object(r->dir.text, OBJECT_DATA, object->id);
+    int rc = unlisted_load_entry(c, key.text, object, &entry);
+    /* Sweeps leave an object that cannot be read. */
+    if (rc != 0) return rc == -ERR_ABSENT || rc == -ERR_CORRUPT ? 0 : rc;
+    if (entry.end_offset <= r->base.start || entry.base_offset >= r->local_start) return 0;
+
+    rc = save_object(c, &r->dir, &(struct manifest){.dir = r->dir}, &entry);
+    if (rc != 0) return rc;
+
+    if (s->end == 0 || entry.base_offset < s->from) s->from = entry.base_offset;
+    if (entry.end_offset > s->end) s->end = entry.end_offset;
+    return 0;
+}
+
+int save_unlisted(struct save_unlisted *s, const struct revision *r, struct store_call *c)
+{
+    if (!s->is_wanted || r->is_adopted) return 0;
+
+    int rc = stored_objects_load(c, r->dir.text, OBJECT_DATA, &s->objects);
+    while (rc == 0 && s->done_count < s->objects.count) {
+        rc = save_below_log(s, r, c, &s->objects.items[s->done_count]);
+        s->done_count += rc == 0;
+    }
     return rc;
 }

@@ -7,6 +7,7 @@
 #define BROKER_TIER_RECOVERY_SAVE_H
 
 #include "broker/tier/revision.h"
+#include "journal/remote/inventory.h"
 
 #define SAVE_DIR "kept/"
 
@@ -26,5 +27,18 @@ struct save_copies {
 
 /* Follows revision_load(). After an error, the next call continues. */
 MUST_USE int save_copies(struct save_copies *s, const struct revision *r, struct store_call *c);
+
+/* The data objects below the local log of a partition that has no list of them. Its log start
+ * offset is about to rise, and a sweep would then take their records for deleted ones. */
+struct save_unlisted {
+    bool is_wanted;
+    struct stored_objects objects; /* The owner closes it. */
+    uint32_t done_count;
+    int64_t from; /* The saved objects are within these offsets; equal: there is none. */
+    int64_t end;
+};
+
+/* Follows a revision_load() that has searched. After an error, the next call continues. */
+MUST_USE int save_unlisted(struct save_unlisted *s, const struct revision *r, struct store_call *c);
 
 #endif

@@ -243,6 +243,52 @@ Test(older_metadata, a_newer_manifest_that_cannot_be_adopted_is_saved_before_any
     cr_expect_not_null(strstr(cause, "before the recovery. Save them"), "%s", cause);
 }
 
+/* ---- A recovery loses the first uploads, and their manifest is deleted. ---- */
+
+static void delete_manifests(void)
+{
+    struct remote_key prefix = layout_objects(upload_rig_dir(r, 0).text, OBJECT_MANIFEST);
+    const struct sim_bucket *b = &r->cluster.s3.bucket;
+    for (uint32_t i = 0; i < b->count; i++) {
+        struct sim_object *o = b->objects[i];
+        if (o->bytes != NULL && strstr(o->key, prefix.text) == o->key) sim_object_delete(o);
+    }
+}
+
+static void expect_saved_without_manifest(const char *at_backup)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, at_backup);
+    cluster_rig_run_ms(r, 3000);
+    back_up_controller();
+    upload_rig_set(r, ENABLE " " LOCAL);
+    upload_rig_fill(r, 0, 45);
+    upload_rig_expect(r, 0, 0, 40);
+    cr_assert_eq(journal_start(first()->journal), 40);
+    uint32_t count = upload_rig_count_data(r, CLUSTER_RIG_TOPIC);
+    delete_manifests();
+
+    recover_from_backup();
+    upload_rig_set(r, ENABLE " " LOCAL);
+    upload_rig_fill(r, 0, 10);
+    cluster_rig_run_ms(r, OWNER_WAIT_MS + 2 * UPLOAD_SWEEP_MS);
+    cr_assert(upload_rig_tier(r, 0)->start == 40 && upload_rig_tier(r, 0)->end > 40);
+    char kept[sizeof(struct remote_key)];
+    (void)snprintf(kept, sizeof kept, "%skept/", upload_rig_dir(r, 0).text);
+    cr_expect_eq(upload_rig_count_keys(r, kept), count);
+}
+
+Test(older_metadata, the_objects_below_the_log_are_saved_before_its_start_rises)
+{
+    expect_saved_without_manifest(ENABLE " " LOCAL);
+}
+
+Test(older_metadata, so_they_are_if_tiering_must_be_switched_on_again)
+{
+    expect_saved_without_manifest("retention.ms=-1");
+}
+
 /* ---- The older metadata have settings that delete more. ---- */
 
 #define SHORT_MS 20000
