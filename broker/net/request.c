@@ -228,7 +228,8 @@ static const char *reason_text(enum env_reason reason)
 {
     switch (reason) {
     case ENV_REASON_TOO_LARGE:
-        return "a request longer than socket.request.max.bytes; is this a Kafka client?";
+        return "a request longer than socket.request.max.bytes, whose default is lower with a "
+               "small memory.max.bytes; is this a Kafka client?";
     case ENV_REASON_HTTP:
         return "an HTTP request; metrics and health have a listener of their own (http.listeners)";
     case ENV_REASON_TLS:
