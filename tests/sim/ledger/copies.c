@@ -431,6 +431,7 @@ static bool may_follow_misled_leader(const struct search *s, const struct ledger
 static bool is_late_deletion(const struct search *s, const struct ledger_log *log)
 {
     if (s->node == NULL || !s->inode->is_dir || log->undeleted_us == 0) return false;
+    if (sim_disk_stalled_from_us(s->node->node) > log->undeleted_us) return false;
 
     uint64_t until_us = sim_disk_stalled_until_us(s->node->node);
     return log->undeleted_us <= until_us && sim_now_us(s->ledger->sim) < until_us + DECISION_US;

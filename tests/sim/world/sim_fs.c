@@ -527,6 +527,8 @@ struct fs *sim_node_fs(struct sim_node *node)
 void sim_disk_stall(struct sim_node *node, uint64_t for_us)
 {
     uint64_t until = node->sim->now_us + for_us;
+    if (node->host->stalled_until_us < node->sim->now_us)
+        node->host->stalled_from_us = node->sim->now_us;
     if (node->host->stalled_until_us < until) node->host->stalled_until_us = until;
     node->sim->counts.stalls++;
 }

@@ -19,6 +19,11 @@ struct sim_disk *sim_node_disk(const struct sim_node *node)
     return &node->host->disk;
 }
 
+uint64_t sim_disk_stalled_from_us(const struct sim_node *node)
+{
+    return node->host->stalled_from_us;
+}
+
 uint64_t sim_disk_stalled_until_us(const struct sim_node *node)
 {
     return node->host->stalled_until_us;

@@ -77,6 +77,7 @@ struct sim_host {
     struct sim_disk disk;
     uint32_t io_error_ppm;
     char *broken; /* Everything below this path fails; NULL: nothing does. */
+    uint64_t stalled_from_us;
     uint64_t stalled_until_us;
     uint32_t device_bytes_per_ms; /* 0: transfers to the device take no time. */
     uint64_t device_stalled_until_us;

@@ -32,5 +32,7 @@ struct sim_disk *sim_host_disk(struct sim *sim, uint32_t index);
 struct sim_disk *sim_node_disk(const struct sim_node *node);
 /* Returns the end of the last stall of the node's disk; 0: there was none. */
 uint64_t sim_disk_stalled_until_us(const struct sim_node *node);
+/* The start of that stall. */
+uint64_t sim_disk_stalled_from_us(const struct sim_node *node);
 
 #endif
