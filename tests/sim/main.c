@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/zeroed.h"
 #include "tests/sim/program/totals.h"
 #include "tests/sim/program/workers.h"
 
@@ -112,24 +113,29 @@ static struct flags flags_at(const struct flags *f, uint64_t index)
     return one;
 }
 
+/* Takes the results in order. Later seeds start meanwhile, because their times differ widely. */
 static void run_many(struct many *m)
 {
     const struct flags *f = m->f;
     uint64_t total = f->pinned_count + (f->has_count || f->pinned_count == 0 ? f->count : 0);
-    struct worker workers[JOBS_MAX] = {{0}};
+    struct worker *workers = zeroed(WORKERS_MAX * sizeof *workers);
     uint64_t started = 0;
     uint64_t taken = 0;
+    uint32_t running = 0;
     while (taken < total) {
         bool is_over = f->until_failure && m->failed > 0;
-        while (!is_over && started < total && started - taken < f->jobs) {
+        while (!is_over && started < total && running < f->jobs && started - taken < WORKERS_MAX) {
             struct flags one = flags_at(f, started);
-            worker_start(&one, &workers[started % f->jobs]);
-            started++;
+            worker_start(&one, &workers[started++ % WORKERS_MAX]);
+            running++;
         }
-        if (taken == started) return;
-        take(m, &workers[taken % f->jobs]);
-        taken++;
+        if (taken == started) break;
+
+        running -= workers_await_any(workers);
+        for (; taken < started && !workers[taken % WORKERS_MAX].is_running; taken++)
+            take(m, &workers[taken % WORKERS_MAX]);
     }
+    free(workers);
 }
 
 static int many(const struct flags *f)

@@ -1,5 +1,7 @@
 #include "tests/sim/program/workers.h"
 
+#include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/wait.h>
@@ -149,6 +151,19 @@ void worker_start(const struct flags *f, struct worker *w)
     (void)close(ends[1]);
     w->from = ends[0];
     w->flags = *f;
+    w->is_running = true;
+}
+
+uint32_t workers_await_any(struct worker workers[WORKERS_MAX])
+{
+    struct pollfd pipes[WORKERS_MAX];
+    for (uint32_t i = 0; i < WORKERS_MAX; i++)
+        pipes[i] = (struct pollfd){workers[i].is_running ? workers[i].from : -1, POLLIN, 0};
+    int count;
+    while ((count = poll(pipes, WORKERS_MAX, -1)) < 0) CHECK(errno == EINTR);
+
+    for (uint32_t i = 0; i < WORKERS_MAX; i++) workers[i].is_running &= pipes[i].revents == 0;
+    return (uint32_t)count;
 }
 
 struct run_result worker_wait(struct worker *w, char *failure_report)

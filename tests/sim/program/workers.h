@@ -9,14 +9,18 @@
 #include "tests/sim/run.h"
 
 #define REPORT_MAX_BYTES 32768 /* Fits into a pipe, after the result. */
+#define WORKERS_MAX 512u       /* With those whose result waits. Each has a descriptor. */
 
 struct worker {
     pid_t pid;
     int from; /* A pipe. */
+    bool is_running;
     struct flags flags;
 };
 
 void worker_start(const struct flags *f, struct worker *w);
+/* Waits until a running worker has its result, and returns how many have. One must be running. */
+uint32_t workers_await_any(struct worker workers[WORKERS_MAX]);
 /* `failure_report` holds REPORT_MAX_BYTES + 1 bytes, or is NULL. */
 struct run_result worker_wait(struct worker *w, char *failure_report);
 
