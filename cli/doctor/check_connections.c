@@ -31,7 +31,9 @@ static const struct {
     {PROBLEM_CLOSED, false,
      "it accepts connections but closes them, or does not use Kafka's protocol",
      "Use a broker's client listener, not that of a controller or of another program. If it is "
-     "one, see the broker's log: it may have reached max.connections, or no controller yet.",
+     "one, see the broker's log: it may have reached max.connections, or no controller yet. "
+     "Without the controllers, a broker soon accepts no login. With --http and the address of its "
+     "http.listeners, this command then tells whether their metadata are wrong.",
      "See the broker's log: it may have reached max.connections. If another program has the port, "
      "correct advertised.listeners."},
     {PROBLEM_HTTP, true, "this port serves HTTP, not Kafka's protocol",

@@ -217,6 +217,10 @@ struct mismatch *mismatch_detect(struct pool *pool, const struct strings *addres
     struct strings nodes = {0};
     ask_all(&f, addresses, ask_broker, timeout_ms);
     if (f.is_withheld && http != NULL) strings_list(&nodes, http);
+    for (size_t i = 0; f.is_withheld && http == NULL && i < local->node_count; i++) {
+        const struct node *n = &local->nodes[i];
+        if (n->is_broker && n->http_address[0] != '\0') strings_add(&nodes, n->http_address);
+    }
     ask_all(&f, &nodes, ask_status, timeout_ms);
     strings_close(&nodes);
     if (f.mismatch == META_MISMATCH_NONE) return NULL;

@@ -19,8 +19,8 @@
 DECLARE(MISMATCH_FIELDS, mismatch);
 
 /* Asks the brokers at `addresses`, at the same time. If one of them accepts the connection but
- * does not tell, it also asks the /status of the nodes in `http` ("host:port,..."; may be NULL).
- * `local` may be zeroed. NULL: no such broker is found. */
+ * does not tell, it also asks the /status of the nodes in `http` ("host:port,..."), or if that is
+ * NULL, of the brokers of `local`, which may be zeroed. NULL: no such broker is found. */
 struct mismatch *mismatch_detect(struct pool *pool, const struct strings *addresses,
                                  const char *http, const struct cluster *local,
                                  uint32_t timeout_ms);
