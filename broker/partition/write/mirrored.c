@@ -111,28 +111,40 @@ void mirrored_skip_to(struct partition *p, int64_t source_start)
     p->mirror.skip_offset = source_start;
 }
 
+/* The source has deleted the local records, too. They are saved at the first gap that nobody has
+ * accepted; a mirror that is overtaken again and again would otherwise fill the disk. */
+static bool is_first_gap(const struct partition *p)
+{
+    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
+    return meta_mirror_log_of(topic, p->key.partition)->gap_count == 1;
+}
+
+/* That holds also if the next batch continues the log, and the source's log starts within it. */
+static bool must_save(const struct partition *p)
+{
+    int64_t end = journal_assigned(p->journal);
+    if (p->mirror.skip_offset <= end || journal_start(p->journal) == end) return false;
+    return !partition_is_tiered(p) && is_first_gap(p);
+}
+
 void mirrored_follow_start(struct partition *p)
 {
-    if (!is_copying(p) || partition_needs_download(p)) return;
+    if (!is_copying(p) || partition_needs_download(p) || must_save(p)) return;
 
     int64_t start = p->mirror.source_start;
     if (start > p->replica.high_watermark) start = p->replica.high_watermark;
     if (start > partition_log_start(p)) (void)retention_delete_below(p, start);
 }
 
-/* The source has deleted the local records, too. They are saved at the first gap that nobody has
- * accepted; a mirror that is overtaken again and again would otherwise fill the disk. */
 static void restart_higher(struct partition *p, int64_t offset)
 {
-    CHECK(offset > journal_assigned(p->journal));
+    CHECK(offset >= journal_assigned(p->journal));
 
     if (partition_is_tiered(p) && p->tier.committed->start < offset) {
         tier_commit_start(p, offset, -1); /* The log is reset when that is committed. */
         return;
     }
-    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
-    bool keeps = meta_mirror_log_of(topic, p->key.partition)->gap_count == 1;
-    partition_reset_to_snapshot(p, offset, keeps ? journal_start(p->journal) : INT64_MAX,
+    partition_reset_to_snapshot(p, offset, is_first_gap(p) ? journal_start(p->journal) : INT64_MAX,
                                 (struct slice){0});
 }
 
@@ -157,7 +169,7 @@ static bool maybe_restart(struct partition *p, const struct mirrored_records *re
                batch_last_offset(&first) >= offset) {
         offset = first.base_offset;
     }
-    if (offset > end) {
+    if (offset > end || (offset == end && must_save(p))) {
         restart_higher(p, offset);
         return true;
     }
@@ -375,6 +387,7 @@ void mirrored_append(struct partition *p, const struct mirrored_records *records
     if (journal_assigned(p->journal) > end && journal_assigned(p->journal) > p->mirror.source_end)
         p->mirror.source_end = journal_assigned(p->journal);
     if (out->result == MIRRORED_OK) check_open_at_end(p, records, out);
+    if (out->stop == MIRROR_STOP_TRUNCATED) p->mirror.source_start = 0; /* Of another history. */
     mirrored_follow_start(p);
 }
 

@@ -14,6 +14,7 @@
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/broker_rig.h"
 #include "tests/sim/scenarios/mirrored/source_batches.h"
+#include "tests/sim/world/sim_files.h"
 
 #define SETTLE_MS 300
 #define TOPIC_CONFIG 2
@@ -365,6 +366,35 @@ Test(mirrored, an_empty_log_goes_back_to_the_beginning_of_its_first_batch)
     settle();
     cr_expect_eq(latest().offset, 105);
     expect_split_batch();
+}
+
+/* The source may have lost these records, and not deleted them. */
+static void copy_until_gap(int64_t end)
+{
+    SOURCE_COPY(p, .offset = end - 5, .count = 5);
+    struct meta_record gap = {
+        META_MIRROR_REWIND,
+        .mirror_rewind = {rig.topic_id, 0, -1, -1, 0, {.version = 1, .gap_count = 1}}};
+    set_state(MIRROR_REWINDING); /* Only then does the topic have a state for each partition. */
+    set_state(MIRROR_COPYING);
+    rig_apply(&rig, &gap, 1);
+    settle();
+    mirrored_skip_to(p, 105);
+}
+
+Test(mirrored, a_first_gap_within_the_next_batch_saves_the_log)
+{
+    copy_until_gap(100);
+    expect_split_batch();
+    cr_expect(sim_files_exist(rig.broker, "/log/t-0/00000000000000000000-0.log.kept"));
+}
+
+Test(mirrored, the_start_of_another_history_deletes_nothing)
+{
+    copy_until_gap(102);
+    cr_expect_eq(pass_split_batch(), MIRRORED_STOP);
+    mirrored_follow_start(p);
+    cr_expect_eq(journal_start(p->journal), 0);
 }
 
 /* ---- Markers that the source has compacted ---- */
