@@ -87,7 +87,7 @@ static int64_t local_of(const struct values *v, enum topic_limit local, int64_t 
 static struct later_topic topic_of(struct uuid id, const struct source *from)
 {
     struct values v = values_of(from);
-    struct later_topic t = {.id = id};
+    struct later_topic t = {.id = id, .is_tiered = v.is_tiered};
     for (int i = 0; i < LIMIT_COUNT; i++) t.limits[i] = INT64_MAX;
     if (v.deletes) {
         t.limits[LIMIT_MS] = v.of[LIMIT_MS];
@@ -196,12 +196,23 @@ uint32_t later_settings_changes(const struct meta_image *image, const char *topi
     return c.count;
 }
 
+static const struct later_topic *find(const struct later_settings *s, struct uuid id)
+{
+    if (s->count == 0) return NULL;
+    return bsearch(&(struct later_topic){.id = id}, s->topics, s->count, sizeof *s->topics,
+                   compare_ids);
+}
+
 const struct later_topic *later_settings_find(const struct later_settings *s,
                                               const struct meta_image *image, struct uuid id)
 {
-    if (s->count == 0 || image->index >= count_get(&s->done_index)) return NULL;
-    return bsearch(&(struct later_topic){.id = id}, s->topics, s->count, sizeof *s->topics,
-                   compare_ids);
+    return image->index < count_get(&s->done_index) ? find(s, id) : NULL;
+}
+
+bool later_settings_have_tiered(const struct later_settings *s, struct uuid id)
+{
+    const struct later_topic *t = find(s, id);
+    return t != NULL && t->is_tiered;
 }
 
 bool later_settings_check(struct later_settings *s, const struct meta_image *image)

@@ -24,6 +24,7 @@ enum topic_limit {
 struct later_topic {
     struct uuid id;
     int64_t limits[LIMIT_COUNT]; /* A higher one keeps more. INT64_MAX: it deletes nothing. */
+    bool is_tiered;
 };
 
 /* Zeroed, it has no topics. */
@@ -53,6 +54,9 @@ uint32_t later_settings_changes(const struct meta_image *image, const char *topi
 /* Returns NULL if the topic is unknown, or the image is one from `done_index` on. */
 const struct later_topic *later_settings_find(const struct later_settings *s,
                                               const struct meta_image *image, struct uuid id);
+
+/* Returns whether the topic is tiered in those settings, whatever `done_index` is. */
+bool later_settings_have_tiered(const struct later_settings *s, struct uuid id);
 
 /* Sets `done_index` if no topic of the image needs a change. Returns whether it is set. */
 bool later_settings_check(struct later_settings *s, const struct meta_image *image);

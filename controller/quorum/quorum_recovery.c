@@ -88,6 +88,8 @@ bool quorum_recovery_plan(struct controller *c, uint64_t term)
         "  what would be done: everything up to decision %" PRIu64 " is committed, and\n"
         "    controller %u becomes the only voter\n"
         "  what would be lost: all later decisions (topics, reassignments, configurations).\n"
+        "    A topic that was tiered later starts at its local segments, and its mirrors then\n"
+        "    delete the earlier records: pause the mirrors of this cluster first.\n"
         "    Compare this plan on every controller that still has its disk, and choose the one\n"
         "    with the highest term, then the highest decision.\n"
         "    If brokers may have newer metadata, pass --from-broker\n" QUORUM_RECOVERY_AFTERWARDS,

@@ -1,5 +1,6 @@
 #include "broker/partition/steps/unclean.h"
 
+#include "broker/log_dirs/later_settings.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/loss_note.h"
 #include "common/base/canary.h"
@@ -28,6 +29,15 @@ static int64_t missed_rewind(const struct partition *p, const struct meta_partit
         epochs_last(journal_epochs(p->journal)) > state->leader_epoch - MIRROR_EPOCH_GAP / 2;
     if (is_later && !meta_topic_is_mirrored(topic)) return -1;
     return mirror->cut_offsets[p->key.partition];
+}
+
+/* A recovery of the quorum has given up that the topic was tiered. The records below the log are
+ * then not served, and nothing else names them if the bucket has lost their manifest. */
+static bool has_lost_tiering(const struct partition *p)
+{
+    if (journal_start(p->journal) == 0 || partition_is_tiered(p)) return false;
+    if (p->config.tier.is_enabled || meta_last_recovery(p->host->image) == NULL) return false;
+    return later_settings_have_tiered(p->host->log_dirs->later, p->key.topic_id);
 }
 
 /* Returns the offset below which no committed record is lost by this election. */
@@ -75,6 +85,13 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
 
     p->steps.reported_epoch = state->unclean_epoch;
     int64_t offset = loss_note_with_repair(p, complete_below(p, state));
+    if (has_lost_tiering(p)) {
+        offset = 0;
+        log_warn(p->host->env,
+                 "%s-%d: the topic was tiered before the recovery of the quorum, and consumers "
+                 "now skip the offsets below %lld; the bucket may still have them",
+                 p->topic, p->key.partition, (long long)journal_start(p->journal));
+    }
     loss_note_add(p, state->unclean_epoch, offset);
     log_warn(p->host->env,
              "%s-%d: committed records from offset %lld on may be lost: this replica was elected "

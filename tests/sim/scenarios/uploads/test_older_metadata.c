@@ -270,6 +270,7 @@ static void expect_saved_without_manifest(const char *at_backup)
     delete_manifests();
 
     recover_from_backup();
+    if (!first()->config.tier.is_enabled) cr_expect_eq(first()->steps.loss_note.offset, 0);
     upload_rig_set(r, ENABLE " " LOCAL);
     upload_rig_fill(r, 0, 10);
     cluster_rig_run_ms(r, OWNER_WAIT_MS + 2 * UPLOAD_SWEEP_MS);
