@@ -25,10 +25,16 @@ static void destroy(struct coordinator *base, bool is_closing)
     free(c);
 }
 
+static int32_t unclean_epoch_of(struct coordinator *base)
+{
+    const struct meta_partition *state =
+        meta_partition_find(of_base(base)->host->image, base->key.topic_id, base->key.partition);
+    return state != NULL ? state->unclean_epoch : 0;
+}
+
 static int on_record(struct coordinator *base, const struct record_batch_header *header,
                      const struct record *record)
 {
-    (void)header;
     struct txn_record r;
     int rc = txn_record_decode(record->key, record->value, &base->host->arena, &r);
     if (rc != 0) return rc;
@@ -38,6 +44,7 @@ static int on_record(struct coordinator *base, const struct record_batch_header 
         txn_entry_remove(e, false);
     } else {
         transaction_restore(&e->core, &r.value);
+        if (header->partition_leader_epoch < unclean_epoch_of(base)) transaction_doubt(&e->core);
     }
     return 0;
 }

@@ -24,6 +24,12 @@ static bool has_partitions(const struct txn_metadata *m)
     return m->state == TXN_ONGOING || txn_is_prepared(m);
 }
 
+/* The state after the InitProducerId of a new instance. */
+static bool is_new_instance(const struct txn_metadata *m)
+{
+    return m->state == TXN_EMPTY && m->last_epoch < 0;
+}
+
 static void transaction_check(const struct transaction *t)
 {
     CHECK(IMPLIES(t->is_unstored, is_complete(&t->current)));
@@ -65,6 +71,12 @@ void transaction_restore(struct transaction *t, const struct txn_log_value *valu
     txn_partitions_close(&t->partitions);
     if (has_partitions(&t->current)) txn_partitions_add(&t->partitions, value->topics);
     txn_partitions_resolve(&t->partitions, true);
+    if (is_new_instance(&t->current)) t->may_be_outdated = false;
+}
+
+void transaction_doubt(struct transaction *t)
+{
+    t->may_be_outdated = true;
 }
 
 bool transaction_start_write(struct transaction *t, struct arena *arena, struct txn_record *out)
@@ -208,8 +220,10 @@ static void on_init(struct transaction *t, const struct txn_event *e, struct txn
     }
     if (!is_raised) {
         next.last_epoch = names_epoch ? next.epoch : -1;
-        if (next.state != TXN_DEAD && next.epoch < e->epoch_max) {
-            next.epoch++;
+        int32_t epoch = next.epoch + 1;
+        if (t->may_be_outdated && !names_epoch) epoch += TXN_EPOCH_GAP;
+        if (next.state != TXN_DEAD && epoch <= e->epoch_max) {
+            next.epoch = (int16_t)epoch;
         } else {
             if (!take_producer_id(e, out)) return;
             replace_producer_id(&next, e->unused_producer_id);
@@ -336,6 +350,7 @@ static void on_stored(struct transaction *t, const struct txn_event *e, struct t
     bool keeps_timeout = t->current.state == TXN_ONGOING && t->next.state == TXN_ONGOING;
     t->current = t->next;
     t->is_unstored = false;
+    if (is_new_instance(&t->current)) t->may_be_outdated = false;
     if (!keeps_timeout) enter_state(t, e, out);
 }
 

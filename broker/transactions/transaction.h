@@ -16,6 +16,8 @@
  *   2. At most one write is planned or started.
  *   3. A transaction begins only after all markers of the previous one are committed.
  *   4. No producer gets an epoch above epoch_max. The next one is reserved for its last markers.
+ *   5. If the log may have lost later states, the next instance of the producer skips
+ *      TXN_EPOCH_GAP epochs. With a used epoch, partitions would take its batches for duplicates.
  */
 #ifndef BROKER_TRANSACTIONS_TRANSACTION_H
 #define BROKER_TRANSACTIONS_TRANSACTION_H
@@ -24,6 +26,7 @@
 #include "proto/records/txn_records.h"
 
 #define TXN_NEVER UINT64_MAX
+#define TXN_EPOCH_GAP 10000
 
 struct txn_metadata {
     enum txn_state state; /* TXN_DEAD: the ID does not exist. */
@@ -47,6 +50,7 @@ struct transaction {
     bool is_timeout;                  /* The write aborts a transaction that has timed out. */
     bool is_cancelled;                /* The ongoing transaction can only be aborted. */
     bool is_unstored;                 /* `current` is a Complete state that is not in the log. */
+    bool may_be_outdated;             /* Rule 5. */
     struct txn_partitions partitions; /* In a Prepare state: those without a marker. */
     uint64_t due_ms;                  /* Of the timeout, the expiry or the Complete record. */
 };
@@ -113,6 +117,8 @@ MUST_USE bool transaction_start_write(struct transaction *t, struct arena *arena
 
 /* Replaces the state by that of a record in the log. */
 void transaction_restore(struct transaction *t, const struct txn_log_value *value);
+/* That record is from before an election that may have lost later ones. */
+void transaction_doubt(struct transaction *t);
 
 void transaction_init(struct transaction *t);
 void transaction_close(struct transaction *t);

@@ -14,6 +14,7 @@
 
 static struct transaction t;
 static uint64_t now_ms;
+static int16_t epoch_max = EPOCH_MAX;
 static int64_t wall_offset_ms, unused_id;
 static struct writer key, value; /* The last committed record. */
 static _Alignas(max_align_t) uint8_t memory[4096];
@@ -23,7 +24,7 @@ static struct txn_effects step(struct txn_event e)
     e.now_ms = now_ms;
     e.wall_ms = (int64_t)now_ms + wall_offset_ms;
     e.id_expiry_ms = EXPIRY_MS;
-    e.epoch_max = EPOCH_MAX;
+    e.epoch_max = epoch_max;
     e.timeout_ms = TIMEOUT_MS;
     e.unused_producer_id = unused_id;
     struct txn_effects effects;
@@ -118,6 +119,32 @@ Test(transaction, markers_follow_the_stored_decision_and_precede_the_next_transa
     cr_assert_eq(add(FIRST_ID, 1, 0).verdict, TXN_HOLD);
     mark_one();
     cr_assert_eq(add(FIRST_ID, 1, 0).verdict, TXN_RESPOND_WHEN_STORED);
+}
+
+/* The lost states may have had any epoch above 0. The abort of the open transaction takes 1. */
+static struct txn_effects init_after_loss(void)
+{
+    begin(0);
+    fail_over();
+    transaction_doubt(&t);
+    cr_assert_eq(init(-1, -1).verdict, TXN_HOLD);
+    store(true);
+    mark_one();
+    mark_one();
+    init(-1, -1);
+    store(false);
+    struct txn_effects effects = init(-1, -1);
+    store(true);
+    return effects;
+}
+
+Test(transaction, after_a_loss_of_state_one_new_instance_skips_the_epochs_that_may_be_used)
+{
+    cr_expect_eq(init_after_loss().producer_id, FIRST_ID + 1);
+    epoch_max = INT16_MAX - 1;
+    struct txn_effects first = init_after_loss();
+    cr_expect(first.producer_id == FIRST_ID && first.epoch == 2 + TXN_EPOCH_GAP);
+    cr_expect_eq(init(-1, -1).epoch, first.epoch + 1);
 }
 
 Test(transaction, a_cancelled_transaction_does_not_commit)
