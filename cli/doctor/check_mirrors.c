@@ -48,6 +48,7 @@ void check_mirrors(struct report *r, const struct facts *facts)
     const struct mirror_health *result = &facts->mirrors;
     EACH (m, result->mirrors) check_mirror(r, m);
     EACH (t, result->topics) {
+        if (t->stop.size == 0) continue;
         report_finding(r, DOCTOR_MIRROR_STOPPED, say(r, "mirror %s", chars_of(t->mirror)),
                        chars_of(t->stop), "Choose one of these steps.");
     }

@@ -166,11 +166,39 @@ static void check_uploads(struct report *r, const struct tiers_health *tiers,
                 operand_prefix(chars_of(first->topic)), chars_of(first->topic)));
 }
 
+/* Returns the name of the mirror that copies the partition, or NULL. */
+static const char *mirror_of(const struct facts *facts, const struct tier_partition *p)
+{
+    EACH (t, facts->mirrors.topics) {
+        if (slice_equal(t->name, p->topic)) return chars_of(t->mirror);
+    }
+    return NULL;
+}
+
+/* Returns the steps for records that only the bucket had. A mirrored topic cannot be trimmed. */
+static const char *advise_on_loss(struct report *r, const struct facts *facts,
+                                  const struct tier_partition *p)
+{
+    const char *topic = chars_of(p->topic), *mirror = mirror_of(facts, p);
+    long long end = p->missing_end_offset;
+    if (mirror != NULL)
+        return say(r,
+                   "copy the topic again if the source still has its records: save the topic's "
+                   "*.kept files, also those in the bucket, then run `jackdaw mirror pause %s`, "
+                   "`jackdaw topics delete %s%s` and `jackdaw mirror resume %s`. If the source is "
+                   "lost, fail over and run `jackdaw doctor` again",
+                   mirror, operand_prefix(topic), topic, mirror);
+    return say(r,
+               "delete all records below offset %lld with `jackdaw topics trim --before-offset "
+               "%lld %s%s/%d`",
+               end, end, operand_prefix(topic), topic, p->partition);
+}
+
 /* A partition that waits for its download has no records to upload, and cannot be trimmed. */
-static const char *advise_on_missing(struct report *r, const struct tier_partition *p)
+static const char *advise_on_missing(struct report *r, const struct facts *facts,
+                                     const struct tier_partition *p)
 {
     const char *topic = chars_of(p->topic);
-    long long end = p->missing_end_offset;
     if (p->needs_download && is_internal_topic(topic))
         return say(r,
                    "Put the object back, or give up the rest of the copy with `jackdaw configs set "
@@ -188,14 +216,13 @@ static const char *advise_on_missing(struct report *r, const struct tier_partiti
                    "%s%s remote.log.copy.disable=true`",
                    operand_prefix(topic), topic);
     return say(r,
-               "The leader uploads them again if it has them. Otherwise put the object back, or "
-               "delete all records below offset %lld with `jackdaw topics trim --before-offset "
-               "%lld %s%s/%d`",
-               end, end, operand_prefix(topic), topic, p->partition);
+               "The leader uploads them again if it has them. Otherwise put the object back, or %s",
+               advise_on_loss(r, facts, p));
 }
 
-static void check_objects(struct report *r, const struct tier_survey *survey)
+static void check_objects(struct report *r, const struct facts *facts)
 {
+    const struct tier_survey *survey = &facts->tiers;
     const struct tier_partition *first = NULL;
     struct names names = {0};
     EACH (p, survey->health.partitions) {
@@ -211,7 +238,7 @@ static void check_objects(struct report *r, const struct tier_survey *survey)
                 first->partition, chars_of(first->missing_cause)),
             say(r,
                 "%s; see " MANUAL "#missing-objects. Check that no lifecycle rule expires objects.",
-                advise_on_missing(r, first)));
+                advise_on_missing(r, facts, first)));
     if (survey->unverified_count > 0)
         report_note(r, say(r,
                            "the objects of %s are still being checked; `jackdaw why` names those "
@@ -301,7 +328,7 @@ void check_store(struct report *r, const struct facts *facts)
         report_note(r, "missing objects are reported only after a takeover, because the other "
                        "cluster may have replaced them");
     else
-        check_objects(r, &facts->tiers);
+        check_objects(r, facts);
     check_backup(r, tiers);
     note_downloads(r, tiers);
     if (tiers->error.size == 0)

@@ -157,15 +157,10 @@ int survey_mirrors(const void *target)
 {
     struct survey s;
     struct mirror_health result = {0};
-    struct read_only_topic_array stopped = {0};
     begin(&s, target);
     if (!admin_is_foreign(&s.admin))
         result = health_read_mirrors(&s.pool, s.admin.bootstrap, s.admin.timeout_ms);
-    EACH (t, result.topics) {
-        t->partitions.count = 0;
-        if (t->stop.size > 0) *POOL_ADD(&s.pool, stopped) = *t;
-    }
-    result.topics = stopped;
+    EACH (t, result.topics) t->partitions.count = 0;
     return end(&s, &schema_mirror_health, &result);
 }
 

@@ -43,7 +43,7 @@ DECLARE(TIER_SURVEY, tier_survey);
 int survey_topics(const void *target);
 int survey_tiers(const void *target);
 
-/* These send the results of cli/health. That of mirrors has only the stopped topics. */
+/* These send the results of cli/health. That of mirrors has no partitions. */
 int survey_transactions(const void *target);
 int survey_groups(const void *target);
 int survey_mirrors(const void *target);

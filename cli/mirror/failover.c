@@ -109,6 +109,8 @@ static struct loss loss_of(const struct known_mirror *m, const struct copied_top
     int64_t count = is_known ? missing : 0;
     if (s->skipped_count > 0 && __builtin_add_overflow(count, s->skipped_count, &count))
         count = INT64_MAX;
+    if (s->lost_count > 0 && __builtin_add_overflow(count, s->lost_count, &count))
+        count = INT64_MAX;
     bool has_count = count > 0 || (is_known && is_current);
     int64_t until_ms = is_known ? complete_until_ms(s, missing > 0, p->progress_ms) : -1;
     if (has_reached_end && until_ms < p->ends_ms) until_ms = p->ends_ms;

@@ -4,6 +4,8 @@
 
 #include "cli/mirror/control.h"
 
+#define PARTITIONS_SHOWN_MAX 10
+
 bool gaps_exist(const struct copied_topic *t)
 {
     return t->skipped_count > 0 && t->state != MIRROR_PROMOTED;
@@ -46,6 +48,46 @@ char *gaps_text(const char *mirror, const struct copied_topic *t)
     return text;
 }
 
+bool gaps_exist_in_bucket(const struct copied_topic *t)
+{
+    for (int32_t i = 0; t->partitions != NULL && i < t->partition_count; i++) {
+        if (t->partitions[i].status.lost_count > 0) return t->state != MIRROR_PROMOTED;
+    }
+    return false;
+}
+
+char *gaps_bucket_loss(const struct copied_topic *t)
+{
+    if (!gaps_exist_in_bucket(t)) return NULL;
+
+    struct pool pool = {0};
+    const char *list = "";
+    int32_t count = 0;
+    for (int32_t i = 0; i < t->partition_count; i++) {
+        const struct mirrored_partition *s = &t->partitions[i].status;
+        if (s->lost_count <= 0 || ++count > PARTITIONS_SHOWN_MAX) continue;
+        list = pool_format(&pool, "%s%s%lld offset%s of %s-%d from %lld to %lld", list,
+                           count > 1 ? ", " : "", (long long)s->lost_count, plural(s->lost_count),
+                           t->name, i, (long long)s->lost_start, (long long)s->lost_end - 1);
+    }
+    char *text = format_text("the bucket lacks %s%s", list,
+                             count > PARTITIONS_SHOWN_MAX ? ", and more" : "");
+    pool_close(&pool);
+    return text;
+}
+
+char *gaps_bucket_text(const struct copied_topic *t)
+{
+    if (!gaps_exist_in_bucket(t)) return NULL;
+
+    char *loss = gaps_bucket_loss(t);
+    char *text = format_text("%s; `jackdaw doctor` names the object, and says how to copy the "
+                             "topic again; --accept-missing promotes without these records",
+                             loss);
+    free(loss);
+    return text;
+}
+
 char *gaps_unproved(const struct copied_topic *t)
 {
     bool is_unproved = t->is_unproved;
@@ -57,10 +99,12 @@ char *gaps_unproved(const struct copied_topic *t)
 
 void gaps_say_promoted(const struct mirror_command *c, const struct copied_topic *t)
 {
-    char *loss = gaps_loss(t), *doubt = gaps_unproved(t);
+    char *loss = gaps_loss(t), *in_bucket = gaps_bucket_loss(t), *doubt = gaps_unproved(t);
     if (loss != NULL) control_say(c, "%s", loss);
+    if (in_bucket != NULL) control_say(c, "%s", in_bucket);
     if (doubt != NULL) control_say(c, "%s", doubt);
     free(doubt);
+    free(in_bucket);
     free(loss);
 }
 

@@ -1,4 +1,5 @@
-/* gaps.h -- the offsets that a mirror has skipped, and the tombstones that it may have missed. */
+/* gaps.h -- the offsets that a mirror has skipped or its bucket has lost, and the tombstones that
+ * it may have missed. */
 #ifndef CLI_MIRROR_GAPS_H
 #define CLI_MIRROR_GAPS_H
 
@@ -11,6 +12,12 @@ bool gaps_exist(const struct copied_topic *t);
  * progress. */
 char *gaps_loss(const struct copied_topic *t);
 char *gaps_text(const char *mirror, const struct copied_topic *t);
+
+/* The same for copied records that the bucket has lost. They need the topic's progress. The
+ * metadata do not have this loss, so --accept-gaps does not apply. */
+bool gaps_exist_in_bucket(const struct copied_topic *t);
+char *gaps_bucket_loss(const struct copied_topic *t);
+char *gaps_bucket_text(const struct copied_topic *t);
 
 /* Returns a warning if the topic is unproved, or NULL. */
 char *gaps_unproved(const struct copied_topic *t);

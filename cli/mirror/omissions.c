@@ -96,6 +96,7 @@ void omissions_add_promoted(struct mirror_omission_array *list, const struct mir
                             const struct copied_topic *t)
 {
     add_topic(list, c, GAP_KIND, t, gaps_loss(t));
+    add_topic(list, c, GAP_KIND, t, gaps_bucket_loss(t));
     add_topic(list, c, UNPROVED_KIND, t, gaps_unproved(t));
 }
 

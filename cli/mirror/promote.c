@@ -28,12 +28,12 @@ struct promotion {
     struct pairs stopped; /* The named topics that were stopped at the start, and the causes. */
     struct ends ends;
     bool has_ends;
-    uint64_t quiet_since_ms; /* When these ends were first read. */
-    char *change;            /* The last one at the source, or NULL. */
+    uint64_t quiet_since_ms;          /* When these ends were first read. */
+    char *change;                     /* The last one at the source, or NULL. */
     const struct mirror_round *round; /* The last one since then, or NULL. */
-    bool is_synced;          /* It began when everything was quiet and copied. */
-    struct offsets offsets;  /* After it. */
-    struct offset_rows ahead; /* Those that are higher here. */
+    bool is_synced;                   /* It began when everything was quiet and copied. */
+    struct offsets offsets;           /* After it. */
+    struct offset_rows ahead;         /* Those that are higher here. */
 };
 
 /* What one step has found. */
@@ -91,8 +91,9 @@ static struct verdict check_states(const struct promotion *p)
         if (cutover_takes(x, t) && t->state == MIRROR_STOPPED &&
             pairs_get(&p->stopped, t->name) == NULL)
             return refuses(show_stop(x->command->name, t));
-        if (cutover_takes(x, t) && gaps_exist(t) && !x->command->accepts_missing)
-            return refuses(gaps_text(x->command->name, t));
+        if (!cutover_takes(x, t) || x->command->accepts_missing) continue;
+        if (gaps_exist(t)) return refuses(gaps_text(x->command->name, t));
+        if (gaps_exist_in_bucket(t)) return refuses(gaps_bucket_text(t));
     }
     return (struct verdict){0};
 }

@@ -338,8 +338,10 @@ static void print_skipped(const struct mirror_command *c, const struct copied_to
                       "copied",
                 t->name, i, (long long)s->skipped_start, (long long)s->skipped_end - 1);
     }
-    char *gaps = gaps_text(c->name, t);
+    char *gaps = gaps_text(c->name, t), *in_bucket = gaps_bucket_text(t);
     if (gaps != NULL) control_say(c, "%s", gaps);
+    if (in_bucket != NULL) control_say(c, "%s", in_bucket);
+    free(in_bucket);
     free(gaps);
 }
 

@@ -8,6 +8,7 @@
 #include "broker/mirror/sync/sync.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/tier/recovery/verify.h"
 #include "broker/tier/status.h"
 #include "common/store/store.h"
 #include "proto/config/config.h"
@@ -127,10 +128,28 @@ static struct slice fault_of(struct shard *s, const struct partition *p,
     return slice_of_text(masks_text(config_masks(s->options->config), text, text + size, size));
 }
 
+/* What the bucket lacks is not lost if the log has it, or if it is deleted anyway. */
+static void describe_loss(const struct partition *p, struct mirrored_partition *row)
+{
+    const struct tier_missing *missing = tier_verify_missing(p);
+    if (missing == NULL || !partition_is_tiered(p)) return;
+
+    int64_t local_start = journal_start(p->journal);
+    int64_t start = missing->from > row->start_offset ? missing->from : row->start_offset;
+    int64_t end = missing->end < local_start ? missing->end : local_start;
+    if (start >= end) return;
+
+    /* The check does not say where in its range the intact offsets are. */
+    int64_t intact_count = missing->end - missing->from - missing->offset_count;
+    row->lost_count = end - start > intact_count ? end - start - intact_count : 1;
+    row->lost_start = start;
+    row->lost_end = end;
+}
+
 static struct mirrored_partition describe_partition(struct shard *s, const struct partition *p,
                                                     const struct mirror_status *status)
 {
-    return (struct mirrored_partition){
+    struct mirrored_partition row = {
         .topic_id = p->key.topic_id,
         .partition = p->key.partition,
         .start_offset = partition_log_start(p),
@@ -148,6 +167,8 @@ static struct mirrored_partition describe_partition(struct shard *s, const struc
         .is_below_start = is_below_start(p, status),
         .fault = fault_of(s, p, status),
     };
+    describe_loss(p, &row);
+    return row;
 }
 
 static bool list_progress(struct shard *s, const struct meta_mirror *only,

@@ -42,7 +42,9 @@
  * -1: unknown. The source deleted the offsets from skipped_start to before skipped_end before they
  * were copied; it is the last such range. is_unproved: the copy may have missed a tombstone or a
  * marker, and `fault` is set. skipped_count is the partition's part of the topic's. is_below_start:
- * the source has the last range, but a rewind could not lower the log start offset here. */
+ * the source has the last range, but a rewind could not lower the log start offset here. At least
+ * lost_count offsets from lost_start to before lost_end were copied, but are neither in the bucket
+ * nor in the leader's log. */
 #define MIRRORED_PARTITION(T, F, A, P, S, N)    \
     F(T, UUID, topic_id,           0, ANY, 0)   \
     F(T, I32,  partition,          0, ANY, 0)   \
@@ -59,7 +61,10 @@
     F(T, NSTR, fault,              0, ANY, NIL) \
     F(T, BOOL, is_unproved,        0, ANY, 0, TAG(0)) \
     F(T, I64,  skipped_count,      0, ANY, 0, TAG(1)) \
-    F(T, BOOL, is_below_start,     0, ANY, 0, TAG(2))
+    F(T, BOOL, is_below_start,     0, ANY, 0, TAG(2)) \
+    F(T, I64,  lost_count,         0, ANY, 0, TAG(3)) \
+    F(T, I64,  lost_start,         0, ANY, 0, TAG(4)) \
+    F(T, I64,  lost_end,           0, ANY, 0, TAG(5))
 
 /* Something of the source that is not copied. kind: "topic", "setting" (of a topic), "group",
  * "group setting" or "acl". A name that ends with * is a prefix. A note changes nothing about the
