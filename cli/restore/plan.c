@@ -306,12 +306,30 @@ static void compare_manifests(struct restore *r, const struct topic_plan *t)
     for (int32_t i = 0; i < t->saved->partitions.count; i++) {
         const struct partition_plan *p = &t->partitions[i];
         if (p->manifest_ms <= r->backup.cluster.written_ms) continue;
+        if (restore_is_future(r, p->manifest_ms)) continue;
 
         if (p->manifest_ms - r->backup.cluster.written_ms > newer_limit_ms(r))
             restore_note_stale(r, "the source has run on without saving its metadata");
         if (is_in_backup(t) && exceeds_retention(r, t, p))
             restore_note_stale(r, "the source has kept records that its settings would remove");
     }
+}
+
+/* With a wrong clock, neither the age of the backup is known, nor whether a manifest is newer. */
+static void check_clocks(struct restore *r)
+{
+    size_t count = 0;
+    for (const struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
+        for (int32_t i = 0; i < t->saved->partitions.count; i++)
+            count += restore_is_future(r, t->partitions[i].manifest_ms);
+    }
+    if (count > 0)
+        restore_warn(r,
+                     "the time of the last upload is unknown for %zu of the partitions: their "
+                     "manifests are dated " RESTORE_WRONG_CLOCK,
+                     count);
+    if (count > 0 || restore_is_future(r, r->backup.cluster.written_ms))
+        restore_note_stale(r, "a clock is wrong");
 }
 
 /* The old limit still applies to the disks, where it destroys nothing. */
@@ -413,24 +431,26 @@ int plan_restore(struct restore *r)
     if (status == EXIT_OK) status = plan_partitions(r);
     if (status != EXIT_OK) return status;
 
+    r->now_ms = clock_wall_ms() + store_clock_offset_ms(r->store);
     for (size_t i = 0; i < r->topic_count; i++) compare_manifests(r, &r->topics[i]);
+    bool is_proved = r->why_stale != NULL;
+    check_clocks(r);
     if (r->why_stale != NULL)
         restore_warn(r,
-                     "the backup is out of date: %s. Later changes of settings, ACLs, users and "
+                     "the backup %s out of date: %s. Later changes of settings, ACLs, users and "
                      "quotas are not restored",
-                     r->why_stale);
-    int64_t now_ms = clock_wall_ms() + store_clock_offset_ms(r->store);
+                     is_proved ? "is" : "may be", r->why_stale);
     for (struct topic_plan *t = r->topics; t < r->topics + r->topic_count; t++) {
         report_damage(r, t);
         note_ends(r, t);
-        note_lost_schemas(r, t, now_ms);
+        note_lost_schemas(r, t, r->now_ms);
         keep_tiered(t);
         warn_of_mirror(r, t);
         if (r->options.keep_retention && is_in_backup(t)) continue;
         if (r->why_stale != NULL || !is_in_backup(t)) {
             suspend_cleanup(r, t);
         } else {
-            extend_retention(r, t, now_ms);
+            extend_retention(r, t, r->now_ms);
         }
     }
     return EXIT_OK;

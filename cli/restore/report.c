@@ -39,6 +39,9 @@ static int64_t complete_until(const struct restore *r, const struct topic_plan *
     /* A producer's clock may be ahead. */
     int64_t ms = newest_of(p) < p->manifest_ms ? newest_of(p) : p->manifest_ms;
     if (p->manifest_ms > 0 && p->manifest_high_watermark <= p->tier.end) ms = p->manifest_ms;
+    if (restore_is_future(r, p->manifest_ms)) ms = -1;
+    if (restore_is_future(r, r->backup.cluster.ends_ms)) return ms;
+
     bool was_complete = saved[number].end_offset >= 0 && saved[number].end_offset <= p->tier.end;
     return was_complete && r->backup.cluster.ends_ms > ms ? r->backup.cluster.ends_ms : ms;
 }
@@ -176,9 +179,11 @@ static void print_text(const struct restore *r, const char *cluster)
 {
     char time[TIME_TEXT_SIZE];
     bool has_backup = r->backup_name.term > 0;
+    int64_t written_ms = r->backup.cluster.written_ms;
+    const char *when =
+        restore_is_future(r, written_ms) ? "an unknown time" : time_to_text(written_ms, time);
     table_printf("cluster %s, %s%s%s\n", cluster, has_backup ? "backup of " : "no backup",
-                 has_backup ? time_to_text(r->backup.cluster.written_ms, time) : "",
-                 r->options.dry_run ? "; a dry run changes nothing" : "");
+                 has_backup ? when : "", r->options.dry_run ? "; a dry run changes nothing" : "");
     if (r->topic_count > 0) print_partitions(r);
 
     printf("\n%-8s  %-8s  %-8s  %-8s  %s\n", "PART", "RESTORED", "EXISTED", "KEPT", "FAILED");

@@ -121,6 +121,7 @@ struct restore {
     struct backup backup;
     struct strings topic_dirs; /* In the source's directory. */
     const char *why_stale;     /* What shows that the source had later metadata; or NULL. */
+    int64_t now_ms;            /* When the backup, and then the manifests, had been read. */
     void **owned;              /* What is added to the backup. */
     size_t owned_count;
 
@@ -145,6 +146,15 @@ void restore_error(struct restore *r, const char *format, ...)
 static inline void restore_note_stale(struct restore *r, const char *why)
 {
     if (r->why_stale == NULL) r->why_stale = why;
+}
+
+#define RESTORE_SKEW_MAX_MS (5 * 60 * 1000)
+#define RESTORE_WRONG_CLOCK "in the future. A broker's clock was ahead, or this host's is behind"
+
+/* Returns whether a time in the bucket is from a wrong clock, and so proves nothing. */
+static inline bool restore_is_future(const struct restore *r, int64_t wall_ms)
+{
+    return wall_ms > r->now_ms + RESTORE_SKEW_MAX_MS;
 }
 
 /* Calls `run` with each index below `count`, on several threads. */

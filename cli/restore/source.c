@@ -130,7 +130,7 @@ struct candidate {
     struct backup_name name; /* Of `backup`. */
     struct writer bytes;
     struct backup backup;
-    char *skipped; /* Why newer backups cannot be used; or NULL. */
+    char *skipped;  /* Why newer backups cannot be used; or NULL. */
     bool is_loaded; /* With an empty backup, if it has topics and has never written one. */
     struct strings topic_dirs;
 };
@@ -221,6 +221,7 @@ static int load_candidates(struct restore *r, struct candidates *all)
         status = load_candidate(r, c);
     }
     strings_close(&dirs);
+    r->now_ms = clock_wall_ms() + store_clock_offset_ms(r->store);
     if (status != EXIT_OK || all->count > 0 || r->options.cluster == NULL) return status;
     return fail("restore: %s has no cluster %s; see `jackdaw restore --list`", store_url(r->store),
                 r->options.cluster);
@@ -317,6 +318,9 @@ int source_list(struct restore *r)
     int status = load_candidates(r, &all);
     for (const struct candidate *c = all.items; c < all.items + all.count; c++) {
         if (c->skipped != NULL) (void)fail("restore: %s", c->skipped);
+        if (c->is_loaded && restore_is_future(r, c->name.wall_ms))
+            display_line(stderr, "jackdaw: the last backup of %.39s is dated " RESTORE_WRONG_CLOCK,
+                         c->dir.text);
         is_complete &= are_backups || c->is_loaded || c->skipped == NULL;
     }
     json_t *rows = r->command.json && status == EXIT_OK ? json_array() : NULL;
@@ -477,8 +481,15 @@ int source_load(struct restore *r)
 
     char warning[STORE_CAUSE_SIZE];
     while (store_take_warning(r->store, warning)) restore_warn(r, "%s", warning);
-    int64_t now_ms = clock_wall_ms() + store_clock_offset_ms(r->store);
-    if (now_ms - r->backup.cluster.written_ms < RECENT_MS && !r->skips[PART_TOPICS])
+    char time[TIME_TEXT_SIZE];
+    int64_t written_ms = r->backup.cluster.written_ms;
+    if (restore_is_future(r, written_ms))
+        restore_warn(
+            r,
+            "the age of the backup is unknown: it is dated %s, " RESTORE_WRONG_CLOCK
+            ". If the source still runs, its retention may delete objects before they are copied",
+            time_to_text(written_ms, time));
+    else if (r->now_ms - written_ms < RECENT_MS && !r->skips[PART_TOPICS])
         restore_warn(r, "the backup is less than two minutes old. If the source still runs, its "
                         "retention may delete objects before they are copied");
     return decrypt(r);
