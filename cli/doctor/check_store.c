@@ -103,7 +103,8 @@ static bool check_broker(struct report *r, const struct tiered_broker *b, bool i
                          "objects."
                        : "Its log names the object. Put it back, or skip its records with `jackdaw "
                          "topics trim`; in a restored compacted topic, with "
-                         "remote.log.copy.disable=true. Check "
+                         "remote.log.copy.disable=true. Save the intact records first; see " MANUAL
+                         "#missing-objects. Check "
                          "that no lifecycle rule expires objects.");
     return has_fault;
 }
@@ -112,6 +113,12 @@ static bool check_broker(struct report *r, const struct tiered_broker *b, bool i
 static bool awaits_restore(const struct tier_partition *p)
 {
     return strstr(chars_of(p->fault), "`jackdaw restore ") != NULL;
+}
+
+/* The fault is that of a lost manifest or page. */
+static bool advises_deletion(const struct tier_partition *p)
+{
+    return strstr(chars_of(p->fault), "delete the records below") != NULL;
 }
 
 static void add_name(struct report *r, struct names *names, const struct tier_partition *p)
@@ -161,7 +168,10 @@ static void check_uploads(struct report *r, const struct tiers_health *tiers,
                 ? say(r, "uploads have been due for %s, so records stay on the disks",
                       say_duration(r, amount_of(first->overdue_ms)))
                 : say(r, "uploads fail, so records stay on the disks: %s", chars_of(first->fault)),
-            say(r, "%sSee the leader's log, and: jackdaw why %s%s",
+            say(r, "%s%sSee the leader's log, and: jackdaw why %s%s",
+                advises_deletion(first) ? "Save the records before you delete any; see " MANUAL
+                                          "#missing-objects. "
+                                        : "",
                 names.count > NAMES_MAX ? "`jackdaw why --json` lists all partitions. " : "",
                 operand_prefix(chars_of(first->topic)), chars_of(first->topic)));
 }
@@ -188,10 +198,19 @@ static const char *advise_on_loss(struct report *r, const struct facts *facts,
                    "`jackdaw topics delete %s%s` and `jackdaw mirror resume %s`. If the source is "
                    "lost, fail over and run `jackdaw doctor` again",
                    mirror, operand_prefix(topic), topic, mirror);
+
+    /* The trim also deletes intact objects: after the loss of a manifest, all of them. */
+    const char *save = "";
+    if (!p->is_copy && !is_internal_topic(topic))
+        save = say(r,
+                   "save the intact records with `jackdaw restore --config broker.properties "
+                   "--cluster=%s --topic=%s=NEW --accept-loss` (all, if only a manifest or a page "
+                   "is lost), and then ",
+                   chars_of(facts->cluster->cluster_id), topic);
     return say(r,
-               "delete all records below offset %lld with `jackdaw topics trim --before-offset "
+               "%sdelete all records below offset %lld with `jackdaw topics trim --before-offset "
                "%lld %s%s/%d`",
-               end, end, operand_prefix(topic), topic, p->partition);
+               save, end, end, operand_prefix(topic), topic, p->partition);
 }
 
 /* A partition that waits for its download has no records to upload, and cannot be trimmed. */
