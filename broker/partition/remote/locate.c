@@ -179,11 +179,12 @@ static enum remote_result use(struct locator *l, struct item *item, int64_t end)
     if (item->is_reported || item->state == ITEM_LOADING) return REMOTE_FAILED;
 
     item->is_reported = true;
-    char advice[96] = "";
+    char advice[128] = "";
     if (item->error != -ERR_DENIED) p->host->tier.counters.corrupt_reads++;
     if (is_lost)
         (void)snprintf(advice, sizeof advice,
-                       ". Put the object back, or delete the records below offset %lld",
+                       ". Put the object back, or save the intact ones and then "
+                       "delete the records below offset %lld",
                        (long long)end);
     log_burst(p->host->env, LOG_ERROR, "%s-%d: records cannot be read from the bucket: %s%s",
               p->topic, p->key.partition, item->call.cause, advice);
