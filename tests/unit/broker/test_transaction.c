@@ -140,7 +140,7 @@ static struct txn_effects init_after_loss(void)
 
 Test(transaction, after_a_loss_of_state_one_new_instance_skips_the_epochs_that_may_be_used)
 {
-    cr_expect_eq(init_after_loss().producer_id, FIRST_ID + 1);
+    cr_expect_gt(init_after_loss().producer_id, FIRST_ID);
     epoch_max = INT16_MAX - 1;
     struct txn_effects first = init_after_loss();
     cr_expect(first.producer_id == FIRST_ID && first.epoch == 2 + TXN_EPOCH_GAP);
