@@ -101,5 +101,6 @@ bool cluster_await_uploads(const struct cluster *c)
     }
     free(bootstrap);
     print_state(&state);
-    return state.lag_bytes > 0 || state.missing_count > 0 || state.lacks_backup;
+    return state.lag_bytes > 0 || state.missing_count > 0 || state.open_count > 0 ||
+           state.lacks_backup;
 }
