@@ -161,7 +161,9 @@ static const char *source_of(const struct known_mirror *k)
 static char *stop_remedy(const char *mirror, const struct copied_topic *t)
 {
     if (t->stop == MIRROR_STOP_DELETED)
-        return format_text("`jackdaw topics delete %s` deletes it here, too", t->name);
+        return format_text("`jackdaw topics delete %s` deletes it here, too; if the source has "
+                           "undeleted it, `jackdaw mirror resume %s %s` continues",
+                           t->name, mirror, t->name);
     if (stop_needs_rewind(t->stop))
         return format_text("`jackdaw mirror resume %s %s --rewind` cuts and saves the records "
                            "that differ, and copies again",

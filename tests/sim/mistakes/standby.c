@@ -208,7 +208,13 @@ static const char *on_promoted(struct standby *s)
 
 /* ---- While it copies. ---- */
 
-/* Runs the first `mirror resume` that the messages advise. */
+static bool is_after(const char *text, const char *at, const char *before)
+{
+    size_t size = strlen(before);
+    return (size_t)(at - text) >= size && strncmp(at - size, before, size) == 0;
+}
+
+/* Runs the first `mirror resume` that the messages advise without a condition on the source. */
 static void follow_advice(struct standby *s)
 {
     char line[LINE_SIZE];
@@ -218,6 +224,7 @@ static void follow_advice(struct standby *s)
     for (const char *at = r.err; r.status == 1 && (at = strstr(at, "`jackdaw ")) != NULL;) {
         at += strlen("`jackdaw ");
         if (strncmp(at, line, size) != 0 || at[size] != ' ') continue;
+        if (is_after(r.err, at, "undeleted it, `jackdaw ")) continue;
 
         (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(at, "`"), at);
         bool is_done = run(s, line, NULL).status == 0;
