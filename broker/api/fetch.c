@@ -717,6 +717,7 @@ static void start_fetch(struct shard *s, struct request *r, const struct fetch_r
         .replica_id = fetcher_id(r, q),
         .replica_epoch = c->replica_epoch,
         .replica_alive_ms = conn_answered_ms(c, q->responses_seen),
+        .is_mirror = q->is_mirror,
         .session_id = state->session_id,
         .fetch_number = session != NULL ? ++session->fetch_number : 0,
         .rack = state->rack,

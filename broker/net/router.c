@@ -64,6 +64,7 @@ static struct op_group *new_group(struct shard *s, const struct route *route, ui
     g->replica_epoch = limits->replica_epoch;
     g->replica_alive_ms = limits->replica_alive_ms;
     g->is_repeated = limits->is_repeated;
+    g->is_mirror = limits->is_mirror;
     g->session_id = limits->session_id;
     g->fetch_number = limits->fetch_number;
     g->rack = limits->rack;

@@ -32,6 +32,7 @@ struct route_limits {
     int64_t replica_epoch;
     uint64_t replica_alive_ms;
     bool is_repeated;
+    bool is_mirror;
     int32_t session_id;
     uint64_t fetch_number;
     const char *rack; /* As in struct op_group. */

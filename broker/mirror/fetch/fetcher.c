@@ -183,6 +183,7 @@ static const void *build(struct source_request *r, int16_t version, struct arena
     q->min_bytes = 1;
     q->max_bytes = (int32_t)x->asked_bytes;
     q->isolation_level = FETCH_READ_UNCOMMITTED;
+    q->is_mirror = x->may_read_copies;
     return q;
 }
 

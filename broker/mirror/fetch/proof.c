@@ -197,3 +197,15 @@ void proof_advance(struct mirror_fetch *f)
     }
     UNREACHABLE();
 }
+
+/* A source that learns of a lower delete.retention.ms doubts gaps that it has served already. */
+void proof_on_unproved_source(struct mirror_fetch *f)
+{
+    const struct partition *p = f->partition;
+    follow_truncation(f);
+    bool is_empty = journal_assigned(p->journal) == partition_log_start(p);
+    if (is_empty || f->proof == FETCH_PROOF_MISSED) return;
+
+    set_proof(f, FETCH_PROOF_DOUBTED);
+    proof_advance(f);
+}

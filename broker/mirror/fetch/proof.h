@@ -18,6 +18,9 @@ void proof_on_outcome(struct mirror_fetch *f, const struct mirrored_records *rec
 /* A response lists the partition. Call it before anything of that is used. */
 void proof_on_listed(struct mirror_fetch *f);
 
+/* The source is a mirror, and doubts the log that this one was copied from. */
+void proof_on_unproved_source(struct mirror_fetch *f);
+
 /* Sends the report that is due, or begins a second pass. */
 void proof_advance(struct mirror_fetch *f);
 

@@ -257,6 +257,7 @@ static const void *build(struct source_request *r, int16_t version, struct arena
     q->max_bytes = (int32_t)all->max_bytes;
     q->isolation_level = fetch_is_rewinding(f) ? FETCH_READ_COMMITTED : FETCH_READ_UNCOMMITTED;
     q->session_epoch = -1; /* None. */
+    q->is_mirror = fetch_may_be_copy(all->source_epoch);
     q->topics = (struct fetch_request_topic_array){topic, 1};
     return q;
 }

@@ -332,6 +332,9 @@ static void on_error(struct mirror_fetch *f, const struct fetch_response_partiti
     if (names_leader) { /* KIP-951 */
         source_session_leave(f);
         results_on_leader(f, a->current_leader.leader_id, a->current_leader.leader_epoch);
+    } else if (a->error_code == KAFKA_POLICY_VIOLATION) {
+        retries_on_error(f, a->error_code);
+        proof_on_unproved_source(f);
     } else if (a->error_code != KAFKA_OFFSET_OUT_OF_RANGE) {
         retries_on_error(f, a->error_code);
     } else if (f->step == FETCH_STEP_BATCH) {

@@ -221,6 +221,7 @@ static void add_partition(struct filling *to, struct mirror_fetch *f)
     struct fetch_request_partition *out =
         fetcher_session_list(&to->draft, &f->part, key_of(f), f->topic == to->last_topic);
     to->last_topic = f->topic;
+    f->fetcher->may_read_copies |= fetch_may_be_copy(f->sent.source_epoch);
     out->current_leader_epoch = f->sent.source_epoch;
     out->fetch_offset = f->sent.asked.offset;
     out->last_fetched_epoch = f->fetcher->validates ? -1 : f->sent.asked.last_epoch;

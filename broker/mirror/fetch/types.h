@@ -241,9 +241,10 @@ struct source_fetcher {
     uint32_t check_count;
     struct fetcher_session session;
     int16_t session_version;
-    bool validates;      /* Positions need FETCH_CHECK_EPOCH on this connection. */
-    uint64_t connection; /* Of the last fetch. */
-    uint32_t wait_ms;    /* Of the request in flight. */
+    bool validates;       /* Positions need FETCH_CHECK_EPOCH on this connection. */
+    bool may_read_copies; /* One of its partitions has had fetch_may_be_copy(). */
+    uint64_t connection;  /* Of the last fetch. */
+    uint32_t wait_ms;     /* Of the request in flight. */
     uint32_t asked_bytes;
     uint32_t max_bytes;
     uint32_t failure_count;
@@ -255,7 +256,7 @@ struct source_fetcher {
     uint64_t last_sent_ms; /* Of the fetch before. */
     uint64_t answered_ms;
     uint64_t answered_sent_ms; /* When that fetch was sent. */
-    uint64_t unsettled_ms; /* When a partition last joined, or had to wait. */
+    uint64_t unsettled_ms;     /* When a partition last joined, or had to wait. */
     uint64_t retry_ms;
     uint64_t late_ms; /* If it is still busy then, the leaders may have changed. */
     char *fault;      /* Owned. */
@@ -353,6 +354,12 @@ static inline bool fetch_is_validated(const struct mirror_fetch *f, struct mirro
 static inline bool fetch_is_rewinding(const struct mirror_fetch *f)
 {
     return f->basis.state == MIRROR_REWINDING;
+}
+
+/* Only a cluster that has mirrored a topic has such epochs. Other sources get no unknown tag. */
+static inline bool fetch_may_be_copy(int32_t source_epoch)
+{
+    return !meta_mirror_epoch_is_low(source_epoch, 0);
 }
 
 static inline const struct meta_mirror_log *fetch_log_of(const struct mirror_fetch *f)

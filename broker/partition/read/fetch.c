@@ -25,6 +25,12 @@ static bool is_follower(const struct op *op)
     return op->group->replica_id >= 0;
 }
 
+/* A mirror that has kept up with this log would trust its gaps (DESIGN 17.9). */
+static bool refuses_mirror(const struct partition *p, const struct op *op)
+{
+    return op->group->is_mirror && partition_is_mirrored(p) && p->mirror.is_unproved;
+}
+
 /* An op gets no records until its last epoch is validated. */
 static bool is_validated(const struct op *op)
 {
@@ -261,6 +267,7 @@ void partition_watch(struct partition *p, struct op *op)
     int16_t error = reads_check(p, op);
     if (error == KAFKA_NONE && partition_is_tiered(p) && replica_start_is_needed(p, op))
         error = KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE;
+    if (error == KAFKA_NONE && refuses_mirror(p, op)) error = KAFKA_POLICY_VIOLATION;
     if (error != KAFKA_NONE) {
         fail_fetch(p, op, error);
         return;
@@ -431,6 +438,8 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     if (max_bytes > allowed) max_bytes = allowed;
     enum journal_read result = JOURNAL_READ_OK;
     bool wants_any = !op_follower_is_full(op) && (max_bytes > 0 || at_least_one);
+    /* A fetch that was waiting gets no records, and the next one is refused. */
+    wants_any &= !refuses_mirror(p, op);
     if (!is_follower(op) && op->fetch.offset < op->fetch.start) {
         result = JOURNAL_READ_OUT_OF_RANGE;
     } else if (op->fetch.state == OP_FETCH_EPOCHS_FAILED) {

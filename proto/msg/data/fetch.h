@@ -10,7 +10,10 @@
  *
  * `cleaned` and `cleaned_by_all` are Jackdaw's, too: the offsets up to which the follower, and all
  * replicas, have compacted the partition. Below `removed_below`, tombstones and markers may be
- * missing. A follower below `epoch_start` cannot join the ISR, whatever the high watermark is. */
+ * missing. A follower below `epoch_start` cannot join the ISR, whatever the high watermark is.
+ *
+ * `is_mirror` is Jackdaw's tag from a mirror to a source that may be a mirror itself. That source
+ * responds with POLICY_VIOLATION for a partition whose own copy is unproved (DESIGN 17.9). */
 #ifndef PROTO_MSG_DATA_FETCH_H
 #define PROTO_MSG_DATA_FETCH_H
 
@@ -65,7 +68,8 @@ enum fetch_isolation_level {
     A(T, fetch_request_topic,           topics,                0,  ANY, ENTRIES)                  \
     A(T, fetch_request_forgotten_topic, forgotten_topics_data, 7,  ANY)                           \
     F(T, STR,                           rack_id,               11, ANY, 0, IGNORABLE)             \
-    F(T, I32,                           responses_seen,        17, ANY, 0, TAG(20000), IGNORABLE)
+    F(T, I32,                           responses_seen,        17, ANY, 0, TAG(20000), IGNORABLE) \
+    F(T, BOOL,                          is_mirror,             12, ANY, 0, TAG(20001), IGNORABLE)
 
 #define FETCH_RESPONSE_EPOCH_END_OFFSET(T, F, A, P, S, N) \
     F(T, I32, epoch,      12, ANY, -1)                    \
