@@ -120,9 +120,28 @@ static void note_deletions(const struct pass *p, const struct ledger_entry *e, u
     }
 }
 
+/* A mirror follows its source's log start offset, also past records that the source has reported as
+ * lost. It cannot compare those any more. */
+static uint16_t omitted_by_source(const struct ledger_entry *e, uint16_t records)
+{
+    const struct ledger_entry *other = e->log->ledger->records[e->batch.first_id].entries;
+    for (; other != NULL && e->log->was_mirrored; other = other->same_id) {
+        bool is_source = other->log->cluster != e->log->cluster &&
+                         other->base_offset == e->base_offset &&
+                         other->committed_us < e->committed_us;
+        for (uint16_t left = records; left != 0 && is_source; left = mask_rest(left)) {
+            int64_t offset = e->base_offset + mask_first(left);
+            if (offset < other->log->local_start_max && reports_cover(other, offset))
+                records &= (uint16_t) ~(1u << mask_first(left));
+        }
+    }
+    return records;
+}
+
 static void check_reported(struct ledger_entry *e, uint16_t missing, bool is_gap)
 {
     uint16_t silent = reports_omit(e, missing);
+    if (silent != 0) silent = omitted_by_source(e, silent);
     if (silent == 0) return;
 
     if (is_gap) fail(e, silent, "[untrue]", "is skipped by a consumer, and no node has said so");
