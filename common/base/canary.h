@@ -107,6 +107,7 @@ enum canary {
     CANARY_mirror_promotes_ahead,
     CANARY_mirror_reports_truncation,
     CANARY_mirror_rewinds_groups,
+    CANARY_mirror_serves_unproved,
     CANARY_mirror_skips_batch,
     CANARY_mirror_skips_group_settings,
     CANARY_mirror_skips_validation,

@@ -28,7 +28,8 @@ static bool is_follower(const struct op *op)
 /* A mirror that has kept up with this log would trust its gaps (DESIGN 17.9). */
 static bool refuses_mirror(const struct partition *p, const struct op *op)
 {
-    return op->group->is_mirror && partition_is_mirrored(p) && p->mirror.is_unproved;
+    return op->group->is_mirror && partition_is_mirrored(p) && p->mirror.is_unproved &&
+           !CANARY(mirror_serves_unproved);
 }
 
 /* An op gets no records until its last epoch is validated. */

@@ -98,6 +98,7 @@ static void open_mirror(void)
 static void close_mirror(void)
 {
     rig_close(&rig);
+    canary_active = CANARY_NONE;
 }
 
 TestSuite(mirrored, .init = open_mirror, .fini = close_mirror);
@@ -128,7 +129,7 @@ static int64_t produce(int64_t id, int16_t epoch, int32_t sequence)
     return part->error_code != KAFKA_NONE ? -part->error_code : part->base_offset;
 }
 
-static uint32_t send_fetch(int64_t offset, int32_t last_epoch, int32_t wait_ms)
+static uint32_t send_fetch_as(bool is_mirror, int64_t offset, int32_t last_epoch, int32_t wait_ms)
 {
     struct fetch_request_partition part;
     kafka_defaults(&schema_fetch_request_partition, &part);
@@ -140,8 +141,14 @@ static uint32_t send_fetch(int64_t offset, int32_t last_epoch, int32_t wait_ms)
     kafka_defaults(&schema_fetch_request, &q);
     q.max_wait_ms = wait_ms;
     q.min_bytes = 1;
+    q.is_mirror = is_mirror;
     q.topics = (struct fetch_request_topic_array){&topic, 1};
     return rig_send(&rig, KAFKA_API_FETCH, RIG_FETCH_VERSION, &q);
+}
+
+static uint32_t send_fetch(int64_t offset, int32_t last_epoch, int32_t wait_ms)
+{
+    return send_fetch_as(false, offset, last_epoch, wait_ms);
 }
 
 static const struct fetch_response_partition *fetched(uint32_t request)
@@ -482,7 +489,7 @@ Test(mirrored, a_gap_may_have_had_the_marker_of_a_transaction_from_before_the_lo
     cr_expect_eq(partition_last_stable(p), 10);
 }
 
-static void set_unproved(void)
+static void decide_unproved(void)
 {
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, rig.topic_id);
     struct meta_record both[2] = {
@@ -492,6 +499,11 @@ static void set_unproved(void)
              rig.topic_id, 0, MIRROR_REWIND_DONE, -1, 0, {.version = 1, .is_unproved = true}}}};
     both[0].mirror_topic.cut_count = 1;
     rig_apply(&rig, both, 2);
+}
+
+static void set_unproved(void)
+{
+    decide_unproved();
     settle();
 }
 
@@ -514,6 +526,34 @@ Test(mirrored, a_late_gap_is_passed_only_when_the_metadata_have_the_doubt)
     cr_assert_eq(mirrored_position(p).offset, 4);
     set_unproved();
     cr_expect_eq(pass_late((struct source_batch){.offset = 9}).result, MIRRORED_OK);
+}
+
+/* The next mirror of a chain waits at the end of the log while this one passes a late gap. */
+static uint32_t bytes_for_next_mirror(void)
+{
+    SOURCE_COPY(p, .offset = 0);
+    settle();
+    cr_assert_gt(fetched(send_fetch_as(true, 0, -1, 10))->records.size_bytes, 0);
+
+    uint32_t waiting = send_fetch_as(true, 1, -1, 5000);
+    rig_run_ms(&rig, SETTLE_MS);
+    decide_unproved();
+    cr_assert_leq(rig.client.frame_count, waiting, "the fetch still waits");
+    cr_assert_eq(pass_late((struct source_batch){.offset = 9}).result, MIRRORED_OK);
+    return fetched(waiting)->records.size_bytes;
+}
+
+Test(mirrored, the_next_mirror_of_a_chain_gets_nothing_of_an_unproved_log)
+{
+    cr_expect_eq(bytes_for_next_mirror(), 0);
+    cr_expect_eq(fetched(send_fetch_as(true, 1, -1, 10))->error_code, KAFKA_POLICY_VIOLATION);
+    cr_expect_gt(fetch(1, -1)->records.size_bytes, 0, "a consumer reads it");
+}
+
+Test(mirrored, canary_the_next_mirror_passes_the_late_gap)
+{
+    canary_active = CANARY_mirror_serves_unproved;
+    cr_expect_gt(bytes_for_next_mirror(), 0);
 }
 
 Test(mirrored, a_commit_after_a_late_gap_waits_for_the_source)
