@@ -486,6 +486,16 @@ Test(mirrors, a_new_copy_rewinds_one_partition_and_keeps_the_cuts)
     cr_expect(log->recopy_count == 0 && log->is_unproved);
 }
 
+/* The leader goes back further if another transaction spans the one whose marker it has missed. */
+Test(mirrors, a_failover_during_a_new_copy_lowers_group_offsets_to_its_lowest_cut)
+{
+    const struct meta_topic *t = topic("a");
+    cr_assert_eq(report(MIRROR_REPORT_LOST_MARKER, 22, 24, 0), 0);
+    cr_assert_eq(rewind_to(1, 20), 0);
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a"), 0);
+    cr_expect_eq(t->mirror->cut_offsets[1], 20);
+}
+
 Test(mirrors, a_topic_is_deleted_only_if_it_would_not_return)
 {
     cr_expect_eq(delete_topic("a"), KAFKA_POLICY_VIOLATION);

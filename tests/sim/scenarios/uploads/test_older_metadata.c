@@ -602,7 +602,7 @@ Test(older_metadata, nor_if_the_log_ends_below_it)
 
 /* The log has 19 records, and this cluster has uploaded 11 of them. Partition 1 plays the
  * other cluster, which uploads `count` records. */
-static void take_back(const char *settings, int count)
+static void share_epoch(const char *settings, int count)
 {
     struct cluster_options o = upload_rig_options(1);
     upload_rig_open(r, &o, 2);
@@ -616,7 +616,10 @@ static void take_back(const char *settings, int count)
     upload_rig_set(r, "remote.upload.interval.ms=-1");
     for (int key = 31; key < 39; key++) upload_rig_put(r, 0, key, false);
     cr_assert_eq(upload_rig_tier(r, 0)->end, 11);
+}
 
+static void take_back(void)
+{
     (void)upload_rig_plant_copy(r, upload_rig_dir(r, 0));
     upload_rig_take_over(r);
     cluster_rig_run_ms(r, 10000);
@@ -631,7 +634,8 @@ static void expect_conflict(void)
 
 Test(older_metadata, an_equal_epoch_does_not_let_other_records_replace_those_of_the_log)
 {
-    take_back(ENABLE, 15);
+    share_epoch(ENABLE, 15);
+    take_back();
     upload_rig_set(r, LOCAL);
     upload_rig_fill(r, 0, 2);
     cluster_rig_run_ms(r, 10000);
@@ -645,13 +649,25 @@ Test(older_metadata, an_equal_epoch_does_not_let_other_records_replace_those_of_
 
 Test(older_metadata, an_equal_epoch_does_not_let_a_log_continue_with_another_copy)
 {
-    take_back("cleanup.policy=compact", 25);
+    share_epoch("cleanup.policy=compact", 25);
+    take_back();
     expect_conflict();
 }
 
 Test(older_metadata, an_equal_epoch_does_not_make_a_shorter_copy_garbage)
 {
-    take_back("cleanup.policy=compact", 15);
+    share_epoch("cleanup.policy=compact", 15);
+    take_back();
+    expect_conflict();
+}
+
+Test(older_metadata, a_batch_that_cannot_be_read_does_not_count_as_compacted)
+{
+    share_epoch("cleanup.policy=compact", 15);
+    const char *path = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/00000000000000000010.log";
+    uint64_t length_at = journal_bytes_between(first()->journal, 10, 19) / 9 * 4 + 8; /* Of 14. */
+    cr_assert_eq(sim_disk_flip(r->cluster.brokers[0].node, path, length_at, 4), 0);
+    take_back();
     expect_conflict();
 }
 

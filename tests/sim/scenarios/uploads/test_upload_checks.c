@@ -145,6 +145,37 @@ Test(upload_checks, a_follower_that_begins_again_saves_all_while_the_store_is_do
     cr_expect_eq(count_kept_after_return(), 6);
 }
 
+struct start_requests {
+    uint32_t count;
+    bool is_pending;
+};
+
+/* Returns whether the follower has joined the ISR. */
+static bool count_start_requests(void *context)
+{
+    struct start_requests *seen = context;
+    struct broker_process *b = &r->cluster.brokers[1].broker;
+    struct shard *s = b->shards[shard_of_partition(&b->options, CLUSTER_RIG_TOPIC, 0) - 1];
+    const struct partition *p = s != NULL ? shard_partition(s, r->topic_id, 0) : NULL;
+    bool is_pending = p != NULL && p->follow.wants_start;
+    seen->count += is_pending && !seen->is_pending;
+    seen->is_pending = is_pending;
+    return first()->replica.isr.count == 2;
+}
+
+/* The leader builds a snapshot of its producers for each request. */
+Test(upload_checks, a_follower_that_begins_again_does_not_repeat_its_request_during_the_check)
+{
+    leave_follower_behind();
+    s3->outage = OUTAGE_RESETS;
+    cluster_start(&r->cluster.brokers[1]);
+
+    struct start_requests seen = {0};
+    struct sim *sim = r->cluster.sim;
+    cr_assert(sim_run_while_not(sim, count_start_requests, &seen, sim_now_us(sim) + 15000000));
+    cr_expect_eq(seen.count, 2, "%u, not one before the check and one after it", seen.count);
+}
+
 Test(upload_checks, a_follower_that_begins_again_saves_nothing_that_the_bucket_has)
 {
     leave_follower_behind();
