@@ -77,11 +77,27 @@ static bool write_file(const char *path, int flags, const void *bytes, size_t si
     return done == size;
 }
 
+#ifdef __SANITIZE_THREAD__
+void AnnotateIgnoreReadsBegin(const char *file, int line);
+void AnnotateIgnoreReadsEnd(const char *file, int line);
+#else
+#define AnnotateIgnoreReadsBegin(file, line) ((void)0)
+#define AnnotateIgnoreReadsEnd(file, line) ((void)0)
+#endif
+
+/* The owner may be changing the ring. The format allows that, so it is no race to report. */
+static bool write_ring(const struct block *b, const char *path, int flags)
+{
+    AnnotateIgnoreReadsBegin(__FILE__, __LINE__);
+    const uint8_t *base = b->base;
+    bool is_written = base != NULL && write_file(path, flags, base, b->size);
+    AnnotateIgnoreReadsEnd(__FILE__, __LINE__);
+    return is_written;
+}
+
 static void write_block(uint32_t actor)
 {
-    const struct block *b = &blocks[actor];
-    const uint8_t *base = b->base;
-    if (base != NULL) (void)write_file(b->path, 0, base, b->size);
+    (void)write_ring(&blocks[actor], blocks[actor].path, 0);
 }
 
 void crash_dump_write(void)
@@ -98,8 +114,7 @@ static void keep_block(uint32_t actor)
     crash_text_add_number(&text, actor, 10, 1);
     crash_text_add(&text, RING_FILE_CRASH_SUFFIX);
     path_of(path, node_directory, name);
-    const uint8_t *base = blocks[actor].base;
-    if (base == NULL || !write_file(path, O_TRUNC, base, blocks[actor].size)) (void)unlink(path);
+    if (!write_ring(&blocks[actor], path, O_TRUNC)) (void)unlink(path);
 }
 
 /* On a full disk, the new report takes the space of the old one. */

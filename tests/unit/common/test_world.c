@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -663,8 +664,20 @@ Test(world, a_signal_asks_every_actor_to_stop)
     world_close(w);
 }
 
+static uint64_t ring;
+static atomic_bool ring_is_changed; /* Relaxed, so that nothing orders the halt after the change. */
+
+/* A halt writes the rings of running actors. ThreadSanitizer must not report that. */
+static void change_ring(struct shell *s)
+{
+    (void)s;
+    ring++;
+    atomic_store_explicit(&ring_is_changed, true, memory_order_relaxed);
+}
+
 static void halt_now(struct shell *s)
 {
+    while (!atomic_load_explicit(&ring_is_changed, memory_order_relaxed)) sched_yield();
     log_error(s->env, "the line before, of a %s", "client\nwith lines");
     env_halt(s->env, "the disk is gone");
 }
@@ -676,8 +689,9 @@ Test(world, a_halt_ends_the_process_and_reports_why)
     pid_t child = fork();
     if (child == 0) {
         dup2(out[1], STDERR_FILENO);
-        struct shell s[2] = {{0}, {.each_turn = halt_now}};
+        struct shell s[2] = {{.each_turn = change_ring}, {.each_turn = halt_now}};
         struct world *w = open_world(s, 2);
+        env_dump_on_crash(s[0].env, "/dev/null", &ring, sizeof ring);
         run(w, s, 2);
         _exit(0);
     }
