@@ -112,14 +112,15 @@ static void check_start(struct tier_history *t, uint32_t part, const struct part
                       seen->start, seen->start_epoch);
     }
     if (start <= seen->start || !partition_is_tiered(p)) return;
-    /* Without objects, a leader's log may begin later. Consumers wait until that is committed. */
-    if (start > p->tier.committed->start) return;
     /* At a gap, a mirror's log stays below the committed start until it has the next batch. */
     if (p->mirror.state == MIRROR_COPYING && start > p->replica.high_watermark &&
         start == p->mirror.skip_offset)
         return;
 
-    seen->start = start;
+    /* Without objects, a leader's log may begin later. Consumers wait until that is committed. */
+    if (p->tier.committed->start <= seen->start) return;
+
+    seen->start = p->tier.committed->start;
     seen->start_epoch = p->replica.leader_epoch;
 }
 
