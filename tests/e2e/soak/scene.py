@@ -13,7 +13,7 @@ import manual
 from azurite import Azurite
 from history import COPIES, JOBS, ORDERS, SHARE_GROUP, SHORT, TABLE, TOPICS, History, Place, Write
 from load import COPIER, Load, Programs
-from rig import PORT_FIRST, PORTS
+from rig import PORT_FIRST, PORTS, list_paths
 from s3_server import S3Server
 from sites import PASSWORD, SHORT_RETENTION_S, USER, Site, wait
 
@@ -167,7 +167,7 @@ class Scene(contextlib.ExitStack):
         self.next_trim |= {(COPIES, copies[w.value][0]): copies[w.value][1] for w in recent if w.value is not None and w.value in copies}
         self.trim_time = time.monotonic()
         for site in (self.main, self.standby):  # The manual leaves these to the operator.
-            for path in Path(site.dir).glob("broker-*/data/app.*/*.kept"):
+            for path in list_paths(site.dir, "broker-*/data/app.*/*.kept"):
                 path.unlink(missing_ok=True)
         for key in self.s3.objects():
             if "/kept/" in key:

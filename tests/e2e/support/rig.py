@@ -2,8 +2,11 @@
 
 Nothing here sleeps for a fixed time: `until` waits for a condition."""
 
+import contextlib
+import glob
 import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -47,6 +50,22 @@ def complaints(done):
     return [line for line in done.stderr.splitlines() if " acts on the cluster " not in line]
 
 
+def list_paths(directory, pattern):
+    """The sorted matches in a directory that running nodes change, without hidden files and those that are still being written: NAME.tmp,
+    and KEY~ID in a bucket. pathlib's glob fails if a directory disappears meanwhile."""
+    paths = (pathlib.Path(directory, name) for name in glob.glob(pattern, root_dir=directory, recursive=True))
+    return sorted(path for path in paths if path.suffix != ".tmp" and "~" not in path.name)
+
+
+def read_files(directory, pattern):
+    """{path: bytes} of the files in list_paths(), without those that are renamed or deleted meanwhile."""
+    found = {}
+    for path in list_paths(directory, pattern):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            found[path] = path.read_bytes()
+    return found
+
+
 def process_cpu_s(pid):
     with open(f"/proc/{pid}/stat") as f:
         fields = f.read().rsplit(")", 1)[1].split()
@@ -58,7 +77,11 @@ def is_stopped(pid):
         with open(f"/proc/{pid}/task/{thread}/stat") as f:
             return f.read().rsplit(")", 1)[1].split()[0]
 
-    return all(state(thread) in "Tt" for thread in os.listdir(f"/proc/{pid}/task"))
+    threads = os.listdir(f"/proc/{pid}/task")
+    try:
+        return all(state(thread) in "Tt" for thread in threads)
+    except (FileNotFoundError, ProcessLookupError):  # The thread of a name lookup has just ended.
+        return False
 
 
 class Cluster:
