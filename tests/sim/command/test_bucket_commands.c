@@ -1,4 +1,4 @@
-/* Commands whose result depends on what the bucket has. */
+/* Commands whose result depends on what the bucket has, or on what compaction has left. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -308,6 +308,90 @@ Test(bucket_commands, so_it_does_before_the_next_upload)
     expect_gap_reported("remote.upload.interval.ms=-1");
 }
 
+/* ---- The search of a rewind ---- */
+
+static void run_other(const char *line)
+{
+    last = command_run(&other, "%s", line);
+    cr_assert_eq(last.status, 0, "%s: %d\n%s%s", line, last.status, last.out, last.err);
+}
+
+static void open_other(void)
+{
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.broker.retention_first_ms = o.broker.retention_check_ms = 1000;
+    (void)snprintf(o.prefix, sizeof o.prefix, "b.");
+    cluster_open_in(&other, &o, r->cluster.sim);
+    cluster_start_all(&other);
+    run_other("health --wait 30");
+    run_other("mirror create m --from broker-1:9092,broker-2:9092 --wait --set "
+              "mirror.replication.factor=1");
+}
+
+/* Returns the offset of the cut. */
+static int64_t await_rewind(const struct cluster *c)
+{
+    const struct meta_topic *t =
+        meta_topic_by_name(controller_image(cluster_active(c)), slice_of_text("data"));
+    WAIT(t->mirror->state == MIRROR_COPYING);
+    return t->mirror->cut_offsets[0];
+}
+
+/* The logs diverge at 30. Broker 1 cuts the bucket there, and fails before it proposes the offset.
+ * Broker 2 has never had a local record, so it knows no leader epoch. */
+Test(bucket_commands, a_rewind_with_an_empty_log_searches_from_the_end_of_the_bucket)
+{
+    open_with(2);
+    upload_rig_fill(r, 0, 30);
+    open_other();
+    run_other("mirror promote m");
+    kill_broker(2);
+    upload_rig_fill(r, 0, 20);
+    upload_rig_set(r, "remote.storage.enable=true local.retention.ms=1000");
+    WAIT(journal_start(first()->journal) == 50);
+    start_broker(2);
+    WAIT(state()->isr.count == 2);
+
+    run(0, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 "
+           "--set mirror.paused=true --reverse --yes");
+    WAIT(partition_is_rewinding(first()));
+    mirrored_cut_bucket(first(), 30);
+    WAIT(upload_rig_tier(r, 0)->end == 30);
+    kill_broker(1);
+    start_broker(1);
+    cr_assert_eq(state()->leader, 2);
+    run(0, "mirror resume back");
+    cr_expect_eq(await_rewind(&r->cluster), 30);
+}
+
+/* The logs diverge at 5, and compaction removes the source's offsets 5 to 9. */
+Test(bucket_commands, a_rewind_does_not_trust_a_position_whose_batch_the_source_has_compacted)
+{
+    open_with(2);
+    upload_rig_set(r, "cleanup.policy=compact min.cleanable.dirty.ratio=0.01");
+    for (int key = 0; key < 10; key++) {
+        if (key == 5) kill_broker(2);
+        upload_rig_put(r, 0, key, false);
+    }
+    open_other();
+    run_other("mirror pause m");
+    kill_broker(1);
+    start_broker(2);
+    run(0, "partitions recover data-0 --yes");
+    expect_leader(2, 5);
+    for (int offset = 5; offset < 21; offset++)
+        upload_rig_put(r, 0, offset < 10 ? 10 : offset, false);
+    WAIT(journal_cleaned(first()->journal) == 20);
+
+    /* As in a replica that was copied from a log without those batches. */
+    const struct epochs *epochs = journal_epochs(first()->journal);
+    cr_assert(epochs->count == 2 && epochs->items[1].start_offset == 5);
+    epochs->items[1].start_offset = 10;
+    run_other("mirror resume m data --rewind --yes");
+    run_other("mirror resume m");
+    cr_expect_leq(await_rewind(&other), 5);
+}
+
 /* ---- mirror ---- */
 
 /* As after a restore: the log has a record of a transaction, and does not know that. */
@@ -333,15 +417,7 @@ static void write_without_marker(int64_t producer_id)
 Test(bucket_commands, a_mirror_waits_for_a_lost_marker_and_goes_on_after_a_trim_without_one)
 {
     open_with(1);
-    struct cluster_options o = cluster_rig_options(1, 1);
-    o.broker.retention_first_ms = o.broker.retention_check_ms = 1000;
-    (void)snprintf(o.prefix, sizeof o.prefix, "b.");
-    cluster_open_in(&other, &o, r->cluster.sim);
-    cluster_start_all(&other);
-    cr_assert_eq(command_run(&other, "health --wait 30").status, 0);
-    last = command_run(&other, "mirror create m --from broker-1:9092 --wait --set "
-                               "mirror.replication.factor=1");
-    cr_assert_eq(last.status, 0, "%s", last.err);
+    open_other();
     const struct meta_topic *t =
         meta_topic_by_name(controller_image(cluster_active(&other)), slice_of_text("data"));
     const struct partition *copy = cluster_replica(&other.brokers[0], t->id, 0);

@@ -9,6 +9,7 @@
 #include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
+#include "proto/msg/admin/restore_topics.h"
 #include "proto/msg/cluster/alter_log_dirs.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/elect_leaders.h"
@@ -58,6 +59,8 @@ static int16_t take_admin_response(int16_t api, const void *message)
         const struct create_partitions_response *a = message;
         return a->results.items->error_code;
     }
+    if (api == KAFKA_API_RESTORE_TOPICS)
+        return ((const struct restore_topics_response *)message)->topics.items->error_code;
     if (api == KAFKA_API_RESTORE_BACKUP) {
         const struct restore_backup_response *a = message;
         if (a->error_code != KAFKA_NONE) return a->error_code;

@@ -585,3 +585,20 @@ Claim(without_memory_only_new_groups_and_transactional_ids_are_refused)
     send_plain(0, 8);
     EXPECT(0, 8, 8);
 }
+
+/* The lost records may have given out later epochs, whose batches the partitions remember. */
+Claim(a_producer_skips_epochs_only_after_an_unclean_election_of_its_coordinator)
+{
+    struct client c = init("a", 4);
+    struct meta_record p = partition_record(TRANSACTIONS_ID, 1);
+    decide(&p, 1);
+    cr_assert_eq(init("a", 4).epoch, c.epoch + 1);
+
+    p = partition_record(TRANSACTIONS_ID, 2);
+    p.partition.leader = META_NOBODY;
+    p.partition.isr.count = 0;
+    decide(&p, 1);
+    p = partition_record(TRANSACTIONS_ID, 3);
+    decide(&p, 1);
+    cr_expect_eq(init("a", 4).epoch, c.epoch + 2 + TXN_EPOCH_GAP);
+}

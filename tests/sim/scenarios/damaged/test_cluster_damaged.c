@@ -260,10 +260,8 @@ static void open_with_stale_replica(int64_t start)
     cluster_rig_run_ms(r, 3000);
 }
 
-/* Broker 2 writes other records, up to 45. */
-static void elect_stale_replica(void)
+static void elect_broker_2(void)
 {
-    kill_broker(1);
     start_broker(2);
     cluster_rig_run_ms(r, 3000);
     r->leader = 1;
@@ -272,6 +270,13 @@ static void elect_stale_replica(void)
     cluster_rig_send(r, KAFKA_API_ELECT_LEADERS, &q);
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
     AWAIT(replica(2) != NULL && partition_leads(replica(2)));
+}
+
+/* Broker 2 writes other records, up to 45. */
+static void elect_stale_replica(void)
+{
+    kill_broker(1);
+    elect_broker_2();
     for (int i = 0; i < 39; i++) cluster_rig_write(r, 0); /* These batches are smaller. */
     upload_rig_fill(r, 0, 1);
 }
@@ -315,6 +320,49 @@ Test(damaged, an_empty_log_does_not_continue_above_the_start_of_an_unclean_leade
     start_broker(1);
     expect_in_sync(1, 45, 45);
     cr_expect_eq(replica(1)->steps.truncation_count, 0);
+}
+
+/* Broker 1 gets a snapshot of the metadata, so it still has its role when it sees the election. */
+Test(damaged, a_deposed_leader_with_an_empty_log_begins_again_after_an_unclean_election)
+{
+    struct cluster_options o = options_of(2);
+    o.controller.snapshot_entries = 2;
+    upload_rig_open(r, &o, 1);
+    upload_rig_fill(r, 0, 5);
+    kill_broker(2);
+    upload_rig_fill(r, 0, 5);
+    upload_rig_delete_records(r, 10);
+    sim_node_pause(node(1));
+    sim_reset_connections(node(1), r->cluster.controllers[0].node);
+    cluster_rig_run_ms(r, 3000);
+    elect_broker_2();
+    upload_rig_fill(r, 0, 1);
+    cluster_rig_run_ms(r, 1000);
+    cr_assert(partition_leads(replica(1)));
+    sim_node_resume(node(1));
+    expect_in_sync(1, 0, 6);
+}
+
+/* The logs diverge at 15. The leader may have the records below that only in its page cache. */
+Test(damaged, a_compacted_log_that_begins_again_keeps_the_segments_below_its_tail)
+{
+    struct cluster_options o = options_of(2);
+    o.tier.is_on = false; /* The leader would download the records that it lacks. */
+    cluster_rig_open(r, &o);
+    cluster_rig_create_topic(r, 1);
+    upload_rig_set(r, "cleanup.policy=compact");
+    for (int key = 0; key < 35; key++) {
+        if (key == 15) kill_broker(2);
+        upload_rig_put(r, 0, key, false);
+    }
+    AWAIT(journal_cleaned(replica(1)->journal) == 30);
+    cluster_rig_run_ms(r, 6000); /* Until the next checkpoint. */
+    kill_broker(1);
+    elect_broker_2();
+    upload_rig_put(r, 0, 0, false);
+    start_broker(1);
+    expect_in_sync(1, 0, 16);
+    cr_expect_eq(kept_count(1), 35);
 }
 
 /* Broker 1 finds a corrupt batch before the new leader can tell it of the divergence. */

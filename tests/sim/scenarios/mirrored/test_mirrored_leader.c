@@ -23,6 +23,7 @@
 static const struct uuid MIRROR_ID = {{7}};
 static struct rig rig;
 static struct partition *p;
+static struct source_batch split = {.offset = 100, .count = 10}; /* The source starts in it. */
 
 /* ---- The metadata ---- */
 
@@ -339,7 +340,7 @@ Test(mirrored, old_timestamps_and_gaps_roll_few_segments)
 static enum mirrored_result pass_split_batch(void)
 {
     struct writer out = writer_with(1000);
-    source_batch_write((struct source_batch){.offset = 100, .count = 10}, &out);
+    source_batch_write(split, &out);
     struct mirrored_records response = {.high_watermark = 110, .log_start = 105};
     enum mirrored_result result = source_respond(p, writer_slice(&out), response).result;
     writer_close(&out);
@@ -888,4 +889,12 @@ Test(mirrored, the_first_batch_after_a_gap_may_begin_below_the_start_of_a_copy)
 Test(mirrored, the_first_batch_after_a_gap_may_begin_below_the_tier_start)
 {
     expect_batch_below_objects(false);
+}
+
+Test(mirrored, a_transaction_in_it_leaves_the_last_stable_offset_at_the_tier_start)
+{
+    split = (struct source_batch){100, 10, .producer_id = 8, .kind = SOURCE_TRANSACTIONAL};
+    rig.options.retention_check_ms = 60000; /* The next check raises the local start. */
+    expect_batch_below_objects(false);
+    cr_expect(journal_start(p->journal) == 100 && partition_last_stable(p) == 103);
 }

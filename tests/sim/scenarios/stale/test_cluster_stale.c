@@ -11,6 +11,7 @@
 #include "proto/msg/admin/create_partitions.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
+#include "proto/msg/admin/restore_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "proto/msg/data/produce.h"
@@ -290,6 +291,40 @@ Test(directories, a_deleted_one_is_not_elected)
 Test(directories, nor_is_one_without_segments)
 {
     cr_assert_eq(count_after_deleting(files_segment(REPLICA_DIR, 0, ".log").text), 1);
+}
+
+static void find_replica_dir(void *path, const struct fs_entry *entry)
+{
+    if (strstr(entry->name, CLUSTER_RIG_TOPIC "-0") == entry->name)
+        *(struct path *)path = files_named(CLUSTER_LOG_DIR, entry->name);
+}
+
+/* The topic is created, deleted and restored in one run of the broker. */
+Test(directories, nor_is_one_that_is_missing_when_its_topic_is_restored)
+{
+    open_cluster(2, 1);
+    create(2, (const char *[]){NULL});
+    put("a", "1");
+    WAIT(replica(1)->checkpoint.stored.watermark == 1);
+    struct delete_topics_request_topic deleted = {.topic_id = rig.topic_id};
+    cluster_rig_send(&rig, KAFKA_API_DELETE_TOPICS,
+                     &(struct delete_topics_request){.topics = {&deleted, 1}, .timeout_ms = 60000});
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    cluster_rig_run_ms(&rig, 200);
+    struct fs *fs = sim_node_fs(broker(1)->node);
+    struct path dir = {0};
+    cr_assert_eq(fs->ops->list(fs, CLUSTER_LOG_DIR, find_replica_dir, &dir), 0);
+    cr_assert_eq(fs_remove_tree(fs, dir.text), 0);
+
+    struct restore_topics_request_topic topic = {.topic_id = rig.topic_id};
+    struct restore_topics_request q = {
+        .action = DELETED_RESTORE, .topics = {&topic, 1}, .timeout_ms = 60000};
+    cluster_rig_send(&rig, KAFKA_API_RESTORE_TOPICS, &q);
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    cluster_rig_run_ms(&rig, 1000);
+    wait_for_isr(2);
+    for (int32_t id = 1; id <= 2; id++) cr_expect_eq(journal_written(replica(id)->journal), 1);
+    cluster_rig_close(&rig);
 }
 
 Test(directories, a_partition_without_any_starts_again_by_itself)

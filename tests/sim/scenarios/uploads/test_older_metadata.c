@@ -10,6 +10,7 @@
 #include "proto/meta/saved_tier.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
+#include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_watch.h"
@@ -255,7 +256,7 @@ static void delete_manifests(void)
     }
 }
 
-static void expect_saved_without_manifest(const char *at_backup)
+static void lose_first_uploads(const char *at_backup)
 {
     struct cluster_options o = upload_rig_options(1);
     upload_rig_open(r, &o, 1);
@@ -266,8 +267,13 @@ static void expect_saved_without_manifest(const char *at_backup)
     upload_rig_fill(r, 0, 45);
     upload_rig_expect(r, 0, 0, 40);
     cr_assert_eq(journal_start(first()->journal), 40);
-    uint32_t count = upload_rig_count_data(r, CLUSTER_RIG_TOPIC);
     delete_manifests();
+}
+
+static void expect_saved_without_manifest(const char *at_backup)
+{
+    lose_first_uploads(at_backup);
+    uint32_t count = upload_rig_count_data(r, CLUSTER_RIG_TOPIC);
 
     recover_from_backup();
     if (!first()->config.tier.is_enabled) cr_expect_eq(first()->steps.loss_note.offset, 0);
@@ -288,6 +294,113 @@ Test(older_metadata, the_objects_below_the_log_are_saved_before_its_start_rises)
 Test(older_metadata, so_they_are_if_tiering_must_be_switched_on_again)
 {
     expect_saved_without_manifest("retention.ms=-1");
+}
+
+static void note_unlisted(void *is_named, struct sim_node *node, const char *text)
+{
+    (void)node;
+    *(bool *)is_named |= strstr(text, "0 to 39 are in no manifest and not in the local") != NULL;
+}
+
+Test(older_metadata, the_offsets_that_no_manifest_lists_are_named)
+{
+    static bool is_named;
+    lose_first_uploads(ENABLE " " LOCAL);
+    sim_watch(r->cluster.sim, (struct sim_watcher){.arg = &is_named, .on_line = note_unlisted});
+    recover_from_backup();
+    cluster_rig_run_ms(r, OWNER_WAIT_MS);
+    cr_assert_eq(partition_log_start(first()), 40);
+    cr_expect(is_named);
+}
+
+/* ---- A recovery loses the first uploads, but not their manifest. ---- */
+
+/* A higher log start offset would make consumers skip the records that the adoption brings back. */
+Test(older_metadata, the_log_start_offset_does_not_rise_before_the_first_manifest_is_adopted)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, ENABLE " " LOCAL);
+    cluster_rig_run_ms(r, 3000);
+    back_up_controller();
+    upload_rig_fill(r, 0, 45);
+    upload_rig_expect(r, 0, 0, 40);
+
+    recover_from_backup();
+    for (uint32_t ms = 0; upload_rig_tier(r, 0)->end < 40; ms += 100) {
+        cr_assert_lt(ms, OWNER_WAIT_MS);
+        cr_assert_eq(partition_log_start(first()), 0);
+        cluster_rig_run_ms(r, 100);
+    }
+    cr_expect(journal_start(first()->journal) == 40 && read_at(0) == REMOTE_OK);
+}
+
+/* ---- A log of another history is elected after a recovery. ---- */
+
+static void note_loss(void *offset, struct sim_node *node, const char *text)
+{
+    (void)node;
+    static const char before[] = "committed records from offset ";
+    const char *at = strstr(text, before);
+    if (at != NULL) *(int64_t *)offset = strtoll(at + strlen(before), NULL, 10);
+}
+
+static void start_only(uint32_t broker)
+{
+    for (uint32_t i = 0; i < 2; i++) sim_node_kill(r->cluster.brokers[i].node);
+    cluster_rig_run_ms(r, 3000);
+    cluster_start(&r->cluster.brokers[broker]);
+    r->leader = broker;
+    r->client.conns[broker].retry_ms = 0;
+    cluster_rig_run_ms(r, 15000);
+}
+
+static void elect_unclean(void)
+{
+    struct elect_leaders_request q = {
+        .election_type = 1, .topic_partitions.count = -1, .timeout_ms = 30000};
+    cluster_rig_send(r, KAFKA_API_ELECT_LEADERS, &q);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    cluster_rig_run_ms(r, 1000);
+    cr_assert(partition_leads(first()));
+}
+
+/* The logs diverge at 5. Broker 1 has later epochs than the election of broker 2, but it got them
+ * from a restored controller that knew nothing of that election. */
+Test(older_metadata, the_high_watermark_of_another_history_does_not_limit_the_reported_loss)
+{
+    struct cluster_options o = upload_rig_options(2);
+    o.tier.is_on = false;
+    cluster_rig_open(r, &o);
+    cluster_rig_create_topic(r, 1);
+    upload_rig_fill(r, 0, 5);
+    start_only(0);
+    struct sim_node *archive = sim_files_archive(r->cluster.sim), *host = controller()->node;
+    cr_assert(sim_files_copy(host, CLUSTER_LOG_DIR, archive, "/older", SIM_COPY_CURRENT));
+    start_only(1);
+    elect_unclean();
+    upload_rig_fill(r, 0, 3);
+    int32_t unclean_epoch = first()->replica.leader_epoch;
+    back_up_controller();
+
+    sim_node_kill(r->cluster.brokers[1].node);
+    sim_node_kill(host);
+    cr_assert(sim_files_copy(archive, "/older", host, CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    cluster_start(controller());
+    do {
+        start_only(0);
+    } while (first()->replica.leader_epoch < unclean_epoch);
+    upload_rig_fill(r, 0, 10);
+    cluster_rig_run_ms(r, 6000);
+    cr_assert_eq(first()->checkpoint.stored.watermark, 15);
+
+    static int64_t lost_from = -1;
+    sim_watch(r->cluster.sim, (struct sim_watcher){.arg = &lost_from, .on_line = note_loss});
+    recover_quorum();
+    cluster_start(controller());
+    start_only(0);
+    elect_unclean();
+    cr_expect(lost_from >= 0 && lost_from <= 5, "%lld", (long long)lost_from);
 }
 
 /* ---- The older metadata have settings that delete more. ---- */

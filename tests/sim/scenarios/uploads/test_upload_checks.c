@@ -10,6 +10,7 @@
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
 
 #define ENABLE "remote.storage.enable=true"
 #define LOCAL "local.retention.bytes=1"
@@ -498,6 +499,42 @@ Test(upload_checks, after_a_takeover_a_sweep_saves_an_orphan_whose_records_the_l
 Test(upload_checks, so_it_does_with_an_orphan_of_an_epoch_that_the_metadata_have_lost)
 {
     expect_others_saved(5, NULL);
+}
+
+static void restart_broker(void)
+{
+    sim_node_kill(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, 3000);
+    cluster_start(&r->cluster.brokers[0]);
+    r->client.conns[0].retry_ms = 0; /* The client has no turns, so its clock stands still. */
+    cluster_rig_run_ms(r, 15000);
+}
+
+/* All logs are lost, and the first record has a later epoch than the election. Restored controllers
+ * may have lost a history that has used the epochs between. */
+Test(upload_checks, so_it_does_after_an_unclean_election_with_an_orphan_from_before_the_log)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    cluster_rig_run_ms(r, 6000);
+    sim_files_remove(r->cluster.brokers[0].node, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0");
+    restart_broker();
+    int32_t epoch = meta_partition_find(first()->host->image, r->topic_id, 0)->unclean_epoch;
+    cr_assert_gt(epoch, 0);
+    upload_rig_fill(r, 1, 25);
+    restart_broker();
+    upload_rig_set(r, ENABLE);
+    upload_rig_fill(r, 0, 19);
+    upload_rig_expect(r, 0, 0, 10);
+    upload_rig_expect(r, 1, 0, 20);
+
+    plant_orphans(1, 4, (struct object_id){epoch, 1});
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+
+    struct remote_key kept;
+    (void)snprintf(kept.text, sizeof kept.text, "%s" SAVE_DIR, upload_rig_dir(r, 0).text);
+    cr_expect_eq(upload_rig_count_keys(r, kept.text), 4);
+    cr_expect_eq(upload_rig_count_data(r, CLUSTER_RIG_TOPIC), 2);
 }
 
 /* The orphans end at offsets 6 and 9, and compaction has removed offset 6 from the log. */
