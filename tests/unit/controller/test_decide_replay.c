@@ -9,6 +9,15 @@
 #include "proto/meta/voter_ids.h"
 #include "tests/unit/controller/decide_fixture.h"
 
+#ifdef __SANITIZE_ADDRESS__
+/* A pointer into the frame of a function that has returned usually still reads the right bytes. */
+const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+    return "detect_stack_use_after_return=1";
+}
+#endif
+
 /* Records f->d as the result of the request, replays the ring, and counts the differences. */
 static uint64_t replay(struct fixture *f, struct record_decision request)
 {
