@@ -24,7 +24,8 @@ def meson_tests(name: str, build: str, *words: str, after: tuple[str, ...], envi
               ("ASAN_OPTIONS", f"detect_leaks=1:clear_shadow_mmap_threshold={16 << 20}"))
     command = ("meson", "test", "-C", build, "--logbase", log, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier", "6", *words)
     if build == BUILD and HAS_ROOT:
-        command = ("scripts/debian13", *command)
+        # Criterion links libgit2, which parses the system's CA certificates at the start of each test. No test needs them.
+        command = ("scripts/debian13", "sh", "-c", 'mount --bind /dev/null /etc/ssl/certs/ca-certificates.crt && exec "$@"', "sh", *command)
     return MesonTests(name, command, after, (*strict, *environment), cores=CORES)
 
 

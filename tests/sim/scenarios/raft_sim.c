@@ -1,5 +1,6 @@
 #include "tests/sim/scenarios/raft_sim.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/check.h"
@@ -818,9 +819,8 @@ static void draw_profile(struct sim *s)
 
 struct raft_sim_result raft_sim_run(const struct raft_sim_options *options)
 {
-    static struct sim sim; /* Large; zeroed for every run. */
-    memset(&sim, 0, sizeof sim);
-    struct sim *s = &sim;
+    struct sim *s = calloc(1, sizeof *s); /* Large, and a run touches little of it. */
+    CHECK(s != NULL);
     s->options = *options;
     s->prng = prng_from_seed(options->seed);
     s->faults = true;
@@ -845,5 +845,7 @@ struct raft_sim_result raft_sim_run(const struct raft_sim_options *options)
     run_until(s, options->duration_ms);
     if (s->result.violation == NULL) run_liveness_phase(s);
     if (s->result.violation == NULL) run_stability_phase(s);
-    return s->result;
+    struct raft_sim_result result = s->result;
+    free(s);
+    return result;
 }
