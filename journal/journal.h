@@ -159,7 +159,7 @@ unsigned journal_on_job(struct journal *j, struct job *job);
 
 enum journal_state journal_state_of(const struct journal *j);
 const char *journal_error(const struct journal *j); /* One line with the file and offset. */
-/* The error of a failed recovery, reset or truncation. */
+/* The error of a failed recovery, reset or truncation, or of a stop that lacks a file. */
 int journal_fail_rc(const struct journal *j);
 
 int64_t journal_start(const struct journal *j);

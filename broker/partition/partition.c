@@ -530,8 +530,8 @@ static void on_failed(struct partition *p)
     (void)snprintf(why, sizeof why, "%s-%d: %s", p->topic, p->key.partition,
                    journal_error(p->journal));
     int rc = journal_fail_rc(p->journal);
-    /* A reset had no space for the first segment, or a truncation found a corrupt batch. */
-    if (rc == -ERR_FULL || rc == -ERR_CORRUPT) {
+    /* A reset had no space, a truncation found a corrupt batch, or a deleted topic lacks files. */
+    if (rc == -ERR_FULL || rc == -ERR_CORRUPT || (rc == -ERR_ABSENT && p->deletion.keeps_files)) {
         fail_replica(p, rc, why);
         return;
     }

@@ -299,22 +299,28 @@ static void find_replica_dir(void *path, const struct fs_entry *entry)
         *(struct path *)path = files_named(CLUSTER_LOG_DIR, entry->name);
 }
 
+static void remove_replica_dir(void)
+{
+    struct fs *fs = sim_node_fs(broker(1)->node);
+    struct path dir = {0};
+    cr_assert_eq(fs->ops->list(fs, CLUSTER_LOG_DIR, find_replica_dir, &dir), 0);
+    cr_assert_eq(fs_remove_tree(fs, dir.text), 0);
+}
+
 /* The topic is created, deleted and restored in one run of the broker. */
-Test(directories, nor_is_one_that_is_missing_when_its_topic_is_restored)
+static void restore_without_directory(bool is_removed_first)
 {
     open_cluster(2, 1);
     create(2, (const char *[]){NULL});
     put("a", "1");
     WAIT(replica(1)->checkpoint.stored.watermark == 1);
+    if (is_removed_first) remove_replica_dir();
     struct delete_topics_request_topic deleted = {.topic_id = rig.topic_id};
     cluster_rig_send(&rig, KAFKA_API_DELETE_TOPICS,
                      &(struct delete_topics_request){.topics = {&deleted, 1}, .timeout_ms = 60000});
     cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
     cluster_rig_run_ms(&rig, 200);
-    struct fs *fs = sim_node_fs(broker(1)->node);
-    struct path dir = {0};
-    cr_assert_eq(fs->ops->list(fs, CLUSTER_LOG_DIR, find_replica_dir, &dir), 0);
-    cr_assert_eq(fs_remove_tree(fs, dir.text), 0);
+    if (!is_removed_first) remove_replica_dir();
 
     struct restore_topics_request_topic topic = {.topic_id = rig.topic_id};
     struct restore_topics_request q = {
@@ -325,6 +331,16 @@ Test(directories, nor_is_one_that_is_missing_when_its_topic_is_restored)
     wait_for_isr(2);
     for (int32_t id = 1; id <= 2; id++) cr_expect_eq(journal_written(replica(id)->journal), 1);
     cluster_rig_close(&rig);
+}
+
+Test(directories, nor_is_one_that_is_missing_when_its_topic_is_restored)
+{
+    restore_without_directory(false);
+}
+
+Test(directories, one_that_is_missing_when_its_topic_is_deleted_does_not_stop_the_broker)
+{
+    restore_without_directory(true);
 }
 
 Test(directories, a_partition_without_any_starts_again_by_itself)
