@@ -89,6 +89,9 @@ static int check_history(const struct rewind_plan *p, struct mirror_command *c,
                          "cluster: %s",
                          c->source.cause);
     }
+    if (is_unread && status == EXIT_OK && names->count > 0)
+        control_warn("the source's mirrors are unknown, which needs Describe on its cluster; if it "
+                     "still mirrors a topic from this cluster, neither accepts writes to it");
     mirrors_close(&theirs);
     return status;
 }

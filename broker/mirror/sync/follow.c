@@ -147,7 +147,8 @@ static void describe(struct sync *sync, struct sync_topic **topics, uint32_t cou
         (struct sync_items){.topics = topics, .count = (int32_t)count};
 }
 
-/* ---- Cycles. A topic that is deleted here must not come back from its own copy. ---- */
+/* ---- Cycles. A topic that is deleted here must not come back from its own copy, and two copies of
+ * each other must not raise their leader epochs in turn. ---- */
 
 static void on_mirrors(struct sync_request *r, const void *message)
 {
@@ -162,15 +163,18 @@ static void on_mirrors(struct sync_request *r, const void *message)
     const struct mirrored_topic *copies = response->topics.items;
     for (int32_t i = 0; i < response->topics.count; i++) {
         struct sync_topic *t = sync_topic_by_name(sync, copies[i].name);
-        if (t == NULL || topic_here(sync, t) != NULL || copies[i].state == MIRROR_PROMOTED)
-            continue;
+        if (t == NULL || copies[i].state == MIRROR_PROMOTED) continue;
         t->may_be_ours =
             slice_equal(copies[i].source_cluster_id, slice_of_text(sync->host->image->cluster_id));
     }
     for (uint32_t i = 0; i < sync->batch_count; i++) {
-        if (!sync->batch[i]->may_be_ours) continue;
-        sync_omit(sync, "topic", slice_of_text(sync->batch[i]->name),
-                  "the source mirrors it from this cluster");
+        const struct sync_topic *t = sync->batch[i];
+        if (!t->may_be_ours) continue;
+        sync_omit(sync, "topic", slice_of_text(t->name), "%s",
+                  topic_here(sync, t) == NULL
+                      ? "the source mirrors it from this cluster"
+                      : "each cluster mirrors it from the other; run `jackdaw mirror failover` for "
+                        "it on the one that is to accept writes");
     }
 }
 
@@ -244,7 +248,8 @@ static void visit(struct sync *sync, struct sync_topic *t)
     }
     t->configs = (struct mirror_setting_entry_array){0};
     t->is_described = t->is_followed = false;
-    t->may_be_ours = here == NULL && t->epoch >= MIRROR_EPOCH_GAP; /* Only copies have these. */
+    /* Only copies have such epochs. */
+    t->may_be_ours = t->epoch >= MIRROR_EPOCH_GAP && (here == NULL || needs_epochs(t, here));
     t->sent_count = 0;
     sync->batch[sync->batch_count++] = t;
 }
@@ -340,9 +345,9 @@ static uint32_t fill_entry(const struct sync_topic *t, const struct meta_topic *
 static bool needs_change(const struct sync *sync, const struct sync_topic *t,
                          const struct meta_topic *here)
 {
-    if (t->is_followed || !can_follow(sync, t, here)) return false;
+    if (t->is_followed || t->may_be_ours || !can_follow(sync, t, here)) return false;
     /* A topic is never created without its settings. */
-    if (here == NULL) return t->is_described && !t->may_be_ours;
+    if (here == NULL) return t->is_described;
     return t->configs.count > 0 || is_behind(t, here);
 }
 
