@@ -1,8 +1,13 @@
 # Clusters in one thread, from a seed (criterion and unit_args: tests/meson.build).
 # Suite `long`: with sanitizers these take minutes, so only scripts/soak runs them there.
+
+# meson makes malloc() fill its memory, to expose reads of uninitialised bytes. With a broker's large
+# buffers, that takes most of a test's time, so only some runs of the simulator keep it.
+no_fill = {'MALLOC_PERTURB_': '0'}
+
 raft_sim = static_library('raft_sim', 'scenarios/raft_sim.c', 'scenarios/raft_sim_net.c', include_directories: root)
 test('raft_sim', executable('test_raft_sim', 'scenarios/test_raft_sim.c', include_directories: root,
-  c_args: unit_args, dependencies: criterion, link_with: [raft_sim, raft, common]), suite: 'long', timeout: 300)
+  c_args: unit_args, dependencies: criterion, link_with: [raft_sim, raft, common]), env: no_fill, suite: 'long', timeout: 300)
 
 # A world behind common/env.h: processes, a network, disks, one seed.
 sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 'world/sim_fs.c', 'world/sim_guest.c', 'world/sim_http.c', 'world/sim_jobs.c',
@@ -45,10 +50,6 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'schemas/registry_client.c', 'schemas/responses.c', 'schemas/restore.c', 'schemas/schema_history.c',
   'schemas/schema_options.c', 'schemas/schema_run.c', 'schemas/schema_texts.c', 'schemas/topic_client.c',
   'tiered/bucket_check.c', 'tiered/restore_client.c', 'tiered/store_faults.c', 'tiered/tier_client.c', 'tiered/tier_history.c', 'tiered/tier_phases.c')
-
-# meson makes malloc() fill its memory, to expose reads of uninitialised bytes. With a broker's large
-# buffers, that takes most of a test's time, so only some runs of the simulator keep it.
-no_fill = {'MALLOC_PERTURB_': '0'}
 
 # One broker of several shards, with a link that the test plays.
 foreach name : ['answers', 'checkpoint', 'cleaner', 'config', 'group_logs', 'idle', 'isolation', 'positions', 'pressure', 'producers', 'remote', 'sequences', 'shards', 'txn_offsets', 'validation']
