@@ -28,5 +28,6 @@ endif
 
 subdir('sim')
 subdir('unit')
+subdir('search')
 subdir('fuzz')
 subdir('bench')
