@@ -3,7 +3,7 @@
 passed=0 failed=0
 unset JACKDAW_PROFILE XDG_CONFIG_HOME # With a HOME of its own, a test has no profiles.
 
-# ok CLAIM COMMAND...
+# ok CLAIM COMMAND... If the command fails, it calls the test's function after_failure, if there is one.
 ok() {
   local what=$1 out
   shift
@@ -14,6 +14,7 @@ ok() {
     failed=$((failed + 1))
     tail -n 20 <<<"$out"
     echo "FAILED  $what"
+    ! declare -F after_failure >/dev/null || after_failure
     return 1
   fi
 }

@@ -44,9 +44,8 @@ class Cluster:
         self.do("up", "--port", str(self.port), *self.sets, *options)
         self.bootstrap = self.do("bootstrap")
 
-    def down(self, wipe=True):
-        subprocess.run([*self.command, "down", "--dir", str(self.directory), *(["--wipe"] if wipe else [])],
-                       capture_output=True, timeout=180)
+    def down(self):
+        subprocess.run([*self.command, "down", "--dir", str(self.directory)], capture_output=True, timeout=180)
 
     def kill(self, name, signal="KILL"):
         self.do("kill", name, "-s", signal)

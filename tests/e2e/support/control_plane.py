@@ -5,14 +5,13 @@ There is no kubelet. scripts/fetch-kubernetes provides the programs."""
 import json
 import os
 import secrets
-import shutil
 import ssl
 import subprocess
-import tempfile
 import urllib.error
 import urllib.request
 from pathlib import Path
 
+import scratch
 from rig import until
 from secure import free_ports
 
@@ -33,7 +32,7 @@ class ControlPlane:
 
     def __init__(self, programs, server_options=()):
         self.programs, self.server_options = programs, server_options
-        self.dir = Path(tempfile.mkdtemp(prefix="jackdaw-e2e-"))
+        self.dir = Path(scratch.make())
         self.etcd_port, self.peer_port, self.port = free_ports(3)
         self.token = secrets.token_hex(16)
         self.kubeconfig = self.dir / "kubeconfig"
@@ -59,7 +58,7 @@ class ControlPlane:
         for name in self.processes if kind is not None else ():
             print(f"-- the end of the log of {name}")
             print("\n".join((self.dir / f"{name}.log").read_text().splitlines()[-15:]))
-        shutil.rmtree(self.dir, ignore_errors=True)
+        scratch.release(self.dir)
 
     def start(self, name, *options):
         with open(self.dir / f"{name}.log", "w") as log:

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # engine.sh -- a Docker engine for one test, which sources this file and sets $top. It is Debian 13's, in the root of scripts/debian13,
 # with a network and processes of its own. It changes neither the host's firewall nor another engine's containers.
+. "${top:?}/tests/e2e/support/scratch.sh"
 
 # enter_engine_root COMMAND...: runs the command there. Its network reaches the host's package sources until it calls go_offline.
 enter_engine_root() (
@@ -9,8 +10,7 @@ enter_engine_root() (
   mkfifo "$ENGINE_WORK"/{online,offline}
   unshare --net --pid --fork --kill-child --mount-proc "${top:?}/scripts/debian13" "$@" <&0 &
   inside=$!
-  trap 'kill -KILL $inside 2>/dev/null; rm -rf "$ENGINE_WORK"' EXIT
-  trap 'exit 1' TERM INT
+  at_exit "$ENGINE_WORK" 'kill -KILL $inside 2>/dev/null'
   while [ "$(readlink /proc/$inside/ns/net)" = "$(readlink /proc/self/ns/net)" ]; do sleep 0.05; done
   # It ends when the test closes `offline`.
   slirp4netns --configure --mtu=65520 --disable-host-loopback --ready-fd=3 --exit-fd=4 $inside tap0 \

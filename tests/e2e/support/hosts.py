@@ -8,6 +8,7 @@ import signal
 import subprocess
 import time
 
+import scratch
 from kafka_wire import Connection
 from rig import BROKERS, CONTROLLERS, Cluster, until
 
@@ -93,7 +94,7 @@ class Hosts(Cluster):
         try:
             self.check_tools()
         except Missing:
-            shutil.rmtree(self.parent, ignore_errors=True)
+            scratch.release(self.parent)
             raise
         try:
             self.make_world()
@@ -121,7 +122,7 @@ class Hosts(Cluster):
         for name in [*self.numbers, "switch"]:
             sh("ip", "netns", "del", self.space(name), check=False)
         sh("ip", "link", "del", self.id, check=False)
-        shutil.rmtree(self.parent, ignore_errors=True)
+        scratch.release(self.parent)
 
     @staticmethod
     def check_tools():

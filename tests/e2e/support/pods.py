@@ -26,12 +26,13 @@ import threading
 import time
 from pathlib import Path
 
+import scratch
 from secure import Authority
 
 GATEWAY, API_PORT, NAMESPACE = "10.41.0.1", 6443, "default"
 DOMAIN = f"{NAMESPACE}.svc.cluster.local"
 ZONE = "topology.kubernetes.io/zone"
-LIBRARIES = "/var/cache/jackdaw/debian13/usr/lib"  # Of the programs that scripts/test builds.
+LIBRARIES = "/var/cache/jackdaw/debian13/usr/lib"  # Of the programs that scripts/test --all builds.
 IMAGE_VARIABLES = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/var/lib/jackdaw"}
 PROGRAMS = ("cli/jackdaw", "broker/jackdaw-broker", "controller/jackdaw-controller", "tests/bench/witness")
 UNSHARE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -158,7 +159,7 @@ class World:
 
     def __init__(self, build, late_s):
         os.umask(0o022)
-        self.dir = Path(tempfile.mkdtemp(prefix="jackdaw-e2e-"))
+        self.dir = Path(scratch.make())
         self.programs = self.dir / "programs"
         self.programs.mkdir()
         self.programs.chmod(0o755)
@@ -179,7 +180,7 @@ class World:
     def __exit__(self, *_):
         for pod in list(self.pods):
             pod.vanish()
-        shutil.rmtree(self.dir, ignore_errors=True)
+        scratch.release(self.dir)
 
     def print_logs(self, lines=30):
         for path in sorted(self.dir.glob("*/log"), key=lambda path: path.stat().st_mtime):

@@ -15,11 +15,11 @@ import re
 import shutil
 import statistics
 import struct
-import tempfile
 import time
 from collections.abc import Callable, Iterator
 from unittest import mock
 
+import scratch
 from hops import COUNTER_NAMES, COUNTERS, SETTINGS, in_callgrind, is_running, records_of
 from kafka_wire import API_VERSIONS, FETCH, array, string
 from rig import PORT_FIRST, Cluster, until
@@ -81,7 +81,7 @@ class Load:
 
 @contextlib.contextmanager
 def cluster_of(build: str, shards: int, libraries: list[pathlib.Path]) -> Iterator[Cluster]:
-    with tempfile.TemporaryDirectory(prefix="jackdaw-e2e-") as directory:
+    with scratch.directory() as directory:
         clock = pathlib.Path(directory, "clock")
         clock.write_bytes(bytes(8))
         with mock.patch.dict(os.environ, LD_PRELOAD=":".join(map(str, libraries)), STOPPED_CLOCK=str(clock), COUNTING_DIR=directory), \

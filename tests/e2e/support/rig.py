@@ -7,15 +7,14 @@ import glob
 import json
 import os
 import pathlib
-import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import time
 import urllib.error
 import urllib.request
 
+import scratch
 from kafka_wire import Closed, Connection, Silence
 
 # A broker without num.shards has one shard on every host.
@@ -93,7 +92,7 @@ class Cluster:
         self.jackdaw = os.path.join(os.path.abspath(build), "cli", "jackdaw")
         self.witness_program = os.path.join(os.path.abspath(build), "tests", "bench", "witness")
         self.port = port
-        self.parent = tempfile.mkdtemp(prefix="jackdaw-e2e-")
+        self.parent = scratch.make()
         self.dir = os.path.join(self.parent, "c")
         self.settings = list(settings)
         self.brokers, self.controllers = BROKERS[:brokers], [f"controller-{n}" for n in range(1, controllers + 1)]
@@ -117,10 +116,12 @@ class Cluster:
         for witness in self.witnesses:
             witness.kill()
             witness.communicate()
-        if kind is not None:
-            self.print_logs()
-        self.run("down", check=False)
-        shutil.rmtree(self.parent, ignore_errors=True)
+        try:
+            if kind is not None:
+                self.print_logs()
+        finally:
+            self.run("down", check=False)
+            scratch.release(self.parent)
 
     @property
     def nodes(self):
@@ -311,6 +312,12 @@ class Cluster:
 
         until("the cluster is healthy", poll)
 
+    def tier_end(self, topic, partition=0):
+        """The end of the records in the bucket, as the controller has committed it. The bucket's files do not show that: a leader stores
+        a manifest before it proposes it."""
+        done = self.run("topics", "describe", topic, "--json", check=False)
+        rows = json.loads(done.stdout or "[]")
+        return next(((row.get("tier") or {}).get("remote_end_offset", 0) for row in rows if row["partition"] == partition), 0)
 
     def create(self, topic, partitions=1, factor=3, **configs):
         words = [w for k, v in configs.items() for w in ("--config", f"{k.replace('_', '.')}={v}")]
@@ -378,10 +385,13 @@ class Tally:
         began = time.monotonic()
         for test in tests:
             print(f"-- {(test.__doc__ or test.__name__).splitlines()[0]} ({time.monotonic() - began:.0f} s)")
+            failed, directories = self.failed, scratch.existing()
             try:
                 test()
             except (AssertionError, OSError, Closed, Silence, subprocess.SubprocessError) as e:
                 self.ok(test.__name__, False, f"{type(e).__name__} {e}")
+            if self.failed == failed:
+                scratch.remove_released(but=directories)
 
     def end(self):
         print(f"{self.passed} passed, {self.failed} failed" + (f", {self.skipped} skipped" if self.skipped else ""))

@@ -8,16 +8,15 @@ import hmac
 import http.client
 import json
 import os
-import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import time
 import urllib.parse
 from pathlib import Path
 from xml.etree import ElementTree
 
+import scratch
 from rig import until
 
 TOP = Path(__file__).resolve().parents[3]
@@ -49,7 +48,7 @@ def is_free(port):
 class S3Server:
     def __init__(self, kind, directory=None):
         self.kind, self.process = kind, None
-        self.dir = Path(tempfile.mkdtemp(prefix=f"jackdaw-{kind}-", dir=directory))
+        self.dir = Path(scratch.make(prefix=f"jackdaw-{kind}-", dir=directory))
         self.port = next(p for p in range(PORT_FIRST, PORT_FIRST + 50 * PORTS, PORTS) if all(map(is_free, range(p, p + PORTS))))
         self.endpoint = f"http://127.0.0.1:{self.port}"
 
@@ -65,7 +64,7 @@ class S3Server:
         self.kill()
         if kind is not None:
             print(f"-- the end of the log of {self.kind}", *(self.dir / "log").read_text(errors="replace").splitlines()[-20:], sep="\n")
-        shutil.rmtree(self.dir, ignore_errors=True)
+        scratch.release(self.dir)
 
     def settings(self, prefix="", has_keys=True):
         """The keys of a broker."""

@@ -7,15 +7,14 @@ import hashlib
 import hmac
 import json
 import os
-import shutil
 import socket
 import ssl
 import struct
 import subprocess
-import tempfile
 import time
 from pathlib import Path
 
+import scratch
 from kafka_wire import Closed, Connection, octets, string
 from rig import until
 
@@ -121,7 +120,7 @@ class Nodes:
 
     def __init__(self, build):
         self.build = Path(build).resolve()
-        self.dir = Path(tempfile.mkdtemp(prefix="jackdaw-secure-"))
+        self.dir = Path(scratch.make(prefix="jackdaw-secure-"))
         self.processes = {}
 
     def __enter__(self):
@@ -133,7 +132,7 @@ class Nodes:
             process.wait()
             if kind is not None:
                 print(f"-- the end of the log of {name}", *self.log(name).splitlines()[-30:], sep="\n")
-        shutil.rmtree(self.dir, ignore_errors=True)
+        scratch.release(self.dir)
 
     def start(self, name, properties=None):
         """Without `properties`, it starts the node as before."""
