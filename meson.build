@@ -32,11 +32,11 @@ sim = executable('sim', sim_sources, include_directories: root, dependencies: si
   link_with: [sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
     security, common])
 
-# Required seeds, seeds derived from the commit (reported only), determinism, and canaries.
+# Required seeds, determinism, and canaries. The short run of scripts/test leaves out the suite `many`.
 # Sanitizer builds are ten times slower, so they run few seeds (more: scripts/soak --sanitizers).
 # Many seeds: scripts/soak --simulator.
 is_slow = get_option('b_sanitize') != 'none'
-test('sim_seeds', sim, suite: 'sim', env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1001', '--count', '3', '--jobs', '2'] :
+test('sim_seeds', sim, suite: ['sim', 'many'], env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1001', '--count', '3', '--jobs', '2'] :
   ['--seeds', files('tests/sim/seeds.txt'), '--seed', '1001', '--count', '60', '--all-faults', '--jobs', '2'])
 test('sim_all_features', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: ['--balancer', '--classic', '--consumer', '--streams', '--transactions', '--security', '--share', '--tiered',
@@ -52,6 +52,5 @@ if not is_slow
     test('sim_canaries_' + half, sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800,
       args: ['--canaries', '--half', half])
   endforeach
-  test('sim_fresh', find_program('tests/sim/fresh'), suite: 'sim', env: no_fill, timeout: 1800, args: [sim, '3'])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', env: no_fill, timeout: 300, args: [sim])
 endif

@@ -16,8 +16,8 @@ endif
 # There are over 200 test programs, and lld links them in a fraction of the time. The product keeps the default linker.
 fast_linker = declare_dependency(link_args: meson.get_compiler('c').get_supported_link_arguments('-fuse-ld=lld'))
 
-if get_option('b_sanitize') != 'none'
-  # Without Criterion (unit/plain/README.md has the reasons), and so without assertion messages.
+if get_option('b_sanitize') != 'none' or not get_option('criterion')
+  # unit/plain/README.md has the reasons.
   unit_args += ['-Wno-unused-parameter', '-Wno-unused-variable', '-Wno-unused-but-set-variable']
   plain = static_library('plain', files('unit/plain/plain.c'), include_directories: ['unit/plain'])
   criterion = declare_dependency(include_directories: ['unit/plain'], link_with: plain, dependencies: fast_linker)

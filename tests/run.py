@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""run.py [--only SECTION,... | --changed [COMMIT]] [--list] -- runs the tests side by side; scripts/test calls it and describes it.
+"""run.py [--all | --only SECTION,... | --changed [COMMIT]] [--list] -- runs the tests side by side; scripts/test calls it and describes it.
 
 What a test prints is shown in one piece when it ends, if it fails. The last line counts: N passed, N failed[, N skipped]."""
 
@@ -10,23 +10,27 @@ import sys
 sys.path.insert(0, f"{sys.path[0]}/runner")
 import changes
 from schedule import Runner
-from sections import SECTIONS, jobs_of, with_prerequisites
+from sections import SECTIONS, jobs_of, short_run, with_prerequisites
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(usage=__doc__)
+    parser = argparse.ArgumentParser(usage=__doc__, allow_abbrev=False)
     choice = parser.add_mutually_exclusive_group()
-    choice.add_argument("--only", default=",".join(SECTIONS))
+    choice.add_argument("--all", dest="only", action="store_const", const=",".join(SECTIONS))
+    choice.add_argument("--only")
     choice.add_argument("--changed", nargs="?", const="")
     parser.add_argument("--list", action="store_true")
     options = parser.parse_args()
-    sections = options.only.split(",")
+    sections = [] if options.only is None else options.only.split(",")
     for section in sections:
         if section not in SECTIONS:
             print(f"test: no section {section}; there are: {' '.join(SECTIONS)}", file=sys.stderr)
             return 2
 
-    jobs = with_prerequisites(jobs_of(sections) if options.changed is None else changes.jobs_for(changes.paths_since(options.changed)))
+    if options.changed is not None:
+        jobs = with_prerequisites(changes.jobs_for(changes.paths_since(options.changed)))
+    else:
+        jobs = with_prerequisites(jobs_of(sections)) if sections else list(short_run())
     if options.list:
         print(*(job.name for job in jobs), sep="\n")
         return 0

@@ -28,7 +28,7 @@ jobs:
         include:
           # It brings its own root of Debian 13, so this job covers the compilers of both releases.
           - name: test
-            script: scripts/test
+            script: scripts/test --all
             image: debian:12
           - name: package
             script: tests/package/run

@@ -1,7 +1,7 @@
 """changes.py -- chooses the tests for changed files: scripts/test --changed.
 
-A change of the programs gets the unit tests, a few seeds, the README's example and the end-to-end tests of its area. Any other file
-gets the tests that name or import it. A file for which nothing is known gets all tests."""
+A change of the programs gets the unit tests, the exhaustive search, the canaries, the stored schedules, some seeds, the README's example
+and the end-to-end tests of its area. Any other file gets the tests that name or import it. A file for which nothing is known gets all."""
 
 from __future__ import annotations
 
@@ -12,17 +12,15 @@ import subprocess
 import sys
 
 from jobs import TOP, Job
-from sections import BUILD, GCC, SECTIONS, jobs_of, meson_tests
+from sections import BUILD, GCC, SECTIONS, SHORT_SIM_SUITES, jobs_of, simulator
 
-UNIT, SEEDS = "tests, gcc", "simulator, a few seeds"
+UNIT, SEEDS = "tests, gcc", "search, canaries, schedules and some seeds"
 LINT = "shellcheck, ruff and mypy"
-NODES = "(broker|common|controller|journal|proto|schemas|security|web)/"
-PROGRAMS = f"({NODES}|cli/)"
+PROGRAMS = "(broker|cli|common|controller|journal|proto|schemas|security|web)/"
 
 # A pattern for the beginning of a path, and patterns for the names of jobs. Every row that matches counts. Pages match none.
 RULES = (
-    (PROGRAMS, UNIT, "compiler", "e2e/deployment/readme"),
-    (NODES, SEEDS),
+    (PROGRAMS, UNIT, SEEDS, "compiler", "e2e/deployment/readme"),
     ("(broker|controller)/[^/]*$|broker/(base|state)/|common/([^/]*$|base/)", "e2e/replication/failover", "e2e/replication/shards", "e2e/cli/local_cluster"),
     ("broker/|journal/|common/base/|proto/kafka/|tests/bench/", "e2e/replication/request_budget"),
     ("(broker|controller)/main|common/world/service|web/configure", "e2e/deployment/service"),
@@ -47,7 +45,9 @@ RULES = (
     ("schemas/|web/rest/|broker/validation/", "clients/schemas"),
     ("tests/(unit|fuzz)/", UNIT),
     ("tests/bench/", UNIT, "e2e/cli/bench*", "e2e/replication/budget", "e2e/replication/failover"),
-    ("tests/sim/", UNIT, "simulator"),
+    ("tests/sim/", UNIT, "simulator", "fresh seeds*"),
+    ("tests/search/", UNIT, SEEDS),
+    ("tests/runner/changes", "runner/selection"),
     ("tests/clients/|examples/", "clients/*"),
     ("tests/history/", "history/*"),
     ("tests/e2e/soak/|tests/e2e/support/(clock_shim|hosts|releases|rig|s3_server)\\.py", "e2e/soak/*"),
@@ -113,6 +113,8 @@ def names_for(path: str) -> set[str]:
         return {"*"}
     if not re.match(PROGRAMS, path):
         names |= e2e_users(path)
+    if re.match("tests/(e2e|clients|history)/", path) and names:
+        names.add("runner/failures")
     return (names or {"*"}) | ({LINT} if not path.endswith((".c", ".h")) else set())
 
 
@@ -120,5 +122,5 @@ def jobs_for(paths: list[str]) -> list[Job]:
     names = {"tidy"}.union(*map(names_for, paths))
     jobs = [job for job in jobs_of(list(SECTIONS)) if any(fnmatch.fnmatchcase(job.name, name) for name in names)]
     if not names & {"*", "simulator"} and SEEDS in names:
-        jobs.append(meson_tests(SEEDS, BUILD, "sim_same_trace", "sim_fresh", "sim_all_features", after=(GCC,)))
+        jobs.append(simulator(SEEDS, BUILD, SHORT_SIM_SUITES, GCC))
     return jobs

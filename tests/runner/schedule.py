@@ -21,6 +21,8 @@ ENVIRONMENT = {
     "CCACHE_NOHASHDIR": "1",
     "CCACHE_DEPEND": "1",
 }
+# Mounts are private, too. A build's new mount namespace would copy a test's disk, and keep it in use.
+OWN_NETWORK = ("unshare", "--net", "--mount", "sh", "-c", 'ip link set lo up && exec "$@"', "sh")
 PYTHON_HOME = TOP / "build-python"
 SIDE_BY_SIDE = 2 * CORES  # Tests of real processes at once, ...
 HEAVY_SIDE_BY_SIDE = CORES + CORES // 2  # ... and heavy ones among them.
@@ -43,11 +45,11 @@ class Running:
     def __init__(self, job: Job, has_own_network: bool, python: dict[str, str]) -> None:
         self.job, self.began = job, time.monotonic()
         self.cpu_s, self.skips, self.failures = 0.0, [], []  # type: float, list[str], list[str]
+        self.kept: list[str] = []  # The lines that name the directories of a failed test.
         self.output = tempfile.TemporaryFile("w+", errors="replace")
         command = list(job.command)
         if has_own_network:
-            # Mounts are private, too. A build's new mount namespace would copy a test's disk, and keep it in use.
-            command = ["unshare", "--net", "--mount", "sh", "-c", 'ip link set lo up && exec "$@"', "sh", *command]
+            command = [*OWN_NETWORK, *command]
         if job.cores > 0:
             command = ["nice", "-n", "15", *command]
         command = [sys.executable, "-S", str(TOP / "tests/runner/reaper.py"), *command]
@@ -87,8 +89,9 @@ class Running:
             print("\n".join(self.failures))  # The ends of logs may have pushed them out of sight.
             first = next((i for i, line in enumerate(lines) if line.startswith("FAILED")), len(lines))
             self.failures = lines[max(0, first - LINES_BEFORE):first] + self.failures[:LINES_BEFORE]
+            self.kept = [line.strip() for line in lines if line.lstrip().startswith("kept: ")]
         for line in lines:
-            if re.match(r"skipped|measured: |[a-z_]+: [0-9]+ passed", line):
+            if re.match(r"skipped|measured: |seed \d+: |replay: build/sim |[a-z_]+: [0-9]+ passed", line):
                 print(f"        {line}")
         self.skips = [line for line in lines if line.startswith("skipped")] or [f"skipped: {self.job.name}"] * (counts.skipped > 0)
         print(f"{'FAILED' if counts.failed else 'ok':8}{self.job.name}: {counts} ({self.seconds:.0f} s, CPU {self.cpu_s:.0f} s)", flush=True)
@@ -103,7 +106,7 @@ class Runner:
         self.ended: list[Running] = []
         self.began = time.monotonic()
         self.python = python_environment()
-        self.has_networks = os.geteuid() == 0 and subprocess.run(["unshare", "--net", "--mount", "true"], capture_output=True).returncode == 0
+        self.has_networks = os.geteuid() == 0 and subprocess.run([*OWN_NETWORK, "true"], capture_output=True).returncode == 0
 
     def may_start(self, job: Job) -> bool:
         if not all(self.done.get(name) for name in job.after):
@@ -171,4 +174,6 @@ class Runner:
             print(f"failed: {name}")
             for line in (line for one in self.ended if one.job.name == name for line in one.failures):
                 print(f"    | {line[:200]}")
+            for line in (line for one in self.ended if one.job.name == name for line in one.kept):
+                print(f"    {line}")
         print(self.total)

@@ -1,7 +1,8 @@
-"""sections.py -- the jobs of each section of scripts/test."""
+"""sections.py -- the jobs of scripts/test: those of the short run, and those of each section of the whole run."""
 
 from __future__ import annotations
 
+import functools
 import os
 import re
 import shlex
@@ -35,6 +36,7 @@ GCC = "gcc builds a release as for the image, without a warning"
 ROOT = "the root of Debian 13 is prepared"
 CLANG = "clang builds the programs with ThreadSanitizer, without a warning"
 THREAD_TESTS = ("world", "world_sending", "world_short_jobs", "mailbox", "spread", "fs", "controller")
+TIDY = Job("tidy", ("python3", "scripts/tidy.py", "."), cores=1)
 INSTALLED = "real clients are installed"
 ALONE = ("planned", "together")  # Of tests/e2e: they check time limits.
 WITH_PROMETHEUS = ("alerts", "metrics", "quotas")
@@ -45,6 +47,14 @@ WITH_JAVA = ("faults", "import", "load_s3")  # These use Apache's client.
 WITH_BROWSER = ("page", "page_admin", "page_records")
 HEAVY = ("compose", "chart", "pods", *WITH_BROWSER, *WITH_JAVA)
 WITH_ASAN = ("cli/bundle", "cli/spelling", "mirror/cutover", "tiered/restore")  # Most verbs, cheaply.
+# Selections of meson's tests.
+UNIT_SUITES = ("--no-suite", "sim", "--no-suite", "search")
+SIM_SUITES = ("--suite", "sim", "--suite", "search")
+SHORT_SIM_SUITES = (*SIM_SUITES, "--no-suite", "many")
+SHORT_BUILD = "build-short"
+# Of tests/e2e. They need no root, and no program beyond `install-deps --short-tests`. Without root they run one after the other.
+MAIN_PATHS = ("deployment/tutorial", "replication/failover", "replication/recovery", "protocol/aborted_records", "tiered/replicas",
+              "mirror/cutover")
 
 
 def build(name: str, directory: str, *words: str, environment: tuple[tuple[str, str], ...] = ()) -> Job:
@@ -67,13 +77,32 @@ def shared_jobs() -> Iterator[Job]:
     yield Job(INSTALLED, ("tests/clients/run", BUILD, "--install"), cores=1, needs_network=True, counts=False)
 
 
+def simulator(name: str, directory: str, suites: tuple[str, ...], after: str) -> Job:
+    return meson_tests(name, directory, *suites, "--wrapper", shlex.quote(str(TOP / "tests/runner/background")), after=(after,))
+
+
+def short_run() -> Iterator[Job]:
+    """One build with the host's compiler. -O1 halves the time of the simulator, and higher levels cost more than they save. Warnings
+    are not errors: they differ with the compiler and the level, and the whole run checks those of the image."""
+    built = "the host's compiler builds the programs and the tests"
+    yield TIDY
+    yield build(built, SHORT_BUILD, "-Doptimization=1", "-Ddebug=false", "-Dc_args=-g1", "-Dcriterion=false", "--",
+                "meson-test-prereq", "programs", "tests/bench/witness")
+    yield meson_tests("unit tests", SHORT_BUILD, *UNIT_SUITES, after=(built,))
+    yield simulator("search, canaries, schedules and some seeds", SHORT_BUILD, SHORT_SIM_SUITES, built)
+    directory = str(TOP / SHORT_BUILD)
+    yield Script("clients/kcat", ("tests/clients/run", directory, "--only", "kcat"), (built,))
+    for name in MAIN_PATHS:
+        yield Script(f"e2e/{name}", (str(TOP / "tests/e2e" / name), directory), (built,))
+
+
 def section_tidy() -> Iterator[Job]:
-    yield Job("tidy", ("python3", "scripts/tidy.py", "."), cores=1)
+    yield TIDY
     yield Job("shellcheck, ruff and mypy", ("scripts/lint",), cores=1, needs_network=True)
 
 
 def section_gcc() -> Iterator[Job]:
-    yield meson_tests("tests, gcc", BUILD, "--no-suite", "sim", after=(GCC,))
+    yield meson_tests("tests, gcc", BUILD, *UNIT_SUITES, after=(GCC,))
 
 
 def section_release() -> Iterator[Job]:
@@ -116,12 +145,13 @@ def section_tsan() -> Iterator[Job]:
 
 
 def section_sim() -> Iterator[Job]:
-    """The simulator as fast as it goes: many seeds, optimised."""
-    yield meson_tests("simulator", BUILD, "--suite", "sim", "--wrapper", shlex.quote(str(TOP / "tests/runner/background")), after=(GCC,))
+    """The simulator and the exhaustive search as fast as they go: many seeds, optimised."""
+    yield simulator("simulator", BUILD, SIM_SUITES, GCC)
+    yield Job("fresh seeds, which are only reported", ("tests/sim/fresh", f"{BUILD}/sim", "3"), (GCC,), cores=1, counts=False)
 
 
 def section_e2e() -> Iterator[Job]:
-    """Every executable in the directories of tests/e2e. Each is given the build's directory, and cleans up after itself."""
+    """Every executable in the directories of tests/e2e. Each is given the build's directory, and cleans up unless it fails."""
     fetched = "Prometheus is fetched"
     yield Job(fetched, ("scripts/fetch-prometheus",), needs_network=True, counts=False)
     kubernetes = "Kubernetes is fetched"
@@ -134,6 +164,8 @@ def section_e2e() -> Iterator[Job]:
     yield Job(prepared, ("tests/e2e/soak/everything", BUILD, "--install"), (GCC, INSTALLED), cores=1, needs_network=True, counts=False)
     needs = {**dict.fromkeys(WITH_PROMETHEUS, fetched), **dict.fromkeys(WITH_KUBERNETES, kubernetes), **dict.fromkeys(WITH_JAVA, INSTALLED),
              "everything": prepared}
+    for name in ("failures", "selection"):
+        yield Script(f"runner/{name}", (f"tests/runner/{name}", str(TOP / BUILD)), (GCC,))
     # The soak test comes last, when little but the simulator runs beside it.
     for script in sorted((TOP / "tests/e2e").glob("*/*"), key=lambda s: (s.name == "everything", s.name not in HEAVY, s.name)):
         if script.parent.name == "fixtures" or not script.is_file() or not os.access(script, os.X_OK):
@@ -153,6 +185,11 @@ def section_history() -> Iterator[Job]:
     yield Script("history/run", ("tests/history/run", BUILD), (installed,))
 
 
+@functools.cache
+def client_parts() -> list[str]:
+    return subprocess.run(["tests/clients/run", "--list"], cwd=TOP, text=True, capture_output=True, check=True).stdout.splitlines()
+
+
 def section_clients() -> Iterator[Job]:
     """Real clients, each installed by its own package manager; a line for each. Every part has a cluster of its own."""
     yield Script("clients/moving", ("tests/clients/moving/run", str(TOP / BUILD)), (GCC, INSTALLED), is_heavy=True)
@@ -166,8 +203,7 @@ def section_clients() -> Iterator[Job]:
     schemas = "the clients of the schema registry are installed"
     yield Job(schemas, ("tests/clients/schemas/run", BUILD, "--install"), (INSTALLED,), cores=1, needs_network=True, counts=False)
     yield Script("clients/schemas", ("tests/clients/schemas/run", str(TOP / BUILD)), (GCC, schemas), is_heavy=True)
-    parts = subprocess.run(["tests/clients/run", "--list"], cwd=TOP, text=True, capture_output=True, check=True).stdout
-    for part in parts.splitlines():
+    for part in client_parts():
         yield Script(f"clients/{part.split(',')[0]}", ("tests/clients/run", str(TOP / BUILD), "--only", part), (GCC, INSTALLED),
                      is_heavy=True)
 
