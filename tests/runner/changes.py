@@ -92,7 +92,8 @@ def paths_since(commit: str) -> list[str]:
 def e2e_users(path: str) -> set[str]:
     """The end-to-end tests that are, name or import the file, also through shared modules."""
     texts = {str(file.relative_to(TOP)): file.read_text(errors="replace")
-             for file in (TOP / "tests/e2e").glob("*/*") if file.is_file() and file.suffix in ("", ".py", ".sh")}
+             for pattern in ("*/*", "support/shell/*") for file in (TOP / "tests/e2e").glob(pattern)
+             if file.is_file() and file.suffix in ("", ".py", ".sh")}
     found, waiting = {path}, [path]
     while waiting:
         one = pathlib.PurePath(waiting.pop())

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # engine.sh -- a Docker engine for one test, which sources this file and sets $top. It is Debian 13's, in the root of scripts/debian13,
 # with a network and processes of its own. It changes neither the host's firewall nor another engine's containers.
-. "${top:?}/tests/e2e/support/scratch.sh"
+. "${top:?}/tests/e2e/support/shell/scratch.sh"
 
 # enter_engine_root COMMAND...: runs the command there. Its network reaches the host's package sources until it calls go_offline.
 enter_engine_root() (
