@@ -247,12 +247,18 @@ MESSAGE(applied,
     PB_NUMBER(epoch),
     PB_NUMBER(index))
 
+PB_TABLE(log_epoch, struct log_epoch, Pb__LogEpoch,
+    PB_NUMBER(epoch),
+    PB_NUMBER(start_offset))
+
 PB_TABLE(log_end, struct rpc_log_end, Pb__LogEnd,
     PB_UUID(topic_id),
     PB_RANGE(partition, 0, INT32_MAX),
     PB_NUMBER(epoch),
     PB_NUMBER(end),
-    PB_BOOL(had_more))
+    PB_BOOL(had_more),
+    PB_NUMBER(high_watermark),
+    PB_ARRAY(epochs, epoch_count, log_epoch))
 
 MESSAGE(log_ends,
     PB_NUMBER(id),

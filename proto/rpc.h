@@ -31,6 +31,7 @@
 #include "common/base/buf.h"
 #include "common/base/bytes.h"
 #include "common/base/err.h"
+#include "proto/meta/best_log.h"
 #include "proto/meta/meta.h"
 
 #define RPC_FRAME_MAX_BYTES (16u * 1024 * 1024)
@@ -123,6 +124,10 @@ struct rpc_log_end {
     int32_t epoch; /* Of its last record; -1: it has none. */
     int64_t end;
     bool had_more; /* It was truncated at a corrupt batch, or has lost its end. */
+    /* As in struct candidate_log. Earlier releases send zeros. */
+    int64_t high_watermark;
+    uint32_t epoch_count;
+    struct log_epoch epochs[LOG_EPOCHS_MAX];
 };
 
 /* The state of a replica's disk. */

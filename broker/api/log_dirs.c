@@ -43,6 +43,33 @@ static void fill_partition(const struct request *r, const struct op *op, bool is
     out->high_watermark = op->log_size.high_watermark;
 }
 
+static bool fill_election(struct shard *s, const struct op *op,
+                          struct describe_log_dirs_response_partition *out)
+{
+    const struct meta_partition *p = meta_partition_find(&s->image, op->topic_id, op->partition);
+    if (p == NULL || op->log_size.epochs == NULL) return true;
+    struct describe_log_dirs_response_epoch *epochs =
+        arena_take(&s->scratch, op->log_size.epoch_count + 1, sizeof *epochs);
+    struct describe_log_dirs_response_isr_exit *exits =
+        arena_take(&s->scratch, p->isr_exit_count + 1, sizeof *exits);
+    if (epochs == NULL || exits == NULL) return false;
+
+    for (uint32_t i = 0; i < op->log_size.epoch_count; i++) {
+        epochs[i].epoch = op->log_size.epochs[i].epoch;
+        epochs[i].start_offset = op->log_size.epochs[i].start_offset;
+    }
+    for (uint32_t i = 0; i < p->isr_exit_count; i++) {
+        exits[i].id = p->isr_exits[i].id;
+        exits[i].leader_epoch = p->isr_exits[i].leader_epoch;
+    }
+    out->unclean_epoch = p->unclean_epoch;
+    out->epochs.items = epochs;
+    out->epochs.count = (int32_t)op->log_size.epoch_count;
+    out->isr_exits.items = exits;
+    out->isr_exits.count = (int32_t)p->isr_exit_count;
+    return true;
+}
+
 /* Lists the replicas in this directory. Adjacent ops of one topic share its entry. */
 static bool fill_topics(struct shard *s, const struct request *r, uint32_t dir,
                         struct describe_log_dirs_response_topic_array *out)
@@ -70,7 +97,9 @@ static bool fill_topics(struct shard *s, const struct request *r, uint32_t dir,
                 .name = name, .partitions = {.items = &parts[used]}};
         }
         topics[topic_count - 1].partitions.count++;
-        fill_partition(r, op, is_future, &parts[used++]);
+        fill_partition(r, op, is_future, &parts[used]);
+        if (r->version.number >= 4 && !fill_election(s, op, &parts[used])) return false;
+        used++;
         last = op;
     }
     *out = (struct describe_log_dirs_response_topic_array){topics, topic_count};

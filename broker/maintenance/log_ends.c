@@ -34,13 +34,16 @@ static bool awaits_limits(const struct shard *s, const struct partition *p)
 static void add_log_end(struct post_log_ends *post, struct partition *p)
 {
     p->log_ends.reported_epoch = p->replica.leader_epoch;
-    post->ends[post->count++] = (struct rpc_log_end){
+    struct rpc_log_end *report = &post->ends[post->count++];
+    *report = (struct rpc_log_end){
         .topic_id = p->key.topic_id,
         .partition = p->key.partition,
         .epoch = partition_last_epoch(p),
         .end = journal_written(p->journal),
         .had_more = journal_dropped_valid(p->journal) || p->loss.is_detected,
+        .high_watermark = p->replica.high_watermark,
     };
+    report->epoch_count = partition_last_epochs(p, report->epochs);
 }
 
 uint64_t log_ends_turn(struct shard *s, bool image_changed)

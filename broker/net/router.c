@@ -179,8 +179,10 @@ void route_free(struct request *r)
             free(g->ops[j].producers.states);
         for (uint32_t j = 0; j < g->count && g->kind == OP_LIST_OFFSETS; j++)
             free(g->ops[j].list.lag);
-        for (uint32_t j = 0; j < g->count && g->kind == OP_LOG_SIZE; j++)
+        for (uint32_t j = 0; j < g->count && g->kind == OP_LOG_SIZE; j++) {
             free(g->ops[j].log_size.copies);
+            free(g->ops[j].log_size.epochs);
+        }
         for (uint32_t j = 0; j < g->count && g->kind == OP_FETCH; j++) {
             free(g->ops[j].fetch.aborted);
             buf_unref(g->ops[j].fetch.remote);

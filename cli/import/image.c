@@ -44,7 +44,7 @@ static void add_cluster(struct image_builder *m, const struct plan *p)
 /* The partition has no leader and an empty ISR, as after a power failure of the whole cluster. Each
  * candidate reports its log end offset after its broker registers. */
 static void add_partition(struct image_builder *m, const struct topic_plan *t,
-                          const struct partition_plan *x)
+                          struct partition_plan *x)
 {
     const struct kafka_partition *k = x->kafka;
     struct meta_record r = {.kind = META_PARTITION};
@@ -55,6 +55,12 @@ static void add_partition(struct image_builder *m, const struct topic_plan *t,
     r.partition.partition_epoch = k->partition_epoch;
     r.partition.replicas = k->replicas;
     r.partition.last_known_elr = x->candidates;
+    /* Kafka does not record when the others left its ISR, only that they have. */
+    const struct replica_plan *leader = plan_leader(x);
+    if (leader != NULL) {
+        r.partition.isr_exits[0] = (struct isr_exit){leader->broker, k->leader_epoch};
+        r.partition.isr_exit_count = 1;
+    }
     r.partition.adding = k->adding;
     r.partition.removing = k->removing;
     adopt(m, &r);

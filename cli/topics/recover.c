@@ -57,6 +57,18 @@ static struct recovery *find_selected(const struct selection *s, struct slice to
 
 /* ---- State of the available replicas. ---- */
 
+static struct meta_partition *state_of(struct pool *pool,
+                                       const struct describe_log_dirs_response_partition *p)
+{
+    struct meta_partition *state = pool_take(pool, 1, sizeof *state);
+    *state = (struct meta_partition){.unclean_epoch = p->unclean_epoch};
+    for (int32_t i = 0; i < p->isr_exits.count && i < META_REPLICAS_MAX; i++) {
+        state->isr_exits[state->isr_exit_count++] =
+            (struct isr_exit){p->isr_exits.items[i].id, p->isr_exits.items[i].leader_epoch};
+    }
+    return state;
+}
+
 static void add_logs(const struct selection *s, int32_t broker,
                      const struct describe_log_dirs_response_topic *t)
 {
@@ -64,8 +76,17 @@ static void add_logs(const struct selection *s, int32_t broker,
         const struct describe_log_dirs_response_partition *p = &t->partitions.items[i];
         struct recovery *r = find_selected(s, t->name, p->partition_index);
         if (r == NULL) continue;
-        *POOL_ADD(&s->m->pool, r->online) = (struct replica_log){
-            broker, p->last_epoch, p->log_start, p->log_end, p->high_watermark};
+        struct replica_log *log = POOL_ADD(&s->m->pool, r->online);
+        *log = (struct replica_log){.broker = broker,
+                                    .epoch = p->last_epoch,
+                                    .start = p->log_start,
+                                    .end = p->log_end,
+                                    .high_watermark = p->high_watermark};
+        for (int32_t j = 0; j < p->epochs.count && j < LOG_EPOCHS_MAX; j++) {
+            log->epochs[log->epoch_count++] =
+                (struct log_epoch){p->epochs.items[j].epoch, p->epochs.items[j].start_offset};
+        }
+        if (p->isr_exits.count > 0) r->state = state_of(&s->m->pool, p);
     }
 }
 
@@ -80,11 +101,10 @@ static void add_log_dir(const struct selection *s, int32_t broker,
         if (r == NULL) continue;
         const char *id =
             pool_format(pool, "%d:%d:%lld", broker, c->last_epoch, (long long)c->log_end);
-        *POOL_ADD(pool, r->copies) =
-            (struct recovery_copy){{broker, c->last_epoch, c->log_start, c->log_end, 0},
-                                   id,
-                                   c->is_behind_bucket,
-                                   set_aside_of(pool, broker, dir, i)};
+        struct replica_log log = {
+            .broker = broker, .epoch = c->last_epoch, .start = c->log_start, .end = c->log_end};
+        *POOL_ADD(pool, r->copies) = (struct recovery_copy){log, id, c->is_behind_bucket,
+                                                            set_aside_of(pool, broker, dir, i)};
     }
     for (int32_t i = 0; i < dir->kept.count; i++) {
         const struct describe_log_dirs_response_kept *k = &dir->kept.items[i];
@@ -135,21 +155,26 @@ static const struct replica_log *online_replica(const struct recovery *r, int32_
     return NULL;
 }
 
-/* Returns the replica with the most up-to-date log. Of two logs with the same last epoch, one is a
- * prefix of the other; otherwise the higher epoch wins. Of equal logs the first in order of
- * preference wins. Controllers use the same rule (controller/decide/leader_recovery.h). */
+/* Returns the replica that the controller would elect. */
 static const struct replica_log *best_of(const struct recovery *r)
 {
+    static const struct meta_partition unknown = {0};
     const struct partition_info *p = r->partition;
-    const struct replica_log *best = NULL;
-    for (int32_t i = 0; i < p->replicas.count; i++) {
+    struct candidate_log logs[META_REPLICAS_MAX];
+    uint32_t count = 0;
+    for (int32_t i = 0; i < p->replicas.count && count < META_REPLICAS_MAX; i++) {
         const struct replica_log *one = online_replica(r, p->replicas.items[i]);
         if (one == NULL || ids_contain(p->offline, one->broker)) continue;
-        if (best == NULL || one->epoch > best->epoch ||
-            (one->epoch == best->epoch && one->end > best->end))
-            best = one;
+        logs[count] = (struct candidate_log){.broker = one->broker,
+                                             .epoch = one->epoch,
+                                             .end = one->end,
+                                             .high_watermark = one->high_watermark,
+                                             .epoch_count = one->epoch_count};
+        memcpy(logs[count++].epochs, one->epochs, sizeof one->epochs);
     }
-    return best;
+    const struct candidate_log *best =
+        best_log(r->state != NULL ? r->state : &unknown, logs, count);
+    return best == NULL ? NULL : online_replica(r, best->broker);
 }
 
 /* Returns the offset from which the replica may have records missing from the best one; its log end

@@ -5,13 +5,17 @@
 
 #include "cli/client/queries/metadata.h"
 #include "cli/health/copies.h"
+#include "proto/meta/best_log.h"
 
 struct replica_log {
     int32_t broker;
     int32_t epoch; /* The last one. */
     int64_t start;
     int64_t end;
-    int64_t high_watermark; /* Not of a copy. */
+    /* The rest is not known of a copy. */
+    int64_t high_watermark;
+    uint32_t epoch_count;
+    struct log_epoch epochs[LOG_EPOCHS_MAX];
 };
 
 struct recovery_copy {
@@ -29,6 +33,7 @@ struct recovery {
         struct replica_log *items; /* Of the brokers that have answered. */
         size_t count;
     } online;
+    struct meta_partition *state; /* What best_log() needs; NULL: no broker has sent it. */
     struct i32_array offline; /* The brokers that are running, but whose replica is offline. */
     struct {
         struct recovery_copy *items;

@@ -127,6 +127,8 @@ enum canary {
     CANARY_pause_blames_followers,
     CANARY_push_skips,
     CANARY_push_uncommitted,
+    CANARY_rank_by_last_epoch,
+    CANARY_readd_keeps_epoch,
     CANARY_reads_outside_isr,
     CANARY_ready_outside_isr,
     CANARY_recover_early,

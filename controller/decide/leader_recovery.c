@@ -42,8 +42,12 @@ void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t
     e->last_ms = now_ms;
     e->broker_epoch = b->epoch;
     e->leader_epoch = p->leader_epoch;
-    e->epoch = report->epoch;
-    e->end = report->end;
+    e->log = (struct candidate_log){.broker = broker,
+                                    .epoch = report->epoch,
+                                    .end = report->end,
+                                    .high_watermark = report->high_watermark,
+                                    .epoch_count = report->epoch_count};
+    memcpy(e->log.epochs, report->epochs, sizeof e->log.epochs);
     e->had_more = report->had_more;
 }
 
@@ -69,19 +73,14 @@ const struct log_end *log_ends_find(const struct log_ends *ends, const struct me
     return p != NULL && p->leader_epoch == e->leader_epoch ? e : NULL;
 }
 
-static bool is_more_up_to_date(const struct log_end *a, const struct log_end *b)
-{
-    if (b == NULL) return true;
-    return a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end;
-}
-
 int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_image *image,
                               const struct meta_topic *topic, int32_t number,
                               const struct id_set *required)
 {
     const struct id_set *replicas = &topic->partitions[number].replicas;
     const struct id_set *offline = &topic->partitions[number].offline;
-    const struct log_end *best = NULL;
+    struct candidate_log logs[META_REPLICAS_MAX];
+    uint32_t count = 0;
     for (uint32_t i = 0; i < replicas->count; i++) {
         int32_t id = replicas->ids[i];
         if (!broker_is_usable(image, id) || id_set_has(offline, id)) {
@@ -90,11 +89,9 @@ int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_ima
         }
         const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
         if (e == NULL) return META_NOBODY;
-        bool is_better = is_more_up_to_date(e, best);
-        if (best != NULL && CANARY(shortest)) is_better = !is_better;
-        if (is_better) best = e;
+        logs[count++] = e->log;
     }
-    return best == NULL ? META_NOBODY : best->key.broker;
+    return count == 0 ? META_NOBODY : best_log(&topic->partitions[number], logs, count)->broker;
 }
 
 void log_ends_remove(struct log_ends *ends, const struct meta_image *image, struct uuid topic_id,
@@ -112,6 +109,14 @@ void log_ends_remove(struct log_ends *ends, const struct meta_image *image, stru
 }
 
 /* ---- All eligible replicas were gone, and return. ---- */
+
+/* Each of these logs has all committed records. So only the records of the last leader matter,
+ * which it may have acknowledged alone (acks=1). */
+static bool ends_later(const struct log_end *a, const struct log_end *b)
+{
+    if (b == NULL) return true;
+    return a->log.epoch != b->log.epoch ? a->log.epoch > b->log.epoch : a->log.end > b->log.end;
+}
 
 struct eligible {
     const struct log_end *best;
@@ -131,7 +136,7 @@ static struct eligible inspect_elr(const struct partition_change *c, const struc
         if (e == NULL) continue;
         found.report_count++;
         found.is_late |= now_ms - e->since_ms >= timeout_ms;
-        if (is_more_up_to_date(e, found.best)) found.best = e;
+        if (ends_later(e, found.best)) found.best = e;
     }
     return found;
 }
@@ -146,7 +151,7 @@ static const struct log_end *find_last_leader(const struct partition_change *c,
     if (c->to.last_known_elr.count > 0) return NULL; /* One of these may have been the leader. */
     if (!broker_is_usable(c->image, id) || id_set_has(&c->to.offline, id)) return NULL;
     const struct log_end *e = log_ends_find(ends, c->image, c->topic->id, c->number, id);
-    bool led = e != NULL && !e->had_more && e->epoch == c->to.leader_epoch - 1;
+    bool led = e != NULL && !e->had_more && e->log.epoch == c->to.leader_epoch - 1;
     return led ? e : NULL;
 }
 
@@ -215,11 +220,12 @@ static bool are_log_ends_equal(const struct partition_change *c, const struct lo
 {
     const struct id_set *last_known = &c->to.last_known_elr;
     /* A single replica cannot confirm its own log. */
-    if (last_known->count < 2 || best->epoch < 0) return false;
+    if (last_known->count < 2 || best->log.epoch < 0) return false;
     for (uint32_t i = 0; i < last_known->count; i++) {
         const struct log_end *e =
             log_ends_find(ends, c->image, c->topic->id, c->number, last_known->ids[i]);
-        if (e == NULL || e->had_more || e->epoch != best->epoch || e->end != best->end)
+        if (e == NULL || e->had_more || e->log.epoch != best->log.epoch ||
+            e->log.end != best->log.end)
             return false;
     }
     return true;
@@ -272,14 +278,14 @@ static void elect_copy(struct partition_change *c, const struct log_ends *ends, 
     for (uint32_t i = 0; i < p->replicas.count; i++) {
         int32_t id = p->replicas.ids[i];
         const struct log_end *e = log_ends_find(ends, c->image, c->topic->id, c->number, id);
-        if (e == NULL || e->epoch != p->copy_epoch || e->end != p->copy_end) continue;
+        if (e == NULL || e->log.epoch != p->copy_epoch || e->log.end != p->copy_end) continue;
         if (!broker_is_usable(c->image, id) || id_set_has(&p->offline, id)) continue;
 
         d->may_lose_data = true;
         decision_cause(d,
                        "unclean leader election of the chosen copy of %s-%d: broker %d has taken "
                        "it back (epoch %d, log end offset %lld)",
-                       c->topic->name, c->number, id, e->epoch, (long long)e->end);
+                       c->topic->name, c->number, id, e->log.epoch, (long long)e->log.end);
         partition_set_sole_leader(c, id);
         partition_change_end(d, c, false);
         recovery_note_loss(c->image, c->topic, c->number, d);
@@ -319,7 +325,7 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
     decision_cause(d,
                    "%s-%d: no replica is known to be complete; elected broker %d, which has the "
                    "most up-to-date log (epoch %d, log end offset %lld); %s",
-                   topic->name, number, id, e->epoch, (long long)e->end, loss);
+                   topic->name, number, id, e->log.epoch, (long long)e->log.end, loss);
     decision_series(
         d, "no replica is known to be complete; elected the one with the most up-to-date log; %s",
         loss);

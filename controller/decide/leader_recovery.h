@@ -25,8 +25,7 @@ struct log_end {
     struct log_end_key key;
     int64_t broker_epoch;
     int32_t leader_epoch; /* The partition's, when reported: no leader since then. */
-    int32_t epoch;        /* Of the last record; -1: the log is empty. */
-    int64_t end;
+    struct candidate_log log;
     bool had_more;     /* Records are missing: corruption or deleted files. */
     uint64_t since_ms; /* When this incarnation first reported. */
     uint64_t repeated_since_ms; /* Its first report after the last silence. */
@@ -50,11 +49,9 @@ void log_ends_close(struct log_ends *ends);
 const struct log_end *log_ends_find(const struct log_ends *ends, const struct meta_image *image,
                                     struct uuid topic_id, int32_t number, int32_t broker);
 
-/* Returns the replica with the most up-to-date log: the highest epoch of the last record, then the
- * highest log end offset, then the first in order of preference. The epoch identifies the leader
- * that wrote the records, so of two logs with the same last epoch one is a prefix of the other. All
- * replicas that can lead are candidates. Returns META_NOBODY until all of them have reported and
- * all `required` replicas are among them (NULL: none is required). */
+/* Returns the replica with the most up-to-date log (best_log.h); of equal logs, the first in order
+ * of preference. All replicas that can lead are candidates. Returns META_NOBODY until all of them
+ * have reported and all `required` replicas are among them (NULL: none is required). */
 int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_image *image,
                               const struct meta_topic *topic, int32_t number,
                               const struct id_set *required);

@@ -230,7 +230,7 @@ static bool needs_new_epoch(const struct meta_partition *from, const struct meta
     if (to->leader != from->leader) return !CANARY(no_leader_epoch_bump);
 
     struct id_set added = id_set_without(&to->replicas, &from->replicas);
-    return (id_set_mask(&added) & from->removed_mask) != 0;
+    return (id_set_mask(&added) & from->removed_mask) != 0 && !CANARY(readd_keeps_epoch);
 }
 
 void partition_change_end(struct decision *d, struct partition_change *c, bool even_if_equal)

@@ -104,8 +104,8 @@ void decide_unclean_election(const struct meta_image *image, const struct log_en
     if (found.has_eligible) return;
 
     /* These two would give up all records, or most. */
-    bool is_poor =
-        log_ends_find(ends, image, topic->id, number, id)->epoch < 0 || id_set_has(&p->adding, id);
+    bool is_poor = log_ends_find(ends, image, topic->id, number, id)->log.epoch < 0 ||
+                   id_set_has(&p->adding, id);
     bool is_restart = wait->has_new_session || found.has_stopped;
     uint64_t wait_ms = is_restart || is_poor ? wait->restart_ms : wait->failure_ms;
     if (found.live_count == p->replicas.count || CANARY(unclean_at_once)) wait_ms = 0;

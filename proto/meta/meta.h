@@ -98,6 +98,12 @@ struct id_set {
     int32_t ids[META_REPLICAS_MAX];
 };
 
+/* A replica that has left the ISR, and the last leader epoch in which it was a member. */
+struct isr_exit {
+    int32_t id;
+    int32_t leader_epoch;
+};
+
 static inline bool id_set_has(const struct id_set *s, int32_t id)
 {
     for (uint32_t i = 0; i < s->count; i++) {
@@ -277,7 +283,9 @@ struct meta_record {
             /* Only in snapshots: leader_epoch - unclean_epoch. Without it, no election is known to
              * have been clean. */
             int32_t clean_epoch_count;
-            uint32_t removed_mask; /* Only in snapshots. */
+            uint32_t removed_mask;   /* Only in snapshots. */
+            uint32_t isr_exit_count; /* The same. */
+            struct isr_exit isr_exits[META_REPLICAS_MAX];
             int32_t copy_epoch;
             int64_t copy_end;
             int64_t assigned_ms;
@@ -416,6 +424,10 @@ struct meta_partition {
     /* The id_set_mask() of the replicas that were removed in this leader epoch (DESIGN 6.8).
      * meta_apply() derives it. */
     uint32_t removed_mask;
+    /* The replicas that have left the ISR and not joined it again, in the order in which they left
+     * (best_log.h). meta_apply() derives them. A snapshot of an earlier format has none. */
+    uint32_t isr_exit_count;
+    struct isr_exit isr_exits[META_REPLICAS_MAX];
     /* While there is no leader: the last epoch and the end offset of the copy that an operator has
      * chosen (DESIGN 6.18). copy_end 0: none. Earlier releases drop both. */
     int32_t copy_epoch;

@@ -178,37 +178,47 @@ static uint32_t next_removed_mask(const struct meta_partition *old, const struct
     return old->removed_mask | id_set_mask(&removed);
 }
 
+/* Sets the isr_exits of `next` from the state before it. */
+static void derive_isr_exits(const struct meta_partition *old, struct meta_partition *next)
+{
+    struct id_set outside = id_set_without(&next->replicas, &next->isr);
+    next->isr_exit_count = 0;
+    for (uint32_t i = 0; i < old->isr_exit_count; i++) {
+        if (id_set_remove(&outside, old->isr_exits[i].id))
+            next->isr_exits[next->isr_exit_count++] = old->isr_exits[i];
+    }
+    for (uint32_t i = 0; i < old->isr.count; i++) {
+        struct isr_exit left = {old->isr.ids[i], old->leader_epoch};
+        if (id_set_remove(&outside, left.id)) next->isr_exits[next->isr_exit_count++] = left;
+    }
+}
+
 static void apply_partition(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
     struct meta_topic *topic = meta_topic_by_id(image, r->partition.topic_id);
     uint32_t number = (uint32_t)r->partition.partition;
     CHECK(number <= topic->partition_count);
 
-    int32_t restored_epoch = r->partition.restored_epoch;
-    int32_t promoted_epoch = r->partition.promoted_epoch;
-    int32_t unclean_epoch = r->partition.leader_epoch - r->partition.clean_epoch_count;
-    uint32_t removed_mask = r->partition.removed_mask;
-    struct meta_tier *tier = NULL;
+    struct meta_partition next = meta_partition_of(r, index);
+    next.restored_epoch = r->partition.restored_epoch;
+    next.promoted_epoch = r->partition.promoted_epoch;
     if (number == topic->partition_count) {
         topic->partitions = grow_to(topic->partitions, &topic->partition_capacity, number + 1,
                                     sizeof *topic->partitions);
         topic->partition_count++;
         image->partition_count++;
     } else {
-        count_partition(image, topic, &topic->partitions[number], -1);
-        restored_epoch = topic->partitions[number].restored_epoch;
-        promoted_epoch = topic->partitions[number].promoted_epoch;
-        unclean_epoch = next_unclean_epoch(&topic->partitions[number], r);
-        removed_mask = next_removed_mask(&topic->partitions[number], r);
-        tier = topic->partitions[number].tier;
-        note_election(&topic->partitions[number], r);
+        struct meta_partition *old = &topic->partitions[number];
+        count_partition(image, topic, old, -1);
+        next.restored_epoch = old->restored_epoch;
+        next.promoted_epoch = old->promoted_epoch;
+        next.unclean_epoch = next_unclean_epoch(old, r);
+        next.removed_mask = next_removed_mask(old, r);
+        next.tier = old->tier;
+        derive_isr_exits(old, &next);
+        note_election(old, r);
     }
-    topic->partitions[number] = meta_partition_of(r, index);
-    topic->partitions[number].restored_epoch = restored_epoch;
-    topic->partitions[number].promoted_epoch = promoted_epoch;
-    topic->partitions[number].unclean_epoch = unclean_epoch;
-    topic->partitions[number].removed_mask = removed_mask;
-    topic->partitions[number].tier = tier;
+    topic->partitions[number] = next;
     count_partition(image, topic, &topic->partitions[number], 1);
     if (topic->mirror != NULL) meta_mirror_on_partition(topic, number);
 }
@@ -309,12 +319,14 @@ static void apply_topic_restored(struct meta_image *image, uint64_t index,
     struct meta_topic *topic = deleted->topic;
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         struct meta_partition *p = &topic->partitions[i];
+        const struct meta_partition old = *p;
         struct id_set known = p->isr;
         add_all(&known, &p->elr);
         add_all(&known, &p->last_known_elr);
         p->last_known_elr = known;
         p->isr = p->elr = p->successor = (struct id_set){0};
         p->leader = META_NOBODY;
+        derive_isr_exits(&old, p);
         /* The source ends the transactions of a mirrored topic. */
         if (meta_has_transactions(image) && !meta_topic_is_mirrored(topic) &&
             p->leader_epoch < INT32_MAX)

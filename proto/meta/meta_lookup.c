@@ -163,7 +163,7 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
 {
     CHECK(r->kind == META_PARTITION);
 
-    return (struct meta_partition){
+    struct meta_partition p = {
         .leader = r->partition.leader,
         .leader_epoch = r->partition.leader_epoch,
         .partition_epoch = r->partition.partition_epoch,
@@ -179,10 +179,13 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .assigned_ms = r->partition.assigned_ms,
         .unclean_epoch = r->partition.leader_epoch - r->partition.clean_epoch_count,
         .removed_mask = r->partition.removed_mask,
+        .isr_exit_count = r->partition.isr_exit_count,
         .copy_epoch = r->partition.copy_epoch,
         .copy_end = r->partition.copy_end,
         .changed_index = index,
     };
+    memcpy(p.isr_exits, r->partition.isr_exits, sizeof p.isr_exits);
+    return p;
 }
 
 static const struct {

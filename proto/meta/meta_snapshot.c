@@ -101,6 +101,8 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.assigned_ms = p->assigned_ms;
     r.partition.clean_epoch_count = p->leader_epoch - p->unclean_epoch;
     r.partition.removed_mask = p->removed_mask;
+    r.partition.isr_exit_count = p->isr_exit_count;
+    memcpy(r.partition.isr_exits, p->isr_exits, sizeof p->isr_exits);
     r.partition.copy_epoch = p->copy_epoch;
     r.partition.copy_end = p->copy_end;
     return r;
@@ -304,11 +306,13 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                r->partition.move_reason,    r->partition.clean_epoch_count,
                                r->partition.copy_epoch,     r->partition.copy_end,
                                r->partition.assigned_ms,    r->partition.removed_mask};
-    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 72, "a new field is hashed");
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 176, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
         hash = XXH64(sets[i]->ids, sets[i]->count * sizeof sets[i]->ids[0], hash);
+    hash =
+        XXH64(r->partition.isr_exits, r->partition.isr_exit_count * sizeof(struct isr_exit), hash);
     return XXH64(numbers, sizeof numbers, hash);
 }
 

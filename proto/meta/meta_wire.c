@@ -57,6 +57,10 @@ RECORD(topic,
 RECORD(topic_deleted,
     PB_UUID(id))
 
+PB_TABLE(isr_exit, struct isr_exit, Pb__IsrExit,
+    PB_RANGE(id, 0, INT32_MAX),
+    PB_RANGE(leader_epoch, 0, INT32_MAX))
+
 RECORD(partition,
     PB_UUID(topic_id),
     PB_NUMBER(partition),
@@ -77,6 +81,7 @@ RECORD(partition,
     PB_NUMBER(copy_epoch),
     PB_NUMBER(copy_end),
     PB_NUMBER(removed_mask),
+    PB_ARRAY(isr_exits, isr_exit_count, isr_exit),
     PB_NUMBER(move_reason),
     PB_NUMBER(assigned_ms))
 

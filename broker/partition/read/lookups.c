@@ -10,6 +10,7 @@
 #include "broker/partition/storage/loss_note.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/retention.h"
+#include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/list_offsets.h"
 
@@ -298,6 +299,11 @@ void partition_log_size(struct partition *p, struct op *op)
     op->log_size.start = partition_log_start(p);
     op->log_size.end = journal_written(p->journal);
     op->log_size.high_watermark = r->high_watermark;
+    if (r->leader == META_NOBODY) {
+        op->log_size.epochs = calloc(LOG_EPOCHS_MAX, sizeof *op->log_size.epochs);
+        CHECK(op->log_size.epochs != NULL);
+        op->log_size.epoch_count = partition_last_epochs(p, op->log_size.epochs);
+    }
     op_finish(p->host, op, KAFKA_NONE);
 }
 

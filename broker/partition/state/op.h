@@ -180,6 +180,8 @@ struct op {
             int64_t truncated_ms; /* journal_truncated_ms() */
             int64_t loss_ms;      /* As in struct loss_note. */
             int64_t loss_offset;
+            uint32_t epoch_count;
+            struct log_epoch *epochs; /* Only without a leader. The home shard frees them. */
             /* Also without a replica, if wants_copies was set. The home shard frees them. */
             bool wants_copies;
             uint32_t copy_count;

@@ -126,4 +126,20 @@ static inline int32_t partition_last_epoch(const struct partition *p)
     return journal_assigned(p->journal) == t->end ? t->end_epoch : -1;
 }
 
+/* Copies the log's last epochs for an election (best_log.h), and returns their number. */
+static inline uint32_t partition_last_epochs(const struct partition *p,
+                                             struct log_epoch out[LOG_EPOCHS_MAX])
+{
+    const struct epochs *all = journal_epochs(p->journal);
+    if (all->count == 0) {
+        out[0] = (struct log_epoch){partition_last_epoch(p), journal_assigned(p->journal)};
+        return out[0].epoch >= 0;
+    }
+    uint32_t count = all->count < LOG_EPOCHS_MAX ? all->count : LOG_EPOCHS_MAX;
+    const struct epoch_start *from = &all->items[all->count - count];
+    for (uint32_t i = 0; i < count; i++)
+        out[i] = (struct log_epoch){from[i].epoch, from[i].start_offset};
+    return count;
+}
+
 #endif

@@ -44,6 +44,15 @@
     F(T, I64,  size_bytes, 0, ANY, 0)                     \
     F(T, BOOL, has_tails,  0, ANY, 0)
 
+#define DESCRIBE_LOG_DIRS_RESPONSE_EPOCH(T, F, A, P, S, N) \
+    F(T, I32, epoch,        0, ANY, 0)                     \
+    F(T, I64, start_offset, 0, ANY, 0)
+
+#define DESCRIBE_LOG_DIRS_RESPONSE_ISR_EXIT(T, F, A, P, S, N) \
+    F(T, I32, id,           0, ANY, 0)                        \
+    F(T, I32, leader_epoch, 0, ANY, 0)
+
+/* The last three fields are for best_log(). Only a partition without a leader has them. */
 #define DESCRIBE_LOG_DIRS_RESPONSE_PARTITION(T, F, A, P, S, N) \
     F(T, I32,  partition_index, 0, ANY, 0)                     \
     F(T, I64,  partition_size,  0, ANY, 0)                     \
@@ -59,7 +68,10 @@
     F(T, I64,  truncated_ms,    4, ANY, 0, TAG(10007))        \
     F(T, I64,  loss_ms,         4, ANY, 0, TAG(10008))        \
     F(T, I64,  loss_offset,     4, ANY, 0, TAG(10009))        \
-    F(T, I64,  remote_only_size, 4, ANY, 0, TAG(10010))
+    F(T, I64,  remote_only_size, 4, ANY, 0, TAG(10010))       \
+    F(T, I32,  unclean_epoch,   4, ANY, 0, TAG(10011))        \
+    A(T, describe_log_dirs_response_epoch,    epochs,    4, ANY, TAG(10012)) \
+    A(T, describe_log_dirs_response_isr_exit, isr_exits, 4, ANY, TAG(10013))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_TOPIC(T, F, A, P, S, N)            \
     F(T, STR,                                  name,       0, ANY, 0) \
@@ -86,6 +98,8 @@ DECLARE(DESCRIBE_LOG_DIRS_REQUEST_TOPIC, describe_log_dirs_request_topic);
 DECLARE(DESCRIBE_LOG_DIRS_REQUEST, describe_log_dirs_request);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_COPY, describe_log_dirs_response_copy);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_KEPT, describe_log_dirs_response_kept);
+DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_EPOCH, describe_log_dirs_response_epoch);
+DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_ISR_EXIT, describe_log_dirs_response_isr_exit);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_PARTITION, describe_log_dirs_response_partition);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_TOPIC, describe_log_dirs_response_topic);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_RESULT, describe_log_dirs_response_result);

@@ -110,6 +110,8 @@ DEFINE(DESCRIBE_LOG_DIRS_REQUEST_TOPIC, describe_log_dirs_request_topic);
 DEFINE(DESCRIBE_LOG_DIRS_REQUEST, describe_log_dirs_request);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_COPY, describe_log_dirs_response_copy);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_KEPT, describe_log_dirs_response_kept);
+DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_EPOCH, describe_log_dirs_response_epoch);
+DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_ISR_EXIT, describe_log_dirs_response_isr_exit);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_PARTITION, describe_log_dirs_response_partition);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_TOPIC, describe_log_dirs_response_topic);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_RESULT, describe_log_dirs_response_result);

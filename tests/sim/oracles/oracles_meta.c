@@ -13,6 +13,7 @@
 #include "tests/sim/oracles/balancer.h"
 #include "tests/sim/oracles/handovers.h"
 #include "tests/sim/oracles/leases.h"
+#include "tests/sim/oracles/unclean_elections.h"
 #include "tests/sim/tiered/bucket_check.h"
 
 #define ALWAYS_HASHED 200 /* Decisions. */
@@ -127,18 +128,40 @@ static bool is_registered(const struct oracles *o, int32_t id)
     return b != NULL && s != NULL && s->broker_epoch == b->epoch;
 }
 
-/* When no replica is known to be complete, the new leader's log must be at least as up to date as
- * that of every last known ELR member (DESIGN 6.10). */
+static const struct partition *open_log(const struct oracles *o, int32_t broker,
+                                        const struct meta_record *of)
+{
+    return cluster_replica(&o->cluster->brokers[broker - 1], of->partition.topic_id,
+                           of->partition.partition);
+}
+
+/* Returns the offset up to which a log has the committed records, or has deleted them. */
+static int64_t committed_until(const struct oracles *o, const struct partition *p)
+{
+    uint32_t part = history_part(o->history, p->key.topic_id, p->topic, p->key.partition);
+    int64_t offset = journal_start(p->journal), end = journal_written(p->journal);
+    int64_t committed_end = o->history->parts[part].committed_end;
+    while (offset < end && offset < committed_end) {
+        const struct committed_batch *b = history_find(o->history, part, offset);
+        int32_t epoch = epochs_of(journal_epochs(p->journal), offset);
+        if (b != NULL && epoch >= 0 && epoch != b->leader_epoch) break;
+        offset = b != NULL ? b->last_offset + 1 : offset + 1;
+    }
+    return offset < committed_end ? offset : committed_end;
+}
+
+/* When no replica is known to be complete, no last known ELR member may have a committed record
+ * that the new leader lacks. Nor may its log continue the new leader's (DESIGN 6.10). */
 static bool is_most_up_to_date(const struct oracles *o, const struct meta_partition *from,
                                const struct meta_record *to)
 {
-    int32_t epoch = -1, other_epoch = -1;
-    int64_t end = 0, other_end = 0;
     if (!id_set_has(&from->replicas, to->partition.leader)) return false;
-    bool is_known = log_end(o, to->partition.leader, to, &epoch, &end);
-    for (uint32_t i = 0; is_known && i < from->last_known_elr.count; i++) {
-        if (!log_end(o, from->last_known_elr.ids[i], to, &other_epoch, &other_end)) continue;
-        if (other_epoch > epoch || (other_epoch == epoch && other_end > end)) return false;
+    const struct partition *elected = open_log(o, to->partition.leader, to);
+    for (uint32_t i = 0; elected != NULL && i < from->last_known_elr.count; i++) {
+        const struct partition *other = open_log(o, from->last_known_elr.ids[i], to);
+        if (other == NULL) continue;
+        if (log_continues(other, elected)) return false;
+        if (committed_until(o, other) > committed_until(o, elected)) return false;
     }
     return true;
 }

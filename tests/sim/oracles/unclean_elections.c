@@ -59,6 +59,15 @@ static const struct leaderless *find(const struct unclean_watch *w, struct uuid 
 
 /* ---- [unclean] ---- */
 
+bool log_continues(const struct partition *longer, const struct partition *shorter)
+{
+    int64_t end = journal_written(shorter->journal);
+    int32_t epoch = partition_last_epoch(shorter);
+    if (journal_written(longer->journal) <= end || partition_last_epoch(longer) < 0) return false;
+    if (epoch < 0 || epoch == partition_last_epoch(longer)) return true;
+    return epochs_of(journal_epochs(longer->journal), end - 1) == epoch;
+}
+
 /* Returns NULL unless the registered process has that log open. */
 static const struct partition *log_of(const struct cluster *c, const struct meta_image *image,
                                       const struct leaderless *x, int32_t id)
@@ -82,7 +91,7 @@ static void check_choice(const struct cluster *c, const struct meta_image *image
         int32_t epoch = partition_last_epoch(elected), other_epoch = partition_last_epoch(other);
         int64_t end = journal_written(elected->journal);
         int64_t other_end = journal_written(other->journal);
-        if (other_epoch < epoch || (other_epoch == epoch && other_end <= end)) continue;
+        if (!log_continues(other, elected)) continue;
         sim_violation(c->sim,
                       "[unclean] %s-%d: broker %d is elected with epoch %d and log end offset "
                       "%lld, but broker %d has epoch %d and %lld",

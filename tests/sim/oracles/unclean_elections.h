@@ -2,7 +2,7 @@
  * active controller proposes them (DESIGN 6.16). For the mistakes phase; before it, [isr] allows
  * none. The ledger's oracles require the report of each loss, and the saved tails.
  *
- *   [unclean]  The setting is on for the topic. No live replica has a more up-to-date log than the
+ *   [unclean]  The setting is on for the topic. No live replica has a log that continues the
  *              elected one. The partition has waited for its other replicas, and longer after a
  *              start of the elected broker or a change of the controller.
  *   [offline]  A partition with the setting and a live replica gets a leader.
@@ -34,6 +34,11 @@ struct unclean_watch {
     struct leaderless partitions[UNCLEAN_WATCHED_MAX];
     uint64_t election_count;
 };
+
+struct partition;
+
+/* Returns whether a log has the last record of another one, and later records. */
+bool log_continues(const struct partition *longer, const struct partition *shorter);
 
 /* After each turn of a controller. */
 void unclean_elections_check(struct unclean_watch *w, const struct cluster_node *n);

@@ -266,6 +266,23 @@ Test(recover, a_higher_epoch_beats_a_longer_log)
     fixture_close(f);
 }
 
+Test(recover, the_image_records_when_each_replica_left_the_isr)
+{
+    struct fixture *f = fixture_with(3, "1,2,3");
+    fixture_fence(f, 1);
+    fixture_fence(f, 2);
+    fixture_unfence(f, 1);
+    cr_assert_eq(fixture_alter_isr(f, "t", 3, "3,1"), 0);
+    fixture_commit(f);
+    fixture_fence(f, 1);
+    fixture_fence(f, 3);
+    const struct isr_exit expected[] = {{2, 1}, {1, 2}, {3, 2}};
+    const struct meta_partition *p = fixture_partition(f, "t", 0);
+    cr_assert_eq(p->isr_exit_count, 3);
+    cr_expect_eq(memcmp(p->isr_exits, expected, sizeof expected), 0);
+    fixture_close(f);
+}
+
 Test(recover, another_replica_that_is_alive_may_have_more_on_its_disk)
 {
     struct fixture *f = after_power_failure();

@@ -1,0 +1,96 @@
+#include "proto/meta/best_log.h"
+
+#include "common/base/check.h"
+
+/* A log agrees with all records that were committed until this point. */
+struct rank {
+    int32_t epoch;
+    uint32_t step; /* Within the epoch. */
+};
+
+/* A log with a record of an epoch is a prefix of that leader's log. So it ranks above the replicas
+ * that have left the ISR in that epoch, perhaps before they had truncated their logs. */
+static struct rank rank_of(const struct meta_partition *p, const struct candidate_log *log)
+{
+    for (uint32_t i = 0; i < p->isr_exit_count && !CANARY(rank_by_last_epoch); i++) {
+        const struct isr_exit *x = &p->isr_exits[i];
+        if (x->id == log->broker && x->leader_epoch > log->epoch)
+            return (struct rank){x->leader_epoch, i};
+    }
+    return (struct rank){log->epoch, UINT32_MAX};
+}
+
+static bool ranks_above(struct rank a, struct rank b)
+{
+    return a.epoch != b.epoch ? a.epoch > b.epoch : a.step > b.step;
+}
+
+static bool ends_later(const struct candidate_log *a, const struct candidate_log *b)
+{
+    return a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end;
+}
+
+static int64_t end_of_epoch(const struct candidate_log *log, uint32_t i)
+{
+    bool is_last = i + 1 == log->epoch_count || log->epochs[i + 1].start_offset > log->end;
+    return is_last ? log->end : log->epochs[i + 1].start_offset;
+}
+
+/* Returns the offset up to which two logs are equal (KIP-279), or -1 if they list no common
+ * epoch. */
+static int64_t common_end(const struct candidate_log *a, const struct candidate_log *b)
+{
+    for (uint32_t i = a->epoch_count; i-- > 0;) {
+        for (uint32_t j = 0; j < b->epoch_count; j++) {
+            if (a->epochs[i].epoch != b->epochs[j].epoch) continue;
+            int64_t end_a = end_of_epoch(a, i), end_b = end_of_epoch(b, j);
+            return end_a < end_b ? end_a : end_b;
+        }
+    }
+    return -1;
+}
+
+/* `chosen` does not rank below `other`. */
+static bool replaces(const struct meta_partition *p, const struct candidate_log *other,
+                     const struct candidate_log *chosen)
+{
+    if (!ends_later(other, chosen)) return false;
+    if (other->epoch == chosen->epoch) return true;
+    if (chosen->epoch < 0) return other->end > chosen->end;
+    if (other->epoch_count == 0 || chosen->epoch_count == 0) return true; /* An earlier release. */
+
+    int64_t equal_until = common_end(other, chosen);
+    if (equal_until >= chosen->end) return true;
+
+    /* An unclean election has given up what the logs before it had committed. */
+    if (rank_of(p, other).epoch < p->unclean_epoch) return false;
+    if (equal_until < 0) {
+        int64_t a = other->epochs[0].start_offset, b = chosen->epochs[0].start_offset;
+        equal_until = a > b ? a : b; /* They differ there at the latest. */
+    }
+    return other->high_watermark > equal_until || other->high_watermark >= chosen->end;
+}
+
+const struct candidate_log *best_log(const struct meta_partition *p,
+                                     const struct candidate_log *logs, uint32_t count)
+{
+    CHECK(count <= META_REPLICAS_MAX);
+    if (count == 0) return NULL;
+
+    const struct candidate_log *ranked[META_REPLICAS_MAX];
+    for (uint32_t i = 0; i < count; i++) {
+        CHECK(logs[i].epoch_count <= LOG_EPOCHS_MAX);
+        struct rank rank = rank_of(p, &logs[i]);
+        uint32_t at = i;
+        for (; at > 0 && ranks_above(rank, rank_of(p, ranked[at - 1])); at--)
+            ranked[at] = ranked[at - 1];
+        ranked[at] = &logs[i];
+    }
+    const struct candidate_log *chosen = ranked[0];
+    for (uint32_t i = 1; i < count; i++) {
+        if (CANARY(shortest) ? ends_later(chosen, ranked[i]) : replaces(p, ranked[i], chosen))
+            chosen = ranked[i];
+    }
+    while (logs->epoch != chosen->epoch || logs->end != chosen->end) logs++;
+    return logs;
+}

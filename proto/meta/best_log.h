@@ -1,0 +1,44 @@
+/* best_log.h -- chooses the most up-to-date log of a partition that has no leader (DESIGN 6.10).
+ * Pure. The controller elects that replica, and `jackdaw partitions recover` shows it.
+ *
+ * The epoch of the last record does not tell which log has the committed records. A leader may
+ * commit records of an earlier epoch, while a replica that is away keeps an uncommitted record of
+ * an epoch in between (Figure 8 of the Raft paper). So logs are ranked by when they were last in
+ * sync, as in Viewstamped Replication. The metadata record that (meta_partition.isr_exits).
+ *
+ * A power failure may have cut the end off the first log in that order. So a log further down
+ * replaces the chosen one if it has a later last record, and either contains the chosen log or
+ * knows that the records in which they differ are committed.
+ *
+ *   (1) If the replica that was in sync last lost nothing, the result has all committed records.
+ *   (2) If it has lost its end, the result has at least its remaining records.
+ */
+#ifndef PROTO_META_BEST_LOG_H
+#define PROTO_META_BEST_LOG_H
+
+#include "proto/meta/meta.h"
+
+/* A log is described by this many of its last epochs. If that is too few to compare two logs, the
+ * one that was in sync later is kept. */
+#define LOG_EPOCHS_MAX 8
+
+struct log_epoch {
+    int32_t epoch;
+    int64_t start_offset;
+};
+
+struct candidate_log {
+    int32_t broker;
+    int32_t epoch; /* Of the last record; -1: there is none. */
+    int64_t end;
+    int64_t high_watermark;
+    uint32_t epoch_count; /* 0: the log is empty, or its broker runs an earlier release. */
+    struct log_epoch epochs[LOG_EPOCHS_MAX]; /* Ascending. */
+};
+
+/* Returns one of the logs, or NULL if there is none. Of equal logs it returns the first. Only
+ * isr_exits and unclean_epoch of the partition are used. */
+const struct candidate_log *best_log(const struct meta_partition *p,
+                                     const struct candidate_log *logs, uint32_t count);
+
+#endif

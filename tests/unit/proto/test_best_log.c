@@ -1,0 +1,78 @@
+/* Which log is elected when no replica is known to be complete (DESIGN 6.10). */
+#include <criterion/criterion.h>
+#include <string.h>
+
+#include "proto/meta/best_log.h"
+
+/* A digit is a record of that epoch, `_` a deleted one, and `|` the high watermark. */
+static struct candidate_log log_of(int32_t broker, const char *text)
+{
+    struct candidate_log log = {.broker = broker, .epoch = -1};
+    for (; *text != 0; text++) {
+        if (*text == '|' || *text == '_') {
+            log.end += *text == '_';
+            log.high_watermark = log.end;
+            continue;
+        }
+        if (*text - '0' != log.epoch) {
+            if (log.epoch_count == LOG_EPOCHS_MAX)
+                memmove(log.epochs, log.epochs + 1, --log.epoch_count * sizeof log.epochs[0]);
+            log.epoch = *text - '0';
+            log.epochs[log.epoch_count++] = (struct log_epoch){log.epoch, log.end};
+        }
+        log.end++;
+    }
+    return log;
+}
+
+/* `exits` has pairs of digits, the broker and the epoch, in the order in which they left. */
+static struct meta_partition partition_of(const char *exits, int32_t unclean_epoch)
+{
+    struct meta_partition p = {.unclean_epoch = unclean_epoch};
+    for (; *exits != 0; exits += exits[2] == ' ' ? 3 : 2)
+        p.isr_exits[p.isr_exit_count++] = (struct isr_exit){exits[0] - '0', exits[1] - '0'};
+    return p;
+}
+
+Test(best_log, has_the_most_committed_records)
+{
+    static const struct {
+        const char *claim;
+        const char *logs[3];
+        const char *exits;
+        int32_t unclean_epoch;
+        int32_t elected;
+    } cases[] = {
+        {"a stale tail of a later epoch loses", {"111", "2", "111"}, "22 13 33", 0, 1},
+        {"also if it is longer", {"01", "0222", "01"}, "22 13 33", 0, 1},
+        {"also if its broker left in the same epoch", {"", "2", "111"}, "23 33 13", 0, 3},
+        {"a lost tail is supplied", {"0111", "02", "0"}, "22 13 33", 0, 1},
+        {"a wiped disk is supplied", {"111", "2", ""}, "22 13 33", 0, 1},
+        {"a log that left early continues the others", {"1", "1122", "11"}, "22 13 34", 0, 2},
+        {"a record of an epoch outranks an exit in it", {"1", "22", ""}, "21 12 32", 0, 2},
+        {"a replica that never joined counts", {"11", "33", ""}, "12 33", 0, 2},
+        {"an old copy loses to committed records", {"0111", "02|2", "0"}, "32 22 13", 0, 2},
+        {"a watermark below the difference proves nothing", {"01", "0|2", ""}, "22 13", 0, 1},
+        {"an unclean election stays in force", {"01", "022|", ""}, "22 13", 3, 1},
+        {"a later log start is no difference", {"11", "___22", ""}, "22 13", 0, 2},
+        {"offsets of deleted records are not used again", {"___", "11", ""}, "21 13", 0, 1},
+        {"a stale tail of many epochs loses", {"0", "1234567888", ""}, "28 19", 0, 1},
+        {"also one of more than are reported", {"00", "01234567888", ""}, "28 19", 0, 1},
+        {"without exits, the later epoch wins", {"111", "2", "11"}, "", 0, 2},
+        {"the preferred replica wins a tie", {"1", "11", "11"}, "12 23 34", 0, 2},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct candidate_log logs[3];
+        for (int32_t j = 0; j < 3; j++) logs[j] = log_of(j + 1, cases[i].logs[j]);
+        struct meta_partition p = partition_of(cases[i].exits, cases[i].unclean_epoch);
+        cr_expect_eq(best_log(&p, logs, 3)->broker, cases[i].elected, "%s", cases[i].claim);
+    }
+}
+
+Test(best_log, a_log_of_an_earlier_release_is_compared_by_its_end)
+{
+    struct candidate_log logs[] = {log_of(1, "1"), {.broker = 2, .epoch = 2, .end = 5}};
+    struct meta_partition p = partition_of("22 13", 0);
+    cr_expect_eq(best_log(&p, logs, 2)->broker, 2);
+    cr_expect_null(best_log(&p, logs, 0));
+}
