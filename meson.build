@@ -29,7 +29,7 @@ endif
 subdir('tests')
 
 sim = executable('sim', sim_sources, include_directories: root, dependencies: sim_command,
-  link_with: [sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
+  link_with: [schedule_text, sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
     security, common])
 
 # Required seeds, determinism, and canaries. The short run of scripts/test leaves out the suite `many`.

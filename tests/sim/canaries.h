@@ -419,6 +419,7 @@ enum canary_scenario {
     SCENARIO_SHARE_CLOCK,     /* One clock is years ahead, and a group starts by the time. */
     SCENARIO_SCHEMAS,         /* Few other clients. _schemas moves often. */
     SCENARIO_SCHEMAS_DEPOSED, /* Instead, leaders are isolated. */
+    SCENARIO_DENSE,           /* As --dense. */
     SCENARIO_RAFT, /* Raft alone (raft_sim.h), where terms change a thousand times faster. */
 };
 

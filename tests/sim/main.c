@@ -4,10 +4,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 
+#include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "tests/sim/program/totals.h"
 #include "tests/sim/program/workers.h"
+#include "tests/sim/schedule/options.h"
+#include "tests/sim/schedule/shrink.h"
+#include "tests/sim/schedule/stored.h"
 
 #define TALLIES_MAX 24
 #define CANARY_SEEDS_MAX 3000
@@ -35,6 +40,8 @@ struct many {
     struct least simulated_ms;
     struct least acked;
     uint64_t done;
+    uint64_t with_power_cut;     /* Runs in which a broker loses power, ... */
+    uint64_t with_any_power_cut; /* ... or any host. */
     uint64_t failed;
     uint64_t first_failed;
     char violation[RUN_VIOLATION_SIZE]; /* Of the first that failed. */
@@ -87,6 +94,8 @@ static void take(struct many *m, struct worker *w)
     m->done++;
     if (m->f->runs_canaries && r.violation[0] != '\0' && fails_without_canary(m->f, r.seed)) return;
     totals_add(&m->sum, &r);
+    m->with_power_cut += r.faults[FAULT_power_cut] + r.faults[FAULT_power_cut_any] > 0;
+    m->with_any_power_cut += r.world.power_failures > 0;
     take_least(&m->simulated_ms, r.simulated_ms, r.seed, m->done == 1);
     take_least(&m->acked, r.acked, r.seed, m->done == 1);
     if (r.violation[0] == '\0') return;
@@ -138,6 +147,21 @@ static void run_many(struct many *m)
     free(workers);
 }
 
+static void print_density(const struct many *m)
+{
+    struct rusage usage;
+    CHECK(getrusage(RUSAGE_CHILDREN, &usage) == 0);
+    uint64_t cpu_ms = (uint64_t)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * 1000 +
+                      (uint64_t)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1000 + 1;
+    uint64_t faults = 0;
+    for (uint32_t i = 0; i < FAULT_KIND_COUNT; i++) faults += m->sum.faults[i];
+    (void)printf("%llu faults in %llu ms of CPU time: %llu per CPU second\n",
+                 (unsigned long long)faults, (unsigned long long)cpu_ms,
+                 (unsigned long long)(faults * 1000 / cpu_ms));
+    (void)printf("%llu runs with a power failure; %llu with the fault power_cut or power_cut_any\n",
+                 (unsigned long long)m->with_any_power_cut, (unsigned long long)m->with_power_cut);
+}
+
 static int many(const struct flags *f)
 {
     struct many m = {.f = f};
@@ -148,13 +172,14 @@ static int many(const struct flags *f)
         (unsigned long long)(m.simulated_ms.value / 1000),
         (unsigned long long)(m.simulated_ms.value % 1000), (unsigned long long)m.simulated_ms.seed,
         (unsigned long long)m.acked.value, (unsigned long long)m.acked.seed);
+    print_density(&m);
     (void)printf("%llu seeds, %llu failed\n", (unsigned long long)m.done,
                  (unsigned long long)m.failed);
     if (f->wants_all_faults && !totals_have_all(&m.sum, f->features, stdout))
         return STATUS_VIOLATION;
     if (m.failed == 0 && !totals_have_mistake(&m.sum, f->mistake_kinds, stdout))
         return STATUS_VIOLATION;
-    return m.failed > 0 && !f->reports ? STATUS_VIOLATION : EXIT_SUCCESS;
+    return m.failed > 0 ? STATUS_VIOLATION : EXIT_SUCCESS;
 }
 
 /* One row for each canary, or for the one that is named. */
@@ -220,6 +245,33 @@ static void keep_memory(void)
     (void)mallopt(M_TRIM_THRESHOLD, INT_MAX);
 }
 
+static int run_seeds(const struct flags *f)
+{
+    if (f->record_file != NULL) return shrink_record(f);
+    if (f->shrink_file != NULL) return shrink(f);
+    if (f->makes_table) return table(f);
+    if (f->runs_canaries) return canaries(f);
+
+    bool is_one = !f->has_count && f->pinned_count == 0 && !f->until_failure && !f->compares;
+    return is_one ? worker_run_here(f) : many(f);
+}
+
+/* With a flag that chooses runs, the seeds are timings of the schedule. */
+static int run_schedule(const struct flags *f)
+{
+    static struct schedule s;
+    bool chooses = f->has_seed || f->has_count || f->until_failure || f->canary != NULL ||
+                   f->verbose || f->compares || f->makes_table || f->runs_canaries ||
+                   f->record_file != NULL || f->shrink_file != NULL;
+    if (!chooses) return stored_check(f);
+    if (!stored_read(f->schedule_path, &s)) return STATUS_USAGE;
+
+    struct flags own = *f;
+    own.schedule = &s;
+    if (!f->has_seed && s.timing_count > 0) own.seed = s.first_timing;
+    return run_seeds(&own);
+}
+
 static int carry_out(const struct flags *f)
 {
     if (f->wants_help) {
@@ -231,11 +283,11 @@ static int carry_out(const struct flags *f)
             (void)printf("%-24s %s\n", c->name, c->text);
         return EXIT_SUCCESS;
     }
-    if (f->makes_table) return table(f);
-    if (f->runs_canaries) return canaries(f);
-
-    bool is_one = !f->has_count && f->pinned_count == 0 && !f->until_failure && !f->compares;
-    return is_one ? worker_run_here(f) : many(f);
+    if (f->lists_settings) {
+        schedule_print_settings(stdout);
+        return EXIT_SUCCESS;
+    }
+    return f->schedule_path != NULL ? run_schedule(f) : run_seeds(f);
 }
 
 int main(int argc, char **argv)

@@ -20,6 +20,9 @@ test('sim_world', executable('test_sim_world', 'scenarios/test_sim_world.c', inc
 
 subdir('command')
 
+# The text of a schedule.
+schedule_text = static_library('schedule_text', 'schedule/schedule.c', include_directories: root)
+
 # Brokers, controllers, clients, faults and oracles. The top meson.build links them, so that the
 # program is build/sim.
 sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_quorum.c', 'canaries.c', 'clients/client.c',
@@ -29,6 +32,8 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'oracles/idle_partitions.c', 'oracles/leases.c', 'main.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
   'oracles/rings.c', 'run.c', 'run_conditions.c', 'run_phases.c', 'oracles/compaction_check.c', 'clients/txn_errors.c', 'clients/txn_filter.c', 'oracles/txn_history.c',
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
+  'schedule/client_steps.c', 'schedule/dense.c', 'schedule/fault_steps.c', 'schedule/options.c', 'schedule/player.c',
+  'schedule/recorder.c', 'schedule/shrink.c', 'schedule/stored.c', 'schedule/targets.c',
   'program/features.c', 'program/flags.c', 'program/totals.c', 'program/workers.c',
   'cluster/options_balancer.c', 'cluster/options_groups.c', 'cluster/options_topics.c', 'cluster/options_transactions.c',
   'security/security_options.c', 'share/share_options.c', 'tiered/tier_options.c',

@@ -10,6 +10,7 @@
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_run.h"
 #include "tests/sim/run_phases.h"
+#include "tests/sim/schedule/player.h"
 #include "tests/sim/schemas/schema_run.h"
 #include "tests/sim/share/share_clients.h"
 
@@ -49,6 +50,7 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
     schema_run_after_turn(r, node, actor);
     ledger_after_turn(&r->cluster, node, actor);
     if (r->nemesis.cluster != NULL) nemesis_after_turn(&r->nemesis, node, actor);
+    player_after_turn(r->player);
 }
 
 static struct sim_delay on_request(void *arg, struct sim_node *node, struct slice frame)
@@ -128,6 +130,7 @@ static void close_cluster(struct run *r)
 {
     ledger_leave(&r->cluster);
     cluster_close(&r->cluster);
+    player_close(r->player);
     mistakes_close(r->mistakes);
     schema_run_close(r->schemas);
     client_close(r->reader);
@@ -191,6 +194,7 @@ static void print_failure(struct run *r, const char *violation, FILE *logs, FILE
     if (failure_report == NULL) return;
 
     failure_report_print(&of, violation, failure_report);
+    player_print(r->player, failure_report);
     command_print_last(r->cluster.sim, failure_report);
     for (struct run *b = r->beside; b != NULL; b = b->beside) {
         (void)fprintf(failure_report, "the cluster %s:\n", b->cluster.options.prefix);
@@ -289,15 +293,16 @@ static bool safety(struct run *r)
     if (r->peer != NULL) run_begin_faults(r->peer);
     absences_begin(&r->absences);
     if (r->peer != NULL) absences_begin(&r->peer->absences);
+    player_begin(r->player);
     if (r->mirror != NULL && !mirror_run_copy(r->mirror)) return false;
     for (;;) {
         uint64_t passed_ms = (sim_now_us(r->cluster.sim) - begin) / 1000;
         bool is_enough = passed_ms >= o->duration_ms && r->history.acked >= o->acked_min;
-        if (is_enough || passed_ms >= o->duration_max_ms)
+        if ((is_enough || passed_ms >= o->duration_max_ms) && player_is_done(r->player))
             return absences_end(&r->absences) &&
                    (r->peer == NULL || absences_end(&r->peer->absences));
         run_maybe_restore(r);
-        if (!sim_run_for_ms(r->cluster.sim, 1000)) return false;
+        if (!sim_run_for_ms(r->cluster.sim, o->duration_ms < 1000 ? 1 : 1000)) return false;
     }
 }
 
@@ -307,14 +312,19 @@ static bool run_finish(struct run *r)
     return r->mirror != NULL ? mirror_run_finish(r->mirror) : run_finish_cluster(r);
 }
 
-struct run_result run_seed(const struct cluster_options *options, const struct run_print *print)
+struct run_result run_seed(const struct cluster_options *options, struct run_steps steps,
+                           const struct run_print *print)
 {
     if (print->out != NULL) {
         cluster_options_print(options, print->out);
         if (options->mirror.is_on) mirror_options_print(options, print->out);
     }
     struct run *r = run_open(options);
-    if (run_start(r) && safety(r) && run_finish(r) && schema_run_restore(r)) (void)mistakes_run(r);
+    r->cluster.is_scheduled = steps.schedule != NULL;
+    if (steps.schedule != NULL) r->player = player_open(r, steps.schedule, steps.record);
+    if (steps.schedule == NULL) r->record = steps.record;
+    if (run_start(r) && safety(r) && run_finish(r) && schema_run_restore(r) && mistakes_run(r))
+        player_conclude(r->player);
     struct run_result result = run_conclude(r, print);
     run_close(r);
     return result;

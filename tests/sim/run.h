@@ -11,6 +11,7 @@
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/mistakes/mistakes.h"
+#include "tests/sim/schedule/schedule.h"
 #include "tests/sim/schemas/schema_history.h"
 #include "tests/sim/security/access_history.h"
 #include "tests/sim/share/share_history.h"
@@ -48,6 +49,12 @@ struct run_result {
     struct sim_counts world;
 };
 
+/* Both may be NULL. */
+struct run_steps {
+    const struct schedule *schedule; /* Replaces the drawn faults of the first cluster. */
+    struct schedule *record;         /* Gets the steps that take effect. */
+};
+
 /* Output streams; NULL disables one. */
 struct run_print {
     FILE *out;   /* Options and client statistics. */
@@ -55,7 +62,8 @@ struct run_print {
     FILE *failure_report; /* The failure report (failure_report.h). */
 };
 
-struct run_result run_seed(const struct cluster_options *options, const struct run_print *print);
+struct run_result run_seed(const struct cluster_options *options, struct run_steps steps,
+                           const struct run_print *print);
 
 /* Opens a further cluster in the world of `first`, and starts no node. The options need a `prefix`
  * and a `salt` of their own. Its brokers use the S3 server of `first`; of its own cluster.s3, only

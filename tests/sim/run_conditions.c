@@ -334,6 +334,7 @@ bool run_has_started(struct run *r)
 {
     if (!admin_is_ready(r->admin)) return waits(r, "the topics have not been created");
     if (!run_has_settings(r)) return false;
+    if (r->cluster.options.producer_count == 0) return run_is_healthy(r);
     return r->history.acked > 0 || waits(r, "nothing was acknowledged");
 }
 

@@ -146,6 +146,7 @@ void run_begin_faults(struct run *r)
 {
     const struct cluster_options *o = &r->cluster.options;
     nemesis_open(&r->nemesis, &r->cluster, &r->oracles);
+    r->nemesis.recorder = (struct recorder){r->record, sim_now_us(r->cluster.sim)};
     r->nemesis.may_resume = r->peer != NULL;
     if (o->first_broker_count > 0) balance_phase_add_brokers(&r->nemesis);
     if (!o->tier.is_on) return;
@@ -293,6 +294,18 @@ static bool settle_tiers(struct run *r)
     return tier_phases_settle(&r->oracles) && drain(r);
 }
 
+/* A run without steady producers must converge while its partitions are idle. */
+static bool end_idleness(struct run *r)
+{
+    if (r->cluster.options.producer_count > 0) return true;
+    if (!run_until(r, run_is_healthy, CONVERGE_MAX_MS, "[liveness] idle convergence")) return false;
+
+    CHECK(r->producer_count < CLIENTS_MAX);
+    r->producers[r->producer_count] = producer_open(&r->cluster, &r->history, r->producer_count);
+    r->producer_count++;
+    return true;
+}
+
 static bool liveness(struct run *r)
 {
     nemesis_end(&r->nemesis);
@@ -308,7 +321,7 @@ static bool liveness(struct run *r)
     if (r->share_admin != NULL) r->share_admin->is_quiet = true;
     for (uint32_t i = 0; i < r->worker_count; i++) r->workers[i]->is_slow = true;
     schema_run_set_slow(r);
-    if (!converge(r)) return false;
+    if (!end_idleness(r) || !converge(r)) return false;
     schema_run_set_quiet(r);
     if (r->access_admin != NULL) r->access_admin->is_quiet = true;
     if (r->token_user != NULL) r->token_user->is_quiet = true;

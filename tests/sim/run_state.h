@@ -13,6 +13,7 @@
 #define CLIENTS_MAX 16
 
 struct mirror_run;
+struct player;
 struct schema_run;
 
 struct run {
@@ -24,6 +25,8 @@ struct run {
     struct oracles oracles;
     struct nemesis nemesis;
     struct absences absences;
+    struct player *player;   /* NULL: its faults are drawn, ... */
+    struct schedule *record; /* ... and recorded here, unless this is NULL. */
     struct client *admin;
     uint32_t producer_count;
     struct client *producers[CLIENTS_MAX];

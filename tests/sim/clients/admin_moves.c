@@ -25,24 +25,29 @@ static uint32_t factor_of(const struct client *c, const struct client_topic *t)
     return o->broker_count < 3 ? o->broker_count : 3;
 }
 
-bool admin_move(struct client *c, const struct client_topic *t)
+bool admin_move_to(struct client *c, uint32_t broker, const char *name, int32_t number,
+                   struct id_set replicas, void *context)
 {
-    if (t == NULL || t->partition_count == 0) return false;
-
-    int32_t replicas[CLUSTER_BROKERS_MAX];
-    uint32_t count = factor_of(c, t);
-    draw_replicas(c, count, replicas);
-    bool cancels = prng_chance(&c->prng, 1, CANCEL_ONE_IN);
     struct alter_reassignments_request_partition partition = {
-        .partition_index = (int32_t)prng_range(&c->prng, 0, t->partition_count - 1),
-        .replicas = {replicas, cancels ? -1 : (int32_t)count},
+        .partition_index = number,
+        .replicas = {replicas.ids, replicas.count == 0 ? -1 : (int32_t)replicas.count},
     };
-    struct alter_reassignments_request_topic topic = {.name = slice_of_text(t->name),
+    struct alter_reassignments_request_topic topic = {.name = slice_of_text(name),
                                                       .partitions = {&partition, 1}};
     struct alter_reassignments_request q;
     kafka_defaults(&schema_alter_reassignments_request, &q);
     q.timeout_ms = 3000;
     q.topics = (struct alter_reassignments_request_topic_array){&topic, 1};
-    return client_send(c, client_any_broker(c), KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, &q, NULL,
-                       true);
+    return client_send(c, broker, KAFKA_API_ALTER_PARTITION_REASSIGNMENTS, &q, context, true);
+}
+
+bool admin_move(struct client *c, const struct client_topic *t)
+{
+    if (t == NULL || t->partition_count == 0) return false;
+
+    struct id_set replicas = {.count = factor_of(c, t)};
+    draw_replicas(c, replicas.count, replicas.ids);
+    if (prng_chance(&c->prng, 1, CANCEL_ONE_IN)) replicas.count = 0;
+    int32_t number = (int32_t)prng_range(&c->prng, 0, t->partition_count - 1);
+    return admin_move_to(c, client_any_broker(c), t->name, number, replicas, NULL);
 }

@@ -6,5 +6,8 @@
 
 /* Returns true if a request was sent. */
 bool admin_move(struct client *c, const struct client_topic *t);
+/* Without replicas, it cancels the move. */
+bool admin_move_to(struct client *c, uint32_t broker, const char *name, int32_t number,
+                   struct id_set replicas, void *context);
 
 #endif

@@ -13,6 +13,20 @@ struct mirror_counts;
 
 /* Writes records with the acks and retries that it draws. */
 struct client *producer_open(struct cluster *cluster, struct history *history, uint32_t number);
+
+struct producer_kind {
+    int8_t acks;
+    bool is_idempotent; /* Only such a one retries. */
+};
+
+/* Writes only what producer_write() gives it. */
+struct client *producer_open_idle(struct cluster *cluster, struct history *history, uint32_t number,
+                                  struct producer_kind own);
+/* Queues a batch, and tells the producer the leader. Returns false if its queue is full. */
+bool producer_write(struct client *c, const struct meta_topic *topic, int32_t number,
+                    uint32_t count);
+/* The producer closes its connections and abandons its batches, as if its process had ended. */
+void producer_vanish(struct client *c);
 bool producer_is_idle(const struct client *c); /* Every record is acknowledged or abandoned. */
 void producer_print(const struct client *c, FILE *to);
 
@@ -69,6 +83,26 @@ enum admin_action {
 
 /* Creates the run's topics, then performs random admin actions. */
 struct client *admin_open(struct cluster *cluster, struct history *history);
+
+/* A request of a schedule. Each action reads the members that it needs. */
+struct admin_order {
+    enum admin_action action;
+    bool is_drawn; /* The client draws the rest, ... */
+    uint32_t draw; /* ... from this seed. */
+    uint32_t broker;
+    struct client_topic topic; /* Its name and ID. */
+    int32_t number;
+    struct id_set replicas; /* None: the move is cancelled. */
+    int64_t offset;
+    const char *key; /* These two outlive the client. */
+    const char *value;
+};
+
+/* The client sends it in its next turn. Returns false if too many wait for that. */
+bool admin_order(struct client *c, const struct admin_order *order);
+/* Returns whether the last order is over. `refusal` is NULL if it has succeeded. */
+bool admin_has_answer(const struct client *c, const char **refusal);
+enum admin_action admin_find_action(const char *name); /* ACTION_COUNT: unknown. */
 bool admin_is_ready(const struct client *c);         /* The run's topics exist. */
 const uint64_t *admin_actions(const struct client *c); /* Request count per action. */
 void admin_print(const struct client *c, FILE *to);

@@ -57,6 +57,8 @@ struct producer_client {
     int8_t acks;
     bool is_idempotent;
     bool retries;
+    bool is_idle;      /* It makes no batches of its own. */
+    uint64_t vanishes; /* It abandons the records below this ID in its next turn; 0: none. */
     uint32_t in_flight_max;
     uint32_t pause_ms;
     uint32_t delivery_ms;
@@ -143,6 +145,42 @@ static struct client_topic *choose_topic(struct producer_client *p)
     return &c->topics[++p->rounds % c->topic_count];
 }
 
+/* Returns NULL if the partition's queue is full. */
+static struct queue *find_queue(struct producer_client *p, const struct client_topic *t,
+                                int32_t number)
+{
+    uint32_t part = history_part(p->c.history, t->id, t->name, number);
+
+    struct queue *queue = NULL;
+    for (uint32_t i = 0; i < p->queue_count && queue == NULL; i++) {
+        if (p->queues[i].part == part) queue = &p->queues[i];
+    }
+    if (queue == NULL) queue = new_queue(p);
+    if (queue == NULL) return NULL;
+    if (queue->producer_id == QUEUE_IS_NEW) {
+        *queue =
+            (struct queue){.topic_id = t->id, .number = number, .part = part, .producer_id = -1};
+        (void)memcpy(queue->topic, t->name, sizeof queue->topic);
+        TAILQ_INIT(&queue->batches);
+    }
+    return queue->batch_count == QUEUE_MAX ? NULL : queue;
+}
+
+static void add_batch(struct producer_client *p, struct queue *queue, uint32_t count)
+{
+    struct client *c = &p->c;
+    struct out_batch *b = calloc(1, sizeof *b);
+    CHECK(b != NULL);
+    b->queue = queue;
+    b->count = count;
+    b->first_id = history_new_records(c->history, c->number, queue->part, p->acks, p->is_idempotent,
+                                      b->count);
+    b->producer_id = -1;
+    b->give_up_ms = env_now_ms(c->env) + p->delivery_ms;
+    TAILQ_INSERT_TAIL(&queue->batches, b, link);
+    queue->batch_count++;
+}
+
 static void make_batch(struct producer_client *p)
 {
     struct client *c = &p->c;
@@ -153,32 +191,8 @@ static void make_batch(struct producer_client *p)
     if (t->name[0] == 'v' && client_version(c, KAFKA_API_PRODUCE) < 13) return;
     int32_t number = c->is_slow ? (int32_t)(p->rounds / c->topic_count % t->partition_count)
                                 : (int32_t)prng_range(&c->prng, 0, t->partition_count - 1);
-    uint32_t part = history_part(c->history, t->id, t->name, number);
-
-    struct queue *queue = NULL;
-    for (uint32_t i = 0; i < p->queue_count && queue == NULL; i++) {
-        if (p->queues[i].part == part) queue = &p->queues[i];
-    }
-    if (queue == NULL) queue = new_queue(p);
-    if (queue == NULL) return;
-    if (queue->producer_id == QUEUE_IS_NEW) {
-        *queue =
-            (struct queue){.topic_id = t->id, .number = number, .part = part, .producer_id = -1};
-        (void)memcpy(queue->topic, t->name, sizeof queue->topic);
-        TAILQ_INIT(&queue->batches);
-    }
-    if (queue->batch_count == QUEUE_MAX) return;
-
-    struct out_batch *b = calloc(1, sizeof *b);
-    CHECK(b != NULL);
-    b->queue = queue;
-    b->count = (uint32_t)prng_range(&c->prng, 1, p->records_max);
-    b->first_id =
-        history_new_records(c->history, c->number, part, p->acks, p->is_idempotent, b->count);
-    b->producer_id = -1;
-    b->give_up_ms = env_now_ms(c->env) + p->delivery_ms;
-    TAILQ_INSERT_TAIL(&queue->batches, b, link);
-    queue->batch_count++;
+    struct queue *queue = find_queue(p, t, number);
+    if (queue != NULL) add_batch(p, queue, (uint32_t)prng_range(&c->prng, 1, p->records_max));
 }
 
 /* ---- Sending. ---- */
@@ -382,11 +396,25 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
 
 /* ---- The turn. ---- */
 
+static void vanish(struct producer_client *p)
+{
+    for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) client_disconnect(&p->c, i);
+    for (struct queue *queue = p->queues; queue < p->queues + p->queue_count; queue++) {
+        struct out_batch *b;
+        while ((b = TAILQ_FIRST(&queue->batches)) != NULL && b->first_id < p->vanishes)
+            give_up(p, b);
+        queue->retry_ms = 0;
+    }
+    p->vanishes = 0;
+}
+
 static uint64_t turn(struct client *c)
 {
     struct producer_client *p = producer_of(c);
     uint64_t now = env_now_ms(c->env);
-    if (!c->is_quiet && now >= p->next_ms) {
+    bool makes_batches = !c->is_quiet && !p->is_idle;
+    if (p->vanishes > 0) vanish(p);
+    if (makes_batches && now >= p->next_ms) {
         make_batch(p);
         uint64_t pause_ms = (uint64_t)p->pause_ms * (c->is_slow ? SLOWER : 1);
         p->next_ms = now + prng_range(&c->prng, 1, 2 * pause_ms);
@@ -399,7 +427,7 @@ static uint64_t turn(struct client *c)
         send_queue(p, queue);
         waits |= queue->batch_count > queue->out_count;
     }
-    uint64_t next = c->is_quiet ? ENV_NEVER : p->next_ms;
+    uint64_t next = makes_batches ? p->next_ms : ENV_NEVER;
     if (waits && next > now + RETRY_MS) next = now + RETRY_MS;
     return next;
 }
@@ -459,4 +487,46 @@ struct client *producer_open(struct cluster *cluster, struct history *history, u
     p->delivery_ms = (uint32_t)prng_range(prng, 3000, 60000);
     p->records_max = (uint32_t)prng_range(prng, 1, HISTORY_BATCH_RECORDS_MAX);
     return &p->c;
+}
+
+struct client *producer_open_idle(struct cluster *cluster, struct history *history, uint32_t number,
+                                  struct producer_kind own)
+{
+    struct producer_client *p = producer_of(producer_open(cluster, history, number));
+    p->is_idle = true;
+    p->acks = own.acks;
+    p->is_idempotent = p->retries = own.is_idempotent;
+    p->in_flight_max = 5;
+    p->delivery_ms = 30000;
+    p->c.request_timeout_ms = 5000;
+    return &p->c;
+}
+
+bool producer_write(struct client *c, const struct meta_topic *topic, int32_t number,
+                    uint32_t count)
+{
+    CHECK(number < CLUSTER_PARTITIONS_MAX);
+    struct client_topic *t = client_topic_of(c, topic->id);
+    if (t == NULL && c->topic_count == CLIENT_TOPICS_MAX) return false;
+    if (t == NULL) {
+        t = &c->topics[c->topic_count++];
+        *t = (struct client_topic){.id = topic->id};
+        (void)snprintf(t->name, sizeof t->name, "%.31s", topic->name);
+    }
+    const struct meta_partition *state = &topic->partitions[number];
+    t->partitions[number] = (struct client_partition){state->leader, state->leader_epoch};
+    if (t->name[0] == 'v') client_require_version(c, KAFKA_API_PRODUCE, 13);
+
+    struct queue *queue = find_queue(producer_of(c), t, number);
+    if (queue == NULL) return false;
+    add_batch(producer_of(c), queue, count);
+    queue->retry_ms = 0;
+    sim_node_wake(c->node);
+    return true;
+}
+
+void producer_vanish(struct client *c)
+{
+    producer_of(c)->vanishes = c->history->record_count;
+    sim_node_wake(c->node);
 }

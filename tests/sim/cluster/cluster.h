@@ -203,6 +203,7 @@ struct cluster_options {
     int32_t without_selector; /* The ID of a broker that has only its rack; 0: none. */
 
     uint32_t topic_count; /* Permanent topics; the admin client adds temporary ones. */
+    bool has_fixed_replicas; /* Partition p of topic t is on brokers t + p + 1, t + p + 2, ... */
     uint32_t partition_count[CLUSTER_TOPICS_MAX];
     uint32_t replication_factor[CLUSTER_TOPICS_MAX];
     uint32_t topic_min_isr[CLUSTER_TOPICS_MAX];
@@ -370,6 +371,7 @@ struct cluster {
     struct cluster_options options;
     struct sim *sim;
     bool owns_world;
+    bool is_scheduled; /* Its faults are the steps of a schedule, and none are drawn. */
     struct cluster_node controllers[CLUSTER_CONTROLLERS_MAX];
     struct cluster_node *brokers; /* At least CLUSTER_BROKERS_MAX. */
     struct node_security security;

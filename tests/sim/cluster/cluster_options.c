@@ -1,6 +1,8 @@
 /* Draws the options of a run from its seed. An option that can mask another is off in many runs. */
 #include "tests/sim/cluster/options_draw.h"
 
+#define POWER_WEIGHT_MIN 8 /* If the topics allow power failures, the run has them. */
+
 static void draw_controller(struct cluster_options *o, struct prng *p)
 {
     struct controller_options *c = &o->controller;
@@ -73,9 +75,11 @@ static void draw_faults(struct cluster_options *o, struct prng *p)
 /* Chooses which hosts may lose power or a disk, and the topic settings that this requires. */
 static void draw_power(struct cluster_options *o, struct prng *p)
 {
-    o->power = (enum power)PICK(p, POWER_STAYS, POWER_STAYS, POWER_ONE, POWER_ONE, POWER_ANY);
+    o->power = (enum power)PICK(p, POWER_STAYS, POWER_ANY, POWER_ONE, POWER_ONE, POWER_ANY);
     if (o->fault_pause_ms == 0) o->power = POWER_STAYS;
     if (o->power == POWER_ONE && o->broker_count < 2) o->power = POWER_STAYS;
+    o->weights[FAULT_power_cut] += POWER_WEIGHT_MIN;
+    o->weights[FAULT_power_cut_any] += POWER_WEIGHT_MIN;
     if (o->power != POWER_ONE) o->weights[FAULT_power_cut] = o->weights[FAULT_wipe_broker] = 0;
     if (o->power != POWER_ONE) o->weights[FAULT_wipe_joining] = 0;
     if (o->power != POWER_ANY) o->weights[FAULT_power_cut_any] = 0;

@@ -17,6 +17,10 @@
 #define CLOCK_MAX_US (15 * SECOND_US)
 #define RESTART_US 100000
 
+#define X(name) #name,
+static const char *const KIND_NAMES[] = {ABSENCE_KINDS(X)};
+#undef X
+
 static uint64_t now_us(const struct absences *a)
 {
     return sim_now_us(a->run->cluster.sim);
@@ -27,7 +31,7 @@ static void call_in(struct absences *a, uint64_t us, void (*call)(void *arg), vo
     sim_at(a->run->cluster.sim, now_us(a) + us, call, arg);
 }
 
-static uint64_t length_us(const struct absences *a)
+static uint64_t round_length_us(const struct absences *a)
 {
     return a->run->cluster.options.absence.length_ms * 1000ull + a->idle_us;
 }
@@ -62,11 +66,11 @@ static void plan_moves(struct absences *a, const struct cluster_node *broker)
 {
     bool heals = a->run->cluster.options.first_broker_count > 0;
     mover_watch(a->mover, (int32_t)broker->index + 1);
-    bool moves = prng_chance(&a->prng, 2, 3);
-    if (moves && !heals) call_in(a, prng_range(&a->prng, 0, 3 * SECOND_US), move_away, a);
-    if (moves) call_in(a, length_us(a), move_back, a);
-    call_in(a, length_us(a) + AFTER_US / 2, elect, a);
-    call_in(a, length_us(a) + AFTER_US * 3 / 4, elect, a);
+    bool moves = prng_chance(&a->details, 2, 3);
+    if (moves && !heals) call_in(a, prng_range(&a->details, 0, 3 * SECOND_US), move_away, a);
+    if (moves) call_in(a, a->length_us, move_back, a);
+    call_in(a, a->length_us + AFTER_US / 2, elect, a);
+    call_in(a, a->length_us + AFTER_US * 3 / 4, elect, a);
 }
 
 static bool remove_brokers(struct absences *a, bool is_rack)
@@ -74,16 +78,17 @@ static bool remove_brokers(struct absences *a, bool is_rack)
     static const enum fault_kind ways[] = {FAULT_kill_broker, FAULT_pause_broker, FAULT_isolate,
                                            FAULT_stop_broker};
     struct cluster *c = &a->run->cluster;
-    struct cluster_node *first = &c->brokers[prng_range(&a->prng, 0, c->options.broker_count - 1)];
+    struct cluster_node *first =
+        &c->brokers[prng_range(&a->details, 0, c->options.broker_count - 1)];
     if (!is_free(first)) return false;
 
-    enum fault_kind way = ways[prng_range(&a->prng, 0, 3)];
+    enum fault_kind way = ways[prng_range(&a->details, 0, 3)];
     const char *rack = cluster_rack(&c->options, first->index);
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         struct cluster_node *n = &c->brokers[i];
         bool is_beside = is_rack && strcmp(cluster_rack(&c->options, i), rack) == 0;
         if ((n == first || is_beside) && is_free(n))
-            nemesis_inject(&a->run->nemesis, way, n, NULL, length_us(a));
+            nemesis_inject(&a->run->nemesis, way, n, NULL, a->length_us);
     }
     plan_moves(a, first);
     return true;
@@ -95,10 +100,10 @@ static bool remove_controller(struct absences *a)
                                            FAULT_isolate, FAULT_stop_controller};
     struct cluster *c = &a->run->cluster;
     struct cluster_node *n =
-        &c->controllers[prng_range(&a->prng, 0, c->options.controller_count - 1)];
+        &c->controllers[prng_range(&a->details, 0, c->options.controller_count - 1)];
     if (!is_free(n)) return false;
 
-    nemesis_inject(&a->run->nemesis, ways[prng_range(&a->prng, 0, 3)], n, NULL, length_us(a));
+    nemesis_inject(&a->run->nemesis, ways[prng_range(&a->details, 0, 3)], n, NULL, a->length_us);
     return true;
 }
 
@@ -112,7 +117,7 @@ static void return_bucket(void *absences)
 static bool remove_bucket(struct absences *a)
 {
     store_faults_hold(&a->run->store_faults, true);
-    call_in(a, length_us(a), return_bucket, a);
+    call_in(a, a->length_us, return_bucket, a);
     return true;
 }
 
@@ -120,7 +125,7 @@ static bool remove_client(struct absences *a, struct client *const *clients, uin
 {
     if (count == 0) return false;
 
-    clients[prng_range(&a->prng, 0, count - 1)]->away_until_us = now_us(a) + length_us(a);
+    clients[prng_range(&a->details, 0, count - 1)]->away_until_us = now_us(a) + a->length_us;
     return true;
 }
 
@@ -134,7 +139,7 @@ static bool maybe_remove(struct absences *a, enum absence_kind kind)
     case ABSENCE_broker: return remove_brokers(a, false);
     case ABSENCE_rack: return remove_brokers(a, true);
     case ABSENCE_controller: return remove_controller(a);
-    case ABSENCE_bucket: return remove_bucket(a);
+    case ABSENCE_bucket: return r->cluster.options.tier.is_on && remove_bucket(a);
     case ABSENCE_consumer: return remove_client(a, r->consumers, r->consumer_count);
     case ABSENCE_member: return remove_client(a, r->members, r->member_count);
     case ABSENCE_share_member: return remove_client(a, r->workers, r->worker_count);
@@ -145,15 +150,24 @@ static bool maybe_remove(struct absences *a, enum absence_kind kind)
     UNREACHABLE();
 }
 
+/* The generator acts through steps, so that a recording has all of them. */
+static bool order_drawn(struct absences *a, enum verb verb, const char *what, uint64_t length_us)
+{
+    struct step step = {.verb = verb, .time_us = length_us};
+    step.draw = (uint32_t)prng_range(&a->prng, 1, NEMESIS_DRAW_MAX);
+    (void)snprintf(step.args[0], sizeof step.args[0], "%s", what);
+    if (absences_order(a, &step) != NULL) return false;
+
+    recorder_add(&a->run->nemesis.recorder, now_us(a), &step);
+    return true;
+}
+
 static void begin_absence(void *absence)
 {
     struct absence *one = absence;
     struct absences *a = one->all;
-    if (maybe_remove(a, one->kind)) {
-        a->counts.kinds[one->kind]++;
-    } else if (now_us(a) + RETRY_US <= one->latest_us) {
-        call_in(a, RETRY_US, begin_absence, one);
-    }
+    if (order_drawn(a, VERB_absence, KIND_NAMES[one->kind], round_length_us(a))) return;
+    if (now_us(a) + RETRY_US <= one->latest_us) call_in(a, RETRY_US, begin_absence, one);
 }
 
 static void plan_absence(struct absences *a, enum absence_kind kind)
@@ -172,14 +186,19 @@ static void end_idle_time(void *absences)
     a->run->nemesis.may_resume = a->could_resume;
 }
 
-static void begin_idle_time(void *absences)
+static void become_idle(struct absences *a)
 {
-    struct absences *a = absences;
-    a->run->cluster.clients_away_until_us = now_us(a) + a->idle_us;
+    a->run->cluster.clients_away_until_us = now_us(a) + a->length_us;
     a->counts.idle_times++;
     a->could_resume = a->run->nemesis.may_resume;
     a->run->nemesis.is_over = a->run->nemesis.may_resume = true;
-    call_in(a, a->idle_us, end_idle_time, a);
+    call_in(a, a->length_us, end_idle_time, a);
+}
+
+static void begin_idle_time(void *absences)
+{
+    struct absences *a = absences;
+    (void)order_drawn(a, VERB_absence, "idle", a->idle_us);
 }
 
 /* Most rounds leave enough nodes and clients for the logs to change meanwhile. */
@@ -187,6 +206,9 @@ static void plan_round(struct absences *a)
 {
     const struct cluster_options *o = &a->run->cluster.options;
     struct prng *p = &a->prng;
+    a->end_us = now_us(a) + BEFORE_US + SPREAD_US + round_length_us(a) + AFTER_US;
+    if (a->run->cluster.is_scheduled) return;
+
     bool is_rack = o->rack_count > 0 && prng_chance(p, 1, 2);
     if (prng_chance(p, 7, 8)) plan_absence(a, is_rack ? ABSENCE_rack : ABSENCE_broker);
     if (prng_chance(p, 1, o->controller_count > 1 ? 3 : 8)) plan_absence(a, ABSENCE_controller);
@@ -195,7 +217,6 @@ static void plan_round(struct absences *a)
         if (prng_chance(p, 1, 3)) plan_absence(a, kind);
     }
     if (a->idle_us > 0) call_in(a, IDLE_FROM_US, begin_idle_time, a);
-    a->end_us = now_us(a) + BEFORE_US + SPREAD_US + length_us(a) + AFTER_US;
 }
 
 static void next_round(void *absences)
@@ -221,19 +242,46 @@ static void set_clock(struct absences *a, bool is_ahead)
 }
 
 /* The clock jumps while the process runs, or while it is down. */
-static void switch_clock(void *absences)
+static void switch_clock(struct absences *a)
+{
+    struct cluster_node *n = a->clock_node;
+    enum fault_kind kind = n->is_broker ? FAULT_kill_broker : FAULT_kill_controller;
+    if (is_free(n) && prng_chance(&a->details, 1, 3))
+        nemesis_inject(&a->run->nemesis, kind, n, NULL, RESTART_US);
+    set_clock(a, !a->is_clock_ahead);
+}
+
+static void next_switch(void *absences)
 {
     struct absences *a = absences;
-    struct cluster_node *n = a->clock_node;
     if (a->is_over) return;
 
-    if (!a->run->nemesis.is_over) {
-        enum fault_kind kind = n->is_broker ? FAULT_kill_broker : FAULT_kill_controller;
-        if (is_free(n) && prng_chance(&a->prng, 1, 3))
-            nemesis_inject(&a->run->nemesis, kind, n, NULL, RESTART_US);
-        set_clock(a, !a->is_clock_ahead);
+    if (!a->run->nemesis.is_over) (void)order_drawn(a, VERB_clock, "", 0);
+    call_in(a, prng_range(&a->prng, 1, CLOCK_MAX_US), next_switch, a);
+}
+
+const char *absences_order(struct absences *a, const struct step *step)
+{
+    if (a->run == NULL) return "it needs \"features absences\"";
+    if (a->is_over) return "the safety phase has ended";
+
+    a->details = prng_from_seed(step->draw);
+    a->length_us = step->time_us;
+    if (step->verb == VERB_clock) {
+        if (a->clock_node != NULL) switch_clock(a);
+        return a->clock_node != NULL ? NULL : "this seed has drawn no wrong clock";
     }
-    call_in(a, prng_range(&a->prng, 1, CLOCK_MAX_US), switch_clock, a);
+    if (strcmp(step->args[0], "idle") == 0) {
+        become_idle(a);
+        return NULL;
+    }
+    enum absence_kind kind = 0;
+    while (kind < ABSENCE_KIND_COUNT && strcmp(KIND_NAMES[kind], step->args[0]) != 0) kind++;
+    if (kind == ABSENCE_KIND_COUNT) return "there is no such kind of absence";
+    if (!maybe_remove(a, kind)) return "the run has no such target without a fault";
+
+    a->counts.kinds[kind]++;
+    return NULL;
 }
 
 /* ---- The phases of a run ---- */
@@ -276,7 +324,8 @@ void absences_begin(struct absences *a)
     plan_round(a);
     call_in(a, a->end_us - now_us(a), next_round, a);
     call_in(a, CHECK_US, check, a);
-    if (a->clock_node != NULL) call_in(a, prng_range(&a->prng, 1, CLOCK_MAX_US), switch_clock, a);
+    if (a->clock_node != NULL && !a->run->cluster.is_scheduled)
+        call_in(a, prng_range(&a->prng, 1, CLOCK_MAX_US), next_switch, a);
 }
 
 bool absences_end(struct absences *a)
@@ -288,7 +337,8 @@ bool absences_end(struct absences *a)
     a->is_over = a->mover->is_quiet = true;
     /* The store refuses a wrong clock, and the cut-over of a mirror compares clocks. */
     const struct cluster_options *o = &a->run->cluster.options;
-    if (o->tier.is_on || o->mirror.is_on || prng_chance(&a->prng, 1, 2)) set_clock(a, false);
+    struct prng own = sim_prng(a->run->cluster.sim, o->salt + 13001);
+    if (o->tier.is_on || o->mirror.is_on || prng_chance(&own, 1, 2)) set_clock(a, false);
     return true;
 }
 

@@ -36,6 +36,8 @@ struct absence {
 struct absences {
     struct run *run; /* NULL: the run has no absences. */
     struct prng prng;
+    struct prng details; /* Of the absence that begins, ... */
+    uint64_t length_us;  /* ... and its length. */
     struct absence kinds[ABSENCE_KIND_COUNT];
     uint64_t last_round_us; /* No round begins later. */
     uint64_t end_us;        /* Of the current round. */

@@ -210,9 +210,10 @@ static bool has_unreported_loss(const struct nemesis *n)
     return false;
 }
 
-static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
+static bool inject_corruption(struct nemesis *n, struct cluster_node *node, uint32_t draw)
 {
     struct cluster *c = n->cluster;
+    struct prng prng = prng_from_seed(draw);
     if (has_unreported_loss(n) || c->corruption_count == CLUSTER_CORRUPTIONS_MAX) return false;
 
     const struct meta_topic *chosen = NULL;
@@ -225,7 +226,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
         if (topic_is_unclean(t->name)) continue;
         for (uint32_t i = 0; i < t->partition_count && t->name[0] != '_'; i++) {
             if (!id_set_has(&t->partitions[i].isr, id) || t->partitions[i].isr.count < 2) continue;
-            if (prng_range(&n->disk_prng, 0, seen++) > 0) continue;
+            if (prng_range(&prng, 0, seen++) > 0) continue;
             chosen = t;
             number = (int32_t)i;
         }
@@ -235,8 +236,8 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
     if (p == NULL || !has_valid_copy(n, chosen, &chosen->partitions[number], number, id))
         return false;
     struct cluster_corruption *corruption = &c->corruptions[c->corruption_count];
-    if (!draw_position(&n->disk_prng, node, p, corruption)) return false;
-    uint32_t bit = (uint32_t)prng_range(&n->disk_prng, 0, 7);
+    if (!draw_position(&prng, node, p, corruption)) return false;
+    uint32_t bit = (uint32_t)prng_range(&prng, 0, 7);
     CHECK(read_byte(node, corruption, &corruption->was));
     CHECK(sim_disk_flip(node->node, corruption->path, corruption->at, bit) == 0);
     CHECK(read_byte(node, corruption, &corruption->byte));
@@ -244,7 +245,7 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node)
     corruption->topic_id = chosen->id;
     c->corruption_count++;
     c->has_corrupt = true;
-    nemesis_inject(n, FAULT_corruption, node, NULL, 0);
+    nemesis_order(n, &(struct fault_order){.kind = FAULT_corruption, .a = node, .draw = draw});
     return true;
 }
 
@@ -273,20 +274,19 @@ static bool visit_decision(void *arg, struct slice batch, const struct record_ba
 
 static void corruption_decisions(struct fault *f)
 {
-    struct nemesis *n = f->nemesis;
     struct cluster_node *node = f->a;
     int64_t end = (int64_t)controller_commit_index(node->controller);
     sim_node_kill(node->node);
     const char *dir = CLUSTER_LOG_DIR "/__cluster_metadata-0";
     struct disk_log log = {0};
-    struct decision_place x = {.prng = &n->disk_prng, .log = &log};
+    struct decision_place x = {.prng = &f->prng, .log = &log};
     (void)disk_log_read(&log, sim_node_fs(node->node), dir, end, visit_decision, &x);
     node->is_broken = true; /* The process may halt now. */
     if (x.seen > 0) {
         char path[160];
         (void)snprintf(path, sizeof path, "%s/%020" PRId64 ".log", dir, x.segment);
-        uint32_t bit = (uint32_t)prng_range(&n->disk_prng, 0, 7);
-        CHECK(sim_disk_flip(node->node, path, draw_byte(&n->disk_prng, x.at, x.size), bit) == 0);
+        uint32_t bit = (uint32_t)prng_range(&f->prng, 0, 7);
+        CHECK(sim_disk_flip(node->node, path, draw_byte(&f->prng, x.at, x.size), bit) == 0);
     }
     cluster_start(node);
 }
@@ -303,8 +303,8 @@ void disk_fault_begin(struct fault *f)
         return;
     }
     if (is_filling(f->kind)) {
-        bool has_no_slack = prng_chance(&n->disk_prng, 1, 2);
-        uint64_t slack = has_no_slack ? 0 : prng_range(&n->disk_prng, 0, FULL_SLACK_BYTES);
+        bool has_no_slack = prng_chance(&f->prng, 1, 2);
+        uint64_t slack = has_no_slack ? 0 : prng_range(&f->prng, 0, FULL_SLACK_BYTES);
         node->is_full = true;
         node->full_until_us = UINT64_MAX / 2;
         sim_disk_limit(node->node, sim_disk_used(node->node) + slack);
@@ -312,7 +312,7 @@ void disk_fault_begin(struct fault *f)
     }
     node->is_broken = true;
     bool has_two = node->is_broker && n->cluster->options.log_dir_count > 1;
-    bool is_second = has_two && prng_chance(&n->disk_prng, 1, 2);
+    bool is_second = has_two && prng_chance(&f->prng, 1, 2);
     sim_disk_break(node->node, is_second ? CLUSTER_LOG_DIR_2 : CLUSTER_LOG_DIR);
 }
 
@@ -342,7 +342,22 @@ void disk_fault_end(struct fault *f)
     cluster_start(node);
 }
 
-/* ---- The schedule ---- */
+bool disk_faults_maybe_inject(struct nemesis *n, const struct fault_order *order)
+{
+    enum fault_kind kind = order->kind;
+    struct cluster_node *node = order->a;
+    if (node->busy > 0 || node->is_full || node->is_broken) return false;
+    if (sim_node_state(node->node) != SIM_RUNNING) return false;
+    if (kind == FAULT_corruption) return inject_corruption(n, node, order->draw);
+    if (kind == FAULT_corruption_controller && !nemesis_may_wipe_controller(n)) return false;
+    /* One corrupt replica and another offline one would need an operator's decision. */
+    if (kind == FAULT_dead_dir && cluster_is_corrupt(n->cluster, NULL, NULL, 0)) return false;
+
+    nemesis_order(n, order);
+    return true;
+}
+
+/* ---- The generator ---- */
 
 static enum fault_kind draw_kind(struct nemesis *n)
 {
@@ -367,17 +382,9 @@ static void inject(struct nemesis *n)
     uint32_t index = (uint32_t)prng_range(&n->disk_prng, 0, count - 1);
     struct cluster_node *node = is_broker ? &c->brokers[index] : &c->controllers[index];
     uint64_t length_us = prng_range(&n->disk_prng, 20, c->options.fault_length_ms + 20) * 1000;
-    if (node->busy > 0 || node->is_full || node->is_broken) return;
-    if (sim_node_state(node->node) != SIM_RUNNING) return;
-    if (kind == FAULT_corruption) {
-        n->done[kind] += inject_corruption(n, node);
-        return;
-    }
-    if (kind == FAULT_corruption_controller && !nemesis_may_wipe_controller(n)) return;
-    /* One corrupt replica and another offline one would need an operator's decision. */
-    if (kind == FAULT_dead_dir && cluster_is_corrupt(c, NULL, NULL, 0)) return;
-    n->done[kind]++;
-    nemesis_inject(n, kind, node, NULL, length_us);
+    uint32_t draw = (uint32_t)prng_range(&n->disk_prng, 1, NEMESIS_DRAW_MAX);
+    n->done[kind] +=
+        disk_faults_maybe_inject(n, &(struct fault_order){kind, node, NULL, length_us, draw});
 }
 
 static void next_injection(void *nemesis)
@@ -412,6 +419,7 @@ void disk_faults_open(struct nemesis *n)
 {
     n->disk_prng = sim_prng(n->cluster->sim, n->cluster->options.salt + 9100);
     if (n->cluster->options.disk_pause_ms == 0) return;
-    sim_at(n->cluster->sim, nemesis_now_us(n) + 2000 * 1000, next_injection, n);
+    if (!n->cluster->is_scheduled)
+        sim_at(n->cluster->sim, nemesis_begin_us(n, GENERATOR_DISKS, 2000), next_injection, n);
     sim_at(n->cluster->sim, nemesis_now_us(n) + 1000 * 1000, check_again, n);
 }

@@ -1,5 +1,5 @@
 /* disk_faults.h -- injects full disks, I/O errors and corruption. Called by nemesis.c. These faults
- * have their own random generator and schedule.
+ * have their own generator.
  *
  * Full disk: little or no free space is left. Freed space can be used again.
  *
@@ -20,6 +20,8 @@
 
 void disk_faults_open(struct nemesis *n);
 
+/* Returns false if the node has another fault, or the guarantees exclude this one now. */
+bool disk_faults_maybe_inject(struct nemesis *n, const struct fault_order *order);
 void disk_fault_begin(struct fault *f);
 void disk_fault_end(struct fault *f);
 /* True if the fault excludes other faults on its node. */

@@ -22,6 +22,12 @@ uint64_t nemesis_now_us(const struct nemesis *n)
     return sim_now_us(n->cluster->sim);
 }
 
+uint64_t nemesis_begin_us(const struct nemesis *n, enum generator generator, uint64_t after_ms)
+{
+    uint64_t own_us = (n->cluster->options.prefix[0] == '\0' ? 700 : 800) + generator;
+    return (nemesis_now_us(n) / 1000 + after_ms) * 1000 + own_us;
+}
+
 /* ---- Choosing targets. ---- */
 
 static struct cluster_node *node_at(struct nemesis *n, uint32_t index)
@@ -49,7 +55,7 @@ static struct cluster_node *draw_node(struct nemesis *n, enum sort sort)
     uint32_t controllers = n->cluster->options.controller_count;
     uint32_t low = sort == A_BROKER ? controllers : 0;
     uint32_t high = sort == A_CONTROLLER ? controllers - 1 : node_count(n) - 1;
-    struct cluster_node *node = node_at(n, (uint32_t)prng_range(&n->prng, low, high));
+    struct cluster_node *node = node_at(n, (uint32_t)prng_range(&n->node_prng, low, high));
     return is_healthy(node) ? node : NULL;
 }
 
@@ -105,8 +111,7 @@ static bool is_kept_for_undelete(const struct nemesis *n, int32_t id)
 bool nemesis_may_lose_disk(const struct nemesis *n, const struct cluster_node *node)
 {
     for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
-        struct cluster_node *other = &n->cluster->brokers[i];
-        if (other->has_lost && nemesis_is_known(n, other)) other->has_lost = false;
+        const struct cluster_node *other = &n->cluster->brokers[i];
         if (other->has_lost || other->is_mistaken) return false;
     }
     if (cluster_is_corrupt(n->cluster, NULL, NULL, 0))
@@ -241,14 +246,20 @@ static void end_isolation(struct fault *f)
     block_again(f->nemesis);
 }
 
-static void fault_end(struct fault *f)
+void nemesis_drop(struct fault *f)
 {
-    if (f->is_over) return;
-
+    CHECK(!f->is_over);
     f->is_over = true;
     f->to_us = nemesis_now_us(f->nemesis);
     if (disk_fault_holds(f->kind)) end_node(f->a);
     if (f->b != NULL) end_node(f->b);
+}
+
+void nemesis_end_fault(struct fault *f)
+{
+    if (f->is_over) return;
+
+    nemesis_drop(f);
     switch (f->kind) {
     case FAULT_kill_broker:
     case FAULT_kill_controller:
@@ -302,13 +313,14 @@ static void fault_end(struct fault *f)
 
 static void end_call(void *fault)
 {
-    fault_end(fault);
+    nemesis_end_fault(fault);
 }
 
 static uint64_t draw_length_us(struct nemesis *n)
 {
     uint64_t most = n->cluster->options.fault_length_ms;
-    return prng_range(&n->prng, RESTART_MIN_MS, most > RESTART_MIN_MS ? most : RESTART_MIN_MS) *
+    return prng_range(&n->node_prng, RESTART_MIN_MS,
+                      most > RESTART_MIN_MS ? most : RESTART_MIN_MS) *
            1000;
 }
 
@@ -359,7 +371,7 @@ static void start_call(void *fault)
 static void stall_and_power_fail(struct fault *f, uint64_t length_us)
 {
     struct nemesis *n = f->nemesis;
-    uint64_t power_fail_us = prng_range(&n->prng, 1, length_us / 2);
+    uint64_t power_fail_us = prng_range(&f->prng, 1, length_us / 2);
     sim_disk_stall(f->a->node, length_us);
     sim_at(n->cluster->sim, nemesis_now_us(n) + power_fail_us, power_fail_call, f);
 }
@@ -369,7 +381,7 @@ static void stall_and_power_fail(struct fault *f, uint64_t length_us)
 static void wipe_while_proposed(struct fault *f, uint64_t length_us)
 {
     struct nemesis *n = f->nemesis;
-    uint64_t back_us = prng_range(&n->prng, 1, length_us / 4);
+    uint64_t back_us = prng_range(&f->prng, 1, length_us / 4);
     delay_to_controllers(n, f->a, length_us);
     nemesis_wipe(n, f->b);
     sim_at(n->cluster->sim, nemesis_now_us(n) + back_us, start_call, f);
@@ -394,7 +406,7 @@ static void call_soon(struct fault *f, void (*call)(void *fault))
     struct nemesis *n = f->nemesis;
     const struct sim_options *w = &n->cluster->options.world;
     uint64_t round_us = 2 * w->latency.max_us + w->sync_cost.max_us + w->turn_delay.max_us;
-    sim_at(n->cluster->sim, nemesis_now_us(n) + prng_range(&n->prng, 0, round_us), call, f);
+    sim_at(n->cluster->sim, nemesis_now_us(n) + prng_range(&f->prng, 0, round_us), call, f);
 }
 
 static void carry_out(struct fault *f, uint64_t length_us)
@@ -423,7 +435,7 @@ static void carry_out(struct fault *f, uint64_t length_us)
     case FAULT_stop_controller:
     case FAULT_stop_broker: sim_node_stop(node); return;
     case FAULT_stop_all:
-        sim_at(n->cluster->sim, f->from_us + prng_range(&n->prng, 0, SHUTDOWN_SPREAD_US), stop_call,
+        sim_at(n->cluster->sim, f->from_us + prng_range(&f->prng, 0, SHUTDOWN_SPREAD_US), stop_call,
                f);
         return;
     case FAULT_pause_broker:
@@ -435,11 +447,11 @@ static void carry_out(struct fault *f, uint64_t length_us)
         block_from_nodes(n, f->a);
         if (!n->cluster->options.keeps_followers) f->a->isolated_us = nemesis_now_us(n);
         return;
-    case FAULT_slow_link: delay_links(n, f->a, prng_range(&n->prng, 1000, 400 * 1000)); return;
+    case FAULT_slow_link: delay_links(n, f->a, prng_range(&f->prng, 1000, 400 * 1000)); return;
     case FAULT_reset: sim_reset_connections(node, f->b->node); return;
     case FAULT_stall_disk: sim_disk_stall(node, length_us); return;
     case FAULT_wall_jump:
-        f->jump_ms = (int64_t)prng_range(&n->prng, 0, 7200 * 1000) - 3600 * 1000;
+        f->jump_ms = (int64_t)prng_range(&f->prng, 0, 7200 * 1000) - 3600 * 1000;
         sim_node_wall_jump(node, f->jump_ms);
         return;
     case FAULT_fill_broker:
@@ -454,8 +466,7 @@ static void carry_out(struct fault *f, uint64_t length_us)
     }
 }
 
-void nemesis_inject(struct nemesis *n, enum fault_kind kind, struct cluster_node *a,
-                    struct cluster_node *b, uint64_t length_us)
+static void begin_fault(struct nemesis *n, const struct fault_order *o)
 {
     if (n->count == n->capacity) {
         n->capacity = n->capacity == 0 ? 64 : n->capacity * 2;
@@ -465,20 +476,40 @@ void nemesis_inject(struct nemesis *n, enum fault_kind kind, struct cluster_node
     struct fault *f = calloc(1, sizeof *f);
     CHECK(f != NULL);
     *f = (struct fault){.nemesis = n,
-                        .kind = kind,
-                        .a = a,
-                        .b = b,
+                        .kind = o->kind,
+                        .a = o->a,
+                        .b = o->b,
+                        .prng = prng_from_seed(o->draw),
                         .from_us = nemesis_now_us(n),
                         .to_us = UINT64_MAX};
     n->faults[n->count++] = f;
-    a->busy += disk_fault_holds(kind);
-    if (b != NULL) b->busy++;
-    sim_trace(n->cluster->sim, (uint64_t)kind << 32 | length_us);
-    carry_out(f, length_us);
-    sim_at(n->cluster->sim, nemesis_now_us(n) + length_us, end_call, f);
+    f->a->busy += disk_fault_holds(f->kind);
+    if (f->b != NULL) f->b->busy++;
+    sim_trace(n->cluster->sim, o->length_us);
+    carry_out(f, o->length_us);
+    sim_at(n->cluster->sim, nemesis_now_us(n) + o->length_us, end_call, f);
 }
 
-/* ---- The schedule. ---- */
+void nemesis_order(struct nemesis *n, const struct fault_order *order)
+{
+    recorder_add_fault(&n->recorder, order);
+    begin_fault(n, order);
+}
+
+void nemesis_inject(struct nemesis *n, enum fault_kind kind, struct cluster_node *a,
+                    struct cluster_node *b, uint64_t length_us)
+{
+    begin_fault(n, &(struct fault_order){kind, a, b, length_us, (uint32_t)prng_next(&n->prng)});
+}
+
+/* ---- The generator. ---- */
+
+static void inject_drawn(struct nemesis *n, enum fault_kind kind, struct cluster_node *a,
+                         struct cluster_node *b, uint64_t length_us)
+{
+    uint32_t draw = (uint32_t)prng_range(&n->node_prng, 1, NEMESIS_DRAW_MAX);
+    nemesis_order(n, &(struct fault_order){kind, a, b, length_us, draw});
+}
 
 static enum fault_kind draw_kind(struct nemesis *n)
 {
@@ -487,7 +518,7 @@ static enum fault_kind draw_kind(struct nemesis *n)
     for (uint32_t i = 0; i < FAULT_DISK_FIRST; i++) sum += weights[i];
     if (sum == 0) return FAULT_kill_broker;
 
-    uint64_t at = prng_range(&n->prng, 0, sum - 1);
+    uint64_t at = prng_range(&n->node_prng, 0, sum - 1);
     for (uint32_t i = 0; i < FAULT_DISK_FIRST; i++) {
         if (at < weights[i]) return (enum fault_kind)i;
         at -= weights[i];
@@ -498,13 +529,14 @@ static enum fault_kind draw_kind(struct nemesis *n)
 static bool inject_many(struct nemesis *n, enum fault_kind kind)
 {
     bool any = false;
+    bool is_all = kind == FAULT_kill_all || kind == FAULT_power_cut_quorum ||
+                  (kind == FAULT_power_cut_any && prng_chance(&n->node_prng, 1, 3));
     for (uint32_t i = 0; i < node_count(n); i++) {
         struct cluster_node *node = node_at(n, i);
-        bool is_all = kind == FAULT_kill_all || kind == FAULT_power_cut_quorum;
-        bool is_spared = !is_all && prng_chance(&n->prng, 1, 2);
+        bool is_spared = !is_all && prng_chance(&n->node_prng, 1, 2);
         if (!is_healthy(node) || is_spared) continue;
         if (kind == FAULT_power_cut_quorum && node->is_broker) continue;
-        nemesis_inject(n, kind, node, NULL, draw_length_us(n));
+        inject_drawn(n, kind, node, NULL, draw_length_us(n));
         any = true;
     }
     return any;
@@ -580,8 +612,8 @@ static void maybe_wipe_joining(struct nemesis *n, struct cluster_node *leader,
     n->armed &= ~(1u << FAULT_wipe_joining);
     n->done[FAULT_wipe_joining]++;
     uint64_t session_us = n->cluster->options.controller.broker_session_timeout_ms * 1000ull;
-    nemesis_inject(n, FAULT_wipe_joining, leader, follower,
-                   prng_range(&n->prng, session_us / 3, session_us * 3 / 4));
+    inject_drawn(n, FAULT_wipe_joining, leader, follower,
+                 prng_range(&n->node_prng, session_us / 3, session_us * 3 / 4));
 }
 
 static bool is_handing_over(const struct cluster_node *node)
@@ -613,11 +645,15 @@ static void maybe_disrupt_handover(struct nemesis *n, struct cluster_node *activ
     enum fault_kind kind = kills ? FAULT_kill_in_handover : FAULT_cut_in_handover;
     n->armed &= ~(1u << kind);
     n->done[kind]++;
-    nemesis_inject(n, kind, kills ? active : from, NULL, draw_length_us(n));
+    inject_drawn(n, kind, kills ? active : from, NULL, draw_length_us(n));
 }
 
 void nemesis_after_turn(struct nemesis *n, struct sim_node *node, uint32_t actor)
 {
+    for (uint32_t i = 0; i < n->cluster->options.broker_count; i++) {
+        struct cluster_node *broker = &n->cluster->brokers[i];
+        if (broker->has_lost && nemesis_is_known(n, broker)) broker->has_lost = false;
+    }
     disk_faults_revert(n);
     operator_faults_after_turn(n, node, actor);
     if (n->armed == 0 || n->is_over) return;
@@ -676,7 +712,7 @@ static void inject(struct nemesis *n)
         if (b == NULL || b == a) return;
     }
     n->done[kind]++;
-    nemesis_inject(n, kind, a, b, draw_length_us(n));
+    inject_drawn(n, kind, a, b, draw_length_us(n));
 }
 
 static void next_injection(void *nemesis)
@@ -686,7 +722,7 @@ static void next_injection(void *nemesis)
 
     if (!n->is_over && !operator_faults_watch_move(n)) inject(n);
     uint64_t pause_ms = n->cluster->options.fault_pause_ms;
-    sim_at(n->cluster->sim, nemesis_now_us(n) + prng_range(&n->prng, 1, 2 * pause_ms) * 1000,
+    sim_at(n->cluster->sim, nemesis_now_us(n) + prng_range(&n->node_prng, 1, 2 * pause_ms) * 1000,
            next_injection, n);
 }
 
@@ -699,10 +735,10 @@ static void shut_down(void *nemesis)
     if (n->is_over && n->may_resume) shut_down_later(n);
     if (n->is_over) return;
 
-    uint64_t length_us = prng_range(&n->prng, SHUTDOWN_MIN_MS, SHUTDOWN_MAX_MS) * 1000;
+    uint64_t length_us = prng_range(&n->node_prng, SHUTDOWN_MIN_MS, SHUTDOWN_MAX_MS) * 1000;
     for (uint32_t i = 0; i < node_count(n); i++) {
         struct cluster_node *node = node_at(n, i);
-        if (is_healthy(node)) nemesis_inject(n, FAULT_stop_all, node, NULL, length_us);
+        if (is_healthy(node)) inject_drawn(n, FAULT_stop_all, node, NULL, length_us);
     }
     n->done[FAULT_stop_all]++;
     shut_down_later(n);
@@ -711,26 +747,29 @@ static void shut_down(void *nemesis)
 static void shut_down_later(struct nemesis *n)
 {
     uint64_t pause_ms = n->cluster->options.shutdown_pause_ms;
-    uint64_t wait_ms = prng_range(&n->prng, pause_ms / 2, pause_ms * 3 / 2);
-    sim_at(n->cluster->sim, nemesis_now_us(n) + wait_ms * 1000, shut_down, n);
+    uint64_t wait_ms = prng_range(&n->node_prng, pause_ms / 2, pause_ms * 3 / 2);
+    sim_at(n->cluster->sim, nemesis_begin_us(n, GENERATOR_SHUTDOWNS, wait_ms), shut_down, n);
 }
 
 void nemesis_open(struct nemesis *n, struct cluster *cluster, struct oracles *oracles)
 {
     *n = (struct nemesis){.cluster = cluster, .oracles = oracles};
     n->prng = sim_prng(cluster->sim, cluster->options.salt + 9000);
+    n->node_prng = sim_prng(cluster->sim, cluster->options.salt + 9001);
     n->may_resume = cluster->options.mistake_count > 0;
     disk_faults_open(n);
     operator_faults_open(n);
+    if (cluster->is_scheduled) return;
+
     if (cluster->options.shutdown_pause_ms > 0) shut_down_later(n);
     if (cluster->options.fault_pause_ms == 0) return;
-    sim_at(cluster->sim, nemesis_now_us(n) + 1000, next_injection, n);
+    sim_at(cluster->sim, nemesis_begin_us(n, GENERATOR_NODES, 1), next_injection, n);
 }
 
 void nemesis_end(struct nemesis *n)
 {
     n->is_over = true;
-    for (uint32_t i = 0; i < n->count; i++) fault_end(n->faults[i]);
+    for (uint32_t i = 0; i < n->count; i++) nemesis_end_fault(n->faults[i]);
     sim_heal_all(n->cluster->sim);
     sim_set_net_faults(n->cluster->sim, 0, 0, 0);
     sim_set_freeze(n->cluster->sim, 0);
@@ -744,6 +783,9 @@ void nemesis_resume(struct nemesis *n)
     CHECK(n->may_resume);
 
     n->is_over = false;
+    n->resume_count++;
+    n->resumed_us = nemesis_now_us(n);
+    recorder_resume(&n->recorder, n->resumed_us);
     sim_set_net_faults(n->cluster->sim, w->loss_ppm, w->reset_ppm, w->tail_ppm);
     sim_set_freeze(n->cluster->sim, w->freeze_ppm);
 }

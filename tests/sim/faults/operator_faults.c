@@ -15,14 +15,14 @@
 #define FULL_MOVE_MAX_US 10000000u /* Without other faults; connections may have to time out. */
 #define NAMES_MAX 128
 
-static uint64_t draw(struct nemesis *n, uint64_t min, uint64_t max)
+static uint64_t draw(struct prng *p, uint64_t min, uint64_t max)
 {
-    return prng_range(&n->operator_prng, min, max);
+    return prng_range(p, min, max);
 }
 
-static bool one_in(struct nemesis *n, uint32_t count)
+static bool one_in(struct prng *p, uint32_t count)
 {
-    return prng_chance(&n->operator_prng, 1, count);
+    return prng_chance(p, 1, count);
 }
 
 static int32_t id_of(const struct cluster_node *node)
@@ -30,9 +30,9 @@ static int32_t id_of(const struct cluster_node *node)
     return (int32_t)node->index + 1;
 }
 
-static uint32_t draw_dir(struct nemesis *n, const struct cluster_node *node)
+static uint32_t draw_dir(struct prng *p, const struct cluster_node *node)
 {
-    return (uint32_t)draw(n, 0, cluster_dir_count(node) - 1);
+    return (uint32_t)draw(p, 0, cluster_dir_count(node) - 1);
 }
 
 /* ---- Backups ---- */
@@ -62,14 +62,30 @@ void operator_back_up(struct cluster_node *node, enum sim_copy what)
 }
 
 /* The broker may be running. A flipped bit would return when no oracle expects it. */
+bool operator_faults_maybe_back_up(struct nemesis *n, struct cluster_node *node, uint32_t details)
+{
+    if (!node->is_broker || node->is_mistaken || node->log_dirs[0] != NULL) return false;
+    if (n->cluster->corruption_count > 0) return false;
+
+    struct step step = {.verb = VERB_back_up, .draw = details};
+    (void)snprintf(step.args[0], sizeof step.args[0], "%s", sim_node_name(node->node));
+    recorder_add(&n->recorder, nemesis_now_us(n), &step);
+    operator_back_up(node, details % 3 == 1 ? SIM_COPY_SYNCED : SIM_COPY_CURRENT);
+    return true;
+}
+
+static uint32_t draw_details(struct nemesis *n)
+{
+    return (uint32_t)draw(&n->operator_prng, 1, NEMESIS_DRAW_MAX);
+}
+
 static void maybe_back_up(struct nemesis *n)
 {
     struct cluster *c = n->cluster;
-    struct cluster_node *node = &c->brokers[draw(n, 0, c->options.broker_count - 1)];
-    if (node->is_mistaken || node->log_dirs[0] != NULL || c->corruption_count > 0) return;
-    if (operator_has_backup(node) && !one_in(n, 4)) return;
-
-    operator_back_up(node, one_in(n, 3) ? SIM_COPY_SYNCED : SIM_COPY_CURRENT);
+    struct cluster_node *node =
+        &c->brokers[draw(&n->operator_prng, 0, c->options.broker_count - 1)];
+    if (!operator_has_backup(node) || one_in(&n->operator_prng, 4))
+        (void)operator_faults_maybe_back_up(n, node, draw_details(n));
 }
 
 /* Since the mistake was drawn, other faults may have made the metadata rely on this broker alone.
@@ -87,11 +103,12 @@ static bool has_only_known_copy(const struct nemesis *n, int32_t id)
     return false;
 }
 
-static void restore_backup(struct nemesis *n, struct cluster_node *node)
+static void restore_backup(struct fault *f, struct cluster_node *node)
 {
+    const struct nemesis *n = f->nemesis;
     if (has_only_known_copy(n, id_of(node))) return;
 
-    uint32_t only = one_in(n, 2) ? draw_dir(n, node) : UINT32_MAX;
+    uint32_t only = one_in(&f->prng, 2) ? draw_dir(&f->prng, node) : UINT32_MAX;
     for (uint32_t i = 0; i < cluster_dir_count(node); i++) {
         char path[FS_PATH_MAX];
         if (only != UINT32_MAX && i != only) continue;
@@ -117,40 +134,42 @@ static void visit_match(void *arg, const struct fs_entry *entry)
 }
 
 /* Removes all entries of the log directory that match, or one of them. */
-static void remove_matches(struct nemesis *n, struct cluster_node *node, uint32_t dir,
+static void remove_matches(struct fault *f, struct cluster_node *node, uint32_t dir,
                            const char *pattern, bool takes_all)
 {
     struct matches m = {.pattern = pattern};
     struct fs *fs = sim_node_fs(node->node);
     if (fs->ops->list(fs, cluster_dir(node, dir), visit_match, &m) != 0 || m.count == 0) return;
 
-    uint64_t chosen = draw(n, 0, m.count - 1);
+    uint64_t chosen = draw(&f->prng, 0, m.count - 1);
     for (uint32_t i = 0; i < m.count; i++) {
         if (takes_all || i == chosen) cluster_remove(node, dir, m.names[i]);
     }
 }
 
-static void remove_partitions(struct nemesis *n, struct cluster_node *node)
+static void remove_partitions(struct fault *f, struct cluster_node *node)
 {
-    uint32_t dir = draw_dir(n, node);
+    uint32_t dir = draw_dir(&f->prng, node);
     bool is_running = sim_node_state(node->node) != SIM_DOWN;
-    if (one_in(n, 4)) {
-        remove_matches(n, node, dir, "*-*", true); /* The checkpoints match, too. */
+    if (one_in(&f->prng, 4)) {
+        remove_matches(f, node, dir, "*-*", true); /* The checkpoints match, too. */
         return;
     }
-    remove_matches(n, node, dir, "*-[0-9]", one_in(n, 2));
-    if (!is_running && one_in(n, 2)) remove_matches(n, node, dir, "*offset-checkpoint*", true);
+    remove_matches(f, node, dir, "*-[0-9]", one_in(&f->prng, 2));
+    if (!is_running && one_in(&f->prng, 2))
+        remove_matches(f, node, dir, "*offset-checkpoint*", true);
 }
 
 /* ---- Other directories ---- */
 
-static void use_wrong_dir(struct nemesis *n, struct cluster_node *node)
+static void use_wrong_dir(struct fault *f, struct cluster_node *node)
 {
-    uint32_t count = cluster_dir_count(node), dir = draw_dir(n, node);
-    if (count == 1 || one_in(n, 3)) {
+    uint32_t count = cluster_dir_count(node), dir = draw_dir(&f->prng, node);
+    if (count == 1 || one_in(&f->prng, 3)) {
         cluster_set_dirs(node, CLUSTER_OTHER_DIR, NULL);
     } else {
-        cluster_set_dirs(node, cluster_dir(node, dir), one_in(n, 2) ? CLUSTER_OTHER_DIR : NULL);
+        cluster_set_dirs(node, cluster_dir(node, dir),
+                         one_in(&f->prng, 2) ? CLUSTER_OTHER_DIR : NULL);
     }
 }
 
@@ -176,11 +195,11 @@ static struct cluster_node *find_peer(const struct cluster_node *node)
     return sim_files_exist(peer->node, CLUSTER_LOG_DIR "/meta.properties") ? peer : NULL;
 }
 
-static void use_foreign_dir(struct nemesis *n, struct cluster_node *node)
+static void use_foreign_dir(struct fault *f, struct cluster_node *node)
 {
     CHECK(sim_files_copy(find_peer(node)->node, CLUSTER_LOG_DIR, node->node, FOREIGN_DIR,
                          SIM_COPY_CURRENT));
-    bool is_second = node->is_broker && one_in(n, 2);
+    bool is_second = node->is_broker && one_in(&f->prng, 2);
     cluster_set_dirs(node, is_second ? CLUSTER_LOG_DIR : FOREIGN_DIR,
                      is_second ? FOREIGN_DIR : NULL);
     node->halt_cause = "belongs to node";
@@ -217,11 +236,11 @@ static void note_other_files(struct nemesis *n, struct cluster_node *node)
 
 static void stop_call(void *fault)
 {
-    const struct fault *f = fault;
+    struct fault *f = fault;
     if (f->is_over) return;
 
     if (f->kind == FAULT_foreign_dir) check_refusal(f->a);
-    if (one_in(f->nemesis, 2))
+    if (one_in(&f->prng, 2))
         sim_node_stop(f->a->node);
     else
         sim_node_kill(f->a->node);
@@ -230,21 +249,22 @@ static void stop_call(void *fault)
 /* They stay away for longer than an eligible replica waits for them. */
 static void kill_others_call(void *fault)
 {
-    const struct fault *f = fault;
+    struct fault *f = fault;
     struct nemesis *n = f->nemesis;
     const struct cluster_options *o = &n->cluster->options;
     uint64_t least_us = 2 * STOP_AHEAD_MAX_US + o->controller.return_wait_ms * 1000ull;
     for (uint32_t i = 0; i < o->broker_count && !f->is_over; i++) {
         struct cluster_node *node = &n->cluster->brokers[i];
         if (node->busy > 0 || sim_node_state(node->node) != SIM_RUNNING) continue;
-        nemesis_inject(n, FAULT_kill_broker, node, NULL, draw(n, least_us, least_us * 3 / 2));
+        nemesis_inject(n, FAULT_kill_broker, node, NULL,
+                       draw(&f->prng, least_us, least_us * 3 / 2));
     }
 }
 
 static void call_before_end(struct fault *f, uint64_t length_us, uint64_t min_us, uint64_t max_us,
                             void (*call)(void *fault))
 {
-    uint64_t ahead_us = draw(f->nemesis, min_us, max_us);
+    uint64_t ahead_us = draw(&f->prng, min_us, max_us);
     uint64_t wait_us = ahead_us < length_us ? length_us - ahead_us : 0;
     sim_at(f->nemesis->cluster->sim, f->from_us + wait_us, call, f);
 }
@@ -255,21 +275,21 @@ void operator_fault_begin(struct fault *f, uint64_t length_us)
     struct cluster_node *node = f->a;
     call_before_end(f, length_us, 1000, STOP_AHEAD_MAX_US, stop_call);
     node->is_mistaken = takes_data(f->kind) && node->is_broker;
-    if (node->is_mistaken && one_in(n, 2))
+    if (node->is_mistaken && one_in(&f->prng, 2))
         call_before_end(f, length_us, STOP_AHEAD_MAX_US, 2 * STOP_AHEAD_MAX_US, kill_others_call);
     if (f->kind == FAULT_old_disk || f->kind == FAULT_rm_stopped) return; /* Once it is down. */
     if (f->kind == FAULT_rm_running) {
         node->halt_cause = err_text(-ERR_ABSENT);
-        remove_partitions(n, node);
+        remove_partitions(f, node);
         return;
     }
     sim_node_kill(node->node);
     if (f->kind == FAULT_unmount) {
-        f->dir = cluster_dir(node, draw_dir(n, node));
+        f->dir = cluster_dir(node, draw_dir(&f->prng, node));
         sim_files_unmount(node->node, f->dir);
     }
-    if (f->kind == FAULT_wrong_dir) use_wrong_dir(n, node);
-    if (f->kind == FAULT_foreign_dir) use_foreign_dir(n, node);
+    if (f->kind == FAULT_wrong_dir) use_wrong_dir(f, node);
+    if (f->kind == FAULT_foreign_dir) use_foreign_dir(f, node);
     if (f->kind == FAULT_swap_dirs) cluster_set_dirs(node, CLUSTER_LOG_DIR_2, CLUSTER_LOG_DIR);
     node->has_wrong_key = f->kind == FAULT_wrong_key;
     if (takes_data(f->kind)) note_other_files(n, node);
@@ -285,8 +305,8 @@ void operator_fault_end(struct fault *f)
     node->has_wrong_key = false;
     node->halt_cause = NULL;
     if (f->kind == FAULT_unmount) sim_files_mount(node->node, f->dir);
-    if (f->kind == FAULT_old_disk) restore_backup(n, node);
-    if (f->kind == FAULT_rm_stopped) remove_partitions(n, node);
+    if (f->kind == FAULT_old_disk) restore_backup(f, node);
+    if (f->kind == FAULT_rm_stopped) remove_partitions(f, node);
     if (f->kind == FAULT_foreign_dir) sim_files_remove(node->node, FOREIGN_DIR);
     if (takes_data(f->kind)) note_other_files(n, node);
     cluster_start(node);
@@ -337,7 +357,9 @@ void operator_faults_after_turn(struct nemesis *n, struct sim_node *node, uint32
     n->done[FAULT_fill_target]++;
     bool is_balanced = n->cluster->options.first_broker_count > 0;
     uint64_t max_us = is_balanced ? 3 * FULL_MOVE_MAX_US : FULL_MOVE_MAX_US;
-    nemesis_inject(n, FAULT_fill_target, it, NULL, draw(n, max_us / 2, max_us));
+    uint64_t length_us = draw(&n->operator_prng, max_us / 2, max_us);
+    nemesis_order(n,
+                  &(struct fault_order){FAULT_fill_target, it, NULL, length_us, draw_details(n)});
 }
 
 static bool is_disturbed(const struct nemesis *n, const struct cluster_node *node)
@@ -394,7 +416,7 @@ static void check_full_target(struct nemesis *n, struct fault *f)
                   t->name, FULL_MOVE_MAX_US / 1000, sim_node_name(node->node));
 }
 
-/* ---- The schedule ---- */
+/* ---- The generator ---- */
 
 static enum fault_kind draw_kind(struct nemesis *n)
 {
@@ -404,19 +426,32 @@ static enum fault_kind draw_kind(struct nemesis *n)
     CHECK(sum > 0);
 
     enum fault_kind kind = FAULT_unmount;
-    for (uint64_t at = draw(n, 0, sum - 1); at >= weights[kind]; kind++) at -= weights[kind];
+    for (uint64_t at = draw(&n->operator_prng, 0, sum - 1); at >= weights[kind]; kind++)
+        at -= weights[kind];
     return kind;
 }
 
-static bool may_hit(const struct nemesis *n, enum fault_kind kind, const struct cluster_node *node)
+static bool may_hit(const struct nemesis *n, enum fault_kind kind, const struct cluster_node *node,
+                    bool has_second_copies)
 {
-    if (node->busy > 0 || node->is_full || node->is_broken || node->is_mistaken) return false;
+    if (node->busy > 0 || node->is_full || node->is_broken) return false;
+    if (node->is_mistaken && kind != FAULT_fill_target) return false;
     if (sim_node_state(node->node) != SIM_RUNNING) return false;
     if (kind == FAULT_foreign_dir) return find_peer(node) != NULL;
+    if (kind == FAULT_swap_dirs) return n->cluster->options.log_dir_count == 2;
     if (!takes_data(kind)) return true;
     if (!node->is_broker) return nemesis_may_wipe_controller(n);
     if (kind == FAULT_old_disk && !operator_has_backup(node)) return false;
-    return n->cluster->options.power == POWER_ONE && nemesis_may_lose_disk(n, node);
+    return has_second_copies && nemesis_may_lose_disk(n, node);
+}
+
+bool operator_faults_maybe_inject(struct nemesis *n, const struct fault_order *order,
+                                  bool has_second_copies)
+{
+    if (!may_hit(n, order->kind, order->a, has_second_copies)) return false;
+
+    nemesis_order(n, order);
+    return true;
 }
 
 static void inject(struct nemesis *n)
@@ -430,13 +465,14 @@ static void inject(struct nemesis *n)
     }
     bool may_be_controller =
         kind == FAULT_unmount || kind == FAULT_wrong_dir || kind == FAULT_foreign_dir;
-    struct cluster_node *node = may_be_controller && one_in(n, 4)
-                                    ? &c->controllers[draw(n, 0, c->options.controller_count - 1)]
-                                    : &c->brokers[draw(n, 0, c->options.broker_count - 1)];
-    if (!may_hit(n, kind, node)) return;
-
-    n->done[kind]++;
-    nemesis_inject(n, kind, node, NULL, draw(n, 20, one_in(n, 3) ? 2000 : 12000) * 1000);
+    struct cluster_node *node =
+        may_be_controller && one_in(&n->operator_prng, 4)
+            ? &c->controllers[draw(&n->operator_prng, 0, c->options.controller_count - 1)]
+            : &c->brokers[draw(&n->operator_prng, 0, c->options.broker_count - 1)];
+    uint64_t length_us =
+        draw(&n->operator_prng, 20, one_in(&n->operator_prng, 3) ? 2000 : 12000) * 1000;
+    struct fault_order order = {kind, node, NULL, length_us, draw_details(n)};
+    n->done[kind] += operator_faults_maybe_inject(n, &order, c->options.power == POWER_ONE);
 }
 
 static void next_injection(void *nemesis)
@@ -445,7 +481,8 @@ static void next_injection(void *nemesis)
     if (n->is_over && !n->may_resume) return;
 
     if (!n->is_over && !operator_faults_watch_move(n)) inject(n);
-    uint64_t wait_us = draw(n, 1, 2 * n->cluster->options.operator_fault_pause_ms) * 1000;
+    uint64_t wait_us =
+        draw(&n->operator_prng, 1, 2 * n->cluster->options.operator_fault_pause_ms) * 1000;
     sim_at(n->cluster->sim, nemesis_now_us(n) + wait_us, next_injection, n);
 }
 
@@ -469,7 +506,10 @@ void operator_faults_open(struct nemesis *n)
     n->operator_prng = sim_prng(n->cluster->sim, o->salt + 9200);
     if (o->operator_fault_pause_ms == 0) return;
 
-    sim_at(n->cluster->sim, nemesis_now_us(n) + draw(n, 1, 2000) * 1000, next_injection, n);
+    if (!n->cluster->is_scheduled)
+        sim_at(n->cluster->sim,
+               nemesis_begin_us(n, GENERATOR_OPERATOR, draw(&n->operator_prng, 1, 2000)),
+               next_injection, n);
     sim_at(n->cluster->sim, nemesis_now_us(n) + CHECK_INTERVAL_US, check_again, n);
 }
 

@@ -1,5 +1,5 @@
 /* operator_faults.h -- injects the mistakes with disks and credentials that must lose no committed
- * record. Called by nemesis.c. These faults have their own random generator and schedule.
+ * record. Called by nemesis.c. These faults have their own generator.
  *
  * A mistake that takes data from a node begins only if its disk could be wiped. No other broker
  * loses data until the metadata show the outcome. It is corrected at any time, and often just after
@@ -25,6 +25,10 @@
 void operator_faults_draw(struct cluster_options *o);
 
 void operator_faults_open(struct nemesis *n);
+/* These two return false if the node has another fault, or the guarantees exclude this one now. */
+bool operator_faults_maybe_inject(struct nemesis *n, const struct fault_order *order,
+                                  bool has_second_copies);
+bool operator_faults_maybe_back_up(struct nemesis *n, struct cluster_node *node, uint32_t details);
 void operator_fault_begin(struct fault *f, uint64_t length_us);
 void operator_fault_end(struct fault *f);
 

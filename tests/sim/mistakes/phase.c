@@ -12,12 +12,14 @@
 #include "tests/sim/mistakes/reassigner.h"
 #include "tests/sim/mistakes/standby.h"
 #include "tests/sim/mistakes/writer.h"
+#include "tests/sim/schedule/player.h"
 
 #define MADE_MAX 4
 #define LAGGING_MAX 2 /* In addition to those. */
 #define SITES_MAX 4
 #define WRITERS_MAX 4
 #define DRAWS_MAX 16
+#define DETAILS_MAX 999999
 #define STEP_MS 250u
 #define PAUSE_MAX_MS 5000u /* Before a mistake, before its end, and before its remedy. */
 #define PATIENCE_MS 4000u  /* From the start of the last remedy until the faults end. */
@@ -67,6 +69,7 @@ struct mistakes {
     uint32_t site_count;
     struct site sites[SITES_MAX];
     uint32_t made_count;
+    uint64_t pause_us;      /* Since the last recorded mistake. */
     uint32_t lagging_count; /* Of those. */
     struct made made[MADE_MAX + LAGGING_MAX];
     const struct mistake_type *making; /* NULL: none. */
@@ -265,24 +268,36 @@ const struct meta_topic *mistake_draw_partition(struct mistake *m, int32_t *numb
 
 /* ---- Steps. ---- */
 
-static uint64_t draw_time(struct mistakes *m, uint64_t after_us)
+static uint64_t draw_pause_us(struct prng *prng)
 {
-    return after_us + prng_range(&m->prng, 0, PAUSE_MAX_MS) * 1000;
+    return prng_range(prng, 0, PAUSE_MAX_MS) * 1000;
 }
 
-static bool try_mistake(struct mistakes *m, enum mistake_kind kind, struct site *site)
+static void record_mistake(struct mistakes *m, enum mistake_kind kind, const struct site *site,
+                           uint32_t draw)
+{
+    struct schedule *record = m->sites[0].run->nemesis.recorder.to;
+    if (record == NULL) return;
+
+    schedule_add(record, "try mistake %s %llums %d draw %u", KINDS[kind].name,
+                 (unsigned long long)m->pause_us / 1000, (int)(site - m->sites), draw);
+    m->pause_us = 0;
+}
+
+static bool make_mistake(struct mistakes *m, enum mistake_kind kind, struct site *site,
+                         uint32_t draw)
 {
     const struct mistake_type *type = KINDS[kind].type;
     struct made *made = &m->made[m->made_count];
     struct mistake *it = &made->mistake;
-    if (site->is_retired || (site->run->cluster.options.mistake_kinds >> kind & 1) == 0)
-        return false;
+    if (site->is_retired) return false;
 
     *made = (struct made){.kind = kind, .made_us = sim_now_us(m->sim)};
     *it = (struct mistake){.type = type, .phase = m, .run = site->run, .counts = &m->counts};
-    it->prng = prng_from_seed(prng_range(&m->prng, 0, UINT32_MAX));
+    it->prng = prng_from_seed(draw);
     if (type->applies != NULL && !type->applies(it)) return false;
 
+    record_mistake(m, kind, site, draw);
     it->state = zeroed(type->state_size + 1);
     m->making = type;
     bool is_made = type->make(it) || sim_violated(m->sim) != NULL;
@@ -292,10 +307,16 @@ static bool try_mistake(struct mistakes *m, enum mistake_kind kind, struct site 
         return false;
     }
     ++*(uint64_t *)(void *)((char *)&m->counts + KINDS[kind].count_at);
-    made->end_us = draw_time(m, sim_now_us(m->sim));
-    made->remedy_us = draw_time(m, made->end_us);
+    made->end_us = sim_now_us(m->sim) + draw_pause_us(&it->prng);
+    made->remedy_us = made->end_us + draw_pause_us(&it->prng);
     m->made_count++;
     return true;
+}
+
+static bool try_mistake(struct mistakes *m, enum mistake_kind kind, struct site *site)
+{
+    if ((site->run->cluster.options.mistake_kinds >> kind & 1) == 0) return false;
+    return make_mistake(m, kind, site, (uint32_t)prng_range(&m->prng, 1, DETAILS_MAX));
 }
 
 /* Few runs may lose markers, and few lost logs end before one. */
@@ -603,6 +624,51 @@ static void help_reader(void *mistakes)
     (void)step(mistakes);
 }
 
+static bool pause_drawn(struct mistakes *m)
+{
+    uint64_t us = draw_pause_us(&m->prng);
+    m->pause_us += us;
+    return step_until(m, sim_now_us(m->sim) + us);
+}
+
+static bool make_drawn(struct mistakes *m, const struct cluster_options *o)
+{
+    bool is_unclean = o->unclean != UNCLEAN_OFF;
+    if (is_unclean) make_lagging(m);
+    for (uint32_t i = 0; i < o->mistake_count; i++) {
+        if (!pause_drawn(m)) return false;
+        make_any(m);
+    }
+    if (!is_unclean || !prng_chance(&m->prng, 1, 2)) return true;
+    if (!pause_drawn(m)) return false;
+
+    make_lagging(m);
+    return true;
+}
+
+/* Returns NULL if the step's mistake was made. */
+static const char *make_step(struct mistakes *m, const struct step *step)
+{
+    enum mistake_kind kind = mistake_find(step->args[0]);
+    uint64_t site;
+    CHECK(word_to_number(step->args[2], &site));
+    if (kind == MISTAKE_KIND_COUNT) return "there is no such mistake";
+    if (site >= m->site_count) return "there is no such cluster";
+    if (m->made_count == MADE_MAX + LAGGING_MAX) return "a run has at most six mistakes";
+    return make_mistake(m, kind, &m->sites[site], step->draw) ? NULL : "it does not apply now";
+}
+
+static bool make_scheduled(struct mistakes *m, struct player *player)
+{
+    for (const struct step *step; (step = player_next_mistake(player)) != NULL;) {
+        uint64_t pause_us;
+        CHECK(word_to_time(step->args[1], &pause_us));
+        if (!step_until(m, sim_now_us(m->sim) + pause_us)) return false;
+        player_on_mistake(player, step, make_step(m, step));
+    }
+    return true;
+}
+
 bool mistakes_run(struct run *r)
 {
     uint32_t count = r->cluster.options.mistake_count;
@@ -615,17 +681,9 @@ bool mistakes_run(struct run *r)
     add_site(m, r);
     if (r->peer != NULL) add_site(m, r->peer);
     standby_init(&m->standby, r, &m->counts);
-    bool is_unclean = r->cluster.options.unclean != UNCLEAN_OFF;
-    if (is_unclean) make_lagging(m);
-    for (uint32_t i = 0; i < count; i++) {
-        if (!step_until(m, draw_time(m, sim_now_us(m->sim)))) return false;
-        make_any(m);
-    }
-    if (is_unclean && prng_chance(&m->prng, 1, 2)) {
-        if (!step_until(m, draw_time(m, sim_now_us(m->sim)))) return false;
-        make_lagging(m);
-    }
-    if (!recover(m)) return false;
+    bool is_made =
+        r->player != NULL ? make_scheduled(m, r->player) : make_drawn(m, &r->cluster.options);
+    if (!is_made || !recover(m)) return false;
 
     for (uint32_t i = 0; i < m->site_count; i++) {
         if (m->sites[i].is_retired) continue;

@@ -112,25 +112,30 @@ static void reduce_load(struct cluster_options *o)
     if (o->consumer_count > 1) o->consumer_count = 1;
 }
 
+void features_add(struct feature_choice choice, struct cluster_options *o)
+{
+    uint32_t count = 0;
+    for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
+        if (!has(choice, o->seed, row)) {
+            if (FEATURES[row].remove != NULL) FEATURES[row].remove(o);
+            continue;
+        }
+        FEATURES[row].add(o);
+        count += FEATURES[row].add != cluster_options_unclean; /* It changes no earlier phase. */
+    }
+    cluster_options_mirror_absences(o);
+    for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
+        if (choice.forbidden >> row & 1 && FEATURES[row].remove != NULL) FEATURES[row].remove(o);
+    }
+    if (count >= BUSY_FEATURES) reduce_load(o);
+    mirror_options_reduce_load(o);
+}
+
 struct cluster_options features_options(struct feature_choice choice, uint64_t seed)
 {
     struct cluster_options o = cluster_options_draw(seed);
     o.group_count = o.member_count = 0;
-    uint32_t count = 0;
-    for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
-        if (!has(choice, seed, row)) {
-            if (FEATURES[row].remove != NULL) FEATURES[row].remove(&o);
-            continue;
-        }
-        FEATURES[row].add(&o);
-        count += FEATURES[row].add != cluster_options_unclean; /* It changes no earlier phase. */
-    }
-    cluster_options_mirror_absences(&o);
-    for (uint32_t row = 0; row < FEATURE_COUNT; row++) {
-        if (choice.forbidden >> row & 1 && FEATURES[row].remove != NULL) FEATURES[row].remove(&o);
-    }
-    if (count >= BUSY_FEATURES) reduce_load(&o);
-    mirror_options_reduce_load(&o);
+    features_add(choice, &o);
     return o;
 }
 

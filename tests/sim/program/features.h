@@ -13,6 +13,8 @@ struct feature_choice {
 };
 
 struct cluster_options features_options(struct feature_choice choice, uint64_t seed);
+/* Adds the features to other options than those that o->seed draws. */
+void features_add(struct feature_choice choice, struct cluster_options *o);
 
 /* Takes --NAME, --no-NAME or --only. Returns false for any other argument. */
 bool features_take_flag(struct feature_choice *choice, const char *arg);

@@ -19,7 +19,12 @@ static const char USAGE[] =
     "  --count K         run K consecutive seeds and print totals\n"
     "  --seeds FILE      first run the lines of FILE: a seed, its own flags, and # a comment\n"
     "  --until-failure   run until a seed fails, or until --count is reached\n"
-    "  --report          report failed seeds without failing\n"
+    "  --dense           a seed draws a dense run: a small cluster, few records, many faults\n"
+    "  --schedule PATH   check a schedule, or all below a directory; with --seed, run that timing\n"
+    "  --record FILE     write the schedule of the run to FILE\n"
+    "  --shrink FILE     write a short schedule that fails as the run does; --count limits the "
+    "runs\n"
+    "  --list-settings   print the settings of a schedule, with their plain values\n"
     "  --all-faults      fail if a fault type or a counted event never occurred\n"
     "  --mistake NAME    draw only this mistake beyond the guarantees; may be repeated;\n"
     "                    fail if no seed makes one of them\n"
@@ -39,6 +44,9 @@ static const char USAGE[] =
 static const char EXAMPLES[] =
     "\n"
     "  sim --seed 42 --verbose\n"
+    "  sim --dense --count 10000 --until-failure\n"
+    "  sim --dense --seed 77 --shrink failure.schedule\n"
+    "  sim --schedule tests/sim/schedules\n"
     "  sim --seed 1000 --count 200 --tiered --no-share --until-failure\n";
 
 static bool take_number(const char *text, uint64_t *out)
@@ -57,7 +65,8 @@ static bool take_switch(const char *arg, struct flags *f)
         bool *to;
     } switches[] = {
         {"--until-failure", &f->until_failure},
-        {"--report", &f->reports},
+        {"--dense", &f->is_dense},
+        {"--list-settings", &f->lists_settings},
         {"--all-faults", &f->wants_all_faults},
         {"--canaries", &f->runs_canaries},
         {"--help", &f->wants_help},
@@ -80,7 +89,10 @@ static bool take_switch(const char *arg, struct flags *f)
 static bool take_value(const char *arg, const char *value, struct flags *f)
 {
     uint64_t jobs = 0;
-    if (strcmp(arg, "--seed") == 0) return take_number(value, &f->seed);
+    if (strcmp(arg, "--seed") == 0) {
+        f->has_seed = true;
+        return take_number(value, &f->seed);
+    }
     if (strcmp(arg, "--seconds") == 0) return take_number(value, &f->seconds);
     if (strcmp(arg, "--half") == 0)
         return take_number(value, &f->half) && (f->half == 1 || f->half == 2);
@@ -105,11 +117,13 @@ static bool take_value(const char *arg, const char *value, struct flags *f)
         f->mistake_kinds |= UINT64_C(1) << kind;
         return features_take_flag(&f->features, "--mistakes");
     }
-    if (strcmp(arg, "--seeds") == 0) {
-        f->seeds_file = value;
-        return value != NULL;
-    }
-    return false;
+    const char **path = strcmp(arg, "--seeds") == 0      ? &f->seeds_file
+                        : strcmp(arg, "--schedule") == 0 ? &f->schedule_path
+                        : strcmp(arg, "--record") == 0   ? &f->record_file
+                        : strcmp(arg, "--shrink") == 0   ? &f->shrink_file
+                                                         : NULL;
+    if (path != NULL) *path = value;
+    return path != NULL && value != NULL;
 }
 
 static bool refuse(const char *arg)
@@ -171,10 +185,34 @@ static bool read_seeds(struct flags *f)
     return is_valid;
 }
 
+/* Returns NULL, or why the flags do not go together. */
+static const char *find_conflict(const struct flags *f)
+{
+    bool has_steps = f->is_dense || f->schedule_path != NULL;
+    bool writes = f->record_file != NULL || f->shrink_file != NULL;
+    bool shapes_run = f->features.forced != 0 || f->features.forbidden != 0 || f->seconds > 0;
+    if (f->is_dense && f->schedule_path != NULL) return "--dense and --schedule exclude each other";
+    if (has_steps && (shapes_run || f->is_drawn || f->seeds_file != NULL || f->wants_all_faults))
+        return "--dense and --schedule take no features, --seconds, --drawn, --seeds or "
+               "--all-faults";
+    if (writes && (f->until_failure || f->seeds_file != NULL || f->runs_canaries || f->makes_table))
+        return "--record and --shrink take a single run";
+    if (f->record_file != NULL && (f->shrink_file != NULL || f->has_count))
+        return "--record takes neither --shrink nor --count";
+    if (writes && !has_steps && f->canary != NULL && f->canary->scenario == SCENARIO_RAFT)
+        return "the runs of Raft alone have no schedule";
+    return NULL;
+}
+
 bool flags_open(struct flags *f, int argc, char **argv)
 {
     *f = (struct flags){.seed = 1, .count = 1, .jobs = 1};
     if (!take_words(f, argc - 1, argv + 1)) return false;
+    const char *conflict = find_conflict(f);
+    if (conflict != NULL) {
+        (void)fprintf(stderr, "sim: %s\n", conflict);
+        return false;
+    }
     if (f->has_count && f->count == 0 && f->seeds_file == NULL) return refuse("--count 0");
     if (f->until_failure && !f->has_count) f->count = UINT32_MAX;
     return f->seeds_file == NULL || read_seeds(f);
@@ -184,6 +222,13 @@ void flags_close(struct flags *f)
 {
     free(f->pinned);
     *f = (struct flags){0};
+}
+
+bool flags_are_dense(const struct flags *f)
+{
+    if (f->schedule != NULL) return false;
+    return f->is_dense ||
+           (f->canary != NULL && !f->is_drawn && f->canary->scenario == SCENARIO_DENSE);
 }
 
 struct cluster_options flags_options(const struct flags *f)
@@ -202,20 +247,32 @@ struct cluster_options flags_options(const struct flags *f)
     return o;
 }
 
-void flags_print_replay(const struct flags *f, FILE *to)
+static void print_run(const struct flags *f, FILE *to)
 {
-    (void)fprintf(to, "replay: build/sim --seed %llu", (unsigned long long)f->seed);
+    bool has_steps = f->is_dense || f->schedule_path != NULL;
+    (void)fprintf(to, "build/sim --seed %llu", (unsigned long long)f->seed);
+    if (f->is_dense) (void)fprintf(to, " --dense");
+    if (f->schedule_path != NULL) (void)fprintf(to, " --schedule %s", f->schedule_path);
     if (f->canary != NULL) {
         (void)fprintf(to, " --canary %s%s", f->canary->name,
                       f->is_canary_disabled ? " --whole" : "");
     }
     if (f->is_drawn) (void)fprintf(to, " --drawn");
-    if (f->canary == NULL || f->is_drawn) features_print_flags(f->features, f->seed, to);
+    if (!has_steps && (f->canary == NULL || f->is_drawn))
+        features_print_flags(f->features, f->seed, to);
     for (enum mistake_kind kind = 0; kind < MISTAKE_KIND_COUNT; kind++) {
         if (f->mistake_kinds >> kind & 1) (void)fprintf(to, " --mistake %s", mistake_name(kind));
     }
     if (f->seconds > 0) (void)fprintf(to, " --seconds %llu", (unsigned long long)f->seconds);
-    (void)fprintf(to, "\n");
+}
+
+void flags_print_replay(const struct flags *f, FILE *to)
+{
+    (void)fprintf(to, "replay: ");
+    print_run(f, to);
+    (void)fprintf(to, "\nshrink: ");
+    print_run(f, to);
+    (void)fprintf(to, " --shrink failure.schedule\n");
 }
 
 void flags_print_help(FILE *to)

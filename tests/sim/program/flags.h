@@ -4,6 +4,7 @@
 
 #include "tests/sim/canaries.h"
 #include "tests/sim/program/features.h"
+#include "tests/sim/schedule/schedule.h"
 
 #define JOBS_MAX 64
 #define STATUS_VIOLATION 1
@@ -16,9 +17,17 @@ struct flags {
     const char *seeds_file;
     uint32_t pinned_count;
     struct flags *pinned; /* The lines of seeds_file. */
+    const char *schedule_path;
+    const struct schedule *schedule; /* With it, `seed` is the timing. NULL: none. */
+    struct schedule *record;         /* See struct run_steps. */
+    const char *record_file;
+    const char *shrink_file;
+    bool is_dense;
+    bool is_silent; /* A failure is expected, so a worker prints nothing. */
+    bool lists_settings;
+    bool has_seed;
     bool has_count;
     bool until_failure;
-    bool reports;
     bool wants_all_faults;
     bool wants_help;
     bool lists_canaries;
@@ -40,7 +49,9 @@ struct flags {
 bool flags_open(struct flags *f, int argc, char **argv);
 void flags_close(struct flags *f);
 
-/* The options of the run of f->seed. */
+/* Returns whether the run of f->seed is a dense one. */
+bool flags_are_dense(const struct flags *f);
+/* The options of the run of f->seed, if it has no schedule. */
 struct cluster_options flags_options(const struct flags *f);
 
 void flags_print_replay(const struct flags *f, FILE *to);

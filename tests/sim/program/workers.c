@@ -10,6 +10,8 @@
 #include "common/base/check.h"
 #include "tests/sim/program/totals.h"
 #include "tests/sim/scenarios/raft_sim.h"
+#include "tests/sim/schedule/dense.h"
+#include "tests/sim/schedule/options.h"
 
 #define RAFT_DURATION_MS (10 * 1000)
 
@@ -28,14 +30,33 @@ static struct run_result run_raft(uint64_t seed, FILE *failure_report)
     return out;
 }
 
+static struct run_result run_schedule(const struct flags *f, const struct schedule *s,
+                                      const struct run_print *print)
+{
+    struct cluster_options o = schedule_options(s, f->seed);
+    o.world.verbose = f->verbose;
+    struct run_result r = run_seed(&o, (struct run_steps){s, f->record}, print);
+    r.seed = f->seed;
+    return r;
+}
+
+static struct run_result run_dense(const struct flags *f, const struct run_print *print)
+{
+    static struct schedule s;
+    dense_draw(f->seed, &s);
+    return run_schedule(f, &s, print);
+}
+
 static struct run_result run_any(const struct flags *f, const struct run_print *print)
 {
     canary_active = f->canary == NULL || f->is_canary_disabled ? CANARY_NONE : f->canary->id;
+    if (f->schedule != NULL) return run_schedule(f, f->schedule, print);
+    if (flags_are_dense(f)) return run_dense(f, print);
     if (f->canary != NULL && f->canary->scenario == SCENARIO_RAFT)
         return run_raft(f->seed, print->failure_report);
 
     struct cluster_options o = flags_options(f);
-    return run_seed(&o, print);
+    return run_seed(&o, (struct run_steps){.record = f->record}, print);
 }
 
 /* A failure's output, buffered until it can be printed in order. */
@@ -100,7 +121,7 @@ int worker_run_here(const struct flags *f)
 {
     running.flags = f;
     running.to = -1;
-    if (f->canary == NULL) {
+    if (f->canary == NULL && f->schedule == NULL && !f->is_dense) {
         (void)printf("features:");
         features_print_flags(f->features, f->seed, stdout);
         (void)printf("\n");
@@ -123,8 +144,10 @@ static _Noreturn void run_in_worker(const struct flags *f)
     struct reporting failure_report = {0};
     reporting_open(&failure_report);
     running.flags = f;
+    if (f->is_silent) CHECK(freopen("/dev/null", "w", stderr) != NULL);
     (void)signal(SIGABRT, on_crash);
-    struct run_result r = run_any(f, &(struct run_print){.failure_report = failure_report.to});
+    FILE *to = f->is_silent ? NULL : failure_report.to;
+    struct run_result r = run_any(f, &(struct run_print){.failure_report = to});
     struct run_result again = r;
     if (f->compares) again = run_any(f, &(struct run_print){0});
     if (r.violation[0] == '\0' && again.trace_hash != r.trace_hash) {

@@ -1,0 +1,357 @@
+/* The generator does not see the run. It names targets by their roles, and every step has `try`.
+ * A *pattern* is a few steps that belong together. Each run leaves out about half of the patterns,
+ * because one fault can mask another. */
+#include "tests/sim/schedule/dense.h"
+
+#include "tests/sim/cluster/options_draw.h"
+
+#define PATTERNS_MIN 20
+#define PATTERNS_MAX 50
+#define ONE_OF(d, ...) \
+    ((const char *[]){ \
+        __VA_ARGS__})[draw(d, 0, sizeof((const char *[]){__VA_ARGS__}) / sizeof(char *) - 1)]
+
+struct dense {
+    struct schedule *s;
+    struct prng prng;
+    uint32_t broker_count;
+    uint32_t controller_count;
+    uint32_t partition_count;
+    uint32_t session_ms;
+    bool is_flushed;
+    bool has_single_copies; /* min.insync.replicas may be 1, so no disk is lost. */
+    const char *partition;  /* Of the current pattern. */
+    const char *producer;
+};
+
+static uint32_t draw(struct dense *d, uint64_t min, uint64_t max)
+{
+    return pick32(&d->prng, min, max);
+}
+
+static bool one_in(struct dense *d, uint32_t count)
+{
+    return prng_chance(&d->prng, 1, count);
+}
+
+/* ---- Steps. C leaves the order of arguments open, so no call has two that draw. ---- */
+
+/* A restart, about a timeout, or several. */
+static uint32_t draw_length_ms(struct dense *d)
+{
+    uint32_t kind = draw(d, 0, 3);
+    if (kind == 0) return draw(d, 1, 50);
+    return kind == 1 ? draw(d, 50, d->session_ms) : draw(d, d->session_ms, 3 * d->session_ms);
+}
+
+static void sleep_up_to(struct dense *d, uint32_t max_ms)
+{
+    schedule_add(d->s, "sleep %ums", draw(d, 1, max_ms));
+}
+
+static void wait_for(struct dense *d, const char *condition, const char *node)
+{
+    schedule_add(d->s, "try wait %s %s %s within %ums", condition, d->partition, node,
+                 node[0] != '\0' ? 100 : d->session_ms);
+}
+
+/* A and B are the names of the nodes that a pattern acts on. */
+static void name_role(struct dense *d, char name, const char *role)
+{
+    schedule_add(d->s, "try let %c %s:%s", name, role, d->partition);
+}
+
+static void name_broker(struct dense *d, char name)
+{
+    if (one_in(d, 2))
+        schedule_add(d->s, "try let %c broker-%u", name, draw(d, 1, d->broker_count));
+    else
+        name_role(d, name, ONE_OF(d, "leader", "leader", "follower", "last_follower"));
+}
+
+static void fault(struct dense *d, const char *verb, const char *targets)
+{
+    schedule_add(d->s, "try %s %s for %ums", verb, targets, draw_length_ms(d));
+}
+
+static void drawn_fault(struct dense *d, const char *verb, const char *targets)
+{
+    uint32_t details = draw(d, 1, 999);
+    schedule_add(d->s, "try %s %s for %ums draw %u", verb, targets, draw_length_ms(d), details);
+}
+
+static const char *draw_crash(struct dense *d)
+{
+    return ONE_OF(d, "kill", "kill", "power_cut");
+}
+
+static void produce(struct dense *d)
+{
+    uint32_t count = (uint32_t)PICK(&d->prng, 1, 1, 2, 3, 10);
+    schedule_add(d->s, "try produce %s %u %s", d->partition, count, d->producer);
+}
+
+/* ---- Patterns. ---- */
+
+static void write_batch(struct dense *d)
+{
+    produce(d);
+    if (one_in(d, 2)) wait_for(d, "commit", "");
+}
+
+static void crash_broker(struct dense *d)
+{
+    name_broker(d, 'A');
+    fault(d, ONE_OF(d, "kill", "kill", "power_cut", "power_cut", "stop", "pause"), "A");
+}
+
+/* The leader appends a batch that not all followers get, and fails. The producer may vanish, so
+ * that the batch stays the end of that log. */
+static void leave_tail(struct dense *d)
+{
+    wait_for(d, "leader", "");
+    name_role(d, 'A', "leader");
+    const char *missed = ONE_OF(d, "follower", "follower", "last_follower", "followers");
+    schedule_add(d->s, "try cut A %s:%s for %ums", missed, d->partition, draw(d, 20, 100));
+    produce(d);
+    wait_for(d, "append", "A");
+    sleep_up_to(d, 10);
+    const char *crash = draw_crash(d);
+    if (one_in(d, 3))
+        schedule_add(d->s, "try %s A", crash);
+    else
+        fault(d, crash, "A");
+    if (!one_in(d, 4)) schedule_add(d->s, "try vanish %s", d->producer);
+}
+
+/* The same for two or three leaders in a row. Their followers have no time to truncate. */
+static void leave_tails(struct dense *d)
+{
+    schedule_add(d->s, "try end all");
+    schedule_add(d->s, "try wait healthy within %ums", 2 * d->session_ms);
+    for (uint32_t count = draw(d, 2, 3); count > 0; count--) {
+        const char *other = ONE_OF(d, "last_follower", "followers");
+        name_role(d, 'B', "follower");
+        schedule_add(d->s, "try cut B %s:%s for %ums", other, d->partition, draw(d, 50, 300));
+        leave_tail(d);
+    }
+}
+
+static void crash_after_event(struct dense *d)
+{
+    const char *event = ONE_OF(d, "election", "isr_change", "proposal", "append", "commit");
+    bool needs_records = event[0] == 'a' || event[0] == 'c';
+    name_broker(d, 'A');
+    if (needs_records) produce(d);
+    if (!needs_records) fault(d, draw_crash(d), "A");
+    wait_for(d, event, event[0] == 'a' ? "A" : "");
+    if (one_in(d, 2)) sleep_up_to(d, 3);
+    if (!needs_records) name_broker(d, 'A');
+    fault(d, ONE_OF(d, "kill", "power_cut", "pause", "isolate"), "A");
+}
+
+static void crash_all(struct dense *d)
+{
+    const char *crash = d->is_flushed && !one_in(d, 4) ? "power_cut" : "kill";
+    if (one_in(d, 2)) wait_for(d, "commit", "");
+    if (d->is_flushed && one_in(d, 4)) {
+        produce(d);
+        drawn_fault(d, "stall_and_power_cut", ONE_OF(d, "brokers", "all"));
+        return;
+    }
+    schedule_add(d->s, "try %s %s", crash, ONE_OF(d, "brokers", "all"));
+    sleep_up_to(d, d->session_ms);
+    for (uint32_t count = draw(d, 0, 2); count > 0; count--) {
+        schedule_add(d->s, "try end controllers");
+        schedule_add(d->s, "try end broker-%u", draw(d, 1, d->broker_count));
+        sleep_up_to(d, d->session_ms);
+    }
+    schedule_add(d->s, "try end all");
+    wait_for(d, "leader", "");
+}
+
+static void cut_links(struct dense *d)
+{
+    name_broker(d, 'A');
+    name_broker(d, 'B');
+    const char *verb = ONE_OF(d, "cut", "cut", "cut_one_way", "reset");
+    fault(d, verb, ONE_OF(d, "A B", "A B", "A controllers", "controllers A", "A brokers"));
+}
+
+static void disturb_broker(struct dense *d)
+{
+    name_broker(d, 'A');
+    if (one_in(d, 4))
+        drawn_fault(d, "slow_links", "A");
+    else
+        fault(d, ONE_OF(d, "isolate", "isolate_from_nodes", "stall_disk"), "A");
+}
+
+static void disturb_controller(struct dense *d)
+{
+    const char *target = d->controller_count == 1 ? "active" : ONE_OF(d, "active", "standby");
+    fault(d, ONE_OF(d, "kill", "power_cut", "stop", "pause", "isolate", "stall_disk", "wipe"),
+          target);
+}
+
+static void wipe_broker(struct dense *d)
+{
+    name_broker(d, 'A');
+    if (one_in(d, 2)) schedule_add(d->s, "try end A");
+    if (one_in(d, 3)) {
+        wait_for(d, "proposal", "");
+        name_role(d, 'A', "leader");
+        name_role(d, 'B', "joining");
+        drawn_fault(d, "wipe_joining", "A B");
+        return;
+    }
+    fault(d, "wipe", "A");
+}
+
+/* Moves the partition to random brokers in a random order, without `absent`. */
+static void move_to(struct dense *d, uint32_t count, uint32_t absent, uint32_t present)
+{
+    char list[2 * CLUSTER_BROKERS_MAX] = "";
+    uint32_t taken = 1u << absent;
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t id = i + 1 == count && present > 0 && !(taken >> present & 1) ? present : 0;
+        while (id == 0 || (taken >> id & 1)) id = draw(d, 1, d->broker_count);
+        taken |= 1u << id;
+        list[2 * i] = (char)('0' + id);
+        list[2 * i + 1] = i + 1 < count ? ',' : '\0';
+    }
+    schedule_add(d->s, "try move %s %s", d->partition, list);
+}
+
+static void move(struct dense *d)
+{
+    move_to(d, draw(d, 2, d->broker_count), 0, 0);
+    if (!one_in(d, 3)) return;
+
+    sleep_up_to(d, 20);
+    schedule_add(d->s, "try cancel_move %s", d->partition);
+}
+
+/* A broker loses a replica and gets it back, often while it learns of neither. */
+static void move_away_and_back(struct dense *d)
+{
+    uint32_t id = draw(d, 1, d->broker_count);
+    schedule_add(d->s, "try let A broker-%u", id);
+    if (one_in(d, 2)) fault(d, "cut_one_way", "controllers A");
+    if (one_in(d, 3)) fault(d, ONE_OF(d, "stall_disk", "pause", "kill"), "A");
+    move_to(d, draw(d, 2, d->broker_count - 1), id, 0);
+    sleep_up_to(d, 50);
+    if (one_in(d, 3)) produce(d);
+    move_to(d, 3, 0, id);
+}
+
+static void hand_over(struct dense *d)
+{
+    name_role(d, 'A', "leader");
+    if (one_in(d, 2)) produce(d);
+    if (one_in(d, 2))
+        schedule_add(d->s, "try elect");
+    else
+        fault(d, "stop", "A");
+    if (one_in(d, 2)) return;
+
+    schedule_add(d->s, "try wait handover %s within 50ms", d->partition);
+    if (one_in(d, 2))
+        drawn_fault(d, "kill_soon", "active");
+    else
+        drawn_fault(d, "cut_soon", "A");
+}
+
+static void change_min_isr(struct dense *d)
+{
+    schedule_add(d->s, "try config t0 min.insync.replicas %u",
+                 draw(d, d->has_single_copies ? 1 : 2, 3));
+}
+
+static void trim(struct dense *d)
+{
+    schedule_add(d->s, "try trim %s %s", d->partition, ONE_OF(d, "1", "3", "10", "end", "end"));
+}
+
+static void end_faults(struct dense *d)
+{
+    if (one_in(d, 3))
+        schedule_add(d->s, "try end all");
+    else
+        schedule_add(d->s, "try end broker-%u", draw(d, 1, d->broker_count));
+    if (one_in(d, 2)) wait_for(d, "isr_change", "");
+}
+
+static const struct {
+    void (*add)(struct dense *d);
+    uint32_t weight;
+    bool is_always;
+} PATTERNS[] = {
+    {write_batch, 3, true},         {end_faults, 3, true},
+    {crash_broker, 4, false},       {leave_tail, 4, false},
+    {leave_tails, 2, false},        {crash_after_event, 4, false},
+    {crash_all, 3, false},          {cut_links, 4, false},
+    {disturb_broker, 3, false},     {disturb_controller, 2, false},
+    {wipe_broker, 3, false},        {move, 2, false},
+    {move_away_and_back, 2, false}, {hand_over, 2, false},
+    {change_min_isr, 2, false},     {trim, 1, false},
+};
+
+#define PATTERN_COUNT (sizeof PATTERNS / sizeof PATTERNS[0])
+
+/* ---- The options. ---- */
+
+/* The first value is the plain one. */
+#define MAYBE_SET(d, name, ...) \
+    maybe_set(d, name, (const uint64_t[]){__VA_ARGS__}[0], PICK(&(d)->prng, __VA_ARGS__))
+
+static uint32_t maybe_set(struct dense *d, const char *name, uint64_t plain, uint64_t value)
+{
+    if (value != plain) schedule_add(d->s, "set %s %llu", name, (unsigned long long)value);
+    return (uint32_t)value;
+}
+
+static void draw_options(struct dense *d)
+{
+    d->broker_count = MAYBE_SET(d, "brokers", 3, 3, 3, 4);
+    d->controller_count = MAYBE_SET(d, "controllers", 1, 1, 1, 1, 1, 1, 1, 3);
+    d->partition_count = MAYBE_SET(d, "t0.partitions", 1, 1, 1, 2);
+    d->is_flushed = !one_in(d, 3);
+    d->has_single_copies = d->is_flushed && one_in(d, 4);
+    if (d->is_flushed) schedule_add(d->s, "set power any");
+    if (d->has_single_copies) (void)MAYBE_SET(d, "min_isr", 2, 1);
+    (void)MAYBE_SET(d, "consumers", 0, 0, 0, 1);
+    (void)MAYBE_SET(d, "shards", 1, 1, 1, 1, 1, 2);
+    (void)MAYBE_SET(d, "segment_bytes", 100000, 100000, 500);
+    (void)MAYBE_SET(d, "fetch_bytes", 1 << 20, 1 << 20, 1);
+    (void)MAYBE_SET(d, "snapshot_entries", 20000, 20000, 20);
+    d->session_ms = MAYBE_SET(d, "session_ms", 1500, 600, 600);
+    (void)MAYBE_SET(d, "replica_hang_ms", 1000, 400);
+    (void)MAYBE_SET(d, "return_wait_ms", 3000, 300, 300);
+    (void)MAYBE_SET(d, "latency_max_us", 300, 300, 3000);
+    (void)MAYBE_SET(d, "sync_max_us", 3000, 200, 15000);
+    (void)MAYBE_SET(d, "job_max_us", 100, 100, 5000);
+    (void)MAYBE_SET(d, "turn_max_us", 60, 60, 1000);
+    (void)MAYBE_SET(d, "heal_reset_ppm", 0, 500000);
+}
+
+void dense_draw(uint64_t seed, struct schedule *out)
+{
+    struct dense d = {.s = out, .prng = prng_from_seed(seed ^ 0x64656e7365u)};
+    uint32_t weights[PATTERN_COUNT], sum = 0;
+    schedule_clear(out);
+    draw_options(&d);
+    for (size_t i = 0; i < PATTERN_COUNT; i++) {
+        bool is_on = PATTERNS[i].is_always || one_in(&d, 2);
+        sum += weights[i] = is_on ? PATTERNS[i].weight * draw(&d, 1, 3) : 0;
+    }
+    uint32_t pause_ms = (uint32_t)PICK(&d.prng, 20, 100, 300);
+    for (uint32_t count = draw(&d, PATTERNS_MIN, PATTERNS_MAX); count > 0; count--) {
+        size_t i = 0;
+        for (uint32_t at = draw(&d, 0, sum - 1); at >= weights[i]; i++) at -= weights[i];
+        d.partition = draw(&d, 1, d.partition_count) == 1 ? "t0-0" : "t0-1";
+        d.producer = ONE_OF(&d, "idempotent", "acks=all", "acks=all", "acks=1");
+        PATTERNS[i].add(&d);
+        if (!one_in(&d, 4)) sleep_up_to(&d, pause_ms);
+    }
+}
