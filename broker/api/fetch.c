@@ -470,8 +470,10 @@ static bool update_session(struct shard *s, const struct request *r, struct fetc
             struct slice name = has_ids(r) ? (struct slice){0} : topics[i].topic;
             struct fetch_part *part = fetch_session_part(s, session, id, name, parts[j].partition);
             if (part == NULL) return false;
-            /* A follower ignores the responses to its fetches of an earlier epoch. */
-            if (session->is_replica && part->leader_epoch != parts[j].current_leader_epoch)
+            /* A follower ignores the responses to its fetches of an earlier epoch. Nor does it take
+             * the offsets of a response that resets its log. */
+            if (session->is_replica && (part->leader_epoch != parts[j].current_leader_epoch ||
+                                        part->reported_start > parts[j].log_start_offset))
                 part->reported_watermark = part->reported_stable = part->reported_start = -1;
             part->leader_epoch = parts[j].current_leader_epoch;
             part->last_epoch = parts[j].last_fetched_epoch;
