@@ -511,6 +511,27 @@ static void reuse_group_id(enum group_type ignored, enum group_type later, bool 
     close_broker();
 }
 
+/* Its classic record has no protocol type yet, and the tombstones of the other kind follow it. */
+Test(group_logs, an_empty_consumer_group_that_has_become_classic_is_loaded)
+{
+    prng = prng_from_seed(1);
+    open_broker(1);
+    struct member m = {.type = GROUP_TYPE_CONSUMER, .id = "m"};
+    beat(0, &m, 0);
+    beat(0, &m, -1);
+    struct join_group_request_protocol protocol = {TEXT("range"), TEXT("")};
+    struct join_group_request join = {.group_id = TEXT(NAMES[0]),
+                                      .session_timeout_ms = 60000,
+                                      .rebalance_timeout_ms = 60000,
+                                      .protocol_type = TEXT("consumer"),
+                                      .protocols = {&protocol, 1}};
+    (void)ask(KAFKA_API_JOIN_GROUP, 3, &join);
+    reload();
+    cr_assert_not_null(live_entry(0));
+    cr_expect_eq(entry_type(live_entry(0)), GROUP_TYPE_CLASSIC);
+    close_broker();
+}
+
 Test(group_logs, a_later_group_replaces_an_ignored_one_with_its_id)
 {
     prng = prng_from_seed(1);

@@ -181,6 +181,7 @@ Test(broker_positions, an_outdated_leader_redirects_a_consumer_that_has_read_mor
         r.shards[0]->host.session_ms = UINT64_MAX / 2; /* The rig's link does not renew that. */
         expect("an offset beyond the end", fetch(&r, 11, -1), (struct result){error, -1, -1});
         expect("a later epoch", fetch(&r, 10, 3), (struct result){error, -1, -1});
+        cr_expect_eq(fetch(&r, 11, 0).error, has_lease ? KAFKA_NONE : error, "a divergence");
         expect("where it ends", end_of(&r, 3),
                (struct result){has_lease ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER, -1, -1});
         expect("an earlier epoch", end_of(&r, 0), (struct result){0, 0, 10});

@@ -292,6 +292,22 @@ Claim(a_coordinator_serves_nothing_once_it_has_proposed_a_handover)
     c->partition->replica.handover = HANDOVER_NONE;
 }
 
+Claim(a_coordinator_serves_nothing_without_its_lease)
+{
+    const struct coordinator *c = &coordinator()->base;
+    struct coordinator_request request = {.topic_id = c->key.topic_id, .partition_count = 1};
+    int16_t error;
+    /* Another broker could lead, and no reply of a controller is younger than the lease. */
+    struct partition *p = c->partition;
+    uint64_t session_ms = p->host->session_ms;
+    p->replica.replicas.count = 2;
+    p->host->session_ms = UINT64_MAX / 2;
+    cr_assert_null(coordinator_of_key(c->host, &request, GROUP, &error));
+    cr_assert_eq(error, KAFKA_NOT_COORDINATOR);
+    p->replica.replicas.count = 1;
+    p->host->session_ms = session_ms;
+}
+
 Claim(an_offset_is_unstable_before_its_record_is_committed)
 {
     struct client c = init("a", 4);
