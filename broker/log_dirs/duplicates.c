@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log_dirs/last_run.h"
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "journal/format/epochs.h"
@@ -22,6 +23,7 @@ struct copy {
     bool is_moved;   /* It has the file DIR_MOVED_FILE: it replaces the other replica. */
     bool has_kept;
     int64_t first; /* Where the first epoch of its checkpoint starts; 0 without one. */
+    uint64_t run_index; /* The metadata index of the last run that used its log directory. */
     struct uuid topic_id;
     uint64_t size_bytes;
     int64_t start; /* -1: there is no segment. */
@@ -86,12 +88,24 @@ static int read_copy(struct fs *fs, const char *path, bool verifies, struct copy
     return rc == 0 && c->last >= 0 ? find_end(fs, c, verifies) : rc;
 }
 
+static int read_duplicate(struct fs *fs, const char *path, struct copy *c)
+{
+    int rc = read_copy(fs, path, false, c);
+    char dir[sizeof c->path];
+    const char *name = strrchr(path, '/');
+    CHECK(name != NULL);
+    (void)snprintf(dir, sizeof dir, "%.*s", (int)(name - path), path);
+    struct last_run run;
+    if (last_run_read(fs, dir, &run)) c->run_index = run.applied_index;
+    return rc;
+}
+
 static int inspect(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, const char *name,
                    struct copy *c)
 {
     char path[sizeof c->path];
     (void)snprintf(path, sizeof path, "%s/%s", dirs->dirs[dir].path, name);
-    int rc = read_copy(fs, path, false, c);
+    int rc = read_duplicate(fs, path, c);
     c->dir = dir;
     c->has_failed = dirs->dirs[dir].has_failed;
     return rc;
@@ -119,9 +133,20 @@ static bool is_empty(const struct copy *c)
     return c->size_bytes == 0 && c->epochs.count == 0;
 }
 
-/* If two logs have the same last epoch, the shorter one is a prefix of the longer one (KIP-101). */
+/* Returns whether the logs have different records at the last offset that both have (KIP-101). */
+static bool diverge(const struct copy *a, const struct copy *b)
+{
+    int64_t offset = (a->end < b->end ? a->end : b->end) - 1;
+    int32_t epoch = epochs_of(&a->epochs, offset), other = epochs_of(&b->epochs, offset);
+    return epoch >= 0 && other >= 0 && epoch != other;
+}
+
+/* If the logs diverge, the one with the later epoch may have an uncommitted tail (best_log.h). The
+ * log that the broker used later has followed later leaders. */
 static bool is_more_up_to_date(const struct copy *a, const struct copy *b)
 {
+    if (diverge(a, b) && a->run_index != b->run_index) return a->run_index > b->run_index;
+
     int32_t epoch = epochs_last(&a->epochs), other = epochs_last(&b->epochs);
     return epoch != other ? epoch > other : a->end > b->end;
 }
@@ -165,7 +190,7 @@ const char *duplicates_choose(struct fs *fs, const char *a, const char *b)
 {
     struct copy first, second;
     const char *suffix;
-    int rc = read_copy(fs, a, false, &first), rc_b = read_copy(fs, b, false, &second);
+    int rc = read_duplicate(fs, a, &first), rc_b = read_duplicate(fs, b, &second);
     bool is_second = rc == 0 && rc_b == 0 && loser_of(&first, &second, &suffix) == &first;
     epochs_close(&first.epochs);
     epochs_close(&second.epochs);

@@ -10,7 +10,8 @@
  *     one is deleted.
  *   - A disk failed, and the replica was created again on another disk: the older one is renamed.
  *   - log.dirs did not list a directory for a while, and the replica was fetched again from other
- *     brokers: the most up-to-date log is kept, and the other one is renamed.
+ *     brokers: the longer log is kept or, if they diverge, the one that was used last. The other
+ *     one is renamed.
  *   - The same, but there was no other replica: the two logs have nothing in common, and both hold
  *     records that exist nowhere else. An operator must choose.
  *   - The replicas belong to two topics of the same name: the metadata decide (image.c).

@@ -281,6 +281,27 @@ Test(directories, a_duplicate_is_older_if_compaction_has_removed_its_epochs_from
     cluster_rig_close(&rig);
 }
 
+/* The old copy has an uncommitted record of epoch 2. Since then, records of epoch 1 were committed
+ * at its offset. */
+Test(directories, of_two_duplicates_that_diverge_the_one_of_the_later_run_is_kept)
+{
+    open_cluster(1, 1);
+    struct fs *fs = sim_node_fs(broker(1)->node);
+    write_log(fs, "/old/t-0", (struct epoch_start){1, 0}, 6);
+    write_log(fs, "/new/t-0", (struct epoch_start){1, 0}, 15);
+    struct epoch_start stale[] = {{1, 0}, {2, 5}};
+    cr_assert_eq(files_store_epochs(fs, "/old/t-0", &(struct epochs){.count = 2, .items = stale}),
+                 0);
+    cr_assert_eq(last_run_write(fs, "/old", &(struct last_run){.applied_index = 10}), 0);
+    cr_assert_eq(last_run_write(fs, "/new", &(struct last_run){.applied_index = 20}), 0);
+    cr_expect_str_eq(duplicates_choose(fs, "/old/t-0", "/new/t-0"), "/new/t-0");
+
+    /* The later run has not fetched the old copy's last record yet. */
+    write_log(fs, "/new/t-1", (struct epoch_start){1, 0}, 5);
+    cr_expect_str_eq(duplicates_choose(fs, "/new/t-1", "/old/t-0"), "/old/t-0");
+    cluster_rig_close(&rig);
+}
+
 Test(directories, a_deleted_one_is_not_elected)
 {
     cr_assert_eq(count_after_deleting(NULL), 1);
