@@ -196,9 +196,19 @@ def check_message_sections(root: Path) -> Faults:
             yield page, f'has messages of mirrors under "{heading}"'
 
 
+def check_exceptions(root: Path) -> Faults:
+    page, columns = "tests/sim/oracles/README.md", ("exception", "kind", "oracles", "cause", "end")
+    table = re.sub(r'"\s+"', "", (root / "tests/sim/oracles/exceptions.h").read_text().replace("\\\n", ""))
+    rows = re.findall(r'X\((\w+), (\w+),\s+"(.*?)",\s+"(.*?)",\s+"(.*?)"\)', table)
+    in_page = {" | ".join(row[column] for column in columns) for row in rows_with(root / page, *columns)}
+    yield from differences(page, in_page, {" | ".join([f"`{name}`", kind.lower(), *texts]) for name, kind, *texts in rows})
+    used = {name for source in root.glob("tests/sim/**/*.c") for name in re.findall(r"\bEXCEPTION_([a-z_]+)", source.read_text())}
+    yield from ((page, f"has `{name}`, which no oracle uses") for name, *_ in rows if name not in used)
+
+
 def check(root: Path) -> list[str]:
     checks = (check_figures, check_features, check_services, check_cores, check_memory_classes, check_alerts, check_metrics, check_defaults,
-              check_message_sections)
+              check_message_sections, check_exceptions)
     return [f"{page}: {text}" for one in checks for page, text in one(root)]
 
 

@@ -1,5 +1,7 @@
 #include "tests/sim/clients/txn_errors.h"
 
+#include "tests/sim/oracles/exceptions.h"
+
 #define LOST_REQUEST_MAX_US 40000000 /* A request without a response arrives within this time. */
 #define TAKEOVER_MAX_US 15000000     /* A broker learns of its election within this time. */
 #define ROUNDING_MS 2
@@ -45,7 +47,8 @@ static bool may_have_passed(const struct history *h, uint64_t since_us, uint64_t
     if (passed_ms + skew_ms >= duration_ms) return true;
     if (error == KAFKA_INVALID_PRODUCER_ID_MAPPING && h->cluster->options.absence.length_ms > 0)
         return false;
-    return sim_counts(h->sim)->wall_jumps > 0;
+    struct excused what = {h->cluster, "transactions", -1, .from = (int64_t)(since_us / 1000)};
+    return sim_counts(h->sim)->wall_jumps > 0 && exception_use(EXCEPTION_clock_jump, what);
 }
 
 void txn_errors_check(struct txn_history *t, const struct txn_sender *who,

@@ -35,6 +35,7 @@
 
 #define SMALL_CACHE_BYTES 20000u /* The readers of a bucket take turns in such a cache. */
 
+struct exceptions;
 struct ledger;
 struct partition;
 struct run;
@@ -384,6 +385,7 @@ struct cluster {
     uint64_t clients_away_until_us; /* As away_until_us of each client. */
 
     struct ledger *ledger; /* Of the world; NULL outside of runs. */
+    struct exceptions *exceptions; /* Likewise. */
     /* The mistakes phase has begun. The oracles and clients that need the guarantees have ended. */
     bool is_past_guarantees;
 };

@@ -18,6 +18,7 @@
 #include "common/base/bytes.h"
 #include "proto/kafka/kafka_batch.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/oracles/exceptions.h"
 
 #define HISTORY_NO_ID UINT64_MAX
 #define HISTORY_NO_PART UINT32_MAX
@@ -81,8 +82,7 @@ struct leadership {
 /* What a mirror has done to a partition. tests/sim/mirror/mirror_history.h writes it. */
 struct part_copy {
     bool is_mirrored;     /* It is read-only now. */
-    bool has_lost_marker; /* The source has compacted a marker that it needs, ... */
-    int64_t lost_offset;  /* ... last at this offset. */
+    int64_t lost_offset;  /* Of the last marker that it needs, and the source has compacted. */
     bool was_unproved;    /* When it was promoted. */
     int64_t assigned_end; /* The highest log end offset of a replica since the last rewind. */
     int64_t recopied_end; /* The highest end of a log that was then copied again. */
@@ -97,6 +97,7 @@ struct part_copy {
     int64_t cut_offset;    /* Group offsets up to it may stay. */
     int64_t common_end;    /* With the source, before the cut. A new copy cuts below it. */
     uint32_t unchecked;    /* Bit per broker: it has not been in sync since. */
+    uint64_t tail_us;      /* When such a replica was last seen, or the cut; 0: never. */
     uint32_t tail_count;   /* 0: it had not diverged. */
     int64_t *tail_bases;   /* Of its batches. */
 };
@@ -170,6 +171,13 @@ uint32_t history_part(struct history *h, struct uuid topic_id, const char *name,
 struct topic_info *history_topic(struct history *h, struct uuid topic_id); /* NULL: unknown */
 /* "t0-1", for violations; one of a few static buffers. */
 const char *history_part_name(const struct history *h, uint32_t part);
+
+static inline struct excused excused_part(const struct history *h, uint32_t part, int64_t from,
+                                          int64_t to)
+{
+    const struct part_info *p = &h->parts[part];
+    return (struct excused){h->cluster, h->topics[p->topic].name, p->number, from, to};
+}
 
 /* ---- Producers. ---- */
 

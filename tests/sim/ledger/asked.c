@@ -18,29 +18,46 @@ static bool is_older(const struct ledger_entry *e, int64_t limit_ms)
     return limit_ms >= 0 && now_ms + skew_ms - since_ms >= limit_ms;
 }
 
-static bool is_past_size(const struct ledger_entry *e, uint64_t uncommitted_bytes)
+static bool is_past_size(const struct ledger_entry *e, int64_t limit, uint64_t uncommitted_bytes)
 {
     const struct ledger_log *log = e->log;
     uint64_t later = uncommitted_bytes;
     if (e->index + 1 < log->count) later += log->bytes - e->bytes_before - e->size_bytes;
     if (e->index + 1 == log->count) later += log->bytes - e->bytes_before;
-    return log->retention_bytes >= 0 && later >= (uint64_t)log->retention_bytes;
+    return limit >= 0 && later >= (uint64_t)limit;
 }
 
 static bool is_past_retention(const struct ledger_entry *e)
 {
     const struct ledger_log *log = e->log;
-    return e->index < log->expired_count || is_past_size(e, 0) || is_older(e, log->retention_ms);
+    return e->index < log->expired_count || is_past_size(e, log->retention.bytes, 0) ||
+           is_older(e, log->retention.ms);
+}
+
+static uint64_t backlog_bytes(const struct partition *p)
+{
+    int64_t end = journal_assigned(p->journal), committed = p->replica.high_watermark;
+    return end > committed ? (uint64_t)(end - committed) * RECORD_MAX_BYTES : 0;
 }
 
 void asked_follow_backlog(struct ledger_log *log, const struct partition *leader)
 {
-    int64_t end = journal_assigned(leader->journal), committed = leader->replica.high_watermark;
-    if (end <= committed) return;
-
-    uint64_t bytes = (uint64_t)(end - committed) * RECORD_MAX_BYTES;
-    while (log->expired_count < log->count && is_past_size(log->entries[log->expired_count], bytes))
+    uint64_t bytes = backlog_bytes(leader);
+    while (bytes > 0 && log->expired_count < log->count &&
+           is_past_size(log->entries[log->expired_count], log->retention.bytes, bytes))
         log->expired_count++;
+}
+
+void asked_follow_older_retention(struct ledger_log *log, const struct partition *p)
+{
+    if (log->older.ms < 0 && log->older.bytes < 0) return;
+
+    for (; log->older_count < log->count; log->older_count++) {
+        struct ledger_entry *e = log->entries[log->older_count];
+        if (!is_past_size(e, log->older.bytes, backlog_bytes(p)) && !is_older(e, log->older.ms))
+            return;
+        ledger_except(e, UINT16_MAX, EXCEPTION_older_retention);
+    }
 }
 
 static bool keeps_more(int64_t limit, int64_t other)
@@ -56,12 +73,17 @@ static bool has_raise(const struct ledger_log *log, const struct meta_position *
     return false;
 }
 
-/* A recovery has lost the raise, but the broker has started with a copy that has it. */
-static bool ignores_raise(const struct ledger_log *log, const struct partition_host *host)
+static bool lacks_raise(const struct ledger_log *log, const struct meta_image *image)
 {
     for (uint32_t i = 0; i < log->raise_count; i++) {
-        if (meta_relation_to(host->image, &log->raises[i]) == META_CONTAINS) return false;
+        if (meta_relation_to(image, &log->raises[i]) == META_CONTAINS) return false;
     }
+    return log->raise_count > 0;
+}
+
+/* A recovery has lost the raise, but the broker has started with a copy that has it. */
+static bool knows_raise(const struct ledger_log *log, const struct partition_host *host)
+{
     const struct meta_position *seen = &host->log_dirs->seen;
     return has_raise(log, seen) && meta_relation_to(host->image, seen) == META_RECOVERED;
 }
@@ -72,10 +94,16 @@ void asked_follow_retention(struct ledger_log *log, const struct partition *lead
     if (!c->has_retention || c->is_mirrored) return;
 
     bool is_same =
-        c->retention_ms == log->retention_ms && c->retention_bytes == log->retention_bytes;
-    bool is_raised = keeps_more(c->retention_ms, log->retention_ms) ||
-                     keeps_more(c->retention_bytes, log->retention_bytes);
-    if (is_same ? log->raise_count == 0 : !is_raised && ignores_raise(log, leader->host)) return;
+        c->retention_ms == log->retention.ms && c->retention_bytes == log->retention.bytes;
+    bool is_raised = keeps_more(c->retention_ms, log->retention.ms) ||
+                     keeps_more(c->retention_bytes, log->retention.bytes);
+    if (!is_same && !is_raised && lacks_raise(log, leader->host->image)) {
+        if (!knows_raise(log, leader->host))
+            log->older = (struct ledger_retention){c->retention_ms, c->retention_bytes};
+        return;
+    }
+    log->older = (struct ledger_retention){-1, -1};
+    if (is_same && log->raise_count == 0) return;
 
     if (is_raised) {
         uint32_t count = log->count;
@@ -83,8 +111,8 @@ void asked_follow_retention(struct ledger_log *log, const struct partition *lead
         log->expired_count = count;
     }
     if (!is_same) log->raise_count = 0;
-    log->retention_ms = c->retention_ms;
-    log->retention_bytes = c->retention_bytes;
+    log->retention.ms = c->retention_ms;
+    log->retention.bytes = c->retention_bytes;
 
     struct meta_position now = meta_position_of(leader->host->image);
     if ((is_same || is_raised) && !has_raise(log, &now) && log->raise_count < LEDGER_RAISES_MAX)
@@ -100,16 +128,44 @@ bool asked_untier(const struct ledger_log *log)
     return false;
 }
 
+/* The setting deletes the objects that exist while a replica has it. The log then starts where a
+ * replica's does, and one that has not heard of the setting may delete local records for longer. */
+void asked_follow_tiering(struct ledger_log *log, const struct partition *p)
+{
+    const struct partition_config *c = &p->config;
+    bool is_off = (c->is_compacted ? c->tier.is_copy_disabled : !c->tier.is_enabled) &&
+                  log->tier_end_max > 0 && asked_untier(log);
+    if (is_off) {
+        log->untiered_us = sim_now_us(log->ledger->sim);
+        log->untiered_end = log->tier_end_max;
+    }
+    const struct meta_tier *tier = p->tier.committed;
+    if (!is_off && tier != NULL && !tier->is_copy && tier->object_count > 0) return;
+
+    log->untiered_start =
+        log->local_start_max < log->untiered_end ? log->local_start_max : log->untiered_end;
+}
+
+int64_t ledger_untiered_end(const struct ledger_log *log)
+{
+    return log->untiered_end;
+}
+
+bool asked_is_unsettled(const struct ledger_entry *e)
+{
+    return e->changed_us > 0 && e->changed_us >= e->log->complete_us;
+}
+
 bool asked_is_replaced(const struct ledger_entry *e, uint32_t place)
 {
-    uint8_t key = history_key(e->batch.first_id + place);
+    uint32_t key = ledger_key(&e->batch, place);
     for (uint32_t i = e->index; i < e->log->count; i++) {
         const struct ledger_entry *later = e->log->entries[i];
-        if (later->outcome != LEDGER_COMMITTED && !later->has_other_outcome) continue;
+        if (later->latest != LEDGER_COMMITTED && !asked_is_unsettled(later)) continue;
         for (uint16_t left = later->batch.records; left != 0; left = mask_rest(left)) {
             uint32_t at = mask_first(left);
             if (later->base_offset + at <= e->base_offset + place) continue;
-            if (history_key(later->batch.first_id + at) == key) return true;
+            if (ledger_key(&later->batch, at) == key) return true;
         }
     }
     return false;
@@ -118,11 +174,20 @@ bool asked_is_replaced(const struct ledger_entry *e, uint32_t place)
 static bool is_compacted(const struct ledger_entry *e, uint32_t place)
 {
     if (e->log->delete_retention_ms < 0 || !e->batch.is_keyed) return false;
-    if (e->outcome == LEDGER_ABORTED || e->has_other_outcome) return true;
+    if ((e->compacted >> place & 1) != 0) return true;
+    if (e->latest == LEDGER_ABORTED || asked_is_unsettled(e)) return true;
 
     bool is_tombstone = (e->batch.tombstones >> place & 1) != 0;
     return (is_tombstone && is_older(e, e->log->delete_retention_ms)) ||
            asked_is_replaced(e, place);
+}
+
+void asked_note_removal(struct ledger_entry *e, uint16_t records)
+{
+    for (; records != 0; records = mask_rest(records)) {
+        uint32_t place = mask_first(records);
+        if (is_compacted(e, place)) e->compacted |= (uint16_t)(1u << place);
+    }
 }
 
 static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
@@ -132,7 +197,7 @@ static uint16_t kept_by_own_log(const struct ledger_entry *e, uint16_t records)
     if (log->is_deleted || log->is_trimming || is_past_retention(e)) return 0;
 
     int64_t start = e->committed_us <= log->trim_us + REQUEST_MAX_US ? log->trim_before : 0;
-    if (log->local_start_max > start && asked_untier(log)) start = log->local_start_max;
+    if (log->untiered_start > start) start = log->untiered_start;
     for (uint16_t left = records; left != 0; left = mask_rest(left)) {
         uint32_t place = mask_first(left);
         if (e->base_offset + place < start || is_compacted(e, place))
@@ -147,7 +212,7 @@ uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
     if (!e->log->was_mirrored) return records;
 
     /* A mirror follows the log start offset of its source, and copies a compacted log again. */
-    const struct ledger_entry *other = e->log->ledger->records[e->batch.first_id].entries;
+    const struct ledger_entry *other = ledger_same_id(e);
     for (; other != NULL && records != 0; other = other->same_id) {
         if (other->log->cluster == e->log->cluster || other->base_offset != e->base_offset)
             continue;

@@ -2,6 +2,7 @@
  * have below their high watermarks. Each leadership is read from the start of the local log. */
 #include <string.h>
 
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/shard.h"
 #include "broker/state/state.h"
@@ -44,7 +45,9 @@ struct leader_scans {
 static void end_transaction(struct ledger_entry *e, bool is_commit, int64_t offset)
 {
     enum ledger_outcome outcome = is_commit ? LEDGER_COMMITTED : LEDGER_ABORTED;
-    e->has_other_outcome |= e->outcome != LEDGER_OPEN && e->outcome != outcome;
+    if (e->latest != outcome && (e->latest != LEDGER_OPEN || e->changed_us > 0))
+        e->changed_us = sim_now_us(e->log->ledger->sim);
+    e->latest = outcome;
     /* After a rewind, the outcome is the source's. */
     if (e->outcome != LEDGER_OPEN && !e->log->is_mirrored) return;
 
@@ -74,14 +77,17 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
     if (batch_last_offset(header) < s->next) return true;
 
     s->next = batch_last_offset(header) + 1;
-    if (txn_marker_read(batch, &marker)) {
-        read_marker(s, &marker, header->base_offset);
-    } else if (ledger_parse(s->log->ledger, batch, &parsed)) {
+    if (txn_marker_read(batch, &marker)) read_marker(s, &marker, header->base_offset);
+    for (struct ledger_parser p = ledger_parser(s->log->ledger, batch, s->log);
+         ledger_parse_next(&p, &parsed);) {
         struct ledger_entry *e = ledger_add(s->log, &parsed, header, s->leader_epoch);
-        if (batch_is_transactional(header)) {
-            s->open = grown32(s->open, s->open_count, &s->open_capacity, sizeof s->open[0]);
-            s->open[s->open_count++] = (struct open_entry){e, header->producer_id};
-        }
+        /* The leader has it again, but may be about to apply an older retention. */
+        if (e->exception != EXCEPTION_older_retention && e->base_offset >= s->log->start)
+            e->excepted &= (uint16_t)~parsed.records;
+        if (!batch_is_transactional(header)) continue;
+
+        s->open = grown32(s->open, s->open_count, &s->open_capacity, sizeof s->open[0]);
+        s->open[s->open_count++] = (struct open_entry){e, header->producer_id};
     }
     s->log->seen_end = s->next > s->log->seen_end ? s->next : s->log->seen_end;
     return true;
@@ -103,7 +109,13 @@ static void note_replica(struct ledger_log *log, const struct partition *p)
     if (r->role == REPLICA_LEADER) {
         asked_follow_retention(log, p);
         asked_follow_backlog(log, p);
+        int64_t before = log->start;
+        log->start = partition_log_start(p);
+        if (log->start > before && p->config.is_mirrored) failovers_on_start(log);
+        if (r->isr.count == r->replicas.count) log->complete_us = sim_now_us(log->ledger->sim);
     }
+    asked_follow_older_retention(log, p);
+    asked_follow_tiering(log, p);
     if (p->config.is_compacted)
         lower_limit(&log->delete_retention_ms, p->config.delete_retention_ms);
     log->was_mirrored |= p->config.is_mirrored;
@@ -215,7 +227,7 @@ void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, 
         struct scan *s = &all->scans[at];
         if (p->state != PARTITION_READY) s->leader_epoch = -1; /* It may get other files. */
         if (p->state != PARTITION_READY) s->was_idle = false;
-        if (p->state != PARTITION_READY || p->topic[0] == '_') continue;
+        if (p->state != PARTITION_READY) continue;
         if (s->log == NULL || s->log->number != p->key.partition ||
             !uuid_equal(s->log->topic_id, p->key.topic_id)) {
             if (!ledger_follows(p->topic)) continue;

@@ -19,8 +19,11 @@
 
 struct wanted {
     struct ledger_entry *entry;
+    uint64_t first_id;
     uint16_t anywhere; /* Records of which no copy is found yet, */
     uint16_t durable;  /* and no durable copy. */
+    bool has_flipped_copy;
+    bool is_repeated; /* note_removal() */
 };
 
 struct search {
@@ -93,6 +96,18 @@ struct walk {
     uint64_t to;
 };
 
+/* Returns an entry of a batch in which a bit was flipped, or NULL. Its header is intact. */
+static struct ledger_entry *find_flipped(const struct ledger *l,
+                                         const struct record_batch_header *corrupt)
+{
+    for (uint32_t i = 0; i < l->flip_count; i++) {
+        struct ledger_entry *e = l->flips[i];
+        if (e->base_offset == corrupt->base_offset && e->timestamp_ms == corrupt->max_timestamp)
+            return e;
+    }
+    return NULL;
+}
+
 static void walk_bytes(const struct walk *w, struct slice bytes, const struct sim_inode *file)
 {
     struct slice rest = bytes, batch;
@@ -101,15 +116,22 @@ static void walk_bytes(const struct walk *w, struct slice bytes, const struct si
     while (kafka_batch_next(&rest, &batch, &header)) {
         uint64_t at = (uint64_t)(batch.data - bytes.data);
         if (at + batch.size <= w->from || at >= w->to) continue;
-        if (!ledger_parse(w->ledger, batch, &parsed)) continue;
 
-        bool is_durable = file == NULL || is_synced(file, at, at + batch.size);
-        struct ledger_entry *e = w->ledger->records[parsed.first_id].entries;
-        for (; e != NULL; e = e->same_id) {
-            if (e->base_offset != header.base_offset) continue;
-            /* An earlier leader may have an uncommitted try of the batch at the same offset. */
-            bool is_earlier_try = header.partition_leader_epoch < e->batch_epoch;
-            w->visit(w->arg, e, parsed.records, is_durable && !is_earlier_try);
+        /* For the product, the fault happens when it gives up the corrupt copy. */
+        struct ledger_parser p = ledger_parser(w->ledger, batch, NULL);
+        struct ledger_entry *e = p.is_corrupt ? find_flipped(w->ledger, &header) : NULL;
+        for (e = e != NULL ? ledger_same_id(e) : NULL; e != NULL; e = e->same_id)
+            e->fault_us = sim_now_us(w->ledger->sim);
+
+        while (ledger_parse_next(&p, &parsed)) {
+            bool is_durable = file == NULL || is_synced(file, at, at + batch.size);
+            e = ledger_record(w->ledger, parsed.first_id)->entries;
+            for (; e != NULL; e = e->same_id) {
+                if (e->base_offset != parsed.base_offset) continue;
+                /* An earlier leader may have an uncommitted try of the batch at the same offset. */
+                bool is_earlier_try = header.partition_leader_epoch < e->batch_epoch;
+                w->visit(w->arg, e, parsed.records, is_durable && !is_earlier_try);
+            }
         }
     }
 }
@@ -119,42 +141,55 @@ static void walk_tree(const struct walk *w, const struct sim_inode *inode)
     if (!inode->is_dir) walk_bytes(w, bytes_of(inode), inode);
     for (uint32_t i = 0; i < inode->now.count; i++) {
         const struct sim_name *name = &inode->now.at[i];
-        if (name->name[0] != '_' && !is_doomed(name->name)) walk_tree(w, name->inode);
+        if (!is_doomed(name->name)) walk_tree(w, name->inode);
     }
 }
 
 /* ---- The search for other copies. ---- */
 
-static void note_copy(struct search *s, const struct ledger_batch *batch, int64_t base_offset,
-                      bool is_durable)
+enum copy { COPY_FLIPPED, COPY_UNSYNCED, COPY_DURABLE };
+
+static void note_copy(struct search *s, const struct ledger_batch *batch, enum copy copy)
 {
     for (uint32_t i = 0; i < s->count; i++) {
         struct wanted *w = &s->wanted[i];
-        if (w->entry->base_offset != base_offset || w->entry->batch.first_id != batch->first_id)
-            continue;
+        if (w->first_id != batch->first_id || w->entry->base_offset != batch->base_offset) continue;
         bool was_open = (w->anywhere | w->durable) != 0;
-        w->anywhere &= (uint16_t)~batch->records;
-        if (is_durable) w->durable &= (uint16_t)~batch->records;
+        w->has_flipped_copy |= copy == COPY_FLIPPED;
+        if (copy != COPY_FLIPPED) w->anywhere &= (uint16_t)~batch->records;
+        if (copy == COPY_DURABLE) w->durable &= (uint16_t)~batch->records;
         s->open_count -= was_open && (w->anywhere | w->durable) == 0;
     }
 }
 
-static void search_bytes(struct search *s, struct slice bytes, const struct sim_inode *file,
-                         const struct sim_inode *dir)
+/* A file or an object. */
+struct place {
+    struct slice bytes;
+    const struct sim_inode *file;
+    enum copy best; /* A batch of a file is durable only if it is synced, too. */
+    bool is_segment;
+};
+
+static void search_bytes(struct search *s, struct place place)
 {
-    struct slice rest = bytes, batch;
+    struct slice rest = place.bytes, batch;
     struct record_batch_header header;
     struct ledger_batch parsed;
+    const struct sim_inode *file = place.file;
     while (s->open_count > 0 && kafka_batch_next(&rest, &batch, &header)) {
-        uint64_t at = (uint64_t)(batch.data - bytes.data);
+        uint64_t at = (uint64_t)(batch.data - place.bytes.data);
         if (header.base_offset > s->high) return;
-        if (header.base_offset < s->low) continue;
+        if (batch_last_offset(&header) < s->low) continue;
         if (file != NULL && file == s->inode && at + batch.size > s->from && at < s->to) continue;
-        if (!ledger_parse(s->ledger, batch, &parsed)) continue;
 
-        bool is_durable = file == NULL || (dir != NULL && is_synced(file, at, at + batch.size) &&
-                                           has_durable_name(dir, file));
-        note_copy(s, &parsed, header.base_offset, is_durable);
+        struct ledger_parser p = ledger_parser(s->ledger, batch, NULL);
+        const struct ledger_entry *flipped =
+            p.is_corrupt && place.is_segment ? find_flipped(s->ledger, &header) : NULL;
+        if (flipped != NULL) note_copy(s, &flipped->batch, COPY_FLIPPED);
+        while (ledger_parse_next(&p, &parsed)) {
+            bool is_unsynced = file != NULL && !is_synced(file, at, at + batch.size);
+            note_copy(s, &parsed, is_unsynced ? COPY_UNSYNCED : place.best);
+        }
     }
 }
 
@@ -183,10 +218,13 @@ static void search_tree(struct search *s, const struct sim_inode *dir, const cha
         if (is_doomed(name->name) && !is_restored(s, name->name)) continue;
         if (inode->is_dir && inode == s->inode) continue;
 
+        bool is_named = is_durable && has_durable_name(dir, inode);
         if (inode->is_dir) {
-            search_tree(s, inode, prefix, depth + 1, is_durable && has_durable_name(dir, inode));
+            search_tree(s, inode, prefix, depth + 1, is_named);
         } else {
-            search_bytes(s, bytes_of(inode), inode, is_durable ? dir : NULL);
+            search_bytes(s, (struct place){bytes_of(inode), inode,
+                                           is_named ? COPY_DURABLE : COPY_UNSYNCED,
+                                           ends_with(name->name, ".log")});
         }
     }
 }
@@ -199,22 +237,24 @@ static void search_disks(struct search *s, const char *prefix)
         search_tree(s, disk->root, prefix, 0, true);
 }
 
-/* Damage that only requests see is repaired later, so such an object is a copy. */
+/* Most damage that only requests see is repaired later, so such an object is a copy. */
 static void search_buckets(struct search *s, uint64_t before_us)
 {
     for (uint32_t i = 0; i < s->ledger->cluster_count; i++) {
         const struct sim_bucket *b = &s->ledger->clusters[i].cluster->s3.bucket;
         for (uint32_t k = 0; k < b->count && s->open_count > 0; k++) {
             const struct sim_object *o = b->objects[k];
-            if (o->bytes != NULL && o != s->object && o->written_us < before_us)
-                search_bytes(s, buf_slice(o->bytes), NULL, NULL);
+            if (o->bytes == NULL || o == s->object || o->written_us >= before_us) continue;
+            bool is_flipped = o->stays_damaged && s->what != NULL;
+            search_bytes(s, (struct place){.bytes = buf_slice(o->bytes),
+                                           .best = is_flipped ? COPY_FLIPPED : COPY_DURABLE});
         }
     }
 }
 
 uint16_t copies_in_bucket(struct ledger_entry *e, uint64_t before_us)
 {
-    struct wanted w = {.entry = e, .anywhere = e->batch.records};
+    struct wanted w = {.entry = e, .first_id = e->batch.first_id, .anywhere = e->batch.records};
     struct search s = {.ledger = e->log->ledger, .count = 1, .wanted = &w, .open_count = 1};
     s.low = s.high = e->base_offset;
     search_buckets(&s, before_us);
@@ -237,7 +277,7 @@ static const struct sim_inode *find_abandoned(const struct cluster *c, struct si
 
 bool copies_any_on_disk(struct ledger_entry *e)
 {
-    struct wanted w = {.entry = e, .anywhere = e->batch.records};
+    struct wanted w = {.entry = e, .first_id = e->batch.first_id, .anywhere = e->batch.records};
     struct search s = {.ledger = e->log->ledger, .count = 1, .wanted = &w, .open_count = 1};
     s.low = s.high = e->base_offset;
     struct sim_disk *disk;
@@ -246,6 +286,18 @@ bool copies_any_on_disk(struct ledger_entry *e)
         search_tree(&s, disk->root, NULL, 0, true);
     }
     return w.anywhere != e->batch.records;
+}
+
+bool ledger_accounts_for(const struct ledger_log *log, int64_t base_offset)
+{
+    for (uint32_t i = 0; i < log->count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        if (e->base_offset != base_offset || e->fault_us > 0) continue;
+        if (asked_to_keep(e, e->batch.records) != 0 && !copies_any_on_disk(e) &&
+            copies_in_bucket(e, UINT64_MAX) == 0)
+            return false;
+    }
+    return true;
 }
 
 /* ---- The verdict. ---- */
@@ -358,19 +410,17 @@ static bool is_in_directory_of(const struct search *s, const struct ledger_log *
     return strstr(s->what, part) != NULL;
 }
 
-/* A restored topic has the same batches as its source. It uses the source's objects, but a cluster
- * does not know of restores into other clusters, nor of those that a recovery has given up. */
-static bool is_copy_for(const struct search *s, const struct ledger_log *log)
+/* A restored topic has the same batches as its source, and uses the source's objects. Returns the
+ * log whose directory has what is destroyed, or NULL if that is no copy for `log`. */
+static const struct ledger_log *find_owner(const struct search *s, const struct ledger_log *log)
 {
-    if (log->is_replaced && log->is_source) return false;
-    if (!log->is_restored && !log->is_source) return true;
-    if (log->is_given_up && !is_in_directory_of(s, log)) return false;
+    if (log->is_replaced && log->is_source) return NULL;
+    if (!log->is_restored && !log->is_source) return log;
 
     for (; !is_in_directory_of(s, log); log = log->parent) {
-        if (s->object == NULL || !log->is_restored || log->parent->cluster != log->cluster)
-            return false;
+        if (s->object == NULL || !log->is_restored) return NULL;
     }
-    return true;
+    return log;
 }
 
 static bool has_object(const struct cluster *c, const struct sim_object *object)
@@ -390,7 +440,7 @@ static bool belongs_to_peer(const struct sim_object *object, const struct ledger
 {
     if (has_object(e->log->cluster, object)) return false;
 
-    const struct ledger_entry *other = e->log->ledger->records[e->batch.first_id].entries;
+    const struct ledger_entry *other = ledger_same_id(e);
     for (; other != NULL; other = other->same_id) {
         if (other->base_offset == e->base_offset && has_object(other->log->cluster, object) &&
             (has_peer(other->log) || has_peer(e->log)))
@@ -440,29 +490,83 @@ static bool is_late_deletion(const struct search *s, const struct ledger_log *lo
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
-    if (s->node != NULL && cluster_joined_by(s->node) != e->log->cluster) return;
-    if (note_removal(s, e) || may_follow_misled_leader(s, e)) return;
-    if (is_late_deletion(s, e->log)) return;
+    const struct ledger_log *log = e->log;
+    if (s->node != NULL && cluster_joined_by(s->node) != log->cluster) return;
     if (s->object != NULL && belongs_to_peer(s->object, e)) return;
-    bool is_inherited = s->ledger->records[e->batch.first_id].produced_to != e->log;
-    if (s->object != NULL && e->log->borrows_objects && is_inherited) return;
-    bool is_aside = s->is_aside || (s->is_stray && e->aside_us != 0);
-    if ((is_aside && has_expired(s, e)) || was_overtaken_by_fault(s, e) || e->has_flipped) return;
+    if (s->node != NULL) asked_note_removal(e, records);
+    bool is_repeated = note_removal(s, e);
     records = asked_to_keep(e, records);
-    if (e->not_downloaded != 0 && !is_in_directory_of(s, e->log))
-        records &= (uint16_t)~e->not_downloaded;
-    if (records == 0 || !is_copy_for(s, e->log)) return;
+    if (records == 0 || find_owner(s, log) == NULL) return;
 
     /* The command has asked to delete the objects, whether or not the log is synced. */
-    if (s->object != NULL && asked_untier(e->log)) is_durable = false;
-    if (s->object != NULL && is_above_tier_end(e)) is_durable = false;
-    if (is_repairing(s->node, e->log) || is_cancelled_swap(s, e->log)) is_durable = false;
-    if ((!is_inherited || e->log->is_mirrored) && is_after_removal(s->node, e)) is_durable = false;
+    if (s->object != NULL && e->base_offset < log->untiered_end &&
+        s->object->written_us <= log->untiered_us)
+        is_durable = false;
     if (s->count == 0 || e->base_offset < s->low) s->low = e->base_offset;
     if (s->count == 0 || e->base_offset > s->high) s->high = e->base_offset;
     s->wanted = grown32(s->wanted, s->count, &s->capacity, sizeof s->wanted[0]);
-    s->wanted[s->count++] = (struct wanted){e, records, is_durable && !s->is_future ? records : 0};
+    s->wanted[s->count++] = (struct wanted){.entry = e,
+                                            .first_id = e->batch.first_id,
+                                            .anywhere = records,
+                                            .durable = is_durable ? records : 0,
+                                            .is_repeated = is_repeated};
     s->open_count++;
+}
+
+static bool is_inherited(const struct ledger_entry *e)
+{
+    return ledger_record(e->log->ledger, e->batch.first_id)->produced_to != e->log;
+}
+
+/* The replicas have not synced because of this copy: it was never one of theirs, or is no longer.
+ */
+static bool is_surplus(const struct search *s, const struct ledger_entry *e)
+{
+    if (s->object != NULL)
+        return is_above_tier_end(e) || was_never_listed(e->log->cluster, s->object);
+    if (s->is_future || is_cancelled_swap(s, e->log)) return true;
+    return (!is_inherited(e) || e->log->is_mirrored) && is_after_removal(s->node, e);
+}
+
+static enum exception find_exception(const struct search *s, const struct wanted *w)
+{
+    const struct ledger_entry *e = w->entry;
+    const struct ledger_log *log = e->log, *owner = find_owner(s, log);
+    if (w->anywhere == 0 && is_surplus(s, e)) return EXCEPTION_surplus_copy;
+    if (w->anywhere == 0 && is_repairing(s->node, log)) return EXCEPTION_corrupt_truncation;
+    if (w->is_repeated) return EXCEPTION_repeated_removal;
+    if (w->has_flipped_copy) return EXCEPTION_flipped_copy;
+    if (may_follow_misled_leader(s, e)) return EXCEPTION_misled_leader;
+    if (is_late_deletion(s, log)) return EXCEPTION_late_deletion;
+    if (s->object != NULL && log->borrows_objects && is_inherited(e))
+        return EXCEPTION_shared_objects;
+    for (const struct ledger_log *x = log; x != owner; x = x->parent) {
+        if (x->parent->cluster != x->cluster) return EXCEPTION_shared_objects;
+    }
+    if (owner != log && log->is_given_up) return EXCEPTION_forgotten_restore;
+
+    bool is_aside = s->is_aside || (s->is_stray && e->aside_us != 0);
+    if (is_aside && has_expired(s, e)) return EXCEPTION_expired_aside;
+    return was_overtaken_by_fault(s, e) ? EXCEPTION_late_fault : EXCEPTION_NONE;
+}
+
+/* Leaves the records that no exception covers. */
+static void excuse(struct search *s, struct wanted *w)
+{
+    const struct ledger_entry *e = w->entry;
+    uint16_t left = w->anywhere | w->durable;
+    if (left == 0) return;
+
+    if (e->exception != EXCEPTION_source_start) left = ledger_excuse(e, left);
+    if (e->not_downloaded != 0 && !is_in_directory_of(s, e->log)) {
+        ledger_use(EXCEPTION_skipped_download, e, left & e->not_downloaded);
+        left &= (uint16_t)~e->not_downloaded;
+    }
+    w->anywhere &= left;
+    w->durable &= left;
+    enum exception x = left != 0 ? find_exception(s, w) : EXCEPTION_NONE;
+    if (x != EXCEPTION_NONE && ledger_use(x, e, left)) w->anywhere = w->durable = 0;
+    s->open_count -= (w->anywhere | w->durable) == 0;
 }
 
 static void report(const struct search *s, const char *what)
@@ -496,12 +600,10 @@ static void judge(struct search *s, const char *what)
     const struct ledger_log *log = s->wanted[0].entry->log;
     (void)snprintf(prefix, sizeof prefix, "%s-%d", log->topic, log->number);
     s->ledger->counts.searches++;
-    if (s->object != NULL && was_never_listed(log->cluster, s->object)) {
-        for (uint32_t i = 0; i < s->count; i++) s->wanted[i].durable = 0;
-    }
     search_disks(s, prefix);
     search_buckets(s, UINT64_MAX);
     search_disks(s, NULL);
+    for (uint32_t i = 0; i < s->count && s->open_count > 0; i++) excuse(s, &s->wanted[i]);
     if (s->open_count > 0) report(s, what);
     free(s->wanted);
 }
@@ -522,7 +624,7 @@ static void on_bytes(void *ledger, struct sim_node *node, const char *path,
 {
     struct search s = {.ledger = ledger, .inode = file, .from = from, .to = to};
     s.node = find_broker(ledger, node);
-    if (s.node == NULL || is_doomed(path) || strstr(path, "/__") != NULL) return;
+    if (s.node == NULL || is_doomed(path)) return;
 
     s.is_aside = strstr(path, DIR_ASIDE_SUFFIX) != NULL;
     s.is_stray = strstr(path, "-stray") != NULL;
@@ -570,8 +672,12 @@ void ledger_before_object_fault(struct cluster *c, const struct sim_object *obje
 
 void ledger_before_flip(struct ledger_log *log, int64_t base_offset)
 {
-    for (uint32_t i = 0; i < log->count; i++)
-        log->entries[i]->has_flipped |= log->entries[i]->base_offset == base_offset;
+    struct ledger *l = log->ledger;
+    for (uint32_t i = 0; i < log->count; i++) {
+        if (log->entries[i]->base_offset != base_offset) continue;
+        l->flips = grown32(l->flips, l->flip_count, &l->flip_capacity, sizeof l->flips[0]);
+        l->flips[l->flip_count++] = log->entries[i];
+    }
 }
 
 struct sim_watcher copies_watcher(struct ledger *l)

@@ -19,7 +19,7 @@ struct ledger_cluster *ledger_cluster(const struct cluster *c)
 
 bool ledger_follows(const char *topic)
 {
-    return !topic_is_internal(&(struct topic_info){.name = {topic[0]}});
+    return !topic_is_restored(topic) && !topic_is_unclean(topic);
 }
 
 static struct ledger_log *add_log(struct ledger *l, const struct ledger_log *initial)
@@ -42,35 +42,23 @@ struct ledger_log *ledger_log(struct cluster *c, struct uuid topic_id, const cha
     }
     struct ledger_log *log = add_log(
         l, &(struct ledger_log){.ledger = l, .cluster = c, .topic_id = topic_id, .number = number});
-    log->retention_ms = log->retention_bytes = log->delete_retention_ms = -1;
+    log->retention = log->older = (struct ledger_retention){-1, -1};
+    log->delete_retention_ms = -1;
+    log->is_internal = topic[0] == '_' || topic_has_dead_letters(topic);
     (void)snprintf(log->topic, sizeof log->topic, "%s", topic);
     restores_find_source(log);
     return log;
 }
 
-bool ledger_parse(const struct ledger *l, struct slice batch, struct ledger_batch *out)
+struct ledger_entry *ledger_same_id(const struct ledger_entry *e)
 {
-    const char *why = NULL;
-    if (kafka_batch_check_crc(batch) != BATCH_OK) return false;
-    struct record_cursor cursor = kafka_batch_records(batch);
-    if (cursor.header.last_offset_delta >= HISTORY_BATCH_RECORDS_MAX) return false;
-
-    *out = (struct ledger_batch){.first_id = history_ids_of(batch, &why)};
-    if (out->first_id >= l->record_count) return false;
-    struct record record;
-    while (kafka_record_next(&cursor, &record)) {
-        uint16_t bit = (uint16_t)(1u << record.offset_delta);
-        out->records |= bit;
-        if (record.value.data == NULL) out->tombstones |= bit;
-        out->is_keyed = record.key.size == 1;
-    }
-    return true;
+    return ledger_record(e->log->ledger, e->batch.first_id)->entries;
 }
 
 struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id,
                                  int64_t base_offset)
 {
-    struct ledger_entry *e = log->ledger->records[first_id].entries;
+    struct ledger_entry *e = ledger_record(log->ledger, first_id)->entries;
     while (e != NULL && (e->log != log || e->base_offset != base_offset)) e = e->same_id;
     return e;
 }
@@ -84,8 +72,8 @@ static struct ledger_entry *append(struct ledger_log *log, struct ledger_entry e
     e->index = log->count;
     e->bytes_before = log->bytes;
     if (e->size_bytes == 0) e->size_bytes = size;
-    e->same_id = l->records[e->batch.first_id].entries;
-    l->records[e->batch.first_id].entries = e;
+    e->same_id = ledger_same_id(e);
+    ledger_record(l, e->batch.first_id)->entries = e;
     log->entries = grown32(log->entries, log->count, &log->capacity, sizeof log->entries[0]);
     log->entries[log->count++] = e;
     log->bytes += size;
@@ -101,47 +89,61 @@ void ledger_append(struct ledger_log *log, struct ledger_entry entry, uint64_t s
 struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,
                                 const struct record_batch_header *header, int32_t leader_epoch)
 {
-    struct ledger_entry *e = ledger_find(log, batch->first_id, header->base_offset);
+    struct ledger_entry *e = ledger_find(log, batch->first_id, batch->base_offset);
     if (e != NULL && e->batch_epoch < 0) e->batch_epoch = header->partition_leader_epoch;
     if (e != NULL) return e;
 
     struct ledger_entry entry = {.batch = *batch,
-                                 .base_offset = header->base_offset,
+                                 .base_offset = batch->base_offset,
                                  .timestamp_ms = header->max_timestamp,
                                  .committed_us = sim_now_us(log->ledger->sim),
                                  .leader_epoch = leader_epoch,
                                  .batch_epoch = header->partition_leader_epoch,
                                  .marker_offset = -1,
-                                 .reuses_offset = header->base_offset < log->seen_end};
-    entry.outcome = batch_is_transactional(header) ? LEDGER_OPEN : LEDGER_COMMITTED;
-    return append(log, entry, batch_size(header));
+                                 .reuses_offset = batch->base_offset < log->seen_end};
+    entry.outcome = entry.latest = batch_is_transactional(header) ? LEDGER_OPEN : LEDGER_COMMITTED;
+    /* The first record of an internal batch has the size of all. */
+    return append(log, entry, batch->base_offset == header->base_offset ? batch_size(header) : 0);
 }
 
-void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end, bool replaces)
+/* ---- Exceptions. ---- */
+
+bool ledger_use(enum exception x, const struct ledger_entry *e, uint16_t records)
 {
-    CHECK(to != from);
-    CHECK(to->ledger == from->ledger);
-
-    to->parent = from;
-    from->is_replaced |= replaces;
-    for (uint32_t i = 0; i < from->count; i++) {
-        const struct ledger_entry *e = from->entries[i];
-        struct ledger_entry copy = *e;
-        /* What the parent has lost and reported is not expected here. */
-        copy.batch.records = reports_omit(e, asked_to_keep(e, e->batch.records));
-        if (e->base_offset >= end || copy.batch.records == 0) continue;
-        if (ledger_find(to, e->batch.first_id, e->base_offset) != NULL) continue;
-
-        /* Its transaction ends anew if the marker is not inherited. */
-        if (e->marker_offset >= end) copy.outcome = LEDGER_OPEN;
-        copy.is_outcome_reported = reports_cover_outcome(e);
-        copy.skipped = copy.lost = 0;
-        copy.leader_epoch = 0;
-        copy.batch_epoch = -1;
-        uint64_t next = i + 1 < from->count ? from->entries[i + 1]->bytes_before : from->bytes;
-        (void)append(to, copy, next - e->bytes_before);
+    const struct ledger_log *log = e->log;
+    while (records != 0) {
+        uint32_t first = mask_first(records);
+        uint32_t count = (uint32_t)__builtin_ctz(~((uint32_t)records >> first));
+        int64_t from = e->base_offset + first;
+        exception_use(x,
+                      (struct excused){log->cluster, log->topic, log->number, from, from + count});
+        records &= (uint16_t)(UINT32_MAX << (first + count));
     }
+    return true;
 }
+
+void ledger_except(struct ledger_entry *e, uint16_t records, enum exception x)
+{
+    if ((records & e->batch.records & ~e->excepted) == 0) return;
+
+    e->excepted |= records & e->batch.records;
+    e->exception = x;
+}
+
+/* A mirror cannot keep what its source may lose. */
+uint16_t ledger_excuse(const struct ledger_entry *e, uint16_t records)
+{
+    for (const struct ledger_entry *x = ledger_same_id(e); x != NULL; x = x->same_id) {
+        bool is_peer = e->log->was_mirrored && x->log->cluster != e->log->cluster &&
+                       x->base_offset == e->base_offset && x->exception != EXCEPTION_source_start;
+        if (x != e && !is_peer) continue;
+        ledger_use(x->exception, e, records & x->excepted);
+        records &= (uint16_t)~x->excepted;
+    }
+    return records;
+}
+
+/* ---- Copies of clusters, and lost metadata. ---- */
 
 /* Unlike a restore, it keeps all entries: the files may still have those that may go. */
 void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from)
@@ -155,7 +157,8 @@ void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from)
     to->entries = NULL;
     to->count = to->capacity = 0;
     to->acked_us = 0;
-    memset(to->deletions, 0, sizeof to->deletions);
+    to->deletions = NULL;
+    to->deletion_count = to->deletion_capacity = 0;
     for (uint32_t i = 0; i < from->count; i++) {
         struct ledger_entry copy = *from->entries[i];
         copy.excused = (uint16_t)~reports_omit(&copy, asked_to_keep(&copy, copy.batch.records));
@@ -197,12 +200,29 @@ bool ledger_next_unknown(struct cluster *c, const struct meta_image *image, uint
         if (meta_partition_find(image, log->topic_id, log->number) != NULL) continue;
         const struct ledger_entry *last = log->entries[log->count - 1];
         if (reports_cover(last, 0) && reports_cover(last, last->base_offset)) continue;
+        if (last->excepted != 0 && log->has_vanished) continue;
 
         *topic = log->topic;
         *number = log->number;
         return true;
     }
     return false;
+}
+
+void ledger_vanished(struct cluster *c, const char *topic, int32_t number)
+{
+    const struct controller *active = cluster_active(c);
+    for (uint32_t i = 0; i < c->ledger->log_count; i++) {
+        struct ledger_log *log = c->ledger->logs[i];
+        if (log->cluster != c || log->number != number || strcmp(log->topic, topic) != 0) continue;
+        if (active != NULL &&
+            meta_partition_find(controller_image(active), log->topic_id, number) != NULL)
+            continue; /* A new topic has taken the name. */
+
+        log->has_vanished = true;
+        for (uint32_t k = 0; k < log->count; k++)
+            ledger_except(log->entries[k], UINT16_MAX, EXCEPTION_no_witness);
+    }
 }
 
 /* ---- Clients. ---- */
@@ -240,9 +260,10 @@ void ledger_acked(struct ledger_log *log, struct slice batch, int64_t base_offse
     struct ledger_batch parsed;
     struct record_batch_header header;
     CHECK(kafka_batch_peek(batch, &header) == BATCH_OK);
-    CHECK(ledger_parse(log->ledger, batch, &parsed));
+    struct ledger_parser parser = ledger_parser(log->ledger, batch, NULL);
+    CHECK(ledger_parse_next(&parser, &parsed));
 
-    header.base_offset = base_offset;
+    parsed.base_offset = header.base_offset = base_offset;
     header.partition_leader_epoch = -1;
     (void)ledger_add(log, &parsed, &header, INT32_MAX);
     log->acked_us = sim_now_us(log->ledger->sim);
@@ -280,6 +301,8 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
 {
     const struct cluster_node *n = cluster_node_of(c, node);
     if (n == NULL || c->ledger->sim == NULL) return;
+    if (n->is_broker && (n->is_broken || n->is_mistaken || c->corruption_count > 0))
+        ledger_cluster(c)->damaged_us = sim_now_us(c->sim);
     /* No client reaches it, and the next leader shows what it has committed. */
     if (n->wrong_quorum != NULL) {
         if (actor > 0) commits_after_misled_turn(n, actor - 1);
@@ -292,10 +315,16 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
     if (n->is_broker && actor > 0) commits_after_turn(ledger_cluster(c), n, actor - 1);
 }
 
+uint64_t ledger_damaged_us(const struct cluster *c)
+{
+    return ledger_cluster(c)->damaged_us;
+}
+
 struct ledger_counts ledger_counts(const struct cluster *c)
 {
     const struct ledger *l = c->ledger;
     struct ledger_counts counts = l->counts;
+    counts.exceptions = l->exceptions.counts;
     for (uint32_t i = 0; i < l->log_count && l->statement_count > 0; i++) {
         for (uint32_t k = 0; k < l->logs[i]->count; k++) {
             const struct ledger_entry *e = l->logs[i]->entries[k];
@@ -313,6 +342,7 @@ void ledger_join(struct cluster *c, const struct cluster *other)
     CHECK(l->cluster_count < LEDGER_CLUSTERS_MAX);
 
     c->ledger = l;
+    c->exceptions = &l->exceptions;
     l->sim = c->sim;
     l->clusters[l->cluster_count++].cluster = c;
     struct sim_watcher watcher = copies_watcher(l);
@@ -326,16 +356,20 @@ void ledger_leave(struct cluster *c)
     if (l->sim != NULL) sim_watch(l->sim, (struct sim_watcher){0});
     l->sim = NULL;
     c->ledger = NULL;
+    c->exceptions = NULL;
     if (++l->left_count < l->cluster_count) return;
 
     for (uint32_t i = 0; i < l->cluster_count; i++) commits_close(&l->clusters[i]);
     for (uint32_t i = 0; i < l->log_count; i++) {
         for (uint32_t k = 0; k < l->logs[i]->count; k++) free(l->logs[i]->entries[k]);
         free(l->logs[i]->entries);
+        free(l->logs[i]->deletions);
         free(l->logs[i]);
     }
     free(l->logs);
-    free(l->records);
+    records_close(l);
+    exceptions_close(&l->exceptions);
+    free(l->flips);
     free(l->statements);
     free(l);
 }

@@ -21,19 +21,22 @@
  * judged. Copies are looked for on the disks of all hosts and in the buckets of all clusters. A
  * disk or object that the harness keeps elsewhere is no copy until it is back.
  *
- * Topics whose names begin with _, d, r or u are left out (topic_is_internal()).
+ * The records of internal and dead-letter topics are entries, too (records.c). Only the topics
+ * of restore_client.h and of a mirror's unclean election are left out; they have their own oracles.
  */
 #ifndef TESTS_SIM_LEDGER_LEDGER_H
 #define TESTS_SIM_LEDGER_LEDGER_H
 
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/oracles/exceptions.h"
 
 #define LEDGER_NO_END INT64_MAX
 
 /* clang-format off */
 #define LEDGER_COUNTS(X)                                                                        \
     X(entries) X(searches) X(passes) X(records_read) X(statements) X(open_statements)           \
-    X(statements_from_0) X(records_lost) X(records_reported) X(hanging_partitions)
+    X(statements_from_0) X(records_lost) X(records_reported) X(hanging_partitions)          \
+    X(internal_records)
 /* clang-format on */
 
 /* `open_statements` have no end offset. `records_reported` are committed records that a statement
@@ -42,6 +45,7 @@ struct ledger_counts {
 #define X(name) uint64_t name;
     LEDGER_COUNTS(X)
 #undef X
+    struct exception_counts exceptions; /* Of all oracles of the world. */
 };
 
 struct ledger_log;
@@ -50,7 +54,8 @@ struct ledger_log;
 
 bool ledger_follows(const char *topic);
 
-/* Adds a cluster to the ledger of `other`, or to a new one if that is NULL. Sets c->ledger. */
+/* Adds a cluster to the ledger of `other`, or to a new one if that is NULL. Sets c->ledger and
+ * c->exceptions. */
 void ledger_join(struct cluster *c, const struct cluster *other);
 /* Before the cluster is closed. The first call ends all checks; the last one frees the ledger. */
 void ledger_leave(struct cluster *c);
@@ -85,13 +90,10 @@ void ledger_asked_trim_all(struct ledger_log *log, bool is_running);
 void ledger_asked_delete(struct ledger_log *log);
 /* remote.log.delete.on.disable, or remote.log.copy.disable of a compacted topic: its objects go. */
 void ledger_asked_untier(struct cluster *c, const char *topic);
+/* Returns the end of the objects that such a setting has deleted since; 0: none. */
+int64_t ledger_untiered_end(const struct ledger_log *log);
 /* Returns whether the log has had records below `offset`, and all of those may be deleted. */
 bool ledger_may_start_at(const struct ledger_log *log, int64_t offset);
-
-/* A restore, or a copy of the cluster, has made `to` from `from`. It may hold records that were
- * produced there, and must serve or report those below `end`. With `replaces`, nobody needs to
- * read `from` any more. Mirrors need no such call. */
-void ledger_inherit(struct ledger_log *to, struct ledger_log *from, int64_t end, bool replaces);
 
 /* The cluster starts from a copy of the files of `from`, and must serve or report all its records.
  * The objects stay those of `from`, which may delete them, until ledger_own_objects(). */
@@ -136,8 +138,8 @@ bool ledger_has_downloaded(const struct cluster *c, const char *topic);
 /* ---- Restores (restores.c). The ID of a restored topic shows its source. ---- */
 
 /* `jackdaw restore`, started at `began_us`, has reported the end of the log. It must serve or
- * report the source's records below that, and those from before `complete_until_ms`. `replaces` is
- * as in ledger_inherit(). `image` has the topic. */
+ * report the source's records below that, and those from before `complete_until_ms`. With
+ * `replaces`, nobody needs to read the source any more. `image` has the topic. */
 void ledger_restored(struct ledger_log *log, const struct meta_image *image, uint64_t began_us,
                      int64_t end, int64_t complete_until_ms, bool replaces);
 /* `copy` now has the records that its source has lost by a restore from files. */
@@ -153,13 +155,16 @@ void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct me
 void ledger_brokers_copied(struct cluster *copy, uint64_t copied_us);
 
 /* `quorum recover` has succeeded. `is_known` tells whether that command or a running broker has
- * seen a decision. The records after any other unclean election count as reported, if no disk has
+ * seen a decision. No node knows of the records after any other unclean election, if no disk has
  * one. */
 void ledger_quorum_recovered(struct cluster *c,
                              bool (*is_known)(void *arg, const struct meta_position *p), void *arg);
 /* Restored controllers run on without a recovery. Nothing shows a record from between their backup
  * and the restore if later faults have destroyed all its copies. */
 void ledger_restore_unnoticed(struct cluster *c, uint64_t saved_us, uint64_t restored_us);
+
+/* The metadata lack the partition, and faults have left no directory of it. */
+void ledger_vanished(struct cluster *c, const char *topic, int32_t number);
 
 /* Returns the marker of an aborted transaction that begins below `offset` and does not end there;
  * or -1. */
@@ -171,8 +176,12 @@ int64_t ledger_abort_across(const struct ledger_log *log, int64_t offset);
  * know that, and may still rely on it. The world does the same for all faults of disks. */
 void ledger_before_object_fault(struct cluster *c, const struct sim_object *object);
 
-/* A bit of this batch is about to flip in a replica. The product relies on that copy until it has
- * read it, so [destroyed] no longer covers the batch. The other oracles do. */
+/* A bit of this batch is about to flip in a replica. */
 void ledger_before_flip(struct ledger_log *log, int64_t base_offset);
+
+/* Returns when a broker last had a failing disk, a flipped bit or deleted files; 0: never. */
+uint64_t ledger_damaged_us(const struct cluster *c);
+/* Returns false if a batch at this offset is gone, although no fault and no request explain it. */
+bool ledger_accounts_for(const struct ledger_log *log, int64_t base_offset);
 
 #endif

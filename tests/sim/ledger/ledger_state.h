@@ -15,9 +15,11 @@ _Static_assert(HISTORY_BATCH_RECORDS_MAX <= 16, "a mask has a bit per record of 
 /* The records of a batch, as masks by offset delta. */
 struct ledger_batch {
     uint64_t first_id;
+    int64_t base_offset;
     uint16_t records;
     uint16_t tombstones;
-    bool is_keyed; /* With history_key(). */
+    bool is_keyed; /* With ledger_key(). */
+    uint32_t key;  /* Of an internal record. */
 };
 
 enum ledger_outcome { LEDGER_OPEN, LEDGER_COMMITTED, LEDGER_ABORTED };
@@ -37,15 +39,18 @@ struct ledger_entry {
     enum ledger_outcome outcome; /* By the first marker. Without a transaction: committed. */
     int64_t marker_offset;       /* Of that marker; -1: none. */
     bool reuses_offset;          /* Its log has had, and lost, another batch there. */
-    bool has_other_outcome;      /* That marker was lost, and another one disagrees. */
+    enum ledger_outcome latest;  /* By the marker that a leader has committed last, */
+    uint64_t changed_us;         /* and when that last replaced another outcome; 0: never. */
     bool is_outcome_reported; /* reports_cover_outcome(), in the log that it is inherited from. */
     bool was_committed;       /* Before a restore from files made it open again. */
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
     uint64_t fault_us;        /* When a fault last destroyed a copy; 0: never. */
-    bool has_flipped;         /* ledger_before_flip() */
     uint64_t aside_us;        /* When a copy was first set aside; 0: never. */
     uint32_t removed_by;      /* Bit per broker: it has removed it below its local start. */
-    uint16_t excused;         /* Records that a restore has left out. */
+    uint16_t excused;         /* Records that a restore has left out, and has said so. */
+    uint16_t compacted;       /* asked_note_removal() */
+    uint16_t excepted;        /* Records that may be lost, */
+    enum exception exception; /* and why. */
     uint16_t not_downloaded;  /* restores_on_skip() */
     /* Of the reader. */
     uint64_t pass;    /* The last one that has found it, */
@@ -59,6 +64,15 @@ struct ledger_deletion {
     const struct ledger_entry *entry; /* NULL: none. */
     int64_t offset;
     uint64_t gone_us;
+    uint64_t pass;                    /* This later one has read */
+    const struct ledger_entry *value; /* an earlier value of its key, */
+    uint16_t records;                 /* in these records. */
+};
+
+/* -1: no limit. */
+struct ledger_retention {
+    int64_t ms;
+    int64_t bytes;
 };
 
 struct ledger_log {
@@ -67,7 +81,8 @@ struct ledger_log {
     struct uuid topic_id;
     char topic[32];
     int32_t number;
-    const struct ledger_log *parent; /* ledger_inherit() */
+    bool is_internal;                /* Brokers write its records, or dead letters. */
+    const struct ledger_log *parent; /* Of a restored topic, or in a copy of the cluster. */
     uint32_t count;
     uint32_t capacity;
     struct ledger_entry **entries; /* In the order in which they were committed. */
@@ -81,15 +96,17 @@ struct ledger_log {
     uint32_t unclean_count;          /* and the number of entries then. */
     int32_t deposed_epoch;           /* Of the last leader that ran beside a successor, */
     uint64_t deposed_us;             /* and when; 0: never. */
-    /* The retention that was asked for last. -1: no limit. */
-    int64_t retention_ms;
-    int64_t retention_bytes;
+    uint64_t complete_us;            /* When a leader last had all replicas in sync. */
+    struct ledger_retention retention; /* As it was asked for last. */
+    struct ledger_retention older;     /* Of older metadata, while a leader has those. */
+    uint32_t older_count;              /* Of the first entries, which are past that. */
     uint32_t expired_count; /* Of the first entries, by an earlier limit or backlog. */
     uint32_t raise_count;   /* 0: the last change was no raise. */
     struct meta_position raises[LEDGER_RAISES_MAX]; /* Of each term, the first that has it. */
     int64_t delete_retention_ms; /* The lowest that it has had. -1: it was never compacted. */
     bool is_mirrored;
     bool was_mirrored;
+    int64_t start; /* Of the last leader. */
     int64_t local_start_max;
     uint64_t assigned_us[CLUSTER_BROKERS_MAX]; /* When a current leader last had it as a replica. */
     int64_t tier_end_max; /* Of all manifests that were committed, also in lost metadata. */
@@ -98,6 +115,7 @@ struct ledger_log {
     uint32_t restored_count;          /* whose entries are its first ones. */
     struct meta_position restored_at; /* Of metadata that have the topic. Zeroed: unknown. */
     bool is_given_up;                 /* A recovery of the quorum has lost the topic since. */
+    bool has_vanished;                /* ledger_vanished() */
     bool is_source;
     int64_t saved_end;    /* When the files were copied. */
     uint64_t forked_us;   /* The time of the first copies that were put back; 0: none. */
@@ -110,6 +128,9 @@ struct ledger_log {
     bool is_trimming; /* To its end. */
     int64_t trim_before;
     uint64_t trim_us;
+    uint64_t untiered_us;   /* When a replica last had the setting that deletes the objects. */
+    int64_t untiered_end;   /* Of those objects. */
+    int64_t untiered_start; /* The records below it were only there. */
     bool is_deleted;
     uint64_t undeleted_us; /* When its deletion was last undone; 0: never. */
     bool is_replaced;
@@ -118,12 +139,15 @@ struct ledger_log {
     bool borrows_objects; /* From its parent. */
     /* Of the reader. */
     uint32_t final_passes;
-    struct ledger_deletion deletions[HISTORY_KEYS];
+    uint32_t deletion_count;
+    uint32_t deletion_capacity;
+    struct ledger_deletion *deletions; /* By key. */
 };
 
 struct ledger_record {
     struct ledger_log *produced_to;
     struct ledger_entry *entries; /* If it is the first of its batch. */
+    uint32_t key;                 /* If it is internal. */
     bool will_abort;
     bool is_commit_requested; /* If it is the first of its batch. */
 };
@@ -142,6 +166,7 @@ struct ledger_cluster {
     uint64_t image_index; /* The metadata in which deletions were last looked for, */
     uint32_t log_count;   /* and for how many logs. */
     struct leader_scans *scans;
+    uint64_t damaged_us;
     uint32_t untiered_count;
     char untiered[LEDGER_UNTIERED_MAX][32];
 };
@@ -157,23 +182,56 @@ struct ledger {
     uint64_t record_count;
     uint64_t record_capacity;
     struct ledger_record *records; /* By ID. */
+    uint32_t internal_capacity;
+    struct ledger_record *internal; /* By the number in internal_ids. */
+    struct ledger_number *internal_ids;
+    struct ledger_number *keys; /* Of internal records. */
+    uint32_t flip_count;
+    uint32_t flip_capacity;
+    struct ledger_entry **flips; /* ledger_before_flip() */
     uint32_t statement_count;
     uint32_t statement_capacity;
     struct ledger_statement *statements;
     uint64_t pass_count;
     struct ledger_counts counts;
+    struct exceptions exceptions;
 };
+
+/* records.c. Yields a producer's batch once, and each known record of any other intact batch. */
+struct ledger_parser {
+    const struct ledger *ledger;
+    struct ledger_log *log;
+    struct slice batch;
+    struct record_cursor cursor;
+    bool is_corrupt;
+    bool is_internal;
+    bool is_done;
+};
+
+/* `log` has committed the batch, so its internal records become known; or it is NULL. */
+struct ledger_parser ledger_parser(const struct ledger *l, struct slice batch,
+                                   struct ledger_log *log);
+bool ledger_parse_next(struct ledger_parser *p, struct ledger_batch *out);
+struct ledger_record *ledger_record(const struct ledger *l, uint64_t id);
+uint32_t ledger_key(const struct ledger_batch *batch, uint32_t place);
+void records_close(struct ledger *l);
 
 /* entries.c */
 struct ledger_cluster *ledger_cluster(const struct cluster *c);
 void ledger_append(struct ledger_log *log, struct ledger_entry entry, uint64_t size);
-/* Returns false unless the batch is intact and has records of the simulator's producers. */
-bool ledger_parse(const struct ledger *l, struct slice batch, struct ledger_batch *out);
 struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id,
                                  int64_t base_offset);
 /* Returns the entry of a committed batch, and adds it if it is new. */
 struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,
                                 const struct record_batch_header *header, int32_t leader_epoch);
+/* Returns the first of the entries with its first ID, in any log. */
+struct ledger_entry *ledger_same_id(const struct ledger_entry *e);
+/* The entry's `records` may be lost from now on, until a leader has them again. */
+void ledger_except(struct ledger_entry *e, uint16_t records, enum exception x);
+/* Uses those exceptions for missing `records`. Returns the records that have none. */
+uint16_t ledger_excuse(const struct ledger_entry *e, uint16_t records);
+/* exception_use() for the entry's `records`. */
+bool ledger_use(enum exception x, const struct ledger_entry *e, uint16_t records);
 
 /* commits.c */
 void commits_after_turn(struct ledger_cluster *c, const struct cluster_node *n, uint32_t shard);
@@ -185,11 +243,20 @@ void commits_close(struct ledger_cluster *c);
 uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records);
 /* Returns whether a later committed record has the key of the one at this offset delta. */
 bool asked_is_replaced(const struct ledger_entry *e, uint32_t place);
+/* Returns whether replicas may still differ in the outcome of its transaction. */
+bool asked_is_unsettled(const struct ledger_entry *e);
+/* A broker removes a copy. What compaction may remove now stays so if an outcome changes. */
+void asked_note_removal(struct ledger_entry *e, uint16_t records);
+/* Returns whether a command has ever asked to delete the topic's objects. */
 bool asked_untier(const struct ledger_log *log);
 struct partition;
+void asked_follow_tiering(struct ledger_log *log, const struct partition *p);
 void asked_follow_retention(struct ledger_log *log, const struct partition *leader);
 /* As in Kafka, records above the high watermark count for the size, written or not. */
 void asked_follow_backlog(struct ledger_log *log, const struct partition *leader);
+
+/* After each turn of a replica. */
+void asked_follow_older_retention(struct ledger_log *log, const struct partition *p);
 
 /* copies.c. Returns the hooks for everything but log lines. */
 struct sim_watcher copies_watcher(struct ledger *l);
@@ -197,6 +264,9 @@ struct sim_watcher copies_watcher(struct ledger *l);
 uint16_t copies_in_bucket(struct ledger_entry *e, uint64_t before_us);
 /* A wrong directory that has left log.dirs again does not count: no node can find it. */
 bool copies_any_on_disk(struct ledger_entry *e);
+
+/* failovers.c. The leader of a mirrored log has raised its start. */
+void failovers_on_start(struct ledger_log *log);
 
 /* restores.c. For a new log, which then has the entries of its source, all given up. */
 void restores_find_source(struct ledger_log *log);
@@ -221,6 +291,14 @@ bool reports_have_any_since(const struct ledger_log *log, uint64_t since_us);
 static inline uint32_t mask_first(uint16_t mask)
 {
     return (uint32_t)__builtin_ctz(mask);
+}
+
+/* Returns the entry's records below that offset. */
+static inline uint16_t mask_below(const struct ledger_entry *e, int64_t offset)
+{
+    if (offset <= e->base_offset) return 0;
+    if (offset - e->base_offset >= HISTORY_BATCH_RECORDS_MAX) return e->batch.records;
+    return e->batch.records & (uint16_t)((1u << (offset - e->base_offset)) - 1);
 }
 
 /* Removes the lowest bit. */

@@ -5,11 +5,6 @@
 
 #include "tests/sim/ledger/ledger_state.h"
 
-struct pass_value {
-    const struct ledger_entry *entry; /* NULL: none. */
-    uint16_t records;
-};
-
 struct pass {
     struct ledger_log *log; /* NULL: there is none. */
     uint64_t number;
@@ -18,8 +13,6 @@ struct pass {
     uint64_t began_us;
     int64_t position;
     bool is_final; /* The cluster is healthy, so the pass must find everything. */
-    struct pass_value
-        revived[HISTORY_KEYS]; /* Read, although an earlier pass missed the tombstone. */
 };
 
 struct pass pass_begin(struct ledger_log *log, int32_t leader, int32_t leader_epoch, bool is_final);

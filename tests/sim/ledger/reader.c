@@ -65,15 +65,26 @@ static struct ledger_log *draw_log(struct client *c)
     return ledger_log(c->cluster, t->id, t->name, number);
 }
 
+/* Clients leave the internal topics out of their metadata. find_unread() has a controller. */
+static struct client_partition find_leader(struct client *c, const struct ledger_log *log)
+{
+    const struct client_topic *t = client_topic_of(c, log->topic_id);
+    if (t != NULL && (uint32_t)log->number < t->partition_count) return t->partitions[log->number];
+    if (t != NULL || !log->is_internal) return (struct client_partition){.leader = META_NOBODY};
+
+    const struct meta_image *image = controller_image(cluster_active(c->cluster));
+    const struct meta_partition *p = meta_partition_find(image, log->topic_id, log->number);
+    return (struct client_partition){p->leader, p->leader_epoch};
+}
+
 static bool begin(struct reader_client *r)
 {
     struct ledger_log *log = r->reads_all ? find_unread(r->c.cluster) : draw_log(&r->c);
-    const struct client_topic *t = log == NULL ? NULL : client_topic_of(&r->c, log->topic_id);
-    if (t == NULL || (uint32_t)log->number >= t->partition_count) return false;
-    const struct client_partition *p = &t->partitions[log->number];
-    if (p->leader < 1) return false;
+    if (log == NULL) return false;
+    struct client_partition p = find_leader(&r->c, log);
+    if (p.leader < 1) return false;
 
-    r->pass = pass_begin(log, p->leader, p->leader_epoch, r->reads_all);
+    r->pass = pass_begin(log, p.leader, p.leader_epoch, r->reads_all);
     r->end = -1;
     r->has_start = r->is_unstable = false;
     r->advanced_ms = env_now_ms(r->c.env);

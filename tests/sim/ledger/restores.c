@@ -21,7 +21,7 @@ static bool is_committed_only_in_other(const struct ledger_entry *e)
     if (e->outcome != LEDGER_ABORTED) return false;
     if (e->was_committed) return true;
 
-    const struct ledger_entry *other = e->log->ledger->records[e->batch.first_id].entries;
+    const struct ledger_entry *other = ledger_same_id(e);
     for (; other != NULL; other = other->same_id) {
         if (other->base_offset == e->base_offset && other->outcome == LEDGER_COMMITTED &&
             may_have_objects_of(e->log, other->log))
@@ -63,6 +63,7 @@ void restores_find_source(struct ledger_log *log)
     if (source == NULL) return;
 
     log->parent = source;
+    log->is_internal = source->is_internal;
     log->is_restored = source->is_source = true;
     for (uint32_t i = 0; i < source->count; i++) {
         struct ledger_entry copy = *source->entries[i];
@@ -80,7 +81,7 @@ void restores_find_source(struct ledger_log *log)
 static bool is_after_copy(const struct ledger_entry *e)
 {
     const struct ledger *l = e->log->ledger;
-    if (e->log->is_copy) return l->records[e->batch.first_id].produced_to == e->log;
+    if (e->log->is_copy) return ledger_record(l, e->batch.first_id)->produced_to == e->log;
 
     for (uint32_t i = 0; i < l->log_count; i++) {
         const struct ledger_log *copy = l->logs[i];
@@ -92,14 +93,16 @@ static bool is_after_copy(const struct ledger_entry *e)
 
 /* After a restore from files, or the loss of its log, the source has had two histories. The bucket
  * had one of them when the command began. The restore lets the source upload the other one. */
-static uint16_t expected_of(struct ledger_entry *e, bool is_called_complete, uint64_t began_us)
+static void expect(struct ledger_entry *copy, struct ledger_entry *e, bool is_called_complete,
+                   uint64_t began_us)
 {
     uint16_t records = reports_omit(e, asked_to_keep(e, e->batch.records));
+    copy->excused = (uint16_t)~records;
+    ledger_except(copy, e->excepted, e->exception);
     bool is_after_fork = e->log->forked_us != 0 && e->committed_us >= e->log->forked_us;
     if (records != 0 &&
         (is_after_fork || is_after_copy(e) || (e->reuses_offset && !is_called_complete)))
-        records &= copies_in_bucket(e, began_us);
-    return records;
+        ledger_except(copy, (uint16_t)~copies_in_bucket(e, began_us), EXCEPTION_other_history);
 }
 
 void ledger_restored(struct ledger_log *log, const struct meta_image *image, uint64_t began_us,
@@ -114,7 +117,7 @@ void ledger_restored(struct ledger_log *log, const struct meta_image *image, uin
         int64_t committed_ms = SIM_WALL_START_MS + (int64_t)(e->committed_us / 1000);
         bool is_called_complete = committed_ms < complete_until_ms;
         if (e->base_offset < end || is_called_complete)
-            e->excused = (uint16_t)~expected_of(source->entries[i], is_called_complete, began_us);
+            expect(e, source->entries[i], is_called_complete, began_us);
     }
     if (end > log->tier_end_max) log->tier_end_max = end;
     if (log->is_restored) source->is_replaced |= replaces;
@@ -178,15 +181,17 @@ static void roll_back(struct ledger_log *log, uint64_t saved_us, int64_t tier_en
     if (log->forked_us == 0) log->forked_us = saved_us;
     log->rolled_us = sim_now_us(log->ledger->sim);
     log->seen_end = log->saved_end;
-    memset(log->deletions, 0, sizeof log->deletions);
+    log->deletion_count = 0;
     for (uint32_t i = 0; i < log->count; i++) {
         struct ledger_entry *e = log->entries[i];
-        if (e->committed_us >= saved_us && e->base_offset >= tier_end) e->excused = UINT16_MAX;
+        if (e->committed_us >= saved_us && e->base_offset >= tier_end)
+            ledger_except(e, UINT16_MAX, EXCEPTION_older_files);
         /* The coordinator of the copies ends it anew. */
         bool was_open = e->base_offset < log->saved_end && e->marker_offset >= log->saved_end;
         if (was_open && e->outcome == LEDGER_COMMITTED) {
-            e->outcome = LEDGER_OPEN;
-            e->has_other_outcome = e->was_committed = true;
+            e->outcome = e->latest = LEDGER_OPEN;
+            e->changed_us = log->rolled_us;
+            e->was_committed = true;
         }
         e->leader_epoch = 0;
     }
@@ -215,7 +220,12 @@ void ledger_quorum_recovered(struct cluster *c,
         uint32_t left = log->count;
         while (left > log->unclean_count && !copies_any_on_disk(log->entries[left - 1])) left--;
         if (left > log->unclean_count || left == log->count) continue;
-        ledger_reported(c, log->topic, log->number, log->entries[left]->base_offset, LEDGER_NO_END);
+        int64_t from = log->entries[left]->base_offset;
+        for (uint32_t k = 0; k < log->count; k++) {
+            struct ledger_entry *e = log->entries[k];
+            ledger_except(e, (uint16_t)~mask_below(e, from), EXCEPTION_no_witness);
+            e->is_outcome_reported |= e->marker_offset >= from;
+        }
     }
 }
 
@@ -229,7 +239,7 @@ void ledger_restore_unnoticed(struct cluster *c, uint64_t saved_us, uint64_t res
             bool is_between = e->committed_us > saved_us && e->committed_us <= restored_us;
             if (!is_between || e->fault_us <= restored_us) continue;
             if (!copies_any_on_disk(e) && copies_in_bucket(e, UINT64_MAX) == 0)
-                e->excused = UINT16_MAX;
+                ledger_except(e, UINT16_MAX, EXCEPTION_no_witness);
         }
     }
 }
@@ -242,23 +252,29 @@ struct copied_replica {
     int64_t next; /* The end of the previous batch. Compaction may have left a gap after it. */
 };
 
+static bool has_entry(struct slice batch, const struct ledger_entry *e)
+{
+    struct ledger_batch parsed;
+    for (struct ledger_parser p = ledger_parser(e->log->ledger, batch, NULL);
+         ledger_parse_next(&p, &parsed);) {
+        if (parsed.first_id == e->batch.first_id && parsed.base_offset == e->base_offset)
+            return true;
+    }
+    return false;
+}
+
 static bool excuse_later_entries(void *replica, struct slice batch,
                                  const struct record_batch_header *header)
 {
     struct copied_replica *r = replica;
     const struct ledger_log *log = r->log;
-    const struct ledger_entry *own = NULL;
-    struct ledger_batch parsed;
-    if (!batch_is_control(header) && ledger_parse(log->ledger, batch, &parsed))
-        own = ledger_find(log, parsed.first_id, header->base_offset);
-
     for (uint32_t i = log->count; i-- > 0 && log->entries[i]->committed_us > r->copied_us;) {
         struct ledger_entry *e = log->entries[i];
-        if (e == own) continue;
+        if (e->base_offset > batch_last_offset(header) || has_entry(batch, e)) continue;
         for (uint16_t left = e->batch.records; left != 0; left = mask_rest(left)) {
             int64_t offset = e->base_offset + mask_first(left);
             if (offset >= r->next && offset <= batch_last_offset(header))
-                e->excused |= (uint16_t)(1u << mask_first(left));
+                ledger_except(e, (uint16_t)(1u << mask_first(left)), EXCEPTION_other_history);
         }
     }
     r->next = batch_last_offset(header) + 1;
@@ -297,7 +313,7 @@ int64_t ledger_abort_across(const struct ledger_log *log, int64_t offset)
     for (uint32_t i = log->count; i-- > 0;) {
         const struct ledger_entry *e = log->entries[i];
         if (e->outcome == LEDGER_ABORTED && e->base_offset < offset && e->marker_offset >= offset &&
-            e->excused == 0)
+            (e->excused | e->excepted) == 0)
             return e->marker_offset;
     }
     return -1;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/partition/state/types.h"
+#include "tests/sim/oracles/exceptions.h"
 
 /* By key: the offset of the last record that a replica has and the source has committed. */
 struct last_records {
@@ -55,6 +56,21 @@ static bool is_written_again(struct mirror_history *m, uint32_t part, struct clu
     return l.offsets[key] >= own->copy.end;
 }
 
+bool deleted_keys_excuse(struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    const struct history *h = m->own->history;
+    const struct part_info *log = &h->parts[part];
+    const struct meta_topic *t =
+        meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id);
+    const struct part_copy *source = &m->source->history->parts[log->copy.source_part].copy;
+    bool is_unproved = log->copy.is_mirrored ? meta_mirror_log_of(t, log->number)->is_unproved
+                                             : log->copy.was_unproved;
+    /* After such a failover, the source itself may have deleted keys. */
+    is_unproved |= source->was_unproved && offset < source->end;
+    return is_unproved && offset < log->copy.end &&
+           exception_use(EXCEPTION_unproved_copy, excused_part(h, part, offset, offset + 1));
+}
+
 static void check_replica(struct mirror_history *m, uint32_t part, struct cluster_node *n,
                           const struct partition *p)
 {
@@ -79,6 +95,7 @@ static void check_replica(struct mirror_history *m, uint32_t part, struct cluste
         if (is_tombstone(from, l.source_part, value)) continue;
         if (is_aborted_by_failover(m, part, newest[key])) continue;
         if (is_written_again(m, part, n, dir, key)) continue;
+        if (deleted_keys_excuse(m, part, value)) continue;
         sim_violation(from->sim,
                       "[proved] %s has key %u at %" PRId64 " of %s, but not its tombstone at "
                       "%" PRId64 ", and the partition is not unproved",
@@ -92,10 +109,7 @@ static void check_partition(struct mirror_history *m, const struct meta_topic *t
     struct history *h = m->own->history;
     uint32_t part = history_part(h, t->id, t->name, (int32_t)number);
     const struct part_info *log = &h->parts[part];
-    if (!log->is_compacted || meta_mirror_log_of(t, (int32_t)number)->is_unproved) return;
-    if (!log->copy.is_mirrored && (log->copy.was_unproved || log->copy.end == 0)) return;
-    /* After such a failover, the source itself may have deleted keys. */
-    if (m->source->history->parts[log->copy.source_part].copy.was_unproved) return;
+    if (!log->is_compacted || log->copy.end == 0) return;
 
     const struct meta_partition *state = &t->partitions[number];
     for (uint32_t i = 0; i < state->isr.count; i++) {

@@ -11,4 +11,8 @@
 /* It holds at any time between two turns. */
 void deleted_keys_check(struct mirror_history *m);
 
+/* Returns whether the record at `offset` is of a copy that is reported as unproved, here or at the
+ * source, and then uses the exception. */
+bool deleted_keys_excuse(struct mirror_history *m, uint32_t part, int64_t offset);
+
 #endif

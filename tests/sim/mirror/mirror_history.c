@@ -7,6 +7,7 @@
 #include "proto/records/txn_marker.h"
 #include "tests/sim/mirror/rewinds.h"
 #include "tests/sim/oracles/compaction_check.h"
+#include "tests/sim/oracles/exceptions.h"
 
 #define SHORT_RETENTION_MS 60000 /* Markers can disappear during a run. */
 
@@ -69,16 +70,18 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
 {
     struct history *h = m->own->history;
     struct part_copy *copy = &h->parts[part].copy;
+    (void)txn_history_update(&m->own->txns, part);
+    if (is_absent) m->own->txns.parts[part].absent_end = b->last_offset + 1;
     if (b->is_marker) {
         uint32_t open = txn_history_open_of(&m->own->txns, part, b->producer_id);
         if (open != 0) txn_history_find(&m->own->txns, open)->wants_commit = b->is_commit;
         if (open != 0 && is_absent && has_records(h, part, open)) {
-            copy->has_lost_marker = true;
+            txn_history_unmarked(&m->own->txns, part, b, b->base_offset);
             copy->lost_offset = b->base_offset;
             m->counts->lost_markers++;
         } else if (open != 0 && is_absent && b->base_offset >= copy->start) {
             /* Its records are deleted, but the leader notices only at the source's end. */
-            m->own->txns.parts[part].has_dropped = true;
+            txn_history_unmarked(&m->own->txns, part, b, -1);
             copy->lost_offset = b->base_offset;
         }
     } else {
@@ -90,7 +93,7 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
                                         is_aborted_at_source(m, copy, b));
         if (has_txn && is_compacted && is_reopened(m, copy, b)) {
             /* A replica may know the transaction from a snapshot, and wait for its marker. */
-            m->own->txns.parts[part].has_dropped = true;
+            txn_history_unmarked(&m->own->txns, part, b, -1);
             copy->lost_offset = b->base_offset;
         }
         for (uint32_t i = 0; i < b->count; i++) {
@@ -250,7 +253,9 @@ static void follow_start(struct mirror_history *m, uint32_t part, int64_t start,
     if (log->copy.is_mirrored && log->copy.rewind_offset == MIRROR_REWIND_UNKNOWN) return;
     if (start > deleted) {
         /* That deletes the objects, on request. [start] applies. */
-        if (topic->name[0] == 't' && m->own->tiers.was_switched_off[topic->name[1] - '0']) return;
+        if (m->own->tiers.history != NULL &&
+            start <= tier_history_untiered_end(&m->own->tiers, part))
+            return;
         sim_violation(h->sim,
                       "[readonly] %s starts %s at %" PRId64 ", but the source has deleted only up "
                       "to %" PRId64,
@@ -278,7 +283,14 @@ void mirror_history_replica(struct mirror_history *m, uint32_t part, const struc
 bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const struct partition *p,
                                  uint32_t broker)
 {
-    return m != NULL && rewinds_may_have_tail(m, part, p, broker);
+    if (m == NULL || !rewinds_may_have_tail(m, part, p, broker)) return false;
+
+    const struct history *h = m->own->history;
+    int64_t end = h->parts[part].committed_end;
+    h->parts[part].copy.tail_us = sim_now_us(h->sim);
+    if (p->replica.high_watermark > end)
+        exception_use(EXCEPTION_rewinding, excused_part(h, part, end, p->replica.high_watermark));
+    return true;
 }
 
 /* ---- Decisions. ---- */
@@ -298,9 +310,10 @@ static bool starts_past_source(const struct mirror_history *m, const struct meta
 {
     for (uint32_t i = 0; i < t->mirror->cut_count && i < source->part_count; i++) {
         const struct meta_tier *tier = t->partitions[i].tier;
-        if (tier != NULL && t->mirror->cut_offsets[i] >= 0 &&
-            tier->start > m->source->history->parts[source->parts[i]].committed_end)
-            return true;
+        int64_t end = m->source->history->parts[source->parts[i]].committed_end;
+        if (tier == NULL || t->mirror->cut_offsets[i] < 0 || tier->start <= end) continue;
+        struct excused what = {m->own->cluster, t->name, (int32_t)i, end, tier->start};
+        return exception_use(EXCEPTION_bucket_rewind, what);
     }
     return false;
 }

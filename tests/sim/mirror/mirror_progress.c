@@ -317,7 +317,7 @@ bool mirror_has_aborted(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
 
         /* A transaction whose records are all deleted may never get a marker. */
         int64_t open = txn_history_first_open(t, i, log->delete_before, log->copy.end);
-        if (open < log->copy.end && !log->copy.has_lost_marker)
+        if (open < log->copy.end)
             return waits(why, "a transaction is open at %" PRId64 " of %s", open,
                          history_part_name(h, i));
         for (uint32_t k = p->first_open; k < p->span_count; k++) {

@@ -15,6 +15,7 @@
 #include "tests/sim/mirror/mirror_progress.h"
 #include "tests/sim/mirror/old_source.h"
 #include "tests/sim/mirror/operator.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/oracles/final_check.h"
 #include "tests/sim/run_conditions.h"
 #include "tests/sim/run_phases.h"
@@ -148,12 +149,10 @@ static const struct meta_topic *group_topic_of(const struct side *side)
     return meta_topic_by_name(&side->run->oracles.committed_image, slice_of_text(GROUP_TOPIC));
 }
 
-/* A cluster that has rewound has offsets of its own clients. */
 static bool compares_offsets(const struct mirror_run *m)
 {
     const struct meta_topic *t = group_topic_of(m->copying);
-    if (t->mirror == NULL || t->mirror->state != MIRROR_COPYING) return false;
-    return !m->has_rewound || mirror_has_true_clocks(&m->source.run->cluster);
+    return t->mirror != NULL && t->mirror->state == MIRROR_COPYING;
 }
 
 static bool has_offsets(struct mirror_run *m)
@@ -166,6 +165,13 @@ static bool has_offsets(struct mirror_run *m)
         /* After a rollback, the group has committed at the target, where it is only raised. */
         bool may_be_higher = m->has_rewound && m->copying == &m->target;
         if (has_both && (here == there || there < 0 || (may_be_higher && here > there))) continue;
+        /* A cluster that has rewound has offsets of its own clients. The later commit wins. */
+        if (m->has_rewound && !mirror_has_true_clocks(&m->source.run->cluster)) {
+            struct excused what = {&m->copying->run->cluster, GROUP_TOPIC, (int32_t)i,
+                                   .from = here};
+            if (has_both) exception_use(EXCEPTION_clock_jump, what);
+            continue;
+        }
         (void)snprintf(m->why, sizeof m->why,
                        "m0 has the offset %" PRId64 " for %s-%u, and %" PRId64 " at the source%s",
                        here, GROUP_TOPIC, i, there, has_both ? "" : " (not fetched again)");

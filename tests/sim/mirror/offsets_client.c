@@ -8,6 +8,7 @@
 #include "common/base/zeroed.h"
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/mirror/mirror_clients.h"
+#include "tests/sim/oracles/exceptions.h"
 
 #define PAUSE_MS 100
 #define SINCE_BATCHED 8 /* Of OffsetFetch. */
@@ -25,7 +26,7 @@ struct offsets_client {
     int64_t tried[CLUSTER_PARTITIONS_MAX]; /* Of GROUP_MOVED. */
     int64_t acked[CLUSTER_PARTITIONS_MAX];
     uint64_t acked_us[CLUSTER_PARTITIONS_MAX]; /* When that commit was sent. */
-    bool may_be_lowered[CLUSTER_PARTITIONS_MAX];
+    int64_t unanswered[CLUSTER_PARTITIONS_MAX]; /* The lowest commit without a response. */
     int64_t fetched[CLUSTER_PARTITIONS_MAX]; /* Of GROUP_STAYING. */
     uint64_t fetched_us[CLUSTER_PARTITIONS_MAX];
     int64_t copied[GROUP_COUNT][CLUSTER_PARTITIONS_MAX]; /* -1: the offset is no copy. */
@@ -132,7 +133,9 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
         log->copy.is_cut || offset <= log->copy.cut_offset || offset <= log->copy.recopied_end;
     /* A rewind does not wait until the coordinators have committed the lowered offsets. */
     is_from_before |= log->copy.is_mirrored && offset <= log->copy.common_end;
-    if (is_copy && !is_from_before && offset > log->committed_end && offset > log->copy.start) {
+    struct excused what = {c->cluster, t->name, log->number, log->committed_end, offset};
+    if (is_copy && offset > log->committed_end && offset > log->copy.start &&
+        !(is_from_before && exception_use(EXCEPTION_offsets_ahead, what))) {
         sim_violation(c->cluster->sim,
                       "[ahead] %s has the copied offset %" PRId64 " for %s-%u, whose committed log "
                       "ends at %" PRId64,
@@ -162,7 +165,10 @@ static void check_offset(struct offsets_client *o, const struct client_topic *t,
         meta_topic_by_id(&o->m->own->committed_image, t->id)->mirror;
     bool is_cut = !log->copy.is_mirrored && log->copy.recopied_end > 0 && number < m->cut_count &&
                   m->cut_offsets[number] >= 0 && offset >= m->cut_offsets[number];
-    if (o->may_be_lowered[number] || has_expired || is_cut) return;
+    if (offset >= o->unanswered[number] || has_expired) return;
+    what.from = offset;
+    what.to = o->acked[number];
+    if (is_cut && exception_use(EXCEPTION_offsets_ahead, what)) return;
     sim_violation(c->cluster->sim,
                   "[setback] %s has the offset %" PRId64
                   " for %s-%u, after it has committed %" PRId64 " here",
@@ -205,8 +211,9 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
     }
     if (error != KAFKA_NONE) o->coordinators[o->group] = NO_BROKER;
     /* A commit without a response may arrive after later ones, and so lower the offset. */
-    if (message == NULL && api == KAFKA_API_OFFSET_COMMIT && o->group == GROUP_MOVED)
-        o->may_be_lowered[o->number] = true;
+    if (message == NULL && api == KAFKA_API_OFFSET_COMMIT && o->group == GROUP_MOVED &&
+        o->tried[o->number] < o->unanswered[o->number])
+        o->unanswered[o->number] = o->tried[o->number];
 }
 
 static uint64_t turn(struct client *c)
@@ -266,5 +273,6 @@ struct client *offsets_client_open(struct mirror_history *m)
     client_open(&o->c, m->own->cluster, m->own->history, "offsets", 13200);
     client_require_version(&o->c, KAFKA_API_OFFSET_FETCH, SINCE_BATCHED);
     for (uint32_t i = 0; i < GROUP_COUNT; i++) o->coordinators[i] = NO_BROKER;
+    for (uint32_t i = 0; i < CLUSTER_PARTITIONS_MAX; i++) o->unanswered[i] = INT64_MAX;
     return &o->c;
 }

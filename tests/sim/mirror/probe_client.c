@@ -7,6 +7,7 @@
 #include "common/base/zeroed.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/mirror/mirror_clients.h"
+#include "tests/sim/oracles/exceptions.h"
 
 #define PAUSE_MS 150
 #define NUMBER (HISTORY_PRODUCERS_MAX - 1 - ACCESS_USERS) /* The users have the last ones. */
@@ -149,6 +150,8 @@ static void on_identity_result(struct probe_client *p, uint32_t broker, int16_t 
     const struct part_info *log = &h->parts[p->part];
     /* A replica may never have had the producer's deleted batches. */
     if (error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && log->delete_before > log->copy.end) {
+        exception_use(EXCEPTION_deleted_transaction,
+                      excused_part(h, p->part, log->copy.end, log->delete_before));
         history_abandoned(h, p->first_id, p->count);
         p->c.is_quiet = true;
         end_batch(p);

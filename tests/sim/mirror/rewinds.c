@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "journal/format/kept.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
 
 /* A leader without the space for a copy of its tail saves its whole log, and copies it again. */
@@ -42,10 +43,13 @@ static void check_offset(struct mirror_history *m, uint32_t part, int64_t offset
     const struct part_info *source = &m->source->history->parts[log->copy.source_part];
     int64_t deleted =
         log->delete_before > source->delete_before ? log->delete_before : source->delete_before;
-    bool keeps_diverged =
-        offset > diverged && offset > source->delete_before && !may_be_empty_below(m, log, offset);
-    bool cuts_more = offset < diverged && diverged > deleted && !log->is_compacted;
-    if (!keeps_diverged && !cuts_more) return;
+    if (offset == diverged || (offset > diverged && offset <= source->delete_before)) return;
+
+    bool is_uncompared = offset > diverged ? may_be_empty_below(m, log, offset)
+                                           : diverged <= deleted || log->is_compacted;
+    struct excused what = offset > diverged ? excused_part(h, part, diverged, offset)
+                                            : excused_part(h, part, offset, diverged);
+    if (is_uncompared && exception_use(EXCEPTION_uncompared_tail, what)) return;
 
     sim_violation(h->sim, "[tail] %s rewinds to %" PRId64 ", but the logs diverge at %" PRId64,
                   history_part_name(h, part), offset, diverged);
@@ -166,13 +170,13 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     shorten(m, part, end);
     lower_bounds(m, part, offset);
     forget_share_states(&m->own->share, part);
-    copy->has_lost_marker = false;
     copy->lost_offset = 0;
     copy->assigned_end = 0;
     copy->start = log->delete_before;
     copy->is_cut = true;
     copy->cut_offset = offset;
     copy->unchecked = UINT32_MAX;
+    copy->tail_us = sim_now_us(m->own->cluster->sim);
     for (uint32_t i = 0; i < CLUSTER_BROKERS_MAX; i++) {
         struct node_view *node = &m->own->brokers[i];
         if (part < node->view_count) node->views[part] = (struct replica_view){.leader_epoch = -1};
@@ -226,15 +230,24 @@ static void read_bucket(struct search *s, const struct tier_history *t, uint32_t
     }
 }
 
-/* A lost or full disk excuses it. */
+static bool excuse_unsaved(const struct history *h, uint32_t part, int64_t offset)
+{
+    const struct part_info *log = &h->parts[part];
+    const struct topic_info *t = &h->topics[log->topic];
+    const struct cluster_options *o = &h->cluster->options;
+    bool has_cause = log->is_compacted || o->power != POWER_STAYS || o->disk_pause_ms > 0 ||
+                     o->weights[FAULT_fill_target] > 0;
+    return has_cause &&
+           ledger_accounts_for(ledger_log(h->cluster, t->id, t->name, log->number), offset) &&
+           exception_use(EXCEPTION_unsaved_tail, excused_part(h, part, offset, offset + 1));
+}
+
 static void check_saved(struct mirror_history *m, uint32_t part)
 {
     const struct cluster *c = m->own->cluster;
     const struct history *h = m->own->history;
     const struct part_info *log = &h->parts[part];
-    if (c->options.power != POWER_STAYS || c->options.disk_pause_ms > 0) return;
-    if (c->options.weights[FAULT_fill_target] > 0) return;
-    if (log->is_compacted || log->copy.tail_count == 0) return;
+    if (log->copy.tail_count == 0) return;
 
     const struct topic_info *topic = &h->topics[log->topic];
     struct search s = {.copy = &log->copy, .is_saved = zeroed(log->copy.tail_count)};
@@ -245,7 +258,7 @@ static void check_saved(struct mirror_history *m, uint32_t part)
     }
     if (part < m->own->tiers.part_count) read_bucket(&s, &m->own->tiers, part);
     for (uint32_t i = 0; i < log->copy.tail_count; i++) {
-        if (s.is_saved[i]) continue;
+        if (s.is_saved[i] || excuse_unsaved(h, part, log->copy.tail_bases[i])) continue;
         sim_violation(h->sim, "[tail] no broker has saved offset %" PRId64 " of %s",
                       log->copy.tail_bases[i], history_part_name(h, part));
     }

@@ -53,7 +53,6 @@ static struct sim_object *draw_object(struct mistake *m, const char *part)
     return chosen;
 }
 
-/* No check reads the records, so an object with a flipped bit still counts as a copy. */
 static void damage_object(struct mistake *m, struct sim_object *o)
 {
     uint64_t how = prng_range(&m->prng, 0, 3), size = buf_slice(o->bytes).size;

@@ -415,7 +415,7 @@ static const char *find_lost_topics(struct mistake *m, struct quorum_remedy *q)
         char name[64];
         (void)snprintf(name, sizeof name, "%s-%d", topic, number);
         if (!has_directory(c, &m->run->oracles.committed_image, name, number)) {
-            ledger_reported(c, topic, number, 0, LEDGER_NO_END);
+            ledger_vanished(c, topic, number);
             continue;
         }
         if (!q->may_lack_topics) continue;

@@ -104,6 +104,7 @@ static bool stays_damaged(struct cluster_node *n, const char *dir, const char *r
         if (ends_with(end, ".snapshot") || ends_with(end, ".kept")) continue;
         if (!is_index_of_other_segment(end, repaired)) return true;
     }
+    exception_use(EXCEPTION_repair_leftover, (struct excused){n->cluster, dir, .number = -1});
     return false;
 }
 

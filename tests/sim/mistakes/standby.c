@@ -308,13 +308,15 @@ static bool starts_later(struct standby *s, const struct meta_topic *t)
         const struct partition *there = leader_of(s->source, t->name, i);
         const struct meta_tier *tier = t->partitions[i].tier;
         if (there == NULL) continue;
-        if (tier != NULL && tier->start > partition_log_start(there)) return true;
+        struct excused what = {&s->own->cluster, t->name, (int32_t)i, partition_log_start(there),
+                               tier != NULL ? tier->start : 0};
+        if (what.to > what.from) return exception_use(EXCEPTION_bucket_rewind, what);
 
         const struct partition *here = leader_of(s->own, t->name, i);
         if (here == NULL || partition_log_start(here) <= partition_log_start(there)) continue;
-        if (ledger_may_start_at(ledger_log(&s->own->cluster, t->id, t->name, (int32_t)i),
-                                partition_log_start(here)))
-            return true;
+        what.to = partition_log_start(here);
+        if (ledger_may_start_at(ledger_log(&s->own->cluster, t->id, t->name, (int32_t)i), what.to))
+            return exception_use(EXCEPTION_bucket_rewind, what);
     }
     return false;
 }
@@ -333,6 +335,22 @@ void standby_on_repaired(struct standby *s, const char *topic)
         (void)snprintf(s->repaired + size, sizeof s->repaired - size, " %s ", topic);
 }
 
+/* Downloaded records have no producer (docs/mirrors.md). */
+static bool is_unverified(struct standby *s, const struct meta_topic *t)
+{
+    if (!ledger_has_downloaded(&s->own->cluster, t->name) && !was_repaired(s, t->name))
+        return false;
+
+    for (uint32_t i = 0; i < t->partition_count; i++) {
+        const struct partition *p = leader_of(s->own, t->name, i);
+        if (p == NULL) continue;
+        exception_use(EXCEPTION_unverified_topic,
+                      (struct excused){&s->own->cluster, t->name, (int32_t)i,
+                                       partition_log_start(p), p->replica.high_watermark});
+    }
+    return true;
+}
+
 /* Topics that were promoted earlier have records of their own. */
 static const char *verify(struct standby *s)
 {
@@ -342,9 +360,7 @@ static const char *verify(struct standby *s)
     size_t size = strlen(line);
     const struct meta_topic *t = s->own->oracles.committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        /* Downloaded records have no producer (docs/mirrors.md). */
-        if (ledger_has_downloaded(&s->own->cluster, t->name)) continue;
-        if (meta_topic_is_mirrored(t) && !starts_later(s, t) && !was_repaired(s, t->name))
+        if (meta_topic_is_mirrored(t) && !starts_later(s, t) && !is_unverified(s, t))
             strbuf_printf(&names, " %s", t->name);
     }
     if (strlen(line) == size) return NULL;

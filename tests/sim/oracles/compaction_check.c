@@ -1,5 +1,6 @@
 #include "tests/sim/oracles/compaction_check.h"
 
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/oracles/true_time.h"
 
 bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset)
@@ -11,8 +12,7 @@ bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset)
 
     uint64_t id = b->first_id + (uint64_t)(offset - b->base_offset);
     enum txn_outcome outcome = txn_history_outcome(t, part, b);
-    if (t->history->records[id].was_compacted || t->history->parts[part].copy.has_lost_marker)
-        return true;
+    if (t->history->records[id].was_compacted || txn_history_is_unmarked(t, part, b)) return true;
     if (outcome == OUTCOME_COMMITTED && history_is_tombstone(t->history, id)) return true;
     return outcome == OUTCOME_ABORTED ||
            (outcome == OUTCOME_COMMITTED && t->parts[part].newest[history_key(id)] > offset);
@@ -29,6 +29,7 @@ static void check_absent(struct txn_history *t, uint32_t part, int64_t offset, c
         t->counts.compacted_aborted++;
     } else if (compaction_may_lack(t, part, offset)) {
         t->counts.compacted_replaced++;
+        if (!t->history->records[id].was_compacted) (void)txn_history_excuses(t, part, b);
     } else {
         sim_violation(t->history->sim, "[compacted] %s does not find record %llu at %lld of %s, %s",
                       who, (unsigned long long)id, (long long)offset,
@@ -69,7 +70,10 @@ bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start, i
         const struct committed_batch *b = &log->batches[i];
         if (b->last_offset < log->delete_before) continue;
         if (true_time_is_past(h->cluster, b->timestamp_ms + retention_ms)) continue;
-        if (!may_be_compacted(t, part, b)) return false;
+        if (may_be_compacted(t, part, b)) continue;
+        if (!true_time_has_jumped(h->cluster)) return false;
+        exception_use(EXCEPTION_clock_jump,
+                      excused_part(h, part, b->base_offset, b->last_offset + 1));
     }
     return true;
 }

@@ -4,6 +4,8 @@
 
 #include "broker/partition/state/types.h"
 #include "common/base/check.h"
+#include "tests/sim/mirror/deleted_keys.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/oracles/true_time.h"
 
 /* One replica is being read. */
@@ -66,6 +68,19 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
     return true;
 }
 
+/* A mirror reports a copy that may have missed tombstones, and then compares or replaces it. */
+static bool is_doubted(const struct scan *s, int64_t offset)
+{
+    const struct history *h = s->o->history;
+    const struct meta_topic *t =
+        meta_topic_by_id(&s->o->committed_image, h->topics[h->parts[s->part].topic].id);
+    if (t->mirror == NULL) return false;
+
+    if (t->mirror->state == MIRROR_REWINDING)
+        return exception_use(EXCEPTION_rewinding, excused_part(h, s->part, offset, offset + 1));
+    return deleted_keys_excuse(s->o->mirror, s->part, offset);
+}
+
 static void check_key(const struct scan *s, uint8_t key, int64_t newest)
 {
     const struct history *h = s->o->history;
@@ -77,7 +92,8 @@ static void check_key(const struct scan *s, uint8_t key, int64_t newest)
 
     const struct committed_batch *kept = history_find(h, s->part, s->last[key]);
     if (kept != NULL &&
-        !history_is_tombstone(h, kept->first_id + (uint64_t)(s->last[key] - kept->base_offset))) {
+        !history_is_tombstone(h, kept->first_id + (uint64_t)(s->last[key] - kept->base_offset)) &&
+        !txn_history_excuses(&s->o->txns, s->part, b) && !is_doubted(s, s->last[key])) {
         sim_violation(h->sim,
                       "[revived] %s has key %u at %" PRId64 " of %s, but not its tombstone at "
                       "%" PRId64,
@@ -87,6 +103,9 @@ static void check_key(const struct scan *s, uint8_t key, int64_t newest)
     if (newest < h->parts[s->part].delete_before || h->parts[s->part].copy.end > newest) return;
     if (true_time_has_passed(h->cluster, b->since_us, h->cluster->options.delete_retention_ms))
         return;
+    struct excused what = excused_part(h, s->part, newest, newest + 1);
+    if (true_time_has_jumped(h->cluster) && exception_use(EXCEPTION_clock_jump, what)) return;
+    if (is_doubted(s, newest)) return;
     sim_violation(
         h->sim, "[early] %s lacks the tombstone at %" PRId64 " of %s after %" PRIu64 " ms", s->who,
         newest, history_part_name(h, s->part), (sim_now_us(h->sim) - b->since_us) / 1000);
@@ -110,12 +129,14 @@ static void check_replica(struct oracles *o, uint32_t part, struct cluster_node 
     cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
     if (!disk_log_read(&files, sim_node_fs(n->node), dir, s.end, visit_batch, &s)) return;
 
-    if (s.aborted_count > 0) {
+    for (uint32_t i = 0; i < s.aborted_count; i++) {
+        const struct committed_batch *b = history_find(o->history, part, s.aborted[i].offset);
+        if (txn_history_excuses(&o->txns, part, b) || is_doubted(&s, b->base_offset)) continue;
         sim_violation(o->cluster->sim,
                       "[revived] %s has the aborted batch at %" PRId64 " of %s, but not its marker "
                       "at %" PRId64,
-                      s.who, s.aborted[0].offset, history_part_name(o->history, part),
-                      s.aborted[0].marker_offset);
+                      s.who, s.aborted[i].offset, history_part_name(o->history, part),
+                      s.aborted[i].marker_offset);
     }
     const struct txn_part *keys = txn_history_update(&o->txns, part);
     for (uint8_t key = 0; key < HISTORY_KEYS; key++) check_key(&s, key, keys->newest[key]);
@@ -128,6 +149,8 @@ static void check_deleted(struct expiry *e, const struct oracles *o)
         struct uuid id = e->deleted[i].id;
         bool is_gone = meta_topic_by_id(image, id) == NULL && meta_deleted_find(image, id) == NULL;
         if (!is_gone || true_time_is_past(o->cluster, e->deleted[i].due_ms)) continue;
+        struct excused what = {o->cluster, "a deletion", -1, .from = (int64_t)image->index};
+        if (true_time_has_jumped(o->cluster) && exception_use(EXCEPTION_clock_jump, what)) continue;
         sim_violation(o->cluster->sim,
                       "[early] the deletion of a topic is final, but was due only at %" PRId64
                       " ms",
@@ -141,19 +164,6 @@ static void check_deleted(struct expiry *e, const struct oracles *o)
     }
 }
 
-/* A mirror reports a copy that may have missed tombstones, and then compares or replaces it. */
-static bool is_doubted(const struct oracles *o, const struct part_info *log)
-{
-    const struct meta_topic *t =
-        meta_topic_by_id(&o->committed_image, o->history->topics[log->topic].id);
-    if (t->mirror == NULL) return false;
-
-    /* After such a failover, the source itself may have deleted keys. */
-    return t->mirror->state == MIRROR_REWINDING || log->copy.was_unproved ||
-           meta_mirror_log_of(t, log->number)->is_unproved ||
-           o->history->peer->parts[log->copy.source_part].copy.was_unproved;
-}
-
 void expiry_check(struct expiry *e, struct oracles *o)
 {
     if (o->cluster->is_past_guarantees) return;
@@ -162,8 +172,7 @@ void expiry_check(struct expiry *e, struct oracles *o)
     for (uint32_t part = 0; part < o->history->part_count; part++) {
         const struct part_info *log = &o->history->parts[part];
         const struct meta_partition *state = oracles_partition(o, part);
-        if (!log->is_compacted || state == NULL || log->copy.has_lost_marker) continue;
-        if (is_doubted(o, log)) continue;
+        if (!log->is_compacted || state == NULL) continue;
         for (uint32_t i = 0; i < state->isr.count; i++)
             check_replica(o, part, &o->cluster->brokers[state->isr.ids[i] - 1]);
     }

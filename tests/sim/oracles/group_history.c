@@ -15,7 +15,8 @@ static void maybe_expire(struct group_history *n, uint32_t group)
     if (!true_time_expires_groups(n->cluster)) return;
     uint64_t used_us =
         n->acked_us[group] > RESPONSE_MAX_US ? n->acked_us[group] - RESPONSE_MAX_US : 0;
-    if (n->acked_us[group] > 0 && !true_time_expires_offsets(n->cluster, used_us)) return;
+    const char name[] = {'g', (char)('0' + group), '\0'};
+    if (n->acked_us[group] > 0 && !true_time_expires_offsets(n->cluster, name, used_us)) return;
 
     uint32_t kept = 0;
     for (uint32_t i = 0; i < n->count; i++) {

@@ -10,6 +10,7 @@
 #include "common/base/crc32c.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/oracles/idle_partitions.h"
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/oracles/oracles_meta.h"
@@ -156,11 +157,13 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
                       sim_node_name(n->node), history_part_name(o->history, part),
                       (long long)r->log_start, (long long)r->high_watermark, (long long)r->written);
     }
-    /* Corrupt batches are truncated and fetched again. */
-    if (view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) return;
     if (topic_is_unclean(p->topic)) return;
     /* A recreated replica has none. */
     if (r->high_watermark < view->watermark && r->log_start < r->written) {
+        struct excused what = excused_part(o->history, part, r->high_watermark, view->watermark);
+        if ((view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) &&
+            exception_use(EXCEPTION_corrupt_truncation, what))
+            return;
         sim_violation(
             o->cluster->sim,
             "[watermark] %s, %s: the high watermark decreased from %lld to %lld (leader epoch %d)",
@@ -176,7 +179,10 @@ static void check_complete(struct oracles *o, struct cluster_node *n, const stru
     int64_t end = o->history->parts[part].committed_end;
     if (p->replica.written >= end) return;
     /* It resets its log to the tier end before it serves. */
-    if (tier_history_is_unclean(&o->tiers, part, (int32_t)n->index + 1)) return;
+    if (tier_history_is_unclean(&o->tiers, part, (int32_t)n->index + 1) &&
+        exception_use(EXCEPTION_unclean_election,
+                      excused_part(o->history, part, p->replica.written, end)))
+        return;
 
     sim_violation(o->cluster->sim,
                   "[complete] %s %s %s in epoch %d with log end offset %lld, but the committed log "

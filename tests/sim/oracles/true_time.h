@@ -14,11 +14,15 @@ bool true_time_is_past(const struct cluster *c, int64_t wall_ms);
 /* True if a period that a node has begun at or after `since_us` may be over. */
 bool true_time_has_passed(const struct cluster *c, uint64_t since_us, uint64_t period_ms);
 
+/* True if the clocks of most hosts may have jumped, or by too little to be doubted. The answers
+ * above do not allow for that. */
+bool true_time_has_jumped(const struct cluster *c);
+
 /* Whether the timers of groups are short enough to expire in a run. A mirror's target may have such
  * timers without absences of its own. */
 bool true_time_expires_groups(const struct cluster *c);
 
-/* True if offsets that were in use at `since_us` may have expired. */
-bool true_time_expires_offsets(const struct cluster *c, uint64_t since_us);
+/* True if the group's offsets that were in use at `since_us` may have expired, also by a jump. */
+bool true_time_expires_offsets(const struct cluster *c, const char *group, uint64_t since_us);
 
 #endif

@@ -2,14 +2,18 @@
 
 #include <stdio.h>
 
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/oracles/true_time.h"
 #include "tests/sim/world/grown.h"
+
+#define RESPONSE_MAX_US 10000000 /* Clients wait no longer. */
 
 void txn_history_close(struct txn_history *t)
 {
     for (uint32_t i = 0; i < t->part_count; i++) {
         free(t->parts[i].batches);
         free(t->parts[i].spans);
+        free(t->parts[i].unmarked);
     }
     free(t->parts);
     free(t->txns);
@@ -100,7 +104,12 @@ static void check_marker(struct txn_history *t, uint32_t part, const struct txn_
     /* In an empty promoted log, a leader cannot tell which transactions are the source's. */
     const struct part_info *log = &h->parts[part];
     bool is_empty = log->copy.own_epoch > 0 && marker->base_offset <= log->delete_before;
-    if (!marker->is_commit && is_empty) return;
+    if (!marker->is_commit && is_empty) {
+        if (txn_history_find(t, span->txn)->wants_commit)
+            exception_use(EXCEPTION_deleted_transaction,
+                          excused_part(h, part, span->first_offset, marker->base_offset));
+        return;
+    }
 
     char witness[64];
     (void)snprintf(witness, sizeof witness, "the marker at %lld of %s",
@@ -126,6 +135,11 @@ static void apply_marker(struct txn_history *t, uint32_t part, const struct comm
 {
     struct txn_part *p = &t->parts[part];
     const struct committed_batch *log = t->history->parts[part].batches;
+    for (uint32_t i = 0; i < p->unmarked_count && marker->base_offset >= p->absent_end; i++) {
+        struct txn_unmarked *u = &p->unmarked[i];
+        if (u->producer_id == marker->producer_id && u->end_offset == INT64_MAX)
+            u->end_offset = marker->base_offset;
+    }
     uint32_t open = find_open_span(p, marker->producer_id);
     if (open == 0) return; /* It was sent again, or the transaction wrote nothing here. */
 
@@ -195,13 +209,54 @@ void txn_history_reset(struct txn_history *t, uint32_t part)
 
     free(t->parts[part].batches);
     free(t->parts[part].spans);
+    free(t->parts[part].unmarked);
     t->parts[part] = (struct txn_part){0};
+}
+
+static void add_unmarked(struct txn_part *p, int64_t producer_id, int64_t first_offset,
+                         int64_t lost_offset)
+{
+    p->unmarked =
+        grown32(p->unmarked, p->unmarked_count, &p->unmarked_capacity, sizeof p->unmarked[0]);
+    p->unmarked[p->unmarked_count++] =
+        (struct txn_unmarked){producer_id, first_offset, lost_offset, INT64_MAX};
 }
 
 void txn_history_drop(struct txn_history *t, uint32_t part, uint32_t span_index)
 {
-    end_span(&t->parts[part], &t->parts[part].spans[span_index], false);
-    t->parts[part].has_dropped = true;
+    struct txn_part *p = &t->parts[part];
+    struct txn_span *span = &p->spans[span_index];
+    end_span(p, span, false);
+    add_unmarked(p, span->producer_id, span->first_offset, -1);
+}
+
+void txn_history_unmarked(struct txn_history *t, uint32_t part, const struct committed_batch *batch,
+                          int64_t lost_offset)
+{
+    uint32_t open = find_open_span(txn_history_update(t, part), batch->producer_id);
+    struct txn_part *p = &t->parts[part];
+    int64_t first_offset = open != 0 ? p->spans[open - 1].first_offset : batch->base_offset;
+    add_unmarked(p, batch->producer_id, first_offset, lost_offset);
+}
+
+bool txn_history_is_unmarked(const struct txn_history *t, uint32_t part,
+                             const struct committed_batch *batch)
+{
+    for (uint32_t i = 0; part < t->part_count && i < t->parts[part].unmarked_count; i++) {
+        const struct txn_unmarked *u = &t->parts[part].unmarked[i];
+        if (u->producer_id == batch->producer_id && u->first_offset <= batch->base_offset &&
+            batch->base_offset < u->lost_offset)
+            return true;
+    }
+    return false;
+}
+
+bool txn_history_excuses(const struct txn_history *t, uint32_t part,
+                         const struct committed_batch *batch)
+{
+    struct excused what =
+        excused_part(t->history, part, batch->base_offset, batch->last_offset + 1);
+    return txn_history_is_unmarked(t, part, batch) && exception_use(EXCEPTION_missing_marker, what);
 }
 
 uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t producer_id)
@@ -241,16 +296,39 @@ int64_t txn_history_first_open(struct txn_history *t, uint32_t part, int64_t fro
     return to;
 }
 
+static bool may_be_from_before_cut(const struct history *h, const struct part_info *log)
+{
+    return log->copy.tail_us > 0 && sim_now_us(h->sim) < log->copy.tail_us + RESPONSE_MAX_US;
+}
+
+static enum exception explain_stable(struct txn_history *t, uint32_t part,
+                                     struct txn_offsets reported, int64_t expected)
+{
+    const struct part_info *log = &t->history->parts[part];
+    int64_t stable = reported.last_stable, end = reported.high_watermark;
+    if (reported.log_start > end && reported.log_start <= log->copy.start)
+        return EXCEPTION_mirror_gap;
+    /* A rewind keeps the objects of a transaction that the source has committed later. */
+    if (stable > expected && expected < log->copy.cut_offset && expected < log->tier_end &&
+        stable <= txn_history_first_open(t, part, log->copy.cut_offset, end))
+        return EXCEPTION_bucket_rewind;
+    if (stable > expected || stable < reported.log_start) return EXCEPTION_NONE;
+
+    const struct txn_part *p = txn_history_update(t, part);
+    for (uint32_t i = 0; i < p->unmarked_count; i++) {
+        if (stable >= p->unmarked[i].first_offset && end <= p->unmarked[i].end_offset)
+            return EXCEPTION_missing_marker;
+    }
+    bool is_old = end <= log->copy.recopied_end && may_be_from_before_cut(t->history, log);
+    return is_old ? EXCEPTION_rewinding : EXCEPTION_NONE;
+}
+
 void txn_history_check_stable(struct txn_history *t, uint32_t part, struct txn_offsets reported,
                               const char *who)
 {
     int64_t end = reported.high_watermark;
     const struct committed_batch *last = history_find(t->history, part, end - 1);
     if (last == NULL && end > 0) return; /* The replica was removed before an oracle read it. */
-    const struct part_copy *copy = &t->history->parts[part].copy;
-    /* At a gap, a tiered mirror commits its new start, and then resets its log. */
-    if (copy->has_lost_marker || (reported.log_start > end && reported.log_start <= copy->start))
-        return;
 
     int64_t expected = last == NULL ? 0 : addition_to(t, part, last)->stable_offset;
     if (expected > end) expected = end;
@@ -259,14 +337,13 @@ void txn_history_check_stable(struct txn_history *t, uint32_t part, struct txn_o
     if (expected < reported.log_start) expected = reported.log_start;
     /* The upper bound is higher in two cases. A replica may never have had the deleted batches of
      * a span. And after a restart, a committed marker may be above its high watermark. */
-    int64_t from = expected;
-    /* A rewind keeps the objects of a transaction that the source has committed later. */
-    if (from < copy->cut_offset && from < t->history->parts[part].tier_end) from = copy->cut_offset;
-    /* A later leader may still know the dropped transaction. It waits for its own abort marker. */
-    int64_t lowest = txn_history_update(t, part)->has_dropped ? reported.log_start : expected;
-    if (reported.last_stable >= lowest &&
-        reported.last_stable <= txn_history_first_open(t, part, from, end))
-        return;
+    int64_t stable = reported.last_stable;
+    if (stable >= expected && stable <= txn_history_first_open(t, part, expected, end)) return;
+
+    enum exception x = explain_stable(t, part, reported, expected);
+    struct excused what = stable < expected ? excused_part(t->history, part, stable, expected)
+                                            : excused_part(t->history, part, expected, stable);
+    if (x != EXCEPTION_NONE && exception_use(x, what)) return;
     sim_violation(t->history->sim,
                   "[stable] %s has the last stable offset %lld in %s, expected %lld (log start "
                   "%lld, high watermark %lld)",
@@ -295,8 +372,7 @@ bool txn_history_check_lag(struct txn_history *t, const struct txn_lag *lag)
 {
     const struct part_info *log = &t->history->parts[lag->part];
     const struct committed_batch *last = history_find(t->history, lag->part, lag->to - 1);
-    /* A mirror's rewind replaces committed records. */
-    if (t->history->peer != NULL || (last == NULL && lag->from < lag->to)) return true;
+    if (last == NULL && lag->from < lag->to) return true;
 
     int64_t stable = last != NULL ? addition_to(t, lag->part, last)->stable_offset : 0;
     int64_t lowest = 0, highest = 0;
@@ -309,12 +385,20 @@ bool txn_history_check_lag(struct txn_history *t, const struct txn_lag *lag)
         lowest += outcome == OUTCOME_COMMITTED && at >= log->delete_before && !log->is_compacted;
         highest += outcome == OUTCOME_COMMITTED || at >= stable;
     }
-    /* A leader may not know of a marker whose producer has no other batch left in its log. */
-    if (lag->is_upper_bound || log->delete_before > 0 || log->tier_end > 0)
-        highest = lag->from < lag->to ? lag->to - lag->from : 0;
+    int64_t offsets = lag->from < lag->to ? lag->to - lag->from : 0;
+    if (lag->is_upper_bound) highest = offsets;
     t->counts.lags_checked++;
     t->counts.lags_below_offsets += highest < lag->to - lag->from;
     if (lag->records >= lowest && lag->records <= highest) return true;
+
+    /* A leader may not know of a marker whose producer has no other batch left in its log. A mirror
+     * has not had the batches that its source has compacted. */
+    struct excused what = excused_part(t->history, lag->part, lag->from, lag->to);
+    bool lacks_batches = log->delete_before > 0 || log->tier_end > 0 ||
+                         (log->is_compacted && lag->from < log->copy.end);
+    if (lacks_batches && lag->records > highest && lag->records <= offsets)
+        return exception_use(EXCEPTION_deleted_transaction, what);
+    if (may_be_from_before_cut(t->history, log)) return exception_use(EXCEPTION_rewinding, what);
 
     sim_violation(t->history->sim,
                   "[lag] %s counts %lld records from %lld to %lld of %s, expected %lld to %lld",
@@ -331,14 +415,13 @@ void txn_history_read(struct txn_history *t, uint32_t part, int64_t offset, bool
 {
     const struct committed_batch *b = history_find(t->history, part, offset);
     if (b == NULL || b->is_marker) return; /* history_read() reports it. */
-    /* Without its marker, a later abort may discard a transaction that the source has replaced. */
-    if (t->history->parts[part].copy.has_lost_marker && !is_delivered) return;
 
     uint32_t txn = t->history->records[b->first_id].txn;
     enum txn_outcome outcome = txn_history_outcome(t, part, b);
     t->counts.batches_delivered += is_delivered && txn != 0;
     t->counts.batches_discarded += !is_delivered;
     if (outcome == (is_delivered ? OUTCOME_COMMITTED : OUTCOME_ABORTED)) return;
+    if (!is_delivered && txn_history_excuses(t, part, b)) return;
     sim_violation(t->history->sim, "%s %s %s record %llu at %lld of %s, whose transaction %u is %s",
                   outcome == OUTCOME_COMMITTED ? "[missed]" : "[isolation]", who,
                   is_delivered ? "delivered" : "discarded", (unsigned long long)b->first_id,
@@ -349,9 +432,9 @@ void txn_history_read(struct txn_history *t, uint32_t part, int64_t offset, bool
 void txn_history_fetched(struct txn_history *t, uint32_t id, int64_t offset, int64_t offset_min,
                          const char *who)
 {
-    bool may_have_expired =
-        offset == 0 && offset_min > 0 &&
-        true_time_expires_offsets(t->history->cluster, t->txns[offset_min - 1].begun_us);
+    bool may_have_expired = offset == 0 && offset_min > 0 &&
+                            true_time_expires_offsets(t->history->cluster, "transactions",
+                                                      t->txns[offset_min - 1].begun_us);
     if (offset < offset_min && !may_have_expired) {
         sim_violation(
             t->history->sim,

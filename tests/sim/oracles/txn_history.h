@@ -64,6 +64,14 @@ struct txn_batch {
     int64_t stable_offset; /* If the log ended with this batch. */
 };
 
+/* A transaction that the replicas of a mirror may have open, because they lack its marker. */
+struct txn_unmarked {
+    int64_t producer_id;
+    int64_t first_offset;
+    int64_t lost_offset; /* Of that marker; -1: the transaction has no records left. */
+    int64_t end_offset;  /* Of the producer's next marker; INT64_MAX: there is none yet. */
+};
+
 struct txn_part {
     uint32_t batch_count;
     uint32_t batch_capacity;
@@ -73,7 +81,10 @@ struct txn_part {
     struct txn_span *spans;
     uint32_t first_open;          /* Index in `spans`; span_count: none is open. */
     int64_t newest[HISTORY_KEYS]; /* By key: the offset of its last record that readers get. */
-    bool has_dropped; /* txn_history_drop() */
+    uint32_t unmarked_count;
+    uint32_t unmarked_capacity;
+    struct txn_unmarked *unmarked;
+    int64_t absent_end; /* Of the last batch that the source had removed before it was copied. */
 };
 
 /* What the instances with one transactional ID have done. */
@@ -129,6 +140,15 @@ const struct txn_part *txn_history_update(struct txn_history *t, uint32_t part);
 void txn_history_reset(struct txn_history *t, uint32_t part);
 /* Ends a span without a marker. */
 void txn_history_drop(struct txn_history *t, uint32_t part, uint32_t span_index);
+/* The replicas lack the marker of the producer's open span; without one, of the batch. */
+void txn_history_unmarked(struct txn_history *t, uint32_t part, const struct committed_batch *batch,
+                          int64_t lost_offset);
+/* Returns whether the replicas lack the marker of the batch's transaction. */
+bool txn_history_is_unmarked(const struct txn_history *t, uint32_t part,
+                             const struct committed_batch *batch);
+/* The same, but it also uses the exception for that. */
+bool txn_history_excuses(const struct txn_history *t, uint32_t part,
+                         const struct committed_batch *batch);
 /* Returns the transaction that the producer has open in the partition, or 0. */
 uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t producer_id);
 /* Returns the first offset in [from, to) that belongs to an open span, or `to`. */

@@ -89,6 +89,7 @@ void totals_add(struct run_result *sum, const struct run_result *r)
     sum->leader_changes += r->leader_changes;
     sum->terms += r->terms;
     sum->decisions += r->decisions;
+    exception_counts_add(&sum->ledger.exceptions, &r->ledger.exceptions);
     for (const struct line *line = LINES; line < LINES_END; line++) {
         uint64_t *to = (void *)((char *)sum + line->at);
         for (size_t i = 0; i < line->count; i++) to[i] += counters_of(r, line)[i];
@@ -117,6 +118,7 @@ void totals_print(const struct run_result *r, FILE *to)
         }
         (void)fprintf(to, "\n");
     }
+    exception_counts_print(&r->ledger.exceptions, to);
 }
 
 static bool has_occurred(const char *title, const char *name, uint64_t count, FILE *to)

@@ -4,6 +4,9 @@
 #include <jansson.h>
 
 #include "common/base/check.h"
+#include "tests/sim/ledger/ledger.h"
+
+#define RECOVERY_US 15000000 /* Until a leader has loaded the log again, or is deposed. */
 
 enum code {
     CODE_OK = 200,
@@ -218,22 +221,40 @@ static bool fits_any_state(struct claim *c)
     return false;
 }
 
-/* A disk may fail during a read, or an operator may have deleted the files of a running broker. */
-static bool may_be_unreadable(const struct cluster *c)
+/* A version that is back changes the responses about its subject, and about its references. */
+static bool may_show_revived(const struct claim *c)
 {
-    for (uint32_t i = 0; i < c->options.broker_count; i++) {
-        if (c->brokers[i].is_mistaken) return true;
+    const struct schema_call *call = c->call;
+    for (const struct stored_version *v = c->h->versions; v < c->h->versions + c->h->version_count;
+         v++) {
+        bool is_concerned = v->subject == call->subject || call->kind == CALL_LIST_SUBJECTS ||
+                            v->subject == SUBJECT_BASE || call->subject == SUBJECT_BASE;
+        if (v->may_revive && is_concerned)
+            return schema_history_excuse(c->h, EXCEPTION_unproved_copy, v->id);
     }
-    return c->options.disk_pause_ms > 0;
+    return false;
 }
 
-/* A deposed leader may not know of the promotion, and a failover is a loss until a client accepts
- * it. */
 static bool is_excused(const struct schema_history *h, const struct claim *c)
 {
-    const struct cluster_options *o = &h->cluster->options;
-    if (c->r.code == CODE_STORE) return may_be_unreadable(h->cluster);
-    return c->r.code == CODE_READ_ONLY && o->mirror.is_target && c->call->kind < CALL_LOOK_UP;
+    const struct schema_call *call = c->call;
+    struct excused request = {h->cluster, "the registry", -1,
+                              .from = (int64_t)(call->sent_us / 1000)};
+    if (call->only_ids_of != NULL) {
+        uint32_t context = subject_context(call->subject);
+        return schema_history_schema(call->only_ids_of, context, call->number) == NO_SCHEMA ||
+               schema_history_excuse(h, EXCEPTION_lagging_registry, call->number);
+    }
+    uint64_t damaged_us = ledger_damaged_us(h->cluster);
+    if (c->r.code == CODE_STORE && damaged_us > 0 && damaged_us + RECOVERY_US >= call->sent_us)
+        return exception_use(EXCEPTION_unreadable_log, request);
+
+    /* A deposed leader may not know of the promotion, or that a client has accepted the loss. */
+    bool is_locked =
+        h->cluster->options.mirror.is_target &&
+        (h->copy.unlocked_us == 0 || call->sent_us <= h->copy.unlocked_us + RECOVERY_US);
+    return c->r.code == CODE_READ_ONLY && call->kind < CALL_LOOK_UP && is_locked &&
+           exception_use(EXCEPTION_locked_registry, request);
 }
 
 static void count(struct schema_history *h, struct claim *c)
@@ -246,6 +267,8 @@ static void count(struct schema_history *h, struct claim *c)
     if (call->kind != CALL_REGISTER) return;
 
     if (call->is_unique && c->r.code == CODE_OK) h->registered_us = call->sent_us;
+    if (h->registered_us > 0 && h->copy.unlocked_us == 0)
+        h->copy.unlocked_us = sim_now_us(h->cluster->sim);
     if (call->is_unique && c->r.code != CODE_OK) schema_history_refused(h, call->schema);
     c->state = call->state;
     h->counts->incompatible += c->r.code == CODE_INCOMPATIBLE;
@@ -262,9 +285,9 @@ void response_check(struct schema_history *h, const struct schema_call *call, in
         uint32_t schema = schema_history_schema(of, subject_context(call->subject), call->number);
         h->counts->mirrored_reads += of != h;
         if (schema != NO_SCHEMA && schema == c.r.schema) return;
-    } else if (call->only_ids_of != NULL || is_excused(h, &c)) {
+    } else if (is_excused(h, &c)) {
         return;
-    } else if (fits_any_state(&c) || h->copy.may_revive) {
+    } else if (fits_any_state(&c) || may_show_revived(&c)) {
         count(h, &c);
         return;
     }

@@ -125,6 +125,11 @@ static void report(struct schema_history *h, const struct parsed_record *r, cons
                   subject_name(v->subject), v->id, v->schema, what);
 }
 
+bool schema_history_excuse(const struct schema_history *h, enum exception x, int32_t id)
+{
+    return exception_use(x, (struct excused){h->cluster, "schema IDs", -1, .from = id});
+}
+
 static void check_id(struct schema_history *h, const struct parsed_record *r,
                      const struct stored_version *v)
 {
@@ -133,6 +138,12 @@ static void check_id(struct schema_history *h, const struct parsed_record *r,
     if (had != NO_SCHEMA && had != v->schema) report(h, r, "id", v, "has another schema's ID");
     if (r->is_copy && schema_history_schema(h->copy.origin, context, v->id) != v->schema)
         report(h, r, "copied", v, "has another ID in its origin");
+
+    /* Only a complete copy inherits the IDs of its origin, and then `had` has them. */
+    uint32_t other =
+        h->copy.origin == NULL ? NO_SCHEMA : schema_history_schema(h->copy.origin, context, v->id);
+    if (other != NO_SCHEMA && other != v->schema && h->copy.end == 0)
+        schema_history_excuse(h, EXCEPTION_reused_schema_id, v->id);
 }
 
 static void check_new(struct schema_history *h, const struct parsed_record *r,
@@ -202,7 +213,7 @@ static void note_tombstone(struct schema_history *h, const struct parsed_record 
         struct stored_version *v = &h->versions[i];
         if (v->subject != r->subject || v->number != number) continue;
         if (json_object_get(r->key, "seq") != NULL) v->has_seq_key = false;
-        h->copy.may_revive |= v->has_seq_key && r->is_copy && h->copy.is_unproved;
+        v->may_revive |= v->has_seq_key && r->is_copy && h->copy.is_unproved;
     }
 }
 
@@ -271,6 +282,9 @@ static void check_contains(const struct schema_history *part, const struct schem
         if (other != NULL && other->id == v->id &&
             version_is_live(other, all->state) == version_is_live(v, part->state))
             continue;
+        /* A missed tombstone leaves a version in the copy. */
+        if (part->copy.is_unproved && schema_history_excuse(part, EXCEPTION_unproved_copy, v->id))
+            continue;
         sim_violation(part->cluster->sim,
                       "[copied] version %d of %s, with ID %d, %s in the %s of " SCHEMAS_TOPIC,
                       v->number, subject_name(v->subject), v->id,
@@ -284,10 +298,8 @@ static void complete_copy(struct schema_history *h)
 {
     const struct schema_history *origin = h->copy.origin;
     h->copy.complete_state = h->state;
-    if (!h->copy.is_unproved) {
-        check_contains(origin, h);
-        check_contains(h, origin);
-    }
+    check_contains(origin, h);
+    check_contains(h, origin);
     for (uint32_t context = 0; context < SCHEMA_CONTEXTS; context++) {
         for (int32_t id = 1; id <= origin->ids[context].highest; id++)
             set_id(&h->ids[context], id, schema_history_schema(origin, context, id));

@@ -17,6 +17,7 @@
 #define TESTS_SIM_SCHEMAS_SCHEMA_HISTORY_H
 
 #include "tests/sim/cluster/history.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/schemas/schema_texts.h"
 
 #define SCHEMA_CONTEXTS 2
@@ -47,6 +48,7 @@ struct stored_version {
     uint32_t deleted; /* Softly. */
     uint32_t removed;
     bool has_seq_key; /* Its key has "seq", and no tombstone yet. */
+    bool may_revive;  /* It is removed, but may be back after a compaction. */
 };
 
 struct id_space {
@@ -63,7 +65,7 @@ struct schema_copy {
     int64_t end;                         /* It must reach this offset; 0: it may be behind. */
     bool is_unproved;                    /* It may have missed tombstones. */
     uint32_t complete_state;             /* The first one that may be served. */
-    bool may_revive;                     /* A removed version may be back after a compaction. */
+    uint64_t unlocked_us;                /* When it first accepted a change; 0: not yet. */
 };
 
 struct schema_history {
@@ -122,6 +124,9 @@ bool schema_history_is_referenced(const struct schema_history *h, uint32_t state
                                   bool by_deleted);
 /* The schema that the ID has ever had, or NO_SCHEMA. */
 uint32_t schema_history_schema(const struct schema_history *h, uint32_t context, int32_t id);
+
+/* exception_use() for a schema's ID. */
+bool schema_history_excuse(const struct schema_history *h, enum exception x, int32_t id);
 
 /* The first byte of the key of a validated record tells where it was produced. */
 static inline uint8_t schema_history_key(const struct schema_history *h)

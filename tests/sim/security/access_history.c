@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "proto/kafka/acl_operations.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/world/grown.h"
 
 #define CLOCK_STEP_US 1000 /* Brokers measure time in milliseconds. */
@@ -167,16 +168,37 @@ void access_change_confirmed(struct access_history *a, const struct access_chang
 
 /* ---- The oracles. ---- */
 
-/* The newest confirmation that binds the broker. Zeroed: there is none. */
-static struct access_confirmation oldest_allowed(const struct access_history *a,
-                                                 struct access_attempt at)
+/* The newest confirmation that binds the broker, or would if it had not been fenced. Zeroed: there
+ * is none. */
+static struct access_confirmation find_binding(const struct access_history *a,
+                                               struct access_attempt at, uint64_t stale_us)
 {
-    uint64_t stale_us = a->history->cluster->options.staleness_max_ms * 1000ull + CLOCK_STEP_US;
     for (uint64_t i = a->confirmation_count; i-- > 0;) {
         struct access_confirmation c = a->confirmations[i];
         if (c.at_us + (c.fenced >> at.broker & 1 ? stale_us : 0) < at.since_us) return c;
     }
     return (struct access_confirmation){0};
+}
+
+static struct access_confirmation oldest_allowed(const struct access_history *a,
+                                                 struct access_attempt at)
+{
+    uint64_t stale_us = a->history->cluster->options.staleness_max_ms * 1000ull + CLOCK_STEP_US;
+    return find_binding(a, at, stale_us);
+}
+
+static bool excuse_fenced(const struct access_history *a, struct access_attempt at)
+{
+    struct excused what = {a->history->cluster, access_user_name(at.user), -1,
+                           .from = (int64_t)(at.since_us / 1000)};
+    return exception_use(EXCEPTION_fenced_broker, what);
+}
+
+/* `state` is the newest one that explains the response. */
+static bool may_use(const struct access_history *a, struct access_attempt at, uint64_t state)
+{
+    if (state < oldest_allowed(a, at).state) return false;
+    return state >= find_binding(a, at, 0).state || excuse_fenced(a, at);
 }
 
 static bool allows(const uint8_t fields[ACCESS_FIELDS], enum access_action action)
@@ -204,8 +226,8 @@ static void report(const struct access_history *a, struct access_attempt at, con
 static bool may_decide(const struct access_history *a, struct access_attempt at,
                        enum access_action action, bool is_allowed)
 {
-    for (uint64_t i = oldest_allowed(a, at).state; i < a->state_count; i++) {
-        if (allows(a->states[i].fields[at.user], action) == is_allowed) return true;
+    for (uint64_t i = a->state_count; i-- > 0;) {
+        if (allows(a->states[i].fields[at.user], action) == is_allowed) return may_use(a, at, i);
     }
     return false;
 }
@@ -221,8 +243,11 @@ static bool was_deleted(const struct access_history *a, struct access_attempt at
 static void check_session(const struct access_history *a, struct access_attempt at,
                           const char *what)
 {
-    if (was_deleted(a, at, oldest_allowed(a, at).state))
+    if (was_deleted(a, at, oldest_allowed(a, at).state)) {
         report(a, at, "deleted", "serves an ended session with", what);
+    } else if (was_deleted(a, at, find_binding(a, at, 0).state)) {
+        excuse_fenced(a, at);
+    }
 }
 
 void access_session_closed(struct access_history *a, struct access_attempt at)
@@ -280,8 +305,10 @@ void access_login(struct access_history *a, struct access_attempt at, uint8_t pa
 {
     a->counts.logins += is_accepted;
     a->counts.logins_denied += !is_accepted;
-    for (uint64_t i = oldest_allowed(a, at).state; i < a->state_count; i++) {
-        if ((a->states[i].fields[at.user][FIELD_PASSWORD] == password) == is_accepted) return;
+    for (uint64_t i = a->state_count; i-- > 0;) {
+        if ((a->states[i].fields[at.user][FIELD_PASSWORD] == password) != is_accepted) continue;
+        if (may_use(a, at, i)) return;
+        break;
     }
     report(a, at, is_accepted ? "password" : "denied", is_accepted ? "accepts" : "denies",
            "the login");

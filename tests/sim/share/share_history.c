@@ -5,6 +5,7 @@
 
 #include "common/base/zeroed.h"
 #include "common/wall_clock.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/world/grown.h"
 
 #define ROUNDING_US 2000 /* Brokers count in milliseconds. */
@@ -43,11 +44,25 @@ const struct share_group_options *share_history_options(const struct share_histo
 
 int64_t share_history_skew_ms(const struct share_history *s)
 {
-    const struct cluster_options *o = &s->history->cluster->options;
-    int64_t skew_ms = 2 * o->world.wall_skew_max_ms + CONVERSIONS_MS;
-    bool has_doubt = sim_counts(s->history->sim)->wall_jumps > 0 || skew_ms > WALL_TOLERANCE_MS ||
-                     o->absence.idle_ms >= WALL_JUMP_WAIT_MS;
-    return has_doubt ? -1 : skew_ms;
+    return 2 * s->history->cluster->options.world.wall_skew_max_ms + CONVERSIONS_MS;
+}
+
+static bool excuse(const struct share_history *s, enum exception x, struct share_place place)
+{
+    return exception_use(x, excused_part(s->history, place.part, place.offset, place.offset + 1));
+}
+
+bool share_history_excuses_clock(const struct share_history *s, struct share_place place)
+{
+    bool has_doubt = sim_counts(s->history->sim)->wall_jumps > 0 ||
+                     share_history_skew_ms(s) > WALL_TOLERANCE_MS ||
+                     s->history->cluster->options.absence.idle_ms >= WALL_JUMP_WAIT_MS;
+    return has_doubt && excuse(s, EXCEPTION_clock_jump, place);
+}
+
+static bool is_stale(const struct share_history *s, const struct share_delivery *d)
+{
+    return d->leader_us == 0 && excuse(s, EXCEPTION_stale_share_state, d->place);
 }
 
 struct share_part *share_history_part(struct share_history *s, uint32_t group, uint32_t part)
@@ -123,18 +138,19 @@ static uint64_t backoff_us(const struct share_group_options *o, int16_t count)
 static void check_after_release(struct share_history *s, const struct share_delivery *released,
                                 const struct share_delivery *d)
 {
-    if (released->released_us == 0 || d->leader_us == 0) return;
+    if (released->released_us == 0) return;
 
-    if (d->sent_us > released->confirmed_us && d->count <= released->count) {
+    if (d->sent_us > released->confirmed_us && d->count <= released->count && !is_stale(s, d)) {
         share_violation(s, "[count]", d->place,
                         "has the delivery count %d after the release of delivery %d was confirmed",
                         d->count, released->count);
     }
     int64_t skew_ms = d->leader_us == released->leader_us ? 0 : share_history_skew_ms(s);
-    if (d->leader_us < released->leader_us || skew_ms < 0 || d->count <= released->count) return;
+    if (d->leader_us < released->leader_us || d->count <= released->count) return;
     uint64_t latest_us = d->received_us + ROUNDING_US + (uint64_t)skew_ms * 1000;
     uint64_t delay_us = backoff_us(share_history_options(s, d->place.group), released->count);
     if (delay_us == 0 || latest_us >= released->released_us + delay_us) return;
+    if (skew_ms > 0 && share_history_excuses_clock(s, d->place)) return;
     share_violation(s, "[backoff]", d->place,
                     "was released at %llu ms, and delivered again within its delay of %llu ms",
                     (unsigned long long)(released->released_us / 1000),
@@ -195,15 +211,13 @@ static void check_delivery(struct share_history *s, const struct share_delivery 
                         d->count, limit);
         return;
     }
-    if (d->leader_us == 0) return;
-
-    if (r->confirmed_us > 0 && r->confirmed_us < d->sent_us) {
+    if (r->confirmed_us > 0 && r->confirmed_us < d->sent_us && !is_stale(s, d)) {
         share_violation(s, "[redelivered]", d->place,
                         "is delivered after its acknowledgement was confirmed at %llu ms",
                         (unsigned long long)(r->confirmed_us / 1000));
     }
     int64_t first = share_history_part(s, d->place.group, d->place.part)->first_offset;
-    if (d->place.offset < first) {
+    if (d->place.offset < first && !is_stale(s, d)) {
         share_violation(s, "[redelivered]", d->place, "is delivered, but the group began at %lld",
                         (long long)first);
     }

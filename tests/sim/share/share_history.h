@@ -17,8 +17,9 @@
  *   [refused]     A member can acknowledge the records that it holds.
  *   [deposed]     A leader confirms no acknowledgement after its successor has read the state.
  *
- * There are two exceptions. A deposed leader may deliver from its old state until its lease ends.
- * And after a reset of the group's offsets, a leader may use its old state until its next write.
+ * The exception stale_share_state has two cases. A deposed leader may deliver from its old state
+ * until its lease ends. And after a reset of the group's offsets, a leader may use its old state
+ * until its next write.
  */
 #ifndef TESTS_SIM_SHARE_SHARE_HISTORY_H
 #define TESTS_SIM_SHARE_SHARE_HISTORY_H
@@ -161,8 +162,10 @@ struct share_record *share_history_record(struct share_history *s, struct share_
 
 const struct share_group_options *share_history_options(const struct share_history *s,
                                                         uint32_t group);
-/* Returns how far the wall clocks can differ; -1: a node may have doubted its clock. */
+/* Returns how far the wall clocks can differ. */
 int64_t share_history_skew_ms(const struct share_history *s);
+/* Returns whether a node may have doubted its clock, and then uses the exception. */
+bool share_history_excuses_clock(const struct share_history *s, struct share_place place);
 
 const char *share_group_name(uint32_t group);
 

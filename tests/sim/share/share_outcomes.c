@@ -8,6 +8,7 @@
 #include "common/text/text.h"
 #include "proto/kafka/kafka_codec.h"
 #include "proto/msg/share/share_leader_data.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/tiered/duplicates.h"
 #include "tests/sim/world/grown.h"
@@ -161,14 +162,18 @@ static void check_copy(struct share_history *s, struct share_place place,
     if (topic_of(s->history, place.part)->name[0] == 'v' || b == NULL) return;
 
     bool copies = share_history_options(s, place.group)->copies_records;
-    bool may_be_corrupt = s->history->cluster->options.disk_pause_ms > 0; /* At the leader. */
     uint64_t id = b->first_id + (uint64_t)(place.offset - b->base_offset);
     bool is_right = letter->value.data == NULL
-                        ? !copies || may_be_corrupt ||
-                              compaction_may_lack(s->txns, place.part, place.offset) ||
+                        ? !copies || compaction_may_lack(s->txns, place.part, place.offset) ||
                               history_is_tombstone(s->history, id)
                         : copies && history_has_value(letter, id);
-    if (!is_right) share_violation(s, "[dead]", place, "has a dead letter with a wrong value");
+    if (is_right) return;
+
+    struct excused what = excused_part(s->history, place.part, place.offset, place.offset + 1);
+    if (letter->value.data == NULL && ledger_damaged_us(s->history->cluster) >= b->since_us &&
+        exception_use(EXCEPTION_unreadable_log, what))
+        return;
+    share_violation(s, "[dead]", place, "has a dead letter with a wrong value");
 }
 
 static void take_letter(struct share_history *s, uint32_t part,
@@ -352,11 +357,11 @@ static void take_delay(struct share_history *s, struct share_place place, int16_
     struct share_record *r = share_history_record(s, place);
     int64_t skew_ms = share_history_skew_ms(s);
     /* A leader takes the time that is left from the beginning of its turn. */
-    if (skew_ms >= 0 && sim_counts(s->history->sim)->freezes > 0)
+    if (sim_counts(s->history->sim)->freezes > 0)
         skew_ms += (int64_t)s->history->cluster->options.world.freeze.max_us / 1000;
-    bool is_later =
-        r->delay_end_ms == 0 ? end_ms > 0 : skew_ms >= 0 && end_ms > r->delay_end_ms + skew_ms;
-    if (r->delay_count == count && is_later) {
+    bool is_later = r->delay_end_ms == 0 ? end_ms > 0 : end_ms > r->delay_end_ms + skew_ms;
+    if (r->delay_count == count && is_later &&
+        (r->delay_end_ms == 0 || !share_history_excuses_clock(s, place))) {
         share_violation(s, "[delay]", place, "had a delay until %lld ms, and now until %lld ms",
                         (long long)r->delay_end_ms, (long long)end_ms);
     }
@@ -422,10 +427,14 @@ static void take_snapshot(struct share_history *s, struct share_place place,
         snapshot->leader_epoch == log->leaderships[log->leadership_count - 1].leader_epoch)
         p->noticed_us = sim_now_us(s->history->sim);
 
-    bool is_copied = place.offset <= log->copy.start || place.offset <= log->copy.recopied_end;
     /* A leader may delete a batch in the turn in which it commits it, before an oracle reads it. */
-    bool is_past_end = place.offset > log->committed_end && place.offset > log->delete_before;
-    if (place.offset < p->start_offset || (is_past_end && !is_copied)) {
+    bool is_past_end = place.offset > log->committed_end && place.offset > log->delete_before &&
+                       place.offset > log->copy.start;
+    if (is_past_end && place.offset <= log->copy.recopied_end)
+        is_past_end =
+            !exception_use(EXCEPTION_offsets_ahead,
+                           excused_part(s->history, place.part, log->committed_end, place.offset));
+    if (place.offset < p->start_offset || is_past_end) {
         sim_violation(s->history->sim,
                       "[reset] the start offset of %s in %s goes from %lld to %lld; the committed "
                       "log ends at %lld",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "tests/sim/oracles/exceptions.h"
 
 #define NO_PART UINT32_MAX
 
@@ -99,8 +100,7 @@ static const char *check_batch(struct checking *c, const struct object_index *in
     enum txn_outcome outcome = txn_history_outcome(c->t->txns, c->part, b);
     if (outcome == OUTCOME_OPEN) return "is in an open transaction";
     if (is_listed_as_aborted(index, b) == (outcome == OUTCOME_ABORTED)) return NULL;
-    /* Without its marker, a later abort may discard a transaction that the source has replaced. */
-    if (outcome != OUTCOME_ABORTED && h->parts[c->part].copy.has_lost_marker) return NULL;
+    if (outcome != OUTCOME_ABORTED && txn_history_excuses(c->t->txns, c->part, b)) return NULL;
     return outcome == OUTCOME_ABORTED ? "is aborted, but not by the index"
                                       : "is committed, but aborted by the index";
 }
@@ -400,7 +400,7 @@ static bool is_swept(const struct tier_history *t, uint32_t part)
     return state != NULL && state->tier != NULL;
 }
 
-static bool is_orphan(const struct tier_history *t, const char *cluster_dir, const char *key)
+static bool is_unneeded(const struct tier_history *t, const char *cluster_dir, const char *key)
 {
     if (!has_prefix(key, cluster_dir)) return true;
     if (!has_prefix(key + strlen(cluster_dir), "topics/")) return false;
@@ -413,9 +413,28 @@ static bool is_orphan(const struct tier_history *t, const char *cluster_dir, con
     if (part != NO_PART && is_kept && t->parts[part].gone_index == 0)
         return !t->history->cluster->options.mirror.is_on && !has_had_unclean_election(t, part);
     if (part == NO_PART || !layout_parse_object(key, &kind, &id)) return true;
-    if (t->parts[part].gone_index > 0) return t->parts[part].witnesses != 0;
+    return t->parts[part].gone_index > 0 || !is_listed(&t->parts[part].of_committed, kind, id);
+}
 
-    return is_swept(t, part) && !is_listed(&t->parts[part].of_committed, kind, id);
+/* Returns whether a broker must delete it, if nothing needs it. */
+static bool has_sweeper(const struct tier_history *t, const char *key)
+{
+    enum object_kind kind;
+    struct object_id id;
+    uint32_t part = any_part_of(t, key);
+    if (part == NO_PART || !layout_parse_object(key, &kind, &id)) return true;
+    if (t->parts[part].gone_index > 0) return t->parts[part].witnesses != 0;
+    return is_swept(t, part) || strstr(key, "/kept/") != NULL;
+}
+
+static bool is_orphan(const struct tier_history *t, const char *cluster_dir, const char *key)
+{
+    if (!is_unneeded(t, cluster_dir, key)) return false;
+    if (has_sweeper(t, key)) return true;
+
+    exception_use(EXCEPTION_unswept_objects,
+                  (struct excused){t->history->cluster, key, .number = -1});
+    return false;
 }
 
 const char *bucket_check_find_orphan(struct tier_history *t, uint64_t since_us)

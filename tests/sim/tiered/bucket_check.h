@@ -34,8 +34,7 @@ void bucket_check_values(struct tier_history *t, uint32_t part, const int64_t la
 
 bool bucket_check_is_foreign(const char *key);
 
-/* Returns the key of an object or an upload from before `since_us` that nothing needs, or NULL.
- * A deleted topic counts only if a running broker has seen its deletion. */
+/* Returns the key of an object or an upload from before `since_us` that nothing needs, or NULL. */
 const char *bucket_check_find_orphan(struct tier_history *t, uint64_t since_us);
 
 #endif

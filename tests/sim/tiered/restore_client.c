@@ -9,6 +9,7 @@
 #include "proto/records/txn_marker.h"
 #include "tests/sim/clients/txn_filter.h"
 #include "tests/sim/command/command.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/tiered/bucket_check.h"
 
 #define TOPIC "r0"
@@ -137,8 +138,7 @@ static void begin_pass(const struct restore_client *r, struct restored *p)
 static void find_unended(struct restore_client *r, struct restored *p)
 {
     const struct part_info *log = &r->c.history->parts[p->source];
-    /* A leader that cannot read the last object writes no markers, and reads do without them. */
-    if (p->tier.is_copy || r->c.cluster->options.tier.damages_objects) return;
+    if (p->tier.is_copy) return;
 
     const struct txn_part *txns = txn_history_update(r->tiers->txns, p->source);
     for (uint32_t i = 0; i < txns->span_count && p->unended_count < CLUSTER_TXN_IDS_MAX; i++) {
@@ -152,10 +152,16 @@ static void find_unended(struct restore_client *r, struct restored *p)
     }
 }
 
+/* A leader that cannot read the last object writes no markers, and reads do without them. */
+static bool needs_markers(const struct restore_client *r)
+{
+    return !r->c.cluster->options.tier.damages_objects;
+}
+
 /* True if the newest manifest of a partition ends within an aborted transaction. */
 static bool has_unended(struct restore_client *r, const struct meta_topic *source)
 {
-    for (uint32_t i = 0; i < source->partition_count; i++) {
+    for (uint32_t i = 0; i < source->partition_count && needs_markers(r); i++) {
         struct restored p = {.source =
                                  history_part(r->c.history, source->id, source->name, (int32_t)i)};
         const struct object_entries *l = &tier_history_part(r->tiers, p.source)->of_newest.objects;
@@ -356,7 +362,10 @@ static void take_records(struct restore_client *r, struct restored *p, struct sl
         uint64_t id = first + (uint64_t)record.offset_delta;
         /* A replica may never have seen that a deleted record was aborted. */
         bool is_deleted = record.offset < r->c.history->parts[p->source].delete_before;
-        if (first == HISTORY_NO_ID || (id != id_at(r, p, record.offset) && !is_deleted))
+        struct excused what = {r->c.cluster, TOPIC, (int32_t)r->number, .from = record.offset};
+        if (first == HISTORY_NO_ID ||
+            (id != id_at(r, p, record.offset) &&
+             !(is_deleted && exception_use(EXCEPTION_deleted_transaction, what))))
             report(r, record.offset, "is not a committed record of the source");
         p->last[history_key(id)] = p->position++;
     }
@@ -420,7 +429,14 @@ static void on_fetched(struct restore_client *r, const struct fetch_response *m)
         if (txn_filter_delivers(&filter, batch, &header)) take_records(r, p, batch);
         skip_to(r, p, batch_last_offset(&header) + 1);
     }
-    if (p->position < p->tier.end || (p->is_last_pass && p->unended_count > 0)) return;
+    if (p->position < p->tier.end) return;
+    if (p->is_last_pass && p->unended_count > 0) {
+        if (needs_markers(r)) return;
+        struct excused what = {r->c.cluster, TOPIC, (int32_t)r->number, p->added_end,
+                               p->added_end + p->unended_count};
+        exception_use(EXCEPTION_unmarked_restore, what);
+        p->unended_count = 0;
+    }
 
     if (p->position > p->tier.end) report(r, p->position - 1, "is past the end of the source");
     if (p->tier.is_copy)

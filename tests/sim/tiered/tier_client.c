@@ -81,7 +81,6 @@ static bool send_switch(struct tier_client *t)
         .resource_name = slice_of_text(name),
         .configs = {configs, MODE_KEYS}};
     struct incremental_alter_configs_request q = {.resources = {&resource, 1}};
-    t->tiers->was_switched_off[index] |= mode == MODE_OFF;
     bool drops_copy = mode == MODE_READ_ONLY && cluster_compacts(c->cluster, name);
     if (mode == MODE_OFF || drops_copy) ledger_asked_untier(c->cluster, name);
     return client_send(c, client_any_broker(c), KAFKA_API_INCREMENTAL_ALTER_CONFIGS, &q, NULL,
@@ -256,7 +255,7 @@ static const char *check_position(struct tier_client *t,
     if (t->timestamp == LIST_OFFSETS_EARLIEST_LOCAL) {
         if (seen->local_start_max > max) max = seen->local_start_max;
     } else if (t->timestamp != LIST_OFFSETS_EARLIEST) {
-        bool is_off = t->tiers->was_switched_off[t->c.history->topics[log->topic].name[1] - '0'];
+        bool is_off = t->known.tier_end <= tier_history_untiered_end(t->tiers, t->part);
         /* As in Kafka, an offset from the high watermark on is not returned. */
         bool may_lack =
             is_off || t->known.tier_end <= max || log->tier_end >= t->known.high_watermark;
@@ -308,7 +307,9 @@ static void on_epoch_end(struct tier_client *t, uint32_t broker,
     /* Without the manifest, the epoch ends at the broker's local start. */
     if (r->leader_epoch == t->epoch && r->end_offset > end &&
         r->end_offset >= t->known.local_start &&
-        r->end_offset <= tier_history_part(t->tiers, t->part)->local_start_max)
+        r->end_offset <= tier_history_part(t->tiers, t->part)->local_start_max &&
+        exception_use(EXCEPTION_bucket_epochs,
+                      excused_part(t->c.history, t->part, end, r->end_offset)))
         return;
     sim_violation(t->c.cluster->sim,
                   "[lookup] epoch %d of %s ends at %" PRId64 ", but broker-%u returns epoch %d and "

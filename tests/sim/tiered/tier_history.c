@@ -4,6 +4,7 @@
 
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/tier.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/world/grown.h"
 
@@ -63,21 +64,27 @@ static bool is_past_retention(struct tier_history *t, uint32_t part, int64_t sta
     const struct history *h = t->history;
     struct topic_limits limits =
         cluster_options_limits(&h->cluster->options, h->topics[h->parts[part].topic].name);
-    if (limits.ms > 0 && retention_may_expire(t->txns, part, start, limits.ms)) return true;
-    if (limits.bytes == 0) return false;
-
     uint64_t above = (uint64_t)tier_history_part(t, part)->uncommitted_max * RECORD_MAX_BYTES;
-    return tier_history_bytes_from(t, part, start) + above >= limits.bytes;
+    if (limits.bytes > 0 && tier_history_bytes_from(t, part, start) + above >= limits.bytes)
+        return true;
+    return limits.ms > 0 && retention_may_expire(t->txns, part, start, limits.ms);
+}
+
+int64_t tier_history_untiered_end(const struct tier_history *t, uint32_t part)
+{
+    const struct history *h = t->history;
+    const struct topic_info *topic = &h->topics[h->parts[part].topic];
+    return ledger_untiered_end(
+        ledger_log(h->cluster, topic->id, topic->name, h->parts[part].number));
 }
 
 static bool may_delete(struct tier_history *t, uint32_t part, int64_t start)
 {
     struct part_info *log = &t->history->parts[part];
-    const char *topic = t->history->topics[log->topic].name;
     if (start <= log->delete_before) return true;
 
-    bool is_off = topic[0] == 't' && t->was_switched_off[topic[1] - '0'];
-    if (!is_off || start > tier_history_part(t, part)->local_start_max) {
+    if (start > tier_history_untiered_end(t, part) ||
+        start > tier_history_part(t, part)->local_start_max) {
         if (!is_past_retention(t, part, start)) return false;
         t->counts.retentions++;
     }
@@ -142,7 +149,7 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
 {
     const struct history *h = t->history;
     const struct part_info *log = &h->parts[part];
-    if (log->is_compacted || tier_history_part(t, part)->unclean_leader != 0) return;
+    if (log->is_compacted) return;
     /* It asks the leader for them before it appends anything. */
     bool is_empty = journal_start(p->journal) == journal_assigned(p->journal);
     if (p->follow.lacks_producers && is_empty && p->replica.role != REPLICA_LEADER) return;
@@ -161,6 +168,10 @@ static void check_producers(struct tier_history *t, uint32_t part, const struct 
         if (k < count) continue;
         ids[count++] = b->producer_id;
         if (!would_append_again(p, b)) continue;
+        struct excused what = excused_part(h, part, b->base_offset, b->last_offset + 1);
+        if (b->last_offset < tier_history_part(t, part)->unclean_end &&
+            exception_use(EXCEPTION_unclean_election, what))
+            continue;
         sim_violation(h->sim,
                       "[producers] %s has %s from local offset %" PRId64 ", and would append the "
                       "batch at %" PRId64 " of producer %" PRId64 " again",
@@ -191,7 +202,11 @@ void tier_history_check_replica(struct tier_history *t, uint32_t part, const str
     if (p->state != PARTITION_READY) return;
 
     /* The rewind of a mirror cuts the bucket before the local log, and serves nobody meanwhile. */
-    if (p->replica.role == REPLICA_LEADER && !partition_is_rewinding(p))
+    int64_t start = partition_log_start(p), deleted = h->parts[part].delete_before;
+    if (p->replica.role == REPLICA_LEADER && !partition_is_rewinding(p)) {
         check_start(t, part, p, who);
+    } else if (p->replica.role == REPLICA_LEADER && start > deleted) {
+        exception_use(EXCEPTION_rewinding, excused_part(h, part, deleted, start));
+    }
     if (has_changed) check_producers(t, part, p, who);
 }

@@ -45,6 +45,7 @@ struct tier_part {
     uint64_t gone_index;      /* The decision that made the deletion of its topic final; 0: none. */
     uint32_t witnesses;       /* Bit per broker: its process has applied that decision. */
     int32_t unclean_leader;   /* This broker may be elected although it is not in sync; 0: none. */
+    int64_t unclean_end;      /* Of the committed log, at that time. */
 };
 
 struct tier_history {
@@ -54,7 +55,6 @@ struct tier_history {
     uint32_t part_count;
     uint32_t part_capacity;
     struct tier_part *parts;                   /* As in the history. */
-    bool was_switched_off[CLUSTER_TOPICS_MAX]; /* It was requested. */
     struct tier_counts counts;
 };
 
@@ -65,8 +65,12 @@ struct tier_part *tier_history_part(struct tier_history *t, uint32_t part);
 
 static inline bool tier_history_is_unclean(const struct tier_history *t, uint32_t part, int32_t id)
 {
-    return part < t->part_count && t->parts[part].unclean_leader == id;
+    return part < t->part_count && t->parts[part].unclean_leader == id &&
+           t->history->parts[part].committed_end <= t->parts[part].unclean_end;
 }
+
+/* Returns the end of the objects that were deleted by switching tiering off; 0: none. */
+int64_t tier_history_untiered_end(const struct tier_history *t, uint32_t part);
 
 /* After each turn of the replica's shard. has_changed: its leadership or its local start. */
 void tier_history_check_replica(struct tier_history *t, uint32_t part, const struct partition *p,

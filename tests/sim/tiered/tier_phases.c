@@ -124,6 +124,7 @@ static bool elect(struct nemesis *n, struct client *tier_client, struct client *
     }
     cluster_start(&n->cluster->brokers[e.id - 1]);
     tier_history_part(&o->tiers, e.part)->unclean_leader = e.id;
+    tier_history_part(&o->tiers, e.part)->unclean_end = o->history->parts[e.part].committed_end;
     tier_client_elect(tier_client, e.part);
     if (!await(&e, is_elected, "gets no leader by an unclean election")) return false;
 

@@ -1,0 +1,225 @@
+/* exceptions.h -- all cases in which an oracle accepts what its guarantee forbids.
+ *
+ * An oracle first finds the violation, and only then looks for an exception whose cause holds for
+ * these offsets now. So the counts show what the oracles would have reported. What a setting or a
+ * command has asked for is no exception.
+ *
+ * README.md has the same table, and explains the kinds. scripts/doc_facts.py compares the two, and
+ * checks that each exception is used. The ledger of a world owns its struct exceptions.
+ */
+#ifndef TESTS_SIM_ORACLES_EXCEPTIONS_H
+#define TESTS_SIM_ORACLES_EXCEPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+
+/* The name, the kind, the oracles, the cause, and the end. */
+/* clang-format off */
+#define EXCEPTIONS(X) \
+    X(late_fault, INHERENT, "[destroyed]", \
+      "A fault has destroyed the other copy after the product had decided to delete this one.", \
+      "1.5 s later, or after a stalled disk or a request to the bucket.") \
+    X(flipped_copy, INHERENT, "[destroyed]", \
+      "The only other copy has a flipped bit. The product relies on a copy until it has read " \
+      "it.", \
+      "When the corrupt batch or object is gone.") \
+    X(surplus_copy, INHERENT, "[destroyed]", \
+      "The only synced copy is that of a cancelled move, an uncommitted upload or a removed " \
+      "replica. The replicas have the records.", \
+      "When a replica syncs.") \
+    X(corrupt_truncation, LOGS, "[destroyed], [watermark]", \
+      "A follower truncates at a corrupt batch. As in Kafka, it does not wait until the others " \
+      "have synced the later ones.", \
+      "When it has fetched them again.") \
+    X(repeated_removal, LOGS, "[destroyed]", \
+      "A power failure or an old disk has brought a removed segment back. Recovery removes it " \
+      "again without a look at the bucket.", \
+      "When the log is open.") \
+    X(late_deletion, LOGS, "[destroyed]", \
+      "A stalled disk delays the rename of a deleted topic's directory until the topic is " \
+      "restored. The broker then takes it back.", \
+      "1.5 s after the stall.") \
+    X(expired_aside, LOGS, "[destroyed]", \
+      "The last copy was set aside, and its time or its share of a full disk has run out.", \
+      "With that removal.") \
+    X(misled_leader, INHERENT, "[destroyed]", \
+      "A leader with another cluster's controllers compacts by records that the ledger has not " \
+      "read.", \
+      "When the next leader has committed them.") \
+    X(shared_objects, CLUSTERS, "[destroyed]", \
+      "A cluster deletes objects that a restore in another cluster, or a copy of the cluster, " \
+      "still needs.", \
+      "When that one has its own objects.") \
+    X(forgotten_restore, CLUSTERS, "[destroyed]", \
+      "A recovery of the quorum has given up a restored topic, which then keeps no objects of " \
+      "its source.", \
+      "When a recovery brings the topic back.") \
+    X(skipped_download, CLUSTERS, "[destroyed]", \
+      "A download has skipped and reported offsets after `remote.log.copy.disable=true`. The " \
+      "source's objects need not stay for them.", \
+      "Never, for those offsets.") \
+    X(older_files, INHERENT, "[destroyed], [unreported]", \
+      "A restore from older files gives up the later records that never reached the bucket.", \
+      "When a leader has them again.") \
+    X(older_retention, INHERENT, "[destroyed], [unreported]", \
+      "Older metadata bring back a lower retention, and the leader's broker has no " \
+      "`metadata.copy` with the later one.", \
+      "When the limit is raised again.") \
+    X(no_witness, INHERENT, "[destroyed], [unreported]", \
+      "The controllers have lost their metadata about records, and faults have destroyed every " \
+      "copy. No node knows of them.", \
+      "When a leader has them again.") \
+    X(other_history, CLUSTERS, "[destroyed], [unreported]", \
+      "A copy of the files or a lost log has given an offset a second record. A restore or the " \
+      "copy has the other one, and cannot know.", \
+      "When a leader has the record.") \
+    X(source_start, CLUSTERS, "[unreported]", \
+      "A mirror follows its source's log start offset past records that only the source has " \
+      "reported as lost.", \
+      "When the mirror has them again.") \
+    X(deposed_source, INHERENT, "[unreported]", \
+      "A failover lacks the records of the source's new leader, because the mirror has followed" \
+      " a deposed one that still ran.", \
+      "After 30 s.") \
+    X(lost_tombstone, INHERENT, "[untrue]", \
+      "A tombstone is reported as lost, and an earlier value of its key is read again.", \
+      "With the key's next record.") \
+    X(lost_marker, INHERENT, "[untrue]", \
+      "A marker is reported as lost or is rewound, and its transaction gets the other outcome. " \
+      "A commit needs the producer's request.", \
+      "When the log has the first outcome again.") \
+    X(two_outcomes, CLUSTERS, "[untrue]", \
+      "A transaction was open in a copy of the files. One history has aborted it, and reads the" \
+      " objects of the other, which has committed it.", \
+      "Never, for that transaction.") \
+    X(clock_jump, INHERENT, "[early], [start], [back], [backoff], [delay], [fatal], [liveness]", \
+      "A period ends early or late, or a rewind keeps the wrong group offset, after wall clocks" \
+      " have jumped or disagree.", \
+      "Never, in that run.") \
+    X(unreadable_log, INHERENT, "[dead], [response]", \
+      "A disk fails, or has a flipped bit or deleted files. A dead letter lacks its value, or " \
+      "the registry responds that it cannot read its log.", \
+      "When the disks are repaired.") \
+    X(unclean_election, INHERENT, "[complete], [producers]", \
+      "An unclean election has chosen a replica that lacks records which the bucket has. It " \
+      "does not know their producers.", \
+      "With the next commit; with the producer's next batch.") \
+    X(bucket_epochs, INHERENT, "[lookup]", \
+      "A broker that has not read the manifest lets a leader epoch end at its local start.", \
+      "When it has read the manifest.") \
+    X(unswept_objects, CLUSTERS, "[orphan]", \
+      "No leader deletes the objects of failed uploads before the first commit or in a deleted " \
+      "topic. No running broker has seen a final deletion.", \
+      "With the first commit, if there is one.") \
+    X(unmarked_restore, INHERENT, "[restored]", \
+      "A leader that cannot read the last object of a restored topic writes no abort markers. " \
+      "Reads do not need them.", \
+      "Never, for that transaction.") \
+    X(deleted_transaction, INHERENT, "[atomic], [lag], [mistaken], [restored]", \
+      "A replica has never had the deleted or uploaded batches of a producer. It counts their " \
+      "markers, or does not know the producer or the outcome.", \
+      "With the producer's next transaction.") \
+    X(missing_marker, CLUSTERS, "[stable], [missed], [compacted], [revived], [bucket]", \
+      "A mirror lacks the marker of a transaction, because the source has compacted or deleted " \
+      "it. The transaction stays open, or a later abort ends it.", \
+      "With a new copy; for [stable], with the producer's next marker.") \
+    X(unproved_copy, CLUSTERS, "[revived], [proved], [copied], [response]", \
+      "A copy, or its source, is reported as unproved or was promoted so. It may have missed " \
+      "tombstones.", \
+      "When it is proved; after a promotion, never for the copied offsets.") \
+    X(rewinding, INHERENT, "all of replicas", \
+      "A replica still has the tail that a rewind has cut from the committed log, or a response" \
+      " is from before the cut.", \
+      "When the replica is in sync again.") \
+    X(bucket_rewind, CLUSTERS, "[stopped], [stable], `mirror verify`", \
+      "A rewind cannot lower the start of the objects or copy deleted records again. It keeps a" \
+      " transaction that spans its cut as the source has ended it.", \
+      "When the source's log start has passed those offsets.") \
+    X(mirror_gap, INHERENT, "[stable]", \
+      "At a gap, a tiered mirror commits its new start before it resets its log. No record can " \
+      "be read meanwhile.", \
+      "With the reset.") \
+    X(uncompared_tail, CLUSTERS, "[tail]", \
+      "A rewind cuts above or below the divergence, because the records that would show it are " \
+      "deleted or compacted.", \
+      "With that rewind.") \
+    X(unsaved_tail, LOGS, "[tail]", \
+      "A rewound batch is not in the replica's saved tail. It was compacted, a fault has " \
+      "destroyed it, or the whole log is set aside.", \
+      "With that rewind.") \
+    X(offsets_ahead, CLUSTERS, "[ahead], [setback], [reset]", \
+      "While a partition is copied again, the offsets of its groups are above the log's end. A " \
+      "promotion lowers them.", \
+      "When the copy has reached them, or with the promotion.") \
+    X(unverified_topic, CLUSTERS, "`mirror verify`", \
+      "The command is not run for a topic with downloaded records, which have no producer, or " \
+      "with a gap of `log repair`.", \
+      "Never, for that topic.") \
+    X(repair_leftover, LOGS, "[command]", \
+      "After `log repair`, `log dump` names a torn snapshot or index, which the broker " \
+      "rebuilds, or a corrupt file of truncated records.", \
+      "When the broker starts; for that file, when it expires.") \
+    X(stale_share_state, INHERENT, "[redelivered], [count]", \
+      "A deposed leader delivers from its old state, and so does a leader after a reset of the " \
+      "offsets.", \
+      "With its lease; when it has read the new state.") \
+    X(fenced_broker, INHERENT, "[revoked], [password], [deleted], [denied]", \
+      "A broker that was fenced during a change of access uses the old rules.", \
+      "After `authorizer.max.staleness.ms`.") \
+    X(lagging_registry, INHERENT, "[response]", \
+      "A look-up by ID finds nothing in a registry that is still mirrored, or in the mistakes " \
+      "phase.", \
+      "With the promotion.") \
+    X(locked_registry, CLUSTERS, "[response]", \
+      "The registry of a mirror's target refuses changes until its leader knows of the " \
+      "promotion, and after a failover.", \
+      "When a client accepts the loss.") \
+    X(reused_schema_id, CLUSTERS, "[id]", \
+      "After a failover, the target gives an ID that its source has given to another schema.", \
+      "Never, for the IDs that it had not copied.")
+/* clang-format on */
+
+enum exception {
+#define X(name, kind, oracles, cause, end) EXCEPTION_##name,
+    EXCEPTIONS(X)
+#undef X
+        EXCEPTION_COUNT,
+    EXCEPTION_NONE = EXCEPTION_COUNT
+};
+
+struct cluster;
+
+/* The offsets [from, to) of a partition. Another object has the number -1, and its uses are
+ * numbered instead: by a schema's ID, or by the time of a request in milliseconds. */
+struct excused {
+    const struct cluster *cluster;
+    const char *name;
+    int32_t number;
+    int64_t from;
+    int64_t to;
+};
+
+/* Counts the offsets that are new for this exception, and logs them with --verbose. An empty range
+ * counts as its first offset. Returns true, so that it can end a condition. */
+bool exception_use(enum exception x, struct excused what);
+
+struct exception_counts {
+    uint64_t runs[EXCEPTION_COUNT];
+    uint64_t records[EXCEPTION_COUNT];
+};
+
+struct exceptions {
+    struct exception_counts counts;
+    uint32_t use_count;
+    uint32_t use_capacity;
+    struct exception_uses *uses;
+};
+
+void exceptions_close(struct exceptions *all);
+
+void exception_counts_add(struct exception_counts *sum, const struct exception_counts *counts);
+/* Prints the line of the totals. */
+void exception_counts_print(const struct exception_counts *counts, FILE *to);
+
+#endif
