@@ -49,8 +49,11 @@ test('sim_security_isolated', sim, suite: 'sim', env: no_fill, timeout: 600,
 if not is_slow
   # Each half keeps one core busy for the longest time, so they begin first.
   foreach half : ['1', '2']
-    test('sim_canaries_' + half, sim, suite: 'sim', priority: 1, env: no_fill, timeout: 1800,
+    test('sim_canaries_' + half, sim, suite: ['sim', 'many'], priority: 1, env: no_fill, timeout: 1800,
       args: ['--canaries', '--half', half])
+    # For the short run: the runs without the bugs would take more than half of the time.
+    test('sim_canaries_short_' + half, sim, suite: ['sim', 'short'], priority: 1, env: no_fill, timeout: 1800,
+      args: ['--canaries', '--half', half, '--trust-seeds'])
   endforeach
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', env: no_fill, timeout: 300, args: [sim])
 endif

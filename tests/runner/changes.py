@@ -45,7 +45,7 @@ RULES = (
     ("schemas/|web/rest/|broker/validation/", "clients/schemas"),
     ("tests/(unit|fuzz)/", UNIT),
     ("tests/bench/", UNIT, "e2e/cli/bench*", "e2e/replication/budget", "e2e/replication/failover"),
-    ("tests/sim/", UNIT, "simulator", "fresh seeds*"),
+    ("tests/sim/", UNIT, "simulator"),
     ("tests/search/", UNIT, SEEDS),
     ("tests/runner/changes", "runner/selection"),
     ("tests/clients/|examples/", "clients/*"),

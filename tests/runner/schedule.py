@@ -91,7 +91,7 @@ class Running:
             self.failures = lines[max(0, first - LINES_BEFORE):first] + self.failures[:LINES_BEFORE]
             self.kept = [line.strip() for line in lines if line.lstrip().startswith("kept: ")]
         for line in lines:
-            if re.match(r"skipped|measured: |seed \d+: |replay: build/sim |[a-z_]+: [0-9]+ passed", line):
+            if re.match(r"skipped|measured: |[a-z_]+: [0-9]+ passed", line):
                 print(f"        {line}")
         self.skips = [line for line in lines if line.startswith("skipped")] or [f"skipped: {self.job.name}"] * (counts.skipped > 0)
         print(f"{'FAILED' if counts.failed else 'ok':8}{self.job.name}: {counts} ({self.seconds:.0f} s, CPU {self.cpu_s:.0f} s)", flush=True)

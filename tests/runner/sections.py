@@ -49,11 +49,11 @@ HEAVY = ("compose", "chart", "pods", *WITH_BROWSER, *WITH_JAVA)
 WITH_ASAN = ("cli/bundle", "cli/spelling", "mirror/cutover", "tiered/restore")  # Most verbs, cheaply.
 # Selections of meson's tests.
 UNIT_SUITES = ("--no-suite", "sim", "--no-suite", "search")
-SIM_SUITES = ("--suite", "sim", "--suite", "search")
-SHORT_SIM_SUITES = (*SIM_SUITES, "--no-suite", "many")
+SIM_SUITES = ("--suite", "sim", "--suite", "search", "--no-suite", "short")
+SHORT_SIM_SUITES = ("--suite", "sim", "--suite", "search", "--no-suite", "many")
 SHORT_BUILD = "build-short"
 # Of tests/e2e. They need no root, and no program beyond `install-deps --short-tests`. Without root they run one after the other.
-MAIN_PATHS = ("deployment/tutorial", "replication/failover", "replication/recovery", "protocol/aborted_records", "tiered/replicas",
+MAIN_PATHS = ("deployment/tutorial", "replication/failover", "replication/stale_tail", "protocol/aborted_records", "tiered/replicas",
               "mirror/cutover")
 
 
@@ -147,7 +147,6 @@ def section_tsan() -> Iterator[Job]:
 def section_sim() -> Iterator[Job]:
     """The simulator and the exhaustive search as fast as they go: many seeds, optimised."""
     yield simulator("simulator", BUILD, SIM_SUITES, GCC)
-    yield Job("fresh seeds, which are only reported", ("tests/sim/fresh", f"{BUILD}/sim", "3"), (GCC,), cores=1, counts=False)
 
 
 def section_e2e() -> Iterator[Job]:

@@ -70,6 +70,8 @@ static bool fails_without_canary(const struct flags *f, uint64_t seed)
         uint64_t seed;
     } passed[256];
     static size_t passed_count;
+    if (f->trusts_seeds && seed == f->canary->seed) return false;
+
     for (size_t i = 0; i < passed_count; i++) {
         if (passed[i].scenario == f->canary->scenario && passed[i].seed == seed) return false;
     }

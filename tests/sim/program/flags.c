@@ -33,6 +33,7 @@ static const char USAGE[] =
     "  --drawn           with --canary: let the seed draw the features, instead of the scenario\n"
     "  --canaries        run each canary, or that of --canary; fail if one is not detected\n"
     "  --half 1|2        with --canaries: only those with an odd, or an even, stored seed\n"
+    "  --trust-seeds     with --canaries: do not check that a stored seed passes without the bug\n"
     "  --table           with --count: show how many seeds detect each canary, by oracle\n"
     "  --same-trace      run each seed twice and compare the traces\n"
     "  --seconds S       length of the safety phase in simulated seconds (default: 20 to 60)\n"
@@ -73,6 +74,7 @@ static bool take_switch(const char *arg, struct flags *f)
         {"--list-canaries", &f->lists_canaries},
         {"--drawn", &f->is_drawn},
         {"--whole", &f->is_canary_disabled},
+        {"--trust-seeds", &f->trusts_seeds},
         {"--table", &f->makes_table},
         {"--same-trace", &f->compares},
         {"--verbose", &f->verbose},

@@ -32,6 +32,7 @@ struct flags {
     bool wants_help;
     bool lists_canaries;
     bool runs_canaries;
+    bool trusts_seeds; /* A canary's stored seed is not run without the bug. */
     bool makes_table;
     bool compares;
     bool verbose;
