@@ -32,12 +32,16 @@ sim = executable('sim', sim_sources, include_directories: root, dependencies: si
   link_with: [schedule_text, sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
     security, common])
 
-# Required seeds, determinism, and canaries. The short run of scripts/test leaves out the suite `many`.
+# Required seeds, stored schedules, dense runs, determinism, and canaries.
+# The short run of scripts/test leaves out the suite `many`.
 # Sanitizer builds are ten times slower, so they run few seeds (more: scripts/soak --sanitizers).
 # Many seeds: scripts/soak --simulator.
 is_slow = get_option('b_sanitize') != 'none'
 test('sim_seeds', sim, suite: ['sim', 'many'], env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1001', '--count', '3', '--jobs', '2'] :
   ['--seeds', files('tests/sim/seeds.txt'), '--seed', '1001', '--count', '60', '--all-faults', '--jobs', '2'])
+test('sim_schedules', sim, suite: 'sim', env: no_fill, timeout: 1800,
+  args: ['--schedule', meson.current_source_dir() / 'tests/sim/schedules'])
+test('sim_dense', sim, suite: 'sim', env: no_fill, timeout: 600, args: ['--dense', '--count', is_slow ? '25' : '250'])
 test('sim_all_features', sim, suite: 'sim', env: no_fill, timeout: 1200,
   args: ['--balancer', '--classic', '--consumer', '--streams', '--transactions', '--security', '--share', '--tiered',
     '--compaction', '--retention', '--schemas', '--seed', '2', '--count', is_slow ? '1' : '2', '--jobs', '2'])
@@ -55,5 +59,6 @@ if not is_slow
     test('sim_canaries_short_' + half, sim, suite: ['sim', 'short'], priority: 1, env: no_fill, timeout: 1800,
       args: ['--canaries', '--half', half, '--trust-seeds'])
   endforeach
+  test('sim_schedule_verdicts', find_program('tests/sim/schedule/verdicts'), suite: 'sim', env: no_fill, timeout: 600, args: [sim])
   test('sim_stories', find_program('tests/sim/stories'), suite: 'sim', env: no_fill, timeout: 300, args: [sim])
 endif

@@ -45,6 +45,7 @@ fuzzed = {
   'schemas/protobuf': [schemas, common],
   'share_state': [replica, meta, proto, common],
   'shell_line': [cli, common],
+  'sim/schedule': [schedule_text, common],
   'streams': [replica, meta, proto, common],
   'tiered/azure': [store, common],
   'tiered/remote': [journal, store, proto, common],

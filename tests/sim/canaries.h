@@ -30,6 +30,10 @@
       3, "an old incarnation of a broker may join an ISR (KIP-903)") \
     X(elect_outside_isr, DEFAULT, \
       5, "any live replica may be elected") \
+    X(rank_by_last_epoch, DENSE, \
+      27, "without an ISR or ELR, the log with the highest last epoch is elected") \
+    X(readd_keeps_epoch, DENSE, \
+      36, "a replica is removed and added again in one leader epoch") \
     X(no_leader_epoch_bump, DEFAULT, \
       1, "the leader epoch does not rise with a new leader") \
     X(snapshot_forgets_elr, DEFAULT, \

@@ -45,6 +45,7 @@
     X(halt, "a process exits only on request, or when its host or disk fails")                     \
     X(stuck, "an automatic move does not wait for a target whose disk is full")                    \
     X(crash, "no event makes the program fail a CHECK")                                            \
+    X(schedule, "each step of a schedule without try can be carried out")                          \
     X(trace, "the same seed produces the same run")                                                \
     X(ring, "a replay of a node's event ring reproduces its decisions")                            \
     X(owner, "each partition has one owner per group generation")                                  \

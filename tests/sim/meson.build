@@ -22,6 +22,8 @@ subdir('command')
 
 # The text of a schedule.
 schedule_text = static_library('schedule_text', 'schedule/schedule.c', include_directories: root)
+test('schedule_text', executable('test_schedule_text', 'schedule/test_text.c', 'schedule/dense.c', include_directories: root,
+  c_args: unit_args, dependencies: criterion, link_with: [schedule_text, common]))
 
 # Brokers, controllers, clients, faults and oracles. The top meson.build links them, so that the
 # program is build/sim.

@@ -409,6 +409,7 @@ static void send_orders(struct admin_client *a)
         const struct admin_order *o = &a->orders[a->sent_count++ % ORDERS_MAX];
         a->is_in_flight = false;
         a->order = o->is_drawn ? NULL : o;
+        a->c.delay_ms = o->is_detached && !o->is_drawn ? 1 : 0;
         if (o->is_drawn) a->c.prng = prng_from_seed(o->draw);
         if (o->is_drawn) run_action(a, o->action);
         if (!o->is_drawn) send_order(a, o);
@@ -417,6 +418,7 @@ static void send_orders(struct admin_client *a)
         a->refusal = a->is_in_flight ? NULL : "the request could not be sent";
     }
     a->order = NULL;
+    a->c.delay_ms = 0;
     a->is_in_flight = was_in_flight;
 }
 

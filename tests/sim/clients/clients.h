@@ -89,6 +89,7 @@ struct admin_order {
     enum admin_action action;
     bool is_drawn; /* The client draws the rest, ... */
     uint32_t draw; /* ... from this seed. */
+    bool is_detached; /* It has a connection of its own, and its response is discarded. */
     uint32_t broker;
     struct client_topic topic; /* Its name and ID. */
     int32_t number;

@@ -157,7 +157,7 @@ static const char *describe(const struct scope *scope, const struct step *step,
 const char *client_steps_request(struct client_steps *c, const struct step *step)
 {
     struct run *r = c->scope->run;
-    struct admin_order order = {.broker = choose_broker(&r->cluster)};
+    struct admin_order order = {.broker = choose_broker(&r->cluster), .is_detached = step->is_try};
     const char *why =
         r->cluster.is_past_guarantees ? PAST_GUARANTEES : describe(c->scope, step, &order);
     if (why != NULL) return why;

@@ -5,8 +5,8 @@
 
 #include "tests/sim/cluster/options_draw.h"
 
-#define PATTERNS_MIN 20
-#define PATTERNS_MAX 50
+#define PATTERNS_MIN 30
+#define PATTERNS_MAX 70
 #define ONE_OF(d, ...) \
     ((const char *[]){ \
         __VA_ARGS__})[draw(d, 0, sizeof((const char *[]){__VA_ARGS__}) / sizeof(char *) - 1)]
@@ -18,6 +18,7 @@ struct dense {
     uint32_t controller_count;
     uint32_t partition_count;
     uint32_t session_ms;
+    uint32_t patience_ms; /* The limit of a wait for the metadata. */
     bool is_flushed;
     bool has_single_copies; /* min.insync.replicas may be 1, so no disk is lost. */
     const char *partition;  /* Of the current pattern. */
@@ -39,9 +40,9 @@ static bool one_in(struct dense *d, uint32_t count)
 /* A restart, about a timeout, or several. */
 static uint32_t draw_length_ms(struct dense *d)
 {
-    uint32_t kind = draw(d, 0, 3);
-    if (kind == 0) return draw(d, 1, 50);
-    return kind == 1 ? draw(d, 50, d->session_ms) : draw(d, d->session_ms, 3 * d->session_ms);
+    uint32_t kind = draw(d, 0, 2);
+    if (kind == 0) return draw(d, 1, 30);
+    return kind == 1 ? draw(d, 30, d->patience_ms) : draw(d, d->patience_ms, 3 * d->patience_ms);
 }
 
 static void sleep_up_to(struct dense *d, uint32_t max_ms)
@@ -52,7 +53,7 @@ static void sleep_up_to(struct dense *d, uint32_t max_ms)
 static void wait_for(struct dense *d, const char *condition, const char *node)
 {
     schedule_add(d->s, "try wait %s %s %s within %ums", condition, d->partition, node,
-                 node[0] != '\0' ? 100 : d->session_ms);
+                 node[0] != '\0' ? 50 : d->patience_ms);
 }
 
 /* A and B are the names of the nodes that a pattern acts on. */
@@ -124,19 +125,6 @@ static void leave_tail(struct dense *d)
     if (!one_in(d, 4)) schedule_add(d->s, "try vanish %s", d->producer);
 }
 
-/* The same for two or three leaders in a row. Their followers have no time to truncate. */
-static void leave_tails(struct dense *d)
-{
-    schedule_add(d->s, "try end all");
-    schedule_add(d->s, "try wait healthy within %ums", 2 * d->session_ms);
-    for (uint32_t count = draw(d, 2, 3); count > 0; count--) {
-        const char *other = ONE_OF(d, "last_follower", "followers");
-        name_role(d, 'B', "follower");
-        schedule_add(d->s, "try cut B %s:%s for %ums", other, d->partition, draw(d, 50, 300));
-        leave_tail(d);
-    }
-}
-
 static void crash_after_event(struct dense *d)
 {
     const char *event = ONE_OF(d, "election", "isr_change", "proposal", "append", "commit");
@@ -160,22 +148,42 @@ static void crash_all(struct dense *d)
         return;
     }
     schedule_add(d->s, "try %s %s", crash, ONE_OF(d, "brokers", "all"));
-    sleep_up_to(d, d->session_ms);
+    sleep_up_to(d, d->patience_ms / 4);
     for (uint32_t count = draw(d, 0, 2); count > 0; count--) {
         schedule_add(d->s, "try end controllers");
         schedule_add(d->s, "try end broker-%u", draw(d, 1, d->broker_count));
-        sleep_up_to(d, d->session_ms);
+        sleep_up_to(d, d->patience_ms / 2);
     }
     schedule_add(d->s, "try end all");
     wait_for(d, "leader", "");
 }
 
+/* Two or three leaders in a row leave a tail, and their followers have no time to truncate. A
+ * former leader may return, so that a tail is committed without a new record. */
+static void leave_tails(struct dense *d)
+{
+    schedule_add(d->s, "try end all");
+    schedule_add(d->s, "try wait healthy within %ums", 2 * d->session_ms);
+    name_role(d, 'B', "leader");
+    for (uint32_t count = draw(d, 2, 3); count > 0; count--) {
+        leave_tail(d);
+        schedule_add(d->s, "try wait leader %s within %ums", d->partition, 2 * d->session_ms);
+    }
+    if (!one_in(d, 4)) schedule_add(d->s, "try end B");
+    schedule_add(d->s, "try wait commit %s within %ums", d->partition, d->session_ms);
+    if (one_in(d, 2)) crash_all(d);
+}
+
 static void cut_links(struct dense *d)
 {
-    name_broker(d, 'A');
-    name_broker(d, 'B');
-    const char *verb = ONE_OF(d, "cut", "cut", "cut_one_way", "reset");
-    fault(d, verb, ONE_OF(d, "A B", "A B", "A controllers", "controllers A", "A brokers"));
+    for (uint32_t count = draw(d, 1, 4); count > 0; count--) {
+        name_broker(d, 'A');
+        name_broker(d, 'B');
+        const char *verb = ONE_OF(d, "cut", "cut", "cut_one_way", "reset");
+        fault(d, verb, ONE_OF(d, "A B", "A controllers", "controllers A", "A brokers"));
+        if (one_in(d, 3)) produce(d);
+        sleep_up_to(d, 10);
+    }
 }
 
 static void disturb_broker(struct dense *d)
@@ -236,13 +244,20 @@ static void move(struct dense *d)
 static void move_away_and_back(struct dense *d)
 {
     uint32_t id = draw(d, 1, d->broker_count);
+    if (one_in(d, 2)) {
+        schedule_add(d->s, "try end all");
+        schedule_add(d->s, "try wait healthy within %ums", 2 * d->session_ms);
+    }
     schedule_add(d->s, "try let A broker-%u", id);
-    if (one_in(d, 2)) fault(d, "cut_one_way", "controllers A");
-    if (one_in(d, 3)) fault(d, ONE_OF(d, "stall_disk", "pause", "kill"), "A");
+    if (one_in(d, 3))
+        fault(d, ONE_OF(d, "stall_disk", "pause", "kill"), "A");
+    else
+        fault(d, "cut_one_way", "controllers A");
     move_to(d, draw(d, 2, d->broker_count - 1), id, 0);
     sleep_up_to(d, 50);
     if (one_in(d, 3)) produce(d);
     move_to(d, 3, 0, id);
+    if (one_in(d, 2)) wait_for(d, "in_sync", "A");
 }
 
 static void hand_over(struct dense *d)
@@ -290,7 +305,7 @@ static const struct {
     {write_batch, 3, true},         {end_faults, 3, true},
     {crash_broker, 4, false},       {leave_tail, 4, false},
     {leave_tails, 2, false},        {crash_after_event, 4, false},
-    {crash_all, 3, false},          {cut_links, 4, false},
+    {crash_all, 3, false},          {cut_links, 5, true},
     {disturb_broker, 3, false},     {disturb_controller, 2, false},
     {wipe_broker, 3, false},        {move, 2, false},
     {move_away_and_back, 2, false}, {hand_over, 2, false},
@@ -325,9 +340,12 @@ static void draw_options(struct dense *d)
     (void)MAYBE_SET(d, "segment_bytes", 100000, 100000, 500);
     (void)MAYBE_SET(d, "fetch_bytes", 1 << 20, 1 << 20, 1);
     (void)MAYBE_SET(d, "snapshot_entries", 20000, 20000, 20);
-    d->session_ms = MAYBE_SET(d, "session_ms", 1500, 600, 600);
-    (void)MAYBE_SET(d, "replica_hang_ms", 1000, 400);
-    (void)MAYBE_SET(d, "return_wait_ms", 3000, 300, 300);
+    (void)MAYBE_SET(d, "ring_bytes", RING_MIN_BYTES, 0, 0, 0, 0, 0, 0, 0);
+    d->session_ms = (uint32_t)PICK(&d->prng, 300, 300, 600);
+    d->patience_ms = d->session_ms / (uint32_t)PICK(&d->prng, 1, 2, 4);
+    schedule_add(d->s, "set session_ms %u", d->session_ms);
+    schedule_add(d->s, "set replica_hang_ms %u", (uint32_t)PICK(&d->prng, 200, 400));
+    schedule_add(d->s, "set return_wait_ms %u", (uint32_t)PICK(&d->prng, 50, 200, 1000));
     (void)MAYBE_SET(d, "latency_max_us", 300, 300, 3000);
     (void)MAYBE_SET(d, "sync_max_us", 3000, 200, 15000);
     (void)MAYBE_SET(d, "job_max_us", 100, 100, 5000);
@@ -345,7 +363,7 @@ void dense_draw(uint64_t seed, struct schedule *out)
         bool is_on = PATTERNS[i].is_always || one_in(&d, 2);
         sum += weights[i] = is_on ? PATTERNS[i].weight * draw(&d, 1, 3) : 0;
     }
-    uint32_t pause_ms = (uint32_t)PICK(&d.prng, 20, 100, 300);
+    uint32_t pause_ms = (uint32_t)PICK(&d.prng, 5, 20, 100);
     for (uint32_t count = draw(&d, PATTERNS_MIN, PATTERNS_MAX); count > 0; count--) {
         size_t i = 0;
         for (uint32_t at = draw(&d, 0, sum - 1); at >= weights[i]; i++) at -= weights[i];

@@ -75,6 +75,7 @@ static const struct field FIELDS[] = {
     {"producers_max",        AT(broker.producers_max),                 1, PPM, false},
     {"cleaner_backoff_ms",   AT(broker.cleaner_backoff_ms),            1, HOUR_MS, false},
     {"retention_check_ms",   AT(broker.retention_check_ms),            1, HOUR_MS, false},
+    {"ring_bytes",           AT(broker.node.ring_bytes),               0, RING_MIN_BYTES, false},
     {"scrub_interval_ms",    AT(broker.scrub_interval_ms),             1, 24 * HOUR_MS, false},
 
     {"latency_min_us",       AT(world.latency.min_us),    1, MINUTE_US, false},
@@ -236,6 +237,8 @@ static void derive(const struct schedule *s, struct cluster_options *o)
         set_default(&o->broker, "min.insync.replicas", o->min_isr);
     if (schedule_get(s, "segment_bytes") != NULL)
         set_default(&o->broker, "log.segment.bytes", o->segment_bytes);
+    if (schedule_get(s, "ring_bytes") != NULL)
+        o->controller.node.ring_bytes = o->broker.node.ring_bytes;
     if (o->duration_max_ms < o->duration_ms) o->duration_max_ms = o->duration_ms;
     if (schedule_get(s, "power") == NULL || o->power != POWER_ANY) return;
 
@@ -336,6 +339,8 @@ static const char *find_contradiction(const struct schedule *s, const struct clu
         if (o->replication_factor[i] > count) return "a topic has more replicas than brokers";
     }
     if (o->first_broker_count > o->broker_count) return "the balancer needs more brokers";
+    if (o->broker.node.ring_bytes % RING_MIN_BYTES != 0)
+        return "ring_bytes is 0, or its plain value";
     if (o->world.latency.min_us > o->world.latency.max_us) return "latency_min_us is too high";
     if (o->world.sync_cost.min_us > o->world.sync_cost.max_us) return "sync_min_us is too high";
     if (o->controller.raft_heartbeat_ms * 2 > o->controller.election_timeout_min_ms)
