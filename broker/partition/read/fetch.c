@@ -38,6 +38,17 @@ static bool is_validated(const struct op *op)
     return op->fetch.state == OP_FETCH_READY || op->fetch.state == OP_FETCH_AWAITS_RECORDS;
 }
 
+/* Returns whether a follower's records below its fetch offset are known to be those of this log,
+ * although this log has deleted them. */
+static bool is_known_prefix(const struct partition *p, const struct op *op)
+{
+    if (id_set_has(&p->replica.isr, op->group->replica_id)) return true;
+
+    const struct replica_peer *peer = replica_peer_find(&p->replica, op->group->replica_id);
+    return peer != NULL && peer->broker_epoch == op->group->replica_epoch &&
+           peer->end >= op->fetch.offset;
+}
+
 /* KIP-320, rule 3: the logs diverge where the reader's last epoch ends in this log. If that is
  * not known yet, it sets the op's state and returns false. */
 static bool diverges(struct partition *p, struct op *op)
@@ -62,8 +73,12 @@ static bool diverges(struct partition *p, struct op *op)
     }
     if (epoch_end.epoch == op->fetch.last_epoch && epoch_end.end_offset >= op->fetch.offset)
         return false;
-    /* A log that ends before our log start offset is outdated, not divergent. */
-    if (epoch_end.epoch < 0 && op->fetch.offset <= journal_start(p->journal)) return false;
+    /* A log that ends before our log start offset is outdated, not divergent. One that ends there
+     * would join the ISR with records that nothing has compared. */
+    if (epoch_end.epoch < 0 && op->fetch.offset <= journal_start(p->journal)) {
+        bool may_join = is_follower(op) && op->fetch.offset == journal_start(p->journal);
+        if (!may_join || is_known_prefix(p, op)) return false;
+    }
 
     op->fetch.diverging_epoch = epoch_end.epoch;
     op->fetch.diverging_end = epoch_end.end_offset;
