@@ -8,7 +8,8 @@
  *     The high watermark does not advance from then on, so the replica has all committed records.
  *   - When the ISR has `min` members again, the high watermark advances and the ELR is emptied.
  *   - A replica that may have lost records (a power failure) leaves the ISR and the ELR. It is kept
- *     in last_known_elr until the ISR has `min` members again and the leader has sent a proposal.
+ *     in last_known_elr until the leader has sent a proposal, or the ISR has `min` members again
+ *     and is more than the leader.
  *   - Replicas that were in sync when another one became the only member of the ISR are kept there
  *     too, until that leader sends a proposal: it may have had a power failure that the controller
  *     does not know of yet.

@@ -6,6 +6,7 @@
 #include "tests/search/models.h"
 
 static const struct search_model *const MODELS[] = {
+    &partition_model,
     NULL,
 };
 

@@ -4,4 +4,6 @@
 
 #include "tests/search/search.h"
 
+extern const struct search_model partition_model;
+
 #endif

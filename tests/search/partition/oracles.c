@@ -1,0 +1,227 @@
+#include "tests/search/partition/oracles.h"
+
+#include "tests/search/partition/log.h"
+
+/* Returns how many of the committed records the log has, from the first one on. */
+static uint8_t committed_in(const struct truth *t, const struct log *log)
+{
+    uint8_t i = 0;
+    for (; i < t->committed_count && i < log->end; i++) {
+        bool is_deleted = i < log->start;
+        if (is_deleted ? i >= t->trimmed
+                       : t->committed[i] != 0 && t->committed[i] != log->epochs[i])
+            break;
+    }
+    return i;
+}
+
+static uint8_t committed_on(const struct world *w, int id)
+{
+    return committed_in(&w->truth, &w->nodes[id - 1].log);
+}
+
+/* An unclean election gives up whatever an earlier leader commits, also later. */
+static bool is_deposed(const struct world *w, uint8_t id)
+{
+    return bounds.unclean && w->nodes[id - 1].epoch < w->metadata.unclean_epoch;
+}
+
+void oracles_on_leader(struct step *step, uint8_t id)
+{
+    const struct node *n = &step->world->nodes[id - 1];
+    struct truth *t = &step->world->truth;
+    if (is_deposed(step->world, id)) return;
+
+    uint8_t count = committed_in(t, &n->log);
+    if (count < n->high_watermark && count < t->committed_count)
+        search_fail(step->search, "two records are committed at one offset");
+    while (t->committed_count < n->high_watermark) {
+        search_note(step->search, "; offset %d is committed", t->committed_count);
+        search_count(step->search, STEP_COMMITTED);
+        /* An election has brought back a log whose first records were deleted on request. */
+        if (t->committed_count < n->log.start) t->trimmed = n->log.start;
+        t->committed[t->committed_count] = n->log.epochs[t->committed_count];
+        t->committed_count++;
+    }
+}
+
+void oracles_on_append(struct step *step, uint8_t id)
+{
+    const struct world *w = step->world;
+    const struct node *n = &w->nodes[id - 1];
+    if (has(w->truth.handed_over, id))
+        search_fail(step->search, "a leader appends after its handover");
+    EACH_BROKER (other) {
+        if (w->nodes[other - 1].log.epochs[n->log.end] == n->epoch)
+            search_fail(step->search, "two records have the same offset and leader epoch");
+    }
+}
+
+void oracles_on_trim(struct step *step, uint8_t id, uint8_t start)
+{
+    struct truth *t = &step->world->truth;
+    if (start > t->trimmed && start <= committed_on(step->world, id)) t->trimmed = start;
+}
+
+void oracles_on_loss(struct step *step, uint8_t id)
+{
+    const struct metadata *m = &step->world->metadata;
+    struct truth *t = &step->world->truth;
+    bool is_relied_on = has(m->isr | set_of(m->elr) | m->last_known_elr, id);
+    if (is_relied_on && t->copy_count > 0) t->copy_count--;
+}
+
+void oracles_on_epoch_end(struct step *step, uint8_t id)
+{
+    struct truth *t = &step->world->truth;
+    t->handed_over = without(t->handed_over, bit(id));
+}
+
+/* ---- Decisions. ---- */
+
+static uint8_t candidates_of(const struct metadata *m)
+{
+    return without(set_of(m->replicas), m->fenced | m->stopping);
+}
+
+/* The candidate that has left the ISR last. */
+static uint8_t last_in_sync(const struct metadata *m)
+{
+    for (int i = BROKERS_MAX; i-- > 0;) {
+        if (has(candidates_of(m), m->exit_ids[i])) return m->exit_ids[i];
+    }
+    return 0;
+}
+
+/* Whether the replica has been in sync, or has copied a record, since the last unclean election. */
+static bool is_of_this_history(const struct metadata *m, const struct node *n, uint8_t id)
+{
+    for (int i = 0; i < BROKERS_MAX; i++) {
+        if (m->exit_ids[i] == id && m->exit_epochs[i] >= m->unclean_epoch) return true;
+    }
+    return log_last_epoch(&n->log) >= m->unclean_epoch;
+}
+
+static void check_best(struct step *step, const struct metadata *before, uint8_t kept)
+{
+    const struct world *w = step->world;
+    EACH_BROKER (id) {
+        uint8_t count = committed_on(w, id);
+        if (!has(candidates_of(before), id) || count <= kept || count <= w->truth.trimmed) continue;
+
+        if (id == last_in_sync(before))
+            search_fail(step->search, "the replica that was in sync last has more committed "
+                                      "records than the elected one");
+        const struct node *n = &w->nodes[id - 1];
+        if (n->high_watermark > kept && is_of_this_history(before, n, id))
+            search_fail(step->search, "a candidate has more committed records below its high "
+                                      "watermark than the elected one");
+        if (bounds.best)
+            search_fail(step->search,
+                        "a candidate has more committed records than the elected one");
+    }
+}
+
+/* The new leader comes from outside the ISR and the ELR. */
+static void on_recovery(struct step *step, const struct metadata *before, bool is_unclean)
+{
+    struct truth *t = &step->world->truth;
+    uint8_t kept = committed_on(step->world, step->world->metadata.leader);
+    search_count(step->search, STEP_RECOVERED);
+    if (is_unclean && t->copy_count > 1) t->copy_count = 1;
+    if (kept == t->committed_count) return;
+
+    if (!is_unclean && t->copy_count > 0)
+        search_fail(step->search, "an election loses a committed record");
+    check_best(step, before, kept);
+    search_note(step->search, "; the committed records from offset %d on are lost", kept);
+    search_count(step->search, STEP_GIVEN_UP);
+    while (t->committed_count > kept) t->committed[--t->committed_count] = 0;
+    if (t->trimmed > kept) t->trimmed = kept;
+}
+
+/* Rule 16: when the setting elects. */
+static void check_unclean(struct step *step, const struct metadata *before,
+                          const struct request *request, const struct outcome *outcome)
+{
+    uint8_t live = candidates_of(before);
+    bool has_eligible = (live & set_of(before->elr)) != 0;
+    bool has_waited = request->has_waited || live == set_of(before->replicas);
+    bool is_due = bounds.unclean && live != 0 && without(live, request->reporters) == 0 &&
+                  before->isr == 0 && !has_eligible && has_waited;
+    if (outcome->is_unclean && !is_due)
+        search_fail(step->search, "an unclean election comes early, or without the setting");
+    if (!outcome->has_records && is_due)
+        search_fail(step->search, "an unclean election is due, but does not come");
+}
+
+static void on_handover(struct step *step, uint8_t from, uint8_t to)
+{
+    struct world *w = step->world;
+    const struct log *old = &w->nodes[from - 1].log, *new = &w->nodes[to - 1].log;
+    bool is_equal = old->end == new->end;
+    if (is_equal && old->start < old->end && new->start < new->end)
+        is_equal = old->epochs[old->end - 1] == new->epochs[new->end - 1];
+    if (!is_equal) search_fail(step->search, "a handover loses a record");
+
+    search_count(step->search, STEP_HANDED_OVER);
+    if (leads(w, from)) w->truth.handed_over |= bit(from);
+}
+
+/* With a full minimum ISR, so many replicas have each committed record. The count falls with each
+ * of them that loses records or that a user removes. */
+static void count_copies(struct step *step, const struct metadata *before)
+{
+    const struct metadata *m = &step->world->metadata;
+    struct truth *t = &step->world->truth;
+    uint8_t min = effective_min_isr(m);
+    uint8_t removed = count_of(without(before->isr | set_of(before->elr), set_of(m->replicas)));
+    t->copy_count = t->copy_count > removed ? (uint8_t)(t->copy_count - removed) : 0;
+    if (count_of(m->isr) >= min || t->copy_count > min) t->copy_count = min;
+    if (m->isr != 0 && t->copy_count == 0) t->copy_count = 1;
+}
+
+void oracles_on_decision(struct step *step, const struct metadata *before,
+                         const struct request *request, const struct outcome *outcome)
+{
+    const struct metadata *m = &outcome->metadata;
+    if (request->kind == REQUEST_REPORTS) check_unclean(step, before, request, outcome);
+
+    if (m->leader != 0 && m->leader != before->leader) {
+        if (request->kind == REQUEST_PROPOSAL && request->proposal.successor != 0) {
+            on_handover(step, before->leader, m->leader);
+        } else if (outcome->is_unclean || !has(before->isr | set_of(before->elr), m->leader)) {
+            on_recovery(step, before, outcome->is_unclean);
+        } else if (!has(before->isr, m->leader)) {
+            search_count(step->search, STEP_FROM_ELR);
+        }
+    }
+    bool ends_move = before->is_balancing && !m->is_balancing && request->kind != REQUEST_MOVE;
+    uint8_t dropped = without(before->isr, set_of(m->replicas));
+    bool only_adds = request->kind == REQUEST_PROPOSAL && request->proposal.successor == 0 &&
+                     without(before->isr, request->proposal.isr) == 0;
+    if (ends_move && only_adds && dropped != 0 && m->isr != set_of(m->replicas))
+        search_fail(step->search, "the balancer removes an in-sync replica while another is not");
+    count_copies(step, before);
+}
+
+/* ---- States. ---- */
+
+const char *oracles_check(const void *world)
+{
+    const struct world *w = world;
+    const struct metadata *m = &w->metadata;
+    EACH_BROKER (id) {
+        const struct node *n = &w->nodes[id - 1];
+        uint8_t count = committed_on(w, id);
+        if (count < w->truth.committed_count) {
+            if (has(m->isr, id)) return "a member of the ISR lacks a committed record";
+            if (has(set_of(m->elr), id)) return "a member of the ELR lacks a committed record";
+        }
+        if (m->unclean_epoch == 0 && n->high_watermark > count)
+            return "a high watermark covers a record that is not committed";
+        if (leads(w, id) && n->epoch == m->epoch && m->leader != id)
+            return "a broker leads an epoch in which it was not elected";
+    }
+    return NULL;
+}
