@@ -312,6 +312,16 @@ static bool has_expired(const struct search *s, const struct ledger_entry *e)
     return (now_us - e->aside_us) / 1000 >= n->broker.options.aside_retention_ms;
 }
 
+/* A late request may arrive long after its sender has given up, or has died. */
+static uint64_t sent_us(const struct ledger *l)
+{
+    for (uint32_t i = 0; i < l->cluster_count; i++) {
+        uint64_t late_us = l->clusters[i].cluster->s3.late_sent_us;
+        if (late_us > 0) return late_us;
+    }
+    return sim_now_us(l->sim);
+}
+
 static bool was_overtaken_by_fault(const struct search *s, const struct ledger_entry *e)
 {
     uint64_t now_us = sim_now_us(s->ledger->sim), window_us = DECISION_US;
@@ -320,7 +330,8 @@ static bool was_overtaken_by_fault(const struct search *s, const struct ledger_e
         s->node != NULL && sim_disk_stalled_until_us(s->node->node) + DECISION_US > now_us;
     if (was_stalled) window_us += o->fault_length_ms * 1000ull;
     if (s->node == NULL) window_us += (o->tier.timeout_ms + o->tier.faults.late_max_ms) * 1000ull;
-    return e->fault_us > 0 && e->fault_us + window_us > now_us;
+    return e->fault_us > 0 &&
+           (e->fault_us + window_us > now_us || e->fault_us >= sent_us(s->ledger));
 }
 
 /* The upload of a round that has stored no manifest. Deleted objects keep their keys. */
@@ -578,14 +589,14 @@ static void report(const struct search *s, const char *what)
     }
     const struct ledger_entry *e = w->entry;
     uint32_t place = mask_first(w->anywhere != 0 ? w->anywhere : w->durable);
-    sim_violation(s->ledger->sim,
-                  "[destroyed] %s destroys %s, which has the last %scopy of record %llu at offset "
-                  "%lld of %s-%d (committed at %llu ms; %u batches in all)",
-                  s->node == NULL ? "a request" : sim_node_name(s->node->node), what,
-                  w->anywhere != 0 ? "" : "durable ",
-                  (unsigned long long)(e->batch.first_id + place),
-                  (long long)(e->base_offset + place), e->log->topic, e->log->number,
-                  (unsigned long long)(e->committed_us / 1000), s->open_count);
+    sim_violation(
+        s->ledger->sim,
+        "[destroyed] %s destroys %s, which has the last %scopy of record %llu at offset "
+        "%lld of %s%s-%d (committed at %llu ms; %u batches in all)",
+        s->node == NULL ? "a request" : sim_node_name(s->node->node), what,
+        w->anywhere != 0 ? "" : "durable ", (unsigned long long)(e->batch.first_id + place),
+        (long long)(e->base_offset + place), e->log->cluster->options.prefix, e->log->topic,
+        e->log->number, (unsigned long long)(e->committed_us / 1000), s->open_count);
 }
 
 static void judge(struct search *s, const char *what)

@@ -170,7 +170,7 @@
     X(lagging_registry, INHERENT, "[response]", \
       "A look-up by ID finds nothing in a registry that is still mirrored, or in the mistakes " \
       "phase.", \
-      "With the promotion.") \
+      "With the promotion; in that phase, never.") \
     X(locked_registry, CLUSTERS, "[response]", \
       "The registry of a mirror's target refuses changes until its leader knows of the " \
       "promotion, and after a failover.", \

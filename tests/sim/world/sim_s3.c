@@ -21,6 +21,7 @@
 struct s3_request {
     TAILQ_ENTRY(s3_request) link;
     struct sim_s3 *server;
+    uint64_t sent_us; /* If it is late. */
     char method[8];
     char key[SIM_KEY_SIZE];
     char query[2048];          /* Encoded. */
@@ -400,7 +401,9 @@ static void on_late(void *request)
 {
     struct s3_request *q = request;
     q->server->counts.late_requests++;
+    q->server->late_sent_us = q->sent_us;
     (void)carry_out(q->server, q);
+    q->server->late_sent_us = 0;
     drop_late(q);
 }
 
@@ -408,6 +411,7 @@ static void postpone(struct sim_s3 *s, const struct s3_request *request, uint32_
 {
     struct s3_request *q = zeroed(sizeof *q);
     *q = *request;
+    q->sent_us = sim_now_us(s->sim);
     q->kept = buf_of(request->body);
     q->body = buf_slice(q->kept);
     TAILQ_INSERT_TAIL(&s->late, q, link);

@@ -71,6 +71,7 @@ struct sim_s3 {
     void (*on_delete)(void *arg, struct sim_object *object);
 
     TAILQ_HEAD(, s3_request) late;
+    uint64_t late_sent_us; /* Of the late request that is being carried out; 0: none is. */
     struct sim_http_route route;
     struct writer body; /* Of the last response. */
 };
