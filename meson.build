@@ -38,7 +38,7 @@ sim = executable('sim', sim_sources, include_directories: root, dependencies: si
 # Many seeds: scripts/soak --simulator.
 is_slow = get_option('b_sanitize') != 'none'
 test('sim_seeds', sim, suite: ['sim', 'many'], env: no_fill, timeout: 1800, args: is_slow ? ['--seed', '1001', '--count', '3', '--jobs', '2'] :
-  ['--seeds', files('tests/sim/seeds.txt'), '--seed', '1001', '--count', '60', '--all-faults', '--jobs', '2'])
+  ['--seed', '1001', '--count', '60', '--events', files('tests/sim/rare_events.txt'), '--all-faults', '--jobs', '2'])
 test('sim_schedules', sim, suite: 'sim', env: no_fill, timeout: 1800,
   args: ['--schedule', meson.current_source_dir() / 'tests/sim/schedules'])
 test('sim_dense', sim, suite: 'sim', env: no_fill, timeout: 600, args: ['--dense', '--count', is_slow ? '25' : '250'])

@@ -115,38 +115,57 @@ static void take(struct many *m, struct worker *w)
     (void)fflush(stdout);
 }
 
-static struct flags flags_at(const struct flags *f, uint64_t index)
+/* Returns whether `f` is a search that has reached its event. */
+static bool is_found(const struct many *m, const struct flags *f)
 {
-    if (index < f->pinned_count) return f->pinned[index];
-
-    struct flags one = *f;
-    one.seed += index - f->pinned_count;
-    return one;
+    return f->event[0] != '\0' && totals_have_event(&m->sum, m->f->features, f->event);
 }
 
 /* Takes the results in order. Later seeds start meanwhile, because their times differ widely. */
-static void run_many(struct many *m)
+static void run_seeds_of(struct many *m, const struct flags *f)
 {
-    const struct flags *f = m->f;
-    uint64_t total = f->pinned_count + (f->has_count || f->pinned_count == 0 ? f->count : 0);
     struct worker *workers = zeroed(WORKERS_MAX * sizeof *workers);
     uint64_t started = 0;
     uint64_t taken = 0;
     uint32_t running = 0;
-    while (taken < total) {
-        bool is_over = f->until_failure && m->failed > 0;
-        while (!is_over && started < total && running < f->jobs && started - taken < WORKERS_MAX) {
-            struct flags one = flags_at(f, started);
+    while (taken < f->count) {
+        bool is_over = (f->until_failure && m->failed > 0) || is_found(m, f);
+        while (!is_over && started < f->count && running < f->jobs &&
+               started - taken < WORKERS_MAX) {
+            struct flags one = *f;
+            one.seed += started;
             worker_start(&one, &workers[started++ % WORKERS_MAX]);
             running++;
         }
         if (taken == started) break;
 
         running -= workers_await_any(workers);
-        for (; taken < started && !workers[taken % WORKERS_MAX].is_running; taken++)
-            take(m, &workers[taken % WORKERS_MAX]);
+        for (; taken < started && !workers[taken % WORKERS_MAX].is_running; taken++) {
+            /* The result of a search must not depend on how many seeds have started meanwhile. */
+            if (is_found(m, f)) {
+                (void)worker_wait(&workers[taken % WORKERS_MAX], NULL);
+            } else {
+                take(m, &workers[taken % WORKERS_MAX]);
+            }
+        }
     }
     free(workers);
+}
+
+static void run_many(struct many *m)
+{
+    run_seeds_of(m, m->f);
+    for (uint32_t i = 0; i < m->f->search_count; i++) {
+        const struct flags *search = &m->f->searches[i];
+        uint64_t before = m->done;
+        run_seeds_of(m, search);
+        if (m->done == before) continue;
+
+        (void)printf("%s: %s in %llu seeds\n", search->event,
+                     is_found(m, search) ? "reached" : "NOT REACHED",
+                     (unsigned long long)(m->done - before));
+        (void)fflush(stdout);
+    }
 }
 
 static void print_density(const struct many *m)
@@ -254,7 +273,7 @@ static int run_seeds(const struct flags *f)
     if (f->makes_table) return table(f);
     if (f->runs_canaries) return canaries(f);
 
-    bool is_one = !f->has_count && f->pinned_count == 0 && !f->until_failure && !f->compares;
+    bool is_one = !f->has_count && f->search_count == 0 && !f->until_failure && !f->compares;
     return is_one ? worker_run_here(f) : many(f);
 }
 

@@ -5,19 +5,20 @@
 #include <string.h>
 
 #include "tests/sim/mistakes/mistakes.h"
+#include "tests/sim/program/totals.h"
 #include "tests/sim/world/grown.h"
 
 #define LINE_WORDS_MAX 32
+#define SEARCH_SEEDS_MAX 500
 
 static const char USAGE[] =
-    "usage: sim [--seed N] [--count K] [--seeds FILE] [--until-failure] [--canary NAME] ...\n"
+    "usage: sim [--seed N] [--count K] [--until-failure] [--canary NAME] ...\n"
     "\n"
     "Runs simulated clusters of brokers and controllers. The same seed produces the same run,\n"
     "byte for byte.\n"
     "\n"
     "  --seed N          the first seed (default: 1)\n"
     "  --count K         run K consecutive seeds and print totals\n"
-    "  --seeds FILE      first run the lines of FILE: a seed, its own flags, and # a comment\n"
     "  --until-failure   run until a seed fails, or until --count is reached\n"
     "  --dense           a seed draws a dense run: a small cluster, few records, many faults\n"
     "  --schedule PATH   check a schedule, or all below a directory; with --seed, run that timing\n"
@@ -26,6 +27,9 @@ static const char USAGE[] =
     "runs\n"
     "  --list-settings   print the settings of a schedule, with their plain values\n"
     "  --all-faults      fail if a fault type or a counted event never occurred\n"
+    "  --events FILE     after the seeds, search for the events that they have missed; FILE has "
+    "the\n"
+    "                    flags for each\n"
     "  --mistake NAME    draw only this mistake beyond the guarantees; may be repeated;\n"
     "                    fail if no seed makes one of them\n"
     "  --canary NAME     enable a deliberate bug (see --list-canaries), in its own scenario\n"
@@ -119,7 +123,7 @@ static bool take_value(const char *arg, const char *value, struct flags *f)
         f->mistake_kinds |= UINT64_C(1) << kind;
         return features_take_flag(&f->features, "--mistakes");
     }
-    const char **path = strcmp(arg, "--seeds") == 0      ? &f->seeds_file
+    const char **path = strcmp(arg, "--events") == 0     ? &f->events_file
                         : strcmp(arg, "--schedule") == 0 ? &f->schedule_path
                         : strcmp(arg, "--record") == 0   ? &f->record_file
                         : strcmp(arg, "--shrink") == 0   ? &f->shrink_file
@@ -144,7 +148,7 @@ static bool take_words(struct flags *f, int count, char **words)
     return true;
 }
 
-/* A line has the flags of the command line, except its features. */
+/* A line has events, and then the flags of their searches. */
 static bool take_line(struct flags *f, char *line, uint32_t *capacity)
 {
     char *words[LINE_WORDS_MAX], *rest;
@@ -157,22 +161,26 @@ static bool take_line(struct flags *f, char *line, uint32_t *capacity)
     }
     if (count == 0) return true;
 
-    struct flags own = *f;
-    own.features = (struct feature_choice){0};
-    own.pinned = NULL;
-    own.pinned_count = 0;
-    if (!take_number(words[0], &own.seed)) return refuse(words[0]);
-    if (!take_words(&own, count - 1, words + 1)) return false;
-    f->pinned = grown32(f->pinned, f->pinned_count, capacity, sizeof own);
-    f->pinned[f->pinned_count++] = own;
+    int event_count = 0;
+    while (event_count < count && words[event_count][0] != '-') event_count++;
+    if (event_count == 0) return refuse(words[0]);
+
+    struct flags own = {.seed = 1, .count = SEARCH_SEEDS_MAX, .jobs = f->jobs};
+    if (!take_words(&own, count - event_count, words + event_count)) return false;
+    for (int i = 0; i < event_count; i++) {
+        if (!totals_is_event(words[i])) return refuse(words[i]);
+        (void)snprintf(own.event, sizeof own.event, "%s", words[i]);
+        f->searches = grown32(f->searches, f->search_count, capacity, sizeof own);
+        f->searches[f->search_count++] = own;
+    }
     return true;
 }
 
-static bool read_seeds(struct flags *f)
+static bool read_events(struct flags *f)
 {
-    FILE *file = fopen(f->seeds_file, "r");
+    FILE *file = fopen(f->events_file, "r");
     if (file == NULL) {
-        (void)fprintf(stderr, "sim: cannot read %s\n", f->seeds_file);
+        (void)fprintf(stderr, "sim: cannot read %s\n", f->events_file);
         return false;
     }
     char *line = NULL;
@@ -181,7 +189,7 @@ static bool read_seeds(struct flags *f)
     bool is_valid = true;
     for (; is_valid && getline(&line, &size, file) >= 0; number++)
         is_valid = take_line(f, line, &capacity);
-    if (!is_valid) (void)fprintf(stderr, "sim: in line %u of %s\n", number, f->seeds_file);
+    if (!is_valid) (void)fprintf(stderr, "sim: in line %u of %s\n", number, f->events_file);
     free(line);
     (void)fclose(file);
     return is_valid;
@@ -194,10 +202,11 @@ static const char *find_conflict(const struct flags *f)
     bool writes = f->record_file != NULL || f->shrink_file != NULL;
     bool shapes_run = f->features.forced != 0 || f->features.forbidden != 0 || f->seconds > 0;
     if (f->is_dense && f->schedule_path != NULL) return "--dense and --schedule exclude each other";
-    if (has_steps && (shapes_run || f->is_drawn || f->seeds_file != NULL || f->wants_all_faults))
-        return "--dense and --schedule take no features, --seconds, --drawn, --seeds or "
+    if (has_steps && (shapes_run || f->is_drawn || f->events_file != NULL || f->wants_all_faults))
+        return "--dense and --schedule take no features, --seconds, --drawn, --events or "
                "--all-faults";
-    if (writes && (f->until_failure || f->seeds_file != NULL || f->runs_canaries || f->makes_table))
+    if (writes &&
+        (f->until_failure || f->events_file != NULL || f->runs_canaries || f->makes_table))
         return "--record and --shrink take a single run";
     if (f->record_file != NULL && (f->shrink_file != NULL || f->has_count))
         return "--record takes neither --shrink nor --count";
@@ -215,14 +224,14 @@ bool flags_open(struct flags *f, int argc, char **argv)
         (void)fprintf(stderr, "sim: %s\n", conflict);
         return false;
     }
-    if (f->has_count && f->count == 0 && f->seeds_file == NULL) return refuse("--count 0");
+    if (f->has_count && f->count == 0 && f->events_file == NULL) return refuse("--count 0");
     if (f->until_failure && !f->has_count) f->count = UINT32_MAX;
-    return f->seeds_file == NULL || read_seeds(f);
+    return f->events_file == NULL || read_events(f);
 }
 
 void flags_close(struct flags *f)
 {
-    free(f->pinned);
+    free(f->searches);
     *f = (struct flags){0};
 }
 

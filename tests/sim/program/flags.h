@@ -1,4 +1,4 @@
-/* flags.h -- the command line of sim, and the file of pinned seeds. */
+/* flags.h -- the command line of sim, and the file of rare events. */
 #ifndef TESTS_SIM_PROGRAM_FLAGS_H
 #define TESTS_SIM_PROGRAM_FLAGS_H
 
@@ -14,9 +14,10 @@ struct flags {
     uint64_t seed;
     uint64_t count;
     struct feature_choice features;
-    const char *seeds_file;
-    uint32_t pinned_count;
-    struct flags *pinned; /* The lines of seeds_file. */
+    const char *events_file;
+    uint32_t search_count;
+    struct flags *searches; /* One for each event that events_file names. */
+    char event[48];         /* Of a search, which ends when it has occurred. */
     const char *schedule_path;
     const struct schedule *schedule; /* With it, `seed` is the timing. NULL: none. */
     struct schedule *record;         /* See struct run_steps. */
@@ -46,7 +47,7 @@ struct flags {
     bool is_canary_disabled;          /* The canary's scenario without its bug. */
 };
 
-/* Also reads the pinned seeds. Prints what is wrong, and returns false. Close `f` in any case. */
+/* Also reads the rare events. Prints what is wrong, and returns false. Close `f` in any case. */
 bool flags_open(struct flags *f, int argc, char **argv);
 void flags_close(struct flags *f);
 

@@ -121,10 +121,23 @@ void totals_print(const struct run_result *r, FILE *to)
     exception_counts_print(&r->ledger.exceptions, to);
 }
 
-static bool has_occurred(const char *title, const char *name, uint64_t count, FILE *to)
+/* The events that are asked for: "TITLE:NAME", "TITLE", or NULL for all. */
+struct demand {
+    const char *event;
+    FILE *to; /* For those that never occurred; may be NULL. */
+};
+
+static bool has_occurred(const char *title, const char *name, uint64_t count, struct demand demand)
 {
-    if (count == 0) (void)fprintf(to, "an event never occurred: %s: %s\n", title, name);
-    return count > 0;
+    if (count > 0) return true;
+
+    char event[80];
+    (void)snprintf(event, sizeof event, "%s:%s", title, name);
+    if (demand.event != NULL && strcmp(demand.event, title) != 0 &&
+        strcmp(demand.event, event) != 0)
+        return true;
+    if (demand.to != NULL) (void)fprintf(demand.to, "an event never occurred: %s\n", event);
+    return false;
 }
 
 static bool may_occur(const char *name, struct feature_choice choice)
@@ -136,10 +149,10 @@ static bool may_occur(const char *name, struct feature_choice choice)
     return true;
 }
 
-bool totals_have_all(const struct run_result *sum, struct feature_choice choice, FILE *to)
+static bool meets(const struct run_result *sum, struct feature_choice choice, struct demand demand)
 {
-    bool has_all = has_occurred("clients", "follower_reads", sum->follower_reads, to);
-#define X(name) has_all &= has_occurred("world", #name, sum->world.name, to);
+    bool has_all = has_occurred("clients", "follower_reads", sum->follower_reads, demand);
+#define X(name) has_all &= has_occurred("world", #name, sum->world.name, demand);
     WORLD_FAULTS(X)
 #undef X
     for (const struct line *line = LINES; line < LINES_END; line++) {
@@ -147,10 +160,27 @@ bool totals_have_all(const struct run_result *sum, struct feature_choice choice,
         if (line->feature != NULL && !features_may_have(choice, line->feature)) continue;
         for (size_t i = 0; i < line->count; i++) {
             if (!may_occur(line->names[i], choice)) continue;
-            has_all &= has_occurred(line->title, line->names[i], counters_of(sum, line)[i], to);
+            has_all &= has_occurred(line->title, line->names[i], counters_of(sum, line)[i], demand);
         }
     }
     return has_all;
+}
+
+bool totals_have_all(const struct run_result *sum, struct feature_choice choice, FILE *to)
+{
+    return meets(sum, choice, (struct demand){.to = to});
+}
+
+bool totals_have_event(const struct run_result *sum, struct feature_choice choice,
+                       const char *event)
+{
+    return meets(sum, choice, (struct demand){.event = event});
+}
+
+bool totals_is_event(const char *event)
+{
+    static const struct run_result nothing;
+    return !totals_have_event(&nothing, (struct feature_choice){0}, event);
 }
 
 bool totals_have_mistake(const struct run_result *sum, uint64_t kinds, FILE *to)

@@ -12,6 +12,11 @@ void totals_print(const struct run_result *r, FILE *to);
  * true if there is none. */
 bool totals_have_all(const struct run_result *sum, struct feature_choice choice, FILE *to);
 
+/* The same for "TITLE:NAME", or for all events of the line "TITLE". Prints nothing. */
+bool totals_have_event(const struct run_result *sum, struct feature_choice choice,
+                       const char *event);
+bool totals_is_event(const char *event);
+
 /* Returns false, with a message, if `kinds` (--mistake) has mistakes and none of them was made. */
 bool totals_have_mistake(const struct run_result *sum, uint64_t kinds, FILE *to);
 
