@@ -96,7 +96,7 @@ test('cluster_uploads', executable('test_cluster_uploads', 'scenarios/uploads/te
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
 test('cluster_stale', executable('test_cluster_stale', 'scenarios/stale/test_cluster_stale.c', 'scenarios/mirrored/source_batches.c',
-  'scenarios/stale/test_stale_tail.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
+  'scenarios/stale/test_duplicates.c', 'scenarios/stale/test_stale_tail.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 300)
 
 test('cluster_damaged', executable('test_cluster_damaged', 'scenarios/damaged/test_cluster_damaged.c',

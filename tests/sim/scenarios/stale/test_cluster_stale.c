@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/log_dirs/duplicates.h"
 #include "broker/log_dirs/last_run.h"
 #include "common/wall_clock.h"
 #include "controller/state/internal.h"
@@ -258,48 +257,6 @@ static int64_t count_after_deleting(const char *segment)
     sim_reset_connections(broker(1)->node, rig.cluster.controllers[0].node);
     kill_broker(1);
     return count_after_return();
-}
-
-/* The files of a log from offset 0 to `end`, with one epoch. */
-static void write_log(struct fs *fs, const char *dir, struct epoch_start epoch, int64_t end)
-{
-    cr_assert_eq(fs_make_directories(fs, dir), 0);
-    cr_assert_eq(fs_replace_file(fs, files_segment(dir, 0, ".log").text, "", 0), 0);
-    cr_assert_eq(fs_replace_file(fs, files_segment(dir, end, ".log").text, "", 0), 0);
-    cr_assert_eq(files_store_epochs(fs, dir, &(struct epochs){.count = 1, .items = &epoch}), 0);
-}
-
-Test(directories, a_duplicate_is_older_if_compaction_has_removed_its_epochs_from_the_other)
-{
-    open_cluster(1, 1);
-    struct fs *fs = sim_node_fs(broker(1)->node);
-    write_log(fs, "/old", (struct epoch_start){0, 0}, 33);
-    write_log(fs, "/compacted", (struct epoch_start){2, 33}, 220);
-    write_log(fs, "/unrelated", (struct epoch_start){2, 32}, 220);
-    cr_assert_str_eq(duplicates_choose(fs, "/old", "/compacted"), "/compacted");
-    cr_assert_str_eq(duplicates_choose(fs, "/old", "/unrelated"), "/old"); /* No choice. */
-    cluster_rig_close(&rig);
-}
-
-/* The old copy has an uncommitted record of epoch 2. Since then, records of epoch 1 were committed
- * at its offset. */
-Test(directories, of_two_duplicates_that_diverge_the_one_of_the_later_run_is_kept)
-{
-    open_cluster(1, 1);
-    struct fs *fs = sim_node_fs(broker(1)->node);
-    write_log(fs, "/old/t-0", (struct epoch_start){1, 0}, 6);
-    write_log(fs, "/new/t-0", (struct epoch_start){1, 0}, 15);
-    struct epoch_start stale[] = {{1, 0}, {2, 5}};
-    cr_assert_eq(files_store_epochs(fs, "/old/t-0", &(struct epochs){.count = 2, .items = stale}),
-                 0);
-    cr_assert_eq(last_run_write(fs, "/old", &(struct last_run){.applied_index = 10}), 0);
-    cr_assert_eq(last_run_write(fs, "/new", &(struct last_run){.applied_index = 20}), 0);
-    cr_expect_str_eq(duplicates_choose(fs, "/old/t-0", "/new/t-0"), "/new/t-0");
-
-    /* The later run has not fetched the old copy's last record yet. */
-    write_log(fs, "/new/t-1", (struct epoch_start){1, 0}, 5);
-    cr_expect_str_eq(duplicates_choose(fs, "/new/t-1", "/old/t-0"), "/old/t-0");
-    cluster_rig_close(&rig);
 }
 
 Test(directories, a_deleted_one_is_not_elected)
