@@ -2,7 +2,7 @@
 raft = static_library('raft', files(
   'raft/raft_election.c', 'raft/raft_members.c', 'raft/raft_serialize.c',
   'raft/raft_replicate.c', 'raft/raft_state.c', 'raft/raft_step.c',
-  'raft/raft_term_map.c',
+  'raft/raft_admit.c', 'raft/raft_term_map.c',
 ), include_directories: root, link_with: common)
 
 # Pure, too: (image, request) -> records + reply (decide/decision.h).

@@ -14,6 +14,7 @@
 #include "controller/net/peers.h"
 #include "controller/quorum/handovers.h"
 #include "controller/quorum/term_ids.h"
+#include "controller/raft/raft_admit.h"
 #include "controller/state/files.h"
 #include "controller/state/recorder.h"
 #include "proto/meta/voter_ids.h"
@@ -445,44 +446,14 @@ static bool parse_entries(struct controller *c, const struct raft_msg *m, struct
     return c->arriving_count == count && bytes.size == 0;
 }
 
-/* A disk that was replaced knows neither that nor the votes of its successor (KIP-853). */
-static bool is_on_other_disk(struct controller *c, uint32_t id)
-{
-    const struct raft_member *m = raft_members_find(raft_members(&c->raft), id);
-    const struct controller_conn *conn = conn_of(c, CONN_VOTER_IN, id);
-    if (m == NULL || !raft_disk_is_known(m->disk) || CANARY(replaced_disk_votes)) return false;
-    if (conn == NULL || uuid_is_zero(conn->incarnation)) return false;
-    return memcmp(m->disk, conn->incarnation.bytes, sizeof m->disk) != 0;
-}
-
-/* The voter's own disk may return, without the entries that this one has acknowledged. A leader
- * cannot always make it a learner at once (raft_can_change_members). */
-static bool is_ack_of_other_disk(struct controller *c, const struct raft_msg *m)
-{
-    bool is_ack = m->kind == RAFT_MSG_APPEND_REPLY || m->kind == RAFT_MSG_HEARTBEAT_REPLY;
-    return is_ack && m->term == c->raft.vote.term && is_on_other_disk(c, m->from);
-}
-
-/* A response goes to whichever process has the ID now. So a grant may be meant for an earlier one,
- * whose disk had a longer log. Earlier releases do not send the end of their log. */
-static bool has_later_log(const struct controller *c, const struct raft_msg *grant)
-{
-    uint64_t term = raft_term_map_last_term(&c->raft.terms);
-    if (CANARY(vote_blindly)) return false;
-    if (grant->last_term != term) return grant->last_term > term;
-    return grant->last_index > raft_last_index(&c->raft);
-}
-
 bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
 {
     struct raft_event event = {.kind = RAFT_RECV};
     if (!peers_decode(c, msg, &event.msg)) return false;
 
-    bool is_vote =
-        event.msg.kind == RAFT_MSG_VOTE_REPLY || event.msg.kind == RAFT_MSG_PREVOTE_REPLY;
-    if (is_vote && event.msg.granted && is_on_other_disk(c, event.msg.from)) return true;
-    if (is_vote && event.msg.granted && has_later_log(c, &event.msg)) return true;
-    if (is_ack_of_other_disk(c, &event.msg)) return true;
+    const struct controller_conn *conn = conn_of(c, CONN_VOTER_IN, event.msg.from);
+    struct uuid disk = conn == NULL ? (struct uuid){0} : conn->incarnation;
+    if (!raft_admits(&c->raft, &event.msg, disk.bytes)) return true;
 
     bool has_entries =
         event.msg.kind == RAFT_MSG_APPEND && event.msg.last_index > event.msg.prev_index;

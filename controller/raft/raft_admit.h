@@ -1,0 +1,15 @@
+/* raft_admit.h -- which responses count, given that one ID can run on several disks in turn.
+ *
+ * The core knows a peer only by its ID. The shell asks this function before RAFT_RECV, and drops a
+ * message that is not admitted. It is pure, like the core. */
+#ifndef CONTROLLER_RAFT_RAFT_ADMIT_H
+#define CONTROLLER_RAFT_RAFT_ADMIT_H
+
+#include "controller/raft/raft.h"
+
+/* `disk` is that of the sender; all zero: unknown. A response to a request for a vote or a pre-vote
+ * has the end of the sender's log in last_index and last_term; the sender's shell adds that. */
+bool raft_admits(const struct raft *r, const struct raft_msg *m,
+                 const uint8_t disk[RAFT_DISK_ID_SIZE]);
+
+#endif
