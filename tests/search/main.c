@@ -7,6 +7,7 @@
 
 static const struct search_model *const MODELS[] = {
     &partition_model,
+    &raft_model,
     NULL,
 };
 

@@ -8,6 +8,7 @@ test('search_engine', executable('test_search', 'test_search.c', include_directo
 search_models = {
   'partition': files('partition/actions.c', 'partition/broker.c', 'partition/controller.c', 'partition/log.c',
                      'partition/model.c', 'partition/oracles.c', 'partition/steps.c'),
+  'raft': files('raft/checks.c', 'raft/core.c', 'raft/model.c', 'raft/network.c', 'raft/shell.c', 'raft/steps.c', 'raft/words.c'),
 }
 
 search_sources = files('main.c')
@@ -15,7 +16,7 @@ foreach name, sources : search_models
   search_sources += sources
 endforeach
 search = executable('search', search_sources, include_directories: root, dependencies: fast_linker,
-  link_with: [search_engine, decide_fixture, decide, replica, journal, meta, proto, common])
+  link_with: [search_engine, decide_fixture, decide, raft, replica, journal, meta, proto, common])
 
 foreach name, sources : search_models
   if get_option('b_sanitize') == 'none'

@@ -5,5 +5,6 @@
 #include "tests/search/search.h"
 
 extern const struct search_model partition_model;
+extern const struct search_model raft_model;
 
 #endif

@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 #define NONE UINT32_MAX
+#define BLOCK_SIZE 64
 #define DEPTH_MAX 1000
 /* A probe that has seen so many states without a goal gives up. That counts as a violation. */
 #define PROBE_STATES_MAX 200000
@@ -105,20 +106,31 @@ static void *zeroed(size_t size)
     return memset(reserve(NULL, &capacity, size / 2 + 1, 1), 0, size);
 }
 
-/* Stores a bit for each byte, and the bytes that are not 0. */
+/* Omits the bytes that are 0. A block of 8 words has a bit for each word that is not 0, and such a
+ * word has a bit for each byte. A state's buffer has whole blocks. */
 static void pack(struct packed *p, const uint8_t *state, size_t size)
 {
-    RESERVE(p->bytes, size + size / 8 + 2);
+    RESERVE(p->bytes, 2 * (size + BLOCK_SIZE));
     uint8_t *out = p->bytes.at + p->bytes.count;
-    for (size_t i = 0; i < size; i += 8) {
-        uint8_t *mask = out++;
-        unsigned bits = 0;
-        for (size_t j = 0; j < 8 && i + j < size; j++) {
-            *out = state[i + j];
-            bits |= (unsigned)(state[i + j] != 0) << j;
-            out += state[i + j] != 0;
+    for (const uint8_t *block = state; block < state + size; block += BLOCK_SIZE) {
+        uint8_t *words = out++;
+        *words = 0;
+        for (unsigned i = 0; i < 8; i++) {
+            const uint8_t *word = block + 8 * i;
+            uint64_t value;
+            memcpy(&value, word, sizeof value);
+            if (value == 0) continue;
+
+            *words |= (uint8_t)(1u << i);
+            uint8_t *bytes = out++;
+            unsigned bits = 0;
+            for (unsigned k = 0; k < 8; k++) {
+                *out = word[k];
+                bits |= (unsigned)(word[k] != 0) << k;
+                out += word[k] != 0;
+            }
+            *bytes = (uint8_t)bits;
         }
-        *mask = (uint8_t)bits;
     }
     p->bytes.count = (size_t)(out - p->bytes.at);
 }
@@ -126,13 +138,17 @@ static void pack(struct packed *p, const uint8_t *state, size_t size)
 /* Returns the position of the following state. */
 static size_t unpack(const struct packed *p, size_t position, uint8_t *state, size_t size)
 {
+    const uint8_t *in = p->bytes.at + position;
     memset(state, 0, size);
-    for (size_t i = 0; i < size; i += 8) {
-        for (unsigned bits = p->bytes.at[position++]; bits != 0; bits &= bits - 1) {
-            state[i + (size_t)__builtin_ctz(bits)] = p->bytes.at[position++];
+    for (uint8_t *block = state; block < state + size; block += BLOCK_SIZE) {
+        for (unsigned words = *in++; words != 0; words &= words - 1) {
+            uint8_t *word = block + 8 * __builtin_ctz(words);
+            for (unsigned bits = *in++; bits != 0; bits &= bits - 1) {
+                word[__builtin_ctz(bits)] = *in++;
+            }
         }
     }
-    return position;
+    return (size_t)(in - p->bytes.at);
 }
 
 /* Returns the slot of the hash, or the empty slot in which it belongs. */
@@ -556,8 +572,8 @@ void search_run(const struct search_model *model, FILE *out, struct search_resul
     s->model = model;
     s->result = result;
     s->out = out;
-    s->current = zeroed(model->state_size);
-    s->next = zeroed(model->state_size);
+    s->current = zeroed(model->state_size + BLOCK_SIZE);
+    s->next = zeroed(model->state_size + BLOCK_SIZE);
     s->projection = zeroed(model->state_size);
     s->path_states = zeroed((DEPTH_MAX + 1) * model->state_size);
     rehash(&s->seen, 1024);

@@ -1,0 +1,10 @@
+/* checks.h -- the invariants and the goal of the Raft model. */
+#ifndef TESTS_SEARCH_RAFT_CHECKS_H
+#define TESTS_SEARCH_RAFT_CHECKS_H
+
+#include "tests/search/raft/world.h"
+
+const char *checks_find_violation(const void *state);
+unsigned checks_distance(const void *state);
+
+#endif
