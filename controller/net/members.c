@@ -205,13 +205,23 @@ uint32_t members_of_entries(struct controller *c, const struct metalog_entry *en
     return found;
 }
 
-void members_on_hello(struct controller *c, uint32_t id, bool knows_a_cluster)
+void members_on_hello(struct controller *c, uint32_t id, struct uuid disk, bool knows_a_cluster)
 {
     if (knows_a_cluster) {
         c->cluster_exists = true;
         return;
     }
     for (uint32_t i = 0; i < c->options.voter_count; i++) {
-        if (c->options.voters[i].id == id) c->no_cluster_mask |= 1u << i;
+        if (c->options.voters[i].id != id) continue;
+        c->no_cluster_mask |= 1u << i;
+        if (!c->may_vote && !c->is_storing_may_vote) c->initial_disks[i] = disk;
     }
+}
+
+struct uuid members_initial_disk(const struct controller *c, uint32_t id)
+{
+    for (uint32_t i = 0; i < c->options.voter_count; i++) {
+        if (c->options.voters[i].id == id) return c->initial_disks[i];
+    }
+    return (struct uuid){0};
 }

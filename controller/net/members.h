@@ -54,6 +54,9 @@ const struct node_voter *members_dial_address(const struct controller *c, uint32
 bool members_have_listener(const struct controller *c, const struct listener_security *l);
 
 /* Handles the hello of a voter, which states whether it knows of an existing cluster. */
-void members_on_hello(struct controller *c, uint32_t id, bool knows_a_cluster);
+void members_on_hello(struct controller *c, uint32_t id, struct uuid disk, bool knows_a_cluster);
+
+/* Returns the disk that the voter had when the cluster was created; zero: unknown. */
+struct uuid members_initial_disk(const struct controller *c, uint32_t id);
 
 #endif

@@ -453,7 +453,8 @@ bool quorum_on_frame(struct controller *c, const struct rpc_msg *msg)
 
     const struct controller_conn *conn = conn_of(c, CONN_VOTER_IN, event.msg.from);
     struct uuid disk = conn == NULL ? (struct uuid){0} : conn->incarnation;
-    if (!raft_admits(&c->raft, &event.msg, disk.bytes)) return true;
+    struct uuid initial = members_initial_disk(c, event.msg.from);
+    if (!raft_admits(&c->raft, &event.msg, disk.bytes, initial.bytes)) return true;
 
     bool has_entries =
         event.msg.kind == RAFT_MSG_APPEND && event.msg.last_index > event.msg.prev_index;

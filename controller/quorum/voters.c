@@ -75,6 +75,7 @@ void voters_maybe_enable_voting(struct controller *c)
         return;
     }
 
+    if (is_disk_registered) memset(c->initial_disks, 0, sizeof c->initial_disks);
     c->is_storing_may_vote = true;
     files_write_properties(c);
     if (is_disk_registered)
@@ -126,13 +127,15 @@ static bool is_held(const struct raft_member *m)
     return !m->voter && !raft_disk_is_known(m->disk);
 }
 
-/* Adds disk ids that were unknown. This does not change the voters. */
+/* Adds disk ids that were unknown. This does not change the voters, so a voter gets the disk with
+ * which it may have voted, not a later one. */
 static bool add_disk_ids(struct controller *c, struct raft_members *set, struct decision *d)
 {
     bool any = false;
     for (uint32_t i = 0; i < set->count; i++) {
         struct raft_member *m = &set->items[i];
-        struct uuid disk = disk_of(c, m->id);
+        struct uuid disk = members_initial_disk(c, m->id);
+        if (uuid_is_zero(disk)) disk = disk_of(c, m->id);
         if (raft_disk_is_known(m->disk) || is_held(m) || uuid_is_zero(disk)) continue;
         memcpy(m->disk, disk.bytes, sizeof m->disk);
         any = true;

@@ -7,9 +7,10 @@
 
 #include "controller/raft/raft.h"
 
-/* `disk` is that of the sender; all zero: unknown. A response to a request for a vote or a pre-vote
- * has the end of the sender's log in last_index and last_term; the sender's shell adds that. */
-bool raft_admits(const struct raft *r, const struct raft_msg *m,
-                 const uint8_t disk[RAFT_DISK_ID_SIZE]);
+/* `disk` is that of the sender. `initial_disk` is the one that the sender had when the cluster was
+ * created; it stands for that of a voter until the set names one. Either is all zero if unknown.
+ * A grant of a vote or a pre-vote has the end of the sender's log in last_index and last_term. */
+bool raft_admits(const struct raft *r, const struct raft_msg *m, const uint8_t *disk,
+                 const uint8_t *initial_disk);
 
 #endif

@@ -84,8 +84,7 @@ static bool is_on_its_disk(const struct world *w, const struct raft_member *m)
     return m->disk[0] == 0 ? disk->may_vote : m->disk[0] == disk->id;
 }
 
-/* Do most voters of the set run on the disks that it names? */
-static bool has_majority(const struct world *w, const struct raft_members *set)
+bool checks_has_majority(const struct world *w, const struct raft_members *set)
 {
     uint32_t count = 0;
     for (uint32_t i = 0; i < set->count; i++) {
@@ -102,12 +101,12 @@ static bool is_quorum_lost(const struct world *w)
 
     int first = w->commit_index;
     while (w->committed[first].set == 0) first--;
-    if (!has_majority(w, core_set(w->committed[first].set))) return true;
+    if (!checks_has_majority(w, core_set(w->committed[first].set))) return true;
     for (int i = 0; i < raft_bounds.nodes; i++) {
         const struct stored *stored = stored_of(&w->nodes[i]);
         for (int k = w->commit_index + 1; k <= stored->last_index; k++) {
             uint8_t set = stored->log[k].set;
-            if (set != 0 && !has_majority(w, core_set(set))) return true;
+            if (set != 0 && !checks_has_majority(w, core_set(set))) return true;
         }
     }
     return false;

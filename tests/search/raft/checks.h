@@ -7,4 +7,7 @@
 const char *checks_find_violation(const void *state);
 unsigned checks_distance(const void *state);
 
+/* Do most voters of the set run on the disks that it names? */
+bool checks_has_majority(const struct world *w, const struct raft_members *set);
+
 #endif

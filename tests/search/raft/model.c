@@ -36,6 +36,7 @@ static const struct search_parameter PARAMETERS[] = {
     P(steady,     0, "1: only the last node has faults, and node 1 must remain the leader"),
     P(no_log_end, 0, "1: a canary; a grant lacks the end of the voter's log"),
     P(no_retry,   0, "1: a canary; a leader never repeats an append"),
+    P(no_initial, 0, "1: a canary; no node knows the disks with which the cluster was created"),
     {0},
 };
 
@@ -58,7 +59,19 @@ static const struct search_bounds BOUNDS[] = {
     {"wipe",             SEARCH_STANDARD, "wipes=1"},
     {"wipe_snapshot",    SEARCH_STANDARD, "terms=1 wipes=1 snapshots=1 crashes=1"},
     {"wipe_unsynced",    SEARCH_STANDARD, "terms=1 wipes=1 returns=1 crashes=1 slow_disks=1"},
+    {"wipe_removal",     SEARCH_STANDARD, "terms=1 wipes=1 changes=1"},
     {"old_disk",         SEARCH_STANDARD, "start=2 returns=1"},
+    {"figure_8",         SEARCH_LARGE,    "terms=3 proposals=1"},
+    {"new_cluster_wipe", SEARCH_LARGE,    "start=0 wipes=1"},
+    {"old_disk_late",    SEARCH_LARGE,    "start=2 returns=1 late=1"},
+    {"two_changes",      SEARCH_LARGE,    "changes=2"},
+    {"wipe_return",      SEARCH_LARGE,    "wipes=1 returns=1"},
+    {"wipe_change",      SEARCH_LARGE,    "wipes=1 changes=1"},
+    {"four_voters",      SEARCH_LARGE,    "nodes=4 changes=1"},
+    {"compaction",       SEARCH_LARGE,    "proposals=1 snapshots=1"},
+    {"connections",      SEARCH_LARGE,    "crashes=1 transfers=1 reconnects=1"},
+    {"two_late",         SEARCH_LARGE,    "late=2 duplicates=1"},
+    {"two_slow_disks",   SEARCH_LARGE,    "proposals=1 crashes=1 slow_disks=2"},
     {0},
 };
 
@@ -74,6 +87,7 @@ static const struct search_canary CANARIES[] = {
     {"send_before_durable", CANARY_send_before_durable, "slow_disks=1",        "could be elected"},
     {"skip_prevote",        CANARY_skip_prevote,        "steady=1",            "deposed"},
     {"no_log_end",    CANARY_NONE, "no_log_end=1 start=2 returns=1 late=2",    "a leader lacks"},
+    {"no_initial",    CANARY_NONE, "no_initial=1 start=0 wipes=1",             "a leader lacks"},
     {"no_retry",      CANARY_NONE, "no_retry=1 proposals=1 steady=1",          "cannot reach"},
     {0},
 };

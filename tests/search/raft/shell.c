@@ -255,7 +255,8 @@ void shell_receive(struct search *s, struct world *w, const struct message *m)
     n->heard[m->from - 1] = shell_heard(n, m);
 
     struct raft_event event = {.kind = RAFT_RECV, .msg = core_msg(m)};
-    if (!raft_admits(shell_load(w, m->to), &event.msg, (uint8_t[RAFT_DISK_ID_SIZE]){m->disk})) {
+    uint8_t disk[RAFT_DISK_ID_SIZE] = {m->disk}, initial[RAFT_DISK_ID_SIZE] = {n->initial_disk};
+    if (!raft_admits(shell_load(w, m->to), &event.msg, disk, initial)) {
         count(s, STEP_NOT_ADMITTED);
         NOTE(s, "; it ignores the message");
         return;
@@ -351,7 +352,8 @@ void shell_start(struct search *s, struct world *w, int id)
 
 static uint8_t disk_of(const struct node *n, int id, const struct raft_member *m)
 {
-    return m->id == (uint32_t)id ? n->disk.id : n->heard[m->id - 1].disk;
+    if (m->id == (uint32_t)id) return n->disk.id;
+    return n->initial_disk != 0 ? n->initial_disk : n->heard[m->id - 1].disk;
 }
 
 static bool add_disk_ids(const struct node *n, int id, struct raft_members *set)

@@ -45,7 +45,8 @@ static void leader_timers(struct search *s, const struct world *w, int id)
         tick(s, next);
         network_end_step(s, next, false);
     }
-    if (!is_steady(id) && (next = search_begin(s, STEP_CUT_OFF, "leader %d hears nobody", id))) {
+    int kind = checks_has_majority(w, core_members(n)) ? STEP_CUT_OFF : STEP_NO_QUORUM;
+    if (!is_steady(id) && (next = search_begin(s, kind, "leader %d hears nobody", id))) {
         struct raft *r = shell_load(next, id);
         for (uint32_t i = 0; i < r->peer_count; i++) r->peers[i].heard_ms = 0;
         tick(s, next);
@@ -227,6 +228,10 @@ static void change_disk(struct search *s, struct world *w, int id, struct disk d
     w->previous_owner = may_return ? (uint8_t)id : 0;
     w->previous_disk = may_return ? w->nodes[id - 1].disk : (struct disk){0};
     w->nodes[id - 1].disk = disk;
+    /* What was sent to the earlier process ends with its connections (README.md). */
+    for (int i = 0; i < w->message_count; i++) {
+        if (w->messages[i].place == LATE && w->messages[i].to == id) w->messages[i].place = 0;
+    }
     shell_start(s, w, id);
 }
 
@@ -326,6 +331,8 @@ void steps_initial(void *state)
         w->nodes[id - 1].disk = shell_new_disk(1);
         w->nodes[id - 1].disk.may_vote = id <= raft_bounds.voters;
         shell_start(NULL, w, id);
+        bool knows = raft_bounds.start == START_NEW && !raft_bounds.no_initial;
+        w->nodes[id - 1].initial_disk = knows && id <= raft_bounds.voters;
     }
     /* The canaries break only the search, not its start. */
     enum canary canary = canary_active;

@@ -23,7 +23,7 @@
 struct raft_bounds {
     int nodes, voters, start, terms, proposals, changes, wipes, returns, crashes, slow_disks,
         unsynced, late, duplicates, transfers, reconnects, snapshots, batch, window, steady,
-        no_log_end, no_retry;
+        no_log_end, no_retry, no_initial;
 };
 extern struct raft_bounds raft_bounds;
 
@@ -38,6 +38,7 @@ extern struct raft_bounds raft_bounds;
     X(FALSE_TIMEOUT,  true,  "an election timeout although there is a leader")   \
     X(HEARTBEAT,      false, "a leader sends heartbeats")                        \
     X(RETRY,          false, "a leader repeats an append")                       \
+    X(NO_QUORUM,      false, "a leader without a majority steps down")           \
     X(CUT_OFF,        true,  "a leader that hears nobody steps down")            \
     X(SYNC,           false, "a write becomes durable")                          \
     X(CRASH,          true,  "a crash")                                          \
@@ -133,6 +134,7 @@ struct node {
     struct core core;
     struct disk disk;
     uint8_t unsynced_count;
+    uint8_t initial_disk; /* Of every configured voter; 0: the process does not know it. */
     uint8_t wanted_from, fetched_index; /* Of a snapshot. */
     struct heard heard[NODES_MAX];
     struct stored unsynced[UNSYNCED_MAX]; /* The result of each write that is not durable. */

@@ -206,3 +206,43 @@ Test(cluster_failover, a_disk_that_is_not_the_voters_does_not_count_for_a_commit
     cr_expect_gt(second->commit_index, index);
     cluster_rig_close(&r);
 }
+
+/* The first leader's log does not name the disks yet. The voter that has elected it starts with an
+ * empty disk, and the third one is down. Those two could elect another leader with their own. */
+Test(cluster_failover, a_new_cluster_does_not_take_an_empty_disk_for_a_voters)
+{
+    struct cluster_rig r = {0};
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.controller_count = 3;
+    cluster_open(&r.cluster, &o);
+    struct cluster_node *all = r.cluster.controllers;
+    for (uint32_t i = 0; i < 3; i++) cluster_start(&all[i]);
+    uint32_t leader = 0;
+    while (all[leader].controller == NULL || !all[leader].controller->is_leading) {
+        cr_assert_lt(cluster_rig_now_ms(&r), LIMIT_MS);
+        cluster_rig_run_us(&r, 10);
+        leader = (leader + 1) % 3;
+    }
+    const struct raft *first = &all[leader].controller->raft;
+    struct cluster_node *wiped = &all[(leader + 1) % 3], *third = &all[(leader + 2) % 3];
+    uint32_t id = wiped->controller->raft.config.self_id;
+    cr_assert_eq(first->commit_index, 0);
+    sim_node_kill(third->node);
+    sim_node_kill(wiped->node);
+    sim_files_unmount(wiped->node, CLUSTER_LOG_DIR);
+    cluster_start(wiped);
+    cluster_rig_run_ms(&r, 3000);
+    cr_expect_eq(first->commit_index, 0, "the empty disk has counted for a commit");
+
+    cluster_start(third);
+    bool was_learner = false;
+    for (uint32_t ms = 0; ms < 3000; ms++) {
+        cluster_rig_run_ms(&r, 1);
+        was_learner |= !raft_members_has_voter(raft_members(first), id);
+    }
+    cr_expect(was_learner);
+    cr_expect(raft_members_has_voter(raft_members(first), id));
+    cr_expect(wiped->controller->may_vote);
+    cr_assert_null(sim_violated(r.cluster.sim));
+    cluster_close(&r.cluster);
+}
