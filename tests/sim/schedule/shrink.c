@@ -112,7 +112,7 @@ static uint32_t count_failures(struct shrinker *k, uint32_t count)
     return failed;
 }
 
-/* ---- Smaller candidates. Each function returns whether it has found one. ---- */
+/* ---- Smaller candidates. ---- */
 
 enum list { STEPS, SETTINGS, FEATURES };
 
@@ -177,18 +177,14 @@ static void keep_played_steps(struct shrinker *k)
     if (k->candidate->step_count < k->best->step_count) (void)try_candidate(k);
 }
 
-static bool reduce_sizes(struct shrinker *k)
+static void reduce_sizes(struct shrinker *k)
 {
-    bool has_found = false;
     for (uint32_t i = 0; schedule_reduce(next_candidate(k), i);) {
         size_t size = k->candidate->setting_count * sizeof k->best->settings[0];
         bool is_new = k->candidate->setting_count != k->best->setting_count ||
                       memcmp(k->candidate->settings, k->best->settings, size) != 0;
-        bool is_better = is_new && try_candidate(k);
-        has_found |= is_better;
-        i += !is_better;
+        if (!is_new || !try_candidate(k)) i++;
     }
-    return has_found;
 }
 
 static bool spell_out(struct shrinker *k)
@@ -314,6 +310,7 @@ int shrink_record(const struct flags *f)
 
 /* ---- Shrinking. ---- */
 
+/* A size adds a setting that the same round may remove, so neither is a reason for another. */
 static void shrink_rounds(struct shrinker *k)
 {
     for (bool has_found = true; has_found && k->runs_left > 0;) {
@@ -321,9 +318,9 @@ static void shrink_rounds(struct shrinker *k)
         keep_played_steps(k);
         has_found = remove_items(k, FEATURES);
         has_found |= spell_out(k);
-        has_found |= reduce_sizes(k);
+        reduce_sizes(k);
         has_found |= remove_items(k, STEPS);
-        if (!k->best->is_drawn) has_found |= remove_items(k, SETTINGS);
+        if (!k->best->is_drawn) (void)remove_items(k, SETTINGS);
         join_sleeps(k->best);
         if (!has_found || k->best->step_count < 50) simplify_steps(k);
         (void)printf("after %llu runs: %u steps, %u settings, %u features\n",
