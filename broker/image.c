@@ -450,14 +450,16 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
         aside_copies_on_topic_deleted(s, record->topic_deleted.id);
         delete_topic_replicas(s, record->topic_deleted.id);
         return;
-    case META_TOPIC_SOFT_DELETED: delete_topic_replicas(s, record->topic_soft_deleted.id); return;
+    case META_TOPIC_SOFT_DELETED:
+        services_on_topic_soft_deleted(s, record->topic_soft_deleted.id);
+        delete_topic_replicas(s, record->topic_soft_deleted.id);
+        return;
     case META_TOPIC_RESTORED:
         topic = meta_topic_by_id(&s->image, record->topic_restored.id);
         if (topic == NULL) return;
         s->is_restoring = true;
         sync_topic(s, topic);
         s->is_restoring = false;
-        services_on_topic_restored(s, topic->name);
         return;
     case META_NOOP:
     case META_CLUSTER:

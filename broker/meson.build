@@ -79,14 +79,14 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'partition/storage/loss_note.c',
   'partition/read/lag.c', 'partition/read/lookups.c', 'partition/storage/loss.c', 'partition/storage/mover.c', 'partition/partition.c',
   'partition/read/batch_reader.c', 'partition/read/nearest.c', 'partition/read/position.c', 'partition/write/mirror_roles.c', 'partition/write/mirrored.c', 'partition/write/produce.c', 'partition/write/producer_lookup.c', 'partition/steps/proposal.c', 'partition/steps/recorder.c',
-  'partition/write/markers.c', 'partition/read/reads.c', 'partition/write/verification.c',
+  'partition/write/in_doubt.c', 'partition/write/markers.c', 'partition/read/reads.c', 'partition/write/verification.c',
   'partition/storage/shared_sync.c', 'partition/storage/space.c', 'partition/steps/stable.c', 'partition/steps/steps.c', 'partition/steps/throttling.c', 'partition/steps/tier_commit.c', 'partition/steps/waiters.c',
-  'partition/remote/cache.c', 'partition/remote/item.c', 'partition/remote/locate.c', 'partition/remote/records.c', 'partition/remote/search.c',
+  'partition/remote/batches.c', 'partition/remote/cache.c', 'partition/remote/item.c', 'partition/remote/locate.c', 'partition/remote/records.c', 'partition/remote/search.c',
   'partition/read/replica_start.c', 'partition/storage/retention.c', 'replication/starts.c',
   'replication/fetcher.c', 'replication/throttles.c',
   'transactions/coordinator.c', 'transactions/entries.c',
   'transactions/marker_sender.c', 'transactions/requests.c', 'transactions/requests_admin.c',
-  'transactions/responses.c', 'transactions/verifier.c',
+  'transactions/outcomes.c', 'transactions/resolver.c', 'transactions/responses.c', 'transactions/verifier.c',
 ), include_directories: root, link_with: [replica, registry, journal, schemas, store, security, config, meta, proto, common])
 
 jackdaw_broker = executable('jackdaw-broker', 'main.c', include_directories: root,

@@ -17,6 +17,7 @@
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/write/produce.h"
 #include "broker/registry/service.h"
 #include "broker/replication/starts.h"
 #include "broker/replication/throttles.h"
@@ -27,6 +28,7 @@
 #include "broker/tier/recovery/verify.h"
 #include "broker/tier/upload.h"
 #include "broker/transactions/coordinator.h"
+#include "broker/transactions/outcomes.h"
 #include "broker/validation/cache.h"
 
 /* The functions are those of services.h. All but close may be NULL. */
@@ -45,7 +47,7 @@ struct service {
     void (*on_image)(struct shard *s);
     void (*on_topics_changed)(struct shard *s);
     void (*on_topic_deleted)(struct shard *s, struct uuid topic_id);
-    void (*on_topic_restored)(struct shard *s, const char *topic);
+    void (*on_topic_soft_deleted)(struct shard *s, const struct meta_topic *topic);
     void (*on_probe)(struct shard *s, const struct metrics_report *report);
     /* For a service with requests of its own. `serve` is its part of services_run(). */
     bool (*serve)(struct shard *s, uint64_t *next_ms);
@@ -204,6 +206,7 @@ static void wake_readers(struct partition *p)
 
     partition_continue_fetches(p);
     partition_continue_lookups(p);
+    partition_continue_writes(p);
     waiters_wake(p);
 }
 
@@ -371,9 +374,14 @@ static void close_transactions(struct shard *s)
     transactions_close(&s->transactions);
 }
 
-static void on_transactions_restored(struct shard *s, const char *topic)
+static void on_transactions_soft_deleted(struct shard *s, const struct meta_topic *topic)
 {
-    transactions_on_topic_restored(&s->transactions, topic);
+    outcomes_on_topic_soft_deleted(&s->transactions, topic);
+}
+
+static void on_transactions_topic_deleted(struct shard *s, struct uuid topic_id)
+{
+    outcomes_on_topic_deleted(&s->transactions, topic_id);
 }
 
 static void on_transactions_probe(struct shard *s, const struct metrics_report *report)
@@ -647,7 +655,8 @@ static const struct service SERVICES[] = {
     {
         .open = open_transactions,
         .close = close_transactions,
-        .on_topic_restored = on_transactions_restored,
+        .on_topic_soft_deleted = on_transactions_soft_deleted,
+        .on_topic_deleted = on_transactions_topic_deleted,
         .on_probe = on_transactions_probe,
         .coordinators = transactions_of,
         .run = run_transactions,
@@ -752,10 +761,14 @@ void services_on_topic_deleted(struct shard *s, struct uuid topic_id)
     }
 }
 
-void services_on_topic_restored(struct shard *s, const char *topic)
+void services_on_topic_soft_deleted(struct shard *s, struct uuid topic_id)
 {
+    const struct meta_deleted *deleted = meta_deleted_find(&s->image, topic_id);
+    if (deleted == NULL) return;
+
     EACH_SERVICE_BACKWARD (i) {
-        if (SERVICES[i].on_topic_restored != NULL) SERVICES[i].on_topic_restored(s, topic);
+        if (SERVICES[i].on_topic_soft_deleted != NULL)
+            SERVICES[i].on_topic_soft_deleted(s, deleted->topic);
     }
 }
 

@@ -78,6 +78,10 @@ static void add_ops(const struct shard *s, struct route *route,
     const struct txn_topic *named = marker->topics.items;
     for (int32_t i = 0; i < marker->topics.count; i++) {
         const struct meta_topic *topic = meta_topic_by_name(&s->image, named[i].name);
+        /* The coordinator must see a deletion before it gives up a marker (outcomes.h). */
+        if (topic != NULL && !uuid_is_zero(marker->topic_id) &&
+            !uuid_equal(marker->topic_id, topic->id))
+            topic = NULL;
         const int32_t *numbers = named[i].partitions.items;
         for (int32_t j = 0; j < named[i].partitions.count; j++) {
             bool exists = topic != NULL && (uint32_t)numbers[j] < topic->partition_count;

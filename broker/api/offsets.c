@@ -391,6 +391,7 @@ static bool fill_producers(struct shard *s, const struct op *op, struct slice to
         items[i].last_timestamp = from->last_timestamp_ms;
         items[i].coordinator_epoch = from->coordinator_epoch;
         items[i].current_txn_start_offset = from->txn_first_offset;
+        items[i].is_hanging = from->is_hanging;
     }
     out->active_producers.items = items;
     out->active_producers.count = (int32_t)count;

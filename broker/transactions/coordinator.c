@@ -2,7 +2,9 @@
 
 #include "broker/coordinator/coordinator.h"
 #include "broker/transactions/entries.h"
+#include "broker/transactions/outcomes.h"
 #include "broker/transactions/requests.h"
+#include "broker/transactions/resolver.h"
 #include "broker/transactions/verifier.h"
 #include "common/base/zeroed.h"
 
@@ -43,7 +45,9 @@ static int on_record(struct coordinator *base, const struct record_batch_header 
     if (r.is_tombstone) {
         txn_entry_remove(e, false);
     } else {
+        struct txn_metadata before = e->core.current;
         transaction_restore(&e->core, &r.value);
+        outcomes_on_record(e, &before, &e->core.current);
         if (header->partition_leader_epoch < unclean_epoch_of(base)) transaction_doubt(&e->core);
     }
     return 0;
@@ -91,6 +95,8 @@ void transactions_close(struct transactions *ts)
 {
     coordinators_close(&ts->base);
     verifier_close(ts);
+    resolver_close(ts);
+    outcomes_close(ts);
     timers_close(&ts->timers);
 }
 
@@ -103,18 +109,10 @@ void transactions_start(struct transactions *ts, struct coordinator_request *req
     }
 }
 
-void transactions_on_topic_restored(struct transactions *ts, const char *topic)
-{
-    for (struct coordinator *c = ts->base.table; c != NULL; c = c->hh.next) {
-        if (c->state != COORDINATOR_ACTIVE) continue;
-        struct txn_entry *e, *next;
-        HASH_ITER(hh, of_base(c)->entries, e, next) txn_entry_on_restored(e, topic);
-    }
-}
-
 uint64_t transactions_turn(struct transactions *ts)
 {
     verifier_turn(ts);
+    resolver_turn(ts);
     uint64_t next_ms;
     do {
         struct timer *timer;

@@ -3,6 +3,7 @@
 #include "broker/coordinator/owned_slice.h"
 #include "broker/coordinator/writes.h"
 #include "broker/transactions/marker_sender.h"
+#include "broker/transactions/outcomes.h"
 #include "broker/transactions/responses.h"
 #include "common/base/zeroed.h"
 #include "common/wall_clock.h"
@@ -62,6 +63,7 @@ void txn_entry_remove(struct txn_entry *e, bool is_closing)
         txn_request_drop(take_first(&e->storing)->request);
     finish_all(e, &e->storing, KAFKA_NOT_COORDINATOR);
     marker_sender_cancel(e);
+    outcomes_on_entry_removed(e);
     timers_cancel(&ts->timers, &e->timer);
     if (e->is_planned) TAILQ_REMOVE(&ts->planned, e, planned_link);
     HASH_DEL(e->coordinator->entries, e);
@@ -167,18 +169,6 @@ void txn_entry_on_loaded(struct txn_entry *e)
     schedule_or_remove(e);
 }
 
-void txn_entry_on_restored(struct txn_entry *e, const char *topic)
-{
-    if (e->core.current.state != TXN_ONGOING) return;
-    if (!txn_partitions_has_topic(&e->core.partitions, slice_of_text(topic))) return;
-
-    log_warn(e->coordinator->host->base.env,
-             "aborting the transaction of producer %lld: its topic %s was deleted and restored",
-             (long long)e->core.current.producer_id, topic);
-    (void)step(e, &(struct txn_event){.kind = TXN_CANCEL});
-    schedule_or_remove(e);
-}
-
 void txn_entry_on_timer(struct txn_entry *e)
 {
     struct transactions *ts = e->coordinator->host;
@@ -217,6 +207,7 @@ static void count_decision(struct txn_entry *e)
 static void on_stored(struct txn_entry *e, int16_t error)
 {
     if (error == KAFKA_NONE) count_decision(e);
+    if (error == KAFKA_NONE) outcomes_on_record(e, &e->core.current, &e->core.next);
     (void)step(e, &(struct txn_event){.kind = TXN_STORED, .has_failed = error != KAFKA_NONE});
     finish_all(e, &e->storing, error);
     if (error != KAFKA_NONE) finish_all(e, &e->held, KAFKA_COORDINATOR_NOT_AVAILABLE);

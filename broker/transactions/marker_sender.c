@@ -61,7 +61,8 @@ static void attempt(struct broker_call *call)
     CHECK(txn_is_prepared(txn));
 
     /* A missing topic is deleted, not yet to come: this image is at least as new as that of the
-     * coordinator that added the partition. A mirrored topic gets its markers from its source. */
+     * coordinator that added the partition. A mirrored topic gets its markers from its source.
+     * The leaders of a restored topic ask for the outcome (outcomes.h). */
     struct txn_topic named = {txn_partition_topic(m->partition), {&m->partition->number, 1}};
     const struct meta_topic *topic = meta_topic_by_name(c->host->image, named.name);
     if (topic == NULL || (uint32_t)m->partition->number >= topic->partition_count ||
@@ -82,6 +83,7 @@ static void attempt(struct broker_call *call)
         .transaction_version = (int8_t)txn->version,
         .leader_epoch = txn->version < TXN_VERSION_EPOCH_BUMP ? partition->leader_epoch : -1,
         .sequence = m->sequence,
+        .topic_id = topic->id,
     };
     call_send(call, partition->leader, &(struct write_txn_markers_request){{&marker, 1}});
 }

@@ -1,6 +1,7 @@
 /* DescribeTransactions and ListTransactions (KIP-664). They show only committed state. */
 #include "broker/coordinator/requests.h"
 #include "broker/transactions/entries.h"
+#include "broker/transactions/outcomes.h"
 #include "broker/transactions/requests.h"
 #include "common/base/zeroed.h"
 #include "common/text/pattern.h"
@@ -142,10 +143,25 @@ static int16_t list_matching(const struct transactions *ts, const struct filter 
             if (!matches(f, e)) continue;
             const struct txn_metadata *m = &e->core.current;
             states[out->count++] = (struct list_transactions_response_state){
-                e->id, m->producer_id, slice_of_text(txn_state_name(m->state))};
+                .transactional_id = e->id,
+                .producer_id = m->producer_id,
+                .transaction_state = slice_of_text(txn_state_name(m->state))};
         }
     }
     return KAFKA_NONE;
+}
+
+static void answer_leader(struct transactions *ts, struct coordinator_request *req,
+                          const struct list_transactions_request *q)
+{
+    struct list_transactions_response_state state;
+    struct list_transactions_response response = {
+        .transaction_states = {&state, outcomes_find(ts, q, &state)}};
+    for (const struct coordinator *c = ts->base.table; c != NULL; c = c->hh.next) {
+        if (c->state != COORDINATOR_ACTIVE && response.transaction_states.count == 0)
+            response.error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    }
+    coordinator_respond(&ts->base, req, &response);
 }
 
 void txn_request_list(struct transactions *ts, struct coordinator_request *req)
@@ -153,6 +169,10 @@ void txn_request_list(struct transactions *ts, struct coordinator_request *req)
     struct list_transactions_request q;
     if (!coordinator_request_decode(&ts->base, req, &q)) {
         coordinator_request_finish(&ts->base, req);
+        return;
+    }
+    if (!uuid_is_zero(q.open_topic_id) && q.producer_id_filters.count == 1) {
+        answer_leader(ts, req, &q);
         return;
     }
     struct filter f = {.states = take_states(&q.state_filters),

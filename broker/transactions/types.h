@@ -33,11 +33,22 @@ struct txn_request {
     struct txn_op *ops;
 };
 
+#define TXN_ENDED_MAX 16
+
+/* Consecutive transactions of version 2 with the same outcome, by the epochs of their batches. */
+struct txn_epochs {
+    int64_t producer_id;
+    int16_t first, last;
+    bool is_commit;
+};
+
 /* A transactional ID. */
 struct txn_entry {
     struct txn_coordinator *coordinator;
     struct slice id; /* Owned. */
     struct transaction core;
+    struct txn_epochs ended[TXN_ENDED_MAX]; /* Newest first (outcomes.h). */
+    uint32_t ended_count;
     struct txn_op_list held;    /* TXN_HOLD; oldest first. */
     struct txn_op_list storing; /* TXN_RESPOND_WHEN_STORED */
     LIST_HEAD(, marker_call) markers;
@@ -71,6 +82,8 @@ struct transactions {
     struct timers timers;
     TAILQ_HEAD(, txn_entry) planned; /* Their writes start in this turn. */
     LIST_HEAD(, verifier_call) verifiers;
+    LIST_HEAD(, resolver_call) resolvers;
+    struct unmarked_producer *unmarked; /* uthash, by producer ID (outcomes.h). */
     struct producer_id_block producer_ids;
     uint64_t marker_warning_ms; /* When a failing marker may be logged again. */
     /* Totals for the metrics. */

@@ -15,8 +15,10 @@ static void check_transactions(struct report *r, const struct transactions_healt
                            "no coordinator will end the transaction of producer %lld at offset "
                            "%lld, so consumers with read_committed stop there",
                            (long long)t->producer_id, offset),
-                       say(r, "Abort it: jackdaw txn abort --start-offset %lld %s%s-%d", offset,
-                           operand_prefix(topic), topic, t->partition));
+                       say(r,
+                           "If its producer has committed it, use `commit` in this command. "
+                           "Abort it: jackdaw txn abort --start-offset %lld %s%s-%d",
+                           offset, operand_prefix(topic), topic, t->partition));
     }
     EACH (t, transactions->long_open) {
         report_finding(r, DOCTOR_LONG_TRANSACTION,

@@ -1,4 +1,4 @@
-/* Aborts a transaction through its coordinator, or a hanging one in its partition. */
+/* Aborts a transaction through its coordinator, or ends a hanging one in its partition. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -88,7 +88,7 @@ static int16_t marker_error(const struct write_txn_markers_response *a)
     return topic->partitions.items->error_code;
 }
 
-static bool write_marker(struct admin *admin, const struct open_txn *t)
+static bool write_marker(struct admin *admin, const struct open_txn *t, bool is_commit)
 {
     CHECK(t->status == OPEN_HANGING);
     int32_t partition = t->partition;
@@ -97,7 +97,7 @@ static bool write_marker(struct admin *admin, const struct open_txn *t)
     kafka_defaults(&schema_write_txn_marker, &marker);
     marker.producer_id = t->producer_id;
     marker.producer_epoch = t->producer_epoch;
-    marker.transaction_result = false;
+    marker.transaction_result = is_commit;
     marker.topics = (struct txn_topic_array){&topic, 1};
     /* A higher epoch would fence the producer's real coordinator. */
     marker.coordinator_epoch = t->coordinator_epoch > 0 ? t->coordinator_epoch : 0;
@@ -107,23 +107,25 @@ static bool write_marker(struct admin *admin, const struct open_txn *t)
            admin_check(admin, marker_error(&a), NO_MESSAGE, "%s-%d", t->topic, partition);
 }
 
-static void print_aborted(const struct txn_command *c, const struct open_txn *t)
+static void print_ended(const struct txn_command *c, const struct open_txn *t)
 {
     if (c->json)
         print_row(c, json_pack("{s:s, s:i, s:I, s:I}", "topic", t->topic, "partition", t->partition,
                                "start_offset", (json_int_t)t->start_offset, "producer_id",
                                (json_int_t)t->producer_id));
     else if (c->is_dry_run)
-        printf("Dry run: would abort the transaction of producer %" PRId64
+        printf("Dry run: would %s the transaction of producer %" PRId64
                " in %s-%d, at offset %" PRId64 ".\n",
-               t->producer_id, t->topic, t->partition, t->start_offset);
+               c->is_commit ? "commit" : "abort", t->producer_id, t->topic, t->partition,
+               t->start_offset);
     else
-        printf("%s-%d, offset %" PRId64 ": the transaction of producer %" PRId64 " is aborted\n",
-               t->topic, t->partition, t->start_offset, t->producer_id);
+        printf("%s-%d, offset %" PRId64 ": the transaction of producer %" PRId64 " is %s\n",
+               t->topic, t->partition, t->start_offset, t->producer_id,
+               c->is_commit ? "committed" : "aborted");
 }
 
-static void abort_if_hanging(struct admin *admin, const struct txn_command *c,
-                             const struct open_txns *list)
+static void end_if_hanging(struct admin *admin, const struct txn_command *c,
+                           const struct open_txns *list)
 {
     const struct open_txn *t = NULL;
     for (size_t i = 0; i < list->count; i++) {
@@ -137,21 +139,21 @@ static void abort_if_hanging(struct admin *admin, const struct txn_command *c,
     } else if (t->status != OPEN_HANGING) {
         char *advice = txn_advice(t);
         admin_fail(admin, ADMIN_FINAL,
-                   "%s-%d: the transaction is not hanging, and an abort in one partition "
+                   "%s-%d: the transaction is not hanging, and ending it in one partition "
                    "would break its atomicity; nothing was changed. %s",
                    t->topic, t->partition, advice);
         free(advice);
-    } else if (c->is_dry_run || write_marker(admin, t)) {
-        print_aborted(c, t);
+    } else if (c->is_dry_run || write_marker(admin, t, c->is_commit)) {
+        print_ended(c, t);
     }
 }
 
-void txn_abort_hanging(struct admin *admin, const struct txn_command *c)
+void txn_end_hanging(struct admin *admin, const struct txn_command *c)
 {
     struct open_txns list = {0};
     while (admin_attempt(admin)) open_txns_find(admin, &c->scope, &list);
     if (admin->cause == NULL) {
-        abort_if_hanging(admin, c, &list);
+        end_if_hanging(admin, c, &list);
     } else if (!admin->is_final) {
         (void)fail("cannot confirm that the transaction is hanging; nothing was changed");
     }

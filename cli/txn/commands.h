@@ -10,6 +10,7 @@ struct txn_command {
     struct open_scope scope;
     int64_t start_offset;
     bool has_start_offset;
+    bool is_commit; /* Of a hanging transaction. */
     bool is_dry_run;
     bool json;
 };
@@ -19,7 +20,7 @@ void txn_show_id(struct admin *admin, const struct txn_command *c);
 void txn_show_hanging(struct admin *admin, const struct txn_command *c);
 void txn_show_producers(struct admin *admin, const struct txn_command *c);
 void txn_abort_id(struct admin *admin, const struct txn_command *c);
-void txn_abort_hanging(struct admin *admin, const struct txn_command *c);
+void txn_end_hanging(struct admin *admin, const struct txn_command *c);
 
 /* For `jackdaw why`: the transactions that hold back the consumers of a partition. */
 struct partition_txns {

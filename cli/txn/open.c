@@ -66,6 +66,7 @@ static void add_producer(struct leader_query *q, const struct partition_info *p,
         .producer_epoch = (int16_t)producer->producer_epoch,
         .coordinator_epoch = producer->coordinator_epoch,
         .last_timestamp_ms = producer->last_timestamp,
+        .is_refused = producer->is_hanging,
     };
 }
 
@@ -136,7 +137,8 @@ static bool ask_coordinators(struct admin *admin, struct open_txns *list)
         struct open_txn *t = &list->items[i];
         struct described_txn key = {.producer_id = t->producer_id};
         t->owner = LIST_FIND(*owners, &key, by_producer);
-        if (t->owner != NULL && described_txn_has(t->owner, t->topic, t->partition)) {
+        if (!t->is_refused && t->owner != NULL &&
+            described_txn_has(t->owner, t->topic, t->partition)) {
             t->status = OPEN_COORDINATED;
         } else if (is_complete) {
             t->status = OPEN_HANGING;
@@ -212,7 +214,7 @@ static void mark_hidden(struct admin *admin, struct open_txns *list)
     bool has_asked = false, may_hide = false;
     for (size_t i = 0; i < list->count; i++) {
         struct open_txn *t = &list->items[i];
-        if (t->status != OPEN_HANGING || t->owner != NULL) continue;
+        if (t->status != OPEN_HANGING || t->owner != NULL || t->is_refused) continue;
         if (!has_asked) may_hide = may_hide_ids(admin);
         has_asked = true;
         t->may_be_hidden = may_hide;

@@ -1,6 +1,7 @@
 /* open.h -- finds the open transactions of partitions, and which of them are hanging.
  *
- * A transaction is hanging if it is open in a partition to which no coordinator will send a marker.
+ * A transaction is hanging if it is open in a partition to which no coordinator will send a marker,
+ * or whose leader refuses that marker because it may be of a later transaction.
  * The leaders are asked before and after the coordinators. Only a transaction that was open both
  * times is called hanging, so one that ends meanwhile is not, and no minimum age is needed. */
 #ifndef CLI_TXN_OPEN_H
@@ -26,6 +27,7 @@ struct open_txn {
     int32_t coordinator_epoch; /* Of the producer's last marker; -1: none. */
     int64_t last_timestamp_ms; /* Of its last record; -1: none. */
     enum open_status status;
+    bool is_refused;    /* Its leader takes no marker from a coordinator. */
     bool may_be_hidden; /* It seems to hang, but the user may not describe all IDs. */
     const struct described_txn *owner; /* The producer's transactional ID; NULL: unknown. */
 };
@@ -41,7 +43,7 @@ struct open_txns {
 
 struct open_scope {
     struct strings topics; /* None: all. The scope does not own them. */
-    int32_t partition;  /* Of the only topic; -1: all. */
+    int32_t partition;     /* Of the only topic; -1: all. */
 };
 
 /* Replaces *out. Errors are recorded in the admin. */

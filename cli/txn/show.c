@@ -140,9 +140,11 @@ static char *plain_advice(const struct open_txn *t)
         return copy_text("It is hanging, or this user may not describe its transactional ID. "
                          "Check with Describe on all transactional IDs before you abort it.");
     if (t->status == OPEN_HANGING)
-        return format_text("It is hanging: no coordinator will end it. To abort it: "
-                           "jackdaw txn abort --start-offset %" PRId64 " %s%s-%d",
-                           t->start_offset, end_of_options(t->topic), t->topic, t->partition);
+        return format_text(
+            "It is hanging: no coordinator will end it. If its producer has committed "
+            "it, use `commit` in this command. To abort it: "
+            "jackdaw txn abort --start-offset %" PRId64 " %s%s-%d",
+            t->start_offset, end_of_options(t->topic), t->topic, t->partition);
 
     const struct described_txn *o = t->owner;
     if (!described_txn_is(o, TXN_ONGOING))

@@ -29,11 +29,12 @@ static const struct subcommand {
     {{"abort", 1, 1, "one transactional ID, or a partition with --start-offset"},
      txn_abort_id,
      TAKES_ID},
+    {{"commit", 1, 1, PARTITION_EXPECTED " with --start-offset"}, txn_end_hanging, TAKES_PARTITION},
 };
 
 /* Selected by --start-offset, because an ID may look like a partition. */
 static const struct subcommand abort_hanging = {
-    {.name = "abort"}, txn_abort_hanging, TAKES_PARTITION};
+    {.name = "abort"}, txn_end_hanging, TAKES_PARTITION};
 
 /* Returns what was expected; NULL: the operands are valid. */
 static const char *take_operands(enum operand_kind takes, char **names, size_t count,
@@ -63,13 +64,16 @@ static bool resolve_scope(struct admin *admin, struct open_scope *scope)
 static int dispatch(struct txn_options *o, const struct subcommand *verb,
                     const struct strings *operands)
 {
-    if (o->command.has_start_offset) verb = &abort_hanging;
+    o->command.is_commit = verb->run == txn_end_hanging;
+    if (o->command.is_commit && !o->command.has_start_offset)
+        return usage_error("txn commit: expected %s", verb->row.expects);
+    if (o->command.has_start_offset && !o->command.is_commit) verb = &abort_hanging;
     const char *expected =
         take_operands(verb->takes, operands->items, operands->count, &o->command);
     if (expected != NULL) return usage_error("txn %s: expected %s", verb->row.name, expected);
 
-    if ((verb->run == txn_abort_id || verb->run == txn_abort_hanging) && !o->command.is_dry_run)
-        where_set_destructive(&o->where, "txn", "abort");
+    if ((verb->run == txn_abort_id || verb->run == txn_end_hanging) && !o->command.is_dry_run)
+        where_set_destructive(&o->where, "txn", verb->row.name);
     struct admin admin;
     if (!reach_admin(&admin, &o->where, (o->timeout_ms + 999) / 1000)) return EXIT_FAILED;
     admin.timeout_ms = (uint32_t)o->timeout_ms;
@@ -88,23 +92,23 @@ int verb_txn(int argc, char **argv)
         ROW_BOOTSTRAP(&o.where),
         ROW_WHERE_DIR(&o.where),
         ROW_COMMAND_CONFIG(&o.where),
-        OPT_GIVEN("start-offset", &o.command.start_offset, "N", 0, INT64_MAX,
-                  &o.command.has_start_offset, "abort: the first offset of the hanging transaction",
-                  .of = "abort"),
+        OPT_GIVEN(
+            "start-offset", &o.command.start_offset, "N", 0, INT64_MAX, &o.command.has_start_offset,
+            "abort, commit: the first offset of the hanging transaction", .of = "abort commit"),
         OPT_DURATION("timeout", 0, &o.timeout_ms, 1000, 1000, 3600000,
                      "request timeout (default: 10s)", .of = EVERY),
-        OPT_DRY_RUN(&o.command.is_dry_run, .of = "abort"),
+        OPT_DRY_RUN(&o.command.is_dry_run, .of = "abort commit"),
         OPT_FLAG("json", 0, &o.command.json, "print JSON", .of = EVERY),
     };
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "txn",
-        .operands = "[list|describe|hanging|producers|abort] [ARGUMENT...]",
+        .operands = "[list|describe|hanging|producers|abort|commit] [ARGUMENT...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "list",
         .read_only = "list describe hanging find-hanging producers",
         .summary =
-            "Shows and aborts transactions.\n\n"
+            "Shows and ends transactions.\n\n"
             "  list                   list transactional IDs and their states (default)\n"
             "  describe ID            show the producer, age and partitions of a transaction\n"
             "  hanging|find-hanging [TOPIC...|PARTITION]\n"
@@ -114,7 +118,9 @@ int verb_txn(int argc, char **argv)
             "  abort ID               abort the open transaction and fence its producer\n"
             "  abort PARTITION --start-offset N\n"
             "                         abort a hanging transaction;\n"
-            "                         refused unless the coordinators confirm that it hangs",
+            "                         refused unless the coordinators confirm that it hangs\n"
+            "  commit PARTITION --start-offset N\n"
+            "                         the same for one that is committed in its other partitions",
         ROWS(rows),
         .example = "jackdaw txn describe billing-1\n"
                    "  jackdaw txn abort orders-0 --start-offset 4711",

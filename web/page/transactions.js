@@ -15,7 +15,7 @@ async function describeProducers(partitions, problems) {
         }
         for (const producer of p.active_producers.filter(each => each.current_txn_start_offset >= 0)) {
           const start = producer.current_txn_start_offset;
-          open.push({ ...place, id: `${place.key} ${start}`, start, producer: producer.producer_id, lastWrite: producer.last_timestamp });
+          open.push({ ...place, id: `${place.key} ${start}`, start, producer: producer.producer_id, lastWrite: producer.last_timestamp, isRefused: producer.is_hanging });
         }
       }
     }
@@ -52,7 +52,7 @@ async function loadTransactions() {
     t.owner = owners.get(t.producer);
     t.start ??= stables.get(t.key);
     t.heldBack = Math.max(0, ends.get(t.key) - t.start);
-    const isCoordinated = t.owner?.topics.some(({ topic, partitions: numbers }) => topic === t.topic && numbers.includes(t.partition));
+    const isCoordinated = !t.isRefused && t.owner?.topics.some(({ topic, partitions: numbers }) => topic === t.topic && numbers.includes(t.partition));
     t.status = isCoordinated ? "coordinated" : ownerProblems.length === 0 && t.producer != null ? "hanging" : "unknown";
     t.since = isCoordinated ? t.owner.transaction_start_time_ms : t.lastWrite ?? -1;
   }
@@ -71,7 +71,7 @@ function transactionAdvice(t) {
     return [state("warn", "It is hanging, or you need Describe on its transactional ID. To check:"), command("txn hanging", [t.topic])];
   }
   if (t.status === "hanging") {
-    return [state("bad", "Hanging: no coordinator will end it. To abort it:"), command("txn abort", [partitionOperand(t)], { "--start-offset": t.start })];
+    return [state("bad", "Hanging: no coordinator will end it. If its producer has committed it, use commit in this command. To abort it:"), command("txn abort", [partitionOperand(t)], { "--start-offset": t.start })];
   }
   if (t.owner.transaction_state !== "Ongoing") return state("info", `${t.owner.transaction_state}: it ends when the partition accepts the marker.`);
   const left = duration(t.since + t.owner.transaction_timeout_ms - now());

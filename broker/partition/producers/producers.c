@@ -180,6 +180,12 @@ struct producer_txn producers_transaction(const struct producers *p, int64_t id)
     return (struct producer_txn){known->epoch, known->coordinator_epoch, known->txn_first_offset};
 }
 
+int64_t producers_last_offset(const struct producers *p, int64_t id)
+{
+    const struct producer *known = producers_find(p, id);
+    return known != NULL ? known->seen_offset : -1;
+}
+
 int64_t producers_first_open(const struct producers *p)
 {
     return p->open != NULL ? p->open->txn_first_offset : -1;
@@ -304,7 +310,8 @@ struct producer_state *producers_list(const struct producers *p, uint32_t *count
                                         sequence,
                                         known->timestamp_ms,
                                         known->coordinator_epoch,
-                                        known->txn_first_offset};
+                                        known->txn_first_offset,
+                                        false};
     }
     *count = (uint32_t)(to - all);
     return all;

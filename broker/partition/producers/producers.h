@@ -13,7 +13,8 @@
  * Above a limit, the least recently used producers without an open transaction are evicted. Only
  * the approximate position of their last batch stays in memory. Appends need no more than that.
  * Before a leader validates a batch, it loads what is missing from the log (producer_lookup.h).
- * It does not read the bucket, so a producer whose last batch is only there may use any sequence.
+ * Nothing is loaded from the bucket, so a producer whose last batch is only there may use any
+ * sequence. The leader searches the bucket only for the original of a possible duplicate.
  *
  * The producer IDs in a mirrored log are another cluster's. So the state is cleared before the
  * first batch of promoted_epoch or later. That depends only on the log, and each replica and each
@@ -38,6 +39,7 @@ struct producer_state {
     int64_t last_timestamp_ms;
     int32_t coordinator_epoch;
     int64_t txn_first_offset;
+    bool is_hanging; /* The partition sets it. */
 };
 
 /* Returns the producers in memory, in the order in which they were first seen. The caller frees the
@@ -94,6 +96,9 @@ struct producer_txn {
 };
 
 struct producer_txn producers_transaction(const struct producers *p, int64_t id);
+
+/* Returns the offset of the last batch or marker of a producer in memory, or -1. */
+int64_t producers_last_offset(const struct producers *p, int64_t id);
 
 /* Returns the first offset of the oldest open transaction, or -1. Takes constant time. */
 int64_t producers_first_open(const struct producers *p);

@@ -315,5 +315,12 @@ void partition_producers(struct partition *p, struct op *op)
         return;
     }
     op->producers.states = producers_list(&p->producers, &op->producers.count);
+    for (uint32_t i = 0; p->produce.doubts != NULL && i < op->producers.count; i++) {
+        struct producer_state *x = &op->producers.states[i];
+        const struct doubt *d = NULL;
+        HASH_FIND(hh, p->produce.doubts, &x->id, sizeof x->id, d);
+        x->is_hanging =
+            d != NULL && d->state == DOUBT_HANGING && d->first_offset == x->txn_first_offset;
+    }
     op_finish(p->host, op, KAFKA_NONE);
 }

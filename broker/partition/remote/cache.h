@@ -30,6 +30,21 @@ struct remote_stream {
     bool has_waited;
 };
 
+#define REMOTE_BATCH_SEARCHES_MAX 8
+
+/* The progress of remote_find_batch(). */
+struct batch_search {
+    int64_t producer_id;
+    int16_t producer_epoch;
+    int32_t sequence;
+    int32_t leader_epoch;
+    int64_t offset;      /* Where it continues. */
+    int64_t span_offset; /* Where it began. */
+    bool is_below_span;  /* It has read the span, and reads the offsets before it. */
+    bool may_be_below;   /* The span may have a later batch of the producer. */
+    uint64_t used_ms;    /* 0: it is free. */
+};
+
 /* Of a partition. */
 struct remote_reads {
     struct partition *partition;
@@ -39,6 +54,7 @@ struct remote_reads {
     int64_t damaged_end; /* Of the last records that could not be read; 0: none. */
     enum item_kind damaged_kind;
     struct remote_stream streams[REMOTE_STREAMS_MAX];
+    struct batch_search searches[REMOTE_BATCH_SEARCHES_MAX];
 };
 
 /* Returns NULL if the item is neither loaded nor requested. */

@@ -44,6 +44,13 @@ enum remote_result remote_find_time(struct partition *p, int64_t timestamp_ms,
 enum remote_result remote_find_newest(struct partition *p, int64_t known_ms,
                                       struct time_search *out);
 
+/* Finds the batch with the producer, epoch and sequences of `wanted`. If the producer has any
+ * batches, its last one is in `span`. The result has a timestamp of at least timestamp_ms. The
+ * partition keeps the progress for some time, so that a later request can continue. */
+enum remote_result remote_find_batch(struct partition *p, const struct record_batch_header *wanted,
+                                     const struct span *span, int64_t timestamp_ms,
+                                     struct record_batch_header *out);
+
 /* Notes the leader epochs below the local start in `out`, as far as the end of the epoch
  * `requested` depends on them. `first_local` is the epoch at the local start. */
 enum remote_result remote_note_epochs(struct partition *p, int32_t requested, int32_t first_local,

@@ -8,11 +8,13 @@
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/space.h"
+#include "broker/partition/write/in_doubt.h"
 #include "broker/partition/write/markers.h"
 #include "broker/partition/write/mirrored.h"
 #include "broker/partition/write/producer_lookup.h"
 #include "broker/partition/write/verification.h"
 #include "common/base/check.h"
+#include "common/log_bursts.h"
 #include "common/wall_clock.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/records/txn_records.h"
@@ -296,43 +298,23 @@ static void append_marker(struct partition *p, const struct marker_request *requ
     partition_appended(p);
 }
 
-/* Returns the offset below which records were appended before this leader epoch. */
-static int64_t offset_of_epoch(const struct partition *p, int32_t leader_epoch)
+/* The source's transactions get no markers in a promoted topic, so they are aborted. Every leader
+ * does this before it appends anything else. */
+static void maybe_abort_promoted(struct partition *p)
 {
-    /* An empty log has no epochs. An abort affects no record there. */
-    int64_t end = journal_assigned(p->journal);
-    if (journal_start(p->journal) == end) return p->replica.epoch_start;
-
-    int32_t epoch;
-    int64_t offset;
-    bool has_older =
-        epochs_end_of(journal_epochs(p->journal), leader_epoch - 1, end, &epoch, &offset);
-    return has_older ? offset : 0;
-}
-
-/* Coordinators send no markers to a deleted topic, so the transactions that were open in it are
- * aborted when it is restored. Every leader does this before it appends anything else. The producer
- * epoch stays, so that a marker from the coordinator is still accepted. The same holds for the
- * source's transactions in a promoted topic. */
-static void maybe_abort_restored(struct partition *p)
-{
-    bool is_promoted = p->producers.promoted_epoch > p->produce.restored_epoch;
-    int32_t epoch = is_promoted ? p->producers.promoted_epoch : p->produce.restored_epoch;
-    if (epoch == 0) return;
+    if (p->producers.promoted_epoch == 0) return;
     producers_clear_mirrored(&p->producers);
-    if (producers_first_open(&p->producers) < 0) return;
-    if (is_promoted && CANARY(mirror_keeps_open)) return;
+    if (producers_first_open(&p->producers) < 0 || CANARY(mirror_keeps_open)) return;
 
-    int64_t limit = offset_of_epoch(p, epoch), id;
+    int64_t limit = in_doubt_offset_of_epoch(p, p->producers.promoted_epoch), id;
     while ((id = producers_first_open_id(&p->producers)) >= 0) {
         struct producer_txn open = producers_transaction(&p->producers, id);
         if (open.first_offset >= limit) return;
 
         log_warn(p->host->env,
                  "%s-%d: aborting the transaction of producer %lld at offset %lld: it was open "
-                 "when the topic was %s",
-                 p->topic, p->key.partition, (long long)id, (long long)open.first_offset,
-                 is_promoted ? "promoted" : "deleted");
+                 "when the topic was promoted",
+                 p->topic, p->key.partition, (long long)id, (long long)open.first_offset);
         struct marker_request request = {.marker = {.producer_id = id,
                                                     .producer_epoch = open.epoch,
                                                     .coordinator_epoch = open.coordinator_epoch}};
@@ -359,6 +341,28 @@ void produce_end_transaction(struct partition *p, int64_t producer_id, bool is_c
     append_marker(p, &request);
 }
 
+void produce_end_in_doubt(const struct doubt *d, bool is_commit, int16_t marker_epoch)
+{
+    CHECK(in_doubt_is_open(d));
+
+    struct partition *p = d->partition;
+    if (!may_append(p) || partition_needs_download(p) || partition_access(p) != TIER_ACCESS_ALL)
+        return;
+    maybe_abort_promoted(p); /* The producer ID may be the source's. */
+    if (!in_doubt_is_open(d)) return;
+
+    log_burst(p->host->env, LOG_INFO,
+              "%s-%d: %s the transaction of producer %lld at offset %lld: its marker is missing",
+              p->topic, p->key.partition, is_commit ? "committing" : "aborting",
+              (long long)d->producer_id, (long long)d->first_offset);
+    struct producer_txn open = producers_transaction(&p->producers, d->producer_id);
+    struct marker_request request = {.marker = {.producer_id = d->producer_id,
+                                                .producer_epoch = marker_epoch,
+                                                .coordinator_epoch = open.coordinator_epoch,
+                                                .is_commit = is_commit}};
+    append_marker(p, &request);
+}
+
 void produce_set_restored_epoch(struct partition *p, int32_t leader_epoch)
 {
     p->produce.restored_epoch = leader_epoch;
@@ -368,7 +372,8 @@ void partition_resume(struct partition *p)
 {
     verification_on_changed(p);
     mirrored_follow_start(p);
-    if (may_append(p) && !p->host->dirs[p->dir].is_full) maybe_abort_restored(p);
+    if (may_append(p) && !p->host->dirs[p->dir].is_full) maybe_abort_promoted(p);
+    in_doubt_on_changed(p);
     if (TAILQ_EMPTY(&p->waiters.held) || !replica_is_open(&p->replica) || p->mover.is_swapping)
         return;
 
@@ -456,24 +461,6 @@ static void produce_batch(struct partition *p, struct op *op)
     buf_unref(v.converted);
 }
 
-/* A coordinator begins a transaction in `epoch` only after all markers of earlier ones. One that is
- * still open has lost its marker, for example in an unclean election. The next marker must not
- * commit its records. */
-static void maybe_abort_hanging(struct partition *p, int64_t producer_id, int16_t epoch)
-{
-    struct producer_txn known = producers_transaction(&p->producers, producer_id);
-    if (known.first_offset < 0 || known.epoch >= epoch) return;
-
-    log_warn(p->host->env,
-             "%s-%d: aborting the hanging transaction of producer %lld at offset %lld", p->topic,
-             p->key.partition, (long long)producer_id, (long long)known.first_offset);
-    struct marker_request request = {.marker = {.producer_id = producer_id,
-                                                .producer_epoch = epoch,
-                                                .coordinator_epoch = known.coordinator_epoch},
-                                     .transaction_version = TXN_VERSION_EPOCH_BUMP};
-    append_marker(p, &request);
-}
-
 static void produce_marker(struct partition *p, struct op *op)
 {
     int16_t error = markers_check(p, op->produce.marker);
@@ -481,11 +468,13 @@ static void produce_marker(struct partition *p, struct op *op)
         op_finish(p->host, op, error);
         return;
     }
-    /* A commit raises the epoch by at most one. Its own batches may be lost, too. */
-    const struct txn_marker *marker = &op->produce.marker->marker;
-    if (marker->is_commit)
-        maybe_abort_hanging(p, marker->producer_id, (int16_t)(marker->producer_epoch - 1));
-    if (!markers_is_duplicate(p, op->produce.marker)) append_marker(p, op->produce.marker);
+    if (!markers_is_duplicate(p, op->produce.marker)) {
+        if (in_doubt_blocks_marker(p, op->produce.marker)) {
+            op_finish(p->host, op, KAFKA_CONCURRENT_TRANSACTIONS);
+            return;
+        }
+        append_marker(p, op->produce.marker);
+    }
     op->produce.end_offset = journal_assigned(p->journal);
     if (op->produce.end_offset <= p->replica.high_watermark) {
         op_finish(p->host, op, KAFKA_NONE);
@@ -519,6 +508,20 @@ static void refuse_for_now(struct partition *p, struct op *op, int16_t error)
     op_refuse(p->host, op, error);
 }
 
+/* Kafka uses the same error while it cannot verify a transaction, so clients retry it. */
+static bool refuse_in_doubt(struct partition *p, struct op *op)
+{
+    struct record_batch_header header;
+    if (producers_first_open(&p->producers) < 0) return false;
+    if (kafka_batch_peek(op->produce.records, &header) != BATCH_OK) return false;
+    if (!batch_is_transactional(&header)) return false;
+    if (!in_doubt_blocks(p, header.producer_id, header.producer_epoch)) return false;
+
+    op->produce.why = "an earlier transaction of the producer has no marker in this partition";
+    refuse_for_now(p, op, KAFKA_NOT_ENOUGH_REPLICAS);
+    return true;
+}
+
 static void produce(struct partition *p, struct op *op, bool is_verified)
 {
     int16_t error = check_leader(p, op);
@@ -530,12 +533,12 @@ static void produce(struct partition *p, struct op *op, bool is_verified)
         refuse_for_now(p, op, error);
         return;
     }
-    maybe_abort_restored(p);
-    if (producer_lookup_wait(p, op, is_verified)) return;
+    maybe_abort_promoted(p);
+    if (producer_lookup_takes(p, op, is_verified)) return;
 
     if (op->produce.marker != NULL) {
         produce_marker(p, op);
-    } else if (is_verified || !await_verification(p, op)) {
+    } else if (!refuse_in_doubt(p, op) && (is_verified || !await_verification(p, op))) {
         produce_batch(p, op);
     }
 }
@@ -549,22 +552,34 @@ void partition_produce(struct partition *p, struct op *op)
     if (!hold(p, op)) produce(p, op, false);
 }
 
+static void continue_ops(struct partition *p, struct op_list *ops, int16_t error)
+{
+    /* If they were held, they would follow later batches of their producer. */
+    if (is_paused(p)) error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+    struct op *op;
+    while ((op = TAILQ_FIRST(ops)) != NULL) {
+        TAILQ_REMOVE(ops, op, wait);
+        if (error == KAFKA_NONE)
+            produce(p, op, false);
+        else
+            refuse_for_now(p, op, error);
+    }
+}
+
 void partition_on_searched(struct partition *p)
 {
     if (p->state != PARTITION_READY) return;
 
     struct op_list ops = TAILQ_HEAD_INITIALIZER(ops);
     int16_t error = producer_lookup_finish(p, &ops);
-    /* If they were held, they would follow later batches of their producer. */
-    if (is_paused(p)) error = KAFKA_NOT_LEADER_OR_FOLLOWER;
-    struct op *op;
-    while ((op = TAILQ_FIRST(&ops)) != NULL) {
-        TAILQ_REMOVE(&ops, op, wait);
-        if (error == KAFKA_NONE)
-            produce(p, op, false);
-        else
-            refuse_for_now(p, op, error);
-    }
+    continue_ops(p, &ops, error);
+}
+
+void partition_continue_writes(struct partition *p)
+{
+    struct op_list ops = TAILQ_HEAD_INITIALIZER(ops);
+    producer_lookup_take_remote(p, &ops);
+    continue_ops(p, &ops, KAFKA_NONE);
 }
 
 void partition_on_verified(struct verification *v, int16_t error)
@@ -576,8 +591,8 @@ void partition_on_verified(struct verification *v, int16_t error)
         error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (error == KAFKA_NONE)
         error = verification_check(p, v->writer.producer_id, v->writer.producer_epoch, v->guard);
-    if (error == KAFKA_NONE)
-        maybe_abort_hanging(p, v->writer.producer_id, v->writer.producer_epoch);
+    if (error == KAFKA_NONE && in_doubt_blocks(p, v->writer.producer_id, v->writer.producer_epoch))
+        error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     struct op *op;
     while (error == KAFKA_NONE && (op = TAILQ_FIRST(&v->ops)) != NULL) {
         waiters_remove(op);

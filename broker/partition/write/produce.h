@@ -19,6 +19,9 @@ void partition_on_verified(struct verification *v, int16_t error);
 /* Continues the writes that wait for the state of their producer (producer_lookup.h). */
 void partition_on_searched(struct partition *p);
 
+/* Continues those that wait for the bucket. */
+void partition_continue_writes(struct partition *p);
+
 /* The partition has changed. Handles the batches that were held during a handover of leadership, if
  * this broker still leads. */
 void partition_resume(struct partition *p);
@@ -29,7 +32,10 @@ bool produce_may_append(const struct partition *p);
 /* Appends the marker of a transaction whose own is lost. It fences no producer. */
 void produce_end_transaction(struct partition *p, int64_t producer_id, bool is_commit);
 
-/* Transactions that began before this leader epoch are aborted; 0: none. */
+/* Appends the marker of an open doubt (in_doubt.h), if the leader can do that now. */
+void produce_end_in_doubt(const struct doubt *d, bool is_commit, int16_t marker_epoch);
+
+/* Transactions that began before this leader epoch are in doubt; 0: none. */
 void produce_set_restored_epoch(struct partition *p, int32_t leader_epoch);
 
 /* Appends one batch that a coordinator of this shard has built, with acks=all. Returns 0 and the

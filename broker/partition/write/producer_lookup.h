@@ -2,6 +2,9 @@
  * the log. That is needed after its eviction, and for a duplicate that is older than the one batch
  * in a snapshot (producers.h). Other producers do not wait.
  *
+ * If the missing batches are only in the bucket, the leader searches there for the original of the
+ * batch. A retry has the timestamps of its original, so newer records do not wait for the store.
+ *
  * produce.c calls it, on the shard that owns the partition. A producer is loading exactly while one
  * search for it runs. A truncation ends both, and fails the ops.
  */
@@ -10,8 +13,12 @@
 
 #include "broker/partition/state/types.h"
 
-/* Returns whether the op waits now. is_first: it arrived before the ops that wait already. */
-bool producer_lookup_wait(struct partition *p, struct op *op, bool is_first);
+/* Returns whether the op waits now, or is finished: its original is in the bucket, or that cannot
+ * be read. is_first: it has passed here before, and arrived before the ops that wait already. */
+bool producer_lookup_takes(struct partition *p, struct op *op, bool is_first);
+
+/* Moves the ops that wait for the bucket to `out`. The caller processes them again. */
+void producer_lookup_take_remote(struct partition *p, struct op_list *out);
 
 /* Handles JOURNAL_EVENT_SEARCHED. Moves the producer's ops to `out`, in their order. The caller
  * processes them again, or fails them if this returns an error. */

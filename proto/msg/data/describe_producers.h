@@ -1,4 +1,7 @@
-/* describe_producers.h -- API 61, DescribeProducers: version 0, flexible (KIP-664). */
+/* describe_producers.h -- API 61, DescribeProducers: version 0, flexible (KIP-664).
+ *
+ * is_hanging is Jackdaw's own: the leader has found no outcome for the open transaction, and takes
+ * its marker only from an operator (broker/partition/write/in_doubt.h). */
 #ifndef PROTO_MSG_DATA_DESCRIBE_PRODUCERS_H
 #define PROTO_MSG_DATA_DESCRIBE_PRODUCERS_H
 
@@ -18,7 +21,8 @@
     F(T, I32, last_sequence,            0, ANY, -1)            \
     F(T, I64, last_timestamp,           0, ANY, -1)            \
     F(T, I32, coordinator_epoch,        0, ANY, 0)             \
-    F(T, I64, current_txn_start_offset, 0, ANY, -1)
+    F(T, I64, current_txn_start_offset, 0, ANY, -1)            \
+    F(T, BOOL, is_hanging,              0, ANY, 0, TAG(10000))
 
 #define DESCRIBE_PRODUCERS_RESPONSE_PARTITION(T, F, A, P, S, N)                        \
     F(T, I32,                                  partition_index,  0, ANY, 0, ENTRY_KEY) \

@@ -1,7 +1,8 @@
 /* write_txn_markers.h -- API 27, WriteTxnMarkers: versions 1 and 2, flexible.
  *
  * Version 2 has the transaction version (KIP-1228). The tagged fields are Jackdaw's own. They let a
- * leader recognize a delayed copy of a marker (broker/partition/write/markers.h). */
+ * leader recognize a delayed copy of a marker (broker/partition/write/markers.h), and one for
+ * another topic of the same name. */
 #ifndef PROTO_MSG_TRANSACTIONS_WRITE_TXN_MARKERS_H
 #define PROTO_MSG_TRANSACTIONS_WRITE_TXN_MARKERS_H
 
@@ -16,7 +17,8 @@
     F(T, I32,       coordinator_epoch,   0, ANY, 0)                         \
     F(T, I8,        transaction_version, 2, ANY, 0, IGNORABLE)              \
     F(T, I32,       leader_epoch,        2, ANY, -1, IGNORABLE, TAG(10000)) \
-    F(T, I64,       sequence,            2, ANY, 0, IGNORABLE, TAG(10001))
+    F(T, I64,       sequence,            2, ANY, 0, IGNORABLE, TAG(10001))  \
+    F(T, UUID,      topic_id,            2, ANY, 0, IGNORABLE, TAG(10002))
 
 #define WRITE_TXN_MARKERS_REQUEST(T, F, A, P, S, N)  \
     A(T, write_txn_marker, markers, 0, ANY, ENTRIES)

@@ -1,10 +1,13 @@
 /* A client that polls the offsets that transactions commit (OffsetFetch, mostly with
- * require_stable) and the last stable offsets and lags of partitions (ListOffsets). */
+ * require_stable) and the last stable offsets and lags of partitions (ListOffsets). As an
+ * operator, it also ends the transactions that a leader of a restored topic calls hanging. */
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "proto/msg/data/describe_producers.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/list_offsets.h"
+#include "proto/msg/transactions/write_txn_markers.h"
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/clients/txn_requests.h"
 
@@ -32,6 +35,7 @@ struct txn_observer {
     /* The last lag is checked when its transactions have ended. */
     bool has_lag;
     struct txn_lag lag;
+    uint32_t next_restored; /* The partition at which the search for open spans continues. */
 };
 
 static struct txn_observer *observer_of(struct client *c)
@@ -137,6 +141,53 @@ static void on_latest(struct txn_observer *o, uint32_t broker,
     o->lag.broker = broker;
 }
 
+static bool send_describe_producers(struct txn_observer *o)
+{
+    struct client *c = &o->c;
+    for (uint32_t i = 0; i < o->txns->part_count; i++) {
+        o->part = o->next_restored++ % o->txns->part_count;
+        const struct part_info *log = &c->history->parts[o->part];
+        const struct topic_info *info = &c->history->topics[log->topic];
+        const struct client_topic *t = client_topic_of(c, info->id);
+        if (!info->was_restorable || t == NULL || (uint32_t)log->number >= t->partition_count)
+            continue;
+        const struct txn_part *p = txn_history_update(o->txns, o->part);
+        int32_t number = log->number, leader = t->partitions[number].leader;
+        if (p->first_open == p->span_count || leader < 1) continue;
+
+        struct describe_producers_request_topic topic = {slice_of_text(t->name), {&number, 1}};
+        struct describe_producers_request q = {{&topic, 1}};
+        return client_send(c, (uint32_t)leader - 1, KAFKA_API_DESCRIBE_PRODUCERS, &q, NULL, true);
+    }
+    return false;
+}
+
+static void on_producers(struct txn_observer *o, uint32_t broker,
+                         const struct describe_producers_response *m)
+{
+    const struct describe_producers_response_partition *p = m->topics.items->partitions.items;
+    const struct part_info *log = &o->c.history->parts[o->part];
+    const struct topic_info *info = &o->c.history->topics[log->topic];
+    if (p->error_code != KAFKA_NONE) client_refresh_metadata(&o->c);
+    for (int32_t i = 0; i < p->active_producers.count && !o->is_waiting; i++) {
+        const struct describe_producers_response_producer *x = &p->active_producers.items[i];
+        int32_t number = log->number;
+        struct txn_topic topic = {slice_of_text(info->name), {&number, 1}};
+        struct write_txn_marker marker = {.producer_id = x->producer_id,
+                                          .producer_epoch = (int16_t)x->producer_epoch,
+                                          .topics = {&topic, 1},
+                                          .coordinator_epoch = x->coordinator_epoch,
+                                          .leader_epoch = -1,
+                                          .topic_id = info->id};
+        if (!x->is_hanging ||
+            !txn_history_end_hanging(o->txns, o->part, x->producer_id, x->current_txn_start_offset,
+                                     &marker.transaction_result))
+            continue;
+        o->is_waiting = client_send(&o->c, broker, KAFKA_API_WRITE_TXN_MARKERS,
+                                    &(struct write_txn_markers_request){{&marker, 1}}, NULL, true);
+    }
+}
+
 static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
                         void *context)
 {
@@ -147,6 +198,7 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
     if (message == NULL) return;
 
     if (api == KAFKA_API_LIST_OFFSETS) on_latest(o, broker, message);
+    if (api == KAFKA_API_DESCRIBE_PRODUCERS) on_producers(o, broker, message);
     if (api == KAFKA_API_FIND_COORDINATOR) {
         int16_t error = group_parse_coordinator(c, message, &o->coordinators[o->id]);
         o->has_coordinator[o->id] = error == KAFKA_NONE;
@@ -161,7 +213,10 @@ static uint64_t turn(struct client *c)
         if (o->has_lag) o->has_lag = !txn_history_check_lag(o->txns, &o->lag);
         o->sent_us = sim_now_us(c->cluster->sim);
         o->next_ms = now + prng_range(&c->prng, 1, PAUSE_MAX_MS);
-        o->is_waiting = prng_chance(&c->prng, 1, 3) ? send_list_offsets(o) : send_offset_fetch(o);
+        o->is_waiting = prng_chance(&c->prng, 1, 3) && send_describe_producers(o);
+        if (!o->is_waiting)
+            o->is_waiting =
+                prng_chance(&c->prng, 1, 3) ? send_list_offsets(o) : send_offset_fetch(o);
     }
     return o->is_waiting ? ENV_NEVER : o->next_ms;
 }

@@ -684,6 +684,7 @@ void ledger_before_object_fault(struct cluster *c, const struct sim_object *obje
 void ledger_before_flip(struct ledger_log *log, int64_t base_offset)
 {
     struct ledger *l = log->ledger;
+    log->has_ambiguous_outcome = true;
     for (uint32_t i = 0; i < log->count; i++) {
         if (log->entries[i]->base_offset != base_offset) continue;
         l->flips = grown32(l->flips, l->flip_count, &l->flip_capacity, sizeof l->flips[0]);

@@ -166,6 +166,10 @@ void ledger_restore_unnoticed(struct cluster *c, uint64_t saved_us, uint64_t res
 /* The metadata lack the partition, and faults have left no directory of it. */
 void ledger_vanished(struct cluster *c, const char *topic, int32_t number);
 
+/* Tells an operator whether the hanging transaction that begins at `offset` was committed. If the
+ * log has had several there, with different outcomes, it advises an abort. */
+bool ledger_advises_commit(struct ledger_log *log, int64_t offset);
+
 /* Returns the marker of an aborted transaction that begins below `offset` and does not end there;
  * or -1. */
 int64_t ledger_abort_across(const struct ledger_log *log, int64_t offset);

@@ -134,6 +134,9 @@ struct ledger_log {
     bool is_deleted;
     uint64_t undeleted_us; /* When its deletion was last undone; 0: never. */
     bool is_replaced;
+    /* ledger_advises_commit() was unsure; or a repair may have removed a marker, so that the
+     * producer's next one counts. */
+    bool has_ambiguous_outcome;
     bool is_copy; /* ledger_inherit_files() */
     bool has_owned_bucket;
     bool borrows_objects; /* From its parent. */

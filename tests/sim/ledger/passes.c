@@ -1,4 +1,5 @@
 #include "tests/sim/ledger/passes.h"
+#include "proto/records/txn_records.h"
 
 #include <string.h>
 
@@ -81,6 +82,35 @@ static void check_revived(struct pass *p)
     }
 }
 
+/* A lost marker alone changes no outcome: a coordinator or an operator has it appended again. */
+static bool may_lack_outcome(const struct ledger_entry *e)
+{
+    const struct ledger_log *log = e->log;
+    const struct ledger *l = log->ledger;
+    if (log->was_mirrored || log->parent != NULL || log->forked_us > 0) return true;
+    if (log->has_ambiguous_outcome) return true;
+
+    for (uint32_t i = l->statement_count; i-- > 0 && l->statements[i].made_us >= e->committed_us;) {
+        const struct ledger_statement *s = &l->statements[i];
+        if (s->cluster == log->cluster && strcmp(s->topic, TRANSACTIONS_TOPIC) == 0) return true;
+    }
+    return false;
+}
+
+bool ledger_advises_commit(struct ledger_log *log, int64_t offset)
+{
+    bool has_commit = false, has_other = false;
+    for (uint32_t i = 0; i < log->count; i++) {
+        const struct ledger_entry *e = log->entries[i];
+        if (e->base_offset != offset || (e->outcome != LEDGER_OPEN && e->marker_offset < 0))
+            continue;
+        has_commit |= e->outcome == LEDGER_COMMITTED;
+        has_other |= e->outcome != LEDGER_COMMITTED;
+    }
+    log->has_ambiguous_outcome |= has_commit && has_other;
+    return has_commit && !has_other;
+}
+
 /* Returns why the pass may see another outcome than the entry's. */
 static enum exception explain_outcome(const struct pass *p, const struct ledger_entry *e)
 {
@@ -90,7 +120,8 @@ static enum exception explain_outcome(const struct pass *p, const struct ledger_
     /* A rewind can change an outcome between the response and this check. */
     if (is_changing && e->log->was_mirrored) return EXCEPTION_lost_marker;
     if (e->outcome == LEDGER_COMMITTED)
-        return reports_cover_outcome(e) ? EXCEPTION_lost_marker : EXCEPTION_NONE;
+        return reports_cover_outcome(e) && may_lack_outcome(e) ? EXCEPTION_lost_marker
+                                                               : EXCEPTION_NONE;
     if (e->has_other_commit) return EXCEPTION_two_outcomes;
 
     /* An older log of the coordinator may have the commit that a later one has not got. */

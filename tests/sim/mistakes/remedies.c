@@ -273,19 +273,32 @@ static int32_t leader_epoch_of(const struct mistake *m, const json_t *row)
     return p == NULL ? -1 : p->leader_epoch;
 }
 
-static void abort_hanging(struct mistake *m, const char *operands)
+/* The operator finds out whether the producer has committed it. */
+static const char *subcommand_for(struct run *r, const json_t *row)
+{
+    const struct meta_topic *t =
+        meta_topic_by_name(&r->oracles.committed_image, slice_of_text(text_of(row, "topic")));
+    if (t == NULL || !ledger_follows(t->name)) return "abort";
+
+    struct ledger_log *log =
+        ledger_log(&r->cluster, t->id, t->name, (int32_t)number_of(row, "partition"));
+    return ledger_advises_commit(log, number_of(row, "start_offset")) ? "commit" : "abort";
+}
+
+static void end_hanging(struct mistake *m, const char *operands)
 {
     struct cluster *c = &m->run->cluster;
     json_t *row = find_hanging(m, operands);
     if (row == NULL) return;
 
     int32_t epoch = leader_epoch_of(m, row);
-    if (judge(m, command_run(c, "txn abort %s", operands)).status == 0) {
+    const char *subcommand = subcommand_for(m->run, row);
+    if (judge(m, command_run(c, "txn %s %s", subcommand, operands)).status == 0) {
         json_t *again = find_hanging(m, operands);
         /* Another leader may lack the marker. */
         if (again != NULL && leader_epoch_of(m, row) == epoch && m->run->nemesis.is_over)
-            sim_violation(c->sim, "[command] `txn abort %s` has succeeded without its effect",
-                          operands);
+            sim_violation(c->sim, "[command] `txn %s %s` has succeeded without its effect",
+                          subcommand, operands);
         json_decref(again);
         m->counts->transaction_aborted++;
     }
@@ -348,7 +361,7 @@ static const char *follow(struct mistake *m, const json_t *finding)
     char operands[ADVICE_SIZE];
     if (strcmp(check, "hanging-transaction") == 0) {
         CHECK(cut(solution, "jackdaw txn abort ", "`", operands));
-        abort_hanging(m, operands);
+        end_hanging(m, operands);
         return "a transaction hangs";
     }
     if (strstr(solution, "jackdaw-new-disk") != NULL) {

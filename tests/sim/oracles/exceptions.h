@@ -85,9 +85,10 @@
     X(lost_tombstone, INHERENT, "[untrue]", \
       "A tombstone is reported as lost, and an earlier value of its key is read again.", \
       "With the key's next record.") \
-    X(lost_marker, INHERENT, "[untrue]", \
-      "A marker is reported as lost or is rewound, and its transaction gets the other outcome. " \
-      "A commit needs the producer's request.", \
+    X(lost_marker, INHERENT, "[untrue], [atomic]", \
+      "A transaction gets the other outcome. Its marker is missing, and no record shows the " \
+      "outcome any more: after a reported loss of the coordinator's log, a repair, a rewind or " \
+      "a restore, or to an operator. A commit needs the producer's request.", \
       "When the log has the first outcome again.") \
     X(two_outcomes, CLUSTERS, "[untrue]", \
       "A transaction was open in a copy of the files. One history has aborted it, and reads the" \

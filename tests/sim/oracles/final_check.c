@@ -8,7 +8,6 @@
 #include "common/base/crc32c.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
-#include "tests/sim/tiered/duplicates.h"
 
 struct validate {
     struct cluster *cluster;
@@ -27,11 +26,6 @@ struct validate {
 
 /* ---- Log contents. ---- */
 
-static bool is_deduplicated(const struct validate *j, const struct record_info *r)
-{
-    return r->is_idempotent && !(tier_allows_duplicates(&j->cluster->options) && r->attempts > 1);
-}
-
 /* The records of an idempotent producer are stored in the order of their creation. */
 static void validate_order(struct validate *j, uint64_t id, int64_t offset)
 {
@@ -40,7 +34,7 @@ static void validate_order(struct validate *j, uint64_t id, int64_t offset)
     CHECK(r->producer < HISTORY_PRODUCERS_MAX);
     /* An abandoned record may have been in flight while later ones were written. */
     if (r->outcome != OUTCOME_ACKED) return;
-    if (is_deduplicated(j, r) && j->has_last_id[r->producer] && id <= j->last_id[r->producer]) {
+    if (r->is_idempotent && j->has_last_id[r->producer] && id <= j->last_id[r->producer]) {
         sim_violation(
             h->sim,
             "[order] record %llu of idempotent producer-%u is at %lld of %s, after its record %llu",
@@ -212,7 +206,7 @@ static void validate_record(struct validate *j, uint64_t id)
     if (r->part == HISTORY_NO_PART || oracles_partition(j->oracles, r->part) == NULL) return;
 
     const struct part_info *part = &h->parts[r->part];
-    uint32_t times_max = is_deduplicated(j, r) ? 1 : r->attempts;
+    uint32_t times_max = r->is_idempotent ? 1 : r->attempts;
     if (r->found > times_max) {
         sim_violation(
             h->sim,

@@ -99,11 +99,16 @@ static void check_marker(struct txn_history *t, uint32_t part, const struct txn_
                          const struct committed_batch *marker)
 {
     const struct history *h = t->history;
-    /* Restoring a topic aborts its open spans. */
-    if (!marker->is_commit && h->topics[h->parts[part].topic].was_restorable) return;
-    /* In an empty promoted log, a leader cannot tell which transactions are the source's. */
     const struct part_info *log = &h->parts[part];
+    if (span->is_guessed) {
+        exception_use(EXCEPTION_lost_marker,
+                      excused_part(h, part, span->first_offset, marker->base_offset));
+        return;
+    }
+    /* In an empty promoted log, a leader cannot tell which transactions are the source's. In a
+     * restored topic, it aborts a span that has no records left. */
     bool is_empty = log->copy.own_epoch > 0 && marker->base_offset <= log->delete_before;
+    is_empty |= h->topics[log->topic].was_restorable && span->last_offset < log->delete_before;
     if (!marker->is_commit && is_empty) {
         if (txn_history_find(t, span->txn)->wants_commit)
             exception_use(EXCEPTION_deleted_transaction,
@@ -116,6 +121,7 @@ static void check_marker(struct txn_history *t, uint32_t part, const struct txn_
                    (long long)marker->base_offset, history_part_name(h, part));
     txn_history_ended(t, span->txn, marker->is_commit, witness);
     const struct txn_info *txn = txn_history_find(t, span->txn);
+    if (span->is_by_operator) return; /* It raises no epoch. */
     if (txn->marker_epoch < 0 || txn->marker_epoch == marker->producer_epoch) return;
     sim_violation(h->sim,
                   "[hanging] transaction %u of x%u ended with epoch %d, but its batch at %lld "
@@ -163,11 +169,14 @@ static uint32_t apply_records(struct txn_history *t, uint32_t part, const struct
     uint32_t open = find_open_span(p, b->producer_id);
     if (open == 0) {
         p->spans = grown32(p->spans, p->span_count, &p->span_capacity, sizeof p->spans[0]);
-        p->spans[p->span_count++] = (struct txn_span){
-            .txn = txn, .producer_id = b->producer_id, .first_offset = b->base_offset};
+        p->spans[p->span_count++] = (struct txn_span){.txn = txn,
+                                                      .producer_id = b->producer_id,
+                                                      .first_offset = b->base_offset,
+                                                      .last_offset = b->last_offset};
         return p->span_count;
     }
-    const struct txn_span *span = &p->spans[open - 1];
+    struct txn_span *span = &p->spans[open - 1];
+    span->last_offset = b->last_offset;
     if (span->txn != txn) {
         sim_violation(t->history->sim,
                       "[atomic] transaction %u of x%u writes at %lld of %s, where its transaction "
@@ -264,6 +273,24 @@ uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t produ
     const struct txn_part *p = txn_history_update(t, part);
     uint32_t open = find_open_span(p, producer_id);
     return open == 0 ? 0 : p->spans[open - 1].txn;
+}
+
+bool txn_history_end_hanging(struct txn_history *t, uint32_t part, int64_t producer_id,
+                             int64_t offset, bool *is_commit)
+{
+    const struct txn_part *p = txn_history_update(t, part);
+    uint32_t open = find_open_span(p, producer_id);
+    /* A replica may never have had the deleted batches of a span. */
+    if (open == 0 || p->spans[open - 1].last_offset < offset ||
+        p->spans[open - 1].first_offset > offset)
+        return false;
+
+    struct txn_span *span = &p->spans[open - 1];
+    const struct txn_info *txn = txn_history_find(t, span->txn);
+    span->is_by_operator = true;
+    span->is_guessed |= txn->outcome == OUTCOME_OPEN && txn->wants_commit;
+    *is_commit = txn->outcome == OUTCOME_COMMITTED;
+    return true;
 }
 
 static const struct txn_batch *addition_to(struct txn_history *t, uint32_t part,

@@ -44,8 +44,8 @@ struct txn_info {
     uint64_t begun_us;
     bool has_offset;
     bool wants_commit;
-    bool is_copy;   /* One span of a transaction of the other cluster. */
-    bool is_zombie; /* A newer instance existed when it asked for the commit. */
+    bool is_copy;         /* One span of a transaction of the other cluster. */
+    bool is_zombie;       /* A newer instance existed when it asked for the commit. */
     int16_t marker_epoch; /* That of all its markers; -1: unknown. */
     enum txn_outcome outcome;
     char witness[64]; /* What showed the outcome first. */
@@ -55,7 +55,10 @@ struct txn_span {
     uint32_t txn;
     int64_t producer_id;
     int64_t first_offset;
+    int64_t last_offset;
     enum txn_outcome outcome;
+    bool is_by_operator; /* Its leader has called it hanging, so an operator has sent a marker. */
+    bool is_guessed;     /* Nothing had shown the outcome to that operator. */
 };
 
 /* The addition to a committed_batch of the same index. */
@@ -151,6 +154,10 @@ bool txn_history_excuses(const struct txn_history *t, uint32_t part,
                          const struct committed_batch *batch);
 /* Returns the transaction that the producer has open in the partition, or 0. */
 uint32_t txn_history_open_of(struct txn_history *t, uint32_t part, int64_t producer_id);
+/* An operator ends the hanging span that begins at `offset`, with *is_commit. False: it has no such
+ * span in the committed log. */
+bool txn_history_end_hanging(struct txn_history *t, uint32_t part, int64_t producer_id,
+                             int64_t offset, bool *is_commit);
 /* Returns the first offset in [from, to) that belongs to an open span, or `to`. */
 int64_t txn_history_first_open(struct txn_history *t, uint32_t part, int64_t from, int64_t to);
 /* A batch outside of transactions counts as committed. */

@@ -377,19 +377,24 @@ Claim(a_queued_write_fails_if_its_transaction_ends)
     EXPECT(0, 5, 5);
 }
 
-Claim(a_commit_marker_of_a_later_epoch_aborts_a_transaction_that_has_lost_its_own)
+Claim(the_marker_of_a_later_transaction_does_not_end_one_that_has_lost_its_own)
 {
-    struct client a = init("a", 4), b = init("b", 4);
-    write_offset(&a, 0, 5);
-    write_offset(&b, 1, 6);
-    a.epoch += 1; /* As in version 2. */
-    b.epoch += 2;
-    send_marker(&a, true);
-    rig_run_ms(&rig, SETTLE_MS);
-    send_marker(&b, true);
-    rig_run_ms(&rig, SETTLE_MS);
-    EXPECT(0, 5, 5);
-    EXPECT(1, NONE, NONE);
+    struct client c = init("a", 4);
+    write_offset(&c, 0, 5);
+    int32_t partition = 0;
+    struct txn_topic t = {slice_of_text(OFFSETS_TOPIC), {&partition, 1}};
+    struct write_txn_marker m = {.producer_id = c.id,
+                                 .producer_epoch = (int16_t)(c.epoch + 2),
+                                 .transaction_result = true,
+                                 .topics = {&t, 1},
+                                 .transaction_version = TXN_VERSION_EPOCH_BUMP,
+                                 .leader_epoch = -1,
+                                 .sequence = 1};
+    const struct write_txn_markers_response *a =
+        round_trip(KAFKA_API_WRITE_TXN_MARKERS, 2, &(struct write_txn_markers_request){{&m, 1}});
+    cr_expect_eq(a->markers.items->topics.items->partitions.items->error_code,
+                 KAFKA_CONCURRENT_TRANSACTIONS);
+    EXPECT(0, UNSTABLE, NONE);
 }
 
 Claim(a_full_disk_loses_the_write_and_the_marker)

@@ -10,7 +10,6 @@
 #include "proto/msg/share/share_leader_data.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
-#include "tests/sim/tiered/duplicates.h"
 #include "tests/sim/world/grown.h"
 
 #define SCRATCH_BYTES (4u * 1024 * 1024)
@@ -22,8 +21,6 @@ struct letter_counts {
     uint32_t dead;     /* Times that a record began to wait for its letter. */
     uint32_t archived; /* Times that it was done afterwards. */
     uint32_t written;
-    int64_t producer_id; /* Of the batch with the last letter. */
-    int32_t sequence;
 };
 
 struct letter_part {
@@ -176,8 +173,7 @@ static void check_copy(struct share_history *s, struct share_place place,
     share_violation(s, "[dead]", place, "has a dead letter with a wrong value");
 }
 
-static void take_letter(struct share_history *s, uint32_t part,
-                        const struct record_batch_header *batch, const struct record *letter)
+static void take_letter(struct share_history *s, uint32_t part, const struct record *letter)
 {
     struct share_place place = {.offset = number_of(letter, "__dlq.errors.offset")};
     if (place.offset < 0 || place.offset > (int64_t)(2 * s->history->record_count) ||
@@ -190,11 +186,6 @@ static void take_letter(struct share_history *s, uint32_t part,
     }
     struct letter_counts *counts = letters_of(s, place);
     s->counts.dead_letters++;
-    bool is_retry = counts->written > 0 && counts->producer_id == batch->producer_id &&
-                    counts->sequence == batch->base_sequence;
-    counts->producer_id = batch->producer_id;
-    counts->sequence = batch->base_sequence;
-    if (is_retry && tier_allows_duplicates(&s->history->cluster->options)) return;
 
     /* The oracles may see the state a little later. The final check covers a first letter. */
     if (++counts->written > 1 && counts->written > counts->dead) {
@@ -488,7 +479,7 @@ void share_outcomes_batch(struct share_history *s, uint32_t part, struct slice b
     struct record record;
     while (kafka_record_next(&cursor, &record)) {
         if (has_letters) {
-            take_letter(s, part, &cursor.header, &record);
+            take_letter(s, part, &record);
         } else {
             take_state(s, &record);
         }

@@ -1,0 +1,232 @@
+#include "broker/transactions/outcomes.h"
+
+#include <string.h>
+
+#include "common/base/check.h"
+#include "common/base/grow.h"
+#include "common/base/zeroed.h"
+
+/* A partition that a transaction had not marked when its topic was deleted. */
+struct unmarked {
+    struct uuid topic_id;
+    int32_t partition;
+    /* The leader epochs since the topic was created or last restored. */
+    int32_t first_leader_epoch, last_leader_epoch;
+    int16_t epoch;        /* Of the transaction's batches, ... */
+    int16_t marker_epoch; /* ... and of its markers. */
+    enum txn_answer answer;
+};
+
+struct unmarked_producer {
+    int64_t id;
+    struct unmarked *items;
+    uint32_t count;
+    uint32_t capacity;
+    UT_hash_handle hh;
+};
+
+static bool bumps_epoch(const struct txn_metadata *m)
+{
+    return m->version >= TXN_VERSION_EPOCH_BUMP;
+}
+
+/* Returns the epoch in which an ongoing or prepared transaction has written. */
+static int16_t batch_epoch(const struct txn_metadata *m)
+{
+    return (int16_t)(m->epoch - (txn_is_prepared(m) && bumps_epoch(m)));
+}
+
+static enum txn_answer answer_of(const struct txn_metadata *m)
+{
+    if (m->state == TXN_PREPARE_COMMIT || m->state == TXN_COMPLETE_COMMIT)
+        return TXN_ANSWER_COMMITTED;
+    return m->state == TXN_ONGOING ? TXN_ANSWER_ONGOING : TXN_ANSWER_ABORTED;
+}
+
+/* ---- Deleted topics ---- */
+
+static struct unmarked_producer *find_producer(const struct transactions *ts, int64_t id)
+{
+    struct unmarked_producer *found = NULL;
+    HASH_FIND(hh, ts->unmarked, &id, sizeof id, found);
+    return found;
+}
+
+static void remove_producer(struct transactions *ts, struct unmarked_producer *u)
+{
+    HASH_DEL(ts->unmarked, u);
+    free(u->items);
+    free(u);
+}
+
+static void add_unmarked(struct transactions *ts, const struct txn_metadata *m,
+                         const struct meta_topic *topic, int32_t number)
+{
+    struct unmarked_producer *u = find_producer(ts, m->producer_id);
+    if (u == NULL) {
+        u = zeroed(sizeof *u);
+        u->id = m->producer_id;
+        HASH_ADD(hh, ts->unmarked, id, sizeof u->id, u);
+    }
+    u->items = grow_to(u->items, &u->capacity, u->count + 1, sizeof *u->items);
+    u->items[u->count++] = (struct unmarked){
+        .topic_id = topic->id,
+        .partition = number,
+        .first_leader_epoch = topic->partitions[number].restored_epoch,
+        .last_leader_epoch = topic->partitions[number].leader_epoch,
+        .epoch = batch_epoch(m),
+        .marker_epoch = m->epoch,
+        .answer = answer_of(m),
+    };
+}
+
+void outcomes_on_topic_soft_deleted(struct transactions *ts, const struct meta_topic *topic)
+{
+    const struct txn_coordinator *c = (const void *)ts->base.table;
+    for (; c != NULL; c = c->base.hh.next) {
+        if (c->base.state != COORDINATOR_ACTIVE) continue;
+        for (const struct txn_entry *e = c->entries; e != NULL; e = e->hh.next) {
+            const struct txn_partition *p = e->core.partitions.all;
+            for (; p != NULL; p = p->hh.next) {
+                if (p->is_new || (uint32_t)p->number >= topic->partition_count) continue;
+                if (slice_equal(txn_partition_topic(p), slice_of_text(topic->name)))
+                    add_unmarked(ts, &e->core.current, topic, p->number);
+            }
+        }
+    }
+}
+
+void outcomes_on_topic_deleted(struct transactions *ts, struct uuid topic_id)
+{
+    struct unmarked_producer *u, *next;
+    HASH_ITER(hh, ts->unmarked, u, next)
+    {
+        uint32_t kept = 0;
+        for (uint32_t i = 0; i < u->count; i++) {
+            if (!uuid_equal(u->items[i].topic_id, topic_id)) u->items[kept++] = u->items[i];
+        }
+        u->count = kept;
+        if (kept == 0) remove_producer(ts, u);
+    }
+}
+
+void outcomes_close(struct transactions *ts)
+{
+    while (ts->unmarked != NULL) remove_producer(ts, ts->unmarked);
+}
+
+static void end_unmarked(const struct txn_entry *e, enum txn_answer answer, int16_t marker_epoch)
+{
+    struct unmarked_producer *u = find_producer(e->coordinator->host, e->core.current.producer_id);
+    for (uint32_t i = 0; u != NULL && i < u->count; i++) {
+        if (u->items[i].answer != TXN_ANSWER_ONGOING) continue;
+        u->items[i].answer = answer;
+        u->items[i].marker_epoch = marker_epoch;
+    }
+}
+
+void outcomes_on_entry_removed(const struct txn_entry *e)
+{
+    end_unmarked(e, TXN_ANSWER_NONE, -1);
+}
+
+static const struct unmarked *find_unmarked(const struct transactions *ts, int64_t producer_id,
+                                            const struct list_transactions_request *q)
+{
+    const struct unmarked_producer *u = find_producer(ts, producer_id);
+    for (uint32_t i = 0; u != NULL && i < u->count; i++) {
+        const struct unmarked *x = &u->items[i];
+        if (!uuid_equal(x->topic_id, q->open_topic_id) || x->partition != q->open_partition)
+            continue;
+        if (x->epoch != q->open_epoch || x->answer == TXN_ANSWER_NONE) continue;
+        if (x->first_leader_epoch <= q->open_leader_epoch &&
+            q->open_leader_epoch <= x->last_leader_epoch)
+            return x;
+    }
+    return NULL;
+}
+
+/* ---- Epochs ---- */
+
+static void add_epoch(struct txn_entry *e, int64_t producer_id, int16_t epoch, bool is_commit)
+{
+    struct txn_epochs *last = &e->ended[0];
+    if (e->ended_count > 0 && last->producer_id == producer_id && last->is_commit == is_commit &&
+        (epoch == last->last || epoch == last->last + 1)) {
+        last->last = epoch;
+        return;
+    }
+    if (e->ended_count < TXN_ENDED_MAX) e->ended_count++;
+    memmove(&e->ended[1], &e->ended[0], (e->ended_count - 1) * sizeof *last);
+    *last = (struct txn_epochs){producer_id, epoch, epoch, is_commit};
+}
+
+void outcomes_on_record(struct txn_entry *e, const struct txn_metadata *before,
+                        const struct txn_metadata *m)
+{
+    if (m->state == TXN_EMPTY || m->state == TXN_ONGOING || m->state == TXN_DEAD) return;
+
+    if (before->state == TXN_ONGOING) end_unmarked(e, answer_of(m), m->epoch);
+    if (!bumps_epoch(m) || m->epoch == 0) return;
+    /* A fence also raises the epoch of an older producer, which may have committed in that one. */
+    bool is_commit = answer_of(m) == TXN_ANSWER_COMMITTED;
+    if (is_commit || (before->state == TXN_ONGOING && bumps_epoch(before)))
+        add_epoch(e, m->producer_id, (int16_t)(m->epoch - 1), is_commit);
+}
+
+/* ---- Answers ---- */
+
+static enum txn_answer answer_of_entry(const struct txn_entry *e, int64_t producer_id,
+                                       const struct list_transactions_request *q)
+{
+    bool is_known = false;
+    for (uint32_t i = 0; i < e->ended_count; i++) {
+        const struct txn_epochs *x = &e->ended[i];
+        is_known |= x->producer_id == producer_id;
+        if (x->producer_id == producer_id && x->first <= q->open_epoch && q->open_epoch <= x->last)
+            return x->is_commit ? TXN_ANSWER_COMMITTED : TXN_ANSWER_ABORTED;
+    }
+    const struct txn_metadata *m = &e->core.current;
+    if (m->producer_id != producer_id) return is_known ? TXN_ANSWER_UNKNOWN : TXN_ANSWER_NONE;
+
+    const struct meta_topic *topic =
+        meta_topic_by_id(e->coordinator->host->image, q->open_topic_id);
+    if (topic == NULL) return TXN_ANSWER_LATER; /* This image is older than the leader's. */
+    if (batch_epoch(m) != q->open_epoch ||
+        !txn_partitions_has(&e->core.partitions, slice_of_text(topic->name), q->open_partition))
+        return TXN_ANSWER_UNKNOWN;
+    if (m->state != TXN_ONGOING) return TXN_ANSWER_PREPARED;
+    return bumps_epoch(m) ? TXN_ANSWER_ONGOING : TXN_ANSWER_LATER;
+}
+
+bool outcomes_find(const struct transactions *ts, const struct list_transactions_request *q,
+                   struct list_transactions_response_state *out)
+{
+    CHECK(q->producer_id_filters.count == 1);
+
+    int64_t id = q->producer_id_filters.items[0];
+    *out = (struct list_transactions_response_state){.transactional_id = slice_of_text(""),
+                                                     .producer_id = id,
+                                                     .transaction_state = slice_of_text("")};
+    const struct unmarked *x = find_unmarked(ts, id, q);
+    if (x != NULL) {
+        /* Without the topic, this coordinator may still give up the marker. */
+        bool is_late =
+            x->answer == TXN_ANSWER_ONGOING && meta_topic_by_id(ts->image, x->topic_id) == NULL;
+        out->answer = (int8_t)(is_late ? TXN_ANSWER_LATER : x->answer);
+        out->marker_epoch = x->marker_epoch;
+        return true;
+    }
+    const struct txn_coordinator *c = (const void *)ts->base.table;
+    for (; c != NULL; c = c->base.hh.next) {
+        if (c->base.state != COORDINATOR_ACTIVE) continue;
+        for (const struct txn_entry *e = c->entries; e != NULL; e = e->hh.next) {
+            out->answer = (int8_t)answer_of_entry(e, id, q);
+            if (out->answer == TXN_ANSWER_NONE) continue;
+            out->transactional_id = e->id;
+            out->marker_epoch = (int16_t)(q->open_epoch + 1);
+            return true;
+        }
+    }
+    return false;
+}

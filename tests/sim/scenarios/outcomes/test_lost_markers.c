@@ -1,0 +1,424 @@
+/* Transactions whose marker a partition lacks (DESIGN 6.17), on one broker. The topic t has the
+ * records. A truncation stands for a loss, and a new leader epoch for a failover. */
+#include <criterion/criterion.h>
+
+#include "broker/partition/steps/steps.h"
+#include "broker/state/state.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/msg/data/fetch.h"
+#include "proto/msg/data/init_producer_id.h"
+#include "proto/msg/data/produce.h"
+#include "proto/msg/transactions/add_partitions_to_txn.h"
+#include "proto/msg/transactions/end_txn.h"
+#include "proto/msg/transactions/write_txn_markers.h"
+#include "proto/records/txn_records.h"
+#include "tests/sim/scenarios/broker_rig.h"
+
+#define TOPIC slice_of_text("t")
+#define SETTLE_MS 3000
+#define LONG_MS 30000
+#define EACH_VERSION for (int version = 1; version <= 2; version++)
+
+enum { TRANSACTIONS_ID = 2, OTHER_ID, RECREATED_ID };
+enum outcome { OPEN, COMMITTED, ABORTED };
+
+struct client {
+    struct slice name;
+    int version;
+    int64_t id;
+    int16_t epoch;
+    int32_t sequences[2]; /* In t-0, and in the other topic. */
+};
+
+static struct rig rig;
+static int32_t last_epoch, coordinator_epoch;
+
+/* ---- The cluster ---- */
+
+static void decide(struct meta_record *records, uint32_t count)
+{
+    rig_apply(&rig, records, count);
+    rig_run_ms(&rig, SETTLE_MS);
+}
+
+static struct uuid id_of(uint8_t number)
+{
+    return (struct uuid){{number}};
+}
+
+static struct meta_record leadership(struct uuid topic_id, int32_t epoch)
+{
+    struct meta_record p = {.kind = META_PARTITION};
+    p.partition.topic_id = topic_id;
+    p.partition.leader = 1;
+    p.partition.leader_epoch = p.partition.partition_epoch = epoch;
+    p.partition.replicas = p.partition.isr = (struct id_set){.count = 1, .ids = {1}};
+    return p;
+}
+
+static void create_topic(const char *name, uint8_t id)
+{
+    struct meta_record records[] = {{.kind = META_TOPIC, .topic = {id_of(id), slice_of_text(name)}},
+                                    leadership(id_of(id), 0)};
+    decide(records, 2);
+}
+
+static void delete_topic(struct uuid id)
+{
+    struct meta_record r = {.kind = META_TOPIC_SOFT_DELETED};
+    r.topic_soft_deleted.id = id;
+    r.topic_soft_deleted.due_ms = INT64_MAX;
+    decide(&r, 1);
+}
+
+static void restore_topic(void)
+{
+    struct meta_record records[1 + RIG_PARTITIONS] = {{.kind = META_TOPIC_RESTORED}};
+    records[0].topic_restored.id = rig.topic_id;
+    last_epoch++;
+    for (int32_t i = 0; i < RIG_PARTITIONS; i++) {
+        records[1 + i] = leadership(rig.topic_id, last_epoch);
+        records[1 + i].partition.partition = i;
+    }
+    decide(records, 1 + RIG_PARTITIONS);
+}
+
+static void fail_over_coordinator(void)
+{
+    struct meta_record p = leadership(id_of(TRANSACTIONS_ID), ++coordinator_epoch);
+    decide(&p, 1);
+}
+
+static struct partition *replica(void)
+{
+    return shard_partition(rig.shards[rig_owner(&rig, 0) - 1], rig.topic_id, 0);
+}
+
+/* The replica loses its records from `offset` on. With an election, it returns from outside the
+ * ISR, as after a power failure. Without one, nothing shows the loss, as after a repair. */
+static void lose(int64_t offset, bool has_election)
+{
+    struct meta_record p = leadership(rig.topic_id, ++last_epoch);
+    p.partition.leader = META_NOBODY;
+    *(has_election ? &p.partition.last_known_elr : &p.partition.elr) = p.partition.isr;
+    p.partition.isr = (struct id_set){0};
+    decide(&p, 1);
+    partition_truncate(replica(), offset);
+    rig_run_ms(&rig, SETTLE_MS);
+    p = leadership(rig.topic_id, ++last_epoch);
+    decide(&p, 1);
+    cr_assert_geq(journal_assigned(replica()->journal), offset);
+}
+
+static void open_rig(void)
+{
+    rig = (struct rig){0};
+    last_epoch = coordinator_epoch = 0;
+    rig_open(&rig, 3, 1);
+    struct meta_record levels[] = {
+        {.kind = META_FEATURE,
+         .feature = {slice_of_text(META_FEATURE_METADATA), META_LEVEL_TRANSACTIONS}},
+        {.kind = META_FEATURE,
+         .feature = {slice_of_text(META_FEATURE_TRANSACTIONS), META_TRANSACTIONS_LEVEL}}};
+    decide(&levels[0], 1);
+    decide(&levels[1], 1);
+    create_topic(TRANSACTIONS_TOPIC, TRANSACTIONS_ID);
+    create_topic("other", OTHER_ID);
+}
+
+/* ---- Requests ---- */
+
+static const void *round_trip(int16_t api, int16_t version, const void *q)
+{
+    return rig_answer(&rig, rig_send(&rig, api, version, q), api, version);
+}
+
+static struct client start(const char *name, int version)
+{
+    struct init_producer_id_request q = {.transactional_id = slice_of_text(name),
+                                         .transaction_timeout_ms = 600000,
+                                         .producer_id = -1,
+                                         .producer_epoch = -1};
+    const struct init_producer_id_response *a = round_trip(KAFKA_API_INIT_PRODUCER_ID, 4, &q);
+    cr_assert_eq(a->error_code, KAFKA_NONE);
+    return (struct client){q.transactional_id, version, a->producer_id, a->producer_epoch, {0}};
+}
+
+static void add_partition(const struct client *c, struct slice topic)
+{
+    int32_t number = 0;
+    struct txn_topic named = {topic, {&number, 1}};
+    struct add_partitions_to_txn_request q = {.transactional_id = c->name,
+                                              .producer_id = c->id,
+                                              .producer_epoch = c->epoch,
+                                              .topics = {&named, 1}};
+    const struct add_partitions_to_txn_response *a =
+        round_trip(KAFKA_API_ADD_PARTITIONS_TO_TXN, 3, &q);
+    cr_assert_eq(a->topics.items->partitions.items->error_code, KAFKA_NONE);
+}
+
+/* Returns the offset, or the negated error code. */
+static int64_t write_to(struct client *c, bool is_other)
+{
+    struct slice name = is_other ? slice_of_text("other") : TOPIC;
+    if (c->version == 1) add_partition(c, name);
+    struct record_spec record = {.value = slice_of_text("v"), .timestamp_ms = SIM_WALL_START_MS};
+    struct batch_spec spec = batch_spec_of(&record, 1);
+    spec.attributes = BATCH_TRANSACTIONAL;
+    spec.producer_id = c->id;
+    spec.producer_epoch = c->epoch;
+    spec.base_sequence = c->sequences[is_other];
+    struct writer batch = writer_with(1000);
+    kafka_batch_build(&spec, &batch);
+    struct produce_request_partition part = {
+        .records = {.data = batch.base, .size_bytes = batch.size}};
+    struct produce_request_topic topic = {.name = name, .partition_data = {&part, 1}};
+    struct produce_request q = {
+        .transactional_id = c->name, .acks = -1, .timeout_ms = 2000, .topic_data = {&topic, 1}};
+    const struct produce_response *a = round_trip(KAFKA_API_PRODUCE, c->version == 1 ? 11 : 12, &q);
+    writer_close(&batch);
+    const struct produce_response_partition *result = a->responses.items->partition_responses.items;
+    if (result->error_code != KAFKA_NONE) return -result->error_code;
+    c->sequences[is_other]++;
+    return result->base_offset;
+}
+
+static int64_t write_record(struct client *c)
+{
+    return write_to(c, false);
+}
+
+static void end(struct client *c, enum outcome outcome)
+{
+    struct end_txn_request q = {c->name, c->id, c->epoch, outcome == COMMITTED};
+    const struct end_txn_response *a = round_trip(KAFKA_API_END_TXN, c->version == 1 ? 3 : 5, &q);
+    cr_assert_eq(a->error_code, KAFKA_NONE);
+    if (c->version == 2) {
+        c->epoch = a->producer_epoch;
+        c->sequences[0] = c->sequences[1] = 0;
+    }
+    rig_run_ms(&rig, SETTLE_MS);
+}
+
+static void run_elsewhere(struct client *c, enum outcome outcome)
+{
+    cr_assert_geq(write_to(c, true), 0);
+    end(c, outcome);
+}
+
+static void commit_as_operator(const struct client *c)
+{
+    int32_t number = 0;
+    struct txn_topic named = {TOPIC, {&number, 1}};
+    struct write_txn_marker m = {.producer_id = c->id,
+                                 .producer_epoch = c->epoch,
+                                 .transaction_result = true,
+                                 .topics = {&named, 1}};
+    const struct write_txn_markers_response *a =
+        round_trip(KAFKA_API_WRITE_TXN_MARKERS, 1, &(struct write_txn_markers_request){{&m, 1}});
+    cr_assert_eq(a->markers.items->topics.items->partitions.items->error_code, KAFKA_NONE);
+    rig_run_ms(&rig, SETTLE_MS);
+}
+
+/* As a read_committed consumer sees the transaction that begins at `offset`. */
+static enum outcome outcome_at(int64_t offset)
+{
+    struct rig_fetch fetch = {.max_bytes = 10000,
+                              .partition_max_bytes = 10000,
+                              .partitions = rig_partitions,
+                              .count = 1,
+                              .offset = offset,
+                              .reads_committed = true};
+    const struct fetch_response_partition *p =
+        rig_fetch_answer(&rig, rig_fetch(&rig, &fetch))->responses.items->partitions.items;
+    cr_assert_eq(p->error_code, KAFKA_NONE);
+    if (p->last_stable_offset <= offset) return OPEN;
+    for (int32_t i = 0; i < p->aborted_transactions.count; i++) {
+        if (p->aborted_transactions.items[i].first_offset == offset) return ABORTED;
+    }
+    return COMMITTED;
+}
+
+/* ---- Restored topics ---- */
+
+Test(restored_topic, a_transaction_that_ended_meanwhile_keeps_its_outcome)
+{
+    EACH_VERSION
+    {
+        open_rig();
+        struct client a = start("a", version), b = start("b", version);
+        cr_assert_eq(write_record(&a), 0);
+        cr_assert_eq(write_record(&b), 1);
+        delete_topic(rig.topic_id);
+        end(&a, COMMITTED);
+        end(&b, ABORTED);
+        run_elsewhere(&a, ABORTED); /* The deletion holds up no producer. */
+        run_elsewhere(&b, COMMITTED);
+        restore_topic();
+        cr_expect_eq(outcome_at(0), COMMITTED, "version %d", version);
+        cr_expect_eq(outcome_at(1), ABORTED, "version %d", version);
+        rig_close(&rig);
+    }
+}
+
+Test(restored_topic, an_ongoing_transaction_continues)
+{
+    EACH_VERSION
+    {
+        open_rig();
+        struct client c = start("a", version);
+        cr_assert_eq(write_record(&c), 0);
+        delete_topic(rig.topic_id);
+        restore_topic();
+        cr_assert_eq(outcome_at(0), OPEN, "version %d", version);
+        cr_assert_eq(write_record(&c), 1);
+        end(&c, COMMITTED);
+        cr_expect_eq(outcome_at(0), COMMITTED);
+        rig_close(&rig);
+    }
+}
+
+Test(restored_topic, a_transaction_in_a_newer_topic_of_that_name_decides_nothing)
+{
+    EACH_VERSION
+    {
+        open_rig();
+        struct client c = start("a", version);
+        cr_assert_eq(write_record(&c), 0);
+        delete_topic(rig.topic_id);
+        create_topic("t", RECREATED_ID);
+        end(&c, COMMITTED);
+        c.sequences[0] = 0;
+        cr_assert_geq(write_record(&c), 0);
+        delete_topic(id_of(RECREATED_ID));
+        restore_topic();
+        end(&c, ABORTED);
+        cr_expect_eq(outcome_at(0), COMMITTED, "version %d", version);
+        rig_close(&rig);
+    }
+}
+
+Test(restored_topic, the_outcome_survives_a_failover_of_the_coordinator)
+{
+    EACH_VERSION
+    {
+        open_rig();
+        struct client c = start("a", version);
+        cr_assert_eq(write_record(&c), 0);
+        delete_topic(rig.topic_id);
+        /* In version 1, only the broker that has stored the outcome knows the transaction. */
+        if (version == 2) fail_over_coordinator();
+        end(&c, COMMITTED);
+        run_elsewhere(&c, ABORTED);
+        fail_over_coordinator();
+        restore_topic();
+        cr_expect_eq(outcome_at(0), COMMITTED, "version %d", version);
+        rig_close(&rig);
+    }
+}
+
+Test(restored_topic, an_unknown_outcome_waits_for_an_operator)
+{
+    open_rig();
+    struct client c = start("a", 1);
+    cr_assert_eq(write_record(&c), 0);
+    delete_topic(rig.topic_id);
+    fail_over_coordinator();
+    end(&c, COMMITTED);
+    restore_topic();
+    cr_expect_eq(write_record(&c), -KAFKA_NOT_ENOUGH_REPLICAS);
+    end(&c, ABORTED);
+    rig_run_ms(&rig, LONG_MS);
+    cr_assert_eq(outcome_at(0), OPEN);
+
+    commit_as_operator(&c);
+    cr_expect_eq(outcome_at(0), COMMITTED);
+    cr_expect_geq(write_record(&c), 0);
+    rig_close(&rig);
+}
+
+/* ---- Lost markers ---- */
+
+Test(lost_marker, the_recorded_outcome_is_appended_again_after_an_election)
+{
+    open_rig();
+    struct client a = start("a", 2), b = start("b", 2);
+    cr_assert_eq(write_record(&a), 0);
+    cr_assert_eq(write_record(&b), 1);
+    end(&a, COMMITTED);
+    end(&b, ABORTED);
+    for (int i = 0; i < 40; i++) run_elsewhere(&a, i < 20 ? COMMITTED : ABORTED);
+    run_elsewhere(&b, COMMITTED);
+    fail_over_coordinator();
+    lose(2, true);
+    cr_expect_eq(outcome_at(0), COMMITTED);
+    cr_expect_eq(outcome_at(1), ABORTED);
+    rig_close(&rig);
+}
+
+Test(lost_marker, the_next_write_of_its_producer_does_not_abort_a_commit)
+{
+    open_rig();
+    struct client c = start("a", 2);
+    cr_assert_eq(write_record(&c), 0);
+    end(&c, COMMITTED);
+    lose(1, false);
+    cr_expect_eq(write_record(&c), -KAFKA_NOT_ENOUGH_REPLICAS);
+    rig_run_ms(&rig, 100);
+    cr_expect_eq(write_record(&c), 2);
+    end(&c, ABORTED);
+    cr_expect_eq(outcome_at(0), COMMITTED);
+    cr_expect_eq(outcome_at(2), ABORTED);
+    rig_close(&rig);
+}
+
+Test(lost_marker, nor_does_the_marker_of_a_later_transaction)
+{
+    for (enum outcome later = COMMITTED; later <= ABORTED; later++) {
+        open_rig();
+        struct client c = start("a", 2);
+        cr_assert_eq(write_record(&c), 0);
+        end(&c, COMMITTED);
+        cr_assert_eq(write_record(&c), 2);
+        lose(1, false);
+        end(&c, later);
+        cr_expect_eq(outcome_at(0), COMMITTED);
+        run_elsewhere(&c, COMMITTED);
+        rig_close(&rig);
+    }
+}
+
+Test(lost_marker, an_unknown_outcome_waits_for_an_operator)
+{
+    open_rig();
+    struct client first = start("a", 1);
+    cr_assert_eq(write_record(&first), 0);
+    end(&first, COMMITTED);
+    lose(1, true);
+    cr_expect_eq(write_record(&first), -KAFKA_NOT_ENOUGH_REPLICAS);
+    end(&first, ABORTED);
+    rig_run_ms(&rig, LONG_MS);
+    cr_assert_eq(outcome_at(0), OPEN);
+
+    commit_as_operator(&first);
+    cr_expect_eq(outcome_at(0), COMMITTED);
+    struct client second = start("a", 1);
+    cr_expect_geq(write_record(&second), 0);
+    rig_close(&rig);
+}
+
+Test(lost_marker, an_election_that_loses_nothing_needs_no_operator)
+{
+    EACH_VERSION
+    {
+        open_rig();
+        struct client c = start("a", version);
+        cr_assert_eq(write_record(&c), 0);
+        lose(1, true);
+        rig_run_ms(&rig, LONG_MS);
+        cr_expect_eq(write_record(&c), 1);
+        end(&c, COMMITTED);
+        cr_expect_eq(outcome_at(0), COMMITTED);
+        rig_close(&rig);
+    }
+}
