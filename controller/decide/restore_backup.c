@@ -71,24 +71,6 @@ static bool read_tier(const struct saved_tier *saved, struct meta_tier *out)
     return out->origin[0] == '\0' && out->start == out->end && out->bytes == 0 && !out->is_copy;
 }
 
-static struct refusal check_topic(const struct restoring *r, const struct saved_topic *t)
-{
-    if (topic_name_is_internal(t->name))
-        return REFUSE(r->d, KAFKA_INVALID_TOPIC_EXCEPTION, "an internal topic cannot be restored");
-    if (t->partitions.count <= 0 || t->first_partition < 0 || t->first_partition > INT32_MAX / 2)
-        return REFUSE(r->d, KAFKA_INVALID_PARTITIONS, "the range of partitions is invalid");
-
-    const struct saved_partition *p = t->partitions.items;
-    for (int32_t i = 0; i < t->partitions.count; i++, p++) {
-        struct meta_tier tier;
-        bool is_valid = p->leader_epoch >= 0 && last_epoch(p) <= LEADER_EPOCH_MAX;
-        if (!is_valid || (p->tier != NULL && !read_tier(p->tier, &tier)))
-            return REFUSE(r->d, KAFKA_INVALID_REQUEST, "the state of partition %d is invalid",
-                          t->first_partition + i);
-    }
-    return GRANTED;
-}
-
 /* Rule 5. Returns the number of offsets that the source has deleted since the request was made. */
 static int64_t follow_source(const struct meta_image *image, struct uuid id, int32_t number,
                              struct meta_tier *t)
@@ -115,6 +97,33 @@ static int64_t follow_source(const struct meta_image *image, struct uuid id, int
     t->needs_download = t->is_copy;
     if (t->object_count == 0) *t = meta_tier_empty(t->end, -1, false);
     return t->start > before ? t->start - before : 0;
+}
+
+static struct refusal check_topic(const struct restoring *r, const struct saved_topic *t)
+{
+    if (topic_name_is_internal(t->name))
+        return REFUSE(r->d, KAFKA_INVALID_TOPIC_EXCEPTION, "an internal topic cannot be restored");
+    if (t->partitions.count <= 0 || t->first_partition < 0 || t->first_partition > INT32_MAX / 2)
+        return REFUSE(r->d, KAFKA_INVALID_PARTITIONS, "the range of partitions is invalid");
+
+    const struct saved_partition *p = t->partitions.items;
+    for (int32_t i = 0; i < t->partitions.count; i++, p++) {
+        struct meta_tier tier;
+        bool is_valid = p->leader_epoch >= 0 && last_epoch(p) <= LEADER_EPOCH_MAX;
+        if (!is_valid || (p->tier != NULL && !read_tier(p->tier, &tier)))
+            return REFUSE(r->d, KAFKA_INVALID_REQUEST, "the state of partition %d is invalid",
+                          t->first_partition + i);
+        if (p->tier == NULL) continue;
+
+        int64_t end = tier.end;
+        (void)follow_source(r->image, t->topic_id, t->first_partition + i, &tier);
+        if (tier.end < end)
+            return REFUSE(r->d, KAFKA_INVALID_UPDATE_VERSION,
+                          "partition %d of its source has meanwhile committed a manifest without "
+                          "the offsets %lld to %lld; run the command again",
+                          t->first_partition + i, (long long)tier.end, (long long)end - 1);
+    }
+    return GRANTED;
 }
 
 /* Completes the partitions of a topic, whose records are from *at on, and advances *at. */

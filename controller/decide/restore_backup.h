@@ -8,7 +8,9 @@
  *   (4) No producer gets an ID that the source has assigned.
  *   (5) If the source is a topic of this cluster and has committed a later manifest, the restore
  *       takes that one, because the objects of the other may be deleted at any moment. A result
- *       without an error has a message if records were deleted in between.
+ *       without an error has a message if records were deleted in between. If that manifest ends
+ *       earlier, the topic is refused, because the command reports the end that it has read. A
+ *       later leader epoch does not mean more records: the other manifest may be uncommitted.
  */
 #ifndef CONTROLLER_DECIDE_RESTORE_BACKUP_H
 #define CONTROLLER_DECIDE_RESTORE_BACKUP_H

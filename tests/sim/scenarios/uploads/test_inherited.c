@@ -159,3 +159,23 @@ Test(inherited, a_restore_takes_the_committed_manifest_if_its_own_is_garbage)
     cr_expect(tier_of("child")->start == 10 && tier_of("child")->end == 30);
     cr_expect_eq(upload_rig_count_data(r, "child"), 4);
 }
+
+/* A leader has stored a manifest, and failed before its commit. The next has uploaded less. */
+Test(inherited, a_restore_is_refused_if_the_committed_manifest_is_later_and_shorter)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, ENABLE);
+    upload_rig_fill(r, 1, 35);
+    upload_rig_expect(r, 1, 0, 30);
+    struct meta_tier read = *upload_rig_tier(r, 1);
+    upload_rig_fill(r, 0, 25);
+    upload_rig_expect(r, 0, 0, 20);
+    cr_assert_lt(object_id_compare(read.manifest, tier()->manifest), 0);
+
+    cr_expect_eq(upload_rig_try_restore(r, CLUSTER_RIG_TOPIC, read, "child"),
+                 KAFKA_INVALID_UPDATE_VERSION);
+    cr_assert_null(meta_topic_by_name(&cluster_rig_owner(r, 0)->image, slice_of_text("child")));
+    upload_rig_restore(r, CLUSTER_RIG_TOPIC, *tier(), "child");
+    cr_expect_eq(tier_of("child")->end, 20);
+}

@@ -276,8 +276,8 @@ struct remote_dir upload_rig_topic_dir(struct cluster_rig *r, const char *name)
     return layout_partition(&dir, 0);
 }
 
-void upload_rig_restore(struct cluster_rig *r, const char *source, struct meta_tier state,
-                        const char *name)
+int16_t upload_rig_try_restore(struct cluster_rig *r, const char *source, struct meta_tier state,
+                               const char *name)
 {
     memcpy(state.origin, upload_rig_topic_dir(r, source).text, sizeof state.origin);
     struct saved_tier saved = saved_tier_of(&state);
@@ -291,8 +291,15 @@ void upload_rig_restore(struct cluster_rig *r, const char *source, struct meta_t
                                 .partitions = {&partition, 1}};
     struct restore_backup_request q = {.timeout_ms = 3000, .topics = {&topic, 1}};
     cluster_rig_send(r, KAFKA_API_RESTORE_BACKUP, &q);
-    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    int16_t error = cluster_rig_await(r);
     cluster_rig_run_ms(r, 100);
+    return error;
+}
+
+void upload_rig_restore(struct cluster_rig *r, const char *source, struct meta_tier state,
+                        const char *name)
+{
+    cr_assert_eq(upload_rig_try_restore(r, source, state, name), KAFKA_NONE);
 }
 
 uint32_t upload_rig_count_data(struct cluster_rig *r, const char *name)

@@ -64,5 +64,8 @@ uint32_t upload_rig_count_data(struct cluster_rig *r, const char *name);
 /* `state` is what the command has read in the bucket. */
 void upload_rig_restore(struct cluster_rig *r, const char *source, struct meta_tier state,
                         const char *name);
+/* The same, but it returns the topic's error. */
+int16_t upload_rig_try_restore(struct cluster_rig *r, const char *source, struct meta_tier state,
+                               const char *name);
 
 #endif
