@@ -20,4 +20,8 @@ MUST_USE int compare_load(struct store_call *c, const char *key, const struct ob
 MUST_USE int compare_load_listed(struct store_call *c, const struct manifest *m, int64_t offset,
                                  struct record_batch_header *out);
 
+/* The same for the last batch that has an offset from `from` to `offset`. */
+MUST_USE int compare_load_last(struct store_call *c, const struct manifest *m, int64_t from,
+                               int64_t offset, struct record_batch_header *out);
+
 #endif

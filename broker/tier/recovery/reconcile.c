@@ -264,7 +264,8 @@ static void take_result(struct tier_upload *u, struct tier_search *s)
 
 /* ---- Searches ---- */
 
-/* Rule 9. A tiered log that ends before the bucket keeps its segments in any case. */
+/* Rule 9. A tiered log that ends before the bucket keeps its segments in any case. A gap in a copy
+ * proves nothing, so the batch before it is compared. */
 static int load_common_batch(struct tier_search *s, struct store_call *c)
 {
     const struct revision *v = &s->revision;
@@ -273,12 +274,16 @@ static int load_common_batch(struct tier_search *s, struct store_call *c)
     s->common_offset = s->common_batch.base_offset = -1;
     if (!s->is_taken_over || v->newer.object_count == 0 || v->is_contradicted) return 0;
     if (has_more && !v->base.is_copy) return 0;
-    if (offset < v->base.end || offset < v->local_start || offset >= v->own_from) return 0;
+    int64_t from = v->base.end > v->local_start ? v->base.end : v->local_start;
+    if (offset < from || offset >= v->own_from) return 0;
+    if (!v->base.is_copy) from = offset;
 
     struct manifest newer = {0};
     int rc = remote_load_manifest(c, v->dir.text, &v->newer, &newer);
-    if (rc == 0) rc = compare_load_listed(c, &newer, offset, &s->common_batch);
+    if (rc == 0) rc = compare_load_last(c, &newer, from, offset, &s->common_batch);
     manifest_close(&newer);
+    if (s->common_batch.base_offset >= 0 && batch_last_offset(&s->common_batch) < offset)
+        offset = batch_last_offset(&s->common_batch);
     if (rc == 0) s->common_offset = offset;
     return rc == -ERR_ABSENT || rc == -ERR_CORRUPT ? 0 : rc;
 }
@@ -316,6 +321,13 @@ static void on_readable(void *upload)
     check_now(upload);
 }
 
+/* Compaction may give an offset of the log to an earlier epoch, but never to a later one. */
+static bool has_later_epoch(const struct partition *p, const struct tier_search *s)
+{
+    int32_t epoch = epochs_of(journal_epochs(p->journal), s->common_offset);
+    return s->common_batch.base_offset >= 0 && epoch > s->common_batch.partition_leader_epoch;
+}
+
 /* Rule 9. After a difference, the next search knows of it. Returns false while the log is read. */
 static bool maybe_take_result(struct tier_upload *u, struct tier_search *s)
 {
@@ -333,7 +345,7 @@ static bool maybe_take_result(struct tier_upload *u, struct tier_search *s)
         if (result != BATCH_READ_OK || own.header.base_offset > s->common_offset)
             own.header.base_offset = -1;
         /* Compaction explains a missing batch, but not one that cannot be read. */
-        if (result == BATCH_READ_FAILED ||
+        if (result == BATCH_READ_FAILED || has_later_epoch(p, s) ||
             compare_differs(&own.header, &s->common_batch, s->revision.base.is_copy)) {
             u->reconcile.other_end = s->common_offset + 1;
             u->reconcile.finding = FOUND_UNKNOWN;

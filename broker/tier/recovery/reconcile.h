@@ -27,8 +27,8 @@
  *   (8) A recovery of the quorum may have lost that a topic was tiered. So a leader whose log does
  *       not begin at 0 searches once, while it serves. Only if the bucket has records below the
  *       log, the partition gets a state in the metadata, and rule 4 applies.
- *   (9) After a takeover, an equal leader epoch is no proof. The log and a newer manifest must also
- *       have the same batch at their last common offset (compare.h).
+ *   (9) After a takeover, an equal or higher leader epoch is no proof. The log must also have the
+ *       last batch that a newer manifest has below the log's end (compare.h).
  */
 #ifndef BROKER_TIER_RECOVERY_RECONCILE_H
 #define BROKER_TIER_RECOVERY_RECONCILE_H

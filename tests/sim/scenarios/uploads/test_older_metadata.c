@@ -767,6 +767,53 @@ Test(older_metadata, an_equal_epoch_does_not_let_a_log_continue_with_another_cop
     expect_conflict();
 }
 
+/* The log has 11 records. The other cluster has uploaded 35, after it has compacted offset 18. */
+static void compact_other_history(void)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, "cleanup.policy=compact min.cleanable.dirty.ratio=0.01");
+    for (int key = 0; key < 11; key++) upload_rig_put(r, 1, key, false);
+    upload_rig_set(r, "remote.upload.interval.ms=200");
+    upload_rig_expect(r, 1, 0, 11);
+    for (int key = 0; key < 11; key++) upload_rig_put(r, 0, key, false);
+    upload_rig_expect(r, 0, 0, 11);
+    r->cluster.s3.outage = OUTAGE_RESETS;
+    for (int key = 11; key < 35; key++) upload_rig_put(r, 1, key == 18 ? 19 : key, false);
+    cluster_rig_run_ms(r, 5000);
+    r->cluster.s3.outage = OUTAGE_NONE;
+    cluster_rig_run_ms(r, 20000);
+    struct bucket_log other = upload_rig_committed(r, 1);
+    cr_assert(other.end == 35 && other.record_count == 34);
+    upload_rig_set(r, "remote.upload.interval.ms=-1");
+}
+
+static void write_tail_and_take_back(void)
+{
+    for (int key = 41; key < 49; key++) upload_rig_put(r, 0, key, false);
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 11);
+    take_back();
+    cr_expect_eq(journal_assigned(first()->journal), 19);
+    expect_conflict();
+}
+
+Test(older_metadata, nor_does_it_if_that_copy_has_compacted_the_last_offset_of_the_log)
+{
+    compact_other_history();
+    write_tail_and_take_back();
+}
+
+/* Figure 8 of the Raft paper: the log has the higher epoch, and lacks the committed records. */
+Test(older_metadata, nor_does_a_higher_epoch)
+{
+    compact_other_history();
+    sim_node_kill(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, 1000);
+    start_all();
+    cr_assert_gt(first()->replica.leader_epoch, upload_rig_tier(r, 1)->end_epoch);
+    write_tail_and_take_back();
+}
+
 Test(older_metadata, an_equal_epoch_does_not_make_a_shorter_copy_garbage)
 {
     share_epoch("cleanup.policy=compact", 15);
