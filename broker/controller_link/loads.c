@@ -63,11 +63,13 @@ static void fill_dirs(const struct link *l, struct rpc_dir_load *out)
             count++;
         }
         if (removed > space->used_bytes) removed = space->used_bytes;
+        /* Files that wait for their removal need no relief, but their space takes no move yet. */
         uint64_t reserve = space_reserve(l->options, space);
+        uint64_t unusable = reserve + reserve / 4 + removed;
         out[i] = (struct rpc_dir_load){.path = slice_of_text(l->options->log_dirs[i]),
                                        .used_bytes = part_of(space->used_bytes - removed, count),
                                        .free_bytes = part_of(space->free_bytes + removed, count),
-                                       .reserve_bytes = part_of(reserve + reserve / 4, count),
+                                       .reserve_bytes = part_of(unusable, count),
                                        .is_offline = l->is_dir_offline[i],
                                        .is_cordoned = (l->cordoned_dirs >> i & 1) != 0};
     }

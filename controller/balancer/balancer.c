@@ -95,6 +95,14 @@ static void drop_plan(struct balancer_view *v)
 
 /* ---- Changes. ---- */
 
+/* No further move of the plan begins, nor of one that is being made. */
+static void outdate_plan(struct balancer *b, uint64_t replan_ms)
+{
+    b->is_outdated = true;
+    if (b->job != NULL) b->job->is_outdated = true;
+    b->plan_due_ms = sooner(b->plan_due_ms, replan_ms);
+}
+
 static void notice_changes(struct controller *c)
 {
     struct balancer *b = c->balancer;
@@ -110,9 +118,7 @@ static void notice_changes(struct controller *c)
     /* After a wait, the plan may not know of a user's moves. */
     if (!has_changed && !has_new_settings && b->tracker.allows <= allowed) return;
 
-    b->is_outdated = true;
-    if (b->job != NULL) b->job->is_outdated = true;
-    b->plan_due_ms = sooner(b->plan_due_ms, has_new_settings ? now_ms : soon_ms(c, REPLAN_MS));
+    outdate_plan(b, has_new_settings ? now_ms : soon_ms(c, REPLAN_MS));
     if (is_enabled(b) || !has_new_settings) return;
     drop_plan(&c->balancer_view);
     for (uint32_t i = 0; i < c->liveness.count; i++) c->liveness.brokers[i].is_disk_full = false;
@@ -308,6 +314,8 @@ static bool maybe_review(struct controller *c)
     int rc = d.count == 0 ? 0 : quorum_propose_bulk(c, &d, &index);
     if (d.count == 0 || rc != 0) b->review_due_ms = soon_ms(c, REVIEW_MS);
     if (rc == 0) c->balancer_view.cancelled_count += d.count;
+    /* The plan's other moves may have the same target, whose disk has filled since its report. */
+    if (rc == 0 && d.count > 0) outdate_plan(b, soon_ms(c, REPLAN_MS));
     decision_close(&d);
     return rc == 0;
 }

@@ -127,15 +127,8 @@ static void move_as_balancer(struct cluster_rig *r, bool cancels, int32_t partit
 /* ---- The scene ---- */
 
 /* Broker 1 has the only replica of each partition. */
-static void open_filled(struct cluster_rig *r, uint32_t broker_count, uint32_t dir_count,
-                        const struct shape *shape)
+static void create_filled(struct cluster_rig *r, const struct shape *shape)
 {
-    struct cluster_options o = cluster_rig_options(broker_count, SHARDS);
-    o.log_dir_count = dir_count;
-    cluster_rig_open(r, &o);
-    set_text(r, NULL, BALANCER_MODE, "off");
-    set_number(r, BALANCER_INTERVAL, 1000);
-    set_number(r, BALANCER_USER_HOLD, 0);
     int32_t id = 1;
     struct create_topics_request_assignment all[PARTITIONS_MAX];
     for (uint32_t i = 0; i < shape->partition_count; i++)
@@ -152,6 +145,18 @@ static void open_filled(struct cluster_rig *r, uint32_t broker_count, uint32_t d
     r->value = slice_of(value, shape->batch_bytes);
     for (uint32_t i = 0; i < shape->partition_count * shape->batch_count; i++)
         cluster_rig_write(r, (int32_t)(i % shape->partition_count));
+}
+
+static void open_filled(struct cluster_rig *r, uint32_t broker_count, uint32_t dir_count,
+                        const struct shape *shape)
+{
+    struct cluster_options o = cluster_rig_options(broker_count, SHARDS);
+    o.log_dir_count = dir_count;
+    cluster_rig_open(r, &o);
+    set_text(r, NULL, BALANCER_MODE, "off");
+    set_number(r, BALANCER_INTERVAL, 1000);
+    set_number(r, BALANCER_USER_HOLD, 0);
+    create_filled(r, shape);
 }
 
 static const struct meta_image *image_of(struct cluster_rig *r)
@@ -593,6 +598,87 @@ Test(cluster_moves, a_deleted_topic_counts_as_free_space_once)
     cluster_rig_run_ms(&r, 65000);
     cr_expect_lt(llabs(reported_use(&r) - (int64_t)sim_disk_used(node)), margin);
     cr_expect_lt(llabs(reported_use(&r) - used), margin);
+    cluster_rig_close(&r);
+}
+
+/* ---- Healing onto a full disk ---- */
+
+static void fill_disk(struct cluster_rig *r, int32_t id)
+{
+    struct sim_node *node = r->cluster.brokers[id - 1].node;
+    sim_disk_limit(node, sim_disk_used(node));
+}
+
+/* Only broker 3 can take its replicas. */
+static void lose_broker_2(struct cluster_rig *r, uint32_t partition_count)
+{
+    reassign(r, partition_count, (struct i32_array){(int32_t[]){1, 2}, 2});
+    cluster_rig_run_ms(r, 5000);
+    sim_node_kill(r->cluster.brokers[1].node);
+    set_number(r, BALANCER_HEAL_DELAY, 1000);
+    cluster_rig_run_ms(r, 3000);
+    set_text(r, NULL, BALANCER_MODE, "on");
+}
+
+static uint32_t count_in_sync(struct cluster_rig *r, int32_t id)
+{
+    uint32_t count = 0;
+    const struct meta_topic *t = meta_topic_by_id(image_of(r), r->topic_id);
+    for (uint32_t i = 0; i < t->partition_count; i++)
+        count += id_set_has(&t->partitions[i].isr, id);
+    return count;
+}
+
+Test(cluster_moves, no_move_begins_before_a_deleted_topic_has_freed_the_space_for_it)
+{
+    struct cluster_rig r;
+    open_filled(&r, 3, 1, &(struct shape){1, 25, 40000});
+    reassign(&r, 1, (struct i32_array){(int32_t[]){1, 3}, 2});
+    cluster_rig_run_ms(&r, 5000);
+    cr_assert_eq(count_in_sync(&r, 3), 1);
+    struct delete_topics_request_topic topic = {.topic_id = r.topic_id};
+    cluster_rig_send(&r, KAFKA_API_DELETE_TOPICS,
+                     &(struct delete_topics_request){.topics = {&topic, 1}, .timeout_ms = 10000});
+    cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+    create_filled(&r, &(struct shape){2, 5, 1000});
+    fill_disk(&r, 3);
+    lose_broker_2(&r, 2);
+
+    const struct balancer_view *view = &cluster_active(&r.cluster)->balancer_view;
+    cluster_rig_run_ms(&r, 20000);
+    cr_expect_eq(view->begun_counts[META_MOVE_HEAL], 0, "%d",
+                 (int)view->begun_counts[META_MOVE_HEAL]);
+    cluster_rig_run_ms(&r, 60000);
+    cr_expect_eq(count_in_sync(&r, 3), 2);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_moves, the_other_moves_of_a_plan_do_not_begin_when_their_target_has_filled)
+{
+    struct cluster_rig r;
+    struct cluster_options o = cluster_rig_options(3, SHARDS);
+    o.broker.reserve_bytes = 1 << 20;
+    cluster_rig_open(&r, &o);
+    set_text(&r, NULL, BALANCER_MODE, "off");
+    set_number(&r, BALANCER_USER_HOLD, 0);
+    create_filled(&r, &(struct shape){30, 10, 4000});
+    set_number(&r, BALANCER_INTERVAL, 30000);
+    set_number(&r, BALANCER_MOVES_MAX, 2);
+    set_number(&r, BALANCER_RATE, 20000);
+    lose_broker_2(&r, 30);
+    for (int i = 0; count_in_sync(&r, 3) == 0; i++) {
+        cr_assert_lt(i, 600);
+        cluster_rig_run_ms(&r, 100);
+    }
+    fill_disk(&r, 3);
+
+    const struct balancer_view *view = &cluster_active(&r.cluster)->balancer_view;
+    cluster_rig_run_ms(&r, 20000);
+    cr_expect(view->cancelled_count >= 1 && view->cancelled_count <= 2, "%d",
+              (int)view->cancelled_count);
+    sim_disk_limit(r.cluster.brokers[2].node, UINT32_MAX);
+    cluster_rig_run_ms(&r, 150000);
+    cr_expect_eq(count_in_sync(&r, 3), 30);
     cluster_rig_close(&r);
 }
 
