@@ -271,10 +271,11 @@ void mirror_history_replica(struct mirror_history *m, uint32_t part, const struc
 {
     if (m == NULL) return;
     struct part_info *log = &m->own->history->parts[part];
+    int64_t start = partition_log_start(p);
+    log->copy.seen_start = higher(log->copy.seen_start, start);
     if (!log->copy.is_mirrored && log->copy.own_epoch == 0) return;
 
     /* A follower may not know yet that the bucket has the records below its log. */
-    int64_t start = partition_log_start(p);
     if (p->replica.role == REPLICA_LEADER || start > log->tier_end)
         follow_start(m, part, start, who);
     log->copy.assigned_end = higher(log->copy.assigned_end, journal_assigned(p->journal));

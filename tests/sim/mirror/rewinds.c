@@ -137,6 +137,8 @@ static void lower_bounds(struct mirror_history *m, uint32_t part, int64_t offset
     struct part_info *log = &m->own->history->parts[part];
     const struct meta_tier *tier = oracles_partition(m->own, part)->tier;
     if (log->delete_before > offset) log->delete_before = offset;
+    /* A DeleteRecords request that has had no effect by now has none on the copy. */
+    if (log->delete_before > log->copy.seen_start) log->delete_before = log->copy.seen_start;
     if (tier == NULL) return;
 
     if (log->delete_before < tier->start) log->delete_before = tier->start;
@@ -172,7 +174,7 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     forget_share_states(&m->own->share, part);
     copy->lost_offset = 0;
     copy->assigned_end = 0;
-    copy->start = log->delete_before;
+    copy->start = copy->seen_start = log->delete_before;
     copy->is_cut = true;
     copy->cut_offset = offset;
     copy->unchecked = UINT32_MAX;
