@@ -78,6 +78,8 @@ const struct cluster_options *mistake_options(const struct mistake *m);
 
 /* Returns the server that has the cluster's bucket. */
 struct sim_s3 *mistake_store(const struct mistake *m);
+/* Ends its errors, delays and outages. */
+void mistake_end_store_faults(const struct mistake *m);
 
 /* Returns the cluster's client for moves (reassigner.h). */
 struct client *mistake_reassigner(const struct mistake *m);

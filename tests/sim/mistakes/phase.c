@@ -230,10 +230,19 @@ const struct cluster_options *mistake_options(const struct mistake *m)
     return &m->phase->sites[0].run->cluster.options;
 }
 
+static struct run *run_of_store(const struct mistake *m)
+{
+    return m->run->cluster.s3.sim != NULL ? m->run : m->phase->sites[0].run;
+}
+
 struct sim_s3 *mistake_store(const struct mistake *m)
 {
-    struct sim_s3 *own = &m->run->cluster.s3;
-    return own->sim != NULL ? own : &m->phase->sites[0].run->cluster.s3;
+    return &run_of_store(m)->cluster.s3;
+}
+
+void mistake_end_store_faults(const struct mistake *m)
+{
+    store_faults_end(&run_of_store(m)->store_faults, false);
 }
 
 bool mistake_wait(struct mistake *m, uint64_t ms)

@@ -89,9 +89,8 @@ static void restore_cluster(struct mistake *m, struct run *to, enum restore_kind
             remedy_restore(m, to, kind, arguments, error) == 0)
             return;
         if (!mistake_wait(m, RETRY_MS)) return;
-        /* Each attempt needs hundreds of requests. */
-        if (i == ATTEMPTS_MAX / 2)
-            mistake_store(m)->faults = (struct sim_s3_faults){.delay_max_ms = 10};
+        /* Each attempt needs hundreds of requests, and one outage can outlast the others. */
+        if (i == ATTEMPTS_MAX / 2) mistake_end_store_faults(m);
     }
     sim_violation(to->cluster.sim, "[command] `jackdaw restore` keeps failing: %s", error);
 }
