@@ -3,19 +3,50 @@
 
 #include "broker/partition/state/types.h"
 #include "common/base/check.h"
+#include "common/wall_clock.h"
 #include "tests/sim/ledger/ledger_state.h"
 
 #define RECORD_MAX_BYTES 220    /* With the header of its batch. */
 #define REQUEST_MAX_US 30000000 /* A request may take effect this late. */
 
-/* The hosts' clocks differ from the true time by their skew. A jump does not count. */
-static bool is_older(const struct ledger_entry *e, int64_t limit_ms)
+static int64_t true_now_ms(const struct ledger *l)
 {
-    int64_t now_ms = SIM_WALL_START_MS + (int64_t)(sim_latest_us(e->log->ledger->sim) / 1000);
+    return SIM_WALL_START_MS + (int64_t)(sim_latest_us(l->sim) / 1000);
+}
+
+/* The hosts' clocks differ from the true time by their skew. */
+static bool is_older_at(const struct ledger_entry *e, int64_t limit_ms, int64_t now_ms)
+{
     int64_t since_ms = SIM_WALL_START_MS + (int64_t)(e->committed_us / 1000);
     if (e->timestamp_ms < since_ms) since_ms = e->timestamp_ms;
     int64_t skew_ms = 2 * e->log->cluster->options.world.wall_skew_max_ms;
     return limit_ms >= 0 && now_ms + skew_ms - since_ms >= limit_ms;
+}
+
+static bool is_older(const struct ledger_entry *e, int64_t limit_ms)
+{
+    return is_older_at(e, limit_ms, true_now_ms(e->log->ledger));
+}
+
+void asked_follow_clock(const struct cluster_node *n)
+{
+    const struct cluster *c = n->cluster;
+    if (sim_node_state(n->node) != SIM_RUNNING) return;
+
+    int64_t now_ms = env_wall_ms(sim_node_env(n->node, 0)) - c->options.world.wall_skew_max_ms;
+    int64_t ahead_ms = now_ms - true_now_ms(c->ledger);
+    if (ahead_ms <= 0 || ahead_ms > WALL_TOLERANCE_MS) return;
+
+    for (uint32_t i = 0; i < c->ledger->log_count; i++) {
+        const struct ledger_log *log = c->ledger->logs[i];
+        for (uint32_t k = 0; k < log->count && log->cluster == c; k++) {
+            struct ledger_entry *e = log->entries[k];
+            if (is_older_at(e, log->retention.ms, now_ms))
+                ledger_except(e, UINT16_MAX, EXCEPTION_small_jump);
+            if (is_older_at(e, log->delete_retention_ms, now_ms))
+                ledger_except(e, e->batch.tombstones, EXCEPTION_small_jump);
+        }
+    }
 }
 
 static bool is_past_size(const struct ledger_entry *e, int64_t limit, uint64_t uncommitted_bytes)

@@ -313,6 +313,7 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
     if (c->is_past_guarantees && n->controller != NULL && n->controller == cluster_active(c))
         restores_follow_recoveries(c, controller_image(n->controller));
     if (n->is_broker && actor > 0) commits_after_turn(ledger_cluster(c), n, actor - 1);
+    if (n->is_broker) asked_follow_clock(n);
 }
 
 uint64_t ledger_damaged_us(const struct cluster *c)

@@ -142,6 +142,8 @@ bool ledger_has_downloaded(const struct cluster *c, const char *topic);
  * `replaces`, nobody needs to read the source any more. `image` has the topic. */
 void ledger_restored(struct ledger_log *log, const struct meta_image *image, uint64_t began_us,
                      int64_t end, int64_t complete_until_ms, bool replaces);
+/* With --accept-loss, that command has left out the offsets [from, to), and named them. */
+void ledger_restored_without(struct ledger_log *log, int64_t from, int64_t to);
 /* `copy` now has the records that its source has lost by a restore from files. */
 void ledger_saved_other_history(struct ledger_log *copy, int64_t end);
 

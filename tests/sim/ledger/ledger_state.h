@@ -252,6 +252,8 @@ bool asked_is_unsettled(const struct ledger_entry *e);
 void asked_note_removal(struct ledger_entry *e, uint16_t records);
 /* Returns whether a command has ever asked to delete the topic's objects. */
 bool asked_untier(const struct ledger_log *log);
+/* After a broker's turn. It trusts a small jump of its clock. */
+void asked_follow_clock(const struct cluster_node *n);
 struct partition;
 void asked_follow_tiering(struct ledger_log *log, const struct partition *p);
 void asked_follow_retention(struct ledger_log *log, const struct partition *leader);

@@ -64,6 +64,26 @@ static void check_deleted(struct pass *p, const struct ledger_entry *e, uint16_t
     }
 }
 
+/* Compaction never uses an offset again, so the log has lost that tombstone. */
+static bool is_overwritten(const struct ledger_log *log, const struct ledger_deletion *d)
+{
+    for (uint32_t i = d->entry->index + 1; i < log->count; i++) {
+        if (log->entries[i]->base_offset <= d->offset) return true;
+    }
+    return false;
+}
+
+/* As for a skipped record, passes_conclude() requires the report of a lost tombstone. */
+static void await_report(struct pass *p, const struct ledger_deletion *d, uint16_t tombstone)
+{
+    if (!p->log->cluster->is_past_guarantees || !is_overwritten(p->log, d)) {
+        fail(d->value, d->records, "[untrue]", "is read, but the tombstone of its key is gone");
+        return;
+    }
+    p->log->entries[d->entry->index]->skipped |= tombstone;
+    ledger_use(EXCEPTION_lost_tombstone, d->value, d->records);
+}
+
 /* A disk from an earlier time has the tombstone again, together with the value. */
 static void check_revived(struct pass *p)
 {
@@ -76,7 +96,7 @@ static void check_revived(struct pass *p)
         if (gone != 0 && reports_cover(d->entry, d->offset)) {
             ledger_use(EXCEPTION_lost_tombstone, d->value, d->records);
         } else if (ledger_excuse(d->entry, gone) != 0) {
-            fail(d->value, d->records, "[untrue]", "is read, but the tombstone of its key is gone");
+            await_report(p, d, gone);
         }
         *d = (struct ledger_deletion){0};
     }

@@ -123,20 +123,26 @@ void ledger_restored(struct ledger_log *log, const struct meta_image *image, uin
     if (log->is_restored) source->is_replaced |= replaces;
 }
 
+static uint16_t records_between(const struct ledger_entry *e, int64_t start, int64_t end)
+{
+    return mask_below(e, end) & (uint16_t)~mask_below(e, start);
+}
+
+void ledger_restored_without(struct ledger_log *log, int64_t from, int64_t to)
+{
+    CHECK(from < to);
+    for (uint32_t i = 0; i < log->restored_count; i++)
+        log->entries[i]->excused |= records_between(log->entries[i], from, to);
+}
+
 void restores_on_skip(struct ledger_log *log, int64_t start, int64_t end)
 {
     CHECK(start < end);
     CHECK(log->restored_count <= log->count);
     if (!log->is_restored || !asked_untier(log)) return;
 
-    for (uint32_t i = 0; i < log->restored_count; i++) {
-        struct ledger_entry *e = log->entries[i];
-        for (uint16_t left = e->batch.records; left != 0; left = mask_rest(left)) {
-            int64_t offset = e->base_offset + mask_first(left);
-            if (offset >= start && offset < end)
-                e->not_downloaded |= (uint16_t)(1u << mask_first(left));
-        }
-    }
+    for (uint32_t i = 0; i < log->restored_count; i++)
+        log->entries[i]->not_downloaded |= records_between(log->entries[i], start, end);
 }
 
 /* Restored controllers alone give up nothing, and a second recovery may bring the topic back. */

@@ -43,20 +43,37 @@ void bucket_unused_topic(const struct run *r, const char *source, char out[16])
 
 /* ---- `jackdaw restore` ---- */
 
+/* Returns NULL unless this run of the command has created the topic. */
+static struct ledger_log *find_created(struct run *r, const json_t *topics, const char *name,
+                                       int32_t number)
+{
+    const struct meta_topic *t = topic_of(r, name);
+    for (size_t i = 0; i < json_array_size(topics) && t != NULL && ledger_follows(name); i++) {
+        const json_t *topic = json_array_get(topics, i);
+        if (strcmp(text_of(topic, "topic"), name) == 0 &&
+            strcmp(text_of(topic, "state"), "restored") == 0)
+            return ledger_log(&r->cluster, t->id, name, number);
+    }
+    return NULL;
+}
+
 /* "t0-1 loses records: CAUSE. The bucket lacks the offsets 5 to 9, 20 to 31" */
-static void read_warning(struct cluster *c, const char *text)
+static void read_warning(struct run *r, const json_t *topics, const char *text)
 {
     static const char LACKS[] = "The bucket lacks the offsets ";
+    struct cluster *c = &r->cluster;
     char name[64], topic[META_NAME_MAX + 1];
     int32_t number = 0;
     const char *at = strstr(text, LACKS);
     if (at == NULL || sscanf(text, "%63s", name) != 1 || !dir_name_parse(name, topic, &number))
         return;
 
+    struct ledger_log *created = find_created(r, topics, topic, number);
     long long from = 0, to = 0;
     int size = 0;
     for (at += strlen(LACKS); sscanf(at, "%lld to %lld%n", &from, &to, &size) == 2;) {
         ledger_reported(c, topic, number, from, to + 1);
+        if (created != NULL) ledger_restored_without(created, from, to + 1);
         at += size;
         at += strspn(at, ", ");
     }
@@ -120,7 +137,7 @@ static int restore_once(struct run *to, enum restore_kind kind, const char *argu
     for (size_t i = 0; i < json_array_size(topics); i++)
         read_topic(to, kind, began_us, json_array_get(topics, i), warnings);
     for (size_t i = 0; i < json_array_size(warnings); i++)
-        read_warning(&to->cluster, json_string_value(json_array_get(warnings, i)));
+        read_warning(to, topics, json_string_value(json_array_get(warnings, i)));
 
     const char *first = strstr(r.err, "restore: ");
     (void)snprintf(error, 256, "%s", first != NULL ? first : r.err);

@@ -66,6 +66,10 @@
       "Older metadata bring back a lower retention, and the leader's broker has no " \
       "`metadata.copy` with the later one.", \
       "When the limit is raised again.") \
+    X(small_jump, INHERENT, "[destroyed], [unreported]", \
+      "A broker's clock has jumped ahead by at most a minute, so it is trusted. The records have " \
+      "expired by that clock.", \
+      "When the clock is back; later records are protected.") \
     X(no_witness, INHERENT, "[destroyed], [unreported]", \
       "The controllers have lost their metadata about records, and faults have destroyed every " \
       "copy. No node knows of them.", \
