@@ -283,7 +283,8 @@ struct meta_record {
             /* Only in snapshots: leader_epoch - unclean_epoch. Without it, no election is known to
              * have been clean. */
             int32_t clean_epoch_count;
-            uint32_t removed_mask;   /* Only in snapshots. */
+            int32_t first_epoch;     /* Only in snapshots. */
+            uint32_t removed_mask;   /* The same. */
             uint32_t isr_exit_count; /* The same. */
             struct isr_exit isr_exits[META_REPLICAS_MAX];
             int32_t copy_epoch;
@@ -421,6 +422,9 @@ struct meta_partition {
     /* The epoch of the last leader that was elected from outside the ISR and the ELR, or a later
      * one. No committed record was lost since it began. meta_apply() derives it. */
     int32_t unclean_epoch;
+    /* The leader epoch at its creation: above 0 for a restored or mirrored topic. unclean_epoch
+     * begins there. A snapshot of an earlier format has 0. */
+    int32_t first_epoch;
     /* The id_set_mask() of the replicas that were removed in this leader epoch (DESIGN 6.8).
      * meta_apply() derives it. */
     uint32_t removed_mask;

@@ -213,6 +213,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         next.restored_epoch = old->restored_epoch;
         next.promoted_epoch = old->promoted_epoch;
         next.unclean_epoch = next_unclean_epoch(old, r);
+        next.first_epoch = old->first_epoch;
         next.removed_mask = next_removed_mask(old, r);
         next.tier = old->tier;
         derive_isr_exits(old, &next);

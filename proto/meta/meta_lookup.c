@@ -178,6 +178,8 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .move_reason = r->partition.move_reason,
         .assigned_ms = r->partition.assigned_ms,
         .unclean_epoch = r->partition.leader_epoch - r->partition.clean_epoch_count,
+        .first_epoch = r->partition.partition_epoch == 0 ? r->partition.leader_epoch
+                                                         : r->partition.first_epoch,
         .removed_mask = r->partition.removed_mask,
         .isr_exit_count = r->partition.isr_exit_count,
         .copy_epoch = r->partition.copy_epoch,

@@ -100,6 +100,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.move_reason = p->move_reason;
     r.partition.assigned_ms = p->assigned_ms;
     r.partition.clean_epoch_count = p->leader_epoch - p->unclean_epoch;
+    r.partition.first_epoch = p->first_epoch;
     r.partition.removed_mask = p->removed_mask;
     r.partition.isr_exit_count = p->isr_exit_count;
     memcpy(r.partition.isr_exits, p->isr_exits, sizeof p->isr_exits);
@@ -305,7 +306,8 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                r->partition.restored_epoch, r->partition.promoted_epoch,
                                r->partition.move_reason,    r->partition.clean_epoch_count,
                                r->partition.copy_epoch,     r->partition.copy_end,
-                               r->partition.assigned_ms,    r->partition.removed_mask};
+                               r->partition.assigned_ms,    r->partition.removed_mask,
+                               r->partition.first_epoch};
     _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 176, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);

@@ -146,6 +146,10 @@
       58, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
       9, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
+    X(unclean_alarm, DEFAULT, \
+      1, "a leader that is alone in the ISR reports a possible loss") \
+    X(unclean_from_zero, UNCLEAN, \
+      2, "a leader that was not in sync doubts its whole log") \
     X(unclean_unreported, MISTAKES, \
       1, "a leader that was not in sync does not report what may be lost") \
     X(unclean_when_off, UNCLEAN, \

@@ -46,7 +46,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'mistakes/controllers.c', 'mistakes/copy.c', 'mistakes/quorum.c',
   'mistakes/lagging.c', 'mistakes/losses.c', 'mistakes/phase.c', 'mistakes/reassigner.c', 'mistakes/remedies.c', 'mistakes/writer.c',
   'mistakes/mirrors.c', 'mistakes/standby.c', 'ledger/failovers.c',
-  'ledger/records.c', 'oracles/exceptions.c',
+  'ledger/alarms.c', 'ledger/records.c', 'oracles/exceptions.c',
   'ledger/restores.c', 'mistakes/bucket.c', 'mistakes/bucket_remedies.c', 'mistakes/restores.c',
   'balance_phase.c', 'oracles/balancer.c', 'oracles/unclean_elections.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',

@@ -8,6 +8,11 @@
 #include "proto/meta/meta_mirror.h"
 #include "proto/meta/meta_recovery.h"
 
+static bool has_had_election(const struct meta_partition *state)
+{
+    return state->unclean_epoch > state->first_epoch;
+}
+
 /* Returns whether the log ends in the last epoch that had a leader. It is then a prefix of that
  * leader's log. */
 static bool has_followed_last_leader(const struct partition *p, const struct meta_partition *state)
@@ -56,7 +61,7 @@ static int64_t complete_below(const struct partition *p, const struct meta_parti
 static bool is_before_recovery(const struct partition *p, const struct meta_partition *state,
                                int32_t epoch)
 {
-    return state->unclean_epoch != 0 && meta_last_recovery(p->host->image) != NULL &&
+    return has_had_election(state) && meta_last_recovery(p->host->image) != NULL &&
            epoch < state->leader_epoch - RECOVERY_LEADER_EPOCH_GAP / 2;
 }
 
@@ -71,20 +76,21 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
     /* A restart raises the leader epoch. Otherwise the metadata have gone back. */
     if (noted > epoch && noted < state->leader_epoch) epoch = noted;
     if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
-    bool is_current = epoch >= state->unclean_epoch || state->unclean_epoch == 0;
+    bool is_current = epoch >= state->unclean_epoch || !has_had_election(state);
     bool leads_alone = state->leader == p->host->options->id && state->isr.count == 1;
-    if (is_current || !leads_alone) {
+    if ((is_current && !CANARY(unclean_alarm)) || !leads_alone) {
         p->steps.has_all_elections = is_current && !is_before_recovery(p, state, epoch);
         return;
     }
     /* The epochs in a mirrored log are the source's, which are always lower. */
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
     if (meta_topic_is_mirrored(topic) && state->leader_epoch != state->unclean_epoch) return;
-    if (state->partition_epoch == 0) return;
-    if (p->steps.reported_epoch == state->unclean_epoch || CANARY(unclean_unreported)) return;
+    bool is_reported = p->steps.reported_epoch == state->unclean_epoch && !CANARY(unclean_alarm);
+    if (is_reported || CANARY(unclean_unreported)) return;
 
     p->steps.reported_epoch = state->unclean_epoch;
     int64_t offset = loss_note_with_repair(p, complete_below(p, state));
+    if (CANARY(unclean_from_zero)) offset = 0;
     if (has_lost_tiering(p)) {
         offset = 0;
         log_warn(p->host->env,

@@ -337,6 +337,7 @@ struct cluster_node {
     uint32_t index;
     uint32_t busy;                 /* Number of active faults that hold this node. */
     bool has_lost;                 /* Broker: lost data, which the metadata may not show yet. */
+    bool was_powerless_or_wiped;   /* At any time. */
     bool is_full;                  /* Its disk is full. */
     bool is_broken;                /* Its disk fails, so it may halt. */
     bool is_mistaken;              /* Broker: it may still lose data through a mistake. */

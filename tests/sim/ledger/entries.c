@@ -309,6 +309,8 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
         return;
     }
 
+    if (n->controller != NULL && n->controller == cluster_active(c))
+        alarms_follow_metadata(ledger_cluster(c), controller_tentative(n->controller));
     if (!n->is_broker) follow_deletions(ledger_cluster(c), n->controller);
     if (c->is_past_guarantees && n->controller != NULL && n->controller == cluster_active(c))
         restores_follow_recoveries(c, controller_image(n->controller));
@@ -372,5 +374,6 @@ void ledger_leave(struct cluster *c)
     exceptions_close(&l->exceptions);
     free(l->flips);
     free(l->statements);
+    free(l->leaderless);
     free(l);
 }

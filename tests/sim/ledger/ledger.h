@@ -1,4 +1,4 @@
-/* ledger.h -- every batch that was ever committed in a world, and three oracles that hold under any
+/* ledger.h -- every batch that was ever committed in a world, and the oracles that hold under any
  * fault, also beyond the guarantees. A world has one ledger; each of its clusters points to it.
  *
  *   [destroyed]  The product destroys neither the last copy of a committed record nor the last
@@ -8,6 +8,7 @@
  *                was neither asked for nor reported (passes.c).
  *   [unreported] If a committed record can no longer be read, the product has named its partition
  *                and offset (reports.c).
+ *   [alarm], [wide]  A leader's report has a cause, and names no more than is in doubt (alarms.c).
  *
  * A *log* is a partition of one topic ID in one cluster. Its *entries* are the batches that a
  * leader had below its high watermark, that were acknowledged with acks=all, or that the reader

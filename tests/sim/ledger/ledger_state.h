@@ -164,8 +164,18 @@ struct ledger_statement {
     uint64_t made_us;
 };
 
+/* A leader epoch in which a partition had no leader. */
+struct leaderless_epoch {
+    struct uuid topic_id;
+    int32_t number;
+    int32_t epoch;
+    bool has_complete_replica; /* At its end, the ELR had a member. */
+    bool has_ended_uncleanly;
+};
+
 struct ledger_cluster {
     struct cluster *cluster;
+    uint64_t leaderless_index; /* The metadata in which such epochs were last looked for. */
     uint64_t image_index; /* The metadata in which deletions were last looked for, */
     uint32_t log_count;   /* and for how many logs. */
     struct leader_scans *scans;
@@ -195,6 +205,9 @@ struct ledger {
     uint32_t statement_count;
     uint32_t statement_capacity;
     struct ledger_statement *statements;
+    uint32_t leaderless_count;
+    uint32_t leaderless_capacity;
+    struct leaderless_epoch *leaderless;
     uint64_t pass_count;
     struct ledger_counts counts;
     struct exceptions exceptions;
@@ -218,6 +231,12 @@ bool ledger_parse_next(struct ledger_parser *p, struct ledger_batch *out);
 struct ledger_record *ledger_record(const struct ledger *l, uint64_t id);
 uint32_t ledger_key(const struct ledger_batch *batch, uint32_t place);
 void records_close(struct ledger *l);
+
+/* alarms.c */
+void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *image);
+/* The broker logs that its election in `epoch` may have lost the records from `from` on. */
+void alarms_on_report(const struct cluster_node *n, const char *topic, int32_t number, int64_t from,
+                      int32_t epoch);
 
 /* entries.c */
 struct ledger_cluster *ledger_cluster(const struct cluster *c);

@@ -174,6 +174,10 @@ void reports_on_line(void *ledger, struct sim_node *node, const char *text)
         struct cluster *c = l->clusters[i].cluster;
         const struct cluster_node *n = cluster_node_of(c, node);
         if (n == NULL) continue;
+        long long from = 0;
+        int epoch = 0;
+        if (sscanf(text + size + 2, ELECTED "%d", &from, &epoch) == 2)
+            alarms_on_report(n, topic, number, from, epoch);
         read_line(cluster_joined_by(n), topic, number, text + size + 2);
         read_line_of_copy(cluster_joined_by(n), topic, number, text + size + 2);
     }

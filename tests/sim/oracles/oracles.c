@@ -371,12 +371,14 @@ void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_fai
     view->incarnation++;
     view->commit_index = 0;
     memset(view->image_index, 0, sizeof view->image_index);
+    n->was_powerless_or_wiped |= is_power_failure;
     if (is_power_failure) read_again(view);
 }
 
 void oracles_on_wiped(struct oracles *o, struct sim_node *node)
 {
     struct cluster_node *n = cluster_node_of(o->cluster, node);
+    n->was_powerless_or_wiped = true;
     struct node_view *view = n->is_broker ? &o->brokers[n->index] : &o->controllers[n->index];
     view->kept_index = 0;
     read_again(view);
