@@ -54,14 +54,14 @@ static int64_t common_end(const struct candidate_log *a, const struct candidate_
 static bool replaces(const struct meta_partition *p, const struct candidate_log *other,
                      const struct candidate_log *chosen)
 {
-    bool is_later = ends_later(other, chosen);
-    if (other->epoch == chosen->epoch || CANARY(rank_by_last_epoch)) return is_later;
+    /* Its high watermark is no proof: a mirror's rewind replaces committed records. */
+    if (!ends_later(other, chosen)) return false;
+    if (other->epoch == chosen->epoch || CANARY(rank_by_last_epoch)) return true;
     if (chosen->epoch < 0) return other->end > chosen->end;
-    /* An empty log lists no epochs, and neither does an earlier release. */
-    if (other->epoch_count == 0 || chosen->epoch_count == 0) return is_later;
+    if (other->epoch_count == 0 || chosen->epoch_count == 0) return true; /* An earlier release. */
 
     int64_t equal_until = common_end(other, chosen);
-    if (equal_until >= chosen->end) return is_later;
+    if (equal_until >= chosen->end) return true;
 
     /* An unclean election has given up what the logs before it had committed. */
     if (rank_of(p, other).epoch < p->unclean_epoch) return false;
@@ -69,8 +69,7 @@ static bool replaces(const struct meta_partition *p, const struct candidate_log 
         int64_t a = other->epochs[0].start_offset, b = chosen->epochs[0].start_offset;
         equal_until = a > b ? a : b; /* They differ there at the latest. */
     }
-    if (other->high_watermark > equal_until || other->high_watermark > chosen->end) return true;
-    return is_later && other->high_watermark == chosen->end;
+    return other->high_watermark > equal_until || other->high_watermark >= chosen->end;
 }
 
 const struct candidate_log *best_log(const struct meta_partition *p,

@@ -7,13 +7,11 @@
  * sync, as in Viewstamped Replication. The metadata record that (meta_partition.isr_exits).
  *
  * A power failure may have cut the end off the first log in that order. So a log further down
- * replaces the chosen one if it continues that log, or if it knows that the records in which they
- * differ are committed.
+ * replaces the chosen one if it has a later last record, and either contains the chosen log or
+ * knows that the records in which they differ are committed.
  *
  *   (1) If the replica that was in sync last lost nothing, the result has all committed records.
  *   (2) If it has lost its end, the result has at least its remaining records.
- *   (3) The result has the records below the high watermark of each log that has been in sync, or
- *       has copied a record, since the last unclean election.
  */
 #ifndef PROTO_META_BEST_LOG_H
 #define PROTO_META_BEST_LOG_H

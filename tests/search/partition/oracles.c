@@ -113,7 +113,9 @@ static void check_best(struct step *step, const struct metadata *before, uint8_t
             search_fail(step->search, "the replica that was in sync last has more committed "
                                       "records than the elected one");
         const struct node *n = &w->nodes[id - 1];
-        if (n->high_watermark > kept && is_of_this_history(before, n, id))
+        bool is_later =
+            log_last_epoch(&n->log) > log_last_epoch(&w->nodes[w->metadata.leader - 1].log);
+        if (is_later && n->high_watermark > kept && is_of_this_history(before, n, id))
             search_fail(step->search, "a candidate has more committed records below its high "
                                       "watermark than the elected one");
         if (bounds.best)
