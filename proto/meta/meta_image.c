@@ -163,10 +163,14 @@ static void note_election(struct meta_partition *old, const struct meta_record *
 }
 
 /* Derived here and not decided, so that it also holds for the elections of an earlier release. */
-static int32_t next_unclean_epoch(const struct meta_partition *old, const struct meta_record *r)
+static int32_t next_unclean_epoch(const struct meta_partition *old, const struct meta_record *r,
+                                  uint64_t index)
 {
     int32_t id = r->partition.leader;
     bool is_clean = id == META_NOBODY || id_set_has(&old->isr, id) || id_set_has(&old->elr, id);
+    /* The decision that restores a deleted topic has emptied both sets. It elects only a replica
+     * that was in one of them and is still complete. */
+    is_clean |= old->changed_index == index && id_set_has(&old->last_known_elr, id);
     return is_clean ? old->unclean_epoch : r->partition.leader_epoch;
 }
 
@@ -212,7 +216,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         count_partition(image, topic, old, -1);
         next.restored_epoch = old->restored_epoch;
         next.promoted_epoch = old->promoted_epoch;
-        next.unclean_epoch = next_unclean_epoch(old, r);
+        next.unclean_epoch = next_unclean_epoch(old, r, index);
         next.first_epoch = old->first_epoch;
         next.removed_mask = next_removed_mask(old, r);
         next.tier = old->tier;

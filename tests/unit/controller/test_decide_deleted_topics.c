@@ -96,6 +96,7 @@ Test(deleted_topics, the_previous_leader_leads_again)
     delete_topic(f, "a");
     cr_expect_eq(act(f, DELETED_RESTORE, "a"), KAFKA_NONE);
     cr_expect_eq(fixture_partition(f, "a", 0)->leader, 2);
+    cr_expect_eq(fixture_partition(f, "a", 0)->unclean_epoch, 0, "no record can be lost");
     fixture_close(f);
 }
 
