@@ -403,6 +403,7 @@ static bool is_restorable(const struct shard *s, const struct checkpoint_entry *
 struct lines {
     struct writer out[FILES];
     uint32_t count[FILES];
+    bool must_be_durable;
 };
 
 static void add_line(struct lines *lines, int file, const char *line, int size)
@@ -437,7 +438,7 @@ static void collect_one(struct partition *p, struct lines *lines)
 {
     struct partition_checkpoint now;
     bool is_listed = partition_checkpoint_now(p, &now);
-    checkpoint_state_begin_write(&p->checkpoint, is_listed ? &now : NULL);
+    lines->must_be_durable |= checkpoint_state_begin_write(&p->checkpoint, is_listed ? &now : NULL);
     if (!is_listed) return;
 
     char key[KEY_SIZE], id[UUID_TEXT_SIZE];
@@ -482,7 +483,8 @@ static void write_now(struct shard *s, uint32_t dir)
     x->removes_stale = may_drop && !c->is_stale_removed;
     x->has_foreign = c->has_foreign;
     /* The previous write may not be durable. */
-    x->must_be_durable = d->checkpoint_is_due || c->has_last || c->has_foreign;
+    x->must_be_durable =
+        lines.must_be_durable || d->checkpoint_is_due || c->has_last || c->has_foreign;
     for (int file = NATIVE; file < FILES; file++) {
         finish_text(x, file, &lines);
         x->crcs[file] = crc32c(x->texts[file].base, x->texts[file].size);

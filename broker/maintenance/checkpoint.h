@@ -25,6 +25,7 @@
  *   - The same holds for the log start offset: the file is updated before a segment is deleted,
  *     and before a log that restarts at a new offset is filled. A log whose first segment begins
  *     above its log start offset has lost records at its beginning.
+ *   - Each of these updates is durable, also if a periodic write makes it.
  *   - After a change of the number of shards, an entry stays in its old file until every shard
  *     has written its own. So a kill during the change loses none.
  */

@@ -32,19 +32,22 @@ bool checkpoint_state_compare(struct checkpoint_state *c, int64_t start, int64_t
     return c->is_stale;
 }
 
-void checkpoint_state_begin_write(struct checkpoint_state *c,
+bool checkpoint_state_begin_write(struct checkpoint_state *c,
                                   const struct partition_checkpoint *now)
 {
     c->is_writing = now != NULL;
-    if (now == NULL) return;
+    if (now == NULL) return false;
 
     c->writing = *now;
-    /* Until the write completes, the file may hold either value. */
     struct partition_checkpoint *s = &c->stored;
+    bool corrects = now->watermark < s->watermark || now->recovery_point < s->recovery_point ||
+                    now->cleaned < s->cleaned || now->log_start != s->log_start;
+    /* Until the write completes, the file may hold either value. */
     if (now->watermark > s->watermark) s->watermark = now->watermark;
     if (now->recovery_point > s->recovery_point) s->recovery_point = now->recovery_point;
     if (now->log_start > s->log_start) s->log_start = now->log_start;
     if (now->cleaned > s->cleaned) s->cleaned = now->cleaned;
+    return corrects;
 }
 
 bool checkpoint_state_end_write(struct checkpoint_state *c)

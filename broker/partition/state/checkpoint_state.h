@@ -37,8 +37,9 @@ void checkpoint_state_on_opened(struct checkpoint_state *c, int64_t log_start);
 void checkpoint_state_on_moved(struct checkpoint_state *c);
 /* Compares the files with a log of this range. Sets and returns is_stale. */
 bool checkpoint_state_compare(struct checkpoint_state *c, int64_t start, int64_t end);
-/* A write of the files begins. `now` is NULL if it omits this partition. */
-void checkpoint_state_begin_write(struct checkpoint_state *c,
+/* A write of the files begins. `now` is NULL if it omits this partition. Returns whether the
+ * write must be durable: the old values would be wrong if a power failure brought them back. */
+bool checkpoint_state_begin_write(struct checkpoint_state *c,
                                   const struct partition_checkpoint *now);
 /* The write has completed. Returns whether it included this partition. */
 bool checkpoint_state_end_write(struct checkpoint_state *c);

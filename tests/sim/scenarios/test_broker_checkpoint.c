@@ -115,6 +115,19 @@ Test(broker_checkpoint, a_durable_write_replaces_all_files)
     rig_close(&r);
 }
 
+/* A follower that resets or truncates its log asks for a write only afterwards, and only if no
+ * periodic one has had the new offsets. */
+Test(broker_checkpoint, a_periodic_write_that_lowers_an_offset_is_durable)
+{
+    struct rig r;
+    open_with_marked_files(&r);
+    struct partition *p = r.shards[0]->partitions;
+    p->checkpoint.stored.watermark = p->replica.high_watermark + 1;
+    rig_run_ms(&r, INTERVAL_MS);
+    cr_expect_eq(written_files(&r), ALL_FILES);
+    rig_close(&r);
+}
+
 Test(broker_checkpoint, a_shutdown_replaces_all_files)
 {
     struct rig r;
