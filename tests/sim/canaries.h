@@ -17,13 +17,13 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(committed_isr, DEFAULT, \
-      14, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      43, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(waiting_any_batch, DEFAULT, \
       3, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
-      9, "Raft messages are sent before the writes they depend on are durable") \
+      13, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
@@ -45,23 +45,23 @@
     X(under_min_isr, DEFAULT, \
       9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
-      3, "a log directory that the broker's last run did not use counts as complete") \
+      42, "a log directory that the broker's last run did not use counts as complete") \
     X(unreported_directory, DRAWN, \
-      11, "a replica whose directory was deleted counts as complete") \
+      52, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \
       3, "a move to a full disk never ends") \
     X(tombstones_early, ABSENCES, \
       1, "compaction removes a tombstone that an absent replica has not seen") \
     X(unproven_log_kept, ABSENCES, \
-      5, "a replica that is added again continues its old log") \
+      7, "a replica that is added again continues its old log") \
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
     X(tier_leaves_unended, TIERED_ABSENCES, \
-      60, "a reset loses the marker of an aborted transaction, and reads ignore that") \
+      62, "a reset loses the marker of an aborted transaction, and reads ignore that") \
     X(share_letters_wait_for_clock, SHARE_CLOCK, \
-      22, "dead letters wait while the target refuses the time of a wrong clock") \
+      33, "dead letters wait while the target refuses the time of a wrong clock") \
     X(share_starts_by_own_clock, SHARE_CLOCK, \
-      3, "a share group that starts by the time skips records if a clock is ahead") \
+      15, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -71,7 +71,7 @@
     X(mirror_reports_truncation, MIRROR, \
       5, "a consumer that is ahead of the mirror is reset") \
     X(mirror_offsets_ahead, MIRROR, \
-      4, "a copied group offset is past the high watermark") \
+      2, "a copied group offset is past the high watermark") \
     X(mirror_rewinds_groups, MIRROR, \
       1, "a mirror lowers an offset that a client has committed here") \
     X(mirror_skips_group_settings, MIRROR, \
@@ -91,7 +91,7 @@
     X(mirror_trusts_gaps, MIRROR_DRAWN, \
       8, "a mirror that was away passes the gaps of compaction without a doubt") \
     X(mirror_keeps_outdated, MIRROR_DRAWN, \
-      24, "a replica that has missed a new copy of a mirror continues its old log") \
+      25, "a replica that has missed a new copy of a mirror continues its old log") \
     X(schema_ack_uncommitted, SCHEMAS, \
       1, "the registry acknowledges a change before it is committed") \
     X(schema_any_offset, SCHEMAS, \
@@ -107,9 +107,9 @@
     X(schema_unvalidated, SCHEMAS_DEPOSED, \
       1, "a record is accepted if the registry does not respond") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
-      3, "an acknowledgement is confirmed before its state is committed") \
+      4, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      20, "the share coordinator stores the writes of a deposed leader") \
+      42, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
       2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
@@ -123,7 +123,7 @@
     X(share_archives_early, SHARE_FAILOVERS, \
       4, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
-      4, "a new leader sends dead letters with a new producer ID") \
+      5, "a new leader sends dead letters with a new producer ID") \
     X(share_delay_restarts, SHARE_FAILOVERS, \
       5, "a retry delay starts again when its share-partition is loaded") \
     X(share_last_not_alone, SHARE, \
@@ -131,21 +131,21 @@
     X(share_acquires_gaps, SHARE_COMPACTION, \
       1, "a member acquires the gaps in a compacted batch") \
     X(removal_ignores_election, MISTAKES, \
-      18, "an old replica is deleted although an empty log was elected") \
+      46, "an old replica is deleted although an empty log was elected") \
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
-      7, "restored controllers are trusted if they have a broker's index and term") \
+      2, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
-      10, "a broker serves with metadata that lack the leader epochs of its logs") \
+      11, "a broker serves with metadata that lack the leader epochs of its logs") \
     X(copy_dials_original, CLUSTER_COPY, \
-      1, "the controllers of a copy of a cluster connect to those of the original") \
+      3, "the controllers of a copy of a cluster connect to those of the original") \
     X(admits_lost_decisions, OLD_CONTROLLERS, \
-      5, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
+      2, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
     X(follows_older_leader, OLD_CONTROLLERS, \
-      58, "a controller follows a leader that lacks its committed decisions") \
+      28, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
-      9, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
+      4, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_alarm, DEFAULT, \
       1, "a leader that is alone in the ISR reports a possible loss") \
     X(unclean_from_zero, UNCLEAN, \
@@ -157,7 +157,7 @@
     X(unclean_at_once, UNCLEAN, \
       2, "an automatic unclean election does not wait for the other replicas") \
     X(unclean_first_log, UNCLEAN, \
-      5, "an automatic unclean election takes the first live replica") \
+      2, "an automatic unclean election takes the first live replica") \
     X(unclean_never, UNCLEAN, \
       2, "unclean.leader.election.enable has no effect") \
     X(unclean_lists_no_aborted, MISTAKES_TRANSACTIONS, \
@@ -165,23 +165,23 @@
     X(tier_deletes_inherited, HASTY_COPY, \
       1, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
-      4, "after a takeover, a leader does not compare its log with the bucket") \
+      6, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
       3, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      9, "a response goes on past an aborted transaction whose marker is lost") \
+      30, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
-      24, "a sweep deletes the object of a failed upload after an unclean election") \
+      14, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
       7, "the replicas of a drained broker are rebuilt") \
     X(balancer_ignores_outage, BALANCER, \
-      5, "moves begin while a third of the brokers are away") \
+      2, "moves begin while a third of the brokers are away") \
     X(balancer_ignores_restart, BALANCER, \
-      3, "moves begin during a rolling restart") \
+      4, "moves begin during a rolling restart") \
     X(balancer_lowers_isr, BALANCER, \
-      6, "a move removes an in-sync replica while another is out of sync") \
+      8, "a move removes an in-sync replica while another is out of sync") \
     X(balancer_unlimited, BALANCER, \
       3, "moves begin beyond balancer.moves.max") \
     X(balancer_ignores_empty, BALANCER, \
@@ -205,11 +205,11 @@
     X(idle_unnoticed, DEFAULT, \
       1, "a fetch session gets no notice when an idle partition changes") \
     X(overtake_validation, DEFAULT, \
-      68, "a produce request overtakes an earlier one that is validated in a job") \
+      8, "a produce request overtakes an earlier one that is validated in a job") \
     X(no_dedupe, DEFAULT, \
-      1, "producer sequences are not checked") \
+      3, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      22, "leader epochs without records are not reported to clients (KIP-320)") \
+      18, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(follower_uncommitted, RACKS, \
@@ -219,9 +219,9 @@
     X(join_below_epoch, DEFAULT, \
       17, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
-      170, "a broker reports its log as complete even after data loss") \
+      5, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
-      3, "the leader does not report where a follower's log diverges (KIP-279)") \
+      7, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
       5, "followers do not track producer sequences") \
     X(forget_evicted, DEFAULT, \
@@ -233,13 +233,13 @@
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, POWER_CUTS, \
-      4, "the first member of the last known ELR to return is elected") \
+      8, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      7, "controllers do not wait for the brokers in a cluster shutdown") \
+      11, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -253,25 +253,25 @@
     X(append_twice, DEFAULT, \
       1, "some batches of producers that are not idempotent are appended twice") \
     X(ack_unstored, DEFAULT, \
-      1, "some batches are acknowledged (acks=1) and not appended") \
+      2, "some batches are acknowledged (acks=1) and not appended") \
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      6, "a same-name directory is used without checking its topic id") \
+      7, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
-      3, "a gap after a rejected batch is immediately reported as a sequence error") \
+      12, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
       6, "one segment beyond the log start offset is deleted") \
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      1, "a write that the dirty target delays never starts") \
+      3, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
-      38, "recovery truncates at a corrupt batch and reports a complete log") \
+      35, "recovery truncates at a corrupt batch and reports a complete log") \
     X(lead_unvoted, DEFAULT, \
       7, "Raft: a candidate leads without being elected") \
     X(groups_commit_early, CLASSIC_GROUPS, \
@@ -279,7 +279,7 @@
     X(groups_no_fence, CLASSIC_GROUPS, \
       23, "members of an old generation may commit offsets") \
     X(groups_same_generation, CLASSIC_GROUPS, \
-      8, "a rebalance does not raise the generation") \
+      1, "a rebalance does not raise the generation") \
     X(groups_no_expiry, CLASSIC_GROUPS, \
       4, "sessions of classic group members never expire") \
     X(groups_no_wait, CONSUMER_GROUPS, \
@@ -293,7 +293,7 @@
     X(txn_no_timeout, TRANSACTIONS, \
       1, "transactions never time out") \
     X(txn_no_resend, TRANSACTIONS, \
-      1, "a new coordinator does not send the markers of prepared transactions") \
+      3, "a new coordinator does not send the markers of prepared transactions") \
     X(txn_markers_early, TRANSACTIONS, \
       5, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
@@ -315,17 +315,17 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      36, "a late copy of a marker of version 1 is appended") \
+      2, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
-      2, "a coordinator responds from memory without confirming that it still leads") \
+      7, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
       1, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
-      3, "Raft: votes are given without comparing logs") \
+      9, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \
-      3, "Raft: a voter votes again in the same term") \
+      8, "Raft: a voter votes again in the same term") \
     X(never_truncate, DEFAULT, \
-      3, "Raft: a follower keeps entries that conflict") \
+      1, "Raft: a follower keeps entries that conflict") \
     X(ignore_prev, RAFT, \
       3, "Raft: a follower accepts entries without checking the previous one") \
     X(commit_old_term, RAFT, \
@@ -353,9 +353,9 @@
     X(tier_collects_uncommitted, TIERED_FAILOVERS, \
       1, "objects above the committed manifest are collected") \
     X(tier_no_fence, TIERED_FAILOVERS, \
-      11, "the controller accepts the manifest of a former leader") \
+      21, "the controller accepts the manifest of a former leader") \
     X(tier_no_producers, TIERED_FAILOVERS, \
-      11, "a replica that starts at the leader's local start has no producer state") \
+      21, "a replica that starts at the leader's local start has no producer state") \
     X(tier_uploads_unstable, TIERED_TRANSACTIONS, \
       1, "records past the last stable offset are uploaded") \
     X(tier_forgets_aborted, TIERED_TRANSACTIONS, \
