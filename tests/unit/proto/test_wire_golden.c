@@ -15,7 +15,8 @@
 static struct rpc_isr_change changes[] = {
     {ID(1), 2, 3, 4, 2, {{5, BIG}, {6, -1}}, {1, {7}}, 8, {0}, 0, 0}, {.topic_id = ID(2)}};
 static struct rpc_isr_result results[] = {{ID(1), 2, -1, BIG, 3}};
-static struct rpc_log_end log_ends[] = {{ID(1), 2, -1, BIG, true}};
+static struct rpc_log_end log_ends[] = {
+    {.topic_id = ID(1), .partition = 2, .epoch = -1, .end = BIG, .had_more = true}};
 static struct rpc_replica_disk disks[] = {
     {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
     {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
