@@ -30,6 +30,15 @@ static bool ends_later(const struct candidate_log *a, const struct candidate_log
     return a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end;
 }
 
+/* An earlier release reports only its last epoch, without the start offset. */
+static struct candidate_log with_epochs(const struct candidate_log *log)
+{
+    struct candidate_log known = *log;
+    if (known.epoch_count == 0)
+        known.epochs[known.epoch_count++] = (struct log_epoch){log->epoch, log->end};
+    return known;
+}
+
 static int64_t end_of_epoch(const struct candidate_log *log, uint32_t i)
 {
     bool is_last = i + 1 == log->epoch_count || log->epochs[i + 1].start_offset > log->end;
@@ -57,17 +66,18 @@ static bool replaces(const struct meta_partition *p, const struct candidate_log 
     /* Its high watermark is no proof: a mirror's rewind replaces committed records. */
     if (!ends_later(other, chosen)) return false;
     if (other->epoch == chosen->epoch || CANARY(rank_by_last_epoch)) return true;
-    if (chosen->epoch < 0) return other->end > chosen->end;
-    if (other->epoch_count == 0 || chosen->epoch_count == 0) return true; /* An earlier release. */
+    /* An empty log may have deleted its records, and a stale tail may begin among those. */
+    if (chosen->epoch < 0) return other->end > chosen->end && other->high_watermark >= chosen->end;
 
-    int64_t equal_until = common_end(other, chosen);
+    const struct candidate_log a = with_epochs(other), b = with_epochs(chosen);
+    int64_t equal_until = common_end(&a, &b);
     if (equal_until >= chosen->end) return true;
 
     /* An unclean election has given up what the logs before it had committed. */
     if (rank_of(p, other).epoch < p->unclean_epoch) return false;
     if (equal_until < 0) {
-        int64_t a = other->epochs[0].start_offset, b = chosen->epochs[0].start_offset;
-        equal_until = a > b ? a : b; /* They differ there at the latest. */
+        int64_t start_a = a.epochs[0].start_offset, start_b = b.epochs[0].start_offset;
+        equal_until = start_a > start_b ? start_a : start_b; /* They differ there at the latest. */
     }
     return other->high_watermark > equal_until || other->high_watermark >= chosen->end;
 }

@@ -57,6 +57,8 @@ Test(best_log, has_the_most_committed_records)
         {"an unclean election stays in force", {"01", "022|", ""}, "22 13", 3, 1},
         {"a later log start is no difference", {"11", "___22", ""}, "22 13", 0, 2},
         {"offsets of deleted records are not used again", {"___", "11", ""}, "21 13", 0, 1},
+        {"a stale tail loses to expired records", {"___", "11|22", ""}, "22 13", 0, 1},
+        {"records after the expired ones are supplied", {"___", "111|1", ""}, "22 13", 0, 2},
         {"a stale tail of many epochs loses", {"0", "1234567888", ""}, "28 19", 0, 1},
         {"also one of more than are reported", {"00", "01234567888", ""}, "28 19", 0, 1},
         {"without exits, the later epoch wins", {"111", "2", "11"}, "", 0, 2},
@@ -70,10 +72,15 @@ Test(best_log, has_the_most_committed_records)
     }
 }
 
-Test(best_log, a_log_of_an_earlier_release_is_compared_by_its_end)
+Test(best_log, a_log_of_an_earlier_release_must_be_known_to_continue_the_one_in_sync)
 {
-    struct candidate_log logs[] = {log_of(1, "1"), {.broker = 2, .epoch = 2, .end = 5}};
     struct meta_partition p = partition_of("22 13", 0);
+    struct candidate_log logs[] = {log_of(1, "1"), {.broker = 2, .epoch = 2, .end = 5}};
+    cr_expect_eq(best_log(&p, logs, 2)->broker, 1);
+    logs[0] = (struct candidate_log){.broker = 1, .epoch = 1, .end = 1};
+    logs[1] = log_of(2, "22");
+    cr_expect_eq(best_log(&p, logs, 2)->broker, 1);
+    logs[1] = log_of(2, "12");
     cr_expect_eq(best_log(&p, logs, 2)->broker, 2);
     cr_expect_null(best_log(&p, logs, 0));
 }
