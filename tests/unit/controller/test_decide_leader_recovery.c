@@ -252,14 +252,17 @@ Test(recover, waits_for_lagging_replicas_after_corruption_in_last_known_elr)
     fixture_close(f);
 }
 
-Test(recover, a_higher_epoch_beats_a_longer_log)
+Test(recover, a_higher_epoch_beats_a_longer_log_only_if_that_was_not_in_sync_later)
 {
     struct fixture *f = after_power_failure();
     struct log_ends ends = {0};
     power_returns(f, 2);
     power_returns(f, 3);
+    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
     report(&ends, f, 2, 1, 50);
     report(&ends, f, 3, 0, 500);
+    cr_expect_eq(log_ends_best_replica(&ends, &f->image, t, 0, NULL), 3, "it led in epoch 2");
+    report(&ends, f, 2, 2, 50);
     cr_expect(recover(f, &ends));
     EXPECT(f, "t", "leader 2 epoch 4 isr 2 elr - last 3");
     log_ends_close(&ends);

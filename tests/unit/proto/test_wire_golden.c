@@ -17,6 +17,8 @@ static struct rpc_isr_change changes[] = {
 static struct rpc_isr_result results[] = {{ID(1), 2, -1, BIG, 3}};
 static struct rpc_log_end log_ends[] = {
     {.topic_id = ID(1), .partition = 2, .epoch = -1, .end = BIG, .had_more = true}};
+static struct rpc_log_end log_ends_with_epochs[] = {
+    {ID(1), 2, 4, BIG, false, 7, 2, {{3, 5}, {4, 6}}}};
 static struct rpc_replica_disk disks[] = {
     {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
     {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
@@ -118,6 +120,9 @@ static const struct { struct rpc_msg msg; const char *hex; } messages[] = {
     {{RPC_LOG_ENDS, .log_ends = {.id = 3, .epoch = 2, .count = 1, .ends = log_ends}},
      "000000302459650c000000289a0125080610041a1f0a10010000000000000000000000000000ff1004180120"
      "8080808080402801"},
+    {{RPC_LOG_ENDS, .log_ends = {.id = 3, .count = 1, .ends = log_ends_with_epochs}},
+     "0000003abca8bee5000000329a012f08061a2b0a10010000000000000000000000000000ff10041808208080"
+     "80808040300e3a040806100a3a040808100c"},
     {{RPC_DISKS, .disks = {.id = 1, .epoch = 3, .count = 2, .replicas = disks}},
      "00000049bb8acedf00000041a2013e080210061a160a10010000000000000000000000000000ff100618021a"
      "200a10020000000000000000000000000000ff10feffffff0f180120feffffff0f"},
@@ -160,6 +165,11 @@ static struct { struct meta_record record; const char *hex; } records[] = {
      "080410061a016322173a150a10010000000000000000000000000000ff120174"},
     {{META_TOPIC_DELETED, .topic_deleted = {.id = ID(1)}},
      "080410061a0163221442120a10010000000000000000000000000000ff"},
+    {{META_PARTITION, .partition = {.topic_id = ID(1), .leader = -1, .leader_epoch = 6,
+      .replicas = {2, {1, 2}}, .first_epoch = 3, .isr_exit_count = 2,
+      .isr_exits = {{2, 4}, {1, 5}}}},
+     "080410061a0163222d4a2b0a10010000000000000000000000000000ff1801200c32020204c2010408041008"
+     "c201040802100ac80106"},
     {{META_PARTITION, .partition = {.topic_id = ID(1), .partition = 9, .leader = 1,
       .leader_epoch = 7, .partition_epoch = 8, .replicas = {6, {6, 5, 4, 3, 2, 1}},
       .isr = {2, {1, 2}}, .elr = {1, {3}}, .last_known_elr = {1, {0}}, .adding = {1, {4}},
