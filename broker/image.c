@@ -460,6 +460,7 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
         s->is_restoring = true;
         sync_topic(s, topic);
         s->is_restoring = false;
+        services_on_topic_restored(s, topic->name);
         return;
     case META_NOOP:
     case META_CLUSTER:

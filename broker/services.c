@@ -761,6 +761,11 @@ void services_on_topic_deleted(struct shard *s, struct uuid topic_id)
     }
 }
 
+void services_on_topic_restored(struct shard *s, const char *topic)
+{
+    transactions_on_topic_restored(&s->transactions, topic);
+}
+
 void services_on_topic_soft_deleted(struct shard *s, struct uuid topic_id)
 {
     const struct meta_deleted *deleted = meta_deleted_find(&s->image, topic_id);

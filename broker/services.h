@@ -36,6 +36,7 @@ void services_on_image(struct shard *s);
 void services_on_topics_changed(struct shard *s);
 void services_on_topic_deleted(struct shard *s, struct uuid topic_id);
 void services_on_topic_soft_deleted(struct shard *s, struct uuid topic_id);
+void services_on_topic_restored(struct shard *s, const char *topic);
 
 /* The link asks for the metrics. Before metrics_collect(). */
 void services_on_probe(struct shard *s, const struct metrics_report *report);

@@ -109,6 +109,15 @@ void transactions_start(struct transactions *ts, struct coordinator_request *req
     }
 }
 
+void transactions_on_topic_restored(struct transactions *ts, const char *topic)
+{
+    for (struct coordinator *c = ts->base.table; c != NULL; c = c->hh.next) {
+        if (c->state != COORDINATOR_ACTIVE) continue;
+        struct txn_entry *e, *next;
+        HASH_ITER(hh, of_base(c)->entries, e, next) txn_entry_on_restored(e, topic);
+    }
+}
+
 uint64_t transactions_turn(struct transactions *ts)
 {
     verifier_turn(ts);

@@ -9,6 +9,10 @@
 /* A request begins; it is finished now or later (coordinators_next_finished). */
 void transactions_start(struct transactions *ts, struct coordinator_request *req);
 
+/* Aborts the ongoing transactions that include the topic. A leader of an earlier release aborts
+ * their records without asking, so they must not commit elsewhere. */
+void transactions_on_topic_restored(struct transactions *ts, const char *topic);
+
 /* Runs timers, writes and calls. Returns the time of the next turn. */
 uint64_t transactions_turn(struct transactions *ts);
 

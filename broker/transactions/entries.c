@@ -169,6 +169,18 @@ void txn_entry_on_loaded(struct txn_entry *e)
     schedule_or_remove(e);
 }
 
+void txn_entry_on_restored(struct txn_entry *e, const char *topic)
+{
+    if (e->core.current.state != TXN_ONGOING) return;
+    if (!txn_partitions_has_topic(&e->core.partitions, slice_of_text(topic))) return;
+
+    log_warn(e->coordinator->host->base.env,
+             "aborting the transaction of producer %lld: its topic %s was deleted and restored",
+             (long long)e->core.current.producer_id, topic);
+    (void)step(e, &(struct txn_event){.kind = TXN_CANCEL});
+    schedule_or_remove(e);
+}
+
 void txn_entry_on_timer(struct txn_entry *e)
 {
     struct transactions *ts = e->coordinator->host;

@@ -10,6 +10,7 @@
 void txn_entry_start_op(struct txn_entry *e, struct txn_op *op);
 
 void txn_entry_on_loaded(struct txn_entry *e);
+void txn_entry_on_restored(struct txn_entry *e, const char *topic);
 void txn_entry_on_timer(struct txn_entry *e);
 
 /* For an entry in transactions->planned. */

@@ -33,6 +33,7 @@ static bool is_new_instance(const struct txn_metadata *m)
 static void transaction_check(const struct transaction *t)
 {
     CHECK(IMPLIES(t->is_unstored, is_complete(&t->current)));
+    CHECK(IMPLIES(t->is_cancelled, t->current.state == TXN_ONGOING));
     CHECK(IMPLIES(txn_is_prepared(&t->current), t->write == TXN_WRITE_NONE));
     CHECK(IMPLIES(t->current.state != TXN_DEAD, t->current.epoch >= 0));
     CHECK(IMPLIES(t->partitions.all != NULL,
@@ -145,7 +146,7 @@ static void plan(struct transaction *t, const struct txn_event *e, const struct 
 
     t->next = *next;
     t->next.update_wall_ms = e->wall_ms;
-    t->is_timeout = e->kind == TXN_TICK && next->state == TXN_PREPARE_ABORT;
+    t->is_timeout = e->kind == TXN_TICK && next->state == TXN_PREPARE_ABORT && !t->is_cancelled;
     t->write = TXN_WRITE_PLANNED;
 }
 
@@ -274,7 +275,7 @@ static bool is_repeated_end(const struct txn_metadata *m, const struct txn_event
 
 static void on_end(struct transaction *t, const struct txn_event *e, struct txn_effects *out)
 {
-    if (t->write != TXN_WRITE_NONE) return;
+    if (t->write != TXN_WRITE_NONE || t->is_cancelled) return;
 
     struct txn_metadata m = after_markers(&t->current);
     int16_t error = check_producer(&m, e);
@@ -323,6 +324,7 @@ static void enter_state(struct transaction *t, const struct txn_event *e, struct
 {
     const struct txn_metadata *m = &t->current;
     t->due_ms = TXN_NEVER;
+    t->is_cancelled = false;
     if (txn_is_prepared(m)) {
         if (CANARY(txn_no_resend) && e->kind == TXN_LOADED) txn_partitions_close(&t->partitions);
         if (CANARY(txn_skip_marker) && HASH_COUNT(t->partitions.all) > 1)
@@ -384,6 +386,10 @@ void transaction_step(struct transaction *t, const struct txn_event *e, struct t
     case TXN_MARKED:
         txn_partitions_remove(&t->partitions, e->partition);
         maybe_complete(t, e);
+        break;
+    case TXN_CANCEL:
+        t->is_cancelled = true;
+        t->due_ms = e->now_ms;
         break;
     case TXN_TICK: on_tick(t, e, out); break;
     }

@@ -48,6 +48,7 @@ struct transaction {
     struct txn_metadata next; /* What the write stores. */
     enum txn_write_state write;
     bool is_timeout;                  /* The write aborts a transaction that has timed out. */
+    bool is_cancelled;                /* The ongoing transaction can only be aborted. */
     bool is_unstored;                 /* `current` is a Complete state that is not in the log. */
     bool may_be_outdated;             /* Rule 5. */
     struct txn_partitions partitions; /* In a Prepare state: those without a marker. */
@@ -62,6 +63,7 @@ enum txn_event_kind {
     TXN_LOADED, /* After the last transaction_restore(). */
     TXN_STORED,
     TXN_MARKED, /* The marker of a partition is committed. */
+    TXN_CANCEL, /* A topic of the ongoing transaction is restored. It must not commit. */
     TXN_TICK,   /* transaction_deadline() has passed. */
 };
 

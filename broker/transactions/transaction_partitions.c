@@ -54,6 +54,14 @@ bool txn_partitions_has(const struct txn_partitions *set, struct slice topic, in
     return p != NULL && !p->is_new;
 }
 
+bool txn_partitions_has_topic(const struct txn_partitions *set, struct slice topic)
+{
+    for (const struct txn_partition *p = set->all; p != NULL; p = p->hh.next) {
+        if (!p->is_new && slice_equal(txn_partition_topic(p), topic)) return true;
+    }
+    return false;
+}
+
 bool txn_partitions_has_all(const struct txn_partitions *set, struct txn_topic_array topics)
 {
     const struct txn_topic *t = topics.items;

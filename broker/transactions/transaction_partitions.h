@@ -31,6 +31,7 @@ void txn_partitions_add(struct txn_partitions *set, struct txn_topic_array topic
 
 /* These do not count new partitions. */
 bool txn_partitions_has(const struct txn_partitions *set, struct slice topic, int32_t number);
+bool txn_partitions_has_topic(const struct txn_partitions *set, struct slice topic);
 bool txn_partitions_has_all(const struct txn_partitions *set, struct txn_topic_array topics);
 
 /* Keeps or removes the new partitions. */

@@ -58,6 +58,7 @@ void txn_errors_check(struct txn_history *t, const struct txn_sender *who,
     uint32_t expiry_ms = h->cluster->options.broker.transactions.id_expiry_ms;
     if (is_about_fencing(error) && who->producer_id >= 0) {
         if (may_be_replaced(t, who, times)) return;
+        if (times->may_be_cancelled && error != KAFKA_INVALID_PRODUCER_ID_MAPPING) return;
         if (error == KAFKA_INVALID_PRODUCER_ID_MAPPING &&
             may_have_passed(h, times->active_us, expiry_ms, error)) {
             t->counts.ids_expired++;

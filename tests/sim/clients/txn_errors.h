@@ -15,6 +15,7 @@ struct txn_times {
     uint64_t init_us;   /* When it sent its last successful InitProducerId without a producer ID. */
     uint64_t begin_us;  /* When its last transaction began. */
     uint64_t active_us; /* The coordinator has changed the ID's state since then. */
+    bool may_be_cancelled; /* A topic of its transaction may have been restored. */
 };
 
 void txn_errors_check(struct txn_history *t, const struct txn_sender *who,

@@ -361,10 +361,24 @@ static void on_success(struct txn_producer *p, const void *message)
     }
 }
 
+static bool may_have_restored_topic(const struct txn_producer *p)
+{
+    const struct history *h = p->c.history;
+    for (uint32_t i = 0; i < p->target_count; i++) {
+        /* A restore also replaces a newer topic of the same name. */
+        const char *name = h->topics[h->parts[p->targets[i].part].topic].name;
+        for (uint32_t k = 0; k < h->topic_count; k++) {
+            if (h->topics[k].was_restorable && strcmp(h->topics[k].name, name) == 0) return true;
+        }
+    }
+    return false;
+}
+
 /* Like an application, it tries an abort, then a new epoch, and then starts a new instance. */
 static void on_refused(struct txn_producer *p, int16_t api, uint32_t broker, int16_t error)
 {
     struct prng *prng = &p->c.prng;
+    p->times.may_be_cancelled = may_have_restored_topic(p);
     if (!p->was_refused) txn_errors_check(p->txns, &p->who, &p->times, api, broker, error);
     p->was_refused = true;
     if (p->step == INIT || prng_chance(prng, 1, 3)) {

@@ -147,6 +147,17 @@ Test(transaction, after_a_loss_of_state_one_new_instance_skips_the_epochs_that_m
     cr_expect_eq(init(-1, -1).epoch, first.epoch + 1);
 }
 
+Test(transaction, a_cancelled_transaction_does_not_commit)
+{
+    begin(0);
+    step((struct txn_event){.kind = TXN_CANCEL});
+    cr_assert_eq(end(FIRST_ID, 0, true).verdict, TXN_HOLD);
+    tick_at(0);
+    cr_assert(store(true).sends_markers);
+    cr_assert_eq(t.current.state, TXN_PREPARE_ABORT);
+    cr_assert_eq(end(FIRST_ID, 0, true).error, KAFKA_INVALID_TXN_STATE);
+}
+
 Test(transaction, a_new_coordinator_sends_all_markers_again_until_the_completion_is_stored)
 {
     begin(0);

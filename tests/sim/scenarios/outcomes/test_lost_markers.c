@@ -188,10 +188,15 @@ static int64_t write_record(struct client *c)
     return write_to(c, false);
 }
 
-static void end(struct client *c, enum outcome outcome)
+static const struct end_txn_response *try_end(const struct client *c, enum outcome outcome)
 {
     struct end_txn_request q = {c->name, c->id, c->epoch, outcome == COMMITTED};
-    const struct end_txn_response *a = round_trip(KAFKA_API_END_TXN, c->version == 1 ? 3 : 5, &q);
+    return round_trip(KAFKA_API_END_TXN, c->version == 1 ? 3 : 5, &q);
+}
+
+static void end(struct client *c, enum outcome outcome)
+{
+    const struct end_txn_response *a = try_end(c, outcome);
     cr_assert_eq(a->error_code, KAFKA_NONE);
     if (c->version == 2) {
         c->epoch = a->producer_epoch;
@@ -261,7 +266,7 @@ Test(restored_topic, a_transaction_that_ended_meanwhile_keeps_its_outcome)
     }
 }
 
-Test(restored_topic, an_ongoing_transaction_continues)
+Test(restored_topic, an_ongoing_transaction_is_aborted)
 {
     EACH_VERSION
     {
@@ -270,10 +275,8 @@ Test(restored_topic, an_ongoing_transaction_continues)
         cr_assert_eq(write_record(&c), 0);
         delete_topic(rig.topic_id);
         restore_topic();
-        cr_assert_eq(outcome_at(0), OPEN, "version %d", version);
-        cr_assert_eq(write_record(&c), 1);
-        end(&c, COMMITTED);
-        cr_expect_eq(outcome_at(0), COMMITTED);
+        cr_expect_eq(outcome_at(0), ABORTED, "version %d", version);
+        cr_expect_neq(try_end(&c, COMMITTED)->error_code, KAFKA_NONE);
         rig_close(&rig);
     }
 }
@@ -291,8 +294,7 @@ Test(restored_topic, a_transaction_in_a_newer_topic_of_that_name_decides_nothing
         c.sequences[0] = 0;
         cr_assert_geq(write_record(&c), 0);
         delete_topic(id_of(RECREATED_ID));
-        restore_topic();
-        end(&c, ABORTED);
+        restore_topic(); /* It aborts the second transaction. */
         cr_expect_eq(outcome_at(0), COMMITTED, "version %d", version);
         rig_close(&rig);
     }
