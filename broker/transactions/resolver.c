@@ -101,6 +101,33 @@ static void attempt(struct broker_call *call)
     call_send(call, c->broker_id, &request);
 }
 
+static bool takes_marker(const struct doubt *d)
+{
+    return d->state == DOUBT_ONGOING || (d->state == DOUBT_ASKING && !d->is_restored);
+}
+
+static bool has_state(const struct list_transactions_response_state *a, enum txn_state state)
+{
+    return slice_equal(a->transaction_state, slice_of_text(txn_state_name(state)));
+}
+
+/* A coordinator of an earlier release tells only the state of the producer's last transaction. At a
+ * restore it aborts an ongoing one, and expects the leader to abort the open records. */
+static void on_plain_answer(struct resolver_call *c,
+                            const struct list_transactions_response_state *a)
+{
+    struct doubt *d = c->doubt;
+    bool is_prepared = has_state(a, TXN_PREPARE_ABORT) || has_state(a, TXN_PREPARE_COMMIT);
+    if (d->is_restored && d->state == DOUBT_ASKING && has_state(a, TXN_PREPARE_ABORT)) {
+        produce_end_in_doubt(d, false, d->producer_epoch);
+        c->is_claimed = true;
+    } else if (has_state(a, TXN_ONGOING) || (is_prepared && takes_marker(d))) {
+        c->is_claimed = true;
+    } else {
+        c->is_ended = true;
+    }
+}
+
 static void on_answer(struct resolver_call *c, const struct list_transactions_response_state *a)
 {
     struct doubt *d = c->doubt;
@@ -112,10 +139,11 @@ static void on_answer(struct resolver_call *c, const struct list_transactions_re
     case TXN_ANSWER_ONGOING: d->state = DOUBT_ONGOING; break;
     case TXN_ANSWER_UNKNOWN: c->is_ended = true; return;
     case TXN_ANSWER_PREPARED:
-        if (d->state == DOUBT_ONGOING || (d->state == DOUBT_ASKING && !d->is_restored)) break;
+        if (takes_marker(d)) break;
         c->is_ended = true; /* Its marker is refused. */
         return;
-    default: break; /* Also from an earlier release. */
+    case TXN_ANSWER_NONE: on_plain_answer(c, a); return;
+    default: break;
     }
     c->is_claimed = true;
 }
