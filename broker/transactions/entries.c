@@ -165,6 +165,7 @@ static void on_marked(struct txn_entry *e, struct txn_partition *partition)
 
 void txn_entry_on_loaded(struct txn_entry *e)
 {
+    outcomes_on_entry_loaded(e);
     (void)step(e, &(struct txn_event){.kind = TXN_LOADED});
     schedule_or_remove(e);
 }

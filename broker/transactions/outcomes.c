@@ -80,19 +80,48 @@ static void add_unmarked(struct transactions *ts, const struct txn_metadata *m,
     };
 }
 
+static void note_topic(const struct txn_entry *e, const struct meta_topic *topic)
+{
+    for (const struct txn_partition *p = e->core.partitions.all; p != NULL; p = p->hh.next) {
+        if (p->is_new || (uint32_t)p->number >= topic->partition_count) continue;
+        if (slice_equal(txn_partition_topic(p), slice_of_text(topic->name)))
+            add_unmarked(e->coordinator->host, &e->core.current, topic, p->number);
+    }
+}
+
+/* Records have only the names of topics. A transaction that began after the deletion means a newer
+ * topic. That test depends on two clocks, so the image must not have such a topic either. */
+static bool means_topic(const struct txn_entry *e, const struct meta_deleted *deleted)
+{
+    const struct meta_image *image = e->coordinator->host->image;
+    struct slice name = slice_of_text(deleted->topic->name);
+    if (!txn_partitions_has_topic(&e->core.partitions, name)) return false;
+    if (e->core.current.start_wall_ms >= deleted->wall_ms) return false;
+
+    for (const struct meta_deleted *x = image->deleted; x != NULL; x = x->hh.next) {
+        if (x->index > deleted->index && slice_equal(slice_of_text(x->topic->name), name))
+            return false;
+    }
+    return meta_topic_by_name(image, name) == NULL;
+}
+
+void outcomes_on_entry_loaded(const struct txn_entry *e)
+{
+    if (e->core.partitions.all == NULL) return;
+
+    const struct meta_deleted *x = e->coordinator->host->image->deleted;
+    for (; x != NULL; x = x->hh.next) {
+        if (means_topic(e, x)) note_topic(e, x->topic);
+    }
+}
+
 void outcomes_on_topic_soft_deleted(struct transactions *ts, const struct meta_topic *topic)
 {
     const struct txn_coordinator *c = (const void *)ts->base.table;
     for (; c != NULL; c = c->base.hh.next) {
         if (c->base.state != COORDINATOR_ACTIVE) continue;
-        for (const struct txn_entry *e = c->entries; e != NULL; e = e->hh.next) {
-            const struct txn_partition *p = e->core.partitions.all;
-            for (; p != NULL; p = p->hh.next) {
-                if (p->is_new || (uint32_t)p->number >= topic->partition_count) continue;
-                if (slice_equal(txn_partition_topic(p), slice_of_text(topic->name)))
-                    add_unmarked(ts, &e->core.current, topic, p->number);
-            }
-        }
+        for (const struct txn_entry *e = c->entries; e != NULL; e = e->hh.next)
+            note_topic(e, topic);
     }
 }
 

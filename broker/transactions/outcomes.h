@@ -6,7 +6,8 @@
  * has left it.
  *
  * An older transaction has no such name. So the shard also notes which transactions a topic has at
- * its deletion. These notes are only in memory, and stay until the deletion is final.
+ * its deletion, or when a coordinator loads them later. These notes are only in memory, and stay
+ * until the deletion is final.
  */
 #ifndef BROKER_TRANSACTIONS_OUTCOMES_H
 #define BROKER_TRANSACTIONS_OUTCOMES_H
@@ -22,6 +23,7 @@ bool outcomes_find(const struct transactions *ts, const struct list_transactions
 /* A committed record replaces the state `before` of the entry by `m`. */
 void outcomes_on_record(struct txn_entry *e, const struct txn_metadata *before,
                         const struct txn_metadata *m);
+void outcomes_on_entry_loaded(const struct txn_entry *e);
 void outcomes_on_entry_removed(const struct txn_entry *e);
 
 /* The topic is deleted, and can be restored. */

@@ -67,6 +67,7 @@ static void delete_topic(struct uuid id)
 {
     struct meta_record r = {.kind = META_TOPIC_SOFT_DELETED};
     r.topic_soft_deleted.id = id;
+    r.topic_soft_deleted.wall_ms = SIM_WALL_START_MS + (int64_t)(sim_now_us(rig.sim) / 1000) + 1;
     r.topic_soft_deleted.due_ms = INT64_MAX;
     decide(&r, 1);
 }
@@ -308,8 +309,7 @@ Test(restored_topic, the_outcome_survives_a_failover_of_the_coordinator)
         struct client c = start("a", version);
         cr_assert_eq(write_record(&c), 0);
         delete_topic(rig.topic_id);
-        /* In version 1, only the broker that has stored the outcome knows the transaction. */
-        if (version == 2) fail_over_coordinator();
+        fail_over_coordinator();
         end(&c, COMMITTED);
         run_elsewhere(&c, ABORTED);
         fail_over_coordinator();
@@ -319,14 +319,51 @@ Test(restored_topic, the_outcome_survives_a_failover_of_the_coordinator)
     }
 }
 
+Test(restored_topic, a_new_coordinator_aborts_an_ongoing_transaction)
+{
+    EACH_VERSION
+    {
+        open_rig();
+        struct client c = start("a", version);
+        cr_assert_eq(write_record(&c), 0);
+        delete_topic(rig.topic_id);
+        fail_over_coordinator();
+        restore_topic();
+        cr_expect_eq(outcome_at(0), ABORTED, "version %d", version);
+        cr_expect_neq(try_end(&c, COMMITTED)->error_code, KAFKA_NONE);
+        rig_close(&rig);
+    }
+}
+
+Test(restored_topic, a_new_coordinator_does_not_take_a_later_transaction_for_the_open_one)
+{
+    open_rig();
+    struct client c = start("a", 1);
+    cr_assert_eq(write_record(&c), 0);
+    delete_topic(rig.topic_id);
+    create_topic("t", RECREATED_ID);
+    fail_over_coordinator();
+    end(&c, COMMITTED);
+    c.sequences[0] = 0;
+    cr_assert_geq(write_record(&c), 0);
+    struct meta_record purge = {.kind = META_TOPIC_DELETED, .topic_deleted = {id_of(RECREATED_ID)}};
+    decide(&purge, 1);
+    fail_over_coordinator();
+    restore_topic();
+    cr_expect_eq(outcome_at(0), OPEN);
+    rig_close(&rig);
+}
+
 Test(restored_topic, an_unknown_outcome_waits_for_an_operator)
 {
     open_rig();
     struct client c = start("a", 1);
     cr_assert_eq(write_record(&c), 0);
     delete_topic(rig.topic_id);
+    create_topic("t", RECREATED_ID); /* The new coordinator cannot tell which topic is meant. */
     fail_over_coordinator();
     end(&c, COMMITTED);
+    delete_topic(id_of(RECREATED_ID));
     restore_topic();
     cr_expect_eq(write_record(&c), -KAFKA_NOT_ENOUGH_REPLICAS);
     end(&c, ABORTED);
