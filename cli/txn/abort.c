@@ -124,6 +124,16 @@ static void print_ended(const struct txn_command *c, const struct open_txn *t)
                c->is_commit ? "committed" : "aborted");
 }
 
+static void maybe_warn(const struct txn_command *c, const struct open_txn *t)
+{
+    if (!open_txn_may_have_ended(t, !c->is_commit)) return;
+
+    (void)fail("warning: the last transaction of %s is %s. Unless this is an earlier one, its "
+               "outcome in %s-%d %s from that in its other partitions",
+               t->owner->word, c->is_commit ? "aborted" : "committed", t->topic, t->partition,
+               c->is_dry_run ? "would differ" : "now differs");
+}
+
 static void end_if_hanging(struct admin *admin, const struct txn_command *c,
                            const struct open_txns *list)
 {
@@ -145,6 +155,7 @@ static void end_if_hanging(struct admin *admin, const struct txn_command *c,
         free(advice);
     } else if (c->is_dry_run || write_marker(admin, t, c->is_commit)) {
         print_ended(c, t);
+        maybe_warn(c, t);
     }
 }
 

@@ -14,6 +14,16 @@ void open_txns_close(struct open_txns *list)
     *list = (struct open_txns){0};
 }
 
+bool open_txn_may_have_ended(const struct open_txn *t, bool is_commit)
+{
+    const struct described_txn *o = t->owner;
+    if (o == NULL || o->producer_epoch < t->producer_epoch ||
+        o->producer_epoch > t->producer_epoch + 1)
+        return false;
+    return described_txn_is(o, is_commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT) ||
+           described_txn_is(o, is_commit ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT);
+}
+
 static int by_position(const void *a, const void *b)
 {
     const struct open_txn *x = a, *y = b;

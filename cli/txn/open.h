@@ -50,6 +50,10 @@ struct open_scope {
 void open_txns_find(struct admin *admin, const struct open_scope *scope, struct open_txns *out);
 void open_txns_close(struct open_txns *list);
 
+/* Returns whether the last transaction of the owner has this outcome, and an epoch that fits. In
+ * transaction version 1, it may still be a later one. */
+bool open_txn_may_have_ended(const struct open_txn *t, bool is_commit);
+
 /* Reads all producers of the scope's partition. They are in the pool of *m, which it replaces. */
 bool producers_read(struct admin *admin, const struct open_scope *scope, struct metadata *m,
                     struct describe_producers_response_producer_array *out);

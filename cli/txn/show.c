@@ -139,6 +139,12 @@ static char *plain_advice(const struct open_txn *t)
     if (t->may_be_hidden)
         return copy_text("It is hanging, or this user may not describe its transactional ID. "
                          "Check with Describe on all transactional IDs before you abort it.");
+    if (t->status == OPEN_HANGING && open_txn_may_have_ended(t, true))
+        return format_text(
+            "It is hanging: no coordinator will end it. The last transaction of %s is committed. "
+            "If this is an earlier one that was aborted, use `abort` in this command. "
+            "To commit it: jackdaw txn commit --start-offset %" PRId64 " %s%s-%d",
+            t->owner->word, t->start_offset, end_of_options(t->topic), t->topic, t->partition);
     if (t->status == OPEN_HANGING)
         return format_text(
             "It is hanging: no coordinator will end it. If its producer has committed "
