@@ -103,6 +103,9 @@ static bool may_be_of_other_history(const struct ledger *l, const struct partiti
 {
     const struct meta_image *image = p->host->image;
     if (meta_last_recovery(image) != NULL) return true;
+    /* A later leader repeats the report if its note of that election was not written yet. */
+    if (meta_partition_find(image, p->key.topic_id, p->key.partition)->leader_epoch > epoch)
+        return true;
     if (meta_topic_by_id(image, p->key.topic_id)->mirror != NULL) return true;
 
     for (const struct leaderless_epoch *v = l->leaderless; v < l->leaderless + l->leaderless_count;
