@@ -88,7 +88,7 @@ def short_run() -> Iterator[Job]:
     yield TIDY
     yield build(built, SHORT_BUILD, "-Doptimization=1", "-Ddebug=false", "-Dc_args=-g1", "-Dcriterion=false", "--",
                 "meson-test-prereq", "programs", "tests/bench/witness")
-    yield meson_tests("unit tests", SHORT_BUILD, *UNIT_SUITES, after=(built,))
+    yield meson_tests("unit tests", SHORT_BUILD, *UNIT_SUITES, "--no-suite", "long", after=(built,))
     yield simulator("search, canaries, schedules and some seeds", SHORT_BUILD, SHORT_SIM_SUITES, built)
     directory = str(TOP / SHORT_BUILD)
     yield Script("clients/kcat", ("tests/clients/run", directory, "--only", "kcat"), (built,))
