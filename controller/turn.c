@@ -228,6 +228,7 @@ static void on_boot_read(struct controller *c)
     }
     c->disk = b->disk;
     c->may_vote = b->may_vote;
+    memcpy(c->initial_disks, b->initial_disks, sizeof c->initial_disks);
     (void)snprintf(c->cluster_id, sizeof c->cluster_id, "%s", b->cluster_id);
     c->committed = b->image;
     c->snapshot = b->snapshot;
@@ -315,7 +316,7 @@ static void on_file_written(struct controller *c, struct file_job *f)
         snapshot_on_written(c, f);
     } else if (is_up && kind == JOB_SNAPSHOT_PULLED) {
         snapshot_on_pulled(c, f);
-    } else if (is_up && kind == JOB_PROPERTIES) {
+    } else if (is_up && kind == JOB_PROPERTIES && files_wrote_may_vote(f)) {
         voters_on_may_vote_stored(c);
     } else if (kind == JOB_REACHED) {
         c->reached.is_being_written = false;

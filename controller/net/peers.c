@@ -454,7 +454,8 @@ bool peers_on_hello(struct controller *c, struct controller_conn *conn, const st
         return false;
     }
     if (!levels_admit_controller(c, conn) || !close_old_connections(c, conn, msg)) return false;
-    members_on_hello(c, id, msg->hello.disk, cluster.size > 0);
+    /* An election precedes the cluster id. An earlier disk of this node may have voted in it. */
+    members_on_hello(c, id, msg->hello.disk, cluster.size > 0 || term > 0);
     struct peer *p = peers_find(c, id);
     if (p != NULL) p->may_vote = false; /* It may have another disk. */
     c->voters_due_ms = 0;

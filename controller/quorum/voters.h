@@ -5,8 +5,9 @@
  * A node with a new directory has no record of its earlier votes. It may belong to a new cluster,
  * or its disk may have been wiped. In the second case it must not vote before the log names its new
  * disk (raft.h, may_vote). The cluster is new if all initial voters, including this node, report
- * that they know of no cluster: if a majority had been wiped, the others would know of one. The
- * node records in its directory that it may vote, before it votes.
+ * that they know of no cluster and no term: if a majority had been wiped, the others would know of
+ * one. Before the node votes, it records in its directory that it may, and which disks have made
+ * those reports. Until the log names the disks of the voters, only these disks count.
  *
  * A voter with an unknown disk recovers without an operator: the leader sees the new disk id in its
  * hello, removes the old disk from the set, and adds the new one as a learner. When the learner has

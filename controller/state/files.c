@@ -6,6 +6,7 @@
 
 #include "common/base/check.h"
 #include "common/base/read_error.h"
+#include "common/text/strbuf.h"
 #include "common/text/text.h"
 #include "controller/history/file.h"
 #include "proto/meta/voter_ids.h"
@@ -15,11 +16,13 @@
 #define SNAPSHOT_NAME "%020" PRIu64 "-%010" PRIu64 ".checkpoint" /* Its index and term. */
 #define SNAPSHOT_NAME_SIZE 64
 #define SNAPSHOTS_KEPT 2
+#define INITIAL_DISK_KEY "initial.directory.%u" /* Its node ID. */
 
 /* A job of this file. Other files embed struct file_job in their own structs. */
 struct write_job {
     struct file_job file; /* First. */
     struct buf *history;  /* Is written after a snapshot; may be NULL. */
+    bool has_may_vote;
 };
 
 /* ---- Texts. ---- */
@@ -75,6 +78,19 @@ static int fail_reading(struct boot *b, int rc, const char *name, size_t size_ma
     return rc;
 }
 
+/* Earlier releases do not write these lines, and drop them; then the disks are unknown. */
+static int read_initial_disks(struct boot *b, const char *file)
+{
+    for (uint32_t i = 0; i < b->voter_count; i++) {
+        char key[32];
+        (void)snprintf(key, sizeof key, INITIAL_DISK_KEY, node_of_voter(b->voter_ids[i]));
+        const char *disk = find_line(file, key);
+        if (disk != NULL && !uuid_from_text(disk, &b->initial_disks[i]))
+            return fail(b, -ERR_CORRUPT, "cannot parse initial.directory in meta.properties");
+    }
+    return 0;
+}
+
 static int read_properties(struct fs *fs, struct boot *b)
 {
     char path[FS_PATH_MAX];
@@ -117,6 +133,7 @@ static int read_properties(struct fs *fs, struct boot *b)
         (void)snprintf(b->cluster_id, sizeof b->cluster_id, "%.*s", (int)strcspn(cluster, "\r\n"),
                        cluster);
     }
+    if (rc == 0) rc = read_initial_disks(b, file);
     free(bytes);
     return rc;
 }
@@ -237,6 +254,8 @@ struct boot *boot_new(struct controller *c)
     b->job = (struct job){.link.kind = JOB_BOOT, .run = run_boot, .lane = FILES_LANE};
     (void)snprintf(b->dir, sizeof b->dir, "%s", c->options.log_dir);
     b->node_id = c->options.node_id;
+    b->voter_count = c->options.voter_count;
+    for (uint32_t i = 0; i < b->voter_count; i++) b->voter_ids[i] = c->options.voters[i].id;
     env_random(c->env, b->disk.bytes, sizeof b->disk.bytes);
     return b;
 }
@@ -387,12 +406,26 @@ void files_write_vote(struct controller *c, const struct raft_vote *vote)
 
 void files_write_properties(struct controller *c)
 {
-    char text[512];
-    properties_text(text, sizeof text, c->options.node_id, c->disk, c->cluster_id,
-                    c->may_vote || c->is_storing_may_vote);
+    char text[512 + CONTROLLER_VOTERS_MAX * 64];
+    bool may_vote = c->may_vote || c->is_storing_may_vote;
+    properties_text(text, sizeof text, c->options.node_id, c->disk, c->cluster_id, may_vote);
+    struct strbuf w = {.to = text, .size = sizeof text, .used = strlen(text)};
+    for (uint32_t i = 0; may_vote && i < c->options.voter_count; i++) {
+        if (uuid_is_zero(c->initial_disks[i])) continue;
+        char id[UUID_TEXT_SIZE];
+        uuid_to_text(c->initial_disks[i], id);
+        strbuf_printf(&w, INITIAL_DISK_KEY "=%s\n", node_of_voter(c->options.voters[i].id), id);
+    }
     struct file_job *f =
         new_job(c, JOB_PROPERTIES, FILES_LANE, "meta.properties", buf_of(slice_of_text(text)));
+    ((struct write_job *)f)->has_may_vote = may_vote;
     env_submit(c->env, &f->job);
+}
+
+bool files_wrote_may_vote(const struct file_job *job)
+{
+    CHECK(job->job.link.kind == JOB_PROPERTIES);
+    return ((const struct write_job *)job)->has_may_vote;
 }
 
 void files_write_reached(struct controller *c)

@@ -1,6 +1,7 @@
 /* files.h -- reads and writes the small files of the controller's directory.
  *
- *   meta.properties              node.id, directory.id, cluster.id (Kafka's format), may.vote
+ *   meta.properties              node.id, directory.id, cluster.id (Kafka's format), may.vote,
+ *                                and initial.directory.NODE for the voters of a new cluster
  *   quorum-state                 term, vote
  *   log-reached                  the index up to which the log was known to be committed and
  *                                durable, and the boot of the host; if an entry up to that index
@@ -34,6 +35,9 @@ struct boot {
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
     bool may_vote; /* This disk holds all votes and entries that the node has acknowledged
                     * (voters.h). */
+    /* In: the configured voters. Out: their disks, as in struct controller. */
+    uint32_t voter_count, voter_ids[CONTROLLER_VOTERS_MAX];
+    struct uuid initial_disks[CONTROLLER_VOTERS_MAX];
     struct raft_vote vote;
     struct reached reached;
     struct meta_image image; /* The newest snapshot; zeroed: there is none. */
@@ -69,6 +73,9 @@ void files_write_reached(struct controller *c);
 void files_write_snapshot(struct controller *c, struct meta_image *image, struct buf *history);
 /* Takes the reference of `bytes`. */
 void files_write_pulled(struct controller *c, struct buf *bytes, uint64_t index, uint64_t term);
+
+/* Whether a JOB_PROPERTIES has written may.vote. An earlier one may write only the cluster id. */
+bool files_wrote_may_vote(const struct file_job *job);
 
 /* Serializes an image. Any thread may call it. */
 struct buf *files_snapshot_bytes(const struct meta_image *image);

@@ -323,7 +323,7 @@ struct controller {
     bool is_storing_may_vote;                   /* may_vote is being written to the directory. */
     bool cluster_exists;                        /* A node has reported an existing cluster. */
     uint32_t no_cluster_mask;                   /* Bit i: options.voters[i] knows of no cluster. */
-    /* The disks from those reports, if this process has taken part in creating the cluster. */
+    /* The disks from those reports, if this disk has created the cluster. Stored with may_vote. */
     struct uuid initial_disks[CONTROLLER_VOTERS_MAX];
     uint64_t wait_reported_ms; /* When to log what a new node waits for; 0: not yet. */
     uint64_t voters_due_ms;

@@ -198,6 +198,9 @@ void oracles_on_decision(struct step *step, const struct metadata *before,
             search_count(step->search, STEP_FROM_ELR);
         }
     }
+    if (request->kind == REQUEST_PROPOSAL && before->last_known_elr != 0 &&
+        m->last_known_elr == 0 && count_of(m->isr) < effective_min_isr(m))
+        search_count(step->search, STEP_CLEARED);
     bool ends_move = before->is_balancing && !m->is_balancing && request->kind != REQUEST_MOVE;
     uint8_t dropped = without(before->isr, set_of(m->replicas));
     bool only_adds = request->kind == REQUEST_PROPOSAL && request->proposal.successor == 0 &&

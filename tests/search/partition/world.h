@@ -197,6 +197,7 @@ struct step {
     X(DELETED,          false, "outcome: a removed replica is deleted")   \
     X(HANDED_OVER,      false, "outcome: a leader has handed over")       \
     X(FROM_ELR,         false, "outcome: a member of the ELR is elected") \
+    X(CLEARED,          false, "outcome: a small ISR clears the last known ELR") \
     X(RECOVERED,        false, "outcome: no complete replica is elected") \
     X(GIVEN_UP,         false, "outcome: committed records are lost beyond the guarantees")
 

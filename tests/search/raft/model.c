@@ -34,16 +34,28 @@ static const struct search_parameter PARAMETERS[] = {
     P(batch,      3, "entries in an append, at most 3"),
     P(window,     2, "unacknowledged appends for a follower, at most 2"),
     P(steady,     0, "1: only the last node has faults, and node 1 must remain the leader"),
+    P(entries,    0, "the highest index; 0: any"),
+    P(founders,   0, "the nodes that campaign for term 1; 13: nodes 1 and 3; 0: all"),
+    P(candidates, 0, "the nodes that campaign for later terms"),
+    P(unstable,   0, "the nodes that crash, or have unsynced writes"),
+    P(wiped,      0, "the nodes that may start with an empty disk"),
     P(no_log_end, 0, "1: a canary; a grant lacks the end of the voter's log"),
     P(no_retry,   0, "1: a canary; a leader never repeats an append"),
-    P(no_initial, 0, "1: a canary; no node knows the disks with which the cluster was created"),
+    P(no_initial, 0, "1: a canary; a start forgets the disks with which the cluster was created"),
+    P(no_term,    0, "1: a canary; an empty disk creates the cluster although terms have begun"),
     {0},
 };
+
+#define EARLY_WIPE "start=0 terms=1 entries=2 wipes=1 "
+#define EARLY_CRASH \
+    "start=0 entries=2 wipes=1 crashes=1 founders=1 candidates=2 unstable=1 wiped=3 "
 
 static const struct search_bounds BOUNDS[] = {
     {"elections",        SEARCH_SMALLEST, "crashes=1 transfers=1"},
     {"two_nodes",        SEARCH_SMALLEST, "nodes=2 voters=1 changes=2 crashes=1"},
     {"new_cluster",      SEARCH_STANDARD, "start=0 terms=1"},
+    {"early_wipe",       SEARCH_STANDARD, EARLY_WIPE},
+    {"early_crash",      SEARCH_STANDARD, EARLY_CRASH},
     {"three_terms",      SEARCH_STANDARD, "terms=3"},
     {"decisions",        SEARCH_STANDARD, "proposals=1"},
     {"steady",           SEARCH_STANDARD, "steady=1 proposals=1 crashes=1 reconnects=1"},
@@ -87,7 +99,8 @@ static const struct search_canary CANARIES[] = {
     {"send_before_durable", CANARY_send_before_durable, "slow_disks=1",        "could be elected"},
     {"skip_prevote",        CANARY_skip_prevote,        "steady=1",            "deposed"},
     {"no_log_end",    CANARY_NONE, "no_log_end=1 start=2 returns=1 late=2",    "a leader lacks"},
-    {"no_initial",    CANARY_NONE, "no_initial=1 start=0 wipes=1",             "a leader lacks"},
+    {"no_initial",    CANARY_NONE, EARLY_CRASH "no_initial=1",                "a leader lacks"},
+    {"no_term",       CANARY_NONE, EARLY_WIPE "no_term=1",                    "two leaders"},
     {"no_retry",      CANARY_NONE, "no_retry=1 proposals=1 steady=1",          "cannot reach"},
     {0},
 };

@@ -82,6 +82,7 @@ void network_end_step(struct search *s, struct world *w, bool is_beyond_bounds)
     for (int i = 0; i < raft_bounds.nodes; i++) {
         const struct stored *stored = stored_of(&w->nodes[i]);
         is_beyond_bounds |= stored->term > raft_bounds.terms;
+        is_beyond_bounds |= raft_bounds.entries > 0 && stored->last_index > raft_bounds.entries;
         is_full |= stored->term == TERMS_MAX || stored->last_index == LOG_MAX;
     }
     /* The check of liveness must find its way without such states. */

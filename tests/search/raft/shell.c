@@ -198,7 +198,8 @@ static uint64_t unsynced_limit(const struct turn *t)
     for (int i = 0; i < raft_bounds.nodes; i++) {
         others += i + 1 != t->id && t->w->nodes[i].unsynced_count > 0;
     }
-    return t->s != NULL && others < raft_bounds.slow_disks ? (uint64_t)raft_bounds.unsynced : 0;
+    bool is_slow = others < raft_bounds.slow_disks && is_listed(raft_bounds.unstable, t->id);
+    return t->s != NULL && is_slow ? (uint64_t)raft_bounds.unsynced : 0;
 }
 
 static void step(struct search *s, struct world *w, struct raft_event *event, const uint8_t *sets)
@@ -255,7 +256,8 @@ void shell_receive(struct search *s, struct world *w, const struct message *m)
     n->heard[m->from - 1] = shell_heard(n, m);
 
     struct raft_event event = {.kind = RAFT_RECV, .msg = core_msg(m)};
-    uint8_t disk[RAFT_DISK_ID_SIZE] = {m->disk}, initial[RAFT_DISK_ID_SIZE] = {n->initial_disk};
+    uint8_t disk[RAFT_DISK_ID_SIZE] = {m->disk};
+    uint8_t initial[RAFT_DISK_ID_SIZE] = {n->disk.initial_disks[m->from - 1]};
     if (!raft_admits(shell_load(w, m->to), &event.msg, disk, initial)) {
         count(s, STEP_NOT_ADMITTED);
         NOTE(s, "; it ignores the message");
@@ -316,6 +318,7 @@ void shell_start(struct search *s, struct world *w, int id)
 {
     struct node *n = &w->nodes[id - 1];
     if (n->unsynced_count > 0) count(s, STEP_WRITES_LOST);
+    if (raft_bounds.no_initial) memset(n->disk.initial_disks, 0, sizeof n->disk.initial_disks);
     struct disk disk = n->disk;
     *n = (struct node){.disk = disk};
     for (int i = 0; i < w->message_count; i++) {
@@ -353,7 +356,8 @@ void shell_start(struct search *s, struct world *w, int id)
 static uint8_t disk_of(const struct node *n, int id, const struct raft_member *m)
 {
     if (m->id == (uint32_t)id) return n->disk.id;
-    return n->initial_disk != 0 ? n->initial_disk : n->heard[m->id - 1].disk;
+    uint8_t initial = n->disk.initial_disks[m->id - 1];
+    return initial != 0 ? initial : n->heard[m->id - 1].disk;
 }
 
 static bool add_disk_ids(const struct node *n, int id, struct raft_members *set)

@@ -13,6 +13,14 @@ static bool is_steady(int id)
     return raft_bounds.steady && id < raft_bounds.nodes;
 }
 
+/* Do the bounds allow a campaign of node `id` in the term after that of `n`? */
+static bool may_campaign(const struct node *n, int id)
+{
+    int term = stored_of(n)->term + 1;
+    return term <= raft_bounds.terms &&
+           is_listed(term == 1 ? raft_bounds.founders : raft_bounds.candidates, id);
+}
+
 static void pass(struct search *s, struct world *next, int id, struct raft_event event)
 {
     if (next == NULL) return;
@@ -75,7 +83,7 @@ static void peer_steps(struct search *s, const struct world *w, int id, const st
         next = search_begin(s, STEP_CONNECT, "leader %d connects to node %u again", id, m->id);
         pass(s, next, id, (struct raft_event){.kind = RAFT_PEER_CONNECTED, .peer = m->id});
     }
-    if (raft_bounds.transfers && m->voter && stored_of(n)->term < raft_bounds.terms) {
+    if (raft_bounds.transfers && m->voter && may_campaign(n, (int)m->id)) {
         next = search_begin(s, STEP_TRANSFER, "leader %d begins a transfer to node %u", id, m->id);
         pass(s, next, id, (struct raft_event){.kind = RAFT_TRANSFER, .peer = m->id});
     }
@@ -159,7 +167,7 @@ static void follower_steps(struct search *s, const struct world *w, int id)
     if (next != NULL) {
         shell_load(next, id);
         tick(s, next);
-        network_end_step(s, next, stored_of(n)->term >= raft_bounds.terms);
+        network_end_step(s, next, !may_campaign(n, id));
     }
     if (raft_bounds.reconnects && n->core.leader_id != RAFT_NOBODY) {
         next = search_begin(s, STEP_DISCONNECT, "node %d loses its connection to the leader", id);
@@ -235,18 +243,52 @@ static void change_disk(struct search *s, struct world *w, int id, struct disk d
     shell_start(s, w, id);
 }
 
+/* As is_new_cluster() and the hellos. Terms only rise, so the start is the best time for them. */
+static bool looks_new(const struct world *w, int id)
+{
+    for (int other = 1; other <= raft_bounds.voters; other++) {
+        const struct node *n = &w->nodes[other - 1];
+        bool has_begun = raft_bounds.no_term ? n->core.commit_index > 0 : stored_of(n)->term > 0;
+        if (other != id && has_begun) return false;
+    }
+    return raft_bounds.start == START_NEW && id <= raft_bounds.voters;
+}
+
+/* As voters_maybe_enable_voting() in a new cluster. */
+static void create_cluster(struct world *w, int id)
+{
+    struct disk *disk = &w->nodes[id - 1].disk;
+    disk->may_vote = true;
+    for (int other = 1; other <= raft_bounds.voters; other++) {
+        if (other != id) disk->initial_disks[other - 1] = w->nodes[other - 1].disk.id;
+    }
+}
+
+static void wipe(struct search *s, struct world *w, int id)
+{
+    w->wipe_count++;
+    int disk_id = 1 + w->wipe_count + (raft_bounds.start == START_REPLACED);
+    change_disk(s, w, id, shell_new_disk((uint8_t)disk_id));
+}
+
 static void restart_steps(struct search *s, const struct world *w, int id)
 {
     struct world *next;
-    if (raft_bounds.crashes && (next = search_begin(s, STEP_CRASH, "node %d crashes", id))) {
+    bool may_wipe = w->wipe_count < raft_bounds.wipes && is_listed(raft_bounds.wiped, id);
+    if (raft_bounds.crashes && is_listed(raft_bounds.unstable, id) &&
+        (next = search_begin(s, STEP_CRASH, "node %d crashes", id))) {
         shell_start(s, next, id);
         network_end_step(s, next, false);
     }
-    if (w->wipe_count < raft_bounds.wipes &&
-        (next = search_begin(s, STEP_WIPE, "node %d starts with an empty disk", id))) {
-        next->wipe_count++;
-        int disk_id = 1 + next->wipe_count + (raft_bounds.start == START_REPLACED);
-        change_disk(s, next, id, shell_new_disk((uint8_t)disk_id));
+    if (may_wipe && (next = search_begin(s, STEP_WIPE, "node %d starts with an empty disk", id))) {
+        wipe(s, next, id);
+        network_end_step(s, next, false);
+    }
+    if (may_wipe && looks_new(w, id) &&
+        (next = search_begin(s, STEP_WIPE_EARLY,
+                             "node %d starts with an empty disk, and hears of no cluster", id))) {
+        wipe(s, next, id);
+        create_cluster(next, id);
         network_end_step(s, next, false);
     }
     if (w->previous_owner == id &&
@@ -331,8 +373,9 @@ void steps_initial(void *state)
         w->nodes[id - 1].disk = shell_new_disk(1);
         w->nodes[id - 1].disk.may_vote = id <= raft_bounds.voters;
         shell_start(NULL, w, id);
-        bool knows = raft_bounds.start == START_NEW && !raft_bounds.no_initial;
-        w->nodes[id - 1].initial_disk = knows && id <= raft_bounds.voters;
+    }
+    for (int id = 1; raft_bounds.start == START_NEW && id <= raft_bounds.voters; id++) {
+        create_cluster(w, id);
     }
     /* The canaries break only the search, not its start. */
     enum canary canary = canary_active;

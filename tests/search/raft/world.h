@@ -23,7 +23,7 @@
 struct raft_bounds {
     int nodes, voters, start, terms, proposals, changes, wipes, returns, crashes, slow_disks,
         unsynced, late, duplicates, transfers, reconnects, snapshots, batch, window, steady,
-        no_log_end, no_retry, no_initial;
+        entries, founders, candidates, unstable, wiped, no_log_end, no_retry, no_initial, no_term;
 };
 extern struct raft_bounds raft_bounds;
 
@@ -43,6 +43,7 @@ extern struct raft_bounds raft_bounds;
     X(SYNC,           false, "a write becomes durable")                          \
     X(CRASH,          true,  "a crash")                                          \
     X(WIPE,           true,  "a start with an empty disk")                       \
+    X(WIPE_EARLY,     true,  "an empty disk takes the cluster for a new one")    \
     X(RETURN,         true,  "a start with the previous disk")                   \
     X(CONNECT,        false, "a leader connects again")                          \
     X(DISCONNECT,     true,  "a follower loses its connection")                  \
@@ -109,6 +110,7 @@ struct stored {
 
 struct disk {
     uint8_t id, may_vote, snapshot_index;
+    uint8_t initial_disks[NODES_MAX]; /* Of the other voters, if it has created the cluster. */
     struct stored stored;
 };
 
@@ -134,7 +136,6 @@ struct node {
     struct core core;
     struct disk disk;
     uint8_t unsynced_count;
-    uint8_t initial_disk; /* Of every configured voter; 0: the process does not know it. */
     uint8_t wanted_from, fetched_index; /* Of a snapshot. */
     struct heard heard[NODES_MAX];
     struct stored unsynced[UNSYNCED_MAX]; /* The result of each write that is not durable. */
@@ -155,6 +156,15 @@ struct world {
     struct message messages[MESSAGES_MAX];
     struct node nodes[NODES_MAX];
 };
+
+/* `list` is a bound whose decimal digits are IDs. The list 0 has all nodes. */
+static inline bool is_listed(int list, int id)
+{
+    for (int rest = list; rest > 0; rest /= 10) {
+        if (rest % 10 == id) return true;
+    }
+    return list == 0;
+}
 
 /* What the node itself reads: the result of all its writes. */
 static inline const struct stored *stored_of(const struct node *n)

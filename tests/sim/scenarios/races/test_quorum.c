@@ -99,6 +99,69 @@ static void replace_disk(struct cluster_node *n)
     cluster_start(n);
 }
 
+/* ---- A new cluster ---- */
+
+static bool may_vote(const struct cluster_node *n)
+{
+    return is_up(n) && n->controller->may_vote;
+}
+
+static bool is_leader(const struct cluster_node *n)
+{
+    return is_up(n) && n->controller->raft.role == RAFT_LEADER;
+}
+
+static const struct raft_member *third_in_set(void)
+{
+    return raft_members_find(raft_members(&first->controller->raft), id_of(third));
+}
+
+/* The controllers begin a new cluster, and die at its first election. The third loses its disk.
+ * Returns that disk. */
+static struct uuid interrupt_first_election(void)
+{
+    open_with(race_options(1));
+    sim_node_kill(race_node(1));
+    sim_disk_wipe(race_node(1));
+    struct cluster_node *all = rig.cluster.controllers;
+    for (int i = 0; i < 3; i++) sim_node_kill(all[i].node);
+    for (int i = 0; i < 3; i++) sim_disk_wipe(all[i].node);
+    for (int i = 0; i < 3; i++) cluster_start(&all[i]);
+    AWAIT(is_leader(&all[0]) || is_leader(&all[1]) || is_leader(&all[2]));
+    int at = 0;
+    while (!is_leader(&all[at])) at++;
+    first = &all[at];
+    second = &all[(at + 1) % 3];
+    third = &all[(at + 2) % 3];
+    cr_assert(may_vote(second) && may_vote(third));
+    cr_assert_not(raft_disk_is_known(third_in_set()->disk));
+
+    struct uuid disk = third->controller->disk;
+    for (int i = 0; i < 3; i++) sim_node_power_fail(all[i].node);
+    sim_disk_wipe(third->node);
+    return disk;
+}
+
+Test(quorum, a_controller_remembers_the_initial_disks_after_a_restart)
+{
+    struct uuid original = interrupt_first_election();
+    cluster_start_all(&rig.cluster);
+    AWAIT(is_up(first) && raft_disk_is_known(third_in_set()->disk));
+    cr_expect_arr_eq(third_in_set()->disk, original.bytes, sizeof original.bytes);
+    AWAIT(is_voter(first, third));
+}
+
+/* The lost disk may have voted, and may have acknowledged the first entries. */
+Test(quorum, a_new_disk_does_not_create_the_cluster_after_an_election_has_begun)
+{
+    (void)interrupt_first_election();
+    sim_block_both(first->node, second->node, true);
+    cluster_start_all(&rig.cluster);
+    HOLDS_FOR_MS(3000, !may_vote(third));
+    sim_block_both(first->node, second->node, false);
+    AWAIT(is_voter(first, third));
+}
+
 /* ---- New disks ---- */
 
 Test(quorum, a_log_directory_that_the_first_start_creates_has_a_durable_name)
@@ -131,6 +194,23 @@ Test(quorum, a_learner_is_promoted_only_when_it_has_stored_that_it_may_vote)
     HOLDS_FOR_MS(900, !is_voter(first, third));
     cr_assert(third->controller->is_storing_may_vote);
     AWAIT(is_voter(first, third));
+}
+
+/* The write of the cluster ID to the same file ends first. */
+Test(quorum, a_new_disk_reports_that_it_may_vote_only_when_that_is_durable)
+{
+    open_with(race_options(1));
+    sim_disk_stall(second->node, 250000); /* The set with the new disk is committed only then. */
+    sim_node_kill(third->node);
+    sim_disk_wipe(third->node);
+    cluster_start(third);
+    AWAIT(is_up(third) && third->controller->cluster_id[0] != 0);
+    cr_assert_not(third->controller->is_storing_may_vote);
+    sim_disk_stall(third->node, 1000000);
+    AWAIT(may_vote(third));
+    const struct file_job *f;
+    LIST_FOREACH(f, &third->controller->jobs, link)
+    cr_expect_neq(f->job.link.kind, JOB_PROPERTIES);
 }
 
 /* The second controller has only the connection of the old disk. */
