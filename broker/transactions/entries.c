@@ -82,6 +82,7 @@ static struct txn_effects step(struct txn_entry *e, struct txn_event *event)
     struct producer_id_block *ids = &ts->producer_ids;
     event->now_ms = env_now_ms(ts->base.env);
     event->wall_ms = env_wall_ms(ts->base.env);
+    event->behind_ms = wall_latest_ms(ts->base.env) - event->wall_ms;
     if (event->kind == TXN_LOADED)
         event->doubted_ms = event->wall_ms - wall_earliest_ms(ts->base.env);
     event->id_expiry_ms = ts->base.options->transactions.id_expiry_ms;

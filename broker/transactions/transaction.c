@@ -145,7 +145,7 @@ static void plan(struct transaction *t, const struct txn_event *e, const struct 
     CHECK(!txn_is_prepared(&t->current));
 
     t->next = *next;
-    t->next.update_wall_ms = e->wall_ms;
+    t->next.update_wall_ms = e->wall_ms + e->behind_ms; /* The expiry counts from here. */
     t->is_timeout = e->kind == TXN_TICK && next->state == TXN_PREPARE_ABORT && !t->is_cancelled;
     t->write = TXN_WRITE_PLANNED;
 }

@@ -72,6 +72,7 @@ struct txn_event {
     uint64_t now_ms;
     int64_t wall_ms;
     int64_t doubted_ms; /* The wall clock may be ahead by this much. */
+    int64_t behind_ms;  /* It may be behind by this much. */
     uint32_t id_expiry_ms;
     int16_t epoch_max;
     int64_t unused_producer_id; /* -1: none is available. */

@@ -561,6 +561,26 @@ Claim(an_open_transaction_prevents_expiry)
     cr_assert_null(coordinator()->entries);
 }
 
+Claim(a_clock_that_was_behind_expires_no_transactional_id)
+{
+    /* The broker knows the right time, as from its heartbeats. */
+    struct env *env = rig.shards[owner(TRANSACTIONS_TOPIC) - 1]->env;
+    int64_t offset_ms = env_wall_ms(env) - (int64_t)env_now_ms(env);
+    env->wall = (struct wall_bounds){.is_set = true,
+                                     .is_confirmed = true,
+                                     .low_offset_ms = offset_ms,
+                                     .high_offset_ms = offset_ms};
+    int64_t behind_ms = 2 * (int64_t)rig.options.transactions.id_expiry_ms;
+    sim_node_wall_jump(rig.broker, -behind_ms);
+    struct client c = init("a", 4);
+    sim_node_wall_jump(rig.broker, behind_ms);
+
+    struct meta_record p = partition_record(TRANSACTIONS_ID, 1);
+    decide(&p, 1);
+    rig_run_ms(&rig, 2000);
+    add_group(&c);
+}
+
 Claim(a_recreated_topic_inherits_nothing)
 {
     struct client c = init("a", 5);
