@@ -38,6 +38,9 @@ static const struct field FIELDS[] = {
     {"acked_min",            AT(acked_min),              0, PPM, true},
     {"producers",            AT(producer_count),         0, 8, true},
     {"consumers",            AT(consumer_count),         0, 8, true},
+    {"group_members",        AT(member_count),           0, 8, true},
+    {"share_members",        AT(share_member_count),     0, 8, true},
+    {"txn_producers",        AT(txn_producer_count),     0, 8, true},
     {"admin_pause_ms",       AT(admin_pause_ms),         0, HOUR_MS, true},
     {"controllers",          AT(controller_count),       1, CLUSTER_CONTROLLERS_MAX, true},
     {"brokers",              AT(broker_count),           1, CLUSTER_BROKERS_MAX, false},
@@ -59,6 +62,16 @@ static const struct field FIELDS[] = {
     {"keeps_followers",      AT(keeps_followers),        0, 1, false},
     {"delays_calls",         AT(delays_calls),           0, 1, false},
     {"idle_ms",              AT(absence.idle_ms),        0, 2 * HOUR_MS, true},
+
+    {"store_delay_max_ms",    AT(tier.faults.delay_max_ms),      1, HOUR_MS, false},
+    {"store_slow_ppm",        AT(tier.faults.slow_ppm),          0, PPM, false},
+    {"store_error_ppm",       AT(tier.faults.error_ppm),         0, PPM, false},
+    {"store_lost_ppm",        AT(tier.faults.lost_response_ppm), 0, PPM, false},
+    {"store_late_ppm",        AT(tier.faults.late_ppm),          0, PPM, false},
+    {"store_outage_pause_ms", AT(tier.outage_pause_ms),          0, HOUR_MS, false},
+    {"store_down_at_end",     AT(tier.converges_in_outage),      0, 1, false},
+    {"store_damages",         AT(tier.damages_objects),          0, 1, false},
+    {"link_fault_pause_ms",   AT(mirror.link_pause_ms),          0, HOUR_MS, false},
 
     {"raft_heartbeat_ms",    AT(controller.raft_heartbeat_ms),         1, HOUR_MS, false},
     {"election_timeout_ms",  AT(controller.election_timeout_min_ms),   1, HOUR_MS, false},
@@ -192,6 +205,15 @@ static void set_plain_nodes(struct cluster_options *o)
     set_default(b, "log.segment.bytes", o->segment_bytes);
 }
 
+/* The faults that features draw, and that are no steps. A schedule has only those that it sets. */
+static void set_plain_faults(struct cluster_options *o)
+{
+    o->tier.faults = (struct sim_s3_faults){.delay_max_ms = 10, .late_max_ms = 8000};
+    o->tier.outage_pause_ms = o->mirror.link_pause_ms = 0;
+    o->tier.converges_in_outage = o->tier.damages_objects = false;
+    o->delays_calls = o->keeps_followers = false;
+}
+
 static struct cluster_options plain_options(uint64_t seed)
 {
     struct cluster_options o = {
@@ -220,12 +242,22 @@ static struct cluster_options plain_options(uint64_t seed)
         o.replication_factor[i] = 3;
     }
     set_plain_nodes(&o);
+    set_plain_faults(&o);
     return o;
+}
+
+/* Each group and each transactional ID has a client, and there are no others. */
+static uint32_t clients_for(uint32_t count, uint32_t wanted)
+{
+    return count == 0 || wanted < count ? count : wanted;
 }
 
 /* Some options follow a setting. */
 static void derive(const struct schedule *s, struct cluster_options *o)
 {
+    o->member_count = clients_for(o->group_count, o->member_count);
+    o->share_member_count = clients_for(o->share_group_count, o->share_member_count);
+    o->txn_producer_count = clients_for(o->txn_id_count, o->txn_producer_count);
     if (schedule_get(s, "session_ms") != NULL) derive_broker_timers(o);
     if (schedule_get(s, "election_timeout_ms") != NULL)
         o->controller.election_timeout_max_ms = 2 * o->controller.election_timeout_min_ms;
@@ -303,6 +335,7 @@ struct cluster_options schedule_options(const struct schedule *s, uint64_t timin
             o.has_fixed_replicas = false;
             apply_settings(s, &o); /* The features adapt to them. */
             features_add(choice, &o);
+            set_plain_faults(&o);
         }
     }
     apply_settings(s, &o);
@@ -371,12 +404,52 @@ bool schedule_check(const struct schedule *s, char why[SCHEDULE_WHY_SIZE])
 
 /* ---- For the shrinker. ---- */
 
+/* A canary's scenario has features without naming them. */
+static void name_features(struct schedule *s, const struct cluster_options *o)
+{
+    uint32_t groups = (1u << o->group_count) - 1;
+    const struct {
+        const char *name;
+        bool is_on;
+    } features[] = {
+        {"balancer", o->first_broker_count > 0},
+        {"classic", (groups & ~o->consumer_groups) != 0},
+        {"consumer", (groups & o->consumer_groups & ~o->streams_groups) != 0},
+        {"streams", (groups & o->streams_groups) != 0},
+        {"transactions", o->txn_id_count > 0},
+        {"security", o->access_pause_ms > 0},
+        {"share", o->share_group_count > 0},
+        {"tiered", o->tier.is_on},
+        {"mirror", o->mirror.is_on},
+        {"schemas", o->schemas.pause_ms > 0},
+        {"absences", o->absence.length_ms > 0},
+        {"mistakes", o->mistake_count > 0},
+        {"unclean", o->unclean != UNCLEAN_OFF},
+    };
+    for (size_t i = 0; i < sizeof features / sizeof features[0]; i++) {
+        if (features[i].is_on) schedule_add(s, "features %s", features[i].name);
+    }
+}
+
+void schedule_name_clients(struct schedule *s)
+{
+    static const char *const NAMES[] = {"producers", "consumers", "group_members", "share_members",
+                                        "txn_producers"};
+    struct cluster_options o = schedule_options(s, 1);
+    for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
+        const struct field *f = find_field(NAMES[i]);
+        if (get(&o, f) > 0) set(s, f, get(&o, f));
+    }
+}
+
 void schedule_spell_out(struct schedule *s)
 {
     struct cluster_options drawn = schedule_options(s, 1);
+    bool is_scenario = s->scenario[0] != '\0';
     s->is_drawn = false;
     s->scenario[0] = '\0';
     s->setting_count = 0;
+    if (is_scenario) name_features(s, &drawn);
     /* A feature's options may depend on a setting. */
     for (uint32_t pass = 0; pass < 2; pass++) {
         struct cluster_options now = schedule_options(s, 1);

@@ -15,6 +15,9 @@ struct cluster_options schedule_options(const struct schedule *s, uint64_t timin
 /* Replaces `drawn` by settings. Options that have no setting become plain. */
 void schedule_spell_out(struct schedule *s);
 
+/* Sets the number of each kind of client that runs on its own. The run stays the same. */
+void schedule_name_clients(struct schedule *s);
+
 /* Gives the index-th setting that decides the size of a run a smaller value. Returns false if
  * there is no such setting. The schedule stays as it is if the value is the smallest. */
 bool schedule_reduce(struct schedule *s, uint32_t index);

@@ -328,6 +328,7 @@ static void shrink_rounds(struct shrinker *k)
                      k->best->feature_count);
         (void)fflush(stdout);
     }
+    reduce_sizes(k); /* Again, because a size whose setting is removed may have grown. */
     require_steps(k);
 }
 
@@ -356,7 +357,13 @@ static int shrink_recorded(struct shrinker *k)
         return STATUS_VIOLATION;
     }
     shrink_rounds(k);
+    schedule_name_clients(k->best);
     choose_timings(k);
+    if (k->best->is_drawn)
+        (void)printf("it keeps `drawn`, so a change of the simulator can change its options\n");
+    if (k->runs_left == 0)
+        (void)printf("the runs are used up; to go on: --schedule %s --shrink %s\n",
+                     k->flags.shrink_file, k->flags.shrink_file);
     return save(k) ? EXIT_SUCCESS : STATUS_USAGE;
 }
 
