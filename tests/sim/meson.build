@@ -18,6 +18,9 @@ sim_world = static_library('sim_world', 'world/sim_base.c', 'world/sim_disk.c', 
 test('sim_world', executable('test_sim_world', 'scenarios/test_sim_world.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
 
+test('true_time', executable('test_true_time', 'oracles/test_true_time.c', 'oracles/true_time.c', 'oracles/exceptions.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
+
 subdir('command')
 
 # The text of a schedule.

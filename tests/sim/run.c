@@ -9,6 +9,7 @@
 #include "tests/sim/faults/absences.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mirror/mirror_run.h"
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/run_phases.h"
 #include "tests/sim/schedule/player.h"
 #include "tests/sim/schemas/schema_run.h"
@@ -46,6 +47,7 @@ static void after_turn(void *arg, struct sim_node *node, uint32_t actor)
 {
     struct run *r = run_of(arg, node);
     check_busy(arg, node);
+    true_time_after_turn(&r->cluster, node, actor);
     oracles_after_turn(&r->oracles, node, actor);
     schema_run_after_turn(r, node, actor);
     ledger_after_turn(&r->cluster, node, actor);

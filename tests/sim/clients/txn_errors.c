@@ -1,6 +1,6 @@
 #include "tests/sim/clients/txn_errors.h"
 
-#include "tests/sim/oracles/exceptions.h"
+#include "tests/sim/oracles/true_time.h"
 
 #define LOST_REQUEST_MAX_US 40000000 /* A request without a response arrives within this time. */
 #define TAKEOVER_MAX_US 15000000     /* A broker learns of its election within this time. */
@@ -35,7 +35,7 @@ static bool has_new_coordinator(const struct history *h, uint64_t since_us)
 }
 
 /* A new coordinator compares its wall clock with that of the previous one. One clock that is far
- * ahead can abort a transaction, but expires no ID (DESIGN 8). */
+ * off can abort a transaction, but expires no ID (DESIGN 8). */
 static bool may_have_passed(const struct history *h, uint64_t since_us, uint64_t duration_ms,
                             int16_t error)
 {
@@ -45,10 +45,10 @@ static bool may_have_passed(const struct history *h, uint64_t since_us, uint64_t
 
     uint64_t skew_ms = 2 * (uint64_t)h->cluster->options.world.wall_skew_max_ms;
     if (passed_ms + skew_ms >= duration_ms) return true;
-    if (error == KAFKA_INVALID_PRODUCER_ID_MAPPING && h->cluster->options.absence.length_ms > 0)
-        return false;
+    enum period_kind kind =
+        error == KAFKA_INVALID_PRODUCER_ID_MAPPING ? PERIOD_GUARDED : PERIOD_PLAIN;
     struct excused what = {h->cluster, "transactions", -1, .from = (int64_t)(since_us / 1000)};
-    return sim_counts(h->sim)->wall_jumps > 0 && exception_use(EXCEPTION_clock_jump, what);
+    return true_time_excuses(kind, since_us, (int64_t)(duration_ms - passed_ms - skew_ms), what);
 }
 
 void txn_errors_check(struct txn_history *t, const struct txn_sender *who,

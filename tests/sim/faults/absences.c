@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "tests/sim/clients/clients.h"
 #include "tests/sim/clients/mover.h"
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/run_state.h"
 
 #define SECOND_US 1000000ull
@@ -236,7 +237,7 @@ static void set_clock(struct absences *a, bool is_ahead)
     if (a->is_clock_ahead == is_ahead) return;
 
     int64_t ms = a->run->cluster.options.absence.clock_ahead_ms;
-    sim_node_wall_jump(a->clock_node->node, is_ahead ? ms : -ms);
+    true_time_jump(a->clock_node, is_ahead ? ms : -ms);
     a->is_clock_ahead = is_ahead;
     a->counts.clock_jumps += is_ahead;
 }

@@ -8,6 +8,7 @@
 #include "proto/kafka/kafka_apis.h"
 #include "tests/sim/faults/disk_faults.h"
 #include "tests/sim/faults/operator_faults.h"
+#include "tests/sim/oracles/true_time.h"
 
 #define VERIFICATION_DELAY_MAX_US 800000
 #define MARKER_DELAY_MIN_US 3000000 /* The coordinator sends a marker again after 3.5 s. */
@@ -296,7 +297,7 @@ void nemesis_end_fault(struct fault *f)
         heal_links(f->nemesis, f->a);
         return;
     case FAULT_slow_link: delay_links(f->nemesis, f->a, 0); return;
-    case FAULT_wall_jump: sim_node_wall_jump(f->a->node, -f->jump_ms); return;
+    case FAULT_wall_jump: true_time_jump(f->a, -f->jump_ms); return;
     case FAULT_fill_broker:
     case FAULT_fill_controller:
     case FAULT_dead_dir:
@@ -452,7 +453,7 @@ static void carry_out(struct fault *f, uint64_t length_us)
     case FAULT_stall_disk: sim_disk_stall(node, length_us); return;
     case FAULT_wall_jump:
         f->jump_ms = (int64_t)prng_range(&f->prng, 0, 7200 * 1000) - 3600 * 1000;
-        sim_node_wall_jump(node, f->jump_ms);
+        true_time_jump(f->a, f->jump_ms);
         return;
     case FAULT_fill_broker:
     case FAULT_fill_controller:

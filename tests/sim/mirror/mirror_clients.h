@@ -28,6 +28,10 @@ struct client *offsets_client_open(struct mirror_history *m);
 bool offsets_client_fetched(const struct client *c, uint32_t number, uint64_t since_us,
                             int64_t *offset);
 
+/* Returns whether wrong clocks can make that group's last commit look later than the rewind that
+ * began at `rewound_us`, and then uses the exception. */
+bool offsets_client_looks_later(const struct client *c, uint32_t number, uint64_t rewound_us);
+
 /* After a promotion: each group was fetched since then, and has no copied offset above the copies.
  * It is true at once if no log is shorter than it was. */
 bool offsets_client_has_none_ahead(struct client *c, uint64_t since_us, char *why, size_t size);
@@ -37,12 +41,6 @@ bool offsets_client_has_none_ahead(struct client *c, uint64_t since_us, char *wh
 struct client *mirror_admin_open(struct mirror_history *m);
 bool mirror_admin_is_done(struct client *c);
 void mirror_admin_set_rate(struct client *c, uint32_t bytes_per_s);
-
-/* After a rewind, the rules for group offsets compare the wall clocks of two nodes. */
-static inline bool mirror_has_true_clocks(const struct cluster *c)
-{
-    return c->options.world.wall_skew_max_ms == 0 && sim_counts(c->sim)->wall_jumps == 0;
-}
 
 /* The source has this setting before the mirror begins. */
 #define CONFIGURED_GROUP "m0"

@@ -50,6 +50,7 @@ struct mirror_run {
     struct mirror_counts counts;
     bool has_faults;
     bool has_rewound;
+    uint64_t rewound_us; /* When the operator began that. */
     bool is_source_old;
     uint64_t since_us; /* For the conditions below. */
     char why[PROGRESS_WHY_SIZE];
@@ -166,12 +167,9 @@ static bool has_offsets(struct mirror_run *m)
         bool may_be_higher = m->has_rewound && m->copying == &m->target;
         if (has_both && (here == there || there < 0 || (may_be_higher && here > there))) continue;
         /* A cluster that has rewound has offsets of its own clients. The later commit wins. */
-        if (m->has_rewound && !mirror_has_true_clocks(&m->source.run->cluster)) {
-            struct excused what = {&m->copying->run->cluster, GROUP_TOPIC, (int32_t)i,
-                                   .from = here};
-            if (has_both) exception_use(EXCEPTION_clock_jump, what);
+        if (has_both && m->has_rewound &&
+            offsets_client_looks_later(m->copying->offsets, i, m->rewound_us))
             continue;
-        }
         (void)snprintf(m->why, sizeof m->why,
                        "m0 has the offset %" PRId64 " for %s-%u, and %" PRId64 " at the source%s",
                        here, GROUP_TOPIC, i, there, has_both ? "" : " (not fetched again)");
@@ -529,6 +527,7 @@ static bool rewind_side(struct mirror_run *m, struct side *side, struct side *ot
 
     /* A `create` can be repeated only while the mirror has its settings. */
     set_quiet(side->admin, true);
+    m->rewound_us = sim_now_us(m->sim);
     if (!achieve(m, rewind_topics, "[liveness] the rewind")) return false;
     set_quiet(side->admin, false);
     return copy_for(m, m->options->duration_ms / 3);

@@ -8,7 +8,7 @@
 #include "common/base/zeroed.h"
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/mirror/mirror_clients.h"
-#include "tests/sim/oracles/exceptions.h"
+#include "tests/sim/oracles/true_time.h"
 
 #define PAUSE_MS 100
 #define SINCE_BATCHED 8 /* Of OffsetFetch. */
@@ -29,6 +29,8 @@ struct offsets_client {
     int64_t unanswered[CLUSTER_PARTITIONS_MAX]; /* The lowest commit without a response. */
     int64_t fetched[CLUSTER_PARTITIONS_MAX]; /* Of GROUP_STAYING. */
     uint64_t fetched_us[CLUSTER_PARTITIONS_MAX];
+    uint64_t stored_us[CLUSTER_PARTITIONS_MAX]; /* When its last successful commit was sent, */
+    uint64_t ended_us[CLUSTER_PARTITIONS_MAX];  /* and when its last commit ended in any way. */
     int64_t copied[GROUP_COUNT][CLUSTER_PARTITIONS_MAX]; /* -1: the offset is no copy. */
     uint64_t copied_us[GROUP_COUNT][CLUSTER_PARTITIONS_MAX];
 
@@ -209,6 +211,10 @@ static void on_response(struct client *c, uint32_t broker, int16_t api, const vo
             o->acked_us[o->number] = o->sent_us;
         }
     }
+    if (api == KAFKA_API_OFFSET_COMMIT && o->group == GROUP_STAYING) {
+        if (error == KAFKA_NONE) o->stored_us[o->number] = o->sent_us;
+        o->ended_us[o->number] = sim_now_us(c->cluster->sim);
+    }
     if (error != KAFKA_NONE) o->coordinators[o->group] = NO_BROKER;
     /* A commit without a response may arrive after later ones, and so lower the offset. */
     if (message == NULL && api == KAFKA_API_OFFSET_COMMIT && o->group == GROUP_MOVED &&
@@ -243,6 +249,16 @@ bool offsets_client_fetched(const struct client *c, uint32_t number, uint64_t si
     const struct offsets_client *o = (const struct offsets_client *)(const void *)c;
     *offset = o->fetched[number];
     return o->fetched_us[number] > since_us;
+}
+
+bool offsets_client_looks_later(const struct client *c, uint32_t number, uint64_t rewound_us)
+{
+    const struct offsets_client *o = (const struct offsets_client *)(const void *)c;
+    int64_t age_ms = ((int64_t)rewound_us - (int64_t)o->ended_us[number]) / 1000;
+    int64_t error_ms = (age_ms > 1 ? age_ms : 1) - 2 * c->cluster->options.world.wall_skew_max_ms;
+    struct excused what = {c->cluster, GROUP_TOPIC, (int32_t)number, .from = o->fetched[number]};
+    return o->ended_us[number] > 0 &&
+           true_time_excuses(PERIOD_DOUBTED, o->stored_us[number], error_ms, what);
 }
 
 bool offsets_client_has_none_ahead(struct client *c, uint64_t since_us, char *why, size_t size)

@@ -3,6 +3,7 @@
 #include "tests/sim/faults/operator_faults.h"
 #include "tests/sim/mistakes/mistake.h"
 #include "tests/sim/mistakes/reassigner.h"
+#include "tests/sim/oracles/true_time.h"
 
 #define LENGTH_MIN_MS 500
 #define LENGTH_MAX_MS 10000
@@ -192,7 +193,7 @@ static bool set_clock_ahead(struct mistake *m)
 
     s->ahead_ms = (2 * DAY_MS) << prng_range(&m->prng, 0, 10);
     m->run->absences.is_clock_ahead = true;
-    sim_node_wall_jump(s->node->node, s->ahead_ms);
+    true_time_jump(s->node, s->ahead_ms);
     (void)mistake_wait(m, SPREAD_MAX_MS);
     return true;
 }
@@ -200,7 +201,7 @@ static bool set_clock_ahead(struct mistake *m)
 static void set_clock_back(struct mistake *m)
 {
     const struct wrong_clock *s = m->state;
-    sim_node_wall_jump(s->node->node, -s->ahead_ms);
+    true_time_jump(s->node, -s->ahead_ms);
     m->run->absences.is_clock_ahead = false;
 }
 

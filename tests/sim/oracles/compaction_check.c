@@ -69,11 +69,10 @@ bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start, i
     for (uint32_t i = 0; i < log->batch_count && log->batches[i].base_offset < start; i++) {
         const struct committed_batch *b = &log->batches[i];
         if (b->last_offset < log->delete_before) continue;
-        if (true_time_is_past(h->cluster, b->timestamp_ms + retention_ms)) continue;
-        if (may_be_compacted(t, part, b)) continue;
-        if (!true_time_has_jumped(h->cluster)) return false;
-        exception_use(EXCEPTION_clock_jump,
-                      excused_part(h, part, b->base_offset, b->last_offset + 1));
+        int64_t left_ms = true_time_left_ms(h->cluster, b->timestamp_ms + retention_ms);
+        if (left_ms <= 0 || may_be_compacted(t, part, b)) continue;
+        struct excused what = excused_part(h, part, b->base_offset, b->last_offset + 1);
+        if (!true_time_excuses(PERIOD_GUARDED, b->since_us, left_ms, what)) return false;
     }
     return true;
 }

@@ -85,6 +85,7 @@ void exceptions_close(struct exceptions *all)
 {
     for (uint32_t i = 0; i < all->use_count; i++) free(all->uses[i].words);
     free(all->uses);
+    free(all->clocks);
     *all = (struct exceptions){0};
 }
 

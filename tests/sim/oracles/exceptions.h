@@ -58,7 +58,7 @@
     X(skipped_download, CLUSTERS, "[destroyed]", \
       "A download has skipped and reported offsets after `remote.log.copy.disable=true`. The " \
       "source's objects need not stay for them.", \
-      "Never, for those offsets.") \
+      "Never: the skipped offsets stay a gap. All others are checked.") \
     X(older_files, INHERENT, "[destroyed], [unreported]", \
       "A restore from older files gives up the later records that never reached the bucket.", \
       "When a leader has them again.") \
@@ -103,13 +103,13 @@
       "a restore, or to an operator. A commit needs the producer's request.", \
       "When the log has the first outcome again.") \
     X(two_outcomes, CLUSTERS, "[untrue]", \
-      "A transaction was open in a copy of the files. One history has aborted it, and reads the" \
-      " objects of the other, which has committed it.", \
-      "Never, for that transaction.") \
+      "A transaction was open in a copy of the files. One history has aborted it, and reads the " \
+      "objects of the other, which has committed it.", \
+      "Never: that transaction keeps both outcomes. All others are checked.") \
     X(clock_jump, INHERENT, "[early], [start], [back], [backoff], [delay], [fatal], [liveness]", \
-      "A period ends early or late, or a rewind keeps the wrong group offset, after wall clocks" \
-      " have jumped or disagree.", \
-      "Never, in that run.") \
+      "A period ends early or late, or a rewind keeps the wrong group offset, by at most the " \
+      "error of the wall clocks during that period.", \
+      "When the clocks are right again; later periods are checked.") \
     X(unreadable_log, INHERENT, "[dead], [response]", \
       "A disk fails, or has a flipped bit or deleted files. A dead letter lacks its value, or " \
       "the registry responds that it cannot read its log.", \
@@ -128,7 +128,7 @@
     X(unmarked_restore, INHERENT, "[restored]", \
       "A leader that cannot read the last object of a restored topic writes no abort markers. " \
       "Reads do not need them.", \
-      "Never, for that transaction.") \
+      "Never: those transactions stay without markers. Their records are checked.") \
     X(deleted_transaction, INHERENT, "[atomic], [lag], [mistaken], [restored]", \
       "A replica has never had the deleted or uploaded batches of a producer. It counts their " \
       "markers, or does not know the producer or the outcome.", \
@@ -168,7 +168,8 @@
     X(unverified_topic, CLUSTERS, "`mirror verify`", \
       "The command is not run for a topic with downloaded records, which have no producer, or " \
       "with a gap of `log repair`.", \
-      "Never, for that topic.") \
+      "Never, for the whole topic: the command cannot leave out offsets. The other oracles " \
+      "apply.") \
     X(repair_leftover, LOGS, "[command]", \
       "After `log repair`, `log dump` names a torn snapshot or index, which the broker " \
       "rebuilds, or a corrupt file of truncated records.", \
@@ -181,16 +182,16 @@
       "A broker that was fenced during a change of access uses the old rules.", \
       "After `authorizer.max.staleness.ms`.") \
     X(lagging_registry, INHERENT, "[response]", \
-      "A look-up by ID finds nothing in a registry that is still mirrored, or in the mistakes " \
-      "phase.", \
-      "With the promotion; in that phase, never.") \
+      "A look-up by ID finds nothing, because the registry is still mirrored, or because a " \
+      "mistake has left its leader without that record.", \
+      "With the promotion; when the leader has the record again.") \
     X(locked_registry, CLUSTERS, "[response]", \
       "The registry of a mirror's target refuses changes until its leader knows of the " \
       "promotion, and after a failover.", \
       "When a client accepts the loss.") \
     X(reused_schema_id, CLUSTERS, "[id]", \
       "After a failover, the target gives an ID that its source has given to another schema.", \
-      "Never, for the IDs that it had not copied.")
+      "Never: such an ID keeps both schemas. The IDs that were copied are checked.")
 /* clang-format on */
 
 enum exception {
@@ -227,6 +228,9 @@ struct exceptions {
     uint32_t use_count;
     uint32_t use_capacity;
     struct exception_uses *uses;
+    uint32_t clock_count;
+    uint32_t clock_capacity;
+    struct wrong_time *clocks; /* The causes of clock_jump (true_time.c). */
 };
 
 void exceptions_close(struct exceptions *all);

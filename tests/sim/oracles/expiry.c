@@ -101,10 +101,10 @@ static void check_key(const struct scan *s, uint8_t key, int64_t newest)
     }
     /* A new replica does not copy what a leader has deleted. */
     if (newest < h->parts[s->part].delete_before || h->parts[s->part].copy.end > newest) return;
-    if (true_time_has_passed(h->cluster, b->since_us, h->cluster->options.delete_retention_ms))
-        return;
+    int64_t left_ms =
+        true_time_period_left_ms(h->cluster, b->since_us, h->cluster->options.delete_retention_ms);
     struct excused what = excused_part(h, s->part, newest, newest + 1);
-    if (true_time_has_jumped(h->cluster) && exception_use(EXCEPTION_clock_jump, what)) return;
+    if (left_ms <= 0 || true_time_excuses(PERIOD_GUARDED, b->since_us, left_ms, what)) return;
     if (is_doubted(s, newest)) return;
     sim_violation(
         h->sim, "[early] %s lacks the tombstone at %" PRId64 " of %s after %" PRIu64 " ms", s->who,
@@ -142,24 +142,37 @@ static void check_replica(struct oracles *o, uint32_t part, struct cluster_node 
     for (uint8_t key = 0; key < HISTORY_KEYS; key++) check_key(&s, key, keys->newest[key]);
 }
 
+/* A deletion that is new may be from right after the last check. */
+static uint64_t first_seen_us(const struct expiry *e, struct uuid id)
+{
+    for (uint32_t i = 0; i < e->deleted_count; i++) {
+        if (uuid_equal(e->deleted[i].id, id)) return e->deleted[i].since_us;
+    }
+    return e->checked_us;
+}
+
 static void check_deleted(struct expiry *e, const struct oracles *o)
 {
     const struct meta_image *image = &o->committed_image;
     for (uint32_t i = 0; i < e->deleted_count; i++) {
         struct uuid id = e->deleted[i].id;
         bool is_gone = meta_topic_by_id(image, id) == NULL && meta_deleted_find(image, id) == NULL;
-        if (!is_gone || true_time_is_past(o->cluster, e->deleted[i].due_ms)) continue;
+        int64_t left_ms = true_time_left_ms(o->cluster, e->deleted[i].due_ms);
+        if (!is_gone || left_ms <= 0) continue;
         struct excused what = {o->cluster, "a deletion", -1, .from = (int64_t)image->index};
-        if (true_time_has_jumped(o->cluster) && exception_use(EXCEPTION_clock_jump, what)) continue;
+        if (true_time_excuses(PERIOD_GUARDED, e->deleted[i].since_us, left_ms, what)) continue;
         sim_violation(o->cluster->sim,
                       "[early] the deletion of a topic is final, but was due only at %" PRId64
                       " ms",
                       true_time_of(o->cluster, e->deleted[i].due_ms) - SIM_WALL_START_MS);
     }
+    struct expiry before = *e;
+    e->checked_us = sim_now_us(o->cluster->sim);
     e->deleted_count = 0;
     const struct meta_deleted *d = image->deleted;
     for (; d != NULL && e->deleted_count < EXPIRY_DELETED_MAX; d = d->hh.next) {
         e->deleted[e->deleted_count].id = d->id;
+        e->deleted[e->deleted_count].since_us = first_seen_us(&before, d->id);
         e->deleted[e->deleted_count++].due_ms = d->due_ms;
     }
 }

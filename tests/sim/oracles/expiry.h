@@ -15,9 +15,11 @@
 
 /* Zeroed is empty. */
 struct expiry {
+    uint64_t checked_us;
     uint32_t deleted_count; /* At the last check. */
     struct {
         struct uuid id;
+        uint64_t since_us;
         int64_t due_ms;
     } deleted[EXPIRY_DELETED_MAX];
 };

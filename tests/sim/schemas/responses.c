@@ -242,8 +242,14 @@ static bool is_excused(const struct schema_history *h, const struct claim *c)
                               .from = (int64_t)(call->sent_us / 1000)};
     if (call->only_ids_of != NULL) {
         uint32_t context = subject_context(call->subject);
-        return schema_history_schema(call->only_ids_of, context, call->number) == NO_SCHEMA ||
-               schema_history_excuse(h, EXCEPTION_lagging_registry, call->number);
+        if (schema_history_schema(call->only_ids_of, context, call->number) == NO_SCHEMA)
+            return true;
+        struct claim last = *c;
+        last.state = h->state;
+        if (call->only_ids_of == h && fits_missing_id(&last)) return true;
+        if (call->only_ids_of != h ||
+            !schema_history_leader_has(h, call->leader, context, call->number))
+            return schema_history_excuse(h, EXCEPTION_lagging_registry, call->number);
     }
     uint64_t damaged_us = ledger_damaged_us(h->cluster);
     if (c->r.code == CODE_STORE && damaged_us > 0 && damaged_us + RECOVERY_US >= call->sent_us)

@@ -36,6 +36,7 @@ struct schema_call {
     uint32_t state; /* When it was sent. */
     uint64_t sent_us;
     uint32_t broker;
+    struct schema_leader leader; /* That broker, then. */
     const char *method;
     char target[96];
 };

@@ -195,11 +195,17 @@ static void delete_version(struct schema_history *h, const struct parsed_record 
 }
 
 /* As in Redpanda, a record with "seq" counts only at that offset. */
+static bool is_misplaced(const struct parsed_record *r)
+{
+    return r->value != NULL && json_object_get(r->key, "seq") != NULL &&
+           number_of(r->key, "seq") < r->offset;
+}
+
 static bool has_lost_race(struct schema_history *h, const struct parsed_record *r)
 {
     if (r->value == NULL || json_object_get(r->key, "seq") == NULL) return false;
 
-    bool has_lost = number_of(r->key, "seq") < r->offset;
+    bool has_lost = is_misplaced(r);
     h->counts->foreign_lost += has_lost && !r->is_copy;
     h->counts->foreign_won += !has_lost && !r->is_copy;
     return has_lost;
@@ -428,6 +434,67 @@ static const struct partition *replica_of(const struct shard *s, const char *top
     const struct meta_topic *t = meta_topic_by_name(&s->image, slice_of_text(topic));
     const struct partition *p = t == NULL ? NULL : shard_partition(s, t->id, number);
     return p != NULL && p->state == PARTITION_READY ? p : NULL;
+}
+
+struct search {
+    const struct stored_version *version;
+    int64_t committed_end;
+    bool is_found;
+};
+
+static bool visit_searched(void *search, struct slice batch,
+                           const struct record_batch_header *header)
+{
+    (void)header;
+    struct search *s = search;
+    const struct stored_version *v = s->version;
+    if (kafka_batch_check_crc(batch) != BATCH_OK) {
+        s->is_found = false;
+        return false;
+    }
+    struct record_cursor cursor = kafka_batch_records(batch);
+    for (struct record record; kafka_record_next(&cursor, &record);) {
+        struct parsed_record r = parse(&record, true);
+        if (has_type(&r, "SCHEMA") && r.subject == v->subject &&
+            number_of(r.key, "version") == v->number && !is_misplaced(&r))
+            s->is_found = number_of(r.value, "id") == v->id && r.offset < s->committed_end;
+        json_decref(r.key);
+        json_decref(r.value);
+    }
+    return true;
+}
+
+static const struct partition *leader_at(const struct cluster_node *n)
+{
+    for (uint32_t i = 0; i < n->cluster->options.shard_count; i++) {
+        const struct shard *s = n->broker.shards[i];
+        const struct partition *p = s == NULL ? NULL : replica_of(s, SCHEMAS_TOPIC, 0);
+        if (p != NULL && partition_leads(p)) return p;
+    }
+    return NULL;
+}
+
+struct schema_leader schema_history_leader(const struct schema_history *h, uint32_t broker)
+{
+    const struct partition *p = leader_at(&h->cluster->brokers[broker]);
+    if (p == NULL) return (struct schema_leader){0};
+    return (struct schema_leader){broker, p->replica.leader_epoch, p->replica.high_watermark};
+}
+
+bool schema_history_leader_has(const struct schema_history *h, struct schema_leader leader,
+                               uint32_t context, int32_t id)
+{
+    struct cluster_node *n = &h->cluster->brokers[leader.broker];
+    const struct partition *p = leader_at(n);
+    if (p == NULL || p->replica.leader_epoch != leader.epoch) return false;
+
+    for (const struct stored_version *v = h->versions; v < h->versions + h->version_count; v++) {
+        if (v->id != id || subject_context(v->subject) != context) continue;
+        struct search s = {.version = v, .committed_end = leader.committed_end};
+        read_log(n, p, partition_log_start(p), INT64_MAX, visit_searched, &s);
+        if (s.is_found && version_exists(v, h->state)) return true;
+    }
+    return false;
 }
 
 /* A follower of a copy may have an outdated log. */

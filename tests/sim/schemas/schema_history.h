@@ -125,6 +125,19 @@ bool schema_history_is_referenced(const struct schema_history *h, uint32_t state
 /* The schema that the ID has ever had, or NO_SCHEMA. */
 uint32_t schema_history_schema(const struct schema_history *h, uint32_t context, int32_t id);
 
+/* A leader of _schemas at one moment. Zeroed: the broker does not lead. */
+struct schema_leader {
+    uint32_t broker;
+    int32_t epoch;
+    int64_t committed_end;
+};
+
+struct schema_leader schema_history_leader(const struct schema_history *h, uint32_t broker);
+/* Whether it still leads, and its disk has a version with that ID that was committed then. The
+ * states end with the guarantees, and this holds after any loss. */
+bool schema_history_leader_has(const struct schema_history *h, struct schema_leader leader,
+                               uint32_t context, int32_t id);
+
 /* exception_use() for a schema's ID. */
 bool schema_history_excuse(const struct schema_history *h, enum exception x, int32_t id);
 

@@ -4,8 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/zeroed.h"
-#include "common/wall_clock.h"
-#include "tests/sim/oracles/exceptions.h"
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/world/grown.h"
 
 #define ROUNDING_US 2000 /* Brokers count in milliseconds. */
@@ -50,14 +49,6 @@ int64_t share_history_skew_ms(const struct share_history *s)
 static bool excuse(const struct share_history *s, enum exception x, struct share_place place)
 {
     return exception_use(x, excused_part(s->history, place.part, place.offset, place.offset + 1));
-}
-
-bool share_history_excuses_clock(const struct share_history *s, struct share_place place)
-{
-    bool has_doubt = sim_counts(s->history->sim)->wall_jumps > 0 ||
-                     share_history_skew_ms(s) > WALL_TOLERANCE_MS ||
-                     s->history->cluster->options.absence.idle_ms >= WALL_JUMP_WAIT_MS;
-    return has_doubt && excuse(s, EXCEPTION_clock_jump, place);
 }
 
 static bool is_stale(const struct share_history *s, const struct share_delivery *d)
@@ -150,7 +141,11 @@ static void check_after_release(struct share_history *s, const struct share_deli
     uint64_t latest_us = d->received_us + ROUNDING_US + (uint64_t)skew_ms * 1000;
     uint64_t delay_us = backoff_us(share_history_options(s, d->place.group), released->count);
     if (delay_us == 0 || latest_us >= released->released_us + delay_us) return;
-    if (skew_ms > 0 && share_history_excuses_clock(s, d->place)) return;
+    int64_t early_ms = (int64_t)(released->released_us + delay_us - latest_us + 999) / 1000;
+    struct excused what =
+        excused_part(s->history, d->place.part, d->place.offset, d->place.offset + 1);
+    if (skew_ms > 0 && true_time_excuses(PERIOD_GUARDED, released->released_us, early_ms, what))
+        return;
     share_violation(s, "[backoff]", d->place,
                     "was released at %llu ms, and delivered again within its delay of %llu ms",
                     (unsigned long long)(released->released_us / 1000),

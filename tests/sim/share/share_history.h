@@ -164,8 +164,6 @@ const struct share_group_options *share_history_options(const struct share_histo
                                                         uint32_t group);
 /* Returns how far the wall clocks can differ. */
 int64_t share_history_skew_ms(const struct share_history *s);
-/* Returns whether a node may have doubted its clock, and then uses the exception. */
-bool share_history_excuses_clock(const struct share_history *s, struct share_place place);
 
 const char *share_group_name(uint32_t group);
 

@@ -10,6 +10,7 @@
 #include "proto/msg/share/share_leader_data.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
+#include "tests/sim/oracles/true_time.h"
 #include "tests/sim/world/grown.h"
 
 #define SCRATCH_BYTES (4u * 1024 * 1024)
@@ -342,6 +343,18 @@ static struct share_leader_data data_of(const struct share_history *s,
     return data;
 }
 
+/* The delay has begun after that delivery, which no member may have received. */
+static bool is_late_by_clock(struct share_history *s, struct share_place place, int16_t count,
+                             int64_t late_ms)
+{
+    uint32_t at = share_history_record(s, place)->delivery;
+    while (at > 0 && s->deliveries[at - 1].count > count) at = s->deliveries[at - 1].previous;
+    const struct committed_batch *b = history_find(s->history, place.part, place.offset);
+    uint64_t since_us = at > 0 ? s->deliveries[at - 1].sent_us : b != NULL ? b->since_us : 0;
+    return true_time_excuses(PERIOD_DOUBTED, since_us, late_ms,
+                             excused_part(s->history, place.part, place.offset, place.offset + 1));
+}
+
 static void take_delay(struct share_history *s, struct share_place place, int16_t count,
                        int64_t end_ms)
 {
@@ -350,9 +363,10 @@ static void take_delay(struct share_history *s, struct share_place place, int16_
     /* A leader takes the time that is left from the beginning of its turn. */
     if (sim_counts(s->history->sim)->freezes > 0)
         skew_ms += (int64_t)s->history->cluster->options.world.freeze.max_us / 1000;
-    bool is_later = r->delay_end_ms == 0 ? end_ms > 0 : end_ms > r->delay_end_ms + skew_ms;
+    int64_t late_ms = end_ms - r->delay_end_ms - skew_ms;
+    bool is_later = r->delay_end_ms == 0 ? end_ms > 0 : late_ms > 0;
     if (r->delay_count == count && is_later &&
-        (r->delay_end_ms == 0 || !share_history_excuses_clock(s, place))) {
+        (r->delay_end_ms == 0 || !is_late_by_clock(s, place, count, late_ms))) {
         share_violation(s, "[delay]", place, "had a delay until %lld ms, and now until %lld ms",
                         (long long)r->delay_end_ms, (long long)end_ms);
     }
