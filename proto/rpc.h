@@ -126,6 +126,7 @@ struct rpc_log_end {
     bool had_more; /* It was truncated at a corrupt batch, or has lost its end. */
     /* As in struct candidate_log. Earlier releases send zeros. */
     int64_t high_watermark;
+    int32_t matched_epoch;
     uint32_t epoch_count;
     struct log_epoch epochs[LOG_EPOCHS_MAX];
 };

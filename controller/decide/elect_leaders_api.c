@@ -55,7 +55,7 @@ static void elect_unclean(const struct meta_image *image, const struct log_ends 
                           "offset yet; try again in a second");
         return;
     }
-    unclean_elect(image, topic, number, id, d);
+    unclean_elect(image, ends, topic, number, id, d);
 }
 
 /* ---- Copies that are set aside (DESIGN 6.18). ---- */

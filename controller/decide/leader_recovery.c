@@ -46,6 +46,7 @@ void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t
                                     .epoch = report->epoch,
                                     .end = report->end,
                                     .high_watermark = report->high_watermark,
+                                    .matched_epoch = report->matched_epoch,
                                     .epoch_count = report->epoch_count};
     memcpy(e->log.epochs, report->epochs, sizeof e->log.epochs);
     e->had_more = report->had_more;
@@ -271,6 +272,23 @@ void recovery_note_loss(const struct meta_image *image, const struct meta_topic 
     if (number == 0 && !meta_topic_is_mirrored(topic)) decide_registry_loss(image, topic, d);
 }
 
+void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id)
+{
+    struct candidate_log logs[META_REPLICAS_MAX];
+    const struct candidate_log *chosen = NULL;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < c->to.replicas.count; i++) {
+        const struct log_end *e =
+            log_ends_find(ends, c->image, c->topic->id, c->number, c->to.replicas.ids[i]);
+        if (e == NULL) continue;
+        if (e->key.broker == id) chosen = &e->log;
+        logs[count++] = e->log;
+    }
+    CHECK(chosen != NULL);
+    c->loss_offset = best_log_loss_offset(c->image, c->topic, c->number, chosen, logs, count);
+    partition_set_sole_leader(c, id);
+}
+
 /* An operator has chosen a copy. Its broker reports that log when it has taken it back. */
 static void elect_copy(struct partition_change *c, const struct log_ends *ends, struct decision *d)
 {
@@ -286,7 +304,7 @@ static void elect_copy(struct partition_change *c, const struct log_ends *ends, 
                        "unclean leader election of the chosen copy of %s-%d: broker %d has taken "
                        "it back (epoch %d, log end offset %lld)",
                        c->topic->name, c->number, id, e->log.epoch, (long long)e->log.end);
-        partition_set_sole_leader(c, id);
+        recovery_set_leader(c, ends, id);
         partition_change_end(d, c, false);
         recovery_note_loss(c->image, c->topic, c->number, d);
         return;
@@ -329,7 +347,7 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
     decision_series(
         d, "no replica is known to be complete; elected the one with the most up-to-date log; %s",
         loss);
-    partition_set_sole_leader(&c, id);
+    recovery_set_leader(&c, ends, id);
     partition_change_end(d, &c, false);
     if (e->had_more) recovery_note_loss(image, topic, number, d);
 }

@@ -9,6 +9,7 @@
 #define CONTROLLER_DECIDE_LEADER_RECOVERY_H
 
 #include "controller/decide/decision.h"
+#include "controller/decide/partition_change.h"
 #include "proto/rpc.h"
 
 /* Brokers repeat their reports each second. After a longer silence, the broker or this controller
@@ -86,6 +87,10 @@ bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_
  * becomes leader. Nothing is decided before that. */
 void decide_unclean_recovery(const struct meta_image *image, const struct log_ends *ends,
                              const struct meta_topic *topic, int32_t number, struct decision *d);
+
+/* Makes a replica that may lack committed records the only member of the ISR and the leader, and
+ * records from which offset on. The replica must have reported. */
+void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id);
 
 /* Follows an election that loses committed records. For _schemas, it sets TOPIC_REGISTRY_LOSS.
  * unclean_epoch cannot serve for that: it also rises after a power failure or an import. */

@@ -250,4 +250,5 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     to->leader_epoch = from->leader_epoch;
     if (needs_new_epoch(from, to)) to->leader_epoch++;
     partition_write(d, c->topic->id, c->number, to);
+    d->records[d->count - 1].partition.loss_offset = c->loss_offset;
 }

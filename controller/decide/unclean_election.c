@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/base/check.h"
-#include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/meta_recovery.h"
@@ -11,8 +10,8 @@
 #include "proto/meta/topic_names.h"
 #include "proto/records/txn_records.h"
 
-void unclean_elect(const struct meta_image *image, const struct meta_topic *topic, int32_t number,
-                   int32_t id, struct decision *d)
+void unclean_elect(const struct meta_image *image, const struct log_ends *ends,
+                   const struct meta_topic *topic, int32_t number, int32_t id, struct decision *d)
 {
     struct partition_change c = partition_change_of(image, topic, number);
     CHECK(c.to.leader == META_NOBODY);
@@ -20,7 +19,7 @@ void unclean_elect(const struct meta_image *image, const struct meta_topic *topi
 
     d->may_lose_data = true;
     c.to.elr = (struct id_set){0};
-    partition_set_sole_leader(&c, id);
+    recovery_set_leader(&c, ends, id);
     partition_change_end(d, &c, false);
     recovery_note_loss(image, topic, number, d);
 }
@@ -111,7 +110,8 @@ void decide_unclean_election(const struct meta_image *image, const struct log_en
     if (found.live_count == p->replicas.count || CANARY(unclean_at_once)) wait_ms = 0;
     if (found.waited_ms < wait_ms) return;
 
-    unclean_elect(image, topic, number, CANARY(unclean_first_log) ? found.first_live : id, d);
+    if (CANARY(unclean_first_log)) id = found.first_live;
+    unclean_elect(image, ends, topic, number, id, d);
     /* Commands and the page recognize its first words (cli/health/replicas.c). */
     decision_series(d, "unclean leader election because unclean.leader.election.enable=true: no "
                        "complete replica has returned, so the most up-to-date other one leads");

@@ -1,6 +1,8 @@
 #include "proto/meta/best_log.h"
 
 #include "common/base/check.h"
+#include "proto/meta/meta_mirror.h"
+#include "proto/meta/meta_recovery.h"
 
 /* A log agrees with all records that were committed until this point. */
 struct rank {
@@ -104,4 +106,82 @@ const struct candidate_log *best_log(const struct meta_partition *p,
     }
     while (logs->epoch != chosen->epoch || logs->end != chosen->end) logs++;
     return logs;
+}
+
+/* ---- Where the loss of an election begins. ---- */
+
+static int64_t lower(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int32_t matched_epoch_of(const struct candidate_log *log)
+{
+    return log->matched_epoch > log->epoch ? log->matched_epoch : log->epoch;
+}
+
+/* A log from before a recovery of the quorum may be of another history than the metadata. Its
+ * epochs then say nothing about their unclean elections, or about other logs. */
+static bool is_before_recovery(const struct meta_image *image, const struct meta_partition *p,
+                               const struct candidate_log *log)
+{
+    return p->unclean_epoch > p->first_epoch && meta_last_recovery(image) != NULL &&
+           matched_epoch_of(log) < p->leader_epoch - RECOVERY_LEADER_EPOCH_GAP / 2;
+}
+
+/* Returns the lowest loss_offset of the unclean elections that the log has missed, or INT64_MAX. */
+static int64_t missed_election(const struct meta_partition *p, const struct candidate_log *log)
+{
+    int32_t epoch = matched_epoch_of(log);
+    if (epoch >= p->unclean_epoch || p->unclean_epoch <= p->first_epoch) return INT64_MAX;
+
+    int64_t offset = p->loss_offset;
+    for (uint32_t i = 0; i < p->earlier_loss_count; i++) {
+        if (epoch < p->earlier_losses[i].epoch) offset = lower(offset, p->earlier_losses[i].offset);
+    }
+    return offset;
+}
+
+/* Returns the offset of a mirror's last rewind if the log may be from before it, or INT64_MAX.
+ * Records that were written after a later promotion have an epoch close to the partition's. */
+static int64_t missed_rewind(const struct meta_topic *topic, int32_t number,
+                             const struct candidate_log *log)
+{
+    const struct meta_mirror_topic *mirror = topic->mirror;
+    if (mirror == NULL || (uint32_t)number >= mirror->cut_count) return INT64_MAX;
+
+    bool is_later = log->epoch > topic->partitions[number].leader_epoch - MIRROR_EPOCH_GAP / 2;
+    if (is_later && !meta_topic_is_mirrored(topic)) return INT64_MAX;
+    return mirror->cut_offsets[number] >= 0 ? mirror->cut_offsets[number] : INT64_MAX;
+}
+
+/* Returns the offset below which this log alone proves that it has the committed records. */
+static int64_t proven_end(const struct meta_image *image, const struct meta_topic *topic,
+                          int32_t number, const struct candidate_log *log)
+{
+    const struct meta_partition *p = &topic->partitions[number];
+    int64_t offset = lower(log->high_watermark, missed_election(p, log));
+    if (is_before_recovery(image, p, log)) offset = 0;
+    if (log->epoch >= 0 && log->epoch == p->leader_epoch - 1) offset = log->end;
+    return lower(offset, missed_rewind(topic, number, log));
+}
+
+int64_t best_log_loss_offset(const struct meta_image *image, const struct meta_topic *topic,
+                             int32_t number, const struct candidate_log *chosen,
+                             const struct candidate_log *logs, uint32_t count)
+{
+    const struct meta_partition *p = &topic->partitions[number];
+    CHECK(p->leader == META_NOBODY);
+    CHECK(count <= META_REPLICAS_MAX);
+
+    int64_t offset = proven_end(image, topic, number, chosen);
+    const struct candidate_log own = with_epochs(chosen);
+    for (uint32_t i = 0; i < count && !is_before_recovery(image, p, chosen); i++) {
+        const struct candidate_log other = with_epochs(&logs[i]);
+        int64_t equal_until = lower(common_end(&own, &other), missed_rewind(topic, number, chosen));
+        int64_t proven = lower(equal_until, proven_end(image, topic, number, &other));
+        if (proven > offset) offset = proven;
+    }
+    if (p->tier != NULL && !p->tier->is_copy && p->tier->end > offset) offset = p->tier->end;
+    return offset > 0 ? offset : 0;
 }

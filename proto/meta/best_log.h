@@ -32,6 +32,9 @@ struct candidate_log {
     int32_t epoch; /* Of the last record; -1: there is none. */
     int64_t end;
     int64_t high_watermark;
+    /* The log has been or followed the leader of this epoch, which may have left no record in it.
+     * 0: only `epoch` is known. */
+    int32_t matched_epoch;
     uint32_t epoch_count; /* 0: the log is empty, or its broker runs an earlier release. */
     struct log_epoch epochs[LOG_EPOCHS_MAX]; /* Ascending. */
 };
@@ -40,5 +43,16 @@ struct candidate_log {
  * isr_exits and unclean_epoch of the partition are used. */
 const struct candidate_log *best_log(const struct meta_partition *p,
                                      const struct candidate_log *logs, uint32_t count);
+
+/* Returns the offset from which the election of `chosen` may lose committed records. The partition
+ * has no leader yet. `logs` are those of all replicas that have reported.
+ *
+ * A log with a record of the last leader agrees with the committed records up to its end, and any
+ * other one up to its high watermark. That ends at the loss_offset of an unclean election that it
+ * has missed, or at a mirror's rewind, because later offsets were used again. The chosen log also
+ * agrees with them as far as it equals another log that does. Records in the bucket stay. */
+int64_t best_log_loss_offset(const struct meta_image *image, const struct meta_topic *topic,
+                             int32_t number, const struct candidate_log *chosen,
+                             const struct candidate_log *logs, uint32_t count);
 
 #endif

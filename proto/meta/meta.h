@@ -104,6 +104,13 @@ struct isr_exit {
     int32_t leader_epoch;
 };
 
+/* An unclean election, and the offset from which it may have lost committed records. */
+struct meta_loss {
+    int32_t epoch;
+    int64_t offset;
+};
+#define META_EARLIER_LOSSES_MAX 3
+
 static inline bool id_set_has(const struct id_set *s, int32_t id)
 {
     for (uint32_t i = 0; i < s->count; i++) {
@@ -287,6 +294,10 @@ struct meta_record {
             uint32_t removed_mask;   /* The same. */
             uint32_t isr_exit_count; /* The same. */
             struct isr_exit isr_exits[META_REPLICAS_MAX];
+            uint64_t created_index;      /* The same. */
+            uint32_t earlier_loss_count; /* The same. */
+            struct meta_loss earlier_losses[META_EARLIER_LOSSES_MAX];
+            int64_t loss_offset; /* Only in snapshots and unclean elections. */
             int32_t copy_epoch;
             int64_t copy_end;
             int64_t assigned_ms;
@@ -422,6 +433,13 @@ struct meta_partition {
     /* The epoch of the last leader that was elected from outside the ISR and the ELR, or a later
      * one. No committed record was lost since it began. meta_apply() derives it. */
     int32_t unclean_epoch;
+    /* That election has lost no committed record below this offset (best_log.h). 0 if an earlier
+     * release has decided it, or has written the snapshot. */
+    int64_t loss_offset;
+    /* The unclean elections before it, oldest first. If there were more, the first entry has their
+     * lowest offset. meta_apply() derives them. */
+    struct meta_loss earlier_losses[META_EARLIER_LOSSES_MAX];
+    uint32_t earlier_loss_count;
     /* The leader epoch at its creation: above 0 for a restored or mirrored topic. unclean_epoch
      * begins there. A snapshot of an earlier format has 0. */
     int32_t first_epoch;
@@ -439,6 +457,7 @@ struct meta_partition {
     /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */
     int32_t move_reason;    /* Of the balancer's reassignment in progress; 0: none, or a user's. */
     int64_t assigned_ms;    /* When a user last chose its replicas, by the wall clock; 0: never. */
+    uint64_t created_index; /* The decision that added it; 0: unknown, as after an import. */
     uint64_t changed_index; /* The decision that last changed it. */
     struct meta_tier *tier; /* Owned. NULL: nothing was uploaded. Level 6. */
 };

@@ -202,6 +202,10 @@ static const char *partition_fault(const struct meta_record *r)
     if (r->partition.clean_epoch_count < 0 ||
         r->partition.clean_epoch_count > r->partition.leader_epoch)
         return fail("%d clean leader epochs are impossible", r->partition.clean_epoch_count);
+    bool is_negative = r->partition.loss_offset < 0;
+    for (uint32_t i = 0; i < r->partition.earlier_loss_count; i++)
+        is_negative |= r->partition.earlier_losses[i].offset < 0;
+    if (is_negative) return fail("the offset of a loss is negative");
 
     struct meta_partition p = meta_partition_of(r, 0);
     return partition_sets_fault(&p);

@@ -174,6 +174,25 @@ static int32_t next_unclean_epoch(const struct meta_partition *old, const struct
     return is_clean ? old->unclean_epoch : r->partition.leader_epoch;
 }
 
+/* `next` has its unclean_epoch, and the loss_offset of its record. */
+static void derive_losses(const struct meta_partition *old, struct meta_partition *next)
+{
+    struct meta_loss *earlier = next->earlier_losses;
+    memcpy(earlier, old->earlier_losses, sizeof old->earlier_losses);
+    next->earlier_loss_count = old->earlier_loss_count;
+    if (next->unclean_epoch == old->unclean_epoch) {
+        next->loss_offset = old->loss_offset;
+        return;
+    }
+    if (old->unclean_epoch <= old->first_epoch) return;
+
+    if (next->earlier_loss_count == META_EARLIER_LOSSES_MAX) {
+        if (earlier[0].offset < earlier[1].offset) earlier[1].offset = earlier[0].offset;
+        memmove(earlier, earlier + 1, --next->earlier_loss_count * sizeof *earlier);
+    }
+    earlier[next->earlier_loss_count++] = (struct meta_loss){old->unclean_epoch, old->loss_offset};
+}
+
 static uint32_t next_removed_mask(const struct meta_partition *old, const struct meta_record *r)
 {
     if (r->partition.leader_epoch != old->leader_epoch) return 0;
@@ -219,7 +238,9 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         next.unclean_epoch = next_unclean_epoch(old, r, index);
         next.first_epoch = old->first_epoch;
         next.removed_mask = next_removed_mask(old, r);
+        next.created_index = old->created_index;
         next.tier = old->tier;
+        derive_losses(old, &next);
         derive_isr_exits(old, &next);
         note_election(old, r);
     }

@@ -100,6 +100,10 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.move_reason = p->move_reason;
     r.partition.assigned_ms = p->assigned_ms;
     r.partition.clean_epoch_count = p->leader_epoch - p->unclean_epoch;
+    r.partition.loss_offset = p->loss_offset;
+    r.partition.earlier_loss_count = p->earlier_loss_count;
+    memcpy(r.partition.earlier_losses, p->earlier_losses, sizeof p->earlier_losses);
+    r.partition.created_index = p->created_index;
     r.partition.first_epoch = p->first_epoch;
     r.partition.removed_mask = p->removed_mask;
     r.partition.isr_exit_count = p->isr_exit_count;
@@ -307,14 +311,19 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                r->partition.move_reason,    r->partition.clean_epoch_count,
                                r->partition.copy_epoch,     r->partition.copy_end,
                                r->partition.assigned_ms,    r->partition.removed_mask,
-                               r->partition.first_epoch};
-    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 176, "a new field is hashed");
+                               r->partition.first_epoch,    r->partition.loss_offset};
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 256, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
         hash = XXH64(sets[i]->ids, sets[i]->count * sizeof sets[i]->ids[0], hash);
     hash =
         XXH64(r->partition.isr_exits, r->partition.isr_exit_count * sizeof(struct isr_exit), hash);
+    for (uint32_t i = 0; i < r->partition.earlier_loss_count; i++) {
+        const struct meta_loss *loss = &r->partition.earlier_losses[i];
+        hash = XXH64((int64_t[]){loss->epoch, loss->offset}, 2 * sizeof(int64_t), hash);
+    }
+    hash = XXH64(&r->partition.created_index, sizeof r->partition.created_index, hash);
     return XXH64(numbers, sizeof numbers, hash);
 }
 

@@ -61,6 +61,10 @@ PB_TABLE(isr_exit, struct isr_exit, Pb__IsrExit,
     PB_RANGE(id, 0, INT32_MAX),
     PB_RANGE(leader_epoch, 0, INT32_MAX))
 
+PB_TABLE(loss, struct meta_loss, Pb__Loss,
+    PB_RANGE(epoch, 0, INT32_MAX),
+    PB_NUMBER(offset))
+
 RECORD(partition,
     PB_UUID(topic_id),
     PB_NUMBER(partition),
@@ -83,6 +87,9 @@ RECORD(partition,
     PB_RANGE(first_epoch, 0, INT32_MAX),
     PB_NUMBER(removed_mask),
     PB_ARRAY(isr_exits, isr_exit_count, isr_exit),
+    PB_NUMBER(loss_offset),
+    PB_ARRAY(earlier_losses, earlier_loss_count, loss),
+    PB_NUMBER(created_index),
     PB_NUMBER(move_reason),
     PB_NUMBER(assigned_ms))
 

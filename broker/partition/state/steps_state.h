@@ -19,7 +19,6 @@ struct partition_steps {
     uint32_t truncation_count;
     int32_t reported_epoch; /* The unclean election whose loss it has logged (unclean.h). */
     struct loss_note loss_note;
-    bool has_all_elections; /* Its log has followed the leader of the last unclean election. */
     bool is_dirty;   /* In host->dirty: it has appended batches to write. */
     bool is_changed; /* In host->changed: its state, its leader or its log has changed. */
     bool is_ticking; /* In host->ticks (ticks.h). */

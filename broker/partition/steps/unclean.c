@@ -6,35 +6,6 @@
 #include "common/base/canary.h"
 #include "common/base/check.h"
 #include "proto/meta/meta_mirror.h"
-#include "proto/meta/meta_recovery.h"
-
-static bool has_had_election(const struct meta_partition *state)
-{
-    return state->unclean_epoch > state->first_epoch;
-}
-
-/* Returns whether the log ends in the last epoch that had a leader. It is then a prefix of that
- * leader's log. */
-static bool has_followed_last_leader(const struct partition *p, const struct meta_partition *state)
-{
-    const struct replica *r = &p->replica;
-    return r->leader == META_NOBODY && r->leader_epoch == state->unclean_epoch - 1 &&
-           r->leader_epoch > 0 && epochs_last(journal_epochs(p->journal)) == r->leader_epoch - 1;
-}
-
-/* Returns the offset of a mirror's last rewind, if the log may be from before it; else -1. Records
- * that were written after a later promotion have an epoch close to the partition's. */
-static int64_t missed_rewind(const struct partition *p, const struct meta_partition *state)
-{
-    const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
-    const struct meta_mirror_topic *mirror = topic != NULL ? topic->mirror : NULL;
-    if (mirror == NULL || (uint32_t)p->key.partition >= mirror->cut_count) return -1;
-
-    bool is_later =
-        epochs_last(journal_epochs(p->journal)) > state->leader_epoch - MIRROR_EPOCH_GAP / 2;
-    if (is_later && !meta_topic_is_mirrored(topic)) return -1;
-    return mirror->cut_offsets[p->key.partition];
-}
 
 /* A recovery of the quorum has given up that the topic was tiered. The records below the log are
  * then not served, and nothing else names them if the bucket has lost their manifest. */
@@ -45,43 +16,27 @@ static bool has_lost_tiering(const struct partition *p)
     return later_settings_have_tiered(p->host->log_dirs->later, p->key.topic_id);
 }
 
-/* Returns the offset below which no committed record is lost by this election. */
-static int64_t complete_below(const struct partition *p, const struct meta_partition *state)
+int32_t unclean_matched_epoch(const struct partition *p, int32_t leader_epoch)
 {
-    int64_t offset = p->steps.has_all_elections ? p->replica.high_watermark : 0;
-    if (has_followed_last_leader(p, state)) offset = journal_assigned(p->journal);
-    int64_t cut = missed_rewind(p, state);
-    if (cut >= 0 && cut < offset) offset = cut;
-    if (partition_is_tiered(p) && p->tier.committed->end > offset) return p->tier.committed->end;
-    return offset;
-}
-
-/* A log from before a recovery of the quorum may be of another history than the metadata. Its epoch
- * then says nothing about their unclean elections. */
-static bool is_before_recovery(const struct partition *p, const struct meta_partition *state,
-                               int32_t epoch)
-{
-    return has_had_election(state) && meta_last_recovery(p->host->image) != NULL &&
-           epoch < state->leader_epoch - RECOVERY_LEADER_EPOCH_GAP / 2;
+    int32_t epoch = epochs_last(journal_epochs(p->journal)), noted = p->steps.loss_note.epoch;
+    /* A restart raises the leader epoch. Otherwise the metadata have gone back. */
+    if (noted > epoch && noted < leader_epoch) epoch = noted;
+    return p->follow.matched_epoch > epoch ? p->follow.matched_epoch : epoch;
 }
 
 void unclean_on_assign(struct partition *p, const struct meta_partition *state)
 {
     CHECK(p->state == PARTITION_READY);
 
-    int32_t epoch = epochs_last(journal_epochs(p->journal)), noted = p->steps.loss_note.epoch;
-    bool is_stored = epoch >= state->unclean_epoch || noted >= state->unclean_epoch;
+    bool is_stored = epochs_last(journal_epochs(p->journal)) >= state->unclean_epoch ||
+                     p->steps.loss_note.epoch >= state->unclean_epoch;
     if (!is_stored && p->follow.matched_epoch >= state->unclean_epoch)
         loss_note_set_epoch(p, state->unclean_epoch);
-    /* A restart raises the leader epoch. Otherwise the metadata have gone back. */
-    if (noted > epoch && noted < state->leader_epoch) epoch = noted;
-    if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
-    bool is_current = epoch >= state->unclean_epoch || !has_had_election(state);
+    bool is_current = unclean_matched_epoch(p, state->leader_epoch) >= state->unclean_epoch ||
+                      state->unclean_epoch <= state->first_epoch;
     bool leads_alone = state->leader == p->host->options->id && state->isr.count == 1;
-    if ((is_current && !CANARY(unclean_alarm)) || !leads_alone) {
-        p->steps.has_all_elections = is_current && !is_before_recovery(p, state, epoch);
-        return;
-    }
+    if ((is_current && !CANARY(unclean_alarm)) || !leads_alone) return;
+
     /* The epochs in a mirrored log are the source's, which are always lower. */
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
     if (meta_topic_is_mirrored(topic) && state->leader_epoch != state->unclean_epoch) return;
@@ -89,7 +44,7 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
     if (is_reported || CANARY(unclean_unreported)) return;
 
     p->steps.reported_epoch = state->unclean_epoch;
-    int64_t offset = loss_note_with_repair(p, complete_below(p, state));
+    int64_t offset = loss_note_with_repair(p, state->loss_offset);
     if (CANARY(unclean_from_zero)) offset = 0;
     if (has_lost_tiering(p)) {
         offset = 0;

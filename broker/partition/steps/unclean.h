@@ -1,9 +1,8 @@
 /* unclean.h -- a leader from outside the ISR and the ELR logs which committed records it may lack
  * (DESIGN 6.16). On the partition's shard.
  *
- * If it has records of the last leader, the loss begins at its log end offset. Otherwise it may
- * have records above its high watermark that others have replaced. If it has missed an earlier such
- * election, that holds for its whole log. storage/loss_note.h keeps the offset for `jackdaw why`.
+ * The controller has recorded the offset with the election (meta_partition.loss_offset). Only a
+ * loss that this broker alone knows of lowers it. storage/loss_note.h keeps it for `jackdaw why`.
  */
 #ifndef BROKER_PARTITION_STEPS_UNCLEAN_H
 #define BROKER_PARTITION_STEPS_UNCLEAN_H
@@ -12,5 +11,9 @@
 
 /* Before the replica takes the role that `state` gives it. */
 void unclean_on_assign(struct partition *p, const struct meta_partition *state);
+
+/* Returns the last epoch whose leader the log is known to have been or followed; -1: none.
+ * leader_epoch is the partition's current one. */
+int32_t unclean_matched_epoch(const struct partition *p, int32_t leader_epoch);
 
 #endif

@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/unclean.h"
 #include "broker/state/state.h"
+#include "controller/decide/partitions.h"
 #include "journal/repaired.h"
 #include "proto/meta/meta_recovery.h"
 #include "tests/sim/ledger/ledger_state.h"
@@ -21,6 +23,59 @@ static struct leaderless_epoch *find_epoch(const struct ledger *l, struct uuid t
     return NULL;
 }
 
+static bool is_before_recovery(const struct meta_image *image, const struct partition *p,
+                               int32_t epoch)
+{
+    return meta_last_recovery(image) != NULL &&
+           unclean_matched_epoch(p, epoch) < epoch - RECOVERY_LEADER_EPOCH_GAP / 2;
+}
+
+/* Returns the first offset that may have been used again while the replica was away; INT64_MAX:
+ * none. `now` is the epoch that an election ends. */
+static int64_t earliest_fork(const struct ledger *l, const struct meta_image *image,
+                             const struct partition *p, const struct leaderless_epoch *now)
+{
+    if (is_before_recovery(image, p, now->epoch)) return 0;
+
+    int64_t fork = INT64_MAX;
+    const struct meta_mirror_topic *m = meta_topic_by_id(image, now->topic_id)->mirror;
+    if (m != NULL && (uint32_t)now->number < m->cut_count && m->cut_offsets[now->number] >= 0)
+        fork = m->cut_offsets[now->number];
+
+    uint32_t missed_count = 0;
+    for (uint32_t i = 0; i < l->leaderless_count; i++) {
+        const struct leaderless_epoch *v = &l->leaderless[i];
+        if (v->number != now->number || !uuid_equal(v->topic_id, now->topic_id)) continue;
+        if (!v->has_ended_uncleanly || v->epoch < unclean_matched_epoch(p, now->epoch)) continue;
+        if (v->loss_offset < fork) fork = v->loss_offset;
+        missed_count++;
+    }
+    return missed_count > META_EARLIER_LOSSES_MAX ? 0 : fork;
+}
+
+/* Notes what the replicas know at the moment of an unclean election. */
+static void note_election(const struct cluster *c, const struct meta_image *image,
+                          const struct meta_partition *state, struct leaderless_epoch *v)
+{
+    bool is_comparable = true;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) {
+        const struct partition *p = cluster_replica(&c->brokers[i], v->topic_id, v->number);
+        if (p == NULL || p->state != PARTITION_READY || p->replica.leader_epoch != v->epoch)
+            continue;
+        int32_t id = p->host->options->id;
+        if (!broker_is_usable(image, id) || id_set_has(&state->offline, id)) continue;
+
+        int64_t watermark = p->replica.high_watermark, fork = earliest_fork(c->ledger, image, p, v);
+        if (watermark > v->watermark) v->watermark = watermark;
+        if (fork < watermark) watermark = fork;
+        if (watermark > v->unforked_below) v->unforked_below = watermark;
+        if (id == state->leader && is_before_recovery(image, p, v->epoch)) is_comparable = false;
+    }
+    if (!is_comparable) v->unforked_below = 0;
+    v->loss_offset = state->loss_offset;
+    v->has_ended_uncleanly = true;
+}
+
 void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *image)
 {
     struct ledger *l = c->cluster->ledger;
@@ -32,7 +87,7 @@ void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *i
         for (int32_t i = 0; i < (int32_t)t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
             struct leaderless_epoch *v = find_epoch(l, t->id, i, p->unclean_epoch - 1);
-            if (v != NULL) v->has_ended_uncleanly = true;
+            if (v != NULL && !v->has_ended_uncleanly) note_election(c->cluster, image, p, v);
             if (p->leader != META_NOBODY) continue;
 
             v = find_epoch(l, t->id, i, p->leader_epoch);
@@ -41,7 +96,10 @@ void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *i
                                         sizeof l->leaderless[0]);
                 v = &l->leaderless[l->leaderless_count++];
             }
-            *v = (struct leaderless_epoch){t->id, i, p->leader_epoch, p->elr.count > 0, false};
+            *v = (struct leaderless_epoch){.topic_id = t->id,
+                                           .number = i,
+                                           .epoch = p->leader_epoch,
+                                           .has_complete_replica = p->elr.count > 0};
         }
     }
 }
@@ -56,10 +114,9 @@ static bool may_have_lost_data(const struct cluster *c)
     return c->is_past_guarantees || ledger_damaged_us(c) > 0;
 }
 
-static void check_cause(const struct cluster *c, const struct partition *p, int32_t epoch)
+static void check_cause(const struct cluster *c, const struct partition *p, int32_t epoch,
+                        const struct leaderless_epoch *v)
 {
-    const struct leaderless_epoch *v =
-        find_epoch(c->ledger, p->key.topic_id, p->key.partition, epoch - 1);
     if (v != NULL && (v->has_complete_replica || may_have_lost_data(c))) return;
 
     sim_violation(c->sim, "[alarm] %s-%d: broker %d reports a possible loss in epoch %d, but %s",
@@ -85,40 +142,8 @@ static int64_t first_missing(const struct ledger_log *log, const struct partitio
     return first;
 }
 
-static int64_t highest_watermark(const struct cluster *c, const struct partition *p)
-{
-    int64_t highest = p->replica.high_watermark;
-    for (uint32_t i = 0; i < c->options.broker_count; i++) {
-        const struct partition *other =
-            cluster_replica(&c->brokers[i], p->key.topic_id, p->key.partition);
-        if (other != NULL && other->replica.high_watermark > highest)
-            highest = other->replica.high_watermark;
-    }
-    return highest;
-}
-
-/* Returns whether the offsets of the log may have been used again since its last record. */
-static bool may_be_of_other_history(const struct ledger *l, const struct partition *p,
-                                    int32_t epoch)
-{
-    const struct meta_image *image = p->host->image;
-    if (meta_last_recovery(image) != NULL) return true;
-    /* A later leader repeats the report if its note of that election was not written yet. */
-    if (meta_partition_find(image, p->key.topic_id, p->key.partition)->leader_epoch > epoch)
-        return true;
-    if (meta_topic_by_id(image, p->key.topic_id)->mirror != NULL) return true;
-
-    for (const struct leaderless_epoch *v = l->leaderless; v < l->leaderless + l->leaderless_count;
-         v++) {
-        if (v->number == p->key.partition && uuid_equal(v->topic_id, p->key.topic_id) &&
-            v->has_ended_uncleanly && v->epoch != epoch - 1 && v->epoch >= partition_last_epoch(p))
-            return true;
-    }
-    return false;
-}
-
 static void check_width(const struct cluster *c, const struct partition *p, int64_t from,
-                        int32_t epoch)
+                        const struct leaderless_epoch *v)
 {
     const struct ledger *l = c->ledger;
     for (uint32_t i = 0; i < l->log_count; i++) {
@@ -126,15 +151,12 @@ static void check_width(const struct cluster *c, const struct partition *p, int6
         if (log->cluster != c || log->number != p->key.partition ||
             !uuid_equal(log->topic_id, p->key.topic_id))
             continue;
-        int64_t known = highest_watermark(c, p), missing = first_missing(log, p);
+        int64_t known = v->watermark, missing = first_missing(log, p);
         if (missing < known) known = missing;
         if (from >= known) return;
 
         struct excused what = {c, log->topic, log->number, from, known};
-        if (from >= p->replica.high_watermark && exception_use(EXCEPTION_own_watermark, what))
-            return;
-        if (may_be_of_other_history(l, p, epoch) && exception_use(EXCEPTION_unknown_fork, what))
-            return;
+        if (from >= v->unforked_below && exception_use(EXCEPTION_unknown_fork, what)) return;
         sim_violation(c->sim,
                       "[wide] %s-%d: broker %d reports a possible loss from offset %lld on, but "
                       "its log is known to be complete up to %lld",
@@ -154,7 +176,8 @@ void alarms_on_report(const struct cluster_node *n, const char *topic, int32_t n
         const struct partition *p = t == NULL ? NULL : shard_partition(s, t->id, number);
         if (p == NULL || p->state != PARTITION_READY) continue;
 
-        check_cause(n->cluster, p, epoch);
-        check_width(n->cluster, p, from, epoch);
+        const struct leaderless_epoch *v = find_epoch(n->cluster->ledger, t->id, number, epoch - 1);
+        check_cause(n->cluster, p, epoch, v);
+        if (v != NULL) check_width(n->cluster, p, from, v);
     }
 }

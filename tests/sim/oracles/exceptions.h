@@ -86,13 +86,9 @@
       "A failover lacks the records of the source's new leader, because the mirror has followed" \
       " a deposed one that still ran.", \
       "After 30 s.") \
-    X(own_watermark, LOGS, "[wide]", \
-      "A leader reports a possible loss from its own high watermark on, although another replica " \
-      "has a higher one.", \
-      "With that report.") \
     X(unknown_fork, LOGS, "[wide]", \
-      "The elected log is from before an unclean election, a recovery of the quorum or a mirror's" \
-      " rewind. No node has recorded from which offset on the histories differ.", \
+      "A log is from before an unclean election, a recovery of the quorum or a mirror's rewind. " \
+      "The report begins where the histories may differ; no node knows where they do.", \
       "With that report.") \
     X(lost_tombstone, INHERENT, "[untrue]", \
       "A tombstone is reported as lost, and an earlier value of its key is read again.", \

@@ -286,6 +286,34 @@ Test(recover, the_image_records_when_each_replica_left_the_isr)
     fixture_close(f);
 }
 
+Test(recover, the_image_keeps_the_offsets_of_the_last_unclean_elections)
+{
+    struct fixture *f = fixture_with(1, "1");
+    const int64_t offsets[] = {30, 10, 40, 50, 60, 70};
+    for (uint8_t i = 0; i < 6; i++) {
+        struct log_ends ends = {0};
+        int32_t epoch = fixture_partition(f, "t", 0)->leader_epoch;
+        cr_assert_eq(fixture_register(f, 1, 20 + i, NULL, false), 0);
+        fixture_commit(f);
+        fixture_unfence(f, 1);
+        report(&ends, f, 1, epoch, offsets[i]);
+        cr_assert(recover(f, &ends));
+        cr_expect_eq(fixture_partition(f, "t", 0)->loss_offset, offsets[i]);
+        log_ends_close(&ends);
+    }
+    fixture_fence(f, 1);
+    fixture_unfence(f, 1);
+    const struct meta_partition *p = fixture_partition(f, "t", 0);
+    cr_expect(p->leader == 1 && p->loss_offset == 70, "a clean election changes nothing");
+    const struct meta_loss expected[] = {{6, 10}, {8, 50}, {10, 60}};
+    cr_assert_eq(p->earlier_loss_count, 3);
+    for (int i = 0; i < 3; i++) {
+        cr_expect_eq(p->earlier_losses[i].epoch, expected[i].epoch);
+        cr_expect_eq(p->earlier_losses[i].offset, expected[i].offset);
+    }
+    fixture_close(f);
+}
+
 Test(recover, another_replica_that_is_alive_may_have_more_on_its_disk)
 {
     struct fixture *f = after_power_failure();

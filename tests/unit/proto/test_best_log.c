@@ -84,3 +84,48 @@ Test(best_log, a_log_of_an_earlier_release_must_be_known_to_continue_the_one_in_
     cr_expect_eq(best_log(&p, logs, 2)->broker, 2);
     cr_expect_null(best_log(&p, logs, 0));
 }
+
+/* The first log is elected. The last leader had epoch 8. */
+Test(best_log, the_loss_begins_after_what_the_logs_prove)
+{
+    static const struct {
+        const char *claim;
+        const char *logs[2];
+        int64_t offset;
+        struct meta_loss last, earlier; /* Unclean elections. */
+        int32_t matched_epoch;
+    } cases[] = {
+        {"a record of the last leader proves the whole log", {"1|188"}, .offset = 4},
+        {"later leaders may have replaced an older tail", {"1|111"}, .offset = 1},
+        {"another high watermark counts", {"1|111", "111|"}, .offset = 3},
+        {"but not beyond the elected log", {"1|1", "111|"}, .offset = 2},
+        {"and only while the logs are equal", {"1|133", "1122|"}, .offset = 2},
+        {"a missed election has used offsets again", {"1111|"}, .offset = 2, .last = {5, 2}},
+        {"also for the other log", {"1|166", "1111|"}, .offset = 1, .last = {5, 1}},
+        {"so has one before it", {"1111|"}, .offset = 1, .last = {5, 2}, .earlier = {3, 1}},
+        {"unless the log has followed it",
+         {"1333|"},
+         .offset = 2,
+         .last = {5, 2},
+         .earlier = {3, 1}},
+        {"even without a record", {"1111|"}, .offset = 4, .last = {5, 2}, .matched_epoch = 5},
+        {"an earlier release records no offset", {"1111|"}, .offset = 0, .last = {5, 0}},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct meta_partition p = {.leader = META_NOBODY,
+                                   .leader_epoch = 9,
+                                   .unclean_epoch = cases[i].last.epoch,
+                                   .loss_offset = cases[i].last.offset,
+                                   .earlier_losses = {cases[i].earlier},
+                                   .earlier_loss_count = cases[i].earlier.epoch > 0};
+        const struct meta_topic topic = {.partitions = &p, .partition_count = 1};
+        struct candidate_log logs[2];
+        uint32_t count = 0;
+        for (; count < 2 && cases[i].logs[count] != NULL; count++)
+            logs[count] = log_of((int32_t)count + 1, cases[i].logs[count]);
+        logs[0].matched_epoch = cases[i].matched_epoch;
+        int64_t offset =
+            best_log_loss_offset(&(struct meta_image){0}, &topic, 0, logs, logs, count);
+        cr_expect_eq(offset, cases[i].offset, "%s: %lld", cases[i].claim, (long long)offset);
+    }
+}
