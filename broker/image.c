@@ -16,6 +16,7 @@
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/epoch_check.h"
+#include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/space.h"
 #include "broker/services.h"
@@ -139,6 +140,7 @@ static void add_partition(struct shard *s, struct partition *p, bool waits)
     HASH_ADD(hh, s->partitions, key, sizeof p->key, p);
     HASH_KEEP_SPARSE(s->partitions);
     s->partition_count++;
+    loss_begin_opening(p);
     if (waits) directory_users_add(s, p);
     s->log_ends_due_ms = 0; /* It may have waited since the metadata changed. */
 }
@@ -204,6 +206,7 @@ static bool is_replaced(const struct shard *s, const struct partition *p)
 
 void image_on_partition_changed(struct shard *s, struct partition *p)
 {
+    loss_maybe_end_opening(p);
     if (p->deletion.is_requested || s->host.is_stopping) return;
     if (is_replaced(s, p)) partition_set_aside(p, "an operator has chosen another copy");
     if (p->deletion.doubt != NULL || p->deletion.sets_aside) delete_replica(s, p);

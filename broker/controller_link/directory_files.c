@@ -139,11 +139,21 @@ void link_write_files(struct link *l, enum dir_file_kind kind)
     }
 }
 
+/* Returns the index up to which the assigned replicas have logs (partition/storage/loss.h). The
+ * shards open replicas only from the broker's registration on. */
+static uint64_t opened_index(const struct link *l)
+{
+    uint64_t applied = link_applied(l);
+    bool are_open =
+        l->epoch >= 0 && applied >= l->registered_index && count_get(&l->dirs->unopened) == 0;
+    return are_open || applied < l->last_run.applied_index ? applied : l->last_run.applied_index;
+}
+
 void link_maybe_write_last_run(struct link *l)
 {
     if (!l->is_marked || l->stop_was_sent) return;
 
-    uint64_t created_count = count_get(&l->dirs->created), applied = link_applied(l);
+    uint64_t created_count = count_get(&l->dirs->created), applied = opened_index(l);
     if (created_count != l->created_count) l->last_run_due_index = l->received_index;
     l->created_count = created_count;
     struct last_run *run = &l->last_run;

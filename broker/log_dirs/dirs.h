@@ -62,6 +62,7 @@ struct log_dirs {
     struct later_settings *later; /* Those of that copy (later_settings.h). */
     uint64_t applied_index;    /* That of the previous run (last_run.h). */
     struct count created;      /* Directories of replicas that the shards have created. */
+    struct count unopened;     /* New replicas that have no log yet (storage/loss.h). */
 };
 
 /* Returns the configured directories, all of them healthy and empty. */

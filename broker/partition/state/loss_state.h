@@ -11,6 +11,7 @@ struct partition_loss {
     bool is_reported;     /* The metadata have shown it. This replica may be elected anyway. */
     bool was_missing;     /* Its directory has existed in an earlier run, and was gone. */
     bool awaits_report;   /* It is FAILED until the metadata no longer count on that directory. */
+    bool is_unopened;     /* It is counted in log_dirs.unopened. */
 };
 
 #endif

@@ -23,9 +23,11 @@ static bool is_from_earlier_run(const struct partition *p)
 {
     const struct meta_topic *t = meta_topic_by_id(p->host->image, p->key.topic_id);
     const struct meta_broker *self = meta_broker_find(p->host->image, p->host->options->id);
-    if (t == NULL || self == NULL || CANARY(unreported_directory)) return false;
-    return t->created_index <= p->host->log_dirs->applied_index &&
-           (int64_t)t->created_index < self->epoch;
+    const struct meta_partition *state = state_of(p);
+    if (state == NULL || self == NULL || CANARY(unreported_directory)) return false;
+
+    uint64_t index = state->created_index != 0 ? state->created_index : t->created_index;
+    return index <= p->host->log_dirs->applied_index && (int64_t)index < self->epoch;
 }
 
 /* A topic that is created, deleted and restored in one run has kept its checkpoint. */
@@ -36,13 +38,32 @@ static bool had_directory(const struct partition *p)
     return is_from_earlier_run(p);
 }
 
-bool loss_needs_directory(const struct partition *p)
+static bool is_counted_on(const struct partition *p)
 {
     const struct meta_partition *state = state_of(p);
     int32_t id = p->host->options->id;
-    /* A partition that is added to an old topic begins with its replicas in the ISR. */
-    if (state == NULL || state->partition_epoch == 0 || !had_directory(p)) return false;
-    return id_set_has(&state->isr, id) || id_set_has(&state->elr, id);
+    return state != NULL && (id_set_has(&state->isr, id) || id_set_has(&state->elr, id));
+}
+
+void loss_begin_opening(struct partition *p)
+{
+    p->loss.is_unopened = is_counted_on(p) && !had_directory(p);
+    if (p->loss.is_unopened) (void)count_add(&p->host->log_dirs->unopened, 1);
+}
+
+void loss_maybe_end_opening(struct partition *p)
+{
+    bool waits = p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING ||
+                 (p->state == PARTITION_FAILED && p->failure.is_disk_full);
+    if (!p->loss.is_unopened || waits || p->host->is_stopping) return;
+
+    (void)count_add(&p->host->log_dirs->unopened, (uint64_t)-1);
+    p->loss.is_unopened = false;
+}
+
+bool loss_needs_directory(const struct partition *p)
+{
+    return is_counted_on(p) && state_of(p)->partition_epoch > 0 && had_directory(p);
 }
 
 bool loss_needs_segment(const struct partition *p)
@@ -106,11 +127,7 @@ bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
 
 bool loss_is_unreported(const struct partition *p)
 {
-    if (!p->loss.is_detected || p->loss.is_reported) return false;
-
-    const struct meta_partition *state = state_of(p);
-    int32_t id = p->host->options->id;
-    return state != NULL && (id_set_has(&state->isr, id) || id_set_has(&state->elr, id));
+    return p->loss.is_detected && !p->loss.is_reported && is_counted_on(p);
 }
 
 bool loss_allows_role(struct partition *p)

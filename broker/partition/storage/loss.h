@@ -17,14 +17,20 @@
  * were lost in a power failure.
  *
  * A directory that is missing or has no segment is a loss whatever the checkpoint says, unless the
- * previous run had not applied the creation of the topic (log_dirs/last_run.h). It is created again
- * only when the metadata no longer count on it, so that another start finds this loss again, too.
+ * partition is newer than the index that the previous run has stored (log_dirs/last_run.h). That
+ * index does not advance while a new replica has no log yet. The directory is created again only
+ * when the metadata no longer count on it, so that another start finds this loss again, too.
  */
 #ifndef BROKER_PARTITION_STORAGE_LOSS_H
 #define BROKER_PARTITION_STORAGE_LOSS_H
 
 #include "broker/partition/state/types.h"
 #include "broker/partition/storage/directory.h"
+
+/* A new replica holds that index back until its log is open, it is deleted, or it has failed. A
+ * full disk does not end the wait, because the metadata still count on the replica. */
+void loss_begin_opening(struct partition *p);
+void loss_maybe_end_opening(struct partition *p);
 
 /* Returns whether the metadata count on the records in a directory that has existed. */
 bool loss_needs_directory(const struct partition *p);

@@ -1,0 +1,149 @@
+/* A leader reports a possible loss only with a cause, and from the offset that the cluster knows.
+ */
+#include "broker/log_dirs/last_run.h"
+#include "broker/partition/storage/directory.h"
+#include "proto/msg/admin/create_partitions.h"
+#include "tests/sim/scenarios/races/race_rig.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
+#include "tests/sim/world/sim_watch.h"
+
+TestSuite(reports, .fini = race_close);
+
+static void open_cluster(uint32_t broker_count)
+{
+    struct cluster_options o = race_options(broker_count);
+    cluster_rig_open(&rig, &o);
+}
+
+static const struct meta_topic *topic(void)
+{
+    return meta_topic_by_name(race_image(), slice_of_text(CLUSTER_RIG_TOPIC));
+}
+
+/* ---- Replicas that were never opened. ---- */
+
+/* Returns whether the next start of broker 1 would expect the directories of the topic. */
+static bool has_noted_topic(void)
+{
+    const struct sim_inode *file =
+        sim_disk_find(sim_node_disk(race_node(1)), CLUSTER_LOG_DIR "/" LAST_RUN_FILE);
+    uint8_t bytes[LAST_RUN_SIZE];
+    struct last_run run;
+    return topic() != NULL &&
+           last_run_decode(slice_of(bytes, sim_disk_read(file, bytes, sizeof bytes, 0)), &run) &&
+           run.applied_index >= topic()->created_index;
+}
+
+static void expect_no_loss(uint32_t partition_count)
+{
+    cr_assert_eq(topic()->partition_count, partition_count);
+    cluster_rig_run_ms(&rig, 3000);
+    AWAIT(race_image()->totals.leaderless == 0);
+    for (uint32_t i = 0; i < partition_count; i++)
+        cr_assert_eq(topic()->partitions[i].unclean_epoch, 0, "partition %u", i);
+}
+
+Test(reports, a_broker_that_stalls_and_is_killed_while_it_opens_new_replicas_has_lost_nothing)
+{
+    open_cluster(1);
+    rig.may_lose_responses = true;
+    cluster_rig_send_create(&rig, 100);
+    AWAIT(count_get(&rig.cluster.brokers[0].broker.shards[0]->host.log_dirs->created) > 0);
+    sim_disk_stall(race_node(1), 2000000);
+    AWAIT(has_noted_topic());
+    race_kill(1);
+    race_start(1);
+    expect_no_loss(100);
+}
+
+Test(reports, a_broker_that_had_no_space_for_a_new_replica_has_lost_nothing)
+{
+    open_cluster(1);
+    rig.may_lose_responses = true;
+    sim_disk_limit(race_node(1), sim_disk_used(race_node(1)));
+    cluster_rig_send_create(&rig, 1);
+    cluster_rig_run_ms(&rig, 30000);
+    rig.topic_id = topic()->id;
+    cr_assert(!race_is_ready(1));
+    race_kill(1);
+    sim_disk_limit(race_node(1), 1 << 30);
+    race_start(1);
+    expect_no_loss(1);
+}
+
+Test(reports, a_broker_that_has_missed_a_new_partition_of_an_old_topic_has_lost_nothing)
+{
+    open_cluster(2);
+    race_create(1);
+    AWAIT(has_noted_topic());
+    sim_node_pause(race_node(1));
+    race_use(2);
+    int32_t id = 1;
+    struct create_partitions_request_assignment assignment = {{&id, 1}};
+    struct create_partitions_request_topic more = {
+        slice_of_text(CLUSTER_RIG_TOPIC), 2, {&assignment, 1}};
+    cluster_rig_send(
+        &rig, KAFKA_API_CREATE_PARTITIONS,
+        &(struct create_partitions_request){.topics = {&more, 1}, .timeout_ms = 10000});
+    AWAIT(topic()->partition_count == 2);
+    cr_assert_eq(topic()->partitions[1].leader, 1);
+    race_kill(1);
+    race_start(1);
+    expect_no_loss(2);
+}
+
+Test(reports, a_directory_that_is_deleted_after_it_was_opened_is_a_loss)
+{
+    open_cluster(1);
+    race_create(1);
+    AWAIT(has_noted_topic());
+    race_kill(1);
+    sim_files_remove(race_node(1), REPLICA_DIR);
+    race_start(1);
+    AWAIT(race_state()->unclean_epoch > 0);
+}
+
+/* ---- The offset. ---- */
+
+static int64_t await_report(int32_t id)
+{
+    AWAIT(race_is_ready(id) && race_replica(id)->steps.loss_note.wall_ms > 0);
+    return race_replica(id)->steps.loss_note.offset;
+}
+
+/* All have 5 committed records. Broker 3 has led last, alone and without a write, and stays down.
+ * Broker 1 was killed before it stored its high watermark. */
+static void lose_last_leader(void)
+{
+    open_cluster(3);
+    race_create(3);
+    upload_rig_set(&rig, "min.insync.replicas=1 unclean.leader.election.enable=true");
+    upload_rig_fill(&rig, 0, 5);
+    race_kill(1);
+    cluster_rig_run_ms(&rig, 65000); /* The checkpoints have the high watermark. */
+    race_kill(2);
+    race_kill(3);
+    race_start(1);
+    race_start(2);
+    cr_assert_eq(race_replica(1)->replica.high_watermark, 0);
+    cr_assert_eq(race_replica(2)->replica.high_watermark, 5);
+    cluster_rig_run_ms(&rig, 20000);
+}
+
+Test(reports, the_high_watermark_of_another_replica_counts)
+{
+    lose_last_leader();
+    cr_expect_eq(await_report(1), 5);
+}
+
+Test(reports, a_leader_that_restarts_before_its_report_names_the_same_offset)
+{
+    lose_last_leader();
+    sim_link_delay(rig.cluster.controllers[0].node, race_node(1), 100000);
+    AWAIT(race_state()->leader == 1);
+    race_kill(1);
+    cr_assert(!sim_files_exist(race_node(1), REPLICA_DIR "/" LOSS_NOTE_NAME));
+    race_start(1);
+    cr_expect_eq(await_report(1), 5);
+}
