@@ -67,7 +67,9 @@ static bool save(struct shrinker *k)
 {
     (void)snprintf(k->best->claim, sizeof k->best->claim, "# %.*s\n",
                    (int)strcspn(k->violation, "\n"), k->violation);
-    return write_file(k->best, k->flags.shrink_file);
+    schedule_copy(k->candidate, k->best);
+    schedule_name_clients(k->candidate);
+    return write_file(k->candidate, k->flags.shrink_file);
 }
 
 /* Makes the candidate the best schedule if it fails as that does. */
@@ -192,7 +194,7 @@ static bool spell_out(struct shrinker *k)
     if (!k->best->is_drawn) return false;
 
     schedule_spell_out(next_candidate(k));
-    return try_timings(k, 2 * TRIES);
+    return try_timings(k, TIMINGS_MAX / 2); /* Each is another run, and the failure may be rare. */
 }
 
 /* Rounds up to one digit: 1234us becomes 2ms. */
@@ -357,7 +359,6 @@ static int shrink_recorded(struct shrinker *k)
         return STATUS_VIOLATION;
     }
     shrink_rounds(k);
-    schedule_name_clients(k->best);
     choose_timings(k);
     if (k->best->is_drawn)
         (void)printf("it keeps `drawn`, so a change of the simulator can change its options\n");
@@ -371,6 +372,11 @@ int shrink(const struct flags *f)
 {
     struct shrinker k;
     shrinker_init(&k, f);
+    /* A file that passes as it is may fail with its own canary. */
+    if (k.violation[0] == '\0' && f->canary == NULL && k.best->canary[0] != '\0') {
+        k.flags.canary = canary_find(k.best->canary);
+        record(&k);
+    }
     int status = shrink_recorded(&k);
     shrinker_close(&k);
     return status;
