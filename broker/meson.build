@@ -84,7 +84,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'partition/remote/batches.c', 'partition/remote/cache.c', 'partition/remote/item.c', 'partition/remote/locate.c', 'partition/remote/records.c', 'partition/remote/search.c',
   'partition/read/replica_start.c', 'partition/storage/retention.c', 'replication/starts.c',
   'replication/fetcher.c', 'replication/throttles.c',
-  'transactions/coordinator.c', 'transactions/entries.c',
+  'transactions/coordinator.c', 'transactions/entries.c', 'transactions/last_markers.c',
   'transactions/marker_sender.c', 'transactions/requests.c', 'transactions/requests_admin.c',
   'transactions/outcomes.c', 'transactions/resolver.c', 'transactions/responses.c', 'transactions/verifier.c',
 ), include_directories: root, link_with: [replica, registry, journal, schemas, store, security, config, meta, proto, common])

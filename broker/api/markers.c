@@ -14,6 +14,7 @@ static bool fill_result(struct shard *s, const struct request *r,
     struct txn_topic_result *topics =
         arena_take(&s->scratch, (size_t)marker->topics.count, sizeof *topics);
     if (topics == NULL) return false;
+    int64_t end_offset = 0;
     for (int32_t i = 0; i < marker->topics.count; i++) {
         int32_t count = named[i].partitions.count;
         struct txn_partition_result *results =
@@ -22,10 +23,13 @@ static bool fill_result(struct shard *s, const struct request *r,
         for (int32_t j = 0; j < count; j++) {
             const struct op *op = route_op(r, (*slot)++);
             results[j] = (struct txn_partition_result){op->partition, op->error};
+            if (op->error == KAFKA_NONE && marker->leader_epoch >= 0)
+                end_offset = op->produce.end_offset;
         }
         topics[i] = (struct txn_topic_result){named[i].name, {results, count}};
     }
-    *out = (struct write_txn_marker_result){marker->producer_id, {topics, marker->topics.count}};
+    *out = (struct write_txn_marker_result){
+        marker->producer_id, {topics, marker->topics.count}, end_offset};
     return true;
 }
 

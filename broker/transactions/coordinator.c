@@ -48,6 +48,7 @@ static int on_record(struct coordinator *base, const struct record_batch_header 
         struct txn_metadata before = e->core.current;
         transaction_restore(&e->core, &r.value);
         outcomes_on_record(e, &before, &e->core.current);
+        last_markers_restore(&e->last_markers, &e->core.current, &r.value);
         if (header->partition_leader_epoch < unclean_epoch_of(base)) transaction_doubt(&e->core);
     }
     return 0;

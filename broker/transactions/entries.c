@@ -68,6 +68,7 @@ void txn_entry_remove(struct txn_entry *e, bool is_closing)
     if (e->is_planned) TAILQ_REMOVE(&ts->planned, e, planned_link);
     HASH_DEL(e->coordinator->entries, e);
     transaction_close(&e->core);
+    last_markers_close(&e->last_markers);
     owned_free(&e->id);
     free(e);
 }
@@ -220,8 +221,11 @@ static void count_decision(struct txn_entry *e)
 
 static void on_stored(struct txn_entry *e, int16_t error)
 {
-    if (error == KAFKA_NONE) count_decision(e);
-    if (error == KAFKA_NONE) outcomes_on_record(e, &e->core.current, &e->core.next);
+    if (error == KAFKA_NONE) {
+        count_decision(e);
+        outcomes_on_record(e, &e->core.current, &e->core.next);
+        last_markers_on_state(&e->last_markers, &e->core.next);
+    }
     (void)step(e, &(struct txn_event){.kind = TXN_STORED, .has_failed = error != KAFKA_NONE});
     finish_all(e, &e->storing, error);
     if (error != KAFKA_NONE) finish_all(e, &e->held, KAFKA_COORDINATOR_NOT_AVAILABLE);
@@ -252,13 +256,15 @@ static bool encode(struct txn_entry *e, struct coordinator_write *w)
     struct txn_record record = {.key = {e->id}};
     c->host->arena.used = 0;
     if (!transaction_start_write(&e->core, &c->host->arena, &record)) return false;
+    size_t max_bytes = c->partition->config.max_message_bytes;
+    last_markers_store(&e->last_markers, &e->core.next, e->coordinator->host->image, max_bytes,
+                       &c->host->arena, &record.value);
     if (txn_record_encode_key(&record, &w->bytes) != 0) return false;
     size_t value_at = w->bytes.size;
     if (!record.is_tombstone && txn_record_encode_value(&record, &w->bytes) != 0) return false;
     coordinator_write_add(w, 0, value_at);
     /* A transaction must not grow so large that its end cannot be stored. */
-    return e->core.next.state != TXN_ONGOING ||
-           w->bytes.size + PREPARE_EXTRA_BYTES <= c->partition->config.max_message_bytes;
+    return e->core.next.state != TXN_ONGOING || w->bytes.size + PREPARE_EXTRA_BYTES <= max_bytes;
 }
 
 void txn_entry_start_write(struct txn_entry *e)

@@ -14,6 +14,7 @@ struct marker_call {
     struct txn_partition *partition;
     marker_done *done;
     int64_t sequence;
+    struct txn_last_marker position; /* Of the last attempt. */
     uint64_t began_ms;
     int16_t last_error;
     LIST_ENTRY(marker_call) link;
@@ -85,6 +86,7 @@ static void attempt(struct broker_call *call)
         .sequence = m->sequence,
         .topic_id = topic->id,
     };
+    m->position = (struct txn_last_marker){topic->id, m->partition->number, marker.leader_epoch, 0};
     call_send(call, partition->leader, &(struct write_txn_markers_request){{&marker, 1}});
 }
 
@@ -95,6 +97,10 @@ static void on_response(struct broker_call *call, const void *message)
     const struct write_txn_marker_result *result = response->markers.items;
     m->last_error = txn_only_error(
         response->markers.count == 1 ? result->topics : (struct txn_topic_result_array){0});
+    if (m->last_error == KAFKA_NONE && result->end_offset > 0) {
+        m->position.end_offset = result->end_offset;
+        last_markers_note(&m->entry->last_markers, &m->position);
+    }
     /* If the partition knows a later epoch, this transaction has ended there. */
     if (m->last_error == KAFKA_NONE || m->last_error == KAFKA_INVALID_PRODUCER_EPOCH) {
         finish(m);

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "broker/coordinator/confirmation.h"
+#include "broker/coordinator/requests.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
@@ -28,12 +30,6 @@ struct unmarked_producer {
 static bool bumps_epoch(const struct txn_metadata *m)
 {
     return m->version >= TXN_VERSION_EPOCH_BUMP;
-}
-
-/* Returns the epoch in which an ongoing or prepared transaction has written. */
-static int16_t batch_epoch(const struct txn_metadata *m)
-{
-    return (int16_t)(m->epoch - (txn_is_prepared(m) && bumps_epoch(m)));
 }
 
 static enum txn_answer answer_of(const struct txn_metadata *m)
@@ -74,7 +70,7 @@ static void add_unmarked(struct transactions *ts, const struct txn_metadata *m,
         .partition = number,
         .first_leader_epoch = topic->partitions[number].restored_epoch,
         .last_leader_epoch = topic->partitions[number].leader_epoch,
-        .epoch = batch_epoch(m),
+        .epoch = txn_batch_epoch(m),
         .marker_epoch = m->epoch,
         .answer = answer_of(m),
     };
@@ -136,6 +132,11 @@ void outcomes_on_topic_deleted(struct transactions *ts, struct uuid topic_id)
         }
         u->count = kept;
         if (kept == 0) remove_producer(ts, u);
+    }
+    const struct txn_coordinator *c = (const void *)ts->base.table;
+    for (; c != NULL; c = c->base.hh.next) {
+        for (struct txn_entry *e = c->entries; e != NULL; e = e->hh.next)
+            last_markers_on_topic_deleted(&e->last_markers, topic_id);
     }
 }
 
@@ -205,9 +206,35 @@ void outcomes_on_record(struct txn_entry *e, const struct txn_metadata *before,
 
 /* ---- Answers ---- */
 
-static enum txn_answer answer_of_entry(const struct txn_entry *e, int64_t producer_id,
-                                       const struct list_transactions_request *q)
+/* After a loss, an offset may be used again in a later leader epoch. */
+static bool begins_before(const struct list_transactions_request *q,
+                          const struct txn_last_marker *marker)
 {
+    if (q->open_leader_epoch >= 0 && q->open_leader_epoch != marker->leader_epoch)
+        return q->open_leader_epoch < marker->leader_epoch;
+    return q->open_offset < marker->end_offset;
+}
+
+/* The current transaction has the epoch and the partition of the open one. */
+static enum txn_answer answer_of_current(const struct txn_entry *e,
+                                         const struct list_transactions_request *q)
+{
+    const struct txn_metadata *m = &e->core.current;
+    if (m->state == TXN_ONGOING && bumps_epoch(m)) return TXN_ANSWER_ONGOING;
+
+    const struct txn_last_marker *last =
+        last_markers_find(&e->last_markers, q->open_topic_id, q->open_partition);
+    /* A deleted topic has got no markers. */
+    if (last == NULL || q->open_offset < 0)
+        return m->state == TXN_ONGOING ? TXN_ANSWER_LATER : TXN_ANSWER_PREPARED;
+    return begins_before(q, last) ? TXN_ANSWER_UNKNOWN : answer_of(m);
+}
+
+static enum txn_answer answer_of_entry(const struct txn_entry *e, int64_t producer_id,
+                                       const struct list_transactions_request *q,
+                                       int16_t *marker_epoch)
+{
+    *marker_epoch = (int16_t)(q->open_epoch + 1);
     bool is_known = false;
     for (uint32_t i = 0; i < e->ended_count; i++) {
         const struct txn_epochs *x = &e->ended[i];
@@ -221,14 +248,15 @@ static enum txn_answer answer_of_entry(const struct txn_entry *e, int64_t produc
     const struct meta_topic *topic =
         meta_topic_by_id(e->coordinator->host->image, q->open_topic_id);
     if (topic == NULL) return TXN_ANSWER_LATER; /* This image is older than the leader's. */
-    if (batch_epoch(m) != q->open_epoch ||
+    if (txn_batch_epoch(m) != q->open_epoch ||
         !txn_partitions_has(&e->core.partitions, slice_of_text(topic->name), q->open_partition))
         return TXN_ANSWER_UNKNOWN;
-    if (m->state != TXN_ONGOING) return TXN_ANSWER_PREPARED;
-    return bumps_epoch(m) ? TXN_ANSWER_ONGOING : TXN_ANSWER_LATER;
+    *marker_epoch = m->epoch;
+    return answer_of_current(e, q);
 }
 
-bool outcomes_find(const struct transactions *ts, const struct list_transactions_request *q,
+bool outcomes_find(const struct transactions *ts, struct coordinator_request *req,
+                   const struct list_transactions_request *q,
                    struct list_transactions_response_state *out)
 {
     CHECK(q->producer_id_filters.count == 1);
@@ -250,10 +278,15 @@ bool outcomes_find(const struct transactions *ts, const struct list_transactions
     for (; c != NULL; c = c->base.hh.next) {
         if (c->base.state != COORDINATOR_ACTIVE) continue;
         for (const struct txn_entry *e = c->entries; e != NULL; e = e->hh.next) {
-            out->answer = (int8_t)answer_of_entry(e, id, q);
+            out->answer = (int8_t)answer_of_entry(e, id, q, &out->marker_epoch);
             if (out->answer == TXN_ANSWER_NONE) continue;
             out->transactional_id = e->id;
-            out->marker_epoch = (int16_t)(q->open_epoch + 1);
+            /* A successor may have a later transaction. */
+            if (coordinator_holds_lease(&c->base)) {
+                coordinator_note_read(req, &c->base);
+            } else {
+                out->answer = TXN_ANSWER_LATER;
+            }
             return true;
         }
     }

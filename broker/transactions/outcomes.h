@@ -5,9 +5,10 @@
  * the outcomes of its last epochs. A new coordinator gets them from the log, as far as compaction
  * has left it.
  *
- * An older transaction has no such name. So the shard also notes which transactions a topic has at
- * its deletion, or when a coordinator loads them later. These notes are only in memory, and stay
- * until the deletion is final.
+ * An older transaction has no such name. Open records are of the current one if they follow the
+ * producer's last marker in their partition (last_markers.h). A deleted topic gets no markers. So
+ * the shard also notes which transactions a topic has at its deletion, or when a coordinator loads
+ * them later. These notes are only in memory, and stay until the deletion is final.
  */
 #ifndef BROKER_TRANSACTIONS_OUTCOMES_H
 #define BROKER_TRANSACTIONS_OUTCOMES_H
@@ -16,8 +17,9 @@
 #include "proto/msg/admin/list_transactions.h"
 
 /* Answers a request with `open_topic_id`. Returns false if the shard knows nothing of the producer.
- */
-bool outcomes_find(const struct transactions *ts, const struct list_transactions_request *q,
+ * The response needs a confirmation (coordinator/confirmation.h). */
+bool outcomes_find(const struct transactions *ts, struct coordinator_request *req,
+                   const struct list_transactions_request *q,
                    struct list_transactions_response_state *out);
 
 /* A committed record replaces the state `before` of the entry by `m`. */

@@ -1,4 +1,5 @@
 /* DescribeTransactions and ListTransactions (KIP-664). They show only committed state. */
+#include "broker/coordinator/confirmation.h"
 #include "broker/coordinator/requests.h"
 #include "broker/transactions/entries.h"
 #include "broker/transactions/outcomes.h"
@@ -156,12 +157,12 @@ static void answer_leader(struct transactions *ts, struct coordinator_request *r
 {
     struct list_transactions_response_state state;
     struct list_transactions_response response = {
-        .transaction_states = {&state, outcomes_find(ts, q, &state)}};
+        .transaction_states = {&state, outcomes_find(ts, req, q, &state)}};
     for (const struct coordinator *c = ts->base.table; c != NULL; c = c->hh.next) {
         if (c->state != COORDINATOR_ACTIVE && response.transaction_states.count == 0)
             response.error_code = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
-    coordinator_respond(&ts->base, req, &response);
+    coordinator_respond_confirmed(&ts->base, req, &response);
 }
 
 void txn_request_list(struct transactions *ts, struct coordinator_request *req)

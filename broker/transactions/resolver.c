@@ -98,12 +98,8 @@ static void attempt(struct broker_call *call)
     request.open_topic_id = d->partition->key.topic_id;
     request.open_partition = d->partition->key.partition;
     request.open_leader_epoch = d->first_leader_epoch;
+    if (!d->is_restored) request.open_offset = d->first_offset;
     call_send(call, c->broker_id, &request);
-}
-
-static bool takes_marker(const struct doubt *d)
-{
-    return d->state == DOUBT_ONGOING || (d->state == DOUBT_ASKING && !d->is_restored);
 }
 
 static bool has_state(const struct list_transactions_response_state *a, enum txn_state state)
@@ -112,16 +108,20 @@ static bool has_state(const struct list_transactions_response_state *a, enum txn
 }
 
 /* A coordinator of an earlier release tells only the state of the producer's last transaction. At a
- * restore it aborts an ongoing one, and expects the leader to abort the open records. */
+ * restore it aborts an ongoing one, and expects the leader to abort the open records. Otherwise the
+ * leader takes them for those of the current transaction, as in that release. */
 static void on_plain_answer(struct resolver_call *c,
                             const struct list_transactions_response_state *a)
 {
     struct doubt *d = c->doubt;
     bool is_prepared = has_state(a, TXN_PREPARE_ABORT) || has_state(a, TXN_PREPARE_COMMIT);
+    bool is_ongoing = has_state(a, TXN_ONGOING);
+    if (!d->is_restored && d->state == DOUBT_ASKING && (is_ongoing || is_prepared))
+        d->state = DOUBT_ONGOING;
     if (d->is_restored && d->state == DOUBT_ASKING && has_state(a, TXN_PREPARE_ABORT)) {
         produce_end_in_doubt(d, false, d->producer_epoch);
         c->is_claimed = true;
-    } else if (has_state(a, TXN_ONGOING) || (is_prepared && takes_marker(d))) {
+    } else if (is_ongoing || (is_prepared && d->state == DOUBT_ONGOING)) {
         c->is_claimed = true;
     } else {
         c->is_ended = true;
@@ -139,7 +139,7 @@ static void on_answer(struct resolver_call *c, const struct list_transactions_re
     case TXN_ANSWER_ONGOING: d->state = DOUBT_ONGOING; break;
     case TXN_ANSWER_UNKNOWN: c->is_ended = true; return;
     case TXN_ANSWER_PREPARED:
-        if (takes_marker(d)) break;
+        if (d->state == DOUBT_ONGOING) break;
         c->is_ended = true; /* Its marker is refused. */
         return;
     case TXN_ANSWER_NONE: on_plain_answer(c, a); return;

@@ -129,4 +129,10 @@ static inline bool txn_is_prepared(const struct txn_metadata *m)
     return m->state == TXN_PREPARE_COMMIT || m->state == TXN_PREPARE_ABORT;
 }
 
+/* Returns the epoch in which an ongoing or prepared transaction has written. */
+static inline int16_t txn_batch_epoch(const struct txn_metadata *m)
+{
+    return (int16_t)(m->epoch - (txn_is_prepared(m) && m->version >= TXN_VERSION_EPOCH_BUMP));
+}
+
 #endif

@@ -5,6 +5,7 @@
 
 #include "broker/calls/calls.h"
 #include "broker/coordinator/types.h"
+#include "broker/transactions/last_markers.h"
 #include "broker/transactions/transaction.h"
 
 /* The part of a request that concerns one transactional ID. */
@@ -49,6 +50,7 @@ struct txn_entry {
     struct transaction core;
     struct txn_epochs ended[TXN_ENDED_MAX]; /* Newest first (outcomes.h). */
     uint32_t ended_count;
+    struct last_markers last_markers;
     struct txn_op_list held;    /* TXN_HOLD; oldest first. */
     struct txn_op_list storing; /* TXN_RESPOND_WHEN_STORED */
     LIST_HEAD(, marker_call) markers;

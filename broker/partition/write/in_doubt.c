@@ -26,6 +26,16 @@ static bool is_restored(const struct partition *p, struct producer_txn open)
     return open.first_offset < in_doubt_offset_of_epoch(p, p->produce.restored_epoch);
 }
 
+/* Returns the offset below which a transaction may have missed or lost its marker. */
+static int64_t doubted_end(const struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    int32_t epoch = p->produce.restored_epoch;
+    if (state != NULL && state->unclean_epoch > epoch) epoch = state->unclean_epoch;
+    return in_doubt_offset_of_epoch(p, epoch);
+}
+
 static void drop(struct doubt *d)
 {
     if (d->partition == NULL) return;
@@ -114,7 +124,7 @@ bool in_doubt_blocks(struct partition *p, int64_t producer_id, int16_t epoch)
     if (epoch == open.epoch) {
         const struct doubt *d = find(p, producer_id);
         if (d != NULL && d->state != DOUBT_ASKING) return d->state == DOUBT_HANGING;
-        if (!is_restored(p, open)) return false;
+        if (open.first_offset >= doubted_end(p)) return false;
     }
     maybe_add(p, producer_id);
     return true;
@@ -138,13 +148,8 @@ void in_doubt_on_changed(struct partition *p)
     }
     if (p->state != PARTITION_READY || !partition_leads(p) || partition_is_mirrored(p)) return;
     if (producers_first_open(&p->producers) < 0) return;
-    const struct meta_partition *state =
-        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    if (state == NULL) return;
 
-    int32_t epoch = p->produce.restored_epoch;
-    if (state->unclean_epoch > epoch) epoch = state->unclean_epoch;
-    int64_t limit = in_doubt_offset_of_epoch(p, epoch);
+    int64_t limit = doubted_end(p);
     const struct producer *open = p->producers.open;
     for (; open != NULL && open->txn_first_offset < limit; open = open->next)
         maybe_add(p, open->id);

@@ -9,9 +9,10 @@
  *   2. A batch or marker that may be of a later transaction is refused meanwhile. The open records
  *      would otherwise get the outcome of that one.
  *
- * In transaction version 1, the next transaction may have the same epoch. In a restored topic, that
- * epoch is therefore refused, too, unless a coordinator confirms the transaction. After an
- * election, it is refused only when a coordinator is known to have ended it.
+ * In transaction version 1, the next transaction may have the same epoch. After a restore or an
+ * election, that epoch is therefore refused, too, until a coordinator confirms that the open
+ * records are of its current transaction. Each new leader asks again, so a doubt need not be
+ * stored.
  */
 #ifndef BROKER_PARTITION_WRITE_IN_DOUBT_H
 #define BROKER_PARTITION_WRITE_IN_DOUBT_H

@@ -591,8 +591,6 @@ void partition_on_verified(struct verification *v, int16_t error)
         error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (error == KAFKA_NONE)
         error = verification_check(p, v->writer.producer_id, v->writer.producer_epoch, v->guard);
-    if (error == KAFKA_NONE && in_doubt_blocks(p, v->writer.producer_id, v->writer.producer_epoch))
-        error = KAFKA_COORDINATOR_NOT_AVAILABLE;
     struct op *op;
     while (error == KAFKA_NONE && (op = TAILQ_FIRST(&v->ops)) != NULL) {
         waiters_remove(op);

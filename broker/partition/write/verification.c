@@ -1,6 +1,7 @@
 #include "broker/partition/write/verification.h"
 
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/write/in_doubt.h"
 #include "broker/partition/write/markers.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
@@ -27,7 +28,7 @@ uint64_t verification_guard(const struct partition *p)
     return p->markers.count;
 }
 
-int16_t verification_check(const struct partition *p, int64_t producer_id, int16_t producer_epoch,
+int16_t verification_check(struct partition *p, int64_t producer_id, int16_t producer_epoch,
                            uint64_t guard)
 {
     if (producer_epoch < producers_transaction(&p->producers, producer_id).epoch)
@@ -37,6 +38,7 @@ int16_t verification_check(const struct partition *p, int64_t producer_id, int16
         return KAFKA_COORDINATOR_NOT_AVAILABLE;
     if (markers_last_of(p, producer_id) > guard && !CANARY(txn_stale_verification))
         return KAFKA_INVALID_TXN_STATE;
+    if (in_doubt_blocks(p, producer_id, producer_epoch)) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     return KAFKA_NONE;
 }
 

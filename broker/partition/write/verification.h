@@ -67,10 +67,10 @@ void verification_wait_op(struct partition *p, const struct txn_writer *writer, 
 void verification_cancel(struct verification_waiter *waiter); /* Also if it does not wait. */
 
 /* A verification counts for one transaction. The check returns an error if a marker has ended that
- * transaction since the guard was taken, and COORDINATOR_NOT_AVAILABLE if the producer was evicted.
- */
+ * transaction since the guard was taken, and COORDINATOR_NOT_AVAILABLE if the producer was evicted
+ * or has a transaction in doubt (in_doubt.h). */
 uint64_t verification_guard(const struct partition *p);
-int16_t verification_check(const struct partition *p, int64_t producer_id, int16_t producer_epoch,
+int16_t verification_check(struct partition *p, int64_t producer_id, int16_t producer_epoch,
                            uint64_t guard);
 
 /* Returns the next verification to send, or NULL. The caller passes the result to

@@ -3,7 +3,8 @@
  * Version 1 has a filter by duration (KIP-994), version 2 one by an expression (KIP-1152).
  *
  * The tagged fields are Jackdaw's own. With them, a leader asks for the outcome of a transaction of
- * one producer that is open in its partition (broker/transactions/outcomes.h).
+ * one producer that is open in its partition (broker/transactions/outcomes.h). open_offset is its
+ * first offset, or -1 if it was open when the topic was deleted.
  */
 #ifndef PROTO_MSG_ADMIN_LIST_TRANSACTIONS_H
 #define PROTO_MSG_ADMIN_LIST_TRANSACTIONS_H
@@ -29,7 +30,8 @@ enum txn_answer {
     F(T, I16,  open_epoch,               2, ANY, 0, IGNORABLE, TAG(10000))    \
     F(T, UUID, open_topic_id,            2, ANY, 0, IGNORABLE, TAG(10001))    \
     F(T, I32,  open_partition,           2, ANY, 0, IGNORABLE, TAG(10002))    \
-    F(T, I32,  open_leader_epoch,        2, ANY, 0, IGNORABLE, TAG(10003))
+    F(T, I32,  open_leader_epoch,        2, ANY, 0, IGNORABLE, TAG(10003))    \
+    F(T, I64,  open_offset,              2, ANY, -1, IGNORABLE, TAG(10004))
 
 #define LIST_TRANSACTIONS_RESPONSE_STATE(T, F, A, P, S, N)              \
     F(T, STR, transactional_id,  0, ANY, 0, RESOURCE(TRANSACTIONAL_ID)) \

@@ -34,4 +34,5 @@ DEFINE(TXN_OFFSET_COMMIT_RESULT, txn_offset_commit_result);
 DEFINE(TXN_OFFSET_COMMIT_RESPONSE, txn_offset_commit_response);
 
 DEFINE(TXN_LOG_KEY, txn_log_key);
+DEFINE(TXN_LAST_MARKER, txn_last_marker);
 DEFINE(TXN_LOG_VALUE, txn_log_value);

@@ -2,7 +2,8 @@
  *
  * Version 2 has the transaction version (KIP-1228). The tagged fields are Jackdaw's own. They let a
  * leader recognize a delayed copy of a marker (broker/partition/write/markers.h), and one for
- * another topic of the same name. */
+ * another topic of the same name. A marker with a leader epoch is for one partition, and its result
+ * has the offset that follows it (broker/transactions/last_markers.h). */
 #ifndef PROTO_MSG_TRANSACTIONS_WRITE_TXN_MARKERS_H
 #define PROTO_MSG_TRANSACTIONS_WRITE_TXN_MARKERS_H
 
@@ -23,9 +24,10 @@
 #define WRITE_TXN_MARKERS_REQUEST(T, F, A, P, S, N)  \
     A(T, write_txn_marker, markers, 0, ANY, ENTRIES)
 
-#define WRITE_TXN_MARKER_RESULT(T, F, A, P, S, N)             \
-    F(T, I64,              producer_id, 0, ANY, 0, ENTRY_KEY) \
-    A(T, txn_topic_result, topics,      0, ANY, ENTRIES)
+#define WRITE_TXN_MARKER_RESULT(T, F, A, P, S, N)                         \
+    F(T, I64,              producer_id, 0, ANY, 0, ENTRY_KEY)             \
+    A(T, txn_topic_result, topics,      0, ANY, ENTRIES)                  \
+    F(T, I64,              end_offset,  2, ANY, 0, IGNORABLE, TAG(10000))
 
 #define WRITE_TXN_MARKERS_RESPONSE(T, F, A, P, S, N)        \
     A(T, write_txn_marker_result, markers, 0, ANY, ENTRIES)

@@ -10,16 +10,20 @@
 #include "proto/msg/data/produce.h"
 #include "proto/msg/transactions/add_partitions_to_txn.h"
 #include "proto/msg/transactions/end_txn.h"
+#include "proto/msg/transactions/txn_offset_commit.h"
 #include "proto/msg/transactions/write_txn_markers.h"
+#include "proto/records/group_records.h"
 #include "proto/records/txn_records.h"
 #include "tests/sim/scenarios/broker_rig.h"
 
 #define TOPIC slice_of_text("t")
 #define SETTLE_MS 3000
 #define LONG_MS 30000
+#define TIMEOUT_MS 600000
+#define WIDE_COUNT 70 /* More partitions than a record has last markers for. */
 #define EACH_VERSION for (int version = 1; version <= 2; version++)
 
-enum { TRANSACTIONS_ID = 2, OTHER_ID, RECREATED_ID };
+enum { TRANSACTIONS_ID = 2, OTHER_ID, RECREATED_ID, WIDE_ID, OFFSETS_ID };
 enum outcome { OPEN, COMMITTED, ABORTED };
 
 struct client {
@@ -90,25 +94,39 @@ static void fail_over_coordinator(void)
     decide(&p, 1);
 }
 
-static struct partition *replica(void)
+static void fail_over_leader(void)
 {
-    return shard_partition(rig.shards[rig_owner(&rig, 0) - 1], rig.topic_id, 0);
+    struct meta_record p = leadership(rig.topic_id, ++last_epoch);
+    decide(&p, 1);
+}
+
+static struct partition *replica(struct uuid topic_id)
+{
+    for (size_t i = 0;; i++) {
+        struct partition *p = shard_partition(rig.shards[i], topic_id, 0);
+        if (p != NULL) return p;
+    }
 }
 
 /* The replica loses its records from `offset` on. With an election, it returns from outside the
  * ISR, as after a power failure. Without one, nothing shows the loss, as after a repair. */
-static void lose(int64_t offset, bool has_election)
+static void lose_in(struct uuid topic_id, int64_t offset, bool has_election)
 {
-    struct meta_record p = leadership(rig.topic_id, ++last_epoch);
+    struct meta_record p = leadership(topic_id, ++last_epoch);
     p.partition.leader = META_NOBODY;
     *(has_election ? &p.partition.last_known_elr : &p.partition.elr) = p.partition.isr;
     p.partition.isr = (struct id_set){0};
     decide(&p, 1);
-    partition_truncate(replica(), offset);
+    partition_truncate(replica(topic_id), offset);
     rig_run_ms(&rig, SETTLE_MS);
-    p = leadership(rig.topic_id, ++last_epoch);
+    p = leadership(topic_id, ++last_epoch);
     decide(&p, 1);
-    cr_assert_geq(journal_assigned(replica()->journal), offset);
+    cr_assert_geq(journal_assigned(replica(topic_id)->journal), offset);
+}
+
+static void lose(int64_t offset, bool has_election)
+{
+    lose_in(rig.topic_id, offset, has_election);
 }
 
 static void open_rig(void)
@@ -137,7 +155,7 @@ static const void *round_trip(int16_t api, int16_t version, const void *q)
 static struct client start(const char *name, int version)
 {
     struct init_producer_id_request q = {.transactional_id = slice_of_text(name),
-                                         .transaction_timeout_ms = 600000,
+                                         .transaction_timeout_ms = TIMEOUT_MS,
                                          .producer_id = -1,
                                          .producer_epoch = -1};
     const struct init_producer_id_response *a = round_trip(KAFKA_API_INIT_PRODUCER_ID, 4, &q);
@@ -145,9 +163,8 @@ static struct client start(const char *name, int version)
     return (struct client){q.transactional_id, version, a->producer_id, a->producer_epoch, {0}};
 }
 
-static void add_partition(const struct client *c, struct slice topic)
+static void add_partition(const struct client *c, struct slice topic, int32_t number)
 {
-    int32_t number = 0;
     struct txn_topic named = {topic, {&number, 1}};
     struct add_partitions_to_txn_request q = {.transactional_id = c->name,
                                               .producer_id = c->id,
@@ -162,7 +179,7 @@ static void add_partition(const struct client *c, struct slice topic)
 static int64_t write_to(struct client *c, bool is_other)
 {
     struct slice name = is_other ? slice_of_text("other") : TOPIC;
-    if (c->version == 1) add_partition(c, name);
+    if (c->version == 1) add_partition(c, name, 0);
     struct record_spec record = {.value = slice_of_text("v"), .timestamp_ms = SIM_WALL_START_MS};
     struct batch_spec spec = batch_spec_of(&record, 1);
     spec.attributes = BATCH_TRANSACTIONAL;
@@ -210,6 +227,34 @@ static void run_elsewhere(struct client *c, enum outcome outcome)
 {
     cr_assert_geq(write_to(c, true), 0);
     end(c, outcome);
+}
+
+static void run_wide(struct client *c)
+{
+    struct meta_record records[1 + WIDE_COUNT] = {
+        {.kind = META_TOPIC, .topic = {id_of(WIDE_ID), slice_of_text("wide")}}};
+    for (int32_t i = 0; i < WIDE_COUNT; i++) {
+        records[1 + i] = leadership(id_of(WIDE_ID), 0);
+        records[1 + i].partition.partition = i;
+    }
+    decide(records, 1 + WIDE_COUNT);
+    for (int32_t i = 0; i < WIDE_COUNT; i++) add_partition(c, slice_of_text("wide"), i);
+    end(c, COMMITTED);
+}
+
+static int16_t commit_offset(const struct client *c)
+{
+    add_partition(c, slice_of_text(OFFSETS_TOPIC), 0);
+    struct txn_offset_commit_partition part = {.committed_offset = 1};
+    struct txn_offset_commit_topic topic = {.name = TOPIC, .partitions = {&part, 1}};
+    struct txn_offset_commit_request q = {.transactional_id = c->name,
+                                          .group_id = slice_of_text("g"),
+                                          .generation_id_or_member_epoch = -1,
+                                          .producer_id = c->id,
+                                          .producer_epoch = c->epoch,
+                                          .topics = {&topic, 1}};
+    const struct txn_offset_commit_response *a = round_trip(KAFKA_API_TXN_OFFSET_COMMIT, 2, &q);
+    return a->topics.items->partitions.items->error_code;
 }
 
 static void commit_as_operator(const struct client *c)
@@ -460,4 +505,124 @@ Test(lost_marker, an_election_that_loses_nothing_needs_no_operator)
         cr_expect_eq(outcome_at(0), COMMITTED);
         rig_close(&rig);
     }
+}
+
+/* ---- Transaction version 1: the next transaction has the same epoch ---- */
+
+/* The first transaction begins at 0 and has lost its marker. The second one is ongoing. */
+static void expect_kept_apart(struct client *c, enum outcome later)
+{
+    cr_expect_eq(write_record(c), -KAFKA_NOT_ENOUGH_REPLICAS);
+    end(c, later);
+    fail_over_leader();
+    fail_over_coordinator();
+    rig_run_ms(&rig, LONG_MS);
+    cr_expect_eq(outcome_at(0), OPEN);
+}
+
+Test(same_epoch, a_transaction_still_hangs_under_the_next_leader)
+{
+    for (enum outcome first = COMMITTED; first <= ABORTED; first++) {
+        open_rig();
+        struct client c = start("a", 1);
+        cr_assert_eq(write_record(&c), 0);
+        end(&c, first);
+        lose(1, true);
+        cr_assert_eq(write_record(&c), -KAFKA_NOT_ENOUGH_REPLICAS);
+        fail_over_leader();
+        expect_kept_apart(&c, first == COMMITTED ? ABORTED : COMMITTED);
+        rig_close(&rig);
+    }
+}
+
+Test(same_epoch, the_next_transaction_may_begin_before_the_election)
+{
+    open_rig();
+    struct client c = start("a", 1);
+    cr_assert_eq(write_record(&c), 0);
+    end(&c, COMMITTED);
+    run_elsewhere(&c, COMMITTED);
+    fail_over_coordinator();
+    add_partition(&c, TOPIC, 0);
+    lose(1, true);
+    expect_kept_apart(&c, ABORTED);
+
+    commit_as_operator(&c);
+    cr_expect_eq(outcome_at(0), COMMITTED);
+    cr_expect_geq(write_record(&c), 0);
+    rig_close(&rig);
+}
+
+Test(same_epoch, the_timeout_of_the_next_transaction_does_not_abort_a_commit)
+{
+    open_rig();
+    struct client c = start("a", 1);
+    cr_assert_eq(write_record(&c), 0);
+    end(&c, COMMITTED);
+    cr_assert_eq(write_record(&c), 2);
+    lose(1, true);
+    rig_run_ms(&rig, TIMEOUT_MS + LONG_MS);
+    cr_assert_eq(try_end(&c, COMMITTED)->error_code, KAFKA_PRODUCER_FENCED);
+    cr_expect_eq(outcome_at(0), OPEN);
+    rig_close(&rig);
+}
+
+Test(same_epoch, a_transaction_that_is_really_open_continues)
+{
+    for (int is_wide = 0; is_wide <= 1; is_wide++) {
+        open_rig();
+        struct client c = start("a", 1);
+        cr_assert_eq(write_record(&c), 0);
+        end(&c, ABORTED);
+        if (is_wide) run_wide(&c);
+        cr_assert_eq(write_record(&c), 2);
+        fail_over_coordinator();
+        lose(3, true);
+        cr_expect_eq(write_record(&c), 3);
+        end(&c, COMMITTED);
+        cr_expect_eq(outcome_at(2), COMMITTED);
+        rig_close(&rig);
+    }
+}
+
+Test(same_epoch, so_does_one_that_follows_a_lost_tail)
+{
+    open_rig();
+    struct client c = start("a", 1);
+    cr_assert_eq(write_record(&c), 0);
+    end(&c, ABORTED);
+    lose(0, true);
+    c.sequences[0] = 0;
+    cr_assert_eq(write_record(&c), 0); /* Below the last marker, but in a later leader epoch. */
+    lose(1, true);
+    end(&c, COMMITTED);
+    cr_expect_eq(outcome_at(0), COMMITTED);
+    rig_close(&rig);
+}
+
+Test(same_epoch, a_coordinator_without_the_last_marker_confirms_nothing)
+{
+    open_rig();
+    struct client c = start("a", 1);
+    cr_assert_eq(write_record(&c), 0);
+    end(&c, COMMITTED);
+    run_wide(&c);
+    fail_over_coordinator();
+    add_partition(&c, TOPIC, 0);
+    lose(1, true);
+    expect_kept_apart(&c, ABORTED);
+    rig_close(&rig);
+}
+
+Test(same_epoch, offsets_do_not_join_a_hanging_transaction)
+{
+    open_rig();
+    create_topic(OFFSETS_TOPIC, OFFSETS_ID);
+    struct client c = start("a", 1);
+    cr_assert_eq(commit_offset(&c), KAFKA_NONE);
+    end(&c, COMMITTED);
+    lose_in(id_of(OFFSETS_ID), 1, true);
+    cr_expect_eq(commit_offset(&c), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    cr_expect_eq(journal_assigned(replica(id_of(OFFSETS_ID))->journal), 1);
+    rig_close(&rig);
 }
