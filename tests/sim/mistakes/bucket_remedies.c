@@ -11,6 +11,7 @@
 #include "proto/config/topic_configs.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/mistakes/bucket.h"
+#include "tests/sim/oracles/true_time.h"
 
 #define DOCTOR_SOON_US 2000000
 #define DOCTOR_LATER_US 15000000
@@ -85,9 +86,7 @@ static void read_warning(struct run *r, const json_t *topics, const char *text)
 static int64_t complete_until_ms(const struct cluster *c, const json_t *row)
 {
     const struct cluster_options *o = &c->options;
-    if (o->weights[FAULT_wall_jump] > 0 && o->fault_pause_ms > 0) return 0;
-
-    int64_t slack_ms = LEASE_SLACK_MS + 2 * o->world.wall_skew_max_ms;
+    int64_t slack_ms = LEASE_SLACK_MS + 2 * o->world.wall_skew_max_ms + true_time_ahead_ms(c);
     if (o->fault_pause_ms > 0) slack_ms += o->fault_length_ms;
     return json_integer_value(json_object_get(row, "missing_after_ms")) - slack_ms;
 }

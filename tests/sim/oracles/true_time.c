@@ -117,6 +117,16 @@ bool true_time_excuses(enum period_kind kind, uint64_t since_us, int64_t error_m
     return error_ms <= ahead_ms + behind_ms + doubt_ms && exception_use(EXCEPTION_clock_jump, what);
 }
 
+int64_t true_time_ahead_ms(const struct cluster *c)
+{
+    const struct exceptions *all = c->exceptions;
+    int64_t ms = 0;
+    for (const struct wrong_time *w = all->clocks; w < all->clocks + all->clock_count; w++) {
+        if (!w->is_doubt && w->ms > ms) ms = w->ms;
+    }
+    return ms;
+}
+
 /* ---- Groups. ---- */
 
 bool true_time_expires_groups(const struct cluster *c)

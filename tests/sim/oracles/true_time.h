@@ -29,6 +29,9 @@ enum period_kind {
 bool true_time_excuses(enum period_kind kind, uint64_t since_us, int64_t error_ms,
                        struct excused what);
 
+/* Returns the most by which jumps have put a clock ahead so far. */
+int64_t true_time_ahead_ms(const struct cluster *c);
+
 /* Sets the node's wall clock forward or back, and records that. */
 void true_time_jump(const struct cluster_node *n, int64_t ms);
 
