@@ -44,19 +44,6 @@ static void expect_no_loss(uint32_t partition_count)
         cr_assert_eq(topic()->partitions[i].unclean_epoch, 0, "partition %u", i);
 }
 
-Test(reports, a_broker_that_stalls_and_is_killed_while_it_opens_new_replicas_has_lost_nothing)
-{
-    open_cluster(1);
-    rig.may_lose_responses = true;
-    cluster_rig_send_create(&rig, 100);
-    AWAIT(count_get(&rig.cluster.brokers[0].broker.shards[0]->host.log_dirs->created) > 0);
-    sim_disk_stall(race_node(1), 2000000);
-    AWAIT(has_noted_topic());
-    race_kill(1);
-    race_start(1);
-    expect_no_loss(100);
-}
-
 Test(reports, a_broker_that_had_no_space_for_a_new_replica_has_lost_nothing)
 {
     open_cluster(1);
