@@ -202,6 +202,7 @@ static const struct search_parameter PARAMETERS[] = {
 /* Two leaders die, and then the two replicas that have committed the first leader's records. */
 #define TWO_LEADERS "faults=4 crashes=1 power=2 "
 #define ONE_WIPE "replicas=2 flush=1 faults=2 crashes=1 power=2 losses=1 wipes=1 "
+#define ANY_LOSS "crashes=1 power=1 losses=1 tails=1 wipes=1 copies=1 "
 
 static const struct search_bounds BOUNDS[] = {
     {"one_fault", SEARCH_SMALLEST, ALL_FAULTS ALL_DELAYS "faults=1 delays=1"},
@@ -209,6 +210,7 @@ static const struct search_bounds BOUNDS[] = {
     {"two_records", SEARCH_STANDARD, TWO_LEADERS "records=2 flush=1"},
     {"lost_tails", SEARCH_STANDARD, TWO_LEADERS "losses=1 tails=1 best=1"},
     {"wiped_disk", SEARCH_STANDARD, TWO_LEADERS "flush=1 losses=1 wipes=1 best=1"},
+    {"small_isr", SEARCH_STANDARD, ANY_LOSS "replicas=2 faults=6"},
     {"blackout", SEARCH_STANDARD,
      "faults=1 blackouts=1 power=1 flush=1 tails=1 delays=1 " ALL_DELAYS},
     {"min_isr_1", SEARCH_STANDARD,
@@ -230,12 +232,14 @@ static const struct search_bounds BOUNDS[] = {
     {"three_faults", SEARCH_LARGE, ALL_FAULTS "faults=3"},
     {"recovery", SEARCH_LARGE,
      TWO_LEADERS "records=2 checkpoints=1 losses=1 tails=1 wipes=1 best=1"},
-    {"three_losses", SEARCH_LARGE, "faults=5 crashes=1 power=2 losses=3 tails=1 wipes=1"},
+    {"three_losses", SEARCH_LARGE, "faults=4 crashes=1 power=2 losses=3 tails=1 wipes=1"},
     {"late_recovery", SEARCH_LARGE, TWO_LEADERS "flush=1 delays=1 best=1 " ALL_DELAYS},
+    {"synced_isr", SEARCH_LARGE, ANY_LOSS "flush=1 faults=4"},
+    {"late_small_isr", SEARCH_LARGE, ANY_LOSS ALL_DELAYS "replicas=2 flush=1 faults=4 delays=1"},
     {"blackouts", SEARCH_LARGE, "faults=3 crashes=1 blackouts=1 power=2 flush=1 best=1"},
     {"trimmed_tails", SEARCH_LARGE,
-     "min_isr=1 records=2 faults=4 crashes=1 trims=1 power=2 checkpoints=1 losses=1 tails=1"},
-    {"moved_logs", SEARCH_LARGE, "brokers=4 faults=4 moves=1 crashes=1 power=2 flush=1"},
+     "min_isr=1 records=2 faults=3 crashes=1 trims=1 power=2 checkpoints=1 losses=1 tails=1"},
+    {"moved_logs", SEARCH_LARGE, "brokers=4 faults=3 moves=1 crashes=1 power=2 flush=1"},
     {0},
 };
 

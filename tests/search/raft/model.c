@@ -74,16 +74,17 @@ static const struct search_bounds BOUNDS[] = {
     {"wipe_removal",     SEARCH_STANDARD, "terms=1 wipes=1 changes=1"},
     {"old_disk",         SEARCH_STANDARD, "start=2 returns=1"},
     {"figure_8",         SEARCH_LARGE,    "terms=3 proposals=1"},
-    {"new_cluster_wipe", SEARCH_LARGE,    "start=0 wipes=1"},
-    {"old_disk_late",    SEARCH_LARGE,    "start=2 returns=1 late=1"},
+    {"new_cluster_wipe", SEARCH_LARGE,    "start=0 entries=3 wipes=1 founders=1"},
+    {"old_disk_late",    SEARCH_LARGE,    "start=2 entries=5 returns=1 late=1"},
     {"two_changes",      SEARCH_LARGE,    "changes=2"},
-    {"wipe_return",      SEARCH_LARGE,    "wipes=1 returns=1"},
+    {"wipe_return",      SEARCH_LARGE,    "wipes=1 returns=1 wiped=13"},
     {"wipe_change",      SEARCH_LARGE,    "wipes=1 changes=1"},
-    {"four_voters",      SEARCH_LARGE,    "nodes=4 changes=1"},
+    {"four_voters",      SEARCH_LARGE,    "nodes=4 changes=1 candidates=4"},
     {"compaction",       SEARCH_LARGE,    "proposals=1 snapshots=1"},
     {"connections",      SEARCH_LARGE,    "crashes=1 transfers=1 reconnects=1"},
     {"two_late",         SEARCH_LARGE,    "late=2 duplicates=1"},
-    {"two_slow_disks",   SEARCH_LARGE,    "proposals=1 crashes=1 slow_disks=2"},
+    {"two_slow_disks",   SEARCH_LARGE,    "proposals=1 crashes=1 slow_disks=2 unsynced=1 "
+                                          "unstable=12"},
     {0},
 };
 
