@@ -1,6 +1,7 @@
 # Three controllers and three brokers on one host.
 #
 #   docker compose -f deploy/compose.yaml up -d --build --wait
+#   docker compose -f deploy/compose.yaml exec client jackdaw cluster
 #   kcat -b 127.0.0.1:9092,127.0.0.1:9093,127.0.0.1:9094 -L        a client on the host: EXTERNAL
 #   a client in the network "jackdaw": broker-1:29092,...          INTERNAL
 #   http://127.0.0.1:9640/, 9641 and 9642                          the pages of the brokers
@@ -121,6 +122,16 @@ services:
       KAFKA_ADVERTISED_LISTENERS: INTERNAL://broker-3:29092,EXTERNAL://127.0.0.1:${JACKDAW_PORT_3:-9094}
     volumes:
       - broker-3:/var/lib/jackdaw/data
+
+  # For `docker compose exec client jackdaw ...`, whichever nodes are down.
+  client:
+    <<: *node
+    command: [bash, -c, "trap 'exit 0' TERM INT; sleep infinity & wait"]
+    healthcheck: {test: ["CMD", "true"], interval: 2s} # `up --wait` fails for a disabled one.
+    environment:
+      JACKDAW_BOOTSTRAP: *bootstrap
+      JACKDAW_HTTP: *http
+    tmpfs: /var/lib/jackdaw/data # Instead of an anonymous volume.
 
 networks:
   jackdaw:
