@@ -58,6 +58,7 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
                           const struct meta_partition *state, struct leaderless_epoch *v)
 {
     bool is_comparable = true;
+    int64_t leader_fork = INT64_MAX;
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         const struct partition *p = cluster_replica(&c->brokers[i], v->topic_id, v->number);
         if (p == NULL || p->state != PARTITION_READY || p->replica.leader_epoch != v->epoch)
@@ -69,9 +70,12 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
         if (watermark > v->watermark) v->watermark = watermark;
         if (fork < watermark) watermark = fork;
         if (watermark > v->unforked_below) v->unforked_below = watermark;
-        if (id == state->leader && is_before_recovery(image, p, v->epoch)) is_comparable = false;
+        if (journal_epochs(p->journal)->count > LOG_EPOCHS_MAX) is_comparable = false;
+        if (id != state->leader) continue;
+        leader_fork = fork;
+        if (is_before_recovery(image, p, v->epoch)) is_comparable = false;
     }
-    if (!is_comparable) v->unforked_below = 0;
+    if (!is_comparable && leader_fork < v->unforked_below) v->unforked_below = leader_fork;
     v->loss_offset = state->loss_offset;
     v->has_ended_uncleanly = true;
 }
