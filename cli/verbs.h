@@ -23,6 +23,7 @@ struct verb {
     X(stop,      "the local cluster", "shut down a node gracefully")                             \
     X(start,     "the local cluster", "start a stopped node")                                    \
     X(down,      "the local cluster", "stop all nodes; with --wipe, delete their data")          \
+    X(demo,      "any cluster",       "show what each acks level loses when a broker fails")     \
     X(topics,    "any cluster",       "create, list, describe, watch, elect and delete topics")  \
     X(configs,   "any cluster",       "show and change settings of topics, brokers and groups")  \
     X(partitions, "any cluster",      "reassign partitions, and recover leaderless ones")        \

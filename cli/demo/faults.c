@@ -1,0 +1,190 @@
+#include "cli/demo/faults.h"
+
+#include <signal.h>
+#include <unistd.h>
+
+#include "cli/base/clock.h"
+#include "cli/demo/events.h"
+#include "cli/demo/screen.h"
+#include "cli/local/local_process.h"
+#include "cli/local/local_start.h"
+
+#define CALM_NS (1000 * MS)
+#define PAUSE_MIN_NS (300 * MS)
+#define PAUSE_MAX_NS (700 * MS)
+#define AHEAD_NS (150 * MS) /* Records sent this long after the pause are in no fetch response. */
+#define DEAD_NS (1000 * MS)
+#define LAST_NS (500 * MS)
+#define START_TIMEOUT_MS 60000
+
+static const struct node *node_of(const struct demo *d, int32_t broker)
+{
+    for (size_t i = 0; i < d->local.node_count; i++) {
+        if (d->local.nodes[i].is_broker && d->local.nodes[i].id == broker)
+            return &d->local.nodes[i];
+    }
+    return NULL;
+}
+
+static bool enter(struct demo *d, enum stage stage)
+{
+    d->stage = stage;
+    d->stage_ns = clock_ns();
+    return true;
+}
+
+/* Returns the followers as text. NULL: one of them did not get the signal. */
+static const char *signal_followers(struct demo *d, int signal_number)
+{
+    int32_t ids[WATCH_BROKERS_MAX], count = 0;
+    bool has_failed = false;
+    for (uint32_t i = 0; i < d->watch.count; i++) {
+        int32_t id = d->watch.brokers[i].id;
+        if (id == d->victim) continue;
+        ids[count++] = id;
+        has_failed |= process_signal(node_of(d, id), signal_number) != 0;
+    }
+    return has_failed ? NULL : screen_brokers(d, ids, count);
+}
+
+static bool give_up(struct demo *d, const char *why)
+{
+    screen_clear(d);
+    fail("--kill: %s; see `jackdaw ps` and `jackdaw why`", why);
+    return false;
+}
+
+static bool pause_followers(struct demo *d)
+{
+    d->victim = d->view.leader;
+    enter(d, STAGE_PAUSED);
+    const char *followers = signal_followers(d, SIGSTOP);
+    if (followers == NULL) return give_up(d, "cannot pause the followers");
+
+    screen_event(
+        d, d->stage_ns, "pause", -1,
+        pool_format(&d->pool, "the demo pauses %s, so that the leader gets ahead", followers));
+    return true;
+}
+
+static bool kill_leader(struct demo *d)
+{
+    d->staged_pause_ns = clock_ns() - d->stage_ns;
+    enter(d, STAGE_KILLED);
+    if (process_signal(node_of(d, d->victim), SIGKILL) != 0)
+        return give_up(d, "cannot kill the leader");
+
+    events_replica(d, d->victim)->gone_ns = d->stage_ns;
+    screen_event(d, d->stage_ns, "kill", d->victim,
+                 pool_format(&d->pool, "the demo kills broker %d, and resumes the %s", d->victim,
+                             d->watch.count > 2 ? "others" : "other one"));
+    return true;
+}
+
+static bool resume_followers(struct demo *d)
+{
+    if (signal_followers(d, SIGCONT) == NULL) return give_up(d, "cannot resume the followers");
+    return enter(d, STAGE_RESUMED);
+}
+
+static bool start_victim(struct demo *d)
+{
+    const struct node *n = node_of(d, d->victim);
+    pid_t pid = 0;
+    screen_clear(d);
+    int lock_fd = cluster_lock(d->local.dir);
+    if (lock_fd < 0) return false;
+
+    enter(d, STAGE_STARTED);
+    bool runs = process_inspect(n).state != PROCESS_DOWN || process_launch(n, &pid) == EXIT_OK;
+    close(lock_fd);
+    if (runs)
+        screen_event(d, d->stage_ns, "start", d->victim,
+                     pool_format(&d->pool, "the demo starts broker %d again", d->victim));
+    return runs;
+}
+
+/* Has each level, except perhaps acks=all, delivered a record that was sent after that time? */
+static bool have_delivered(const struct demo *d, uint64_t after_ns, bool with_all)
+{
+    EACH_LEVEL (d, l) {
+        if ((with_all || l->acks != ACKS_ALL) && l->last_sent_ns <= after_ns) return false;
+    }
+    return true;
+}
+
+static bool is_healthy(struct demo *d)
+{
+    return d->leaderless_ns == 0 && d->view.isr_count == (int32_t)d->watch.count &&
+           events_replica(d, d->view.leader) != NULL;
+}
+
+bool faults_are_possible(const struct demo *d)
+{
+    for (uint32_t i = 0; i < d->watch.count; i++) {
+        int32_t id = d->watch.brokers[i].id;
+        const struct node *n = node_of(d, id);
+        if (n != NULL && process_inspect(n).state == PROCESS_UP) continue;
+        fail("--kill needs all brokers of the topic; run `jackdaw start broker-%d`", id);
+        return false;
+    }
+    if (d->watch.count < 2)
+        fail("--kill needs a second replica, which can take over; %s has only one",
+             d->options->topic);
+    return d->watch.count >= 2;
+}
+
+int faults_undo(struct demo *d)
+{
+    if (d->stage == STAGE_CALM || d->stage == STAGE_DONE) return EXIT_OK;
+
+    const struct node *victim = node_of(d, d->victim);
+    if (d->stage == STAGE_KILLED) (void)process_wait_exit(victim, START_TIMEOUT_MS);
+    if (d->stage <= STAGE_KILLED) (void)signal_followers(d, SIGCONT);
+    const char *text = d->stage == STAGE_PAUSED
+                           ? "the demo resumes the followers"
+                           : pool_format(&d->pool, "the demo starts broker %d again", d->victim);
+    if (d->stage < STAGE_STARTED)
+        screen_event(d, clock_ns(), d->stage == STAGE_PAUSED ? "resume" : "start", d->victim, text);
+
+    int lock_fd = cluster_lock(d->local.dir);
+    if (lock_fd < 0) return -lock_fd;
+    return nodes_start(&d->local, &victim, 1, START_TIMEOUT_MS, lock_fd);
+}
+
+bool faults_update(struct demo *d)
+{
+    uint64_t now_ns = clock_ns(), since_ns = d->stage == STAGE_CALM ? d->start_ns : d->stage_ns;
+    uint64_t age_ns = now_ns - since_ns, calm_ns = (uint64_t)d->options->duration_ms * MS / 3;
+    if (calm_ns == 0) calm_ns = CALM_NS;
+    const char *missing = NULL;
+    switch (d->stage) {
+    case STAGE_CALM:
+        if (age_ns < calm_ns) return true;
+        if (is_healthy(d) && have_delivered(d, since_ns, true)) return pause_followers(d);
+        age_ns -= calm_ns;
+        missing = "not all replicas are in sync, or a producer cannot write";
+        break;
+    case STAGE_PAUSED:
+        if (age_ns < PAUSE_MIN_NS) return true;
+        if (age_ns < PAUSE_MAX_NS && !have_delivered(d, since_ns + AHEAD_NS, false)) return true;
+        return kill_leader(d);
+    case STAGE_KILLED:
+        if (process_inspect(node_of(d, d->victim)).state == PROCESS_DOWN)
+            return resume_followers(d);
+        missing = "the leader's process does not end";
+        break;
+    case STAGE_RESUMED:
+        if (d->leader_ns > since_ns - PAUSE_MIN_NS && now_ns - d->leader_ns >= DEAD_NS)
+            return start_victim(d);
+        missing = "no follower was elected";
+        break;
+    case STAGE_STARTED:
+        if (age_ns >= LAST_NS && is_healthy(d) && have_delivered(d, since_ns, true))
+            return enter(d, STAGE_DONE);
+        missing = "the killed broker is not in sync again";
+        break;
+    case STAGE_DONE: return true;
+    }
+    return age_ns < (uint64_t)d->options->timeout_ms * MS || give_up(d, missing);
+}
