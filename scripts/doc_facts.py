@@ -11,21 +11,22 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
-CONFIGURATION, SIZING, DOCTOR = "docs/configuration.md", "docs/sizing.md", "docs/monitoring/doctor.md"
+SHARDS, LIMITS = "docs/configuration/shards.md", "docs/configuration/limits.md"
+SIZING, DOCTOR = "docs/sizing.md", "docs/monitoring/doctor.md"
 FETCHERS, HOST_CHECKS = "broker/partition/state/fetcher_state.h", "cli/doctor/check_hosts.c"
 # A page, source files, and a text that the page must have. In braces are an expression of the files' constants, and a key of UNITS.
 FIGURES = (
-    (CONFIGURATION, FETCHERS, "up to {FETCHER_KINDS + 1:word} connections to each other broker"),
-    (CONFIGURATION, "broker/main.c", "Without throttles, it needs {SHARD_CONNECTIONS:word}"),
-    (CONFIGURATION, "broker/main.c", "`max.connections.per.ip` below {DEFAULT_SHARDS_MAX * 2 * SHARD_CONNECTIONS}"),
-    (CONFIGURATION, "broker/main.c", "per usable CPU, at most {DEFAULT_SHARDS_MAX}."),
-    (CONFIGURATION, "broker/main.c", "open file limit below {MIN_DESCRIPTORS + DEFAULT_SHARDS_MAX * 8 * SHARD_DESCRIPTORS}"),
-    (CONFIGURATION, "broker/memory_budget.h", "needs {MEMORY_PER_SHARD_BYTES:size} of the"),
-    (CONFIGURATION, "broker/memory_budget.h", "`memory.max.bytes`, at least {MEMORY_BUDGET_MIN_BYTES:size}"),
-    (CONFIGURATION, "broker/memory_budget.c", "Each replica counts as {REPLICA_BYTES:size}"),
-    (CONFIGURATION, "broker/memory_budget.c", "Each counts as {CONNECTION_BYTES:size}"),
-    (CONFIGURATION, "broker/net/request.h", "or {CONN_IN_FLIGHT_MAX_BYTES:size} | the broker stops reading"),
-    (CONFIGURATION, "broker/net/request.h", "unread responses per connection | {CONN_QUEUED_MAX_BYTES:size}"),
+    (SHARDS, FETCHERS, "up to {FETCHER_KINDS + 1:word} connections to each other broker"),
+    (SHARDS, "broker/main.c", "Without throttles, it needs {SHARD_CONNECTIONS:word}"),
+    (SHARDS, "broker/main.c", "`max.connections.per.ip` below {DEFAULT_SHARDS_MAX * 2 * SHARD_CONNECTIONS}"),
+    (SHARDS, "broker/main.c", "per usable CPU, at most {DEFAULT_SHARDS_MAX}."),
+    (SHARDS, "broker/main.c", "open file limit below {MIN_DESCRIPTORS + DEFAULT_SHARDS_MAX * 8 * SHARD_DESCRIPTORS}"),
+    (SHARDS, "broker/memory_budget.h", "needs {MEMORY_PER_SHARD_BYTES:size} of the"),
+    (LIMITS, "broker/memory_budget.h", "`memory.max.bytes`, at least {MEMORY_BUDGET_MIN_BYTES:size}"),
+    (LIMITS, "broker/memory_budget.c", "Each replica counts as {REPLICA_BYTES:size}"),
+    (LIMITS, "broker/memory_budget.c", "Each counts as {CONNECTION_BYTES:size}"),
+    (LIMITS, "broker/net/request.h", "or {CONN_IN_FLIGHT_MAX_BYTES:size} | the broker stops reading"),
+    (LIMITS, "broker/net/request.h", "unread responses per connection | {CONN_QUEUED_MAX_BYTES:size}"),
     (SIZING, FETCHERS, "up to {FETCHER_KINDS + 1:word} per shard of each other broker"),
     (SIZING, "broker/memory_budget.h", "Give a broker at least {MEMORY_PER_SHARD_BYTES:size}"),
     (SIZING, HOST_CHECKS, "Give a broker at least {BROKER_MEMORY_MIN:size}"),
@@ -50,7 +51,7 @@ FIGURES = (
     ("docs/operations/input-limits.md", "proto/config/properties.h proto/config/properties.c", "{PROPERTIES_MAX_BYTES:size}; {PAIRS_MAX} settings"),
     ("docs/operations/input-limits.md", "common/tls/tls_store.h", "revocation lists | {TLS_STORE_MAX_BYTES:size}"),
     ("docs/operations/partition-recovery.md", "journal/format/kept.h", "{KEPT_FILES_MAX} per replica"),
-    ("docs/security.md", "controller/decide/security/acls.h controller/decide/security/credentials.h controller/decide/security/quotas.h "
+    ("docs/security/quotas.md", "controller/decide/security/acls.h controller/decide/security/credentials.h controller/decide/security/quotas.h "
      "controller/decide/security/tokens.h", "{ACLS_MAX}; {CREDENTIAL_USERS_MAX}; {QUOTA_ENTITIES_MAX}; {TOKENS_MAX}"),
 )
 SIZES = {"GiB": 1 << 30, "MiB": 1 << 20, "KiB": 1 << 10}
@@ -146,8 +147,8 @@ def check_cores(root: Path) -> Faults:
 
 def check_memory_classes(root: Path) -> Faults:
     classes = re.findall(r'"(\w+)", +(\d+),', (root / "broker/base/memory_classes.h").read_text())
-    in_page = {f"{row['class']} with {row['share'] if row['share'][:1].isdigit() else '0 %'}" for row in rows_with(root / CONFIGURATION, "class", "share")}
-    yield from differences(CONFIGURATION, in_page, {f"`{label}` with {percent} %" for label, percent in classes})
+    in_page = {f"{row['class']} with {row['share'] if row['share'][:1].isdigit() else '0 %'}" for row in rows_with(root / LIMITS, "class", "share")}
+    yield from differences(LIMITS, in_page, {f"`{label}` with {percent} %" for label, percent in classes})
 
 
 def check_alerts(root: Path) -> Faults:

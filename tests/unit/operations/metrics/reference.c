@@ -30,7 +30,7 @@ static const char *const INTRODUCTION[] = {
     "- Group lag is measured while `/metrics` is scraped, so the first scrape has none.",
     "- A combined node serves the tables of brokers and of controllers. Its gauge",
     "  `jackdaw_controller_up` is 0 while its controller does not respond.",
-    "- Names after \"Also served as\" are those of earlier versions. They are `untyped` and have",
+    "- Names after \"Also served as\" are aliases. They are `untyped` and have",
     "  the same values. `promtool check metrics` rejects the unit in",
     "  `jackdaw_broker_throttled_ms`. So that name appears only if `Accept` names a format of",
     "  Prometheus, as that of a scraper does, and once a quota has paused a client.",
