@@ -8,6 +8,7 @@
 #include "cli/client/message_json.h"
 #include "cli/configs/settings.h"
 #include "cli/health/tiers.h"
+#include "common/text/text.h"
 
 #define TIMEOUT_MS_MAX 3000 /* The leaders and replicas matter more than these details. */
 #define NEW_LEADER_MS 1500
@@ -210,7 +211,10 @@ static json_t *configs_json(const struct config_set *settings)
 
 json_t *detail_json(const struct detail *d)
 {
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(d->partition->topic->id, id);
     json_t *row = partition_info_json(d->partition);
+    json_object_set_new(row, "topic_id", json_string(id));
     if (d->tier != NULL) json_object_set_new(row, "tier", tier_json(d->tier));
     if (d->mirror != NULL) json_object_set_new(row, "mirror", mirror_json(d));
     json_object_set_new(row, "start_offset", known_json(d->extent.start));
