@@ -22,6 +22,8 @@ RUN for script in kafka/docker/run confluent/docker/run confluent/docker/launch;
       install -D /src/deploy/testcontainers-run /out/etc/$script || exit 1; done \
  && install /dev/null /out/etc/confluent/docker/configure \
  && install /dev/null /out/etc/confluent/docker/bash-config
+# Health checks and init containers call Kafka's scripts by the paths of those images.
+RUN /src/deploy/tools/install /out
 
 FROM ${BASE}
 COPY --from=build /out /

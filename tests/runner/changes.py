@@ -53,6 +53,7 @@ RULES = (
     ("tests/e2e/soak/|tests/e2e/support/(clock_shim|hosts|releases|rig|s3_server)\\.py", "e2e/soak/*"),
     ("tests/(package/|runner/changes)|scripts/(doc_facts|lint|package|release|soak|tidy)|\\.github/|\\.gitignore", LINT),
     ("deploy/helm/", "e2e/deployment/chart", "e2e/deployment/pods"),
+    ("deploy/tools/|docs/kafka-tools.md", "e2e/deployment/kafka_scripts"),
     ("deploy/(Dockerfile|compose|create-secrets|entrypoint|image|single-node|advertise|testcontainers)|\\.dockerignore", "e2e/deployment/compose"),
     ("deploy/(debian|examples|systemd|meson)", "e2e/deployment/installed", "e2e/deployment/three_hosts"),
 )
