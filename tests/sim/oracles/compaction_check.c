@@ -72,7 +72,11 @@ bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start, i
         int64_t left_ms = true_time_left_ms(h->cluster, b->timestamp_ms + retention_ms);
         if (left_ms <= 0 || may_be_compacted(t, part, b)) continue;
         struct excused what = excused_part(h, part, b->base_offset, b->last_offset + 1);
-        if (!true_time_excuses(PERIOD_GUARDED, b->since_us, left_ms, what)) return false;
+        /* A marker's timestamp is that of its leader's clock, which may have been ahead. */
+        bool is_excused = b->is_marker
+                              ? true_time_excuses(PERIOD_PLAIN, 0, left_ms, what)
+                              : true_time_excuses(PERIOD_GUARDED, b->since_us, left_ms, what);
+        if (!is_excused) return false;
     }
     return true;
 }
