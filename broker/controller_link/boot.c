@@ -473,7 +473,9 @@ static void store_incarnation(struct fs *fs, struct boot_job *b)
     last_run_add(&run, b->incarnation);
     for (uint32_t i = 0; i < b->dirs->count; i++) {
         const struct log_dir *d = &b->dirs->dirs[i];
-        if (!d->is_offline && last_run_write(fs, d->path, &run) != 0) is_stored = false;
+        if (d->is_offline) continue;
+        if (last_run_write(fs, d->path, &run) != 0 || last_run_sync(fs, d->path) != 0)
+            is_stored = false;
     }
     if (is_stored) b->last_run = run;
 }

@@ -120,3 +120,10 @@ int last_run_write(struct fs *fs, const char *dir, const struct last_run *run)
     writer_close(&out);
     return rc;
 }
+
+int last_run_sync(struct fs *fs, const char *dir)
+{
+    struct path path = files_named(dir, LAST_RUN_FILE);
+    int rc = files_sync(fs, &path);
+    return rc != 0 ? rc : fs->ops->sync_dir(fs, dir);
+}

@@ -5,9 +5,9 @@
  * registers, and the controller looks for the one that it knows (DESIGN 6.10). The file has
  * several, because a start can fail before its registration.
  *
- * The file has a fixed size and is overwritten without a sync. That needs no free space, and the
- * boot mark reveals a power failure anyway. It has two copies, of which an interrupted write
- * damages only one.
+ * The file has a fixed size and is overwritten, which needs no free space. It has two copies, of
+ * which an interrupted write damages only one. Only a start syncs it, so that a power failure does
+ * not make current logs look outdated.
  *
  * The checkpoints prove that the logs are complete (storage/loss.h), and this file proves that the
  * checkpoints are current. It is named like them, so that a command that deletes or restores them
@@ -40,6 +40,7 @@ struct last_run {
 /* Returns false if the file is missing or corrupt. */
 bool last_run_read(struct fs *fs, const char *dir, struct last_run *out);
 MUST_USE int last_run_write(struct fs *fs, const char *dir, const struct last_run *run);
+MUST_USE int last_run_sync(struct fs *fs, const char *dir);
 
 /* Returns whether `run` was written to another file than that in `dir`, or in another boot. */
 bool last_run_is_copy(struct fs *fs, const char *dir, const struct last_run *run);

@@ -96,6 +96,12 @@ static bool is_log_complete(const struct meta_image *image, const struct rpc_msg
            check_directories(image, request) != DIRECTORIES_OUTDATED;
 }
 
+static bool has_other_logs(const struct meta_image *image, const struct rpc_msg *request)
+{
+    return request->register_broker.is_log_empty ||
+           check_directories(image, request) == DIRECTORIES_OUTDATED;
+}
+
 /* Returns what the next start must find. A broker may have failed to store its new incarnation. */
 static struct slice dir_incarnation(const struct meta_image *image, const struct rpc_msg *request)
 {
@@ -145,6 +151,7 @@ static void add_broker(const struct meta_image *image, const struct rpc_msg *req
     r->broker.has_store = request->register_broker.has_store;
     r->broker.intact_since = intact_since(image, request);
     r->broker.dir_incarnation = dir_incarnation(image, request);
+    r->broker.has_other_logs = has_other_logs(image, request);
     r->broker.is_log_verified =
         r->broker.intact_since == 0 || check_directories(image, request) == DIRECTORIES_CURRENT;
 }
@@ -200,7 +207,7 @@ int16_t decide_register(const struct meta_image *image, const struct rpc_msg *re
     struct departure before = {.id = id,
                                .keep = is_log_complete(image, request),
                                .is_new = true,
-                               .is_empty = request->register_broker.is_log_empty || is_outdated};
+                               .is_empty = has_other_logs(image, request)};
     const char *log = log_text(image, request);
     struct slice signal = request->register_broker.crash_signal;
     if (signal.size > 0)

@@ -155,12 +155,22 @@ static int64_t missed_rewind(const struct meta_topic *topic, int32_t number,
     return mirror->cut_offsets[number] >= 0 ? mirror->cut_offsets[number] : INT64_MAX;
 }
 
+/* The last member of the ISR had all committed records, so its tail differs from none of them. */
+static bool was_last_in_sync(const struct meta_partition *p, const struct candidate_log *log)
+{
+    if (p->isr_exit_count == 0 || p->copy_end > 0) return false; /* A copy may replace its log. */
+    const struct isr_exit *last = &p->isr_exits[p->isr_exit_count - 1];
+    return last->id == log->broker && last->leader_epoch > 0 &&
+           last->leader_epoch >= p->leader_epoch - 1;
+}
+
 /* Returns the offset below which this log alone proves that it has the committed records. */
 static int64_t proven_end(const struct meta_image *image, const struct meta_topic *topic,
                           int32_t number, const struct candidate_log *log)
 {
     const struct meta_partition *p = &topic->partitions[number];
-    int64_t offset = lower(log->high_watermark, missed_election(p, log));
+    int64_t offset = was_last_in_sync(p, log) ? log->end : log->high_watermark;
+    offset = lower(offset, missed_election(p, log));
     if (is_before_recovery(image, p, log)) offset = 0;
     if (log->epoch >= 0 && log->epoch == p->leader_epoch - 1) offset = log->end;
     return lower(offset, missed_rewind(topic, number, log));

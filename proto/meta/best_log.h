@@ -4,7 +4,8 @@
  * The epoch of the last record does not tell which log has the committed records. A leader may
  * commit records of an earlier epoch, while a replica that is away keeps an uncommitted record of
  * an epoch in between (Figure 8 of the Raft paper). So logs are ranked by when they were last in
- * sync, as in Viewstamped Replication. The metadata record that (meta_partition.isr_exits).
+ * sync, as in Viewstamped Replication. The metadata record that (meta_partition.isr_exits). An old
+ * copy of a broker's disk was not in sync when that broker was, so it ranks by its last record.
  *
  * A power failure may have cut the end off the first log in that order. So a log further down
  * replaces the chosen one if it has a later last record, and either contains the chosen log or
@@ -47,10 +48,11 @@ const struct candidate_log *best_log(const struct meta_partition *p,
 /* Returns the offset from which the election of `chosen` may lose committed records. The partition
  * has no leader yet. `logs` are those of all replicas that have reported.
  *
- * A log with a record of the last leader agrees with the committed records up to its end, and any
- * other one up to its high watermark. That ends at the loss_offset of an unclean election that it
- * has missed, or at a mirror's rewind, because later offsets were used again. The chosen log also
- * agrees with them as far as it equals another log that does. Records in the bucket stay. */
+ * The log of the last ISR member, and a log with a record of the last leader, agree with the
+ * committed records up to their ends. Any other log agrees up to its high watermark. That ends at
+ * the loss_offset of an unclean election that it has missed, or at a mirror's rewind, because later
+ * offsets were used again. The chosen log also agrees with the committed records as far as it
+ * equals another log that does. Records in the bucket stay. */
 int64_t best_log_loss_offset(const struct meta_image *image, const struct meta_topic *topic,
                              int32_t number, const struct candidate_log *chosen,
                              const struct candidate_log *logs, uint32_t count);

@@ -98,7 +98,8 @@ struct id_set {
     int32_t ids[META_REPLICAS_MAX];
 };
 
-/* A replica that has left the ISR, and the last leader epoch in which it was a member. */
+/* A replica that has left the ISR, and the last leader epoch in which it was a member. The epoch
+ * becomes 0 when the broker returns without the log that it had then. */
 struct isr_exit {
     int32_t id;
     int32_t leader_epoch;
@@ -243,6 +244,7 @@ struct meta_record {
             bool has_store;
             struct slice dir_incarnation; /* As in struct meta_broker; empty: none. */
             bool is_log_verified;
+            bool has_other_logs; /* They are empty or outdated. Not in snapshots. */
         } broker;
         struct {
             int32_t id;

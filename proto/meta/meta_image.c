@@ -70,8 +70,24 @@ static void count_replicas_of_new(const struct meta_image *image, struct meta_br
     }
 }
 
+static void clear_isr_exits(struct meta_topic *topic, int32_t id)
+{
+    for (uint32_t i = 0; i < topic->partition_count; i++) {
+        struct meta_partition *p = &topic->partitions[i];
+        for (uint32_t j = 0; j < p->isr_exit_count; j++) {
+            if (p->isr_exits[j].id == id) p->isr_exits[j].leader_epoch = 0;
+        }
+    }
+}
+
 static void apply_broker(struct meta_image *image, const struct meta_record *r)
 {
+    if (r->broker.has_other_logs) {
+        for (struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next)
+            clear_isr_exits(t, r->broker.id);
+        for (struct meta_deleted *d = image->deleted; d != NULL; d = d->hh.next)
+            clear_isr_exits(d->topic, r->broker.id);
+    }
     struct meta_broker *broker = meta_broker_find(image, r->broker.id);
     if (broker == NULL) {
         broker = meta_allocate(sizeof *broker);

@@ -37,6 +37,7 @@ RECORD(broker,
     PB_RANGE(level_max, 0, UINT16_MAX),
     PB_BYTES(dir_incarnation, sizeof(struct uuid)),
     PB_BOOL(is_log_verified),
+    PB_BOOL(has_other_logs),
     PB_BOOL(has_store),
     PB_NUMBER(intact_since))
 

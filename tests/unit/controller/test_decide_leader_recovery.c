@@ -283,6 +283,12 @@ Test(recover, the_image_records_when_each_replica_left_the_isr)
     const struct meta_partition *p = fixture_partition(f, "t", 0);
     cr_assert_eq(p->isr_exit_count, 3);
     cr_expect_eq(memcmp(p->isr_exits, expected, sizeof expected), 0);
+
+    power_returns(f, 1);
+    cr_assert_eq(fixture_register_empty(f, 3, 13), 0);
+    fixture_commit(f);
+    const struct isr_exit later[] = {{2, 1}, {1, 2}, {3, 0}};
+    cr_expect_eq(memcmp(p->isr_exits, later, sizeof later), 0, "only broker 3 has other logs");
     fixture_close(f);
 }
 

@@ -51,6 +51,8 @@ Test(best_log, has_the_most_committed_records)
         {"a log that left early continues the others", {"1", "1122", "11"}, "22 13 34", 0, 2},
         {"a record of an epoch outranks an exit in it", {"1", "22", ""}, "21 12 32", 0, 2},
         {"a replica that never joined counts", {"11", "33", ""}, "12 33", 0, 2},
+        {"a known old copy has no rank of its broker", {"011", "011", "00"}, "11 22 30", 0, 1},
+        {"nor does its later epoch win", {"000", "000", "01"}, "12 23 30", 0, 1},
         {"an old copy loses to committed records", {"0111", "02|2", "0"}, "32 22 13", 0, 2},
         {"a log from before a mirror's rewind loses", {"0111|", "08", ""}, "11 28", 0, 2},
         {"a watermark below the difference proves nothing", {"01", "0|2", ""}, "22 13", 0, 1},
@@ -94,12 +96,17 @@ Test(best_log, the_loss_begins_after_what_the_logs_prove)
         int64_t offset;
         struct meta_loss last, earlier; /* Unclean elections. */
         int32_t matched_epoch;
+        const char *exits;
     } cases[] = {
         {"a record of the last leader proves the whole log", {"1|188"}, .offset = 4},
         {"later leaders may have replaced an older tail", {"1|111"}, .offset = 1},
         {"another high watermark counts", {"1|111", "111|"}, .offset = 3},
         {"but not beyond the elected log", {"1|1", "111|"}, .offset = 2},
         {"and only while the logs are equal", {"1|133", "1122|"}, .offset = 2},
+        {"the last ISR member proves its whole log", {"1|111"}, .offset = 4, .exits = "27 18"},
+        {"also for an equal log", {"1|111", "1|111"}, .offset = 4, .exits = "17 28"},
+        {"an earlier member does not", {"1|111"}, .offset = 1, .exits = "18 28"},
+        {"nor does an old copy of its disk", {"1|111"}, .offset = 1, .exits = "27 10"},
         {"a missed election has used offsets again", {"1111|"}, .offset = 2, .last = {5, 2}},
         {"also for the other log", {"1|166", "1111|"}, .offset = 1, .last = {5, 1}},
         {"so has one before it", {"1111|"}, .offset = 1, .last = {5, 2}, .earlier = {3, 1}},
@@ -118,6 +125,9 @@ Test(best_log, the_loss_begins_after_what_the_logs_prove)
                                    .loss_offset = cases[i].last.offset,
                                    .earlier_losses = {cases[i].earlier},
                                    .earlier_loss_count = cases[i].earlier.epoch > 0};
+        struct meta_partition left = partition_of(cases[i].exits != NULL ? cases[i].exits : "", 0);
+        p.isr_exit_count = left.isr_exit_count;
+        memcpy(p.isr_exits, left.isr_exits, sizeof p.isr_exits);
         const struct meta_topic topic = {.partitions = &p, .partition_count = 1};
         struct candidate_log logs[2];
         uint32_t count = 0;
