@@ -5,6 +5,7 @@
 #include "cli/base/args.h"
 #include "cli/base/hints.h"
 #include "cli/base/json.h"
+#include "cli/base/wait_notice.h"
 #include "cli/manual/manual.h"
 #include "common/base/version.h"
 
@@ -112,6 +113,8 @@ int main(int argc, char **argv)
     }
     if (name[0] == '-') return misplaced_options(argc, argv);
     json_check_allocations();
+    /* Its lines would appear in the command that the user is typing. */
+    if (strcmp(name, "completion") != 0) wait_notice_enable();
     const struct verb *verb = find_verb(name);
     return verb != NULL ? after_output(verb->run(argc - 1, argv + 1)) : unknown(name);
 }

@@ -13,7 +13,7 @@ cli = static_library('cli', files(
   'base/pairs.c', 'base/shell_line.c', 'client/advice.c', 'client/message_json.c', 'client/profile.c', 'client/installed.c',
   'topics/move_file.c', 'base/amounts.c', 'base/partition_name.c', 'client/command_config.c', 'client/diagnose.c', 'base/display.c', 'local/secrets.c', 'client/store_pem.c', 'base/table.c', 'client/tcp.c', 'client/tcp_address.c',
   'client/queries/extents.c', 'client/queries/rights.c', 'client/queries/topic_changes.c', 'configs/suggest.c', 'topics/selection.c',
-  'configs/leader_racks.c', 'configs/values.c', 'topics/progress.c', 'topics/trim_file.c',
+  'configs/leader_racks.c', 'configs/values.c', 'topics/progress.c', 'topics/trim_file.c', 'base/wait_notice.c', 'client/stall.c',
 ), include_directories: root, link_with: [world, http_curl, security, config, meta, proto, common],
   dependencies: [rdkafka, jansson, openssl])
 

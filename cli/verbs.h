@@ -1,6 +1,6 @@
 /* verbs.h -- the table of all verbs of `jackdaw`. main.c calls a verb with argv from the verb's own
  * name on; the verb returns the exit status. Verbs run on the main thread. Only `bench`,
- * `restore` and librdkafka start threads. */
+ * `restore`, base/wait_notice.h and librdkafka start threads. */
 #ifndef CLI_VERBS_H
 #define CLI_VERBS_H
 

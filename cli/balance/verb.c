@@ -8,6 +8,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/interrupt.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/message_copy.h"
 #include "cli/client/reach.h"
 #include "cli/topics/progress.h"
@@ -55,14 +56,16 @@ static int read_state(struct balance_call *c, struct balance_query query)
 /* Requests a new plan, and waits for it. */
 static int read_plan(struct balance_call *c, int32_t limit)
 {
+    uint64_t began_ms = clock_ms();
     uint64_t end_ms =
-        clock_ms() + (uint64_t)(c->timeout_ms < PLAN_WAIT_MS ? c->timeout_ms : PLAN_WAIT_MS);
+        began_ms + (uint64_t)(c->timeout_ms < PLAN_WAIT_MS ? c->timeout_ms : PLAN_WAIT_MS);
     int status = read_state(c, (struct balance_query){true, true, limit, limit});
     for (uint32_t count = 0; status == EXIT_OK && c->state.is_planning; count++) {
         if (clock_ms() >= end_ms) {
             fail("warning: the controller has not finished a new plan; this is its last state");
             break;
         }
+        wait_notice(began_ms, "the controller to finish a new plan");
         pause_us((uint32_t)backoff_ms(POLL_US / 16, POLL_US, count));
         status = read_state(c, (struct balance_query){false, true, limit, limit});
     }
@@ -254,9 +257,14 @@ static int wait_until_applied(struct balance_call *c)
     interrupt_note("the controller goes on, and removes the throttle at the end; `jackdaw balance "
                    "cancel` stops it");
     bool ok = true;
-    for (;; pause_us(POLL_US)) {
+    for (uint64_t answered_ms = clock_ms();; pause_us(POLL_US)) {
         ok = poll_state(c, query);
-        if (ok) show_progress(c, &watch);
+        if (ok) {
+            show_progress(c, &watch);
+            answered_ms = clock_ms();
+        } else {
+            wait_notice(answered_ms, "the cluster: %s", c->admin.cause);
+        }
         if ((ok && !c->state.is_applying) || clock_ms() >= end_ms) break;
     }
     interrupt_note(NULL);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/bench/types.h"
 #include "common/base/check.h"
 #include "common/base/prng.h"
@@ -67,9 +68,9 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     CHECK(m->len >= sizeof stamp);
     memcpy(&stamp, m->payload, sizeof stamp);
     w->last_ns = clock_ns();
-    if (stamp.due_ns >= w->run->measure_ns)
+    if (w->run->acks != 0 && stamp.due_ns >= w->run->measure_ns)
         latencies_add(&w->latencies, (w->last_ns - stamp.due_ns) / 1000);
-    note_gap(w, m, stamp.due_ns, w->last_ns);
+    if (w->run->acks != 0) note_gap(w, m, stamp.due_ns, w->last_ns);
     if (w->run->consumer_count > 0) (void)numbers_add(&w->numbers, stamp.number);
     count_set(&w->records, count_get(&w->records) + 1);
     count_set(&w->bytes, count_get(&w->bytes) + m->len);
@@ -115,11 +116,13 @@ bool producer_open(struct worker *w)
 
     w->acks = get_memory(w->run->partition_count * sizeof *w->acks);
     memset(w->acks, 0, w->run->partition_count * sizeof *w->acks);
-    if (is_transactional && !succeeded(w, rd_kafka_init_transactions(w->rk, (int)o->timeout_ms))) {
-        fail("cannot start transactions: %s", w->error);
-        return false;
-    }
-    return true;
+    if (!is_transactional) return true;
+
+    wait_notice_begin(clock_ms(), "the coordinator to start transactions");
+    bool is_started = succeeded(w, rd_kafka_init_transactions(w->rk, (int)o->timeout_ms));
+    wait_notice_end(false);
+    if (!is_started) fail("cannot start transactions: %s", w->error);
+    return is_started;
 }
 
 /* The text looks like JSON, and compresses about as well. */

@@ -208,6 +208,10 @@ static void print_json(const struct run *run, const struct result *r, const stru
         json_t *o = set_flow(result, "produce", &r->produced);
         set_latencies(o, "commit_ms", &r->commits);
         set_real(o, "longest_gap_ms", (double)r->gap_ns / 1e6);
+        if (run->acks == 0) {
+            json_object_set_new(o, "latency_ms", json_null());
+            json_object_set_new(o, "longest_gap_ms", json_null());
+        }
         if (r->change_gap_ns > 0)
             set_real(o, "leader_change_gap_ms", (double)r->change_gap_ns / 1e6);
         set_count(o, "failed", r->failed);
@@ -259,11 +263,16 @@ static void print_text(const struct run *run, const struct result *r, const stru
     if (run->producer_count > 0) {
         if (run->consumer_count > 0)
             printf("%" PRIu64 " missing, %" PRIu64 " duplicates\n", r->missing, r->duplicates);
-        printf("longest wait of a partition for an acknowledgement: %.1f ms\n",
-               (double)r->gap_ns / 1e6);
+        if (run->acks == 0)
+            puts("the records were sent, not acknowledged (acks=0)");
+        else
+            printf("longest wait of a partition for an acknowledgement: %.1f ms\n",
+                   (double)r->gap_ns / 1e6);
         if (r->change_gap_ns > 0)
             printf("longest such wait at a change of the leader: %.1f ms\n",
                    (double)r->change_gap_ns / 1e6);
+    }
+    if (run->producer_count > 0 && (run->acks != 0 || run->consumer_count > 0)) {
         printf("\n%-16s", "LATENCY-MS");
         for (size_t i = 0; i < QUANTILE_COUNT; i++) printf("%10s", QUANTILES[i].name);
         putchar('\n');
@@ -292,7 +301,8 @@ static int status_of(const struct run *run, uint64_t missing)
     error = first_error(run->consumers, run->consumer_count);
     if (error != NULL) return fail("%s: cannot consume: %s", run->topic, error);
     if (missing > 0)
-        return fail("%s: %" PRIu64 " acknowledged records were not consumed", run->topic, missing);
+        return fail("%s: %" PRIu64 " %s records were not consumed", run->topic, missing,
+                    run->acks != 0 ? "acknowledged" : "sent");
     return EXIT_OK;
 }
 

@@ -6,8 +6,10 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/bench/report.h"
 #include "cli/bench/topic.h"
+#include "cli/client/stall.h"
 
 #define TICK_US 20000
 #define SAMPLE_NS (NS_PER_S / 5)
@@ -89,12 +91,33 @@ static bool is_complete(const struct run *run, const struct reading *now)
            now->at_ns >= run->measure_ns + (uint64_t)o->duration_ms * NS_PER_MS;
 }
 
+/* `moved` is the last reading at which the clients made progress or had nothing to wait for. */
+static void check_stall(struct run *run, struct stall *stall, const struct reading *now,
+                        struct reading *moved)
+{
+    bool is_unanswered = now->produced.sent > now->produced.records + now->produced.failed;
+    bool is_unread = now->produced.running == 0 && now->consumed.running > 0;
+    if (is_unanswered ? now->produced.records != moved->produced.records
+                      : !is_unread || now->consumed.records != moved->consumed.records)
+        *moved = *now;
+
+    const char *what = !is_unanswered   ? "records"
+                       : run->acks != 0 ? "acknowledgements"
+                                        : "the brokers to take records";
+    struct stall_needs needs = {.topics = &(struct strings){&run->topic, 1},
+                                .needs_min_isr = run->acks < 0 && is_unanswered};
+    uint64_t since_ms = moved->at_ns / NS_PER_MS;
+    if (!stall_report(stall, &needs, since_ms, what))
+        wait_notice(since_ms, "%s (topic %s)", what, run->topic);
+}
+
 /* Returns false if the consumers have received nothing for the timeout. `first` is the reading at
  * the end of the warm-up. */
-static bool watch(struct run *run, struct processes *processes, struct reading *first)
+static bool watch(struct run *run, struct processes *processes, struct stall *stall,
+                  struct reading *first)
 {
     bool shows_progress = run->options->progress || isatty(STDERR_FILENO);
-    struct reading shown = *first, active = *first;
+    struct reading shown = *first, active = *first, moved = *first;
     uint64_t sampled_ns = 0;
     for (;;) {
         struct reading now = reading_of(run);
@@ -115,11 +138,12 @@ static bool watch(struct run *run, struct processes *processes, struct reading *
             bench_print_progress(run, &shown, &now);
             shown = now;
         }
+        check_stall(run, stall, &now, &moved);
         pause_us(TICK_US);
     }
 }
 
-static int measure(struct run *run, struct processes *processes)
+static int measure(struct run *run, struct processes *processes, struct stall *stall)
 {
     if (!workers_open(run->producers, run->producer_count, producer_open) ||
         !workers_open(run->consumers, run->consumer_count, consumer_open))
@@ -131,7 +155,7 @@ static int measure(struct run *run, struct processes *processes)
     processes_start(processes);
     bool is_started = workers_start(run->consumers, run->consumer_count, consumer_run) &&
                       workers_start(run->producers, run->producer_count, producer_run);
-    bool has_ended = is_started && watch(run, processes, &first);
+    bool has_ended = is_started && watch(run, processes, stall, &first);
     processes_sample(processes);
     count_set(&run->stop_producers, 1);
     count_set(&run->stop_consumers, 1);
@@ -147,11 +171,23 @@ static int measure(struct run *run, struct processes *processes)
     return fail("%s: no record has arrived within --timeout", run->topic);
 }
 
+static void report_cause(struct run *run, struct stall *stall)
+{
+    struct stall_needs needs = {.topics = &(struct strings){&run->topic, 1},
+                                .needs_min_isr = run->acks < 0 && run->producer_count > 0};
+    const char *cause = stall_search(stall, &needs);
+    if (cause != NULL) fail("the cause: %s", cause);
+}
+
 int bench_run(const struct bench_options *o, const char *bootstrap)
 {
     /* A wrong -X is refused before a topic is created. */
-    rd_kafka_conf_t *conf = client_conf(bootstrap, (const char *const[]){NULL}, &o->extra);
+    rd_kafka_conf_t *conf =
+        client_conf(bootstrap, (const char *const[]){"acks", o->acks, NULL}, &o->extra);
     if (conf == NULL) return EXIT_USAGE;
+
+    char acks[16] = "";
+    (void)rd_kafka_conf_get(conf, "acks", acks, &(size_t){sizeof acks});
     rd_kafka_conf_destroy(conf);
 
     /* The first signal ends the run with its report; a second one ends the process. */
@@ -160,6 +196,7 @@ int bench_run(const struct bench_options *o, const char *bootstrap)
     sigaction(SIGTERM, &action, NULL);
     struct run run = {.options = o,
                       .bootstrap = bootstrap,
+                      .acks = acks[0] == '0' || acks[0] == '1' ? acks[0] - '0' : -1,
                       .producer_count = (uint32_t)o->producers,
                       .consumer_count = (uint32_t)(o->consumers * o->groups)};
     fill_random(&run.id, sizeof run.id);
@@ -169,7 +206,11 @@ int bench_run(const struct bench_options *o, const char *bootstrap)
     bool is_ready =
         processes_open(&processes, &o->pids, o->where.dir, bootstrap) && bench_topic_open(&run);
     int status = is_ready ? EXIT_OK : EXIT_FAILED;
-    if (is_ready && !o->dry_run) status = measure(&run, &processes);
+    struct stall stall;
+    stall_init(&stall, bootstrap);
+    if (is_ready && !o->dry_run) status = measure(&run, &processes, &stall);
+    if (is_ready && status != EXIT_OK) report_cause(&run, &stall);
+    stall_close(&stall);
 
     workers_close(run.producers, run.producer_count);
     workers_close(run.consumers, run.consumer_count);

@@ -88,6 +88,7 @@ struct run {
     const char *bootstrap;
     char *topic;
     bool deletes_topic;
+    int acks; /* 0, 1 or -1, also if -X sets it. With 0, a record counts when it is sent. */
     uint64_t id;
     uint32_t partition_count;
     rd_kafka_topic_partition_list_t *starts; /* Where the consumers begin. */

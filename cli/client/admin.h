@@ -64,6 +64,7 @@ struct admin {
     enum wire_peer peer; /* See admin_peer(). */
     uint32_t attempt_count;
     uint32_t retry_count;
+    uint64_t failing_since_ms, retried_ms; /* The first and the last of a series of retries. */
     struct admin_link *links;
     struct pool pool; /* Of `cluster` and `running`. */
     struct api_versions_response_api_key_array source_versions;
@@ -192,7 +193,8 @@ void admin_forget(struct admin *a);
 /* ---- Retries. ---- */
 
 /* After a temporary failure and before end_ms: pauses, forgets the failure and returns true. In an
- * attempt it returns false, since that is repeated as a whole. */
+ * attempt it returns false, since that is repeated as a whole. If the failures last, it says their
+ * cause (wait_notice.h). */
 bool admin_may_retry(struct admin *a, uint64_t end_ms);
 
 /* Starts an attempt, and reads the brokers. False: the last attempt has succeeded or failed for

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/admin.h"
 #include "common/base/backoff.h"
 #include "common/base/check.h"
@@ -95,6 +96,11 @@ static bool pause_for_retry(struct admin *a, uint64_t end_ms)
         a->retry_count = 0;
         return false;
     }
+    /* Nobody reports a success. A slow attempt has said what it waits for. */
+    uint64_t now_ms = clock_ms();
+    if (now_ms - a->retried_ms > WAIT_NOTICE_MS) a->failing_since_ms = now_ms;
+    a->retried_ms = now_ms;
+    wait_notice(a->failing_since_ms, "the cluster: %s", a->cause);
     pause_us((uint32_t)backoff_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, a->retry_count++) * 1000);
     admin_forget(a);
     return true;

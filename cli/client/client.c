@@ -5,9 +5,9 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/display.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/command_config.h"
 #include "cli/client/store_pem.h"
-#include "cli/client/where.h"
 #include "cli/configs/values.h"
 #include "security/kerberos/kerberos.h"
 
@@ -305,7 +305,9 @@ const struct rd_kafka_metadata *client_metadata(rd_kafka_t *rk, const char *topi
         return NULL;
     }
     const struct rd_kafka_metadata *md = NULL;
+    wait_notice_begin(clock_ms(), "a broker to describe %s", topic != NULL ? topic : "the topics");
     rd_kafka_resp_err_t err = rd_kafka_metadata(rk, topic == NULL, handle, &md, (int)timeout_ms);
+    wait_notice_end(err == RD_KAFKA_RESP_ERR__TIMED_OUT);
     if (handle != NULL) rd_kafka_topic_destroy(handle);
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return md;
     fail("cannot fetch metadata: %s", rd_kafka_err2str(err));
@@ -352,18 +354,4 @@ const char *client_offsets_error(rd_kafka_resp_err_t err)
 {
     if (!is_leaderless(err)) return rd_kafka_err2str(err);
     return "the partition has no leader; see `jackdaw why`";
-}
-
-void client_report_leaderless(rd_kafka_t *rk, const char *topic)
-{
-    const struct rd_kafka_metadata *md = client_metadata(rk, topic, METADATA_TIMEOUT_MS);
-    if (md == NULL) return;
-    int count = 0;
-    const struct rd_kafka_metadata_topic *t = md->topic_cnt == 1 ? &md->topics[0] : NULL;
-    for (int i = 0; t != NULL && i < t->partition_cnt; i++) count += t->partitions[i].leader < 0;
-    if (count > 0)
-        fail("%d of the %d partitions of %s have no leader: `jackdaw partitions%s recover %s%s` "
-             "shows what they wait for",
-             count, t->partition_cnt, topic, where_options(), topic[0] == '-' ? "-- " : "", topic);
-    rd_kafka_metadata_destroy(md);
 }

@@ -47,8 +47,4 @@ bool client_may_retry_offsets(rd_kafka_t *rk, const char *topic, rd_kafka_resp_e
 /* Returns the description of an error of a query for the offsets of an existing partition. */
 const char *client_offsets_error(rd_kafka_resp_err_t err);
 
-/* Prints on standard error which partition of the topic has no leader, and the command that shows
- * why. Prints nothing if all partitions have leaders. Waits one second at most for a response. */
-void client_report_leaderless(rd_kafka_t *rk, const char *topic);
-
 #endif

@@ -1,4 +1,5 @@
-/* http_get.h -- a blocking GET, for the health and the status of nodes. It never uses a proxy. */
+/* http_get.h -- a blocking GET, for the health and the status of nodes. It never uses a proxy.
+ * Only the main thread uses it. */
 #ifndef CLI_CLIENT_HTTP_GET_H
 #define CLI_CLIENT_HTTP_GET_H
 

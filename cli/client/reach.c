@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/command_config.h"
 #include "cli/client/diagnose.h"
 #include "cli/client/tcp.h"
@@ -19,7 +20,6 @@
 #define CONTROLLER_STEP_MS 3000u
 #define ELECTION_MAX_S 5
 #define PAUSE_US 100000u
-#define NOTICE_AFTER_MS 3000u
 #define WAIT_MAX_S 30
 #define RECHECK_S 2
 #define METADATA_VERSION 7
@@ -64,21 +64,18 @@ static bool is_final(int rc, enum reach_mode mode)
 static int wait_for(const char *bootstrap, int64_t timeout_s, enum reach_mode mode)
 {
     struct wire w;
-    bool has_logged = false, is_diagnosed = false;
+    bool is_diagnosed = false;
     uint64_t began_ms = clock_ms();
     int64_t limit_s = timeout_s < WAIT_MAX_S ? timeout_s : WAIT_MAX_S;
     wire_init(&w, bootstrap, STEP_MS);
-    int rc = probe(&w, bootstrap, &is_diagnosed);
-    while (!is_final(rc, mode)) {
-        uint64_t waited_ms = clock_ms() - began_ms;
-        if (waited_ms >= (uint64_t)limit_s * 1000) break;
-        if (waited_ms >= NOTICE_AFTER_MS && !has_logged) {
-            has_logged = true;
-            fprintf(stderr, "jackdaw: no broker at %s answers yet: %s; waiting up to %lld s\n",
-                    bootstrap, wire_error_text(rc), (long long)limit_s);
-        }
-        pause_us(PAUSE_US);
+    int rc = -ERR_AGAIN;
+    for (;; pause_us(PAUSE_US)) {
+        wait_notice_begin(began_ms, "a broker at %s, up to %lld s: %s", bootstrap,
+                          (long long)limit_s,
+                          rc == -ERR_AGAIN ? "none answers" : wire_error_text(rc));
         rc = probe(&w, bootstrap, &is_diagnosed);
+        wait_notice_end(false);
+        if (is_final(rc, mode) || clock_ms() - began_ms >= (uint64_t)limit_s * 1000) break;
     }
     wire_close(&w);
     if (rc == MISMATCH) return EXIT_FAILED;
@@ -185,12 +182,13 @@ static char *wait_for_active(const struct where *where, const char *controllers,
     struct strings servers = {0};
     strings_list(&servers, list);
     int64_t limit_s = timeout_s < ELECTION_MAX_S ? timeout_s : ELECTION_MAX_S;
-    uint64_t end_ms = clock_ms() + (uint64_t)limit_s * 1000;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + (uint64_t)limit_s * 1000;
     while (find_active(&servers, list, &active) == EXIT_OK && active == NULL) {
         if (clock_ms() >= end_ms) {
             (void)fail("no controller at %s knows an active controller: is a majority up?", list);
             break;
         }
+        wait_notice(began_ms, "the controllers at %s to elect an active one", list);
         pause_us(PAUSE_US);
     }
     strings_close(&servers);

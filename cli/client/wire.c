@@ -5,6 +5,9 @@
 #include <string.h>
 #include <sys/mman.h>
 
+#include "cli/base/clock.h"
+#include "cli/base/usage.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/command_config.h"
 #include "cli/client/tcp.h"
 #include "common/base/check.h"
@@ -273,6 +276,39 @@ static bool withholds(const struct wire *w, int16_t api_key)
     return false;
 }
 
+/* Brokers pass these requests on. */
+static const char FOR_CONTROLLER[] =
+    "CreateTopics DeleteTopics RestoreTopics CreatePartitions ElectLeaders DescribeQuorum "
+    "AlterPartitionReassignments UnregisterBroker UnregisterController "
+    "CreateAcls DeleteAcls AlterClientQuotas AlterUserScramCredentials "
+    "UpdateFeatures AddRaftVoter RemoveRaftVoter DescribeBalance AlterMirror DescribeFeatures "
+    "DescribeEvents RestoreBackup CreateDelegationToken RenewDelegationToken ExpireDelegationToken";
+
+/* wait_notice_end() must follow. */
+static void begin_wait(const struct wire *w, const struct kafka_api *api)
+{
+    wait_notice_begin(clock_ms(), "%s to answer %s%s", w->servers.items[w->current], api->name,
+                      usage_lists(FOR_CONTROLLER, api->name) ? ", which needs the active controller"
+                                                             : "");
+}
+
+static int exchange_request(struct wire *w, int16_t api_key, struct slice request,
+                            struct slice *frame)
+{
+    begin_wait(w, kafka_api_find(api_key));
+    int rc = exchange(w, request, frame);
+    wait_notice_end(rc == -ERR_AGAIN);
+    return rc;
+}
+
+static int dial_next(struct wire *w, uint32_t connect_ms, bool *has_responded)
+{
+    wait_notice_begin(clock_ms(), "%s to answer a new connection", w->servers.items[w->next]);
+    int rc = dial(w, connect_ms, has_responded);
+    wait_notice_end(rc == -ERR_AGAIN);
+    return rc;
+}
+
 /* Tries the brokers in turn until one answers. *was_sent: a broker may have executed the request.
  * -ERR_AGAIN: a broker did not answer. -ERR_DENIED: a broker accepted the connection and closed
  * it, or would do so. Another broker may have a better certificate, but all know the same users.
@@ -285,13 +321,13 @@ static int try_all(struct wire *w, int16_t api_key, struct slice request, uint32
     for (size_t i = 0; i <= w->servers.count; i++) {
         bool is_new = w->fd == 0; /* An existing connection may end with its broker. */
         bool has_responded = false;
-        rc = w->fd != 0 ? 0 : dial(w, connect_ms, &has_responded);
+        rc = w->fd != 0 ? 0 : dial_next(w, connect_ms, &has_responded);
         if (rc == 0 && frame == NULL) return 0;
         if (rc == 0 && withholds(w, api_key)) return -ERR_DENIED;
         bool is_sent = rc == 0;
         w->resend_count += *was_sent && is_sent;
         *was_sent = *was_sent || is_sent;
-        if (is_sent) rc = exchange(w, request, frame);
+        if (is_sent) rc = exchange_request(w, api_key, request, frame);
         if (rc == 0) return 0;
         was_closed = was_closed || (is_new && w->fd != 0 && rc == -ERR_ABSENT);
         was_refused = was_refused || rc == -ERR_INVALID;
@@ -363,7 +399,9 @@ int wire_send(struct wire *w, int16_t api_key, int16_t version, const void *requ
 
     struct writer out = writer_with(FRAME_SIZE_MAX);
     int rc = kafka_session_encode(&w->client, api_key, version, request, &out, pending);
+    begin_wait(w, kafka_api_find(api_key));
     if (rc == 0) rc = send_all(w, writer_slice(&out));
+    wait_notice_end(rc == -ERR_AGAIN);
     sasl_wipe(&out);
     if (rc != 0) disconnect(w);
     return rc;
@@ -373,7 +411,9 @@ int wire_receive(struct wire *w, const struct kafka_pending *pending, void *resp
 {
     CHECK(w->fd != 0);
     struct slice frame;
+    begin_wait(w, pending->api);
     int rc = receive_frame(w, &frame);
+    wait_notice_end(rc == -ERR_AGAIN);
     w->arena.used = 0;
     if (rc == 0) rc = kafka_session_decode(pending, frame, &w->arena, response);
     if (rc != 0) disconnect(w);

@@ -7,6 +7,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/message_json.h"
 #include "cli/configs/commands.h"
 #include "cli/configs/leader_racks.h"
@@ -217,12 +218,15 @@ static void wait_until_visible(const struct change *c)
     const struct target *t = c->target;
     if (t->kind == TARGET_LOGGER || t->admin.is_controller) return;
 
-    uint64_t end_ms = clock_ms() + VISIBLE_MS;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + VISIBLE_MS;
     EACH_BROKER (&t->nodes, node) {
         if (t->kind == TARGET_BROKER && node->id != t->id) continue;
 
         bool waits;
-        while ((waits = is_behind(c, node)) && clock_ms() < end_ms) pause_us(POLL_US);
+        while ((waits = is_behind(c, node)) && clock_ms() < end_ms) {
+            wait_notice(began_ms, "broker %d to show the change", node->id);
+            pause_us(POLL_US);
+        }
         if (waits)
             fail("warning: the change is stored, but broker %d does not show it yet", node->id);
     }

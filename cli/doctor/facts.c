@@ -54,6 +54,7 @@ static void run_probes(struct probes *all)
     for (size_t i = 0; i < count; i++) {
         const struct probe_target *target = &all->items[first + i].target;
         tasks[i] = (struct task){.run = probe_run, .arg = target, .timeout_ms = target->timeout_ms};
+        tasks[i].subject = pool_format(all->pool, "an answer from %s", target->address);
     }
     tasks_run(tasks, count);
     for (size_t i = 0; i < count; i++) finish_probe(all->pool, &tasks[i], &all->items[first + i]);
@@ -228,6 +229,7 @@ static void add_surveys(struct facts *f, uint32_t timeout_ms)
     for (size_t i = 0; i < count; i++) {
         tasks[i] = (struct task){
             .run = surveys[i].run, .arg = &target, .timeout_ms = SURVEY_TIMEOUTS * timeout_ms};
+        tasks[i].subject = "the brokers to describe their topics, groups and transactions";
         *surveys[i].error = slice_of_text("a broker cannot be reached");
     }
     if (f->cluster->has_no_controller) /* The last one would wait for its events. */

@@ -12,6 +12,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/text.h"
+#include "cli/base/wait_notice.h"
 #include "common/base/check.h"
 
 #define RUNNING_MAX 64
@@ -53,7 +54,8 @@ static bool start(struct task *t)
     t->pid = pid > 0 ? pid : 0;
     t->fds[0] = output[0];
     t->fds[1] = errors[0];
-    t->due_ms = clock_ms() + t->timeout_ms;
+    t->began_ms = clock_ms();
+    t->due_ms = t->began_ms + t->timeout_ms;
     return pid > 0;
 }
 
@@ -97,7 +99,15 @@ static void wait_for_output(struct task *const *running, size_t count)
         polled[i] = (struct pollfd){.fd = running[i / 2]->fds[i % 2], .events = POLLIN};
         if (running[i / 2]->due_ms < due_ms) due_ms = running[i / 2]->due_ms;
     }
-    if (poll(polled, 2 * count, due_ms > now_ms ? (int)(due_ms - now_ms) : 0) <= 0) return;
+    const struct task *oldest = running[0];
+    for (size_t i = 1; i < count; i++) {
+        if (running[i]->began_ms < oldest->began_ms) oldest = running[i];
+    }
+    wait_notice_begin(oldest->began_ms, "%s",
+                      oldest->subject != NULL ? oldest->subject : "an answer from the nodes");
+    int ready = poll(polled, 2 * count, due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
+    wait_notice_end(ready == 0);
+    if (ready <= 0) return;
 
     for (size_t i = 0; i < 2 * count; i++) {
         if (polled[i].revents != 0) receive(running[i / 2], (int)(i % 2));

@@ -1,7 +1,7 @@
 /* tasks.h -- runs functions at the same time, each in a child process, and collects their output.
  *
  * A child can be ended wherever it blocks, even in a name lookup. The process must have no other
- * threads. */
+ * threads than that of wait_notice.h. */
 #ifndef CLI_DOCTOR_TASKS_H
 #define CLI_DOCTOR_TASKS_H
 
@@ -14,6 +14,7 @@ struct task {
     int (*run)(const void *arg); /* Returns the exit status. */
     const void *arg;
     uint32_t timeout_ms; /* It is ended after this time without output. */
+    const char *subject; /* What the command waits for while it runs. NULL: the nodes. */
 
     struct writer output, errors; /* Standard output and standard error. */
     int status;                   /* The exit status; -1: it was ended, or could not start. */
@@ -21,7 +22,7 @@ struct task {
 
     pid_t pid;  /* 0: not running. */
     int fds[2]; /* -1: closed. */
-    uint64_t due_ms;
+    uint64_t began_ms, due_ms;
 };
 
 /* Returns when all tasks have ended. */

@@ -182,12 +182,7 @@ static bool read_logs(struct reset *r)
     struct admin *a = r->admin;
     struct lag_list list = {0};
     EACH (c, r->changes) *POOL_ADD(&r->set.pool, list) = &c->current;
-    uint64_t end_ms = clock_ms() + a->timeout_ms;
-    if (lag_read_offsets(&r->set.metadata, a, list, 0)) return true;
-    if (!admin_may_retry(a, end_ms)) return false;
-
-    fail("waiting up to %u s for partition leaders", a->timeout_ms / 1000);
-    return lag_read_offsets(&r->set.metadata, a, list, end_ms);
+    return lag_read_offsets(&r->set.metadata, a, list, clock_ms() + a->timeout_ms);
 }
 
 /* Sets each partition's new offset, within its log. False: a failure is recorded. */

@@ -59,7 +59,6 @@ static bool read_groups(struct group_set *s, struct admin *a, char **names, size
 
         has_waited = true;
         if (a->end_ms > clock_ms() + LEADER_WAIT_MS) a->end_ms = clock_ms() + LEADER_WAIT_MS;
-        fail("waiting up to %d s for partition leaders", LEADER_WAIT_MS / 1000);
     }
     a->quiet_count++; /* Without Read on a topic, some ages stay unknown. */
     (void)groups_read_times(s, a);

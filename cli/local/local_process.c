@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/local/local_registry.h"
 #include "common/base/check.h"
 #include "common/fs.h"
@@ -235,9 +236,10 @@ int process_signal(const struct node *n, int signal_number)
 
 bool process_wait_exit(const struct node *n, uint32_t timeout_ms)
 {
-    uint64_t end = clock_ms() + timeout_ms;
+    uint64_t began_ms = clock_ms();
     while (process_inspect(n).state != PROCESS_DOWN) {
-        if (clock_ms() >= end) return false;
+        if (clock_ms() >= began_ms + timeout_ms) return false;
+        wait_notice(began_ms, "%s to exit; see %s/log", n->name, n->home);
         pause_us(1000);
     }
     return true;
@@ -247,10 +249,12 @@ int cluster_lock(const char *dir)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return -fail("%s: %s", dir, strerror(errno));
-    while (flock(fd, LOCK_EX) != 0) {
-        if (errno == EINTR) continue;
-        close(fd);
-        return -fail("%s cannot be locked: %s", dir, strerror(errno));
-    }
-    return fd;
+    int error = EINTR;
+    wait_notice_begin(clock_ms(), "another command that changes the cluster in %s", dir);
+    while (error == EINTR) error = flock(fd, LOCK_EX) == 0 ? 0 : errno;
+    wait_notice_end(false);
+    if (error == 0) return fd;
+
+    close(fd);
+    return -fail("%s cannot be locked: %s", dir, strerror(error));
 }

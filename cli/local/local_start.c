@@ -10,6 +10,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/display.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/admin.h"
 #include "cli/client/command_config.h"
 #include "cli/client/http_get.h"
@@ -129,14 +130,17 @@ static bool has_died(struct starting_node *w)
 
 /* A broker is ready when it is registered and not fenced. A controller is ready when it answers: a
  * leader may need other controllers that are not started yet. */
-static void check_health(struct starting_node *w)
+static void check_health(struct starting_node *w, uint64_t since_ms)
 {
     char *body = NULL;
     if (w->node->http_address[0] == 0) {
         w->is_ready = true;
         return;
     }
+    wait_notice_begin(since_ms, "%s to become ready%s%s", w->node->name,
+                      w->response[0] != 0 ? ": " : "", w->response);
     int status = http_get(w->node->http_address, "/health", HEALTH_TIMEOUT_MS, &body);
+    wait_notice_end(false);
     w->is_ready = status == 200 || (!w->node->is_broker && status > 0);
     if (body != NULL) {
         body[strcspn(body, "\n")] = 0;
@@ -187,7 +191,7 @@ static int wait_ready(const struct cluster *c, struct starting_node *all, size_t
         struct starting_node *late = NULL;
         for (size_t i = 0; i < count; i++) {
             if (has_died(&all[i])) return EXIT_FAILED;
-            if (!all[i].is_ready) check_health(&all[i]);
+            if (!all[i].is_ready) check_health(&all[i], began);
             if (!all[i].is_ready) late = &all[i];
         }
         if (late == NULL) return EXIT_OK;
@@ -219,7 +223,7 @@ static uint32_t wait_for_leaders_at(const struct node *broker, uint64_t end_ms)
 {
     struct admin admin;
     uint32_t count, count_min = UINT32_MAX;
-    uint64_t elected_ms = 0;
+    uint64_t began_ms = clock_ms(), elected_ms = 0;
     admin_init(&admin, broker->address, METADATA_TIMEOUT_MS);
     while ((count = count_leaderless(&admin)) > 0) {
         uint64_t now_ms = clock_ms();
@@ -228,6 +232,7 @@ static uint32_t wait_for_leaders_at(const struct node *broker, uint64_t end_ms)
             elected_ms = now_ms;
         }
         if (now_ms >= end_ms || now_ms - elected_ms >= LEADERS_TIMEOUT_MS) break;
+        wait_notice(began_ms, "all partitions to have leaders");
         pause_us(LEADERS_POLL_US);
     }
     admin_close(&admin);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/where.h"
 #include "cli/configs/values.h"
 #include "cli/health/tiers.h"
@@ -89,10 +90,11 @@ bool cluster_await_uploads(const struct cluster *c)
     char *bootstrap = is_running ? where_bootstrap(&(struct where){.dir = c->dir}) : NULL;
     if (bootstrap == NULL) return false;
 
-    uint64_t end_ms = clock_ms() + UPLOADS_WAIT_MS;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + UPLOADS_WAIT_MS;
     struct upload_state state = read_state(bootstrap);
     long long least_bytes = state.lag_bytes;
     while ((state.lag_bytes > 0 || state.lacks_backup) && clock_ms() < end_ms) {
+        wait_notice(began_ms, "the brokers to upload their records and a backup");
         pause_us(UPLOADS_POLL_US);
         state = read_state(bootstrap);
         if (state.lag_bytes >= least_bytes) continue;

@@ -6,6 +6,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/display.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/advice.h"
 #include "cli/client/message_copy.h"
 #include "common/base/check.h"
@@ -15,7 +16,6 @@
 #define ROUND_MS_MAX 600000
 #define NAMES_SHOWN_MAX 8
 #define OMISSIONS_SHOWN_MAX 20
-#define FIRST_NOTICE_MS 1500
 #define NOTICE_MS 5000
 
 /* ---- Requests. ---- */
@@ -251,9 +251,9 @@ bool waiting_on(struct waiting *w, const struct mirror_command *c, char *reason,
     w->reason = reason;
     if (now_ms >= c->end_ms) return false;
 
-    if (w->notice_ms == 0) w->notice_ms = now_ms + FIRST_NOTICE_MS;
+    if (w->notice_ms == 0) w->notice_ms = now_ms + WAIT_NOTICE_MS;
     if (now_ms >= w->notice_ms) {
-        display_line(stderr, "jackdaw: waiting: %s", reason);
+        wait_notice(now_ms - WAIT_NOTICE_MS, "mirror %s: %s", c->name, reason);
         w->notice_ms = now_ms + NOTICE_MS;
     }
     pause_us((uint32_t)(pause_ms * 1000));

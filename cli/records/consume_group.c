@@ -1,6 +1,7 @@
 #include "cli/records/consume_group.h"
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/records/consume_output.h"
 
 #define TIMEOUT_MS 30000
@@ -85,8 +86,10 @@ int consume_group_commit(rd_kafka_t *rk, struct read_partitions *all)
         if (p->printed != p->committed)
             rd_kafka_topic_partition_list_add(list, p->topic, p->index)->offset = p->printed;
     }
+    wait_notice_begin(clock_ms(), "the coordinator of group %s to commit offsets", all->o->group);
     for (bool again = list->cnt > 0; again; again = may_retry(err, &until_ms))
         err = commit_once(rk, all, list, &until_ms);
+    wait_notice_end(false);
     rd_kafka_topic_partition_list_destroy(list);
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return EXIT_OK;
 
@@ -116,8 +119,10 @@ int consume_group_committed(rd_kafka_t *rk, const char *group,
 {
     rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
     uint64_t until_ms = clock_ms() + TIMEOUT_MS;
+    wait_notice_begin(clock_ms(), "the coordinator of group %s to return its offsets", group);
     for (bool again = list->cnt > 0; again; again = may_retry(err, &until_ms))
         err = first_error(rd_kafka_committed(rk, list, STOP_TIMEOUT_MS), list);
+    wait_notice_end(false);
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) return EXIT_OK;
     return fail("group %s: cannot fetch the committed offsets: %s", group, rd_kafka_err2str(err));
 }
@@ -145,12 +150,13 @@ int consume_group_assign(rd_kafka_t *rk, const rd_kafka_topic_partition_list_t *
 /* If it fails, the member's session expires. */
 void consume_group_leave(rd_kafka_t *rk)
 {
-    uint64_t until_ms = clock_ms() + LEAVE_TIMEOUT_MS;
+    uint64_t began_ms = clock_ms(), until_ms = began_ms + LEAVE_TIMEOUT_MS;
     rd_kafka_queue_t *events = rd_kafka_queue_new(rk);
     rd_kafka_error_t *error = rd_kafka_consumer_close_queue(rk, events);
     while (error == NULL && !rd_kafka_consumer_closed(rk) && clock_ms() < until_ms) {
         rd_kafka_message_t *m = rd_kafka_consume_queue(events, 10);
         if (m != NULL) rd_kafka_message_destroy(m);
+        wait_notice(began_ms, "the coordinator to let this member leave its group");
     }
     rd_kafka_error_destroy(error);
 }

@@ -1,8 +1,11 @@
 #include "cli/records/consume_loop.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
+#include "cli/client/stall.h"
 #include "cli/records/consume_fetch.h"
 #include "cli/records/consume_group.h"
 #include "cli/records/consume_output.h"
@@ -12,8 +15,7 @@
 #define TICK_MS 100
 #define COMMIT_INTERVAL_MS 1000
 #define DISCOVER_INTERVAL_MS 2000
-#define SILENCE_MS 3000 /* After this time without a response, print the reason. */
-#define JOIN_SILENCE_MS 10000
+#define JOIN_DELAY_MS 3500 /* By default, a new group waits three seconds for more members. */
 #define BACKOFF_MS 200
 #define BACKOFF_MAX_MS 2000 /* Retry often until then, and later at this interval. */
 #define RETRY_TIMEOUT_MS 15000
@@ -25,11 +27,10 @@ struct consumer {
     struct read_partitions all;
     struct consume_output output;
     struct decoder decoder;
+    struct stall stall;
     int status;
     bool has_assignment; /* False before the group has assigned partitions, and in a rebalance. */
     bool has_new_end;    /* A partition has caught up since the last query for ends. */
-    bool has_reported;   /* The reason of a silence. */
-    bool has_reported_join;
     bool is_leaving;
     size_t open_count; /* Partitions that are assigned and not done. */
     size_t subscribed_count;
@@ -179,6 +180,7 @@ static void on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t event,
     }
     keep_failure(c, consume_group_assign(rk, is_added ? list : NULL));
     if (is_added && !c->is_leaving && c->status == EXIT_OK) on_assigned(c, list);
+    c->event_ms = clock_ms();
 }
 
 /* Begins to read the partitions that were discovered since the last call. */
@@ -373,7 +375,9 @@ static void maybe_discover(struct consumer *c)
     if (!follows_new_partitions(c->o) || clock_ms() - c->discover_ms < DISCOVER_INTERVAL_MS) return;
 
     unsigned known_count = HASH_COUNT(c->all.table);
+    wait_notice_begin(clock_ms(), "an answer from the brokers at %s", c->all.bootstrap);
     keep_failure(c, read_partitions_discover_new(&c->all));
+    wait_notice_end(false);
     if (c->status == EXIT_OK && HASH_COUNT(c->all.table) > known_count) {
         fetcher_refresh(&c->fetcher);
         c->status = start_new_partitions(c);
@@ -381,27 +385,56 @@ static void maybe_discover(struct consumer *c)
     c->discover_ms = clock_ms();
 }
 
+static bool is_open(const struct read_partition *p)
+{
+    return p != NULL && p->is_assigned && !p->is_done;
+}
+
+static bool is_read(const void *all, const char *topic, int32_t partition)
+{
+    return is_open(read_partitions_find(all, topic, partition));
+}
+
+static void report_join(struct consumer *c)
+{
+    struct stall_needs needs = {.coordinator = coordinator_of_group(slice_of_text(c->o->group))};
+    char *what = format_text("group %s to assign partitions", c->o->group);
+    if (!stall_report(&c->stall, &needs, c->assigned_ms, what))
+        wait_notice(c->assigned_ms + JOIN_DELAY_MS, "%s: another member has not joined again",
+                    what);
+    free(what);
+}
+
+/* A consumer at the end of healthy partitions says nothing. */
+static void report_idle(struct consumer *c)
+{
+    if (clock_ms() < c->event_ms + STALL_SEARCH_MS) return;
+
+    struct strings topics = {0};
+    const struct read_partition *behind = NULL;
+    EACH_PARTITION (p, &c->all) {
+        if (!is_open(p)) continue;
+        if (behind == NULL && !p->has_caught_up && !c->o->committed) behind = p;
+        if (topics.count == 0 || strcmp(topics.items[topics.count - 1], p->topic) != 0)
+            strings_add(&topics, p->topic);
+    }
+    struct stall_needs needs = {&topics, is_read, &c->all, .needs_commits = c->o->committed};
+    if (topics.count > 0 && !stall_report(&c->stall, &needs, c->event_ms, "records") &&
+        behind != NULL)
+        wait_notice(c->event_ms, "records: the leader of %s-%d has not answered", behind->topic,
+                    behind->index);
+    strings_close(&topics);
+}
+
 static void check_silence(struct consumer *c)
 {
     const struct consume_options *o = c->o;
     uint64_t now_ms = clock_ms();
-    bool is_joining = c->subscribed_count > 0 && !c->has_assignment;
-    if (!is_joining) c->assigned_ms = now_ms;
-    if (now_ms - c->assigned_ms > JOIN_SILENCE_MS && !c->has_reported_join) {
-        c->has_reported_join = true;
-        fail("group %s has assigned no partitions for %d s: it has no coordinator, or waits for "
-             "another member; still waiting",
-             o->group, JOIN_SILENCE_MS / 1000);
-    }
-    if (!c->has_reported && now_ms - c->event_ms > SILENCE_MS) {
-        const char *topic = NULL;
-        c->has_reported = true;
-        EACH_PARTITION (p, &c->all) {
-            if (topic == NULL && p->is_assigned && !p->is_done && !p->has_caught_up)
-                topic = p->topic;
-        }
-        if (topic == NULL && c->all.table != NULL) topic = c->all.table->topic;
-        if (topic != NULL) client_report_leaderless(c->fetcher.rk, topic);
+    if (c->subscribed_count > 0 && !c->has_assignment) {
+        report_join(c);
+    } else {
+        c->assigned_ms = now_ms;
+        report_idle(c);
     }
     if (o->timeout_ms > 0 && now_ms - c->record_ms > (uint64_t)o->timeout_ms)
         c->status = fail("no record for %g s; %llu read", (double)o->timeout_ms / 1e3,
@@ -479,6 +512,7 @@ int consume_loop(const struct consume_options *o, const char *bootstrap)
     struct consumer *c = &consumer;
     c->o = c->all.o = o;
     c->all.bootstrap = bootstrap;
+    stall_init(&c->stall, bootstrap);
     c->status = decoder_open(&c->decoder, o, bootstrap);
     if (c->status != EXIT_OK) return c->status;
     if (!fetcher_open(&c->fetcher, o, c->all.bootstrap, on_rebalance, c)) return EXIT_FAILED;

@@ -6,6 +6,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/partition_name.h"
+#include "cli/base/wait_notice.h"
 #include "cli/records/consume_output.h"
 #include "common/text/pattern.h"
 
@@ -248,11 +249,17 @@ static rd_kafka_resp_err_t query_patiently(rd_kafka_t *rk, struct query *q, int6
     if (q->count == 0) return RD_KAFKA_RESP_ERR_NO_ERROR;
     if (rk == NULL) return RD_KAFKA_RESP_ERR__INVALID_ARG;
 
-    uint64_t until_ms = clock_ms() + TIMEOUT_MS;
-    rd_kafka_resp_err_t err;
-    do {
+    uint64_t began_ms = clock_ms();
+    const struct read_partition *p = q->partitions[0];
+    const char *why = "a leader has not answered";
+    rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
+    for (bool again = true; again; p = q->partitions[q->failed], why = client_offsets_error(err)) {
+        wait_notice_begin(began_ms, "the offsets of %s: %s", p->topic, why);
         err = query_once(rk, q, time_ms);
-    } while (!consume_is_interrupted() && client_may_retry_offsets(rk, NULL, err, until_ms));
+        again = !consume_is_interrupted() &&
+                client_may_retry_offsets(rk, NULL, err, began_ms + TIMEOUT_MS);
+        wait_notice_end(false);
+    }
     return err;
 }
 

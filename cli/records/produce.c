@@ -126,6 +126,7 @@ static int run(struct produce_options *o, char *topic)
 
 static const char SUMMARY[] =
     "Sends each input line as a record, and prints the last offset per partition.\n"
+    "With --acks 0 the brokers do not answer, so only the counts are known.\n"
     "The line ending (LF, CR LF or CR) is not part of the record.\n"
     "A line has at most 16 MiB, or the topic's max.message.bytes if that is larger;\n"
     "a line of JSON has at most six times as much.\n"

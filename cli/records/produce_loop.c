@@ -12,9 +12,11 @@
 #include "cli/base/display.h"
 #include "cli/base/json.h"
 #include "cli/base/lines.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/command_config.h"
 #include "cli/client/queries/rights.h"
 #include "cli/client/reach.h"
+#include "cli/client/stall.h"
 #include "cli/records/encoder.h"
 #include "cli/records/produce_client.h"
 #include "cli/records/produce_topic.h"
@@ -35,8 +37,8 @@
 #define CHECKED_PARTITION_MAX 1000000
 
 struct partition_count {
-    int64_t acknowledged;
-    int64_t last_offset; /* -1: unknown (acks=0). */
+    int64_t acknowledged; /* With acks=0: written to the connection, as in the producer. */
+    int64_t last_offset;  /* -1: unknown. */
     /* For --check-offsets. */
     int64_t last_input_offset;
     uint64_t input_sum, acknowledged_sum; /* Of offset_hash(). */
@@ -49,6 +51,8 @@ struct producer {
     struct produce_transaction transaction;
     enum transaction_outcome outcome;
     struct encoder encoder;
+    struct stall stall;
+    struct strings topics; /* The only one, for the stall. */
     struct partition_count *partitions;
     size_t partition_count;
     uint64_t sent, acknowledged, failed;
@@ -56,6 +60,12 @@ struct producer {
     uint64_t checked;         /* The records of a dry run. */
     uint64_t done_line_count; /* The lines before the first one that was not sent. */
     size_t queued_bytes, queue_max_bytes;
+    uint64_t queued_count;
+    struct {
+        uint64_t count, last_line; /* Those that are still queued; the line of the last one. */
+        uint64_t since_ms;
+    } oldest;               /* The records that were queued at one moment. */
+    int32_t late_partition; /* Of the first record that timed out; -1: unknown. */
     bool has_sent_timestamp, has_warned_of_zero, has_warned_of_unit, has_warned_of_append_time;
     bool has_seen_separator;
     bool timed_out;            /* At least one record timed out. */
@@ -68,6 +78,11 @@ struct producer {
     bool is_terminal, is_typed; /* Standard error is a terminal; the input is one. */
     struct lines lines;         /* Input that is not sent yet. */
 };
+
+static bool has_acks(const struct producer *p)
+{
+    return p->o->acks[0] != '0';
+}
 
 static struct partition_count *count_of(struct producer *p, int32_t partition)
 {
@@ -133,8 +148,8 @@ static void report_failure(struct producer *p, rd_kafka_resp_err_t err, uint64_t
         hint = "; probably the topic is compacted, and a record of the batch has no key (see --key "
                "and --key-separator), or it validates schemas (see --encode and --key-schema; "
                "the broker's log has the reason)";
-    fail("line %llu: a record was not acknowledged: %s: %s%s%s", (unsigned long long)line,
-         rd_kafka_err2name(err), rd_kafka_err2str(err), hint,
+    fail("line %llu: a record was not %s: %s: %s%s%s", (unsigned long long)line,
+         has_acks(p) ? "acknowledged" : "sent", rd_kafka_err2name(err), rd_kafka_err2str(err), hint,
          p->failed - p->bystanders == ERRORS_LOGGED_MAX ? " (further errors are only counted)"
                                                         : "");
     bool is_unknown =
@@ -152,6 +167,8 @@ static void report_delivery(struct producer *p, const rd_kafka_message_t *m)
         return;
     }
 #endif
+    if (m->err == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT && !p->timed_out)
+        p->late_partition = m->partition;
     report_failure(p, m->err, (uintptr_t)m->_private);
 }
 
@@ -189,6 +206,8 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     size_t size = queued_size(m->key_len, m->len, headers);
     CHECK(p->queued_bytes >= size);
     p->queued_bytes -= size;
+    p->queued_count--;
+    p->oldest.count -= p->oldest.count > 0 && (uintptr_t)m->_private <= p->oldest.last_line;
     p->waiting_since_ms = 0;
     if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) {
         report_delivery(p, m);
@@ -198,6 +217,8 @@ static void on_delivery(rd_kafka_t *rk, const rd_kafka_message_t *m, void *opaqu
     p->acknowledged++;
     p->failing_since_ms = 0;
     count->acknowledged++;
+    if (!has_acks(p)) return; /* librdkafka numbers such records itself. */
+
     count->acknowledged_sum += offset_hash(m->offset);
     if (m->offset > count->last_offset) count->last_offset = m->offset;
     maybe_warn_of_append_time(p, m);
@@ -213,24 +234,60 @@ static void show_progress(struct producer *p, bool last)
     if (!p->is_terminal || !(last || is_due)) return;
 
     double seconds = (double)(now - p->began_ms) / 1e3;
-    fprintf(stderr, "%ssent %llu, acknowledged %llu, failed %llu, %.0f records/s%s",
-            p->shown_count > 0 ? "\r\033[K" : "", (unsigned long long)p->sent,
-            (unsigned long long)p->acknowledged, (unsigned long long)p->failed,
+    fprintf(stderr, "%ssent %llu", p->shown_count > 0 ? "\r\033[K" : "",
+            (unsigned long long)(has_acks(p) ? p->sent : p->acknowledged));
+    if (has_acks(p)) fprintf(stderr, ", acknowledged %llu", (unsigned long long)p->acknowledged);
+    fprintf(stderr, ", failed %llu, %.0f records/s%s", (unsigned long long)p->failed,
             seconds > 0 ? (double)p->acknowledged / seconds : 0, last ? "\n" : "");
     p->shown_ms = now;
     p->shown_count = count;
 }
 
+static bool is_partition(const void *wanted, const char *topic, int32_t partition)
+{
+    (void)topic;
+    return *(const int32_t *)wanted < 0 || *(const int32_t *)wanted == partition;
+}
+
+/* Partition -1 stands for all. */
+static struct stall_needs needs_of(const struct producer *p, const int32_t *partition)
+{
+    return (struct stall_needs){.topics = &p->topics,
+                                .uses = is_partition,
+                                .context = partition,
+                                .needs_min_isr = produce_waits_for_all(p->o->acks)};
+}
+
+/* One partition may stall while the others make progress. Then only a known cause is said. */
+static void check_stall(struct producer *p)
+{
+    if (p->oldest.count == 0) {
+        p->oldest.count = p->queued_count;
+        p->oldest.last_line = p->lines.count;
+        p->oldest.since_ms = clock_ms();
+    }
+    if (p->oldest.count == 0 || p->has_given_up) return;
+
+    const char *what = has_acks(p) ? "acknowledgements" : "the brokers to take records";
+    int32_t partition = (int32_t)p->o->partition;
+    struct stall_needs needs = needs_of(p, &partition);
+    if (!stall_report(&p->stall, &needs, p->oldest.since_ms, what))
+        wait_notice(p->waiting_since_ms, "the leaders of %s to %s records", p->o->topic,
+                    has_acks(p) ? "acknowledge" : "take");
+}
+
 /* librdkafka 2.0.2 may never report a record whose topic is deleted at that moment. */
 static void check_reports(struct producer *p)
 {
-    if (p->queued_bytes == 0 || p->record_timeout_ms == 0 || p->has_given_up) return;
+    if (p->queued_bytes == 0 || p->has_given_up) return;
     uint64_t now_ms = clock_ms();
     if (p->waiting_since_ms == 0) p->waiting_since_ms = now_ms;
+    if (p->record_timeout_ms == 0) return;
     if (now_ms - p->waiting_since_ms < (uint64_t)p->record_timeout_ms + REPORT_DELAY_MAX_MS) return;
 
     p->has_given_up = p->timed_out = true;
-    fail("a record was not acknowledged within %lld ms", (long long)p->record_timeout_ms);
+    fail("a record was not %s within %lld ms", has_acks(p) ? "acknowledged" : "sent",
+         (long long)p->record_timeout_ms);
 }
 
 static void poll_client(struct producer *p, int timeout_ms)
@@ -239,6 +296,7 @@ static void poll_client(struct producer *p, int timeout_ms)
         p->has_given_up = produce_transaction_must_end(&p->transaction);
     rd_kafka_poll(p->rk, timeout_ms);
     check_reports(p);
+    check_stall(p);
     show_progress(p, false);
 }
 
@@ -324,6 +382,7 @@ static bool send_encoded(struct producer *p, struct parsed_record *r)
     if (err == RD_KAFKA_RESP_ERR_NO_ERROR) {
         r->headers = NULL;
         p->queued_bytes += size;
+        p->queued_count++;
     } else {
         report_failure(p, err, p->lines.count);
     }
@@ -508,6 +567,7 @@ static int send_input(struct producer *p, int fd)
 static void finish_transaction(struct producer *p, bool is_complete)
 {
     if (is_complete) wait_for_acknowledgements(p);
+    p->timed_out |= p->queued_count > 0 && produce_transaction_is_late(&p->transaction);
     /* Ctrl-C also ends the program that writes the input, which then looks complete. */
     bool commits =
         is_complete && !p->has_given_up && !produce_transaction_must_end(&p->transaction);
@@ -526,20 +586,27 @@ static void finish(struct producer *p)
     p->failed = p->sent - p->acknowledged;
 }
 
+/* Null if the brokers have not told it. */
+static json_t *known_json(const struct producer *p, int64_t value)
+{
+    return has_acks(p) && value >= 0 ? json_integer(value) : json_null();
+}
+
 static json_t *summary(const struct producer *p)
 {
     json_t *list = json_array();
     for (size_t i = 0; i < p->partition_count; i++) {
         const struct partition_count *c = &p->partitions[i];
         if (c->acknowledged == 0) continue;
-        json_array_append_new(list, json_pack("{s:i, s:I, s:I}", "partition", (int)i,
-                                              "acknowledged", (json_int_t)c->acknowledged,
-                                              "last_offset", (json_int_t)c->last_offset));
+        json_array_append_new(list, json_pack("{s:i, s:I, s:o, s:o}", "partition", (int)i,
+                                              "records", (json_int_t)c->acknowledged,
+                                              "acknowledged", known_json(p, c->acknowledged),
+                                              "last_offset", known_json(p, c->last_offset)));
     }
-    return json_pack("{s:o, s:s, s:I, s:I, s:I, s:o}", "topic",
+    return json_pack("{s:o, s:s, s:I, s:o, s:I, s:o}", "topic",
                      json_readable(p->o->topic, strlen(p->o->topic)), "acks", p->o->acks, "sent",
-                     (json_int_t)p->sent, "acknowledged", (json_int_t)p->acknowledged, "failed",
-                     (json_int_t)p->failed, "partitions", list);
+                     (json_int_t)p->sent, "acknowledged", known_json(p, (int64_t)p->acknowledged),
+                     "failed", (json_int_t)p->failed, "partitions", list);
 }
 
 static void print_summary(const struct producer *p)
@@ -563,7 +630,7 @@ static void print_summary(const struct producer *p)
         if (c->last_offset >= 0) {
             printf(", last offset %lld\n", (long long)c->last_offset);
         } else {
-            puts(" sent, not acknowledged (acks=0)");
+            puts(has_acks(p) ? "" : " sent, not acknowledged (acks=0)");
         }
     }
     if (p->o->transaction) printf("committed %llu records\n", (unsigned long long)p->acknowledged);
@@ -627,12 +694,18 @@ static int report_outcome(const struct producer *p)
                 (unsigned long long)p->acknowledged);
 }
 
+static void report_timeout(struct producer *p, const char *bootstrap)
+{
+    struct stall_needs needs = needs_of(p, &p->late_partition);
+    const char *cause = reach_still_answers(bootstrap) ? stall_search(&p->stall, &needs) : NULL;
+    if (cause != NULL) fail("the cause: %s; see `jackdaw why`", cause);
+}
+
 /* `status` is that of the input. Returns that of the command. */
-static int report(const struct producer *p, const char *bootstrap, int status)
+static int report(struct producer *p, const char *bootstrap, int status)
 {
     print_summary(p);
-    if (p->timed_out && reach_still_answers(bootstrap))
-        client_report_leaderless(p->rk, p->o->topic);
+    if (p->timed_out) report_timeout(p, bootstrap);
     if (p->o->transaction)
         status = report_outcome(p);
     else if (status != EXIT_OK || p->failed > 0)
@@ -644,6 +717,8 @@ static int report(const struct producer *p, const char *bootstrap, int status)
 
 static int send_all(struct producer *p, struct produce_options *o, const char *bootstrap, int fd)
 {
+    stall_init(&p->stall, bootstrap);
+    strings_add(&p->topics, o->topic);
     produce_topic_init(&p->topic, bootstrap, p->o->topic);
     if (o->dry_run && command_config()->unsupported == NULL &&
         !rights_check(&p->topic.admin, (struct right){ACL_WRITE, .topic = o->topic}))
@@ -663,7 +738,8 @@ static int send_all(struct producer *p, struct produce_options *o, const char *b
     int64_t queue_kib = setting_of(p, "queue.buffering.max.kbytes");
     p->queue_max_bytes = queue_kib == QUEUE_DEFAULT_KIB ? QUEUE_BYTES : (size_t)queue_kib << 10;
     if (p->o->transaction)
-        produce_transaction_init(&p->transaction, p->rk, setting_of(p, "transaction.timeout.ms"));
+        produce_transaction_init(&p->transaction, p->rk, &p->stall,
+                                 setting_of(p, "transaction.timeout.ms"));
     else
         p->record_timeout_ms = setting_of(p, "message.timeout.ms");
 
@@ -685,6 +761,7 @@ int produce_loop(struct produce_options *o)
     if (fd < 0) return fail("%s: %s", o->file, strerror(errno));
 
     struct producer p = {.o = o,
+                         .late_partition = (int32_t)o->partition,
                          .began_ms = clock_ms(),
                          .is_terminal = isatty(STDERR_FILENO) == 1,
                          .is_typed = isatty(fd) == 1};
@@ -697,6 +774,8 @@ int produce_loop(struct produce_options *o)
     if (p.rk != NULL) rd_kafka_destroy(p.rk);
     encoder_close(&p.encoder);
     produce_topic_close(&p.topic);
+    stall_close(&p.stall);
+    strings_close(&p.topics);
     free(bootstrap);
     if (is_file) close(fd);
     free(p.partitions);

@@ -9,9 +9,11 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/text.h"
+#include "cli/base/wait_notice.h"
 
 #define ID_PREFIX "jackdaw-produce-"
 #define SLOT_COUNT 1000
+#define ID_SIZE 1024
 #define STEP_MS 200
 #define BEGIN_TIMEOUT_MS 60000
 #define COMMIT_TIMEOUT_MS 60000
@@ -53,10 +55,11 @@ char *produce_transaction_id(void)
     return format_text(ID_PREFIX "%016llx", number);
 }
 
-void produce_transaction_init(struct produce_transaction *t, rd_kafka_t *rk, int64_t timeout_ms)
+void produce_transaction_init(struct produce_transaction *t, rd_kafka_t *rk, struct stall *stall,
+                              int64_t timeout_ms)
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
-    *t = (struct produce_transaction){.rk = rk, .timeout_ms = timeout_ms};
+    *t = (struct produce_transaction){.rk = rk, .stall = stall, .timeout_ms = timeout_ms};
     /* A second signal ends the process. nohup has set SIGHUP to be ignored. */
     struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND}, old;
     for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
@@ -65,13 +68,18 @@ void produce_transaction_init(struct produce_transaction *t, rd_kafka_t *rk, int
     }
 }
 
+bool produce_transaction_is_late(const struct produce_transaction *t)
+{
+    return t->began_ms != 0 && clock_ms() - t->began_ms >= (uint64_t)t->timeout_ms;
+}
+
 bool produce_transaction_must_end(const struct produce_transaction *t)
 {
     if (caught_signal != 0) {
         fail("interrupted by SIG%s", sigabbrev_np(caught_signal));
         return true;
     }
-    if (t->began_ms == 0 || clock_ms() - t->began_ms < (uint64_t)t->timeout_ms) return false;
+    if (!produce_transaction_is_late(t)) return false;
     fail("the transaction has not ended within its timeout of %g s; raise --timeout (at most the "
          "brokers' transaction.max.timeout.ms), or split the input",
          (double)t->timeout_ms / 1e3);
@@ -102,20 +110,32 @@ static void report(const char *step, rd_kafka_error_t *error)
     rd_kafka_error_destroy(error);
 }
 
+static void report_wait(const struct produce_transaction *t, uint64_t since_ms)
+{
+    static const char what[] = "the coordinator to begin the transaction";
+    char id[ID_SIZE] = "";
+    size_t size = sizeof id;
+    (void)rd_kafka_conf_get(rd_kafka_conf(t->rk), "transactional.id", id, &size);
+    struct stall_needs needs = {.coordinator = {COORDINATOR_TRANSACTION, slice_of_text(id), -1}};
+    if (!stall_report(t->stall, &needs, since_ms, what)) wait_notice(since_ms, "%s", what);
+}
+
 bool produce_transaction_begin(struct produce_transaction *t)
 {
     if (t->began_ms != 0) return true;
 
-    uint64_t end_ms = clock_ms() + BEGIN_TIMEOUT_MS;
+    uint64_t since_ms = clock_ms(), end_ms = since_ms + BEGIN_TIMEOUT_MS;
     rd_kafka_error_t *error;
     while ((error = rd_kafka_init_transactions(t->rk, STEP_MS)) != NULL &&
            rd_kafka_error_is_retriable(error) && clock_ms() < end_ms) {
         rd_kafka_error_destroy(error);
         if (produce_transaction_must_end(t)) return false;
+        report_wait(t, since_ms);
     }
     if (error == NULL) error = rd_kafka_begin_transaction(t->rk);
     if (error != NULL) {
         report("begin", error);
+        if (t->stall->cause != NULL) fail("the cause: %s", t->stall->cause);
         return false;
     }
     t->began_ms = clock_ms();
@@ -128,14 +148,18 @@ enum transaction_outcome produce_transaction_end(struct produce_transaction *t, 
 
     rd_kafka_error_t *error;
     if (commits) {
+        wait_notice_begin(clock_ms(), "the coordinator to commit the transaction");
         error = rd_kafka_commit_transaction(t->rk, COMMIT_TIMEOUT_MS);
+        wait_notice_end(false);
         if (error == NULL) return TRANSACTION_COMMITTED;
         bool is_refused = rd_kafka_error_txn_requires_abort(error) ||
                           rd_kafka_error_code(error) == RD_KAFKA_RESP_ERR__FENCED;
         report("commit", error);
         if (!is_refused) return TRANSACTION_UNKNOWN;
     }
+    wait_notice_begin(clock_ms(), "the coordinator to abort the transaction");
     error = rd_kafka_abort_transaction(t->rk, ABORT_TIMEOUT_MS);
+    wait_notice_end(false);
     if (error == NULL) return TRANSACTION_ABORTED;
 
     /* After a fatal error, its cause has been printed. */

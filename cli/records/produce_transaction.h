@@ -7,8 +7,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "cli/client/stall.h"
+
 struct produce_transaction {
     rd_kafka_t *rk;
+    struct stall *stall;
     int64_t timeout_ms;
     uint64_t began_ms; /* 0: it has not begun. */
 };
@@ -23,11 +26,15 @@ enum transaction_outcome {
  * commands that follow each other on a host get the same one. The caller frees it. */
 char *produce_transaction_id(void);
 
-/* Sends no request. */
-void produce_transaction_init(struct produce_transaction *t, rd_kafka_t *rk, int64_t timeout_ms);
+/* Sends no request. `stall` must stay valid. */
+void produce_transaction_init(struct produce_transaction *t, rd_kafka_t *rk, struct stall *stall,
+                              int64_t timeout_ms);
 
 /* Begins the transaction unless it has begun. */
 bool produce_transaction_begin(struct produce_transaction *t);
+
+/* Returns whether its timeout is over. */
+bool produce_transaction_is_late(const struct produce_transaction *t);
 
 /* True after a signal or the timeout: the caller aborts. */
 bool produce_transaction_must_end(const struct produce_transaction *t);

@@ -8,6 +8,7 @@
 #include "cli/base/password.h"
 #include "cli/base/table.h"
 #include "cli/base/times.h"
+#include "cli/base/wait_notice.h"
 #include "cli/mirror/state.h"
 #include "cli/restore/newer.h"
 #include "common/disk/fs_real.h"
@@ -113,9 +114,11 @@ int source_directories(struct restore *r, const char *prefix, struct strings *ou
     while (!listing.is_complete) {
         int rc;
         uint32_t failures = 0;
+        wait_notice_begin(clock_ms(), "an answer from the bucket %s", store_url(r->store));
         do {
             rc = store_list(&call, &listing, add_directory, out);
         } while (restore_retries(rc, &failures));
+        wait_notice_end(false);
         if (rc != 0) return fail("restore: %s", call.cause);
     }
     if (out->count > 1) qsort(out->items, out->count, sizeof *out->items, compare_texts);

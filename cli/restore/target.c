@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/tcp.h"
 #include "cli/restore/source.h"
 #include "cli/verbs.h"
@@ -41,10 +42,11 @@ static int describe(struct restore *r)
 {
     struct restore_backup_request q = {0};
     struct restore_backup_response a;
-    uint64_t end_ms = clock_ms() + (uint64_t)r->command.timeout_ms;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + (uint64_t)r->command.timeout_ms;
     for (;; pause_us(POLL_US)) {
         if (target_call(r, &q, 0, &a) != EXIT_OK) return EXIT_FAILED;
         if (a.bucket_id != 0 || !a.has_store || clock_ms() >= end_ms) break;
+        wait_notice(began_ms, "the brokers to write to their object store");
     }
     if (!a.has_store)
         return fail("restore: the brokers at %s have no object store; set " STORE_KEY_URL

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/command_config.h"
 #include "common/base/backoff.h"
 #include "common/base/check.h"
@@ -148,7 +149,9 @@ static json_t *call_url(struct schemas_client *c, const char *method, struct sli
                                     .may_use_proxy = true,
                                     .keeps_connection = true};
     struct http_client_response r;
+    wait_notice_begin(clock_ms(), "an answer from %s", c->name);
     int rc = http_curl_send(&q, &r);
+    wait_notice_end(rc == -ERR_AGAIN);
     free(url);
     if (rc != 0) {
         *may_retry = c->has_answered && rc != -ERR_INVALID && rc != -ERR_LIMIT;
@@ -172,7 +175,7 @@ json_t *schemas_call_target(struct schemas_client *c, const char *method, const 
                             struct slice target)
 {
     char *text = body != NULL ? json_dumps(body, JSON_COMPACT) : copy_text("");
-    uint64_t end_ms = clock_ms() + c->timeout_ms;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + c->timeout_ms;
     json_t *json = NULL;
     CHECK(text != NULL);
 
@@ -184,6 +187,7 @@ json_t *schemas_call_target(struct schemas_client *c, const char *method, const 
                                                           &may_retry);
         if (json != NULL || !may_retry || clock_ms() >= end_ms) break;
         if (c->is_cancelled != NULL && c->is_cancelled()) break;
+        wait_notice(began_ms, "the %s: %s", c->url != NULL ? "registry" : "cluster", c->cause);
         pause_us((uint32_t)backoff_ms(PAUSE_FIRST_MS, PAUSE_MAX_MS, retry_count) * 1000);
     }
     free(text);

@@ -5,6 +5,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/where.h"
 #include "cli/topics/progress.h"
 #include "proto/meta/meta.h"
@@ -284,6 +285,17 @@ static const char *blocker_of(struct metadata *m, const struct partition_info *p
     return NULL;
 }
 
+/* Returns what blocks the first reassignment that is blocked. NULL: none is. */
+static const char *first_blocker(struct metadata *m, const struct moves *plan)
+{
+    const char *blocker = NULL;
+    for (size_t i = 0; i < plan->count && blocker == NULL; i++) {
+        const struct partition_info *p = partition_of(m, &plan->items[i]);
+        if (p != NULL && partition_is_moving(p)) blocker = blocker_of(m, p);
+    }
+    return blocker;
+}
+
 static int report_timeout(struct metadata *m, const struct moves *plan, size_t moving)
 {
     size_t stuck = 0;
@@ -300,6 +312,7 @@ static int report_timeout(struct metadata *m, const struct moves *plan, size_t m
 int moves_wait(struct admin *admin, const struct moves *plan, int64_t timeout_ms)
 {
     uint64_t end_ms = clock_ms() + (uint64_t)timeout_ms, sizes_ms = 0, moved_ms = clock_ms();
+    uint64_t unblocked_ms = clock_ms();
     size_t moving = plan->count;
     struct progress_bar bar = {0};
     struct replica_sizes sizes = {0};
@@ -321,6 +334,12 @@ int moves_wait(struct admin *admin, const struct moves *plan, int64_t timeout_ms
             show_progress(&bar, now, plan->count);
         }
         if (moving == 0 || clock_ms() >= end_ms) break;
+
+        const char *blocker = ok ? first_blocker(&m, plan) : admin->cause;
+        if (blocker == NULL)
+            unblocked_ms = clock_ms();
+        else
+            wait_notice(unblocked_ms, "a reassignment: %s", blocker);
         pause_us(metadata_poll_us(&m, POLL_US));
     }
     progress_close(&bar);

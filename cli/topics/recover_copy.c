@@ -5,6 +5,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "proto/msg/cluster/elect_leaders.h"
 
 #define POLL_US 50000
@@ -112,9 +113,11 @@ static int await_leader(struct admin *admin, const struct partition_info *p,
     int32_t number = p->number, broker = copy->broker, leader;
     uint64_t deadline_ms = clock_ms() + admin->timeout_ms;
     bool is_offline = false;
+    wait_notice_begin(clock_ms(), "the election of a leader for %s-%d", topic, number);
     while ((leader = find_new_leader(admin, p, broker, &is_offline)) < 0 && !is_offline &&
            clock_ms() < deadline_ms)
         pause_us(POLL_US);
+    wait_notice_end(false);
     if (leader < 0 && is_offline)
         return fail("%s-%d has no leader: its replica on broker %d is offline; see that "
                     "broker's log. If the copy is corrupt, stop the broker and run `jackdaw log "

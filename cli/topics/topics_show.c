@@ -1,5 +1,6 @@
 /* `jackdaw topics list` and `describe`. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -7,12 +8,15 @@
 #include "cli/base/display.h"
 #include "cli/base/table.h"
 #include "cli/base/times.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/message_json.h"
 #include "cli/topics/details.h"
 #include "cli/topics/topics.h"
 
 #define WATCH_POLL_US 10000
 #define WATCH_TIMEOUT_MS 1000
+#define WATCH_FIELD_COUNT 6
+#define WATCH_EVENTS_MAX 10
 #define TERMINAL_ROWS 200
 
 /* ---- The table. ---- */
@@ -243,74 +247,153 @@ static const struct partition_info *find_like(const struct metadata *m,
     return metadata_partition(m, slice_of_text(p->topic->name), p->number);
 }
 
-static bool is_unchanged(const struct partition_info *a, const struct partition_info *b)
+/* The state of --watch. */
+struct watch {
+    struct metadata brokers; /* Only the brokers. */
+    struct strings events;   /* The last changes of brokers, for a terminal. */
+    bool is_terminal, has_changed;
+    double elapsed_s;
+};
+
+struct shown_field {
+    const char *name;
+    char value[IDS_SIZE];
+};
+
+static void fields_of(const struct partition_info *p, struct shown_field out[WATCH_FIELD_COUNT])
 {
-    return a != NULL && a->leader == b->leader && a->leader_epoch == b->leader_epoch &&
-           a->error == b->error && ids_equal(a->replicas, b->replicas) &&
-           ids_equal(a->isr, b->isr) && ids_equal(a->elr, b->elr) &&
-           ids_equal(a->last_known_elr, b->last_known_elr) && ids_equal(a->offline, b->offline) &&
-           ids_equal(a->adding, b->adding) && ids_equal(a->removing, b->removing) &&
-           ids_equal(a->successor, b->successor);
+    static const char *const names[] = {"leader", "epoch", "replicas", "isr", "elr", "moves"};
+    _Static_assert(sizeof names / sizeof names[0] == WATCH_FIELD_COUNT, "each field has a name");
+    for (size_t i = 0; i < WATCH_FIELD_COUNT; i++) out[i].name = names[i];
+    (void)snprintf(out[0].value, IDS_SIZE, "%d", p->leader);
+    (void)snprintf(out[1].value, IDS_SIZE, "%d", p->leader_epoch);
+    (void)ids_format(p->replicas, out[2].value);
+    (void)ids_format(p->isr, out[3].value);
+    (void)ids_format(p->elr, out[4].value);
+    if (*move_text(p, out[5].value) == 0) (void)snprintf(out[5].value, IDS_SIZE, "-");
 }
 
-static void print_change(const struct partition_info *old, const struct partition_info *p,
-                         double elapsed_s)
+/* Prints the fields that have changed; without `old`, all of them. */
+static void watch_partition(struct watch *w, const struct partition_info *old,
+                            const struct partition_info *p)
 {
-    char replicas[IDS_SIZE], isr[IDS_SIZE], elr[IDS_SIZE], moves[IDS_SIZE], from[32] = "";
-    if (old != NULL && old->leader != p->leader) snprintf(from, sizeof from, "%d -> ", old->leader);
-    bool is_moving = *move_text(p, moves) != 0;
-    table_printf("+%.3f s  %s-%d  leader %s%d  epoch %d  replicas %s  isr %s  elr %s%s%s\n",
-                 elapsed_s, p->topic->name, p->number, from, p->leader, p->leader_epoch,
-                 ids_format(p->replicas, replicas), ids_format(p->isr, isr),
-                 ids_format(p->elr, elr), is_moving ? "  moves " : "", moves);
+    struct shown_field before[WATCH_FIELD_COUNT], now[WATCH_FIELD_COUNT];
+    char text[WATCH_FIELD_COUNT * 3 * IDS_SIZE] = "";
+    size_t used = 0;
+    fields_of(old != NULL ? old : p, before);
+    fields_of(p, now);
+    for (size_t i = 0; i < WATCH_FIELD_COUNT; i++) {
+        bool is_changed = strcmp(before[i].value, now[i].value) != 0;
+        bool is_no_move = i == WATCH_FIELD_COUNT - 1 && strcmp(now[i].value, "-") == 0;
+        if (!is_changed && (old != NULL || is_no_move)) continue;
+        used += (size_t)snprintf(text + used, sizeof text - used, "  %s %s%s%s", now[i].name,
+                                 is_changed ? before[i].value : "", is_changed ? " -> " : "",
+                                 now[i].value);
+    }
+    w->has_changed |= used > 0;
+    if (used > 0 && !w->is_terminal)
+        table_printf("+%.3f s  %s-%d%s\n", w->elapsed_s, p->topic->name, p->number, text);
 }
 
-static void print_screen(struct topics_command *c, double elapsed_s)
+/* NULL: nothing has happened. Either broker may be NULL, if it is not registered. */
+static const char *broker_event(const struct broker_info *old, const struct broker_info *b,
+                                bool is_first)
+{
+    bool was_up = old != NULL && !old->is_fenced, is_up = b != NULL && !b->is_fenced;
+    if (is_first) return is_up ? NULL : "is down";
+    if (was_up && !is_up) return old->is_stopping ? "has stopped" : "is down";
+    if (!was_up && is_up) return old != NULL ? "is back" : "has joined";
+    if (!is_up) return NULL;
+    if (old->epoch != b->epoch) return "has restarted";
+    return b->is_stopping && !old->is_stopping ? "is stopping" : NULL;
+}
+
+static void watch_broker(struct watch *w, const struct metadata *now, int32_t id)
+{
+    const char *event = broker_event(metadata_broker(&w->brokers, id), metadata_broker(now, id),
+                                     w->brokers.broker_count == 0);
+    if (event == NULL) return;
+
+    char *line = format_text("+%.3f s  broker %d %s", w->elapsed_s, id, event);
+    if (w->is_terminal)
+        strings_add(&w->events, line);
+    else
+        puts(line);
+    free(line);
+    w->has_changed = true;
+}
+
+/* The watch continues at the other brokers if its bootstrap servers fail. */
+static void watch_brokers(struct watch *w, struct admin *admin)
+{
+    struct metadata now = {0};
+    if (!metadata_read_brokers(&now, admin)) {
+        metadata_close(&now);
+        return;
+    }
+    EACH_BROKER (&now, b) {
+        watch_broker(w, &now, b->id);
+        if (!b->is_fenced && b->host[0] != 0) admin_add_server(admin, b->address);
+    }
+    EACH_BROKER (&w->brokers, b) {
+        if (metadata_broker(&now, b->id) == NULL) watch_broker(w, &now, b->id);
+    }
+    metadata_close(&w->brokers);
+    w->brokers = now;
+}
+
+static void print_screen(struct topics_command *c, const struct watch *w)
 {
     struct details rows = selected_rows(c);
     printf("\033[H\033[J%s, %.1f s  (Ctrl-C to quit)\n\n",
-           c->names->count > 0 ? c->names->items[0] : "all topics", elapsed_s);
+           c->names->count > 0 ? c->names->items[0] : "all topics", w->elapsed_s);
     print_rows(&c->metadata.pool, page_of(c->o, rows), true, false);
     if (rows.count > TERMINAL_ROWS)
         printf("... and %zu more partitions\n", rows.count - TERMINAL_ROWS);
+    size_t first = w->events.count > WATCH_EVENTS_MAX ? w->events.count - WATCH_EVENTS_MAX : 0;
+    for (size_t i = first; i < w->events.count; i++)
+        printf("%s%s\n", i == first ? "\n" : "", w->events.items[i]);
 }
 
-/* A terminal gets the whole table, and a pipe a line for each partition that has changed. */
-static void print_changes(struct topics_command *c, const struct metadata *before, double elapsed_s)
+/* A terminal gets the whole table, and a pipe a line for each change. The brokers are read after
+ * the partitions, and printed before them: so a cause precedes its effects. */
+static void print_changes(struct topics_command *c, struct watch *w, const struct metadata *before)
 {
-    bool is_terminal = isatty(STDOUT_FILENO), has_changed = false;
+    w->has_changed = false;
+    watch_brokers(w, &c->admin);
     EACH_PARTITION (&c->metadata, p) {
-        if (!is_selected(c, p) || is_unchanged(find_like(before, p), p)) continue;
-        has_changed = true;
-        if (!is_terminal) print_change(find_like(before, p), p, elapsed_s);
+        if (is_selected(c, p)) watch_partition(w, find_like(before, p), p);
     }
     EACH_PARTITION (before, p) {
         if (!is_selected(c, p) || find_like(&c->metadata, p) != NULL) continue;
-        has_changed = true;
-        if (!is_terminal)
-            table_printf("+%.3f s  %s-%d  deleted\n", elapsed_s, p->topic->name, p->number);
+        w->has_changed = true;
+        if (!w->is_terminal)
+            table_printf("+%.3f s  %s-%d  deleted\n", w->elapsed_s, p->topic->name, p->number);
     }
-    if (is_terminal && has_changed) print_screen(c, elapsed_s);
+    if (w->is_terminal && w->has_changed) print_screen(c, w);
     fflush(stdout);
 }
 
 static int watch(struct topics_command *c)
 {
-    bool has_failed = false;
-    uint64_t began_ms = clock_ms();
+    struct watch w = {.is_terminal = isatty(STDOUT_FILENO)};
+    uint64_t began_ms = clock_ms(), read_ms = began_ms;
     while ((c->o->for_ms == 0 || clock_ms() - began_ms < (uint64_t)c->o->for_ms) &&
            !ferror(stdout)) {
         struct metadata now = {0}, before = c->metadata;
-        bool is_read = metadata_read_topics(&now, &c->admin, selection_topics(&c->selection));
-        if (!is_read && !has_failed) fail("%s; retrying", c->admin.cause);
-        has_failed = !is_read;
-        if (is_read) {
+        if (metadata_read_topics(&now, &c->admin, selection_topics(&c->selection))) {
             c->metadata = now;
-            print_changes(c, &before, (double)(clock_ms() - began_ms) / 1e3);
+            read_ms = clock_ms();
+            w.elapsed_s = (double)(read_ms - began_ms) / 1e3;
+            print_changes(c, &w, &before);
             metadata_close(&before);
+        } else {
+            wait_notice(read_ms, "the cluster: %s", c->admin.cause);
         }
         pause_us(metadata_poll_us(&c->metadata, WATCH_POLL_US));
     }
+    metadata_close(&w.brokers);
+    strings_close(&w.events);
     return c->selection.count > 0 && selected_rows(c).count == 0 ? print_missing(c) : EXIT_OK;
 }
 

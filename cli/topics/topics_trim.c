@@ -19,7 +19,6 @@
 #include "proto/msg/node/call_registry.h"
 
 #define DELETE_RECORDS_VERSION 2
-#define SILENCE_MS 1000 /* After this time, print the reason of a wait. */
 #define PARTITIONS_PER_REQUEST 500
 #define COMPACTED "%s is compacted, and only a topic whose cleanup.policy has delete can be trimmed"
 
@@ -362,15 +361,7 @@ int topics_trim(struct topics_command *c)
     if (c->o->file == NULL) (void)selection_sort(&c->selection);
 
     struct trim t = {c, admin, &c->metadata, .time_ms = c->o->before_ms};
-    uint64_t report_ms = clock_ms() + SILENCE_MS;
-    while (admin_attempt(admin)) {
-        plan(&t);
-        if (admin->cause == NULL || admin->is_final || clock_ms() < report_ms ||
-            clock_ms() >= admin->end_ms)
-            continue;
-        fail("%s; waiting up to %u s (--timeout)", admin->cause, admin->timeout_ms / 1000);
-        report_ms = UINT64_MAX;
-    }
+    while (admin_attempt(admin)) plan(&t);
     if (admin->cause != NULL) return fail("%s; nothing was deleted", admin->cause);
 
     EACH_TOPIC (t.m, topic) {

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/records/consume_output.h"
 #include "cli/records/decoder.h"
 #include "cli/records/record_json.h"
@@ -223,20 +224,45 @@ static bool work_round(struct worker *w, bool waits)
     return has_worked;
 }
 
+/* False: the worker only waits for new records. */
+static bool report_wait(const struct worker *w)
+{
+    const struct member *m = &w->member;
+    if (m->problem != NULL) {
+        wait_notice(m->problem_since_ms, "the cluster: %s", m->problem);
+        return true;
+    }
+    if (!m->is_assigned) {
+        wait_notice(w->record_ms, "group %s to assign partitions", m->group);
+        return true;
+    }
+    for (const struct member_topic *t = m->topics; t < m->topics + m->topic_count; t++) {
+        for (int32_t i = 0; i < t->partition_count; i++) {
+            if (!t->is_assigned[i] || t->leaders[i] >= 0) continue;
+            wait_notice(w->record_ms, "records: %s-%d has no leader", t->name, i);
+            return true;
+        }
+    }
+    if (w->o->exit_at_end)
+        wait_notice(w->record_ms,
+                    "the remaining records of group %s; see `jackdaw groups describe`", m->group);
+    return false;
+}
+
 static void on_idle(struct worker *w)
 {
     const struct member *m = &w->member;
     uint64_t idle_ms = clock_ms() - w->record_ms;
     bool is_timeout = w->o->timeout_ms > 0 && idle_ms >= (uint64_t)w->o->timeout_ms;
-    bool is_stuck = m->problem != NULL && clock_ms() - m->problem_since_ms >= SILENCE_MS;
     bool is_puzzling = w->got == 0 && idle_ms >= SILENCE_MS && isatty(STDERR_FILENO);
     if (w->o->command == NULL) consume_output_probe(&w->output);
     if (is_timeout) w->status = fail("no record within %g s", (double)w->o->timeout_ms / 1e3);
-    if (w->has_reported || !(is_timeout || is_stuck || is_puzzling)) return;
+    if (!is_timeout && report_wait(w)) return;
+    if (w->has_reported || !(is_timeout || is_puzzling)) return;
 
     w->has_reported = true;
     if (m->problem != NULL)
-        fail("waiting for the cluster: %s", m->problem);
+        fail("%s", m->problem);
     else if (w->got == 0)
         fail("a new share group starts at the end of the log, unless its setting "
              "share.auto.offset.reset is earliest");

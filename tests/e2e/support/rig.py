@@ -23,6 +23,7 @@ os.environ.setdefault("JACKDAW_NUM_BROKERS_PER_HOST", "1024")
 os.environ.update(XDG_CONFIG_HOME=os.devnull, JACKDAW_PROFILE="")
 
 TIMEOUT_S = 60
+NOTICE = "jackdaw: waiting for "
 POLL_S, POLL_MAX_S = 0.005, 0.1
 # A cluster's ports are within PORTS of its first. They are below the ephemeral range, so that an outgoing connection cannot take the port
 # of a node that is down.
@@ -45,8 +46,8 @@ def until(what, condition, timeout=TIMEOUT_S):
 
 
 def complaints(done):
-    """The lines of a command's standard error, without the one that names the cluster."""
-    return [line for line in done.stderr.splitlines() if " acts on the cluster " not in line]
+    """The lines of a command's standard error, without the one that names the cluster, and those about waits."""
+    return [line for line in done.stderr.splitlines() if " acts on the cluster " not in line and not line.startswith(NOTICE)]
 
 
 def list_paths(directory, pattern):
@@ -142,6 +143,8 @@ class Cluster:
                               timeout=self.run_timeout_s)
         if check and done.returncode != 0:
             raise AssertionError(f"jackdaw {' '.join(words)}: status {done.returncode}: {done.stdout}{done.stderr}")
+        # On a slow machine, any command may say that it waits. cli/waits checks those lines.
+        done.stderr = "".join(line for line in done.stderr.splitlines(keepends=True) if not line.startswith(NOTICE))
         return done
 
     def up(self):

@@ -19,6 +19,7 @@ from pathlib import Path
 REPLACED = {
     "base_clock.c.o",
     "base_interrupt.c.o",
+    "base_wait_notice.c.o",
     "client_tcp.c.o",
     "cluster_controller_program.c.o",
     "doctor_tasks.c.o",

@@ -10,6 +10,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/interrupt.h"
+#include "cli/base/wait_notice.h"
 #include "cli/doctor/tasks.h"
 #include "common/base/check.h"
 #include "tests/sim/cluster/cluster.h"
@@ -309,6 +310,26 @@ void pause_us(uint32_t us)
 void interrupt_note(const char *text)
 {
     (void)text;
+}
+
+/* Nobody watches a command wait. */
+void wait_notice_enable(void)
+{
+}
+
+void wait_notice(uint64_t since_ms, const char *format, ...)
+{
+    (void)since_ms, (void)format;
+}
+
+void wait_notice_begin(uint64_t since_ms, const char *format, ...)
+{
+    (void)since_ms, (void)format;
+}
+
+void wait_notice_end(bool has_timed_out)
+{
+    (void)has_timed_out;
 }
 
 /* ---- The C library. ---- */
