@@ -36,7 +36,7 @@ static void explain_level(struct demo *d, const struct level *l)
 {
     static const char *const kept[] = {
         [ACKS_0] = " this time, but it cannot know: it gets no acknowledgements",
-        [ACKS_1] = " this time: the followers had copied every acknowledged record",
+        [ACKS_1] = " this time: the new leader had every acknowledged record",
         [ACKS_ALL] = ": it is acknowledged only when all in-sync replicas have the record",
     };
     uint64_t lost = numbered_missing(&l->producer);
@@ -55,6 +55,28 @@ static void explain_level(struct demo *d, const struct level *l)
                      records(d, lost, "acknowledged "));
 }
 
+static bool has_spared_acks_1(const struct demo *d)
+{
+    EACH_LEVEL (d, l) {
+        if (l->acks == ACKS_1) return numbered_missing(&l->producer) == 0;
+    }
+    return false;
+}
+
+static void explain_failures(struct demo *d)
+{
+    const char *list = NULL;
+    EACH_LEVEL (d, l) {
+        uint64_t failed = l->producer.sent - l->producer.delivered;
+        if (failed == 0) continue;
+        list = list == NULL
+                   ? pool_format(&d->pool, "acks=%s gave up on %s", l->name, records(d, failed, ""))
+                   : pool_format(&d->pool, "%s, acks=%s on %" PRIu64, list, l->name, failed);
+    }
+    if (list != NULL)
+        table_printf("%s.\nThose do not count as lost: the producer knows of them.\n", list);
+}
+
 static void explain(struct demo *d)
 {
     uint64_t missing = 0, duplicated = 0;
@@ -69,13 +91,9 @@ static void explain(struct demo *d)
     else
         EACH_LEVEL (d, l) explain_level(d, l);
 
-    EACH_LEVEL (d, l) {
-        uint64_t failed = l->producer.sent - l->producer.delivered;
-        if (failed > 0)
-            table_printf("acks=%s got an error for %s. An application would send such records "
-                         "again.\n",
-                         l->name, records(d, failed, ""));
-    }
+    if (d->is_read && d->failover_count > 0 && d->staged_pause_ns == 0 && has_spared_acks_1(d))
+        puts("To see acks=1 lose records, pause the followers before you kill the leader.");
+    explain_failures(d);
     if (d->is_read && duplicated > 0)
         puts("Duplicates are retries after a missing acknowledgement. Idempotent producers avoid "
              "them.");
