@@ -17,6 +17,7 @@
 #include "common/store/store.h"
 #include "common/world/service.h"
 #include "common/world/world.h"
+#include "proto/config/image.h"
 #include "proto/config/node_config.h"
 #include "proto/metrics/node_facts.h"
 #include "security/config/configure.h"
@@ -236,6 +237,8 @@ int main(int argc, char **argv)
     textlog_open();
     crash_dump_install(PROGRAM.name);
     bool is_check = node_take_flag(&argc, argv, "--check-config");
+    if (node_take_flag(&argc, argv, "--image"))
+        return image_print(&config, argc, argv, environ) == 0 ? 0 : node_refused(&PROGRAM, &config);
     if (!node_begin(&PROGRAM, argc, argv, environ, &config, &status)) return status;
     textlog_set_masks(&config.masks);
     if (broker_configure(&config, &options) != 0 || configure_web(&config, &options, &web) != 0 ||

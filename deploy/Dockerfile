@@ -27,16 +27,16 @@ RUN /src/deploy/tools/install /out
 
 FROM ${BASE}
 COPY --from=build /out /
+# A new volume gets the mode of its directory. Any user may write to these, because compose files set `user:`.
 # The build fails here if a library or a symbol is missing.
 RUN useradd --system --no-log-init --uid 9092 --home-dir /var/lib/jackdaw jackdaw \
- && install -d -o jackdaw -g jackdaw /var/lib/jackdaw \
- && install -d -o jackdaw -g jackdaw -m 0750 /var/lib/jackdaw/data \
+ && install -d -o jackdaw -g jackdaw -m 0777 /var/lib/jackdaw /var/lib/jackdaw/data /var/lib/kafka /var/lib/kafka/data \
+      /bitnami /bitnami/kafka /bitnami/kafka/data /tmp/kafka-logs /tmp/kraft-combined-logs /tmp/kraft-broker-logs /tmp/kraft-controller-logs \
  && for program in /usr/local/bin/jackdaw*; do LD_BIND_NOW=1 $program --version || exit 1; done
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # A number, so that Kubernetes can verify runAsNonRoot.
 USER 9092
 WORKDIR /var/lib/jackdaw
-# A named volume that is mounted here gets the owner and mode of this directory.
 VOLUME /var/lib/jackdaw/data
 EXPOSE 9092 9640
 STOPSIGNAL SIGTERM

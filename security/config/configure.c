@@ -256,14 +256,15 @@ static void find_open(struct settings *s, struct security_options *o)
     }
     if (names == NULL) return;
 
-    bool is_list = allowed != NULL && strcasecmp(allowed, "false") != 0;
+    /* A list of this program's listeners would be followed by the refusal of the next program. */
     o->open_listeners = names;
     o->open_refusal = settings_format(
         s,
         "a new cluster is not created with a listener that is open to the network without "
         "authentication: %s; use SASL, or SSL with ssl.client.auth=required, or, on a trusted "
-        "network, %s%s%s",
-        names, is_list ? "add " : "set " ALLOW_OPEN "=", names, is_list ? " to " ALLOW_OPEN : "");
+        "network, set " ALLOW_OPEN "=true on each node (in a container: "
+        "KAFKA_ALLOW_UNAUTHENTICATED_LISTENERS=true)",
+        names);
 }
 
 void security_warn_open(const struct node_program *program, const struct security_options *o,

@@ -118,6 +118,20 @@ static bool any_uses(struct image *x, uint32_t listener_count, const char *what)
     return false;
 }
 
+/* The user may believe that these variables alone protect the node. */
+static void warn_unused(struct image *x, const char *what, const char *const *variables)
+{
+    for (; *variables != NULL; variables++) {
+        if (find_variable(x, *variables, "") == NULL &&
+            find_variable(x, *variables, "_FILE") == NULL)
+            continue;
+        config_note(x->s.c,
+                    "warning: %s has no effect: no listener uses %s; see "
+                    "listener.security.protocol.map",
+                    *variables, what);
+    }
+}
+
 /* ---- TLS. ---- */
 
 /* Returns the path of a file in the image's directories of certificates; NULL: there is none. */
@@ -200,7 +214,12 @@ static void give_tls(struct image *x)
         if (config_is_listener_variable(name))
             give_client_auth(x, settings_format(&x->s, "%.*s", SLICE_TEXT(name)));
     }
-    if (any_uses(x, x->own_count, "SSL")) give_stores(x);
+    if (any_uses(x, x->own_count, "SSL"))
+        give_stores(x);
+    else
+        warn_unused(x, "SSL",
+                    (const char *[]){"KAFKA_TLS_TYPE", "KAFKA_TLS_TRUSTSTORE_FILE",
+                                     "KAFKA_CERTIFICATE_PASSWORD", NULL});
 }
 
 /* ---- SASL. ---- */
@@ -325,7 +344,13 @@ static void give_sasl(struct image *x)
 {
     /* A controller creates the SCRAM users for the listeners of the brokers. */
     bool has_map = find_key(x, "listener.security.protocol.map") != NULL;
-    if (!any_uses(x, has_map ? x->listener_count : x->own_count, "SASL")) return;
+    if (!any_uses(x, has_map ? x->listener_count : x->own_count, "SASL")) {
+        warn_unused(x, "SASL",
+                    (const char *[]){"KAFKA_CLIENT_USERS", "KAFKA_CLIENT_PASSWORDS",
+                                     "KAFKA_INTER_BROKER_PASSWORD", "KAFKA_CONTROLLER_PASSWORD",
+                                     NULL});
+        return;
+    }
 
     struct users u = {
         .controller =

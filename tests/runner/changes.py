@@ -56,6 +56,7 @@ RULES = (
     ("deploy/helm/", "e2e/deployment/chart", "e2e/deployment/pods"),
     ("deploy/tools/|docs/kafka-tools.md", "e2e/deployment/kafka_scripts"),
     ("deploy/(Dockerfile|compose|create-secrets|entrypoint|image|single-node|advertise|testcontainers)|\\.dockerignore", "e2e/deployment/compose"),
+    ("deploy/(Dockerfile|entrypoint|image|single-node)|proto/config/image|tests/e2e/fixtures/containers/", "e2e/deployment/other_images"),
     ("deploy/(debian|examples|systemd|meson)", "e2e/deployment/installed", "e2e/deployment/three_hosts"),
 )
 # Pages that tests run, or compare with the programs. tidy checks the others.

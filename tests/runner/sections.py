@@ -45,7 +45,7 @@ WITH_S3 = ("compose", "everything", "load_s3", "s3_rules")
 WITH_AZURITE = ("azure", "damage", "s3_rules")
 WITH_JAVA = ("faults", "import", "load_s3")  # These use Apache's client.
 WITH_BROWSER = ("page", "page_admin", "page_records")
-HEAVY = ("compose", "chart", "pods", *WITH_BROWSER, *WITH_JAVA)
+HEAVY = ("compose", "other_images", "chart", "pods", *WITH_BROWSER, *WITH_JAVA)
 WITH_ASAN = ("cli/bundle", "cli/spelling", "mirror/cutover", "tiered/restore")  # Most verbs, cheaply.
 # Selections of meson's tests.
 UNIT_SUITES = ("--no-suite", "sim", "--no-suite", "search")
@@ -171,9 +171,9 @@ def section_e2e() -> Iterator[Job]:
             continue
         after = (GCC, needs[script.name]) if script.name in needs else (GCC,)
         after += (servers,) * (script.name in WITH_S3) + (azurite,) * (script.name in WITH_AZURITE)
-        # `compose` installs packages, and then makes a network of its own.
+        # The tests of the image install packages, and then make a network of their own.
         yield Script(f"e2e/{script.parent.name}/{script.name}", (str(script), str(TOP / BUILD)), after,
-                     needs_network=script.name == "compose", is_alone=script.name in ALONE, is_heavy=script.name in HEAVY,
+                     needs_network=script.name in ("compose", "other_images"), is_alone=script.name in ALONE, is_heavy=script.name in HEAVY,
                      may_skip=not (IS_STRICT and script.name in (*WITH_S3, "azure", "request_budget")))
 
 

@@ -127,7 +127,7 @@ test('controller', executable('test_controller', 'controller/test_controller.c',
   link_with: [controller, meta, proto, world, common]), timeout: 120)
 
 # An environment and a command line are made of literals there.
-foreach name : ['config', 'config_listeners']
+foreach name : ['config', 'config_image', 'config_listeners']
   test(name, executable('test_' + name, 'proto/test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args + ['-Wno-write-strings'], dependencies: criterion,
     link_with: [broker, controller, config, meta, proto, world, common]))

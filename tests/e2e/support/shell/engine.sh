@@ -70,3 +70,21 @@ import_base() {
   # shellcheck source=deploy/debian/root.sh
   docker image inspect debian:13 >/dev/null 2>&1 || (. "$top/deploy/debian/root.sh" && docker import "$(root_tarball trixie)" debian:13)
 }
+
+# copy_source DIR: the checkout without its builds.
+copy_source() {
+  mkdir "$1" && tar -C "$top" -c --anchored --exclude=./build --exclude='./build-*' --exclude=./.git/objects --exclude='./*-data' . | tar -C "$1" -x
+}
+
+# use_programs DIR: the Dockerfile there copies the programs of BUILD instead of compiling.
+use_programs() {
+  cp -r "${build:?}/image" "$1/programs" && printf '#!/bin/sh\ncp -r /src/programs "$2"\n' >"$1/deploy/image/compile"
+}
+
+# The programs of scripts/test --all name the loader and the libraries by their paths on the host.
+reset_loader() {
+  local program
+  for program in programs/usr/local/bin/*; do
+    patchelf --remove-rpath "$program" && patchelf --set-interpreter "$(patchelf --print-interpreter /bin/bash)" "$program" || return 1
+  done
+}

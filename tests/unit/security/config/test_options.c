@@ -211,6 +211,9 @@ CASE(a_near_miss_of_a_security_key_is_refused_in_the_environment)
                       "KAFKA_CLIENT_USERS=unused",
                       NULL};
     cr_expect_eq(load_as(TLS, others, AS_IS), 0, "%s", c.error);
+    cr_expect(has_note("KAFKA_CLIENT_USERS has no effect: no listener uses SASL"));
+    cr_expect_eq(load_as(SCRAM, (char *[]){"KAFKA_TLS_TYPE=PEM", NULL}, AS_IS), 0, "%s", c.error);
+    cr_expect(has_note("KAFKA_TLS_TYPE has no effect: no listener uses SSL"));
 }
 
 CASE(bitnamis_variables_require_client_certificates_unless_a_key_is_set)
@@ -547,5 +550,6 @@ CASE(open_listeners_are_named_unless_they_are_allowed)
     }
     accept_file(TLS "listeners=IN://localhost:1,CONTROLLER://:3");
     cr_expect(strstr(k->open_refusal, "ssl.client.auth=required") != NULL);
-    cr_expect(strstr(k->open_refusal, "allow.unauthenticated.listeners=CONTROLLER") != NULL);
+    cr_expect(strstr(k->open_refusal, "allow.unauthenticated.listeners=true") != NULL);
+    cr_expect(strstr(k->open_refusal, "KAFKA_ALLOW_UNAUTHENTICATED_LISTENERS=true") != NULL);
 }
