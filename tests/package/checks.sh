@@ -40,7 +40,7 @@ says() {
 # with_tools_of BUILD COMMAND...: runs meson or ninja where that build directory was made.
 with_tools_of() { if [ -e "$1/debian13" ]; then (cd "$1" && "${top:?}/scripts/debian13" "${@:2}"); else "${@:2}"; fi; }
 
-# main_job RECORDS: the README's example, in an empty directory, with the `jackdaw` in PATH.
+# main_job RECORDS: writes, kills a broker and reads, in an empty directory, with the `jackdaw` in PATH.
 main_job() (
   directory=$(mktemp -d)
   trap 'jackdaw down --wipe; cd /; rm -rf "$directory"' EXIT
