@@ -53,29 +53,54 @@ static int64_t earliest_fork(const struct ledger *l, const struct meta_image *im
     return missed_count > META_EARLIER_LOSSES_MAX ? 0 : fork;
 }
 
+/* Whether the controller cannot compare two logs, because it learns only their last epochs. */
+static bool hide_common_epoch(const struct partition *a, const struct partition *b)
+{
+    struct log_epoch of_a[LOG_EPOCHS_MAX], of_b[LOG_EPOCHS_MAX];
+    uint32_t count_a = partition_last_epochs(a, of_a), count_b = partition_last_epochs(b, of_b);
+    for (uint32_t i = 0; i < count_a; i++) {
+        for (uint32_t j = 0; j < count_b; j++) {
+            if (of_a[i].epoch == of_b[j].epoch) return false;
+        }
+    }
+    return journal_epochs(a->journal)->count > count_a ||
+           journal_epochs(b->journal)->count > count_b;
+}
+
+/* Returns the broker's replica if the controller could ask it in that epoch, or NULL. */
+static const struct partition *find_reporter(const struct cluster_node *n,
+                                             const struct meta_image *image,
+                                             const struct meta_partition *state,
+                                             const struct leaderless_epoch *v)
+{
+    const struct partition *p = cluster_replica(n, v->topic_id, v->number);
+    if (p == NULL || p->state != PARTITION_READY || p->replica.leader_epoch != v->epoch)
+        return NULL;
+    int32_t id = p->host->options->id;
+    return broker_is_usable(image, id) && !id_set_has(&state->offline, id) ? p : NULL;
+}
+
 /* Notes what the replicas know at the moment of an unclean election. */
 static void note_election(const struct cluster *c, const struct meta_image *image,
                           const struct meta_partition *state, struct leaderless_epoch *v)
 {
-    bool is_comparable = true;
-    int64_t leader_fork = INT64_MAX;
+    const struct partition *elected = NULL;
+    if (state->leader != META_NOBODY)
+        elected = find_reporter(&c->brokers[state->leader - 1], image, state, v);
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
-        const struct partition *p = cluster_replica(&c->brokers[i], v->topic_id, v->number);
-        if (p == NULL || p->state != PARTITION_READY || p->replica.leader_epoch != v->epoch)
-            continue;
-        int32_t id = p->host->options->id;
-        if (!broker_is_usable(image, id) || id_set_has(&state->offline, id)) continue;
+        const struct partition *p = find_reporter(&c->brokers[i], image, state, v);
+        if (p == NULL) continue;
 
         int64_t watermark = p->replica.high_watermark, fork = earliest_fork(c->ledger, image, p, v);
         if (watermark > v->watermark) v->watermark = watermark;
         if (fork < watermark) watermark = fork;
+        if (elected != NULL &&
+            (is_before_recovery(image, elected, v->epoch) || hide_common_epoch(elected, p))) {
+            fork = earliest_fork(c->ledger, image, elected, v);
+            if (fork < watermark) watermark = fork;
+        }
         if (watermark > v->unforked_below) v->unforked_below = watermark;
-        if (journal_epochs(p->journal)->count > LOG_EPOCHS_MAX) is_comparable = false;
-        if (id != state->leader) continue;
-        leader_fork = fork;
-        if (is_before_recovery(image, p, v->epoch)) is_comparable = false;
     }
-    if (!is_comparable && leader_fork < v->unforked_below) v->unforked_below = leader_fork;
     v->loss_offset = state->loss_offset;
     v->has_ended_uncleanly = true;
 }

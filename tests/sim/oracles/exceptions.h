@@ -88,7 +88,9 @@
       "After 30 s.") \
     X(unknown_fork, LOGS, "[wide]", \
       "A log is from before an unclean election, a recovery of the quorum or a mirror's rewind. " \
-      "The report begins where the histories may differ; no node knows where they do.", \
+      "The report begins where the histories may differ; no node knows where they do. A replica " \
+      "with a higher high watermark proves more, unless its last eight leader epochs and those " \
+      "of the elected log have none in common.", \
       "With that report.") \
     X(lost_tombstone, INHERENT, "[untrue]", \
       "A tombstone is reported as lost, and an earlier value of its key is read again.", \
