@@ -97,6 +97,7 @@ static void on_registration(struct world *w, uint8_t registered)
     for (int i = 0; i < PROPOSALS_MAX; i++)
         w->proposals[i].outdated |= w->proposals[i].isr & bit(registered);
     if (w->late.viewer != 0) w->late.view.restarted |= bit(registered);
+    if (w->backup.id == registered) w->backup.is_outdated = true;
     if (w->late.fetch.follower == registered) w->late.fetch.is_outdated = true;
     if (w->late.reporter != registered) return;
     w->late.reporter = 0;
@@ -370,11 +371,36 @@ static bool black_out(struct step *step, const struct action *a)
     return true;
 }
 
+static bool back_up(struct step *step, const struct action *a)
+{
+    struct report files = report_of(&step->world->nodes[a->id - 1]);
+    NOTE("the files of broker %d are copied", a->id);
+    step->world->backup = (struct backup){
+        .id = a->id,
+        .log = files.log,
+        .high_watermark = bounds.checkpoints ? files.high_watermark : files.log.start};
+    return true;
+}
+
+/* A copy from the broker's last run has its incarnation. Only its boot mark does not match. */
+static enum disk restore(struct step *step, uint8_t id)
+{
+    struct world *w = step->world;
+    struct backup backup = w->backup;
+    NOTE(" with the backup from %s run", backup.is_outdated ? "an earlier" : "its last");
+    oracles_on_loss(step, id);
+    w->nodes[id - 1].log = backup.log;
+    w->nodes[id - 1].high_watermark = backup.high_watermark;
+    w->backup = (struct backup){0};
+    return backup.is_outdated ? DISK_OUTDATED : DISK_REBOOTED;
+}
+
 /* A dead broker does nothing, so the fate of its disk can be chosen when it starts again. */
 static enum disk damage(struct step *step, const struct action *a)
 {
     struct node *n = &step->world->nodes[a->id - 1];
     if (a->kind == STEP_RESTART && bounds.power != POWER_ALWAYS) return DISK_INTACT;
+    if (a->kind == STEP_RESTORE) return restore(step, a->id);
 
     if (a->loss_count > 0 || !bounds.flush) oracles_on_loss(step, a->id);
     if (a->kind == STEP_WIPE) {
@@ -473,6 +499,8 @@ static const struct {
     [STEP_POWER_FAILURE] = {start, true},
     [STEP_WIPE] = {start, true},
     [STEP_OLD_COPY] = {start, true},
+    [STEP_BACK_UP] = {back_up, false},
+    [STEP_RESTORE] = {start, true},
     [STEP_FAILOVER] = {fail_over, true},
     [STEP_STOP] = {stop, true},
     [STEP_EXIT] = {crash, true},

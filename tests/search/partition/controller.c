@@ -167,6 +167,9 @@ static void register_broker(const struct request *request)
 
     struct slice why;
     CHECK(decide_register(&fixture->image, &m, fixture->image.index + 1, &fixture->d, &why) == 0);
+    struct meta_record *last = &fixture->d.records[fixture->d.count - 1];
+    CHECK(last->kind == META_BROKER);
+    if (bounds.old_disk_keeps_rank) last->broker.has_other_logs = false;
 }
 
 static uint8_t alter_isr(const struct proposal *p)
@@ -297,7 +300,7 @@ struct outcome controller_decide(struct search *s, const struct metadata *metada
         struct key {
             struct metadata metadata;
             struct request request;
-            uint8_t unclean, canary[2];
+            uint8_t unclean, keeps_rank, canary[2];
         } key;
         struct outcome outcome;
     } memos[MEMO_COUNT];
@@ -307,6 +310,7 @@ struct outcome controller_decide(struct search *s, const struct metadata *metada
     struct key key = {*metadata,
                       *request,
                       (uint8_t)bounds.unclean,
+                      (uint8_t)bounds.old_disk_keeps_rank,
                       {(uint8_t)canary_active, (uint8_t)(canary_active >> 8)}};
     struct memo *memo = &memos[crc32c(&key, sizeof key) % MEMO_COUNT];
     if (memcmp(&memo->key, &key, sizeof key) != 0) {

@@ -76,6 +76,7 @@ static void find_epochs(const struct world *w)
         if (bounds.trims) add_epochs(w, &n->unclean_epoch, 1);
         if (bounds.trims) add_epochs(w, &n->matched_epoch, 1);
     }
+    if (bounds.backups) add_log(w, &w->backup.log);
     if (!bounds.messages) return;
     add_epochs(w, &w->late.fetch.epoch, 1);
     add_epochs(w, &w->late.fetch.last_epoch, 1);
@@ -187,11 +188,13 @@ static const struct search_parameter PARAMETERS[] = {
     PARAMETER(tails,     0, "loss: a power failure cuts a log; with flush, a delay of the sync"),
     PARAMETER(wipes,     0, "loss: an empty disk"),
     PARAMETER(copies,    0, "loss: an earlier copy of the log directory, with a valid boot mark"),
+    PARAMETER(backups,   0, "loss: a backup from before the broker's last run; 2: from any run"),
     PARAMETER(delays,    0, "how many delays; 99: any number"),
     PARAMETER(lag,       0, "delay: a broker stops applying the metadata, for any time"),
     PARAMETER(messages,  0, "delay: a fetch, report, proposal, reply or metadata are late or lost"),
     PARAMETER(unnoticed, 0, "delay: a dead broker is not fenced yet, or a new one not unfenced"),
     PARAMETER(best,      0, "1: no candidate may have more committed records than the elected one"),
+    PARAMETER(old_disk_keeps_rank, 0, "bug: a registration hides that the logs are outdated"),
     {0},
 };
 
@@ -202,6 +205,7 @@ static const struct search_parameter PARAMETERS[] = {
 /* Two leaders die, and then the two replicas that have committed the first leader's records. */
 #define TWO_LEADERS "faults=4 crashes=1 power=2 "
 #define ONE_WIPE "replicas=2 flush=1 faults=2 crashes=1 power=2 losses=1 wipes=1 "
+#define ONE_BACKUP "flush=1 faults=4 crashes=1 power=2 losses=1 backups=1 "
 #define ANY_LOSS "crashes=1 power=1 losses=1 tails=1 wipes=1 copies=1 "
 
 static const struct search_bounds BOUNDS[] = {
@@ -210,6 +214,7 @@ static const struct search_bounds BOUNDS[] = {
     {"two_records", SEARCH_STANDARD, TWO_LEADERS "records=2 flush=1"},
     {"lost_tails", SEARCH_STANDARD, TWO_LEADERS "losses=1 tails=1 best=1"},
     {"wiped_disk", SEARCH_STANDARD, TWO_LEADERS "flush=1 losses=1 wipes=1 best=1"},
+    {"old_disk", SEARCH_STANDARD, ONE_BACKUP "replicas=2 records=2"},
     {"small_isr", SEARCH_STANDARD, ANY_LOSS "replicas=2 faults=6"},
     {"blackout", SEARCH_STANDARD,
      "faults=1 blackouts=1 power=1 flush=1 tails=1 delays=1 " ALL_DELAYS},
@@ -233,6 +238,7 @@ static const struct search_bounds BOUNDS[] = {
     {"recovery", SEARCH_LARGE,
      TWO_LEADERS "records=2 checkpoints=1 losses=1 tails=1 wipes=1 best=1"},
     {"three_losses", SEARCH_LARGE, "faults=4 crashes=1 power=2 losses=3 tails=1 wipes=1"},
+    {"backups", SEARCH_LARGE, ONE_BACKUP "best=1"},
     {"late_recovery", SEARCH_LARGE, TWO_LEADERS "flush=1 delays=1 best=1 " ALL_DELAYS},
     {"synced_isr", SEARCH_LARGE, ANY_LOSS "flush=1 faults=4"},
     {"late_small_isr", SEARCH_LARGE, ANY_LOSS ALL_DELAYS "replicas=2 flush=1 faults=4 delays=1"},
@@ -246,6 +252,8 @@ static const struct search_bounds BOUNDS[] = {
 #define CANARY_ROW(name, values, violation) {#name, CANARY_##name, values, violation}
 static const struct search_canary CANARIES[] = {
     CANARY_ROW(rank_by_last_epoch, TWO_LEADERS "flush=1", "an election loses a committed record"),
+    {"old_disk_keeps_rank", CANARY_NONE, ONE_BACKUP "replicas=2 old_disk_keeps_rank=1",
+     "an election loses a committed record"},
     CANARY_ROW(readd_keeps_epoch, "faults=2 moves=1 delays=1 lag=1",
                "ISR lacks a committed record"),
     CANARY_ROW(committed_isr, "faults=1 timeouts=1", "ISR lacks a committed record"),

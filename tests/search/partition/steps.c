@@ -155,6 +155,10 @@ static void offer_start(const struct origin *o, struct action a)
 {
     const struct node *n = &o->world->nodes[a.id - 1];
     uint8_t least = a.kind == STEP_WIPE ? 0 : n->log.start, most = n->high_watermark;
+    if (a.kind == STEP_RESTORE) {
+        least = o->world->backup.log.start;
+        most = o->world->backup.high_watermark;
+    }
     if (a.value < most) most = a.value;
     if (!bounds.checkpoints) most = least;
 
@@ -183,6 +187,16 @@ static void offer_dead(const struct origin *o, uint8_t id)
         if (bounds.copies && a.loss_count > 0) offer_start(o, a);
     }
     if (bounds.wipes) offer_start(o, (struct action){.kind = STEP_WIPE, .id = id, .loss_count = 1});
+}
+
+/* The loss is counted when the backup is taken, so no state has one that cannot be restored. */
+static void offer_backup(const struct origin *o, uint8_t id)
+{
+    const struct backup *b = &o->world->backup;
+    const struct node *n = &o->world->nodes[id - 1];
+    if (b->id == 0 && n->log.end > 0) OFFER(o, BACK_UP, .id = id, .loss_count = 1);
+    if (b->id == id && !n->is_up && (b->is_outdated || bounds.backups == BACKUPS_ANY_RUN))
+        offer_start(o, (struct action){.kind = STEP_RESTORE, .id = id, .value = b->log.end});
 }
 
 static void offer_messages(const struct origin *o)
@@ -286,6 +300,7 @@ void steps_take_all(struct search *s, const void *world)
     EACH_BROKER (id) {
         if (w->nodes[id - 1].is_up) offer_running(&o, id);
         if (!w->nodes[id - 1].is_up) offer_dead(&o, id);
+        if (bounds.backups) offer_backup(&o, id);
     }
     offer_messages(&o);
     offer_elections(&o);

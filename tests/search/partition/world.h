@@ -17,16 +17,17 @@
 #define RECORDS_MAX 3
 #define PROPOSALS_MAX 2
 #define UNLIMITED 99
-#define POWER_ALWAYS 2 /* Of bounds.power. */
+#define POWER_ALWAYS 2    /* Of bounds.power. */
+#define BACKUPS_ANY_RUN 2 /* Of bounds.backups. */
 
 /* model.c describes each. */
 struct bounds {
     int brokers, replicas, records, min_isr, flush, unclean;
     int faults, delays, losses;
-    int crashes, blackouts, power, checkpoints, tails, wipes, copies;
+    int crashes, blackouts, power, checkpoints, tails, wipes, copies, backups;
     int pauses, timeouts, failovers, stops, handovers, moves, balancer, settings, trims;
     int lag, messages, unnoticed;
-    int best;
+    int best, old_disk_keeps_rank;
 };
 
 extern struct bounds bounds;
@@ -34,7 +35,7 @@ extern struct bounds bounds;
 /* Whether an election can come to replicas that are not known to be complete. */
 static inline bool bounds_compare_logs(void)
 {
-    return bounds.power || bounds.wipes || bounds.copies || bounds.unclean;
+    return bounds.power || bounds.wipes || bounds.copies || bounds.backups || bounds.unclean;
 }
 
 /* The controller's image: struct meta_partition, the brokers and the topic's setting. */
@@ -127,6 +128,14 @@ struct late {
     struct view view;
 };
 
+/* A copy of one broker's files. */
+struct backup {
+    uint8_t id;
+    struct log log;
+    uint8_t high_watermark;
+    bool is_outdated; /* The broker has registered again, so the copy lacks its incarnation. */
+};
+
 /* What only the oracles know. */
 struct truth {
     uint8_t committed[RECORDS_MAX];
@@ -141,6 +150,7 @@ struct world {
     struct node nodes[BROKERS_MAX];
     struct proposal proposals[PROPOSALS_MAX]; /* In flight, the oldest first. */
     struct late late;
+    struct backup backup;
     struct truth truth;
     uint8_t fault_count, delay_count, loss_count;
 };
@@ -183,6 +193,8 @@ struct step {
     X(POWER_FAILURE,    true,  "a broker starts after a power failure")   \
     X(WIPE,             true,  "a broker starts with an empty disk")      \
     X(OLD_COPY,         true,  "a broker starts with an earlier copy")    \
+    X(BACK_UP,          true,  "a broker's files are copied")             \
+    X(RESTORE,          true,  "a broker starts with its backup")         \
     X(FAILOVER,         true,  "another controller takes over")           \
     X(STOP,             true,  "a controlled shutdown begins")            \
     X(EXIT,             false, "a controlled shutdown ends")              \
