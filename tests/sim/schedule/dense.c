@@ -174,6 +174,45 @@ static void leave_tails(struct dense *d)
     if (one_in(d, 2)) crash_all(d);
 }
 
+/* The leader's disk keeps a tail that no follower has, while the broker runs with other files. */
+static void set_tail_aside(struct dense *d, bool is_unmounted)
+{
+    name_role(d, 'A', "leader");
+    schedule_add(d->s, "try cut A followers:%s for %ums", d->partition, draw(d, 50, 100));
+    produce(d);
+    wait_for(d, "append", "A");
+    sleep_up_to(d, 20);
+    if (is_unmounted) {
+        schedule_add(d->s, "try unmount A for 20s draw %u", draw(d, 1, 999));
+    } else {
+        schedule_add(d->s, "try %s A", draw_crash(d));
+        schedule_add(d->s, "try back_up A draw %u", draw(d, 1, 999));
+    }
+    schedule_add(d->s, "try vanish %s", d->producer);
+    schedule_add(d->s, "try wait election %s within %ums", d->partition, 2 * d->session_ms);
+    if (!is_unmounted) schedule_add(d->s, "try end A");
+}
+
+/* A broker gets in sync, often outlives the others, and returns with a disk from before. */
+static void return_old_disk(struct dense *d)
+{
+    bool is_unmounted = one_in(d, 3);
+    schedule_add(d->s, "try end all");
+    schedule_add(d->s, "try wait healthy within %ums", 2 * d->session_ms);
+    set_tail_aside(d, is_unmounted);
+    schedule_add(d->s, "try wait healthy within %ums", 2 * d->session_ms);
+    produce(d);
+    wait_for(d, "commit", "");
+    if (!is_unmounted) schedule_add(d->s, "try old_disk A for 20s draw %u", draw(d, 1, 999));
+    /* The mistake keeps other faults from A, and its end replaces the files. */
+    schedule_add(d->s, "try %s brokers", d->is_flushed && !one_in(d, 4) ? "power_cut" : "kill");
+    sleep_up_to(d, 3 * d->session_ms);
+    schedule_add(d->s, "try end A");
+    sleep_up_to(d, d->patience_ms);
+    schedule_add(d->s, "try end all");
+    wait_for(d, "leader", "");
+}
+
 static void cut_links(struct dense *d)
 {
     for (uint32_t count = draw(d, 1, 4); count > 0; count--) {
@@ -310,6 +349,7 @@ static const struct {
     {wipe_broker, 3, false},        {move, 2, false},
     {move_away_and_back, 2, false}, {hand_over, 2, false},
     {change_min_isr, 2, false},     {trim, 1, false},
+    {return_old_disk, 1, false},
 };
 
 #define PATTERN_COUNT (sizeof PATTERNS / sizeof PATTERNS[0])
