@@ -5,10 +5,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "proto/meta/meta.h"
+
 struct partition_first_sync {
-    bool is_due;      /* Also set by a reset of the log. */
-    bool has_adding;  /* At the last assignment, a reassignment was adding a replica. */
-    int64_t added_at; /* The high watermark when it began; 0: unknown. */
+    bool is_due;          /* Also set by a reset of the log. */
+    struct id_set adding; /* The replicas that a reassignment was adding at the last assignment. */
+    int64_t added_at;     /* The high watermark when it began; 0: unknown. */
 };
 
 #endif

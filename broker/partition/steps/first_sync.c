@@ -33,7 +33,7 @@ void first_sync_on_assign(struct partition *p, const struct meta_partition *stat
     } else if (is_empty || id_set_has(&state->adding, self)) {
         p->first_sync.is_due = true;
     }
-    p->first_sync.has_adding = state->adding.count > 0;
+    p->first_sync.adding = state->adding;
     if (!id_set_within(&state->adding, &p->replica.replicas))
         p->first_sync.added_at = p->replica.replicas.count > 0 ? p->replica.high_watermark : 0;
     /* The replica that has left may be the only one that had synced the latest records. */

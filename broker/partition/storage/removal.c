@@ -25,6 +25,15 @@ static bool is_restorable(const struct partition *p)
     return state != NULL && id_set_has(&state->replicas, p->host->options->id);
 }
 
+/* Whether an added replica has joined the ISR, or this one was being added. Another reassignment
+ * may remove a replica and give up the added ones, which have then synced nothing. */
+static bool is_replaced_or_surplus(const struct partition *p, const struct meta_partition *state)
+{
+    const struct id_set *adding = &p->first_sync.adding;
+    if (id_set_has(adding, p->host->options->id)) return true;
+    return id_set_without(adding, &state->isr).count < adding->count;
+}
+
 /* Returns how long the other replicas may need until their records are durable. */
 static uint32_t hold_ms(const struct partition *p, const struct meta_partition *state)
 {
@@ -34,7 +43,7 @@ static uint32_t hold_ms(const struct partition *p, const struct meta_partition *
         /* The releases that sync are those that register with this field. */
         if (broker != NULL && uuid_is_zero(broker->dir_incarnation)) return EARLIER_RELEASE_HOLD_MS;
     }
-    if (!p->first_sync.has_adding) return SYNC_HOLD_MS;
+    if (!is_replaced_or_surplus(p, state)) return SYNC_HOLD_MS;
     /* Only a replica that was in sync a moment ago knows that the others are alive. */
     if (!id_set_has(&p->replica.isr, p->host->options->id)) return ANSWER_HOLD_MS;
     return p->deletion.hold_ms;
