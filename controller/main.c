@@ -17,6 +17,7 @@
 #include "controller/configure.h"
 #include "controller/controller.h"
 #include "controller/metrics/status.h"
+#include "controller/net/members.h"
 #include "controller/quorum/broker_copies.h"
 #include "controller/state/files.h"
 #include "proto/config/node_config.h"
@@ -58,6 +59,16 @@ static void warn(const struct server_config *c, const struct controller_options 
     web_warn_open(&PROGRAM, web);
 }
 
+static void name_controller(const struct controller *c, struct web_controller *out)
+{
+    uint32_t id = known_leader(c) != RAFT_NOBODY ? known_leader(c) : c->options.node_id;
+    const struct node_voter *at = members_dial_address(c, id);
+    if (at == NULL) return;
+
+    *out = (struct web_controller){.id = (int32_t)node_of_voter(id), .port = at->port};
+    (void)snprintf(out->host, sizeof out->host, "%s", at->host);
+}
+
 static bool answer_web(void *controller, struct web_question *q)
 {
     struct controller *c = controller;
@@ -77,7 +88,10 @@ static bool answer_web(void *controller, struct web_question *q)
     case WEB_STATUS: status_write_status(c, &q->text); return true;
     case WEB_METRICS:
     case WEB_METRICS_WITH_NAMES: status_write_metrics(c, &q->text); return true;
-    case WEB_BROKERS: web_answer_brokers(q, controller_image(c)); return true;
+    case WEB_BROKERS:
+        name_controller(c, &q->controller);
+        web_answer_brokers(q, controller_image(c));
+        return true;
     }
     UNREACHABLE();
 }

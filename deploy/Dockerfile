@@ -40,5 +40,5 @@ WORKDIR /var/lib/jackdaw
 VOLUME /var/lib/jackdaw/data
 EXPOSE 9092 9640
 STOPSIGNAL SIGTERM
-HEALTHCHECK --interval=5s --timeout=3s --start-period=10s CMD ["jackdaw", "health", "--http", "127.0.0.1:9640"]
+HEALTHCHECK --interval=5s --timeout=3s --start-period=10s CMD ["jackdaw", "health", "--http", "127.0.0.1:9640", "--allow-lost-quorum"]
 ENTRYPOINT ["/usr/local/libexec/jackdaw/entrypoint"]

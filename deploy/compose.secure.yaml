@@ -21,12 +21,13 @@ x-node: &node
   stop_grace_period: 30s
   depends_on:
     secrets: {condition: service_completed_successfully}
+  # `up --wait` fails at once for an unhealthy node, so a node must not become unhealthy because other nodes are down.
   healthcheck:
-    test: ["CMD", "jackdaw", "health", "--http", "127.0.0.1:9640"]
+    test: ["CMD", "jackdaw", "health", "--http", "127.0.0.1:9640", "--allow-lost-quorum"]
     interval: 2s
     timeout: 3s
     retries: 5
-    start_period: 10s
+    start_period: 2m
 
 x-node-keys: &node-keys
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER

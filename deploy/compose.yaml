@@ -18,16 +18,17 @@ x-node: &node
   networks: [jackdaw]
   restart: unless-stopped # After a crash and a reboot, not after `docker compose kill` or `stop`.
   stop_grace_period: 30s
+  # `up --wait` fails at once for an unhealthy node, so a node must not become unhealthy because other nodes are down.
   healthcheck:
-    test: ["CMD", "jackdaw", "health", "--http", "127.0.0.1:9640"]
+    test: ["CMD", "jackdaw", "health", "--http", "127.0.0.1:9640", "--allow-lost-quorum"]
     interval: 2s
     timeout: 3s
     retries: 5
-    start_period: 10s
+    start_period: 2m
 
 x-controller-keys: &controller-keys
   KAFKA_PROCESS_ROLES: controller
-  KAFKA_ALLOW_UNAUTHENTICATED_LISTENERS: CONTROLLER
+  KAFKA_ALLOW_UNAUTHENTICATED_LISTENERS: CONTROLLER,HTTP # The page shows records.
   KAFKA_LISTENERS: CONTROLLER://0.0.0.0:9093
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT
   KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
@@ -132,6 +133,7 @@ services:
       JACKDAW_BOOTSTRAP: *bootstrap
       JACKDAW_HTTP: *http
     tmpfs: /var/lib/jackdaw/data # Instead of an anonymous volume.
+    dns_opt: ["timeout:1", "attempts:1"] # Docker looks for the name of a killed node outside, which is slow on a host without a network.
 
 networks:
   jackdaw:

@@ -6,6 +6,7 @@
 #include "common/base/version.h"
 #include "proto/msg/cluster/metadata.h"
 #include "proto/msg/data/list_offsets.h"
+#include "security/acl/audit_event.h"
 #include "web/json_response.h"
 #include "web/json_text.h"
 #include "web/page_data.h"
@@ -44,6 +45,22 @@ static const char *login_problem(const struct web *w, const struct exchange *x)
         security_authenticates(w->options->node->security->controller_listener))
         return "no broker is registered yet, so no login can be checked";
     return NULL;
+}
+
+/* Whether the page may ask the active controller instead of a broker. Only brokers check logins,
+ * and the node never lends its own credentials, so neither listener may need any. */
+static bool reaches_controller(const struct web *w)
+{
+    const struct listener_security *l = w->options->node->security->controller_listener;
+    return w->controller.port != 0 && w->broker_count > 0 && w->access == ACCESS_OPEN &&
+           l != NULL && security_protocol_of(l) == SECURITY_PLAINTEXT;
+}
+
+static bool has_serving_broker(const struct web *w)
+{
+    uint32_t i = 0;
+    while (i < w->broker_count && w->brokers[i].is_fenced) i++;
+    return i < w->broker_count;
 }
 
 static void write_bootstrap(const struct web *w, bool is_on_host, uint32_t count_max,
@@ -92,6 +109,8 @@ static void write_state(struct web *w, struct exchange *x, const struct session 
 
     uint32_t count_max = problem == NULL && (has_user(s) || !needs_login) ? BOOTSTRAP_MAX : 0;
     put_format(out, ",\"has_schemas\":%s", count_max > 0 && w->has_schemas ? "true" : "false");
+    put_format(out, ",\"reaches_controller\":%s,\"has_serving_broker\":%s",
+               reaches_controller(w) ? "true" : "false", has_serving_broker(w) ? "true" : "false");
     put_text(out, ",\"bootstrap\":{\"local\":");
     write_bootstrap(w, true, count_max, out);
     put_text(out, ",\"remote\":");
@@ -201,6 +220,7 @@ static const struct kafka_api *find_api(struct slice name)
         KAFKA_API_DESCRIBE_BALANCE,   KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS,
         KAFKA_API_LIST_CONFIG_RESOURCES, KAFKA_API_DESCRIBE_CLIENT_METRICS,
         KAFKA_API_DESCRIBE_TIERS,     KAFKA_API_DESCRIBE_MIRRORS,
+        KAFKA_API_DESCRIBE_TOPIC_PARTITIONS,
     };
     /* clang-format on */
     for (size_t i = 0; i < sizeof read_only / sizeof read_only[0]; i++) {
@@ -223,6 +243,23 @@ static bool names_users(const struct kafka_api *api)
            api->key == KAFKA_API_DESCRIBE_CLIENT_METRICS;
 }
 
+static bool is_for_controller(const struct kafka_api *api)
+{
+    return api->key == KAFKA_API_DESCRIBE_CLUSTER || api->key == KAFKA_API_DESCRIBE_QUORUM ||
+           api->key == KAFKA_API_DESCRIBE_EVENTS || api->key == KAFKA_API_DESCRIBE_BALANCE ||
+           api->key == KAFKA_API_DESCRIBE_TOPIC_PARTITIONS ||
+           api->key == KAFKA_API_LIST_PARTITION_REASSIGNMENTS;
+}
+
+static void refuse_without_login(struct web *w, struct exchange *x, const char *what)
+{
+    exchange_fail(w, x, 403,
+                  "without a login, this node shows %s only to clients on its own host or in its "
+                  "own container, and this request is from %.*s; on a trusted network, add HTTP to "
+                  "this node's allow.unauthenticated.listeners",
+                  what, SLICE_TEXT(audit_host_of(x->address)));
+}
+
 static void on_kafka_response(struct web *w, struct exchange *x, void *response)
 {
     json_write_message(x->schema, response, &x->out);
@@ -238,9 +275,12 @@ static void on_kafka(struct web *w, struct exchange *x)
         return;
     }
     if (names_users(api) && !may_see_records(w, x)) {
-        exchange_fail(w, x, 403,
-                      "without a login, this node shows users, ACLs and quotas only on a loopback "
-                      "address; on a trusted network, add HTTP to allow.unauthenticated.listeners");
+        refuse_without_login(w, x, "users, ACLs and quotas");
+        return;
+    }
+    if (json_is_true(json_object_get(x->json, "to_controller"))) x->node = WEB_CONTROLLER_NODE;
+    if (x->node == WEB_CONTROLLER_NODE && !(reaches_controller(w) && is_for_controller(api))) {
+        exchange_fail(w, x, 400, "to_controller: this node sends %s only to brokers", api->name);
         return;
     }
     json_t *version = json_object_get(x->json, "version");
@@ -372,10 +412,7 @@ static void dispatch(struct web *w, struct exchange *x)
     } else if (route->kind == ROUTE_LOGIN && x->body.size > LOGIN_MAX_BYTES) {
         exchange_fail(w, x, 413, "the body exceeds %u bytes", LOGIN_MAX_BYTES);
     } else if (shows_records(route) && !may_see_records(w, x)) {
-        exchange_fail(w, x, 403,
-                      "without a login, this node shows %s only on a loopback address; on a "
-                      "trusted network, add HTTP to allow.unauthenticated.listeners",
-                      route->handle == on_registry ? "schemas" : "records");
+        refuse_without_login(w, x, route->handle == on_registry ? "schemas" : "records");
     } else if (!has_room_to_parse(w, x->body.size)) {
         exchange_fail(w, x, 503, "too many large requests are in progress");
     } else if (read_body(w, x)) {

@@ -103,7 +103,8 @@ void web_calls_on_unreachable(struct web *w, const struct web_peer *p, const cha
     web_calls_avoid(w, node);
     b->is_failure_of_certificates = p->session->kind == SESSION_CERTIFICATE;
     b->failed_until_ms = env_now_ms(w->env) + FAILED_MS;
-    (void)snprintf(b->failure, sizeof b->failure, "broker %d cannot be reached: %.300s", node, why);
+    (void)snprintf(b->failure, sizeof b->failure, "%s cannot be reached: %.300s",
+                   WEB_NAME_OF(w, node), why);
     w->is_dirty = true;
 }
 
@@ -111,8 +112,8 @@ void web_call_on_lost(struct web *w, struct exchange *x, const struct web_peer *
 {
     struct web_call *c = &x->call;
     char text[WEB_TEXT_SIZE];
-    (void)snprintf(text, sizeof text, "broker %d did not answer %s: %s", p->node, c->api->name,
-                   why);
+    (void)snprintf(text, sizeof text, "%s did not answer %s: %s", WEB_NAME_OF(w, p->node),
+                   c->api->name, why);
     if (p->node != web_call_target(c)) return;
 
     /* The broker may have closed an idle connection at the same moment. */

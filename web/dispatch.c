@@ -13,9 +13,10 @@
 #define TICK_MS 50
 #define METADATA_AGE_MS 200
 
-static void send_or_wait(struct web *w, struct exchange *x, const struct web_broker *b)
+static void send_or_wait(struct web *w, struct exchange *x, int32_t node)
 {
-    if (web_peers_send_idle(w, x, b->id)) return;
+    const struct web_broker *b = web_broker_of(w, node);
+    if (web_peers_send_idle(w, x, node)) return;
 
     /* The node connects with other TLS settings for a browser with a certificate. */
     bool has_certificate = x->session->kind == SESSION_CERTIFICATE;
@@ -23,7 +24,7 @@ static void send_or_wait(struct web *w, struct exchange *x, const struct web_bro
         b->is_failure_of_certificates == has_certificate) {
         web_call_give_up_target(w, x, 502, b->failure);
     } else {
-        web_peers_add(w, x, b->id);
+        web_peers_add(w, x, node);
     }
 }
 
@@ -50,7 +51,7 @@ static void run_call(struct web *w, struct exchange *x)
     bool is_login = !x->session->is_verified;
     char text[WEB_TEXT_SIZE];
     if (x->deadline_ms <= now_ms) {
-        (void)snprintf(text, sizeof text, "broker %d does not answer", node);
+        (void)snprintf(text, sizeof text, "%s does not answer", WEB_NAME_OF(w, node));
         web_call_fail(w, x, 504, text);
     } else if (b == NULL) {
         (void)snprintf(text, sizeof text, "broker %d is not registered", node);
@@ -62,7 +63,7 @@ static void run_call(struct web *w, struct exchange *x)
                web_call_aim_at_next(w, c, false)) {
         web_calls_avoid(w, node);
     } else if (!c->is_sent && !send_to_earlier(w, x)) {
-        send_or_wait(w, x, b);
+        send_or_wait(w, x, node);
     }
 }
 

@@ -33,6 +33,13 @@ struct web_login {
     bool is_revoked; /* The answer. */
 };
 
+/* The active controller, or else the controller that answers the question. */
+struct web_controller {
+    int32_t id;
+    char host[ENV_HOST_MAX];
+    uint16_t port; /* 0: unknown, as on a broker. */
+};
+
 /* web -> actor. The web actor frees what the answer has allocated. */
 struct web_question {
     struct post post;
@@ -46,6 +53,7 @@ struct web_question {
     struct tls_settings trust; /* With `brokers`: to verify them. It owns its renewable texts. */
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
     bool has_schemas;
+    struct web_controller controller;
     struct web_login *logins; /* WEB_BROKERS checks them against the metadata. */
     uint32_t login_count;
 };

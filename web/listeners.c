@@ -136,6 +136,30 @@ static uint32_t add_own_address(const struct web_rules *r, struct web_address *o
     return count + 1;
 }
 
+static bool is_own_port(const struct web_rules *r, const struct web_address *a)
+{
+    if (r->security == NULL || !node_host_is_loopback(a->host)) return false;
+
+    for (uint32_t i = 0; i < r->security->listener_count; i++) {
+        const struct listener_security *l = &r->security->listeners[i];
+        bool has_host =
+            l->is_served && (node_host_is_any(l->host) || strcmp(l->host, a->host) == 0);
+        if (has_host && l->port == a->port) return true;
+    }
+    return false;
+}
+
+/* In a container, another broker's address for the host may be a port of this node. It stays only
+ * if there is no other, so that the failure names it. */
+static uint32_t omit_own_ports(const struct web_rules *r, struct web_address *all, uint32_t count)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_own_port(r, &all[i])) all[kept++] = all[i];
+    }
+    return kept > 0 ? kept : count;
+}
+
 uint32_t listeners_addresses(const struct web_rules *r, enum web_access access,
                              const struct web_broker *b, struct web_address out[WEB_ADDRESSES_MAX])
 {
@@ -155,7 +179,7 @@ uint32_t listeners_addresses(const struct web_rules *r, enum web_access access,
         }
     }
     bool is_self = r->self.listener_count > 0 && b->id == r->self.id;
-    return is_self && count > 0 ? add_own_address(r, out, count) : count;
+    return is_self && count > 0 ? add_own_address(r, out, count) : omit_own_ports(r, out, count);
 }
 
 bool listeners_client_address(const struct web_rules *r, enum web_access access,

@@ -4,7 +4,8 @@
  *                    ^-- the next address, or the next mechanism
  *
  * ApiVersions names the cluster and the broker (KIP-1242), so credentials are not sent to another
- * broker that has the advertised address here.
+ * broker that has the advertised address here. A controller ignores these names, and is recognized
+ * by its APIs.
  *
  * For a browser with a certificate, the node connects with its own and forwards the browser's. Such
  * a peer never becomes IDLE while it has the node's principal. */
@@ -113,6 +114,19 @@ static struct tls_context *own_context(const struct web *w, const struct web_add
     return (l != NULL && l->tls_context != NULL ? l : w->options->https)->tls_context;
 }
 
+static uint32_t addresses_of(struct web *w, int32_t node, struct web_address all[WEB_ADDRESSES_MAX])
+{
+    if (node == WEB_CONTROLLER_NODE) {
+        all[0] =
+            (struct web_address){.listener = w->options->node->security->controller_listener->name,
+                                 .host = w->controller.host,
+                                 .port = w->controller.port};
+        return 1;
+    }
+    const struct web_broker *b = web_broker_of(w, node);
+    return b == NULL ? 0 : listeners_addresses(&w->options->rules, w->access, b, all);
+}
+
 static void dial(struct web *w, struct web_peer *p)
 {
     CHECK(!p->has_job);
@@ -120,9 +134,8 @@ static void dial(struct web *w, struct web_peer *p)
     if (p->conn != 0) env_close(w->env, p->conn, false);
     p->conn = 0;
     p->is_connected = false;
-    const struct web_broker *b = web_broker_of(w, p->node);
     struct web_address all[WEB_ADDRESSES_MAX];
-    uint32_t count = b == NULL ? 0 : listeners_addresses(&w->options->rules, w->access, b, all);
+    uint32_t count = addresses_of(w, p->node, all);
     if (p->failure_count >= count && p->lacks_mechanism) {
         web_session_end(w, p->session, NO_MECHANISM);
         return;
@@ -308,6 +321,12 @@ static void on_opening_frame(struct web *w, struct web_peer *p, struct slice fra
     struct session *s = p->session;
     int16_t key = p->client.step.api->key;
     (void)kafka_session_on_frame(&p->client, frame);
+    if (key == KAFKA_API_API_VERSIONS && p->client.state != SASL_FAILED &&
+        p->node != WEB_CONTROLLER_NODE &&
+        kafka_session_version(&p->client, KAFKA_API_METADATA, 0, INT16_MAX) < 0) {
+        try_next_address(w, p, "a controller answers there");
+        return;
+    }
     if (key == KAFKA_API_API_VERSIONS) p->deadline_ms = env_now_ms(w->env) + RESPONSE_MS;
     w->mechanisms |= p->client.mechanisms;
     if ((s->mechanisms & p->client.mechanisms) != 0) s->mechanisms &= p->client.mechanisms;
@@ -343,8 +362,8 @@ static void send_call(struct web *w, struct web_peer *p, struct exchange *x)
     int16_t version = kafka_session_version(&p->client, c->api->key, c->version,
                                             c->version >= 0 ? c->version : INT16_MAX);
     if (version < 0) {
-        (void)snprintf(text, sizeof text, "broker %d does not support this version of %s", p->node,
-                       c->api->name);
+        (void)snprintf(text, sizeof text, "%s does not support this version of %s",
+                       WEB_NAME_OF(w, p->node), c->api->name);
         web_call_fail(w, x, 502, text);
         return;
     }
@@ -361,10 +380,22 @@ static void send_call(struct web *w, struct web_peer *p, struct exchange *x)
     p->deadline_ms = env_now_ms(w->env) + RESPONSE_MS;
 }
 
+static int32_t id_of(const struct web *w, int32_t node)
+{
+    return node == WEB_CONTROLLER_NODE ? w->controller.id : node;
+}
+
+/* A connection to an earlier active controller is not used again. */
+static bool leads_to(const struct web *w, const struct web_peer *p, const struct exchange *x,
+                     int32_t node)
+{
+    return p->use == x->use && p->node == node && p->client.node_id == id_of(w, node);
+}
+
 bool web_peers_send_idle(struct web *w, struct exchange *x, int32_t node)
 {
     struct web_peer *p = LIST_FIRST(&x->session->peers);
-    while (p != NULL && (p->use != x->use || p->node != node || p->phase != PEER_IDLE))
+    while (p != NULL && (!leads_to(w, p, x, node) || p->phase != PEER_IDLE))
         p = LIST_NEXT(p, session_link);
     if (p != NULL) send_call(w, p, x);
     return p != NULL;
@@ -390,7 +421,7 @@ void web_peers_add(struct web *w, struct exchange *x, int32_t node)
     uint32_t own_count = 0;
     struct web_peer *p;
     for (p = LIST_FIRST(&x->session->peers); p != NULL; p = LIST_NEXT(p, session_link)) {
-        if (p->use != x->use || p->node != node) continue;
+        if (!leads_to(w, p, x, node)) continue;
         if (is_opening(p) || ++own_count >= PEERS_PER_BROKER_MAX) return;
     }
     if (!make_room(w)) return;
@@ -401,7 +432,7 @@ void web_peers_add(struct web *w, struct exchange *x, int32_t node)
     p->use = x->use;
     p->node = node;
     p->client = (struct kafka_session){
-        .id = CLIENT_IDS[x->use], .cluster_id = w->cluster_id, .node_id = node};
+        .id = CLIENT_IDS[x->use], .cluster_id = w->cluster_id, .node_id = id_of(w, node)};
     p->address = web_broker_of(w, node)->address_first;
     TAILQ_INSERT_TAIL(&w->peers, p, link);
     dial(w, p);

@@ -65,6 +65,8 @@ static void on_brokers(struct web *w, struct web_question *q)
     w->viewed_ms = env_now_ms(w->env);
     web_sessions_on_logins(w, q);
     free_logins(q);
+    if (q->controller.id != w->controller.id) w->controller_node = (struct web_broker){0};
+    w->controller = q->controller;
     if (q->brokers == NULL) return;
 
     for (uint32_t i = 0; i < q->broker_count; i++) {

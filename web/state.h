@@ -12,6 +12,7 @@
 #define WEB_STATE_H
 
 #include <jansson.h>
+#include <stdio.h>
 #include <sys/queue.h>
 
 #include "common/base/hash_table.h"
@@ -24,6 +25,7 @@
 #define WEB_RESPONSE_MAX_BYTES (32u * 1024 * 1024) /* Of JSON. */
 #define WEB_FRAME_MAX_BYTES (16u * 1024 * 1024)    /* Of a broker's response. */
 #define WEB_ANY_NODE (-1)
+#define WEB_CONTROLLER_NODE (-2) /* That of w->controller. */
 #define WEB_TRIES_MAX 4 /* Brokers that are asked if any may answer. */
 #define WEB_CALLS_MAX 96  /* Of the page. */
 #define WEB_LOGINS_MAX 16 /* In progress: of the page, and of applications. */
@@ -301,6 +303,8 @@ struct web {
     uint32_t broker_count;
     enum web_access access;
     bool has_schemas; /* The registry's topic exists. */
+    struct web_controller controller;
+    struct web_broker controller_node; /* Only what the web actor has learnt about it. */
 
     uint32_t mechanisms;           /* Those that the brokers offer; 0: unknown. */
     uint64_t certificate_until_ms; /* A listener with ACCESS_TLS has asked for a certificate. */
@@ -319,8 +323,19 @@ static inline uint64_t earlier_of(uint64_t a_ms, uint64_t b_ms)
     return a_ms < b_ms ? a_ms : b_ms;
 }
 
-static inline struct web_broker *web_broker_of(const struct web *w, int32_t id)
+/* Returns "broker 2", or "controller 101", for messages. */
+#define WEB_NAME_OF(w, node) web_name_of(w, node, (char[32]){0})
+static inline const char *web_name_of(const struct web *w, int32_t node, char out[32])
 {
+    bool is_controller = node == WEB_CONTROLLER_NODE;
+    (void)snprintf(out, 32, "%s %d", is_controller ? "controller" : "broker",
+                   is_controller ? w->controller.id : node);
+    return out;
+}
+
+static inline struct web_broker *web_broker_of(struct web *w, int32_t id)
+{
+    if (id == WEB_CONTROLLER_NODE) return &w->controller_node;
     for (uint32_t i = 0; i < w->broker_count; i++) {
         if (w->brokers[i].id == id) return &w->brokers[i];
     }

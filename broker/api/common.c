@@ -4,6 +4,7 @@
 
 #include "proto/meta/topic_names.h"
 
+#include "security/describe/partitions.h"
 #include "security/options.h"
 
 struct client_identity identity_of(const struct request *r)
@@ -86,27 +87,17 @@ struct slice topic_name(const struct shard *s, struct uuid topic_id)
 
 bool is_serving(const struct shard *s, int32_t broker_id)
 {
-    const struct meta_broker *broker = meta_broker_find(&s->image, broker_id);
-    return broker != NULL && !broker->fenced;
+    return describe_is_serving(&s->image, broker_id);
 }
 
 struct id_set offline_replicas(const struct shard *s, const struct meta_partition *p)
 {
-    struct id_set offline = {0};
-    for (uint32_t i = 0; i < p->replicas.count; i++) {
-        int32_t id = p->replicas.ids[i];
-        if (!is_serving(s, id) || id_set_has(&p->offline, id)) (void)id_set_add(&offline, id);
-    }
-    return offline;
+    return describe_offline(&s->image, p);
 }
 
 bool array_of_ids(struct shard *s, const struct id_set *set, struct i32_array *out)
 {
-    int32_t *ids = arena_take(&s->scratch, set->count, sizeof *ids);
-    if (ids == NULL && set->count > 0) return false;
-    for (uint32_t i = 0; i < set->count; i++) ids[i] = set->ids[i];
-    *out = (struct i32_array){ids, (int32_t)set->count};
-    return true;
+    return describe_ids(&s->scratch, set, out);
 }
 
 bool topic_is_internal(const char *name)

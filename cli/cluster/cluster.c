@@ -174,13 +174,24 @@ static long long lag_of(const struct picture *p, long long id)
     return STATUS_UNKNOWN;
 }
 
+/* An address does not tell the role of a node that is down. */
+static bool may_be_controller(const struct picture *p, const struct http_node *n)
+{
+    if (strncmp(n->name, "broker-", 7) == 0) return false;
+    if (p->source == NULL || strstr(n->name, "controller") == n->name) return true;
+
+    size_t count = 0;
+    for (size_t i = 0; i < p->count; i++) count += is_controller(p->responses[i].status);
+    return count != p->source->voters.count;
+}
+
 /* Controllers that do not answer are listed, too, by their names. */
 static void print_controllers(const struct picture *p)
 {
     puts("CONTROLLER      ID     ROLE         LEADER  TERM   COMMIT    APPLIED   LAG");
     for (const struct response *a = p->responses; a < p->responses + p->count; a++) {
         const struct node_status *s = a->status;
-        if (s == NULL && strncmp(a->node->name, "broker-", 7) != 0)
+        if (s == NULL && may_be_controller(p, a->node))
             table_printf("%-15s -      %s\n", a->node->name, error_of(a));
         if (!is_controller(s)) continue;
         char lag[24], leader[24], commit[24], applied[24];
@@ -229,9 +240,9 @@ static void print_brokers(const struct picture *p)
     if (s->cluster_id != NULL && *s->cluster_id != 0)
         table_printf("cluster ID %s\n", s->cluster_id);
     if (count_leaderless(p) > 0)
-        printf("%lld partitions have no leader and cannot be read or written: `jackdaw topics "
-               "describe`\n"
-               "lists them, and `jackdaw why TOPIC` shows the cause\n",
+        printf("%lld partitions have no leader and cannot be read or written: `jackdaw why` "
+               "names them,\n"
+               "and shows which brokers have failed, and when\n",
                count_leaderless(p));
 }
 
@@ -427,12 +438,13 @@ struct health_check {
     const char *controller_path; /* On a combined node. */
     const char *yes;
     const char *no;
+    bool allows_lost_quorum;
 };
 
 static const struct health_check HEALTHY = {"/health", "/controller/health", "serves",
-                                            "does not serve"};
-static const struct health_check READY = {"/ready", "/controller/ready", "is ready",
-                                          "is not ready"};
+                                            "does not serve", false};
+static const struct health_check READY = {"/ready", "/controller/ready", "is ready", "is not ready",
+                                          false};
 
 static bool has_lost_address(const struct http_node *n)
 {
@@ -444,11 +456,23 @@ static bool has_lost_address(const struct http_node *n)
     return a.is_from_another;
 }
 
+static bool has_lost_quorum(const struct http_node *n, const char *path)
+{
+    int rc;
+    struct pool pool = {0};
+    const struct node_status *s = fetch_status(&pool, n, path, &rc).status;
+    bool has_lost = is_controller(s) && s->has_served && s->lacks_leader;
+    if (s != NULL) json_decref(s->json);
+    pool_close(&pool);
+    return has_lost;
+}
+
 /* Prints one line per node. False: the node fails the check. */
 static bool check_health(const struct http_node *n, const struct health_check *check, bool quiet)
 {
     char *body = NULL;
     int rc = http_get(n->address, check->path, HTTP_TIMEOUT_MS, &body);
+    const char *status_path = rc == 200 ? "/controller/status" : "/status";
     if (rc == 200) {
         free(body);
         body = NULL;
@@ -460,16 +484,18 @@ static bool check_health(const struct http_node *n, const struct health_check *c
         body = copy_text(ANOTHER_NODE);
         rc = 503;
     }
+    bool is_allowed = rc == 503 && check->allows_lost_quorum && has_lost_quorum(n, status_path);
     if (body != NULL) body[strcspn(body, "\r\n")] = 0;
     if (!quiet) {
         const char *why = rc == -ERR_AGAIN ? "timed out" : (rc < 0 ? "unreachable" : body);
         if (rc == -ERR_LIMIT) why = HTTP_TOO_LONG;
-        if (rc == 404 && check == &READY) why = "it has no /ready; upgrade it, or omit --ready";
+        if (rc == 404 && check->path == READY.path)
+            why = "it has no /ready; upgrade it, or omit --ready";
         table_printf("%-15s %s%s%s\n", n->name, rc == 200 ? check->yes : check->no,
                      rc == 200 ? "" : ": ", rc == 200 ? "" : why);
     }
     free(body);
-    return rc == 200;
+    return rc == 200 || is_allowed;
 }
 
 static int health(const struct http_node *nodes, size_t count, const struct health_check *check,
@@ -488,11 +514,14 @@ int verb_health(int argc, char **argv)
 {
     struct where where = {0};
     int64_t wait_ms = 0;
-    bool is_ready = false;
+    bool is_ready = false, allows_lost_quorum = false;
     const struct option_row rows[] = {
         ROWS_OF_NODES(&where),
         OPT_FLAG("ready", 0, &is_ready,
                  "also require that brokers are in sync, and controllers have the committed log"),
+        OPT_FLAG("allow-lost-quorum", 0, &allows_lost_quorum,
+                 "accept a controller that has served and now waits for the other controllers",
+                 .excludes = "ready"),
         OPT_DURATION("wait", 0, &wait_ms, 1000, 0, 86400000,
                      "wait this long for all nodes to become healthy (default: 0)"),
     };
@@ -516,12 +545,14 @@ int verb_health(int argc, char **argv)
     struct http_node *nodes = NULL;
     if (where_nodes(&where, &nodes, &count) != EXIT_OK) return EXIT_FAILED;
 
-    if (nodes == NULL && is_ready)
-        return usage_error("--ready asks each node over HTTP; give their addresses with --http");
+    if (nodes == NULL && (is_ready || allows_lost_quorum))
+        return usage_error("--%s asks each node over HTTP; give their addresses with --http",
+                           is_ready ? "ready" : "allow-lost-quorum");
 
-    const struct health_check *check = is_ready ? &READY : &HEALTHY;
+    struct health_check check = is_ready ? READY : HEALTHY;
+    check.allows_lost_quorum = allows_lost_quorum;
     char *bootstrap = nodes == NULL ? where_bootstrap(&where) : NULL;
-    int status = nodes != NULL ? health(nodes, count, check, (uint64_t)wait_ms) : EXIT_FAILED;
+    int status = nodes != NULL ? health(nodes, count, &check, (uint64_t)wait_ms) : EXIT_FAILED;
     if (bootstrap != NULL) status = reported_health(bootstrap, (uint64_t)wait_ms);
     free(bootstrap);
     free(nodes);

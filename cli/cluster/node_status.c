@@ -63,7 +63,7 @@ struct node_status *node_status_parse(struct pool *pool, const char *text, const
            {"applied_index", .number = &s->applied_index}, {"last_index", .number = &s->last_index},
            {"topics", .number = &s->topics}, {"partitions", .number = &s->partitions},
            {"controller_id", .number = &s->controller_id}, {"has_leader", .flag = &s->has_leader},
-           {"has_leader", .flag = &may_have_leader},
+           {"has_leader", .flag = &may_have_leader}, {"has_served", .flag = &s->has_served},
            {"under_replicated", .number = &under_replicated}, {"brokers", .list = &brokers},
            {"voters", .list = &voters});
     s->lacks_leader = !may_have_leader;

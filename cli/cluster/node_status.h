@@ -30,6 +30,7 @@ struct node_status {
     long long node_id, leader_id, term, commit_index, applied_index, last_index, topics, partitions;
     long long controller_id;       /* Of a broker. */
     bool has_leader, lacks_leader; /* Both are false if it does not say. */
+    bool has_served;               /* Of a controller, since its start. */
     bool has_brokers;
     struct broker_statuses brokers; /* Of a controller: all. Of a broker: itself. */
     struct {

@@ -3,7 +3,6 @@
 #include "cli/client/message_copy.h"
 
 #define CHANGES_MAX 100 /* Of one event. */
-#define NO_CONTROLLER "no active controller answers"
 
 static void set_unknown(struct why_report *r, enum events_state state, const char *why)
 {

@@ -23,6 +23,15 @@ void why_not_checked(struct why_report *r, const char *subject, const char *caus
                           json_pack("{s:s, s:o}", "subject", subject, "cause", text_json(cause)));
 }
 
+void why_note_source(struct why_report *r)
+{
+    if (!r->has_no_broker) return;
+
+    why_not_checked(r, "lost records, disks, transactions, groups, tiers and mirrors",
+                    pool_format(&r->pool, "no broker at %s answers, so a controller was asked",
+                                r->o->bootstrap));
+}
+
 /* Explains the first items of the list, and makes all of them the fact `key`. */
 #define EXPLAIN_EACH(r, key, list, explain, json_of)                 \
     do {                                                             \
@@ -100,6 +109,7 @@ static bool explain_replicas(struct why_report *r, const struct replicas_health 
 
 bool explain_damage(struct why_report *r, const char *topic, int32_t partition)
 {
+    if (r->has_no_broker) return false;
     if (r->events_state != EVENTS_AVAILABLE) {
         why_not_checked(r, DAMAGE, r->events_error);
         return false;
@@ -260,6 +270,7 @@ static void explain_groups(struct why_report *r, struct admin *admin)
 
 bool explain_health(struct why_report *r)
 {
+    if (r->has_no_broker) return false;
     if (r->events_state == EVENTS_NO_CONTROLLER) {
         why_not_checked(r, "lost records, disks, transactions and groups", r->events_error);
         return false;

@@ -17,4 +17,7 @@ bool explain_health(struct why_report *r);
 /* Adds a sentence, and a row to the fact "not_checked". An empty cause adds nothing. */
 void why_not_checked(struct why_report *r, const char *subject, const char *cause);
 
+/* If a controller has answered instead of a broker, says so, and what was not checked. */
+void why_note_source(struct why_report *r);
+
 #endif

@@ -9,9 +9,7 @@
 #include "cli/why/replicas.h"
 #include "cli/why/subjects.h"
 #include "cli/why/tiers.h"
-#include "proto/msg/cluster/describe_quorum.h"
 
-#define DESCRIBE_QUORUM_VERSION 2
 #define SILENT_MS 1000 /* The active controller sends many heartbeats in this time. */
 
 static struct cluster_event_array request_events(struct why_report *r, const char *kind,
@@ -96,7 +94,8 @@ static void explain_registered(struct why_report *r, const struct broker_info *b
     (void)why_name_partitions(r, m, "not_preferred", "prefers it, but has another leader",
                               "prefer it, but have another leader", prefers_in_vain, &b->id);
     explain_balance(r, NULL, ANY_NUMBER, b->id);
-    if (!r->is_last_known) explain_stores(r, b->id);
+    if (why_has_details(r)) explain_stores(r, b->id);
+    why_note_source(r);
     json_object_update_new(r->facts, broker_info_json(b));
     json_set_text(r->facts, "state", broker_state(b));
     json_object_set_new(r->facts, "state_event", event_json(r, event));
@@ -178,20 +177,12 @@ static void explain_quorum(struct why_report *r,
 /* False: no controller is known to be active. */
 static bool request_quorum(struct why_report *r)
 {
-    struct describe_quorum_request_partition partition = {0};
-    struct describe_quorum_request_topic topic = {.topic_name = slice_of_text("__cluster_metadata"),
-                                                  .partitions = {&partition, 1}};
-    struct describe_quorum_request q = {.topics = {&topic, 1}};
-    struct describe_quorum_response a = {0};
     struct admin admin;
     bool has_mismatch = why_check_metadata(r);
     why_admin_init(r, &admin);
-    bool ok = r->events_state != EVENTS_NO_CONTROLLER &&
-              ADMIN_CALL(&admin, ADMIN_ANY, describe_quorum, DESCRIBE_QUORUM_VERSION, &q, &a);
-    const struct describe_quorum_response_topic *t = a.topics.items;
-    const struct describe_quorum_response_partition *quorum = NULL;
-    if (ok && a.topics.count == 1 && t->partitions.count == 1) quorum = t->partitions.items;
-    bool is_active = quorum != NULL && quorum->error_code == KAFKA_NONE;
+    const struct describe_quorum_response_partition *quorum =
+        r->events_state != EVENTS_NO_CONTROLLER ? why_request_quorum(&admin) : NULL;
+    bool is_active = quorum != NULL;
     if (is_active) {
         explain_quorum(r, quorum);
     } else {
@@ -243,6 +234,7 @@ int explain_controller(struct why_report *r)
     (void)explain_crashes(r, CRASHES_OF_CONTROLLERS, ANY_NUMBER);
     bool has_controller = request_quorum(r);
     if (!has_controller) explain_brokers(r);
+    why_note_source(r);
     return finish(r, has_controller);
 }
 
@@ -269,7 +261,8 @@ int explain_cluster(struct why_report *r)
     bool is_damaged = explain_health(r);
     if (count == 0 && has_controller && !is_damaged) why_say(r, "All replicas are in sync.");
     explain_balance(r, NULL, ANY_NUMBER, ANY_NUMBER);
-    if (!r->is_last_known) explain_stores(r, ANY_NUMBER);
-    if (!r->is_last_known) explain_mirrors(r);
+    if (why_has_details(r)) explain_stores(r, ANY_NUMBER);
+    if (why_has_details(r)) explain_mirrors(r);
+    why_note_source(r);
     return finish(r, has_controller);
 }

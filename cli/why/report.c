@@ -13,6 +13,8 @@
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 
+#define DESCRIBE_QUORUM_VERSION 2
+
 void why_init(struct why_report *r, const struct why_options *o)
 {
     *r = (struct why_report){.o = o, .facts = json_object(), .now_ms = clock_wall_ms()};
@@ -50,6 +52,22 @@ void why_admin_attempt(const struct why_report *r, struct admin *admin)
     (void)admin_attempt(admin);
 }
 
+const struct describe_quorum_response_partition *why_request_quorum(struct admin *admin)
+{
+    struct describe_quorum_request_partition partition = {0};
+    struct describe_quorum_request_topic topic = {.topic_name = slice_of_text("__cluster_metadata"),
+                                                  .partitions = {&partition, 1}};
+    struct describe_quorum_request q = {.topics = {&topic, 1}};
+    struct describe_quorum_response a = {0};
+    if (!ADMIN_CALL(admin, ADMIN_ANY, describe_quorum, DESCRIBE_QUORUM_VERSION, &q, &a))
+        return NULL;
+
+    const struct describe_quorum_response_topic *t = a.topics.items;
+    bool is_active = a.topics.count == 1 && t->partitions.count == 1 &&
+                     t->partitions.items->error_code == KAFKA_NONE;
+    return is_active ? t->partitions.items : NULL;
+}
+
 /* A broker that refuses the login responds. One without this listener cannot be asked. */
 static bool is_unreachable(const struct why_report *r, const struct broker_info *b)
 {
@@ -66,7 +84,8 @@ static bool is_unreachable(const struct why_report *r, const struct broker_info 
 bool why_check_metadata(struct why_report *r)
 {
     struct strings addresses = {0};
-    if (r->metadata.broker_count == 0) strings_list(&addresses, r->o->bootstrap);
+    if (r->metadata.broker_count == 0 || r->has_no_broker)
+        strings_list(&addresses, r->o->bootstrap);
     EACH_BROKER (&r->metadata, b) {
         if (*b->host != 0 && (r->events_state == EVENTS_NO_CONTROLLER || b->is_fenced))
             strings_add(&addresses, b->address);

@@ -5,17 +5,20 @@
 
 #include "cli/client/message_json.h"
 #include "cli/health/crashes.h"
+#include "proto/msg/cluster/describe_quorum.h"
 
 #define WHEN_SIZE 96
 #define AGE_SIZE 24
 #define LIST_SHOWN_MAX 8 /* Partitions that one sentence names. */
 #define OPTIONAL_SHARE 4 /* Of the timeout. A request may be sent twice. */
+#define NO_CONTROLLER "no active controller answers"
 
 struct cluster;
 
 struct why_options {
     const char *bootstrap;
-    const char *http; /* The nodes that know of crashes; NULL: none. */
+    const char *controllers; /* Those of the profile; NULL: none. */
+    const char *http;        /* The nodes that know of crashes and controllers; NULL: none. */
     bool is_http_given;
     const struct cluster *local; /* Zeroed unless the cluster is a local one. */
     uint32_t timeout_ms;
@@ -38,6 +41,7 @@ struct why_report {
     struct crash_array crashes;
     bool has_read_events; /* The first response also has the crashes. */
     bool is_unreachable;  /* why_read_metadata() has failed. */
+    bool has_no_broker;   /* `admin` leads to a controller; see controllers.h. */
     enum events_state events_state;
     const char *events_error; /* Why events are unknown; NULL: they are not. */
     bool is_last_known; /* why_check_brokers() has found no active controller. */
@@ -56,6 +60,15 @@ void why_admin_init(const struct why_report *r, struct admin *admin);
 
 /* The same for the checks of cli/health/: it starts their attempt. */
 void why_admin_attempt(const struct why_report *r, struct admin *admin);
+
+/* Returns the quorum, until the admin's next request. NULL: no active controller answers. */
+const struct describe_quorum_response_partition *why_request_quorum(struct admin *admin);
+
+/* Returns whether brokers can be asked about their replicas, the object store and mirrors. */
+static inline bool why_has_details(const struct why_report *r)
+{
+    return !r->is_last_known && !r->has_no_broker;
+}
 
 /* Call it after the first request for events, and before the first sentence. Without an active
  * controller, it tries to reach the brokers with these ids, and says which do not respond. */

@@ -31,13 +31,15 @@ int explain_partition(struct why_report *r, char *topic, int32_t partition)
     if (!why_read_metadata(r, topic)) return EXIT_FAILED;
 
     struct admin admin;
-    struct partition_txns txns = {0};
+    struct partition_txns txns = {.stable = -1, .watermark = -1};
     const struct partition_info *p =
         metadata_partition(&r->metadata, slice_of_text(topic), partition);
+    if (p == NULL && r->has_no_broker) return fail("%s-%d does not exist", topic, partition);
+
     admin_init(&admin, r->o->bootstrap, r->o->timeout_ms);
     if (p != NULL && p->leader < 0 && r->o->timeout_ms > ELECTION_WAIT_MS)
         admin.end_ms = clock_ms() + ELECTION_WAIT_MS;
-    partition_txns_find(&admin, topic, partition, &txns);
+    if (!r->has_no_broker) partition_txns_find(&admin, topic, partition, &txns);
 
     /* The leader may have changed meanwhile. */
     if (p != NULL) (void)why_read_metadata(r, topic);
@@ -52,12 +54,13 @@ int explain_partition(struct why_report *r, char *topic, int32_t partition)
         replicas_read_min_isrs(r, true);
         replicas_explain(r, p, r->events, r->facts);
         explain_balance(r, topic, partition, ANY_NUMBER);
-        if (!r->is_last_known) explain_tiers(r, topic, partition);
-        if (!r->is_last_known) explain_mirrored(r, topic, partition);
+        if (why_has_details(r)) explain_tiers(r, topic, partition);
+        if (why_has_details(r)) explain_mirrored(r, topic, partition);
         if (!has_events) (void)explain_damage(r, topic, partition);
+        why_note_source(r);
         partition_txns_json(&txns, r->facts);
         why_print_answer(r);
-        if (!r->o->json) partition_txns_print(topic, partition, &txns);
+        if (!r->o->json && !r->has_no_broker) partition_txns_print(topic, partition, &txns);
         why_print_events(r, true);
     }
     bool is_missing = p == NULL && admin.cause == NULL;
@@ -157,9 +160,10 @@ static void explain_partitions(struct why_report *r, char *topic)
                     ? "When last known, all replicas were in sync, and the preferred leaders led."
                     : "All replicas are in sync, and the preferred leaders lead.");
     explain_balance(r, topic, ANY_NUMBER, ANY_NUMBER);
-    if (!r->is_last_known) explain_tiers(r, topic, ANY_NUMBER);
-    if (!r->is_last_known) explain_mirrored(r, topic, ANY_NUMBER);
-    explain_transactions(r, topic);
+    if (why_has_details(r)) explain_tiers(r, topic, ANY_NUMBER);
+    if (why_has_details(r)) explain_mirrored(r, topic, ANY_NUMBER);
+    if (!r->has_no_broker) explain_transactions(r, topic);
+    why_note_source(r);
 
     json_t *facts = worst != NULL ? json_object() : json_null();
     if (worst != NULL) {

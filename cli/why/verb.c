@@ -5,6 +5,7 @@
 #include "cli/base/partition_name.h"
 #include "cli/client/reach.h"
 #include "cli/verbs.h"
+#include "cli/why/controllers.h"
 #include "cli/why/crashes.h"
 #include "cli/why/events.h"
 #include "cli/why/subjects.h"
@@ -82,12 +83,18 @@ static int run(struct why_options *o, const struct where *where, int64_t timeout
     struct why_report report;
     o->bootstrap = bootstrap;
     o->local = &local;
+    o->controllers = where_controllers(where);
     o->http = where_http_list(where, &local, bootstrap);
     o->is_http_given = where->http != NULL;
     o->timeout_ms = (uint32_t)timeout_ms;
     why_init(&report, o);
     crashes_find_local(&report.pool, &report.crashes, &local);
-    bool is_reached = reach_wait(bootstrap, (timeout_ms + 999) / 1000, REACH_RUNNING);
+    bool lacks_controller = q.subject != OF_GROUP && !controllers_stand_in(&report);
+    bool is_reached =
+        report.has_no_broker || reach_wait(bootstrap, (timeout_ms + 999) / 1000, REACH_RUNNING);
+    if (!is_reached && lacks_controller)
+        (void)fail("no controller answers this command either; `jackdaw cluster` shows their state "
+                   "over HTTP, without a login");
     int status = is_reached ? explain(&report, &q) : EXIT_FAILED;
     if (!is_reached || report.is_unreachable) explain_crashes_alone(&report);
     why_close(&report);
@@ -128,7 +135,7 @@ int verb_why(int argc, char **argv)
             "  controller         why the active controller changed\n"
             "  group NAME         its lag and the causes, and its last rebalance\n\n"
             "The first four also show the balancer's moves, and what holds them back.\n"
-            "Nodes that have crashed come first, also while no broker answers.\n"
+            "Nodes that have crashed come first. While no broker answers, a controller is asked.\n"
             "Causes and times need an active controller, and Describe on the cluster.",
         ROWS(rows),
         .example = "jackdaw why orders-0\n  jackdaw why broker 2\n  jackdaw why group billing",

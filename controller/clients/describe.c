@@ -10,6 +10,7 @@
 #include "proto/meta/voter_ids.h"
 #include "proto/msg/shared.h"
 #include "security/describe/configs.h"
+#include "security/describe/partitions.h"
 
 /* describe_configs.h and topic_configs.h declare the same names, so the latter's macros go. */
 #undef CONFIG_RESOURCE_TOPIC
@@ -76,6 +77,36 @@ static bool describe_controllers(struct controller *c, const struct controller_c
     return true;
 }
 
+/* Only Jackdaw's clients ask for the brokers that lack the request's listener. Here, all do. */
+static bool asks_for_brokers(const struct describe_cluster_request *q)
+{
+    return q->endpoint_type == ENDPOINTS_OF_BROKERS && q->include_brokers_elsewhere;
+}
+
+static bool describe_brokers(const struct described_node *node,
+                             const struct describe_cluster_request *q,
+                             struct describe_cluster_response *response)
+{
+    const struct meta_image *image = node->image;
+    struct describe_cluster_response_broker *items =
+        arena_take(node->arena, HASH_COUNT(image->brokers) + 1, sizeof *items);
+    if (items == NULL) return false;
+
+    int32_t count = 0;
+    for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
+        if (b->fenced && !q->include_fenced_brokers) continue;
+        struct describe_cluster_response_broker *out = &items[count++];
+        kafka_defaults(&schema_describe_cluster_response_broker, out);
+        out->broker_id = b->id;
+        if (b->rack[0] != '\0') out->rack = slice_of_text(b->rack);
+        describe_broker_state(image, b, out);
+    }
+    kafka_defaults(&schema_describe_cluster_response, response);
+    response->cluster_id = slice_of_text(image->cluster_id);
+    response->brokers = (struct describe_cluster_response_broker_array){items, count};
+    return true;
+}
+
 /* ---- Configurations. ---- */
 
 static void add_own_rows(struct config_rows *rows, const void *options)
@@ -120,6 +151,7 @@ bool describe_is_served(int16_t api_key)
            api_key == KAFKA_API_DESCRIBE_CONFIGS || api_key == KAFKA_API_DESCRIBE_ACLS ||
            api_key == KAFKA_API_DESCRIBE_USER_SCRAM_CREDENTIALS ||
            api_key == KAFKA_API_DESCRIBE_DELEGATION_TOKEN ||
+           api_key == KAFKA_API_DESCRIBE_TOPIC_PARTITIONS ||
            api_key == KAFKA_API_LIST_PARTITION_REASSIGNMENTS;
 }
 
@@ -129,7 +161,11 @@ static bool fill(struct controller *c, const struct controller_conn *conn,
     struct config_extras extras = {add_own_rows, &c->options};
     bool is_authenticated = conn->client->origin == RPC_ORIGIN_AUTHENTICATED;
     switch (q->api->key) {
-    case KAFKA_API_DESCRIBE_CLUSTER: return describe_controllers(c, conn, node, q, response);
+    case KAFKA_API_DESCRIBE_CLUSTER:
+        if (asks_for_brokers(q->message)) return describe_brokers(node, q->message, response);
+        return describe_controllers(c, conn, node, q, response);
+    case KAFKA_API_DESCRIBE_TOPIC_PARTITIONS:
+        return describe_partitions(node, q->message, response);
     case KAFKA_API_DESCRIBE_CONFIGS:
         return is_bounded(q->message) && describe_configs(node, extras, q->message, response);
     case KAFKA_API_DESCRIBE_NODE: return node_describe(c, q->message, node->arena, response);

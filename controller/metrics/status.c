@@ -4,7 +4,9 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "controller/clients/client.h"
 #include "controller/metrics/metrics.h"
+#include "controller/net/members.h"
 #include "proto/config/config.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/voter_ids.h"
@@ -65,6 +67,13 @@ static json_t *number(uint64_t value)
     return json_integer((json_int_t)value);
 }
 
+/* Another node may share this node's configuration. */
+static json_t *masked_json(const struct controller *c, const char *text)
+{
+    char masked[FS_PATH_MAX];
+    return json_string(masks_text(config_masks(c->options.config), text, masked, sizeof masked));
+}
+
 static json_t *voters_json(const struct controller *c)
 {
     json_t *voters = json_array();
@@ -76,6 +85,11 @@ static json_t *voters_json(const struct controller *c)
         (void)json_object_set_new(v, "votes", json_boolean(set->items[i].voter));
         (void)json_object_set_new(v, "match_index", number(match_index_of(c, id)));
         (void)json_object_set_new(v, "connected", json_boolean(is_peer_connected(c, id)));
+        const struct node_voter *at = members_dial_address(c, id);
+        if (at != NULL) {
+            (void)json_object_set_new(v, "host", masked_json(c, at->host));
+            (void)json_object_set_new(v, "port", json_integer(at->port));
+        }
         (void)json_array_append_new(voters, v);
     }
     return voters;
@@ -88,13 +102,6 @@ static const struct meta_image_listener *client_listener(const struct meta_broke
         if (strcmp(b->listeners[i].name, b->replication_listener) != 0) return &b->listeners[i];
     }
     return &b->listeners[0];
-}
-
-/* The broker may share this node's configuration. */
-static json_t *masked_json(const struct controller *c, const char *text)
-{
-    char masked[FS_PATH_MAX];
-    return json_string(masks_text(config_masks(c->options.config), text, masked, sizeof masked));
 }
 
 static json_t *brokers_json(const struct controller *c)
@@ -143,6 +150,7 @@ void status_write_status(struct controller *c, struct writer *out)
     (void)json_object_set_new(o, "role", json_string(role_text(c)));
     (void)json_object_set_new(o, "leader_id", number(node_of_voter(known_leader(c))));
     (void)json_object_set_new(o, "has_leader", json_boolean(known_leader(c) != RAFT_NOBODY));
+    (void)json_object_set_new(o, "has_served", json_boolean(c->clients->was_current));
     (void)json_object_set_new(o, "term", number(c->raft.vote.term));
     (void)json_object_set_new(o, "commit_index", number(c->commit_target));
     (void)json_object_set_new(o, "last_index", number(raft_last_index(&c->raft)));

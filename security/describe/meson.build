@@ -1,3 +1,4 @@
 security_sources += files(
-  'acls.c', 'cluster.c', 'configs.c', 'credentials.c', 'loggers.c', 'reassignments.c', 'tokens.c',
+  'acls.c', 'cluster.c', 'configs.c', 'credentials.c', 'loggers.c', 'partitions.c', 'reassignments.c',
+  'tokens.c',
 )

@@ -23,7 +23,7 @@ async function loadActivity(before) {
     const response = checked(await askBroker(id, "DescribeActivity", { after_ms: brokers.get(id)?.samples.at(-1)?.end_ms ?? 0 }));
     brokers.set(id, addActivity(brokers.get(id), response, at));
   });
-  if (answered.length === 0) throw problems[0] ?? new Failure("no broker serves");
+  if (answered.length === 0 && problems.length > 0) throw problems[0];
   return { brokers, problems, at };
 }
 
@@ -104,44 +104,95 @@ function pointAt(index) {
   redraw();
 }
 
-// `series` is [[label, name in a step], ...].
-function chart(title, steps, series, format, base = 1000) {
-  const peaks = series.map(([, name]) => greatest(steps, step => step[name]));
-  const top = axisTop(greatest(peaks, peak => peak) ?? 0, base), step = steps[pointedStep] ?? steps.at(-1);
-  const valueOf = (each, name) => (each[name] == null ? UNKNOWN : (each.missing.length > 0 ? "\u2265\u00a0" : "") + format(each[name]));
-  const description = series.map(([label, name], i) =>
-    `${label}: now ${valueOf(steps.at(-1), name)}, highest ${peaks[i] == null ? UNKNOWN : format(peaks[i])}`);
-  const onpointermove = event => {
-    const box = event.currentTarget.getBoundingClientRect();
-    pointAt(Math.round((event.clientX - box.left) / box.width * (steps.length - 1)));
-  };
-  return h("figure.chart", { key: title },
-    h("figcaption", h("h3", title), h("div.legend", series.map(([label, name], i) =>
-      h("span", h("i", { class: `series${i}` }), muted(label), " ", h("b", valueOf(step, name)))))),
-    h("div.axis", { "aria-hidden": "true" }, format(top)),
-    h("svg", { viewBox: `0 0 ${CHART_WIDTH} ${CHART_HEIGHT}`, preserveAspectRatio: "none", role: "img", onpointermove,
-      onpointerleave: () => pointAt(null),
-      "aria-label": `${title} in the last 5 minutes. ${description.join(". ").replaceAll(UNKNOWN, "none")}.` },
-    h("path.grid", { d: [0, CHART_HEIGHT / 2, CHART_HEIGHT].map(y => `M0 ${y}H${CHART_WIDTH}`).join("") }),
-    steps[pointedStep] && h("path.pointer", { d: `M${chartX(pointedStep, steps)} 0V${CHART_HEIGHT}` }),
-    series.map(([, name], i) => [
-      h("path", { class: `series${i}`, d: chartPath(steps.map(each => (each.missing.length > 0 ? {} : each)), name, top) }),
-      steps.some(each => each.missing.length > 0) && h("path", { class: `series${i} partial`, d: chartPath(steps, name, top) }),
+// `series` is [[label, name in a step], ...]. `marks` are those of chartMarks().
+function chart(title, steps, marks, series, format, base = 1000)
+{
+    const peaks = series.map(([, name ]) => greatest(steps, step => step[name]));
+    const top = axisTop(greatest(peaks, peak => peak) ?? 0, base),
+          step = steps[pointedStep] ?? steps.at(-1);
+    const valueOf = (each, name) =>
+        (each[name] == null ? UNKNOWN
+                            : (each.missing.length > 0 ? "\u2265\u00a0" : "") + format(each[name]));
+    const description =
+        series.map(([ label, name ], i) => `${label}: now ${valueOf(steps.at(-1), name)}, highest ${
+                       peaks[i] == null ? UNKNOWN : format(peaks[i])}`);
+    const onpointermove = event => {
+        const box = event.currentTarget.getBoundingClientRect();
+        pointAt(Math.round((event.clientX - box.left) / box.width * (steps.length - 1)));
+    };
+    return h(
+        "figure.chart", {key : title},
+        h("figcaption", h("h3", title),
+          h("div.legend",
+            series.map(([ label, name ], i) => h("span", h("i", {class : `series${i}`}),
+                                                 muted(label), " ", h("b", valueOf(step, name)))))),
+        h("div.axis", {"aria-hidden" : "true"}, format(top)), markLabels(marks),
+        h("svg",
+          {
+              viewBox : `0 0 ${CHART_WIDTH} ${CHART_HEIGHT}`,
+              preserveAspectRatio : "none",
+              role :
+                  "img",
+              onpointermove,
+              onpointerleave : () => pointAt(null),
+              "aria-label" : `${title} in the last 5 minutes. ${
+                  description
+                      .join(". ")
+                      .replaceAll(UNKNOWN, "none")}.`
+          },
+          h("path.grid", {
+              d : [ 0, CHART_HEIGHT / 2, CHART_HEIGHT ].map(y => `M0 ${y}H${CHART_WIDTH}`).join("")
+          }),
+          marks.map(mark => h("path.mark", {
+                        class : mark.level,
+                        d : `M${(mark.place * CHART_WIDTH).toFixed(1)} 0V${CHART_HEIGHT}`
+                    })),
+          steps[pointedStep] &&
+              h("path.pointer", {d : `M${chartX(pointedStep, steps)} 0V${CHART_HEIGHT}`}),
+          series
+              .map(([, name ],
+                    i) => [h("path", {
+                               class : `series${i}`,
+                               d : chartPath(
+                                   steps.map(each => (each.missing.length > 0 ? {} : each)), name,
+                                   top)
+                           }),
+                           steps.some(each => each.missing.length > 0) &&
+                               h("path",
+                                 {class : `series${i} partial`, d : chartPath(steps, name, top)}),
     ]).reverse()),
-    h("div.axis", { "aria-hidden": "true" }, [steps[0], step].map(({ end }) => h("span", clock(end).slice(11)))));
+        h("div.axis", {"aria-hidden" : "true"},
+          [ steps[0], step ].map(({end}) => h("span", clock(end).slice(11)))));
 }
 
 // `broker` is null for the whole cluster.
 function activityCard(broker = null) {
-  return card("Last 5 minutes", null, loaded(use("activity", loadActivity, { everyMs: 2500 }), activity => {
-    const steps = activitySteps(activity, broker == null ? expectedBrokers(activity) : [[broker, Infinity]]);
-    const missing = distinct(steps.filter(step => RATES.some(name => step[name] != null)).flatMap(step => step.missing));
-    return [h("div.charts",
-      chart("Throughput", steps, [["In", "bytes_in"], ["Out", "bytes_out"]], value => `${bytes(value)}/s`, 1024),
-      chart("Records", steps, [["In", "records_in"]], value => `${rounded(value)}/s`),
-      chart("Errors", steps, [["All", "errors"]], value => `${rounded(value)}/s`),
-      chart(broker == null ? "Produce latency, slowest broker" : "Produce latency", steps, [["p99", "p99"], ["Median", "p50"]], latency)),
-    steps.some(step => step.missing.length > 0) && h("p.note", "A gap has no data: a broker forgets its activity when it stops.",
-      missing.length > 0 && ` A pale line lacks ${missing.length > 1 ? "brokers" : "broker"} ${ranges(missing)}.`)];
-  }));
+    const changes = useChanges();
+    return card(
+        "Last 5 minutes", null,
+        loaded(use("activity", loadActivity, {everyMs : 2500}), activity => {
+            const steps = activitySteps(activity, broker == null ? expectedBrokers(activity)
+                                                                 : [ [ broker, Infinity ] ]);
+            const missing = distinct(steps.filter(step => RATES.some(name => step[name] != null))
+                                         .flatMap(step => step.missing));
+            const marks = chartMarks(changes, steps);
+            return [
+                h("div.charts",
+                  chart("Throughput", steps, marks,
+                        [ [ "In", "bytes_in" ], [ "Out", "bytes_out" ] ],
+                        value => `${bytes(value)}/s`, 1024),
+                  chart("Records", steps, marks, [ [ "In", "records_in" ] ],
+                        value => `${rounded(value)}/s`),
+                  chart("Errors", steps, marks, [ [ "All", "errors" ] ],
+                        value => `${rounded(value)}/s`),
+                  chart(broker == null ? "Produce latency, slowest broker" : "Produce latency",
+                        steps, marks, [ [ "p99", "p99" ], [ "Median", "p50" ] ], latency)),
+                markList(marks),
+                steps.some(step => step.missing.length > 0) &&
+                    h("p.note", "A gap has no data: a broker forgets its activity when it stops.",
+                      missing.length > 0 && ` A pale line lacks ${
+                                                missing.length > 1 ? "brokers"
+                                                                   : "broker"} ${ranges(missing)}.`)
+            ];
+        }));
 }

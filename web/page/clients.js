@@ -17,8 +17,11 @@ async function loadSubscriptions() {
 // A client that has changed its broker is on both for a while. Its last push counts.
 async function loadClients(request) {
   const problems = [], clients = new Map(), full = [];
-  const answers = await gather(servingBrokers(), problems, async broker =>
-    [broker, checkedOnCluster(await askBroker(broker, "DescribeClientMetrics", request), "Describe")]);
+  const answers = await askServing(
+      problems,
+      async broker => [broker,
+                       checkedOnCluster(await askBroker(broker, "DescribeClientMetrics", request),
+                                        "Describe")]);
   if (answers.length === 0) throw problems[0] ?? new Failure("no broker serves");
   for (const [broker, response] of answers) {
     if (response.is_full) full.push(broker);

@@ -47,33 +47,87 @@ function readTopic(topic, before, addingByKey) {
   };
 }
 
-async function loadCluster(before) {
-  const description = checked(await askAnyBroker("DescribeCluster", { include_fenced_brokers: true, include_brokers_elsewhere: true }));
-  const timeoutMs = before ? undefined : FIRST_LOAD_MS;
-  const metadata = checked(await askAnyBroker("Metadata", { topics: null, allow_auto_topic_creation: false }, timeoutMs));
-  const adding = await loadAdding(metadata);
-  const topics = metadata.topics.map(topic => readTopic(topic, before, adding)).sort((a, b) => compareNames(a.name, b.name));
-  const partitions = topics.flatMap(topic => topic.partitions);
-  const brokers = new Map(description.brokers.sort((a, b) => a.broker_id - b.broker_id).map(b => [b.broker_id, {
-    id: b.broker_id, address: b.host ? address(b) : UNKNOWN, rack: b.rack, state: brokerState(b), isCordoned: Boolean(b.cordoned),
-    leaders: 0, replicas: 0, underReplicated: 0,
-  }]));
-  for (const p of partitions) {
-    for (const broker of p.replicas.map(id => brokers.get(id)).filter(Boolean)) {
-      broker.replicas++;
-      broker.leaders += broker.id === p.leader;
-      broker.underReplicated += broker.id === p.leader && p.isUnderReplicated;
+const ALL_BROKERS = {
+    include_fenced_brokers : true,
+    include_brokers_elsewhere : true
+};
+
+async function loadFromBroker(timeoutMs)
+{
+    const description = checked(await askAnyBroker("DescribeCluster", ALL_BROKERS));
+    const metadata = checked(await askAnyBroker(
+        "Metadata", {topics : null, allow_auto_topic_creation : false}, timeoutMs));
+    return {description, metadata, adding : await loadAdding(metadata)};
+}
+
+// A controller does not serve Metadata, and names no addresses of brokers.
+async function loadFromController(ask)
+{
+    const description = checked(await ask("DescribeCluster", ALL_BROKERS)), parts = [];
+    let cursor = null;
+    do {
+        const response = await ask("DescribeTopicPartitions", {
+            topics : [],
+            ...cursor &&
+                {
+                    cursor
+                }
+        });
+        parts.push(...response.topics);
+        cursor = response.next_cursor;
+    } while (cursor);
+    const topics = [...groupBy(parts, part => part.name).values() ].map(
+        list => ({...list[0], partitions : list.flatMap(part => part.partitions)}));
+    const adding = new Map(topics.flatMap(
+        t => t.partitions.map(
+            p => [partitionKey(t.name, p.partition_index), p.adding_replicas ?? []])));
+    return {description, metadata : {topics}, adding, isFromController : true};
+}
+
+async function loadCluster(before)
+{
+    const {description, metadata, adding, isFromController} = await orFromController(
+        METADATA_QUEUE, () => loadFromBroker(before ? undefined : FIRST_LOAD_MS),
+        loadFromController);
+    const topics = metadata.topics.map(topic => readTopic(topic, before, adding))
+                       .sort((a, b) => compareNames(a.name, b.name));
+    const partitions = topics.flatMap(topic => topic.partitions);
+    const brokers =
+        new Map(description.brokers.sort((a, b) => a.broker_id - b.broker_id)
+                    .map(b => [b.broker_id, {
+                             id : b.broker_id,
+                             address : b.host ? address(b)
+                                              : (isFromController &&
+                                                 before?.brokers.get(b.broker_id)?.address) ||
+                                                    UNKNOWN,
+                             rack : b.rack,
+                             state : brokerState(b),
+                             isCordoned : Boolean(b.cordoned),
+                             leaders : 0,
+                             replicas : 0,
+                             underReplicated : 0,
+                         }]));
+    for (const p of partitions) {
+        for (const broker of p.replicas.map(id => brokers.get(id)).filter(Boolean)) {
+            broker.replicas++;
+            broker.leaders += broker.id === p.leader;
+            broker.underReplicated += broker.id === p.leader && p.isUnderReplicated;
+        }
     }
-  }
-  for (const id of [...brokers.keys(), ...silentBrokers.keys()]) {
-    if (brokers.has(id) && brokers.get(id).state !== "fenced") continue;
-    abandon(id);
-    silentBrokers.delete(id);
-  }
-  return {
-    id: description.cluster_id, brokers, topics, partitions,
-    topicsByName: new Map(topics.map(topic => [topic.name, topic])), partitionsByKey: new Map(partitions.map(p => [p.key, p])),
-  };
+    for (const id of [...brokers.keys(), ...silentBrokers.keys()]) {
+        if (brokers.has(id) && brokers.get(id).state !== "fenced") continue;
+        abandon(id);
+        silentBrokers.delete(id);
+    }
+    return {
+        id : description.cluster_id,
+        isFromController,
+        brokers,
+        topics,
+        partitions,
+        topicsByName : new Map(topics.map(topic => [topic.name, topic])),
+        partitionsByKey : new Map(partitions.map(p => [p.key, p])),
+    };
 }
 
 function address({ host, port }) {
@@ -91,6 +145,13 @@ function currentCluster() {
 
 function servingBrokers() {
   return [...(currentCluster()?.brokers.values() ?? [])].filter(broker => broker.state !== "fenced").map(broker => broker.id);
+}
+
+// Like gather(), for each broker that serves.
+function askServing(problems, job)
+{
+    if (servingBrokers().length === 0) problems.push(new Failure(NO_BROKER));
+    return gather(servingBrokers(), problems, job);
 }
 
 // The controller has not yet removed these from the ISR. Without a quorum, it cannot.
@@ -117,6 +178,7 @@ async function loadQuorum() {
       silentMs: isUnheard ? null : silentMs, isSilent: isUnheard || silentMs == null || silentMs > CONTROLLER_SILENT_MS,
     };
   });
+  noteSilences(controllers);
   return { term: quorum.leader_epoch, controllers: controllers.sort((a, b) => a.id - b.id) };
 }
 
@@ -156,8 +218,9 @@ async function listOffsets(partitions, timestamp, problems, isStable = false) {
 // The log directories of the brokers that serve, with the replicas of `partitions`; null: with all replicas.
 async function describeLogDirs(partitions, problems) {
   const topics = partitions && byTopic(partitions).map(([topic, list]) => ({ topic, partitions: list.map(p => p.partition) }));
-  const lists = await gather(servingBrokers(), problems, async broker =>
-    checked(await askBroker(broker, "DescribeLogDirs", { topics })).results.map(directory => ({ broker, ...directory })));
+  const lists = await askServing(
+      problems, async broker => checked(await askBroker(broker, "DescribeLogDirs", {topics}))
+                                    .results.map(directory => ({broker, ...directory})));
   return lists.flat();
 }
 

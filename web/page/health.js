@@ -106,8 +106,9 @@ function damageFindings(replicas, elections) {
 
 async function loadCertificates() {
   const problems = [];
-  const lists = await gather(servingBrokers(), problems, async broker =>
-    checked(await askBroker(broker, "DescribeNode", {})).certificates.map(certificate => ({ broker, ...certificate })));
+  const lists = await askServing(
+      problems, async broker => checked(await askBroker(broker, "DescribeNode", {}))
+                                    .certificates.map(certificate => ({broker, ...certificate})));
   return { certificates: lists.flat(), problems };
 }
 

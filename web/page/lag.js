@@ -196,23 +196,36 @@ function coordinatorProblems(topic, what) {
 }
 
 async function loadGroups(before) {
-  const problems = coordinatorProblems("__consumer_offsets", "groups");
-  const typeOf = g => Object.keys(DESCRIBE_BY_TYPE).find(type => type === g.group_type.toLowerCase()) ?? "classic";
-  const lists = await gather(servingBrokers(), problems, async coordinator =>
-    checked(await askBroker(coordinator, "ListGroups", {})).groups.map(g => ({
-      id: g.group_id, coordinator, type: typeOf(g), protocolType: g.protocol_type, state: g.group_state,
-    })));
-  const groups = [...new Map(lists.flat().map(group => [group.id, group])).values()].sort((a, b) => compareNames(a.id, b.id));
-  await askCoordinators(groups, problems, async ({ coordinator, type }, batch) => {
-    for (const description of (await describeGroups(coordinator, type, [...batch.keys()])).groups) {
-      if (description.error_code) problems.push(groupFailure(description));
-      else if (batch.has(description.group_id)) readDescription(batch.get(description.group_id), description);
-    }
-  });
-  await measureLag(groups, problems);
-  const groupsBefore = new Map(before?.groups.map(group => [group.id, group]));
-  for (const group of groups) watchLateRows(group, groupsBefore.get(group.id));
-  return { groups, problems };
+    if (servingBrokers().length === 0) throw new Failure(NO_BROKER);
+    const problems = coordinatorProblems("__consumer_offsets", "groups");
+    const typeOf = g =>
+        Object.keys(DESCRIBE_BY_TYPE).find(type => type === g.group_type.toLowerCase()) ??
+        "classic";
+    const lists =
+        await gather(servingBrokers(), problems,
+                     async coordinator => checked(await askBroker(coordinator, "ListGroups", {}))
+                                              .groups.map(g => ({
+                                                              id : g.group_id,
+                                                              coordinator,
+                                                              type : typeOf(g),
+                                                              protocolType : g.protocol_type,
+                                                              state : g.group_state,
+                                                          })));
+    const groups = [...new Map(lists.flat().map(group => [group.id, group])).values() ].sort(
+        (a, b) => compareNames(a.id, b.id));
+    await askCoordinators(groups, problems, async ({coordinator, type}, batch) => {
+        for (const description of (await describeGroups(coordinator, type, [...batch.keys() ]))
+                 .groups) {
+            if (description.error_code)
+                problems.push(groupFailure(description));
+            else if (batch.has(description.group_id))
+                readDescription(batch.get(description.group_id), description);
+        }
+    });
+    await measureLag(groups, problems);
+    const groupsBefore = new Map(before?.groups.map(group => [group.id, group]));
+    for (const group of groups) watchLateRows(group, groupsBefore.get(group.id));
+    return {groups, problems};
 }
 
 // Only the coordinator knows the group. `group` is null if there is no such group.

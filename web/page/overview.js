@@ -42,17 +42,35 @@ function findings(cluster, quorum, directories, others) {
   };
   const nearlyFull = sum(directories ?? [], d => diskHealth(d) === "healthy" && 100 * d.usable_bytes < DISK_FREE_PERCENT * d.total_bytes && d.total_bytes > 0);
   return [
-    hasLostQuorum(quorum) && ["bad", "No active controller responds: partitions cannot fail over, and the states below may be out of date"],
-    partitions("bad", sum(cluster.topics, t => t.leaderless), "has no leader", "have no leader", "leaderless"),
-    partitions("bad", sum(cluster.partitions, p => isBelowMinimum(p, minimum)),
-      "is below min.insync.replicas", "are below min.insync.replicas", "under-replicated"),
-    disks("offline"), disks("full"), ...brokerFindings(cluster),
-    silent.length > 0 && ["warn", `${silent.length === 1 ? "Controller" : "Controllers"} ${some(silent.map(c => c.id))} `
-      + `${silent.length === 1 ? "does" : "do"} not respond`],
-    partitions("warn", sum(cluster.topics, t => t.underReplicated), "is under-replicated", "are under-replicated", "under-replicated"),
-    nearlyFull > 0 && ["warn", plural(nearlyFull, "disk", "is nearly full", "are nearly full"), ["disks"]],
-    ...others, ...quorum.data ? balanceFindings() : [],
-  ].filter(Boolean).sort((a, b) => SEVERITY[b[0]] - SEVERITY[a[0]]);
+      cluster.isFromController &&
+          [ "bad", "No broker answers, so this is the state that the controllers know" ],
+      hasLostQuorum(quorum) &&
+          [
+              "bad",
+              "No active controller responds: partitions cannot fail over, and the states below may be out of date"
+          ],
+      partitions("bad", sum(cluster.topics, t => t.leaderless), "has no leader", "have no leader",
+                 "leaderless"),
+      partitions("bad", sum(cluster.partitions, p => isBelowMinimum(p, minimum)),
+                 "is below min.insync.replicas", "are below min.insync.replicas",
+                 "under-replicated"),
+      disks("offline"),
+      disks("full"),
+      ...brokerFindings(cluster),
+      silent.length > 0 &&
+          [
+              "warn", `${silent.length === 1 ? "Controller" : "Controllers"} ${
+                          some(silent.map(c => c.id))} ` +
+                          `${silent.length === 1 ? "does" : "do"} not respond`
+          ],
+      partitions("warn", sum(cluster.topics, t => t.underReplicated), "is under-replicated",
+                 "are under-replicated", "under-replicated"),
+      nearlyFull > 0 &&
+          [ "warn", plural(nearlyFull, "disk", "is nearly full", "are nearly full"), [ "disks" ] ],
+      ...others,
+      ...quorum.data ? balanceFindings() : [],
+  ].filter(Boolean)
+      .sort((a, b) => SEVERITY[b[0]] - SEVERITY[a[0]]);
 }
 
 function verdictBox(level, title, ...text) {

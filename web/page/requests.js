@@ -134,9 +134,32 @@ function askBroker(id, api, request, version) {
   return callBroker(id, "api/kafka", { api, version, request });
 }
 
+const NO_BROKER = "no broker serves";
+
+// Whether the page of a controller has no reason to try the brokers.
+function skipsBrokers()
+{
+    return session.reaches_controller && !session.has_serving_broker;
+}
+
 // The node chooses the broker, and asks the next one if it is slow.
-function askAnyBroker(api, request, timeoutMs) {
-  return enqueue(METADATA_QUEUE, "api/kafka", { node: null, api, request }, timeoutMs);
+async function askAnyBroker(api, request, timeoutMs, queue = METADATA_QUEUE)
+{
+    if (skipsBrokers()) throw new Failure(NO_BROKER, {status : 502});
+    return enqueue(queue, "api/kafka", {node : null, api, request}, timeoutMs);
+}
+
+// Returns the result of `viaBroker()`. If no broker answers, the page of a controller calls
+// `direct` instead, with a function that sends a request to the active controller.
+async function orFromController(queue, viaBroker, direct)
+{
+    try {
+        return await viaBroker();
+    } catch (failure) {
+        if (!session.reaches_controller || ![502, 504].includes(failure.status)) throw failure;
+        return direct((api, request) =>
+                          enqueue(queue, "api/kafka", {to_controller : true, api, request}));
+    }
 }
 
 let controllerSilentAt = -Infinity;
@@ -152,7 +175,9 @@ async function askController(api, request) {
   if (controllerSilentAt > link.changedAt && performance.now() - controllerSilentAt < CONTROLLER_PAUSE_MS) throw new Failure(message);
   const timer = setTimeout(redraw, CONTROLLER_LATE_MS);
   try {
-    return await enqueue(CONTROLLER_QUEUE, "api/kafka", { node: null, api, request });
+      return await orFromController(CONTROLLER_QUEUE,
+                                    () => askAnyBroker(api, request, undefined, CONTROLLER_QUEUE),
+                                    ask => ask(api, request));
   } catch (failure) {
     if (!failure.isTimeout) throw failure;
     controllerSilentAt = performance.now();

@@ -73,12 +73,15 @@ function useAcls() {
 // The settings of the brokers that serve: {byBroker, problems}, each a map by key. `keys` is null for all.
 async function loadBrokerSettings(keys) {
   const problems = [];
-  const lists = await gather(servingBrokers(), problems, async id => {
-    const wanted = [{ resource_type: 4, resource_name: String(id), configuration_keys: keys }];
-    const [result] = (await askBroker(id, "DescribeConfigs", { resources: wanted })).results;
-    return [id, new Map(checkedOnCluster(result, "DescribeConfigs").configs.map(config => [config.name, config]))];
+  const lists = await askServing(problems, async id => {
+      const wanted = [ {resource_type : 4, resource_name : String(id), configuration_keys : keys} ];
+      const [result] = (await askBroker(id, "DescribeConfigs", {resources : wanted})).results;
+      return [
+          id, new Map(checkedOnCluster(result, "DescribeConfigs")
+                          .configs.map(config => [config.name, config]))
+      ];
   });
-  if (lists.length === 0) throw problems[0] ?? new Failure("no broker serves");
+  if (lists.length === 0) throw problems[0];
   return { byBroker: new Map(lists), problems };
 }
 

@@ -40,21 +40,28 @@ async function describeOwners(producers, problems) {
 }
 
 async function loadTransactions() {
-  const problems = [], { partitions } = currentCluster();
-  // In this order, records that arrive meanwhile do not look unstable.
-  const ends = await listOffsets(partitions, LATEST, problems);
-  const stables = await listOffsets(partitions, LATEST, problems, true);
-  const held = partitions.filter(p => stables.get(p.key) < ends.get(p.key));
-  let open = await describeProducers(held, problems);
-  const ownerProblems = coordinatorProblems("__transaction_state", "transactional IDs");
-  const owners = await describeOwners(distinct(open.map(t => t.producer).filter(id => id != null)), ownerProblems);
-  for (const t of open) {
-    t.owner = owners.get(t.producer);
-    t.start ??= stables.get(t.key);
-    t.heldBack = Math.max(0, ends.get(t.key) - t.start);
-    const isCoordinated = !t.isRefused && t.owner?.topics.some(({ topic, partitions: numbers }) => topic === t.topic && numbers.includes(t.partition));
-    t.status = isCoordinated ? "coordinated" : ownerProblems.length === 0 && t.producer != null ? "hanging" : "unknown";
-    t.since = isCoordinated ? t.owner.transaction_start_time_ms : t.lastWrite ?? -1;
+    if (servingBrokers().length === 0) throw new Failure(NO_BROKER);
+    const problems = [], {partitions} = currentCluster();
+    // In this order, records that arrive meanwhile do not look unstable.
+    const ends = await listOffsets(partitions, LATEST, problems);
+    const stables = await listOffsets(partitions, LATEST, problems, true);
+    const held = partitions.filter(p => stables.get(p.key) < ends.get(p.key));
+    let open = await describeProducers(held, problems);
+    const ownerProblems = coordinatorProblems("__transaction_state", "transactional IDs");
+    const owners = await describeOwners(
+        distinct(open.map(t => t.producer).filter(id => id != null)), ownerProblems);
+    for (const t of open) {
+        t.owner = owners.get(t.producer);
+        t.start ??= stables.get(t.key);
+        t.heldBack = Math.max(0, ends.get(t.key) - t.start);
+        const isCoordinated =
+            !t.isRefused &&
+            t.owner?.topics.some(({topic, partitions : numbers}) =>
+                                     topic === t.topic && numbers.includes(t.partition));
+        t.status = isCoordinated                                      ? "coordinated"
+                   : ownerProblems.length === 0 && t.producer != null ? "hanging"
+                                                                      : "unknown";
+        t.since = isCoordinated ? t.owner.transaction_start_time_ms : t.lastWrite ?? -1;
   }
   // A transaction that has ended between the requests only looks hanging.
   const suspects = new Set(open.filter(t => t.status === "hanging").map(t => t.key));
