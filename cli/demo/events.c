@@ -98,7 +98,8 @@ static bool have_same_isr(const struct view *a, const struct view *b)
 static bool is_confirmed(const struct demo *d, const struct view *v)
 {
     for (const struct replica_state *r = d->replicas; r < d->replicas + d->watch.count; r++) {
-        bool agrees = r->view.epoch == v->epoch && have_same_isr(&r->view, v);
+        bool agrees =
+            r->view.epoch < 0 || (r->view.epoch == v->epoch && have_same_isr(&r->view, v));
         if (r->presence == PRESENCE_CLOSED || (r->presence == PRESENCE_UP && !agrees)) return false;
     }
     return true;
@@ -122,6 +123,26 @@ static void set_leader(struct demo *d, int32_t leader, uint64_t at_ns)
     EACH_LEVEL (d, l) l->owes_pause = true;
 }
 
+static bool is_in_sync(const struct view *v, int32_t broker)
+{
+    for (int32_t i = 0; i < v->isr_count; i++) {
+        if (v->isr[i] == broker) return true;
+    }
+    return false;
+}
+
+/* The lookup of a missing container's name can take seconds, so the ISR may show a return first. */
+static void note_returns(struct demo *d, const struct view *v, uint64_t at_ns)
+{
+    for (uint32_t i = 0; i < d->watch.count; i++) {
+        const struct replica_state *r = &d->replicas[i];
+        int32_t id = d->watch.brokers[i].id;
+        bool has_joined = is_in_sync(v, id) && !is_in_sync(&d->view, id);
+        if (has_joined && r->presence != PRESENCE_UP && at_ns > r->gone_ns + AGREE_NS)
+            set_presence(d, i, PRESENCE_UP, at_ns);
+    }
+}
+
 static void maybe_set_isr(struct demo *d, const struct view *v, uint64_t at_ns)
 {
     if (have_same_isr(v, &d->view)) return;
@@ -138,6 +159,7 @@ static void update_partition(struct demo *d, uint64_t now_ns)
 {
     const struct replica_state *source = best_source(d);
     const struct view *v = source != NULL ? &source->view : NULL;
+    if (v != NULL) note_returns(d, v, source->seen_ns);
     const struct replica_state *leader = v != NULL ? events_replica(d, v->leader) : NULL;
     bool is_gone = leader != NULL && leader->presence != PRESENCE_UP;
     if (v == NULL || v->leader < 0 || is_gone) {

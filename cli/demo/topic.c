@@ -9,7 +9,6 @@
 #include "cli/demo/reader.h"
 
 #define REPLICAS 3
-#define NOTICE_MS 1000
 #define OTHER_NAME "choose another name with --topic"
 
 static void add_broker(struct demo *d, const struct metadata *m, int32_t id)
@@ -78,12 +77,8 @@ static bool find_offsets(struct demo *d, struct admin *admin, struct metadata *m
 static bool wait_for_leader(struct demo *d, struct admin *admin, struct metadata *m,
                             const struct strings *name, int64_t *first)
 {
-    uint64_t notice_ms = clock_ms() + NOTICE_MS, end_ms = clock_ms() + admin->timeout_ms;
+    uint64_t end_ms = clock_ms() + admin->timeout_ms;
     while (!find_offsets(d, admin, m, name, first)) {
-        if (clock_ms() >= notice_ms) {
-            fail("waiting for a leader: %s", admin->cause);
-            notice_ms = UINT64_MAX;
-        }
         if (!admin_may_retry(admin, end_ms)) return false;
     }
     return true;

@@ -4,7 +4,7 @@
 
 #include "cli/demo/types.h"
 
-/* Sets the view, the start offset and the brokers to watch, and leaves no thread running. A dry run
+/* Sets the view, the start offset and the brokers to watch, and leaves no client open. A dry run
  * creates nothing, and sets only the brokers. False: an error has been printed. */
 bool demo_topic_open(struct demo *d, bool *is_created);
 

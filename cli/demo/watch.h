@@ -47,7 +47,7 @@ struct watch {
     int fd;
 };
 
-/* No other thread may run. False: an error has been printed. */
+/* No client of librdkafka may exist yet. False: an error has been printed. */
 bool demo_watch_open(struct watch *w, const char *topic);
 
 /* Takes the next change, without waiting. False: there is none. */
