@@ -6,6 +6,7 @@
 #include "cli/base/args.h"
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/reach.h"
 #include "cli/cluster/cordon.h"
 #include "cli/cluster/remove.h"
@@ -81,13 +82,14 @@ static int set_drained(struct brokers_call *c, int32_t id, const char *value)
 
 static int wait_until_drained(struct brokers_call *c, int32_t id)
 {
-    uint64_t end_ms = clock_ms() + (uint64_t)c->how.timeout_ms;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + (uint64_t)c->how.timeout_ms;
     for (int32_t leaders = -1;; pause_us(metadata_poll_us(&c->m, POLL_US))) {
         if (moves_read(&c->m, &c->admin)) {
             const struct broker_info *b = metadata_broker(&c->m, id);
             leaders = b != NULL ? b->leader_count : 0;
         }
         if (leaders == 0) return EXIT_OK;
+        wait_notice(began_ms, "other replicas to take over the partitions of broker %d", id);
         if (clock_ms() >= end_ms)
             return fail("broker %d is drained but still leads %d partitions: no other replica can "
                         "take over",

@@ -9,6 +9,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/json.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/http_get.h"
 #include "cli/client/where.h"
 #include "cli/cluster/from_brokers.h"
@@ -501,9 +502,12 @@ static bool check_health(const struct http_node *n, const struct health_check *c
 static int health(const struct http_node *nodes, size_t count, const struct health_check *check,
                   uint64_t wait_ms)
 {
-    uint64_t end = clock_ms() + wait_ms;
+    uint64_t began_ms = clock_ms(), end = began_ms + wait_ms;
     for (size_t i = 0; i < count; i++) {
-        while (clock_ms() < end && !check_health(&nodes[i], check, true)) pause_us(HEALTH_POLL_US);
+        while (clock_ms() < end && !check_health(&nodes[i], check, true)) {
+            wait_notice(began_ms, "%s, which %s", nodes[i].name, check->no);
+            pause_us(HEALTH_POLL_US);
+        }
     }
     bool good = count > 0;
     for (size_t i = 0; i < count; i++) good &= check_health(&nodes[i], check, false);

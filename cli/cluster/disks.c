@@ -7,6 +7,7 @@
 #include "cli/base/args.h"
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/message_copy.h"
 #include "cli/client/reach.h"
 #include "cli/cluster/cordon.h"
@@ -218,12 +219,13 @@ static bool has_moves(struct describe_log_dirs_response_result_array dirs)
 static int wait_for_moves(struct admin *admin, const struct disks_options *o,
                           struct replicas requested)
 {
-    uint64_t until_ms = clock_ms() + (uint64_t)o->timeout_ms;
+    uint64_t began_ms = clock_ms(), until_ms = began_ms + (uint64_t)o->timeout_ms;
     struct describe_log_dirs_response_result_array dirs;
     for (;; pause_us(POLL_US)) {
         if (!log_dirs_read(admin, (int32_t)o->broker, DIRS_WITH_REPLICAS, &dirs))
             return admin_report(admin);
         if (!has_moves(dirs)) break;
+        wait_notice(began_ms, "broker %d to copy the replicas", (int)o->broker);
         if (clock_ms() > until_ms)
             return fail("timed out after %lld s; the move continues (see `jackdaw disks`)",
                         (long long)o->timeout_ms / 1000);

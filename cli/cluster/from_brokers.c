@@ -5,6 +5,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/queries/log_dirs.h"
 #include "cli/client/reach.h"
 #include "proto/kafka/kafka_apis.h"
@@ -264,9 +265,10 @@ static bool check_all(const struct reported *r, bool quiet)
 int reported_health(const char *bootstrap, uint64_t wait_ms)
 {
     struct reported r;
-    uint64_t end_ms = clock_ms() + wait_ms;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + wait_ms;
     open_report(&r, bootstrap, false);
     while (clock_ms() < end_ms && r.error != -ERR_INVALID && !r.is_denied && !check_all(&r, true)) {
+        wait_notice(began_ms, "all nodes to become healthy");
         pause_us(POLL_US);
         reported_close(&r);
         open_report(&r, bootstrap, false);

@@ -5,7 +5,9 @@
 #include <string.h>
 
 #include "cli/base/args.h"
+#include "cli/base/clock.h"
 #include "cli/base/json.h"
+#include "cli/base/wait_notice.h"
 #include "cli/verbs.h"
 #include "common/http/http_curl.h"
 
@@ -89,7 +91,10 @@ static int show_label(const char *dir, const char *node, const char *label)
         .size_max = BODY_MAX_BYTES};
     struct http_client_response response;
     int status;
-    if (http_curl_send(&request, &response) != 0) {
+    wait_notice_begin(clock_ms(), "an answer from the API server of Kubernetes");
+    int rc = http_curl_send(&request, &response);
+    wait_notice_end(false);
+    if (rc != 0) {
         status = fail("cannot read node %s from the API server at %s:%s: %s", node, host, port,
                       response.cause);
     } else {

@@ -8,6 +8,7 @@
 #include "cli/base/display.h"
 #include "cli/base/json.h"
 #include "cli/base/table.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/admin.h"
 #include "cli/client/reach.h"
 #include "cli/client/where.h"
@@ -460,10 +461,12 @@ static int watch_old(const struct quorum_options *o, bool *is_alive)
 {
     const struct replacement *x = o->replacement;
     int64_t began_ms = x->now_ms;
+    uint64_t waits_since_ms = clock_ms();
     for (*is_alive = false; x->old.role != ABSENT;) {
         *is_alive = x->old.heard_ms > began_ms;
         int64_t since_ms = x->old.heard_ms >= 0 ? x->old.heard_ms : began_ms;
         if (*is_alive || x->now_ms - since_ms >= SILENCE_MS) break;
+        wait_notice(waits_since_ms, "proof that controller %d is down", x->old.id);
         if (look_again(o) != EXIT_OK) return EXIT_FAILED;
     }
     return EXIT_OK;
@@ -535,11 +538,12 @@ static int give_up(const struct quorum_options *o)
 static int wait_for_new(const struct quorum_options *o, bool must_vote)
 {
     const struct replacement *x = o->replacement;
-    uint64_t end_ms = clock_ms() + (uint64_t)o->timeout_ms;
+    uint64_t since_ms = clock_ms(), end_ms = since_ms + (uint64_t)o->timeout_ms;
     int64_t began_ms = x->now_ms, offset = x->high_watermark;
     while (x->new.role != VOTER) {
         if (!must_vote && x->new.heard_ms > began_ms && x->new.end_offset >= offset) break;
         if (clock_ms() >= end_ms) return give_up(o);
+        if (must_vote) wait_notice(since_ms, "controller %d to become a voter", x->new.id);
         if (look_again(o) != EXIT_OK) return EXIT_FAILED;
     }
     return EXIT_OK;
@@ -680,7 +684,7 @@ static int transfer(const struct quorum_options *o)
     int status = describe(&copy, note_leader);
     if (status == EXIT_OK)
         status = call(o, API_RANGE(elect_leaders, 2, 2), &request, &response, transferred);
-    uint64_t end_ms = clock_ms() + (uint64_t)o->timeout_ms;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + (uint64_t)o->timeout_ms;
     now = before;
     copy.leader = &now;
     while (status == EXIT_OK) {
@@ -689,6 +693,7 @@ static int transfer(const struct quorum_options *o)
         if (clock_ms() >= end_ms)
             return fail("quorum: controller %d still leads after %g s", now,
                         (double)o->timeout_ms / 1e3);
+        wait_notice(began_ms, "a successor of controller %d", before);
         pause_us(POLL_US);
     }
     if (status == EXIT_OK) printf("controller %d is now the leader (was %d)\n", now, before);

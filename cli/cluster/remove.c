@@ -5,6 +5,7 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/interrupt.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/where.h"
 #include "cli/cluster/plan_facts.h"
 #include "cli/topics/throttle.h"
@@ -225,7 +226,7 @@ static int unregister_stopped(struct removal *r)
 
 static int unregister_all(struct removal *r)
 {
-    uint64_t end_ms = clock_ms() + (uint64_t)r->o->timeout_ms;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + (uint64_t)r->o->timeout_ms;
     int status = unregister_stopped(r);
     for (struct leaver *b = r->leavers; b < r->leavers + r->ids.count; b++) {
         if (status != EXIT_STILL_UP || b->is_unregistered) continue;
@@ -237,6 +238,7 @@ static int unregister_all(struct removal *r)
     }
     (void)fflush(stdout);
     while (status == EXIT_STILL_UP && r->o->wait && clock_ms() < end_ms) {
+        wait_notice(began_ms, "the brokers without replicas to stop");
         pause_us(POLL_US);
         status = unregister_stopped(r);
     }

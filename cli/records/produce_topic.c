@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/client/command_config.h"
 #include "common/text/text.h"
 #include "proto/kafka/kafka_apis.h"
@@ -79,10 +80,12 @@ static bool exists_at_controller(struct produce_topic *t)
 /* Describes a topic that exists, until the broker knows it. */
 static const struct metadata_response_topic *describe_new(struct produce_topic *t)
 {
-    uint64_t end_ms = clock_ms() + TIMEOUT_MS;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + TIMEOUT_MS;
     const struct metadata_response_topic *found;
-    while ((found = describe(t)) != NULL && t->partition_count == 0 && clock_ms() < end_ms)
+    while ((found = describe(t)) != NULL && t->partition_count == 0 && clock_ms() < end_ms) {
+        wait_notice(began_ms, "the brokers to learn of the new topic");
         pause_us(POLL_US);
+    }
     return found;
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "cli/base/clock.h"
+#include "cli/base/wait_notice.h"
 #include "cli/mirror/check/queries.h"
 #include "cli/mirror/check/verification.h"
 #include "cli/mirror/control.h"
@@ -239,11 +240,13 @@ static bool take_faults(struct verification *v, const struct mirrors *now, bool 
 static bool find_faults(struct verification *v)
 {
     struct mirrors now = {0};
-    uint64_t end_ms = clock_ms() + FIRST_FETCH_MS;
+    uint64_t began_ms = clock_ms(), end_ms = began_ms + FIRST_FETCH_MS;
     bool is_read;
     while ((is_read = control_read(v->command, &now, true)) &&
-           take_faults(v, &now, clock_ms() >= end_ms))
+           take_faults(v, &now, clock_ms() >= end_ms)) {
+        wait_notice(began_ms, "the mirror's first fetch from its source");
         pause_us(POLL_MS * 1000);
+    }
     mirrors_close(&now);
     return is_read;
 }
