@@ -15,6 +15,7 @@
 #define TICK_MS 100
 #define COMMIT_INTERVAL_MS 1000
 #define DISCOVER_INTERVAL_MS 2000
+#define QUERY_INTERVAL_MS 1000
 #define JOIN_DELAY_MS 3500 /* By default, a new group waits three seconds for more members. */
 #define BACKOFF_MS 200
 #define BACKOFF_MAX_MS 2000 /* Retry often until then, and later at this interval. */
@@ -35,7 +36,8 @@ struct consumer {
     size_t open_count; /* Partitions that are assigned and not done. */
     size_t subscribed_count;
     uint64_t got;
-    uint64_t record_ms, event_ms, tick_ms, commit_ms, discover_ms; /* When each last happened. */
+    /* When each last happened. */
+    uint64_t record_ms, event_ms, tick_ms, commit_ms, discover_ms, query_ms;
     uint64_t assigned_ms;      /* When it last did not wait for the group. */
     uint64_t corrupt_since_ms; /* When a corrupt batch arrived; 0 after a valid record. */
     uint32_t backoff_ms;       /* The wait before the next retry. */
@@ -363,9 +365,12 @@ static void on_message(struct consumer *c, const rd_kafka_message_t *m)
 
 static void maybe_query_ends(struct consumer *c)
 {
-    if (!c->has_new_end || !stops_at_log_end(c->o)) return;
+    if (!stops_at_log_end(c->o)) return;
+    /* librdkafka never reports the end of a partition that keeps getting records. */
+    if (!c->has_new_end && clock_ms() - c->query_ms < QUERY_INTERVAL_MS) return;
 
     c->has_new_end = false;
+    c->query_ms = clock_ms();
     keep_failure(c, read_partitions_query_ends(&c->all));
     EACH_PARTITION (p, &c->all) maybe_finish(c, p);
 }
@@ -457,6 +462,7 @@ static void read_records(struct consumer *c)
 {
     int wait_ms = 0;
     c->record_ms = c->event_ms = c->tick_ms = c->commit_ms = c->discover_ms = clock_ms();
+    c->query_ms = clock_ms();
     c->assigned_ms = c->tick_ms;
     while (!is_over(c)) {
         rd_kafka_message_t *m = fetcher_next(&c->fetcher, wait_ms);

@@ -281,8 +281,8 @@ int read_partitions_query_ends(struct read_partitions *all)
 {
     struct query q = {0};
     EACH_PARTITION (p, all) {
-        if (p->is_assigned && p->has_caught_up && !p->is_done && p->end < 0)
-            q.partitions[q.count++] = p;
+        bool is_served = p->has_caught_up || p->printed >= 0;
+        if (p->is_assigned && is_served && !p->is_done && p->end < 0) q.partitions[q.count++] = p;
         if (q.count < QUERY_COUNT_MAX && p->hh.next != NULL) continue;
 
         if (query(all, &q, LATEST) != EXIT_OK) return EXIT_FAILED;

@@ -64,7 +64,7 @@ int read_partitions_start(struct read_partitions *all, rd_kafka_topic_partition_
 /* Reports that a fetch was out of range, with the valid offsets. Returns an exit status. */
 int read_partitions_report_range(struct read_partitions *all, struct read_partition *p);
 
-/* Sets `end` of each assigned partition that has caught up and does not have one. */
+/* Sets `end` of each assigned partition that has none, and has caught up or printed a record. */
 int read_partitions_query_ends(struct read_partitions *all);
 
 #endif
