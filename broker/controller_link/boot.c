@@ -46,6 +46,7 @@ static bool is_disk_error(int rc)
 struct owner {
     bool is_kafkas;
     bool is_ours;
+    bool has_meta;
 };
 
 static bool begins_any(const char *name, const char *const *with, size_t count)
@@ -65,6 +66,23 @@ static void visit_owner(void *arg, const struct fs_entry *entry)
     struct owner *o = arg;
     o->is_kafkas |= begins_any(entry->name, kafkas, sizeof kafkas / sizeof kafkas[0]);
     o->is_ours |= begins_any(entry->name, ours, sizeof ours / sizeof ours[0]);
+    o->has_meta |= strcmp(entry->name, "meta.properties") == 0;
+}
+
+/* After a crash, Kafka with ZooKeeper leaves no file that only Kafka writes. But it writes
+ * broker.id where Kafka with KRaft and all releases of this broker write node.id. */
+static bool is_for_zookeeper(struct fs *fs, const struct log_dir *d)
+{
+    char path[FS_PATH_MAX + 32], value[128];
+    uint8_t *text = NULL;
+    size_t size = 0;
+    (void)snprintf(path, sizeof path, "%s/meta.properties", d->path);
+    if (fs_read_file(fs, path, SMALL_FILE_MAX, &text, &size) != 0) return false;
+
+    bool is_old = directory_property((const char *)text, "broker.id", value, sizeof value) &&
+                  !directory_property((const char *)text, "node.id", value, sizeof value);
+    free(text);
+    return is_old;
 }
 
 /* An imported cluster has the IDs of the Kafka cluster, so meta.properties does not distinguish
@@ -72,7 +90,16 @@ static void visit_owner(void *arg, const struct fs_entry *entry)
 static int check_owner(struct fs *fs, struct boot_job *b, const struct log_dir *d)
 {
     struct owner o = {0};
-    if (fs->ops->list(fs, d->path, visit_owner, &o) != 0 || !o.is_kafkas || o.is_ours) return 0;
+    if (fs->ops->list(fs, d->path, visit_owner, &o) != 0 || o.is_ours) return 0;
+    if (o.has_meta && is_for_zookeeper(fs, d)) {
+        (void)snprintf(b->why, sizeof b->why,
+                       "log.dirs %.200s is a log directory of Apache Kafka with ZooKeeper: give "
+                       "this broker a new directory, and copy the topics from the running Kafka "
+                       "with `jackdaw mirror` (docs/moving.md)",
+                       d->path);
+        return -ERR_INVALID;
+    }
+    if (!o.is_kafkas) return 0;
     (void)snprintf(b->why, sizeof b->why,
                    "log.dirs %.200s is an Apache Kafka log directory: use `jackdaw import`, which "
                    "creates a directory for this broker and does not modify the original",
