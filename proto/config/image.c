@@ -82,8 +82,7 @@ static bool allows_open(const struct image_node *n)
     return asks_for_plaintext(n) || strcasecmp(config_text(n->c, ALLOW_OPEN), "true") == 0;
 }
 
-/* Returns -1 if it is not set. */
-static int32_t id_of(const struct image_node *n)
+int32_t image_node_id(const struct image_node *n)
 {
     const char *key = config_is_set(n->c, "node.id") ? "node.id" : "broker.id";
     return config_is_set(n->c, key) ? (int32_t)config_number_of(n->c, key) : -1;
@@ -141,7 +140,7 @@ static struct quorum read_quorum(const struct image_node *n)
     char id[32] = "";
     while (rest != NULL && config_next_address(&rest, has_ids ? "@" : "", id, sizeof id, v.host,
                                                sizeof v.host, &v.port) == 1) {
-        if (has_ids && atoll(id) == id_of(n)) q.own = v;
+        if (has_ids && atoll(id) == image_node_id(n)) q.own = v;
         q.has_network_host |= !node_host_is_loopback(v.host) && !node_host_is_any(v.host);
     }
     return q;
@@ -195,7 +194,7 @@ static bool has_data_of_a_quorum(const struct image_node *n)
     bool is_own = config_is_set(n->c, "metadata.log.dir");
     const char *rest = config_text(n->c, is_own ? "metadata.log.dir" : node_directories_key(n->c));
     char path[IMAGE_PATH_SIZE], why[PROPERTIES_WHY_SIZE];
-    struct founders f = {.id = id_of(n)};
+    struct founders f = {.id = image_node_id(n)};
     struct slice directory;
     uint32_t line;
     if (!config_next_word(&rest, &directory)) return false;
@@ -211,15 +210,15 @@ static bool has_data_of_a_quorum(const struct image_node *n)
 static int maybe_become_only_voter(const struct image_node *n)
 {
     struct node_listener l;
-    if (!node_is_combined(n->c) || id_of(n) < 0 || mentions_quorum(n) || needs_replicas(n) ||
-        !find_controller_listener(n, &l))
+    if (!node_is_combined(n->c) || image_node_id(n) < 0 || mentions_quorum(n) ||
+        needs_replicas(n) || !find_controller_listener(n, &l))
         return 0;
     if (has_data_of_a_quorum(n))
         return config_refuse(n->c, VOTERS " is not set, but this node has the data of a cluster "
                                           "with other controllers; list them as id@host:port,...");
     char text[LIST_SIZE];
     struct strbuf to = {.to = text, .size = sizeof text};
-    strbuf_printf(&to, "%d@", id_of(n));
+    strbuf_printf(&to, "%d@", image_node_id(n));
     print_address(&to, node_host_is_any(l.host) ? "127.0.0.1" : l.host, l.port);
     set_and_note(n, VOTERS, text);
     return 0;

@@ -2,8 +2,8 @@
  * Apache, Confluent and Bitnami work (docs/other-images.md).
  *
  * deploy/entrypoint asks for them once, with `jackdaw-broker --image`, and passes them to the
- * daemons. So they never apply outside the image. The functions read files and block, and write
- * none. */
+ * daemons. So they never apply outside the image. The functions read files and block. They write
+ * only the empty file of maybe_record_data(). */
 #ifndef PROTO_CONFIG_IMAGE_H
 #define PROTO_CONFIG_IMAGE_H
 
@@ -34,6 +34,9 @@ MUST_USE int image_choose_volume(const struct image_node *n, bool is_test_node);
 void image_path(const struct image_node *n, struct slice directory, const char *name,
                 char path[IMAGE_PATH_SIZE]);
 bool image_has_file(const struct image_node *n, const char *directory, const char *name);
+
+/* Returns -1 if it is not set. */
+int32_t image_node_id(const struct image_node *n);
 
 void image_set(const struct image_node *n, const char *key, const char *value);
 

@@ -18,6 +18,8 @@
 #define LISTENERS "KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093 "
 #define NODE ROLES LISTENERS "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093 "
 #define META "/meta.properties "
+#define OF_NODE(id) "/meta.properties=node.id=" #id " "
+#define HEX "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
 /* The lists are separated by blanks. */
 struct container {
@@ -34,12 +36,25 @@ static void create(const char *name, const char *text)
     snprintf(path, sizeof path, "%s%s", root, name);
     for (char *slash = path + 1; (slash = strchr(slash, '/')) != NULL; *slash++ = '/') {
         *slash = '\0';
-        (void)mkdir(path, 0700);
+        (void)mkdir(path, slash[1] == '\0' ? 0500 : 0700);
     }
-    save(path, text);
+    if (path[strlen(path) - 1] != '/') save(path, text);
 }
 
-/* A mount that begins with "-" is read-only. A file may be followed by "=" and its text. */
+/* A mount has the form [-]POINT[=SOURCE[=TYPE]]. With "-", it is read-only. */
+static int print_mount(char *to, size_t size, char *word)
+{
+    char file[256];
+    bool is_read_only = *word == '-';
+    const char *point = strsep(&word, "=") + is_read_only;
+    const char *source = word != NULL ? strsep(&word, "=") : "/docker/volumes/v/_data";
+    snprintf(file, sizeof file, "%s/.keep", point);
+    create(file, "");
+    return snprintf(to, size, "4 1 8:1 %s %s %s,relatime - %s /dev/a rw\n", source, point,
+                    is_read_only ? "ro" : "rw", word != NULL ? word : "ext4");
+}
+
+/* A file may be followed by "=" and its text. A name that ends in "/" is a read-only directory. */
 static void create_files(const struct container *t)
 {
     static unsigned count;
@@ -50,14 +65,8 @@ static void create_files(const struct container *t)
                         "3 1 8:1 /docker/volumes/%064d/_data " OWN " rw - ext4 /dev/a rw\n",
                         7);
     snprintf(rest = words, sizeof words, "%s", t->mounts);
-    while ((word = strtok_r(rest, " ", &rest)) != NULL) {
-        char file[256];
-        size += snprintf(mounts + size, sizeof mounts - (size_t)size,
-                         "4 1 8:1 /docker/volumes/v/_data %s %s,relatime - ext4 /dev/a rw\n",
-                         word + (*word == '-'), *word == '-' ? "ro" : "rw");
-        snprintf(file, sizeof file, "%s/.keep", word + (*word == '-'));
-        create(file, "");
-    }
+    while ((word = strtok_r(rest, " ", &rest)) != NULL)
+        size += print_mount(mounts + size, sizeof mounts - (size_t)size, word);
     create("/proc/self/mountinfo", mounts);
     create("/server.properties", "log.dirs=" OWN "\n");
     snprintf(rest = words, sizeof words, "%s", t->files);
@@ -137,7 +146,7 @@ CASE(data_stays_where_it_is_and_an_unused_volume_is_named)
     static const struct container rows[] = {
         {"/bitnami", OWN META, NODE, OWN, "/bitnami is not used"},
         {"/bitnami", OWN "/controller" META, NODE, OWN, "lost with the container"},
-        {"/bitnami " OWN, "", NODE, OWN, "/bitnami is not used"},
+        {"/bitnami " OWN, OWN META, NODE, OWN, "/bitnami is not used"},
         {"/bitnami " APACHE, APACHE META, NODE, APACHE, "/bitnami is not used"},
         {"/bitnami/kafka", "/bitnami/kafka" META, NODE, "/bitnami/kafka", NULL},
         {"/bitnami /a", "", NODE "KAFKA_LOG_DIRS=/a", "/a", "/bitnami is not used"},
@@ -151,6 +160,139 @@ CASE(data_stays_where_it_is_and_an_unused_volume_is_named)
         {"/a /b", "", NODE "KAFKA_LOG_DIRS=/a,/b", "/a,/b", NULL},
     };
     expect_values("log.dirs", rows, COUNT(rows));
+}
+
+CASE(no_host_path_makes_a_volume_lose_to_the_images_own)
+{
+#define ANONYMOUS "=/volumes/" HEX "/_data"
+#define CONTAINERD "=/cri/containers/" HEX "/volumes/" HEX
+    static const struct container rows[] = {
+        {"/bitnami" ANONYMOUS "/volumes/kafka/_data", "", NODE, BITNAMI, NULL},
+        {"/bitnami=/csi/" HEX "/globalmount", "", NODE, BITNAMI, NULL},
+        {"/bitnami=/" HEX, "", NODE, BITNAMI, NULL},
+        {"/bitnami=/", "", NODE, BITNAMI, NULL},
+        {"/bitnami" ANONYMOUS, "", NODE, BITNAMI, NULL},
+        {"/kafka" ANONYMOUS, "", NODE, OWN, "/kafka is not used"},
+        {"/bitnami" ANONYMOUS " " CONFLUENT, "", NODE, CONFLUENT, NULL},
+        {"/bitnami" ANONYMOUS " " OWN, "", NODE, OWN, NULL},
+        {OWN "=/ /bitnami", "", NODE, BITNAMI, OWN " is not used"},
+        {OWN CONTAINERD " /bitnami", "", NODE, BITNAMI, NULL},
+        {OWN CONTAINERD " /kafka", "", NODE, OWN, "/kafka is not used"},
+    };
+    expect_values("log.dirs", rows, COUNT(rows));
+}
+
+CASE(a_tmpfs_is_used_only_for_lack_of_a_volume)
+{
+    static const struct container rows[] = {
+        {"/tmp=/=tmpfs " CONFLUENT, "", NODE "KAFKA_LOG_DIRS=" APACHE, CONFLUENT, NULL},
+        {"/bitnami=/=tmpfs " CONFLUENT, "", NODE, CONFLUENT, NULL},
+        {"/tmp=/=tmpfs", "", NODE "KAFKA_LOG_DIRS=/tmp/a", "/tmp/a", NULL},
+        {CONFLUENT "=/=tmpfs", "", NODE, CONFLUENT, NULL},
+        /* A directory of the host's tmpfs outlives the container. */
+        {"/a=/kafka=tmpfs " CONFLUENT, "", NODE "KAFKA_LOG_DIRS=/a", "/a", CONFLUENT " is not"},
+    };
+    expect_values("log.dirs", rows, COUNT(rows));
+}
+
+CASE(the_warning_has_the_command_that_saves_the_data)
+{
+#define COPY_TO(to) "sh -c 'mkdir -p \"" to "\" && cp -R \"" OWN "/.\" \"" to "\"'`"
+    static const struct container rows[] = {
+        {CONFLUENT, OWN META, NODE, OWN, COPY_TO(CONFLUENT)},
+        {"/bitnami", OWN META, NODE, OWN, COPY_TO(BITNAMI)},
+        {"/kafka", OWN META, NODE, OWN, COPY_TO("/kafka") ", and mount the volume at " OWN},
+        {"/bitnami /etc/hostname=/docker/containers/" HEX "/hostname", OWN META, NODE, OWN,
+         "--volumes-from 0123456789ab jackdaw:local"},
+    };
+    expect_values("log.dirs", rows, COUNT(rows));
+
+    /* That command would overwrite data, or copy an empty directory of the image. */
+    static const struct container unsafe[] = {
+        {BITNAMI, OWN META BITNAMI META, NODE "KAFKA_LOG_DIRS=" OWN, OWN, "is not used"},
+        {BITNAMI, APACHE META, NODE "KAFKA_LOG_DIRS=" APACHE, APACHE, "is not used"},
+    };
+    for (size_t i = 0; i < COUNT(unsafe); i++) {
+        expect_values("log.dirs", &unsafe[i], 1);
+        cr_expect(!has_note("cp -R"), "row %zu", i);
+    }
+}
+
+CASE(data_of_kafka_with_zookeeper_is_refused)
+{
+#define ZOOKEEPERS "/meta.properties=version=0\nbroker.id=1 "
+    static const struct container rows[] = {
+        {"/bitnami", BITNAMI ZOOKEEPERS, NODE, "`jackdaw mirror`", NULL},
+        {"/bitnami", BITNAMI ZOOKEEPERS BITNAMI "/.kafka_cleanshutdown", NODE, "`jackdaw mirror`",
+         NULL},
+        {"/bitnami", BITNAMI ZOOKEEPERS OWN META, NODE, "`jackdaw mirror`", NULL},
+        {"/a", "/a" ZOOKEEPERS, NODE "KAFKA_LOG_DIRS=/b,/a", "`jackdaw mirror`", NULL},
+    };
+    expect_refusals(rows, COUNT(rows));
+
+    static const struct container used[] = {
+        {"/bitnami", BITNAMI ZOOKEEPERS BITNAMI "/.jackdaw-directories", NODE, BITNAMI, NULL},
+    };
+    expect_values("log.dirs", used, COUNT(used));
+}
+
+CASE(a_node_does_not_start_empty_beside_its_data)
+{
+#define CONTROLLER                                    \
+    "KAFKA_NODE_ID=1 KAFKA_PROCESS_ROLES=controller " \
+    "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9093 "
+    static const struct container rows[] = {
+        {OWN, OWN "/data" OF_NODE(1), NODE, "but " OWN "/data on the same volume", NULL},
+        {"/bitnami", "/bitnami/data" OF_NODE(1), NODE, "but /bitnami/data on", NULL},
+        {"/bitnami/kafka", BITNAMI OF_NODE(1), NODE "KAFKA_LOG_DIRS=/bitnami/kafka/logs",
+         "but " BITNAMI " on", NULL},
+        {"/a", "/a" OF_NODE(1), NODE "KAFKA_LOG_DIRS=/a/b", "but /a on", NULL},
+        {"/a", "/a/b" OF_NODE(1), NODE "KAFKA_LOG_DIRS=/a/c,/a/d", "but /a/b on", NULL},
+        {OWN, OWN "/data/single-node" OF_NODE(1), ALLOW, "but " OWN "/data/single-node on", NULL},
+        {"/a", "/a/b" OF_NODE(1) "/a/b/quorum-state", CONTROLLER "KAFKA_LOG_DIRS=/a/c",
+         "but /a/b on", NULL},
+        {"/a", "/a/b" OF_NODE(1) "/a/m" OF_NODE(1) "/a/m/quorum-state",
+         NODE "KAFKA_LOG_DIRS=/a/b KAFKA_METADATA_LOG_DIR=/a/n", "but /a/m on", NULL},
+    };
+    expect_refusals(rows, COUNT(rows));
+
+    static const struct container others[] = {
+        {"/a", "/a/2" OF_NODE(2) "/a/3" OF_NODE(3), NODE "KAFKA_LOG_DIRS=/a/1", "/a/1", NULL},
+        {"/a", "/a/b" OF_NODE(1) "/a/c" OF_NODE(1), NODE "KAFKA_LOG_DIRS=/a/c", "/a/c", NULL},
+        {"/a", "/a/b" OF_NODE(1), NODE "KAFKA_LOG_DIRS=/a/c,/a/b", "/a/c,/a/b", NULL},
+        {"/a", "/a/b" OF_NODE(1) "/a/c/jackdaw-new-disk", NODE "KAFKA_LOG_DIRS=/a/c", "/a/c", NULL},
+        {"/a", "/a/m" OF_NODE(1), NODE "KAFKA_LOG_DIRS=/a/b KAFKA_METADATA_LOG_DIR=/a/m", "/a/b",
+         NULL},
+        {"/a", "/a/single-node" OF_NODE(1), NODE "KAFKA_LOG_DIRS=/a/b", "/a/b", NULL},
+    };
+    expect_values("log.dirs", others, COUNT(others));
+}
+
+CASE(data_that_the_images_own_volume_hides_is_noticed)
+{
+#define RECORD "/.data-of-node-1"
+    char path[256];
+    cr_assert_eq(complete(&(struct container){"/var/lib/kafka", "", NODE, NULL, NULL}), 0);
+    snprintf(path, sizeof path, "%s/var/lib/kafka" RECORD, root);
+    cr_expect_eq(access(path, F_OK), 0);
+
+    static const struct container rows[] = {
+        {"/var/lib/jackdaw", "/var/lib/jackdaw" RECORD, NODE, "mount it at /var/lib/kafka", NULL},
+    };
+    expect_refusals(rows, COUNT(rows));
+}
+
+CASE(a_directory_that_may_not_be_written_gets_the_right_remedy)
+{
+    static const struct container rows[] = {
+        {"", "/opt/", NODE "KAFKA_LOG_DIRS=/opt/kafka/data", "which is on no volume", NULL},
+        {"/a", "/a/b/", NODE "KAFKA_LOG_DIRS=/a/b", "chown -R", NULL},
+    };
+    bool is_root = getuid() == 0;
+    if (is_root && (chown(scratch, 65534, 0) != 0 || setresuid(65534, 65534, 0) != 0))
+        cr_skip_test("root may write everywhere, and there is no other user");
+    expect_refusals(rows, COUNT(rows));
+    if (is_root) cr_assert_eq(setresuid(0, 0, 0), 0);
 }
 
 CASE(the_metadata_is_kept_with_the_data)
