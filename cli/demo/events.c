@@ -5,7 +5,7 @@
 #include "cli/base/clock.h"
 #include "cli/demo/screen.h"
 
-#define CAUSE_NS (1000 * MS)      /* The wait for the cause of a closed connection. */
+#define CAUSE_NS (2500 * MS)      /* The wait for the cause of a closed connection. */
 #define LEADERLESS_NS (1000 * MS) /* Longer than the wait of a usual election. */
 #define LONG_PAUSE_NS (1000 * MS) /* Shorter ones are reported only beside a new leader. */
 #define AGREE_NS (1200 * MS)      /* A broker that hangs is known as silent by then. */
@@ -51,9 +51,10 @@ static void set_presence(struct demo *d, uint32_t index, enum presence presence,
         r->gone_ns = 0;
     else if (r->gone_ns == 0)
         r->gone_ns = at_ns;
+    int32_t id = d->watch.brokers[index].id;
+    if (id == d->view.leader && d->lost_ns == 0) d->lost_ns = r->gone_ns;
     if (old > PRESENCE_CLOSED && presence != PRESENCE_UP) return;
 
-    int32_t id = d->watch.brokers[index].id;
     if (old != PRESENCE_CLOSED) {
         screen_event(d, presence == PRESENCE_SILENT ? clock_ns() : at_ns, NULL, id, NULL);
         r->event = d->events.count - 1;
@@ -64,11 +65,19 @@ static void set_presence(struct demo *d, uint32_t index, enum presence presence,
         e->text = pool_format(&d->pool, "broker %d %s", id, words[presence].text);
 }
 
+bool events_have_answers(const struct demo *d, uint64_t since_ns)
+{
+    for (const struct replica_state *r = d->replicas; r < d->replicas + d->watch.count; r++) {
+        if (r->presence == PRESENCE_UP && r->alive_ns < since_ns) return false;
+    }
+    return true;
+}
+
 static void end_wait_for_causes(struct demo *d, uint64_t before_ns)
 {
     for (uint32_t i = 0; i < d->watch.count; i++) {
         const struct replica_state *r = &d->replicas[i];
-        if (r->presence == PRESENCE_CLOSED && d->events.items[r->event].at_ns <= before_ns)
+        if (r->presence == PRESENCE_CLOSED && r->seen_ns <= before_ns)
             set_presence(d, i, PRESENCE_DOWN, r->gone_ns);
     }
 }
@@ -105,16 +114,25 @@ static bool is_confirmed(const struct demo *d, const struct view *v)
     return true;
 }
 
+/* On a busy machine, the news of a leader's death may come after that of its successor. */
+static bool awaits_old_leader(struct demo *d, const struct view *v, uint64_t at_ns)
+{
+    const struct replica_state *old = events_replica(d, d->view.leader);
+    return v->leader != d->view.leader && old != NULL && old->presence == PRESENCE_UP &&
+           old->view.leader == d->view.leader && old->alive_ns < at_ns;
+}
+
 static void set_leader(struct demo *d, int32_t leader, uint64_t at_ns)
 {
     const struct replica_state *old = events_replica(d, d->view.leader);
     uint64_t since_ns = d->leaderless_ns;
     bool is_gone = old != NULL && old->gone_ns != 0;
-    if (is_gone && (since_ns == 0 || old->gone_ns < since_ns)) since_ns = old->gone_ns;
+    if (d->lost_ns != 0 && (since_ns == 0 || d->lost_ns < since_ns)) since_ns = d->lost_ns;
 
     const char *text = pool_format(&d->pool, "broker %d is the %s", leader,
                                    leader == d->view.leader ? "leader again" : "new leader");
-    if ((is_gone || d->has_reported_leaderless) && since_ns < at_ns)
+    /* Only a leader that has handed over can have answered after the election. */
+    if ((d->lost_ns != 0 || d->has_reported_leaderless) && since_ns < at_ns)
         text = pool_format(&d->pool, "%s, after %s", text, screen_span(d, at_ns - since_ns));
     screen_event(d, at_ns, "leader", leader, text);
     d->failover_count += is_gone && old->presence != PRESENCE_STOPPED;
@@ -157,6 +175,8 @@ static void maybe_set_isr(struct demo *d, const struct view *v, uint64_t at_ns)
 
 static void update_partition(struct demo *d, uint64_t now_ns)
 {
+    if (d->is_replaced) return;
+
     const struct replica_state *source = best_source(d);
     const struct view *v = source != NULL ? &source->view : NULL;
     if (v != NULL) note_returns(d, v, source->seen_ns);
@@ -173,11 +193,12 @@ static void update_partition(struct demo *d, uint64_t now_ns)
     }
     uint64_t at_ns = source->seen_ns;
     if (!is_confirmed(d, v) && now_ns - at_ns < AGREE_NS) return;
+    if (awaits_old_leader(d, v, at_ns)) return;
 
     if (leader != NULL && leader->seen_ns > at_ns) at_ns = leader->seen_ns;
     if (v->leader != d->view.leader || d->has_reported_leaderless) set_leader(d, v->leader, at_ns);
     d->view.epoch = v->epoch;
-    d->leaderless_ns = 0;
+    d->lost_ns = d->leaderless_ns = 0;
     d->has_reported_leaderless = false;
     maybe_set_isr(d, v, at_ns);
 }
@@ -254,13 +275,31 @@ void events_finish(struct demo *d)
     maybe_report_pauses(d, UINT64_MAX);
 }
 
+static void take_observation(struct demo *d, struct observation *o)
+{
+    struct replica_state *r = &d->replicas[o->index];
+    if (uuid_equal(o->topic_id, d->topic_id)) {
+        r->knows_topic = true;
+    } else if (!uuid_is_zero(o->topic_id)) {
+        if (r->knows_topic && !d->is_replaced)
+            screen_event(d, o->at_ns, "replaced", -1, "the topic was deleted and created again");
+        d->is_replaced |= r->knows_topic;
+        o->view = (struct view){.leader = -1, .epoch = -1};
+    }
+    if (o->answered_ns > r->alive_ns) r->alive_ns = o->answered_ns;
+    if (o->presence == r->presence && memcmp(&o->view, &r->view, sizeof r->view) == 0) return;
+
+    r->view = o->view;
+    r->seen_ns = o->at_ns;
+    bool has_gone = r->presence == PRESENCE_UP && o->presence != PRESENCE_UP;
+    set_presence(d, o->index, o->presence, has_gone ? r->alive_ns : o->at_ns);
+}
+
 void events_update(struct demo *d)
 {
     struct observation o;
     while (demo_watch_next(&d->watch, &o)) {
-        d->replicas[o.index].view = o.view;
-        d->replicas[o.index].seen_ns = o.at_ns;
-        set_presence(d, o.index, o.presence, o.at_ns);
+        take_observation(d, &o);
         update_partition(d, clock_ns());
     }
     uint64_t now_ns = clock_ns();

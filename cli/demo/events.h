@@ -18,4 +18,7 @@ struct replica_state *events_replica(struct demo *d, int32_t broker);
 
 bool events_has_running_replica(const struct demo *d);
 
+/* Returns whether each broker that is up has answered a request from that time or later. */
+bool events_have_answers(const struct demo *d, uint64_t since_ns);
+
 #endif

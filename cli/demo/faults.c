@@ -16,6 +16,7 @@
 #define DEAD_NS (1000 * MS)
 #define LAST_NS (500 * MS)
 #define START_TIMEOUT_MS 60000
+#define NEEDS_REPLICA "--kill needs a second replica, which can take over; "
 
 static const struct node *node_of(const struct demo *d, int32_t broker)
 {
@@ -74,7 +75,7 @@ static bool kill_leader(struct demo *d)
     if (process_signal(node_of(d, d->victim), SIGKILL) != 0)
         return give_up(d, "cannot kill the leader");
 
-    events_replica(d, d->victim)->gone_ns = d->stage_ns;
+    events_replica(d, d->victim)->alive_ns = d->stage_ns;
     screen_event(d, d->stage_ns, "kill", d->victim,
                  pool_format(&d->pool, "the demo kills broker %d, and resumes the %s", d->victim,
                              d->watch.count > 2 ? "others" : "other one"));
@@ -119,7 +120,7 @@ static bool is_healthy(struct demo *d)
            events_replica(d, d->view.leader) != NULL;
 }
 
-bool faults_are_possible(const struct demo *d)
+bool faults_are_possible(const struct demo *d, bool is_new)
 {
     for (uint32_t i = 0; i < d->watch.count; i++) {
         int32_t id = d->watch.brokers[i].id;
@@ -128,10 +129,20 @@ bool faults_are_possible(const struct demo *d)
         fail("--kill needs all brokers of the topic; run `jackdaw start broker-%d`", id);
         return false;
     }
-    if (d->watch.count < 2)
-        fail("--kill needs a second replica, which can take over; %s has only one",
-             d->options->topic);
-    return d->watch.count >= 2;
+    if (d->watch.count >= 2) return true;
+
+    const char *topic = d->options->topic;
+    int count = 0;
+    for (size_t i = 0; i < d->local.node_count; i++) count += d->local.nodes[i].is_broker;
+    if (count < 2)
+        fail(NEEDS_REPLICA "the cluster has only one broker: run `jackdaw up --brokers 3`");
+    else if (is_new)
+        fail(NEEDS_REPLICA "only one broker takes new replicas: see `jackdaw brokers`");
+    else
+        fail(NEEDS_REPLICA "%s has only one: run `jackdaw topics replicas %s -r %d --wait`, or "
+                           "choose another name with --topic",
+             topic, topic, count < DEMO_REPLICAS ? count : DEMO_REPLICAS);
+    return false;
 }
 
 int faults_undo(struct demo *d)

@@ -12,8 +12,9 @@
 
 #include "cli/demo/types.h"
 
-/* Returns whether the cluster allows the faults. Otherwise it prints why not. */
-bool faults_are_possible(const struct demo *d);
+/* Returns whether the cluster allows the faults. Otherwise it prints why not. `is_new`: the topic
+ * is yet to be created. */
+bool faults_are_possible(const struct demo *d, bool is_new);
 
 /* Takes the next step if it is due. False: a step has failed, and an error has been printed. */
 bool faults_update(struct demo *d);

@@ -84,7 +84,9 @@ static void explain(struct demo *d)
         missing += numbered_missing(&l->producer);
         duplicated += l->producer.duplicated;
     }
-    if (!d->is_read)
+    if (d->is_replaced)
+        puts("The records were deleted with the old topic, so the counts with ? are unknown.");
+    else if (!d->is_read)
         puts("Not everything was read back, so the counts with ? are unknown.");
     else if (missing == 0 && d->failover_count == 0)
         puts("Nothing was lost. Records are at risk when a follower replaces a failed leader.");

@@ -124,7 +124,7 @@ static bool send_records(struct demo *d)
 {
     const struct demo_options *o = d->options;
     bool was_input_open = false;
-    while (stop_count == 0) {
+    while (stop_count == 0 && !d->is_replaced) {
         uint64_t now_ns = clock_ns(), age_ms = (now_ns - d->start_ns) / MS;
         bool is_endless = !o->kills && o->duration_ms == 0;
         bool is_over = age_ms >= (uint64_t)o->duration_ms && (!o->kills || d->stage == STAGE_DONE);
@@ -147,7 +147,8 @@ static bool send_records(struct demo *d)
 /* Waits briefly for the last results. The other records count as failed. */
 static void finish_sending(struct demo *d)
 {
-    for (uint64_t pending = 1; pending > 0 && clock_ns() - d->end_ns < FLUSH_NS;) {
+    for (uint64_t pending = 1;
+         pending > 0 && !d->is_replaced && clock_ns() - d->end_ns < FLUSH_NS;) {
         pause_us(TURN_US);
         take_turn(d);
         pending = 0;
@@ -175,13 +176,15 @@ struct reading {
     uint64_t read_ns;   /* When a record last arrived. */
     const char *reason; /* Of the wait, as reported. */
     const char *error;
+    bool is_start_gone;
 };
 
 static void take_records(struct demo *d, struct reading *r)
 {
     const rd_kafka_message_t *m = NULL;
     for (int i = 0; i < READS_MAX && (m = topic_reader_next(&r->reader, i == 0)) != NULL; i++) {
-        if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET)
+        r->is_start_gone |= m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET;
+        if (r->is_start_gone)
             r->error = "the first records of this run have been deleted from the topic";
         if (m->err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
             r->error = "this user may not read the topic";
@@ -197,6 +200,11 @@ static void take_records(struct demo *d, struct reading *r)
 static bool has_read_all(const struct demo *d, const struct reading *r)
 {
     if (r->marker.read == 0) return false;
+
+    /* The marker may be in another topic of the same name. The brokers' next answers show that. */
+    uint64_t missing = 0;
+    EACH_LEVEL (d, l) missing += numbered_missing(&l->producer);
+    if (missing > 0 && !events_have_answers(d, r->read_ns)) return false;
 
     /* The marker can overtake the last records with acks=0, which use another connection. */
     const struct level *l = &d->levels[0];
@@ -232,7 +240,7 @@ static void read_back(struct demo *d, struct reading *r, sig_atomic_t stops_befo
         !topic_reader_open(&r->reader, d->bootstrap, d->options->topic, 1, d->start_offset))
         r->error = "the client cannot be created";
 
-    while (r->error == NULL && !(d->is_read = has_read_all(d, r))) {
+    while (r->error == NULL && !d->is_replaced && !(d->is_read = has_read_all(d, r))) {
         uint64_t now_ns = clock_ns();
         bool needs_marker = r->marker.delivered + numbered_pending(&r->marker) == 0;
         if (needs_marker && now_ns - r->marker_ns >= MARKER_NS && numbered_send(&r->marker))
@@ -247,6 +255,12 @@ static void read_back(struct demo *d, struct reading *r, sig_atomic_t stops_befo
             r->error = "no record has arrived within --timeout";
         take_records(d, r);
     }
+    /* A new topic also lacks the first offset of the run. */
+    for (uint64_t end_ns = clock_ns(); r->is_start_gone && !events_have_answers(d, end_ns);) {
+        pause_us(TURN_US);
+        take_turn(d);
+    }
+    if (d->is_replaced) r->error = "the topic was replaced by a new one of the same name";
 }
 
 /* ---- The run. ---- */

@@ -8,7 +8,6 @@
 #include "cli/demo/faults.h"
 #include "cli/demo/reader.h"
 
-#define REPLICAS 3
 #define OTHER_NAME "choose another name with --topic"
 
 static void add_broker(struct demo *d, const struct metadata *m, int32_t id)
@@ -28,13 +27,17 @@ static bool create(struct demo *d, struct admin *admin, struct metadata *m,
     struct create_topics_request_assignment assignment = {0};
     const struct create_topics_request_topic model = {
         .num_partitions = -1, .replication_factor = -1, .assignments = {&assignment, 1}};
-    EACH_BROKER (m, b) {
-        if (b->is_fenced || b->is_stopping || b->is_cordoned || d->watch.count == REPLICAS)
-            continue;
-        *POOL_ADD(&m->pool, assignment.broker_ids) = b->id;
-        add_broker(d, m, b->id);
+    /* Later runs use the topic, too. So brokers that are down fill the remaining places. */
+    for (int takes_down = 0; takes_down <= 1; takes_down++) {
+        EACH_BROKER (m, b) {
+            bool is_down = b->is_fenced || b->is_stopping;
+            if (is_down != takes_down || b->is_cordoned || d->watch.count == DEMO_REPLICAS)
+                continue;
+            *POOL_ADD(&m->pool, assignment.broker_ids) = b->id;
+            add_broker(d, m, b->id);
+        }
     }
-    if (d->options->kills && !faults_are_possible(d)) return false;
+    if (d->options->kills && !faults_are_possible(d, true)) return false;
 
     const struct topic_change *t =
         topic_changes_create(admin, &m->pool, name, &model, d->options->dry_run).items;
@@ -47,7 +50,7 @@ static int compare_ids(const void *a, const void *b)
     return ORDER(*(const int32_t *)a, *(const int32_t *)b);
 }
 
-static void take_partition(struct demo *d, const struct metadata *m)
+static void take_partition(struct demo *d, const struct metadata *m, uint64_t asked_ns)
 {
     const struct partition_info *p = m->partitions;
     struct view *v = &d->view;
@@ -59,7 +62,10 @@ static void take_partition(struct demo *d, const struct metadata *m)
     d->first_leader = p->leader;
     d->watch.count = 0;
     EACH (id, p->replicas) add_broker(d, m, *id);
-    for (uint32_t i = 0; i < d->watch.count; i++) d->replicas[i].view = *v;
+    d->topic_id = p->topic->id;
+    for (uint32_t i = 0; i < d->watch.count; i++)
+        d->replicas[i] = (struct replica_state){
+            .view = *v, .alive_ns = asked_ns, .knows_topic = d->watch.brokers[i].id == p->leader};
 }
 
 /* This succeeds only if the leader serves. */
@@ -119,11 +125,12 @@ static bool prepare(struct demo *d, struct admin *admin, struct metadata *m,
         return admin_fail(admin, ADMIN_FINAL,
                           "topic %s has %zu partitions, and the demo needs one; " OTHER_NAME,
                           d->options->topic, m->partition_count);
+    uint64_t asked_ns = clock_ns();
     if (!wait_for_leader(d, admin, m, name, &first)) return false;
 
-    take_partition(d, m);
+    take_partition(d, m, asked_ns);
     if (first < d->start_offset && !check_last_record(d, admin)) return false;
-    return !d->options->kills || faults_are_possible(d);
+    return !d->options->kills || faults_are_possible(d, false);
 }
 
 bool demo_topic_open(struct demo *d, bool *is_created)

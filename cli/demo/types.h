@@ -10,6 +10,7 @@
 
 #define MS UINT64_C(1000000)
 #define DEMO_MARK "jackdaw demo" /* Each record has this text. */
+#define DEMO_REPLICAS 3
 #define SAMPLES_MAX 2000
 
 enum acks { ACKS_0, ACKS_1, ACKS_ALL, ACKS_COUNT };
@@ -52,9 +53,11 @@ struct event {
 struct replica_state {
     enum presence presence;
     struct view view;
-    uint64_t seen_ns; /* Of `view`. */
-    uint64_t gone_ns; /* Since when it has not answered. */
-    size_t event;     /* While it is PRESENCE_CLOSED: the index of the event that waits. */
+    uint64_t seen_ns;  /* When `view` or `presence` last changed. */
+    uint64_t alive_ns; /* The last moment at which it is known to have run. */
+    uint64_t gone_ns;  /* Since when it has not answered. */
+    size_t event;      /* While it is PRESENCE_CLOSED: the index of the event that waits. */
+    bool knows_topic;  /* It has shown the topic's ID, so another ID is a newer topic. */
 };
 
 struct sample {
@@ -70,6 +73,8 @@ struct demo {
     char *bootstrap;
     struct cluster local; /* Empty unless it is the selected cluster. */
     struct pool pool;
+    struct uuid topic_id;
+    bool is_replaced;     /* Another topic has the name now. */
     int64_t start_offset; /* No record of this run is before it. */
     uint64_t start_ns, end_ns;
 
@@ -84,6 +89,7 @@ struct demo {
     struct view view;                                 /* As reported. Its leader is the last one. */
     int32_t first_leader;
     uint64_t leader_ns;     /* Of the last change. */
+    uint64_t lost_ns;       /* While the leader has no successor: its gone_ns. */
     uint64_t leaderless_ns; /* Since when no leader is known. */
     bool has_reported_leaderless;
     uint32_t failover_count; /* Of leaders that were replaced after they had gone. */

@@ -20,7 +20,8 @@
 #define SILENT_MS 1000
 #define RECONNECT_MS 5000 /* The broker of a silent connection may have a new host. */
 #define RETRY_US 20000
-#define CAUSE_MS 600
+#define REPEAT_NS UINT64_C(100000000)
+#define CAUSE_MS 2000
 #define EVENTS_LIMIT 8
 
 _Static_assert(sizeof(struct observation) <= PIPE_BUF, "the children's writes must be atomic");
@@ -30,15 +31,19 @@ struct watcher {
     const char *topic;
     int fd;
     struct wire wire;
-    uint64_t asked_ns; /* Of the last request. */
+    uint64_t asked_ns;    /* Of the last request. */
+    uint64_t answered_ns; /* These two are for the next observation. */
+    struct uuid topic_id;
     struct observation last;
 };
 
 static void report(struct watcher *w, enum presence presence, uint64_t at_ns, struct view view)
 {
-    if (presence == w->last.presence && memcmp(&view, &w->last.view, sizeof view) == 0) return;
+    bool is_same = presence == w->last.presence && memcmp(&view, &w->last.view, sizeof view) == 0;
+    if (is_same && w->answered_ns < w->last.answered_ns + REPEAT_NS) return;
 
-    w->last = (struct observation){w->last.index, presence, at_ns, view};
+    w->last =
+        (struct observation){w->last.index, presence, at_ns, view, w->answered_ns, w->topic_id};
     if (write(w->fd, &w->last, sizeof w->last) < 0) _exit(EXIT_FAILED);
 }
 
@@ -91,8 +96,12 @@ static int ask(struct watcher *w)
         (void)is_readable(&w->wire, RECONNECT_MS);
     }
     rc = wire_receive(&w->wire, &pending, &response);
-    if (rc == 0) report(w, PRESENCE_UP, clock_ns(), view_of(&response));
-    return rc;
+    if (rc != 0) return rc;
+
+    w->answered_ns = w->asked_ns;
+    w->topic_id = response.topics.count == 1 ? response.topics.items->topic_id : (struct uuid){0};
+    report(w, PRESENCE_UP, clock_ns(), view_of(&response));
+    return 0;
 }
 
 static bool has_text(struct slice in, const char *text)
@@ -154,7 +163,7 @@ static _Noreturn void keep_watching(struct watcher *w)
             continue;
         }
         /* A dying process closes its connections one by one, and this may be the last. */
-        uint64_t gone_ns = w->last.presence == PRESENCE_UP ? w->asked_ns : clock_ns();
+        uint64_t gone_ns = clock_ns();
         report_absence(w, PRESENCE_CLOSED, gone_ns);
         report_absence(w, find_cause(w), gone_ns);
     }

@@ -9,6 +9,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "common/base/bytes.h"
+
 #define WATCH_BROKERS_MAX 16
 
 enum presence {
@@ -33,6 +35,8 @@ struct observation {
     enum presence presence;
     uint64_t at_ns; /* Unless it is up: since when it has not answered. */
     struct view view;
+    uint64_t answered_ns; /* When the last request that it has answered was sent. */
+    struct uuid topic_id; /* In that answer. Zero: none. */
 };
 
 struct watched_broker {
@@ -50,7 +54,8 @@ struct watch {
 /* No client of librdkafka may exist yet. False: an error has been printed. */
 bool demo_watch_open(struct watch *w, const char *topic);
 
-/* Takes the next change, without waiting. False: there is none. */
+/* Takes the next observation, without waiting. False: there is none. A broker that answers is
+ * reported ten times a second, also without a change. */
 bool demo_watch_next(struct watch *w, struct observation *out);
 
 void demo_watch_close(struct watch *w);
