@@ -2,6 +2,9 @@
 #include "cli/doctor/checks.h"
 
 #define ADVERTISE "Set advertised.listeners of the broker to an address by which clients reach it."
+#define MAY_BE_DOWN                                                                           \
+    "The broker may be down: in compose and Kubernetes, its name then does not resolve. See " \
+    "`jackdaw why`. If it runs, "
 
 /* Problems of an address, whatever the client's settings are. */
 static const struct {
@@ -12,9 +15,9 @@ static const struct {
     const char *advertised_solution;
 } address_problems[] = {
     {PROBLEM_UNRESOLVABLE, false, "the address cannot be resolved here",
-     "Correct --bootstrap-server, or add the name to DNS or /etc/hosts.",
-     "Add the name to DNS or /etc/hosts, or set advertised.listeners of the broker to a name that "
-     "clients can resolve."},
+     MAY_BE_DOWN "correct --bootstrap-server, or add the name to DNS or /etc/hosts.",
+     MAY_BE_DOWN "add the name to DNS or /etc/hosts, or set advertised.listeners of the broker to "
+                 "a name that clients can resolve."},
     {PROBLEM_REFUSED, false, "the connection is refused, or there is no route to the host",
      "Start the broker, or correct --bootstrap-server: it must name one of the broker's listeners.",
      ADVERTISE " Check that its `listeners` accepts connections there."},
