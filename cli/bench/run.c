@@ -105,7 +105,8 @@ static void check_stall(struct run *run, struct stall *stall, const struct readi
                        : run->acks != 0 ? "acknowledgements"
                                         : "the brokers to take records";
     struct stall_needs needs = {.topics = &(struct strings){&run->topic, 1},
-                                .needs_min_isr = run->acks < 0 && is_unanswered};
+                                .needs_min_isr = run->acks < 0 && is_unanswered,
+                                .needs_lease = is_unanswered};
     uint64_t since_ms = moved->at_ns / NS_PER_MS;
     if (!stall_report(stall, &needs, since_ms, what))
         wait_notice(since_ms, "%s (topic %s)", what, run->topic);
@@ -174,7 +175,8 @@ static int measure(struct run *run, struct processes *processes, struct stall *s
 static void report_cause(struct run *run, struct stall *stall)
 {
     struct stall_needs needs = {.topics = &(struct strings){&run->topic, 1},
-                                .needs_min_isr = run->acks < 0 && run->producer_count > 0};
+                                .needs_min_isr = run->acks < 0 && run->producer_count > 0,
+                                .needs_lease = run->producer_count > 0};
     const char *cause = stall_search(stall, &needs);
     if (cause != NULL) fail("the cause: %s", cause);
 }

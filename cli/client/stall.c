@@ -8,6 +8,7 @@
 #include "cli/client/command_config.h"
 #include "cli/client/queries/configs.h"
 #include "cli/client/queries/leaders.h"
+#include "proto/msg/cluster/describe_quorum.h"
 #include "proto/records/group_records.h"
 #include "proto/records/txn_records.h"
 
@@ -15,6 +16,7 @@
 #define CONFIRM_MS 500    /* A transaction counts if two searches see it. */
 #define PAUSE_FACTOR 4    /* The client gets at least this many times the duration of a search. */
 #define HEAD_START_MS 750 /* A search that blocks is reported this much earlier than others. */
+#define NO_QUORUM "no active controller answers (the controller quorum needs a majority)"
 
 void stall_init(struct stall *s, const char *bootstrap)
 {
@@ -46,10 +48,6 @@ static char *find_leaderless(struct metadata *m, const struct stall_needs *needs
 {
     const char *first = NULL;
     size_t count = 0;
-    EACH_TOPIC (m, t) {
-        if (t->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
-            return format_text("topic %s does not exist", t->name);
-    }
     EACH_PARTITION (m, p) {
         char replicas[IDS_SIZE];
         if (p->leader >= 0 || !is_used(needs, p) || count++ > 0) continue;
@@ -152,19 +150,97 @@ static char *find_at_coordinator(struct stall *s, struct metadata *m, struct coo
     return is_read ? find_short(s, m, &(struct stall_needs){0}) : NULL;
 }
 
+/* Without an active controller, a broker holds the request or refuses it. A denied request is not
+ * repeated, since brokers log each one. */
+static bool lacks_controller(struct stall *s, struct admin *a)
+{
+    struct describe_quorum_request_partition partition = {0};
+    struct describe_quorum_request_topic topic = {.topic_name = slice_of_text("__cluster_metadata"),
+                                                  .partitions = {&partition, 1}};
+    struct describe_quorum_request request = {.topics = {&topic, 1}};
+    struct describe_quorum_response response;
+    if (s->is_quorum_denied || !admin_connect(a, ADMIN_ANY)) return false;
+    if (!ADMIN_CALL_RANGE(a, ADMIN_ANY, describe_quorum, 0, 2, &request, &response))
+        return a->connection_error == -ERR_AGAIN;
+
+    int16_t error = response.error_code;
+    EACH (t, response.topics) {
+        if (error == KAFKA_NONE && t->partitions.count > 0) error = t->partitions.items->error_code;
+    }
+    s->is_quorum_denied = error == KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    return error == KAFKA_NOT_CONTROLLER || error == KAFKA_REQUEST_TIMED_OUT;
+}
+
+/* Without a controller, the recorded leader and ISR stay as they are. The leader keeps its lease
+ * only while it has in-sync followers, and all of them fetch (DESIGN 6.13). */
+static char *find_lost_lease(struct admin *a, const struct partition_info *p)
+{
+    const char *topic = p->topic->name;
+    if (!admin_connect(a, p->leader))
+        return format_text("broker %d, the leader of %s-%d, does not answer", p->leader, topic,
+                           p->number);
+    if (p->isr.count == 1 && p->replicas.count > 1)
+        return format_text("broker %d has lost its lease on %s-%d, because no follower is in sync",
+                           p->leader, topic, p->number);
+    EACH (id, p->isr) {
+        if (admin_connect(a, *id)) continue;
+        return format_text("broker %d has lost its lease on %s-%d, because in-sync broker %d does "
+                           "not answer",
+                           p->leader, topic, p->number, *id);
+    }
+    return NULL;
+}
+
+/* Returns what the lack of a controller causes. Otherwise it returns `cause`, which it takes over
+ * and which may be NULL. */
+static char *find_at_quorum(struct stall *s, const struct stall_needs *needs, char *cause)
+{
+    struct admin admin;
+    struct metadata m = {0};
+    char *lease = NULL;
+    admin_init_from(&admin, &s->admin, TIMEOUT_MS);
+    wait_notice_begin(clock_ms(), "an answer from the active controller");
+    bool is_missing = lacks_controller(s, &admin);
+    if (is_missing && needs->topics != NULL) (void)metadata_read(&m, &admin, needs->topics);
+    EACH_PARTITION (&m, p) {
+        if (lease == NULL && p->leader >= 0 && is_used(needs, p))
+            lease = find_lost_lease(&admin, p);
+    }
+    wait_notice_end(false);
+    metadata_close(&m);
+    admin_close(&admin);
+
+    const char *effect = lease != NULL ? lease : cause;
+    if (effect == NULL && needs->needs_producer_id) effect = "the producer needs a producer ID";
+    if (!is_missing || effect == NULL) return cause;
+
+    char *whole = format_text("%s, and " NO_QUORUM, effect);
+    free(lease);
+    free(cause);
+    return whole;
+}
+
+/* *asks_quorum: the lack of a controller may be behind the result. */
 static char *find(struct stall *s, struct metadata *m, const struct stall_needs *needs,
-                  const char *open_before)
+                  const char *open_before, bool *asks_quorum)
 {
     char *cause = NULL;
     if (needs->topics != NULL) {
         if (!metadata_read_brief(m, &s->admin, needs->topics)) return copy_text(s->admin.cause);
+        EACH_TOPIC (m, t) {
+            if (t->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+                return format_text("topic %s does not exist", t->name);
+        }
         cause = find_leaderless(m, needs);
+        *asks_quorum = cause != NULL;
         if (cause == NULL && needs->needs_min_isr) cause = find_short(s, m, needs);
         if (cause == NULL && needs->needs_commits)
             cause = find_lasting_open(s, m, needs, open_before);
     }
-    if (cause != NULL || needs->coordinator.key.data == NULL) return cause;
-    return find_at_coordinator(s, m, needs->coordinator);
+    if (cause == NULL && needs->coordinator.key.data != NULL)
+        cause = find_at_coordinator(s, m, needs->coordinator);
+    *asks_quorum |= cause == NULL && (needs->needs_lease || needs->needs_producer_id);
+    return cause;
 }
 
 const char *stall_search(struct stall *s, const struct stall_needs *needs)
@@ -173,15 +249,17 @@ const char *stall_search(struct stall *s, const struct stall_needs *needs)
 
     struct metadata m = {0};
     char *open_before = s->open;
+    bool asks_quorum = false;
     uint64_t began_ms = clock_ms();
     s->open = NULL;
     free(s->cause);
     admin_forget(&s->admin);
     wait_notice_begin(began_ms - HEAD_START_MS, "an answer from the brokers at %s",
                       s->admin.bootstrap);
-    s->cause = find(s, &m, needs, open_before);
+    s->cause = find(s, &m, needs, open_before, &asks_quorum);
     wait_notice_end(false);
     metadata_close(&m);
+    if (asks_quorum) s->cause = find_at_quorum(s, needs, s->cause);
 
     uint64_t now_ms = clock_ms(), pause_ms = (now_ms - began_ms) * PAUSE_FACTOR;
     uint64_t least_ms = s->open != NULL && open_before == NULL ? CONFIRM_MS : STALL_SEARCH_MS;

@@ -17,6 +17,8 @@ struct stall_needs {
     bool needs_min_isr;             /* It writes with acks=all. */
     bool needs_commits;             /* It reads with read_committed. */
     struct coordinator coordinator; /* A key without data: none. */
+    bool needs_lease;               /* It writes. */
+    bool needs_producer_id;         /* It may have none yet. */
 };
 
 /* Zeroed memory is closed. */
@@ -26,6 +28,7 @@ struct stall {
     uint64_t searched_ms, next_ms; /* The end of the last search; the start of the next one. */
     char *open;     /* The open transaction that the last search has seen, or NULL. */
     bool is_denied; /* The user may not read min.insync.replicas. */
+    bool is_quorum_denied;
 };
 
 /* Does not connect yet. */

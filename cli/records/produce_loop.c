@@ -68,6 +68,7 @@ struct producer {
     int32_t late_partition; /* Of the first record that timed out; -1: unknown. */
     bool has_sent_timestamp, has_warned_of_zero, has_warned_of_unit, has_warned_of_append_time;
     bool has_seen_separator;
+    bool takes_id;             /* It gets a producer ID before it sends its first record. */
     bool timed_out;            /* At least one record timed out. */
     bool has_given_up;         /* No more input is sent. */
     uint64_t waiting_since_ms; /* For the next delivery report; 0: the wait has not begun. */
@@ -255,7 +256,9 @@ static struct stall_needs needs_of(const struct producer *p, const int32_t *part
     return (struct stall_needs){.topics = &p->topics,
                                 .uses = is_partition,
                                 .context = partition,
-                                .needs_min_isr = produce_waits_for_all(p->o->acks)};
+                                .needs_min_isr = produce_waits_for_all(p->o->acks),
+                                .needs_lease = true,
+                                .needs_producer_id = p->takes_id && p->acknowledged == 0};
 }
 
 /* One partition may stall while the others make progress. Then only a known cause is said. */
@@ -735,6 +738,10 @@ static int send_all(struct producer *p, struct produce_options *o, const char *b
     if ((p->rk = client_new(RD_KAFKA_PRODUCER, conf)) == NULL) return EXIT_FAILED;
 
     if (o->dry_run) o->transaction = false; /* Its start would fence another producer. */
+    char idempotence[8] = "";
+    size_t size = sizeof idempotence;
+    (void)rd_kafka_conf_get(rd_kafka_conf(p->rk), "enable.idempotence", idempotence, &size);
+    p->takes_id = strcmp(idempotence, "true") == 0 && !o->transaction;
     int64_t queue_kib = setting_of(p, "queue.buffering.max.kbytes");
     p->queue_max_bytes = queue_kib == QUEUE_DEFAULT_KIB ? QUEUE_BYTES : (size_t)queue_kib << 10;
     if (p->o->transaction)

@@ -116,7 +116,8 @@ static void report_wait(const struct produce_transaction *t, uint64_t since_ms)
     char id[ID_SIZE] = "";
     size_t size = sizeof id;
     (void)rd_kafka_conf_get(rd_kafka_conf(t->rk), "transactional.id", id, &size);
-    struct stall_needs needs = {.coordinator = {COORDINATOR_TRANSACTION, slice_of_text(id), -1}};
+    struct stall_needs needs = {.coordinator = {COORDINATOR_TRANSACTION, slice_of_text(id), -1},
+                                .needs_producer_id = true};
     if (!stall_report(t->stall, &needs, since_ms, what)) wait_notice(since_ms, "%s", what);
 }
 
