@@ -251,7 +251,7 @@ static bool may_write(const struct volumes *v, const char *directory, const char
 
 static int check_usable(const struct volumes *v, const char *directory)
 {
-    static const char *const names[] = {"", "meta.properties", "controller", TEST_NODE + 1};
+    static const char *const names[] = {"", "meta.properties", "controller", &TEST_NODE[1]};
     struct server_config *c = v->n->c;
     struct stat owner;
     if (is_kafkas(v, directory))
