@@ -345,9 +345,12 @@ static void note_loss(void *offset, struct sim_node *node, const char *text)
     if (at != NULL) *(int64_t *)offset = strtoll(at + strlen(before), NULL, 10);
 }
 
+/* The other broker leaves the ISR first. */
 static void start_only(uint32_t broker)
 {
-    for (uint32_t i = 0; i < 2; i++) sim_node_kill(r->cluster.brokers[i].node);
+    sim_node_kill(r->cluster.brokers[1 - broker].node);
+    cluster_rig_run_ms(r, 3000);
+    sim_node_kill(r->cluster.brokers[broker].node);
     cluster_rig_run_ms(r, 3000);
     cluster_start(&r->cluster.brokers[broker]);
     r->leader = broker;
@@ -387,7 +390,9 @@ Test(older_metadata, the_high_watermark_of_another_history_does_not_limit_the_re
     sim_node_kill(host);
     cr_assert(sim_files_copy(archive, "/older", host, CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
     cluster_start(controller());
+    uint32_t start_count = 0;
     do {
+        cr_assert_lt(start_count++, 10, "the leader epoch does not rise");
         start_only(0);
     } while (first()->replica.leader_epoch < unclean_epoch);
     upload_rig_fill(r, 0, 10);
