@@ -289,8 +289,8 @@ CASE(a_directory_that_may_not_be_written_gets_the_right_remedy)
         {"/a", "/a/b/", NODE "KAFKA_LOG_DIRS=/a/b", "chown -R", NULL},
     };
     bool is_root = getuid() == 0;
-    if (is_root && (chown(scratch, 65534, 0) != 0 || setresuid(65534, 65534, 0) != 0))
-        cr_skip_test("root may write everywhere, and there is no other user");
+    /* Root may write everywhere. */
+    if (is_root) cr_assert(chown(scratch, 65534, 0) == 0 && setresuid(65534, 65534, 0) == 0);
     expect_refusals(rows, COUNT(rows));
     if (is_root) cr_assert_eq(setresuid(0, 0, 0), 0);
 }
