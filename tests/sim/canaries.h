@@ -17,13 +17,13 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(committed_isr, DEFAULT, \
-      43, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      76, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(waiting_any_batch, DEFAULT, \
-      3, "a follower gets the bytes of another batch that waits for it") \
+      7, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
-      13, "Raft messages are sent before the writes they depend on are durable") \
+      28, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
@@ -33,7 +33,7 @@
     X(rank_by_last_epoch, DENSE, \
       27, "without an ISR or ELR, the log with the highest last epoch is elected") \
     X(readd_keeps_epoch, DENSE, \
-      36, "a replica is removed and added again in one leader epoch") \
+      52, "a replica is removed and added again in one leader epoch") \
     X(no_leader_epoch_bump, DEFAULT, \
       1, "the leader epoch does not rise with a new leader") \
     X(snapshot_forgets_elr, DEFAULT, \
@@ -43,9 +43,9 @@
     X(join_early, DEFAULT, \
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
-      9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+      5, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
-      42, "a log directory that the broker's last run did not use counts as complete") \
+      44, "a log directory that the broker's last run did not use counts as complete") \
     X(unreported_directory, DRAWN, \
       52, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \
@@ -61,7 +61,7 @@
     X(share_letters_wait_for_clock, SHARE_CLOCK, \
       33, "dead letters wait while the target refuses the time of a wrong clock") \
     X(share_starts_by_own_clock, SHARE_CLOCK, \
-      15, "a share group that starts by the time skips records if a clock is ahead") \
+      22, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
       1, "a mirrored partition accepts Produce") \
     X(mirror_skips_batch, MIRROR, \
@@ -91,7 +91,7 @@
     X(mirror_trusts_gaps, MIRROR_DRAWN, \
       8, "a mirror that was away passes the gaps of compaction without a doubt") \
     X(mirror_keeps_outdated, MIRROR_DRAWN, \
-      25, "a replica that has missed a new copy of a mirror continues its old log") \
+      8, "a replica that has missed a new copy of a mirror continues its old log") \
     X(schema_ack_uncommitted, SCHEMAS, \
       1, "the registry acknowledges a change before it is committed") \
     X(schema_any_offset, SCHEMAS, \
@@ -121,9 +121,9 @@
     X(share_reads_aborted, SHARE_TRANSACTIONS, \
       1, "a share group with read_committed gets aborted records") \
     X(share_archives_early, SHARE_FAILOVERS, \
-      4, "a record is archived before its dead letter is committed") \
+      2, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
-      5, "a new leader sends dead letters with a new producer ID") \
+      4, "a new leader sends dead letters with a new producer ID") \
     X(share_delay_restarts, SHARE_FAILOVERS, \
       5, "a retry delay starts again when its share-partition is loaded") \
     X(share_last_not_alone, SHARE, \
@@ -135,13 +135,13 @@
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
-      2, "restored controllers are trusted if they have a broker's index and term") \
+      4, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
       11, "a broker serves with metadata that lack the leader epochs of its logs") \
     X(copy_dials_original, CLUSTER_COPY, \
       3, "the controllers of a copy of a cluster connect to those of the original") \
     X(admits_lost_decisions, OLD_CONTROLLERS, \
-      2, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
+      10, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
     X(follows_older_leader, OLD_CONTROLLERS, \
       28, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
@@ -165,11 +165,11 @@
     X(tier_deletes_inherited, HASTY_COPY, \
       1, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
-      6, "after a takeover, a leader does not compare its log with the bucket") \
+      9, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
       3, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      30, "a response goes on past an aborted transaction whose marker is lost") \
+      6, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
       14, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
@@ -197,9 +197,9 @@
     X(ignore_follower, DEFAULT, \
       2, "the high watermark is the leader's log end offset") \
     X(hand_over_early, DEFAULT, \
-      3, "a leader hands over to a successor that is missing the last records") \
+      20, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, CUT_HANDOVERS, \
-      2, "a leader resumes appending without a response to its handover") \
+      8, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
@@ -217,9 +217,9 @@
     X(ring_forgets, DEFAULT, \
       2, "follower fetches are omitted from the event ring") \
     X(join_below_epoch, DEFAULT, \
-      17, "a follower joins the ISR below the start offset of the leader epoch") \
+      15, "a follower joins the ISR below the start offset of the leader epoch") \
     X(always_complete, DEFAULT, \
-      5, "a broker reports its log as complete even after data loss") \
+      20, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
       7, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
@@ -239,7 +239,7 @@
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      11, "controllers do not wait for the brokers in a cluster shutdown") \
+      31, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -257,7 +257,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      7, "a same-name directory is used without checking its topic id") \
+      12, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       12, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -265,17 +265,17 @@
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      3, "a write that the dirty target delays never starts") \
+      9, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
-      35, "recovery truncates at a corrupt batch and reports a complete log") \
+      3, "recovery truncates at a corrupt batch and reports a complete log") \
     X(lead_unvoted, DEFAULT, \
       7, "Raft: a candidate leads without being elected") \
     X(groups_commit_early, CLASSIC_GROUPS, \
-      3, "group records take effect when appended, before they are committed") \
+      5, "group records take effect when appended, before they are committed") \
     X(groups_no_fence, CLASSIC_GROUPS, \
       23, "members of an old generation may commit offsets") \
     X(groups_same_generation, CLASSIC_GROUPS, \
@@ -293,7 +293,7 @@
     X(txn_no_timeout, TRANSACTIONS, \
       1, "transactions never time out") \
     X(txn_no_resend, TRANSACTIONS, \
-      3, "a new coordinator does not send the markers of prepared transactions") \
+      5, "a new coordinator does not send the markers of prepared transactions") \
     X(txn_markers_early, TRANSACTIONS, \
       5, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
@@ -315,15 +315,15 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      2, "a late copy of a marker of version 1 is appended") \
+      4, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       7, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
-      1, "EndTxn of a fenced producer succeeds") \
+      4, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
-      9, "Raft: votes are given without comparing logs") \
+      3, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \
-      8, "Raft: a voter votes again in the same term") \
+      7, "Raft: a voter votes again in the same term") \
     X(never_truncate, DEFAULT, \
       1, "Raft: a follower keeps entries that conflict") \
     X(ignore_prev, RAFT, \
@@ -355,7 +355,7 @@
     X(tier_no_fence, TIERED_FAILOVERS, \
       21, "the controller accepts the manifest of a former leader") \
     X(tier_no_producers, TIERED_FAILOVERS, \
-      21, "a replica that starts at the leader's local start has no producer state") \
+      25, "a replica that starts at the leader's local start has no producer state") \
     X(tier_uploads_unstable, TIERED_TRANSACTIONS, \
       1, "records past the last stable offset are uploaded") \
     X(tier_forgets_aborted, TIERED_TRANSACTIONS, \
