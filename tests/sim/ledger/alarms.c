@@ -53,8 +53,8 @@ static int64_t earliest_fork(const struct ledger *l, const struct meta_image *im
     return missed_count > META_EARLIER_LOSSES_MAX ? 0 : fork;
 }
 
-/* Whether the controller cannot compare two logs, because it learns only their last epochs. */
-static bool hide_common_epoch(const struct partition *a, const struct partition *b)
+/* Whether the controller cannot compare two logs. It learns only their last epochs. */
+static bool lack_common_epoch(const struct partition *a, const struct partition *b)
 {
     struct log_epoch of_a[LOG_EPOCHS_MAX], of_b[LOG_EPOCHS_MAX];
     uint32_t count_a = partition_last_epochs(a, of_a), count_b = partition_last_epochs(b, of_b);
@@ -63,8 +63,7 @@ static bool hide_common_epoch(const struct partition *a, const struct partition 
             if (of_a[i].epoch == of_b[j].epoch) return false;
         }
     }
-    return journal_epochs(a->journal)->count > count_a ||
-           journal_epochs(b->journal)->count > count_b;
+    return true;
 }
 
 /* Returns the broker's replica if the controller could ask it in that epoch, or NULL. */
@@ -95,7 +94,7 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
         if (watermark > v->watermark) v->watermark = watermark;
         if (fork < watermark) watermark = fork;
         if (elected != NULL &&
-            (is_before_recovery(image, elected, v->epoch) || hide_common_epoch(elected, p))) {
+            (is_before_recovery(image, elected, v->epoch) || lack_common_epoch(elected, p))) {
             fork = earliest_fork(c->ledger, image, elected, v);
             if (fork < watermark) watermark = fork;
         }
