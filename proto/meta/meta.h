@@ -58,7 +58,8 @@
 #define META_FEATURE_STREAMS "streams.version" /* 1: streams groups (KIP-1071). */
 #define META_STREAMS_LEVEL 1
 #define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
-#define META_LEVEL 7          /* The highest metadata.version that this program supports. */
+#define META_LEVEL 8          /* The highest metadata.version that this program supports. */
+#define META_LEVEL_HISTORY 8  /* From this level on: histories, trims, holes and losses of logs. */
 #define META_LEVEL_MIRROR 7   /* From this level on: the records of mirrors. */
 #define META_LEVEL_TIER 6     /* From this level on: the records of tiered storage. */
 #define META_LEVEL_SHARE 5    /* From this level on: share and streams groups, client metrics. */
