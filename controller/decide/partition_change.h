@@ -21,6 +21,7 @@ struct partition_change {
     int32_t draining;         /* This broker counts as drained. */
     bool is_from_leader;      /* Proposed by the leader: it is alive and has all records. */
     int64_t loss_offset;      /* Of an unclean election. */
+    struct known_losses added_losses; /* See partition_add_loss(). */
 };
 
 static inline bool counts_as_alive(const struct partition_change *c, int32_t id)

@@ -233,6 +233,23 @@ static bool needs_new_epoch(const struct meta_partition *from, const struct meta
     return (id_set_mask(&added) & from->removed_mask) != 0 && !CANARY(readd_keeps_epoch);
 }
 
+void partition_add_loss(struct partition_change *c, struct known_loss loss)
+{
+    known_losses_add(&c->added_losses, loss);
+}
+
+static void write_losses(struct decision *d, const struct known_losses *added)
+{
+    struct meta_record *r = &d->records[d->count - 1];
+    for (uint32_t i = 0; i < added->count; i++) {
+        struct known_loss *loss = &r->partition.losses[r->partition.loss_count++];
+        *loss = added->items[i];
+        loss->wall_ms = d->wall_ms;
+        loss->partition_epoch = r->partition.partition_epoch;
+        d->may_lose_data = true;
+    }
+}
+
 void partition_change_end(struct decision *d, struct partition_change *c, bool even_if_equal)
 {
     const struct meta_partition *from = &c->topic->partitions[c->number];
@@ -243,7 +260,7 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     maybe_replace_drained_leader(c);
     prune_offline(&c->to);
     maybe_clear_elr(c);
-    if (!even_if_equal && !is_changed(from, &c->to)) return;
+    if (!even_if_equal && c->added_losses.count == 0 && !is_changed(from, &c->to)) return;
 
     struct meta_partition *to = &c->to;
     to->partition_epoch = from->partition_epoch + 1;
@@ -251,4 +268,5 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     if (needs_new_epoch(from, to)) to->leader_epoch++;
     partition_write(d, c->topic->id, c->number, to);
     d->records[d->count - 1].partition.loss_offset = c->loss_offset;
+    write_losses(d, &c->added_losses);
 }

@@ -52,6 +52,11 @@ void partition_await_all_replicas(struct partition_change *c, int32_t id);
 /* Empties the ELR: the ISR has enough members, or min.insync.replicas has changed. */
 void partition_clear_elr(struct partition_change *c);
 
+/* Records that this change loses committed records, or may (proto/meta/known_loss.h). The caller
+ * sets the offsets, the cause and is_certain. partition_change_end() sets the time and the epoch,
+ * and writes the record even if nothing else has changed. */
+void partition_add_loss(struct partition_change *c, struct known_loss loss);
+
 /* Adds the partition's record with its new epochs, if the state has changed or even_if_equal is
  * true. */
 void partition_change_end(struct decision *d, struct partition_change *c, bool even_if_equal);

@@ -28,6 +28,7 @@
 #include "common/base/bytes.h"
 #include "common/base/err.h"
 #include "common/base/hash_table.h"
+#include "proto/meta/known_loss.h"
 #include "proto/meta/meta_mirror.h"
 #include "proto/meta/meta_security.h"
 #include "proto/meta/meta_terms.h"
@@ -304,6 +305,10 @@ struct meta_record {
             int32_t copy_epoch;
             int64_t copy_end;
             int64_t assigned_ms;
+            uint32_t loss_count; /* The losses that it adds; in snapshots, all. */
+            struct known_loss losses[KNOWN_LOSSES_MAX];
+            int32_t accepted_epoch; /* It accepts the losses up to this one; 0: none. */
+            bool was_synced;
         } partition;
         struct {
             int8_t type; /* Kafka's: 2 topic, 4 broker ("" is the cluster's default), 32 group. */
@@ -457,6 +462,9 @@ struct meta_partition {
      * chosen (DESIGN 6.18). copy_end 0: none. Earlier releases drop both. */
     int32_t copy_epoch;
     int64_t copy_end;
+    /* While the ISR is empty: the topic had flush.messages=1 when the last member left. */
+    bool was_synced;
+    struct known_losses *losses; /* Owned. NULL: it never had one. */
     /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */
     int32_t move_reason;    /* Of the balancer's reassignment in progress; 0: none, or a user's. */
     int64_t assigned_ms;    /* When a user last chose its replicas, by the wall clock; 0: never. */
@@ -597,6 +605,7 @@ struct meta_totals {
     uint32_t reassigning;
     uint32_t balancing; /* Reassigned by the balancer. */
     uint32_t isr_short; /* meta_is_under_replicated() */
+    uint32_t by_loss_state[LOSS_STATE_CERTAIN + 1];
 };
 
 /* A zeroed image is valid. It has index 0 and is empty. */

@@ -207,6 +207,12 @@ static const char *partition_fault(const struct meta_record *r)
         is_negative |= r->partition.earlier_losses[i].offset < 0;
     if (is_negative) return fail("the offset of a loss is negative");
 
+    if (r->partition.loss_count > KNOWN_LOSSES_MAX) return fail("too many losses");
+    for (uint32_t i = 0; i < r->partition.loss_count; i++) {
+        if (!known_loss_is_valid(&r->partition.losses[i])) return fail("a loss is invalid");
+    }
+    if (r->partition.accepted_epoch < 0) return fail("the epoch of an accepted loss is negative");
+
     struct meta_partition p = meta_partition_of(r, 0);
     return partition_sets_fault(&p);
 }
@@ -606,6 +612,7 @@ static void check_totals(const struct meta_image *image)
             n.reassigning += p->adding.count > 0 || p->removing.count > 0;
             n.balancing += p->move_reason != META_MOVE_NONE;
             n.isr_short += meta_is_under_replicated(p);
+            n.by_loss_state[known_losses_state(p->losses)]++;
             if (p->isr.count < meta_replication_factor(p)) short_isr_counts[p->isr.count]++;
         }
         CHECK(memcmp(short_isr_counts, t->short_isr_counts, sizeof short_isr_counts) == 0);
@@ -615,6 +622,7 @@ static void check_totals(const struct meta_image *image)
     CHECK(n.reassigning == image->totals.reassigning);
     CHECK(n.balancing == image->totals.balancing);
     CHECK(n.isr_short == image->totals.isr_short);
+    CHECK(memcmp(n.by_loss_state, image->totals.by_loss_state, sizeof n.by_loss_state) == 0);
 }
 
 void meta_image_check(const struct meta_image *image)

@@ -50,6 +50,7 @@ static void count_partition(struct meta_image *image, struct meta_topic *topic,
     if (p->adding.count > 0 || p->removing.count > 0) totals->reassigning += one;
     if (p->move_reason != META_MOVE_NONE) totals->balancing += one;
     if (meta_is_under_replicated(p)) totals->isr_short += one;
+    totals->by_loss_state[known_losses_state(p->losses)] += one;
     if (p->isr.count < meta_replication_factor(p)) topic->short_isr_counts[p->isr.count] += one;
 
     for (uint32_t i = 0; i < p->replicas.count; i++) {
@@ -232,6 +233,16 @@ static void derive_isr_exits(const struct meta_partition *old, struct meta_parti
     }
 }
 
+static void apply_losses(struct meta_partition *p, const struct meta_record *r)
+{
+    if (p->losses != NULL && r->partition.accepted_epoch > 0)
+        known_losses_accept(p->losses, r->partition.accepted_epoch);
+    for (uint32_t i = 0; i < r->partition.loss_count; i++) {
+        if (p->losses == NULL) p->losses = meta_allocate(sizeof *p->losses);
+        known_losses_add(p->losses, r->partition.losses[i]);
+    }
+}
+
 static void apply_partition(struct meta_image *image, uint64_t index, const struct meta_record *r)
 {
     struct meta_topic *topic = meta_topic_by_id(image, r->partition.topic_id);
@@ -256,10 +267,12 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         next.removed_mask = next_removed_mask(old, r);
         next.created_index = old->created_index;
         next.tier = old->tier;
+        next.losses = old->losses;
         derive_losses(old, &next);
         derive_isr_exits(old, &next);
         note_election(old, r);
     }
+    apply_losses(&next, r);
     topic->partitions[number] = next;
     count_partition(image, topic, &topic->partitions[number], 1);
     if (topic->mirror != NULL) meta_mirror_on_partition(topic, number);
@@ -285,6 +298,7 @@ static void free_config(struct meta_config **configs, struct meta_config *config
 static void free_topic(struct meta_topic *topic)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].tier);
+    for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].losses);
     if (topic->mirror != NULL) free(topic->mirror->rewind_offsets);
     if (topic->mirror != NULL) free(topic->mirror->cut_offsets);
     if (topic->mirror != NULL) free(topic->mirror->logs);

@@ -110,6 +110,9 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     memcpy(r.partition.isr_exits, p->isr_exits, sizeof p->isr_exits);
     r.partition.copy_epoch = p->copy_epoch;
     r.partition.copy_end = p->copy_end;
+    r.partition.was_synced = p->was_synced;
+    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++)
+        r.partition.losses[r.partition.loss_count++] = p->losses->items[i];
     return r;
 }
 
@@ -297,6 +300,17 @@ struct hashing {
     struct writer row;
 };
 
+static uint64_t hash_losses(const struct meta_record *r, uint64_t hash)
+{
+    for (uint32_t i = 0; i < r->partition.loss_count; i++) {
+        const struct known_loss *x = &r->partition.losses[i];
+        const int64_t numbers[] = {x->from_offset, x->end_offset, x->wall_ms,    x->partition_epoch,
+                                   x->cause,       x->is_certain, x->is_accepted};
+        hash = XXH64(numbers, sizeof numbers, hash);
+    }
+    return r->partition.was_synced ? ~hash : hash;
+}
+
 /* Most records are partitions and configurations, and the simulator hashes every image. So these
  * two are not encoded. */
 static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
@@ -312,7 +326,7 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                r->partition.copy_epoch,     r->partition.copy_end,
                                r->partition.assigned_ms,    r->partition.removed_mask,
                                r->partition.first_epoch,    r->partition.loss_offset};
-    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 256, "a new field is hashed");
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 368, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
@@ -324,7 +338,7 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
         hash = XXH64((int64_t[]){loss->epoch, loss->offset}, 2 * sizeof(int64_t), hash);
     }
     hash = XXH64(&r->partition.created_index, sizeof r->partition.created_index, hash);
-    return XXH64(numbers, sizeof numbers, hash);
+    return XXH64(numbers, sizeof numbers, hash_losses(r, hash));
 }
 
 static uint64_t hash_config(uint64_t index, const struct meta_record *r)

@@ -66,6 +66,15 @@ PB_TABLE(loss, struct meta_loss, Pb__Loss,
     PB_RANGE(epoch, 0, INT32_MAX),
     PB_NUMBER(offset))
 
+PB_TABLE(known_loss, struct known_loss, Pb__KnownLoss,
+    PB_NUMBER(from_offset),
+    PB_NUMBER(end_offset),
+    PB_NUMBER(wall_ms),
+    PB_NUMBER(partition_epoch),
+    PB_RANGE(cause, 0, INT8_MAX),
+    PB_BOOL(is_certain),
+    PB_BOOL(is_accepted))
+
 RECORD(partition,
     PB_UUID(topic_id),
     PB_NUMBER(partition),
@@ -91,6 +100,9 @@ RECORD(partition,
     PB_NUMBER(loss_offset),
     PB_ARRAY(earlier_losses, earlier_loss_count, loss),
     PB_NUMBER(created_index),
+    PB_ARRAY(losses, loss_count, known_loss),
+    PB_RANGE(accepted_epoch, 0, INT32_MAX),
+    PB_BOOL(was_synced),
     PB_NUMBER(move_reason),
     PB_NUMBER(assigned_ms))
 
