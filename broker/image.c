@@ -188,7 +188,7 @@ static void delete_replica(struct shard *s, struct partition *p)
 {
     if (!p->deletion.is_requested && meta_deleted_find(&s->image, p->key.topic_id) != NULL)
         checkpoint_keep(s, p);
-    if (!p->deletion.is_renamed) directory_users_add(s, p);
+    if (!partition_is_renamed(p)) directory_users_add(s, p);
     partition_delete(p);
 }
 

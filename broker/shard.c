@@ -501,7 +501,7 @@ static void handle_changed(struct shard *s)
         fetcher_on_changed(s, p);
         services_on_moved(s, p);
         partition_resume(p);
-        if (p->deletion.is_renamed) release_directory(s, p);
+        if (partition_is_renamed(p)) release_directory(s, p);
         /* In an orderly stop the last checkpoint still needs them, unless they were deleted. */
         bool is_done = p->state == PARTITION_GONE && partition_is_idle(p);
         if (is_done && (p->deletion.is_requested || !s->host.is_stopping)) remove_partition(s, p);

@@ -463,7 +463,7 @@ bool aside_copies_on_job(struct shard *s, struct job *job, struct partition_key 
     if (all->step == STEP_INSPECT && !on_inspected(s, x)) return false;
     if (all->step == STEP_CHECK) {
         const struct partition *p = shard_partition(s, x->key.topic_id, x->key.partition);
-        if (p == NULL || p->state != PARTITION_PREPARING)
+        if (p == NULL || (p->state != PARTITION_WAITING && p->state != PARTITION_PREPARING))
             x->is_taken = false; /* That has failed. */
         postpone_check(s, x);
     }

@@ -232,7 +232,7 @@ static bool lacks_space_for_move(const struct shard *s, const struct partition *
 static enum rpc_disk replica_health(const struct shard *s, const struct partition *p,
                                     const struct meta_partition *state)
 {
-    if (p->state == PARTITION_FAILED && p->failure.is_disk_full) return RPC_DISK_SLOW;
+    if (p->state == PARTITION_FAILED && p->failure == FAILURE_DISK_FULL) return RPC_DISK_SLOW;
     if (p->state == PARTITION_FAILED || corruption_must_report(p)) return RPC_DISK_LOST;
     if (partition_is_below_reported_end(p) || loss_is_unreported(p)) return RPC_DISK_LOST;
     if (lacks_space_for_move(s, p, state)) return RPC_DISK_SLOW;
@@ -276,7 +276,7 @@ static int32_t better_leader(const struct shard *s, const struct partition *p,
 static bool needs_report(const struct shard *s, const struct partition *p,
                          struct rpc_replica_disk *out)
 {
-    if (p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING) return false;
+    if (life_is_opening(p->state)) return false;
     if (p->state == PARTITION_GONE || p->deletion.is_requested) return false;
     const struct meta_partition *state =
         meta_partition_find(&s->image, p->key.topic_id, p->key.partition);

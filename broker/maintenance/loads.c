@@ -76,7 +76,8 @@ static void add_replica(struct shard *s, struct partition *p, const struct perio
                                     .dir = p->dir != DIR_NONE ? p->dir : offline_dir,
                                     .size_bytes = (int64_t)size_bytes};
     int64_t copied_bytes, lag;
-    load.is_moving = mover_progress(p, &load.dir, &copied_bytes, &lag) || p->failure.is_rebuilding;
+    load.is_moving =
+        mover_progress(p, &load.dir, &copied_bytes, &lag) || p->opening == OPENING_REBUILD;
     if (partition_leads(p)) take_rates(p, period, &load);
     if (size_bytes == 0 && s->options->log_dir_count == 1) return;
 

@@ -41,7 +41,7 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
         .partition = p->key.partition,
         .epoch = partition_last_epoch(p),
         .end = journal_written(p->journal),
-        .had_more = journal_dropped_valid(p->journal) || p->loss.is_detected,
+        .had_more = journal_dropped_valid(p->journal) || loss_is_detected(&p->loss),
         .high_watermark = p->replica.high_watermark,
         .matched_epoch = unclean_matched_epoch(p, p->replica.leader_epoch),
     };

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/partition/read/fetch.h"
 #include "broker/partition/read/loans.h"
 #include "broker/partition/read/lookups.h"
 #include "broker/partition/read/nearest.h"
@@ -12,7 +11,6 @@
 #include "broker/partition/remote/cache.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/first_sync.h"
-#include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/proposal.h"
 #include "broker/partition/steps/recorder.h"
@@ -123,7 +121,7 @@ static bool reconcile_checkpoint(struct partition *p)
         /* A power failure has lost the records after the log start. Earlier ones stay deleted. */
         partition_reset(p, p->checkpoint.stored.log_start);
     } else if (awaits_checkpoint(p)) {
-        p->state = PARTITION_TRUNCATING;
+        partition_advance(p, LIFE_TRUNCATE);
     }
     p->assign_is_due = p->state == PARTITION_TRUNCATING;
     return p->assign_is_due;
@@ -138,10 +136,10 @@ void partition_assign(struct partition *p)
     if (state == NULL) return; /* Its deletion is under way. */
     if (!epoch_check_allows_role(p, state)) return;
     unclean_on_assign(p, state);
-    bool had_loss = p->loss.is_detected;
+    bool had_loss = loss_is_detected(&p->loss);
     if (!loss_allows_role(p)) return;
     /* The loss is handled. Only now may the checkpoint show the shorter log. */
-    if (had_loss && !p->loss.is_detected && reconcile_checkpoint(p)) return;
+    if (had_loss && !loss_is_detected(&p->loss) && reconcile_checkpoint(p)) return;
     partition_config_update(p);
     struct journal_options options = {0};
     partition_journal_options(&p->config, &options);
@@ -163,7 +161,7 @@ void partition_assign(struct partition *p)
     event.assign.min_isr = p->config.min_isr < factor ? p->config.min_isr : factor;
     event.assign.counts_durable = p->config.flush_each;
     event.assign.term = p->host->image->term;
-    if (id_set_has(&state->isr, p->host->options->id)) p->failure.is_rebuilding = false;
+    if (id_set_has(&state->isr, p->host->options->id)) p->opening = OPENING_PLAIN;
     throttling_on_assign(p);
     follow_on_assign(p, state);
     partition_step(p, &event);
@@ -184,12 +182,12 @@ void partition_assign(struct partition *p)
 
 void partition_on_tier(struct partition *p)
 {
-    if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING) return;
+    if (!life_is_open(p->state)) return;
 
     partition_mark_changed(p);
     (void)idle_sessions_notify(p, false); /* The log start offset may have changed. */
     const struct meta_partition *state = image_state(p);
-    if (state == NULL || p->loss.is_detected) return;
+    if (state == NULL || loss_is_detected(&p->loss)) return;
     if (p->state == PARTITION_TRUNCATING || retention_maybe_reset_leader(p, state)) {
         p->assign_is_due = true;
     } else {
@@ -199,17 +197,16 @@ void partition_on_tier(struct partition *p)
 
 /* ---- Opening. ---- */
 
-static void become_failed(struct partition *p, const char *why)
+static void become_failed(struct partition *p, enum failure_cause cause, const char *why)
 {
     if (p->state == PARTITION_FAILED || p->state == PARTITION_GONE) return;
 
     log_burst(p->host->env, LOG_ERROR, "%s-%d: replica is offline: %s", p->topic, p->key.partition,
               why);
-    if (p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING) p->host->opening_count--;
-    p->state = PARTITION_FAILED;
-    p->failure.is_rebuilding = false;
+    p->failure = cause;
+    p->opening = OPENING_PLAIN;
+    partition_advance(p, LIFE_FAIL);
     ticks_add(p);
-    p->waits_for_directory = false;
     waiters_fail_all(p, KAFKA_KAFKA_STORAGE_ERROR);
     if (p->journal != NULL) journal_set_failed(p->journal, why);
     mover_stop(p);
@@ -218,7 +215,7 @@ static void become_failed(struct partition *p, const char *why)
 
 bool partition_is_idle(const struct partition *p)
 {
-    if (p->shared_sync.is_waiting) return false;
+    if (p->shared_sync.stage == SHARED_SYNC_WAITING) return false;
     return (p->journal == NULL || journal_is_idle(p->journal)) && mover_is_idle(p);
 }
 
@@ -246,28 +243,32 @@ static void maybe_finish_failed(struct partition *p)
     if (p->state != PARTITION_FAILED || p->prepare != NULL) return;
     if (!p->deletion.is_requested && !p->host->is_stopping) return;
     if (!partition_is_idle(p) || maybe_mark_deleted(p)) return;
-    p->state = PARTITION_GONE;
+    partition_advance(p, LIFE_CLOSED);
     partition_mark_changed(p);
 }
 
 void partition_fail(struct partition *p, const char *why)
 {
-    become_failed(p, why);
+    become_failed(p, FAILURE_LASTING, why);
     maybe_finish_failed(p);
 }
 
+static enum failure_cause cause_of(int rc)
+{
+    if (rc == -ERR_FULL) return FAILURE_DISK_FULL;
+    return rc == -ERR_CORRUPT ? FAILURE_CORRUPT : FAILURE_LASTING;
+}
+
 /* Fails only this replica, for example on a full disk or a corrupt batch. The disk stays online. */
-static void fail_replica(struct partition *p, int rc, const char *why)
+static void fail_replica(struct partition *p, enum failure_cause cause, const char *why)
 {
     const struct meta_partition *state = image_state(p);
     char text[DIR_WHY_SIZE];
-    bool is_alone = rc == -ERR_CORRUPT && state != NULL && state->replicas.count == 1;
+    bool is_alone = cause == FAILURE_CORRUPT && state != NULL && state->replicas.count == 1;
     (void)snprintf(text, sizeof text, "%.1200s%s", why,
                    is_alone ? "; there is no other replica: run `jackdaw log repair`" : "");
-    become_failed(p, text);
-    p->failure.is_disk_full = rc == -ERR_FULL;
-    p->failure.is_corrupt = rc == -ERR_CORRUPT;
-    p->failure.retry_at_ms = env_now_ms(p->host->env) + REOPEN_MS;
+    become_failed(p, cause, text);
+    p->reopen_at_ms = env_now_ms(p->host->env) + REOPEN_MS;
     p->host->health_changed = true;
     maybe_finish_failed(p);
 }
@@ -295,8 +296,10 @@ static void on_prepared(struct partition *p)
     if (rc != 0) {
         char why[DIRECTORY_WHY_SIZE];
         directory_error_text(prepare, why);
+        enum failure_cause cause = rc == -ERR_FULL ? FAILURE_DISK_FULL : FAILURE_LASTING;
+        if (prepare->has_no_log && prepare->must_exist) cause = FAILURE_MISSING;
         free(prepare);
-        fail_replica(p, rc == -ERR_FULL ? rc : 0, why);
+        fail_replica(p, cause, why);
         return;
     }
     directory_log_findings(p, prepare);
@@ -305,7 +308,7 @@ static void on_prepared(struct partition *p)
     if (prepare->created) checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
     partition_config_update(p);
     bool is_complete = is_log_complete(p, prepare);
-    bool truncates_corrupt = p->failure.truncates_corruption || CANARY(truncate_corruption);
+    bool truncates_corrupt = p->opening == OPENING_REPAIR || CANARY(truncate_corruption);
     loss_set_expected_end(p, is_complete, truncates_corrupt);
     const struct partition_checkpoint *stored = &p->checkpoint.stored;
     struct journal_options options = {
@@ -329,24 +332,34 @@ static void on_prepared(struct partition *p)
     partition_journal_options(&p->config, &options);
     (void)snprintf(options.dir, sizeof options.dir, "%s", prepare->dir);
     free(prepare);
-    p->state = PARTITION_OPENING;
+    partition_advance(p, LIFE_PREPARED);
     p->journal = journal_open(p->host->env, &options);
+}
+
+/* Begins the deletion or the stop that has waited for the state READY. Returns whether one has. */
+static bool maybe_close(struct partition *p)
+{
+    if (p->deletion.is_requested) {
+        partition_delete(p);
+    } else if (p->host->is_stopping) {
+        partition_stop(p);
+    }
+    return p->deletion.is_requested || p->host->is_stopping;
 }
 
 static void on_opened(struct partition *p)
 {
     char why[DIR_WHY_SIZE];
-    p->failure.truncates_corruption = false;
+    if (p->opening == OPENING_REPAIR) p->opening = OPENING_PLAIN;
     if (journal_state_of(p->journal) == JOURNAL_FAILED) {
-        fail_replica(p, journal_fail_rc(p->journal), journal_error(p->journal));
+        fail_replica(p, cause_of(journal_fail_rc(p->journal)), journal_error(p->journal));
         return;
     }
     if (!loss_check_log(p, why)) {
-        fail_replica(p, -ERR_CORRUPT, why);
+        fail_replica(p, FAILURE_CORRUPT, why);
         return;
     }
-    p->host->opening_count--;
-    p->state = PARTITION_READY;
+    partition_advance(p, LIFE_OPENED);
     producers_set_written(&p->producers, journal_written(p->journal));
     checkpoint_state_on_opened(&p->checkpoint, journal_start(p->journal));
     follow_on_opened(p);
@@ -365,22 +378,16 @@ static void on_opened(struct partition *p)
                  p->checkpoint.stored.watermark);
     replica_init_durable(&p->replica, journal_durable(p->journal));
     recorder_on_new_core(p);
-    if (p->deletion.is_requested) {
-        partition_delete(p);
-    } else if (p->host->is_stopping) {
-        partition_stop(p);
-    } else if (p->loss.is_detected || !reconcile_checkpoint(p)) {
-        partition_assign(p);
-        partition_mark_changed(p);
-    }
+    if (maybe_close(p) || (!loss_is_detected(&p->loss) && reconcile_checkpoint(p))) return;
+    partition_assign(p);
+    partition_mark_changed(p);
 }
 
 void partition_prepare(struct partition *p)
 {
-    CHECK(p->state == PARTITION_PREPARING);
     CHECK(p->prepare == NULL);
 
-    p->waits_for_directory = false;
+    partition_advance(p, LIFE_PREPARE);
     p->prepare = directory_prepare(p);
     p->prepare->must_exist = loss_needs_directory(p);
     p->prepare->had_segment = loss_needs_segment(p);
@@ -411,14 +418,13 @@ struct partition *partition_open(struct partition_host *host, struct uuid topic_
     waiters_init(p);
     (void)tier_commit_refresh(p);
     host->opening_count++;
-    p->waits_for_directory = waits;
     if (!waits && dir != DIR_NONE) partition_prepare(p);
     return p;
 }
 
 /* ---- Completed jobs. ---- */
 
-static void maybe_assign(struct partition *p)
+void partition_maybe_assign(struct partition *p)
 {
     if (!p->assign_is_due || p->state != PARTITION_READY) return;
 
@@ -431,30 +437,23 @@ static void on_truncated(struct partition *p)
     CHECK(p->state == PARTITION_TRUNCATING);
 
     if (awaits_checkpoint(p)) return;
-    p->state = PARTITION_READY;
+    partition_advance(p, LIFE_TRUNCATED);
     partition_offsets_changed(p);
-    if (p->deletion.is_requested) {
-        partition_delete(p);
-    } else if (p->host->is_stopping) {
-        partition_stop(p);
-    } else {
-        maybe_assign(p);
-        if (p->state == PARTITION_READY) partition_append_first(p);
-        partition_mark_changed(p);
-    }
+    if (maybe_close(p)) return;
+    partition_maybe_assign(p);
+    if (p->state == PARTITION_READY) partition_append_first(p);
+    partition_mark_changed(p);
 }
 
 bool partition_checkpoint_now(const struct partition *p, struct partition_checkpoint *out)
 {
-    enum partition_state state = p->state;
     *out = p->checkpoint.stored;
-    if (state == PARTITION_DELETING) return false;
+    if (life_is_deleting(p->state)) return false;
     if (p->deletion.is_requested && !p->checkpoint.is_stale) return false;
-    if (state == PARTITION_PREPARING || state == PARTITION_OPENING || state == PARTITION_FAILED)
-        return true; /* Unchanged. */
+    if (life_is_opening(p->state) || p->state == PARTITION_FAILED) return true; /* Unchanged. */
     /* A partition that is GONE may have failed before its journal was opened. */
     if (p->journal == NULL || journal_state_of(p->journal) == JOURNAL_FAILED) return true;
-    if (p->loss.is_detected) return true; /* The next start must detect the loss, too. */
+    if (loss_is_detected(&p->loss)) return true; /* The next start must detect the loss, too. */
     /* A truncation may remove more than was requested, before the core is informed. */
     int64_t end = journal_assigned(p->journal);
     *out = (struct partition_checkpoint){
@@ -470,8 +469,8 @@ bool partition_checkpoint_now(const struct partition *p, struct partition_checkp
 
 static void stop_journal(struct partition *p)
 {
-    p->stops_unsynced = shares_sync(p, p->host->stop_count++);
-    if (p->stops_unsynced) {
+    if (shares_sync(p, p->host->stop_count++)) {
+        p->shared_sync.stage = SHARED_SYNC_DUE;
         journal_stop_unsynced(p->journal);
     } else {
         journal_stop(p->journal);
@@ -480,8 +479,12 @@ static void stop_journal(struct partition *p)
 
 void partition_remove_files(struct partition *p)
 {
-    if (!p->deletion.awaits_checkpoint || p->state != PARTITION_DELETING) return;
-    p->deletion.awaits_checkpoint = false;
+    if (p->state != PARTITION_UNLISTING) return;
+    partition_advance(p, LIFE_UNLISTED);
+    if (p->deletion.keeps_files) {
+        stop_journal(p);
+        return;
+    }
     bool has_topic = meta_topic_by_id(p->host->image, p->key.topic_id) != NULL;
     if (p->deletion.sets_aside) stop_journal(p);
     if (!p->deletion.sets_aside) journal_delete(p->journal, has_topic);
@@ -517,7 +520,7 @@ static void on_full(struct partition *p)
     if (p->state == PARTITION_READY) {
         /* The producer state includes the unwritten batches. A truncation rebuilds it. */
         (void)journal_truncate(p->journal, end);
-        p->state = PARTITION_TRUNCATING;
+        partition_advance(p, LIFE_TRUNCATE);
     }
     partition_mark_changed(p);
 }
@@ -532,7 +535,7 @@ static void on_failed(struct partition *p)
     int rc = journal_fail_rc(p->journal);
     /* A reset had no space, a truncation found a corrupt batch, or a deleted topic lacks files. */
     if (rc == -ERR_FULL || rc == -ERR_CORRUPT || (rc == -ERR_ABSENT && p->deletion.keeps_files)) {
-        fail_replica(p, rc, why);
+        fail_replica(p, cause_of(rc), why);
         return;
     }
     host_fail_dir(host, p->dir, why);
@@ -541,10 +544,10 @@ static void on_failed(struct partition *p)
 
 static void finish_stop(struct partition *p)
 {
-    if (p->stops_unsynced) {
+    if (p->shared_sync.stage == SHARED_SYNC_DUE) {
         shared_sync_add(p);
     } else {
-        p->state = PARTITION_GONE;
+        partition_advance(p, LIFE_CLOSED);
     }
     partition_mark_changed(p);
 }
@@ -553,6 +556,7 @@ static void on_stopped(struct partition *p)
 {
     if (p->deletion.keeps_files || p->deletion.sets_aside) {
         CHECK(p->prepare == NULL);
+        partition_advance(p, LIFE_RENAME);
         p->prepare = directory_rename_deleted(p);
         env_submit(p->host->env, &p->prepare->job);
         return;
@@ -566,7 +570,7 @@ static void on_renamed(struct partition *p)
     warn_not_renamed(p, p->prepare);
     free(p->prepare);
     p->prepare = NULL;
-    p->deletion.is_renamed = true;
+    partition_advance(p, LIFE_RENAMED);
     finish_stop(p);
 }
 
@@ -574,14 +578,14 @@ void partitions_on_sync(struct partition_host *host, struct job *job)
 {
     struct partition *p;
     while ((p = shared_sync_take(host, job)) != NULL) {
-        if (host->dirs[p->dir].is_offline) become_failed(p, host->dirs[p->dir].why);
+        const struct host_dir *d = &host->dirs[p->dir];
+        if (d->is_offline) become_failed(p, FAILURE_LASTING, d->why);
         if (p->prepare != NULL) {
             on_prepared(p);
         } else if (p->state == PARTITION_FAILED) {
             maybe_finish_failed(p);
         } else {
             journal_set_synced(p->journal);
-            p->stops_unsynced = false;
             finish_stop(p);
         }
     }
@@ -627,7 +631,7 @@ static void on_journal_job(struct partition *p, struct job *job)
         on_stopped(p);
         return;
     }
-    if (p->state != PARTITION_READY && p->state != PARTITION_TRUNCATING) return;
+    if (!life_is_open(p->state)) return;
     if ((events & JOURNAL_EVENT_FULL) != 0) on_full(p);
     if ((events & (JOURNAL_EVENT_WRITTEN | JOURNAL_EVENT_FULL)) != 0) {
         p->has_failed_write =
@@ -654,7 +658,7 @@ static void on_journal_job(struct partition *p, struct job *job)
 void partition_on_job(struct partition *p, struct job *job)
 {
     ticks_add(p);
-    if (job->link.kind == PARTITION_JOB_PREPARE && p->state == PARTITION_DELETING) {
+    if (job->link.kind == PARTITION_JOB_PREPARE && p->state == PARTITION_RENAMING) {
         on_renamed(p);
     } else if (job->link.kind == PARTITION_JOB_PREPARE && p->prepare->is_unsynced) {
         shared_sync_add(p);
@@ -667,32 +671,6 @@ void partition_on_job(struct partition *p, struct job *job)
     }
 }
 
-static void move_dir(struct partition *p, struct op *op)
-{
-    struct move_space space;
-    ticks_add(p);
-    int16_t error = mover_begin(p, op->move_dir.dir, &space);
-    op->move_dir.needs_bytes = space.needs_bytes;
-    op->move_dir.has_bytes = space.has_bytes;
-    op_finish(p->host, op, error);
-}
-
-void partition_start_op(struct partition *p, struct op *op)
-{
-    switch (op->group->kind) {
-    case OP_PRODUCE: partition_produce(p, op); return;
-    case OP_FETCH: partition_watch(p, op); return;
-    case OP_LIST_OFFSETS: partition_list_offsets(p, op); return;
-    case OP_EPOCH_END: partition_epoch_end(p, op); return;
-    case OP_DELETE_RECORDS: partition_delete_records(p, op); return;
-    case OP_LOG_SIZE: partition_log_size(p, op); return;
-    case OP_PRODUCERS: partition_producers(p, op); return;
-    case OP_REPLICA_START: replica_start_begin(p, op); return;
-    case OP_MOVE_DIR: move_dir(p, op); return;
-    }
-    UNREACHABLE();
-}
-
 void partition_flush(struct partition *p)
 {
     if (p->state != PARTITION_READY) return;
@@ -700,30 +678,6 @@ void partition_flush(struct partition *p)
     ticks_add(p); /* The write may be delayed. */
     journal_allow_direct(p->journal, p->host->options->has_direct_writes && !stays_cached(p));
     journal_flush(p->journal);
-}
-
-void partition_on_term(struct partition *p, uint64_t term)
-{
-    if (!partition_leads(p) || p->state != PARTITION_READY) return;
-
-    struct replica_event event = {.kind = REPLICA_TERM, .term = term};
-    partition_step(p, &event);
-}
-
-/* The precision is one tick. */
-static void apply_flush_ms(struct partition *p)
-{
-    if (p->state != PARTITION_READY || p->config.flush_ms == INT64_MAX) {
-        p->unsynced_ms = 0; /* Otherwise the shard would never be quiet again. */
-        return;
-    }
-
-    bool is_durable = journal_durable(p->journal) >= journal_written(p->journal);
-    uint64_t now_ms = env_now_ms(p->host->env);
-    if (is_durable || p->unsynced_ms == 0) p->unsynced_ms = is_durable ? 0 : now_ms;
-    if (is_durable || now_ms - p->unsynced_ms < (uint64_t)p->config.flush_ms) return;
-    journal_sync(p->journal);
-    p->unsynced_ms = now_ms;
 }
 
 /* Returns whether this replica is offline and out of the ISR, and another broker leads. */
@@ -735,34 +689,42 @@ static bool is_redundant(const struct partition *p)
     return id_set_has(&state->offline, id) && !id_set_has(&state->isr, id);
 }
 
-static void reopen(struct partition *p, bool truncates_corruption)
+static void reopen(struct partition *p, enum opening_cause cause)
 {
     if (p->journal != NULL) journal_close(p->journal, false);
     p->journal = NULL;
     producers_clear(&p->producers);
-    p->failure.is_disk_full = p->failure.is_corrupt = false;
-    p->failure.truncates_corruption = truncates_corruption;
+    p->failure = FAILURE_NONE;
+    p->opening = cause;
     follow_on_reopen(p);
-    p->state = PARTITION_PREPARING;
-    p->host->opening_count++;
     partition_prepare(p);
 }
 
-/* Opens a failed partition again if there is free space now, or if it can be repaired. */
-static void maybe_reopen(struct partition *p)
+static bool has_failure_ended(const struct partition *p)
+{
+    switch (p->failure) {
+    case FAILURE_NONE:
+    case FAILURE_LASTING: return false;
+    case FAILURE_DISK_FULL: return !p->host->dirs[p->dir].is_full;
+    case FAILURE_CORRUPT: return is_redundant(p);
+    case FAILURE_MISSING: return !loss_needs_directory(p);
+    }
+    UNREACHABLE();
+}
+
+void partition_maybe_reopen(struct partition *p)
 {
     struct partition_host *host = p->host;
     if (p->state != PARTITION_FAILED || p->deletion.is_requested || host->is_stopping) return;
-    if (p->dir == DIR_NONE) return; /* It may be in an offline log directory. */
-    const struct host_dir *d = &host->dirs[p->dir];
-    bool has_space = p->failure.is_disk_full && !d->is_full;
-    bool may_truncate = p->failure.is_corrupt && is_redundant(p);
-    if (d->is_offline || (!has_space && !may_truncate && !loss_allows_directory(p))) return;
-    if (env_now_ms(host->env) < p->failure.retry_at_ms || p->prepare != NULL ||
-        !partition_is_idle(p))
+    if (!has_failure_ended(p) || host->dirs[p->dir].is_offline) return;
+    if (env_now_ms(host->env) < p->reopen_at_ms || p->prepare != NULL || !partition_is_idle(p))
         return;
 
-    if (!may_truncate || !removal_replaces_truncation(p)) reopen(p, may_truncate);
+    if (p->failure != FAILURE_CORRUPT) {
+        reopen(p, OPENING_PLAIN);
+    } else if (!removal_replaces_truncation(p)) {
+        reopen(p, OPENING_REPAIR);
+    }
 }
 
 void partition_rebuild(struct partition *p, uint32_t dir)
@@ -777,74 +739,40 @@ void partition_rebuild(struct partition *p, uint32_t dir)
     p->checkpoint = (struct checkpoint_state){0};
     checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
     p->host->dirs[dir].checkpoint_is_due = true;
-    p->failure.is_rebuilding = true;
-    reopen(p, false);
-}
-
-bool partition_awaits_tick(const struct partition *p)
-{
-    bool is_deciding = p->replica.is_proposing || p->replica.handover != HANDOVER_NONE;
-    return p->unsynced_ms != 0 || (is_deciding && partition_leads(p)) || p->mover.move != NULL ||
-           (p->assign_is_due && p->mirror.state != 0 && p->state == PARTITION_READY);
-}
-
-bool partition_needs_tick(const struct partition *p)
-{
-    if (p->state == PARTITION_FAILED)
-        return p->failure.is_disk_full || p->failure.is_corrupt || p->loss.awaits_report;
-    if (partition_awaits_tick(p)) return true;
-    if (p->state == PARTITION_READY && journal_needs_tick(p->journal)) return true;
-    if (!partition_leads(p)) return false;
-
-    return replica_needs_tick(&p->replica) || !followers_are_idle(p);
-}
-
-void partition_tick(struct partition *p)
-{
-    maybe_reopen(p);
-    apply_flush_ms(p);
-    if (p->state == PARTITION_READY) journal_purge_deleted(p->journal);
-    if (p->state == PARTITION_READY) journal_tick(p->journal);
-    mover_tick(p);
-    maybe_assign(p);
-    if (!partition_leads(p)) return;
-
-    /* A single replica has no followers to check. */
-    struct replica_event event = {.kind = REPLICA_TICK};
-    if (p->replica.replicas.count > 1 || p->replica.is_proposing) partition_step(p, &event);
+    reopen(p, OPENING_REBUILD);
 }
 
 /* ---- Stopping and deleting. ---- */
+
+/* Answers the waiting requests with `error`, and gives up the role for good. */
+static void begin_closing(struct partition *p, enum life_event event, int16_t error)
+{
+    waiters_fail_all(p, error);
+    partition_advance(p, event);
+    replica_resign(&p->replica);
+    recorder_on_new_core(p);
+    partition_mark_changed(p);
+}
 
 void partition_delete(struct partition *p)
 {
     p->deletion.is_requested = true;
     mover_cancel(p, "its replica is deleted");
     maybe_finish_failed(p);
-    if (p->state == PARTITION_READY) {
-        waiters_fail_all(p, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
-        p->state = PARTITION_DELETING;
-        replica_resign(&p->replica);
-        recorder_on_new_core(p);
-        partition_mark_changed(p);
-        removal_decide(p);
-        /* If the checkpoint listed a removed log, the next start would report lost records. */
-        p->host->dirs[p->dir].checkpoint_is_due = true;
-        p->deletion.awaits_checkpoint = !p->deletion.keeps_files;
-        if (p->deletion.keeps_files) stop_journal(p);
-        if (p->host->is_stopping) partition_remove_files(p);
-    }
+    if (p->state != PARTITION_READY) return;
+
+    begin_closing(p, LIFE_DELETE, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    removal_decide(p);
+    /* If the checkpoint listed a removed log, the next start would report lost records. */
+    p->host->dirs[p->dir].checkpoint_is_due = true;
+    if (p->deletion.keeps_files || p->host->is_stopping) partition_remove_files(p);
 }
 
 void partition_stop(struct partition *p)
 {
     if (p->state == PARTITION_READY) {
         mover_stop(p);
-        waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-        p->state = PARTITION_STOPPING;
-        replica_resign(&p->replica);
-        recorder_on_new_core(p);
-        partition_mark_changed(p);
+        begin_closing(p, LIFE_STOP, KAFKA_NOT_LEADER_OR_FOLLOWER);
         stop_journal(p);
     } else {
         partition_remove_files(p); /* The last checkpoint comes later. */
@@ -874,26 +802,4 @@ void partition_close(struct partition *p, bool world_is_gone)
     tier_commit_close(p);
     producers_close(&p->producers);
     free(p);
-}
-
-void partition_on_proposal(struct partition *p, uint64_t proposal, bool is_lost, int16_t error)
-{
-    if (!partition_leads(p)) return;
-
-    struct replica_event event = {.kind = REPLICA_ANSWERED};
-    event.answered.proposal = proposal;
-    event.answered.accepted = !is_lost && error == KAFKA_NONE;
-    event.answered.is_lost = is_lost;
-    /* The refusal of a handover is final, unless newer metadata are on their way. */
-    bool is_handover = p->replica.handover == HANDOVER_PROPOSED;
-    bool is_stale_epoch =
-        error == KAFKA_INVALID_UPDATE_VERSION || error == KAFKA_FENCED_LEADER_EPOCH;
-    event.answered.is_final =
-        !is_lost && (error == KAFKA_INELIGIBLE_REPLICA || (is_handover && !is_stale_epoch));
-    partition_step(p, &event);
-    if (error != KAFKA_NONE && !is_lost) {
-        log_burst(p->host->env, LOG_INFO, "%s-%d: the controller refused the %s: %s", p->topic,
-                  p->key.partition, is_handover ? "handover" : "ISR proposal",
-                  kafka_error_name(error));
-    }
 }

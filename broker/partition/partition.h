@@ -22,6 +22,11 @@ struct partition *partition_open(struct partition_host *host, struct uuid topic_
                                  struct partition_checkpoint checkpoint, bool waits);
 void partition_prepare(struct partition *p);
 
+/* For ticks. The first opens a failed partition again if the cause has ended. The second applies
+ * the metadata that could not be applied when they arrived. */
+void partition_maybe_reopen(struct partition *p);
+void partition_maybe_assign(struct partition *p);
+
 /* Opens a failed, idle partition again with an empty log in another directory. It counts as lost
  * until it has the records that it has reported to its leader (DESIGN 6.7). */
 void partition_rebuild(struct partition *p, uint32_t dir);
@@ -55,7 +60,7 @@ void partitions_on_sync(struct partition_host *host, struct job *job);
 bool partition_checkpoint_now(const struct partition *p, struct partition_checkpoint *out);
 /* The checkpoint files with these values are written. */
 void partition_on_checkpointed(struct partition *p);
-/* If the partition is being deleted and waits for the checkpoint files: deletes its files now. */
+/* If the partition is UNLISTING: ends its wait for the checkpoint files. */
 void partition_remove_files(struct partition *p);
 
 /* Writes everything that was appended in this turn with one write. Called once per turn for the

@@ -76,7 +76,7 @@ bool directory_users_is_taken(const struct shard *s, const char *topic, int32_t 
 struct partition *directory_users_next(const struct shard *s, const char *topic, int32_t number)
 {
     struct partition *p = first_user(s, topic, number);
-    for (; p != NULL && !p->waits_for_directory; p = TAILQ_NEXT(p, deletion.users_link)) {
+    for (; p != NULL && p->state != PARTITION_WAITING; p = TAILQ_NEXT(p, deletion.users_link)) {
         if (holds_directory(p)) return NULL;
     }
     return p;

@@ -121,6 +121,8 @@ test('retention', executable('test_retention', 'broker/test_retention.c',
 
 test('cleaned', executable('test_cleaned', 'broker/test_cleaned.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: [replica, meta, common]))
+test('life', executable('test_life', 'broker/test_life.c', include_directories: root,
+  c_args: unit_args, dependencies: criterion, link_with: [replica, meta, common]))
 
 test('controller', executable('test_controller', 'controller/test_controller.c', include_directories: root,
   c_args: unit_args, dependencies: criterion,

@@ -8,8 +8,14 @@
 
 struct partition;
 
+enum shared_sync_stage {
+    SHARED_SYNC_NONE,
+    SHARED_SYNC_DUE,     /* Its journal stops without a sync. */
+    SHARED_SYNC_WAITING, /* It is in one of the lists below. */
+};
+
 struct partition_shared_sync {
-    bool is_waiting;
+    enum shared_sync_stage stage;
     STAILQ_ENTRY(partition) link;
 };
 

@@ -4,10 +4,6 @@
  * struct partition, declared in MODULE_state.h. Any module may read a part. Only its owner writes
  * it; the others call a function of the owner.
  *
- *   PREPARING --directory checked--> OPENING --journal recovered--> READY <--> TRUNCATING
- *       |                            |                             |
- *       +----------------------------+-----------------------------+--> DELETING, FAILED, STOPPING
- *
  * The partition reads the committed metadata from the host's image when it becomes READY, and
  * whenever the shard reports a change (partition_assign).
  */
@@ -22,6 +18,7 @@
 #include "broker/partition/batch/schema_rules.h"
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/replica/cleaned.h"
+#include "broker/partition/replica/life.h"
 #include "broker/partition/replica/replica.h"
 #include "broker/partition/replica/throttle.h"
 #include "broker/partition/state/checkpoint_state.h"
@@ -54,17 +51,6 @@
 #define PARTITION_JOB_PREPARE 0x50010000u
 #define PARTITION_JOB_MOVE 0x50020000u
 #define PARTITION_JOB_SYNC 0x50030000u
-
-enum partition_state {
-    PARTITION_PREPARING,
-    PARTITION_OPENING,
-    PARTITION_READY,
-    PARTITION_TRUNCATING,
-    PARTITION_STOPPING,
-    PARTITION_DELETING,
-    PARTITION_FAILED, /* Its journal has failed; journal_error() and the log say why. */
-    PARTITION_GONE,   /* Only the struct is left: call partition_close(). */
-};
 
 /* The configuration of the topic, with defaults applied. */
 struct partition_config {
@@ -109,20 +95,9 @@ struct partition_key {
 
 TAILQ_HEAD(partition_list, partition);
 
-/* Why a partition is FAILED, if it can be opened again. */
-struct partition_failure {
-    bool is_disk_full;         /* It is opened again when there is free space. */
-    bool is_corrupt;           /* It is opened again when another broker leads. */
-    bool truncates_corruption; /* The next recovery truncates the log at the corrupt batch. */
-    bool is_rebuilding;        /* It began again in another directory, and is not in the ISR yet. */
-    uint64_t retry_at_ms;
-};
-
 struct partition_deletion {
     bool is_requested;
-    bool keeps_files;       /* The directory is renamed, so that the topic can be restored. */
-    bool awaits_checkpoint; /* The files are removed when no checkpoint lists them. */
-    bool is_renamed;        /* Another partition may use the name of its directory. */
+    bool keeps_files; /* The directory is renamed, so that the topic can be restored. */
     /* Owned by removal.h. */
     bool sets_aside; /* The directory gets the name with this ID. */
     struct uuid aside_id;
@@ -137,23 +112,23 @@ struct partition {
     struct partition_key key;
     char topic[META_NAME_MAX + 1];
     struct partition_host *host;
-    enum partition_state state; /* Changed by partition.c, and by steps.c for a truncation. */
+    enum partition_state state; /* Only partition_advance() changes it. */
     uint32_t dir;               /* Its log directory; DIR_NONE: unknown. */
     bool is_internal;           /* Of an internal topic, which may use the disk's reserve. */
     struct partition_config config;
     struct prepare_job *prepare; /* While PREPARING, or while its directory is being renamed. */
-    struct journal *journal;     /* NULL while PREPARING. */
+    struct journal *journal;     /* NULL before OPENING. */
     struct replica replica;      /* Valid from READY on. */
     struct producers producers;
 
     /* Owned by partition.c. */
-    bool waits_for_directory; /* PREPARING: an older partition of this name still uses it. */
-    bool assign_is_due;       /* The metadata changed while they could not be applied. */
-    bool has_failed_write;    /* On a full disk, which has had no space since. */
-    bool stops_unsynced;      /* Its journal stops without a sync; a shared one follows. */
-    uint64_t full_logged_ms;  /* When the full disk was last logged. */
-    uint64_t unsynced_ms;     /* Since when there are unsynced records; 0: none. */
-    struct partition_failure failure;
+    enum opening_cause opening;
+    enum failure_cause failure; /* While FAILED, and GONE after that. */
+    uint64_t reopen_at_ms;      /* FAILED: not before this time. */
+    bool assign_is_due;         /* The metadata changed while they could not be applied. */
+    bool has_failed_write;      /* On a full disk, which has had no space since. */
+    uint64_t full_logged_ms;    /* When the full disk was last logged. */
+    uint64_t unsynced_ms;       /* Since when there are unsynced records; 0: none. */
     struct partition_deletion deletion;
 
     /* The copy that becomes its directory (maintenance/aside_copies.h), until it is prepared. */
@@ -232,7 +207,7 @@ struct partition_host {
         bool has_failed;          /* No partition takes a role any more. */
         uint32_t tolerated_count; /* Replicas that may still have later epochs. */
     } epoch_check;                /* storage/epoch_check.h */
-    uint32_t opening_count; /* Partitions that are PREPARING or OPENING. */
+    uint32_t opening_count;       /* Partitions for which life_is_opening(). */
     uint32_t stop_count;    /* Journals that have begun to stop in this turn. */
     struct partition_list dirty;
     struct partition_list proposals;
@@ -278,8 +253,14 @@ static inline uint64_t host_clock_us(const struct partition_host *host)
 
 static inline bool partition_leads(const struct partition *p)
 {
-    return (p->state == PARTITION_READY || p->state == PARTITION_TRUNCATING) &&
-           p->replica.role == REPLICA_LEADER;
+    return life_is_open(p->state) && p->replica.role == REPLICA_LEADER;
+}
+
+/* Returns whether it was deleted, and another partition may use the name of its directory. */
+static inline bool partition_is_renamed(const struct partition *p)
+{
+    if (p->state != PARTITION_GONE) return p->state == PARTITION_RENAMED;
+    return p->failure == FAILURE_NONE && (p->deletion.keeps_files || p->deletion.sets_aside);
 }
 
 /* Returns whether only a mirror writes to the partition. */

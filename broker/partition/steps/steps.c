@@ -20,6 +20,17 @@
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
 
+void partition_advance(struct partition *p, enum life_event event)
+{
+    enum partition_state next = life_next(p->state, event);
+    CHECK(next != PARTITION_STATE_COUNT);
+    CHECK((next == PARTITION_FAILED) == (p->failure != FAILURE_NONE) || next == PARTITION_GONE);
+
+    if (life_is_opening(p->state)) p->host->opening_count--;
+    if (life_is_opening(next)) p->host->opening_count++;
+    p->state = next;
+}
+
 void partition_mark_changed(struct partition *p)
 {
     if (p->steps.is_changed) return;
@@ -186,7 +197,7 @@ void partition_truncate(struct partition *p, int64_t offset)
         journal_set_unclean_epoch(p->journal, state->unclean_epoch);
     }
     (void)journal_truncate(p->journal, offset);
-    p->state = PARTITION_TRUNCATING;
+    partition_advance(p, LIFE_TRUNCATE);
     partition_offsets_changed(p);
 }
 
@@ -213,7 +224,7 @@ void partition_truncate_corrupt(struct partition *p, int64_t offset)
     p->steps.truncation_count++;
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     (void)journal_truncate_discarding(p->journal, offset);
-    p->state = PARTITION_TRUNCATING;
+    partition_advance(p, LIFE_TRUNCATE);
     partition_offsets_changed(p);
 }
 
@@ -240,7 +251,7 @@ void partition_reset_to_snapshot(struct partition *p, int64_t offset, int64_t ke
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     journal_reset_to_snapshot(p->journal, offset, keep_from, snapshot);
     partition_reset_times(p);
-    p->state = PARTITION_TRUNCATING;
+    partition_advance(p, LIFE_TRUNCATE);
     partition_offsets_changed(p);
 }
 

@@ -5,6 +5,9 @@
 
 #include "broker/partition/state/types.h"
 
+/* Changes the state (replica/life.h). The event must be possible in the present one. */
+void partition_advance(struct partition *p, enum life_event event);
+
 /* Passes one event to the core, sets its time, and carries out the effects. */
 void partition_step(struct partition *p, struct replica_event *event);
 

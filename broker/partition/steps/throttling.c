@@ -13,7 +13,7 @@ static bool is_added_by_balancer(const struct partition *p, int32_t id)
 static struct throttle *choose(const struct partition *p, int32_t id, bool is_listed,
                                enum throttle_kind of_user, enum throttle_kind of_balancer)
 {
-    bool is_rebuilding = p->failure.is_rebuilding && id == p->host->options->id;
+    bool is_rebuilding = p->opening == OPENING_REBUILD && id == p->host->options->id;
     if (!is_listed && !is_rebuilding && p->host->image->totals.balancing == 0) return NULL;
     if (id_set_has(&p->replica.isr, id) || id_set_has(&p->caught_up, id)) return NULL;
 

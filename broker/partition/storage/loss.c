@@ -53,8 +53,8 @@ void loss_begin_opening(struct partition *p)
 
 void loss_maybe_end_opening(struct partition *p)
 {
-    bool waits = p->state == PARTITION_PREPARING || p->state == PARTITION_OPENING ||
-                 (p->state == PARTITION_FAILED && p->failure.is_disk_full);
+    bool waits = life_is_opening(p->state) ||
+                 (p->state == PARTITION_FAILED && p->failure == FAILURE_DISK_FULL);
     if (!p->loss.is_unopened || waits || p->host->is_stopping) return;
 
     (void)count_add(&p->host->log_dirs->unopened, (uint64_t)-1);
@@ -75,14 +75,9 @@ bool loss_needs_segment(const struct partition *p)
 
 void loss_on_prepared(struct partition *p, const struct prepare_job *prepare)
 {
-    p->loss.was_missing = prepare->has_no_log && had_directory(p);
-    p->loss.awaits_report = prepare->has_no_log && prepare->must_exist;
+    if (p->loss.stage == LOSS_SUSPECTED) p->loss.stage = LOSS_NONE;
+    if (prepare->has_no_log && had_directory(p)) p->loss.stage = LOSS_SUSPECTED;
     if (prepare->created) (void)count_add(&p->host->log_dirs->created, 1);
-}
-
-bool loss_allows_directory(const struct partition *p)
-{
-    return p->loss.awaits_report && !loss_needs_directory(p);
 }
 
 /* A mirror's rewind cuts the log before it updates the checkpoint. The source has what follows the
@@ -102,17 +97,15 @@ bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
 {
     const struct meta_partition *state = state_of(p);
     int64_t end = journal_assigned(p->journal);
-    p->loss.is_reported = false;
-    p->loss.is_detected = state != NULL && end < p->loss.expected_end;
+    bool is_short = state != NULL && end < p->loss.expected_end;
     /* Without another replica, it would stay offline. */
-    if (p->loss.is_detected && state->replicas.count == 1 && may_be_rewound(p, end))
-        p->loss.is_detected = false;
-    if (!p->loss.is_detected) {
-        /* It reports that it had more records, so that an election waits for all replicas. */
-        p->loss.is_detected = state != NULL && p->loss.was_missing &&
-                              id_set_has(&state->last_known_elr, p->host->options->id);
-        return true;
-    }
+    if (is_short && state->replicas.count == 1 && may_be_rewound(p, end)) is_short = false;
+    /* It reports that it had more records, so that an election waits for all replicas. */
+    bool had_more = state != NULL && p->loss.stage == LOSS_SUSPECTED &&
+                    id_set_has(&state->last_known_elr, p->host->options->id);
+    p->loss.stage = is_short || had_more ? LOSS_DETECTED : LOSS_NONE;
+    if (!is_short) return true;
+
     (void)snprintf(why, DIR_WHY_SIZE,
                    "%s/%s-%d/%020" PRId64 ".log ends at offset %" PRId64
                    ", but records up to offset %" PRId64
@@ -127,17 +120,16 @@ bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
 
 bool loss_is_unreported(const struct partition *p)
 {
-    return p->loss.is_detected && !p->loss.is_reported && is_counted_on(p);
+    return p->loss.stage == LOSS_DETECTED && is_counted_on(p);
 }
 
 bool loss_allows_role(struct partition *p)
 {
-    if (!p->loss.is_detected) return true;
+    if (!loss_is_detected(&p->loss)) return true;
     if (loss_is_unreported(p)) return false;
 
     const struct meta_partition *state = state_of(p);
     CHECK(state != NULL);
-    p->loss.is_reported = true;
-    p->loss.is_detected = state->leader == META_NOBODY;
+    p->loss.stage = state->leader == META_NOBODY ? LOSS_REPORTED : LOSS_NONE;
     return true;
 }

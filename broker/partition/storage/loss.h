@@ -37,8 +37,6 @@ bool loss_needs_directory(const struct partition *p);
 /* Returns whether that directory had a segment, whose loss the checkpoint would not reveal. */
 bool loss_needs_segment(const struct partition *p);
 void loss_on_prepared(struct partition *p, const struct prepare_job *prepare);
-/* Returns whether the replica has failed for a missing directory, which may now be created. */
-bool loss_allows_directory(const struct partition *p);
 
 /* Derives the expected log end offset from the checkpoint, before the log is opened. is_complete:
  * there was no power failure since the log was written. A truncation at a corrupt batch is not a

@@ -337,7 +337,7 @@ static bool awaits_reset(const struct partition *p)
 void retention_on_tier(struct partition *p)
 {
     if (p->state != PARTITION_READY || p->tier.committed == NULL) return;
-    if (p->loss.is_detected) return; /* Its checkpoint must not change. */
+    if (loss_is_detected(&p->loss)) return; /* Its checkpoint must not change. */
 
     continue_deletions(p);
     if (awaits_reset(p) || retention_is_newer_than_start(p)) return;

@@ -25,8 +25,8 @@ void shared_sync_init(struct partition_host *host)
 
 void shared_sync_add(struct partition *p)
 {
-    CHECK(!p->shared_sync.is_waiting);
-    p->shared_sync.is_waiting = true;
+    CHECK(p->shared_sync.stage != SHARED_SYNC_WAITING);
+    p->shared_sync.stage = SHARED_SYNC_WAITING;
     STAILQ_INSERT_TAIL(&p->host->dirs[p->dir].shared_sync.waiting, p, shared_sync.link);
 }
 
@@ -56,6 +56,6 @@ struct partition *shared_sync_take(struct partition_host *host, struct job *job)
     struct partition *p = STAILQ_FIRST(&x->covered);
     if (p == NULL) return NULL;
     STAILQ_REMOVE_HEAD(&x->covered, shared_sync.link);
-    p->shared_sync.is_waiting = false;
+    p->shared_sync.stage = SHARED_SYNC_NONE;
     return p;
 }

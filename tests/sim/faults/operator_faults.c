@@ -324,7 +324,7 @@ static bool has_reported_all(const struct nemesis *n, const struct cluster_node 
             if (!id_set_has(&state->isr, id_of(node)) && !id_set_has(&state->elr, id_of(node)))
                 continue;
             const struct partition *p = cluster_replica(node, t->id, (int32_t)i);
-            if (p == NULL || p->loss.is_detected) return false;
+            if (p == NULL || loss_is_detected(&p->loss)) return false;
         }
     }
     return true;

@@ -110,7 +110,7 @@ static void count_released(struct cluster_rig *r, const struct shard *s)
 {
     (void)r;
     for (const struct partition *p = s->partitions; p != NULL; p = p->hh.next)
-        released_early += p->deletion.is_renamed && p->shared_sync.is_waiting && !p->deletion.users;
+        released_early += p->state == PARTITION_RENAMED && !p->deletion.users;
 }
 
 Test(cluster_bulk, a_deletion_frees_the_names_before_its_sync)

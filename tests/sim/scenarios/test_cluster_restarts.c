@@ -260,7 +260,7 @@ static struct partition *replica_of(struct scene *s, int32_t number)
 static uint32_t rebuilding_count(struct scene *s)
 {
     uint32_t count = 0;
-    for (int32_t i = 0; i < PARTITIONS; i++) count += replica_of(s, i)->failure.is_rebuilding;
+    for (int32_t i = 0; i < PARTITIONS; i++) count += replica_of(s, i)->opening == OPENING_REBUILD;
     return count;
 }
 
@@ -274,7 +274,7 @@ static bool is_rebuilt(struct scene *s)
     cr_assert_leq(rebuilding_count(s), MOVES_MAX);
     for (int32_t i = 0; i < PARTITIONS; i++) {
         const struct partition *p = replica_of(s, i);
-        if (!p->failure.is_rebuilding || p->state != PARTITION_READY) continue;
+        if (p->opening != OPENING_REBUILD || p->state != PARTITION_READY) continue;
         /* The leader still has the log end offset that the old replica has reported. */
         bool is_offline = id_set_has(&partitions_of(s)[i].offline, 2);
         cr_assert(is_offline || journal_written(p->journal) >= ROUNDS + 1);

@@ -351,10 +351,13 @@ Test(directories, one_that_was_never_created_is_no_loss)
     kill_broker(1);
     (void)cluster_rig_await(&rig);
     rig.topic_id = image()->topics_by_id->id;
-    start(1);
+    cluster_start(broker(1));
+    const struct shard *s = broker(1)->broker.shards[0];
+    while (s->partitions == NULL || s->partitions->state != PARTITION_OPENING)
+        cr_assert(sim_step(rig.cluster.sim));
+    cr_assert_eq(s->partitions->loss.stage, LOSS_NONE);
     wait_for_isr(1);
     cr_assert_eq(state()->leader_epoch, 2);
-    cr_assert_not(replica(1)->loss.was_missing);
     put("a", "1");
     cluster_rig_close(&rig);
 }
