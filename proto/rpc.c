@@ -258,8 +258,8 @@ PB_TABLE(log_end, struct rpc_log_end, Pb__LogEnd,
     PB_NUMBER(end),
     PB_BOOL(had_more),
     PB_NUMBER(high_watermark),
-    PB_NUMBER(matched_epoch),
-    PB_ARRAY(epochs, epoch_count, log_epoch))
+    PB_ARRAY(epochs, epoch_count, log_epoch),
+    PB_ARRAY(histories, history_count, history))
 
 MESSAGE(log_ends,
     PB_NUMBER(id),

@@ -126,9 +126,10 @@ struct rpc_log_end {
     bool had_more; /* It was truncated at a corrupt batch, or has lost its end. */
     /* As in struct candidate_log. Earlier releases send zeros. */
     int64_t high_watermark;
-    int32_t matched_epoch;
     uint32_t epoch_count;
     struct log_epoch epochs[LOG_EPOCHS_MAX];
+    uint32_t history_count; /* What the log has recorded; 0: nothing. */
+    struct log_history histories[HISTORIES_MAX];
 };
 
 /* The state of a replica's disk. */

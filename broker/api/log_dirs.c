@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/meta_recovery.h"
 #include "proto/msg/cluster/describe_log_dirs.h"
 
@@ -62,7 +63,7 @@ static bool fill_election(struct shard *s, const struct op *op,
         exits[i].id = p->isr_exits[i].id;
         exits[i].leader_epoch = p->isr_exits[i].leader_epoch;
     }
-    out->unclean_epoch = p->unclean_epoch;
+    out->unclean_epoch = meta_unclean_epoch(p);
     out->epochs.items = epochs;
     out->epochs.count = (int32_t)op->log_size.epoch_count;
     out->isr_exits.items = exits;

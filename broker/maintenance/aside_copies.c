@@ -11,6 +11,7 @@
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
 #include "journal/kept_epoch.h"
+#include "proto/meta/meta_history.h"
 
 #define TICK_MS 1000
 #define ASK_MS 50
@@ -554,10 +555,10 @@ static void list_replica(const struct shard *s, struct op *op)
     const struct meta_partition *state =
         meta_partition_find(&s->image, op->topic_id, op->partition);
     if (p == NULL || p->journal == NULL || state == NULL) return;
-    if (journal_kept_epoch(p->journal) >= state->unclean_epoch) return;
+    if (journal_kept_epoch(p->journal) >= meta_unclean_epoch(state)) return;
 
     struct listed_copy replica = {
-        .dir = p->dir, .is_replica = true, .kept.unclean_epoch = state->unclean_epoch};
+        .dir = p->dir, .is_replica = true, .kept.unclean_epoch = meta_unclean_epoch(state)};
     int size = snprintf(replica.name, sizeof replica.name, "%s-%d", p->topic, op->partition);
     if (size > 0 && (size_t)size < sizeof replica.name) aside_copies_list_one(op, &replica);
 }

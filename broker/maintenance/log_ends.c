@@ -4,7 +4,6 @@
 
 #include "broker/log_dirs/later_settings.h"
 #include "broker/partition/steps/tier.h"
-#include "broker/partition/steps/unclean.h"
 #include "common/base/check.h"
 
 #define REPEAT_MS 1000
@@ -43,7 +42,6 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
         .end = journal_written(p->journal),
         .had_more = journal_dropped_valid(p->journal) || loss_is_detected(&p->loss),
         .high_watermark = p->replica.high_watermark,
-        .matched_epoch = unclean_matched_epoch(p, p->replica.leader_epoch),
     };
     report->epoch_count = partition_last_epochs(p, report->epochs);
 }

@@ -9,6 +9,7 @@
 #include "common/base/zeroed.h"
 #include "journal/remote/load.h"
 #include "journal/remote/unlisted.h"
+#include "proto/meta/meta_history.h"
 
 #define NO_TRUSTED_EPOCH INT32_MAX
 
@@ -231,13 +232,13 @@ static int32_t trusted_epoch_of(const struct tier_upload *u)
 
     const struct meta_partition *state =
         meta_partition_find(image, p->key.topic_id, p->key.partition);
-    if (state == NULL || state->unclean_epoch <= 0) return 0;
+    if (state == NULL || meta_unclean_epoch(state) <= 0) return 0;
 
     /* If the logs were lost, too, nothing has shown that the metadata are older. The elected log
      * may then continue a manifest of a later epoch, without the last uploads of that epoch. */
     const struct epochs *epochs = journal_epochs(p->journal);
     int32_t first = epochs->count > 0 ? epochs->items[0].epoch : u->leader_epoch;
-    return first > state->unclean_epoch ? first : state->unclean_epoch;
+    return first > meta_unclean_epoch(state) ? first : meta_unclean_epoch(state);
 }
 
 struct tier_sweep *sweep_open(struct tier_upload *u, struct object_id running)

@@ -7,6 +7,7 @@
 #include "broker/transactions/resolver.h"
 #include "broker/transactions/verifier.h"
 #include "common/base/zeroed.h"
+#include "proto/meta/meta_history.h"
 
 static struct txn_coordinator *of_base(struct coordinator *base)
 {
@@ -31,7 +32,7 @@ static int32_t unclean_epoch_of(struct coordinator *base)
 {
     const struct meta_partition *state =
         meta_partition_find(of_base(base)->host->image, base->key.topic_id, base->key.partition);
-    return state != NULL ? state->unclean_epoch : 0;
+    return state != NULL ? meta_unclean_epoch(state) : 0;
 }
 
 static int on_record(struct coordinator *base, const struct record_batch_header *header,

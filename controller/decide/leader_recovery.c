@@ -8,6 +8,7 @@
 #include "controller/decide/partitions.h"
 #include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
+#include "proto/meta/meta_history.h"
 #include "proto/msg/node/call_registry.h"
 
 static struct log_end_key key_of(struct uuid topic_id, int32_t number, int32_t broker)
@@ -18,6 +19,17 @@ static struct log_end_key key_of(struct uuid topic_id, int32_t number, int32_t b
     key.partition = number;
     key.broker = broker;
     return key;
+}
+
+static struct histories histories_of(const struct meta_partition *p,
+                                     const struct rpc_log_end *report)
+{
+    struct histories recorded = {.count = report->history_count};
+    memcpy(recorded.list, report->histories, sizeof recorded.list);
+    for (uint32_t i = 0; i < recorded.count; i++) {
+        if (recorded.list[i].fork_offset < 0) recorded.list[i].fork_offset = 0;
+    }
+    return meta_log_histories(p, &recorded, report->epoch);
 }
 
 void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t broker,
@@ -46,7 +58,7 @@ void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t
                                     .epoch = report->epoch,
                                     .end = report->end,
                                     .high_watermark = report->high_watermark,
-                                    .matched_epoch = report->matched_epoch,
+                                    .histories = histories_of(p, report),
                                     .epoch_count = report->epoch_count};
     memcpy(e->log.epochs, report->epochs, sizeof e->log.epochs);
     e->had_more = report->had_more;
@@ -285,7 +297,7 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
         logs[count++] = e->log;
     }
     CHECK(chosen != NULL);
-    c->loss_offset = best_log_loss_offset(c->image, c->topic, c->number, chosen, logs, count);
+    c->fork = best_log_fork(&c->topic->partitions[c->number], chosen, logs, count);
     partition_set_sole_leader(c, id);
 }
 

@@ -93,7 +93,7 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
 void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id);
 
 /* Follows an election that loses committed records. For _schemas, it sets TOPIC_REGISTRY_LOSS.
- * unclean_epoch cannot serve for that: it also rises after a power failure or an import. */
+ * The history cannot serve for that: it also forks after a power failure or an import. */
 void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
                         int32_t number, struct decision *d);
 

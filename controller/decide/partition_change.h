@@ -7,6 +7,7 @@
 #define CONTROLLER_DECIDE_PARTITION_CHANGE_H
 
 #include "proto/config/topic_configs.h"
+#include "proto/meta/best_log.h"
 #include "proto/meta/meta.h"
 
 /* A change of one partition in progress: `to` is the new state. */
@@ -20,7 +21,7 @@ struct partition_change {
     int32_t stopping;         /* This broker counts as shutting down. */
     int32_t draining;         /* This broker counts as drained. */
     bool is_from_leader;      /* Proposed by the leader: it is alive and has all records. */
-    int64_t loss_offset;      /* Of an unclean election. */
+    struct best_log_fork fork;        /* Of an unclean election. Zeroed: none. */
     struct known_losses added_losses; /* See partition_add_loss(). */
 };
 

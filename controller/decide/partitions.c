@@ -3,6 +3,7 @@
 #include "common/base/check.h"
 #include "controller/decide/leader_election.h"
 #include "proto/config/topic_configs.h"
+#include "proto/meta/meta_history.h"
 
 struct partition_change partition_change_of(const struct meta_image *image,
                                             const struct meta_topic *topic, int32_t number)
@@ -267,6 +268,7 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     to->leader_epoch = from->leader_epoch;
     if (needs_new_epoch(from, to)) to->leader_epoch++;
     partition_write(d, c->topic->id, c->number, to);
-    d->records[d->count - 1].partition.loss_offset = c->loss_offset;
+    if (c->fork.cause != HISTORY_CREATION)
+        meta_record_fork(&d->records[d->count - 1], &c->fork.parent, c->fork.cause, c->fork.offset);
     write_losses(d, &c->added_losses);
 }

@@ -3,6 +3,7 @@
 #include "common/base/check.h"
 #include "controller/decide/mirrors/states.h"
 #include "controller/decide/partitions.h"
+#include "proto/meta/meta_history.h"
 
 #define PARTITIONS_MAX 10000 /* Per decision: a few MiB, and an entry can have 16. */
 
@@ -18,6 +19,8 @@ static void reset_partition(const struct meta_topic *topic, int32_t number, int3
     p.leader_epoch += epoch_gap;
     p.partition_epoch++;
     partition_write(d, topic->id, number, &p);
+    const struct histories histories = meta_histories(&p);
+    meta_record_fork(&d->records[d->count - 1], &histories, HISTORY_RECOVERY, 0);
 }
 
 static void fence_all_brokers(const struct meta_image *image, struct decision *d)

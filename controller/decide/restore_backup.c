@@ -10,6 +10,7 @@
 #include "controller/decide/topics/topics.h"
 #include "journal/remote/layout.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/saved_tier.h"
 #include "proto/meta/topic_names.h"
 
@@ -139,6 +140,10 @@ static void complete_partitions(const struct restoring *r, const struct saved_to
         struct meta_record *created = &d->records[(*at)++];
         CHECK(created->partition.partition == t->first_partition + i);
         created->partition.leader_epoch = last_epoch(p) + RESTORE_LEADER_EPOCH_GAP;
+        created->partition.history_count = 1;
+        created->partition.histories[0] = (struct log_history){
+            meta_history_id(r->image, created->partition.topic_id, created->partition.partition),
+            .first_epoch = created->partition.leader_epoch, .cause = HISTORY_RESTORE};
         if (p->tier == NULL) continue;
 
         struct uuid topic_id = created->partition.topic_id;

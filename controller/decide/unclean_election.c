@@ -5,7 +5,6 @@
 #include "common/base/check.h"
 #include "controller/decide/partitions.h"
 #include "proto/config/topic_configs.h"
-#include "proto/meta/meta_recovery.h"
 #include "proto/meta/meta_terms.h"
 #include "proto/meta/topic_names.h"
 #include "proto/records/txn_records.h"
@@ -33,16 +32,6 @@ bool topic_allows_unclean_election(const struct meta_image *image, const struct 
            CANARY(unclean_when_off);
 }
 
-/* A recovery skips leader epochs, and awaits all replicas. The first leader after it sets
- * unclean_epoch. A mirror skips epochs, too. */
-static bool awaits_quorum_recovery(const struct meta_image *image, const struct meta_partition *p)
-{
-    if (p->leader_epoch - p->unclean_epoch < RECOVERY_LEADER_EPOCH_GAP) return false;
-
-    struct id_set old = id_set_without(&p->replicas, &p->adding);
-    return id_set_within(&old, &p->last_known_elr) && meta_last_recovery(image) != NULL;
-}
-
 /* An operator starts these brokers one by one. After a recovery of the quorum, the setting itself
  * may be one that a lost decision has replaced (DESIGN 6.18). */
 static bool awaits_operator(const struct meta_image *image, const struct meta_partition *p)
@@ -50,7 +39,7 @@ static bool awaits_operator(const struct meta_image *image, const struct meta_pa
     for (uint32_t i = 0; i < p->last_known_elr.count; i++) {
         if (meta_broker_find(image, p->last_known_elr.ids[i]) == NULL) return true; /* Imported. */
     }
-    return p->copy_end > 0 || awaits_quorum_recovery(image, p);
+    return p->copy_end > 0 || p->history.cause == HISTORY_RECOVERY;
 }
 
 struct replicas_found {

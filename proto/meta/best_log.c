@@ -1,8 +1,7 @@
 #include "proto/meta/best_log.h"
 
 #include "common/base/check.h"
-#include "proto/meta/meta_mirror.h"
-#include "proto/meta/meta_recovery.h"
+#include "proto/meta/meta_history.h"
 
 /* A log agrees with all records that were committed until this point. */
 struct rank {
@@ -47,15 +46,21 @@ static int64_t end_of_epoch(const struct candidate_log *log, uint32_t i)
     return is_last ? log->end : log->epochs[i + 1].start_offset;
 }
 
+static int64_t lower(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
 /* Returns the offset up to which two logs are equal (KIP-279), or -1 if they list no common
  * epoch. */
-static int64_t common_end(const struct candidate_log *a, const struct candidate_log *b)
+static int64_t equal_end(const struct candidate_log *a, const struct candidate_log *b)
 {
+    struct history_match m = history_compare(&a->histories, &b->histories);
     for (uint32_t i = a->epoch_count; i-- > 0;) {
         for (uint32_t j = 0; j < b->epoch_count; j++) {
-            if (a->epochs[i].epoch != b->epochs[j].epoch) continue;
-            int64_t end_a = end_of_epoch(a, i), end_b = end_of_epoch(b, j);
-            return end_a < end_b ? end_a : end_b;
+            int32_t epoch = a->epochs[i].epoch;
+            if (epoch != b->epochs[j].epoch || epoch >= m.comparable_epoch_end) continue;
+            return lower(lower(end_of_epoch(a, i), end_of_epoch(b, j)), m.comparable_end);
         }
     }
     return -1;
@@ -72,11 +77,11 @@ static bool replaces(const struct meta_partition *p, const struct candidate_log 
     if (chosen->epoch < 0) return other->end > chosen->end && other->high_watermark >= chosen->end;
 
     const struct candidate_log a = with_epochs(other), b = with_epochs(chosen);
-    int64_t equal_until = common_end(&a, &b);
+    int64_t equal_until = equal_end(&a, &b);
     if (equal_until >= chosen->end) return true;
 
     /* An unclean election has given up what the logs before it had committed. */
-    if (rank_of(p, other).epoch < p->unclean_epoch) return false;
+    if (rank_of(p, other).epoch < meta_unclean_epoch(p)) return false;
     if (equal_until < 0) {
         int64_t start_a = a.epochs[0].start_offset, start_b = b.epochs[0].start_offset;
         equal_until = start_a > start_b ? start_a : start_b; /* They differ there at the latest. */
@@ -110,51 +115,6 @@ const struct candidate_log *best_log(const struct meta_partition *p,
 
 /* ---- Where the loss of an election begins. ---- */
 
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int32_t matched_epoch_of(const struct candidate_log *log)
-{
-    return log->matched_epoch > log->epoch ? log->matched_epoch : log->epoch;
-}
-
-/* A log from before a recovery of the quorum may be of another history than the metadata. Its
- * epochs then say nothing about their unclean elections, or about other logs. */
-static bool is_before_recovery(const struct meta_image *image, const struct meta_partition *p,
-                               const struct candidate_log *log)
-{
-    return p->unclean_epoch > p->first_epoch && meta_last_recovery(image) != NULL &&
-           matched_epoch_of(log) < p->leader_epoch - RECOVERY_LEADER_EPOCH_GAP / 2;
-}
-
-/* Returns the lowest loss_offset of the unclean elections that the log has missed, or INT64_MAX. */
-static int64_t missed_election(const struct meta_partition *p, const struct candidate_log *log)
-{
-    int32_t epoch = matched_epoch_of(log);
-    if (epoch >= p->unclean_epoch || p->unclean_epoch <= p->first_epoch) return INT64_MAX;
-
-    int64_t offset = p->loss_offset;
-    for (uint32_t i = 0; i < p->earlier_loss_count; i++) {
-        if (epoch < p->earlier_losses[i].epoch) offset = lower(offset, p->earlier_losses[i].offset);
-    }
-    return offset;
-}
-
-/* Returns the offset of a mirror's last rewind if the log may be from before it, or INT64_MAX.
- * Records that were written after a later promotion have an epoch close to the partition's. */
-static int64_t missed_rewind(const struct meta_topic *topic, int32_t number,
-                             const struct candidate_log *log)
-{
-    const struct meta_mirror_topic *mirror = topic->mirror;
-    if (mirror == NULL || (uint32_t)number >= mirror->cut_count) return INT64_MAX;
-
-    bool is_later = log->epoch > topic->partitions[number].leader_epoch - MIRROR_EPOCH_GAP / 2;
-    if (is_later && !meta_topic_is_mirrored(topic)) return INT64_MAX;
-    return mirror->cut_offsets[number] >= 0 ? mirror->cut_offsets[number] : INT64_MAX;
-}
-
 /* The last member of the ISR had all committed records, so its tail differs from none of them. */
 static bool was_last_in_sync(const struct meta_partition *p, const struct candidate_log *log)
 {
@@ -164,34 +124,78 @@ static bool was_last_in_sync(const struct meta_partition *p, const struct candid
            last->leader_epoch >= p->leader_epoch - 1;
 }
 
-/* Returns the offset below which this log alone proves that it has the committed records. */
-static int64_t proven_end(const struct meta_image *image, const struct meta_topic *topic,
-                          int32_t number, const struct candidate_log *log)
+/* Returns the offset below which this log alone proves that it has the committed records of the
+ * last of `histories`. */
+static int64_t proven_end(const struct meta_partition *p, const struct histories *histories,
+                          const struct candidate_log *log)
 {
-    const struct meta_partition *p = &topic->partitions[number];
-    int64_t offset = was_last_in_sync(p, log) ? log->end : log->high_watermark;
-    offset = lower(offset, missed_election(p, log));
-    if (is_before_recovery(image, p, log)) offset = 0;
-    if (log->epoch >= 0 && log->epoch == p->leader_epoch - 1) offset = log->end;
-    return lower(offset, missed_rewind(topic, number, log));
+    bool has_last_epoch = log->epoch >= 0 && log->epoch == p->leader_epoch - 1;
+    int64_t offset = has_last_epoch || was_last_in_sync(p, log) ? log->end : log->high_watermark;
+    return lower(offset, history_compare(histories, &log->histories).common_end);
 }
 
-int64_t best_log_loss_offset(const struct meta_image *image, const struct meta_topic *topic,
-                             int32_t number, const struct candidate_log *chosen,
-                             const struct candidate_log *logs, uint32_t count)
+/* The same for `chosen`, with the help of the other logs. */
+static int64_t committed_end(const struct meta_partition *p, const struct histories *histories,
+                             const struct candidate_log *chosen, const struct candidate_log *logs,
+                             uint32_t count)
 {
-    const struct meta_partition *p = &topic->partitions[number];
     CHECK(p->leader == META_NOBODY);
     CHECK(count <= META_REPLICAS_MAX);
 
-    int64_t offset = proven_end(image, topic, number, chosen);
+    int64_t offset = proven_end(p, histories, chosen);
     const struct candidate_log own = with_epochs(chosen);
-    for (uint32_t i = 0; i < count && !is_before_recovery(image, p, chosen); i++) {
+    for (uint32_t i = 0; i < count; i++) {
         const struct candidate_log other = with_epochs(&logs[i]);
-        int64_t equal_until = lower(common_end(&own, &other), missed_rewind(topic, number, chosen));
-        int64_t proven = lower(equal_until, proven_end(image, topic, number, &other));
+        int64_t proven = lower(equal_end(&own, &other), proven_end(p, histories, &other));
         if (proven > offset) offset = proven;
     }
-    if (p->tier != NULL && !p->tier->is_copy && p->tier->end > offset) offset = p->tier->end;
     return offset > 0 ? offset : 0;
+}
+
+int64_t best_log_loss_offset(const struct meta_partition *p, const struct candidate_log *chosen,
+                             const struct candidate_log *logs, uint32_t count)
+{
+    const struct histories histories = meta_histories(p);
+    int64_t offset = committed_end(p, &histories, chosen, logs, count);
+    bool has_objects = p->tier != NULL && !p->tier->is_copy;
+    return has_objects && p->tier->end > offset ? p->tier->end : offset;
+}
+
+/* The decisions that a recovery has given up may have forked the history. A fork with an ID shows
+ * in the logs that have followed it, so the others can trust the offset. */
+static struct best_log_fork fork_after_recovery(const struct meta_partition *p,
+                                                const struct candidate_log *chosen,
+                                                const struct candidate_log *logs, uint32_t count)
+{
+    struct best_log_fork fork = {.parent = chosen->histories, .cause = HISTORY_AFTER_RECOVERY};
+    if (p->history.id == 0) return fork;
+
+    const struct histories known = meta_histories(p);
+    fork.offset = committed_end(p, &fork.parent, chosen, logs, count);
+    /* A log of a fork without an ID is derived to be of an ancestor once that fork is dropped. */
+    for (uint32_t i = 1; i < known.count; i++) {
+        const struct log_history *x = &known.list[i];
+        if (x->id == 0 && history_common_end(&fork.parent, x) == 0)
+            fork.offset = lower(fork.offset, x->fork_offset);
+    }
+    return fork;
+}
+
+struct best_log_fork best_log_fork(const struct meta_partition *p,
+                                   const struct candidate_log *chosen,
+                                   const struct candidate_log *logs, uint32_t count)
+{
+    if (p->history.cause == HISTORY_RECOVERY) return fork_after_recovery(p, chosen, logs, count);
+
+    struct best_log_fork fork = {.parent = meta_histories(p),
+                                 .cause = p->copy_end > 0 ? HISTORY_COPY : HISTORY_ELECTION,
+                                 .offset = best_log_loss_offset(p, chosen, logs, count)};
+    struct history_match m = history_compare(&fork.parent, &chosen->histories);
+    bool has_other_epochs =
+        chosen->epoch >= m.comparable_epoch_end || chosen->end > m.comparable_end;
+    if (has_other_epochs) {
+        fork.parent = chosen->histories;
+        fork.offset = lower(fork.offset, m.common_end);
+    }
+    return fork;
 }

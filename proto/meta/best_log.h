@@ -33,15 +33,13 @@ struct candidate_log {
     int32_t epoch; /* Of the last record; -1: there is none. */
     int64_t end;
     int64_t high_watermark;
-    /* The log has been or followed the leader of this epoch, which may have left no record in it.
-     * 0: only `epoch` is known. */
-    int32_t matched_epoch;
+    struct histories histories; /* As history_of_log() returns them. */
     uint32_t epoch_count; /* 0: the log is empty, or its broker runs an earlier release. */
     struct log_epoch epochs[LOG_EPOCHS_MAX]; /* Ascending. */
 };
 
 /* Returns one of the logs, or NULL if there is none. Of equal logs it returns the first. Only
- * isr_exits and unclean_epoch of the partition are used. */
+ * isr_exits and the histories of the partition are used. */
 const struct candidate_log *best_log(const struct meta_partition *p,
                                      const struct candidate_log *logs, uint32_t count);
 
@@ -49,12 +47,23 @@ const struct candidate_log *best_log(const struct meta_partition *p,
  * has no leader yet. `logs` are those of all replicas that have reported.
  *
  * The log of the last ISR member, and a log with a record of the last leader, agree with the
- * committed records up to their ends. Any other log agrees up to its high watermark. That ends at
- * the loss_offset of an unclean election that it has missed, or at a mirror's rewind, because later
- * offsets were used again. The chosen log also agrees with the committed records as far as it
- * equals another log that does. Records in the bucket stay. */
-int64_t best_log_loss_offset(const struct meta_image *image, const struct meta_topic *topic,
-                             int32_t number, const struct candidate_log *chosen,
+ * committed records up to their ends. Any other log agrees up to its high watermark. Both end at
+ * the common end of its history with the partition's. The chosen log also agrees with the committed
+ * records as far as it equals another log that does. Records in the bucket stay. */
+int64_t best_log_loss_offset(const struct meta_partition *p, const struct candidate_log *chosen,
                              const struct candidate_log *logs, uint32_t count);
+
+/* The history that the election of `chosen` begins. */
+struct best_log_fork {
+    struct histories parent;
+    enum history_cause cause;
+    int64_t offset;
+};
+
+/* The new history usually follows the partition's, and forks where the loss begins. It follows the
+ * log's own histories if the partition's do not describe that log. */
+struct best_log_fork best_log_fork(const struct meta_partition *p,
+                                   const struct candidate_log *chosen,
+                                   const struct candidate_log *logs, uint32_t count);
 
 #endif

@@ -41,7 +41,8 @@
     X(RESTORE,        6, "restore",        false, false) /* From a bucket. */                      \
     X(REWIND,         7, "rewind",         false, true)  /* A mirror copies the source's epochs. */\
     X(PROMOTION,      8, "promotion",      false, false)                                           \
-    X(TAKEOVER,       9, "takeover",       false, false) /* Of a bucket. */
+    X(TAKEOVER,       9, "takeover",       false, false) /* Of a bucket. */                        \
+    X(MERGED,        10, "merged",         true,  true)  /* With a forgotten one. */
 
 enum history_cause {
 #define X(id, value, name, is_election, reuses_epochs) HISTORY_##id = value,
@@ -51,17 +52,18 @@ enum history_cause {
 };
 /* clang-format on */
 
-struct history {
+struct log_history {
     uint64_t id;         /* Random. 0: from below META_LEVEL_HISTORY; first_epoch identifies it. */
     int64_t fork_offset; /* See (1). 0 for the first history. */
     int32_t first_epoch; /* The partition's leader epoch when it began. */
     int32_t cause;       /* enum history_cause */
 };
 
-/* A history and its ancestors, oldest first. The first one is never forgotten. */
+/* A history and its ancestors, oldest first. The first one is never forgotten. Zeroed: the first
+ * history of a partition, without an ID. */
 struct histories {
     uint32_t count;
-    struct history list[HISTORIES_MAX];
+    struct log_history list[HISTORIES_MAX];
 };
 
 /* How a log relates to another log, or to its partition. */
@@ -79,20 +81,20 @@ struct history_match {
 struct history_match history_compare(const struct histories *a, const struct histories *b);
 
 /* Returns the common end for a log of which only the last history is known. */
-int64_t history_common_end(const struct histories *partition, const struct history *log);
+int64_t history_common_end(const struct histories *partition, const struct log_history *log);
 
 /* Returns the histories of a log. `recorded` is what its directory states, and may be empty.
  * last_epoch is that of its last record, or -1; leader_epoch is the partition's. */
 struct histories history_of_log(const struct histories *partition, int32_t leader_epoch,
                                 const struct histories *recorded, int32_t last_epoch);
 
-static inline const struct history *history_last(const struct histories *h)
+static inline const struct log_history *history_last(const struct histories *h)
 {
     return &h->list[h->count > 0 ? h->count - 1 : 0];
 }
 
 /* Appends a history. If the list is full, its second entry is merged into the third. */
-void history_fork(struct histories *h, struct history next);
+void history_fork(struct histories *h, struct log_history next);
 
 /* Returns the first epoch of the last leader from outside the ISR and the ELR, or else that of the
  * first history. */
@@ -100,7 +102,7 @@ int32_t history_unclean_epoch(const struct histories *h);
 
 /* Returns the offset from which the start of this history may have lost committed records. The
  * decisions that a recovery has given up may have replaced any of them. */
-static inline int64_t history_loss_offset(const struct history *h)
+static inline int64_t history_loss_offset(const struct log_history *h)
 {
     return h->cause == HISTORY_AFTER_RECOVERY ? 0 : h->fork_offset;
 }

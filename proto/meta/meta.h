@@ -28,6 +28,7 @@
 #include "common/base/bytes.h"
 #include "common/base/err.h"
 #include "common/base/hash_table.h"
+#include "proto/meta/history.h"
 #include "proto/meta/known_loss.h"
 #include "proto/meta/meta_mirror.h"
 #include "proto/meta/meta_security.h"
@@ -106,13 +107,6 @@ struct isr_exit {
     int32_t id;
     int32_t leader_epoch;
 };
-
-/* An unclean election, and the offset from which it may have lost committed records. */
-struct meta_loss {
-    int32_t epoch;
-    int64_t offset;
-};
-#define META_EARLIER_LOSSES_MAX 3
 
 static inline bool id_set_has(const struct id_set *s, int32_t id)
 {
@@ -291,17 +285,15 @@ struct meta_record {
             int32_t restored_epoch;  /* Only in snapshots; 0: unchanged. */
             int32_t promoted_epoch;  /* The same. */
             int32_t move_reason;     /* As in struct meta_partition. */
-            /* Only in snapshots: leader_epoch - unclean_epoch. Without it, no election is known to
-             * have been clean. */
+            /* Only in snapshots, for earlier releases: leader_epoch - meta_unclean_epoch(). Without
+             * it and `histories`, no election is known to have been clean. */
             int32_t clean_epoch_count;
-            int32_t first_epoch;     /* Only in snapshots. */
-            uint32_t removed_mask;   /* The same. */
+            uint32_t removed_mask;   /* Only in snapshots. */
             uint32_t isr_exit_count; /* The same. */
             struct isr_exit isr_exits[META_REPLICAS_MAX];
-            uint64_t created_index;      /* The same. */
-            uint32_t earlier_loss_count; /* The same. */
-            struct meta_loss earlier_losses[META_EARLIER_LOSSES_MAX];
-            int64_t loss_offset; /* Only in snapshots and unclean elections. */
+            uint64_t created_index; /* The same. */
+            uint32_t history_count; /* Only in snapshots and at forks (meta_history.h). */
+            struct log_history histories[HISTORIES_MAX];
             int32_t copy_epoch;
             int64_t copy_end;
             int64_t assigned_ms;
@@ -438,19 +430,8 @@ struct meta_partition {
     int32_t restored_epoch;
     /* The same for its last promotion. Both are 0 while the topic is mirrored. Level 7. */
     int32_t promoted_epoch;
-    /* The epoch of the last leader that was elected from outside the ISR and the ELR, or a later
-     * one. No committed record was lost since it began. meta_apply() derives it. */
-    int32_t unclean_epoch;
-    /* That election has lost no committed record below this offset (best_log.h). 0 if an earlier
-     * release has decided it, or has written the snapshot. */
-    int64_t loss_offset;
-    /* The unclean elections before it, oldest first. If there were more, the first entry has their
-     * lowest offset. meta_apply() derives them. */
-    struct meta_loss earlier_losses[META_EARLIER_LOSSES_MAX];
-    uint32_t earlier_loss_count;
-    /* The leader epoch at its creation: above 0 for a restored or mirrored topic. unclean_epoch
-     * begins there. A snapshot of an earlier format has 0. */
-    int32_t first_epoch;
+    struct log_history history;  /* The current one (meta_history.h). */
+    struct histories *ancestors; /* Owned. NULL: it has never forked. */
     /* The id_set_mask() of the replicas that were removed in this leader epoch (DESIGN 6.8).
      * meta_apply() derives it. */
     uint32_t removed_mask;

@@ -202,10 +202,12 @@ static const char *partition_fault(const struct meta_record *r)
     if (r->partition.clean_epoch_count < 0 ||
         r->partition.clean_epoch_count > r->partition.leader_epoch)
         return fail("%d clean leader epochs are impossible", r->partition.clean_epoch_count);
-    bool is_negative = r->partition.loss_offset < 0;
-    for (uint32_t i = 0; i < r->partition.earlier_loss_count; i++)
-        is_negative |= r->partition.earlier_losses[i].offset < 0;
-    if (is_negative) return fail("the offset of a loss is negative");
+    if (r->partition.history_count > HISTORIES_MAX) return fail("too many histories");
+    for (uint32_t i = 0; i < r->partition.history_count; i++) {
+        const struct log_history *h = &r->partition.histories[i];
+        if (h->fork_offset < 0 || h->first_epoch < 0 || h->cause < 0)
+            return fail("a history has a negative number");
+    }
 
     if (r->partition.loss_count > KNOWN_LOSSES_MAX) return fail("too many losses");
     for (uint32_t i = 0; i < r->partition.loss_count; i++) {

@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "proto/meta/meta.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/meta_internal.h"
 #include "proto/meta/topic_names.h"
 
@@ -179,37 +180,6 @@ static void note_election(struct meta_partition *old, const struct meta_record *
         old->tier->check_epoch = r->partition.leader_epoch;
 }
 
-/* Derived here and not decided, so that it also holds for the elections of an earlier release. */
-static int32_t next_unclean_epoch(const struct meta_partition *old, const struct meta_record *r,
-                                  uint64_t index)
-{
-    int32_t id = r->partition.leader;
-    bool is_clean = id == META_NOBODY || id_set_has(&old->isr, id) || id_set_has(&old->elr, id);
-    /* The decision that restores a deleted topic has emptied both sets. It elects only a replica
-     * that was in one of them and is still complete. */
-    is_clean |= old->changed_index == index && id_set_has(&old->last_known_elr, id);
-    return is_clean ? old->unclean_epoch : r->partition.leader_epoch;
-}
-
-/* `next` has its unclean_epoch, and the loss_offset of its record. */
-static void derive_losses(const struct meta_partition *old, struct meta_partition *next)
-{
-    struct meta_loss *earlier = next->earlier_losses;
-    memcpy(earlier, old->earlier_losses, sizeof old->earlier_losses);
-    next->earlier_loss_count = old->earlier_loss_count;
-    if (next->unclean_epoch == old->unclean_epoch) {
-        next->loss_offset = old->loss_offset;
-        return;
-    }
-    if (old->unclean_epoch <= old->first_epoch) return;
-
-    if (next->earlier_loss_count == META_EARLIER_LOSSES_MAX) {
-        if (earlier[0].offset < earlier[1].offset) earlier[1].offset = earlier[0].offset;
-        memmove(earlier, earlier + 1, --next->earlier_loss_count * sizeof *earlier);
-    }
-    earlier[next->earlier_loss_count++] = (struct meta_loss){old->unclean_epoch, old->loss_offset};
-}
-
 static uint32_t next_removed_mask(const struct meta_partition *old, const struct meta_record *r)
 {
     if (r->partition.leader_epoch != old->leader_epoch) return 0;
@@ -257,18 +227,17 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
                                     sizeof *topic->partitions);
         topic->partition_count++;
         image->partition_count++;
+        meta_history_apply(image, NULL, r, &next);
     } else {
         struct meta_partition *old = &topic->partitions[number];
         count_partition(image, topic, old, -1);
         next.restored_epoch = old->restored_epoch;
         next.promoted_epoch = old->promoted_epoch;
-        next.unclean_epoch = next_unclean_epoch(old, r, index);
-        next.first_epoch = old->first_epoch;
         next.removed_mask = next_removed_mask(old, r);
         next.created_index = old->created_index;
         next.tier = old->tier;
         next.losses = old->losses;
-        derive_losses(old, &next);
+        meta_history_apply(image, old, r, &next);
         derive_isr_exits(old, &next);
         note_election(old, r);
     }
@@ -298,6 +267,7 @@ static void free_config(struct meta_config **configs, struct meta_config *config
 static void free_topic(struct meta_topic *topic)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].tier);
+    for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].ancestors);
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].losses);
     if (topic->mirror != NULL) free(topic->mirror->rewind_offsets);
     if (topic->mirror != NULL) free(topic->mirror->cut_offsets);

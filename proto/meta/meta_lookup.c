@@ -177,11 +177,6 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .offline = r->partition.offline,
         .move_reason = r->partition.move_reason,
         .assigned_ms = r->partition.assigned_ms,
-        .unclean_epoch = r->partition.leader_epoch - r->partition.clean_epoch_count,
-        .loss_offset = r->partition.loss_offset,
-        .earlier_loss_count = r->partition.earlier_loss_count,
-        .first_epoch = r->partition.partition_epoch == 0 ? r->partition.leader_epoch
-                                                         : r->partition.first_epoch,
         .removed_mask = r->partition.removed_mask,
         .isr_exit_count = r->partition.isr_exit_count,
         .copy_epoch = r->partition.copy_epoch,
@@ -191,7 +186,6 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .changed_index = index,
     };
     if (p.partition_epoch == 0 && p.created_index == 0) p.created_index = index;
-    memcpy(p.earlier_losses, r->partition.earlier_losses, sizeof p.earlier_losses);
     memcpy(p.isr_exits, r->partition.isr_exits, sizeof p.isr_exits);
     return p;
 }

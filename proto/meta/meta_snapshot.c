@@ -13,6 +13,7 @@
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "proto/meta/meta.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/meta_internal.h"
 #include "proto/meta/meta_ring.h"
 
@@ -99,12 +100,11 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.promoted_epoch = p->promoted_epoch;
     r.partition.move_reason = p->move_reason;
     r.partition.assigned_ms = p->assigned_ms;
-    r.partition.clean_epoch_count = p->leader_epoch - p->unclean_epoch;
-    r.partition.loss_offset = p->loss_offset;
-    r.partition.earlier_loss_count = p->earlier_loss_count;
-    memcpy(r.partition.earlier_losses, p->earlier_losses, sizeof p->earlier_losses);
+    r.partition.clean_epoch_count = p->leader_epoch - meta_unclean_epoch(p);
+    const struct histories histories = meta_histories(p);
+    r.partition.history_count = histories.count;
+    memcpy(r.partition.histories, histories.list, histories.count * sizeof histories.list[0]);
     r.partition.created_index = p->created_index;
-    r.partition.first_epoch = p->first_epoch;
     r.partition.removed_mask = p->removed_mask;
     r.partition.isr_exit_count = p->isr_exit_count;
     memcpy(r.partition.isr_exits, p->isr_exits, sizeof p->isr_exits);
@@ -324,19 +324,17 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                r->partition.restored_epoch, r->partition.promoted_epoch,
                                r->partition.move_reason,    r->partition.clean_epoch_count,
                                r->partition.copy_epoch,     r->partition.copy_end,
-                               r->partition.assigned_ms,    r->partition.removed_mask,
-                               r->partition.first_epoch,    r->partition.loss_offset};
-    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 368, "a new field is hashed");
+                               r->partition.assigned_ms,    r->partition.removed_mask};
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 448, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
         hash = XXH64(sets[i]->ids, sets[i]->count * sizeof sets[i]->ids[0], hash);
     hash =
         XXH64(r->partition.isr_exits, r->partition.isr_exit_count * sizeof(struct isr_exit), hash);
-    for (uint32_t i = 0; i < r->partition.earlier_loss_count; i++) {
-        const struct meta_loss *loss = &r->partition.earlier_losses[i];
-        hash = XXH64((int64_t[]){loss->epoch, loss->offset}, 2 * sizeof(int64_t), hash);
-    }
+    _Static_assert(sizeof(struct log_history) == 24, "it has no padding");
+    hash = XXH64(r->partition.histories, r->partition.history_count * sizeof(struct log_history),
+                 hash);
     hash = XXH64(&r->partition.created_index, sizeof r->partition.created_index, hash);
     return XXH64(numbers, sizeof numbers, hash_losses(r, hash));
 }

@@ -62,10 +62,6 @@ PB_TABLE(isr_exit, struct isr_exit, Pb__IsrExit,
     PB_RANGE(id, 0, INT32_MAX),
     PB_RANGE(leader_epoch, 0, INT32_MAX))
 
-PB_TABLE(loss, struct meta_loss, Pb__Loss,
-    PB_RANGE(epoch, 0, INT32_MAX),
-    PB_NUMBER(offset))
-
 PB_TABLE(known_loss, struct known_loss, Pb__KnownLoss,
     PB_NUMBER(from_offset),
     PB_NUMBER(end_offset),
@@ -94,11 +90,9 @@ RECORD(partition,
     PB_RANGE(clean_epoch_count, 0, INT32_MAX),
     PB_NUMBER(copy_epoch),
     PB_NUMBER(copy_end),
-    PB_RANGE(first_epoch, 0, INT32_MAX),
     PB_NUMBER(removed_mask),
     PB_ARRAY(isr_exits, isr_exit_count, isr_exit),
-    PB_NUMBER(loss_offset),
-    PB_ARRAY(earlier_losses, earlier_loss_count, loss),
+    PB_ARRAY(histories, history_count, history),
     PB_NUMBER(created_index),
     PB_ARRAY(losses, loss_count, known_loss),
     PB_RANGE(accepted_epoch, 0, INT32_MAX),

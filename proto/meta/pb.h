@@ -202,6 +202,13 @@ PB_TABLE(listener, struct meta_listener, Pb__Listener,
     PB_RANGE(port, 0, UINT16_MAX),
     PB_TEXT(protocol, META_WORD_MAX))
 
+/* Both RPC_LOG_ENDS and META_PARTITION contain histories. */
+PB_TABLE(history, struct log_history, Pb__History,
+    PB_NUMBER(id),
+    PB_NUMBER(fork_offset),
+    PB_RANGE(first_epoch, 0, INT32_MAX),
+    PB_RANGE(cause, 0, INT32_MAX))
+
 PB_TABLE(object_id, struct object_id, Pb__ObjectId,
     PB_NUMBER(leader_epoch),
     PB_NUMBER(sequence))

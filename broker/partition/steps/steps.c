@@ -19,6 +19,7 @@
 #include "journal/format/kept.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 
 void partition_advance(struct partition *p, enum life_event event)
 {
@@ -194,7 +195,7 @@ void partition_truncate(struct partition *p, int64_t offset)
     if (is_rewind) {
         journal_set_unclean_epoch(p->journal, KEPT_ALL_EPOCHS);
     } else if (state != NULL) {
-        journal_set_unclean_epoch(p->journal, state->unclean_epoch);
+        journal_set_unclean_epoch(p->journal, meta_unclean_epoch(state));
     }
     (void)journal_truncate(p->journal, offset);
     partition_advance(p, LIFE_TRUNCATE);

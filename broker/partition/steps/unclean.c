@@ -5,6 +5,7 @@
 #include "broker/partition/storage/loss_note.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/meta_mirror.h"
 
 /* A recovery of the quorum has given up that the topic was tiered. The records below the log are
@@ -28,23 +29,24 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
 {
     CHECK(p->state == PARTITION_READY);
 
-    bool is_stored = epochs_last(journal_epochs(p->journal)) >= state->unclean_epoch ||
-                     p->steps.loss_note.epoch >= state->unclean_epoch;
-    if (!is_stored && p->follow.matched_epoch >= state->unclean_epoch)
-        loss_note_set_epoch(p, state->unclean_epoch);
-    bool is_current = unclean_matched_epoch(p, state->leader_epoch) >= state->unclean_epoch ||
-                      state->unclean_epoch <= state->first_epoch;
+    bool is_stored = epochs_last(journal_epochs(p->journal)) >= meta_unclean_epoch(state) ||
+                     p->steps.loss_note.epoch >= meta_unclean_epoch(state);
+    if (!is_stored && p->follow.matched_epoch >= meta_unclean_epoch(state))
+        loss_note_set_epoch(p, meta_unclean_epoch(state));
+    bool is_current = unclean_matched_epoch(p, state->leader_epoch) >= meta_unclean_epoch(state) ||
+                      meta_unclean_epoch(state) <= meta_histories(state).list[0].first_epoch;
     bool leads_alone = state->leader == p->host->options->id && state->isr.count == 1;
     if ((is_current && !CANARY(unclean_alarm)) || !leads_alone) return;
 
     /* The epochs in a mirrored log are the source's, which are always lower. */
     const struct meta_topic *topic = meta_topic_by_id(p->host->image, p->key.topic_id);
-    if (meta_topic_is_mirrored(topic) && state->leader_epoch != state->unclean_epoch) return;
-    bool is_reported = p->steps.reported_epoch == state->unclean_epoch && !CANARY(unclean_alarm);
+    if (meta_topic_is_mirrored(topic) && state->leader_epoch != meta_unclean_epoch(state)) return;
+    bool is_reported =
+        p->steps.reported_epoch == meta_unclean_epoch(state) && !CANARY(unclean_alarm);
     if (is_reported || CANARY(unclean_unreported)) return;
 
-    p->steps.reported_epoch = state->unclean_epoch;
-    int64_t offset = loss_note_with_repair(p, state->loss_offset);
+    p->steps.reported_epoch = meta_unclean_epoch(state);
+    int64_t offset = loss_note_with_repair(p, history_loss_offset(&state->history));
     if (CANARY(unclean_from_zero)) offset = 0;
     if (has_lost_tiering(p)) {
         offset = 0;
@@ -53,10 +55,10 @@ void unclean_on_assign(struct partition *p, const struct meta_partition *state)
                  "now skip the offsets below %lld; the bucket may still have them",
                  p->topic, p->key.partition, (long long)journal_start(p->journal));
     }
-    loss_note_add(p, state->unclean_epoch, offset);
+    loss_note_add(p, meta_unclean_epoch(state), offset);
     log_warn(p->host->env,
              "%s-%d: committed records from offset %lld on may be lost: this replica was elected "
              "in epoch %d without being in sync; its log ends at %lld",
-             p->topic, p->key.partition, (long long)offset, state->unclean_epoch,
+             p->topic, p->key.partition, (long long)offset, meta_unclean_epoch(state),
              (long long)journal_assigned(p->journal));
 }

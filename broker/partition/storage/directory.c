@@ -11,6 +11,7 @@
 #include "common/log_bursts.h"
 #include "common/text/text.h"
 #include "journal/format/files.h"
+#include "proto/meta/meta_history.h"
 
 /* The IDs of two topics differ in about 64 bits. One flipped bit in the text changes up to 6 of
  * them. */
@@ -368,7 +369,7 @@ struct prepare_job *directory_prepare(struct partition *p)
     name_aside(p, prepare);
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    prepare->reads_loss_note = state != NULL && state->unclean_epoch > 0;
+    prepare->reads_loss_note = state != NULL && meta_unclean_epoch(state) > 0;
     return prepare;
 }
 

@@ -15,6 +15,7 @@
 #include "common/log_bursts.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 
 struct partition_position partition_position(const struct partition *p)
 {
@@ -382,8 +383,8 @@ static bool has_other_history(const struct partition *p, struct slice records)
     int32_t self = p->host->options->id;
     if (state == NULL || id_set_has(&state->isr, self) || id_set_has(&state->elr, self))
         return false;
-    return partition_last_epoch(p) < state->unclean_epoch &&
-           p->follow.continued_epoch < state->unclean_epoch;
+    return partition_last_epoch(p) < meta_unclean_epoch(state) &&
+           p->follow.continued_epoch < meta_unclean_epoch(state);
 }
 
 /* The epochs do not show where the histories part, so no record of this log can stay. */
@@ -428,14 +429,14 @@ static void note_election(struct partition *p)
 {
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    if (state == NULL || state->unclean_epoch > p->follow.matched_epoch) return;
-    if (p->steps.loss_note.epoch < state->unclean_epoch)
-        loss_note_set_epoch(p, state->unclean_epoch);
+    if (state == NULL || meta_unclean_epoch(state) > p->follow.matched_epoch) return;
+    if (p->steps.loss_note.epoch < meta_unclean_epoch(state))
+        loss_note_set_epoch(p, meta_unclean_epoch(state));
 }
 
 bool follow_maybe_reset(struct partition *p, const struct meta_partition *state)
 {
-    int32_t self = p->host->options->id, unclean = state->unclean_epoch;
+    int32_t self = p->host->options->id, unclean = meta_unclean_epoch(state);
     if (!has_deleted_all(p)) return false;
     if (state->leader == META_NOBODY || id_set_has(&state->isr, self) ||
         id_set_has(&state->elr, self))

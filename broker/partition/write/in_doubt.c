@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
+#include "proto/meta/meta_history.h"
 #include "proto/records/txn_records.h"
 
 int64_t in_doubt_offset_of_epoch(const struct partition *p, int32_t leader_epoch)
@@ -32,7 +33,7 @@ static int64_t doubted_end(const struct partition *p)
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
     int32_t epoch = p->produce.restored_epoch;
-    if (state != NULL && state->unclean_epoch > epoch) epoch = state->unclean_epoch;
+    if (state != NULL && meta_unclean_epoch(state) > epoch) epoch = meta_unclean_epoch(state);
     return in_doubt_offset_of_epoch(p, epoch);
 }
 

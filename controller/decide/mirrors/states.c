@@ -6,6 +6,7 @@
 #include "controller/decide/partitions.h"
 #include "proto/config/schema_keys.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/topic_names.h"
 #include "proto/mirror/settings.h"
 
@@ -309,6 +310,16 @@ static struct refusal stop_topic(const struct mirror_change *c, uint32_t index)
     return GRANTED;
 }
 
+/* The last record of `d` begins the leader epoch of a rewind. The bucket's records stay. */
+static void fork_at_rewind(const struct meta_partition *p, int64_t offset, struct decision *d)
+{
+    const struct meta_tier *t = p->tier;
+    int64_t lowest = t == NULL ? 0 : t->is_copy ? t->start : t->end;
+    const struct histories histories = meta_histories(p);
+    meta_record_fork(&d->records[d->count - 1], &histories, HISTORY_REWIND,
+                     offset > lowest ? offset : lowest);
+}
+
 /* `offsets` are the topic's, with the changes so far. */
 static struct refusal rewind_partition(const struct mirror_change *c,
                                        const struct meta_topic *topic,
@@ -339,6 +350,7 @@ static struct refusal rewind_partition(const struct mirror_change *c,
         (struct meta_record){META_MIRROR_REWIND, .mirror_rewind = {topic->id, p->partition,
                                                                    p->offset, cut, cut_ms, log}};
     if (p->offset >= 0 || log.outdated_epoch > p->leader_epoch) begin_epoch(topic, number, 0, d);
+    if (p->offset >= 0) fork_at_rewind(&topic->partitions[number], p->offset, d);
     return GRANTED;
 }
 

@@ -10,6 +10,7 @@
 #include "controller/decide/topics/reassign.h"
 #include "controller/decide/unclean_election.h"
 #include "proto/config/key_names.h"
+#include "proto/meta/meta_history.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/search/partition/log.h"
 #include "tests/unit/controller/decide_fixture.h"
@@ -24,7 +25,7 @@
 
 _Static_assert(WAIT_MS < LOG_END_SILENCE_MS, "a report counts for the whole wait");
 /* No decision depends on created_index or on the offsets of losses. */
-_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 248,
+_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 232,
                "a new field needs its place in struct metadata");
 
 static const struct uuid LAST_INCARNATION = {{1}}, NEW_INCARNATION = {{2}};
@@ -50,7 +51,7 @@ void controller_fill_partition(struct meta_partition *p, const struct metadata *
 {
     p->leader = m->leader != 0 ? m->leader : META_NOBODY;
     p->leader_epoch = m->epoch;
-    p->unclean_epoch = m->unclean_epoch;
+    p->history = (struct log_history){.first_epoch = m->unclean_epoch};
     fill_list(&p->replicas, m->replicas);
     fill_list(&p->elr, m->elr);
     fill_ids(&p->isr, m->isr);
@@ -94,6 +95,7 @@ static void load(const struct metadata *m)
     partition_write(&fixture->d, topic->id, 0, &p);
     /* The record updates the counts of the image, but lacks the derived fields. */
     import(&fixture->d.records[0]);
+    free(topic->partitions[0].ancestors);
     topic->partitions[0] = p;
     fixture_drop(fixture);
     fixture->d.cause[0] = '\0';
@@ -118,7 +120,7 @@ static struct metadata store(void)
     struct metadata m = {
         .leader = p->leader != META_NOBODY ? (uint8_t)p->leader : 0,
         .epoch = (uint8_t)p->leader_epoch,
-        .unclean_epoch = (uint8_t)p->unclean_epoch,
+        .unclean_epoch = (uint8_t)meta_unclean_epoch(p),
         .isr = (uint8_t)id_set_mask(&p->isr),
         .last_known_elr = (uint8_t)id_set_mask(&p->last_known_elr),
         .adding = (uint8_t)id_set_mask(&p->adding),

@@ -7,6 +7,7 @@
 #include "broker/state/state.h"
 #include "controller/decide/partitions.h"
 #include "journal/repaired.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/meta_recovery.h"
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
@@ -50,7 +51,7 @@ static int64_t earliest_fork(const struct ledger *l, const struct meta_image *im
         if (v->loss_offset < fork) fork = v->loss_offset;
         missed_count++;
     }
-    return missed_count > META_EARLIER_LOSSES_MAX ? 0 : fork;
+    return missed_count > HISTORIES_MAX - 2 ? 0 : fork;
 }
 
 /* Whether the controller cannot compare two logs. It learns only their last epochs. */
@@ -100,7 +101,7 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
         }
         if (watermark > v->unforked_below) v->unforked_below = watermark;
     }
-    v->loss_offset = state->loss_offset;
+    v->loss_offset = history_loss_offset(&state->history);
     v->has_ended_uncleanly = true;
 }
 
@@ -114,7 +115,7 @@ void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *i
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (int32_t i = 0; i < (int32_t)t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
-            struct leaderless_epoch *v = find_epoch(l, t->id, i, p->unclean_epoch - 1);
+            struct leaderless_epoch *v = find_epoch(l, t->id, i, meta_unclean_epoch(p) - 1);
             if (v != NULL && !v->has_ended_uncleanly) note_election(c->cluster, image, p, v);
             if (p->leader != META_NOBODY) continue;
 

@@ -8,6 +8,7 @@
 #include "broker/state/state.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
+#include "proto/meta/meta_history.h"
 #include "proto/records/txn_marker.h"
 #include "tests/sim/cluster/disk_log.h"
 #include "tests/sim/ledger/ledger_state.h"
@@ -133,9 +134,9 @@ static void note_leader(struct ledger_log *log, int32_t epoch)
 static void note_election(struct ledger_log *log, const struct meta_image *image)
 {
     const struct meta_partition *state = meta_partition_find(image, log->topic_id, log->number);
-    if (state == NULL || state->unclean_epoch <= log->unclean_epoch) return;
+    if (state == NULL || meta_unclean_epoch(state) <= log->unclean_epoch) return;
 
-    log->unclean_epoch = state->unclean_epoch;
+    log->unclean_epoch = meta_unclean_epoch(state);
     log->unclean_at = meta_position_of(image);
     log->unclean_count = log->count;
 }

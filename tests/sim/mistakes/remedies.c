@@ -5,6 +5,7 @@
 
 #include "broker/partition/steps/stable.h"
 #include "common/base/check.h"
+#include "proto/meta/meta_history.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/mistakes/mistake.h"
@@ -154,7 +155,7 @@ static bool is_carried_out(void *arg)
         const struct meta_partition *p = state_of(plan->run, row->topic, row->number);
         bool is_led = p != NULL && p->leader != META_NOBODY;
         if (is_led && row->copy_broker != 0)
-            is_led = p->leader == row->copy_broker && p->unclean_epoch > row->leader_epoch;
+            is_led = p->leader == row->copy_broker && meta_unclean_epoch(p) > row->leader_epoch;
         row->was_led |= p == NULL || is_led;
         is_done &= row->was_led;
     }

@@ -5,6 +5,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/state/state.h"
 #include "proto/config/topic_configs.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/meta_terms.h"
 
 #define SLOW_REPORT_MS 15000    /* A stalled disk delays the opening of a log. */
@@ -124,7 +125,7 @@ static void check_election(struct unclean_watch *w, const struct cluster_node *n
     static const char cause[] = "unclean leader election because " TOPIC_UNCLEAN_ELECTION;
     const struct meta_image *image = controller_tentative(n->controller);
     const struct meta_partition *p = &t->partitions[number];
-    if (p->changed_index <= w->index || p->unclean_epoch != p->leader_epoch) return;
+    if (p->changed_index <= w->index || meta_unclean_epoch(p) != p->leader_epoch) return;
     struct slice entry = controller_entry(n->controller, p->changed_index);
     if (entry.data == NULL || memmem(entry.data, entry.size, cause, sizeof cause - 1) == NULL)
         return;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "proto/meta/meta_history.h"
 #include "tests/sim/oracles/exceptions.h"
 
 #define NO_PART UINT32_MAX
@@ -388,7 +389,7 @@ static bool has_had_unclean_election(const struct tier_history *t, uint32_t part
     const struct part_info *log = &t->history->parts[part];
     const struct meta_partition *state =
         meta_partition_find(t->image, t->history->topics[log->topic].id, log->number);
-    return state == NULL || state->unclean_epoch > 0;
+    return state == NULL || meta_unclean_epoch(state) > 0;
 }
 
 /* A deleted topic that can be restored has no leader. Sweeps begin with the first commit. */

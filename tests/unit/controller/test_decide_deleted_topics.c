@@ -6,6 +6,7 @@
 #include "controller/decide/topics/deleted_topics.h"
 #include "controller/decide/topics/topics.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "tests/unit/controller/decide_fixture.h"
 
 #define NOW_MS 1000000
@@ -96,7 +97,7 @@ Test(deleted_topics, the_previous_leader_leads_again)
     delete_topic(f, "a");
     cr_expect_eq(act(f, DELETED_RESTORE, "a"), KAFKA_NONE);
     cr_expect_eq(fixture_partition(f, "a", 0)->leader, 2);
-    cr_expect_eq(fixture_partition(f, "a", 0)->unclean_epoch, 0, "no record can be lost");
+    cr_expect_eq(meta_unclean_epoch(fixture_partition(f, "a", 0)), 0, "no record can be lost");
     fixture_close(f);
 }
 

@@ -9,6 +9,7 @@
 #include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/meta_terms.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "tests/unit/controller/decide_fixture.h"
@@ -304,18 +305,19 @@ Test(recover, the_image_keeps_the_offsets_of_the_last_unclean_elections)
         fixture_unfence(f, 1);
         report(&ends, f, 1, epoch, offsets[i]);
         cr_assert(recover(f, &ends));
-        cr_expect_eq(fixture_partition(f, "t", 0)->loss_offset, offsets[i]);
+        cr_expect_eq(fixture_partition(f, "t", 0)->history.fork_offset, offsets[i]);
         log_ends_close(&ends);
     }
     fixture_fence(f, 1);
     fixture_unfence(f, 1);
     const struct meta_partition *p = fixture_partition(f, "t", 0);
-    cr_expect(p->leader == 1 && p->loss_offset == 70, "a clean election changes nothing");
-    const struct meta_loss expected[] = {{6, 10}, {8, 50}, {10, 60}};
-    cr_assert_eq(p->earlier_loss_count, 3);
-    for (int i = 0; i < 3; i++) {
-        cr_expect_eq(p->earlier_losses[i].epoch, expected[i].epoch);
-        cr_expect_eq(p->earlier_losses[i].offset, expected[i].offset);
+    cr_expect(p->leader == 1 && p->history.fork_offset == 70, "a clean election changes nothing");
+    const struct histories h = meta_histories(p);
+    const int64_t expected[][2] = {{0, 0}, {4, 10}, {6, 40}, {8, 50}, {10, 60}, {12, 70}};
+    cr_assert_eq(h.count, HISTORIES_MAX);
+    for (int i = 0; i < HISTORIES_MAX; i++) {
+        cr_expect_eq(h.list[i].first_epoch, expected[i][0]);
+        cr_expect_eq(h.list[i].fork_offset, expected[i][1]);
     }
     fixture_close(f);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/meta/best_log.h"
+#include "proto/meta/meta_history.h"
 
 /* A digit is a record of that epoch, `_` a deleted one, and `|` the high watermark. */
 static struct candidate_log log_of(int32_t broker, const char *text)
@@ -28,7 +29,7 @@ static struct candidate_log log_of(int32_t broker, const char *text)
 /* `exits` has pairs of digits, the broker and the epoch, in the order in which they left. */
 static struct meta_partition partition_of(const char *exits, int32_t unclean_epoch)
 {
-    struct meta_partition p = {.unclean_epoch = unclean_epoch};
+    struct meta_partition p = {.history.first_epoch = unclean_epoch};
     for (; *exits != 0; exits += exits[2] == ' ' ? 3 : 2)
         p.isr_exits[p.isr_exit_count++] = (struct isr_exit){exits[0] - '0', exits[1] - '0'};
     return p;
@@ -87,6 +88,22 @@ Test(best_log, a_log_of_an_earlier_release_must_be_known_to_continue_the_one_in_
     cr_expect_null(best_log(&p, logs, 0));
 }
 
+static struct log_history election(uint64_t id, int32_t epoch, int64_t offset)
+{
+    return (struct log_history){id, offset, epoch, HISTORY_ELECTION};
+}
+
+static struct meta_partition leaderless(const struct histories *all, int32_t leader_epoch,
+                                        struct histories *ancestors)
+{
+    *ancestors = *all;
+    ancestors->count--;
+    return (struct meta_partition){.leader = META_NOBODY,
+                                   .leader_epoch = leader_epoch,
+                                   .history = *history_last(all),
+                                   .ancestors = ancestors->count > 0 ? ancestors : NULL};
+}
+
 /* The first log is elected. The last leader had epoch 8. */
 Test(best_log, the_loss_begins_after_what_the_logs_prove)
 {
@@ -94,8 +111,11 @@ Test(best_log, the_loss_begins_after_what_the_logs_prove)
         const char *claim;
         const char *logs[2];
         int64_t offset;
-        struct meta_loss last, earlier; /* Unclean elections. */
-        int32_t matched_epoch;
+        struct {
+            int32_t epoch;
+            int64_t offset;
+        } last, earlier; /* Unclean elections. */
+        bool is_current;
         const char *exits;
     } cases[] = {
         {"a record of the last leader proves the whole log", {"1|188"}, .offset = 4},
@@ -115,27 +135,69 @@ Test(best_log, the_loss_begins_after_what_the_logs_prove)
          .offset = 2,
          .last = {5, 2},
          .earlier = {3, 1}},
-        {"even without a record", {"1111|"}, .offset = 4, .last = {5, 2}, .matched_epoch = 5},
+        {"even without a record", {"1111|"}, .offset = 4, .last = {5, 2}, .is_current = true},
         {"an earlier release records no offset", {"1111|"}, .offset = 0, .last = {5, 0}},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct meta_partition p = {.leader = META_NOBODY,
-                                   .leader_epoch = 9,
-                                   .unclean_epoch = cases[i].last.epoch,
-                                   .loss_offset = cases[i].last.offset,
-                                   .earlier_losses = {cases[i].earlier},
-                                   .earlier_loss_count = cases[i].earlier.epoch > 0};
+        struct histories all = {.count = 1};
+        if (cases[i].earlier.epoch > 0)
+            history_fork(&all, election(0, cases[i].earlier.epoch, cases[i].earlier.offset));
+        if (cases[i].last.epoch > 0)
+            history_fork(&all, election(0, cases[i].last.epoch, cases[i].last.offset));
+        struct histories ancestors;
+        struct meta_partition p = leaderless(&all, 9, &ancestors);
         struct meta_partition left = partition_of(cases[i].exits != NULL ? cases[i].exits : "", 0);
         p.isr_exit_count = left.isr_exit_count;
         memcpy(p.isr_exits, left.isr_exits, sizeof p.isr_exits);
-        const struct meta_topic topic = {.partitions = &p, .partition_count = 1};
         struct candidate_log logs[2];
         uint32_t count = 0;
-        for (; count < 2 && cases[i].logs[count] != NULL; count++)
+        for (; count < 2 && cases[i].logs[count] != NULL; count++) {
             logs[count] = log_of((int32_t)count + 1, cases[i].logs[count]);
-        logs[0].matched_epoch = cases[i].matched_epoch;
-        int64_t offset =
-            best_log_loss_offset(&(struct meta_image){0}, &topic, 0, logs, logs, count);
+            logs[count].histories = meta_log_histories(&p, NULL, logs[count].epoch);
+        }
+        if (cases[i].is_current) logs[0].histories = all;
+        int64_t offset = best_log_loss_offset(&p, logs, logs, count);
         cr_expect_eq(offset, cases[i].offset, "%s: %lld", cases[i].claim, (long long)offset);
     }
+}
+
+/* Restored controllers have elected `restored` in epoch 2, which `old` had used before. */
+Test(best_log, an_election_after_a_recovery_continues_the_history_of_its_log)
+{
+    const struct log_history first = {.id = 1}, recovery = {3, 0, 70000, HISTORY_RECOVERY};
+    const struct histories all = {3, {first, election(2, 2, 2), recovery}};
+    struct histories ancestors;
+    const struct meta_partition p = leaderless(&all, 70000, &ancestors);
+    struct candidate_log logs[] = {log_of(1, "11222|2"), log_of(2, "1122|")};
+    const struct candidate_log *old = &logs[0], *restored = &logs[1];
+    logs[0].histories = (struct histories){1, {first}};
+    logs[1].histories = ancestors;
+    cr_expect_eq(best_log_loss_offset(&p, old, logs, 2), 0, "lost decisions may have lost any");
+
+    for (uint32_t i = 0; i < 2; i++) {
+        struct best_log_fork fork = best_log_fork(&p, &logs[i], logs, 2);
+        cr_expect_eq(fork.offset, logs[i].high_watermark);
+        history_fork(&fork.parent, (struct log_history){4, fork.offset, 70001, fork.cause});
+        struct history_match own = history_compare(&fork.parent, &logs[i].histories);
+        cr_expect(own.common_end == fork.offset && own.comparable_epoch_end == 70001);
+        const struct candidate_log *other = &logs[i] == old ? restored : old;
+        struct history_match m = history_compare(&fork.parent, &other->histories);
+        cr_expect(m.common_end == 2 && m.comparable_epoch_end == 2, "log %u", i);
+    }
+}
+
+Test(best_log, a_log_that_has_missed_a_rewind_brings_its_history_back)
+{
+    const struct histories all = {2, {{.id = 1}, {2, 3, 7, HISTORY_REWIND}}};
+    struct histories ancestors;
+    const struct meta_partition p = leaderless(&all, 9, &ancestors);
+    struct candidate_log log = log_of(1, "11111|");
+    log.histories = ancestors;
+    struct best_log_fork fork = best_log_fork(&p, &log, &log, 1);
+    cr_expect(fork.parent.count == 1 && fork.offset == 3 && fork.cause == HISTORY_ELECTION);
+
+    log = log_of(1, "11|");
+    log.histories = ancestors;
+    fork = best_log_fork(&p, &log, &log, 1);
+    cr_expect(fork.parent.count == 2 && fork.offset == 2, "it has no record above the rewind");
 }

@@ -18,7 +18,8 @@ static struct rpc_isr_result results[] = {{ID(1), 2, -1, BIG, 3}};
 static struct rpc_log_end log_ends[] = {
     {.topic_id = ID(1), .partition = 2, .epoch = -1, .end = BIG, .had_more = true}};
 static struct rpc_log_end log_ends_with_epochs[] = {
-    {ID(1), 2, 4, BIG, false, 7, 0, 2, {{3, 5}, {4, 6}}}};
+    {.topic_id = ID(1), .partition = 2, .epoch = 4, .end = BIG, .high_watermark = 7,
+     .epoch_count = 2, .epochs = {{3, 5}, {4, 6}}}};
 static struct rpc_replica_disk disks[] = {
     {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
     {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
@@ -166,14 +167,14 @@ static struct { struct meta_record record; const char *hex; } records[] = {
     {{META_TOPIC_DELETED, .topic_deleted = {.id = ID(1)}},
      "080410061a0163221442120a10010000000000000000000000000000ff"},
     {{META_PARTITION, .partition = {.topic_id = ID(1), .leader = -1, .leader_epoch = 6,
-      .replicas = {2, {1, 2}}, .first_epoch = 3, .isr_exit_count = 2,
+      .replicas = {2, {1, 2}}, .isr_exit_count = 2,
       .isr_exits = {{2, 4}, {1, 5}}}},
-     "080410061a0163222d4a2b0a10010000000000000000000000000000ff1801200c32020204c2010408041008"
-     "c201040802100ac80106"},
+     "080410061a0163222a4a280a10010000000000000000000000000000ff1801200c32020204c2010408041008"
+     "c201040802100a"},
     {{META_PARTITION, .partition = {.topic_id = ID(1), .leader = -1, .replicas = {1, {1}},
-      .loss_offset = 5, .earlier_loss_count = 1, .earlier_losses = {{2, 3}}, .created_index = 7}},
-     "080410061a016322264a240a10010000000000000000000000000000ff1801320102d0010ada010408041006"
-     "e00107"},
+      .history_count = 1, .histories = {{5, 3, 2, HISTORY_ELECTION}}, .created_index = 7}},
+     "080410061a0163222e4a2c0a10010000000000000000000000000000ff1801320102e00107f2010f09050000"
+     "0000000000100618042004"},
     {{META_PARTITION, .partition = {.topic_id = ID(1), .partition = 9, .leader = 1,
       .leader_epoch = 7, .partition_epoch = 8, .replicas = {6, {6, 5, 4, 3, 2, 1}},
       .isr = {2, {1, 2}}, .elr = {1, {3}}, .last_known_elr = {1, {0}}, .adding = {1, {4}},

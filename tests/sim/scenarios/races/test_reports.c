@@ -2,6 +2,7 @@
  */
 #include "broker/log_dirs/last_run.h"
 #include "broker/partition/storage/directory.h"
+#include "proto/meta/meta_history.h"
 #include "proto/msg/admin/create_partitions.h"
 #include "tests/sim/scenarios/races/race_rig.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -41,7 +42,7 @@ static void expect_no_loss(uint32_t partition_count)
     cluster_rig_run_ms(&rig, 3000);
     AWAIT(race_image()->totals.leaderless == 0);
     for (uint32_t i = 0; i < partition_count; i++)
-        cr_assert_eq(topic()->partitions[i].unclean_epoch, 0, "partition %u", i);
+        cr_assert_eq(meta_unclean_epoch(&topic()->partitions[i]), 0, "partition %u", i);
 }
 
 Test(reports, a_broker_that_had_no_space_for_a_new_replica_has_lost_nothing)
@@ -88,7 +89,7 @@ Test(reports, a_directory_that_is_deleted_after_it_was_opened_is_a_loss)
     race_kill(1);
     sim_files_remove(race_node(1), REPLICA_DIR);
     race_start(1);
-    AWAIT(race_state()->unclean_epoch > 0);
+    AWAIT(meta_unclean_epoch(race_state()) > 0);
 }
 
 /* ---- The offset. ---- */

@@ -7,6 +7,7 @@
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/quorum/quorum.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
@@ -481,7 +482,7 @@ Test(cluster_removal, a_move_after_an_unclean_election_sets_nothing_aside)
     start(&r, 2);
     replace_disk(&r, 3);
     settle(&r);
-    cr_assert_gt(state(&r, 0)->unclean_epoch, 0);
+    cr_assert_gt(meta_unclean_epoch(state(&r, 0)), 0);
     r.leader = 2;
     move(&r, IDS(3));
     cr_expect_eq(log_end(&r), RECORDS);

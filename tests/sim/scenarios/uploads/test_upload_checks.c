@@ -7,6 +7,7 @@
 #include "broker/tier/recovery/save.h"
 #include "broker/tier/recovery/verify.h"
 #include "journal/remote/backup.h"
+#include "proto/meta/meta_history.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -260,7 +261,9 @@ Test(upload_checks, so_it_does_between_a_quorum_recovery_and_the_election)
     /* The recovered metadata have no election after the epoch of this log. */
     struct meta_partition *state =
         meta_topic_by_id(&cluster_rig_owner(r, 0)->image, r->topic_id)->partitions;
-    state->unclean_epoch = 0;
+    state->history = meta_histories(state).list[0];
+    free(state->ancestors);
+    state->ancestors = NULL;
     state->isr = state->elr = (struct id_set){0};
     cluster_rig_run_ms(r, 5 * UPLOAD_CHECK_MS);
     cr_expect_eq(journal_start(first()->journal), 0);
@@ -519,7 +522,7 @@ Test(upload_checks, so_it_does_after_an_unclean_election_with_an_orphan_from_bef
     cluster_rig_run_ms(r, 6000);
     sim_files_remove(r->cluster.brokers[0].node, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0");
     restart_broker();
-    int32_t epoch = meta_partition_find(first()->host->image, r->topic_id, 0)->unclean_epoch;
+    int32_t epoch = meta_unclean_epoch(meta_partition_find(first()->host->image, r->topic_id, 0));
     cr_assert_gt(epoch, 0);
     upload_rig_fill(r, 1, 25);
     restart_broker();
