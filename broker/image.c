@@ -16,6 +16,7 @@
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/epoch_check.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/space.h"
@@ -208,7 +209,9 @@ void image_on_partition_changed(struct shard *s, struct partition *p)
 {
     loss_maybe_end_opening(p);
     if (p->deletion.is_requested || s->host.is_stopping) return;
-    if (is_replaced(s, p)) partition_set_aside(p, "an operator has chosen another copy");
+    enum verdict_reason chosen = REASON_COPY_CHOSEN;
+    if (is_replaced(s, p))
+        executor_apply(p, verdict_set_aside(chosen, verdict_reason_text(chosen)));
     if (p->deletion.doubt != NULL || p->deletion.sets_aside) delete_replica(s, p);
 }
 

@@ -23,7 +23,7 @@ void image_on_surplus_job(struct shard *s, struct job *job);
 /* The same for aside_copies.h. */
 void image_on_aside_job(struct shard *s, struct job *job);
 
-/* Sets the log aside if partition_set_aside() was called, or if a copy is to replace it. */
+/* Sets the log aside if a verdict has said so, or if a copy is to replace it. */
 void image_on_partition_changed(struct shard *s, struct partition *p);
 
 #endif

@@ -9,18 +9,8 @@
 #include "common/base/check.h"
 #include "common/text/text.h"
 #include "journal/format/kept.h"
-#include "proto/meta/meta_history.h"
 
 #define AGE_SIZE 24
-
-const char *aside_find_doubt(const struct meta_partition *p, int32_t epoch)
-{
-    if (epoch > p->leader_epoch && !CANARY(surplus_ignores_epoch))
-        return "its records are newer than the controllers' metadata";
-    if (epoch < meta_unclean_epoch(p) && !CANARY(removal_ignores_election))
-        return "a later leader may not have had all committed records";
-    return NULL;
-}
 
 int aside_rename(struct fs *fs, const char *from, const char *to)
 {

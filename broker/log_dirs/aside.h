@@ -15,10 +15,6 @@
 #define ASIDE_AGE_FILE ".jackdaw-age"
 #define ASIDE_AGE_MAX_MS (1ll << 48)
 
-/* Returns why the replicas may lack committed records of a log, or NULL if any leader has them all.
- * The log is known to be a part of what the leader of `epoch` had. */
-const char *aside_find_doubt(const struct meta_partition *p, int32_t epoch);
-
 /* Returns whether an operator has chosen this log as the partition's (elect_leaders_api.c). */
 static inline bool aside_is_chosen(const struct meta_partition *p, int32_t last_epoch, int64_t end)
 {

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/maintenance/leader_check.h"
+#include "broker/partition/replica/verdict.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
@@ -224,7 +225,7 @@ static void review(struct shard *s, struct copy *x)
 
     const struct meta_partition *state = state_of(s, x);
     int32_t epoch = found->last_epoch > x->matched_epoch ? found->last_epoch : x->matched_epoch;
-    if (x->doubt == NULL && state != NULL) x->doubt = aside_find_doubt(state, epoch);
+    if (x->doubt == NULL && state != NULL) x->doubt = verdict_doubt(state, epoch);
     if (x->doubt == NULL && state == NULL && meta_deleted_find(&s->image, x->key.topic_id) == NULL)
         x->doubt = "the metadata do not have its partition";
     if (x->doubt != NULL) announce(s, x);

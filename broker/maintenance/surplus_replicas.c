@@ -5,6 +5,7 @@
 
 #include "broker/maintenance/aside_copies.h"
 #include "broker/maintenance/leader_check.h"
+#include "broker/partition/replica/verdict.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
@@ -27,7 +28,7 @@ struct surplus {
     enum answer answer;   /* A change of the partition resets it. */
     bool is_queued;
     bool stays;        /* It is only listed, unless an operator chooses a copy. */
-    const char *doubt; /* As aside_find_doubt() says; it lasts. */
+    const char *doubt; /* As verdict_doubt() says; it lasts. */
     struct replica_summary found;
     TAILQ_ENTRY(surplus) link;
     UT_hash_handle hh;
@@ -117,7 +118,7 @@ static bool awaits_copy(const struct shard *s, const struct meta_partition *p)
 static const char *find_doubt(const struct meta_partition *p, const struct surplus *x)
 {
     if (x->doubt != NULL || x->found.size_bytes == 0) return x->doubt;
-    return aside_find_doubt(p, x->found.last_epoch);
+    return verdict_doubt(p, x->found.last_epoch);
 }
 
 static bool may_rename(const struct shard *s, struct surplus *x)

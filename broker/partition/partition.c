@@ -24,6 +24,7 @@
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/epoch_check.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/removal.h"
@@ -117,9 +118,10 @@ static bool awaits_checkpoint(struct partition *p)
 static bool reconcile_checkpoint(struct partition *p)
 {
     CHECK(p->state == PARTITION_READY);
-    if (p->checkpoint.stored.log_start > journal_assigned(p->journal)) {
-        /* A power failure has lost the records after the log start. Earlier ones stay deleted. */
-        partition_reset(p, p->checkpoint.stored.log_start);
+    int64_t start = p->checkpoint.stored.log_start;
+    if (start > journal_assigned(p->journal)) {
+        struct proof deleted = proof_below(PROOF_REQUESTED, start);
+        executor_apply(p, verdict_start_again(REASON_BEHIND_CHECKPOINT, start, deleted));
     } else if (awaits_checkpoint(p)) {
         partition_advance(p, LIFE_TRUNCATE);
     }
@@ -145,7 +147,7 @@ void partition_assign(struct partition *p)
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
     if (retention_maybe_reset_leader(p, state) || !mirror_roles_on_assign(p, state) ||
-        follow_maybe_reset(p, state)) {
+        follow_maybe_reset(p)) {
         p->assign_is_due = true;
         return;
     }
@@ -176,7 +178,7 @@ void partition_assign(struct partition *p)
     if (p->replica.leader_epoch != epoch_before || p->replica.leader != leader_before) {
         log_role(p);
         if (p->replica.role == REPLICA_FOLLOWER && CANARY(truncate_to_watermark))
-            partition_truncate(p, p->replica.high_watermark);
+            executor_apply(p, verdict_truncate(REASON_NONE, p->replica.high_watermark, NO_PROOF));
     }
 }
 
@@ -485,15 +487,14 @@ void partition_remove_files(struct partition *p)
         stop_journal(p);
         return;
     }
-    bool has_topic = meta_topic_by_id(p->host->image, p->key.topic_id) != NULL;
     if (p->deletion.sets_aside) stop_journal(p);
-    if (!p->deletion.sets_aside) journal_delete(p->journal, has_topic);
+    if (!p->deletion.sets_aside) executor_delete(p->journal, removal_proof(p));
 }
 
 void partition_on_checkpointed(struct partition *p)
 {
     if (checkpoint_state_end_write(&p->checkpoint)) {
-        if (p->journal != NULL) journal_remove_below(p->journal, p->checkpoint.stored.log_start);
+        executor_remove_segments(p);
     } else {
         partition_remove_files(p);
     }
@@ -518,8 +519,7 @@ static void on_full(struct partition *p)
     fetcher_delay(&p->fetcher, now_ms + FULL_RETRY_MS);
     waiters_on_disk_full(p, end);
     if (p->state == PARTITION_READY) {
-        /* The producer state includes the unwritten batches. A truncation rebuilds it. */
-        (void)journal_truncate(p->journal, end);
+        executor_drop_unwritten(p);
         partition_advance(p, LIFE_TRUNCATE);
     }
     partition_mark_changed(p);

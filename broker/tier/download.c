@@ -7,6 +7,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/space.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/copy_reader.h"
@@ -330,7 +331,7 @@ static bool maybe_reset(struct tier_download *d, int64_t start)
     if (journal_start(p->journal) < d->log_end || start <= d->log_end) return false;
 
     d->log_end = start;
-    partition_reset_to_snapshot(p, start, INT64_MAX, (struct slice){0});
+    executor_apply(p, verdict_start_again(REASON_DOWNLOAD, start, proof_of_all(PROOF_REQUESTED)));
     return true;
 }
 

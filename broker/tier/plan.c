@@ -1,6 +1,6 @@
 #include "broker/tier/plan.h"
 
-#include "broker/log_dirs/aside.h"
+#include "broker/partition/replica/verdict.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
@@ -192,7 +192,7 @@ bool plan_copy_has_more(const struct tier_upload *u)
 
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    return state == NULL || aside_find_doubt(state, t->manifest.leader_epoch) != NULL;
+    return state == NULL || verdict_doubt(state, t->manifest.leader_epoch) != NULL;
 }
 
 bool plan_doubts_copy(const struct tier_upload *u)

@@ -4,7 +4,7 @@
 
 #include "common/text/strbuf.h"
 
-static void serialize_ids(struct serializer *p, struct id_set *s)
+void replica_serialize_ids(struct serializer *p, struct id_set *s)
 {
     serialize_u32_max(p, &s->count, META_REPLICAS_MAX);
     for (uint32_t i = 0; i < s->count; i++) serialize_i32(p, &s->ids[i]);
@@ -40,7 +40,7 @@ static void serialize_leading(struct serializer *p, struct replica *r)
     serialize_i64(p, &r->epoch_start);
     serialize_bool(p, &r->is_proposing);
     serialize_u64(p, &r->proposal);
-    serialize_ids(p, &r->proposed);
+    replica_serialize_ids(p, &r->proposed);
     serialize_u64(p, &r->proposed_ms);
     serialize_u64(p, &r->retry_at_ms);
     serialize_u64(p, &r->confirm_at_ms);
@@ -63,9 +63,9 @@ void replica_serialize_state(struct serializer *p, struct replica *r)
     serialize_i32(p, &r->leader);
     serialize_i32(p, &r->leader_epoch);
     serialize_i32(p, &r->partition_epoch);
-    serialize_ids(p, &r->replicas);
-    serialize_ids(p, &r->isr);
-    serialize_ids(p, &r->elr);
+    replica_serialize_ids(p, &r->replicas);
+    replica_serialize_ids(p, &r->isr);
+    replica_serialize_ids(p, &r->elr);
     serialize_bool(p, &r->must_confirm);
     serialize_u32(p, &r->min_isr);
     serialize_bool(p, &r->counts_durable);
@@ -84,11 +84,11 @@ static void serialize_assigned(struct serializer *p, struct meta_partition *s)
     serialize_i32(p, &s->leader);
     serialize_i32(p, &s->leader_epoch);
     serialize_i32(p, &s->partition_epoch);
-    serialize_ids(p, &s->replicas);
-    serialize_ids(p, &s->isr);
-    serialize_ids(p, &s->elr);
-    serialize_ids(p, &s->last_known_elr);
-    serialize_ids(p, &s->successor);
+    replica_serialize_ids(p, &s->replicas);
+    replica_serialize_ids(p, &s->isr);
+    replica_serialize_ids(p, &s->elr);
+    replica_serialize_ids(p, &s->last_known_elr);
+    replica_serialize_ids(p, &s->successor);
 }
 
 void replica_serialize_event(struct serializer *p, struct replica_event *e,
@@ -160,7 +160,7 @@ void replica_serialize_outcome(struct serializer *p, struct replica_outcome *o)
     SERIALIZE_ENUM(p, o->role, REPLICA_FOLLOWER);
     SERIALIZE_ENUM(p, o->handover, HANDOVER_PROPOSED);
     serialize_bool(p, &o->is_proposing);
-    serialize_ids(p, &o->proposal);
+    replica_serialize_ids(p, &o->proposal);
     serialize_i64(p, &o->high_watermark);
 }
 

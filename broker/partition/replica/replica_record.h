@@ -11,8 +11,11 @@
 
 enum replica_record_entry {
     REPLICA_RECORD_STATE = RING_CLOCK + 1, /* slot, topic, partition, replica_serialize_state() */
-    REPLICA_RECORD_STEP, /* slot, replica_serialize_event(), replica_serialize_outcome() */
+    REPLICA_RECORD_STEP,    /* slot, replica_serialize_event(), replica_serialize_outcome() */
+    REPLICA_RECORD_VERDICT, /* verdict_serialize() */
 };
+
+void replica_serialize_ids(struct serializer *p, struct id_set *s);
 
 /* Includes every field: a deserialized core continues exactly like the original. */
 void replica_serialize_state(struct serializer *p, struct replica *r);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/replica/replica_record.h"
+#include "broker/partition/replica/verdict_record.h"
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
 
@@ -136,6 +137,32 @@ static bool on_step(struct replay *r, struct reader *in)
     return true;
 }
 
+static bool on_verdict(struct replay *r, struct reader *in)
+{
+    struct serializer p = serialize_from(in);
+    struct verdict_record v = {0};
+    verdict_serialize(&p, &v);
+    if (!reader_ok(in) || reader_left(in) > 0 || v.topic.size > META_NAME_MAX) return false;
+
+    char name[NAME_SIZE], is[TEXT_SIZE], was[TEXT_SIZE];
+    (void)snprintf(name, sizeof name, "%.*s-%d", (int)v.topic.size, (const char *)v.topic.data,
+                   v.partition);
+    verdict_format(&v.verdict, was, sizeof was);
+    ring_replay_time(r->out, v.now_ms);
+    if (!v.has_facts) {
+        ring_replay_line(r->out, "  ", "%s: removal: %s", name, was);
+        return true;
+    }
+    ring_replay_at(r->out, name, "verdict");
+    struct verdict now = verdict_of(&v.facts);
+    verdict_format(&now, is, sizeof is);
+    ring_replay_line(r->out, "  ", "%s: verdict on %lld to %lld -> %s", name,
+                     (long long)v.facts.log.start, (long long)v.facts.log.end, is);
+    if (!verdict_equal(&now, &v.verdict))
+        ring_replay_differs(r->out, "%s: verdict. Then: %s. Now: %s", name, was, is);
+    return true;
+}
+
 static bool on_entry(struct replay *r, struct slice entry)
 {
     struct reader in = reader_of(entry);
@@ -143,6 +170,7 @@ static bool on_entry(struct replay *r, struct slice entry)
     case RING_CLOCK: return ring_replay_clock(r->out, &in);
     case REPLICA_RECORD_STATE: return on_state(r, &in);
     case REPLICA_RECORD_STEP: return on_step(r, &in);
+    case REPLICA_RECORD_VERDICT: return on_verdict(r, &in);
     default: return false;
     }
 }

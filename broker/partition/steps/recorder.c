@@ -1,6 +1,7 @@
 #include "broker/partition/steps/recorder.h"
 
 #include "broker/partition/replica/replica_record.h"
+#include "broker/partition/replica/verdict_record.h"
 #include "common/base/check.h"
 
 static void begin_bank(struct partition_host *host)
@@ -62,6 +63,24 @@ void recorder_after_step(struct partition *p, const struct replica_event *event,
     uint8_t entry[REPLICA_RECORD_MAX_BYTES];
     size_t size = replica_store_step(entry, p->recorder.slot, &p->replica, event, effects);
     ring_add(ring, slice_of(entry, size));
+}
+
+void recorder_on_verdict(struct partition *p, const struct verdict *v,
+                         const struct log_facts *facts)
+{
+    struct ring *ring = &p->host->ring;
+    if (!ring_is_on(ring)) return;
+    if (!ring_has_space(ring, REPLICA_RECORD_MAX_BYTES)) begin_bank(p->host);
+
+    struct verdict_record record = {.now_ms = env_now_ms(p->host->env),
+                                    .topic = slice_of_text(p->topic),
+                                    .partition = p->key.partition,
+                                    .verdict = *v,
+                                    .has_facts = facts != NULL};
+    if (facts != NULL) record.facts = *facts;
+    struct serializer to = ring_begin(ring, REPLICA_RECORD_VERDICT);
+    verdict_serialize(&to, &record);
+    CHECK(ring_put(ring));
 }
 
 void recorder_on_new_core(struct partition *p)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "broker/log_dirs/boot_mark.h"
+#include "broker/partition/replica/verdict.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/first_sync.h"
 #include "broker/partition/steps/followers.h"
@@ -14,12 +15,9 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
-#include "common/log_bursts.h"
 #include "common/wall_clock.h"
-#include "journal/format/kept.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
-#include "proto/meta/meta_history.h"
 
 void partition_advance(struct partition *p, enum life_event event)
 {
@@ -156,77 +154,23 @@ void partition_maybe_sync(struct partition *p)
     first_sync_check(p);
 }
 
-void partition_set_aside(struct partition *p, const char *why)
+int64_t partition_compacted_below(const struct partition *p)
 {
-    CHECK(why != NULL);
-    if (p->deletion.is_requested) return;
-
-    p->deletion.doubt = why;
-    partition_mark_changed(p);
-}
-
-void partition_truncate(struct partition *p, int64_t offset)
-{
-    CHECK(p->state == PARTITION_READY);
-
-    p->steps.truncation_count++;
-    if (partition_is_mirrored(p) && offset < p->replica.high_watermark) {
-        log_burst(
-            p->host->env, LOG_WARN,
-            "%s-%d: rewinding from %lld to %lld for the mirror; the removed records are saved "
-            "in a .kept file",
-            p->topic, p->key.partition, (long long)journal_assigned(p->journal), (long long)offset);
-    } else if (offset < p->replica.high_watermark) {
-        log_error(p->host->env,
-                  "%s-%d: truncating to %lld, below the high watermark %lld: the leader of epoch "
-                  "%d is missing committed records",
-                  p->topic, p->key.partition, (long long)offset,
-                  (long long)p->replica.high_watermark, p->replica.leader_epoch);
-    } else {
-        log_burst(p->host->env, LOG_INFO, "%s-%d: truncating from %lld to %lld", p->topic,
-                  p->key.partition, (long long)journal_assigned(p->journal), (long long)offset);
-    }
-    waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    const struct meta_partition *state =
-        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    /* A replica may have been offline from the rewind until after the next promotion. */
-    bool is_rewind =
-        partition_is_rewinding(p) || (p->mirror.state != 0 && offset < p->replica.high_watermark);
-    if (is_rewind) {
-        journal_set_unclean_epoch(p->journal, KEPT_ALL_EPOCHS);
-    } else if (state != NULL) {
-        journal_set_unclean_epoch(p->journal, meta_unclean_epoch(state));
-    }
-    (void)journal_truncate(p->journal, offset);
-    partition_advance(p, LIFE_TRUNCATE);
-    partition_offsets_changed(p);
-}
-
-bool partition_may_have_compacted(const struct partition *p, int64_t offset)
-{
-    if (offset < journal_cleaned(p->journal)) return true;
+    int64_t cleaned = journal_cleaned(p->journal);
+    if (!p->config.is_compacted) return cleaned;
 
     /* A pass that is running or was interrupted has not raised that offset. */
-    return p->config.is_compacted && offset < journal_active_base(p->journal) &&
-           offset < partition_last_stable(p);
+    int64_t limit = journal_active_base(p->journal), stable = partition_last_stable(p);
+    if (stable < limit) limit = stable;
+    return limit > cleaned ? limit : cleaned;
 }
 
-void partition_log_recopy(const struct partition *p, int64_t offset)
+const char *partition_doubt(const struct partition *p)
 {
-    log_burst(p->host->env, LOG_WARN,
-              "%s-%d: rewinding from %lld to %lld for the mirror: the whole log is copied again, "
-              "and the old segments are saved as .log.kept files",
-              p->topic, p->key.partition, (long long)journal_assigned(p->journal),
-              (long long)offset);
-}
-
-void partition_truncate_corrupt(struct partition *p, int64_t offset)
-{
-    p->steps.truncation_count++;
-    waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    (void)journal_truncate_discarding(p->journal, offset);
-    partition_advance(p, LIFE_TRUNCATE);
-    partition_offsets_changed(p);
+    int32_t epoch = partition_last_epoch(p);
+    if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
+    return verdict_doubt(meta_partition_find(p->host->image, p->key.topic_id, p->key.partition),
+                         epoch);
 }
 
 void partition_resign(struct partition *p)
@@ -236,37 +180,6 @@ void partition_resign(struct partition *p)
     recorder_on_new_core(p);
     p->assign_is_due = true;
     partition_mark_changed(p);
-}
-
-void partition_reset_to_snapshot(struct partition *p, int64_t offset, int64_t keep_from,
-                                 struct slice snapshot)
-{
-    CHECK(p->state == PARTITION_READY);
-
-    /* A leader's log start offset cannot decrease. A deposed one may not have its new role yet. */
-    if (offset < p->replica.log_start && p->replica.role == REPLICA_LEADER) partition_resign(p);
-    p->steps.truncation_count++;
-    follow_drop_first_batch(&p->follow);
-    follow_on_reset(&p->follow, snapshot.size > 0);
-    p->first_sync.is_due = !CANARY(join_unsynced);
-    waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    journal_reset_to_snapshot(p->journal, offset, keep_from, snapshot);
-    partition_reset_times(p);
-    partition_advance(p, LIFE_TRUNCATE);
-    partition_offsets_changed(p);
-}
-
-void partition_reset_keeping(struct partition *p, int64_t offset, int64_t keep_from)
-{
-    log_burst(p->host->env, LOG_WARN, "%s-%d: resetting the log to offset %lld (had %lld to %lld)",
-              p->topic, p->key.partition, (long long)offset, (long long)journal_start(p->journal),
-              (long long)journal_assigned(p->journal));
-    partition_reset_to_snapshot(p, offset, keep_from, (struct slice){0});
-}
-
-void partition_reset(struct partition *p, int64_t offset)
-{
-    partition_reset_keeping(p, offset, INT64_MAX);
 }
 
 void partition_forget_producers(struct partition *p)
@@ -283,20 +196,6 @@ void partition_forget_producers(struct partition *p)
                                         .wall_ms = wall_earliest_ms(p->host->env),
                                         .expiry_ms = (uint64_t)expiry_ms,
                                     });
-}
-
-void partition_set_start(struct partition *p, int64_t offset)
-{
-    if (offset <= journal_start(p->journal)) return;
-
-    journal_set_start(p->journal, offset);
-    partition_forget_producers(p); /* Starts the expiry of producers without records. */
-    struct host_dir *d = &p->host->dirs[p->dir];
-    /* The active segment normally rolls at the next retention check. On a full disk it rolls
-     * now. */
-    if (d->is_full) journal_roll_if_expired(p->journal);
-    d->checkpoint_is_due = true;
-    partition_offsets_changed(p);
 }
 
 void partition_appended(struct partition *p)

@@ -10,6 +10,7 @@
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
@@ -305,7 +306,7 @@ static void abort_move(struct partition *p, bool deletes)
         add_unused(p, journal, m->dir, &m->producers);
         if (p->host->dirs[m->dir].is_offline)
             journal_set_failed(journal, "its log directory is offline");
-        if (deletes && journal_state_of(journal) != JOURNAL_FAILED) journal_delete(journal, false);
+        if (deletes && journal_state_of(journal) != JOURNAL_FAILED) executor_delete_copy(journal);
         if (!deletes) journal_stop(journal);
     }
     end(p);
@@ -476,7 +477,7 @@ static void reset_to_snapshot(struct partition *p, int64_t offset, struct slice 
     p->mover.move->is_checked = true; /* It will be empty. */
     p->mover.move->has_reached_end = false;
     p->mover.move->truncations = p->steps.truncation_count;
-    journal_reset_to_snapshot(p->mover.move->journal, offset, INT64_MAX, snapshot);
+    executor_reset_copy(p->mover.move->journal, offset, snapshot);
 }
 
 /* The producers of records in the bucket cannot be derived from the copy's batches. */
@@ -782,9 +783,8 @@ static void on_swapped(struct partition *p, const struct move_job *x)
     set_dir(p, m->dir);
     checkpoint_state_on_moved(&p->checkpoint);
     p->host->dirs[p->dir].checkpoint_is_due = true;
-    journal_set_start(p->journal, journal_start(old));
     add_unused(p, old, old_dir, NULL);
-    journal_delete(old, true);
+    executor_delete_original(old, p->journal);
     log_info(p->host->env, "%s-%d: moved to log directory %s in %llu ms", p->topic,
              p->key.partition, p->host->options->log_dirs[p->dir],
              (unsigned long long)(env_now_ms(p->host->env) - m->began_ms));

@@ -1,6 +1,5 @@
 #include "broker/partition/storage/removal.h"
 
-#include "broker/log_dirs/aside.h"
 #include "broker/partition/steps/steps.h"
 #include "common/base/check.h"
 
@@ -84,12 +83,18 @@ void removal_decide(struct partition *p)
     }
     if (state == NULL || id_set_has(&state->replicas, p->host->options->id)) return;
 
-    int32_t epoch = epochs_last(journal_epochs(p->journal));
-    if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
-    d->doubt = aside_find_doubt(state, epoch);
+    d->doubt = partition_doubt(p);
     d->hold_ms = hold_ms(p, state);
     if (d->hold_ms < SYNC_HOLD_MS && has_synced_in_move(p)) d->hold_ms = SYNC_HOLD_MS;
     if (d->doubt != NULL || d->hold_ms > 0 || state->leader == META_NOBODY) set_aside(p);
+}
+
+enum proof_kind removal_proof(const struct partition *p)
+{
+    CHECK(!p->deletion.keeps_files && !p->deletion.sets_aside);
+
+    bool has_topic = meta_topic_by_id(p->host->image, p->key.topic_id) != NULL;
+    return has_topic ? PROOF_DURABLE_ELSEWHERE : PROOF_REQUESTED;
 }
 
 void removal_decide_failed(struct partition *p)
@@ -107,7 +112,7 @@ void removal_decide_failed(struct partition *p)
 bool removal_replaces_truncation(struct partition *p)
 {
     CHECK(p->state == PARTITION_FAILED);
-    if (aside_find_doubt(state_of(p), p->follow.matched_epoch) == NULL) return false;
+    if (verdict_doubt(state_of(p), p->follow.matched_epoch) == NULL) return false;
 
     set_aside(p);
     partition_mark_changed(p);

@@ -10,12 +10,16 @@
 #ifndef BROKER_PARTITION_STORAGE_REMOVAL_H
 #define BROKER_PARTITION_STORAGE_REMOVAL_H
 
+#include "broker/partition/replica/verdict.h"
 #include "broker/partition/state/types.h"
 
 /* Both set `keeps_files` and `sets_aside` of p->deletion. The first is for a partition that is
  * READY, the second for one that has failed. */
 void removal_decide(struct partition *p);
 void removal_decide_failed(struct partition *p);
+
+/* Returns why a log that is neither kept nor set aside may be deleted. */
+enum proof_kind removal_proof(const struct partition *p);
 
 /* The image has changed by a decision that may be old, and the partition has not followed it yet.
  * If that removes the replica, the others may have died since. */

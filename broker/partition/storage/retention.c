@@ -1,12 +1,12 @@
 #include "broker/partition/storage/retention.h"
 
-#include "broker/log_dirs/aside.h"
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/executor.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/wall_clock.h"
@@ -39,10 +39,7 @@ static bool may_be_of_other_history(const struct partition *p)
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
     /* Such an election is to come. After a quorum recovery, the log may be of a lost history. */
     if (state != NULL && state->isr.count == 0 && state->elr.count == 0) return true;
-
-    int32_t epoch = partition_last_epoch(p);
-    if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
-    return state != NULL && aside_find_doubt(state, epoch) != NULL;
+    return partition_doubt(p) != NULL;
 }
 
 bool retention_is_newer_than_start(const struct partition *p)
@@ -65,20 +62,21 @@ static bool maybe_reset_for_download(struct partition *p)
     int64_t end = journal_assigned(p->journal);
     if (partition_leads(p) || end == 0 || journal_start(p->journal) < end) return false;
 
-    if (!p->mover.is_swapping) partition_reset_to_snapshot(p, 0, INT64_MAX, (struct slice){0});
+    if (!p->mover.is_swapping)
+        executor_apply(p, verdict_start_again(REASON_DOWNLOAD, 0, proof_of_all(PROOF_REQUESTED)));
     return true;
 }
 
-/* Returns the offset from which a reset keeps the records: all that are not deleted, because the
- * bucket may have other ones or have lost them. Another cluster may have used the same leader
- * epochs, and its deletions were not requested in this one. */
-static int64_t first_kept(const struct partition *p)
+/* A reset keeps all records that are not deleted, because the bucket may have other ones or have
+ * lost them. Another cluster may have used the same leader epochs, and its deletions were not
+ * requested in this one. */
+static struct proof deleted_part(const struct partition *p)
 {
     const struct meta_tier *t = p->tier.committed;
     int64_t end = journal_assigned(p->journal), own = partition_unreconciled_from(p);
-    if (p->tier.takeover != 0 || retention_is_newer_than_start(p)) return journal_start(p->journal);
+    if (p->tier.takeover != 0 || retention_is_newer_than_start(p)) return NO_PROOF;
 
-    return lower(own, end <= t->start ? INT64_MAX : t->start);
+    return proof_below(PROOF_REQUESTED, lower(own, end <= t->start ? INT64_MAX : t->start));
 }
 
 /* The empty log of a mirror begins with the source's batch that has the log start offset. */
@@ -114,14 +112,7 @@ bool retention_maybe_reset_leader(struct partition *p, const struct meta_partiti
     if (end >= offset && !differs) return false;
     if (p->mover.is_swapping) return true;
 
-    if (end > 0) {
-        log_burst(
-            p->host->env, LOG_WARN,
-            "%s-%d: the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
-            p->topic, p->key.partition, (long long)journal_start(p->journal), (long long)end,
-            (long long)offset);
-    }
-    partition_reset_to_snapshot(p, offset, first_kept(p), (struct slice){0});
+    executor_apply(p, verdict_start_again(REASON_DIFFERS_FROM_BUCKET, offset, deleted_part(p)));
     return true;
 }
 
@@ -210,14 +201,15 @@ static void log_saved(const struct partition *p, int64_t from)
               p->topic, p->key.partition, (long long)from, cause);
 }
 
-bool retention_check_reset(struct partition *p, int64_t offset, int64_t *keep_from)
+bool retention_check_reset(struct partition *p, int64_t offset, struct proof *proof)
 {
     CHECK(partition_is_tiered(p));
     CHECK(!partition_leads(p));
 
     struct tier_removal *r = &p->tier.removal;
     const struct meta_tier *t = p->tier.committed;
-    int64_t end = lower(lower(offset, *keep_from), lower(t->end, journal_assigned(p->journal)));
+    int64_t keep_from = proof_keep_from(*proof, journal_start(p->journal));
+    int64_t end = lower(lower(offset, keep_from), lower(t->end, journal_assigned(p->journal)));
     if (end <= journal_start(p->journal) || end <= t->start) return true;
 
     if (r->reset_end == 0) r->reset_ms = env_now_ms(p->host->env);
@@ -229,7 +221,7 @@ bool retention_check_reset(struct partition *p, int64_t offset, int64_t *keep_fr
     /* As in rule 4. */
     bool is_urgent = p->host->dirs[p->dir].is_full || journal_corruption(p->journal) != NULL;
     if (found_end < end && (r->has_missing || !is_urgent)) {
-        *keep_from = found_end;
+        proof->below = found_end;
         log_saved(p, found_end);
     }
     return true;
@@ -287,7 +279,7 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
     log_burst(p->host->env, LOG_INFO, "%s-%d: %s: records below offset %lld are only in the bucket",
               p->topic, p->key.partition, cause, (long long)built->offset);
     note_times(p, built->offset);
-    partition_set_start(p, built->offset);
+    executor_raise_start(p, built->offset, PROOF_DURABLE_ELSEWHERE);
 }
 
 /* ---- The log start offset ---- */
@@ -299,7 +291,7 @@ int64_t retention_delete_below(struct partition *p, int64_t offset)
 
     if (!partition_is_tiered(p)) {
         waiters_on_log_start(p); /* First: idle sessions get only one notice. */
-        partition_set_start(p, offset);
+        executor_raise_start(p, offset, PROOF_REQUESTED);
     } else if (offset > partition_log_start(p)) {
         bool is_local = offset >= journal_start(p->journal);
         tier_commit_start(p, offset, is_local ? epochs_of(journal_epochs(p->journal), offset) : -1);
@@ -320,7 +312,8 @@ static void continue_deletions(struct partition *p)
         if (op->delete_records.log_start > offset) offset = op->delete_records.log_start;
     }
     waiters_on_log_start(p);
-    if (!partition_is_tiered(p)) partition_set_start(p, lower(offset, p->replica.high_watermark));
+    if (!partition_is_tiered(p))
+        executor_raise_start(p, lower(offset, p->replica.high_watermark), PROOF_REQUESTED);
     waiters_on_follower(p);
 }
 
@@ -344,7 +337,7 @@ void retention_on_tier(struct partition *p)
 
     /* A follower's records above its high watermark may still be truncated. */
     int64_t limit = partition_leads(p) ? p->replica.written : p->replica.high_watermark;
-    partition_set_start(p, lower(p->tier.committed->start, limit));
+    executor_raise_start(p, lower(p->tier.committed->start, limit), PROOF_REQUESTED);
     apply_local(p);
 }
 
@@ -364,7 +357,7 @@ static void apply_total(struct partition *p)
     log_burst(p->host->env, LOG_INFO,
               "%s-%d: retention: log start offset advanced to %lld from %lld", p->topic,
               p->key.partition, (long long)start, (long long)before);
-    partition_set_start(p, start);
+    executor_raise_start(p, start, PROOF_REQUESTED);
 }
 
 /* The source may never send the marker, and a mirror can append none. The transaction would then

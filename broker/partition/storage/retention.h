@@ -16,6 +16,7 @@
 #ifndef BROKER_PARTITION_STORAGE_RETENTION_H
 #define BROKER_PARTITION_STORAGE_RETENTION_H
 
+#include "broker/partition/replica/verdict.h"
 #include "broker/partition/state/types.h"
 #include "journal/jobs/snapshot.h"
 
@@ -31,8 +32,8 @@ int64_t retention_delete_below(struct partition *p, int64_t offset);
 void retention_on_tier(struct partition *p);
 
 /* Rule 6, before a reset to `offset`. Returns false while the check runs; the caller tries again.
- * Otherwise it lowers *keep_from to the first record that the bucket may lack. */
-bool retention_check_reset(struct partition *p, int64_t offset, int64_t *keep_from);
+ * Otherwise it ends the proof at the first record that the bucket may lack. */
+bool retention_check_reset(struct partition *p, int64_t offset, struct proof *proof);
 /* Returns whether that check still runs, so that another try would be in vain. */
 bool retention_delays_reset(const struct partition *p);
 

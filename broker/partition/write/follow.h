@@ -26,7 +26,7 @@ bool partition_is_below_reported_end(const struct partition *p);
 /* An empty log has no epoch to compare. After an unclean election or a mirror's rewind, the leader
  * may have new records below its start. Returns true if the log is therefore reset to 0; the role
  * must wait for that. */
-bool follow_maybe_reset(struct partition *p, const struct meta_partition *state);
+bool follow_maybe_reset(struct partition *p);
 /* The replica is about to take the role that `state` assigns. */
 void follow_on_assign(struct partition *p, const struct meta_partition *state);
 /* The journal has been recovered. */

@@ -4,10 +4,10 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/mirrored.h"
 #include "common/base/check.h"
-#include "common/log_bursts.h"
 
 static void refresh(struct partition *p, const struct meta_topic *topic,
                     const struct meta_partition *state)
@@ -52,12 +52,14 @@ static void rewind_log(struct partition *p, int64_t offset)
     CHECK(offset >= 0);
     CHECK(offset < journal_assigned(p->journal));
 
-    if (offset > start && !partition_may_have_compacted(p, offset) && can_save_tail(p, offset)) {
-        partition_truncate(p, offset);
+    if (offset > start && offset >= partition_compacted_below(p) && can_save_tail(p, offset)) {
+        executor_apply(p, verdict_truncate(REASON_REWIND, offset, NO_PROOF));
         return;
     }
-    partition_log_recopy(p, offset);
-    mirrored_reset(p, offset < start ? offset : start, start);
+    struct verdict v =
+        verdict_start_again(REASON_REWIND, offset < start ? offset : start, NO_PROOF);
+    v.diverges_at = offset;
+    mirrored_reset(p, v);
 }
 
 /* Returns the offset at which the leader's log must end; -1: none. */
@@ -69,16 +71,6 @@ static int64_t cut_of(const struct partition *p)
 
     int64_t lowest = t->is_copy ? t->start : t->end;
     return offset > lowest ? offset : lowest;
-}
-
-static void drop_outdated(struct partition *p, int32_t epoch)
-{
-    log_burst(p->host->env, LOG_WARN,
-              "%s-%d: this replica has missed a rewind for the mirror: the whole log is replicated "
-              "again, and the old segments are saved as .log.kept files",
-              p->topic, p->key.partition);
-    p->mirror.dropped_epoch = epoch;
-    mirrored_reset(p, 0, journal_start(p->journal));
 }
 
 /* Returns the outdated_epoch for which the log must be dropped, or 0. */
@@ -112,7 +104,8 @@ bool mirror_roles_on_assign(struct partition *p, const struct meta_partition *st
     if (!may_change_log(p)) return false;
 
     if (outdated_epoch != 0) {
-        drop_outdated(p, outdated_epoch);
+        p->mirror.dropped_epoch = outdated_epoch;
+        mirrored_reset(p, verdict_start_again(REASON_OUTDATED, 0, NO_PROOF));
     } else {
         rewind_log(p, has_hole ? p->tier.committed->end : cut);
     }

@@ -7,6 +7,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
@@ -144,16 +145,17 @@ static void restart_higher(struct partition *p, int64_t offset)
         tier_commit_start(p, offset, -1); /* The log is reset when that is committed. */
         return;
     }
-    partition_reset_to_snapshot(p, offset, is_first_gap(p) ? journal_start(p->journal) : INT64_MAX,
-                                (struct slice){0});
+    struct proof proof = is_first_gap(p) ? NO_PROOF : proof_of_all(PROOF_REQUESTED);
+    executor_apply(p, verdict_start_again(REASON_BEHIND_SOURCE, offset, proof));
 }
 
-void mirrored_reset(struct partition *p, int64_t offset, int64_t keep_from)
+void mirrored_reset(struct partition *p, struct verdict v)
 {
     CHECK(p->mirror.state != 0);
+    CHECK(v.action == VERDICT_START_AGAIN);
 
-    if (offset < p->replica.log_start) partition_resign(p);
-    partition_reset_to_snapshot(p, offset, keep_from, (struct slice){0});
+    if (v.offset < p->replica.log_start) partition_resign(p);
+    executor_apply(p, v);
 }
 
 /* DeleteRecords can split a batch, but the source sends complete ones. So the log starts with the
@@ -185,7 +187,8 @@ static bool maybe_restart(struct partition *p, const struct mirrored_records *re
 
     /* The start of the objects cannot decrease. The log ends below it until it has the batch. */
     if (is_below_start && p->mirror.skip_offset < t->start) p->mirror.skip_offset = t->start;
-    mirrored_reset(p, offset, INT64_MAX);
+    mirrored_reset(p,
+                   verdict_start_again(REASON_SOURCE_BATCH, offset, proof_of_all(PROOF_REQUESTED)));
     return true;
 }
 

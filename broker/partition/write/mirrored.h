@@ -7,6 +7,7 @@
 #ifndef BROKER_PARTITION_WRITE_MIRRORED_H
 #define BROKER_PARTITION_WRITE_MIRRORED_H
 
+#include "broker/partition/replica/verdict.h"
 #include "broker/partition/state/types.h"
 
 /* Returns whether this replica leads and takes batches now. It waits during a handover, on a full
@@ -68,8 +69,8 @@ void mirrored_allow_commit(struct partition *p, int64_t commit_end);
 /* Raises the log start offset to the source's, as far as the records are committed here. */
 void mirrored_follow_start(struct partition *p);
 
-/* Like partition_reset_keeping(), but below the log start offset the role is taken again. */
-void mirrored_reset(struct partition *p, int64_t offset, int64_t keep_from);
+/* Like executor_apply(), but below the log start offset the role is taken again. */
+void mirrored_reset(struct partition *p, struct verdict v);
 
 /* ---- REWINDING ---- */
 

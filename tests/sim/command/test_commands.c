@@ -7,6 +7,7 @@
 #include "broker/partition/read/position.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/tier/status.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/delete_topics.h"
@@ -700,7 +701,7 @@ Test(commands, a_rewind_cuts_the_diverged_records_that_only_the_next_leader_has)
     sim_block(other.brokers[leader].node, other.brokers[1 - leader].node, true);
     struct broker_process *b = &other.brokers[leader].broker;
     struct shard *s = b->shards[shard_of_partition(&b->options, "data", 0) - 1];
-    partition_set_start(shard_partition(s, topic_of(&other, "data")->id, 0), 10);
+    executor_raise_start(shard_partition(s, topic_of(&other, "data")->id, 0), 10, PROOF_REQUESTED);
     RUN_OTHER("mirror resume m data --rewind --yes");
     cluster_rig_run_ms(&rig, 200);
     cr_assert_eq(topic_of(&other, "data")->mirror->state, MIRROR_REWINDING);

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/state/state.h"
 #include "proto/config/topic_configs.h"
@@ -376,7 +377,7 @@ Test(broker_cleaner, a_truncation_ends_a_held_pass)
 {
     struct rig r;
     struct partition *p = open_held(&r);
-    partition_truncate(p, journal_assigned(p->journal));
+    executor_apply(p, verdict_truncate(REASON_DIVERGED, journal_assigned(p->journal), NO_PROOF));
     cr_expect_not(journal_clean_is_held(p->journal));
     expect_pass_dropped(&r, p);
     cr_expect_eq(p->state, PARTITION_READY);

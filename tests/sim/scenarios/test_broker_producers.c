@@ -3,6 +3,7 @@
 
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/write/verification.h"
 #include "broker/state/state.h"
 #include "proto/config/topic_configs.h"
@@ -67,7 +68,7 @@ static void roll(struct rig *r, struct partition *p)
 /* Like a restart, a truncation builds the state from the last snapshot and the batches after it. */
 static void rebuild(struct rig *r, struct partition *p)
 {
-    partition_truncate(p, journal_assigned(p->journal));
+    executor_apply(p, verdict_truncate(REASON_DIVERGED, journal_assigned(p->journal), NO_PROOF));
     rig_run_ms(r, SETTLE_MS);
     cr_assert_eq(p->state, PARTITION_READY);
 }
@@ -148,7 +149,7 @@ Test(broker_producers, a_failed_batch_that_was_committed_is_not_awaited)
     struct rig r;
     struct partition *p = open_with_failed_appends(&r);
     rebuild(&r, p);
-    partition_set_start(p, 3);
+    executor_raise_start(p, 3, PROOF_REQUESTED);
     rig_run_ms(&r, GRACE_MS);
     cr_expect_eq(produce(&r, 7, 0, 3), -KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
     cr_expect_eq(produce(&r, 7, 0, 2), 4);
@@ -206,7 +207,7 @@ Test(broker_producers, expiry_and_verification_change_at_run_time)
     r.options.producer_check_ms = 100;
     r.shards[0]->next_expiry_ms = 0;
     cr_assert_eq(produce(&r, 7, 0, 0), 0);
-    partition_set_start(p, 1);
+    executor_raise_start(p, 1, PROOF_REQUESTED);
     configure(&r, "2", "producer.id.expiration.ms", "100");
     rig_run_ms(&r, SETTLE_MS);
     cr_expect_not_null(p->producers.by_id);

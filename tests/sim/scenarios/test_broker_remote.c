@@ -8,6 +8,7 @@
 #include "broker/partition/read/batch_reader.h"
 #include "broker/partition/remote/locate.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/state/state.h"
 #include "common/store/store_options.h"
 #include "journal/remote/manifest.h"
@@ -201,7 +202,8 @@ static void fill(int32_t partition, int64_t gap)
     logs[partition] = writer_with(2 * LOG_BYTES);
     for (int64_t offset = 0; offset < END; offset += BATCH_RECORDS)
         (void)add_batch(&logs[partition], partition, offset);
-    partition_reset(replica_of(partition), END);
+    executor_apply(replica_of(partition),
+                   verdict_start_again(REASON_BEHIND_LEADER, END, proof_of_all(PROOF_REQUESTED)));
     rig_run_ms(&rig, 200);
     struct meta_record lead = {.kind = META_PARTITION};
     lead.partition.topic_id = rig.topic_id;

@@ -3,6 +3,7 @@
 
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/share/dead_letters/target.h"
 #include "broker/state/state.h"
 #include "common/base/prng.h"
@@ -650,7 +651,7 @@ static void rebuild(void)
 {
     journal_sync(p->journal);
     settle();
-    partition_truncate(p, journal_assigned(p->journal));
+    executor_apply(p, verdict_truncate(REASON_DIVERGED, journal_assigned(p->journal), NO_PROOF));
     settle();
     cr_assert_eq(p->state, PARTITION_READY);
 }

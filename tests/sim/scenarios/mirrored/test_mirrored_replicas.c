@@ -5,6 +5,7 @@
 #include "broker/mirror/fetch/status.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/executor.h"
 #include "journal/format/kept.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
@@ -297,7 +298,7 @@ Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_deleted_what_the_lea
     copy(0, 20, 7);
     settle_for(SETTLE_MS);
     alter(MIRROR_REWIND, 0);
-    partition_set_start(leader(), 20);
+    executor_raise_start(leader(), 20, PROOF_REQUESTED);
     alter(MIRROR_REWIND_TO, 20);
     for (uint32_t ms = 0; ms < 60000 && !has_rewound(); ms += 10) cluster_rig_run_ms(&rig, 10);
     cr_expect(has_rewound());
@@ -315,7 +316,7 @@ Test(mirrored_replicas, later_truncations_do_not_remove_the_tail_of_a_rewind)
     finish_rewind();
     for (int64_t end = 12; end <= 12 + KEPT_FILES_MAX; end++) {
         copy(end, end + 2, 5);
-        partition_truncate(leader(), end + 1);
+        executor_apply(leader(), verdict_truncate(REASON_DIVERGED, end + 1, NO_PROOF));
         cluster_rig_produce(&rig, 0);
         (void)cluster_rig_await(&rig);
         cluster_rig_run_ms(&rig, SETTLE_MS);
@@ -454,11 +455,11 @@ static void expect_lower_start(int64_t start, int64_t cut)
     copy(0, 12, 3);
     copy(12, 20, 7);
     settle_for(SETTLE_MS);
-    partition_set_start(leader(), start);
+    executor_raise_start(leader(), start, PROOF_REQUESTED);
     settle_for(4 * SETTLE_MS);
     sim_node_kill(node(1));
     cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
-    partition_set_start(leader(), 15);
+    executor_raise_start(leader(), 15, PROOF_REQUESTED);
     alter(MIRROR_REWIND, 0);
     alter(MIRROR_REWIND_TO, cut);
     await_rewind();
@@ -491,7 +492,7 @@ static void lose_replica_with_start(int64_t start)
     copy(0, 12, 3);
     copy(12, 20, 7);
     settle_for(4 * SETTLE_MS);
-    partition_set_start((struct partition *)(uintptr_t)replica(1), start);
+    executor_raise_start((struct partition *)(uintptr_t)replica(1), start, PROOF_REQUESTED);
     settle_for(10 * SETTLE_MS);
     sim_node_kill(node(1));
     cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
@@ -550,7 +551,7 @@ Test(mirrored_replicas, a_response_from_before_a_reset_leaves_no_gap)
 {
     delay_response();
     struct partition *p = (struct partition *)(uintptr_t)replica(1);
-    mirrored_reset(p, 0, 0);
+    mirrored_reset(p, verdict_start_again(REASON_OUTDATED, 0, NO_PROOF));
     cluster_rig_run_ms(&rig, 4 * SETTLE_MS);
     expect_logs(0, 20, 3);
     cr_expect_eq(journal_size_bytes(p->journal), journal_size_bytes(leader()->journal));

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/state/state.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/fetch.h"
@@ -117,7 +118,7 @@ static void lose_in(struct uuid topic_id, int64_t offset, bool has_election)
     *(has_election ? &p.partition.last_known_elr : &p.partition.elr) = p.partition.isr;
     p.partition.isr = (struct id_set){0};
     decide(&p, 1);
-    partition_truncate(replica(topic_id), offset);
+    executor_apply(replica(topic_id), verdict_truncate(REASON_DIVERGED, offset, NO_PROOF));
     rig_run_ms(&rig, SETTLE_MS);
     p = leadership(topic_id, ++last_epoch);
     decide(&p, 1);

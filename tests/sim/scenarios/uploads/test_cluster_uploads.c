@@ -4,6 +4,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/status.h"
 #include "common/wall_clock.h"
@@ -495,7 +496,7 @@ Test(uploads, an_adopted_first_manifest_does_not_bring_back_deleted_records)
     upload_rig_set(r, "remote.log.copy.disable=true");
     upload_rig_fill(r, 0, 55);
     cr_assert_gt(upload_rig_plant_copy(r, upload_rig_dir(r, 0)), 0);
-    partition_set_start(first(), 23);
+    executor_raise_start(first(), 23, PROOF_REQUESTED);
     upload_rig_delete_records(r, 23);
     cr_assert(partition_log_start(first()) == 23 && tier()->end == 0);
 

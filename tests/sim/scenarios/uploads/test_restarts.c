@@ -7,6 +7,7 @@
 #include "broker/partition/remote/remote.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/write/follow.h"
 #include "journal/format/files.h"
 #include "proto/kafka/kafka_errors.h"
@@ -69,7 +70,8 @@ static void interrupt_reset(void)
 
     struct sim_node *node = cluster_rig_follower(r);
     sim_block(r->cluster.brokers[0].node, node, true);
-    partition_reset(follower(), start);
+    executor_apply(follower(),
+                   verdict_start_again(REASON_BEHIND_LEADER, start, proof_of_all(PROOF_REQUESTED)));
     cluster_rig_run_ms(r, 1000);
     cr_assert_eq(journal_assigned(follower()->journal), start);
     sim_node_kill(node);
@@ -147,7 +149,8 @@ Test(restarts, it_does_not_reset_its_log_again_if_the_leader_has_no_producers)
 
 Test(restarts, a_log_that_is_copied_from_its_start_has_its_producers)
 {
-    partition_reset(follower(), 0);
+    executor_apply(follower(),
+                   verdict_start_again(REASON_BEHIND_LEADER, 0, proof_of_all(PROOF_REQUESTED)));
     write_idempotent();
     await_follower();
     cr_expect(!follower()->follow.lacks_producers);
@@ -231,7 +234,7 @@ Test(restarts, tiering_that_begins_again_leaves_no_gap_below_the_log_of_a_follow
     upload_rig_set(r, "local.retention.bytes=-2");
     upload_rig_fill(r, 0, 705);
     upload_rig_expect(r, 0, 0, 700);
-    partition_set_start(follower(), 700);
+    executor_raise_start(follower(), 700, PROOF_REQUESTED);
     upload_rig_set(r, "remote.storage.enable=false remote.log.delete.on.disable=true");
     sim_node_kill(cluster_rig_follower(r));
     upload_rig_expect(r, 0, 0, 0);

@@ -1,0 +1,405 @@
+#include "broker/partition/replica/verdict.h"
+
+#include "common/base/check.h"
+#include "proto/meta/meta_history.h"
+
+const char *verdict_reason_text(enum verdict_reason reason)
+{
+#define X(name, text) text,
+    static const char *const texts[] = {VERDICT_REASONS(X)};
+#undef X
+    CHECK(reason < REASON_COUNT);
+    return texts[reason];
+}
+
+/* ---- Might this be the last copy? ---- */
+
+const char *verdict_doubt(const struct meta_partition *state, int32_t epoch)
+{
+    if (state == NULL) return NULL;
+    if (epoch > state->leader_epoch && !CANARY(surplus_ignores_epoch))
+        return "its records are newer than the controllers' metadata";
+    if (epoch < meta_unclean_epoch(state) && !CANARY(removal_ignores_election))
+        return "a later leader may not have had all committed records";
+    return NULL;
+}
+
+static const char *doubt_of_log(const struct log_facts *f)
+{
+    int32_t last = f->log.last_epoch, matched = f->log.matched_epoch;
+    return verdict_doubt(f->state, matched > last ? matched : last);
+}
+
+/* An earlier match says nothing about records that the leader now rejects. */
+static const char *doubt_of_records(const struct log_facts *f)
+{
+    return verdict_doubt(f->state, f->log.last_epoch);
+}
+
+/* ---- Conditions ---- */
+
+static bool always(const struct log_facts *f)
+{
+    (void)f;
+    return true;
+}
+
+static bool is_empty(const struct log_facts *f)
+{
+    return f->log.start == f->log.end;
+}
+
+/* Returns whether neither the ISR nor the ELR counts on this log. */
+static bool is_ineligible(const struct log_facts *f)
+{
+    return f->state != NULL && !id_set_has(&f->state->isr, f->self) &&
+           !id_set_has(&f->state->elr, f->self);
+}
+
+/* The leader has no part of the log. If its records may have been committed, an operator can choose
+ * it. A bucket or a mirror's source would overrule that. */
+static bool may_be_chosen(const struct log_facts *f)
+{
+    if (!is_ineligible(f) || is_empty(f) || f->log.end <= f->answer.log_start) return false;
+    if (f->tier.is_on || f->log.is_mirror || f->log.is_disk_full) return false;
+    return doubt_of_records(f) != NULL;
+}
+
+/* After a mirror's rewind, the leader may have new records below the start of this log. The cuts do
+ * not tell, because each rewind replaces them. The start of a tiered log is in the metadata. */
+static bool may_have_missed_rewind(const struct log_facts *f)
+{
+    if (!f->log.has_rewound || f->tier.is_on || !is_ineligible(f)) return false;
+    return f->state->promoted_epoch == 0 || f->log.last_epoch < f->state->promoted_epoch;
+}
+
+/* KIP-1023. */
+static bool is_new_replica(const struct log_facts *f)
+{
+    return f->tier.starts_at_end && f->log.end == 0 && f->tier.end > f->tier.start;
+}
+
+static bool lacks_producers(const struct log_facts *f)
+{
+    return f->tier.lacks_producers;
+}
+
+/* A transaction that is open below the tier end has ended. A leader that has reset its log there
+ * may not have the marker, which this replica would then wait for. Such a leader continues with a
+ * later epoch. */
+static bool may_miss_marker(const struct log_facts *f)
+{
+    if (!f->tier.is_on || f->tier.first_open < 0 || is_empty(f)) return false;
+    if (f->log.end > f->tier.end || f->tier.first_open < f->tier.start) return false;
+    if (!f->answer.has_batch) return f->answer.high_watermark == f->log.end;
+    return f->answer.first_epoch > f->log.local_epoch;
+}
+
+/* Restored controllers assign leader epochs again, so the leader may accept the position of a log
+ * with other records. Two such logs meet only after an unclean election, as that of a recovery.
+ * Once a leader has continued the log, a batch that does not fit is corrupt. The epochs do not show
+ * where the histories part, so no record of this log can stay. */
+static bool has_other_history(const struct log_facts *f)
+{
+    if (!f->answer.is_misfit || is_empty(f) || !is_ineligible(f)) return false;
+    return f->log.last_epoch < meta_unclean_epoch(f->state) &&
+           f->log.continued_epoch < meta_unclean_epoch(f->state);
+}
+
+static bool has_other_history_to_choose(const struct log_facts *f)
+{
+    return has_other_history(f) && may_be_chosen(f);
+}
+
+/* See write/follow.h. */
+static bool may_have_missed_removals(const struct log_facts *f)
+{
+    const struct answer_facts *a = &f->answer;
+    int64_t end = f->log.end;
+    if (f->log.is_proven || is_empty(f) || CANARY(unproven_log_kept)) return false;
+    /* A log that reaches the high watermark may be about to join the ISR (rule 7). It is not if a
+     * gap follows it: that is below the epoch's start offset, unless the leader appends gaps. */
+    bool may_join = end >= a->high_watermark && end >= a->epoch_start;
+    if ((may_join && f->log.gets_gaps) || a->log_start < 0 || !a->has_gap) return false;
+    return f->log.is_added || end < f->log.removed_below || end < a->removed_below ||
+           a->hides_removals;
+}
+
+/* An empty log keeps the epoch of its deleted records, but no fetch compares that. After a rewind
+ * or an unclean election, the leader may continue with an earlier one. */
+static bool has_deleted_tail(const struct log_facts *f)
+{
+    return f->log.log_start == f->log.end && f->answer.has_batch && f->answer.first_epoch >= 0 &&
+           f->answer.first_epoch < f->log.local_epoch;
+}
+
+/* DeleteRecords can split a batch, but the leader sends complete ones. The log must then start with
+ * the batch. Its start offset rises again when the batch is committed. */
+static bool begins_within_batch(const struct log_facts *f)
+{
+    return is_empty(f) && f->answer.overlaps;
+}
+
+static bool shares_nothing_to_choose(const struct log_facts *f)
+{
+    return (!f->answer.has_common_epoch || f->answer.offset <= f->log.start) && may_be_chosen(f);
+}
+
+static bool diverges_below_start(const struct log_facts *f)
+{
+    return !f->answer.has_common_epoch || f->answer.offset < f->log.start;
+}
+
+static bool may_start_too_late(const struct log_facts *f)
+{
+    return f->answer.offset == f->log.start && f->answer.log_start < f->log.start &&
+           may_have_missed_rewind(f);
+}
+
+static bool has_no_tail(const struct log_facts *f)
+{
+    return f->answer.offset >= f->log.end;
+}
+
+/* A replica may have been offline from the rewind until after the next promotion. */
+static bool has_compacted_rewind(const struct log_facts *f)
+{
+    return f->log.is_mirror && f->answer.offset < f->log.compacted_below;
+}
+
+/* After an unclean election, the leader has records that the tail has replaced here. It may not
+ * have synced those below the tail, so they are kept, too (rule 18). */
+static bool has_compacted_tail(const struct log_facts *f)
+{
+    return f->answer.offset < f->log.compacted_below && !CANARY(unproven_log_kept);
+}
+
+static bool is_behind_leader(const struct log_facts *f)
+{
+    return f->answer.log_start >= 0 && f->log.fetch_offset < f->answer.log_start;
+}
+
+/* All records here are deleted, and after an unclean election the leader's log ends below them. No
+ * epoch is left from which to find the divergence. */
+static bool is_ahead_of_leader(const struct log_facts *f)
+{
+    return f->answer.log_start >= 0 && is_empty(f) && !f->log.is_in_repair;
+}
+
+/* With older metadata, this replica would take its local start for the log start offset. A leader
+ * with older metadata would take back offsets that this replica has reported. */
+static bool has_other_tier_end(const struct log_facts *f)
+{
+    if (!f->tier.is_on || f->tier.end < f->answer.tier_end) return true;
+    return f->answer.tier_end < f->tier.end && f->answer.offset < f->log.end;
+}
+
+static bool has_same_start(const struct log_facts *f)
+{
+    return lacks_producers(f) && f->answer.offset == f->log.start && f->answer.has_same_producers;
+}
+
+/* A truncation would not remove such a batch. */
+static bool has_corrupt_start(const struct log_facts *f)
+{
+    return f->log.corrupt_offset < f->log.start;
+}
+
+/* Such a log has no epoch to compare, and the leader may have new records below its start. */
+static bool has_deleted_all(const struct log_facts *f)
+{
+    return f->log.start > 0 && is_empty(f) && !f->tier.is_on && is_ineligible(f) &&
+           f->state->leader != META_NOBODY;
+}
+
+/* After a fetch, that leader may be adding this replica to the ISR (rule 7). */
+static bool empty_missed_election(const struct log_facts *f)
+{
+    return has_deleted_all(f) && f->log.reported_epoch < meta_unclean_epoch(f->state) &&
+           f->log.noted_epoch < meta_unclean_epoch(f->state) && doubt_of_log(f) != NULL;
+}
+
+static bool empty_missed_rewind(const struct log_facts *f)
+{
+    return has_deleted_all(f) && f->log.reported_epoch < f->state->leader_epoch &&
+           may_have_missed_rewind(f);
+}
+
+/* ---- Offsets ---- */
+
+enum place {
+    AT_NONE,
+    AT_ZERO,
+    AT_START,
+    AT_END,
+    AT_ANSWER,
+    AT_LEADER_START,
+    AT_TIER_END,
+    AT_CORRUPTION,
+    AT_SAFE_START,
+};
+
+static int64_t offset_of(const struct log_facts *f, enum place place)
+{
+    const struct local_facts *log = &f->log;
+    int64_t leader_start = f->answer.log_start;
+    switch (place) {
+    case AT_NONE: return -1;
+    case AT_ZERO: return 0;
+    case AT_START: return log->start;
+    case AT_END: return log->end;
+    case AT_ANSWER: return f->answer.offset;
+    case AT_LEADER_START: return leader_start >= 0 ? leader_start : 0;
+    case AT_TIER_END: return INT64_MAX; /* The leader lowers it. */
+    case AT_CORRUPTION: return log->corrupt_offset;
+    case AT_SAFE_START:
+        return doubt_of_log(f) != NULL && leader_start >= 0 ? leader_start : log->start;
+    }
+    return -1;
+}
+
+/* ---- Proofs ---- */
+
+/* The log has only records that are deleted already. */
+static struct proof all_deleted(const struct log_facts *f)
+{
+    CHECK(is_empty(f) || f->log.log_start == f->log.end);
+    return proof_of_all(PROOF_REQUESTED);
+}
+
+static struct proof deleted_by_leader(const struct log_facts *f)
+{
+    if (f->tier.is_newer_than_start || f->answer.log_start < 0) return NO_PROOF;
+    return proof_below(PROOF_REQUESTED, f->answer.log_start);
+}
+
+/* The leader's log continues this one, and compaction has synced it. That is not enough if it is
+ * the only other copy although there should be more. */
+static struct proof continued_by_leader(const struct log_facts *f)
+{
+    const struct meta_partition *state = f->state;
+    if (state == NULL || (state->isr.count < 2 && meta_replication_factor(state) > 1))
+        return proof_below(PROOF_REQUESTED, f->answer.log_start);
+    return proof_of_all(PROOF_DURABLE_ELSEWHERE);
+}
+
+/* A mirror's rewind removes committed records without an election. */
+static struct proof uncommitted_tail(const struct log_facts *f)
+{
+    if (f->state == NULL || f->log.is_mirror || doubt_of_records(f) != NULL) return NO_PROOF;
+    if (f->answer.offset < f->log.high_watermark) return NO_PROOF;
+    return proof_of_all(PROOF_NEVER_COMMITTED);
+}
+
+/* For a log that the leader cannot compare with its own: it may have had other records there. */
+static struct proof unless_in_doubt(const struct log_facts *f, struct proof proof)
+{
+    bool is_in_bucket =
+        f->tier.is_on && f->log.end <= f->tier.end && f->log.last_epoch == f->tier.end_epoch;
+    return is_in_bucket || doubt_of_log(f) == NULL ? proof : NO_PROOF;
+}
+
+static struct proof passed_by_leader(const struct log_facts *f)
+{
+    return unless_in_doubt(f, proof_of_all(PROOF_REQUESTED));
+}
+
+static struct proof log_at_leader(const struct log_facts *f)
+{
+    return unless_in_doubt(f, proof_of_all(PROOF_DURABLE_ELSEWHERE));
+}
+
+static struct proof tail_at_leader(const struct log_facts *f)
+{
+    return doubt_of_log(f) == NULL ? proof_of_all(PROOF_DURABLE_ELSEWHERE) : NO_PROOF;
+}
+
+/* The caller lowers it to the objects that it finds (storage/retention.h, rule 6). */
+static struct proof in_bucket(const struct log_facts *f)
+{
+    if (f->log.is_in_repair) return log_at_leader(f);
+    return unless_in_doubt(f, proof_below(PROOF_DURABLE_ELSEWHERE, f->answer.offset));
+}
+
+/* ---- The cases ---- */
+
+struct row {
+    enum log_event event;
+    bool (*applies)(const struct log_facts *f);
+    enum verdict_action action;
+    enum verdict_reason reason;
+    enum place place;
+    struct proof (*prove)(const struct log_facts *f); /* NULL: no proof. */
+};
+
+#define ROW(event, applies, action, reason, place, prove)                                \
+    {                                                                                    \
+        LOG_EVENT_##event, applies, VERDICT_##action, REASON_##reason, AT_##place, prove \
+    }
+
+/* The first row that applies decides. */
+/* clang-format off */
+static const struct row ROWS[] = {
+ROW(RECORDS, is_new_replica,              WAIT,        NEW_REPLICA,     TIER_END, NULL),
+ROW(RECORDS, lacks_producers,             WAIT,        LACKS_PRODUCERS, START,    NULL),
+ROW(RECORDS, may_miss_marker,             WAIT,        MAY_MISS_MARKER, END,      NULL),
+ROW(RECORDS, has_other_history_to_choose, SET_ASIDE,   OTHER_HISTORY,   ZERO,     NULL),
+ROW(RECORDS, has_other_history,           START_AGAIN, OTHER_HISTORY,   LEADER_START,
+                                                                        deleted_by_leader),
+ROW(RECORDS, may_have_missed_removals,    START_AGAIN, MISSED_REMOVALS, LEADER_START,
+                                                                        continued_by_leader),
+ROW(RECORDS, has_deleted_tail,            START_AGAIN, DELETED_TAIL,    END,      all_deleted),
+ROW(RECORDS, begins_within_batch,         START_AGAIN, SPLIT_BATCH,     ANSWER,   all_deleted),
+ROW(RECORDS, always,                      CONTINUE,    NONE,            NONE,     NULL),
+
+/* Rules 2 and 3. The next fetch may require a further truncation. */
+ROW(DIVERGED, shares_nothing_to_choose, SET_ASIDE,   NO_COMMON_RECORD, ZERO,         NULL),
+ROW(DIVERGED, diverges_below_start,     START_AGAIN, NO_COMMON_RECORD, LEADER_START,
+                                                                       deleted_by_leader),
+ROW(DIVERGED, may_start_too_late,       START_AGAIN, MISSED_REWIND,    LEADER_START,
+                                                                       deleted_by_leader),
+ROW(DIVERGED, has_no_tail,              CONTINUE,    NONE,             NONE,         NULL),
+ROW(DIVERGED, has_compacted_rewind,     START_AGAIN, COMPACTED_REWIND, LEADER_START, NULL),
+ROW(DIVERGED, has_compacted_tail,       START_AGAIN, COMPACTED_TAIL,   LEADER_START, NULL),
+ROW(DIVERGED, always,                   TRUNCATE,    DIVERGED,         ANSWER, uncommitted_tail),
+
+ROW(OUT_OF_RANGE, is_behind_leader,   START_AGAIN, BEHIND_LEADER,   LEADER_START, passed_by_leader),
+ROW(OUT_OF_RANGE, is_ahead_of_leader, START_AGAIN, AHEAD_OF_LEADER, LEADER_START, all_deleted),
+ROW(OUT_OF_RANGE, always,             WAIT,        OUT_OF_RANGE,    NONE,         NULL),
+
+ROW(MOVED, is_new_replica, WAIT, NEW_REPLICA, TIER_END, NULL),
+ROW(MOVED, always,         WAIT, IN_BUCKET,   ZERO,     NULL),
+
+ROW(START, has_other_tier_end, WAIT,        OTHER_TIER_END, NONE,   NULL),
+ROW(START, has_same_start,     CONTINUE,    NONE,           NONE,   NULL),
+ROW(START, always,             START_AGAIN, IN_BUCKET,      ANSWER, in_bucket),
+
+ROW(CORRUPT, has_corrupt_start, START_AGAIN, CORRUPT_START, SAFE_START, log_at_leader),
+ROW(CORRUPT, always,            TRUNCATE,    CORRUPT_BATCH, CORRUPTION, tail_at_leader),
+
+ROW(ASSIGNED, empty_missed_election, START_AGAIN, MISSED_ELECTION, ZERO, all_deleted),
+ROW(ASSIGNED, empty_missed_rewind,   START_AGAIN, MISSED_REWIND,   ZERO, all_deleted),
+ROW(ASSIGNED, always,                CONTINUE,    NONE,            NONE, NULL),
+};
+/* clang-format on */
+
+struct verdict verdict_of(const struct log_facts *f)
+{
+    CHECK(f->event <= LOG_EVENT_ASSIGNED);
+    CHECK(f->log.start <= f->log.end);
+
+    const struct row *row = ROWS;
+    while (row->event != f->event || !row->applies(f)) row++; /* The last one always applies. */
+
+    struct verdict v = {
+        .action = row->action, .reason = row->reason, .offset = offset_of(f, row->place)};
+    if (v.action == VERDICT_CONTINUE || v.action == VERDICT_WAIT) return v;
+
+    if (row->prove != NULL) v.proof = row->prove(f);
+    if (f->event == LOG_EVENT_DIVERGED) v.diverges_at = f->answer.offset;
+    bool is_rejected = f->event == LOG_EVENT_DIVERGED || v.reason == REASON_OTHER_HISTORY;
+    v.doubt = is_rejected ? doubt_of_records(f) : doubt_of_log(f);
+    CHECK(IMPLIES(v.action == VERDICT_TRUNCATE, v.offset >= f->log.start));
+    CHECK(IMPLIES(v.action == VERDICT_SET_ASIDE, v.doubt != NULL));
+    return v;
+}

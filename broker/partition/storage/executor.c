@@ -1,0 +1,221 @@
+#include "broker/partition/storage/executor.h"
+
+#include "broker/partition/steps/recorder.h"
+#include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/waiters.h"
+#include "common/base/check.h"
+#include "common/log_bursts.h"
+#include "journal/format/kept.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
+
+/* ---- Log lines ---- */
+
+static void log_truncation(const struct partition *p, const struct verdict *v)
+{
+    long long end = journal_assigned(p->journal), offset = v->offset;
+    if (v->reason == REASON_CORRUPT_BATCH) {
+        log_warn(
+            p->host->env,
+            "%s-%d: truncating at the corrupt batch at offset %lld; broker %d has a valid copy",
+            p->topic, p->key.partition, offset, p->replica.leader);
+        if (v->proof.kind != PROOF_NONE) return;
+    }
+    if (offset >= p->replica.high_watermark) {
+        log_burst(p->host->env, LOG_INFO, "%s-%d: truncating from %lld to %lld", p->topic,
+                  p->key.partition, end, offset);
+    } else if (partition_is_mirrored(p)) {
+        log_burst(
+            p->host->env, LOG_WARN,
+            "%s-%d: rewinding from %lld to %lld for the mirror; the removed records are saved in a "
+            ".kept file",
+            p->topic, p->key.partition, end, offset);
+    } else {
+        log_error(p->host->env,
+                  "%s-%d: truncating to %lld, below the high watermark %lld: the leader of epoch "
+                  "%d is missing committed records",
+                  p->topic, p->key.partition, offset, (long long)p->replica.high_watermark,
+                  p->replica.leader_epoch);
+    }
+}
+
+static void log_new_start(const struct partition *p, const struct verdict *v)
+{
+    long long start = journal_start(p->journal), end = journal_assigned(p->journal);
+    long long offset = v->offset;
+    enum verdict_reason reason = v->reason;
+    if (reason == REASON_DOWNLOAD || reason == REASON_BEHIND_SOURCE ||
+        reason == REASON_SOURCE_BATCH || (reason == REASON_DIFFERS_FROM_BUCKET && end == 0))
+        return;
+
+    if (reason == REASON_REWIND || reason == REASON_COMPACTED_REWIND) {
+        log_burst(
+            p->host->env, LOG_WARN,
+            "%s-%d: rewinding from %lld to %lld for the mirror: the whole log is copied again, and "
+            "the old segments are saved as .log.kept files",
+            p->topic, p->key.partition, end, (long long)v->diverges_at);
+    } else if (reason == REASON_OUTDATED) {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: this replica has missed a rewind for the mirror: the whole log is "
+                  "replicated again, and the old segments are saved as .log.kept files",
+                  p->topic, p->key.partition);
+    } else if (reason == REASON_MISSED_REMOVALS) {
+        log_burst(
+            p->host->env, LOG_WARN,
+            "%s-%d: copying the log again: it ends at offset %lld, and compaction may have removed "
+            "later tombstones or transaction markers",
+            p->topic, p->key.partition, end);
+    } else if (reason == REASON_IN_BUCKET) {
+        log_burst(
+            p->host->env, LOG_INFO,
+            "%s-%d: replicating from offset %lld (had %lld to %lld): earlier records are in the "
+            "bucket",
+            p->topic, p->key.partition, offset, start, end);
+    } else if (reason == REASON_DIFFERS_FROM_BUCKET) {
+        log_burst(
+            p->host->env, LOG_WARN,
+            "%s-%d: the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
+            p->topic, p->key.partition, start, end, offset);
+    } else {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: resetting the log to offset %lld (had %lld to %lld)", p->topic,
+                  p->key.partition, offset, start, end);
+    }
+}
+
+static void log_removal(const struct partition *p, const struct verdict *v)
+{
+    if (v->reason == REASON_OTHER_HISTORY) {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: copying the log again: the leader has other records in leader epoch %d, "
+                  "as after "
+                  "a restore of the controllers",
+                  p->topic, p->key.partition, partition_last_epoch(p));
+    }
+    if (v->action == VERDICT_TRUNCATE) log_truncation(p, v);
+    if (v->action == VERDICT_START_AGAIN) log_new_start(p, v);
+}
+
+/* ---- Verdicts ---- */
+
+/* Tells the journal which of its saved tails may be the last copy (journal/format/kept.h). */
+static void protect_tail(struct partition *p, int64_t offset)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    /* A replica may have been offline from the rewind until after the next promotion. */
+    bool is_rewind =
+        partition_is_rewinding(p) || (p->mirror.state != 0 && offset < p->replica.high_watermark);
+    if (is_rewind) {
+        journal_set_unclean_epoch(p->journal, KEPT_ALL_EPOCHS);
+    } else if (state != NULL) {
+        journal_set_unclean_epoch(p->journal, meta_unclean_epoch(state));
+    }
+}
+
+static void truncate_log(struct partition *p, const struct verdict *v)
+{
+    waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    bool is_covered = v->proof.kind != PROOF_NONE && v->proof.below >= journal_assigned(p->journal);
+    if (is_covered && v->proof.kind != PROOF_NEVER_COMMITTED) {
+        (void)journal_truncate_discarding(p->journal, v->offset);
+    } else {
+        protect_tail(p, v->offset);
+        (void)journal_truncate(p->journal, v->offset);
+    }
+}
+
+static void start_again(struct partition *p, const struct verdict *v)
+{
+    /* A leader's log start offset cannot decrease. A deposed one may not have its new role yet. */
+    if (v->offset < p->replica.log_start && p->replica.role == REPLICA_LEADER) partition_resign(p);
+    follow_drop_first_batch(&p->follow);
+    follow_on_reset(&p->follow, v->producers.size > 0);
+    p->first_sync.is_due = !CANARY(join_unsynced);
+    waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    journal_reset_to_snapshot(p->journal, v->offset,
+                              proof_keep_from(v->proof, journal_start(p->journal)), v->producers);
+    partition_reset_times(p);
+}
+
+static void set_aside(struct partition *p, const struct verdict *v)
+{
+    CHECK(v->doubt != NULL);
+    if (p->deletion.is_requested) return;
+
+    p->deletion.doubt = v->doubt;
+    partition_mark_changed(p);
+}
+
+void executor_apply(struct partition *p, struct verdict v)
+{
+    CHECK(v.action != VERDICT_CONTINUE && v.action != VERDICT_WAIT);
+    CHECK(IMPLIES(v.action != VERDICT_SET_ASIDE, p->state == PARTITION_READY));
+
+    log_removal(p, &v);
+    recorder_on_verdict(p, &v, NULL);
+    if (v.action == VERDICT_SET_ASIDE) {
+        set_aside(p, &v);
+        return;
+    }
+    p->steps.truncation_count++;
+    if (v.action == VERDICT_TRUNCATE) {
+        truncate_log(p, &v);
+    } else {
+        start_again(p, &v);
+    }
+    partition_advance(p, LIFE_TRUNCATE);
+    partition_offsets_changed(p);
+}
+
+/* ---- The start of a log, and whole logs ---- */
+
+void executor_raise_start(struct partition *p, int64_t offset, enum proof_kind proof)
+{
+    if (offset <= journal_start(p->journal) || proof == PROOF_NONE) return;
+
+    journal_set_start(p->journal, offset);
+    partition_forget_producers(p); /* Starts the expiry of producers without records. */
+    struct host_dir *d = &p->host->dirs[p->dir];
+    /* The active segment normally rolls at the next retention check. On a full disk it rolls
+     * now. */
+    if (d->is_full) journal_roll_if_expired(p->journal);
+    d->checkpoint_is_due = true;
+    partition_offsets_changed(p);
+}
+
+void executor_remove_segments(struct partition *p)
+{
+    if (p->journal != NULL) journal_remove_below(p->journal, p->checkpoint.stored.log_start);
+}
+
+void executor_drop_unwritten(struct partition *p)
+{
+    (void)journal_truncate(p->journal, journal_assigned(p->journal));
+}
+
+void executor_delete(struct journal *journal, enum proof_kind proof)
+{
+    if (proof == PROOF_NONE) {
+        journal_stop(journal);
+    } else {
+        journal_delete(journal, proof != PROOF_REQUESTED);
+    }
+}
+
+void executor_reset_copy(struct journal *copy, int64_t offset, struct slice producers)
+{
+    journal_reset_to_snapshot(copy, offset, INT64_MAX, producers);
+}
+
+void executor_delete_copy(struct journal *copy)
+{
+    journal_delete(copy, false);
+}
+
+void executor_delete_original(struct journal *original, struct journal *copy)
+{
+    journal_set_start(copy, journal_start(original));
+    executor_delete(original, PROOF_DURABLE_ELSEWHERE);
+}
