@@ -317,7 +317,8 @@ static bool read_layout(struct layout *s, const char *path)
             if (strcmp(p.keys.items[i], "set") == 0) strings_add(&s->sets, p.values.items[i]);
             if (strcmp(p.keys.items[i], "rack") == 0) strings_add(&s->racks, p.values.items[i]);
         }
-        const char *first = pairs_get(&p, "first.brokers");
+        const char *first = pairs_get(&p, "first.brokers"), *location = pairs_get(&p, "location");
+        if (location != NULL) path_of(s->location, "%s", location);
         struct stat st;
         s->is_private = stat(path, &st) == 0 && (st.st_mode & (S_IRWXG | S_IRWXO)) == 0;
         good = s->brokers <= LOCAL_NODES_MAX && s->controllers <= LOCAL_NODES_MAX &&
@@ -355,6 +356,7 @@ int cluster_write_layout(const struct cluster *c)
     pairs_setf(&p, "port", "%lld", (long long)s->port);
     pairs_setf(&p, "first.id", "%lld", (long long)s->first_id);
     pairs_setf(&p, "made.dir", "%d", s->made_dir);
+    if (s->location[0] != 0) pairs_set(&p, "location", s->location);
     if (s->is_secure) pairs_set(&p, "secure", "1");
     if (s->is_tiered) pairs_set(&p, "tiered", "1");
     if (s->first_brokers > 0) pairs_setf(&p, "first.brokers", "%lld", (long long)s->first_brokers);
@@ -530,8 +532,7 @@ char *node_get(const struct node *n, const char *key)
     return value;
 }
 
-/* Writes the file atomically, with the mode that it has. */
-static int rewrite(const char *path, const char *text)
+int local_rewrite(const char *path, const char *text)
 {
     char temp[LOCAL_PATH_SIZE];
     struct stat st;
@@ -557,7 +558,7 @@ int node_replace(const struct node *n, const char *key, const char *old, const c
     if (at != NULL) {
         char *changed =
             format_text("%.*s\n%s=%s%s", (int)(at - text), text, key, value, at + strlen(line));
-        rc = rewrite(path, changed);
+        rc = local_rewrite(path, changed);
         free(changed);
     }
     free(line);
@@ -615,6 +616,7 @@ int cluster_create(struct cluster *c, const char *dir, const struct layout *layo
 
     cluster_plan(c, dir, layout);
     c->layout.is_private |= sets_secret(layout);
+    path_of(c->layout.location, "%s", c->dir);
     rc = make_bucket(c); /* The parent directory may be read-only. */
     if (rc != 0) return rc;
 

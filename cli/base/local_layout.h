@@ -51,6 +51,8 @@ struct layout {
     bool is_secure;
     bool is_tiered;
     bool is_private; /* Only the owner may read the files: `sets` may contain secrets. */
+    /* The directory for which the files were written (local_location.h); empty: not recorded. */
+    char location[LOCAL_PATH_SIZE];
     struct strings sets;
     struct strings racks; /* The brokers get them in turn. */
 };
@@ -87,6 +89,9 @@ MUST_USE int cluster_write_layout(const struct cluster *c);
 
 /* Returns a value of the node's server.properties, which the caller frees. NULL: there is none. */
 char *node_get(const struct node *n, const char *key);
+
+/* Replaces a file atomically, and keeps its mode. */
+MUST_USE int local_rewrite(const char *path, const char *text);
 
 /* Replaces the line KEY=OLD in the node's server.properties, and keeps the other lines as they are.
  * -ERR_ABSENT: there is no such line. */

@@ -11,6 +11,7 @@
 #include "cli/client/command_config.h"
 #include "cli/client/installed.h"
 #include "cli/client/profile.h"
+#include "cli/local/local_location.h"
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 
@@ -439,7 +440,7 @@ static char *choose(const struct where *w, const struct cluster *c, const char *
     }
     s = other_http(w, c);
     *is_local = w->dir != NULL || s.addresses == NULL;
-    if (*is_local) return cluster_bootstrap(c);
+    if (*is_local) return cluster_require_own_ports(c) == EXIT_OK ? cluster_bootstrap(c) : NULL;
     fail("%s names another cluster (%s) than ./" LOCAL_DIR_DEFAULT
          ", but not its brokers; specify them with --bootstrap-server or JACKDAW_BOOTSTRAP, or "
          "select the local cluster with --dir " LOCAL_DIR_DEFAULT,
@@ -552,7 +553,8 @@ struct http_node *where_http(const char *list, const char *dir, size_t *count)
             "no cluster in %s; specify the nodes with --http host:port,... (their http.listeners), "
             "a broker with --bootstrap-server, or a --profile",
             dir != NULL ? dir : LOCAL_DIR_DEFAULT);
-    else if (dir != NULL || named != NULL || require_local_brokers(&c) == EXIT_OK)
+    else if ((dir != NULL || named != NULL || require_local_brokers(&c) == EXIT_OK) &&
+             (named != NULL || cluster_require_own_ports(&c) == EXIT_OK))
         nodes = nodes_of_cluster(&c, named, count);
     cluster_close(&c);
     return nodes;

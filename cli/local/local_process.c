@@ -97,7 +97,12 @@ static bool read_pid_file(const struct node *n, struct identity *id)
     id->pid = pid;
     text[strcspn(text, "\n")] = 0;
     path_of(id->program, "%s", text + used);
-    return true;
+
+    /* A copy of a running cluster has the pid files of the original. */
+    struct stat home, current;
+    path_of(path, "/proc/%d/cwd", pid);
+    if (stat(path, &current) != 0 || stat(n->home, &home) != 0) return true;
+    return home.st_dev == current.st_dev && home.st_ino == current.st_ino;
 }
 
 /* Returns the state of the process in the pid file, if it is the same process. */

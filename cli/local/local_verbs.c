@@ -15,6 +15,7 @@
 #include "cli/configs/suggest.h"
 #include "cli/configs/values.h"
 #include "cli/local/local_grow.h"
+#include "cli/local/local_location.h"
 #include "cli/local/local_process.h"
 #include "cli/local/local_registry.h"
 #include "cli/local/local_shrink.h"
@@ -235,9 +236,11 @@ static int open_existing(struct up_options *o, struct cluster *c, int *lock_fd)
 {
     if ((*lock_fd = cluster_lock(c->dir)) < 0) return -*lock_fd;
 
+    int status = cluster_check_location(c);
+    if (status == EXIT_OK && !o->dry_run) status = cluster_relocate(c);
     /* Another command may have added brokers while this one waited for the lock. */
     cluster_close(c);
-    int status = cluster_require(c, o->dir);
+    if (status == EXIT_OK) status = cluster_require(c, o->dir);
     if (status == EXIT_OK) status = check_same_layout(o, c);
     if (status == EXIT_OK) status = change_layout(o, c);
     if (status != EXIT_OK) close(*lock_fd);
@@ -746,6 +749,9 @@ static int start_node(const struct cluster *c, const struct node *n, const struc
         return EXIT_OK;
     }
     int status = ports_require_free(c, &n, 1);
+    if (status == EXIT_OK) status = cluster_require_own_ports(c);
+    if (status == EXIT_OK) status = cluster_check_location(c);
+    if (status == EXIT_OK && !o->dry_run) status = cluster_relocate(c);
     if (status == EXIT_OK && !o->dry_run) status = rejoin(c->dir, n);
     if (status != EXIT_OK || o->dry_run) {
         close(lock_fd);
@@ -818,6 +824,7 @@ int verb_down(int argc, char **argv)
     if (status == EXIT_OK && wipe && is_unsaved)
         status = fail("the nodes are down, but nothing is wiped, because the bucket is incomplete; "
                       "run the command again to wipe all the same");
+    if (status == EXIT_OK && wipe) status = cluster_relocate(&c);
     if (status == EXIT_OK && wipe) status = cluster_wipe(&c);
     if (lock_fd >= 0) close(lock_fd);
     cluster_close(&c);
