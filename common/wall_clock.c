@@ -56,17 +56,44 @@ static void accept_offset(struct wall_clock *c, int64_t offset_ms, bool is_settl
     c->is_settled |= is_settled;
 }
 
+static void begin_wait(struct wall_clock *c, int64_t offset_ms, uint64_t now_ms)
+{
+    c->jumped_offset_ms = offset_ms;
+    c->since_ms = now_ms;
+    c->waited_ms = 0;
+}
+
+static bool has_jumped_ahead(const struct wall_clock *c)
+{
+    return c->doubt != WALL_DOUBT_NONE && c->jumped_offset_ms > c->offset_ms;
+}
+
 static void follow_wall(struct wall_clock *c, int64_t offset_ms, uint64_t now_ms)
 {
+    bool is_same = c->doubt != WALL_DOUBT_NONE && wall_times_agree(offset_ms, c->jumped_offset_ms);
+    bool is_further = has_jumped_ahead(c) && offset_ms > c->jumped_offset_ms;
     if (wall_times_agree(offset_ms, c->offset_ms)) {
         accept_offset(c, offset_ms, now_ms - c->since_ms >= WALL_JUMP_WAIT_MS);
-    } else if (c->doubt == WALL_DOUBT_NONE || !wall_times_agree(offset_ms, c->jumped_offset_ms)) {
+    } else if (!is_same && !is_further) {
         c->doubt = WALL_DOUBT_JUMP;
-        c->jumped_offset_ms = offset_ms;
-        c->since_ms = now_ms;
-    } else if (now_ms - c->since_ms >= WALL_JUMP_WAIT_MS) {
+        begin_wait(c, offset_ms, now_ms);
+    } else if (c->waited_ms + (now_ms - c->since_ms) < WALL_JUMP_WAIT_MS) {
+        return;
+    } else if (is_same) {
         accept_offset(c, offset_ms, true);
+    } else {
+        c->offset_ms = c->jumped_offset_ms;
+        begin_wait(c, offset_ms, now_ms);
     }
+}
+
+struct wall_jump wall_clock_jump(const struct wall_clock *c, const struct env *env)
+{
+    if (!has_jumped_ahead(c)) return (struct wall_jump){0};
+
+    uint64_t now_ms = env_now_ms(env);
+    return (struct wall_jump){.wall_ms = (int64_t)now_ms + c->jumped_offset_ms,
+                              .waited_ms = c->waited_ms + (now_ms - c->since_ms)};
 }
 
 static struct wall_bounds bounds_of(const struct wall_clock *c)
@@ -124,7 +151,8 @@ void wall_clock_init(struct wall_clock *c, struct env *env)
     env->wall = bounds_of(c);
 }
 
-void wall_clock_on_stored(struct wall_clock *c, struct env *env, int64_t stored_ms)
+void wall_clock_on_stored(struct wall_clock *c, struct env *env, int64_t stored_ms,
+                          struct wall_jump jump)
 {
     CHECK(!c->has_heard);
     CHECK(stored_ms > 0 && stored_ms <= WALL_MAX_MS);
@@ -135,8 +163,11 @@ void wall_clock_on_stored(struct wall_clock *c, struct env *env, int64_t stored_
     } else {
         c->offset_ms = stored_ms - (int64_t)env_now_ms(env);
         c->doubt = WALL_DOUBT_START;
-        c->jumped_offset_ms = wall_offset_ms(env);
-        c->since_ms = env_now_ms(env);
+        begin_wait(c, wall_offset_ms(env), env_now_ms(env));
+        if (jump.wall_ms > stored_ms && jump.wall_ms <= env_wall_ms(env)) {
+            c->jumped_offset_ms = jump.wall_ms - (int64_t)env_now_ms(env);
+            c->waited_ms = jump.waited_ms;
+        }
     }
     wall_clock_turn(c, env);
 }

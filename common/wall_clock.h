@@ -3,7 +3,9 @@
  * One wrong wall clock must destroy nothing. So a node compares its wall clock with two others:
  *   - Its *steady time*: the wall time of an earlier moment, continued by the monotonic clock. It
  *     follows a jump of the wall clock after WALL_JUMP_WAIT_MS, or as soon as a settled peer has
- *     the same time. A broker's begins with the last time that it has stored.
+ *     the same time. A broker's begins with the last time that it has stored. That wait counts the
+ *     time for which the wall clock has been at least that far, also in earlier runs. So a host
+ *     that never runs or stays awake for so long still advances.
  *   - The steady time of a *peer*, which the active controller selects from the brokers' times
  *     (controller/brokers/clocks.h).
  *
@@ -55,6 +57,7 @@ struct wall_clock {
     enum wall_doubt doubt;    /* NONE, JUMP or START. */
     int64_t jumped_offset_ms; /* Of the wall clock, while it is doubted. */
     uint64_t since_ms;        /* Of that jump; without one, of the start. */
+    uint64_t waited_ms;       /* For how long earlier runs have seen that jump. */
 
     bool has_heard; /* Of a peer, also of one that sends no time. */
     bool has_peer;
@@ -65,8 +68,17 @@ struct wall_clock {
 
 void wall_clock_init(struct wall_clock *c, struct env *env);
 
-/* Before the first peer is heard: the node's previous run has stored this time. */
-void wall_clock_on_stored(struct wall_clock *c, struct env *env, int64_t stored_ms);
+/* A jump ahead that is not trusted yet. Zeroed: there is none. */
+struct wall_jump {
+    int64_t wall_ms;    /* The time that follows from it. */
+    uint64_t waited_ms; /* For how long it has been seen. */
+};
+
+struct wall_jump wall_clock_jump(const struct wall_clock *c, const struct env *env);
+
+/* Before the first peer is heard: the node's previous run has stored this time and this jump. */
+void wall_clock_on_stored(struct wall_clock *c, struct env *env, int64_t stored_ms,
+                          struct wall_jump jump);
 
 /* Replaces the peer's time. `id` is that of a broker, or WALL_PEER_CONTROLLER. */
 #define WALL_PEER_CONTROLLER (-1)

@@ -11,6 +11,7 @@
 
 #define SMALL_FILE_MAX 4096
 #define LAST_RUN_INTERVAL_MS (WALL_JUMP_WAIT_MS / 6)
+#define JUMP_INTERVAL_MS 10000 /* While the clock is doubted, so that short runs count. */
 
 bool directory_property(const char *text, const char *key, char *out, size_t size)
 {
@@ -168,9 +169,11 @@ void link_maybe_write_last_run(struct link *l)
     run->applied_index = applied;
     int64_t wall_ms = wall_earliest_ms(l->env);
     if (wall_ms > 0) run->wall_ms = wall_ms;
+    run->jump = wall_clock_jump(&l->clock, l->env);
     /* Without a confirmed time, the reply to a heartbeat is awaited. */
     l->last_run_due_ms = env_now_ms(l->env) + link_heartbeat_pause_ms(l);
-    if (wall_ms > 0) l->last_run_due_ms += LAST_RUN_INTERVAL_MS;
+    if (wall_ms > 0)
+        l->last_run_due_ms += run->jump.wall_ms > 0 ? JUMP_INTERVAL_MS : LAST_RUN_INTERVAL_MS;
     link_write_files(l, DIR_FILE_RUN);
 }
 

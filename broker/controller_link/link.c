@@ -173,7 +173,8 @@ static void on_booted(struct link *l, struct boot_job *b)
     l->is_log_intact = b->is_log_intact;
     l->is_log_new = b->is_log_new;
     l->last_run = b->last_run;
-    if (l->last_run.wall_ms > 0) wall_clock_on_stored(&l->clock, l->env, l->last_run.wall_ms);
+    if (l->last_run.wall_ms > 0)
+        wall_clock_on_stored(&l->clock, l->env, l->last_run.wall_ms, l->last_run.jump);
     free(b);
     for (uint32_t n = 1; n <= l->options->shard_count; n++) {
         l->shards[n].heard_ms = env_now_ms(l->env);

@@ -5,12 +5,12 @@
 
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
-#include "common/wall_clock.h"
 #include "journal/format/files.h"
 
 #define MARK_MAX 256
 #define FILE_MAX_BYTES 4096
-_Static_assert(2 * LAST_RUN_SIZE <= FILE_MAX_BYTES, "both copies fit");
+#define JUMP_SIZE (8 + 8 + 4)
+_Static_assert(2 * LAST_RUN_SIZE + JUMP_SIZE <= FILE_MAX_BYTES, "both copies fit");
 
 bool last_run_has(const struct last_run *run, struct uuid incarnation)
 {
@@ -42,6 +42,7 @@ void last_run_merge(struct last_run *run, const struct last_run *other)
     run->count = count;
     if (other->applied_index > run->applied_index) run->applied_index = other->applied_index;
     if (other->wall_ms > run->wall_ms) run->wall_ms = other->wall_ms;
+    if (other->jump.wall_ms > run->jump.wall_ms) run->jump = other->jump;
 }
 
 void last_run_encode(const struct last_run *run, struct writer *out)
@@ -76,6 +77,27 @@ bool last_run_decode(struct slice bytes, struct last_run *out)
     return true;
 }
 
+static struct wall_jump decode_jump(const uint8_t bytes[JUMP_SIZE])
+{
+    struct reader r = reader_of(slice_of(bytes, JUMP_SIZE));
+    struct wall_jump jump = {.wall_ms = read_i64(&r)};
+    jump.waited_ms = read_u64(&r);
+    bool is_valid = read_u32(&r) == crc32c(bytes, JUMP_SIZE - 4) && jump.wall_ms <= WALL_MAX_MS &&
+                    jump.waited_ms <= WALL_MAX_MS;
+    return is_valid ? jump : (struct wall_jump){0};
+}
+
+static int write_jump(struct fs *fs, const struct path *path, struct wall_jump jump)
+{
+    struct writer out = writer_with(JUMP_SIZE);
+    write_i64(&out, jump.wall_ms);
+    write_i64(&out, (int64_t)jump.waited_ms);
+    write_i32(&out, (int32_t)crc32c(out.base, out.size));
+    int rc = files_extend(fs, path, out.base, 2 * LAST_RUN_SIZE, out.size);
+    writer_close(&out);
+    return rc;
+}
+
 bool last_run_read(struct fs *fs, const char *dir, struct last_run *out)
 {
     uint8_t *bytes = NULL;
@@ -86,6 +108,8 @@ bool last_run_read(struct fs *fs, const char *dir, struct last_run *out)
     bool is_valid = last_run_decode(slice_of(bytes, size), out);
     if (!is_valid && size > LAST_RUN_SIZE)
         is_valid = last_run_decode(slice_of(bytes + LAST_RUN_SIZE, size - LAST_RUN_SIZE), out);
+    if (is_valid && size >= 2 * LAST_RUN_SIZE + JUMP_SIZE)
+        out->jump = decode_jump(bytes + 2 * LAST_RUN_SIZE);
     free(bytes);
     return is_valid;
 }
@@ -118,7 +142,7 @@ int last_run_write(struct fs *fs, const char *dir, const struct last_run *run)
     int rc = files_overwrite(fs, &path, out.base, out.size);
     if (rc == 0) rc = files_extend(fs, &path, out.base, LAST_RUN_SIZE, out.size);
     writer_close(&out);
-    return rc;
+    return rc != 0 ? rc : write_jump(fs, &path, run->jump);
 }
 
 int last_run_sync(struct fs *fs, const char *dir)

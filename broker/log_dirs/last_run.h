@@ -21,6 +21,7 @@
 
 #include "common/base/bytes.h"
 #include "common/fs.h"
+#include "common/wall_clock.h"
 #include "proto/rpc.h"
 
 #define LAST_RUN_FILE "last-run-checkpoint"
@@ -35,6 +36,7 @@ struct last_run {
     int64_t wall_ms; /* The last confirmed time (common/wall_clock.h); 0: unknown. */
     uint32_t
         identity; /* The checksum of the file's fs_ops.boot_mark(); last_run_write() sets it. */
+    struct wall_jump jump; /* It follows the two copies, and has its own checksum. */
 };
 
 /* Returns false if the file is missing or corrupt. */

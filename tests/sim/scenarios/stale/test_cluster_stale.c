@@ -810,6 +810,33 @@ Test(clocks, a_long_downtime_delays_retention_for_a_bounded_time)
     cluster_rig_close(&rig);
 }
 
+/* A laptop is switched off or suspended after 25 minutes, each time for a month. */
+Test(clocks, short_runs_add_up)
+{
+    static const unsigned cases[] = {BROKER | CONTROLLER | RESTARTS, BROKER | CONTROLLER};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        open_with_record();
+        for (int run = 1; run <= 3; run++) {
+            jump(cases[i], MONTH_MS);
+            cluster_rig_run_ms(&rig, 25 * 60000);
+            cr_assert_eq(has_record(), run < 3, "case %zu, run %d", i, run);
+        }
+        cluster_rig_close(&rig);
+    }
+}
+
+Test(clocks, a_corrected_clock_ends_the_wait)
+{
+    open_with_record();
+    for (int run = 1; run <= 2; run++) {
+        jump(BROKER | CONTROLLER | RESTARTS, MONTH_MS);
+        cluster_rig_run_ms(&rig, 35 * 60000);
+        jump(BROKER | CONTROLLER | RESTARTS, -MONTH_MS);
+        cr_assert(has_record(), "run %d", run);
+    }
+    cluster_rig_close(&rig);
+}
+
 /* Broker 1 has an empty disk, so it has no stored time. It leads the partition at the end. */
 static void return_with_wrong_clock(uint32_t count, int64_t ms, const char *const *settings)
 {
