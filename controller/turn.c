@@ -16,6 +16,7 @@
 #include "controller/history/history.h"
 #include "controller/metrics/status.h"
 #include "controller/net/conns.h"
+#include "controller/net/levels.h"
 #include "controller/net/listeners.h"
 #include "controller/net/peers.h"
 #include "controller/quorum/handovers.h"
@@ -417,6 +418,7 @@ static void on_voter_frame(struct controller *c, struct controller_conn *conn,
         is_valid = msg->raft.from == conn->node_id && quorum_on_frame(c, msg);
     else if (msg->kind == RPC_SNAPSHOT_CHUNK)
         snapshot_on_request(c, conn, msg);
+    if (is_valid && !is_halted(c)) levels_check_leader(c, conn);
     if (is_valid || is_halted(c)) return;
     log_warn(c->env, "controller %u sent a malformed message", node_of_voter(conn->node_id));
     conn_end(c, conn, false);

@@ -1,7 +1,5 @@
 #include "broker/calls/end_offsets.h"
 
-#include <utlist.h>
-
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
@@ -9,7 +7,6 @@
 #define REQUEST_PARTITIONS_MAX 500 /* Transactions wait behind it on the same connection. */
 #define RESPONSE_ARENA_BYTES (192u * 1024)
 #define READS_MS 5000 /* For which the leaders may read their logs, in all requests together. */
-#define DENIED_MS (10u * 60 * 1000)
 
 _Static_assert(REQUEST_PARTITIONS_MAX *(sizeof(struct list_offsets_response_topic) +
                                         sizeof(struct list_offsets_response_partition) +
@@ -42,44 +39,6 @@ struct leader_call {
     bool is_pending; /* `call` is started and has not ended. */
     UT_hash_handle hh;
 };
-
-/* A broker of an older version applies ACLs to these requests, and audits each denial. */
-struct denial {
-    int32_t broker_id;
-    int64_t broker_epoch;
-    uint64_t until_ms;
-    struct denial *next;
-};
-
-static struct denial *find_denial(const struct end_offsets *ends, int32_t broker_id)
-{
-    struct denial *d = ends->denials;
-    while (d != NULL && d->broker_id != broker_id) d = d->next;
-    return d;
-}
-
-static void remember_denial(struct end_offsets *ends, int32_t broker_id)
-{
-    const struct meta_broker *broker = meta_broker_find(ends->calls->image, broker_id);
-    if (broker == NULL) return;
-
-    struct denial *d = find_denial(ends, broker_id);
-    if (d == NULL) {
-        d = zeroed(sizeof *d);
-        LL_PREPEND(ends->denials, d);
-    }
-    d->broker_id = broker_id;
-    d->broker_epoch = broker->epoch;
-    d->until_ms = env_now_ms(ends->calls->env) + DENIED_MS;
-}
-
-static bool is_denied(const struct end_offsets *ends, int32_t broker_id)
-{
-    const struct denial *d = find_denial(ends, broker_id);
-    const struct meta_broker *broker = meta_broker_find(ends->calls->image, broker_id);
-    return d != NULL && broker != NULL && d->broker_epoch == broker->epoch &&
-           env_now_ms(ends->calls->env) < d->until_ms;
-}
 
 static struct topic_ends *find_topic(const struct end_offsets *ends, struct uuid topic_id)
 {
@@ -159,10 +118,8 @@ static struct lag_range_array take_ranges(struct partition_lags *l, uint32_t *ro
     return (struct lag_range_array){count > 0 ? &l->ranges[first] : NULL, (int32_t)count};
 }
 
-static void store_lags(struct end_offsets *ends, struct partition_lags *l,
-                       struct lag_result_array results)
+static void store_lags(struct partition_lags *l, struct lag_result_array results)
 {
-    ends->lacks_lags |= l->count > 0 && results.count <= 0;
     if (results.count <= 0 || l->known_count + (uint32_t)results.count != l->sent_count) return;
 
     l->records = grow_exactly(l->records, l->sent_count, sizeof *l->records);
@@ -248,11 +205,9 @@ static void store_topic(struct leader_call *c, const struct list_offsets_respons
     const struct list_offsets_response_partition *parts = from->partitions.items;
     for (int32_t i = 0; t != NULL && i < from->partitions.count; i++) {
         uint32_t partition = (uint32_t)parts[i].partition_index;
-        if (parts[i].error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
-            remember_denial(c->ends, c->broker_id);
         if (parts[i].error_code != KAFKA_NONE || partition >= t->count) continue;
         t->offsets[partition] = parts[i].offset;
-        if (t->lags != NULL) store_lags(c->ends, &t->lags[partition], parts[i].lags);
+        if (t->lags != NULL) store_lags(&t->lags[partition], parts[i].lags);
     }
 }
 
@@ -264,7 +219,7 @@ static void on_response(struct broker_call *call, const void *message)
     for (int32_t i = 0; i < response->topics.count; i++) store_topic(c, &topics[i]);
 
     c->is_asking = false;
-    if (c->sent_count == c->count || is_denied(c->ends, c->broker_id)) {
+    if (c->sent_count == c->count) {
         finish(c);
         return;
     }
@@ -303,7 +258,6 @@ static void start_calls(struct end_offsets *ends)
                                         .on_response = on_response,
                                         .arena_bytes = RESPONSE_ARENA_BYTES};
     for (struct leader_call *c = ends->leaders; c != NULL; c = c->hh.next) {
-        if (is_denied(ends, c->broker_id)) continue;
         c->is_pending = true;
         ends->pending_count++;
         call_start(ends->calls, &c->call, &ops);
@@ -348,15 +302,12 @@ void end_offsets_clear(struct end_offsets *ends)
     CHECK(ends->pending_count == 0);
     *ends = (struct end_offsets){.calls = ends->calls,
                                  .wants_starts = ends->wants_starts,
-                                 .checks_epochs = ends->checks_epochs,
-                                 .denials = ends->denials};
+                                 .checks_epochs = ends->checks_epochs};
 }
 
 void end_offsets_close(struct end_offsets *ends)
 {
     end_offsets_clear(ends);
-    struct denial *d, *next;
-    LL_FOREACH_SAFE(ends->denials, d, next) free(d);
     *ends = (struct end_offsets){0};
 }
 

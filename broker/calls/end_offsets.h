@@ -29,10 +29,8 @@ struct end_offsets {
     uint32_t pending_count;        /* Leaders that have not answered everything. */
     bool is_started;
     uint64_t reads_until_ms; /* Later requests let the leaders count only from memory. */
-    bool lacks_lags;         /* A leader is of an earlier release, and has returned none. */
     bool wants_starts;      /* It asks for the log start offsets instead. */
     bool checks_epochs;     /* Only the leader of the epoch in this shard's image answers. */
-    struct denial *denials; /* utlist. They outlast end_offsets_clear(). */
 };
 
 enum end_offsets_state { END_OFFSETS_BUSY, END_OFFSETS_WAITING, END_OFFSETS_DONE };

@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/releases.h"
 
 #define RETRY_MIN_MS 10
 #define RETRY_MAX_MS 200
@@ -238,6 +239,13 @@ void link_on_heartbeat_reply(struct link *l, const struct rpc_msg *msg)
 {
     if (l->heartbeat_count == 0) return; /* No heartbeat is pending. */
 
+    if (msg->heartbeat_reply.wall_ms == 0) {
+        char why[WHY_SIZE];
+        (void)snprintf(why, sizeof why, "%s " RELEASE_TOO_OLD, link_controller_name(l));
+        l->is_refused = true;
+        link_halt(l, why);
+        return;
+    }
     l->is_voter_likely = true;
     crash_list_add(&l->crashes, msg->heartbeat_reply.last_crash);
     take_time(l, msg);

@@ -23,9 +23,6 @@ struct lag {
     uint64_t item_count;                  /* Visited by this measurement. */
     struct coordinator *next_coordinator; /* Valid in `generation`. */
     struct end_offsets ends;
-    /* Of the topics in which a group has not committed everywhere. They are asked for only if a
-     * leader returns no lags. */
-    struct end_offsets starts;
     struct lag_selection selection;
     struct lag_report *reports[LAG_KIND_COUNT];
 };
@@ -75,20 +72,14 @@ static void list_topics(struct lag *l, const struct group_entry *e)
         for (uint32_t i = 0; topic != NULL && i < topic->partition_count; i++, l->item_count++) {
             int64_t offset = committed_offset(t, topic, (int32_t)i);
             end_offsets_want_lag(&l->ends, topic->id, i, range_from(offset));
-            if (offset < 0) l->item_count += end_offsets_want(&l->starts, topic);
         }
     }
 }
 
 /* Returns the number of records in the partition's log; 0: unknown. */
-static uint64_t log_records(const struct lag *l, const struct topic_ends *ends, uint32_t partition)
+static uint64_t log_records(const struct topic_ends *ends, uint32_t partition)
 {
-    int64_t start = 0;
-    if (ends != NULL && l->ends.lacks_lags) {
-        const struct topic_ends *starts = end_offsets_find(&l->starts, ends->id);
-        start = starts != NULL && partition < starts->count ? starts->offsets[partition] : -1;
-    }
-    int64_t records = start >= 0 ? end_offsets_lag(ends, partition, range_from(start)) : -1;
+    int64_t records = end_offsets_lag(ends, partition, range_from(0));
     return records > 0 ? (uint64_t)records : 0;
 }
 
@@ -103,7 +94,7 @@ static bool sum_topic(struct lag *l, const struct offset_topic *t, struct lag_ro
     for (uint32_t i = 0; i < topic->partition_count; i++, l->item_count++) {
         int64_t offset = committed_offset(t, topic, (int32_t)i);
         if (offset < 0) {
-            row->uncommitted_records += log_records(l, ends, i);
+            row->uncommitted_records += log_records(ends, i);
             continue;
         }
         has_offset = true;
@@ -161,7 +152,6 @@ static void drop_reports(struct lag *l)
 static void become_idle(struct lag *l)
 {
     end_offsets_clear(&l->ends);
-    end_offsets_clear(&l->starts);
     lag_selection_clear(&l->selection);
     l->phase = IDLE;
 }
@@ -192,8 +182,6 @@ static bool step(struct lag *l, uint64_t now_ms)
     if (l->phase == IDLE) begin(l);
     if (l->phase == ASKING) {
         enum end_offsets_state state = end_offsets_step(&l->ends, STEP_ITEMS);
-        if (state == END_OFFSETS_DONE && l->ends.lacks_lags)
-            state = end_offsets_step(&l->starts, STEP_ITEMS);
         if (state == END_OFFSETS_WAITING) return false;
         if (state == END_OFFSETS_DONE) {
             l->phase = SUMMING;
@@ -210,7 +198,6 @@ struct lag *lag_open(struct shard *s, uint32_t rows_max)
 {
     struct lag *l = zeroed(sizeof *l);
     l->shard = s;
-    l->starts = (struct end_offsets){.calls = &s->calls, .wants_starts = true};
     l->ends.calls = &s->calls;
     l->selection.rows_max = rows_max;
     return l;
@@ -222,7 +209,6 @@ void lag_close(struct lag *l)
 
     become_idle(l);
     end_offsets_close(&l->ends);
-    end_offsets_close(&l->starts);
     drop_reports(l);
     free(l);
 }

@@ -602,9 +602,6 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
     mark_changed(f, p);
     if (p->state != PARTITION_READY || !is_for(p, correlation)) return;
 
-    /* A leader of an older version sends a batch even if none was requested. Retrying immediately
-     * would fetch it again and again. */
-    bool is_unwanted = p->fetcher.sent_max_bytes == 0 && a->records.size_bytes > 0;
     struct partition_fetch_result result = {
         .error = a->error_code,
         .high_watermark = a->high_watermark,
@@ -614,11 +611,11 @@ static void on_partition(struct shard *s, struct fetcher *f, struct uuid topic_i
         .epoch_start = a->epoch_start,
         .diverging_epoch = a->diverging_epoch.epoch,
         .diverging_end = a->diverging_epoch.end_offset,
-        .records = slice_of(a->records.data, is_unwanted ? 0 : a->records.size_bytes),
+        .records = slice_of(a->records.data, a->records.size_bytes),
         .frame = frame,
         .leader_epoch = p->fetcher.sent.leader_epoch,
     };
-    if (partition_on_fetch_result(p, &result) && !is_unwanted) {
+    if (partition_on_fetch_result(p, &result)) {
         p->fetcher.failures = 0;
     } else {
         back_off(s, f, p);

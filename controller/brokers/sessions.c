@@ -16,6 +16,7 @@
 #include "controller/decide/seeds.h"
 #include "controller/decide/tiers.h"
 #include "controller/net/conns.h"
+#include "controller/net/levels.h"
 #include "controller/net/listeners.h"
 #include "controller/net/peers.h"
 #include "controller/quorum/quorum.h"
@@ -493,6 +494,8 @@ void sessions_on_frame(struct controller *c, struct controller_conn *conn,
 {
     CHECK(conn->kind == CONN_SESSION);
     if (!c->is_leading) return; /* It is referred to another controller at the end of the turn. */
+
+    if (!levels_admit_broker(c, conn, msg)) return;
 
     conn->heard_ms = env_now_ms(c->env);
     switch ((int)msg->kind) {

@@ -5,6 +5,7 @@
 #include "controller/net/conns.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/voter_ids.h"
+#include "proto/releases.h"
 
 bool levels_admit_controller(struct controller *c, struct controller_conn *conn)
 {
@@ -17,24 +18,40 @@ bool levels_admit_controller(struct controller *c, struct controller_conn *conn)
     return false;
 }
 
+bool levels_admit_broker(struct controller *c, struct controller_conn *conn,
+                         const struct rpc_msg *msg)
+{
+    if (conn->level_max >= META_LEVEL_HISTORY) return true;
+
+    bool is_old = (msg->kind == RPC_REGISTER && !msg->register_broker.has_dir_incarnations) ||
+                  (msg->kind == RPC_HEARTBEAT && msg->heartbeat.wall_ms == 0);
+    if (!is_old) return true;
+    /* A broker that reports no level prints the text and exits only with the first code. */
+    send_refused(c, conn,
+                 conn->level_max == 0 ? KAFKA_DUPLICATE_BROKER_REGISTRATION
+                                      : KAFKA_UNSUPPORTED_VERSION,
+                 "broker %u " RELEASE_TOO_OLD, conn->node_id);
+    return false;
+}
+
+void levels_check_leader(struct controller *c, const struct controller_conn *conn)
+{
+    if (conn->level_max >= META_LEVEL_HISTORY || conn->node_id != c->raft.leader_id) return;
+
+    /* Those releases give their terms no ID. */
+    bool lacks_id =
+        c->committed.term == c->raft.vote.term && meta_position_of(&c->committed).term_id == 0;
+    if (conn->level_max >= META_LEVEL_MIRROR && !lacks_id) return;
+    c->is_refused = true;
+    controller_halt(c, "controller %u " RELEASE_TOO_OLD, node_of_voter(conn->node_id));
+}
+
 static int32_t level_of_controller(struct controller *c, uint32_t id)
 {
     if (id == c->options.node_id) return META_LEVEL;
 
     const struct controller_conn *conn = conn_of(c, CONN_VOTER_IN, id);
     return conn == NULL ? FEATURE_LEVEL_UNKNOWN : meta_level_supported(conn->level_max);
-}
-
-/* An older controller omits the level from a registration, so then the session decides. */
-static int32_t level_of_broker(const struct controller *c, const struct meta_broker *b)
-{
-    if (b->level_max != 0) return b->level_max;
-
-    for (const struct controller_conn *s = c->conns; s != NULL; s = s->hh.next) {
-        if (s->kind == CONN_SESSION && s->node_id == (uint32_t)b->id && s->epoch == b->epoch)
-            return meta_level_supported(s->level_max);
-    }
-    return FEATURE_LEVEL_UNKNOWN;
 }
 
 int levels_of_nodes(struct controller *c, struct decision *d, struct feature_node_array *out)
@@ -53,9 +70,11 @@ int levels_of_nodes(struct controller *c, struct decision *d, struct feature_nod
                                                .is_controller = true,
                                                .level_max = level_of_controller(c, id)};
     }
-    for (const struct meta_broker *b = brokers; b != NULL; b = b->hh.next)
-        nodes[count++] =
-            (struct feature_node){.node_id = b->id, .level_max = level_of_broker(c, b)};
+    for (const struct meta_broker *b = brokers; b != NULL; b = b->hh.next) {
+        /* The first release has stored no level. */
+        int32_t level_max = b->level_max != 0 ? b->level_max : FEATURE_LEVEL_UNKNOWN;
+        nodes[count++] = (struct feature_node){.node_id = b->id, .level_max = level_max};
+    }
     *out = (struct feature_node_array){nodes, count};
     return 0;
 }

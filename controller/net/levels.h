@@ -3,7 +3,7 @@
  * A node reports it in the hello of each connection. A broker's registration stores it, too, so it
  * is known while the broker is down. That of a controller is known only while it is connected.
  *
- * admin.c and peers.c call it on the controller's thread. */
+ * It runs on the controller's thread. */
 #ifndef CONTROLLER_NET_LEVELS_H
 #define CONTROLLER_NET_LEVELS_H
 
@@ -18,5 +18,12 @@ MUST_USE int levels_of_nodes(struct controller *c, struct decision *d,
 
 /* Checks the hello of a controller. False: it is too old and was refused; `conn` is freed. */
 bool levels_admit_controller(struct controller *c, struct controller_conn *conn);
+
+/* Releases before d5b0371d cannot run beside this one. The first function refuses the message of
+ * such a broker, and then returns false; `conn` is freed. The second one halts this controller if
+ * the sender of a Raft message is such a controller, and is active. */
+bool levels_admit_broker(struct controller *c, struct controller_conn *conn,
+                         const struct rpc_msg *msg);
+void levels_check_leader(struct controller *c, const struct controller_conn *conn);
 
 #endif

@@ -159,10 +159,12 @@ def section_e2e() -> Iterator[Job]:
     yield Job(servers, ("sh", "-c", "scripts/fetch-s3-servers" + " || true" * (not IS_STRICT)), needs_network=True, counts=False)
     azurite = "Azurite is fetched"
     yield Job(azurite, ("sh", "-c", "scripts/fetch-azurite" + " || true" * (not IS_STRICT)), needs_network=True, counts=False)
-    prepared = "the clients and the previous release of the soak test are prepared"
-    yield Job(prepared, ("tests/e2e/soak/everything", BUILD, "--install"), (GCC, INSTALLED), cores=1, needs_network=True, counts=False)
+    released = "the earlier releases are built"
+    yield Job(released, ("python3", "tests/e2e/support/releases.py"), (GCC,), cores=1, counts=False)
+    prepared = "the clients of the soak test are prepared"
+    yield Job(prepared, ("tests/e2e/soak/everything", BUILD, "--install"), (released, INSTALLED), cores=1, needs_network=True, counts=False)
     needs = {**dict.fromkeys(WITH_PROMETHEUS, fetched), **dict.fromkeys(WITH_KUBERNETES, kubernetes), **dict.fromkeys(WITH_JAVA, INSTALLED),
-             "everything": prepared}
+             "everything": prepared, "upgrade": released}
     for name in ("failures", "selection"):
         yield Script(f"runner/{name}", (f"tests/runner/{name}", str(TOP / BUILD)), (GCC,))
     # The soak test comes last, when little but the simulator runs beside it.

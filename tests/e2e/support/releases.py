@@ -9,7 +9,8 @@ import subprocess
 import tempfile
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
-PREVIOUS = "326a1721"
+RELEASES = ("18f3334", "505c9426", "326a1721", "d5b0371d")
+PREVIOUS = RELEASES[-1]
 PROGRAMS = "cli/jackdaw broker/jackdaw-broker controller/jackdaw-controller"
 
 
@@ -32,3 +33,8 @@ def build_release(commit: str) -> pathlib.Path | None:
         if not kept.exists():
             pathlib.Path(directory, "programs").rename(kept)
     return kept
+
+
+if __name__ == "__main__":
+    for release in RELEASES:
+        build_release(release)

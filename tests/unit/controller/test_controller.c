@@ -77,6 +77,7 @@ static void dial(struct script *s, uint32_t tag)
     m.hello.role = tag == TAG_SESSION ? RPC_ROLE_SESSION : RPC_ROLE_STREAM;
     m.hello.node_id = 1;
     m.hello.incarnation = INCARNATION;
+    m.hello.level_max = META_LEVEL;
     send_msg(s, conn, &m);
     *(tag == TAG_SESSION ? &s->session : &s->stream) = conn;
 }

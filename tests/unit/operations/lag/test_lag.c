@@ -241,7 +241,6 @@ Claim(a_partition_with_many_offsets_gets_several_requests)
     rig_run_ms(&rig, MEASURE_MS);
     cr_assert_eq(end_offsets_step(&ends, RIG_PARTITIONS), END_OFFSETS_DONE);
     cr_assert_eq(shard->calls.client.correlation, 2);
-    cr_assert_not(ends.lacks_lags);
     const struct topic_ends *t = end_offsets_find(&ends, rig.topic_id);
     cr_assert_eq(end_offsets_lag(t, 0, (struct lag_range){1, .end_offset = -1}), 2);
     end_offsets_close(&ends);
