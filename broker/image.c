@@ -413,6 +413,15 @@ static void on_tier(struct shard *s, const struct meta_record *record)
     if (p != NULL && tier_commit_refresh(p)) partition_on_tier(p);
 }
 
+static void on_trim(struct shard *s, const struct meta_record *record)
+{
+    struct partition *p = shard_partition(s, record->trim.topic_id, record->trim.partition);
+    if (p == NULL) return;
+
+    (void)tier_commit_refresh(p);
+    partition_on_tier(p);
+}
+
 static void on_mirror(struct shard *s, const struct meta_record *record, bool has_new_config)
 {
     const struct meta_topic *topic = NULL;
@@ -476,6 +485,7 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
     case META_BROKER_REMOVED:
     case META_TOPIC: services_on_topics_changed(s); return;
     case META_TIER: on_tier(s, record); return;
+    case META_TRIM: on_trim(s, record); return;
     case META_MIRROR_KINDS: on_mirror(s, record, has_new_config); return;
     case META_BUCKET:
     case META_PRODUCER_IDS:
@@ -513,7 +523,8 @@ static bool apply_batch(struct shard *s, struct meta_batch batch,
         meta_apply(&s->image, (uint64_t)h->base_offset, term, &batch, &why) != 0)
         return halt_diverged(s, h, why);
     for (uint32_t i = 0; i < batch.count; i++) {
-        if (batch.records[i].kind != META_TIER) s->roles_index = s->image.index;
+        enum meta_kind kind = batch.records[i].kind;
+        if (kind != META_TIER && kind != META_TRIM) s->roles_index = s->image.index;
     }
     if (become_current(s) || !s->is_current) return true;
     note_if_late(s, &batch);

@@ -22,7 +22,7 @@ endforeach
 meta_pb = static_library('meta-pb', proto_generated, include_directories: root,
   dependencies: protobuf_c, c_args: '-w', override_options: ['warning_level=0'])
 meta = static_library('meta',
-  files('meta/meta_check.c', 'meta/meta_image.c', 'meta/meta_snapshot.c', 'meta/meta_terms_image.c', 'meta/meta_wire.c', 'meta/pb.c', 'rpc.c',
+  files('meta/meta_check.c', 'meta/meta_image.c', 'meta/meta_snapshot.c', 'meta/meta_terms_image.c', 'meta/meta_wire.c', 'meta/trim.c', 'meta/pb.c', 'rpc.c',
         'meta/best_log.c', 'meta/history.c', 'meta/meta_history.c', 'meta/known_loss.c', 'meta/meta_acl_filter.c', 'meta/meta_lookup.c', 'meta/meta_mirror_check.c', 'meta/meta_mirror_image.c', 'meta/meta_security_check.c', 'meta/meta_security_image.c',
         'config/topic_configs.c', 'config/group_configs.c', 'config/duration.c', 'meta/topic_names.c',
         'config/subscription_configs.c', 'metrics/otlp.c',

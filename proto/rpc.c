@@ -320,7 +320,8 @@ PB_TABLE(tier_change, struct rpc_tier_change, Pb__TierChange,
     PB_RANGE(partition, 0, INT32_MAX),
     PB_NUMBER(leader_epoch),
     PB_BOOL(is_start_only),
-    PB_STRUCT(state, tier_state))
+    PB_STRUCT(state, tier_state),
+    PB_BOOL(is_trim))
 
 MESSAGE(alter_tiers,
     PB_NUMBER(id),

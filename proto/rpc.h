@@ -179,6 +179,7 @@ struct rpc_tier_change {
     int32_t leader_epoch;
     bool is_start_only;     /* Only the start of `state` counts, unless there is no record yet. */
     struct meta_tier state; /* Its version follows the one on which it is based. */
+    bool is_trim;           /* That start is also a trim, and creates no record. Level 8. */
 };
 
 /* A change that is invalid, so that it must not be sent again. */

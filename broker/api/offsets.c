@@ -289,7 +289,7 @@ bool handle_offset_for_leader_epoch(struct shard *s, struct request *r, struct s
 
 /* ---- DeleteRecords ---- */
 
-static bool fill_delete_topic(struct shard *s, struct request *r,
+static bool fill_delete_topic(struct shard *s, struct request *r, bool reports_commit,
                               const struct delete_records_request_topic *requested, uint32_t *slot,
                               struct delete_records_response_topic *out)
 {
@@ -303,6 +303,8 @@ static bool fill_delete_topic(struct shard *s, struct request *r,
             .partition_index = op->partition,
             .low_watermark = op->error == KAFKA_NONE ? op->delete_records.log_start : -1,
             .error_code = op->error,
+            .is_committed = reports_commit && op->error == KAFKA_NONE &&
+                            op->delete_records.trim >= op->delete_records.before,
         };
     }
     *out = (struct delete_records_response_topic){.name = requested->name,
@@ -322,7 +324,7 @@ static void join_delete(struct shard *s, struct request *r)
     const struct delete_records_request_topic *requested = ok ? q.topics.items : NULL;
     uint32_t slot = 0;
     for (int32_t i = 0; ok && i < q.topics.count; i++) {
-        ok = fill_delete_topic(s, r, &requested[i], &slot, &topics[i]);
+        ok = fill_delete_topic(s, r, q.reports_commit, &requested[i], &slot, &topics[i]);
     }
     if (!ok) {
         too_large(s, r);

@@ -12,6 +12,7 @@
 /* How long a change may wait. A recovery distrusts leaders and ISRs anyway, so their changes wait
  * until a failover is over. It finds the objects of partitions in the bucket. */
 #define ROLES_DELAY_MS 1000
+#define TRIMS_DELAY_MS 10000 /* Kafka Streams trims all the time. */
 #define OBJECTS_DELAY_MS 60000
 /* The pause between two writes grows with their cost: 20 s for 100,000 partitions. */
 #define PAUSE_MIN_MS 100
@@ -155,6 +156,7 @@ static uint64_t delay_of(const struct meta_image *image, const struct meta_recor
     if (r->kind == META_TIER || r->kind == META_BUCKET) return OBJECTS_DELAY_MS;
     if (r->kind == META_NOOP || r->kind == META_BROKER_STATE || r->kind == META_PRODUCER_IDS)
         return ROLES_DELAY_MS;
+    if (r->kind == META_TRIM) return TRIMS_DELAY_MS;
     if (r->kind != META_PARTITION) return 0;
 
     const struct meta_partition *p =

@@ -187,7 +187,8 @@ void partition_on_tier(struct partition *p)
     if (!life_is_open(p->state)) return;
 
     partition_mark_changed(p);
-    (void)idle_sessions_notify(p, false); /* The log start offset may have changed. */
+    /* The log start offset may have changed. */
+    (void)idle_sessions_notify(p, !TAILQ_EMPTY(&p->waiters.deletes));
     const struct meta_partition *state = image_state(p);
     if (state == NULL || loss_is_detected(&p->loss)) return;
     if (p->state == PARTITION_TRUNCATING || retention_maybe_reset_leader(p, state)) {

@@ -214,7 +214,7 @@ struct shard {
     const struct broker_options *options;
     uint32_t number; /* From 1: its actor. */
     struct meta_image image;
-    uint64_t roles_index; /* The last decision with more than the objects of partitions. */
+    uint64_t roles_index; /* The last decision with more than objects and trims. */
     struct partition_host host;
     struct log_bursts log_bursts;
     struct partition *partitions; /* uthash, by key. */

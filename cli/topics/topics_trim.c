@@ -25,6 +25,7 @@
 struct cut {
     int64_t before;    /* The requested start offset. */
     int64_t new_start; /* -1: the leader has not confirmed it. */
+    bool is_uncommitted; /* The leader has confirmed it, but the metadata do not have it. */
 };
 
 /* The arrays have an item for each partition of the metadata. */
@@ -178,7 +179,7 @@ static void plan(struct trim *t)
         if (s == NULL) continue;
         t->logs[i].is_wanted = true;
         t->logs[i].time_ms = t->time_ms;
-        t->cuts[i] = (struct cut){s->offset, -1};
+        t->cuts[i] = (struct cut){.before = s->offset, .new_start = -1};
     }
     check_names(t);
     if (admin->cause == NULL) check_mirrors(t);
@@ -196,7 +197,8 @@ static const void *build_deletion(struct leader_query *q, const struct partition
     const struct trim *t = q->context;
     struct delete_records_request *request = pool_take(&q->pool, 1, sizeof *request);
     struct delete_records_request_topic *topic = NULL;
-    /* The leader waits for its followers, and must answer before the connection times out. */
+    request->reports_commit = true;
+    /* The leader waits for other nodes, and must answer before the connection times out. */
     request->timeout_ms = (int32_t)q->admin->timeout_ms / 2;
     for (size_t i = 0; i < count; i++) {
         if (topic == NULL || list[i]->topic != list[i - 1]->topic) {
@@ -222,7 +224,10 @@ static void note_result(struct leader_query *q, struct slice topic,
         return;
     }
     int64_t index = leaders_answer(q, topic, p->partition_index, p->error_code);
-    if (index >= 0) t->cuts[index].new_start = p->low_watermark;
+    if (index < 0) return;
+
+    t->cuts[index].new_start = p->low_watermark;
+    t->cuts[index].is_uncommitted = !p->is_committed;
 }
 
 static void read_deletion(struct leader_query *q, const void *message)
@@ -259,9 +264,10 @@ static void apply(struct trim *t)
     bool *is_open = pool_take(&t->m->pool, t->m->partition_count, sizeof *is_open);
     for (size_t i = 0; i < t->m->partition_count; i++) {
         struct cut *cut = &t->cuts[i];
-        is_open[i] = t->logs[i].is_wanted && cut->before > t->logs[i].start;
-        if (!is_open[i]) cut->new_start = t->logs[i].start;
-        if (is_open[i] && t->command->o->dry_run) cut->new_start = cut->before;
+        /* Also below the start: a replica that is down may still have those records. */
+        is_open[i] = t->logs[i].is_wanted && cut->before > 0;
+        if (is_open[i] && !t->command->o->dry_run) continue;
+        cut->new_start = cut->before > t->logs[i].start ? cut->before : t->logs[i].start;
     }
     if (t->command->o->dry_run) return;
 
@@ -335,6 +341,20 @@ static void print_table(const struct trim *t)
            total > 0 ? "up to " : "", total, total == 1 ? "record" : "records",
            total > 0 ? " (transaction markers count, too)" : "");
     if (!is_confirmed) puts("The partitions with - have not confirmed a deletion.");
+    if (total > 0 && !t->command->o->dry_run)
+        puts("Running brokers remove the files within minutes. A segment that also has later "
+             "records\nstays on disk until those are deleted, too.");
+}
+
+static void warn_if_uncommitted(const struct trim *t)
+{
+    bool is_uncommitted = false;
+    for (size_t i = 0; i < t->m->partition_count; i++) is_uncommitted |= t->cuts[i].is_uncommitted;
+    if (!is_uncommitted || admin_is_foreign(t->admin)) return;
+
+    (void)fflush(stdout);
+    fail("warning: the records can return if a replica that has missed this trim becomes the "
+         "leader. To prevent that, run `jackdaw features upgrade`, and then this command again");
 }
 
 static void warn_of_schemas(const struct trim *t)
@@ -374,5 +394,6 @@ int topics_trim(struct topics_command *c)
     else
         print_table(&t);
     warn_of_schemas(&t);
+    warn_if_uncommitted(&t);
     return admin->cause == NULL ? EXIT_OK : admin_report(admin);
 }

@@ -193,6 +193,8 @@ enum canary {
     CANARY_tier_trusts_metadata,
     CANARY_tier_uploads_unstable,
     CANARY_tombstones_early,
+    CANARY_trim_forgotten,
+    CANARY_trim_uncommitted,
     CANARY_truncate_corruption,
     CANARY_truncate_to_watermark,
     CANARY_trusts_term,

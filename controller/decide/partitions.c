@@ -4,6 +4,7 @@
 #include "controller/decide/leader_election.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/trim.h"
 
 struct partition_change partition_change_of(const struct meta_image *image,
                                             const struct meta_topic *topic, int32_t number)
@@ -268,7 +269,9 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     to->leader_epoch = from->leader_epoch;
     if (needs_new_epoch(from, to)) to->leader_epoch++;
     partition_write(d, c->topic->id, c->number, to);
-    if (c->fork.cause != HISTORY_CREATION)
+    if (c->fork.cause != HISTORY_CREATION) {
         meta_record_fork(&d->records[d->count - 1], &c->fork.parent, c->fork.cause, c->fork.offset);
+        trim_set_for_fork(&d->records[d->count - 1], from, c->fork.trim);
+    }
     write_losses(d, &c->added_losses);
 }

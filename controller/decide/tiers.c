@@ -7,16 +7,13 @@
 #include "proto/config/topic_configs.h"
 
 /* Computes the state after the change. Returns false if the change is ignored. */
-static bool next_state(const struct meta_partition *p, int32_t sender,
-                       const struct rpc_tier_change *change, struct meta_tier *out)
+static bool next_state(const struct meta_partition *p, const struct rpc_tier_change *change,
+                       struct meta_tier *out)
 {
-    bool leads = p->leader == sender && p->leader_epoch == change->leader_epoch;
-    if (!leads && !CANARY(tier_no_fence)) return false;
-
     const struct meta_tier *old = p->tier, *new = &change->state;
     if (change->is_start_only && old == NULL) {
         *out = meta_tier_empty(new->start, new->start_epoch, new->is_copy);
-        return true;
+        return !change->is_trim;
     }
     if (change->is_start_only) {
         *out = *old;
@@ -28,6 +25,21 @@ static bool next_state(const struct meta_partition *p, int32_t sender,
     uint64_t version = (old != NULL ? old->version : 0) + 1;
     if (CANARY(tier_no_fence)) out->version = version;
     return out->version == version;
+}
+
+/* Returns false if the partition cannot be trimmed. */
+static bool add_trim(const struct meta_image *image, const struct rpc_tier_change *change,
+                     struct decision *d)
+{
+    const struct meta_topic *topic = meta_topic_by_id(image, change->topic_id);
+    if (meta_feature_level(image, META_FEATURE_METADATA) < META_LEVEL_HISTORY) return false;
+    if (!change->is_start_only || meta_topic_is_mirrored(topic)) return false;
+
+    if (change->state.start > topic->partitions[change->partition].trim) {
+        *decision_add(d, META_TRIM) = (struct meta_record){
+            META_TRIM, .trim = {change->topic_id, change->partition, change->state.start}};
+    }
+    return true;
 }
 
 /* A mirror's rewind lowers the tier end (DESIGN 17.8). Every release accepts that for a copy, so
@@ -82,10 +94,17 @@ uint32_t decide_alter_tiers(const struct meta_image *image, const struct rpc_msg
         const struct rpc_tier_change *change = &request->alter_tiers.changes[i];
         const struct meta_partition *p =
             meta_partition_find(image, change->topic_id, change->partition);
+        if (p == NULL) continue;
+        bool leads = p->leader == sender && p->leader_epoch == change->leader_epoch;
+        if (!leads && !CANARY(tier_no_fence)) continue;
+        if (change->is_trim && !add_trim(image, change, d)) continue;
+
         struct meta_record r = {.kind = META_TIER};
         r.tier.topic_id = change->topic_id;
         r.tier.partition = change->partition;
-        if (p == NULL || !next_state(p, sender, change, &r.tier.state)) continue;
+        if (!next_state(p, change, &r.tier.state)) continue;
+        /* A first state may have been proposed before the trim was committed. */
+        meta_tier_raise_start(&r.tier.state, p->trim, -1);
 
         const char *why;
         if (meta_check(image, &r, &why) == 0) {
@@ -95,8 +114,8 @@ uint32_t decide_alter_tiers(const struct meta_image *image, const struct rpc_msg
             refusals[refusal_count++].position = i;
         }
     }
-    decision_cause(d, "broker %d changed the objects of %u partition%s", sender, d->count,
-                   d->count == 1 ? "" : "s");
+    decision_cause(d, "broker %d made %u change%s to log start offsets or objects", sender,
+                   d->count, d->count == 1 ? "" : "s");
     struct meta_generation generation = request->alter_tiers.generation;
     if (image->bucket_id != 0 && generation.number > image->generation.number) {
         *decision_add(d, META_BUCKET) =

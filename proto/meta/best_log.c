@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/trim.h"
 
 /* A log agrees with all records that were committed until this point. */
 struct rank {
@@ -152,11 +153,21 @@ static int64_t committed_end(const struct meta_partition *p, const struct histor
     return offset > 0 ? offset : 0;
 }
 
+/* A log that has nothing left continues at the partition's trim, even if it is of another history.
+ */
+static int64_t inherited_trim(const struct meta_partition *p, const struct candidate_log *chosen)
+{
+    int64_t own = trim_of(p, &chosen->histories);
+    return chosen->end <= own && own < p->trim ? p->trim : own;
+}
+
 int64_t best_log_loss_offset(const struct meta_partition *p, const struct candidate_log *chosen,
                              const struct candidate_log *logs, uint32_t count)
 {
     const struct histories histories = meta_histories(p);
     int64_t offset = committed_end(p, &histories, chosen, logs, count);
+    int64_t trimmed = lower(inherited_trim(p, chosen), p->trim);
+    if (trimmed > offset) offset = trimmed;
     bool has_objects = p->tier != NULL && !p->tier->is_copy;
     return has_objects && p->tier->end > offset ? p->tier->end : offset;
 }
@@ -181,12 +192,10 @@ static struct best_log_fork fork_after_recovery(const struct meta_partition *p,
     return fork;
 }
 
-struct best_log_fork best_log_fork(const struct meta_partition *p,
-                                   const struct candidate_log *chosen,
-                                   const struct candidate_log *logs, uint32_t count)
+static struct best_log_fork fork_at_election(const struct meta_partition *p,
+                                             const struct candidate_log *chosen,
+                                             const struct candidate_log *logs, uint32_t count)
 {
-    if (p->history.cause == HISTORY_RECOVERY) return fork_after_recovery(p, chosen, logs, count);
-
     struct best_log_fork fork = {.parent = meta_histories(p),
                                  .cause = p->copy_end > 0 ? HISTORY_COPY : HISTORY_ELECTION,
                                  .offset = best_log_loss_offset(p, chosen, logs, count)};
@@ -197,5 +206,19 @@ struct best_log_fork best_log_fork(const struct meta_partition *p,
         fork.parent = chosen->histories;
         fork.offset = lower(fork.offset, m.common_end);
     }
+    return fork;
+}
+
+struct best_log_fork best_log_fork(const struct meta_partition *p,
+                                   const struct candidate_log *chosen,
+                                   const struct candidate_log *logs, uint32_t count)
+{
+    struct best_log_fork fork = p->history.cause == HISTORY_RECOVERY
+                                    ? fork_after_recovery(p, chosen, logs, count)
+                                    : fork_at_election(p, chosen, logs, count);
+    /* Two histories do not differ where both are trimmed. */
+    fork.trim = inherited_trim(p, chosen);
+    int64_t trimmed = lower(fork.trim, trim_of(p, &fork.parent));
+    if (trimmed > fork.offset) fork.offset = trimmed;
     return fork;
 }

@@ -58,6 +58,7 @@ struct best_log_fork {
     struct histories parent;
     enum history_cause cause;
     int64_t offset;
+    int64_t trim; /* Of the new history. */
 };
 
 /* The new history usually follows the partition's, and forks where the loss begins. It follows the

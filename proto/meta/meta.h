@@ -138,6 +138,12 @@ struct meta_mirror_log {
     struct id_set outdated; /* The replicas that have missed it, until they join the ISR. */
 };
 
+/* The trim of a history that a fork has given up (trim.h). Zeroed: none. */
+struct earlier_trim {
+    struct log_history history;
+    int64_t offset;
+};
+
 /* ---- Records. Strings are slices: of the request, of a decoded batch, or of an image. ---- */
 
 enum meta_kind {
@@ -170,6 +176,7 @@ enum meta_kind {
     META_MIRROR_SETTING = 27,
     META_MIRROR_TOPIC = 28,  /* The complete state of a mirrored topic, without its offsets. */
     META_MIRROR_REWIND = 29, /* The rewind offset of one partition. */
+    META_TRIM = 35,          /* A higher trim of one partition (trim.h). Level 8. */
 };
 
 /* Why replicas move. The values are stored. */
@@ -297,6 +304,10 @@ struct meta_record {
             int32_t copy_epoch;
             int64_t copy_end;
             int64_t assigned_ms;
+            bool has_trim; /* Its fork does not inherit the partition's trim, but has `trim`. */
+            int64_t trim;  /* Also in snapshots. */
+            uint32_t earlier_trim_count; /* Only in snapshots. */
+            struct earlier_trim earlier_trims[1];
             uint32_t loss_count; /* The losses that it adds; in snapshots, all. */
             struct known_loss losses[KNOWN_LOSSES_MAX];
             int32_t accepted_epoch; /* It accepts the losses up to this one; 0: none. */
@@ -334,6 +345,11 @@ struct meta_record {
             int32_t partition;
             struct meta_tier state;
         } tier;
+        struct {
+            struct uuid topic_id;
+            int32_t partition;
+            int64_t offset;
+        } trim;
         struct {
             uint64_t id;
             struct meta_generation generation;
@@ -452,6 +468,8 @@ struct meta_partition {
     uint64_t created_index; /* The decision that added it; 0: unknown, as after an import. */
     uint64_t changed_index; /* The decision that last changed it. */
     struct meta_tier *tier; /* Owned. NULL: nothing was uploaded. Level 6. */
+    int64_t trim;           /* Of the current history (trim.h). Level 8. */
+    struct earlier_trim earlier_trim;
 };
 
 /* Returns the replication factor. During a reassignment there are more replicas. The smaller of the

@@ -209,6 +209,9 @@ static const char *partition_fault(const struct meta_record *r)
             return fail("a history has a negative number");
     }
 
+    if (r->partition.trim < 0 || r->partition.earlier_trims[0].offset < 0)
+        return fail("a trim is negative");
+
     if (r->partition.loss_count > KNOWN_LOSSES_MAX) return fail("too many losses");
     for (uint32_t i = 0; i < r->partition.loss_count; i++) {
         if (!known_loss_is_valid(&r->partition.losses[i])) return fail("a loss is invalid");
@@ -307,6 +310,7 @@ const char *meta_record_fault(const struct meta_record *r)
         return NULL;
     case META_VOTERS: return voters_fault(r);
     case META_TIER: return tier_fault(r);
+    case META_TRIM: return r->trim.offset > 0 ? NULL : fail("the offset of a trim is not positive");
     case META_BUCKET: return r->bucket.id != 0 ? NULL : fail("the bucket id is 0");
     case META_SECURITY_KINDS: return meta_security_record_fault(r);
     case META_MIRROR_KINDS: return meta_mirror_record_fault(r);
@@ -364,6 +368,10 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
         if (meta_partition_find(image, r->tier.topic_id, r->tier.partition) != NULL) return NULL;
         return fail("topic id %s has no partition %d", id_text(&r->tier.topic_id).text,
                     r->tier.partition);
+    case META_TRIM:
+        if (meta_partition_find(image, r->trim.topic_id, r->trim.partition) != NULL) return NULL;
+        return fail("topic id %s has no partition %d", id_text(&r->trim.topic_id).text,
+                    r->trim.partition);
     case META_SECURITY_KINDS: return meta_security_conflict(&image->security, r);
     case META_MIRROR_KINDS: return meta_mirror_conflict(image, r);
     case META_BUCKET:
@@ -489,6 +497,13 @@ static const char *fail_partition(const struct meta_topic *topic, int32_t number
     return fail("partition %s-%d: %s", topic->name, number, what);
 }
 
+static const char *check_trim(const struct meta_image *image, const struct meta_record *r)
+{
+    const struct meta_topic *topic = meta_topic_by_id(image, r->trim.topic_id);
+    if (r->trim.offset > topic->partitions[r->trim.partition].trim) return NULL;
+    return fail_partition(topic, r->trim.partition, "its trim does not rise");
+}
+
 static const char *check_bucket(const struct meta_image *image, const struct meta_record *r)
 {
     if (image->bucket_id == 0) return NULL;
@@ -517,6 +532,7 @@ static const char *check_next(const struct meta_image *image, const struct meta_
         fault = check_tier(image, r);
         if (fault == NULL) return NULL;
         return fail_partition(meta_topic_by_id(image, r->tier.topic_id), r->tier.partition, fault);
+    case META_TRIM: return check_trim(image, r);
     case META_BUCKET: return check_bucket(image, r);
     case META_MIRROR_KINDS: return meta_mirror_next_fault(image, r);
     case META_PRODUCER_IDS:

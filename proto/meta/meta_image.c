@@ -10,6 +10,7 @@
 #include "proto/meta/meta_history.h"
 #include "proto/meta/meta_internal.h"
 #include "proto/meta/topic_names.h"
+#include "proto/meta/trim.h"
 
 /* ---- Applying records. One function per kind; each assumes a validated record. ---- */
 
@@ -228,6 +229,8 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         topic->partition_count++;
         image->partition_count++;
         meta_history_apply(image, NULL, r, &next);
+        next.trim = r->partition.trim;
+        if (r->partition.earlier_trim_count > 0) next.earlier_trim = r->partition.earlier_trims[0];
     } else {
         struct meta_partition *old = &topic->partitions[number];
         count_partition(image, topic, old, -1);
@@ -237,7 +240,9 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         next.created_index = old->created_index;
         next.tier = old->tier;
         next.losses = old->losses;
+        const struct histories before = meta_histories(old);
         meta_history_apply(image, old, r, &next);
+        trim_inherit(old, &before, r, &next);
         derive_isr_exits(old, &next);
         note_election(old, r);
     }
@@ -434,6 +439,9 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
         return;
     case META_VOTERS: apply_voters(image, r); return;
     case META_TIER: apply_tier(image, r); return;
+    case META_TRIM:
+        meta_partition_find(image, r->trim.topic_id, r->trim.partition)->trim = r->trim.offset;
+        return;
     case META_BUCKET:
         image->bucket_id = r->bucket.id;
         image->generation = r->bucket.generation;

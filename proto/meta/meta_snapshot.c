@@ -104,6 +104,9 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     const struct histories histories = meta_histories(p);
     r.partition.history_count = histories.count;
     memcpy(r.partition.histories, histories.list, histories.count * sizeof histories.list[0]);
+    r.partition.trim = p->trim;
+    r.partition.earlier_trim_count = p->earlier_trim.offset > 0;
+    r.partition.earlier_trims[0] = p->earlier_trim;
     r.partition.created_index = p->created_index;
     r.partition.removed_mask = p->removed_mask;
     r.partition.isr_exit_count = p->isr_exit_count;
@@ -319,13 +322,20 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                    &r->partition.elr,       &r->partition.last_known_elr,
                                    &r->partition.adding,    &r->partition.removing,
                                    &r->partition.successor, &r->partition.offline};
-    const int64_t numbers[] = {r->partition.partition,      r->partition.leader,
-                               r->partition.leader_epoch,   r->partition.partition_epoch,
-                               r->partition.restored_epoch, r->partition.promoted_epoch,
-                               r->partition.move_reason,    r->partition.clean_epoch_count,
-                               r->partition.copy_epoch,     r->partition.copy_end,
-                               r->partition.assigned_ms,    r->partition.removed_mask};
-    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 448, "a new field is hashed");
+    const int64_t numbers[] = {r->partition.partition,
+                               r->partition.leader,
+                               r->partition.leader_epoch,
+                               r->partition.partition_epoch,
+                               r->partition.restored_epoch,
+                               r->partition.promoted_epoch,
+                               r->partition.move_reason,
+                               r->partition.clean_epoch_count,
+                               r->partition.copy_epoch,
+                               r->partition.copy_end,
+                               r->partition.assigned_ms,
+                               r->partition.removed_mask,
+                               r->partition.trim};
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 504, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
@@ -335,6 +345,8 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
     _Static_assert(sizeof(struct log_history) == 24, "it has no padding");
     hash = XXH64(r->partition.histories, r->partition.history_count * sizeof(struct log_history),
                  hash);
+    hash = XXH64(r->partition.earlier_trims,
+                 r->partition.earlier_trim_count * sizeof(struct earlier_trim), hash);
     hash = XXH64(&r->partition.created_index, sizeof r->partition.created_index, hash);
     return XXH64(numbers, sizeof numbers, hash_losses(r, hash));
 }

@@ -71,6 +71,10 @@ PB_TABLE(known_loss, struct known_loss, Pb__KnownLoss,
     PB_BOOL(is_certain),
     PB_BOOL(is_accepted))
 
+PB_TABLE(earlier_trim, struct earlier_trim, Pb__EarlierTrim,
+    PB_STRUCT(history, history),
+    PB_NUMBER(offset))
+
 RECORD(partition,
     PB_UUID(topic_id),
     PB_NUMBER(partition),
@@ -98,6 +102,9 @@ RECORD(partition,
     PB_RANGE(accepted_epoch, 0, INT32_MAX),
     PB_BOOL(was_synced),
     PB_NUMBER(move_reason),
+    PB_BOOL(has_trim),
+    PB_NUMBER(trim),
+    PB_ARRAY(earlier_trims, earlier_trim_count, earlier_trim),
     PB_NUMBER(assigned_ms))
 
 RECORD(config,
@@ -179,6 +186,11 @@ RECORD(tier,
     PB_UUID(topic_id),
     PB_RANGE(partition, 0, INT32_MAX),
     PB_STRUCT(state, tier_state))
+
+RECORD(trim,
+    PB_UUID(topic_id),
+    PB_RANGE(partition, 0, INT32_MAX),
+    PB_NUMBER(offset))
 
 RECORD(bucket,
     PB_NUMBER(id),
@@ -279,6 +291,7 @@ PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     X(QUOTA,          quota)          \
     X(QUOTA_REMOVED,  quota_removed)  \
     X(TIER,           tier)           \
+    X(TRIM,           trim)           \
     X(BUCKET,         bucket)         \
     X(MIRROR,         mirror)         \
     X(MIRROR_REMOVED, mirror_removed) \
@@ -312,6 +325,8 @@ static int32_t level_of_record(const struct meta_record *r)
     if (r->kind == META_TOPIC_SOFT_DELETED || r->kind == META_TOPIC_RESTORED)
         return META_LEVEL_RESTORE;
     if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;
+    if (r->kind == META_TRIM || (r->kind == META_PARTITION && r->partition.has_trim))
+        return META_LEVEL_HISTORY;
     if (r->kind == META_TIER || r->kind == META_BUCKET) return META_LEVEL_TIER;
     if (r->kind == META_CONFIG && r->config.type == META_CONFIG_CLIENT_METRICS)
         return META_LEVEL_SHARE;

@@ -188,6 +188,7 @@ static struct meta_record draw(struct reader *r, const struct meta_image *image)
     static const char *const names[] = {"a", "b", "", ".", "a b"};
     struct meta_record record = {.kind = (enum meta_kind)(read_u8(r) % (META_MIRROR_REWIND + 2))};
     const struct meta_broker *broker;
+    if (record.kind == 0) record.kind = META_TRIM;
 
     switch ((int)record.kind) {
     case META_BROKER: return draw_broker(r, image);
@@ -220,6 +221,11 @@ static struct meta_record draw(struct reader *r, const struct meta_image *image)
         break;
     case META_PRODUCER_IDS: record.producer_ids.next = read_u8(r); break;
     case META_TIER: return draw_tier(r);
+    case META_TRIM:
+        record.trim.topic_id.bytes[0] = read_u8(r) % 4;
+        record.trim.partition = read_u8(r) % 4 - 1;
+        record.trim.offset = read_u8(r) - 1;
+        break;
     case META_BUCKET:
         record.bucket.id = read_u8(r);
         record.bucket.generation.number = read_u8(r);

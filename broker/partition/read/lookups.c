@@ -255,7 +255,10 @@ void partition_delete_records(struct partition *p, struct op *op)
         op_finish(p->host, op, KAFKA_OFFSET_OUT_OF_RANGE);
         return;
     }
-    op->delete_records.log_start = retention_delete_below(p, before);
+    int64_t start = partition_log_start(p);
+    op->delete_records.before = before;
+    op->delete_records.log_start = before > start ? before : start;
+    op->delete_records.trim = retention_trim(p, before);
     waiters_add(p, op);
     waiters_on_follower(p);
 }

@@ -46,7 +46,8 @@
     X(OUTDATED,            "this replica has missed a rewind for the mirror") \
     X(BEHIND_SOURCE,       "the mirror's source has deleted the next records") \
     X(SOURCE_BATCH,        "the next batch of the mirror's source cannot follow this empty log") \
-    X(COPY_CHOSEN,         "an operator has chosen another copy")
+    X(COPY_CHOSEN,         "an operator has chosen another copy") \
+    X(BEHIND_TRIM,         "the new leader's log ends below the trim")
 /* clang-format on */
 
 enum verdict_reason {

@@ -160,6 +160,7 @@ struct op {
         struct {
             int64_t before; /* -1: the high watermark. */
             int64_t log_start;
+            int64_t trim; /* The response waits until the metadata have it. */
         } delete_records;
         struct {
             /* Results. */

@@ -25,6 +25,9 @@ struct tier_commit {
     struct meta_tier *state; /* While it is pending. */
     int64_t start;           /* -1: none is pending. */
     int32_t start_epoch;
+    int64_t trim; /* 0: none is pending. It is sent when the other two have ended. */
+    int32_t trim_epoch;
+    uint64_t trim_ms; /* When it was requested. */
 };
 
 struct tier_commits {
@@ -57,19 +60,34 @@ static void move_to(struct tier_commit *c, struct tier_commit_list *list)
     c->list = list;
 }
 
-/* The controller ignores a state that it has already, with the start that it carries. So a pending
- * start is sent again at once. */
+/* A proposal has ended, so the next one is sent at once. The controller may have ignored the start
+ * that a repeated state has carried. */
+static void send_rest(struct tier_commit *c)
+{
+    if (c->state != NULL) return;
+
+    bool has_rest = c->start >= 0 || c->trim > 0;
+    move_to(c, has_rest ? &c->partition->host->tier.commits->unsent : NULL);
+}
+
 static void end_state(struct tier_commit *c, enum tier_commit_result result)
 {
     free(c->state);
     c->state = NULL;
     c->result = result;
-    move_to(c, c->start < 0 ? NULL : &c->partition->host->tier.commits->unsent);
+    send_rest(c);
 }
 
 static const struct meta_partition *image_state(const struct partition *p)
 {
     return meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+}
+
+/* Rule 5. A request with a very short timeout still gets one attempt. */
+static bool is_abandoned(const struct tier_commit *c)
+{
+    const struct partition *p = c->partition;
+    return TAILQ_EMPTY(&p->waiters.deletes) && env_now_ms(p->host->env) >= c->trim_ms + RESEND_MS;
 }
 
 /* Ends the proposals that the image has decided. Returns whether there were any. */
@@ -84,10 +102,14 @@ static bool settle(struct tier_commit *c)
         c->start >= 0 && (is_fenced || (committed != NULL && committed->start >= c->start));
     bool ends_state = c->state != NULL &&
                       (is_fenced || (committed != NULL && committed->version >= c->state->version));
+    bool ends_trim = c->trim > 0 && (is_fenced || state->trim >= c->trim || is_abandoned(c));
+    if (!ends_start && !ends_state && !ends_trim) return false;
+
     if (ends_start) c->start = -1;
+    if (ends_trim) c->trim = 0;
     if (ends_state) end_state(c, is_fenced ? TIER_COMMIT_FENCED : TIER_COMMIT_DONE);
-    if (c->state == NULL && c->start < 0) move_to(c, NULL);
-    return ends_start || ends_state;
+    send_rest(c);
+    return true;
 }
 
 static struct tier_commit *begin(struct partition *p)
@@ -137,6 +159,25 @@ void tier_commit_start(struct partition *p, int64_t start, int32_t epoch)
     struct tier_commit *c = begin(p);
     c->start = start;
     c->start_epoch = epoch;
+}
+
+int64_t tier_commit_trimmed(const struct partition *p)
+{
+    const struct meta_partition *state = image_state(p);
+    return state != NULL ? state->trim : 0;
+}
+
+void tier_commit_trim(struct partition *p, int64_t offset, int32_t epoch)
+{
+    CHECK(offset <= p->replica.high_watermark);
+    if (offset <= tier_commit_trimmed(p)) return;
+
+    struct tier_commit *c = begin(p);
+    c->trim_ms = env_now_ms(p->host->env);
+    if (offset <= c->trim) return;
+
+    c->trim = offset;
+    c->trim_epoch = epoch;
 }
 
 void tier_commit_bucket(struct partition_host *host, uint64_t bucket_id)
@@ -231,6 +272,8 @@ static struct rpc_tier_change change_of(const struct tier_commit *c)
                      : meta_tier_empty(c->start, c->start_epoch, p->config.is_compacted),
     };
     if (c->start >= 0) meta_tier_raise_start(&change.state, c->start, c->start_epoch);
+    change.is_trim = c->state == NULL && c->start < 0;
+    if (change.is_trim) change.state = meta_tier_empty(c->trim, c->trim_epoch, false);
     return change;
 }
 

@@ -1,5 +1,5 @@
-/* tier_commit.h -- commits the state of a partition's objects in the metadata (DESIGN 16), and
- * keeps p->tier.committed equal to the image. Runs on the thread of the shard.
+/* tier_commit.h -- commits a partition's trim and the state of its objects in the metadata (DESIGN
+ * 6.21, 16), and keeps p->tier.committed equal to the image. Runs on the thread of the shard.
  *
  * The shard sends a proposal again until the image has it, or the leader epoch ends. When
  * p->tier.committed changes or a proposal ends, the shard calls partition_on_tier(), which marks
@@ -10,6 +10,7 @@
  *   (3) `start` never decreases. `end` decreases only if the old or the new state is a copy, or
  *       in a mirror's rewind.
  *   (4) A proposal waits while metadata.version is below META_LEVEL_TIER.
+ *   (5) A trim is not sent again when no DeleteRecords waits for it any more.
  */
 #ifndef BROKER_PARTITION_STEPS_TIER_COMMIT_H
 #define BROKER_PARTITION_STEPS_TIER_COMMIT_H
@@ -40,6 +41,12 @@ void tier_commit_start(struct partition *p, int64_t start, int32_t epoch);
 
 /* Returns the start that is proposed and not committed yet; -1: none. */
 int64_t tier_commit_pending_start(const struct partition *p);
+
+/* Raises the trim (proto/meta/trim.h), and `start` if there is a record. It needs
+ * META_LEVEL_HISTORY, and is otherwise like tier_commit_start(). It is done when
+ * tier_commit_trimmed() has reached `offset`. */
+void tier_commit_trim(struct partition *p, int64_t offset, int32_t epoch);
+int64_t tier_commit_trimmed(const struct partition *p);
 
 /* Proposes the cluster's bucket ID, which is not 0. It is done when host->image->bucket_id is not
  * 0. The first proposal of any broker wins. */

@@ -5,6 +5,7 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/throttling.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/tier_commit.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -219,7 +220,8 @@ void waiters_on_watermark(struct partition *p)
     notify_watchers(p);
 }
 
-/* Returns whether all in-sync followers have reached this log start offset. */
+/* Returns whether all in-sync followers have reached this log start offset. They serve consumers,
+ * and Kafka's low watermark is the lowest start of the live replicas (KIP-107). */
 static bool have_all_started_at(const struct partition *p, int64_t log_start)
 {
     for (uint32_t i = 0; i < p->replica.peer_count; i++) {
@@ -236,6 +238,7 @@ void waiters_on_follower(struct partition *p)
     OP_LIST_EACH_SAFE(op, &p->waiters.deletes, next)
     {
         int64_t start = op->delete_records.log_start;
+        if (tier_commit_trimmed(p) < op->delete_records.trim) continue;
         if (partition_log_start(p) >= start && have_all_started_at(p, start))
             finish(p, op, KAFKA_NONE);
     }

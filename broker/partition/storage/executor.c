@@ -72,6 +72,10 @@ static void log_new_start(const struct partition *p, const struct verdict *v)
             "%s-%d: replicating from offset %lld (had %lld to %lld): earlier records are in the "
             "bucket",
             p->topic, p->key.partition, offset, start, end);
+    } else if (reason == REASON_BEHIND_TRIM) {
+        log_burst(p->host->env, LOG_INFO,
+                  "%s-%d: the log ends at %lld: continuing at the trim, %lld", p->topic,
+                  p->key.partition, end, offset);
     } else if (reason == REASON_DIFFERS_FROM_BUCKET) {
         log_burst(
             p->host->env, LOG_WARN,

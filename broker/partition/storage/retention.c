@@ -10,6 +10,8 @@
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/wall_clock.h"
+#include "proto/meta/meta_history.h"
+#include "proto/meta/trim.h"
 
 /* For the check of the bucket, with a full disk or a corrupt batch. */
 #define URGENT_WAIT_MS 5000
@@ -94,13 +96,25 @@ static bool awaits_first_batch(const struct partition *p, const struct meta_part
     return t->is_copy || !partition_leads(p);
 }
 
+/* New records below the trim would be hidden. A mirror's records have the source's offsets. */
+static bool maybe_reset_to_trim(struct partition *p, const struct meta_partition *state)
+{
+    if (journal_written(p->journal) >= state->trim || partition_is_mirrored(p)) return false;
+    if (p->mover.is_swapping) return true;
+
+    struct proof proof = proof_below(PROOF_REQUESTED, state->trim);
+    executor_apply(p, verdict_start_again(REASON_BEHIND_TRIM, state->trim, proof));
+    return true;
+}
+
 bool retention_maybe_reset_leader(struct partition *p, const struct meta_partition *state)
 {
     CHECK(p->state == PARTITION_READY);
 
     const struct meta_tier *t = p->tier.committed;
-    if (t == NULL || state->leader != p->host->options->id || CANARY(tier_keeps_diverged))
-        return false;
+    if (state->leader != p->host->options->id) return false;
+    if (t == NULL) return maybe_reset_to_trim(p, state); /* Otherwise t->start includes the trim. */
+    if (CANARY(tier_keeps_diverged)) return false;
     if (partition_needs_download(p)) return maybe_reset_for_download(p);
     if (awaits_first_batch(p, state)) return false;
 
@@ -284,7 +298,12 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
 
 /* ---- The log start offset ---- */
 
-int64_t retention_delete_below(struct partition *p, int64_t offset)
+static int32_t epoch_at(const struct partition *p, int64_t offset)
+{
+    return offset >= journal_start(p->journal) ? epochs_of(journal_epochs(p->journal), offset) : -1;
+}
+
+void retention_delete_below(struct partition *p, int64_t offset)
 {
     CHECK(partition_leads(p));
     CHECK(offset <= p->replica.high_watermark);
@@ -293,28 +312,34 @@ int64_t retention_delete_below(struct partition *p, int64_t offset)
         waiters_on_log_start(p); /* First: idle sessions get only one notice. */
         executor_raise_start(p, offset, PROOF_REQUESTED);
     } else if (offset > partition_log_start(p)) {
-        bool is_local = offset >= journal_start(p->journal);
-        tier_commit_start(p, offset, is_local ? epochs_of(journal_epochs(p->journal), offset) : -1);
-        return offset;
+        tier_commit_start(p, offset, epoch_at(p, offset));
     }
-    return partition_log_start(p);
 }
 
-/* Tiering may also have ended before the offset of a DeleteRecords was committed. */
-static void continue_deletions(struct partition *p)
+int64_t retention_trim(struct partition *p, int64_t offset)
 {
-    if (TAILQ_EMPTY(&p->waiters.deletes)) return;
+    if (meta_feature_level(p->host->image, META_FEATURE_METADATA) < META_LEVEL_HISTORY ||
+        CANARY(trim_uncommitted)) {
+        retention_delete_below(p, offset);
+        return 0;
+    }
+    /* Also below the log start offset: a replica that is down may still have those records. */
+    tier_commit_trim(p, offset, epoch_at(p, offset));
+    return offset;
+}
 
+/* Returns the offset of the waiting DeleteRecords that need no commit. Below META_LEVEL_HISTORY,
+ * tiering may have ended before their offset was committed. */
+static int64_t local_deletion(const struct partition *p)
+{
     int64_t offset = 0;
     const struct op *op;
     TAILQ_FOREACH(op, &p->waiters.deletes, wait)
     {
-        if (op->delete_records.log_start > offset) offset = op->delete_records.log_start;
+        if (op->delete_records.trim == 0 && op->delete_records.log_start > offset)
+            offset = op->delete_records.log_start;
     }
-    waiters_on_log_start(p);
-    if (!partition_is_tiered(p))
-        executor_raise_start(p, lower(offset, p->replica.high_watermark), PROOF_REQUESTED);
-    waiters_on_follower(p);
+    return lower(offset, p->replica.high_watermark);
 }
 
 /* An adopted manifest may have other records than this log, and the log start offset of another
@@ -327,18 +352,38 @@ static bool awaits_reset(const struct partition *p)
     return p->tier.takeover != 0 || partition_unreconciled_from(p) < end;
 }
 
+static int64_t own_trim(const struct partition *p, const struct meta_partition *state)
+{
+    const struct histories log = meta_log_histories(state, NULL, partition_last_epoch(p));
+    return trim_of(state, &log);
+}
+
+/* Returns the offset below which this log's records are to be deleted now, whatever its role is. */
+static int64_t decided_start(const struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    if (state == NULL) return 0;
+
+    bool leads = partition_leads(p) && p->replica.leader_epoch == state->leader_epoch;
+    int64_t start = leads ? state->trim : own_trim(p, state), local = local_deletion(p);
+    if (local > start) start = local;
+    if (partition_is_tiered(p)) start = p->tier.committed->start;
+    /* Another replica's records above its high watermark may still be truncated. */
+    return lower(start, leads ? p->replica.written : p->replica.high_watermark);
+}
+
 void retention_on_tier(struct partition *p)
 {
-    if (p->state != PARTITION_READY || p->tier.committed == NULL) return;
+    if (p->state != PARTITION_READY) return;
     if (loss_is_detected(&p->loss)) return; /* Its checkpoint must not change. */
 
-    continue_deletions(p);
-    if (awaits_reset(p) || retention_is_newer_than_start(p)) return;
-
-    /* A follower's records above its high watermark may still be truncated. */
-    int64_t limit = partition_leads(p) ? p->replica.written : p->replica.high_watermark;
-    executor_raise_start(p, lower(p->tier.committed->start, limit), PROOF_REQUESTED);
-    apply_local(p);
+    if (!TAILQ_EMPTY(&p->waiters.deletes)) waiters_on_log_start(p);
+    if (!awaits_reset(p) && !retention_is_newer_than_start(p)) {
+        executor_raise_start(p, decided_start(p), PROOF_REQUESTED);
+        apply_local(p);
+    }
+    waiters_on_follower(p);
 }
 
 static void apply_total(struct partition *p)

@@ -2,10 +2,11 @@
  *
  * Without tiering, the leader applies the topic's retention, and followers use its log start
  * offset. With tiering, the metadata have the log start offset (steps/tier.h), broker/tier/ applies
- * the topic's retention, and each replica applies the local retention by itself.
+ * the topic's retention, and each replica applies the local retention by itself. With or
+ * without it, each replica applies the trim that the metadata have (proto/meta/trim.h).
  *
  *   (1) Local retention removes only records below the committed tier end.
- *   (2) A leader's log reaches the tier end, and agrees with the bucket there.
+ *   (2) A leader's log reaches the trim and the tier end, and agrees with the bucket there.
  *   (3) The snapshot of the producers at a new local start is durable first, unless that fails.
  *   (4) It removes records only after this replica has found their objects. With a full disk or a
  *       corrupt batch, it waits a few seconds at most, and keeps only what is known to be missing.
@@ -23,9 +24,12 @@
 /* Called every log.retention.check.interval.ms. */
 void retention_apply(struct partition *p);
 
-/* DeleteRecords, on the leader. Returns the new log start offset, which may not be committed yet.
- */
-int64_t retention_delete_below(struct partition *p, int64_t offset);
+/* DeleteRecords, on the leader. Returns the trim that must be committed before the response; 0
+ * below META_LEVEL_HISTORY. */
+int64_t retention_trim(struct partition *p, int64_t offset);
+
+/* Raises the leader's log start offset as retention does: without a trim. */
+void retention_delete_below(struct partition *p, int64_t offset);
 
 /* Applies the committed log start offset and the local retention, without a wait for the next
  * check. A full disk or a corrupt batch also removes segments that are in the bucket. */

@@ -134,7 +134,7 @@ void mirrored_follow_start(struct partition *p)
 
     int64_t start = p->mirror.source_start;
     if (start > p->replica.high_watermark) start = p->replica.high_watermark;
-    if (start > partition_log_start(p)) (void)retention_delete_below(p, start);
+    if (start > partition_log_start(p)) retention_delete_below(p, start);
 }
 
 static void restart_higher(struct partition *p, int64_t offset)

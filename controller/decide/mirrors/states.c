@@ -8,6 +8,7 @@
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/topic_names.h"
+#include "proto/meta/trim.h"
 #include "proto/mirror/settings.h"
 
 /* ---- Records ---- */
@@ -316,8 +317,9 @@ static void fork_at_rewind(const struct meta_partition *p, int64_t offset, struc
     const struct meta_tier *t = p->tier;
     int64_t lowest = t == NULL ? 0 : t->is_copy ? t->start : t->end;
     const struct histories histories = meta_histories(p);
-    meta_record_fork(&d->records[d->count - 1], &histories, HISTORY_REWIND,
-                     offset > lowest ? offset : lowest);
+    if (offset < lowest) offset = lowest;
+    meta_record_fork(&d->records[d->count - 1], &histories, HISTORY_REWIND, offset);
+    trim_set_for_fork(&d->records[d->count - 1], p, offset < p->trim ? offset : p->trim);
 }
 
 /* `offsets` are the topic's, with the changes so far. */

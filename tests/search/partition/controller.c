@@ -25,7 +25,7 @@
 
 _Static_assert(WAIT_MS < LOG_END_SILENCE_MS, "a report counts for the whole wait");
 /* No decision depends on created_index or on the offsets of losses. */
-_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 232,
+_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 272,
                "a new field needs its place in struct metadata");
 
 static const struct uuid LAST_INCARNATION = {{1}}, NEW_INCARNATION = {{2}};

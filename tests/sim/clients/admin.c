@@ -36,6 +36,9 @@ struct admin_client {
     struct uuid deleted[DELETED_MAX];
     uint64_t undeleted; /* Successful restores. */
     uint64_t done[ACTION_COUNT];
+    uint32_t trim_count;         /* Without a response. */
+    struct ledger_log *trim_log; /* NULL: the next response may be that of another request. */
+    int64_t trim_before;
     /* Of a schedule. The context of a request is the number of its order. */
     uint32_t order_count;
     uint32_t sent_count;
@@ -307,6 +310,10 @@ static void send_trim(struct admin_client *a, uint32_t broker, const struct clie
                                                  .partitions = {&partition, 1}};
     struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 3000};
     a->is_in_flight = client_send(&a->c, broker, KAFKA_API_DELETE_RECORDS, &q, context_of(a), true);
+    if (!a->is_in_flight || a->c.delay_ms > 0) return;
+
+    a->trim_log = a->trim_count++ == 0 ? ledger_log(a->c.cluster, t->id, t->name, number) : NULL;
+    a->trim_before = before;
 }
 
 static void delete_records(struct admin_client *a)
@@ -504,10 +511,20 @@ enum admin_action admin_find_action(const char *name)
 
 /* ---- The turn. ---- */
 
+static void on_trimmed(struct admin_client *a, uint32_t broker, int16_t error)
+{
+    CHECK(a->trim_count > 0);
+
+    a->trim_count--;
+    if (a->trim_log != NULL && error == KAFKA_NONE)
+        ledger_acked_trim(a->trim_log, a->trim_before, &a->c.cluster->brokers[broker]);
+    a->trim_log = NULL;
+}
+
 static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
                         void *context)
 {
-    (void)broker;
+    if (api == KAFKA_API_DELETE_RECORDS) on_trimmed(admin_of(c), broker, error_of(api, message));
     if (api == KAFKA_API_RESTORE_TOPICS && message != NULL) {
         const struct restore_topics_response *response = message;
         const struct restore_topics_response_topic *topics = response->topics.items;

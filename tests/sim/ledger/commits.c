@@ -110,6 +110,7 @@ static void note_replica(struct ledger_log *log, const struct partition *p)
     if (r->role == REPLICA_LEADER) {
         asked_follow_retention(log, p);
         asked_follow_backlog(log, p);
+        trims_check_leader(log, p);
         int64_t before = log->start;
         log->start = partition_log_start(p);
         if (log->start > before && p->config.is_mirrored) failovers_on_start(log);

@@ -128,6 +128,9 @@ struct ledger_log {
     bool is_trimming; /* To its end. */
     int64_t trim_before;
     uint64_t trim_us;
+    int64_t trimmed;                 /* The last acknowledged offset; 0: none counts. */
+    struct meta_position trimmed_at; /* Of metadata that have it. */
+    int32_t trimmed_unclean_epoch;   /* In those; -1: all logs had one history until then. */
     uint64_t untiered_us;   /* When a replica last had the setting that deletes the objects. */
     int64_t untiered_end;   /* Of those objects. */
     int64_t untiered_start; /* The records below it were only there. */
@@ -280,6 +283,8 @@ void asked_follow_clock(const struct cluster_node *n);
 struct partition;
 void asked_follow_tiering(struct ledger_log *log, const struct partition *p);
 void asked_follow_retention(struct ledger_log *log, const struct partition *leader);
+/* [trimmed], in trims.c. */
+void trims_check_leader(struct ledger_log *log, const struct partition *leader);
 /* As in Kafka, records above the high watermark count for the size, written or not. */
 void asked_follow_backlog(struct ledger_log *log, const struct partition *leader);
 

@@ -92,7 +92,7 @@ static void delete_records(struct cluster_rig *r, int64_t offset)
     struct delete_records_request_partition part = {0, offset};
     struct delete_records_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC), {&part, 1}};
     cluster_rig_send(r, KAFKA_API_DELETE_RECORDS,
-                     &(struct delete_records_request){{&topic, 1}, 60000});
+                     &(struct delete_records_request){.topics = {&topic, 1}, .timeout_ms = 60000});
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
 }
 

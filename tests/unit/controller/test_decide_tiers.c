@@ -44,7 +44,8 @@ static enum outcome propose(struct fixture *f, int32_t sender, struct rpc_tier_c
     }
     if (f->d.count == 0) return IGNORED;
 
-    cr_assert_eq(meta_level_of(f->d.records, f->d.count), META_LEVEL_TIER);
+    cr_assert_eq(meta_level_of(f->d.records, f->d.count),
+                 change.is_trim ? META_LEVEL_HISTORY : META_LEVEL_TIER);
     cr_assert_eq(f->d.is_routine, bucket_id == 0);
     fixture_commit(f);
     return ACCEPTED;
@@ -79,6 +80,45 @@ Test(decide_tiers, only_the_leader_in_its_epoch_commits)
     cr_expect_eq(propose(f, 2, next, 0), IGNORED);
     next.leader_epoch = fixture_partition(f, "t", 0)->leader_epoch;
     cr_expect_eq(propose(f, 2, next, 0), ACCEPTED);
+    fixture_close(f);
+}
+
+static struct rpc_tier_change trim_at(int64_t offset)
+{
+    struct rpc_tier_change change = start_at(offset);
+    change.is_trim = true;
+    return change;
+}
+
+Test(decide_tiers, a_trim_needs_its_level_and_the_leader_and_only_rises)
+{
+    struct fixture *f = with_stores();
+    cr_expect_eq(propose(f, 1, trim_at(5), 0), IGNORED);
+    set_level(f, META_LEVEL_HISTORY);
+    cr_expect_eq(propose(f, 2, trim_at(5), 0), IGNORED);
+    cr_expect_eq(propose(f, 1, trim_at(5), 0), ACCEPTED);
+    cr_expect_eq(propose(f, 1, trim_at(5), 0), IGNORED);
+    cr_expect_eq(propose(f, 1, trim_at(4), 0), IGNORED);
+    fixture_fence(f, 1);
+    cr_expect_eq(propose(f, 1, trim_at(6), 0), IGNORED);
+    cr_expect_null(tier(f));
+
+    struct meta_image copy = {0};
+    meta_image_copy(&copy, &f->image);
+    cr_expect_eq(meta_topic_by_name(&copy, slice_of_text("t"))->partitions[0].trim, 5);
+    meta_image_close(&copy);
+    fixture_close(f);
+}
+
+Test(decide_tiers, the_objects_never_start_below_the_trim)
+{
+    struct fixture *f = with_stores();
+    set_level(f, META_LEVEL_HISTORY);
+    cr_expect_eq(propose(f, 1, trim_at(5), 0), ACCEPTED);
+    cr_expect_eq(propose(f, 1, manifest(1, 1, 0, 10), 0), ACCEPTED);
+    cr_expect(tier(f)->start == 5 && tier(f)->end == 10);
+    cr_expect_eq(propose(f, 1, trim_at(12), 0), ACCEPTED);
+    cr_expect(tier(f)->start == 12 && tier(f)->end == 12 && tier(f)->start_epoch == 3);
     fixture_close(f);
 }
 

@@ -186,7 +186,7 @@ static void tier_kinds(struct rpc_msg *m)
     static struct rpc_tier_refusal refusal = {3};
     struct meta_tier t = {1, 2, 3, 4, 5, true, true, 6, 7, {6, 7}, 8, 9,
                           "a/", 1, 2, 3, 4, 8, 5, 6, 7};
-    change = (struct rpc_tier_change){id_of(1), 2, 3, true, t};
+    change = (struct rpc_tier_change){id_of(1), 2, 3, true, t, true};
     m[RPC_ALTER_TIERS] =
         (struct rpc_msg){RPC_ALTER_TIERS, .alter_tiers = {3, 12, 4, 5, 1, &change, {6, 7, 8}}};
     m[RPC_ALTER_TIERS_REPLY] =

@@ -23,7 +23,7 @@ static struct rpc_log_end log_ends_with_epochs[] = {
 static struct rpc_replica_disk disks[] = {
     {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
     {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
-static struct rpc_tier_change tier_changes[] = {{ID(1), 2, 3, true, TIER}};
+static struct rpc_tier_change tier_changes[] = {{ID(1), 2, 3, true, TIER, false}};
 static struct rpc_tier_refusal tier_refusals[] = {{2}};
 static struct rpc_dir_load dir_loads[] = {{TEXT("/"), 1, 2, 0, true, true}};
 static struct rpc_replica_load replica_loads[] = {{ID(1), 2, 1, 3, 4, 5, true}};
@@ -221,6 +221,8 @@ static struct { struct meta_record record; const char *hex; } records[] = {
     {{META_TIER, .tier = {ID(1), 2, TIER}},
      "080410061a01632249ba01460a10010000000000000000000000000000ff10041a300801100418062008280a"
      "300138014204080c1007480855090000005a02612f600268027003780480010a88010690010e"},
+    {{META_TRIM, .trim = {.topic_id = ID(1), .partition = 2, .offset = 3}},
+     "080410061a016322199a02160a10010000000000000000000000000000ff10041806"},
     {{META_BUCKET, .bucket = {BIG, {5, 6, 7}}},
      "080410061a0163221bc20118090000000000010000120d08051106000000000000001807"},
     {{META_MIRROR, .mirror = {ID(1), TEXT("m"), TEXT("c"), true}},

@@ -589,7 +589,7 @@ Test(mirrored, writes_are_refused_with_the_name_of_the_mirror)
 
     struct delete_records_request_partition one = {.offset = 3};
     struct delete_records_request_topic topic = {slice_of_text("t"), {&one, 1}};
-    struct delete_records_request q = {{&topic, 1}, 1000};
+    struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 1000};
     const struct delete_records_response *a = rig_answer(
         &rig, rig_send(&rig, KAFKA_API_DELETE_RECORDS, 2, &q), KAFKA_API_DELETE_RECORDS, 2);
     const struct delete_records_response_topic *t = a->topics.items;
