@@ -48,7 +48,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'cluster/from_brokers.c', 'cluster/node_status.c', 'profiles/set.c', 'profiles/verb.c',
   'import/copy.c', 'import/image.c', 'import/plan.c', 'import/plan_defaults.c', 'import/plan_settings.c',
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'topics/throttle.c', 'records/produce.c',
-  'cluster/kubernetes.c', 'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/recover.c', 'topics/recover_copy.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
+  'cluster/kubernetes.c', 'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/accept_loss.c', 'topics/recover.c', 'topics/recover_copy.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
   'topics/topics_elect.c', 'topics/topics_show.c',
   'topics/details.c', 'topics/topics_trim.c',
   'records/encoder.c', 'records/produce_client.c', 'records/produce_loop.c', 'records/produce_topic.c', 'records/produce_transaction.c',

@@ -258,6 +258,7 @@ PB_TABLE(log_end, struct rpc_log_end, Pb__LogEnd,
     PB_NUMBER(end),
     PB_BOOL(had_more),
     PB_NUMBER(high_watermark),
+    PB_NUMBER(untiered_end),
     PB_ARRAY(epochs, epoch_count, log_epoch),
     PB_ARRAY(histories, history_count, history))
 

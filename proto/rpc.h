@@ -130,6 +130,8 @@ struct rpc_log_end {
     struct log_epoch epochs[LOG_EPOCHS_MAX];
     uint32_t history_count; /* What the log has recorded; 0: nothing. */
     struct log_history histories[HISTORIES_MAX];
+    /* The offsets below it were in the bucket, and a recovery of the quorum has lost that. */
+    int64_t untiered_end;
 };
 
 /* The state of a replica's disk. */

@@ -33,10 +33,6 @@ static void fill_partition(const struct request *r, const struct op *op, bool is
     if (r->version.number < 4) return;
     out->waits_for_space = is_future && op->log_size.future_waits;
     out->is_corrupt = !is_future && op->log_size.is_corrupt;
-    out->repaired_ms = is_future ? 0 : op->log_size.repaired_ms;
-    out->truncated_ms = is_future ? 0 : op->log_size.truncated_ms;
-    out->loss_ms = is_future ? 0 : op->log_size.loss_ms;
-    out->loss_offset = is_future ? 0 : op->log_size.loss_offset;
     out->remote_only_size = is_future ? 0 : op->log_size.remote_only_bytes;
     out->last_epoch = op->log_size.epoch;
     out->log_start = op->log_size.start;

@@ -31,6 +31,15 @@ static bool awaits_limits(const struct shard *s, const struct partition *p)
     return later != NULL && later_settings_changes(&s->image, p->topic, later, changes) > 0;
 }
 
+/* A recovery of the quorum has given up that the topic was tiered. The records below the log are
+ * then not served, and nothing else names them if the bucket has lost their manifest. */
+static bool has_lost_tiering(const struct partition *p)
+{
+    if (journal_start(p->journal) == 0 || partition_is_tiered(p)) return false;
+    if (p->config.tier.is_enabled || meta_last_recovery(p->host->image) == NULL) return false;
+    return later_settings_have_tiered(p->host->log_dirs->later, p->key.topic_id);
+}
+
 static void add_log_end(struct post_log_ends *post, struct partition *p)
 {
     p->log_ends.reported_epoch = p->replica.leader_epoch;
@@ -41,6 +50,7 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
         .epoch = partition_last_epoch(p),
         .end = journal_written(p->journal),
         .had_more = journal_dropped_valid(p->journal) || loss_is_detected(&p->loss),
+        .untiered_end = has_lost_tiering(p) ? journal_start(p->journal) : 0,
         .high_watermark = p->replica.high_watermark,
     };
     report->epoch_count = partition_last_epochs(p, report->epochs);

@@ -1,6 +1,7 @@
 /* Checks of replication: the state of partitions, settings, throttles and damage. */
 #include <stdlib.h>
 
+#include "cli/base/times.h"
 #include "cli/doctor/checks.h"
 
 #define SAFE_FACTOR 3
@@ -367,7 +368,7 @@ static void check_broker_settings(struct report *r, const struct facts *facts)
     }
 }
 
-/* This list and the next may be cut short, so the users' topics come first. */
+/* The list may be cut short, so the users' topics come first. */
 static void note_kept(struct report *r, struct kept_files_array kept)
 {
     size_t count = 0;
@@ -383,37 +384,55 @@ static void note_kept(struct report *r, struct kept_files_array kept)
                    count - KEPT_NAMED_MAX));
 }
 
-static void note_losses(struct report *r, struct record_loss_array losses)
+static bool is_alike(const struct record_loss *a, const struct record_loss *b)
 {
-    if (losses.count <= 0) return;
-
-    struct names names = {0};
-    bool is_one_topic = true;
-    for (int internal = 0; internal <= 1; internal++) {
-        EACH (loss, losses) {
-            if (is_internal_topic(chars_of(loss->topic)) != internal) continue;
-            is_one_topic &= slice_equal(loss->topic, losses.items->topic);
-            names_add(r, &names, ", ", "%s-%d%s", chars_of(loss->topic), loss->partition,
-                      loss->from_offset >= 0
-                          ? say(r, " from offset %lld on", (long long)loss->from_offset)
-                          : "");
-        }
-    }
-    const char *topic = chars_of(losses.items->topic);
-    report_note(r, say(r,
-                       "partitions that may have lost records in the last 24 hours: %s (see "
-                       "`jackdaw why%s%s`)",
-                       say_names(r, &names), names.count > NAMES_MAX ? " --json" : "",
-                       is_one_topic ? say(r, " %s%s", operand_prefix(topic), topic) : ""));
+    return a->is_certain == b->is_certain && slice_equal(a->cause, b->cause);
 }
 
-/* A loss is only a note: nothing can undo it, and it would be a finding for a day. */
+/* One finding for `first` and the later losses that are alike. */
+static void report_losses(struct report *r, struct record_loss_array all,
+                          const struct record_loss *first)
+{
+    struct names names = {0};
+    const struct record_loss *last = first;
+    long long partition_count = 1;
+    int64_t wall_ms = 0;
+    for (const struct record_loss *loss = first; loss < all.items + all.count; loss++) {
+        if (!is_alike(loss, first)) continue;
+        partition_count += !loss_is_of_same_partition(loss, last);
+        last = loss;
+        if (loss->wall_ms > wall_ms) wall_ms = loss->wall_ms;
+        names_add(r, &names, ", ", "%s-%d %s", chars_of(loss->topic), loss->partition,
+                  loss_offsets_text(&r->pool, loss));
+    }
+    char when[TIME_TEXT_SIZE];
+    report_finding(r, first->is_certain ? DOCTOR_LOST_RECORDS : DOCTOR_POSSIBLE_LOSS,
+                   partition_count == 1 ? say_partition_object(r, first->topic, first->partition)
+                                        : say_count(r, partition_count, "partition"),
+                   say(r, "committed records %s lost: %s. Cause, at %s: %s",
+                       first->is_certain ? "are" : "may be", say_names(r, &names),
+                       time_to_text(wall_ms, when), chars_of(first->cause)),
+                   say(r,
+                       "Produce the records again if you can, and check the offsets of the "
+                       "consumer groups. Then review and accept the loss with `%s`.",
+                       losses_command(&r->pool, all)));
+}
+
+static void check_losses(struct report *r, struct record_loss_array all)
+{
+    EACH (loss, all) {
+        const struct record_loss *first = all.items;
+        while (!is_alike(first, loss)) first++;
+        if (first == loss) report_losses(r, all, first);
+    }
+}
+
 static void check_damage(struct report *r, const struct replicas_health *replicas)
 {
     if (replicas->error.size > 0)
         report_not_checked(r, "lost records and corruption", "the replicas",
                            chars_of(replicas->error));
-    note_losses(r, replicas->losses);
+    check_losses(r, replicas->losses);
     note_kept(r, replicas->kept);
     EACH (c, replicas->copies) {
         report_finding(r, DOCTOR_SET_ASIDE, say_partition_object(r, c->topic, c->partition),

@@ -36,6 +36,7 @@
     X(GROUP_FAULT,          "group-fault",          "error")       \
     X(SHARE_FAULT,          "share-fault",          "error")       \
     X(CORRUPT_REPLICA,      "corrupt-replica",      "error")       \
+    X(LOST_RECORDS,         "lost-records",         "error")       \
     X(STORE_ACCESS,         "store-access",         "error")       \
     X(STORE_MARKER,         "store-marker",         "error")       \
     X(STORE_MISSING,        "store-missing",        "error")       \
@@ -49,6 +50,7 @@
     X(BACKUP,               "backup",               "warning")     \
     X(MIRROR_FAILING,       "mirror-failing",       "warning")     \
     X(CLOCK,                "clock",                "warning")     \
+    X(POSSIBLE_LOSS,        "possible-loss",        "warning")     \
     X(SET_ASIDE,            "set-aside",            "warning")     \
     X(UNKNOWN_DIRECTORY,    "unknown-directory",    "warning")     \
     X(DISK_SPACE,           "disk-space",           "warning")     \

@@ -170,8 +170,7 @@ int survey_replicas(const void *target)
     struct metadata m = {0};
     begin(&s, target);
     (void)metadata_read_topics(&m, &s.admin, NULL);
-    struct replicas_health result =
-        replicas_examine(&s.admin, &s.pool, &m, NULL, -1, clock_wall_ms() - LOSS_RECENT_MS);
+    struct replicas_health result = replicas_examine(&s.admin, &s.pool, &m, NULL, -1);
     int status = end(&s, &schema_replicas_health, &result);
     metadata_close(&m);
     return status;

@@ -15,7 +15,6 @@
 #define GROUP_UNUSED_MS 86400000LL
 #define GROUP_WATCH_MS 6000u      /* Consumers commit every 5 s by default. */
 #define GROUP_ALERT_RECORDS 10000 /* As in the alert JackdawGroupLag. */
-#define LOSS_RECENT_MS 86400000LL
 #define DISK_FREE_PERCENT 15 /* As in the alert JackdawDiskNearlyFull. */
 
 /* Returns what must precede a name or a shell word in a command, so that it is no option. */

@@ -4,17 +4,9 @@
 
 #include "cli/health/copies.h"
 #include "cli/health/health.h"
+#include "cli/health/losses.h"
 
 /* clang-format off */
-/* A partition's last election, repair or truncation that may have lost records. The losses of the
- * day before it have affected no offset below `from_offset`; -1: unknown. */
-#define RECORD_LOSS(T, F, A, P, S, N) \
-    F(T, STR, topic,       0, ANY, 0) \
-    F(T, I32, partition,   0, ANY, 0) \
-    F(T, I64, wall_ms,     0, ANY, 0) \
-    F(T, STR, cause,       0, ANY, 0) \
-    F(T, I64, from_offset, 0, ANY, -1)
-
 /* `health` is that of log_dir_health(). */
 #define DISK_HEALTH(T, F, A, P, S, N)     \
     F(T, I32,  broker,        0, ANY, 0)  \
@@ -40,18 +32,16 @@
     F(T, NSTR,         error,        0, ANY, NIL)
 /* clang-format on */
 
-DECLARE(RECORD_LOSS, record_loss);
 DECLARE(DISK_HEALTH, disk_health);
 DECLARE(REPLICAS_HEALTH, replicas_health);
 
 /* Like the checks of health.h. `topic` is the only topic of the metadata, or NULL if it has all.
- * `partition` is one of that topic, or -1 for all. Losses before `since_ms` are left out. */
+ * `partition` is one of that topic, or -1 for all. Accepted losses are listed only for a topic. */
 struct replicas_health replicas_examine(struct admin *admin, struct pool *pool,
                                         const struct metadata *m, const char *topic,
-                                        int32_t partition, int64_t since_ms);
+                                        int32_t partition);
 
-/* The caller owns the rows. That of a disk is the one of log_dir_json(), without its moves. */
-json_t *record_loss_json(const struct record_loss *loss);
+/* The caller owns the row. It is the one of log_dir_json(), without its moves. */
 json_t *disk_health_json(const struct disk_health *disk);
 
 #endif

@@ -15,7 +15,6 @@ DEFINE(MISMATCH_FIELDS, mismatch);
 DEFINE(TIERED_PARTITION, tiered_partition);
 DEFINE(TIERED_BROKER, tiered_broker);
 DEFINE(TIERS_HEALTH, tiers_health);
-DEFINE(RECORD_LOSS, record_loss);
 DEFINE(DISK_HEALTH, disk_health);
 DEFINE(REPLICAS_HEALTH, replicas_health);
 DEFINE(LATE_TXN, late_txn);
@@ -63,13 +62,6 @@ json_t *tiers_health_json(const struct tiers_health *h)
 }
 
 /* ---- Replicas. ---- */
-
-json_t *record_loss_json(const struct record_loss *loss)
-{
-    json_t *row = message_json(&schema_record_loss, loss);
-    json_object_set_new(row, "from_offset", known_json(loss->from_offset));
-    return row;
-}
 
 json_t *disk_health_json(const struct disk_health *disk)
 {

@@ -8,6 +8,7 @@
 #include "cli/base/table.h"
 #include "cli/client/reach.h"
 #include "cli/cluster/plan_facts.h"
+#include "cli/topics/accept_loss.h"
 #include "cli/topics/move_file.h"
 #include "cli/topics/mover.h"
 #include "cli/topics/recover.h"
@@ -265,6 +266,12 @@ static int run_recover(struct partitions_call *c)
     return recover(&c->recover, &c->admin, &c->m, &c->names);
 }
 
+static int run_accept(struct partitions_call *c)
+{
+    const struct accept_options o = {c->recover.yes, c->recover.plan, c->json};
+    return accept_loss(&o, &c->admin, &c->m, &c->names);
+}
+
 static const struct subcommand {
     struct subcommand_row row;
     int (*run)(struct partitions_call *c);
@@ -273,6 +280,7 @@ static const struct subcommand {
     {{"moves", 0, 0, "no partition; `jackdaw partitions move` starts a reassignment"}, list},
     {{"cancel", 0, SIZE_MAX, PARTITION_EXPECTED}, cancel},
     {{"recover", 1, SIZE_MAX, "a topic or " PARTITION_EXPECTED}, run_recover},
+    {{"accept-loss", 0, SIZE_MAX, "topics or partitions"}, run_accept},
     {{"plan", 0, SIZE_MAX, "topic names"}, propose},
 };
 
@@ -280,10 +288,12 @@ static int run(struct partitions_call *c, const struct subcommand *s)
 {
     if (s->run == move && (c->names.count > 0) == (c->from_file != NULL))
         return usage_error("partitions move: expected " PARTITION_EXPECTED ", or else --from-file");
+    if (s->run == run_accept && (c->names.count > 0) == c->all)
+        return usage_error("partitions accept-loss: expected topics or partitions, or else --all");
     if (throttle_parse("partitions move", c->throttle, &c->how.bytes_per_s) != EXIT_OK)
         return EXIT_USAGE;
     if (((s->run == move || s->run == cancel) && !c->how.is_dry_run) ||
-        (s->run == run_recover && c->recover.yes))
+        ((s->run == run_recover || s->run == run_accept) && c->recover.yes))
         where_set_destructive(&c->where, "partitions", s->row.name);
     if (!reach_admin(&c->admin, &c->where, c->timeout_ms / 1000)) return EXIT_FAILED;
 
@@ -308,7 +318,10 @@ static const char summary[] =
     "                             show the replicas of leaderless partitions and the\n"
     "                             offsets at risk; with --yes, elect the replica with\n"
     "                             the most up-to-date log (an unclean election),\n"
-    "                             or a longer copy that a broker has set aside\n\n"
+    "                             or a longer copy that a broker has set aside\n"
+    "  accept-loss TOPIC|PARTITION...\n"
+    "                             show the losses of records that `jackdaw doctor`\n"
+    "                             reports; with --yes, accept them\n\n"
     "A PARTITION is a topic and a number, such as orders-3.";
 
 int verb_partitions(int argc, char **argv)
@@ -331,25 +344,26 @@ int verb_partitions(int argc, char **argv)
                  .harmless = EVERY),
         OPT_FLAG("wait", 0, &c.how.wait, "move: wait for completion and show progress",
                  .of = "move", .harmless = "move cancel recover", .excludes = DRY_RUN),
-        OPT_FLAG("all", 0, &c.all, "cancel: all reassignments in progress", .of = "cancel",
-                 .harmless = "moves"),
+        OPT_FLAG("all", 0, &c.all, "cancel: all reassignments in progress; accept-loss: all losses",
+                 .of = "cancel accept-loss", .harmless = "moves"),
         OPT_DURATION("timeout", 0, &c.timeout_ms, 1000, 1000, 1000000000,
                      "timeout of requests (default: 10m); move: also of --wait", .of = EVERY),
-        OPT_DRY_RUN(&c.how.is_dry_run, .of = "move cancel recover"),
-        OPT_EXECUTE("yes", 0, &c.recover.yes, "recover: run the election (default: dry run)",
-                    .of = "recover", .harmless = EVERY),
+        OPT_DRY_RUN(&c.how.is_dry_run, .of = "move cancel recover accept-loss"),
+        OPT_EXECUTE("yes", 0, &c.recover.yes,
+                    "recover: run the election; accept-loss: accept (default: dry run)",
+                    .of = "recover accept-loss", .harmless = EVERY),
         OPT_TEXT("plan", 0, &c.recover.plan, "PLAN",
-                 "recover: fail if the state has changed since this plan was shown",
-                 .of = "recover", .harmless = "moves"),
+                 "recover, accept-loss: fail if the state has changed since this plan was shown",
+                 .of = "recover accept-loss", .harmless = "moves"),
         OPT_TEXT("copy", 0, &c.recover.copy, "COPY",
                  "recover: use this set-aside copy of the plan, or none", .of = "recover"),
-        OPT_FLAG("json", 0, &c.json, "moves, plan, recover: print JSON", .of = "moves plan recover",
-                 .harmless = EVERY),
+        OPT_FLAG("json", 0, &c.json, "moves, plan, recover, accept-loss: print JSON",
+                 .of = "moves plan recover accept-loss", .harmless = EVERY),
     };
     size_t chosen = 0;
     const struct usage usage = {
         .verb = "partitions",
-        .operands = "[move|moves|plan|cancel|recover] [PARTITION...]",
+        .operands = "[move|moves|plan|cancel|recover|accept-loss] [PARTITION...]",
         SUBCOMMANDS(subcommands, &chosen),
         .defaults = "moves",
         .read_only = "moves plan",

@@ -403,6 +403,10 @@ static int carry_out(struct admin *admin, const struct selection *s)
         struct elect_leaders_request_topic *t = POOL_ADD(&s->m->pool, leaderless);
         t->topic = slice_of_text(r->partition->topic->name);
         *POOL_ADD(&s->m->pool, t->partitions) = r->partition->number;
+        if (r->log == NULL) continue;
+        t->accepts_loss = true;
+        t->shown_epoch = r->log->epoch;
+        t->shown_end = r->log->end;
     }
     bool is_any = leaderless.count > 0;
     int status = is_any ? elect(admin, leaderless) : EXIT_OK;

@@ -55,14 +55,12 @@ static void end_list(struct why_report *r, const char *key, json_t *rows, size_t
 static void explain_loss(struct why_report *r, const struct record_loss *loss)
 {
     char when[WHEN_SIZE];
-    why_say(r, "%s-%d may have lost records at %s.", why_text(loss->topic), loss->partition,
-            why_when(r, loss->wall_ms, when));
+    why_say(r, "%s-%d %s records at %s%s.", why_text(loss->topic), loss->partition,
+            loss->is_certain ? "has lost" : "may have lost", why_when(r, loss->wall_ms, when),
+            loss->is_accepted ? "; this is accepted" : "");
     why_say(r, "  Cause: %s", why_text(loss->cause));
-    if (loss->from_offset >= 0)
-        why_say(r, "  Committed records from offset %lld on may be lost.",
-                (long long)loss->from_offset);
-    else
-        why_say(r, "  No running replica knows their offsets; see the logs of its brokers.");
+    why_say(r, "  Committed records %s %s lost.", loss_offsets_text(&r->pool, loss),
+            loss->is_certain ? "are" : "may be");
 }
 
 static void explain_corrupt(struct why_report *r, const struct replica_name *replica)
@@ -100,11 +98,13 @@ static json_t *kept_json(const struct kept_files *kept)
 static bool explain_replicas(struct why_report *r, const struct replicas_health *h)
 {
     EXPLAIN_EACH(r, "losses", h->losses, explain_loss, record_loss_json);
+    const char *command = losses_command(&r->pool, h->losses);
+    if (command != NULL) why_say(r, "  To review and accept the loss: %s", command);
     EXPLAIN_EACH(r, "corrupt", h->corrupt, explain_corrupt, corrupt_json);
     EXPLAIN_EACH(r, "set_aside", h->copies, explain_copy, set_aside_json);
     EXPLAIN_EACH(r, "kept", h->kept, explain_kept, kept_json);
     why_not_checked(r, DAMAGE, why_text(h->error));
-    return h->losses.count + h->corrupt.count + h->copies.count > 0;
+    return command != NULL || h->corrupt.count + h->copies.count > 0;
 }
 
 bool explain_damage(struct why_report *r, const char *topic, int32_t partition)
@@ -116,8 +116,7 @@ bool explain_damage(struct why_report *r, const char *topic, int32_t partition)
     }
     struct admin admin;
     why_admin_attempt(r, &admin);
-    struct replicas_health h =
-        replicas_examine(&admin, &r->pool, &r->metadata, topic, partition, 0);
+    struct replicas_health h = replicas_examine(&admin, &r->pool, &r->metadata, topic, partition);
     admin_close(&admin);
     return explain_replicas(r, &h);
 }
@@ -277,8 +276,7 @@ bool explain_health(struct why_report *r)
     }
     struct admin admin;
     why_admin_attempt(r, &admin);
-    struct replicas_health h = replicas_examine(&admin, &r->pool, &r->metadata, NULL, ANY_NUMBER,
-                                                r->now_ms - LOSS_RECENT_MS);
+    struct replicas_health h = replicas_examine(&admin, &r->pool, &r->metadata, NULL, ANY_NUMBER);
     bool is_damaged = explain_replicas(r, &h);
     explain_disks(r, h.disks);
     explain_certificates(r, &admin);

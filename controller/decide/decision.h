@@ -31,7 +31,7 @@ struct decision {
     struct mutation_quota *mutations; /* Of the client; NULL: no limit. */
     struct capacities *capacities;    /* topics/capacity.h; NULL: no limit. */
     bool may_lose_data;               /* Acknowledged records may be lost: operators must see it. */
-    bool may_lose_committed;          /* It is not known that they were only acks=0 or acks=1. */
+    uint32_t unclean_count;           /* Its elections that may lose committed records. */
     bool is_routine;        /* It is only logged for debugging, and the ring is not saved for it. */
     uint32_t slice_records; /* 0: no limit. */
     bool is_partial;        /* The slice is full, and more partitions may need a change. */

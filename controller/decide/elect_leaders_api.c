@@ -38,6 +38,7 @@ static void elect_preferred(const struct meta_image *image, const struct meta_to
 
 /* Elects the live replica with the most up-to-date log, whatever the topic's setting is. */
 static void elect_unclean(const struct meta_image *image, const struct log_ends *ends,
+                          const struct elect_leaders_request_topic *q,
                           const struct meta_topic *topic, int32_t number, struct decision *d,
                           struct elect_leaders_response_partition *out)
 {
@@ -55,7 +56,35 @@ static void elect_unclean(const struct meta_image *image, const struct log_ends 
                           "offset yet; try again in a second");
         return;
     }
-    unclean_elect(image, ends, topic, number, id, d);
+    /* The replica that the operator has seen may be gone, and a shorter log loses more. */
+    const struct candidate_log *log = &log_ends_find(ends, image, topic->id, number, id)->log;
+    bool is_shown =
+        q != NULL && q->accepts_loss && log->epoch == q->shown_epoch && log->end == q->shown_end;
+    unclean_elect(image, ends, topic, number, id, (struct election){LOSS_REQUESTED, is_shown}, d);
+}
+
+/* ---- Losses that an operator accepts. ---- */
+
+/* The record is written even without a pending loss. A controller that has got a snapshot from an
+ * earlier release may lack a loss that the brokers have. */
+static struct refusal accept_loss(const struct meta_image *image, const struct meta_topic *topic,
+                                  int32_t number, const struct elect_leaders_request_topic *q,
+                                  struct decision *d)
+{
+    struct partition_change c = partition_change_of(image, topic, number);
+    if (!uuid_equal(q->topic_id, topic->id))
+        return REFUSE(d, KAFKA_UNKNOWN_TOPIC_ID, "the topic was deleted and created again");
+    if (q->loss_epoch <= 0 || q->loss_epoch > c.to.partition_epoch)
+        return REFUSE(d, KAFKA_INVALID_REQUEST, "the partition has no such loss");
+    if (decision_has_partition(d, topic->id, number))
+        return REFUSE(d, KAFKA_INVALID_REQUEST, "the request names the partition twice");
+    if (d->count >= DECIDE_PARTITIONS_MAX)
+        return REFUSE(d, KAFKA_POLICY_VIOLATION, "the request has too many partitions");
+
+    partition_change_end(d, &c, true);
+    d->records[d->count - 1].partition.accepted_epoch = q->loss_epoch;
+    decision_cause(d, "an operator has accepted a loss of records");
+    return GRANTED;
 }
 
 /* ---- Copies that are set aside (DESIGN 6.18). ---- */
@@ -136,12 +165,14 @@ static void elect(const struct meta_image *image, const struct log_ends *ends, i
     if (topic == NULL || number < 0 || (uint32_t)number >= topic->partition_count) {
         out->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         out->error_message = slice_of_text("there is no such partition");
-    } else if (type == ELECTION_COPY) {
-        struct refusal refusal = choose_copy(image, topic, number, requested, d);
+    } else if (type == ELECTION_COPY || type == ELECTION_ACCEPT_LOSS) {
+        struct refusal refusal = type == ELECTION_COPY
+                                     ? choose_copy(image, topic, number, requested, d)
+                                     : accept_loss(image, topic, number, requested, d);
         out->error_code = refusal.error;
         out->error_message = refusal.text;
     } else if (type == ELECTION_UNCLEAN) {
-        elect_unclean(image, ends, topic, number, d, out);
+        elect_unclean(image, ends, requested, topic, number, d, out);
     } else {
         elect_preferred(image, topic, number, d, out);
     }
@@ -180,8 +211,9 @@ int decide_elect_leaders(const struct meta_image *image, const struct log_ends *
     CHECK(d->count == 0);
     *reply = (struct elect_leaders_response){0};
     int8_t type = request->election_type;
-    bool names_copies = type == ELECTION_COPY && request->topic_partitions.count >= 0;
-    if (type != ELECTION_PREFERRED && type != ELECTION_UNCLEAN && !names_copies) {
+    bool is_own = (type == ELECTION_COPY || type == ELECTION_ACCEPT_LOSS) &&
+                  request->topic_partitions.count >= 0;
+    if (type != ELECTION_PREFERRED && type != ELECTION_UNCLEAN && !is_own) {
         reply->error_code = KAFKA_INVALID_REQUEST;
         return 0;
     }

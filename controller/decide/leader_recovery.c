@@ -62,6 +62,7 @@ void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t
                                     .epoch_count = report->epoch_count};
     memcpy(e->log.epochs, report->epochs, sizeof e->log.epochs);
     e->had_more = report->had_more;
+    e->untiered_end = report->untiered_end;
 }
 
 void log_ends_close(struct log_ends *ends)
@@ -119,6 +120,141 @@ void log_ends_remove(struct log_ends *ends, const struct meta_image *image, stru
         HASH_DEL(ends->all, e);
         free(e);
     }
+}
+
+/* ---- What an election loses. ---- */
+
+/* What the replicas have reported before an election. */
+struct reports {
+    const struct meta_partition *state; /* Before the election. */
+    bool is_after_recovery;             /* Its order of ISR exits may be out of date. */
+    const struct log_end *chosen;
+    const struct log_end *last; /* Of the last member of the ISR; NULL: it has not reported. */
+    uint32_t count;
+    const struct log_end *ends[META_REPLICAS_MAX];
+    struct candidate_log logs[META_REPLICAS_MAX];
+};
+
+static struct reports reports_of(const struct partition_change *c, const struct log_ends *ends,
+                                 int32_t id)
+{
+    const struct meta_partition *p = &c->topic->partitions[c->number];
+    struct reports r = {.state = p, .is_after_recovery = p->history.cause == HISTORY_RECOVERY};
+    int32_t last = p->isr_exit_count > 0 ? p->isr_exits[p->isr_exit_count - 1].id : META_NOBODY;
+    for (uint32_t i = 0; i < p->replicas.count; i++) {
+        const struct log_end *e =
+            log_ends_find(ends, c->image, c->topic->id, c->number, p->replicas.ids[i]);
+        if (e == NULL) continue;
+        if (e->key.broker == id) r.chosen = e;
+        if (e->key.broker == last && !r.is_after_recovery) r.last = e;
+        r.ends[r.count] = e;
+        r.logs[r.count++] = e->log;
+    }
+    CHECK(r.chosen != NULL);
+    return r;
+}
+
+/* Returns whether the replica has lost more than its unsynced writes. Older metadata take every
+ * directory for an outdated one, so that tells nothing after a recovery of the quorum. */
+static bool is_damaged(const struct reports *r, const struct log_end *e)
+{
+    for (uint32_t i = 0; i < r->state->isr_exit_count && !r->is_after_recovery; i++) {
+        bool is_replaced = (r->state->replaced_exits >> i & 1) != 0;
+        if (is_replaced && r->state->isr_exits[i].id == e->key.broker) return true;
+    }
+    return e->had_more;
+}
+
+static bool ends_equally(const struct candidate_log *a, const struct candidate_log *b)
+{
+    return a->epoch == b->epoch && a->end == b->end;
+}
+
+/* Returns whether a replica knows that records beyond the chosen log were committed. */
+static bool knows_of_more(const struct reports *r)
+{
+    int64_t end = best_log_loss_offset(r->state, &r->chosen->log, r->logs, r->count);
+    if (r->chosen->log.end > end) end = r->chosen->log.end;
+    for (const struct candidate_log *log = r->logs; log < r->logs + r->count; log++) {
+        if (log->high_watermark <= end) continue;
+        /* Its high watermark may count records whose loss is recorded already. */
+        if (best_log_loss_offset(r->state, log, log, 1) > end) return true;
+    }
+    return false;
+}
+
+/* Returns whether the chosen log has lost records, and no other log makes up for that. */
+static bool is_only_damaged(const struct reports *r)
+{
+    for (uint32_t i = 0; i < r->count; i++) {
+        if (is_damaged(r, r->ends[i])) continue;
+        if (r->ends[i] == r->last || ends_equally(&r->logs[i], &r->chosen->log)) return false;
+    }
+    return true;
+}
+
+/* Returns whether the chosen log has every committed record. */
+static bool is_proven_complete(const struct reports *r)
+{
+    const struct meta_partition *p = r->state;
+    /* It never had a leader here. An import reports what it has found. */
+    bool is_first = p->history.cause == HISTORY_CREATION || p->history.cause == HISTORY_UNKNOWN;
+    if (is_first && p->history.first_epoch == p->leader_epoch) return true;
+
+    if (p->copy_end > 0) return false;
+    if (id_set_has(&p->elr, r->chosen->key.broker)) return !r->chosen->had_more;
+
+    /* The last member of the ISR had synced them all, and the best log contains its log. */
+    return p->was_synced && r->last != NULL && !is_damaged(r, r->last) &&
+           ends_equally(best_log(p, r->logs, r->count), &r->chosen->log);
+}
+
+static enum loss_cause find_cause(const struct reports *r)
+{
+    if (r->is_after_recovery) return LOSS_RECOVERY;
+
+    const struct log_end *e = r->last != NULL && is_damaged(r, r->last) ? r->last : r->chosen;
+    if (!is_damaged(r, e)) return LOSS_UNSYNCED;
+    return e->had_more ? LOSS_MISSING : LOSS_REPLACED;
+}
+
+static bool is_copied_again(const struct meta_topic *topic)
+{
+    return meta_topic_is_mirrored(topic) && topic->mirror->state != MIRROR_STOPPED;
+}
+
+static void add_loss(struct partition_change *c, const struct reports *r, int64_t from_offset,
+                     struct election election, struct decision *d)
+{
+    struct known_loss loss = {.from_offset = CANARY(unclean_from_zero) ? 0 : from_offset,
+                              .end_offset = LOSS_END_UNKNOWN,
+                              .cause = (int8_t)election.cause,
+                              .is_certain = is_only_damaged(r) || knows_of_more(r),
+                              .is_accepted = election.is_accepted};
+    if (election.cause == LOSS_UNSYNCED) loss.cause = (int8_t)find_cause(r);
+    if (is_copied_again(c->topic)) {
+        loss.cause = LOSS_MIRRORED;
+        loss.is_accepted = true;
+    } else {
+        d->unclean_count++;
+    }
+    if (!CANARY(unclean_unreported)) partition_add_loss(c, loss);
+}
+
+void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id,
+                         struct election election, struct decision *d)
+{
+    const struct reports r = reports_of(c, ends, id);
+    c->fork = best_log_fork(r.state, &r.chosen->log, r.logs, r.count);
+    partition_set_sole_leader(c, id);
+
+    const struct log_history next = {.fork_offset = c->fork.offset, .cause = c->fork.cause};
+    if (!is_proven_complete(&r) || knows_of_more(&r))
+        add_loss(c, &r, history_loss_offset(&next), election, d);
+    if (r.chosen->untiered_end > 0)
+        partition_add_loss(c, (struct known_loss){.end_offset = r.chosen->untiered_end,
+                                                  .cause = LOSS_TIERING,
+                                                  .is_certain = true});
 }
 
 /* ---- All eligible replicas were gone, and return. ---- */
@@ -183,13 +319,18 @@ void decide_elr_election(const struct meta_image *image, const struct log_ends *
     if (found.best == NULL || (!is_complete && !found.is_late)) return;
     if (decision_is_full(d)) return;
 
-    if (!is_complete) d->may_lose_data = true;
-    partition_set_sole_leader(&c, found.best->key.broker);
+    /* Each eligible log has all committed records, unless it may be an old copy. */
+    int32_t id = found.best->key.broker;
+    if (!is_complete && !meta_broker_find(image, id)->is_log_verified) {
+        const struct reports r = reports_of(&c, ends, id);
+        int64_t offset = best_log_loss_offset(p, &r.chosen->log, r.logs, r.count);
+        add_loss(&c, &r, offset, (struct election){.cause = LOSS_UNVERIFIED}, d);
+    }
+    d->may_lose_data |= !is_complete;
+    partition_set_sole_leader(&c, id);
     partition_change_end(d, &c, false);
-    bool is_verified = meta_broker_find(image, found.best->key.broker)->is_log_verified;
-    if (!is_complete && !is_verified) d->may_lose_committed = true;
     const char *loss = "";
-    if (d->may_lose_committed) {
+    if (d->unclean_count > 0) {
         loss = "; timed out waiting for some replicas: records that only they have are lost";
     } else if (d->may_lose_data) {
         loss = "; timed out waiting for some replicas: records that only they acknowledged "
@@ -225,23 +366,6 @@ static bool extend_last_known_elr(struct partition_change *c, const struct log_e
         if (e != NULL && e->had_more) partition_await_all_replicas(c, before.ids[i]);
     }
     return c->to.last_known_elr.count > before.count;
-}
-
-/* Do all replicas in last_known_elr have the same log end offset and last epoch? */
-static bool are_log_ends_equal(const struct partition_change *c, const struct log_ends *ends,
-                               const struct log_end *best)
-{
-    const struct id_set *last_known = &c->to.last_known_elr;
-    /* A single replica cannot confirm its own log. */
-    if (last_known->count < 2 || best->log.epoch < 0) return false;
-    for (uint32_t i = 0; i < last_known->count; i++) {
-        const struct log_end *e =
-            log_ends_find(ends, c->image, c->topic->id, c->number, last_known->ids[i]);
-        if (e == NULL || e->had_more || e->log.epoch != best->log.epoch ||
-            e->log.end != best->log.end)
-            return false;
-    }
-    return true;
 }
 
 bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_ends *ends,
@@ -284,23 +408,6 @@ void recovery_note_loss(const struct meta_image *image, const struct meta_topic 
     if (number == 0 && !meta_topic_is_mirrored(topic)) decide_registry_loss(image, topic, d);
 }
 
-void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id)
-{
-    struct candidate_log logs[META_REPLICAS_MAX];
-    const struct candidate_log *chosen = NULL;
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < c->to.replicas.count; i++) {
-        const struct log_end *e =
-            log_ends_find(ends, c->image, c->topic->id, c->number, c->to.replicas.ids[i]);
-        if (e == NULL) continue;
-        if (e->key.broker == id) chosen = &e->log;
-        logs[count++] = e->log;
-    }
-    CHECK(chosen != NULL);
-    c->fork = best_log_fork(&c->topic->partitions[c->number], chosen, logs, count);
-    partition_set_sole_leader(c, id);
-}
-
 /* An operator has chosen a copy. Its broker reports that log when it has taken it back. */
 static void elect_copy(struct partition_change *c, const struct log_ends *ends, struct decision *d)
 {
@@ -311,16 +418,23 @@ static void elect_copy(struct partition_change *c, const struct log_ends *ends, 
         if (e == NULL || e->log.epoch != p->copy_epoch || e->log.end != p->copy_end) continue;
         if (!broker_is_usable(c->image, id) || id_set_has(&p->offline, id)) continue;
 
-        d->may_lose_data = true;
         decision_cause(d,
                        "unclean leader election of the chosen copy of %s-%d: broker %d has taken "
                        "it back (epoch %d, log end offset %lld)",
                        c->topic->name, c->number, id, e->log.epoch, (long long)e->log.end);
-        recovery_set_leader(c, ends, id);
+        recovery_set_leader(c, ends, id, (struct election){LOSS_COPY, .is_accepted = true}, d);
         partition_change_end(d, c, false);
         recovery_note_loss(c->image, c->topic, c->number, d);
         return;
     }
+}
+
+static const char *loss_text(const struct known_losses *added)
+{
+    if (added->count == 0) return "it has all committed records";
+    if (known_losses_state(added) == LOSS_STATE_NONE) return "the mirror copies the rest again";
+    if (known_losses_state(added) == LOSS_STATE_CERTAIN) return "committed records are lost";
+    return "committed records may be lost";
 }
 
 void decide_unclean_recovery(const struct meta_image *image, const struct log_ends *ends,
@@ -347,11 +461,8 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
                                        !CANARY(any_last_known_elr) ? &p->last_known_elr : NULL);
     if (id == META_NOBODY) return;
     const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
-    d->may_lose_data = !are_log_ends_equal(&c, ends, e);
-    const char *loss =
-        d->may_lose_data
-            ? "records that were only on a failed disk, or unsynced at a power failure, are lost"
-            : "all last known ELR members have the same log end offset";
+    recovery_set_leader(&c, ends, id, (struct election){.cause = LOSS_UNSYNCED}, d);
+    const char *loss = loss_text(&c.added_losses);
     decision_cause(d,
                    "%s-%d: no replica is known to be complete; elected broker %d, which has the "
                    "most up-to-date log (epoch %d, log end offset %lld); %s",
@@ -359,7 +470,6 @@ void decide_unclean_recovery(const struct meta_image *image, const struct log_en
     decision_series(
         d, "no replica is known to be complete; elected the one with the most up-to-date log; %s",
         loss);
-    recovery_set_leader(&c, ends, id);
     partition_change_end(d, &c, false);
     if (e->had_more) recovery_note_loss(image, topic, number, d);
 }

@@ -28,6 +28,7 @@ struct log_end {
     int32_t leader_epoch; /* The partition's, when reported: no leader since then. */
     struct candidate_log log;
     bool had_more;     /* Records are missing: corruption or deleted files. */
+    int64_t untiered_end; /* As in struct rpc_log_end. */
     uint64_t since_ms; /* When this incarnation first reported. */
     uint64_t repeated_since_ms; /* Its first report after the last silence. */
     uint64_t last_ms;
@@ -88,12 +89,18 @@ bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_
 void decide_unclean_recovery(const struct meta_image *image, const struct log_ends *ends,
                              const struct meta_topic *topic, int32_t number, struct decision *d);
 
-/* Makes a replica that may lack committed records the only member of the ISR and the leader, and
- * records from which offset on. The replica must have reported. */
-void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id);
+/* Why a replica that may lack committed records is elected. */
+struct election {
+    enum loss_cause cause; /* LOSS_UNSYNCED: nobody has asked, and the logs tell the cause. */
+    bool is_accepted;      /* An operator has seen what it loses. */
+};
 
-/* Follows an election that loses committed records. For _schemas, it sets TOPIC_REGISTRY_LOSS.
- * The history cannot serve for that: it also forks after a power failure or an import. */
+/* Makes that replica the only member of the ISR and the leader, and records the loss, unless no
+ * committed record can be missing (DESIGN 6.16). The replica must have reported. */
+void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id,
+                         struct election election, struct decision *d);
+
+/* Follows an election that loses committed records. For _schemas, it sets TOPIC_REGISTRY_LOSS. */
 void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
                         int32_t number, struct decision *d);
 

@@ -10,7 +10,8 @@
 #include "proto/records/txn_records.h"
 
 void unclean_elect(const struct meta_image *image, const struct log_ends *ends,
-                   const struct meta_topic *topic, int32_t number, int32_t id, struct decision *d)
+                   const struct meta_topic *topic, int32_t number, int32_t id,
+                   struct election election, struct decision *d)
 {
     struct partition_change c = partition_change_of(image, topic, number);
     CHECK(c.to.leader == META_NOBODY);
@@ -18,7 +19,7 @@ void unclean_elect(const struct meta_image *image, const struct log_ends *ends,
 
     d->may_lose_data = true;
     c.to.elr = (struct id_set){0};
-    recovery_set_leader(&c, ends, id);
+    recovery_set_leader(&c, ends, id, election, d);
     partition_change_end(d, &c, false);
     recovery_note_loss(image, topic, number, d);
 }
@@ -100,8 +101,7 @@ void decide_unclean_election(const struct meta_image *image, const struct log_en
     if (found.waited_ms < wait_ms) return;
 
     if (CANARY(unclean_first_log)) id = found.first_live;
-    unclean_elect(image, ends, topic, number, id, d);
-    /* Commands and the page recognize its first words (cli/health/replicas.c). */
+    unclean_elect(image, ends, topic, number, id, (struct election){.cause = LOSS_ELECTION}, d);
     decision_series(d, "unclean leader election because unclean.leader.election.enable=true: no "
                        "complete replica has returned, so the most up-to-date other one leads");
     decision_cause(d, "%s", d->series);

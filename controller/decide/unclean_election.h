@@ -37,6 +37,7 @@ bool topic_allows_unclean_election(const struct meta_image *image, const struct 
 /* Makes that replica the leader of a partition that has none. Records that only other replicas
  * have are lost. */
 void unclean_elect(const struct meta_image *image, const struct log_ends *ends,
-                   const struct meta_topic *topic, int32_t number, int32_t id, struct decision *d);
+                   const struct meta_topic *topic, int32_t number, int32_t id,
+                   struct election election, struct decision *d);
 
 #endif

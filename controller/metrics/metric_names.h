@@ -50,10 +50,12 @@
       "Partitions that are being reassigned.")                                                     \
     X(IMBALANCE, GAUGE, "partitions_leader_not_preferred", "", "",                                 \
       "Partitions that another replica than the first one leads.")                                 \
+    X(LOSSES, GAUGE, "partitions_with_loss", "loss", "",                                           \
+      "Partitions with a certain or a possible loss of records that nobody has accepted.")         \
     X(ELECTIONS, COUNTER, "leader_elections_total", "", "",                                        \
       "Times that this controller gave an existing partition a new leader.")                       \
     X(UNCLEAN, COUNTER, "unclean_leader_elections_total", "", "",                                  \
-      "Those of them that may have lost acknowledged records.")                                    \
+      "Those of them that may have lost committed records.")                                       \
     X(MIRROR_TOPICS, GAUGE, "mirror_topics", "mirror,state", "",                                   \
       "Topics of a mirror that are copying, stopped, rewinding or promoted.")                      \
     X(MIRROR_PAUSED, GAUGE, "mirror_paused", "mirror", "",                                         \

@@ -79,11 +79,11 @@ uint32_t controller_metrics_count_elections(const struct meta_image *image,
 }
 
 void controller_metrics_on_decision(struct controller *c, uint64_t index, uint32_t elections,
-                                    bool may_lose_data)
+                                    uint32_t unclean_count)
 {
     struct controller_metrics *m = metrics_of(c);
     m->elections += elections;
-    if (may_lose_data) m->unclean_elections += elections;
+    m->unclean_elections += unclean_count;
     if (m->timed_end - m->timed_first < TIMED_MAX)
         m->timed[m->timed_end++ % TIMED_MAX] = (struct timed_decision){index, clock_us(c->env)};
 }
@@ -211,6 +211,10 @@ static void write_partitions(struct writer *out, const struct meta_image *image)
     WRITE(out, UNDER_MIN_ISR, under_min_isr);
     WRITE(out, REASSIGNING, totals->reassigning);
     WRITE(out, IMBALANCE, totals->not_preferred);
+    struct metric_out o = BEGIN(out, LOSSES);
+    metric_put_named(&o, "certain", totals->by_loss_state[LOSS_STATE_CERTAIN]);
+    metric_put_named(&o, "possible", totals->by_loss_state[LOSS_STATE_POSSIBLE]);
+    metric_end(&o);
 }
 
 static void write_mirrors(struct writer *out, const struct meta_image *image)

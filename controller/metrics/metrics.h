@@ -27,7 +27,7 @@ uint32_t controller_metrics_count_elections(const struct meta_image *image,
 
 /* A decision is about to be passed to Raft. */
 void controller_metrics_on_decision(struct controller *c, uint64_t index, uint32_t elections,
-                                    bool may_lose_data);
+                                    uint32_t unclean_count);
 void controller_metrics_on_effect(struct controller *c, const struct raft_effect *e);
 
 #endif

@@ -530,7 +530,7 @@ static int propose(struct controller *c, const struct decision *d, uint64_t *ind
     }
     recorder_add_decision(c, next, term, &batch, buf);
     if (!d->is_routine && ring_is_on(&c->ring)) c->ring.is_urgent = true;
-    controller_metrics_on_decision(c, next, elections, d->may_lose_data);
+    controller_metrics_on_decision(c, next, elections, d->unclean_count);
     struct metalog_entry entry = {.buf = buf, .term = term};
     c->arriving = &entry;
     c->arriving_first = next;

@@ -160,12 +160,23 @@ groups:
             copy, use `jackdaw log repair`. Check the disk.
           manual: docs/operations/corruption.md
 
+      - alert: JackdawRecordsLost
+        expr: max by (cluster, loss) (jackdaw_controller_partitions_with_loss and ignoring (loss) jackdaw_controller_leader == 1) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Partitions with a {{ $labels.loss }} loss of committed records: {{ $value }}"
+          action: >-
+            `jackdaw doctor` names the partitions, the offsets and the cause. Produce the records again if you can, and check
+            the offsets of the consumer groups. The alert stays until you run `jackdaw partitions accept-loss`.
+          manual: docs/operations/partition-recovery.md#partition-without-a-leader
+
       - alert: JackdawUncleanElection
         expr: sum by (cluster) (increase(jackdaw_controller_unclean_leader_elections_total[15m])) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A partition has got a leader that may lack acknowledged records"
+          summary: "A partition has got a leader that may lack committed records"
           action: >-
             `jackdaw why` names the partitions, the cause, and the offsets from which records may be lost.
             Replicas that return save the records that they truncate.

@@ -31,7 +31,10 @@
     X(RECOVERY,  7, "quorum_recovery", "a recovery of the quorum has lost the latest metadata")  \
     X(TIERING,   8, "lost_tiering",                                                              \
       "a recovery of the quorum has lost that the topic was tiered; the bucket may have them")   \
-    X(HOLE,      9, "hole", "records were corrupt or missing, and no replica has them")
+    X(HOLE,      9, "hole", "records were corrupt or missing, and no replica has them")          \
+    X(MIRRORED, 10, "mirrored", "no replica was complete; the mirror copies the records again") \
+    X(UNVERIFIED, 11, "unverified_disk",                                                         \
+      "a broker that cannot prove that its disk is current was elected without the others")
 /* clang-format on */
 
 enum loss_cause {

@@ -308,6 +308,7 @@ struct meta_record {
             int64_t trim;  /* Also in snapshots. */
             uint32_t earlier_trim_count; /* Only in snapshots. */
             struct earlier_trim earlier_trims[1];
+            uint32_t replaced_exits; /* Only in snapshots. */
             uint32_t loss_count; /* The losses that it adds; in snapshots, all. */
             struct known_loss losses[KNOWN_LOSSES_MAX];
             int32_t accepted_epoch; /* It accepts the losses up to this one; 0: none. */
@@ -459,6 +460,7 @@ struct meta_partition {
      * chosen (DESIGN 6.18). copy_end 0: none. Earlier releases drop both. */
     int32_t copy_epoch;
     int64_t copy_end;
+    uint32_t replaced_exits; /* Bit i: the broker of isr_exits[i] has returned without that log. */
     /* While the ISR is empty: the topic had flush.messages=1 when the last member left. */
     bool was_synced;
     struct known_losses *losses; /* Owned. NULL: it never had one. */

@@ -78,7 +78,9 @@ static void clear_isr_exits(struct meta_topic *topic, int32_t id)
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         struct meta_partition *p = &topic->partitions[i];
         for (uint32_t j = 0; j < p->isr_exit_count; j++) {
-            if (p->isr_exits[j].id == id) p->isr_exits[j].leader_epoch = 0;
+            if (p->isr_exits[j].id != id) continue;
+            p->isr_exits[j].leader_epoch = 0;
+            p->replaced_exits |= 1u << j;
         }
     }
 }
@@ -193,10 +195,11 @@ static uint32_t next_removed_mask(const struct meta_partition *old, const struct
 static void derive_isr_exits(const struct meta_partition *old, struct meta_partition *next)
 {
     struct id_set outside = id_set_without(&next->replicas, &next->isr);
-    next->isr_exit_count = 0;
+    next->isr_exit_count = next->replaced_exits = 0;
     for (uint32_t i = 0; i < old->isr_exit_count; i++) {
-        if (id_set_remove(&outside, old->isr_exits[i].id))
-            next->isr_exits[next->isr_exit_count++] = old->isr_exits[i];
+        if (!id_set_remove(&outside, old->isr_exits[i].id)) continue;
+        next->replaced_exits |= (old->replaced_exits >> i & 1) << next->isr_exit_count;
+        next->isr_exits[next->isr_exit_count++] = old->isr_exits[i];
     }
     for (uint32_t i = 0; i < old->isr.count; i++) {
         struct isr_exit left = {old->isr.ids[i], old->leader_epoch};

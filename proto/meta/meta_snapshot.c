@@ -113,6 +113,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     memcpy(r.partition.isr_exits, p->isr_exits, sizeof p->isr_exits);
     r.partition.copy_epoch = p->copy_epoch;
     r.partition.copy_end = p->copy_end;
+    r.partition.replaced_exits = p->replaced_exits;
     r.partition.was_synced = p->was_synced;
     for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++)
         r.partition.losses[r.partition.loss_count++] = p->losses->items[i];
@@ -311,7 +312,8 @@ static uint64_t hash_losses(const struct meta_record *r, uint64_t hash)
                                    x->cause,       x->is_certain, x->is_accepted};
         hash = XXH64(numbers, sizeof numbers, hash);
     }
-    return r->partition.was_synced ? ~hash : hash;
+    const int64_t facts[] = {r->partition.was_synced, r->partition.replaced_exits};
+    return XXH64(facts, sizeof facts, hash);
 }
 
 /* Most records are partitions and configurations, and the simulator hashes every image. So these

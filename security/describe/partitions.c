@@ -88,6 +88,28 @@ static struct slice *collect_names(const struct described_node *node,
     return names;
 }
 
+static bool fill_losses(struct arena *arena, const struct known_losses *losses,
+                        struct described_loss_array *out)
+{
+    if (losses == NULL) return true;
+
+    out->items = arena_take(arena, losses->count, sizeof *out->items);
+    if (out->items == NULL) return false;
+    for (out->count = 0; (uint32_t)out->count < losses->count; out->count++) {
+        const struct known_loss *loss = &losses->items[out->count];
+        out->items[out->count] =
+            (struct described_loss){.partition_epoch = loss->partition_epoch,
+                                    .from_offset = loss->from_offset,
+                                    .end_offset = loss->end_offset,
+                                    .wall_ms = loss->wall_ms,
+                                    .reason = slice_of_text(loss_cause_name(loss->cause)),
+                                    .cause = slice_of_text(loss_cause_text(loss->cause)),
+                                    .is_certain = loss->is_certain,
+                                    .is_accepted = loss->is_accepted};
+    }
+    return true;
+}
+
 static bool fill_partition(const struct described_node *node, const struct meta_partition *p,
                            int32_t number, struct describe_topic_partitions_response_partition *out)
 {
@@ -105,6 +127,7 @@ static bool fill_partition(const struct described_node *node, const struct meta_
            describe_ids(node->arena, &p->adding, &out->adding_replicas) &&
            describe_ids(node->arena, &p->removing, &out->removing_replicas) &&
            describe_ids(node->arena, &p->successor, &out->successor) &&
+           fill_losses(node->arena, p->losses, &out->losses) &&
            describe_ids(node->arena, &offline, &out->offline_replicas);
 }
 

@@ -149,11 +149,11 @@
     X(restart_ends_copy_wait, TIERED_COPY, \
       4, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_alarm, DEFAULT, \
-      1, "a leader that is alone in the ISR reports a possible loss") \
+      1, "a loss is recorded when one replica remains in the ISR") \
     X(unclean_from_zero, UNCLEAN, \
-      2, "a leader that was not in sync doubts its whole log") \
+      2, "the loss of an unclean election covers the whole log") \
     X(unclean_unreported, MISTAKES, \
-      1, "a leader that was not in sync does not report what may be lost") \
+      1, "an unclean election records no loss") \
     X(unclean_when_off, UNCLEAN, \
       2, "a replica that is not in sync is elected although the setting is off") \
     X(unclean_at_once, UNCLEAN, \

@@ -2,7 +2,7 @@
 // those of `jackdaw why` and `jackdaw doctor` (cli/health/health.h).
 
 const LONG_TRANSACTION_MS = 60000, GROUP_BEHIND_MS = 300000, GROUP_UNUSED_MS = 86400000, GROUP_WATCH_MS = 6000;
-const GROUP_ALERT_RECORDS = 10000, LOSS_RECENT_MS = 86400000, DISK_FREE_PERCENT = 15, CERTIFICATE_LEFT_MS = 14 * 86400000;
+const GROUP_ALERT_RECORDS = 10000, DISK_FREE_PERCENT = 15, CERTIFICATE_LEFT_MS = 14 * 86400000;
 
 // ---- Groups.
 
@@ -78,30 +78,61 @@ async function loadDamage() {
   if (session.login !== "none" && replicas.some(p => !partitionsByKey.has(p.key))) {
     problems.push(new Failure("you need Describe on all topics", { isDenied: true }));
   }
-  const isOnly = p => partitionsByKey.get(p.key).replicas.length === 1;
-  const known = replicas.filter(p => partitionsByKey.has(p.key)).map(p => ({ ...p, lostAt: Math.max(p.repaired_ms, p.loss_ms ?? 0, isOnly(p) ? p.truncated_ms : 0) }));
-  return { replicas: known.filter(p => p.is_corrupt || p.lostAt > 0), problems };
+  return {corrupt : replicas.filter(p => p.is_corrupt && partitionsByKey.has(p.key)), problems};
 }
 
-// The elections that may have lost records. The metadata log has only the text of a cause.
-async function loadLossyElections() {
-  const ask = async request => checked(await askController("DescribeEvents", { kind: "leader", limit: 1000, ...request })).events
-    .filter(event => / are lost|^unclean leader election/.test(event.cause) && now() - event.wall_ms < LOSS_RECENT_MS);
-  const events = await ask({ after_index: 0, change_limit: 0 });
-  return events.length === 0 ? [] : ask({ after_index: events.at(-1).index - 1, change_limit: CHANGES_SHOWN });
+function corruptFinding(corrupt)
+{
+    return corrupt.length > 0 && [
+        "bad",
+        `${plural(corrupt.length, "replica", "has", "have")} a corrupt batch: ${
+            some(distinct(corrupt.map(p => p.key)))}`,
+        [ "topics", corrupt[0].topic ]
+    ];
 }
 
-function damageFindings(replicas, elections) {
-  const losses = [
-    ...elections.flatMap(event => event.changes.map(c => ({ topic: c.topic, key: partitionKey(c.topic, c.partition), at: event.wall_ms }))),
-    ...replicas.map(p => ({ ...p, at: p.lostAt })),
-  ].filter(loss => now() - loss.at < LOSS_RECENT_MS);
-  const corrupt = replicas.filter(p => p.is_corrupt), keys = list => some(distinct(list.map(p => p.key)));
-  return [
-    corrupt.length > 0 && ["bad", `${plural(corrupt.length, "replica", "has", "have")} a corrupt batch: ${keys(corrupt)}`, ["topics", corrupt[0].topic]],
-    losses.length > 0 && ["warn", `${keys(losses)} may have lost records ${duration(now() - greatest(losses, loss => loss.at))} ago`,
-      ["topics", losses[0].topic]],
-  ];
+// The losses that nobody has accepted, those of the users' topics first.
+async function loadLosses()
+{
+    const losses = [];
+    let cursor = null;
+    do {
+        const response = await askAnyBroker("DescribeTopicPartitions", {
+            topics : [],
+            ...cursor &&
+                {
+                    cursor
+                }
+        });
+        losses.push(...response.topics.flatMap(
+            t =>
+                t.partitions.flatMap(p => (p.losses ?? [])
+                                              .filter(loss => !loss.is_accepted)
+                                              .map(loss => ({
+                                                       ...loss,
+                                                       topic : t.name,
+                                                       isInternal : t.is_internal,
+                                                       key : partitionKey(t.name, p.partition_index)
+                                                   })))));
+        cursor = response.next_cursor;
+    } while (cursor);
+    return losses.sort((a, b) => a.isInternal - b.isInternal);
+}
+
+function lossFindings(losses)
+{
+    const offsets = ({from_offset : from, end_offset : end}) =>
+        end < 0 ? `from offset ${from} on`
+        : end - from === 1 ? `at offset ${from}`
+                           : `at offsets ${from} to ${end - 1}`;
+    return [...groupBy(losses, loss => `${loss.is_certain} ${loss.cause}`).values() ].map(
+        list => [list[0].is_certain ? "bad" : "warn",
+                 `Committed records ${list[0].is_certain ? "are" : "may be"} lost: ${
+                     some(list.map(loss => `${loss.key} ${offsets(loss)}`))}. ` +
+                     `Cause, ${duration(now() - greatest(list, loss => loss.wall_ms))} ago: ${
+                         list[0].cause}. ` +
+                     "Review and accept the loss with jackdaw partitions accept-loss --all",
+                 [ "topics", list[0].topic ]]);
 }
 
 async function loadCertificates() {
@@ -125,19 +156,31 @@ function certificateFinding(certificates) {
 function useHealth(mayDescribeCluster) {
   const slow = { everyMs: 30000, followsMetadata: true };
   const groups = useGroups(5000), transactions = use("transactions", loadTransactions, { everyMs: 10000, coversAll: true });
-  const [damage, elections, certificates] = !mayDescribeCluster ? [] : [use("damage", loadDamage, { ...slow, coversAll: true }),
-    use("lossy elections", loadLossyElections, { ...slow, needsController: true }), use("certificates", loadCertificates, { everyMs: 60000 })];
+  const losses = use("losses", loadLosses, {...slow, coversAll : true});
+  const [damage, certificates] = !mayDescribeCluster ? [] : [
+      use("damage", loadDamage, {...slow, coversAll : true}),
+      use("certificates", loadCertificates, {everyMs : 60000})
+  ];
   const stores = mayDescribeCluster ? useStores() : undefined;
   const mirrors = mayDescribeCluster && currentCluster().topics.some(mayBeMirrored) ? useMirrors(5000) : undefined;
-  const parts = [["groups", groups], ["transactions", transactions], ["replicas", damage], ["lost records", elections],
-    ["certificates", certificates], ["the object store", stores], ["mirrors", mirrors]].filter(([, resource]) => resource);
+  const parts = [
+      [ "groups", groups ], [ "transactions", transactions ], [ "replicas", damage ],
+      [ "lost records", losses ], [ "certificates", certificates ], [ "the object store", stores ],
+      [ "mirrors", mirrors ]
+  ].filter(([, resource ]) => resource);
   const lateGroups = (groups.data?.groups ?? []).map(g => ({ id: g.id, ...groupLateness(g) }));
   return {
-    found: [...damageFindings(damage?.data?.replicas ?? [], elections?.data ?? []), ...storeFindings(stores?.data),
-      ...mirrorFindings(mirrors?.data), ...transactionFindings(transactions.data?.open ?? []),
-      shareFinding(groups.data?.groups ?? []), ...groupFindings(lateGroups), certificateFinding(certificates?.data?.certificates ?? [])].filter(Boolean),
-    unchecked: parts.map(([what, { failure, data }]) => [what, failure ?? data?.problems?.[0]]).filter(([, cause]) => cause)
-      .map(([what, cause]) => `${what} (${cause.message})`),
-    isWaiting: parts.some(([, { failure, data }]) => !failure && !data) || lateGroups.some(g => g.state === "watched"),
+      found : [
+          corruptFinding(damage?.data?.corrupt ?? []), ...lossFindings(losses.data ?? []),
+          ...storeFindings(stores?.data), ...mirrorFindings(mirrors?.data),
+          ...transactionFindings(transactions.data?.open ?? []),
+          shareFinding(groups.data?.groups ?? []), ...groupFindings(lateGroups),
+          certificateFinding(certificates?.data?.certificates ?? [])
+      ].filter(Boolean),
+      unchecked : parts.map(([ what, {failure, data} ]) => [what, failure ?? data?.problems?.[0]])
+                      .filter(([, cause ]) => cause)
+                      .map(([ what, cause ]) => `${what} (${cause.message})`),
+      isWaiting : parts.some(([, {failure, data} ]) => !failure && !data) ||
+                      lateGroups.some(g => g.state === "watched"),
   };
 }

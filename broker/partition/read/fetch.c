@@ -467,7 +467,8 @@ enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_leas
     if (result == JOURNAL_READ_WAIT) return result;
 
     if (op->fetch.remote == NULL && op->fetch.range.size > 0) {
-        if (!CANARY(unclean_lists_no_aborted) || p->steps.reported_epoch == 0)
+        if (!CANARY(unclean_lists_no_aborted) ||
+            meta_partition_find(p->host->image, p->key.topic_id, p->key.partition)->losses == NULL)
             partition_list_aborted(p, op);
         corruption_note_read(p, op->fetch.offset, &op->fetch.range);
     }

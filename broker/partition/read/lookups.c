@@ -7,7 +7,6 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
-#include "broker/partition/storage/loss_note.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/retention.h"
 #include "common/base/check.h"
@@ -290,11 +289,6 @@ void partition_log_size(struct partition *p, struct op *op)
         op->log_size.future_dir = DIR_NONE;
     op->log_size.future_waits = mover_waits_for_space(p);
     op->log_size.is_corrupt = p->corruption.is_detected;
-    op->log_size.repaired_ms = journal_repaired_ms(p->journal);
-    op->log_size.truncated_ms = journal_truncated_ms(p->journal);
-    struct loss_note loss = loss_note_of(p);
-    op->log_size.loss_ms = loss.wall_ms;
-    op->log_size.loss_offset = loss.offset;
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);
     op->log_size.remote_only_bytes = remote_only_bytes(p);
     op->log_size.lag = lag > 0 ? lag : 0;

@@ -177,10 +177,6 @@ struct op {
             int64_t future_lag;
             bool future_waits; /* For free space. */
             bool is_corrupt;
-            int64_t repaired_ms;  /* journal_repaired_ms() */
-            int64_t truncated_ms; /* journal_truncated_ms() */
-            int64_t loss_ms;      /* As in struct loss_note. */
-            int64_t loss_offset;
             uint32_t epoch_count;
             struct log_epoch *epochs; /* Only without a leader. The home shard frees them. */
             /* Also without a replica, if wants_copies was set. The home shard frees them. */

@@ -6,10 +6,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-/* Committed records from `offset` on may be lost (unclean.h). */
 struct loss_note {
-    int64_t wall_ms; /* Of the last such election; 0: there was none. */
-    int64_t offset;
     int32_t epoch; /* Of the last unclean election whose leader this log has been or followed. */
 };
 
@@ -17,7 +14,6 @@ struct partition_steps {
     uint64_t role_ms;      /* When the role or the leader epoch last changed. */
     int64_t cleanable_end; /* The cleaner was woken for all segments below this offset. */
     uint32_t truncation_count;
-    int32_t reported_epoch; /* The unclean election whose loss it has logged (unclean.h). */
     struct loss_note loss_note;
     bool is_dirty;   /* In host->dirty: it has appended batches to write. */
     bool is_changed; /* In host->changed: its state, its leader or its log has changed. */

@@ -1,9 +1,5 @@
-/* unclean.h -- a leader from outside the ISR and the ELR logs which committed records it may lack
- * (DESIGN 6.16). On the partition's shard.
- *
- * The controller has recorded the offset with the election (meta_partition.loss_offset). Only a
- * loss that this broker alone knows of lowers it. storage/loss_note.h keeps it for `jackdaw why`.
- */
+/* unclean.h -- remembers the last unclean election whose leader a log has been or followed. On the
+ * partition's shard. */
 #ifndef BROKER_PARTITION_STEPS_UNCLEAN_H
 #define BROKER_PARTITION_STEPS_UNCLEAN_H
 

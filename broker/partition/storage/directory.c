@@ -265,8 +265,7 @@ static struct loss_note read_loss_note(struct fs *fs, const char *dir)
             text_next_entry(&rest, &entry) && text_to_i64(entry, &numbers[i]) && numbers[i] >= 0;
     free(bytes);
     if (!is_valid || numbers[0] > INT32_MAX) return note;
-    return (struct loss_note){
-        .epoch = (int32_t)numbers[0], .wall_ms = numbers[1], .offset = numbers[2]};
+    return (struct loss_note){.epoch = (int32_t)numbers[0]};
 }
 
 static void run(struct fs *fs, struct job *job)

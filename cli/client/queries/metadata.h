@@ -38,6 +38,7 @@ struct partition_info {
     int32_t leader_epoch;
     int16_t error;
     struct i32_array replicas, isr, elr, last_known_elr, offline, adding, removing, successor;
+    struct described_loss_array losses; /* Oldest first. */
 };
 
 struct topic_info {

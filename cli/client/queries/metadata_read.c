@@ -244,6 +244,18 @@ bool metadata_refresh_leaders(struct metadata *m, struct admin *a)
 
 /* ---- DescribeTopicPartitions. ---- */
 
+static struct described_loss_array keep_losses(struct pool *pool, struct described_loss_array all)
+{
+    struct described_loss_array kept = {0};
+    EACH (loss, all) {
+        struct described_loss *copy = POOL_ADD(pool, kept);
+        *copy = *loss;
+        copy->reason = slice_of_text(pool_text(pool, loss->reason));
+        copy->cause = slice_of_text(pool_text(pool, loss->cause));
+    }
+    return kept;
+}
+
 static void add_full_topic(struct pool *pool, struct topic_parts *parts,
                            const struct describe_topic_partitions_response_topic *t)
 {
@@ -266,7 +278,8 @@ static void add_full_topic(struct pool *pool, struct topic_parts *parts,
                                         .offline = keep_ids(pool, p->offline_replicas),
                                         .adding = keep_ids(pool, p->adding_replicas),
                                         .removing = keep_ids(pool, p->removing_replicas),
-                                        .successor = keep_ids(pool, p->successor)};
+                                        .successor = keep_ids(pool, p->successor),
+                                        .losses = keep_losses(pool, p->losses)};
     }
 }
 

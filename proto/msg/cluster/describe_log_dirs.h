@@ -1,10 +1,7 @@
 /* describe_log_dirs.h -- API 35, DescribeLogDirs: versions 1 to 5, flexible from 2.
  *
  * Tags from 10000 on are Jackdaw's; other clients skip them. `is_corrupt`: the replica has a
- * corrupt batch. `repaired_ms`: when `jackdaw log repair` last gave up records of it; 0: never.
- * `truncated_ms`: when the recovery of this start removed an invalid end of its log, or 0.
- * `loss_ms`: when it was last elected without being in sync, or repaired; or 0. Committed records
- * from `loss_offset` on may be lost.
+ * corrupt batch. Earlier releases use the tags 10006 to 10009.
  * `remote_only_size`: of the records that are only in the bucket. With `partition_size`, which is
  * on the disk, it adds up to the size of the partition.
  * `copies`: the logs that are set aside (DESIGN 6.18), if the request has `wants_copies`.
@@ -64,10 +61,6 @@
     F(T, I64,  high_watermark,  4, ANY, 0, TAG(10003))        \
     F(T, BOOL, waits_for_space,  4, ANY, 0, TAG(10004))       \
     F(T, BOOL, is_corrupt,      4, ANY, 0, TAG(10005))        \
-    F(T, I64,  repaired_ms,     4, ANY, 0, TAG(10006))        \
-    F(T, I64,  truncated_ms,    4, ANY, 0, TAG(10007))        \
-    F(T, I64,  loss_ms,         4, ANY, 0, TAG(10008))        \
-    F(T, I64,  loss_offset,     4, ANY, 0, TAG(10009))        \
     F(T, I64,  remote_only_size, 4, ANY, 0, TAG(10010))       \
     F(T, I32,  unclean_epoch,   4, ANY, 0, TAG(10011))        \
     A(T, describe_log_dirs_response_epoch,    epochs,    4, ANY, TAG(10012)) \

@@ -1,7 +1,11 @@
 /* elect_leaders.h -- API 43, ElectLeaders: versions 0 to 2, flexible from 2.
  *
  * ELECTION_COPY and the tags are Jackdaw's. They name a copy that a broker has set aside, by its
- * last leader epoch and its end offset. `leader_epoch` is the partition's current one. */
+ * last leader epoch and its end offset. `leader_epoch` is the partition's current one.
+ *
+ * `accepts_loss`: the operator has seen what the unclean election of the log with `shown_epoch` and
+ * `shown_end` loses. ELECTION_ACCEPT_LOSS elects nobody. It accepts the losses up to `loss_epoch`
+ * (proto/meta/known_loss.h), if the topic has `topic_id`. */
 #ifndef PROTO_MSG_CLUSTER_ELECT_LEADERS_H
 #define PROTO_MSG_CLUSTER_ELECT_LEADERS_H
 
@@ -11,6 +15,7 @@ enum election_type {
     ELECTION_PREFERRED = 0,
     ELECTION_UNCLEAN = 1,
     ELECTION_COPY = 100,
+    ELECTION_ACCEPT_LOSS = 101,
 };
 
 /* clang-format off */
@@ -20,7 +25,12 @@ enum election_type {
     F(T, I32, copy_broker,  2, ANY, 0, TAG(10000))      \
     F(T, I32, copy_epoch,   2, ANY, 0, TAG(10001))      \
     F(T, I64, copy_end,     2, ANY, 0, TAG(10002))      \
-    F(T, I32, leader_epoch, 2, ANY, 0, TAG(10003))
+    F(T, I32, leader_epoch, 2, ANY, 0, TAG(10003))      \
+    F(T, BOOL, accepts_loss, 2, ANY, 0, TAG(10130))     \
+    F(T, I32,  shown_epoch,  2, ANY, 0, TAG(10131))     \
+    F(T, I64,  shown_end,    2, ANY, 0, TAG(10132))     \
+    F(T, I32,  loss_epoch,   2, ANY, 0, TAG(10133))     \
+    F(T, UUID, topic_id,     2, ANY, 0, TAG(10134))
 
 #define ELECT_LEADERS_REQUEST(T, F, A, P, S, N)                                       \
     F(T, I8,                          election_type,    1, ANY, 0)                    \

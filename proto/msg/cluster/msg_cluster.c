@@ -43,6 +43,7 @@ DEFINE(DESCRIBE_CLUSTER_RESPONSE, describe_cluster_response);
 DEFINE(DESCRIBE_TOPIC_PARTITIONS_REQUEST_TOPIC, describe_topic_partitions_request_topic);
 DEFINE(DESCRIBE_TOPIC_PARTITIONS_CURSOR, describe_topic_partitions_cursor);
 DEFINE(DESCRIBE_TOPIC_PARTITIONS_REQUEST, describe_topic_partitions_request);
+DEFINE(DESCRIBED_LOSS, described_loss);
 DEFINE(DESCRIBE_TOPIC_PARTITIONS_RESPONSE_PARTITION, describe_topic_partitions_response_partition);
 DEFINE(DESCRIBE_TOPIC_PARTITIONS_RESPONSE_TOPIC, describe_topic_partitions_response_topic);
 DEFINE(DESCRIBE_TOPIC_PARTITIONS_RESPONSE, describe_topic_partitions_response);

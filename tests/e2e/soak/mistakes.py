@@ -123,7 +123,7 @@ def lost_leader(s: Scene) -> None:
         s.main.follow(manual.RECOVER, topic.names)
         assert topic.history.excuse(topic.place, int(plan[1])) == 20, s.main.last
         s.main.start(leader)
-        wait("why names the loss", lambda: topic.topic in {row["topic"] for row in s.main.shown("why").get("losses", [])}, lambda: s.main.last)
+        wait("why names the loss", lambda: topic.topic in {row["topic"] for row in s.main.shown("why", topic.topic).get("losses", [])}, lambda: s.main.last)
 
 
 def old_disk(s: Scene) -> None:

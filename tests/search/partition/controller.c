@@ -94,8 +94,10 @@ static void load(const struct metadata *m)
     fixture_drop(fixture);
     partition_write(&fixture->d, topic->id, 0, &p);
     /* The record updates the counts of the image, but lacks the derived fields. */
+    fixture->d.records[0].partition.accepted_epoch = INT32_MAX;
     import(&fixture->d.records[0]);
     free(topic->partitions[0].ancestors);
+    free(topic->partitions[0].losses);
     topic->partitions[0] = p;
     fixture_drop(fixture);
     fixture->d.cause[0] = '\0';

@@ -285,7 +285,7 @@ Test(commands, why_and_doctor_name_the_lost_offsets_also_after_a_restart)
     kill_broker(1);
     sim_files_remove(broker(2)->node, CLUSTER_LOG_DIR "/offset-checkpoint");
     start_broker(2);
-    RUN("partitions recover data-0 --yes");
+    RUN("topics elect data-0 --unclean");
     for (int i = 0; i < 2; i++) {
         WAIT(end_of(&rig.cluster, "data") == 5);
         cluster_rig_run_ms(&rig, 100);
@@ -296,6 +296,8 @@ Test(commands, why_and_doctor_name_the_lost_offsets_also_after_a_restart)
         kill_broker(2);
         start_broker(2);
     }
+    RUN("partitions accept-loss data-0 --yes");
+    WAIT(known_losses_state(state()->losses) == LOSS_STATE_NONE);
     cluster_rig_close(&rig);
 }
 
@@ -322,6 +324,7 @@ Test(commands, a_later_clean_election_reports_no_loss)
     cluster_rig_run_ms(&rig, 100);
     RUN("why data-0");
     SAYS("Committed records from offset 5 on may be lost.");
+    cr_expect_eq(state()->losses->count, 1);
     cluster_rig_close(&rig);
 }
 
@@ -360,8 +363,6 @@ Test(commands, an_election_after_a_repair_names_the_offset_that_the_repair_has_l
     EXPECT(0, command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"));
     start_broker(1);
     WAIT(end_of(&rig.cluster, "data") == 5);
-    /* The broker logs this offset. */
-    cr_expect_eq(cluster_replica(broker(1), rig.topic_id, 0)->steps.loss_note.offset, 1);
     last = command_run(&rig.cluster, "why data-0");
     SAYS("Committed records from offset 1 on may be lost.");
     cluster_rig_close(&rig);

@@ -1,12 +1,11 @@
-/* [alarm] and [wide]: a leader's report of a possible loss has a cause, and names no more offsets
- * than the cluster doubts. */
+/* The losses in the metadata, as statements for [unreported]. [alarm] and [wide]: the loss of an
+ * election has a cause, and names no more offsets than the cluster doubts. */
 #include <string.h>
 
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/unclean.h"
 #include "broker/state/state.h"
 #include "controller/decide/partitions.h"
-#include "journal/repaired.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/meta_recovery.h"
 #include "tests/sim/ledger/ledger_state.h"
@@ -105,11 +104,36 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
     v->has_ended_uncleanly = true;
 }
 
+static bool is_same_loss(const struct known_loss *a, const struct known_loss *b)
+{
+    return a->partition_epoch == b->partition_epoch && a->wall_ms == b->wall_ms;
+}
+
+/* A merge lowers the offset of a loss, and that is no new one. */
+static void note_losses(struct ledger *l, const struct meta_topic *t, int32_t number)
+{
+    const struct meta_partition *p = &t->partitions[number];
+    uint32_t known_count = l->loss_count;
+    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
+        bool is_known = false;
+        for (const struct recorded_loss *x = l->losses; x != NULL && x < l->losses + known_count;
+             x++)
+            is_known |= x->number == number && uuid_equal(x->topic_id, t->id) &&
+                        is_same_loss(&x->loss, &p->losses->items[i]);
+        if (is_known) continue;
+
+        l->losses = grown32(l->losses, l->loss_count, &l->loss_capacity, sizeof l->losses[0]);
+        l->losses[l->loss_count++] = (struct recorded_loss){t->id, number, p->losses->items[i],
+                                                            .unclean_epoch = meta_unclean_epoch(p)};
+    }
+}
+
 void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *image)
 {
     struct ledger *l = c->cluster->ledger;
     if (image->index == c->leaderless_index) return;
-    if (image->totals.leaderless == 0 && l->leaderless_count == 0) return;
+    bool has_losses = image->totals.by_loss_state[LOSS_STATE_NONE] < image->partition_count;
+    if (image->totals.leaderless == 0 && l->leaderless_count == 0 && !has_losses) return;
 
     c->leaderless_index = image->index;
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
@@ -117,6 +141,7 @@ void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *i
             const struct meta_partition *p = &t->partitions[i];
             struct leaderless_epoch *v = find_epoch(l, t->id, i, meta_unclean_epoch(p) - 1);
             if (v != NULL && !v->has_ended_uncleanly) note_election(c->cluster, image, p, v);
+            note_losses(l, t, i);
             if (p->leader != META_NOBODY) continue;
 
             v = find_epoch(l, t->id, i, p->leader_epoch);
@@ -148,7 +173,7 @@ static void check_cause(const struct cluster *c, const struct partition *p, int3
 {
     if (v != NULL && (v->has_complete_replica || may_have_lost_data(c))) return;
 
-    sim_violation(c->sim, "[alarm] %s-%d: broker %d reports a possible loss in epoch %d, but %s",
+    sim_violation(c->sim, "[alarm] %s-%d: broker %d leads with a recorded loss of epoch %d, but %s",
                   p->topic, p->key.partition, p->host->options->id, epoch,
                   v == NULL ? "the partition had a leader before that epoch, or did not exist"
                             : "no fault has destroyed data, and no complete replica was left out");
@@ -160,7 +185,6 @@ static void check_cause(const struct cluster *c, const struct partition *p, int3
 static int64_t first_missing(const struct ledger_log *log, const struct partition *p)
 {
     int64_t first = INT64_MAX;
-    if (journal_repaired_ms(p->journal) > 0) first = journal_repaired_from(p->journal);
     for (uint32_t i = 0; i < log->count; i++) {
         const struct ledger_entry *e = log->entries[i];
         if (e->base_offset >= first || e->base_offset < partition_log_start(p)) continue;
@@ -187,26 +211,64 @@ static void check_width(const struct cluster *c, const struct partition *p, int6
         struct excused what = {c, log->topic, log->number, from, known};
         if (from >= v->unforked_below && exception_use(EXCEPTION_unknown_fork, what)) return;
         sim_violation(c->sim,
-                      "[wide] %s-%d: broker %d reports a possible loss from offset %lld on, but "
+                      "[wide] %s-%d: broker %d is elected with a loss from offset %lld on, but "
                       "its log is known to be complete up to %lld",
                       p->topic, p->key.partition, p->host->options->id, (long long)from,
                       (long long)known);
     }
 }
 
-void alarms_on_report(const struct cluster_node *n, const char *topic, int32_t number, int64_t from,
-                      int32_t epoch)
-{
-    if (n->wrong_quorum != NULL) return; /* It runs under another cluster's metadata. */
-    for (uint32_t i = 0; i < n->cluster->options.shard_count; i++) {
-        const struct shard *s = n->broker.shards[i];
-        const struct meta_topic *t =
-            s == NULL ? NULL : meta_topic_by_name(&s->image, slice_of_text(topic));
-        const struct partition *p = t == NULL ? NULL : shard_partition(s, t->id, number);
-        if (p == NULL || p->state != PARTITION_READY) continue;
+/* ---- Statements. ---- */
 
-        const struct leaderless_epoch *v = find_epoch(n->cluster->ledger, t->id, number, epoch - 1);
-        check_cause(n->cluster, p, epoch, v);
-        if (v != NULL) check_width(n->cluster, p, from, v);
+static void state_loss(const struct cluster_node *n, const struct partition *p,
+                       const struct meta_partition *state, const struct recorded_loss *x)
+{
+    struct cluster *c = cluster_joined_by(n);
+    const struct known_loss *loss = &x->loss;
+    bool is_open = loss->end_offset == LOSS_END_UNKNOWN;
+    ledger_reported(c, p->topic, x->number, loss->from_offset,
+                    is_open ? LEDGER_NO_END : loss->end_offset);
+    /* The others are of no unclean election, or another one has followed. */
+    if (!is_open || loss->cause == LOSS_UNVERIFIED || meta_unclean_epoch(state) != x->unclean_epoch)
+        return;
+
+    for (uint32_t i = 0; i < c->ledger->log_count; i++) {
+        struct ledger_log *log = c->ledger->logs[i];
+        if (log->cluster != c || log->number != x->number || strcmp(log->topic, p->topic) != 0)
+            continue;
+        log->elected_from = loss->from_offset;
+        log->elected_end = journal_assigned(p->journal);
+    }
+    const struct leaderless_epoch *v =
+        find_epoch(c->ledger, x->topic_id, x->number, x->unclean_epoch - 1);
+    check_cause(n->cluster, p, x->unclean_epoch, v);
+    if (v != NULL) check_width(n->cluster, p, loss->from_offset, v);
+}
+
+static bool has_loss(const struct meta_partition *state, const struct known_loss *loss)
+{
+    for (uint32_t i = 0; state != NULL && state->losses != NULL && i < state->losses->count; i++) {
+        if (is_same_loss(&state->losses->items[i], loss)) return true;
+    }
+    return false;
+}
+
+/* A loss counts from the first turn of a leader that has applied it. A deposed leader can commit
+ * records until then. */
+void alarms_after_turn(const struct cluster_node *n, uint32_t shard)
+{
+    const struct ledger *l = n->cluster->ledger;
+    const struct shard *s =
+        shard < n->cluster->options.shard_count ? n->broker.shards[shard] : NULL;
+    for (uint32_t i = 0; s != NULL && i < l->loss_count; i++) {
+        struct recorded_loss *x = &l->losses[i];
+        const struct partition *p =
+            x->is_stated ? NULL : shard_partition(s, x->topic_id, x->number);
+        if (p == NULL || p->state != PARTITION_READY || p->replica.role != REPLICA_LEADER) continue;
+
+        const struct meta_partition *state = meta_partition_find(&s->image, x->topic_id, x->number);
+        if (!has_loss(state, &x->loss)) continue;
+        x->is_stated = true;
+        state_loss(n, p, state, x);
     }
 }

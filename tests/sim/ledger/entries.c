@@ -315,6 +315,7 @@ void ledger_after_turn(struct cluster *c, struct sim_node *node, uint32_t actor)
     if (c->is_past_guarantees && n->controller != NULL && n->controller == cluster_active(c))
         restores_follow_recoveries(c, controller_image(n->controller));
     if (n->is_broker && actor > 0) commits_after_turn(ledger_cluster(c), n, actor - 1);
+    if (n->is_broker && actor > 0) alarms_after_turn(n, actor - 1);
     if (n->is_broker) asked_follow_clock(n);
 }
 
@@ -375,5 +376,6 @@ void ledger_leave(struct cluster *c)
     free(l->flips);
     free(l->statements);
     free(l->leaderless);
+    free(l->losses);
     free(l);
 }

@@ -8,7 +8,7 @@
  *                was neither asked for nor reported (passes.c).
  *   [unreported] If a committed record can no longer be read, the product has named its partition
  *                and offset (reports.c).
- *   [alarm], [wide]  A leader's report has a cause, and names no more than is in doubt (alarms.c).
+ *   [alarm], [wide]  A recorded loss has a cause, and names no more than is in doubt (alarms.c).
  *
  * A *log* is a partition of one topic ID in one cluster. Its *entries* are the batches that a
  * leader had below its high watermark, that were acknowledged with acks=all, or that the reader

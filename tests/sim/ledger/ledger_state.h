@@ -180,6 +180,15 @@ struct leaderless_epoch {
     int64_t unforked_below; /* The same, with each one cut where its history may have forked. */
 };
 
+/* A loss that the metadata have recorded. */
+struct recorded_loss {
+    struct uuid topic_id;
+    int32_t number;
+    struct known_loss loss;
+    int32_t unclean_epoch; /* The partition's, when the loss appeared. */
+    bool is_stated;        /* It has become a statement. */
+};
+
 struct ledger_cluster {
     struct cluster *cluster;
     uint64_t leaderless_index; /* The metadata in which such epochs were last looked for. */
@@ -215,6 +224,9 @@ struct ledger {
     uint32_t leaderless_count;
     uint32_t leaderless_capacity;
     struct leaderless_epoch *leaderless;
+    uint32_t loss_count;
+    uint32_t loss_capacity;
+    struct recorded_loss *losses;
     uint64_t pass_count;
     struct ledger_counts counts;
     struct exceptions exceptions;
@@ -241,9 +253,7 @@ void records_close(struct ledger *l);
 
 /* alarms.c */
 void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *image);
-/* The broker logs that its election in `epoch` may have lost the records from `from` on. */
-void alarms_on_report(const struct cluster_node *n, const char *topic, int32_t number, int64_t from,
-                      int32_t epoch);
+void alarms_after_turn(const struct cluster_node *n, uint32_t shard);
 
 /* entries.c */
 struct ledger_cluster *ledger_cluster(const struct cluster *c);

@@ -6,11 +6,8 @@
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
-#define ELECTED \
-    "committed records from offset %lld on may be lost: this replica was elected in epoch "
-
 /* How the numbers of a line give the offsets. */
-enum reading { FROM_FIRST_ON, FIRST_TO_SECOND, FIRST_BELOW_SECOND, SECOND_BELOW_FIRST, ALL };
+enum reading { FIRST_TO_SECOND, FIRST_BELOW_SECOND, SECOND_BELOW_FIRST, ALL };
 
 /* Each format follows the subject of the line. It must match up to its %n. */
 /* clang-format off */
@@ -18,7 +15,6 @@ static const struct {
     const char *format;
     enum reading reading;
 } LINES[] = {
-    {ELECTED "%lld%n", FROM_FIRST_ON},
     {"truncating to %lld, below the high watermark %lld:%n", FIRST_BELOW_SECOND},
     {"rewinding from %lld to %lld for the mirror; the removed%n", SECOND_BELOW_FIRST},
     {"rewinding from %lld to %lld for the mirror: the whole log%n", ALL},
@@ -92,10 +88,6 @@ static void read_bucket_line(struct ledger_log *log, const char *text)
         restores_on_skip(log, from, to + 1);
     log->advice.has_downloaded |= begins(text, "downloading the log from the bucket");
 
-    if (sscanf(text, ELECTED "%*d without being in sync; its log ends at %lld", &from, &to) == 2) {
-        log->elected_from = from;
-        log->elected_end = to;
-    }
     log->is_uncompared |= begins(text, "accepting writes although the log could not be compared");
     if (sscanf(text, "the log (%lld to %lld) differs from the bucket: continuing at offset %lld",
                &from, &to, &next) != 3)
@@ -123,8 +115,7 @@ static void read_line(struct cluster *c, const char *topic, int32_t number, cons
 #pragma GCC diagnostic ignored "-Wformat-nonliteral" /* All formats take the same arguments. */
         if (sscanf(text, LINES[i].format, &first, &second, &size) != 2 || size == 0) continue;
 #pragma GCC diagnostic pop
-        const int64_t ranges[][2] = {[FROM_FIRST_ON] = {first, LEDGER_NO_END},
-                                     [FIRST_TO_SECOND] = {first, second + 1},
+        const int64_t ranges[][2] = {[FIRST_TO_SECOND] = {first, second + 1},
                                      [FIRST_BELOW_SECOND] = {first, second},
                                      [SECOND_BELOW_FIRST] = {second, first},
                                      [ALL] = {0, first}};
@@ -174,10 +165,6 @@ void reports_on_line(void *ledger, struct sim_node *node, const char *text)
         struct cluster *c = l->clusters[i].cluster;
         const struct cluster_node *n = cluster_node_of(c, node);
         if (n == NULL) continue;
-        long long from = 0;
-        int epoch = 0;
-        if (sscanf(text + size + 2, ELECTED "%d", &from, &epoch) == 2)
-            alarms_on_report(n, topic, number, from, epoch);
         read_line(cluster_joined_by(n), topic, number, text + size + 2);
         read_line_of_copy(cluster_joined_by(n), topic, number, text + size + 2);
     }

@@ -369,6 +369,11 @@ static const char *follow(struct mistake *m, const json_t *finding)
         accept_new_disk(m, text_of(finding, "object"));
         return "a log directory is offline";
     }
+    if (cut(solution, "jackdaw partitions accept-loss ", "`", operands)) {
+        (void)judge(m, command_run(&m->run->cluster, "partitions accept-loss --yes --timeout %d %s",
+                                   TIMEOUT_S, operands));
+        return NULL;
+    }
     read_log_of_follower(m, solution);
     if (!cut(solution, "jackdaw partitions recover ", "`", operands)) return NULL;
     if (strcmp(check, "set-aside") != 0) {

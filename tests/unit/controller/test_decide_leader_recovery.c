@@ -186,31 +186,6 @@ static struct fixture *after_power_failure(void)
     return f;
 }
 
-/* Is data loss reported when all replicas lost power and their log end offsets are equal? */
-static bool is_warned_of(const char *replicas, int32_t count, int32_t epoch)
-{
-    struct log_ends ends = {0};
-    struct fixture *f = fixture_with(3, replicas);
-    for (int32_t id = count; id >= 1; id--) fixture_fence(f, id);
-    for (int32_t id = 1; id <= count; id++) power_returns(f, id);
-    for (int32_t id = 1; id <= count; id++) report(&ends, f, id, epoch, epoch < 0 ? 0 : 70);
-    const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
-    decide_unclean_recovery(&f->image, &ends, t, 0, &f->d);
-    cr_assert_gt(f->d.count, 0);
-    bool is_warned = f->d.may_lose_data;
-    fixture_drop(f);
-    log_ends_close(&ends);
-    fixture_close(f);
-    return is_warned;
-}
-
-Test(recover, is_a_loss_unless_others_report_the_same)
-{
-    cr_expect_not(is_warned_of("1,2,3", 3, 0));
-    cr_expect(is_warned_of("1,2,3", 3, -1), "all of them are empty");
-    cr_expect(is_warned_of("1", 1, 0), "a single replica has none to compare with");
-}
-
 Test(recover, waits_for_all_of_last_known_elr_and_takes_the_most_up_to_date)
 {
     struct fixture *f = after_power_failure();

@@ -1,8 +1,5 @@
-/* A leader reports a possible loss only with a cause, and from the offset that the cluster knows.
- */
+/* The controller records a loss only with a cause, and from the offset that the cluster knows. */
 #include "broker/log_dirs/last_run.h"
-#include "broker/partition/storage/directory.h"
-#include "proto/meta/meta_history.h"
 #include "proto/msg/admin/create_partitions.h"
 #include "tests/sim/scenarios/races/race_rig.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -42,7 +39,7 @@ static void expect_no_loss(uint32_t partition_count)
     cluster_rig_run_ms(&rig, 3000);
     AWAIT(race_image()->totals.leaderless == 0);
     for (uint32_t i = 0; i < partition_count; i++)
-        cr_assert_eq(meta_unclean_epoch(&topic()->partitions[i]), 0, "partition %u", i);
+        cr_assert_null(topic()->partitions[i].losses, "partition %u", i);
 }
 
 Test(reports, a_broker_that_had_no_space_for_a_new_replica_has_lost_nothing)
@@ -89,15 +86,51 @@ Test(reports, a_directory_that_is_deleted_after_it_was_opened_is_a_loss)
     race_kill(1);
     sim_files_remove(race_node(1), REPLICA_DIR);
     race_start(1);
-    AWAIT(meta_unclean_epoch(race_state()) > 0);
+    AWAIT(known_losses_state(race_state()->losses) == LOSS_STATE_CERTAIN);
+    cr_expect_eq(race_state()->losses->items[0].cause, LOSS_MISSING);
+}
+
+/* ---- A power failure of all brokers. ---- */
+
+static void fail_power(const char *settings)
+{
+    open_cluster(3);
+    race_create(3);
+    upload_rig_set(&rig, settings);
+    upload_rig_fill(&rig, 0, 5);
+    for (int32_t id = 1; id <= 3; id++) sim_node_power_fail(race_node(id));
+    AWAIT(race_state()->leader == META_NOBODY);
+}
+
+static void restore_power(void)
+{
+    for (int32_t id = 1; id <= 3; id++) race_start(id);
+    AWAIT(race_state()->isr.count == 3);
+}
+
+Test(reports, a_power_failure_loses_nothing_if_each_record_is_synced)
+{
+    fail_power("flush.messages=1");
+    restore_power();
+    cr_expect_null(race_state()->losses);
+}
+
+Test(reports, a_power_failure_is_otherwise_a_possible_loss)
+{
+    fail_power("flush.messages=1000");
+    restore_power();
+    cr_assert_not_null(race_state()->losses);
+    cr_expect_eq(race_state()->losses->items[0].cause, LOSS_UNSYNCED);
 }
 
 /* ---- The offset. ---- */
 
 static int64_t await_report(int32_t id)
 {
-    AWAIT(race_is_ready(id) && race_replica(id)->steps.loss_note.wall_ms > 0);
-    return race_replica(id)->steps.loss_note.offset;
+    AWAIT(race_is_ready(id) && race_state()->leader == id);
+    cr_assert_not_null(race_state()->losses);
+    cr_assert_eq(race_state()->losses->count, 1);
+    return race_state()->losses->items[0].from_offset;
 }
 
 /* All have 5 committed records. Broker 3 has led last, alone and without a write, and stays down.
@@ -125,13 +158,12 @@ Test(reports, the_high_watermark_of_another_replica_counts)
     cr_expect_eq(await_report(1), 5);
 }
 
-Test(reports, a_leader_that_restarts_before_its_report_names_the_same_offset)
+Test(reports, a_leader_that_restarts_before_it_has_led_adds_no_loss)
 {
     lose_last_leader();
     sim_link_delay(rig.cluster.controllers[0].node, race_node(1), 100000);
     AWAIT(race_state()->leader == 1);
     race_kill(1);
-    cr_assert(!sim_files_exist(race_node(1), REPLICA_DIR "/" LOSS_NOTE_NAME));
     race_start(1);
     cr_expect_eq(await_report(1), 5);
 }

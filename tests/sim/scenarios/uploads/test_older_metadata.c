@@ -276,7 +276,12 @@ static void expect_saved_without_manifest(const char *at_backup)
     uint32_t count = upload_rig_count_data(r, CLUSTER_RIG_TOPIC);
 
     recover_from_backup();
-    if (!first()->config.tier.is_enabled) cr_expect_eq(first()->steps.loss_note.offset, 0);
+    if (!first()->config.tier.is_enabled) {
+        const struct known_losses *all =
+            meta_partition_find(first()->host->image, r->topic_id, 0)->losses;
+        const struct known_loss *loss = &all->items[all->count - 1];
+        cr_expect(loss->cause == LOSS_TIERING && loss->from_offset == 0 && loss->end_offset == 40);
+    }
     upload_rig_set(r, ENABLE " " LOCAL);
     upload_rig_fill(r, 0, 10);
     cluster_rig_run_ms(r, OWNER_WAIT_MS + 2 * UPLOAD_SWEEP_MS);
