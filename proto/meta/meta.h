@@ -421,8 +421,9 @@ void meta_batch_encode(const struct meta_batch *batch, struct writer *out);
 /* An arena of this size can hold any decoded batch of `size` bytes from meta_batch_encode(). It may
  * be too small for a maliciously large batch. The second term is for removals of credentials and
  * quotas: they can be very short, and a decision has at most 10,000. */
-#define META_DECODE_BYTES(size) \
-    ((size_t)(size)*64 + ((size_t)(size) < 65536 ? (size_t)(size) : 65536) * 64 + 64 * 1024)
+#define META_DECODE_BYTES(size)      \
+    ((size_t)(size)*64 + 64 * 1024 + \
+     ((size_t)(size) < 65536 ? (size_t)(size) : 65536) * (sizeof(struct meta_record) / 6))
 
 /* Decodes a batch into `arena`; nothing points into `in`. Returns 0, -ERR_MALFORMED, -ERR_LIMIT
  * (the arena is full, or a value exceeds its limit), or -ERR_UNSUPPORTED (an unknown level or

@@ -323,7 +323,7 @@ Test(commands, a_later_clean_election_reports_no_loss)
     start_broker(2);
     cluster_rig_run_ms(&rig, 100);
     RUN("why data-0");
-    SAYS("Committed records from offset 5 on may be lost.");
+    SAYS("Committed records from offset 5 on are lost.");
     cr_expect_eq(state()->losses->count, 1);
     cluster_rig_close(&rig);
 }
@@ -534,7 +534,8 @@ Test(commands, with_a_backup_from_before_a_rewind_the_loss_begins_at_the_rewind)
     start_broker(1);
     cluster_rig_run_ms(&rig, 1000);
     last = command_run(&rig.cluster, "why data-0");
-    SAYS("Committed records from offset 5 on may be lost.");
+    SAYS("Committed records from offset 5 on are lost.");
+    cr_expect_eq(known_losses_state(state()->losses), LOSS_STATE_NONE, "it is copied again");
     close_all();
 }
 
