@@ -44,8 +44,8 @@
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/storage/config.h"
-#include "broker/partition/storage/loss_note.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/write/produce.h"
@@ -392,8 +392,11 @@ static void on_job(struct shard *s, struct job *job)
         push_telemetry_on_job(s, job);
     } else if (job->link.kind == PARTITION_JOB_READ) {
         batch_readers_on_job(&s->host, job);
-    } else if (job->link.kind == PARTITION_JOB_LOSS_NOTE) {
-        loss_note_on_job(job);
+    } else if (job->link.kind == PARTITION_JOB_HISTORY) {
+        struct partition_key key = recorded_history_key_of(job);
+        struct partition *p = shard_partition(s, key.topic_id, key.partition);
+        note_change(s);
+        if (recorded_history_on_job(p, job)) partition_maybe_assign(p);
     } else if (job->link.kind == PARTITION_JOB_SYNC) {
         note_change(s);
         partitions_on_sync(&s->host, job);

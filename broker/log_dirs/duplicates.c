@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "broker/log_dirs/last_run.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "journal/format/epochs.h"
@@ -123,7 +124,7 @@ int duplicates_summarize(struct fs *fs, const char *path, struct replica_summary
                                     .last_epoch = epochs_last(&c.epochs),
                                     .has_kept = c.has_kept};
     epochs_close(&c.epochs);
-    return rc;
+    return rc != 0 ? rc : recorded_history_read(fs, path, &out->histories);
 }
 
 /* ---- Choosing the replica to keep ---- */

@@ -45,6 +45,7 @@ struct replica_summary {
     int64_t end;        /* That of the last valid batch. */
     int32_t last_epoch; /* -1: none. */
     bool has_kept;      /* journal/format/kept.h */
+    struct histories histories; /* What it has recorded. */
 };
 
 /* Reads the directory of a replica that is not open, including its last segment. */

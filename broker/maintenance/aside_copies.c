@@ -29,7 +29,6 @@ struct copy {
     struct partition_key key; /* The topic ID is known after the inspection. */
     struct copy_group *group; /* NULL: not inspected yet. */
     const char *doubt;        /* NULL: it is held. */
-    int32_t matched_epoch;    /* As in struct partition_follow. */
     bool is_from_start;
     bool is_counted; /* In aside_bytes of its log directory. */
     bool is_taken;   /* A partition renames it, or a job removes it. */
@@ -224,8 +223,8 @@ static void review(struct shard *s, struct copy *x)
     if (x->is_counted || x->is_taken || x->has_no_topic || found->size_bytes == 0) return;
 
     const struct meta_partition *state = state_of(s, x);
-    int32_t epoch = found->last_epoch > x->matched_epoch ? found->last_epoch : x->matched_epoch;
-    if (x->doubt == NULL && state != NULL) x->doubt = verdict_doubt(state, epoch);
+    if (x->doubt == NULL)
+        x->doubt = verdict_doubt(state, &found->histories, found->last_epoch, found->end);
     if (x->doubt == NULL && state == NULL && meta_deleted_find(&s->image, x->key.topic_id) == NULL)
         x->doubt = "the metadata do not have its partition";
     if (x->doubt != NULL) announce(s, x);
@@ -488,7 +487,6 @@ void aside_copies_on_closed(struct shard *s, const struct partition *p)
     dir_aside_name(p->topic, p->key.partition, p->deletion.aside_id, name);
     struct copy *x = add(s, p->dir, name, p->deletion.doubt);
     x->key = p->key;
-    x->matched_epoch = p->follow.matched_epoch;
     x->held_until_ms = env_now_ms(s->env) + p->deletion.hold_ms;
     if (p->journal != NULL) x->listed.found.size_bytes = journal_size_bytes(p->journal);
 }

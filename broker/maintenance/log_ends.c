@@ -1,9 +1,11 @@
 #include "broker/maintenance/log_ends.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/log_dirs/later_settings.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 
 #define REPEAT_MS 1000
@@ -54,6 +56,11 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
         .high_watermark = p->replica.high_watermark,
     };
     report->epoch_count = partition_last_epochs(p, report->epochs);
+    const struct histories *recorded = recorded_history_of(p);
+    if (recorded == NULL) return;
+
+    report->history_count = recorded->count;
+    memcpy(report->histories, recorded->list, sizeof report->histories);
 }
 
 uint64_t log_ends_turn(struct shard *s, bool image_changed)
@@ -76,6 +83,7 @@ uint64_t log_ends_turn(struct shard *s, bool image_changed)
             s->log_ends_due_ms = due_ms;
         bool is_reported = !is_all && p->log_ends.reported_epoch == p->replica.leader_epoch;
         if (!needs_report(p) || is_reported || awaits_limits(s, p)) continue;
+        if (recorded_history_is_writing(p)) continue;
         if (post == NULL) {
             post = calloc(1, sizeof *post);
             CHECK(post != NULL);

@@ -118,7 +118,7 @@ static bool awaits_copy(const struct shard *s, const struct meta_partition *p)
 static const char *find_doubt(const struct meta_partition *p, const struct surplus *x)
 {
     if (x->doubt != NULL || x->found.size_bytes == 0) return x->doubt;
-    return verdict_doubt(p, x->found.last_epoch);
+    return verdict_doubt(p, &x->found.histories, x->found.last_epoch, x->found.end);
 }
 
 static bool may_rename(const struct shard *s, struct surplus *x)

@@ -19,7 +19,6 @@
 #include "broker/partition/steps/throttling.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier_commit.h"
-#include "broker/partition/steps/unclean.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
@@ -27,6 +26,7 @@
 #include "broker/partition/storage/executor.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/shared_sync.h"
@@ -137,7 +137,6 @@ void partition_assign(struct partition *p)
     const struct meta_partition *state = image_state(p);
     if (state == NULL) return; /* Its deletion is under way. */
     if (!epoch_check_allows_role(p, state)) return;
-    unclean_on_assign(p, state);
     bool had_loss = loss_is_detected(&p->loss);
     if (!loss_allows_role(p)) return;
     /* The loss is handled. Only now may the checkpoint show the shorter log. */
@@ -147,8 +146,9 @@ void partition_assign(struct partition *p)
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
     if (retention_maybe_reset_leader(p, state) || !mirror_roles_on_assign(p, state) ||
-        follow_maybe_reset(p)) {
+        follow_maybe_cut(p) || !recorded_history_allows_role(p, state)) {
         p->assign_is_due = true;
+        ticks_add(p);
         return;
     }
     partition_maybe_sync(p);
@@ -167,8 +167,6 @@ void partition_assign(struct partition *p)
     throttling_on_assign(p);
     follow_on_assign(p, state);
     partition_step(p, &event);
-    if (id_set_has(&state->isr, p->host->options->id))
-        p->follow.matched_epoch = state->leader_epoch;
     first_sync_check(p);
     retention_on_tier(p);
     if (p->replica.role == REPLICA_LEADER) count_isr(p, isr_before);
@@ -306,7 +304,7 @@ static void on_prepared(struct partition *p)
         return;
     }
     directory_log_findings(p, prepare);
-    p->steps.loss_note = prepare->loss_note;
+    recorded_history_on_read(p, &prepare->histories);
     /* The checkpoint of a new directory belongs to an earlier replica. */
     if (prepare->created) checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
     partition_config_update(p);
@@ -796,6 +794,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     CHECK(IMPLIES(p->prepare != NULL, world_is_gone));
     free(p->prepare);
     free(p->copy_name);
+    free(p->history);
     follow_drop_first_batch(&p->follow);
     idle_sessions_close(p);
     remote_reads_close(p);

@@ -68,7 +68,7 @@ bool partition_awaits_tick(const struct partition *p)
 {
     bool is_deciding = p->replica.is_proposing || p->replica.handover != HANDOVER_NONE;
     return p->unsynced_ms != 0 || (is_deciding && partition_leads(p)) || p->mover.move != NULL ||
-           (p->assign_is_due && p->mirror.state != 0 && p->state == PARTITION_READY);
+           (p->assign_is_due && p->state == PARTITION_READY);
 }
 
 bool partition_needs_tick(const struct partition *p)

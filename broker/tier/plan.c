@@ -8,6 +8,7 @@
 #include "broker/tier/recovery/verify.h"
 #include "broker/tier/times.h"
 #include "common/base/canary.h"
+#include "proto/meta/meta_history.h"
 #include "proto/records/txn_records.h"
 
 #define COPY_GROWTH_MAX 2u     /* A copy is replaced at this multiple of the local size. */
@@ -192,7 +193,9 @@ bool plan_copy_has_more(const struct tier_upload *u)
 
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    return state == NULL || verdict_doubt(state, t->manifest.leader_epoch) != NULL;
+    /* A manifest does not name its history. */
+    int32_t epoch = t->manifest.leader_epoch;
+    return state == NULL || epoch > state->leader_epoch || epoch < meta_unclean_epoch(state);
 }
 
 bool plan_doubts_copy(const struct tier_upload *u)

@@ -93,6 +93,7 @@ static bool is_file_of_node(const char *name)
                                         ".jackdaw-boot-mark",
                                         ".jackdaw-digest",
                                         ".jackdaw-repaired",
+                                        ".jackdaw-history",
                                         ".jackdaw-loss",
                                         ".jackdaw-age",
                                         ".jackdaw-directories",

@@ -75,6 +75,8 @@ enum canary {
     CANARY_groups_same_generation,
     CANARY_hand_over_early,
     CANARY_history_misses_leader,
+    CANARY_history_trusts_epochs,
+    CANARY_history_unmatched,
     CANARY_idle_after_removal,
     CANARY_idle_never_joins,
     CANARY_idle_never_silent,

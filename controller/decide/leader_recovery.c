@@ -248,9 +248,8 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
     c->fork = best_log_fork(r.state, &r.chosen->log, r.logs, r.count);
     partition_set_sole_leader(c, id);
 
-    const struct log_history next = {.fork_offset = c->fork.offset, .cause = c->fork.cause};
-    if (!is_proven_complete(&r) || knows_of_more(&r))
-        add_loss(c, &r, history_loss_offset(&next), election, d);
+    int64_t from = best_log_loss_offset(r.state, &r.chosen->log, r.logs, r.count);
+    if (!is_proven_complete(&r) || knows_of_more(&r)) add_loss(c, &r, from, election, d);
     if (r.chosen->untiered_end > 0)
         partition_add_loss(c, (struct known_loss){.end_offset = r.chosen->untiered_end,
                                                   .cause = LOSS_TIERING,

@@ -1,4 +1,4 @@
-/* history.h -- identifies the sequence of committed records that a log belongs to (DESIGN 6.16).
+/* history.h -- identifies the sequence of committed records that a log belongs to (DESIGN 6.18).
  * Pure. The metadata, a replica's directory and a report of a log all use these types.
  *
  * A partition begins with one history. It forks whenever committed records may be given up and
@@ -99,13 +99,6 @@ void history_fork(struct histories *h, struct log_history next);
 /* Returns the first epoch of the last leader from outside the ISR and the ELR, or else that of the
  * first history. */
 int32_t history_unclean_epoch(const struct histories *h);
-
-/* Returns the offset from which the start of this history may have lost committed records. The
- * decisions that a recovery has given up may have replaced any of them. */
-static inline int64_t history_loss_offset(const struct log_history *h)
-{
-    return h->cause == HISTORY_AFTER_RECOVERY ? 0 : h->fork_offset;
-}
 
 const char *history_cause_name(int32_t cause); /* "unknown" for that of a later release. */
 

@@ -25,6 +25,7 @@ fuzzed = {
   'kafka_codec': [proto, common],
   'kafka_compress': [proto, common],
   'kafka_session': [sasl_signer, security, proto, crypto, common],
+  'log_dirs/log_history': [meta, common],
   'log_dirs/last_run': [broker, journal, meta, proto, common],
   'meta': [meta, common],
   'mirror/mirror_login': [security],

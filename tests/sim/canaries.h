@@ -150,6 +150,8 @@
       4, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_alarm, DEFAULT, \
       1, "a loss is recorded when one replica remains in the ISR") \
+    X(history_unmatched, UNCLEAN, \
+      1, "a follower records the new history before it has truncated its log") \
     X(unclean_from_zero, UNCLEAN, \
       2, "the loss of an unclean election covers the whole log") \
     X(unclean_unreported, MISTAKES, \

@@ -51,7 +51,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'mistakes/mirrors.c', 'mistakes/standby.c', 'ledger/failovers.c',
   'ledger/alarms.c', 'ledger/trims.c', 'ledger/records.c', 'oracles/exceptions.c',
   'ledger/restores.c', 'mistakes/bucket.c', 'mistakes/bucket_remedies.c', 'mistakes/restores.c',
-  'balance_phase.c', 'oracles/balancer.c', 'oracles/unclean_elections.c',
+  'balance_phase.c', 'oracles/balancer.c', 'oracles/histories.c', 'oracles/unclean_elections.c',
   'mirror/link_faults.c', 'mirror/mirror_history.c', 'mirror/mirror_progress.c', 'mirror/mirror_run.c', 'mirror/offsets_client.c',
   'mirror/old_source.c', 'mirror/operator.c', 'mirror/probe_client.c', 'mirror/rewinds.c',
   'mirror/admin_client.c', 'mirror/deleted_keys.c', 'mirror/mirror_options.c',
@@ -107,6 +107,7 @@ test('cluster_damaged', executable('test_cluster_damaged', 'scenarios/damaged/te
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
 test('cluster_races', executable('test_cluster_races', 'scenarios/races/race_rig.c', 'scenarios/races/test_quorum.c',
+  'scenarios/races/test_histories.c',
   'scenarios/races/test_replicas.c', 'scenarios/races/test_reports.c', 'scenarios/races/test_topics.c', 'scenarios/races/test_trims.c',
   'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)

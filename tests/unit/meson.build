@@ -8,7 +8,7 @@ foreach name : ['apis', 'batch', 'bytes', 'codec', 'frame', 'groups', 'rebatch']
     link_with: [kafka_fill, proto, common]))
 endforeach
 
-foreach name : ['best_log', 'meta', 'meta_snapshot', 'meta_wire', 'rpc', 'wire_golden']
+foreach name : ['best_log', 'history', 'meta', 'meta_snapshot', 'meta_wire', 'rpc', 'wire_golden']
   test(name, executable('test_' + name, 'proto/test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion, link_with: [meta, common]))
 endforeach

@@ -14,26 +14,29 @@ const char *verdict_reason_text(enum verdict_reason reason)
 
 /* ---- Might this be the last copy? ---- */
 
-const char *verdict_doubt(const struct meta_partition *state, int32_t epoch)
+const char *verdict_doubt(const struct meta_partition *state, const struct histories *recorded,
+                          int32_t last_epoch, int64_t end)
 {
     if (state == NULL) return NULL;
-    if (epoch > state->leader_epoch && !CANARY(surplus_ignores_epoch))
-        return "its records are newer than the controllers' metadata";
-    if (epoch < meta_unclean_epoch(state) && !CANARY(removal_ignores_election))
+    if (last_epoch > state->leader_epoch) {
+        if (!CANARY(surplus_ignores_epoch))
+            return "its records are newer than the controllers' metadata";
+        last_epoch = state->leader_epoch;
+    }
+    if (meta_log_match(state, recorded, last_epoch).common_end < end &&
+        !CANARY(removal_ignores_election))
         return "a later leader may not have had all committed records";
     return NULL;
 }
 
-static const char *doubt_of_log(const struct log_facts *f)
+static const char *doubt_of(const struct log_facts *f)
 {
-    int32_t last = f->log.last_epoch, matched = f->log.matched_epoch;
-    return verdict_doubt(f->state, matched > last ? matched : last);
+    return verdict_doubt(f->state, f->log.recorded, f->log.last_epoch, f->log.end);
 }
 
-/* An earlier match says nothing about records that the leader now rejects. */
-static const char *doubt_of_records(const struct log_facts *f)
+static int64_t common_end(const struct log_facts *f)
 {
-    return verdict_doubt(f->state, f->log.last_epoch);
+    return meta_log_match(f->state, f->log.recorded, f->log.last_epoch).common_end;
 }
 
 /* ---- Conditions ---- */
@@ -62,15 +65,7 @@ static bool may_be_chosen(const struct log_facts *f)
 {
     if (!is_ineligible(f) || is_empty(f) || f->log.end <= f->answer.log_start) return false;
     if (f->tier.is_on || f->log.is_mirror || f->log.is_disk_full) return false;
-    return doubt_of_records(f) != NULL;
-}
-
-/* After a mirror's rewind, the leader may have new records below the start of this log. The cuts do
- * not tell, because each rewind replaces them. The start of a tiered log is in the metadata. */
-static bool may_have_missed_rewind(const struct log_facts *f)
-{
-    if (!f->log.has_rewound || f->tier.is_on || !is_ineligible(f)) return false;
-    return f->state->promoted_epoch == 0 || f->log.last_epoch < f->state->promoted_epoch;
+    return doubt_of(f) != NULL;
 }
 
 /* KIP-1023. */
@@ -95,20 +90,17 @@ static bool may_miss_marker(const struct log_facts *f)
     return f->answer.first_epoch > f->log.local_epoch;
 }
 
-/* Restored controllers assign leader epochs again, so the leader may accept the position of a log
- * with other records. Two such logs meet only after an unclean election, as that of a recovery.
- * Once a leader has continued the log, a batch that does not fit is corrupt. The epochs do not show
- * where the histories part, so no record of this log can stay. */
-static bool has_other_history(const struct log_facts *f)
+/* Restored controllers that elect a replica of their ISR use leader epochs again without a fork.
+ * Two such logs meet only after the fork of a recovery, and only a batch that does not fit shows
+ * it. Once the log is of the leader's history, such a batch is corrupt. */
+static bool has_unrecorded_fork(const struct log_facts *f)
 {
-    if (!f->answer.is_misfit || is_empty(f) || !is_ineligible(f)) return false;
-    return f->log.last_epoch < meta_unclean_epoch(f->state) &&
-           f->log.continued_epoch < meta_unclean_epoch(f->state);
+    return f->answer.is_misfit && !is_empty(f) && is_ineligible(f) && common_end(f) != HISTORY_SAME;
 }
 
-static bool has_other_history_to_choose(const struct log_facts *f)
+static bool has_unrecorded_fork_to_choose(const struct log_facts *f)
 {
-    return has_other_history(f) && may_be_chosen(f);
+    return has_unrecorded_fork(f) && may_be_chosen(f);
 }
 
 /* See write/follow.h. */
@@ -148,12 +140,6 @@ static bool shares_nothing_to_choose(const struct log_facts *f)
 static bool diverges_below_start(const struct log_facts *f)
 {
     return !f->answer.has_common_epoch || f->answer.offset < f->log.start;
-}
-
-static bool may_start_too_late(const struct log_facts *f)
-{
-    return f->answer.offset == f->log.start && f->answer.log_start < f->log.start &&
-           may_have_missed_rewind(f);
 }
 
 static bool has_no_tail(const struct log_facts *f)
@@ -205,24 +191,39 @@ static bool has_corrupt_start(const struct log_facts *f)
     return f->log.corrupt_offset < f->log.start;
 }
 
-/* Such a log has no epoch to compare, and the leader may have new records below its start. */
-static bool has_deleted_all(const struct log_facts *f)
+static bool awaits_first_match(const struct log_facts *f)
 {
-    return f->log.start > 0 && is_empty(f) && !f->tier.is_on && is_ineligible(f) &&
-           f->state->leader != META_NOBODY;
+    return is_ineligible(f) && f->state->leader != META_NOBODY;
 }
 
-/* After a fetch, that leader may be adding this replica to the ISR (rule 7). */
-static bool empty_missed_election(const struct log_facts *f)
+/* The leader could accept the position of these records, and have other ones there. So they are
+ * removed before the first fetch. */
+static bool has_other_epochs(const struct log_facts *f)
 {
-    return has_deleted_all(f) && f->log.reported_epoch < meta_unclean_epoch(f->state) &&
-           f->log.noted_epoch < meta_unclean_epoch(f->state) && doubt_of_log(f) != NULL;
+    return !is_empty(f) && f->log.comparable_end < f->log.end && awaits_first_match(f);
 }
 
-static bool empty_missed_rewind(const struct log_facts *f)
+static bool has_only_other_epochs(const struct log_facts *f)
 {
-    return has_deleted_all(f) && f->log.reported_epoch < f->state->leader_epoch &&
-           may_have_missed_rewind(f);
+    return has_other_epochs(f) && f->log.comparable_end <= f->log.start;
+}
+
+static bool has_other_epochs_to_choose(const struct log_facts *f)
+{
+    return has_only_other_epochs(f) && may_be_chosen(f);
+}
+
+static bool has_compacted_other_epochs(const struct log_facts *f)
+{
+    return has_other_epochs(f) && f->log.comparable_end < f->log.compacted_below;
+}
+
+/* An empty log has no epoch to compare, and the leader may have new records below its start. After
+ * a fetch, a leader of this history may be adding the replica to the ISR (rule 7). */
+static bool is_empty_above_fork(const struct log_facts *f)
+{
+    if (!is_empty(f) || f->tier.is_on || !awaits_first_match(f)) return false;
+    return common_end(f) < f->log.start && f->log.reported_epoch < f->state->history.first_epoch;
 }
 
 /* ---- Offsets ---- */
@@ -237,6 +238,7 @@ enum place {
     AT_TIER_END,
     AT_CORRUPTION,
     AT_SAFE_START,
+    AT_FORK,
 };
 
 static int64_t offset_of(const struct log_facts *f, enum place place)
@@ -252,8 +254,8 @@ static int64_t offset_of(const struct log_facts *f, enum place place)
     case AT_LEADER_START: return leader_start >= 0 ? leader_start : 0;
     case AT_TIER_END: return INT64_MAX; /* The leader lowers it. */
     case AT_CORRUPTION: return log->corrupt_offset;
-    case AT_SAFE_START:
-        return doubt_of_log(f) != NULL && leader_start >= 0 ? leader_start : log->start;
+    case AT_FORK: return log->comparable_end;
+    case AT_SAFE_START: return doubt_of(f) != NULL && leader_start >= 0 ? leader_start : log->start;
     }
     return -1;
 }
@@ -286,7 +288,7 @@ static struct proof continued_by_leader(const struct log_facts *f)
 /* A mirror's rewind removes committed records without an election. */
 static struct proof uncommitted_tail(const struct log_facts *f)
 {
-    if (f->state == NULL || f->log.is_mirror || doubt_of_records(f) != NULL) return NO_PROOF;
+    if (f->state == NULL || f->log.is_mirror || doubt_of(f) != NULL) return NO_PROOF;
     if (f->answer.offset < f->log.high_watermark) return NO_PROOF;
     return proof_of_all(PROOF_NEVER_COMMITTED);
 }
@@ -296,7 +298,7 @@ static struct proof unless_in_doubt(const struct log_facts *f, struct proof proo
 {
     bool is_in_bucket =
         f->tier.is_on && f->log.end <= f->tier.end && f->log.last_epoch == f->tier.end_epoch;
-    return is_in_bucket || doubt_of_log(f) == NULL ? proof : NO_PROOF;
+    return is_in_bucket || doubt_of(f) == NULL ? proof : NO_PROOF;
 }
 
 static struct proof passed_by_leader(const struct log_facts *f)
@@ -311,7 +313,7 @@ static struct proof log_at_leader(const struct log_facts *f)
 
 static struct proof tail_at_leader(const struct log_facts *f)
 {
-    return doubt_of_log(f) == NULL ? proof_of_all(PROOF_DURABLE_ELSEWHERE) : NO_PROOF;
+    return doubt_of(f) == NULL ? proof_of_all(PROOF_DURABLE_ELSEWHERE) : NO_PROOF;
 }
 
 /* The caller lowers it to the objects that it finds (storage/retention.h, rule 6). */
@@ -343,8 +345,8 @@ static const struct row ROWS[] = {
 ROW(RECORDS, is_new_replica,              WAIT,        NEW_REPLICA,     TIER_END, NULL),
 ROW(RECORDS, lacks_producers,             WAIT,        LACKS_PRODUCERS, START,    NULL),
 ROW(RECORDS, may_miss_marker,             WAIT,        MAY_MISS_MARKER, END,      NULL),
-ROW(RECORDS, has_other_history_to_choose, SET_ASIDE,   OTHER_HISTORY,   ZERO,     NULL),
-ROW(RECORDS, has_other_history,           START_AGAIN, OTHER_HISTORY,   LEADER_START,
+ROW(RECORDS, has_unrecorded_fork_to_choose, SET_ASIDE, OTHER_HISTORY,   ZERO,     NULL),
+ROW(RECORDS, has_unrecorded_fork,         START_AGAIN, OTHER_HISTORY,   LEADER_START,
                                                                         deleted_by_leader),
 ROW(RECORDS, may_have_missed_removals,    START_AGAIN, MISSED_REMOVALS, LEADER_START,
                                                                         continued_by_leader),
@@ -355,8 +357,6 @@ ROW(RECORDS, always,                      CONTINUE,    NONE,            NONE,   
 /* Rules 2 and 3. The next fetch may require a further truncation. */
 ROW(DIVERGED, shares_nothing_to_choose, SET_ASIDE,   NO_COMMON_RECORD, ZERO,         NULL),
 ROW(DIVERGED, diverges_below_start,     START_AGAIN, NO_COMMON_RECORD, LEADER_START,
-                                                                       deleted_by_leader),
-ROW(DIVERGED, may_start_too_late,       START_AGAIN, MISSED_REWIND,    LEADER_START,
                                                                        deleted_by_leader),
 ROW(DIVERGED, has_no_tail,              CONTINUE,    NONE,             NONE,         NULL),
 ROW(DIVERGED, has_compacted_rewind,     START_AGAIN, COMPACTED_REWIND, LEADER_START, NULL),
@@ -377,9 +377,12 @@ ROW(START, always,             START_AGAIN, IN_BUCKET,      ANSWER, in_bucket),
 ROW(CORRUPT, has_corrupt_start, START_AGAIN, CORRUPT_START, SAFE_START, log_at_leader),
 ROW(CORRUPT, always,            TRUNCATE,    CORRUPT_BATCH, CORRUPTION, tail_at_leader),
 
-ROW(ASSIGNED, empty_missed_election, START_AGAIN, MISSED_ELECTION, ZERO, all_deleted),
-ROW(ASSIGNED, empty_missed_rewind,   START_AGAIN, MISSED_REWIND,   ZERO, all_deleted),
-ROW(ASSIGNED, always,                CONTINUE,    NONE,            NONE, NULL),
+ROW(ASSIGNED, has_other_epochs_to_choose, SET_ASIDE,   OTHER_EPOCHS, ZERO, NULL),
+ROW(ASSIGNED, has_only_other_epochs,      START_AGAIN, OTHER_EPOCHS, ZERO, NULL),
+ROW(ASSIGNED, has_compacted_other_epochs, START_AGAIN, OTHER_EPOCHS, ZERO, NULL),
+ROW(ASSIGNED, has_other_epochs,           TRUNCATE,    OTHER_EPOCHS, FORK, NULL),
+ROW(ASSIGNED, is_empty_above_fork,        START_AGAIN, MISSED_FORK,  ZERO, all_deleted),
+ROW(ASSIGNED, always,                     CONTINUE,    NONE,         NONE, NULL),
 };
 /* clang-format on */
 
@@ -397,8 +400,7 @@ struct verdict verdict_of(const struct log_facts *f)
 
     if (row->prove != NULL) v.proof = row->prove(f);
     if (f->event == LOG_EVENT_DIVERGED) v.diverges_at = f->answer.offset;
-    bool is_rejected = f->event == LOG_EVENT_DIVERGED || v.reason == REASON_OTHER_HISTORY;
-    v.doubt = is_rejected ? doubt_of_records(f) : doubt_of_log(f);
+    v.doubt = doubt_of(f);
     CHECK(IMPLIES(v.action == VERDICT_TRUNCATE, v.offset >= f->log.start));
     CHECK(IMPLIES(v.action == VERDICT_SET_ASIDE, v.doubt != NULL));
     return v;

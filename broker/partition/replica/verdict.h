@@ -26,7 +26,7 @@
     X(DELETED_TAIL,        "the deleted records have a later leader epoch than the next ones") \
     X(SPLIT_BATCH,         "the next batch begins below the log start offset") \
     X(NO_COMMON_RECORD,    "the leader has no part of this log") \
-    X(MISSED_REWIND,       "this replica may have missed a rewind for the mirror") \
+    X(OTHER_EPOCHS,        "the leader's history may use these leader epochs for other records") \
     X(COMPACTED_REWIND,    "the rewound records may have replaced earlier ones in a compaction") \
     X(COMPACTED_TAIL,      "the diverging records may have replaced earlier ones in a compaction") \
     X(DIVERGED,            "the leader does not have these records") \
@@ -37,7 +37,7 @@
     X(OTHER_TIER_END,      "the leader and this replica know different ends of the bucket") \
     X(CORRUPT_START,       "a corrupt batch begins below the log start offset") \
     X(CORRUPT_BATCH,       "a corrupt batch cannot be overwritten") \
-    X(MISSED_ELECTION,     "an unclean election may have put new records below this empty log") \
+    X(MISSED_FORK,         "the leader's history may have new records below this empty log") \
     /* Other modules find the following ones. */ \
     X(BEHIND_CHECKPOINT,   "a power failure has lost the records after the log start offset") \
     X(DIFFERS_FROM_BUCKET, "the log differs from the bucket") \
@@ -108,22 +108,20 @@ struct local_facts {
     int64_t log_start; /* As clients see it. */
     int64_t fetch_offset;
     int64_t high_watermark;
-    int64_t compacted_below; /* DIVERGED: records below may have replaced earlier ones. */
+    const struct histories *recorded; /* storage/recorded_history.h; NULL: none. */
+    int64_t comparable_end;  /* ASSIGNED: the leader epochs of later records prove nothing. */
+    int64_t compacted_below; /* DIVERGED, ASSIGNED: records below may have replaced others. */
     int64_t removed_below;   /* cleaned.h */
     int64_t corrupt_offset;  /* CORRUPT: where the batch begins. */
     int32_t last_epoch;      /* Of the last record, which may be only in the bucket; -1: none. */
     int32_t local_epoch;     /* Of the last local record, even if it is deleted; -1: none. */
-    int32_t matched_epoch;   /* These three: state/follow_state.h */
-    int32_t continued_epoch;
-    int32_t reported_epoch;
-    int32_t noted_epoch; /* Of the last unclean election whose leader it has been or followed. */
-    bool is_proven;      /* These two: state/follow_state.h */
+    int32_t reported_epoch;  /* These three: state/follow_state.h */
+    bool is_proven;
     bool is_added;
     bool is_in_repair; /* It fetches a corrupt batch again. */
     bool is_disk_full;
     bool gets_gaps;   /* Its leader appends batches with gaps between them. */
     bool is_mirror;   /* It is or was mirrored. */
-    bool has_rewound; /* Its mirror has had a rewind. */
 };
 
 /* All zero unless the partition is tiered. */
@@ -171,8 +169,10 @@ struct log_facts {
 struct verdict verdict_of(const struct log_facts *facts);
 
 /* Returns why a log may be the last copy of committed records, or NULL if any leader has them all.
- * The log is known to be a part of what the leader of `epoch` had. The text follows "because". */
-const char *verdict_doubt(const struct meta_partition *state, int32_t epoch);
+ * It may if it ends above its common end with the partition's history. `recorded` may be NULL. The
+ * text follows "because". */
+const char *verdict_doubt(const struct meta_partition *state, const struct histories *recorded,
+                          int32_t last_epoch, int64_t end);
 
 const char *verdict_reason_text(enum verdict_reason reason);
 

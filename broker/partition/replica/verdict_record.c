@@ -12,22 +12,19 @@ static void serialize_local(struct serializer *p, struct local_facts *f)
     serialize_i64(p, &f->log_start);
     serialize_i64(p, &f->fetch_offset);
     serialize_i64(p, &f->high_watermark);
+    serialize_i64(p, &f->comparable_end);
     serialize_i64(p, &f->compacted_below);
     serialize_i64(p, &f->removed_below);
     serialize_i64(p, &f->corrupt_offset);
     serialize_i32(p, &f->last_epoch);
     serialize_i32(p, &f->local_epoch);
-    serialize_i32(p, &f->matched_epoch);
-    serialize_i32(p, &f->continued_epoch);
     serialize_i32(p, &f->reported_epoch);
-    serialize_i32(p, &f->noted_epoch);
     serialize_bool(p, &f->is_proven);
     serialize_bool(p, &f->is_added);
     serialize_bool(p, &f->is_in_repair);
     serialize_bool(p, &f->is_disk_full);
     serialize_bool(p, &f->gets_gaps);
     serialize_bool(p, &f->is_mirror);
-    serialize_bool(p, &f->has_rewound);
 }
 
 static void serialize_tier(struct serializer *p, struct tier_facts *f)
@@ -83,7 +80,6 @@ static void serialize_state(struct serializer *p, struct meta_partition *s,
     serialize_history(p, &s->history);
     serialize_i32(p, &s->leader);
     serialize_i32(p, &s->leader_epoch);
-    serialize_i32(p, &s->promoted_epoch);
     replica_serialize_ids(p, &s->replicas);
     replica_serialize_ids(p, &s->adding);
     replica_serialize_ids(p, &s->removing);
@@ -108,6 +104,9 @@ void verdict_serialize(struct serializer *p, struct verdict_record *r)
     SERIALIZE_ENUM(p, f->event, LOG_EVENT_ASSIGNED);
     serialize_i32(p, &f->self);
     serialize_local(p, &f->log);
+    if (f->log.recorded != NULL) r->recorded = *f->log.recorded;
+    serialize_histories(p, &r->recorded);
+    f->log.recorded = r->recorded.count > 0 ? &r->recorded : NULL;
     serialize_tier(p, &f->tier);
     serialize_answer(p, &f->answer);
     bool has_state = f->state != NULL;

@@ -15,7 +15,8 @@ struct verdict_record {
     bool has_facts;
     struct log_facts facts;
     struct meta_partition state; /* What facts.state points to, */
-    struct histories ancestors;  /* and state.ancestors. */
+    struct histories ancestors;  /* state.ancestors, */
+    struct histories recorded;   /* and facts.log.recorded. */
 };
 
 void verdict_serialize(struct serializer *p, struct verdict_record *record);

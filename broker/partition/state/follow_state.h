@@ -10,8 +10,6 @@
 struct partition_follow {
     int64_t reported_end; /* The highest log end offset sent to the leader of reported_epoch. */
     int32_t reported_epoch;
-    int32_t matched_epoch; /* The last leader epoch in which the log was a part of the leader's. */
-    int32_t continued_epoch; /* The last one in which a fetched batch was appended. */
     bool may_be_behind;      /* After a repair, the log may end below reported_end. */
     bool is_proven;          /* In this run, the log has been empty or in the ISR (follow.h). */
     bool is_added;           /* A reassignment adds this replica. */

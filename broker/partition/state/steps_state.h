@@ -6,15 +6,10 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-struct loss_note {
-    int32_t epoch; /* Of the last unclean election whose leader this log has been or followed. */
-};
-
 struct partition_steps {
     uint64_t role_ms;      /* When the role or the leader epoch last changed. */
     int64_t cleanable_end; /* The cleaner was woken for all segments below this offset. */
     uint32_t truncation_count;
-    struct loss_note loss_note;
     bool is_dirty;   /* In host->dirty: it has appended batches to write. */
     bool is_changed; /* In host->changed: its state, its leader or its log has changed. */
     bool is_ticking; /* In host->ticks (ticks.h). */

@@ -144,6 +144,7 @@ struct partition {
     struct partition_idle_sessions idle_sessions;
     struct partition_loans loans;
     struct partition_follow follow;
+    struct recorded_history *history; /* NULL: the log has recorded none. */
     struct partition_fetcher fetcher;
     struct partition_proposal proposal;
     struct partition_recorder recorder;

@@ -14,6 +14,7 @@
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/wall_clock.h"
 #include "proto/config/topic_configs.h"
@@ -167,10 +168,9 @@ int64_t partition_compacted_below(const struct partition *p)
 
 const char *partition_doubt(const struct partition *p)
 {
-    int32_t epoch = partition_last_epoch(p);
-    if (p->follow.matched_epoch > epoch) epoch = p->follow.matched_epoch;
     return verdict_doubt(meta_partition_find(p->host->image, p->key.topic_id, p->key.partition),
-                         epoch);
+                         recorded_history_of(p), partition_last_epoch(p),
+                         journal_assigned(p->journal));
 }
 
 void partition_resign(struct partition *p)

@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "broker/log_dirs/aside.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/text/text.h"
 #include "journal/format/files.h"
-#include "proto/meta/meta_history.h"
 
 /* The IDs of two topics differ in about 64 bits. One flipped bit in the text changes up to 6 of
  * them. */
@@ -247,27 +247,6 @@ int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
     return rc != 0 ? rc : write_identity(fs, path, topic_id, FS_SYNC_ALL);
 }
 
-/* The result is zeroed if the directory has no valid note. */
-static struct loss_note read_loss_note(struct fs *fs, const char *dir)
-{
-    uint8_t *bytes = NULL;
-    size_t size = 0;
-    struct loss_note note = {0};
-    if (fs_read_file(fs, files_named(dir, LOSS_NOTE_NAME).text, LOSS_NOTE_MAX_BYTES, &bytes,
-                     &size) != 0)
-        return note;
-
-    struct slice rest = slice_of(bytes, size), entry;
-    int64_t numbers[3];
-    bool is_valid = true;
-    for (uint32_t i = 0; i < 3 && is_valid; i++)
-        is_valid =
-            text_next_entry(&rest, &entry) && text_to_i64(entry, &numbers[i]) && numbers[i] >= 0;
-    free(bytes);
-    if (!is_valid || numbers[0] > INT32_MAX) return note;
-    return (struct loss_note){.epoch = (int32_t)numbers[0]};
-}
-
 static void run(struct fs *fs, struct job *job)
 {
     struct prepare_job *prepare = (struct prepare_job *)(void *)job;
@@ -277,8 +256,8 @@ static void run(struct fs *fs, struct job *job)
     } else {
         job->rc = prepare_directory(fs, prepare);
     }
-    if (job->rc == 0 && prepare->reads_loss_note)
-        prepare->loss_note = read_loss_note(fs, prepare->dir);
+    if (job->rc == 0 && !prepare->created)
+        job->rc = recorded_history_read(fs, prepare->dir, &prepare->histories);
 }
 
 /* No sync: records of other topics would wait for it. After a crash the directory is found under
@@ -366,9 +345,6 @@ struct prepare_job *directory_prepare(struct partition *p)
     directory_deleted_path(o->log_dirs[p->dir], p->topic, p->key.partition, p->key.topic_id,
                            prepare->deleted);
     name_aside(p, prepare);
-    const struct meta_partition *state =
-        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    prepare->reads_loss_note = state != NULL && meta_unclean_epoch(state) > 0;
     return prepare;
 }
 

@@ -9,9 +9,6 @@
 
 #include "broker/partition/state/types.h"
 
-#define LOSS_NOTE_NAME ".jackdaw-loss" /* "EPOCH,WALL_MS,OFFSET" (loss_note.h) */
-#define LOSS_NOTE_MAX_BYTES 64
-
 struct prepare_job {
     struct job job; /* rc != 0: the directory cannot be used. */
     struct partition *owner;
@@ -28,8 +25,7 @@ struct prepare_job {
     bool shares_sync; /* A new directory need not be synced (shared_sync.h). */
     bool is_unsynced; /* It was created without a sync. */
     int repair_rc;    /* If so: the result of rewriting it. The directory is usable anyway. */
-    bool reads_loss_note;
-    struct loss_note loss_note;
+    struct histories histories; /* recorded_history.h */
     char dir[FS_PATH_MAX];
     char deleted[FS_PATH_MAX]; /* Its name while its topic is deleted and can be restored. */
     char aside[FS_PATH_MAX];   /* Its name as a copy that is set aside, or "". */

@@ -97,6 +97,12 @@ static void log_removal(const struct partition *p, const struct verdict *v)
                   "a restore of the controllers",
                   p->topic, p->key.partition, partition_last_epoch(p));
     }
+    if (v->reason == REASON_OTHER_EPOCHS) {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: this replica has missed a fork of the partition's history: its later "
+                  "records are saved, and the leader's are copied",
+                  p->topic, p->key.partition);
+    }
     if (v->action == VERDICT_TRUNCATE) log_truncation(p, v);
     if (v->action == VERDICT_START_AGAIN) log_new_start(p, v);
 }

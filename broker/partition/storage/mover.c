@@ -11,6 +11,7 @@
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
@@ -68,6 +69,7 @@ struct move_job {
     struct buf *bytes;
     /* For directories. */
     struct uuid topic_id;
+    struct histories histories; /* What the replica has recorded. */
     char from[FS_PATH_MAX];
     char to[FS_PATH_MAX];
 };
@@ -138,7 +140,8 @@ static void run_swap(struct fs *fs, struct job *job)
     struct move_job *x = (struct move_job *)(void *)job;
     char mark[FS_PATH_MAX + 32], parent[FS_PATH_MAX];
     (void)snprintf(mark, sizeof mark, "%s/" DIR_MOVED_FILE, x->from);
-    int rc = fs_replace_file(fs, mark, "", 0);
+    int rc = x->histories.count > 0 ? recorded_history_write(fs, x->from, &x->histories) : 0;
+    if (rc == 0) rc = fs_replace_file(fs, mark, "", 0);
     if (rc == 0) rc = fs->ops->rename(fs, x->from, x->to);
     (void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(x->to, '/') - x->to), x->to);
     job->rc = rc == 0 ? fs->ops->sync_dir(fs, parent) : rc;
@@ -638,6 +641,7 @@ static void on_unmarked(struct partition *p, const struct move_job *unmarked)
         return;
     }
     struct move_job *x = job_new(p, run_swap, m->dir);
+    if (recorded_history_of(p) != NULL) x->histories = *recorded_history_of(p);
     memcpy(x->from, m->directory, sizeof x->from);
     (void)snprintf(x->to, sizeof x->to, "%s/%s-%d", p->host->options->log_dirs[m->dir], p->topic,
                    p->key.partition);

@@ -1,6 +1,7 @@
 #include "broker/partition/storage/removal.h"
 
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 
 /* The remaining replicas sync when they learn of the removal (steps/first_sync.h). */
@@ -112,7 +113,7 @@ void removal_decide_failed(struct partition *p)
 bool removal_replaces_truncation(struct partition *p)
 {
     CHECK(p->state == PARTITION_FAILED);
-    if (verdict_doubt(state_of(p), p->follow.matched_epoch) == NULL) return false;
+    if (verdict_doubt(state_of(p), recorded_history_of(p), -1, INT64_MAX) == NULL) return false;
 
     set_aside(p);
     partition_mark_changed(p);

@@ -7,6 +7,7 @@
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/wall_clock.h"
@@ -41,7 +42,7 @@ static bool may_be_of_other_history(const struct partition *p)
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
     /* Such an election is to come. After a quorum recovery, the log may be of a lost history. */
     if (state != NULL && state->isr.count == 0 && state->elr.count == 0) return true;
-    return partition_doubt(p) != NULL;
+    return state != NULL && partition_match(p, state).common_end != HISTORY_SAME;
 }
 
 bool retention_is_newer_than_start(const struct partition *p)
@@ -354,7 +355,8 @@ static bool awaits_reset(const struct partition *p)
 
 static int64_t own_trim(const struct partition *p, const struct meta_partition *state)
 {
-    const struct histories log = meta_log_histories(state, NULL, partition_last_epoch(p));
+    const struct histories log =
+        meta_log_histories(state, recorded_history_of(p), partition_last_epoch(p));
     return trim_of(state, &log);
 }
 

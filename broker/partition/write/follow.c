@@ -9,13 +9,12 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
-#include "broker/partition/storage/loss_note.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
-#include "proto/meta/meta_history.h"
 
 struct partition_position partition_position(const struct partition *p)
 {
@@ -174,7 +173,6 @@ static bool append_batches(struct partition *p, const struct partition_fetch_res
         journal_append(p->journal, result->frame, (uint32_t)at, (uint32_t)batch.size, &header);
         note_producer(p, &header, batch);
         space_consume(p->host, p->dir, batch.size);
-        p->follow.continued_epoch = result->leader_epoch;
         any = true;
     }
     if (any) partition_appended(p);
@@ -240,18 +238,14 @@ static struct log_facts facts_of(const struct partition *p, enum log_event event
                 .removed_below = p->cleaned.removed_below,
                 .last_epoch = partition_last_epoch(p),
                 .local_epoch = epochs_last(journal_epochs(p->journal)),
-                .matched_epoch = p->follow.matched_epoch,
-                .continued_epoch = p->follow.continued_epoch,
+                .recorded = recorded_history_of(p),
                 .reported_epoch = p->follow.reported_epoch,
-                .noted_epoch = p->steps.loss_note.epoch,
                 .is_proven = p->follow.is_proven,
                 .is_added = p->follow.is_added,
                 .is_in_repair = exists && corruption_refetch_offset(p) >= 0,
                 .is_disk_full = p->host->dirs[p->dir].is_full,
                 .gets_gaps = partition_gets_gaps(p),
-                .is_mirror = p->mirror.state != 0,
-                .has_rewound =
-                    exists && topic->mirror != NULL && number < topic->mirror->cut_count},
+                .is_mirror = p->mirror.state != 0},
         .tier = tier_facts_of(p),
         .answer.log_start = leader_start,
     };
@@ -370,25 +364,30 @@ bool follow_on_start(struct partition *p, const struct replica_start_response *s
 
 /* ---- Assignments and responses ---- */
 
-bool follow_maybe_reset(struct partition *p)
+static int64_t comparable_end(const struct partition *p, const struct meta_partition *state)
+{
+    const struct epochs *epochs = journal_epochs(p->journal);
+    struct history_match m = partition_match(p, state);
+    int64_t end = m.comparable_end;
+    for (uint32_t i = epochs->count; i-- > 0 && epochs->items[i].epoch >= m.comparable_epoch_end;) {
+        if (epochs->items[i].start_offset < end) end = epochs->items[i].start_offset;
+    }
+    return CANARY(history_trusts_epochs) ? INT64_MAX : end;
+}
+
+bool follow_maybe_cut(struct partition *p)
 {
     struct log_facts f = facts_of(p, LOG_EVENT_ASSIGNED, -1);
+    f.log.comparable_end = comparable_end(p, f.state);
+    if (f.log.comparable_end < f.log.end) f.log.compacted_below = partition_compacted_below(p);
     struct verdict v = decide(p, &f);
     if (v.action == VERDICT_CONTINUE) return false;
 
-    if (partition_leads(p)) partition_resign(p); /* The reset may have to wait. */
-    if (!p->mover.is_swapping) executor_apply(p, v);
+    if (partition_leads(p)) partition_resign(p); /* The removal may have to wait. */
+    if (p->mover.is_swapping || (v.action == VERDICT_TRUNCATE && !loans_revoke(p))) return true;
+    p->follow.reported_end = 0;
+    executor_apply(p, v);
     return true;
-}
-
-/* Otherwise follow_maybe_reset() would reset a log without records after each restart. */
-static void note_election(struct partition *p, const struct meta_partition *state)
-{
-    int64_t start = journal_start(p->journal);
-    if (start == 0 || start < journal_assigned(p->journal) || partition_is_tiered(p)) return;
-    if (state == NULL || meta_unclean_epoch(state) > p->follow.matched_epoch) return;
-    if (p->steps.loss_note.epoch < meta_unclean_epoch(state))
-        loss_note_set_epoch(p, meta_unclean_epoch(state));
 }
 
 static bool on_divergence(struct partition *p, const struct partition_fetch_result *result)
@@ -452,14 +451,14 @@ static bool repair_corruption(struct partition *p, const struct partition_fetch_
 /* The log is a part of the leader's. */
 static void note_match(struct partition *p, const struct partition_fetch_result *result)
 {
-    p->follow.matched_epoch = result->leader_epoch;
     p->tier.removal.reset_end = 0;
     cleaned_on_response(&p->cleaned, result->leader_epoch, result->cleaned_by_all);
     cleaned_on_removal(&p->cleaned, result->removed_below);
     if (journal_start(p->journal) == journal_assigned(p->journal)) p->follow.is_proven = true;
 }
 
-/* After a removal it returns false, so that the fetcher ignores the responses in flight. */
+/* After a removal, and until the history is recorded, it returns false. The fetcher then ignores
+ * the responses in flight. */
 static bool on_records(struct partition *p, const struct partition_fetch_result *result)
 {
     struct log_facts f = facts_of(p, LOG_EVENT_RECORDS, result->log_start);
@@ -476,8 +475,10 @@ static bool on_records(struct partition *p, const struct partition_fetch_result 
     if (v.action == VERDICT_WAIT) return request_start(p, v.offset);
     if (v.reason == REASON_OTHER_HISTORY) {
         p->follow.reported_end = 0;
-    } else {
+    } else if (f.state == NULL || recorded_history_adopt(p, f.state)) {
         note_match(p, result);
+    } else {
+        return false;
     }
     if (v.action != VERDICT_CONTINUE) {
         executor_apply(p, v);
@@ -495,7 +496,6 @@ static bool on_records(struct partition *p, const struct partition_fetch_result 
     }
     first_sync_check(p);
     follow_start(p, result->log_start);
-    note_election(p, f.state);
     return is_valid;
 }
 

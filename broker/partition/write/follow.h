@@ -23,10 +23,9 @@ void partition_note_fetch(struct partition *p, const struct partition_position *
  * reported as lost until it has the records again or another broker leads (DESIGN 6: a replica that
  * joins the ISR has all committed records). */
 bool partition_is_below_reported_end(const struct partition *p);
-/* An empty log has no epoch to compare. After an unclean election or a mirror's rewind, the leader
- * may have new records below its start. Returns true if the log is therefore reset to 0; the role
- * must wait for that. */
-bool follow_maybe_reset(struct partition *p);
+/* After a fork, removes the part of the log that no fetch could compare with the leader's. Returns
+ * true if the role must wait for that. */
+bool follow_maybe_cut(struct partition *p);
 /* The replica is about to take the role that `state` assigns. */
 void follow_on_assign(struct partition *p, const struct meta_partition *state);
 /* The journal has been recovered. */

@@ -3,11 +3,10 @@
 #include <string.h>
 
 #include "broker/partition/steps/tier.h"
-#include "broker/partition/steps/unclean.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/state/state.h"
 #include "controller/decide/partitions.h"
 #include "proto/meta/meta_history.h"
-#include "proto/meta/meta_recovery.h"
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
@@ -23,34 +22,16 @@ static struct leaderless_epoch *find_epoch(const struct ledger *l, struct uuid t
     return NULL;
 }
 
-static bool is_before_recovery(const struct meta_image *image, const struct partition *p,
-                               int32_t epoch)
+static const struct meta_partition *state_of(const struct partition *p)
 {
-    return meta_last_recovery(image) != NULL &&
-           unclean_matched_epoch(p, epoch) < epoch - RECOVERY_LEADER_EPOCH_GAP / 2;
+    return meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
 }
 
 /* Returns the first offset that may have been used again while the replica was away; INT64_MAX:
- * none. `now` is the epoch that an election ends. */
-static int64_t earliest_fork(const struct ledger *l, const struct meta_image *image,
-                             const struct partition *p, const struct leaderless_epoch *now)
+ * none. */
+static int64_t earliest_fork(const struct partition *p)
 {
-    if (is_before_recovery(image, p, now->epoch)) return 0;
-
-    int64_t fork = INT64_MAX;
-    const struct meta_mirror_topic *m = meta_topic_by_id(image, now->topic_id)->mirror;
-    if (m != NULL && (uint32_t)now->number < m->cut_count && m->cut_offsets[now->number] >= 0)
-        fork = m->cut_offsets[now->number];
-
-    uint32_t missed_count = 0;
-    for (uint32_t i = 0; i < l->leaderless_count; i++) {
-        const struct leaderless_epoch *v = &l->leaderless[i];
-        if (v->number != now->number || !uuid_equal(v->topic_id, now->topic_id)) continue;
-        if (!v->has_ended_uncleanly || v->epoch < unclean_matched_epoch(p, now->epoch)) continue;
-        if (v->loss_offset < fork) fork = v->loss_offset;
-        missed_count++;
-    }
-    return missed_count > HISTORIES_MAX - 2 ? 0 : fork;
+    return state_of(p) != NULL ? partition_match(p, state_of(p)).common_end : 0;
 }
 
 /* Whether the controller cannot compare two logs. It learns only their last epochs. */
@@ -90,17 +71,19 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
         const struct partition *p = find_reporter(&c->brokers[i], image, state, v);
         if (p == NULL) continue;
 
-        int64_t watermark = p->replica.high_watermark, fork = earliest_fork(c->ledger, image, p, v);
+        int64_t watermark = p->replica.high_watermark, fork = earliest_fork(p);
         if (watermark > v->watermark) v->watermark = watermark;
         if (fork < watermark) watermark = fork;
-        if (elected != NULL &&
-            (is_before_recovery(image, elected, v->epoch) || lack_common_epoch(elected, p))) {
-            fork = earliest_fork(c->ledger, image, elected, v);
+        if (elected != NULL && lack_common_epoch(elected, p)) {
+            fork = earliest_fork(elected);
+            if (fork < watermark) watermark = fork;
+        }
+        if (elected != NULL && state_of(elected) != NULL) {
+            fork = partition_match(elected, state_of(elected)).comparable_end;
             if (fork < watermark) watermark = fork;
         }
         if (watermark > v->unforked_below) v->unforked_below = watermark;
     }
-    v->loss_offset = history_loss_offset(&state->history);
     v->has_ended_uncleanly = true;
 }
 

@@ -175,7 +175,6 @@ struct leaderless_epoch {
     bool has_complete_replica; /* At its end, the ELR had a member. */
     bool has_ended_uncleanly;
     /* At that election: */
-    int64_t loss_offset;    /* As the controller has recorded it. */
     int64_t watermark;      /* The highest one of the replicas that the controller could ask. */
     int64_t unforked_below; /* The same, with each one cut where its history may have forked. */
 };

@@ -86,11 +86,10 @@
       "A failover lacks the records of the source's new leader, because the mirror has followed" \
       " a deposed one that still ran.", \
       "After 30 s.") \
-    X(unknown_fork, LOGS, "[wide]", \
-      "A log is from before an unclean election, a recovery of the quorum or a mirror's rewind. " \
-      "The report begins where the histories may differ; no node knows where they do. A replica " \
-      "with a higher high watermark proves more, unless its last eight leader epochs and those " \
-      "of the elected log have none in common.", \
+    X(unknown_fork, INHERENT, "[wide]", \
+      "A log has missed a fork of its history, and the report begins at the offset of that fork. " \
+      "The records may be equal for longer, but no log that has reported proves it. After a " \
+      "recovery of the quorum, no node knows what the lost decisions have replaced.", \
       "With that report.") \
     X(lost_tombstone, INHERENT, "[untrue]", \
       "A tombstone is reported as lost, and an earlier value of its key is read again.", \

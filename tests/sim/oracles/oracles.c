@@ -11,6 +11,7 @@
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/oracles/exceptions.h"
+#include "tests/sim/oracles/histories.h"
 #include "tests/sim/oracles/idle_partitions.h"
 #include "tests/sim/oracles/leases.h"
 #include "tests/sim/oracles/oracles_meta.h"
@@ -345,6 +346,7 @@ void oracles_after_turn(struct oracles *o, struct sim_node *node, uint32_t actor
     struct cluster_node *n = cluster_node_of(o->cluster, node);
     if (n == NULL || sim_violated(o->cluster->sim) != NULL) return;
 
+    if (n->is_broker && actor > 0) histories_check(n, actor - 1);
     if (o->cluster->is_past_guarantees) {
         follow_active(o, n);
         unclean_elections_check(&o->unclean, n);

@@ -1,0 +1,170 @@
+#include "broker/partition/storage/recorded_history.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/directory.h"
+#include "common/base/canary.h"
+#include "common/base/check.h"
+#include "common/base/zeroed.h"
+#include "common/log_bursts.h"
+#include "journal/format/files.h"
+#include "proto/meta/meta_history.h"
+
+#define RETRY_MS 10000
+
+struct history_job {
+    struct job job;
+    struct partition_key key;
+    struct histories histories;
+    char dir[FS_PATH_MAX];
+};
+
+struct recorded_history {
+    struct histories histories;
+    const struct history_job *job; /* In flight, or NULL. It outlives the partition. */
+    uint64_t retry_at_ms;          /* After a failed write; otherwise 0. */
+};
+
+int recorded_history_read(struct fs *fs, const char *dir, struct histories *out)
+{
+    uint8_t *bytes = NULL;
+    size_t size = 0;
+    *out = (struct histories){0};
+    int rc = fs_read_file(fs, files_named(dir, HISTORY_FILE).text, HISTORY_TEXT_MAX, &bytes, &size);
+    if (rc == 0) rc = history_parse(slice_of(bytes, size), out);
+    free(bytes);
+    return rc == -ERR_ABSENT || rc == -ERR_MALFORMED || rc == -ERR_LIMIT ? 0 : rc;
+}
+
+int recorded_history_write(struct fs *fs, const char *dir, const struct histories *h)
+{
+    CHECK(h->count > 0);
+
+    char text[HISTORY_TEXT_MAX];
+    size_t size = history_format(h, text);
+    /* A truncation syncs the segment that it shortens, but not the removal of the later ones. */
+    int rc = fs->ops->sync_dir(fs, dir);
+    return rc != 0 ? rc : fs_replace_file(fs, files_named(dir, HISTORY_FILE).text, text, size);
+}
+
+const struct histories *recorded_history_of(const struct partition *p)
+{
+    return p->history != NULL ? &p->history->histories : NULL;
+}
+
+bool recorded_history_is_writing(const struct partition *p)
+{
+    return p->history != NULL && p->history->job != NULL;
+}
+
+struct history_match partition_match(const struct partition *p, const struct meta_partition *state)
+{
+    return meta_log_match(state, recorded_history_of(p), partition_last_epoch(p));
+}
+
+void recorded_history_on_read(struct partition *p, const struct histories *recorded)
+{
+    free(p->history);
+    p->history = NULL;
+    if (recorded->count == 0) return;
+
+    p->history = zeroed(sizeof *p->history);
+    p->history->histories = *recorded;
+}
+
+static void run_write(struct fs *fs, struct job *job)
+{
+    const struct history_job *x = (const struct history_job *)(const void *)job;
+    job->rc = recorded_history_write(fs, x->dir, &x->histories);
+}
+
+/* In the partition's lane, the job precedes a rename or a removal of the directory. */
+static void begin_write(struct partition *p)
+{
+    CHECK(p->history->job == NULL);
+
+    const struct broker_options *o = p->host->options;
+    struct history_job *x = zeroed(sizeof *x);
+    x->job.link.kind = PARTITION_JOB_HISTORY;
+    x->job.run = run_write;
+    x->job.lane = dir_lane(o, p->dir, directory_hash(p->topic, p->key.partition));
+    x->key = p->key;
+    x->histories = p->history->histories;
+    directory_path(o->log_dirs[p->dir], p->topic, p->key.partition, x->dir);
+    p->history->job = x;
+    env_submit(p->host->env, &x->job);
+}
+
+struct partition_key recorded_history_key_of(const struct job *job)
+{
+    CHECK(job->link.kind == PARTITION_JOB_HISTORY);
+    return ((const struct history_job *)(const void *)job)->key;
+}
+
+static void on_failure(struct partition *p, const struct history_job *x)
+{
+    char why[DIR_WHY_SIZE];
+    (void)snprintf(why, sizeof why, "%.900s/" HISTORY_FILE " cannot be written: %s", x->dir,
+                   err_text(x->job.rc));
+    if (x->job.rc == -ERR_IO) {
+        host_fail_dir(p->host, p->dir, why);
+    } else if (p->history->retry_at_ms == 0) {
+        log_burst(p->host->env, LOG_WARN, "%s-%d: %s; trying again later", p->topic,
+                  p->key.partition, why);
+    }
+    p->history->retry_at_ms = env_now_ms(p->host->env) + RETRY_MS;
+}
+
+bool recorded_history_on_job(struct partition *p, struct job *job)
+{
+    const struct history_job *x = (const struct history_job *)(const void *)job;
+    bool is_awaited = p != NULL && p->history != NULL && p->history->job == x;
+    if (is_awaited) {
+        p->history->job = NULL;
+        if (job->rc != 0) on_failure(p, x);
+        if (job->rc == 0) p->history->retry_at_ms = 0;
+    }
+    free(job);
+    return is_awaited;
+}
+
+/* A record from after the metadata hides the recorded history. Another write would not help. */
+static bool is_of(const struct partition *p, const struct meta_partition *state)
+{
+    int32_t epoch = partition_last_epoch(p);
+    if (epoch > state->leader_epoch) epoch = state->leader_epoch;
+    return meta_log_match(state, recorded_history_of(p), epoch).common_end == HISTORY_SAME;
+}
+
+bool recorded_history_adopt(struct partition *p, const struct meta_partition *state)
+{
+    CHECK(p->state == PARTITION_READY);
+    if (recorded_history_is_writing(p)) return false;
+
+    bool is_current = is_of(p, state);
+    uint64_t retry_at_ms = p->history != NULL ? p->history->retry_at_ms : 0;
+    if (is_current && (retry_at_ms == 0 || env_now_ms(p->host->env) < retry_at_ms)) return true;
+    if (p->mover.is_swapping) return is_current; /* The swap writes the file of the copy. */
+
+    if (p->history == NULL) p->history = zeroed(sizeof *p->history);
+    p->history->histories = meta_histories(state);
+    begin_write(p);
+    return false;
+}
+
+bool recorded_history_allows_role(struct partition *p, const struct meta_partition *state)
+{
+    int32_t self = p->host->options->id;
+    if (state->leader == self) return recorded_history_adopt(p, state);
+
+    /* A follower that gets no records may get no response either. A rewind leaves it in the ISR
+     * before it has truncated its log. */
+    bool is_member = id_set_has(&state->isr, self) &&
+                     journal_assigned(p->journal) <= partition_match(p, state).comparable_end;
+    if (is_member || (CANARY(history_unmatched) && state->leader != META_NOBODY))
+        (void)recorded_history_adopt(p, state);
+    return true;
+}

@@ -1,0 +1,277 @@
+/* A replica records the history of its log at a fork, and follows only where epochs can be
+ * compared. */
+#include <string.h>
+
+#include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/recorded_history.h"
+#include "journal/format/files.h"
+#include "proto/msg/cluster/elect_leaders.h"
+#include "tests/sim/oracles/histories.h"
+#include "tests/sim/scenarios/races/race_rig.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
+#include "tests/sim/world/sim_files.h"
+#include "tests/sim/world/sim_watch.h"
+
+#define FILE_PATH REPLICA_DIR "/" HISTORY_FILE
+
+TestSuite(histories, .fini = race_close);
+
+static void open_with(struct cluster_options o)
+{
+    cluster_rig_open(&rig, &o);
+    race_create((int32_t)o.broker_count);
+    upload_rig_set(&rig, "min.insync.replicas=1");
+    upload_rig_fill(&rig, 0, 5);
+}
+
+static size_t read_file(int32_t id, const char *path, void *to, size_t size)
+{
+    const struct sim_inode *file = sim_disk_find(sim_node_disk(race_node(id)), path);
+    return file != NULL ? sim_disk_read(file, to, size, 0) : 0;
+}
+
+static bool has_stored(int32_t id, const char *path)
+{
+    char text[HISTORY_TEXT_MAX];
+    struct histories h;
+    return history_parse(slice_of(text, read_file(id, path, text, sizeof text)), &h) == 0 &&
+           history_last(&h)->id == race_state()->history.id;
+}
+
+static void elect_unclean(int32_t id)
+{
+    race_use(id);
+    cluster_rig_send(&rig, KAFKA_API_ELECT_LEADERS,
+                     &(struct elect_leaders_request){
+                         .election_type = 1, .topic_partitions.count = -1, .timeout_ms = 30000});
+    AWAIT(race_state()->leader == id);
+}
+
+static void await_lead(int32_t id)
+{
+    AWAIT(race_is_ready(id) && partition_leads(race_replica(id)));
+    (void)cluster_rig_await(&rig);
+    race_use(id);
+    cluster_rig_run_ms(&rig, 1000);
+}
+
+/* Broker 1 has committed offsets 5 to 7 alone, and is down. Broker 2 runs, and is not elected. */
+static void lose_tail(void)
+{
+    race_kill(2);
+    upload_rig_fill(&rig, 0, 3);
+    race_kill(1);
+    race_start(2);
+    cluster_rig_run_ms(&rig, 2000);
+}
+
+static void fork_without_broker_1(void)
+{
+    lose_tail();
+    elect_unclean(2);
+    await_lead(2);
+    upload_rig_fill(&rig, 0, 10);
+}
+
+Test(histories, a_failover_is_no_fork)
+{
+    open_with(race_options(2));
+    const uint64_t id = race_state()->history.id;
+    race_kill(1);
+    await_lead(2);
+    upload_rig_fill(&rig, 0, 2);
+    race_start(1);
+    race_expect_in_sync(1, 0, 7);
+    cr_expect(id != 0 && race_state()->history.id == id && race_state()->ancestors == NULL);
+    cr_expect(!sim_files_exist(race_node(1), FILE_PATH));
+    cr_expect(!sim_files_exist(race_node(2), FILE_PATH));
+}
+
+Test(histories, the_file_follows_the_truncation_and_precedes_the_first_record)
+{
+    open_with(race_options(2));
+    lose_tail();
+    elect_unclean(2);
+    AWAIT(partition_leads(race_replica(2)));
+    cr_expect(has_stored(2, FILE_PATH));
+    await_lead(2);
+    upload_rig_fill(&rig, 0, 10);
+
+    cluster_start(&rig.cluster.brokers[0]);
+    AWAIT(has_stored(1, FILE_PATH));
+    cr_expect_eq(journal_assigned(race_replica(1)->journal), 5);
+    race_expect_in_sync(1, 0, 15);
+}
+
+Test(histories, a_power_failure_during_the_write_only_repeats_it)
+{
+    open_with(race_options(2));
+    fork_without_broker_1();
+    cluster_start(&rig.cluster.brokers[0]);
+    AWAIT(race_is_ready(1) && recorded_history_is_writing(race_replica(1)));
+    sim_node_power_fail(race_node(1));
+    cluster_rig_run_ms(&rig, 100);
+    race_start(1);
+    race_expect_in_sync(1, 0, 15);
+    cr_expect(has_stored(1, FILE_PATH));
+}
+
+Test(histories, a_full_disk_does_not_keep_a_leader_from_its_role)
+{
+    open_with(race_options(2));
+    lose_tail();
+    sim_disk_limit(race_node(2), sim_disk_used(race_node(2)));
+    elect_unclean(2);
+    await_lead(2);
+    cr_assert(!has_stored(2, FILE_PATH));
+    sim_disk_limit(race_node(2), 1 << 30);
+    AWAIT(has_stored(2, FILE_PATH));
+}
+
+Test(histories, a_move_to_another_disk_takes_the_file_along)
+{
+    struct cluster_options o = race_options(2);
+    o.log_dir_count = 2;
+    open_with(o);
+    fork_without_broker_1();
+    uint32_t to = 1 - race_replica(2)->dir;
+    struct move_space space;
+    cr_assert_eq(mover_begin(cluster_rig_partition(&rig, 0), to, &space), KAFKA_NONE);
+    cluster_rig_write(&rig, 0);
+    AWAIT(race_replica(2)->dir == to);
+    cr_expect(has_stored(2, to == 0 ? FILE_PATH
+                                    : CLUSTER_LOG_DIR_2 "/" CLUSTER_RIG_TOPIC "-0/" HISTORY_FILE));
+}
+
+Test(histories, the_oracle_detects_a_history_that_is_recorded_before_the_truncation)
+{
+    open_with(race_options(2));
+    fork_without_broker_1();
+    canary_active = CANARY_history_unmatched;
+    cluster_start(&rig.cluster.brokers[0]);
+    AWAIT(race_is_ready(1) && recorded_history_of(race_replica(1)) != NULL);
+    canary_active = 0;
+    for (uint32_t i = 0; i < rig.cluster.options.shard_count; i++)
+        histories_check(&rig.cluster.brokers[0], i);
+    const char *violation = sim_violated(rig.cluster.sim);
+    cr_expect(violation != NULL && strstr(violation, "[history]") != NULL);
+}
+
+/* ---- Recoveries of the quorum. ---- */
+
+static struct cluster_node *controller(void)
+{
+    return &rig.cluster.controllers[0];
+}
+
+static void back_up_controller(void)
+{
+    cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR,
+                             sim_files_archive(rig.cluster.sim), "/backup", SIM_COPY_CURRENT));
+}
+
+static void kill_all(void)
+{
+    for (uint32_t i = 0; i < rig.cluster.options.broker_count; i++)
+        sim_node_kill(rig.cluster.brokers[i].node);
+    sim_node_kill(controller()->node);
+}
+
+static void restore_controller(void)
+{
+    kill_all();
+    cr_assert(sim_files_copy(sim_files_archive(rig.cluster.sim), "/backup", controller()->node,
+                             CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+}
+
+/* All nodes are down before, and run afterwards. */
+static void recover_quorum(void)
+{
+    rig.cluster.options.controller.recover = CONTROLLER_RECOVER_DO;
+    cluster_start(controller());
+    cluster_rig_run_ms(&rig, 3000);
+    cr_assert_eq(sim_node_state(controller()->node), SIM_DOWN);
+    rig.cluster.options.controller.recover = CONTROLLER_RECOVER_NO;
+    cluster_start_all(&rig.cluster);
+    cluster_rig_run_ms(&rig, 15000);
+    cr_assert_eq(race_state()->history.cause, HISTORY_AFTER_RECOVERY);
+}
+
+/* The lost decisions have a fork and a failover. */
+Test(histories, a_recovery_removes_nothing_from_logs_that_equal_the_leaders)
+{
+    open_with(race_options(2));
+    back_up_controller();
+    fork_without_broker_1();
+    race_start(1);
+    race_expect_in_sync(1, 0, 15);
+    race_kill(2);
+    await_lead(1);
+    upload_rig_fill(&rig, 0, 2);
+    race_start(2);
+    race_expect_in_sync(2, 0, 17);
+    cluster_rig_run_ms(&rig, 65000); /* The checkpoints have the high watermark. */
+
+    restore_controller();
+    recover_quorum();
+    cr_expect_eq(race_state()->history.fork_offset, 17);
+    for (int32_t id = 1; id <= 2; id++) {
+        race_expect_in_sync(id, 0, 17);
+        cr_expect_eq(race_replica(id)->steps.truncation_count, 0);
+        cr_expect(has_stored(id, FILE_PATH));
+    }
+}
+
+static void restart_until(int32_t id, int32_t epoch)
+{
+    while (race_state()->leader_epoch < epoch) {
+        race_kill(id);
+        race_start(id);
+        await_lead(id);
+    }
+    cr_assert_eq(race_state()->leader_epoch, epoch);
+}
+
+/* Both logs have that epoch from offset 5 on, and their batches fit each other. */
+static void use_an_epoch_again(uint32_t old_count, uint32_t new_count)
+{
+    open_with(race_options(2));
+    race_kill(2);
+    cluster_rig_run_ms(&rig, 2000);
+    back_up_controller();
+    int32_t epoch = race_state()->leader_epoch + 4;
+    restart_until(1, epoch);
+    upload_rig_fill(&rig, 0, old_count);
+
+    restore_controller();
+    cluster_start(controller());
+    cluster_rig_run_ms(&rig, 15000);
+    race_start(2);
+    cluster_rig_run_ms(&rig, 2000);
+    elect_unclean(2);
+    await_lead(2);
+    restart_until(2, epoch);
+    upload_rig_fill(&rig, 0, new_count);
+    kill_all();
+    recover_quorum();
+
+    static uint8_t logs[2][2 * UPLOAD_SEGMENT_BYTES];
+    size_t sizes[2];
+    for (int32_t i = 0; i < 2; i++) {
+        race_expect_in_sync(i + 1, 0, 9);
+        sizes[i] =
+            read_file(i + 1, files_segment(REPLICA_DIR, 0, ".log").text, logs[i], sizeof logs[i]);
+    }
+    cr_expect(sizes[0] > 0 && sizes[0] == sizes[1] && memcmp(logs[0], logs[1], sizes[0]) == 0,
+              "the replicas have different records");
+}
+
+Test(histories, a_follower_drops_its_records_of_an_epoch_that_restored_controllers_have_used_again)
+{
+    use_an_epoch_again(2, 4);
+}
+
+Test(histories, also_if_the_log_from_before_the_restore_is_elected)
+{
+    use_an_epoch_again(4, 2);
+}
