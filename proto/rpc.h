@@ -254,7 +254,9 @@ struct rpc_msg {
             uint32_t listener_count;
             struct meta_listener listeners[META_LISTENERS_MAX];
             struct slice replication_listener;
-            bool is_log_intact; /* Same boot and device as when it was written (DESIGN 6.10). */
+            bool is_log_intact; /* It has all that was written into it (DESIGN 6.10). */
+            /* It was closed cleanly in another boot or another place. So it may be a copy. */
+            bool has_rebooted;
             bool is_log_empty;  /* All of its log directories are empty. */
             /* The incarnations that all of its log directories have stored, as struct uuid. Earlier
              * releases have none. */

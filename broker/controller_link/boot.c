@@ -10,13 +10,11 @@
 #include "broker/log_dirs/later_settings.h"
 #include "broker/maintenance/checkpoint.h"
 #include "common/base/check.h"
-#include "common/base/grow.h"
 #include "common/base/read_error.h"
 #include "common/text/text.h"
 
 #define SMALL_FILE_MAX 4096
 #define KNOWN_FILE_MAX (64u * 1024)
-#define OFFSETS_MAX (64u * 1024 * 1024)
 
 static int refuse(struct boot_job *b, const struct log_dir *d, int rc, const char *what)
 {
@@ -210,6 +208,24 @@ static void visit_directory(void *arg, const struct fs_entry *entry)
     (void)log_dirs_note(l->b->dirs, l->dir, entry->name);
 }
 
+/* Decides whether the directory still has all that was written into it. */
+static void read_last_run(struct fs *fs, struct boot_job *b, uint32_t dir)
+{
+    struct log_dir *d = &b->dirs->dirs[dir];
+    struct last_run *run = &b->runs[dir];
+    if (last_run_read(fs, d->path, run)) b->has_last_run = true;
+    bool is_marked = boot_mark_is_valid(fs, d->path);
+    bool is_copy = last_run_is_copy(fs, d->path, run);
+    bool is_closed =
+        !uuid_is_zero(run->closed_by) && run->checkpoint_sum == checkpoint_sum(fs, d->path);
+
+    d->is_complete = is_marked || is_closed;
+    if (is_closed) d->closed_by = run->closed_by;
+    if (is_closed && (is_copy || !is_marked)) run->has_rebooted = true;
+    /* The boot mark has survived, but the other files were replaced. */
+    if (!is_closed && is_marked && is_copy) run->count = 0;
+}
+
 static int scan_directory(struct fs *fs, struct boot_job *b, uint32_t dir)
 {
     struct log_dir *d = &b->dirs->dirs[dir];
@@ -239,8 +255,9 @@ static int scan_directory(struct fs *fs, struct boot_job *b, uint32_t dir)
         return 0;
     }
     /* If somebody has deleted meta.properties, there may still be partitions. */
-    d->is_complete = boot_mark_is_valid(fs, d->path) || (d->is_new && !l.has_directories);
     d->is_new = d->is_new && !l.has_directories;
+    d->is_complete = d->is_new;
+    if (!d->is_new) read_last_run(fs, b, dir);
     b->has_no_meta[dir] = uuid_is_zero(d->id);
     return 0;
 }
@@ -318,101 +335,6 @@ static void read_known(struct fs *fs, struct boot_job *b, const struct log_dir *
     free(text);
 }
 
-/* ---- Missing replicas ---- */
-
-/* The names in a log directory that contain a dot, as those of deleted replicas do. */
-struct dotted_names {
-    bool is_listed;
-    int rc;
-    char **items; /* Sorted. */
-    size_t count;
-};
-
-static void visit_dotted(void *arg, const struct fs_entry *entry)
-{
-    struct dotted_names *names = arg;
-    if (strchr(entry->name, '.') == NULL) return;
-    if (strstr(entry->name, DIR_ASIDE_SUFFIX) != NULL) return; /* It may be beside the replica. */
-    names->items = grow_for_one(names->items, names->count, sizeof *names->items);
-    names->items[names->count] = strdup(entry->name);
-    CHECK(names->items[names->count] != NULL);
-    names->count++;
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-static int compare_prefix(const void *prefix, const void *name)
-{
-    return strncmp(prefix, *(char *const *)name, strlen(prefix));
-}
-
-static bool may_be_deleted(struct fs *fs, const struct log_dir *d, struct dotted_names *names,
-                           const char *topic, int partition)
-{
-    if (!names->is_listed) {
-        names->is_listed = true;
-        names->rc = fs->ops->list(fs, d->path, visit_dotted, names);
-        if (names->count > 1) qsort(names->items, names->count, sizeof(char *), compare_names);
-    }
-    char prefix[META_NAME_MAX + 16];
-    (void)snprintf(prefix, sizeof prefix, "%s-%d.", topic, partition);
-    if (names->rc != 0 || names->count == 0) return names->rc != 0;
-    return bsearch(prefix, names->items, names->count, sizeof(char *), compare_prefix) != NULL;
-}
-
-/* Returns whether the directory of a replica with records is missing. The line is from one of
- * Kafka's checkpoint files: "topic partition offset". The directory of a deleted replica is renamed
- * first, and usually removed only after this file was written again. If one is mistaken for
- * missing, that costs an election but no records. */
-static bool is_lost(struct fs *fs, struct boot_job *b, const struct log_dir *d,
-                    struct dotted_names *names, const char *line)
-{
-    char topic[META_NAME_MAX + 1];
-    int partition = 0;
-    long long offset = 0;
-    if (sscanf(line, "%249s %d %lld", topic, &partition, &offset) != 3 || offset <= 0) return false;
-    if (log_dirs_find(b->dirs, topic, partition) != NULL) return false;
-    if (may_be_deleted(fs, d, names, topic, partition)) return false;
-
-    (void)snprintf(b->lost, sizeof b->lost, "%s-%d", topic, partition);
-    return true;
-}
-
-static void scan_checkpoint(struct fs *fs, struct boot_job *b, struct log_dir *d,
-                            struct dotted_names *names, const char *path)
-{
-    uint8_t *text = NULL;
-    size_t size = 0;
-    if (fs_read_file(fs, path, OFFSETS_MAX, &text, &size) != 0) return;
-    /* Each line is terminated, because sscanf() measures its whole input. */
-    for (char *rest = (char *)text; rest != NULL && d->is_complete;) {
-        if (is_lost(fs, b, d, names, strsep(&rest, "\n"))) d->is_complete = false;
-    }
-    free(text);
-}
-
-/* Looks for replicas whose directories were deleted manually, usually to fetch them again. If this
- * broker then reported complete logs, it could be elected leader with an empty log, and the
- * followers would truncate theirs. */
-static void find_lost_replicas(struct fs *fs, struct boot_job *b, struct log_dir *d)
-{
-    static const char *const files[] = {WATERMARKS_FILE, RECOVERY_POINTS_FILE};
-    struct dotted_names names = {0};
-    for (uint32_t shard = 1; shard <= RPC_SHARDS_MAX && !d->is_offline; shard++) {
-        for (size_t i = 0; i < sizeof files / sizeof files[0] && d->is_complete; i++) {
-            char path[FS_PATH_MAX + 64], suffix[16] = "";
-            if (shard > 1) (void)snprintf(suffix, sizeof suffix, ".%u", shard);
-            (void)snprintf(path, sizeof path, "%s/%s%s", d->path, files[i], suffix);
-            scan_checkpoint(fs, b, d, &names, path);
-        }
-    }
-    for (size_t i = 0; i < names.count; i++) free(names.items[i]);
-    free(names.items);
-}
-
 /* ---- The copy of the metadata ---- */
 
 static int read_settings(struct boot_job *b, struct slice bytes)
@@ -474,37 +396,18 @@ static void write_mark(struct fs *fs, struct log_dir *d)
 
 /* A directory that has failed is incomplete anyway, and could not be written. If no directory has
  * the file, any replica may have existed. */
-static void read_last_run(struct fs *fs, struct boot_job *b)
+static void merge_last_runs(struct boot_job *b)
 {
-    bool is_first = true, has_file = false;
+    bool is_first = true;
     for (uint32_t i = 0; i < b->dirs->count; i++) {
         const struct log_dir *d = &b->dirs->dirs[i];
         if (d->is_offline || d->is_new || d->has_failed) continue;
-        struct last_run run = {0};
-        has_file |= last_run_read(fs, d->path, &run);
-        /* The boot mark has survived, but the other files were replaced. */
-        if (d->is_complete && last_run_is_copy(fs, d->path, &run)) run.count = 0;
-        if (is_first) b->last_run = run;
-        last_run_merge(&b->last_run, &run);
+        if (is_first) b->last_run = b->runs[i];
+        last_run_merge(&b->last_run, &b->runs[i]);
         is_first = false;
     }
-    if (!is_first && !has_file) b->last_run.applied_index = INT64_MAX;
+    if (!is_first && !b->has_last_run) b->last_run.applied_index = INT64_MAX;
     b->dirs->applied_index = b->last_run.applied_index;
-}
-
-/* If that fails, the earlier incarnations remain the proof. */
-static void store_incarnation(struct fs *fs, struct boot_job *b)
-{
-    struct last_run run = b->last_run;
-    bool is_stored = true;
-    last_run_add(&run, b->incarnation);
-    for (uint32_t i = 0; i < b->dirs->count; i++) {
-        const struct log_dir *d = &b->dirs->dirs[i];
-        if (d->is_offline) continue;
-        if (last_run_write(fs, d->path, &run) != 0 || last_run_sync(fs, d->path) != 0)
-            is_stored = false;
-    }
-    if (is_stored) b->last_run = run;
 }
 
 static void sum_up(struct boot_job *b)
@@ -532,10 +435,13 @@ static int boot(struct fs *fs, struct boot_job *b)
     for (uint32_t i = 0; i < dirs->count; i++) read_copy(fs, b, &dirs->dirs[i]);
     struct dir_entry *e, *next;
     HASH_ITER(hh, dirs->entries, e, next) duplicates_resolve(fs, dirs, e, &b->duplicates);
-    for (uint32_t i = 0; i < dirs->count; i++) find_lost_replicas(fs, b, &dirs->dirs[i]);
     for (uint32_t i = 0; i < dirs->count; i++) write_mark(fs, &dirs->dirs[i]);
-    read_last_run(fs, b);
-    store_incarnation(fs, b);
+    merge_last_runs(b);
+    for (uint32_t i = 0; i < dirs->count; i++) {
+        const struct log_dir *d = &dirs->dirs[i];
+        /* Otherwise the next start would take a new directory for an outdated one. */
+        if (d->is_new && !d->is_offline) MAYBE(last_run_write(fs, d->path, &b->last_run) != 0);
+    }
     sum_up(b);
     for (uint32_t i = 0; i < dirs->count; i++) {
         if (!dirs->dirs[i].is_offline) return 0;
@@ -557,8 +463,8 @@ struct boot_job *boot_begin(struct env *env, const struct broker_options *option
     b->job.link.kind = LINK_JOB_BOOT;
     b->job.run = run_boot;
     b->node_id = options->id;
-    b->incarnation = incarnation;
     b->dirs = log_dirs_open(options);
+    b->dirs->incarnation = incarnation;
     env_random(env, b->fresh_ids, b->dirs->count * sizeof b->fresh_ids[0]);
     env_submit(env, &b->job);
     return b;
@@ -573,12 +479,6 @@ void boot_log_findings(struct env *env, const struct boot_job *b)
                  "that had failed, are kept as *" DUPLICATE_OLDER_SUFFIX
                  " and *" DUPLICATE_FAILED_SUFFIX ", and may be deleted; one is %s",
                  b->duplicates.aside_count, b->duplicates.aside);
-    }
-    if (b->lost[0] != '\0') {
-        log_warn(env,
-                 "the directory of replica %s is missing, but it had records: this broker "
-                 "registers with possible data loss",
-                 b->lost);
     }
     if (b->unnamed[0] != '\0') {
         log_warn(env,

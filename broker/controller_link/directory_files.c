@@ -6,6 +6,7 @@
 
 #include "broker/controller_link/state.h"
 #include "broker/log_dirs/boot_mark.h"
+#include "broker/maintenance/checkpoint.h"
 #include "common/base/check.h"
 #include "common/text/text.h"
 
@@ -81,6 +82,28 @@ static int write_known(struct fs *fs, const struct dir_file_job *n)
     return fs_replace_file(fs, path, n->text, strlen(n->text));
 }
 
+static int store_last_run(struct fs *fs, const struct dir_file_job *n)
+{
+    int rc = last_run_write(fs, n->dir, &n->last_run);
+    return rc != 0 ? rc : last_run_sync(fs, n->dir);
+}
+
+/* The statement must be revoked even if the file cannot be written. */
+static int start_run(struct fs *fs, struct dir_file_job *n)
+{
+    int rc = store_last_run(fs, n);
+    if (n->is_closed) n->is_closed = rc != 0 && last_run_remove(fs, n->dir) != 0;
+    return rc;
+}
+
+static int close_run(struct fs *fs, struct dir_file_job *n)
+{
+    int rc = fs->ops->sync_all(fs, n->dir);
+    if (rc != 0) return rc;
+    n->last_run.checkpoint_sum = checkpoint_sum(fs, n->dir);
+    return store_last_run(fs, n);
+}
+
 static void run_write(struct fs *fs, struct job *job)
 {
     struct dir_file_job *n = (struct dir_file_job *)(void *)job;
@@ -89,6 +112,8 @@ static void run_write(struct fs *fs, struct job *job)
     case DIR_FILE_CLUSTER: job->rc = add_cluster_id(fs, n); return;
     case DIR_FILE_KNOWN: job->rc = write_known(fs, n); return;
     case DIR_FILE_RUN: job->rc = last_run_write(fs, n->dir, &n->last_run); return;
+    case DIR_FILE_START: job->rc = start_run(fs, n); return;
+    case DIR_FILE_CLOSE: job->rc = close_run(fs, n); return;
     case DIR_FILE_KINDS: break;
     }
     UNREACHABLE();
@@ -109,6 +134,19 @@ static void add_known(const struct link *l, struct dir_file_job *n)
     }
 }
 
+static void set_last_run(const struct link *l, struct dir_file_job *n)
+{
+    const struct log_dir *d = &l->dirs->dirs[n->number];
+    n->last_run = l->last_run;
+    n->is_closed = !uuid_is_zero(d->closed_by);
+    if (n->kind == DIR_FILE_START) last_run_add(&n->last_run, l->incarnation);
+    /* Without metadata, the shards have neither opened a log nor written a checkpoint. */
+    if (n->kind == DIR_FILE_CLOSE)
+        n->last_run.closed_by =
+            n->is_closed && l->received_index == 0 ? d->closed_by : l->incarnation;
+    if (n->kind != DIR_FILE_CLOSE && CANARY(stays_closed)) n->last_run.closed_by = d->closed_by;
+}
+
 static void begin(struct link *l, uint32_t dir, enum dir_file_kind kind)
 {
     struct dir_file_job *n = calloc(1, sizeof *n);
@@ -116,14 +154,15 @@ static void begin(struct link *l, uint32_t dir, enum dir_file_kind kind)
     n->job.link.kind = LINK_JOB_DIR_FILE;
     n->job.run = run_write;
     /* The last run must not wait for the sync before the boot mark. */
-    n->job.lane = kind == DIR_FILE_RUN ? dir_lane(l->options, dir, 0) : dir_background_lane(dir);
-    n->last_run = l->last_run;
+    bool is_run = kind == DIR_FILE_START || kind == DIR_FILE_RUN;
+    n->job.lane = is_run ? dir_lane(l->options, dir, 0) : dir_background_lane(dir);
     n->node_id = l->options->id;
     n->kind = kind;
     n->number = dir;
     (void)snprintf(n->dir, sizeof n->dir, "%s", l->dirs->dirs[dir].path);
     (void)snprintf(n->cluster_id, sizeof n->cluster_id, "%s", l->cluster_id);
     if (kind == DIR_FILE_KNOWN) add_known(l, n);
+    set_last_run(l, n);
     l->files[kind][dir] = n;
     env_submit(l->env, &n->job);
 }
@@ -166,6 +205,7 @@ void link_maybe_write_last_run(struct link *l)
         run->count = 0;
         last_run_add(run, l->incarnation);
     }
+    run->has_rebooted = false;
     run->applied_index = applied;
     int64_t wall_ms = wall_earliest_ms(l->env);
     if (wall_ms > 0) run->wall_ms = wall_ms;
@@ -177,9 +217,8 @@ void link_maybe_write_last_run(struct link *l)
     link_write_files(l, DIR_FILE_RUN);
 }
 
-bool link_is_writing(const struct link *l)
+static bool is_writing(const struct link *l)
 {
-    if (l->dirs == NULL) return false;
     for (uint32_t kind = 0; kind < DIR_FILE_KINDS; kind++) {
         for (uint32_t i = 0; i < l->dirs->count; i++) {
             if (l->files[kind][i] != NULL) return true;
@@ -188,27 +227,74 @@ bool link_is_writing(const struct link *l)
     return false;
 }
 
-void link_on_file_written(struct link *l, struct dir_file_job *n)
+void link_store_incarnation(struct link *l)
 {
-    const char *path = l->dirs->dirs[n->number].path;
-    enum dir_file_kind kind = n->kind;
-    uint32_t dir = n->number;
-    bool again = n->is_stale && !l->is_dir_offline[dir];
-    l->files[kind][dir] = NULL;
-    if (n->job.rc != 0 && kind == DIR_FILE_MARK && !l->is_dir_offline[dir]) {
-        char why[DIR_WHY_SIZE];
+    if (l->run_stage != RUN_UNKNOWN) return;
+
+    l->run_stage = RUN_STARTING;
+    link_write_files(l, DIR_FILE_START);
+}
+
+/* If a directory has not stored the incarnation, the earlier ones remain the proof. */
+static void on_started(struct link *l, int rc)
+{
+    CHECK(l->run_stage == RUN_STARTING);
+
+    if (rc != 0) l->start_rc = rc;
+    for (uint32_t i = 0; i < l->dirs->count; i++) {
+        if (l->files[DIR_FILE_START][i] != NULL) return;
+    }
+    if (l->start_rc == 0) last_run_add(&l->last_run, l->incarnation);
+    l->run_stage = RUN_STARTED;
+}
+
+/* A directory that may have lost writes stays in doubt until the controllers know that, and its
+ * logs are recovered. */
+bool link_close_dirs(struct link *l)
+{
+    if (is_writing(l)) return false;
+    if (l->run_stage == RUN_CLOSING) return true;
+
+    for (uint32_t i = 0; i < l->dirs->count; i++) {
+        const struct log_dir *d = &l->dirs->dirs[i];
+        bool is_complete = l->is_marked || (d->is_complete && !d->is_new);
+        bool is_closed = l->run_stage == RUN_UNKNOWN && !uuid_is_zero(d->closed_by);
+        if (is_complete && !is_closed && !l->is_dir_offline[i]) begin(l, i, DIR_FILE_CLOSE);
+    }
+    l->run_stage = RUN_CLOSING;
+    return !is_writing(l);
+}
+
+static void on_write_failed(struct link *l, const struct dir_file_job *n)
+{
+    const char *name = LAST_RUN_FILE, *error = err_text(n->job.rc);
+    if (n->kind == DIR_FILE_CLUSTER) name = "meta.properties";
+    if (n->kind == DIR_FILE_KNOWN) name = "the list of log directories";
+    bool is_unsynced =
+        n->kind == DIR_FILE_MARK || (n->kind == DIR_FILE_CLOSE && n->job.rc != -ERR_FULL);
+    char why[DIR_WHY_SIZE];
+    if (is_unsynced) {
         (void)snprintf(why, sizeof why,
                        "log.dirs %.200s: sync failed (%s): acknowledged records may not survive a "
                        "power failure",
-                       path, err_text(n->job.rc));
-        link_fail_dir(l, dir, why);
-    } else if (n->job.rc != 0) {
-        const char *name = kind == DIR_FILE_RUN ? LAST_RUN_FILE : "the list of log directories";
-        log_warn(l->env, "%s in %s cannot be updated: %s",
-                 kind == DIR_FILE_CLUSTER ? "meta.properties" : name, path, err_text(n->job.rc));
+                       n->dir, error);
+    } else {
+        (void)snprintf(why, sizeof why, "%s in %.200s cannot be updated: %s", name, n->dir, error);
     }
+    if (is_unsynced || (n->kind == DIR_FILE_START && n->is_closed)) {
+        link_fail_dir(l, n->number, why);
+    } else {
+        log_warn(l->env, "%s", why);
+    }
+}
+
+void link_on_file_written(struct link *l, struct dir_file_job *n)
+{
+    l->files[n->kind][n->number] = NULL;
+    if (n->job.rc != 0) on_write_failed(l, n);
+    if (n->kind == DIR_FILE_START) on_started(l, n->job.rc);
+    if (n->is_stale && !l->is_dir_offline[n->number]) begin(l, n->number, n->kind);
     free(n);
-    if (again) begin(l, dir, kind);
 }
 
 void link_files_close(struct link *l)

@@ -89,6 +89,18 @@ static struct node_dial *dial_of(struct link *l, uint64_t conn)
     return conn == l->stream ? &l->stream_dial : NULL;
 }
 
+static void greet(struct link *l)
+{
+    l->dialed_ms = env_now_ms(l->env);
+    link_send_hello(l, l->session, RPC_ROLE_SESSION);
+    /* Keep the broker epoch: with a new one, this broker would be removed from every ISR. */
+    if (l->epoch < 0) {
+        link_send_register(l);
+    } else {
+        link_send_heartbeat(l);
+    }
+}
+
 static void on_login_step(struct link *l, uint64_t conn, enum node_step step)
 {
     if (conn == l->session) l->dialed_ms = env_now_ms(l->env);
@@ -98,14 +110,11 @@ static void on_login_step(struct link *l, uint64_t conn, enum node_step step)
     if (conn == l->stream) {
         link_send_follow(l);
         link_send_applied(l);
-        return;
-    }
-    link_send_hello(l, l->session, RPC_ROLE_SESSION);
-    /* Keep the broker epoch: with a new one, this broker would be removed from every ISR. */
-    if (l->epoch < 0) {
-        link_send_register(l);
-    } else {
-        link_send_heartbeat(l);
+    } else if (l->run_stage >= RUN_STARTED && !l->end_was_sent) {
+        greet(l);
+    } else if (!l->stop_was_sent) {
+        l->phase = LINK_STORING;
+        link_store_incarnation(l);
     }
 }
 
@@ -191,6 +200,11 @@ static void on_job(struct link *l, struct job *job)
     } else {
         link_on_file_written(l, (struct dir_file_job *)(void *)job);
     }
+    if (l->phase != LINK_STORING || l->run_stage != RUN_STARTED) return;
+    if (l->is_halted || l->stop_was_sent) return;
+
+    l->phase = LINK_GREETING;
+    greet(l);
 }
 
 static void on_offline_dir(struct link *l, struct post_offline_dir *post)
@@ -271,7 +285,7 @@ static void maybe_stop(struct link *l)
         if (!l->shards[n].is_stopped) return;
     }
     if (!l->end_was_sent) link_send_end(l);
-    if (l->ends_out > 0 || l->offline_dirs_out > 0 || link_is_writing(l)) return;
+    if (l->ends_out > 0 || l->offline_dirs_out > 0 || !link_close_dirs(l)) return;
     if (!node_jobs_finish(&l->auth.jobs)) return;
     if (l->session != 0) env_close(l->env, l->session, true);
     if (l->stream != 0) env_close(l->env, l->stream, true);

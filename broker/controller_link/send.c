@@ -92,6 +92,7 @@ void link_send_register(struct link *l)
     msg.register_broker.is_log_intact =
         CANARY(always_complete) || (l->is_log_intact && !l->is_log_new);
     msg.register_broker.is_log_empty = !CANARY(always_complete) && l->is_log_new;
+    msg.register_broker.has_rebooted = l->last_run.has_rebooted;
     msg.register_broker.has_dir_incarnations = true;
     msg.register_broker.dir_incarnations =
         slice_of(l->last_run.incarnations, l->last_run.count * sizeof(struct uuid));

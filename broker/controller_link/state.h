@@ -31,6 +31,7 @@ enum link_phase {
     LINK_BOOTING,  /* The boot job is reading the log directories. */
     LINK_DIALING,  /* Waiting before the next connection attempt. */
     LINK_GREETING, /* Connecting, or waiting for the first reply. */
+    LINK_STORING,  /* Connected for the first registration, which waits for DIR_FILE_START. */
     LINK_SERVING,  /* Registered with the active controller. */
 };
 
@@ -44,10 +45,10 @@ struct boot_job {
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
     const struct log_dir *cluster_of; /* The directory that holds this cluster ID. */
     bool has_missing; /* A known directory is missing, and its disk has not failed. */
-    struct uuid incarnation;
-    struct last_run last_run; /* What all directories hold now. */
+    struct last_run runs[BROKER_DIRS_MAX];
+    bool has_last_run;        /* A directory has that file. */
+    struct last_run last_run; /* What all directories have in common. */
     struct duplicates_report duplicates;
-    char lost[META_NAME_MAX + 16]; /* A replica whose directory is missing; or empty. */
     char unnamed[FS_PATH_MAX / 2]; /* A directory that log.dirs no longer lists; or empty. */
     char unread_copy[FS_PATH_MAX + 64]; /* A copy of the metadata and its error; or empty. */
     bool is_log_intact;
@@ -62,8 +63,18 @@ enum dir_file_kind {
     DIR_FILE_MARK,    /* Sync everything that is there, then write the boot mark. */
     DIR_FILE_CLUSTER, /* Write the cluster ID into meta.properties. */
     DIR_FILE_KNOWN,   /* Write KNOWN_FILE. */
+    DIR_FILE_START,   /* Add this incarnation to LAST_RUN_FILE, durably. */
     DIR_FILE_RUN,     /* Write LAST_RUN_FILE. */
+    DIR_FILE_CLOSE,   /* Sync everything that is there, then state that in LAST_RUN_FILE. */
     DIR_FILE_KINDS,
+};
+
+/* What LAST_RUN_FILE says of this run. */
+enum run_stage {
+    RUN_UNKNOWN,  /* Nothing: no controller was reached yet. */
+    RUN_STARTING, /* DIR_FILE_START. */
+    RUN_STARTED,  /* The broker may register. */
+    RUN_CLOSING,  /* DIR_FILE_CLOSE. */
 };
 
 /* A file that is written into one log directory in the background. */
@@ -72,6 +83,7 @@ struct dir_file_job {
     enum dir_file_kind kind;
     uint32_t number;
     bool is_stale; /* It must be written again. */
+    bool is_closed; /* DIR_FILE_START: the directory still states that. */
     char dir[FS_PATH_MAX];
     int32_t node_id;
     char cluster_id[META_CLUSTER_ID_SIZE + 1];
@@ -128,6 +140,8 @@ struct link {
     bool is_log_intact;
     bool is_log_new;
     bool is_marked; /* The boot mark is written or being written. */
+    enum run_stage run_stage;
+    int start_rc; /* An error of DIR_FILE_START. */
     struct last_run last_run;
     uint64_t last_run_due_ms;
     uint64_t last_run_due_index; /* The metadata that have created replicas end at most here. */
@@ -226,10 +240,13 @@ void boot_log_findings(struct env *env, const struct boot_job *b);
 void link_write_files(struct link *l, enum dir_file_kind kind);
 /* Writes LAST_RUN_FILE after the registration, after replicas were created, and periodically. */
 void link_maybe_write_last_run(struct link *l);
+/* Begins to store the incarnation, unless that was done (last_run.h). */
+void link_store_incarnation(struct link *l);
+/* The shards have stopped. States that in the log directories, and returns true when done. */
+bool link_close_dirs(struct link *l);
 void link_on_file_written(struct link *l, struct dir_file_job *n);
 /* Takes a failed directory offline. If it is the last one, the node halts. */
 void link_fail_dir(struct link *l, uint32_t dir, const char *why);
-bool link_is_writing(const struct link *l);
 void link_files_close(struct link *l);
 
 /* Copies the value of `key=` out of a properties file. Returns false if there is none. */

@@ -20,8 +20,8 @@ bool boot_mark_is_valid(struct fs *fs, const char *dir);
  * page cache may then differ from the disk, and the next start must not trust it. */
 void boot_mark_remove(struct env *env, const char *dir);
 
-/* Call this only when everything in the directory is known to be durable, or when
- * boot_mark_is_valid(). */
+/* Call this only when everything in the directory is known to be durable, when it is closed
+ * (last_run.h), or when boot_mark_is_valid(). */
 MUST_USE int boot_mark_write(struct fs *fs, const char *dir);
 
 #endif

@@ -41,7 +41,8 @@ struct log_dir {
     bool is_offline; /* It could not be used when the broker started. */
     bool is_new;
     bool has_failed;  /* In an earlier run: its replicas may be outdated. */
-    bool is_complete; /* Same boot and device as when its logs were written (DESIGN 6.10). */
+    bool is_complete; /* It is closed, or its boot mark is valid (DESIGN 6.10). */
+    struct uuid closed_by; /* As in last_run.h. */
     char why[DIR_WHY_SIZE];
     struct count dirty_target_until_ms; /* See struct dirty_budget. */
     struct count replicas;              /* Replicas in this directory, of all shards. */
@@ -60,6 +61,7 @@ struct log_dirs {
     struct dir_entry *entries; /* uthash, by name. */
     struct meta_position seen; /* Of the newest copy of the metadata; zeroed: there is none. */
     struct later_settings *later; /* Those of that copy (later_settings.h). */
+    struct uuid incarnation;      /* That of this run. */
     uint64_t applied_index;    /* That of the previous run (last_run.h). */
     struct count created;      /* Directories of replicas that the shards have created. */
     struct count unopened;     /* New replicas that have no log yet (storage/loss.h). */

@@ -9,8 +9,8 @@
 
 #define MARK_MAX 256
 #define FILE_MAX_BYTES 4096
-#define JUMP_SIZE (8 + 8 + 4)
-_Static_assert(2 * LAST_RUN_SIZE + JUMP_SIZE <= FILE_MAX_BYTES, "both copies fit");
+#define STATEMENT_SIZE (LAST_RUN_SIZE - 2 * LAST_RUN_COPY_SIZE - 4) /* Without its checksum. */
+_Static_assert(LAST_RUN_SIZE <= FILE_MAX_BYTES, "the file fits into one block");
 
 bool last_run_has(const struct last_run *run, struct uuid incarnation)
 {
@@ -43,33 +43,59 @@ void last_run_merge(struct last_run *run, const struct last_run *other)
     if (other->applied_index > run->applied_index) run->applied_index = other->applied_index;
     if (other->wall_ms > run->wall_ms) run->wall_ms = other->wall_ms;
     if (other->jump.wall_ms > run->jump.wall_ms) run->jump = other->jump;
+    run->has_rebooted |= other->has_rebooted;
+    run->closed_by = (struct uuid){0};
 }
 
-void last_run_encode(const struct last_run *run, struct writer *out)
+static void encode_copy(const struct last_run *run, struct writer *out)
 {
-    CHECK(out->size == 0);
-
+    size_t from = out->size;
     write_u8(out, (uint8_t)run->count);
     for (uint32_t i = 0; i < RPC_INCARNATIONS_MAX; i++)
         write_uuid(out, i < run->count ? run->incarnations[i] : (struct uuid){0});
     write_i64(out, (int64_t)run->applied_index);
     write_i64(out, run->wall_ms);
     write_i32(out, (int32_t)run->identity);
-    write_i32(out, (int32_t)crc32c(out->base, out->size));
+    write_i32(out, (int32_t)crc32c(out->base + from, out->size - from));
+    CHECK(out->size == from + LAST_RUN_COPY_SIZE);
+}
+
+/* The statement's checksum also covers a copy (rule 1). It leaves out the copy's own checksum,
+ * with which it would be the same for all copies. */
+static uint32_t statement_sum(const uint8_t *copy, const uint8_t *statement)
+{
+    uint8_t both[LAST_RUN_COPY_SIZE - 4 + STATEMENT_SIZE];
+    memcpy(both, copy, LAST_RUN_COPY_SIZE - 4);
+    memcpy(both + LAST_RUN_COPY_SIZE - 4, statement, STATEMENT_SIZE);
+    return crc32c(both, sizeof both);
+}
+
+void last_run_encode(const struct last_run *run, struct writer *out)
+{
+    CHECK(out->size == 0);
+
+    encode_copy(run, out);
+    encode_copy(run, out);
+    write_i64(out, run->jump.wall_ms);
+    write_i64(out, (int64_t)run->jump.waited_ms);
+    write_uuid(out, run->closed_by);
+    write_i32(out, (int32_t)run->checkpoint_sum);
+    write_u8(out, run->has_rebooted);
+    write_i32(out, (int32_t)statement_sum(out->base, out->base + 2 * LAST_RUN_COPY_SIZE));
     CHECK(out->size == LAST_RUN_SIZE);
 }
 
-bool last_run_decode(struct slice bytes, struct last_run *out)
+static bool decode_copy(struct slice bytes, size_t from, struct last_run *out)
 {
-    if (bytes.size < LAST_RUN_SIZE) return false;
+    if (bytes.size < from + LAST_RUN_COPY_SIZE) return false;
 
-    struct reader r = reader_of(bytes);
+    struct reader r = reader_of(slice_of(bytes.data + from, LAST_RUN_COPY_SIZE));
     struct last_run run = {.count = read_u8(&r)};
     for (uint32_t i = 0; i < RPC_INCARNATIONS_MAX; i++) run.incarnations[i] = read_uuid(&r);
     run.applied_index = read_u64(&r);
     run.wall_ms = read_i64(&r);
     run.identity = read_u32(&r);
-    if (read_u32(&r) != crc32c(bytes.data, LAST_RUN_SIZE - 4)) return false;
+    if (read_u32(&r) != crc32c(bytes.data + from, LAST_RUN_COPY_SIZE - 4)) return false;
     if (run.count > RPC_INCARNATIONS_MAX || run.wall_ms < 0 || run.wall_ms > WALL_MAX_MS)
         return false;
 
@@ -77,25 +103,23 @@ bool last_run_decode(struct slice bytes, struct last_run *out)
     return true;
 }
 
-static struct wall_jump decode_jump(const uint8_t bytes[JUMP_SIZE])
+bool last_run_decode(struct slice bytes, struct last_run *out)
 {
-    struct reader r = reader_of(slice_of(bytes, JUMP_SIZE));
-    struct wall_jump jump = {.wall_ms = read_i64(&r)};
-    jump.waited_ms = read_u64(&r);
-    bool is_valid = read_u32(&r) == crc32c(bytes, JUMP_SIZE - 4) && jump.wall_ms <= WALL_MAX_MS &&
-                    jump.waited_ms <= WALL_MAX_MS;
-    return is_valid ? jump : (struct wall_jump){0};
-}
+    size_t from = decode_copy(bytes, 0, out) ? 0 : LAST_RUN_COPY_SIZE;
+    if (from > 0 && !decode_copy(bytes, from, out)) return false;
+    if (bytes.size < LAST_RUN_SIZE) return true;
 
-static int write_jump(struct fs *fs, const struct path *path, struct wall_jump jump)
-{
-    struct writer out = writer_with(JUMP_SIZE);
-    write_i64(&out, jump.wall_ms);
-    write_i64(&out, (int64_t)jump.waited_ms);
-    write_i32(&out, (int32_t)crc32c(out.base, out.size));
-    int rc = files_extend(fs, path, out.base, 2 * LAST_RUN_SIZE, out.size);
-    writer_close(&out);
-    return rc;
+    const uint8_t *statement = bytes.data + 2 * LAST_RUN_COPY_SIZE;
+    struct reader r = reader_of(slice_of(statement, STATEMENT_SIZE + 4));
+    struct last_run run = *out;
+    run.jump.wall_ms = read_i64(&r);
+    run.jump.waited_ms = read_u64(&r);
+    run.closed_by = read_uuid(&r);
+    run.checkpoint_sum = read_u32(&r);
+    run.has_rebooted = read_u8(&r) != 0;
+    bool is_valid = run.jump.wall_ms <= WALL_MAX_MS && run.jump.waited_ms <= WALL_MAX_MS;
+    if (is_valid && read_u32(&r) == statement_sum(bytes.data + from, statement)) *out = run;
+    return true;
 }
 
 bool last_run_read(struct fs *fs, const char *dir, struct last_run *out)
@@ -106,10 +130,6 @@ bool last_run_read(struct fs *fs, const char *dir, struct last_run *out)
         return false;
 
     bool is_valid = last_run_decode(slice_of(bytes, size), out);
-    if (!is_valid && size > LAST_RUN_SIZE)
-        is_valid = last_run_decode(slice_of(bytes + LAST_RUN_SIZE, size - LAST_RUN_SIZE), out);
-    if (is_valid && size >= 2 * LAST_RUN_SIZE + JUMP_SIZE)
-        out->jump = decode_jump(bytes + 2 * LAST_RUN_SIZE);
     free(bytes);
     return is_valid;
 }
@@ -137,12 +157,13 @@ int last_run_write(struct fs *fs, const char *dir, const struct last_run *run)
     if (identify(fs, &path, &own.identity) == -ERR_ABSENT && files_overwrite(fs, &path, "", 0) == 0)
         (void)identify(fs, &path, &own.identity);
 
-    struct writer out = writer_with(2 * LAST_RUN_SIZE);
+    const size_t first = LAST_RUN_COPY_SIZE;
+    struct writer out = writer_with(LAST_RUN_SIZE);
     last_run_encode(&own, &out);
-    int rc = files_overwrite(fs, &path, out.base, out.size);
-    if (rc == 0) rc = files_extend(fs, &path, out.base, LAST_RUN_SIZE, out.size);
+    int rc = files_overwrite(fs, &path, out.base, first);
+    if (rc == 0) rc = files_extend(fs, &path, out.base + first, first, out.size - first);
     writer_close(&out);
-    return rc != 0 ? rc : write_jump(fs, &path, run->jump);
+    return rc;
 }
 
 int last_run_sync(struct fs *fs, const char *dir)
@@ -150,4 +171,10 @@ int last_run_sync(struct fs *fs, const char *dir)
     struct path path = files_named(dir, LAST_RUN_FILE);
     int rc = files_sync(fs, &path);
     return rc != 0 ? rc : fs->ops->sync_dir(fs, dir);
+}
+
+int last_run_remove(struct fs *fs, const char *dir)
+{
+    int rc = fs->ops->unlink(fs, files_named(dir, LAST_RUN_FILE).text);
+    return rc != 0 && rc != -ERR_ABSENT ? rc : fs->ops->sync_dir(fs, dir);
 }

@@ -46,6 +46,7 @@ struct checkpoint_job {
     bool removes_stale;   /* The first write after all shards have their entries. */
     bool has_foreign;     /* It stores the entries that came from the files of other shards. */
     bool must_be_durable; /* A partition waits for it, or it is the last write of this run. */
+    bool is_last;         /* It is the last write of this run. */
     uint32_t corrupt;     /* The shard whose file did not match its checksum; 0: none. */
     const char *dir;
     uint32_t shard;
@@ -74,6 +75,20 @@ static struct checkpoint_path path_of(const char *dir, int file, uint32_t shard)
 
 /* The last line of the file is a checksum of all lines before it. Earlier versions wrote none. */
 #define SUM_WORD "crc32c "
+
+/* The last write of a run has this line before it. */
+struct closing_line {
+    char text[UUID_TEXT_SIZE + 16];
+};
+
+static struct closing_line closing_line(struct uuid incarnation)
+{
+    struct closing_line line;
+    char id[UUID_TEXT_SIZE];
+    uuid_to_text(incarnation, id);
+    (void)snprintf(line.text, sizeof line.text, "closed.by=%s\n", id);
+    return line;
+}
 
 static bool is_valid(const uint8_t *text, size_t size)
 {
@@ -109,6 +124,20 @@ static void run_load(struct fs *fs, struct job *job)
     job->rc = 0;
 }
 
+uint32_t checkpoint_sum(struct fs *fs, const char *dir)
+{
+    uint32_t sum = 0;
+    for (uint32_t shard = 1; shard <= SHARDS_MAX; shard++) {
+        uint8_t *text = NULL;
+        size_t size = 0;
+        struct checkpoint_path path = path_of(dir, NATIVE, shard);
+        if (fs_read_file(fs, path.text, FILE_MAX_BYTES, &text, &size) == 0)
+            sum += crc32c(text, size);
+        free(text);
+    }
+    return sum;
+}
+
 /* Removes a file durably: an old log start offset must not reappear after segments were deleted. */
 static int remove_durably(struct fs *fs, const char *dir, const char *path)
 {
@@ -130,7 +159,12 @@ static void run_write(struct fs *fs, struct job *job)
         /* The old file may claim too much by now. Without a file, recovery after a power failure
          * takes longer. */
         if (rc == -ERR_FULL && file != NATIVE) x->crcs[file] = 0;
-        if (rc == -ERR_FULL) rc = remove_durably(fs, x->dir, path.text);
+        if (rc != -ERR_FULL) continue;
+        rc = remove_durably(fs, x->dir, path.text);
+        /* The space of the old file may be enough for the ends of the closed logs. */
+        const struct writer *text = &x->texts[file];
+        if (rc == 0 && file == NATIVE && x->is_last)
+            MAYBE(fs_replace_file(fs, path.text, text->base, text->size) != 0);
     }
     bool removes_files = rc == 0 && x->removes_stale && x->shard == 1;
     for (uint32_t i = x->shard_count + 1; removes_files && i <= SHARDS_MAX; i++) {
@@ -190,6 +224,7 @@ static void merge(struct partition_checkpoint *stored, const struct partition_ch
 {
     if (knows_cleaned && more->cleaned > stored->cleaned) stored->cleaned = more->cleaned;
     if (more->removed_below > stored->removed_below) stored->removed_below = more->removed_below;
+    if (more->closed.end > 0) stored->closed = more->closed;
     if (more->watermark > stored->watermark) stored->watermark = more->watermark;
     if (more->log_start >= stored->log_start) {
         stored->log_start = more->log_start;
@@ -206,9 +241,14 @@ static bool parse_line(int file, const char *line, char key[KEY_SIZE],
     int partition = 0;
     int64_t n[5] = {0};
     int knows_start = 0;
-    int got = sscanf(line, "%249s %d %" SCNd64 " %" SCNd64 " %" SCNd64 " %" SCNd64 " %d %" SCNd64,
-                     name, &partition, &n[0], &n[1], &n[2], &n[3], &knows_start, &n[4]);
+    struct closed_log closed = {0};
+    int got = sscanf(line,
+                     "%249s %d %" SCNd64 " %" SCNd64 " %" SCNd64 " %" SCNd64 " %d %" SCNd64
+                     " %" SCNd64 " %" SCNd32,
+                     name, &partition, &n[0], &n[1], &n[2], &n[3], &knows_start, &n[4], &closed.end,
+                     &closed.epoch);
     *out = PARTITION_CHECKPOINT_NONE;
+    if (got == 10) out->closed = closed;
     if (got != 3 && got < 5) return false;
     /* Files from before compaction have five fields. Files with six fields do not say whether
      * log_start is reliable. */
@@ -224,14 +264,17 @@ static bool parse_line(int file, const char *line, char key[KEY_SIZE],
     return partition >= 0 && out->watermark >= 0 && out->log_start >= 0 && out->cleaned >= 0;
 }
 
-static void parse(struct dir_checkpoint *c, int file, const char *text, bool is_own)
+static void parse(struct dir_checkpoint *c, int file, const char *text, bool is_own,
+                  struct uuid closed_by)
 {
     char key[KEY_SIZE];
+    bool is_closed = strstr(text, closing_line(closed_by).text) != NULL;
     for (const char *line = text; line != NULL && *line != '\0';) {
         struct partition_checkpoint stored;
         char copy[LINE_SIZE]; /* sscanf() measures its whole input. */
         (void)snprintf(copy, sizeof copy, "%.*s", (int)strcspn(line, "\n"), line);
         if (parse_line(file, copy, key, &stored)) {
+            if (!is_closed) stored.closed = (struct closed_log){0};
             struct checkpoint_entry *entry = NULL;
             HASH_FIND_STR(c->entries, key, entry);
             if (entry == NULL) {
@@ -258,6 +301,7 @@ static void on_loaded(struct shard *s, const struct checkpoint_job *x)
 {
     struct dir_checkpoint *c = &s->checkpoints[x->number];
     uint32_t own = s->number - 1;
+    struct uuid closed_by = s->host.log_dirs->dirs[x->number].closed_by;
     if (x->corrupt != 0)
         log_error(s->env,
                   "%s does not match its checksum: the disk may be failing. The file is ignored; "
@@ -265,12 +309,12 @@ static void on_loaded(struct shard *s, const struct checkpoint_job *x)
                   path_of(x->dir, NATIVE, x->corrupt).text);
     for (int file = NATIVE; file < FILES; file++) {
         const char *text = (const char *)x->loaded[file][own];
-        if (text != NULL) parse(c, file, text, true);
+        if (text != NULL) parse(c, file, text, true, closed_by);
     }
     for (int file = NATIVE; file < FILES; file++) {
         for (uint32_t i = 0; i < SHARDS_MAX; i++) {
             const char *text = (const char *)x->loaded[file][i];
-            if (text != NULL && i != own) parse(c, file, text, false);
+            if (text != NULL && i != own) parse(c, file, text, false, closed_by);
         }
     }
     c->is_loaded = true;
@@ -301,8 +345,10 @@ struct partition_checkpoint checkpoint_of(struct shard *s, uint32_t dir, struct 
     if (dir == DIR_NONE) return stored;
     struct checkpoint_entry *entry = find(&s->checkpoints[dir], topic_id, topic, partition);
     if (entry != NULL) {
+        stored = entry->stored;
         entry->is_taken = true;
-        return entry->stored;
+        entry->stored.closed = (struct closed_log){0};
+        return stored;
     }
     /* The replica was moved from another directory just before the last stop. Its recovery point
      * and its compacted offset in this directory are unknown. */
@@ -417,13 +463,16 @@ static void add_native_line(struct lines *lines, const char *key,
                             const struct partition_checkpoint *now)
 {
     char line[LINE_SIZE];
-    char removed[24] = "";
-    if (now->removed_below > 0 || now->cleaned > 0)
-        (void)snprintf(removed, sizeof removed, " %" PRId64, now->removed_below);
-    int size =
-        snprintf(line, sizeof line, "%s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %d%s\n",
-                 key, now->watermark, now->recovery_point, now->log_start, now->cleaned,
-                 now->knows_start, removed);
+    char more[64] = "";
+    if (now->closed.end > 0) {
+        (void)snprintf(more, sizeof more, " %" PRId64 " %" PRId64 " %" PRId32, now->removed_below,
+                       now->closed.end, now->closed.epoch);
+    } else if (now->removed_below > 0 || now->cleaned > 0) {
+        (void)snprintf(more, sizeof more, " %" PRId64, now->removed_below);
+    }
+    int size = snprintf(
+        line, sizeof line, "%s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %d%s\n", key,
+        now->watermark, now->recovery_point, now->log_start, now->cleaned, now->knows_start, more);
     add_line(lines, NATIVE, line, size);
 }
 
@@ -477,11 +526,16 @@ static void write_now(struct shard *s, uint32_t dir)
     bool may_drop = count_get(&s->host.log_dirs->dirs[dir].checkpointed) == s->options->shard_count;
     for (const struct checkpoint_entry *e = c->entries; e != NULL; e = e->hh.next) {
         bool may_be_needed = !may_drop && e->is_own && !e->is_taken;
-        if (may_be_needed || is_restorable(s, e)) add_native_line(&lines, e->key, &e->stored);
+        struct partition_checkpoint stored = e->stored;
+        if (!is_restorable(s, e)) stored.closed = (struct closed_log){0};
+        if (may_be_needed || is_restorable(s, e)) add_native_line(&lines, e->key, &stored);
     }
+    struct closing_line closing = closing_line(s->host.log_dirs->incarnation);
+    if (c->has_last) write_bytes(&lines.out[NATIVE], closing.text, strlen(closing.text));
     struct checkpoint_job *x = new_job(s, dir, false);
     x->removes_stale = may_drop && !c->is_stale_removed;
     x->has_foreign = c->has_foreign;
+    x->is_last = c->has_last;
     /* The previous write may not be durable. */
     x->must_be_durable =
         lines.must_be_durable || d->checkpoint_is_due || c->has_last || c->has_foreign;

@@ -5,7 +5,8 @@
  *   - the recovery point: records below it are durable and are not checked after a power failure,
  *   - the log start offset: all records below it are deleted, though their segment may exist,
  *   - the offset up to which the log is compacted,
- *   - the offset below which tombstones and markers may have been removed, if there is one.
+ *   - the offset below which tombstones and markers may have been removed, if there is one,
+ *   - after a controlled shutdown, the offset and the leader epoch at which the log is closed.
  *
  * Kafka's checkpoint files (replication-offset-checkpoint, recovery-point-offset-checkpoint,
  * log-start-offset-checkpoint, cleaner-offset-checkpoint) name topics. A topic that is deleted and
@@ -26,6 +27,7 @@
  *     and before a log that restarts at a new offset is filled. A log whose first segment begins
  *     above its log start offset has lost records at its beginning.
  *   - Each of these updates is durable, also if a periodic write makes it.
+ *   - The ends of closed logs count only while last_run.h names the file's incarnation.
  *   - After a change of the number of shards, an entry stays in its old file until every shard
  *     has written its own. So a kill during the change loses none.
  */
@@ -41,6 +43,9 @@
 
 /* Reads the files of the last run. Sets shard->checkpoints_loaded when all are read. */
 void checkpoint_load(struct shard *s);
+
+/* In a job: returns a checksum of the files offset-checkpoint of all shards. */
+uint32_t checkpoint_sum(struct fs *fs, const char *dir);
 
 /* Returns the contents of the files for a partition in that directory. */
 struct partition_checkpoint checkpoint_of(struct shard *s, uint32_t dir, struct uuid topic_id,

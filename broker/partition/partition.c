@@ -464,6 +464,7 @@ bool partition_checkpoint_now(const struct partition *p, struct partition_checkp
         .cleaned = journal_cleaned(p->journal),
         .removed_below = p->cleaned.removed_below,
         .knows_start = true,
+        .closed = loss_closed_log(p),
     };
     return true;
 }

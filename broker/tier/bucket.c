@@ -218,7 +218,7 @@ static bool have_original_files(const struct partition_host *host)
     const struct meta_image *image = host->image;
     if (CANARY(restart_ends_copy_wait)) {
         const struct meta_broker *self = meta_broker_find(image, host->options->id);
-        return self != NULL && self->intact_since < self->epoch;
+        return self != NULL && self->intact_since < self->epoch && self->reboot_epoch < self->epoch;
     }
     int64_t term_index = 0, later_index = INT64_MAX;
     for (uint32_t i = image->term_count; i > 0; i--) {
@@ -228,8 +228,8 @@ static bool have_original_files(const struct partition_host *host)
         if (t->term == image->term) term_index = later_index;
     }
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next) {
-        if (b->epoch < term_index || b->intact_since >= b->epoch || b->intact_since >= later_index)
-            return false;
+        int64_t since = b->reboot_epoch > b->intact_since ? b->reboot_epoch : b->intact_since;
+        if (b->epoch < term_index || since >= b->epoch || since >= later_index) return false;
     }
     return image->brokers != NULL; /* This one may have been removed while it was fenced. */
 }

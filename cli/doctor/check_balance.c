@@ -8,6 +8,7 @@
 #define DISPLACED_PERCENT 10 /* The default of leader.imbalance.per.broker.percentage. */
 #define DIFFERENCE_MIN 4     /* Between two brokers; below it, the ratio means little. */
 #define TOPIC_PARTITIONS_MIN 3
+#define REBALANCE_MS 300000 /* The default of leader.imbalance.check.interval.seconds. */
 #define BALANCE                                                                                    \
     "`jackdaw balance` shows the plan, or what holds it back; `jackdaw balance apply` carries it " \
     "out."
@@ -15,6 +16,7 @@
 struct load {
     int32_t id;
     bool is_serving;
+    bool has_just_started;   /* The controller may not have balanced the leaders since. */
     const char *rack, *host; /* "": unknown. */
     long long preferred;     /* Partitions whose first replica it has, ... */
     long long displaced;     /* ... and those of them that it could lead but does not. */
@@ -54,6 +56,8 @@ static void loads_init(struct loads *all, struct pool *pool, const struct facts 
         l->is_serving = strcmp(broker_state(b), "serving") == 0;
         l->rack = b->rack != NULL ? b->rack : "";
         l->host = boot_id_of(find_node(facts, b->id, false));
+        int64_t uptime_ms = description_of(find_node(facts, b->id, false))->uptime_ms;
+        l->has_just_started = uptime_ms > 0 && uptime_ms < REBALANCE_MS;
         all->serving_count += l->is_serving;
         all->has_racks |= are_different(rack, l->rack);
         all->has_hosts |= are_different(host, l->host);
@@ -204,6 +208,13 @@ static void check_spread(struct report *r, const struct loads *all, bool of_lead
 static void check_preferred(struct report *r, const struct load *l)
 {
     if (!l->is_serving || l->displaced * 100 <= l->preferred * DISPLACED_PERCENT) return;
+    if (l->has_just_started) {
+        report_note(r, say(r,
+                           "broker %d has just started, and others lead %s of which it is the "
+                           "preferred leader; `jackdaw topics elect` returns them at once",
+                           l->id, say_count(r, l->displaced, "partition")));
+        return;
+    }
 
     report_finding(r, DOCTOR_PREFERRED_LEADERS, say(r, "broker %d", l->id),
                    say(r,

@@ -171,6 +171,7 @@ enum canary {
     CANARY_skip_prevote,
     CANARY_slices_forgotten,
     CANARY_snapshot_forgets_elr,
+    CANARY_stays_closed,
     CANARY_streams_no_revoke,
     CANARY_surplus_ignores_epoch,
     CANARY_surplus_removed_early,

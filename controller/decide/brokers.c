@@ -84,7 +84,6 @@ static enum directories check_directories(const struct meta_image *image,
 {
     const struct meta_broker *before = meta_broker_find(image, request->register_broker.id);
     if (before == NULL || uuid_is_zero(before->dir_incarnation)) return DIRECTORIES_UNKNOWN;
-    if (!request->register_broker.has_dir_incarnations) return DIRECTORIES_UNKNOWN;
     if (directories_have(request, before->dir_incarnation) || CANARY(any_incarnation))
         return DIRECTORIES_CURRENT;
     return DIRECTORIES_OUTDATED;
@@ -135,6 +134,7 @@ static int64_t intact_since(const struct meta_image *image, const struct rpc_msg
 static void add_broker(const struct meta_image *image, const struct rpc_msg *request,
                        uint64_t index, struct decision *d)
 {
+    const struct meta_broker *before = meta_broker_find(image, request->register_broker.id);
     struct meta_record *r = decision_add(d, META_BROKER);
     r->broker.id = request->register_broker.id;
     r->broker.epoch = (int64_t)index;
@@ -150,6 +150,8 @@ static void add_broker(const struct meta_image *image, const struct rpc_msg *req
     r->broker.level_max = request->register_broker.level_max;
     r->broker.has_store = request->register_broker.has_store;
     r->broker.intact_since = intact_since(image, request);
+    r->broker.reboot_epoch = before != NULL ? before->reboot_epoch : 0;
+    if (request->register_broker.has_rebooted) r->broker.reboot_epoch = (int64_t)index;
     r->broker.dir_incarnation = dir_incarnation(image, request);
     r->broker.has_other_logs = has_other_logs(image, request);
     r->broker.is_log_verified =

@@ -244,6 +244,7 @@ struct meta_record {
             /* The first decision since which its logs are complete, across restarts; 0: this
              * one. */
             int64_t intact_since;
+            int64_t reboot_epoch;
             bool has_store;
             struct slice dir_incarnation; /* As in struct meta_broker; empty: none. */
             bool is_log_verified;
@@ -535,6 +536,8 @@ struct meta_broker {
     int32_t id;
     int64_t epoch;
     int64_t intact_since; /* Its logs are complete since this decision. */
+    /* Its last registration after a clean reboot; 0: none. A copy of the files looks the same. */
+    int64_t reboot_epoch;
     /* Earlier releases drop the next two (DESIGN 6.10). */
     struct uuid dir_incarnation; /* Its current log directories have stored it; zeros: unknown. */
     bool is_log_verified;        /* It has not kept its eligibility without that proof. */

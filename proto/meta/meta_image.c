@@ -105,6 +105,7 @@ static void apply_broker(struct meta_image *image, const struct meta_record *r)
 
     broker->epoch = r->broker.epoch;
     broker->intact_since = r->broker.intact_since != 0 ? r->broker.intact_since : r->broker.epoch;
+    broker->reboot_epoch = r->broker.reboot_epoch;
     broker->incarnation = r->broker.incarnation;
     struct reader dir_incarnation = reader_of(r->broker.dir_incarnation);
     broker->dir_incarnation = read_uuid(&dir_incarnation);
@@ -174,12 +175,18 @@ static void apply_topic(struct meta_image *image, uint64_t index, const struct m
 }
 
 /* The logs and the metadata may be older than the bucket, as after a start from copied files. */
-static void note_election(struct meta_partition *old, const struct meta_record *r)
+static void note_election(const struct meta_image *image, struct meta_partition *old,
+                          const struct meta_record *r)
 {
     int32_t leader = r->partition.leader;
     if (old->tier == NULL || old->tier->check_epoch != 0 || leader == META_NOBODY) return;
 
-    if (!id_set_has(&old->isr, leader) && !id_set_has(&old->elr, leader))
+    if (id_set_has(&old->isr, leader)) return;
+
+    const struct meta_broker *b = meta_broker_find(image, leader);
+    bool may_be_copy =
+        b != NULL && (b->reboot_epoch == b->epoch || b->reboot_epoch > (int64_t)old->changed_index);
+    if (may_be_copy || !id_set_has(&old->elr, leader))
         old->tier->check_epoch = r->partition.leader_epoch;
 }
 
@@ -247,7 +254,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         meta_history_apply(image, old, r, &next);
         trim_inherit(old, &before, r, &next);
         derive_isr_exits(old, &next);
-        note_election(old, r);
+        note_election(image, old, r);
     }
     apply_losses(&next, r);
     topic->partitions[number] = next;

@@ -40,6 +40,7 @@ static struct meta_record record_of_broker(const struct meta_broker *b)
     r.broker.id = b->id;
     r.broker.epoch = b->epoch;
     r.broker.intact_since = b->intact_since;
+    r.broker.reboot_epoch = b->reboot_epoch;
     r.broker.incarnation = b->incarnation;
     if (!uuid_is_zero(b->dir_incarnation))
         r.broker.dir_incarnation = slice_of(b->dir_incarnation.bytes, sizeof b->dir_incarnation);

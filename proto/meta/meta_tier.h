@@ -51,7 +51,7 @@ struct meta_tier {
     /* The leader must compare its log with the bucket (broker/tier/recovery/reconcile.h) if
      * check_epoch is not 0, or if `takeover` is not the cluster's setting. Earlier releases drop
      * both. */
-    int32_t check_epoch; /* The first leader epoch after no replica was known to be complete. */
+    int32_t check_epoch; /* The first leader epoch after all logs may have been old copies. */
     int64_t takeover;    /* remote.log.storage.takeover.generation at the last comparison. */
 
     struct object_id manifest;

@@ -38,6 +38,7 @@ RECORD(broker,
     PB_BYTES(dir_incarnation, sizeof(struct uuid)),
     PB_BOOL(is_log_verified),
     PB_BOOL(has_other_logs),
+    PB_NUMBER(reboot_epoch),
     PB_BOOL(has_store),
     PB_NUMBER(intact_since))
 

@@ -48,6 +48,8 @@
       5, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
       44, "a log directory that the broker's last run did not use counts as complete") \
+    X(stays_closed, DENSE, \
+      1, "a start does not revoke the statement that its logs are closed cleanly") \
     X(unreported_directory, DRAWN, \
       52, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \

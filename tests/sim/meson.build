@@ -34,7 +34,7 @@ sim_sources = files('clients/admin.c', 'clients/admin_moves.c', 'clients/admin_q
   'cluster/cluster.c', 'cluster/cluster_options.c', 'clients/consumer.c', 'cluster/decision_log.c', 'faults/disk_faults.c', 'cluster/disk_log.c',
   'failure_report.c', 'oracles/final_check.c', 'oracles/full_disk.c', 'oracles/group_history.c', 'clients/group_payload.c',
   'clients/group_requests.c', 'clients/groups_consumer.c', 'clients/groups_member.c', 'oracles/handovers.c', 'cluster/history.c',
-  'oracles/idle_partitions.c', 'oracles/leases.c', 'main.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
+  'oracles/idle_partitions.c', 'oracles/leases.c', 'oracles/clean_stops.c', 'main.c', 'faults/nemesis.c', 'oracles/oracles.c', 'oracles/oracles_meta.c', 'clients/producer.c', 'cluster/replica_scan.c',
   'oracles/rings.c', 'run.c', 'run_conditions.c', 'run_phases.c', 'oracles/compaction_check.c', 'clients/txn_errors.c', 'clients/txn_filter.c', 'oracles/txn_history.c',
   'clients/txn_observer.c', 'clients/txn_producer.c', 'clients/txn_requests.c', 'clients/txn_writes.c',
   'schedule/client_steps.c', 'schedule/dense.c', 'schedule/fault_steps.c', 'schedule/options.c', 'schedule/player.c',
@@ -99,7 +99,7 @@ test('cluster_uploads', executable('test_cluster_uploads', 'scenarios/uploads/te
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
 test('cluster_stale', executable('test_cluster_stale', 'scenarios/stale/test_cluster_stale.c', 'scenarios/mirrored/source_batches.c',
-  'scenarios/stale/test_duplicates.c', 'scenarios/stale/test_stale_tail.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
+  'scenarios/stale/test_clean_stop.c', 'scenarios/stale/test_duplicates.c', 'scenarios/stale/test_stale_tail.c', 'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 300)
 
 test('cluster_damaged', executable('test_cluster_damaged', 'scenarios/damaged/test_cluster_damaged.c',

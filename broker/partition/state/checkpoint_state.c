@@ -55,6 +55,7 @@ bool checkpoint_state_end_write(struct checkpoint_state *c)
     if (!c->is_writing) return false;
 
     c->is_writing = false;
+    c->writing.closed = c->stored.closed; /* It ends when the log is used, and not with a write. */
     c->stored = c->writing;
     c->written_start = c->stored.log_start;
     return true;

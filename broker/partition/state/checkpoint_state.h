@@ -7,6 +7,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The statement that a controlled shutdown has closed a log, and that nothing was written since. */
+struct closed_log {
+    int64_t end;   /* 0: there is no statement. */
+    int32_t epoch; /* Of the last record; -1: the log has none. */
+};
+
 /* The contents of the checkpoint files for a partition (checkpoint.h). */
 struct partition_checkpoint {
     int64_t watermark;      /* High watermark. */
@@ -15,6 +21,7 @@ struct partition_checkpoint {
     int64_t cleaned;  /* All records below it are compacted. */
     bool knows_start; /* No segment with records above log_start has been removed. */
     int64_t removed_below; /* replica/cleaned.h */
+    struct closed_log closed;
 };
 
 #define PARTITION_CHECKPOINT_NONE \

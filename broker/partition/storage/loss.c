@@ -12,6 +12,7 @@ void loss_set_expected_end(struct partition *p, bool is_complete, bool truncates
     int64_t end = is_reliable ? stored->watermark : stored->recovery_point;
     /* A log without records may have none of its files after a power failure. */
     p->loss.expected_end = !truncates_corruption && end > stored->log_start ? end : 0;
+    if (truncates_corruption) p->checkpoint.stored.closed = (struct closed_log){0};
 }
 
 static const struct meta_partition *state_of(const struct partition *p)
@@ -93,6 +94,37 @@ static bool may_be_rewound(const struct partition *p, int64_t end)
     return !may_be_compacted || end > cut || end == journal_start(p->journal);
 }
 
+static struct closed_log end_of(const struct journal *j)
+{
+    int64_t end = journal_assigned(j);
+    return (struct closed_log){end, journal_start(j) < end ? epochs_last(journal_epochs(j)) : -1};
+}
+
+struct closed_log loss_closed_log(const struct partition *p)
+{
+    const struct journal *j = p->journal;
+    bool is_closed = p->host->is_stopping && journal_state_of(j) == JOURNAL_STOPPED &&
+                     journal_durable(j) == journal_assigned(j);
+    return is_closed ? end_of(j) : (struct closed_log){0};
+}
+
+/* Returns whether the log is not the one that was closed, and another replica can replace it. The
+ * statement then stays until the loss is handled, so that another start finds the loss again. */
+static bool is_replaced(struct partition *p, const struct meta_partition *state)
+{
+    struct closed_log *closed = &p->checkpoint.stored.closed, found = end_of(p->journal);
+    bool differs = state != NULL && closed->end > 0 &&
+                   (found.end != closed->end || found.epoch != closed->epoch);
+    if (differs) {
+        log_error(p->host->env,
+                  "%s-%d: the log was closed at offset %" PRId64 " in leader epoch %d, but ends at "
+                  "offset %" PRId64 " in leader epoch %d: its files were changed or replaced",
+                  p->topic, p->key.partition, closed->end, closed->epoch, found.end, found.epoch);
+    }
+    if (!differs || state->replicas.count == 1) *closed = (struct closed_log){0};
+    return closed->end > 0;
+}
+
 bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
 {
     const struct meta_partition *state = state_of(p);
@@ -103,7 +135,7 @@ bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
     /* It reports that it had more records, so that an election waits for all replicas. */
     bool had_more = state != NULL && p->loss.stage == LOSS_SUSPECTED &&
                     id_set_has(&state->last_known_elr, p->host->options->id);
-    p->loss.stage = is_short || had_more ? LOSS_DETECTED : LOSS_NONE;
+    p->loss.stage = is_short || is_replaced(p, state) || had_more ? LOSS_DETECTED : LOSS_NONE;
     if (!is_short) return true;
 
     (void)snprintf(why, DIR_WHY_SIZE,
@@ -131,5 +163,6 @@ bool loss_allows_role(struct partition *p)
     const struct meta_partition *state = state_of(p);
     CHECK(state != NULL);
     p->loss.stage = state->leader == META_NOBODY ? LOSS_REPORTED : LOSS_NONE;
+    if (p->loss.stage == LOSS_NONE) p->checkpoint.stored.closed = (struct closed_log){0};
     return true;
 }

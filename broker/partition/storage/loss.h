@@ -2,8 +2,9 @@
  *
  * This happens when the newest segments were deleted manually or lost with a file system. The high
  * watermark in the checkpoint file reveals it. The checkpoint is written with a delay, so a small
- * loss can remain undetected. The partition calls this module on the thread of its shard; disks.c
- * and log_ends.c report to the controllers.
+ * loss can remain undetected after a crash. After a controlled shutdown, the log must end exactly
+ * where it was closed. The partition calls this module on the thread of its shard; disks.c and
+ * log_ends.c report to the controllers.
  *
  *   found when the log is opened --no other replica--> offline, until `jackdaw log repair`
  *     --the metadata still count on it--> reported to the controllers as lost (disks.h)
@@ -42,6 +43,9 @@ void loss_on_prepared(struct partition *p, const struct prepare_job *prepare);
  * there was no power failure since the log was written. A truncation at a corrupt batch is not a
  * loss, because other replicas have the records. */
 void loss_set_expected_end(struct partition *p, bool is_complete, bool truncates_corruption);
+
+/* Returns the statement for the checkpoint. There is one when a stop has synced the log. */
+struct closed_log loss_closed_log(const struct partition *p);
 
 /* Checks the log after it was opened. Returns false if the only replica has lost records at its
  * end; `why` describes the loss. */

@@ -1,9 +1,10 @@
 /* reconcile.h -- compares the log of a leader with the bucket, if either may have what the other
  * lacks (DESIGN 16). Runs on the thread of a shard.
  *
- * That is so after the election of a replica that was not known to be complete, after a restore,
- * and after a takeover (partition_needs_reconciling()). The metadata say so until a leader is done,
- * so a crash or another election loses nothing. Ordinary failovers and restarts do not get here.
+ * That is so after the election of a replica that was not known to be complete, after a reboot of
+ * all replicas, after a restore, and after a takeover (partition_needs_reconciling()). The metadata
+ * say so until a leader is done, so a crash or another election loses nothing. Ordinary failovers
+ * and restarts do not get here.
  *
  *      search --> [adopt a newer manifest, reset the log, search again] --> end the transactions
  *          --> accept writes --> search again as the owner of the directory --> commit, upload

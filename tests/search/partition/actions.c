@@ -358,6 +358,9 @@ static bool crash(struct step *step, const struct action *a)
 {
     NOTE("broker %d %s", a->id, a->kind == STEP_EXIT ? "exits" : "dies");
     broker_die(step, a->id);
+    struct node *n = &step->world->nodes[a->id - 1];
+    n->is_closed = a->kind == STEP_EXIT && bounds.power;
+    if (a->kind == STEP_EXIT) n->log.unsynced = 0;
     if (a->is_partial) NOTE(" unnoticed");
     if (a->is_partial || has(step->world->metadata.fenced, a->id)) return true;
     return decide_for(step, REQUEST_FENCE, a->id);
@@ -378,6 +381,7 @@ static bool back_up(struct step *step, const struct action *a)
     step->world->backup = (struct backup){
         .id = a->id,
         .log = files.log,
+        .is_closed = step->world->nodes[a->id - 1].is_closed,
         .high_watermark = bounds.checkpoints ? files.high_watermark : files.log.start};
     return true;
 }
@@ -392,7 +396,8 @@ static enum disk restore(struct step *step, uint8_t id)
     w->nodes[id - 1].log = backup.log;
     w->nodes[id - 1].high_watermark = backup.high_watermark;
     w->backup = (struct backup){0};
-    return backup.is_outdated ? DISK_OUTDATED : DISK_REBOOTED;
+    if (backup.is_outdated) return DISK_OUTDATED;
+    return backup.is_closed ? DISK_CLOSED : DISK_REBOOTED;
 }
 
 /* A dead broker does nothing, so the fate of its disk can be chosen when it starts again. */
@@ -400,6 +405,7 @@ static enum disk damage(struct step *step, const struct action *a)
 {
     struct node *n = &step->world->nodes[a->id - 1];
     if (a->kind == STEP_RESTART && bounds.power != POWER_ALWAYS) return DISK_INTACT;
+    if (a->kind == STEP_REBOOT) return DISK_CLOSED;
     if (a->kind == STEP_RESTORE) return restore(step, a->id);
 
     if (a->loss_count > 0 || !bounds.flush) oracles_on_loss(step, a->id);
@@ -418,13 +424,14 @@ static enum disk damage(struct step *step, const struct action *a)
 static bool start(struct step *step, const struct action *a)
 {
     struct node *n = &step->world->nodes[a->id - 1];
-    NOTE("broker %d starts", a->id);
+    NOTE("broker %d starts%s", a->id, a->kind == STEP_REBOOT ? " after a clean reboot" : "");
     enum disk disk = damage(step, a);
     if (a->high_watermark < n->high_watermark && a->high_watermark < n->log.end)
         NOTE(", with the high watermark %d", a->high_watermark);
     n->high_watermark = a->high_watermark;
     decide(step, &(struct request){.kind = REQUEST_REGISTER, .id = a->id, .disk = (uint8_t)disk});
     n->is_up = true;
+    n->is_closed = false;
     apply_current(step, a->id);
     if (a->is_partial) NOTE(", and is still fenced");
     return a->is_partial || decide_for(step, REQUEST_UNFENCE, a->id);
@@ -496,6 +503,7 @@ static const struct {
     [STEP_FENCE] = {fence, true},
     [STEP_UNFENCE] = {unfence, true},
     [STEP_RESTART] = {start, true},
+    [STEP_REBOOT] = {start, true},
     [STEP_POWER_FAILURE] = {start, true},
     [STEP_WIPE] = {start, true},
     [STEP_OLD_COPY] = {start, true},

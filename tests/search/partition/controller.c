@@ -151,7 +151,7 @@ static struct metadata store(void)
 static void register_broker(const struct request *request)
 {
     struct uuid incarnations[] = {NEW_INCARNATION, LAST_INCARNATION};
-    bool has_last = request->disk == DISK_INTACT || request->disk == DISK_REBOOTED;
+    bool has_last = request->disk != DISK_EMPTY && request->disk != DISK_OUTDATED;
     struct rpc_msg m = {.kind = RPC_REGISTER, .register_broker.level_max = META_LEVEL};
     m.register_broker.id = request->id;
     m.register_broker.incarnation = NEW_INCARNATION;
@@ -162,8 +162,8 @@ static void register_broker(const struct request *request)
     m.register_broker.replication_listener = slice_of_text("INTERNAL");
     m.register_broker.cluster_id = slice_of_text("");
     m.register_broker.version = slice_of_text("1");
-    m.register_broker.is_log_intact =
-        request->disk == DISK_INTACT || request->disk == DISK_OUTDATED;
+    m.register_broker.is_log_intact = request->disk != DISK_EMPTY && request->disk != DISK_REBOOTED;
+    m.register_broker.has_rebooted = request->disk == DISK_CLOSED;
     m.register_broker.is_log_empty = request->disk == DISK_EMPTY;
     m.register_broker.has_dir_incarnations = true;
     m.register_broker.dir_incarnations =

@@ -24,7 +24,7 @@ enum request_kind {
 };
 
 /* What a broker finds at its start. */
-enum disk { DISK_INTACT, DISK_REBOOTED, DISK_EMPTY, DISK_OUTDATED };
+enum disk { DISK_INTACT, DISK_CLOSED, DISK_REBOOTED, DISK_EMPTY, DISK_OUTDATED };
 
 /* All fields are bytes, and those of other kinds are 0. */
 struct request {

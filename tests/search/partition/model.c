@@ -216,6 +216,7 @@ static const struct search_bounds BOUNDS[] = {
     {"wiped_disk", SEARCH_STANDARD, TWO_LEADERS "flush=1 losses=1 wipes=1 best=1"},
     {"old_disk", SEARCH_STANDARD, ONE_BACKUP "replicas=2 records=2"},
     {"small_isr", SEARCH_STANDARD, ANY_LOSS "replicas=2 faults=6"},
+    {"reboots", SEARCH_STANDARD, "replicas=2 records=2 faults=3 stops=1 power=2 losses=1 backups=1"},
     {"blackout", SEARCH_STANDARD,
      "faults=1 blackouts=1 power=1 flush=1 tails=1 delays=1 " ALL_DELAYS},
     {"min_isr_1", SEARCH_STANDARD,
@@ -245,6 +246,7 @@ static const struct search_bounds BOUNDS[] = {
     {"blackouts", SEARCH_LARGE, "faults=3 crashes=1 blackouts=1 power=2 flush=1 best=1"},
     {"trimmed_tails", SEARCH_LARGE,
      "min_isr=1 records=2 faults=3 crashes=1 trims=1 power=2 checkpoints=1 losses=1 tails=1"},
+    {"three_reboots", SEARCH_LARGE, "records=1 faults=3 stops=1 power=2 losses=1 backups=1"},
     {"moved_logs", SEARCH_LARGE, "brokers=4 faults=3 moves=1 crashes=1 power=2 flush=1"},
     {0},
 };

@@ -130,6 +130,8 @@ static void on_recovery(struct step *step, const struct metadata *before, bool i
     struct truth *t = &step->world->truth;
     uint8_t kept = committed_on(step->world, step->world->metadata.leader);
     search_count(step->search, STEP_RECOVERED);
+    if (!bounds.crashes && !bounds.blackouts && !is_unclean && step->world->loss_count == 0)
+        search_fail(step->search, "no replica counts as complete after clean reboots");
     if (is_unclean && t->copy_count > 1) t->copy_count = 1;
     if (kept == t->committed_count) return;
 

@@ -176,13 +176,16 @@ static void offer_dead(const struct origin *o, uint8_t id)
     const struct log *log = &o->world->nodes[id - 1].log;
     if (!has(o->world->metadata.fenced, id)) OFFER(o, FENCE, .id = id);
 
-    offer_start(o, (struct action){.kind = STEP_RESTART, .id = id, .value = log->end});
+    bool is_closed = o->world->nodes[id - 1].is_closed;
+    offer_start(o, (struct action){.kind = is_closed ? STEP_REBOOT : STEP_RESTART,
+                                   .id = id,
+                                   .value = log->end});
     for (uint8_t end = log->start; end <= log->end; end++) {
         struct action a = {.id = id, .value = end, .loss_count = end < log->end - log->unsynced};
         a.kind = STEP_POWER_FAILURE;
         bool is_restart = bounds.power == POWER_ALWAYS && end == log->end;
-        if (bounds.power && !is_restart && (a.loss_count == 0 || (bounds.tails && !bounds.flush)))
-            offer_start(o, a);
+        bool may_end = a.loss_count == 0 || (bounds.tails && !bounds.flush);
+        if (bounds.power && !is_closed && !is_restart && may_end) offer_start(o, a);
         a.kind = STEP_OLD_COPY;
         if (bounds.copies && a.loss_count > 0) offer_start(o, a);
     }

@@ -87,6 +87,7 @@ struct node {
     struct log log;
     uint8_t high_watermark; /* If it is down: the highest that its checkpoint can have. */
     bool is_up;
+    bool is_closed; /* It is down after a controlled shutdown. Only with power failures. */
     bool is_open; /* It has a replica core. A directory without one may still have a log. */
     bool is_lagging;
     bool has_removal; /* As in struct view, for the metadata that it has not received. */
@@ -133,6 +134,7 @@ struct backup {
     uint8_t id;
     struct log log;
     uint8_t high_watermark;
+    bool is_closed;
     bool is_outdated; /* The broker has registered again, so the copy lacks its incarnation. */
 };
 
@@ -190,6 +192,7 @@ struct step {
     X(FENCE,            false, "a dead broker is fenced late")            \
     X(UNFENCE,          false, "a broker is unfenced late")               \
     X(RESTART,          false, "a broker starts with all records")            \
+    X(REBOOT,           false, "a broker starts after a clean reboot")    \
     X(POWER_FAILURE,    true,  "a broker starts after a power failure")   \
     X(WIPE,             true,  "a broker starts with an empty disk")      \
     X(OLD_COPY,         true,  "a broker starts with an earlier copy")    \

@@ -247,6 +247,18 @@ static void end_isolation(struct fault *f)
     block_again(f->nemesis);
 }
 
+/* The reboot syncs nothing, so the node must have done that. */
+static void end_stop(struct fault *f)
+{
+    struct cluster_node *node = f->a;
+    struct stop_watch *watch = node->is_broker ? &f->nemesis->oracles->stops[node->index] : NULL;
+    f->is_harmless = sim_node_state(node->node) == SIM_DOWN;
+    sim_node_kill(node->node);
+    if (f->is_harmless && clean_stops_on_stopped(watch, node) && prng_chance(&f->prng, 2, 3))
+        sim_node_power_fail(node->node);
+    cluster_start(node);
+}
+
 void nemesis_drop(struct fault *f)
 {
     CHECK(!f->is_over);
@@ -281,11 +293,7 @@ void nemesis_end_fault(struct fault *f)
         return;
     case FAULT_stop_controller:
     case FAULT_stop_broker:
-    case FAULT_stop_all:
-        f->is_harmless = sim_node_state(f->a->node) == SIM_DOWN;
-        sim_node_kill(f->a->node);
-        cluster_start(f->a);
-        return;
+    case FAULT_stop_all: end_stop(f); return;
     case FAULT_pause_broker:
     case FAULT_pause_controller: sim_node_resume(f->a->node); return;
     case FAULT_cut_in_handover:

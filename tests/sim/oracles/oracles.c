@@ -352,8 +352,9 @@ void oracles_after_turn(struct oracles *o, struct sim_node *node, uint32_t actor
         unclean_elections_check(&o->unclean, n);
     } else if (!n->is_broker) {
         oracles_check_controller(o, n);
-    } else if (actor > 0) {
-        check_shard(o, n, actor - 1);
+    } else {
+        clean_stops_check(&o->stops[n->index], n, actor);
+        if (actor > 0) check_shard(o, n, actor - 1);
     }
 }
 
@@ -370,6 +371,7 @@ void oracles_on_down(struct oracles *o, struct sim_node *node, bool is_power_fai
 
     struct node_view *view = n->is_broker ? &o->brokers[n->index] : &o->controllers[n->index];
     if (n->is_broker) bucket_check_applied(&o->tiers, n->index, 0);
+    if (n->is_broker) clean_stops_on_down(&o->stops[n->index], is_power_failure);
     view->incarnation++;
     view->commit_index = 0;
     memset(view->image_index, 0, sizeof view->image_index);
@@ -381,6 +383,7 @@ void oracles_on_wiped(struct oracles *o, struct sim_node *node)
 {
     struct cluster_node *n = cluster_node_of(o->cluster, node);
     n->was_powerless_or_wiped = true;
+    if (n->is_broker) o->stops[n->index] = (struct stop_watch){0};
     struct node_view *view = n->is_broker ? &o->brokers[n->index] : &o->controllers[n->index];
     view->kept_index = 0;
     read_again(view);

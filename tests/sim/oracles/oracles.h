@@ -18,6 +18,7 @@
  *   [handover]  The successor has all records, and the old leader appends no more.
  *   [ring]      A replay of a node's event ring reproduces its decisions (rings.h).
  *   [lease]     A heartbeat sent after a broker is fenced renews no lease (leases.h).
+ *   [closed]    A clean reboot keeps a broker complete; a power failure does not (clean_stops.h).
  *   [idle]      No fetch leaves out a partition that has changed (idle_partitions.h).
  *   [committed] All logs are always identical below their high watermarks (history.h).
  *   [stable]    Every leader's last stable offset matches the committed log (txn_history.h).

@@ -292,6 +292,10 @@ static bool apply_records(struct oracles *o, uint64_t index, uint64_t term,
 {
     for (uint32_t i = 0; i < batch->count; i++) {
         const struct meta_record *r = &batch->records[i];
+        if (r->kind == META_BROKER && meta_broker_find(&o->committed_image, r->broker.id) != NULL) {
+            int32_t at = r->broker.id - 1;
+            clean_stops_on_registration(&o->stops[at], &o->cluster->brokers[at], r);
+        }
         const struct meta_topic *topic = NULL;
         if (r->kind == META_PARTITION)
             topic = meta_topic_by_id(&o->committed_image, r->partition.topic_id);

@@ -5,6 +5,7 @@
 
 #include "tests/sim/cluster/decision_log.h"
 #include "tests/sim/cluster/disk_log.h"
+#include "tests/sim/oracles/clean_stops.h"
 #include "tests/sim/oracles/txn_history.h"
 #include "tests/sim/oracles/unclean_elections.h"
 #include "tests/sim/security/access_history.h"
@@ -100,6 +101,7 @@ struct oracles {
     struct node_view brokers[CLUSTER_BROKERS_MAX];
     struct balancer_facts balancer;
     struct unclean_watch unclean;
+    struct stop_watch stops[CLUSTER_BROKERS_MAX];
     struct fencing fencings[CLUSTER_BROKERS_MAX];
     uint32_t incarnations[2][CLUSTER_BROKERS_MAX];
     struct decision_log decision_log;       /* For the failure report. */

@@ -103,7 +103,7 @@ static void write_batch(struct dense *d)
 static void crash_broker(struct dense *d)
 {
     name_broker(d, 'A');
-    fault(d, ONE_OF(d, "kill", "kill", "power_cut", "power_cut", "stop", "pause"), "A");
+    drawn_fault(d, ONE_OF(d, "kill", "kill", "power_cut", "power_cut", "stop", "pause"), "A");
 }
 
 /* The leader appends a batch that not all followers get, and fails. The producer may vanish, so
@@ -153,6 +153,27 @@ static void crash_all(struct dense *d)
         schedule_add(d->s, "try end controllers");
         schedule_add(d->s, "try end broker-%u", draw(d, 1, d->broker_count));
         sleep_up_to(d, d->patience_ms / 2);
+    }
+    schedule_add(d->s, "try end all");
+    wait_for(d, "leader", "");
+}
+
+/* Most hosts reboot. A stop loses no acks=1 record only if all brokers return in time. */
+static void stop_all(struct dense *d)
+{
+    schedule_add(d->s, "try vanish acks=1");
+    schedule_add(d->s, "try end all");
+    schedule_add(d->s, "try wait healthy within %ums", 2 * d->session_ms);
+    schedule_add(d->s, "try produce %s 2 acks=all", d->partition);
+    sleep_up_to(d, 10);
+    uint32_t details = draw(d, 1, 999);
+    schedule_add(d->s, "try stop %s draw %u", ONE_OF(d, "brokers", "all"), details);
+    for (uint32_t id = 1; id <= d->broker_count; id++)
+        schedule_add(d->s, "try wait down broker-%u within %ums", id, d->session_ms);
+    if (one_in(d, 2)) {
+        schedule_add(d->s, "try end controllers");
+        schedule_add(d->s, "try end broker-%u", draw(d, 1, d->broker_count));
+        sleep_up_to(d, d->patience_ms);
     }
     schedule_add(d->s, "try end all");
     wait_for(d, "leader", "");
@@ -306,7 +327,7 @@ static void hand_over(struct dense *d)
     if (one_in(d, 2))
         schedule_add(d->s, "try elect");
     else
-        fault(d, "stop", "A");
+        drawn_fault(d, "stop", "A");
     if (one_in(d, 2)) return;
 
     schedule_add(d->s, "try wait handover %s within 50ms", d->partition);
@@ -349,7 +370,7 @@ static const struct {
     {wipe_broker, 3, false},        {move, 2, false},
     {move_away_and_back, 2, false}, {hand_over, 2, false},
     {change_min_isr, 2, false},     {trim, 1, false},
-    {return_old_disk, 1, false},
+    {return_old_disk, 1, false},    {stop_all, 2, false},
 };
 
 #define PATTERN_COUNT (sizeof PATTERNS / sizeof PATTERNS[0])
