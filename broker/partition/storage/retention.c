@@ -45,10 +45,30 @@ static bool may_be_of_other_history(const struct partition *p)
     return state != NULL && partition_match(p, state).common_end != HISTORY_SAME;
 }
 
+static int64_t own_trim(const struct partition *p, const struct meta_partition *state)
+{
+    const struct histories log =
+        meta_log_histories(state, recorded_history_of(p), partition_last_epoch(p));
+    return trim_of(state, &log);
+}
+
+/* A trim of another history has raised the start of the objects, which cannot decrease. Nobody has
+ * asked to delete this log's records below it. */
+static bool has_untrimmed_records(const struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    if (state == NULL || state->earlier_trim.offset <= state->trim) return false;
+
+    int64_t end = lower(state->earlier_trim.offset, journal_assigned(p->journal));
+    return journal_start(p->journal) < end && own_trim(p, state) < end;
+}
+
 bool retention_is_newer_than_start(const struct partition *p)
 {
     /* A mirror's epochs are the source's, and a rewind may lower them. */
     if (!partition_is_tiered(p) || p->mirror.state != 0) return false;
+    if (has_untrimmed_records(p)) return true;
 
     const struct meta_tier *t = p->tier.committed;
     int64_t end = lower(t->start, journal_assigned(p->journal));
@@ -77,7 +97,8 @@ static struct proof deleted_part(const struct partition *p)
 {
     const struct meta_tier *t = p->tier.committed;
     int64_t end = journal_assigned(p->journal), own = partition_unreconciled_from(p);
-    if (p->tier.takeover != 0 || retention_is_newer_than_start(p)) return NO_PROOF;
+    if (p->tier.takeover != 0 || retention_is_newer_than_start(p) || has_untrimmed_records(p))
+        return NO_PROOF;
 
     return proof_below(PROOF_REQUESTED, lower(own, end <= t->start ? INT64_MAX : t->start));
 }
@@ -353,13 +374,6 @@ static bool awaits_reset(const struct partition *p)
     return p->tier.takeover != 0 || partition_unreconciled_from(p) < end;
 }
 
-static int64_t own_trim(const struct partition *p, const struct meta_partition *state)
-{
-    const struct histories log =
-        meta_log_histories(state, recorded_history_of(p), partition_last_epoch(p));
-    return trim_of(state, &log);
-}
-
 /* Returns the offset below which this log's records are to be deleted now, whatever its role is. */
 static int64_t decided_start(const struct partition *p)
 {
@@ -370,7 +384,8 @@ static int64_t decided_start(const struct partition *p)
     bool leads = partition_leads(p) && p->replica.leader_epoch == state->leader_epoch;
     int64_t start = leads ? state->trim : own_trim(p, state), local = local_deletion(p);
     if (local > start) start = local;
-    if (partition_is_tiered(p)) start = p->tier.committed->start;
+    const struct meta_tier *t = p->tier.committed;
+    if (t != NULL && t->start > start && !has_untrimmed_records(p)) start = t->start;
     /* Another replica's records above its high watermark may still be truncated. */
     return lower(start, leads ? p->replica.written : p->replica.high_watermark);
 }

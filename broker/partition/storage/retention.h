@@ -10,7 +10,8 @@
  *   (3) The snapshot of the producers at a new local start is durable first, unless that fails.
  *   (4) It removes records only after this replica has found their objects. With a full disk or a
  *       corrupt batch, it waits a few seconds at most, and keeps only what is known to be missing.
- *   (5) The log start offset of another history deletes no records of later leader epochs.
+ *   (5) The log start offset of another history deletes no records of later leader epochs, and its
+ *       trim none above the common end.
  *   (6) A follower that begins again above the bucket's records checks by a listing. It saves the
  *       segments whose objects it has not found.
  */

@@ -93,26 +93,40 @@ Test(trims, a_shorter_log_continues_at_the_trim)
 }
 
 /* Broker 1 has 25 records. Broker 2 has the first 5 of them and 15 others, and is trimmed. */
-static void trim_second_history(void)
+static void elect_first_history_after_trim(void)
 {
-    open_cluster(2, "min.insync.replicas=1 unclean.leader.election.enable=true");
+    upload_rig_set(&rig, "min.insync.replicas=1 unclean.leader.election.enable=true");
     upload_rig_fill(&rig, 0, 5);
     race_kill(2);
     upload_rig_fill(&rig, 0, 20);
     race_kill(1);
     cr_assert_eq(start_as_leader(2), 0);
     upload_rig_fill(&rig, 0, 15);
+    upload_rig_delete_records(&rig, 18);
+    race_kill(2);
+    (void)start_as_leader(1);
 }
 
 Test(trims, a_trim_deletes_only_the_common_records_of_another_history)
 {
-    trim_second_history();
-    upload_rig_delete_records(&rig, 18);
-    race_kill(2);
-    cr_expect_eq(start_as_leader(1), 5);
+    open_cluster(2, "cleanup.policy=delete");
+    elect_first_history_after_trim();
     race_expect_in_sync(1, 5, 25);
     race_start(2);
     race_expect_in_sync(2, 5, 25);
+}
+
+Test(trims, nor_does_the_start_of_a_copy_that_it_has_raised)
+{
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(&rig, &o, 1);
+    upload_rig_set(&rig, "remote.storage.enable=true retention.ms=-1");
+    AWAIT(race_state()->tier != NULL);
+    upload_rig_set(&rig, "remote.storage.enable=false remote.log.delete.on.disable=true");
+    AWAIT(race_state()->tier->is_copy);
+    elect_first_history_after_trim();
+    cr_assert_eq(race_state()->tier->start, 18);
+    race_expect_in_sync(1, 5, 25);
 }
 
 Test(trims, without_a_controller_it_times_out_and_deletes_nothing)
