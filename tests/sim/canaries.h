@@ -16,6 +16,8 @@
 #define CANARIES(X) \
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
+    X(trim_forgotten, DENSE, \
+      1, "a change of a partition drops its trim") \
     X(trim_uncommitted, DEFAULT, \
       1, "DeleteRecords is answered without a commit of its offset") \
     X(committed_isr, DEFAULT, \

@@ -58,9 +58,15 @@ static bool has_untrimmed_records(const struct partition *p)
 {
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    if (state == NULL || state->earlier_trim.offset <= state->trim) return false;
+    const struct meta_tier *t = p->tier.committed;
+    if (state == NULL || state->earlier_trim.offset != t->start || state->trim >= t->start)
+        return false;
 
-    int64_t end = lower(state->earlier_trim.offset, journal_assigned(p->journal));
+    int64_t end = lower(t->start, journal_assigned(p->journal));
+    /* The retention of this history may have reached the same offset. */
+    if (end < journal_assigned(p->journal) &&
+        epochs_of(journal_epochs(p->journal), end) == t->start_epoch)
+        return false;
     return journal_start(p->journal) < end && own_trim(p, state) < end;
 }
 

@@ -85,7 +85,7 @@ uint64_t ledger_acked_us(const struct ledger_log *log);
 
 /* DeleteRecords, or `topics trim`. */
 void ledger_asked_trim(struct ledger_log *log, int64_t before);
-/* The broker has acknowledged a DeleteRecords. No later leader may have those records. */
+/* The broker has acknowledged a DeleteRecords. Its metadata must have the offset. */
 void ledger_acked_trim(struct ledger_log *log, int64_t before, const struct cluster_node *broker);
 /* Before and after `topics trim --all`, which chooses the offset. */
 void ledger_asked_trim_all(struct ledger_log *log, bool is_running);

@@ -128,7 +128,7 @@ struct ledger_log {
     bool is_trimming; /* To its end. */
     int64_t trim_before;
     uint64_t trim_us;
-    int64_t trimmed;                 /* The last acknowledged offset; 0: none counts. */
+    int64_t trimmed;                 /* The last committed trim; 0: none counts. */
     struct meta_position trimmed_at; /* Of metadata that have it. */
     int32_t trimmed_unclean_epoch;   /* In those; -1: all logs had one history until then. */
     uint64_t untiered_us;   /* When a replica last had the setting that deletes the objects. */

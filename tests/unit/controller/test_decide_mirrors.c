@@ -464,6 +464,17 @@ Test(mirrors, a_gap_counts_once_until_it_is_accepted)
     cr_expect(log->skipped_count == 0 && log->known_end == 35);
 }
 
+/* The topic was trimmed while it was promoted. */
+Test(mirrors, a_rewind_lowers_a_trim_that_would_hide_the_records_of_the_source)
+{
+    struct meta_partition *p = topic("a")->partitions;
+    p[0].trim = p[1].trim = 70;
+    cr_assert_eq(TOPIC(MIRROR_REWIND, "a"), 0);
+    cr_assert(rewind_to(0, 90) == 0 && rewind_to(1, 50) == 0);
+    cr_expect(p[0].trim == 70 && p[0].earlier_trim.offset == 0);
+    cr_expect(p[1].trim == 50 && p[1].earlier_trim.offset == 70);
+}
+
 Test(mirrors, a_new_copy_rewinds_one_partition_and_keeps_the_cuts)
 {
     cr_assert_eq(TOPIC(MIRROR_REWIND, "a"), 0);
