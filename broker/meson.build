@@ -74,7 +74,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'mirror/sync/offsets.c', 'mirror/sync/round.c', 'mirror/sync/sync.c', 'mirror/sync/topics.c',
   'api/markers.c', 'api/transactions.c',
   'groups/kind_streams.c', 'groups/requests_streams.c', 'api/streams_topics.c',
-  'partition/turns.c',
+  'partition/turns.c', 'partition/storage/rescue.c', 'maintenance/missing_files.c',
   'partition/state/checkpoint_state.c', 'partition/storage/config.c', 'partition/steps/corruption.c',
   'partition/storage/directory.c', 'partition/write/early_batches.c', 'partition/read/fetch.c', 'partition/write/follow.c', 'partition/steps/idle_sessions.c', 'partition/steps/followers.c', 'partition/read/loans.c',
   'partition/storage/executor.c',

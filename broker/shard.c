@@ -19,6 +19,7 @@
 #include "broker/maintenance/loads.h"
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/metadata_copy.h"
+#include "broker/maintenance/missing_files.h"
 #include "broker/maintenance/scrubber.h"
 #include "broker/maintenance/surplus_replicas.h"
 #include "broker/metrics/collect.h"
@@ -371,6 +372,8 @@ static void on_job(struct shard *s, struct job *job)
         router_on_validated(s, job);
     } else if (job->link.kind == DISK_PROBE_JOB_KIND) {
         disks_on_probe(s, job);
+    } else if (job->link.kind == MISSING_FILES_JOB_KIND) {
+        missing_files_on_job(s, job);
     } else if (job->link.kind == RING_JOB_KIND) {
         ring_file_on_job(&s->ring_file, s->env, &s->host.ring);
     } else if (job->link.kind == DELETED_REPLICAS_JOB_KIND) {
@@ -460,6 +463,7 @@ static void free_partition(struct shard *s, struct partition *p, bool world_is_g
     fetcher_forget(s, p);
     cleaner_forget(s, p);
     scrubber_forget(s, p);
+    missing_files_forget(s, p);
     directory_users_remove(s, p);
     HASH_DEL(s->partitions, p);
     s->partition_count--;
@@ -644,6 +648,7 @@ static void tick(struct shard *s)
     s->next_tick_ms = now_ms + TICK_MS;
     tick_partitions(s);
     maybe_expire_producers(s);
+    missing_files_tick(s);
     if (s->next_retention_ms > now_ms) return;
 
     uint64_t interval_ms = s->options->retention_check_ms;
@@ -838,6 +843,7 @@ void shard_close(struct shard *s, bool world_is_gone)
     partition_config_close(&s->host.config);
     fetch_sessions_close_all(s);
     checkpoint_close(s);
+    missing_files_close(s);
     preferences_close(s);
     deleted_replicas_close(s);
     metadata_copy_close(s);

@@ -111,6 +111,16 @@ int fs_replace_private_file(struct fs *fs, const char *path, const void *bytes, 
     return replace_file(fs, path, bytes, size, FS_PRIVATE, FS_SYNC_ALL);
 }
 
+int fs_check_name(struct fs *fs, const char *path, struct file *file, uint64_t size_min)
+{
+    struct fs_status named, open;
+    int rc = fs->ops->path_status(fs, path, &named);
+    if (rc != 0) return rc == -ERR_ABSENT ? rc : 0;
+    if (named.size_bytes < size_min) return -ERR_ABSENT;
+    if (file == NULL || fs->ops->file_status(fs, file, &open) != 0) return 0;
+    return named.device == open.device && named.inode == open.inode ? 0 : -ERR_ABSENT;
+}
+
 int fs_make_directories(struct fs *fs, const char *path)
 {
     char parent[FS_PATH_MAX];

@@ -77,6 +77,13 @@ struct fs_volume {
     uint64_t free_inode_count;
 };
 
+struct fs_status {
+    uint64_t device; /* These two identify the file, as long as it exists or is open. */
+    uint64_t inode;
+    uint64_t size_bytes;
+    bool is_unlinked; /* It has no name any more. */
+};
+
 /* A directory entry. `name` is valid until `visit` returns. */
 struct fs_entry {
     const char *name;
@@ -104,6 +111,8 @@ struct fs_ops {
     int (*size)(struct fs *fs, struct file *file, uint64_t *size_bytes);
     /* Returns the modification time (wall clock), as it is after a restart. */
     int (*changed)(struct fs *fs, struct file *file, int64_t *wall_ms);
+    int (*file_status)(struct fs *fs, struct file *file, struct fs_status *out);
+    int (*path_status)(struct fs *fs, const char *path, struct fs_status *out);
     int (*truncate)(struct fs *fs, struct file *file, uint64_t size_bytes);
     int (*sync)(struct fs *fs, struct file *file); /* fdatasync */
     /* Writes a range of dirty pages to disk and waits for it. It writes small pieces, so that the
@@ -158,6 +167,10 @@ struct fs {
 /* Reads a small file into malloc'd memory, with a terminating zero that *size does not count. */
 MUST_USE int fs_read_file(struct fs *fs, const char *path, size_t size_max, uint8_t **out,
                           size_t *size);
+
+/* Returns -ERR_ABSENT if `path` is missing, is shorter than size_min, or names another file than
+ * `file`, which may be NULL. Other errors prove none of that, so it returns 0 for them. */
+MUST_USE int fs_check_name(struct fs *fs, const char *path, struct file *file, uint64_t size_min);
 
 /* How a replaced file is synced, and what it contains after a power failure. Each sync makes
  * the file system's journal wait for the disk, and all writes on that file system wait for the

@@ -159,7 +159,8 @@ unsigned journal_on_job(struct journal *j, struct job *job);
 
 enum journal_state journal_state_of(const struct journal *j);
 const char *journal_error(const struct journal *j); /* One line with the file and offset. */
-/* The error of a failed recovery, reset or truncation, or of a stop that lacks a file. */
+/* The error of a failed recovery, reset or truncation. -ERR_ABSENT from any job: somebody has
+ * removed or replaced the directory or the active segment. */
 int journal_fail_rc(const struct journal *j);
 
 int64_t journal_start(const struct journal *j);
@@ -333,6 +334,10 @@ int64_t journal_apply_retention(struct journal *j, const struct journal_retentio
 /* Removes renamed files after file.delete.delay.ms. Called periodically; cheap if there are
  * none. */
 void journal_purge_deleted(struct journal *j);
+
+/* For a full disk: rolls an active segment that is all below the log start offset, and removes
+ * renamed files without the delay. */
+void journal_reclaim_space(struct journal *j);
 
 /* ---- Compaction (compact.h): retains the newest record of each key. ---- */
 

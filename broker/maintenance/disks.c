@@ -9,6 +9,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/rescue.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
 #include "broker/partition/write/follow.h"
@@ -233,6 +234,7 @@ static enum rpc_disk replica_health(const struct shard *s, const struct partitio
                                     const struct meta_partition *state)
 {
     if (p->state == PARTITION_FAILED && p->failure == FAILURE_DISK_FULL) return RPC_DISK_SLOW;
+    if (rescue_delays_report(p)) return RPC_DISK_SLOW;
     if (p->state == PARTITION_FAILED || corruption_must_report(p)) return RPC_DISK_LOST;
     if (partition_is_below_reported_end(p) || loss_is_unreported(p)) return RPC_DISK_LOST;
     if (lacks_space_for_move(s, p, state)) return RPC_DISK_SLOW;
@@ -300,6 +302,7 @@ static void send_reports(struct shard *s)
         if (s->host.dirs[i].is_full) s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
         if (p->state == PARTITION_READY && s->host.dirs[p->dir].is_full) retention_on_tier(p);
+        space_reclaim(p);
         struct rpc_replica_disk report;
         if (!needs_report(s, p, &report)) continue;
         s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;

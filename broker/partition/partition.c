@@ -28,6 +28,7 @@
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/removal.h"
+#include "broker/partition/storage/rescue.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/storage/space.h"
@@ -216,7 +217,7 @@ static void become_failed(struct partition *p, enum failure_cause cause, const c
 
 bool partition_is_idle(const struct partition *p)
 {
-    if (p->shared_sync.stage == SHARED_SYNC_WAITING) return false;
+    if (p->shared_sync.stage == SHARED_SYNC_WAITING || rescue_is_running(p)) return false;
     return (p->journal == NULL || journal_is_idle(p->journal)) && mover_is_idle(p);
 }
 
@@ -244,6 +245,7 @@ static void maybe_finish_failed(struct partition *p)
     if (p->state != PARTITION_FAILED || p->prepare != NULL) return;
     if (!p->deletion.is_requested && !p->host->is_stopping) return;
     if (!partition_is_idle(p) || maybe_mark_deleted(p)) return;
+    if (!p->deletion.is_requested && rescue_start_last(p)) return;
     partition_advance(p, LIFE_CLOSED);
     partition_mark_changed(p);
 }
@@ -257,6 +259,7 @@ void partition_fail(struct partition *p, const char *why)
 static enum failure_cause cause_of(int rc)
 {
     if (rc == -ERR_FULL) return FAILURE_DISK_FULL;
+    if (rc == -ERR_ABSENT) return FAILURE_MISSING;
     return rc == -ERR_CORRUPT ? FAILURE_CORRUPT : FAILURE_LASTING;
 }
 
@@ -271,7 +274,13 @@ static void fail_replica(struct partition *p, enum failure_cause cause, const ch
     become_failed(p, cause, text);
     p->reopen_at_ms = env_now_ms(p->host->env) + REOPEN_MS;
     p->host->health_changed = true;
+    if (cause == FAILURE_REMOVED) rescue_begin(p);
     maybe_finish_failed(p);
+}
+
+void partition_on_removed(struct partition *p, const char *why)
+{
+    fail_replica(p, FAILURE_REMOVED, why);
 }
 
 /* The boot mark covers only logs that were open when it was written. A restored replica was not,
@@ -306,6 +315,8 @@ static void on_prepared(struct partition *p)
     directory_log_findings(p, prepare);
     recorded_history_on_read(p, &prepare->histories);
     /* The checkpoint of a new directory belongs to an earlier replica. */
+    if (prepare->created && p->checkpoint.stored.recovery_point > 0)
+        p->host->dirs[p->dir].checkpoint_is_due = true;
     if (prepare->created) checkpoint_state_set(&p->checkpoint, PARTITION_CHECKPOINT_NONE);
     partition_config_update(p);
     bool is_complete = is_log_complete(p, prepare);
@@ -533,9 +544,10 @@ static void on_failed(struct partition *p)
     (void)snprintf(why, sizeof why, "%s-%d: %s", p->topic, p->key.partition,
                    journal_error(p->journal));
     int rc = journal_fail_rc(p->journal);
-    /* A reset had no space, a truncation found a corrupt batch, or a deleted topic lacks files. */
-    if (rc == -ERR_FULL || rc == -ERR_CORRUPT || (rc == -ERR_ABSENT && p->deletion.keeps_files)) {
-        fail_replica(p, cause_of(rc), why);
+    /* A reset had no space, a truncation found a corrupt batch, or somebody has removed files. */
+    if (rc == -ERR_FULL || rc == -ERR_CORRUPT || rc == -ERR_ABSENT) {
+        fail_replica(p, rc == -ERR_ABSENT ? FAILURE_REMOVED : cause_of(rc),
+                     journal_error(p->journal));
         return;
     }
     host_fail_dir(host, p->dir, why);
@@ -597,6 +609,7 @@ struct partition *partition_of_job(const struct job *job)
         return ((const struct prepare_job *)(const void *)job)->owner;
     }
     if (job->link.kind == PARTITION_JOB_MOVE) return mover_owner(job);
+    if (job->link.kind == PARTITION_JOB_RESCUE) return rescue_owner(job);
     return journal_owner(journal_of_job(job));
 }
 
@@ -655,6 +668,32 @@ static void on_journal_job(struct partition *p, struct job *job)
     mover_turn(p);
 }
 
+static void reopen(struct partition *p, enum opening_cause cause)
+{
+    if (p->journal != NULL) journal_close(p->journal, false);
+    p->journal = NULL;
+    producers_clear(&p->producers);
+    follow_on_reopen(p);
+    rescue_close(p);
+    p->failure = FAILURE_NONE;
+    p->opening = cause;
+    partition_prepare(p);
+}
+
+static bool may_reopen(const struct partition *p)
+{
+    return p->state == PARTITION_FAILED && !p->deletion.is_requested && !p->host->is_stopping &&
+           p->prepare == NULL && partition_is_idle(p);
+}
+
+static void on_rescued(struct partition *p)
+{
+    p->reopen_at_ms = env_now_ms(p->host->env) + REOPEN_MS;
+    if (rescue_on_job(p) && may_reopen(p) && !p->host->dirs[p->dir].is_offline)
+        reopen(p, OPENING_PLAIN);
+    maybe_finish_failed(p);
+}
+
 void partition_on_job(struct partition *p, struct job *job)
 {
     ticks_add(p);
@@ -664,6 +703,8 @@ void partition_on_job(struct partition *p, struct job *job)
         shared_sync_add(p);
     } else if (job->link.kind == PARTITION_JOB_PREPARE) {
         on_prepared(p);
+    } else if (job->link.kind == PARTITION_JOB_RESCUE) {
+        on_rescued(p);
     } else if (mover_on_job(p, job)) {
         maybe_finish_failed(p);
     } else {
@@ -689,40 +730,19 @@ static bool is_redundant(const struct partition *p)
     return id_set_has(&state->offline, id) && !id_set_has(&state->isr, id);
 }
 
-static void reopen(struct partition *p, enum opening_cause cause)
-{
-    if (p->journal != NULL) journal_close(p->journal, false);
-    p->journal = NULL;
-    producers_clear(&p->producers);
-    p->failure = FAILURE_NONE;
-    p->opening = cause;
-    follow_on_reopen(p);
-    partition_prepare(p);
-}
-
-static bool has_failure_ended(const struct partition *p)
-{
-    switch (p->failure) {
-    case FAILURE_NONE:
-    case FAILURE_LASTING: return false;
-    case FAILURE_DISK_FULL: return !p->host->dirs[p->dir].is_full;
-    case FAILURE_CORRUPT: return is_redundant(p);
-    case FAILURE_MISSING: return !loss_needs_directory(p);
-    }
-    UNREACHABLE();
-}
-
 void partition_maybe_reopen(struct partition *p)
 {
-    struct partition_host *host = p->host;
-    if (p->state != PARTITION_FAILED || p->deletion.is_requested || host->is_stopping) return;
-    if (!has_failure_ended(p) || host->dirs[p->dir].is_offline) return;
-    if (env_now_ms(host->env) < p->reopen_at_ms || p->prepare != NULL || !partition_is_idle(p))
-        return;
+    if (!may_reopen(p) || p->failure == FAILURE_LASTING) return;
+    if (env_now_ms(p->host->env) < p->reopen_at_ms) return;
 
-    if (p->failure != FAILURE_CORRUPT) {
+    const struct host_dir *d = &p->host->dirs[p->dir];
+    if (p->failure == FAILURE_REMOVED) rescue_start(p);
+    if (d->is_offline) return;
+    if ((p->failure == FAILURE_DISK_FULL && !d->is_full) ||
+        (p->failure == FAILURE_MISSING && !loss_needs_directory(p))) {
         reopen(p, OPENING_PLAIN);
-    } else if (!removal_replaces_truncation(p)) {
+    } else if (p->failure == FAILURE_CORRUPT && is_redundant(p) &&
+               !removal_replaces_truncation(p)) {
         reopen(p, OPENING_REPAIR);
     }
 }
@@ -796,6 +816,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     free(p->prepare);
     free(p->copy_name);
     free(p->history);
+    rescue_close(p);
     follow_drop_first_batch(&p->follow);
     idle_sessions_close(p);
     remote_reads_close(p);

@@ -37,6 +37,9 @@ bool partition_is_idle(const struct partition *p);
 /* Takes the partition offline until the broker restarts. */
 void partition_fail(struct partition *p, const char *why);
 
+/* Somebody has removed or replaced the files of the open replica (storage/rescue.h). */
+void partition_on_removed(struct partition *p, const char *why);
+
 /* The metadata of the partition or its configuration have changed. */
 void partition_assign(struct partition *p);
 
@@ -50,7 +53,7 @@ void partition_delete(struct partition *p);
 /* Syncs and closes the partition. The state is GONE afterwards. */
 void partition_stop(struct partition *p);
 
-/* Handles a completed job of kind PARTITION_JOB_PREPARE or JOURNAL_JOB_KIND. */
+/* Handles a completed job of kind PARTITION_JOB_PREPARE, _MOVE, _RESCUE or JOURNAL_JOB_KIND. */
 void partition_on_job(struct partition *p, struct job *job);
 struct partition *partition_of_job(const struct job *job);
 /* Handles a completed job of kind PARTITION_JOB_SYNC. */

@@ -235,6 +235,11 @@ struct shard {
     uint64_t next_scrub_ms;
     uint64_t scrub_pass_ms; /* When the next pass may begin. */
     uint32_t scrub_waits;   /* For logs that are being opened after a start. */
+    struct {
+        struct partition *next; /* NULL: the first. */
+        uint64_t due_ms;
+        struct files_check *checks[BROKER_DIRS_MAX]; /* The running jobs. */
+    } files;                                         /* maintenance/missing_files.h */
     struct prng prng;
 
     uint64_t opened_ms;

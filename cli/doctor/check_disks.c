@@ -108,7 +108,8 @@ static void report_offline(struct report *r, const char *object, const char *cau
         r, DOCTOR_DISK_OFFLINE, object,
         say(r, "it is offline%s%s", *cause != '\0' ? ": " : "", cause),
         "Repair or mount the disk, and restart the broker. For a new, empty disk, create "
-        "the file jackdaw-new-disk in the directory first.");
+        "the file jackdaw-new-disk in the directory first. If the directory was deleted, read the "
+        "broker's log before that: only the running broker can still read its open files.");
 }
 
 /* ---- File systems. ---- */

@@ -192,6 +192,7 @@ static bool explain_offline(struct subject *s)
         }
         why_say(s->r,
                 "Broker %d runs, but its replica is offline: search its log for \"%s-%d: \". "
+                "Read that before you stop it: it may have deleted files open. "
                 "After a corrupt batch or a missing segment, stop it and run `jackdaw log repair`.",
                 id, s->topic, s->p->number);
     }

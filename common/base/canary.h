@@ -136,6 +136,7 @@ enum canary {
     CANARY_recover_early,
     CANARY_register_keeps,
     CANARY_removal_ignores_election,
+    CANARY_removal_unnoticed,
     CANARY_remove_beyond,
     CANARY_reopen_early,
     CANARY_replaced_disk_votes,

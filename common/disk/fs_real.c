@@ -218,6 +218,30 @@ static int real_changed(struct fs *fs, struct file *file, int64_t *wall_ms)
     return 0;
 }
 
+static int status_of(int result, const struct stat *st, struct fs_status *out)
+{
+    if (result != 0) return err_now();
+    *out = (struct fs_status){.device = st->st_dev,
+                              .inode = st->st_ino,
+                              .size_bytes = (uint64_t)st->st_size,
+                              .is_unlinked = st->st_nlink == 0};
+    return 0;
+}
+
+static int real_file_status(struct fs *fs, struct file *file, struct fs_status *out)
+{
+    (void)fs;
+    struct stat st;
+    return status_of(fstat(file->fd, &st), &st, out);
+}
+
+static int real_path_status(struct fs *fs, const char *path, struct fs_status *out)
+{
+    (void)fs;
+    struct stat st;
+    return status_of(stat(path, &st), &st, out);
+}
+
 static int real_truncate(struct fs *fs, struct file *file, uint64_t size_bytes)
 {
     (void)fs;
@@ -580,6 +604,8 @@ struct fs *fs_real(void)
         .load = real_load,
         .size = real_size,
         .changed = real_changed,
+        .file_status = real_file_status,
+        .path_status = real_path_status,
         .truncate = real_truncate,
         .sync = real_sync,
         .write_out = real_write_out,

@@ -685,7 +685,6 @@ static void close_files(struct journal *j)
 
 static unsigned stop_finish(struct journal *j, struct work *w)
 {
-    if (w->job.rc == -ERR_ABSENT) j->fail_rc = w->job.rc;
     if (w->job.rc < 0) return journal_fail_work(j, w);
 
     close_files(j);

@@ -143,6 +143,7 @@ static unsigned on_failed(struct journal *j, struct clean_work *c)
     if (rc == -ERR_FULL) note_disk_full(j);
     /* After a failed sync, the content on disk is unknown. */
     bool is_final = (c->phase == CLEAN_SWAP && !x->is_unswapped) || rc == -ERR_IO;
+    if (is_final && rc == -ERR_ABSENT) j->fail_rc = rc;
     return events | (is_final ? journal_fail(j, "cannot compact %s", why) : abort_pass(j, why));
 }
 

@@ -10,6 +10,7 @@
 
 #define SPARE_PIECES_MAX 64u
 #define SHORT_WRITE_BYTES (64u * 1024)
+#define NAME_CHECK_MS 1000
 
 #ifndef IOV_MAX
 #define IOV_MAX 1024
@@ -21,8 +22,7 @@ struct part {
     struct file *file; /* A reference. The job opens the file if is_new or was_closed. */
     bool is_new;
     bool was_closed;
-    bool was_missing; /* The file was missing and is created again: its records are lost. */
-    bool is_sealed;   /* Its indexes are written, too. */
+    bool is_sealed; /* Its indexes are written, too. */
     struct contents
         sealed; /* Shares the memory of the segment's contents, which no longer change. */
     uint32_t iov_first;
@@ -37,6 +37,9 @@ struct write_work {
     struct work w;
     bool sync;
     bool sync_parent;
+    bool checks_name;
+    bool may_reuse_file; /* The closed segment is deleted, and nobody reads it. */
+    bool is_bare_roll;   /* A result: see roll_without_space(). */
     uint32_t allocate_bytes;
     struct allocated allocated; /* Before the write; after it when the job is done. */
     bool waits_for_disk;        /* Too many dirty pages: the job starts writeback at once. */
@@ -83,8 +86,6 @@ static int open_part(struct write_work *x, struct fs *fs, struct part *p)
     struct path path = files_segment(x->w.dir, p->base, ".log");
     unsigned mode = FS_READ | FS_WRITE | (p->is_new ? FS_CREATE | FS_EXCL : 0);
     int rc = fs->ops->open(fs, path.text, mode, &p->file);
-    p->was_missing = !p->is_new && rc == -ERR_ABSENT;
-    if (p->was_missing) rc = fs->ops->open(fs, path.text, mode | FS_CREATE, &p->file);
     return rc < 0 ? fail_part(x, p, rc, p->is_new ? "create" : "open") : 0;
 }
 
@@ -104,6 +105,12 @@ static int write_part(struct write_work *x, struct fs *fs, struct part *p)
     const char *dir = x->w.dir;
     int rc = p->is_new || (p->was_closed && p->file == NULL) ? open_part(x, fs, p) : 0;
     if (rc < 0) return rc;
+    /* A write to an open file succeeds even if nobody can ever find that file again. */
+    if (x->checks_name && !p->is_new) {
+        struct path path = files_segment(dir, p->base, ".log");
+        rc = fs_check_name(fs, path.text, p->file, p->at);
+        if (rc < 0) return work_fail(&x->w, rc, "%s was removed or replaced", path.text);
+    }
     p->was_touched = true;
     rc = snapshots_store(fs, dir, p->base, &p->snapshot);
     if (rc < 0) return fail_part(x, p, rc, "write the snapshot of");
@@ -172,7 +179,7 @@ static int write_parts(struct write_work *x, struct fs *fs)
     struct allocated before = x->allocated;
     for (uint32_t i = 0; rc == 0 && i < x->part_count; i++) {
         rc = write_part(x, fs, &x->parts[i]);
-        made_names = made_names || x->parts[i].is_new || x->parts[i].was_missing;
+        made_names = made_names || x->parts[i].is_new;
     }
     if (rc == 0 && x->sync && (made_names || x->sync_parent)) {
         rc = files_sync_names(fs, x->w.dir, x->sync_parent);
@@ -193,6 +200,40 @@ static int write_parts(struct write_work *x, struct fs *fs)
     return rc;
 }
 
+/* Some file systems cannot even create an empty file. The deleted segment then becomes the new one.
+ * It is empty before it has that name, or recovery would find batches below its base offset. */
+static int reuse_file(struct write_work *x, struct fs *fs)
+{
+    struct part *old = &x->parts[0], *next = &x->parts[1];
+    struct path path = files_segment(x->w.dir, next->base, ".log");
+    x->must_fail = true;
+    int rc = fs->ops->truncate(fs, old->file, 0);
+    if (rc == 0) rc = fs->ops->sync(fs, old->file);
+    if (rc == 0)
+        rc = fs->ops->rename(fs, files_segment(x->w.dir, old->base, ".log").text, path.text);
+    return rc == 0 ? fs->ops->open(fs, path.text, FS_READ | FS_WRITE, &next->file) : rc;
+}
+
+/* Only a closed segment can be removed, so a roll must succeed on a full disk. It leaves out the
+ * files that recovery can derive. The checkpoints may be missing, too: the new name is synced,
+ * because it may be all that shows the log end offset. */
+static int roll_without_space(struct write_work *x, struct fs *fs)
+{
+    const char *dir = x->w.dir;
+    struct part *next = &x->parts[1];
+    int rc = files_remove_digest(fs, dir);
+    if (rc == 0 && x->has_epochs) rc = fs->ops->unlink(fs, files_named(dir, CHECKPOINT_NAME).text);
+    if (rc == 0 || rc == -ERR_ABSENT) rc = open_part(x, fs, next);
+    if (rc == -ERR_FULL && x->may_reuse_file) rc = reuse_file(x, fs);
+    if (rc < 0) return fail_part(x, next, rc, "create");
+
+    x->is_bare_roll = x->must_fail = true;
+    if (snapshots_store(fs, dir, next->base, &next->snapshot) < 0)
+        rc = snapshots_remove(fs, dir, next->base);
+    if (rc == 0) rc = files_sync_names(fs, dir, x->sync_parent);
+    return rc < 0 ? work_fail(&x->w, rc, "cannot sync directory %s", dir) : 0;
+}
+
 static int write_aborted(struct write_work *x, struct fs *fs)
 {
     int rc = 0;
@@ -208,6 +249,11 @@ static void write_run(struct fs *fs, struct job *job)
     job->rc = write_parts(x, fs);
     bool may_repeat = job->rc == -ERR_FULL && !x->must_fail && x->reserve != NULL;
     if (may_repeat && fs->ops->unlink(fs, x->reserve) == 0) job->rc = write_parts(x, fs);
+    bool only_rolls = x->pieces.count == 0 && x->part_count == 2 && x->parts[0].was_touched;
+    if (job->rc == -ERR_FULL && !x->must_fail && only_rolls) {
+        job->rc = roll_without_space(x, fs);
+        return;
+    }
     if (job->rc == 0) job->rc = write_aborted(x, fs);
     if (job->rc < 0 || x->digest == NULL) return;
     job->rc = digest_update_write(fs, x->w.dir, x->digest);
@@ -252,7 +298,10 @@ static void adopt_part(struct journal *j, const struct write_work *x, struct par
         p->file = NULL;
     }
     segment_used(j, s);
-    if (!x->sync && p->was_missing) j->names_dirty = true;
+    if (x->is_bare_roll) {
+        s->snapshot = p->snapshot; /* The next write stores it. */
+        p->snapshot = (struct snapshot_bytes){0};
+    }
     if (!x->sync && p->iov_count > 0) s->log_dirty = true;
     if (p->is_sealed) {
         s->index_dirty = true;
@@ -274,11 +323,8 @@ static unsigned write_finish(struct journal *j, struct work *w)
     }
     if (w->job.rc < 0) return journal_fail_work(j, w);
 
-    unsigned events = JOURNAL_EVENT_WRITTEN;
-    for (uint32_t i = 0; i < x->part_count; i++) {
-        adopt_part(j, x, &x->parts[i]);
-        if (x->parts[i].was_missing) events |= journal_note_missing(j, x->parts[i].base);
-    }
+    for (uint32_t i = 0; i < x->part_count; i++) adopt_part(j, x, &x->parts[i]);
+    if (x->is_bare_roll && x->has_epochs) j->epochs_dirty = true;
     if (x->sync && x->sync_parent) j->parent_dirty = false;
     if (x->digest != NULL) digest_written(j, x->digest);
     j->allocated = x->allocated;
@@ -298,7 +344,7 @@ static unsigned write_finish(struct journal *j, struct work *w)
     if (x->part_count > 1 && !x->sync) j->sealed_sync_wanted = true;
     if (j->segment_count > 1 && j->segments[1]->c.base <= j->remove_below) j->remove_wanted = true;
     journal_trim_files(j);
-    return events;
+    return JOURNAL_EVENT_WRITTEN;
 }
 
 static void write_dispose(struct journal *j, struct work *w)
@@ -355,7 +401,16 @@ static void make_parts(struct journal *j, struct write_work *x)
 static bool only_copies(const struct write_work *x)
 {
     return !x->sync && !x->waits_for_disk && !x->is_direct && x->part_count == 1 &&
-           x->w.opens == 0 && x->digest == NULL && x->parts[0].aborted.bytes == NULL;
+           x->w.opens == 0 && x->digest == NULL && x->parts[0].aborted.bytes == NULL &&
+           x->parts[0].snapshot.bytes == NULL;
+}
+
+/* The owner has stored a log start offset at the end of the log. The segment and this job hold the
+ * only references to the file. */
+static bool may_reuse_file(const struct journal *j, const struct part *old)
+{
+    return j->segment_count == 2 && j->remove_below >= j->assigned && j->work_count == 0 &&
+           (old->file == NULL || old->file->refs == 2);
 }
 
 void write_begin(struct journal *j)
@@ -394,6 +449,10 @@ void write_begin(struct journal *j)
     }
     if (digest_is_due(j, x->part_count > 1)) x->digest = digest_build(j, false);
     x->w.job.is_short = size <= SHORT_WRITE_BYTES && only_copies(x);
+    uint64_t now_ms = env_now_ms(j->env);
+    x->checks_name = (now_ms >= j->name_check_ms || !only_copies(x)) && !CANARY(removal_unnoticed);
+    if (x->checks_name) j->name_check_ms = now_ms + NAME_CHECK_MS;
+    x->may_reuse_file = may_reuse_file(j, &x->parts[0]);
     x->reserve = j->reserve;
     x->begin_offset = j->written;
     x->mark.contents = contents_mark(&journal_active(j)->c);

@@ -251,6 +251,13 @@ void journal_roll_if_expired(struct journal *j)
     if (j->start >= j->assigned) journal_maybe_roll(j);
 }
 
+void journal_reclaim_space(struct journal *j)
+{
+    journal_roll_if_expired(j);
+    for (uint32_t i = 0; i < j->deleted_count; i++) j->deleted[i].due_ms = 0;
+    journal_purge_deleted(j);
+}
+
 uint64_t journal_unwritten_bytes(const struct journal *j)
 {
     return journal_bytes_between(j, journal_written(j), journal_assigned(j));

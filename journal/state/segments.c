@@ -4,6 +4,8 @@
 
 #include "common/base/check.h"
 #include "common/base/grow.h"
+#include "common/base/zeroed.h"
+#include "journal/state/segment_files.h"
 #include "journal/state/state.h"
 
 struct segment *journal_active(const struct journal *j)
@@ -105,6 +107,22 @@ uint64_t journal_segment_written(const struct journal *j, const struct segment *
     const struct contents *mark = &j->mark.contents.then;
     if (s->c.base < mark->base) return s->c.size;
     return s->c.base == mark->base ? mark->size : 0;
+}
+
+struct segment_file *journal_segment_files(const struct journal *j, uint32_t *count)
+{
+    struct segment_file *files = zeroed((j->segment_count + 1) * sizeof *files);
+    *count = 0;
+    for (uint32_t i = journal_segment_index(j, j->start); i < j->segment_count; i++) {
+        const struct segment *s = j->segments[i];
+        if (s->c.base > j->mark.contents.then.base) break; /* No write has created it. */
+        files[(*count)++] = (struct segment_file){
+            .base = s->c.base,
+            .end_offset = s->c.end_offset < j->written ? s->c.end_offset : j->written,
+            .size_bytes = journal_segment_written(j, s),
+            .file = s->file != NULL ? file_ref(s->file) : NULL};
+    }
+    return files;
 }
 
 void journal_take_file(struct journal *j, int64_t base, struct file *file)

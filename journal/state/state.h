@@ -182,6 +182,7 @@ struct journal {
     int32_t unclean_epoch; /* journal_set_unclean_epoch() */
     int64_t delete_delay_ms;
     uint64_t rolled_ms;
+    uint64_t name_check_ms; /* From then on, a write checks that its file still has its name. */
     bool has_old_timestamps;
     bool sync_writes;
     void *owner;

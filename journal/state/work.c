@@ -84,6 +84,7 @@ unsigned journal_fail(struct journal *j, const char *format, ...)
 
 unsigned journal_fail_work(struct journal *j, const struct work *w)
 {
+    if (w->job.rc == -ERR_ABSENT) j->fail_rc = w->job.rc;
     return journal_fail(j, "%s (%s)", w->why, err_text(w->job.rc));
 }
 

@@ -55,6 +55,7 @@ enum failure_cause {
     FAILURE_DISK_FULL, /* When there is free space. */
     FAILURE_CORRUPT,   /* When another broker leads. */
     FAILURE_MISSING,   /* When the metadata no longer count on its directory (storage/loss.h). */
+    FAILURE_REMOVED,   /* The same, for files that were in use (storage/rescue.h). */
 };
 
 /* Why a replica is opened. */

@@ -22,6 +22,12 @@ void checkpoint_state_on_moved(struct checkpoint_state *c)
     c->is_writing = false;
 }
 
+void checkpoint_state_expect(struct checkpoint_state *c, int64_t watermark)
+{
+    if (watermark > c->stored.watermark) c->stored.watermark = watermark;
+    if (watermark > c->writing.watermark) c->writing.watermark = watermark;
+}
+
 bool checkpoint_state_compare(struct checkpoint_state *c, int64_t start, int64_t end)
 {
     /* Recovery would trust an offset past the log end once the log has grown again. A log start

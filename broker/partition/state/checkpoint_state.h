@@ -42,6 +42,8 @@ void checkpoint_state_on_opened(struct checkpoint_state *c, int64_t log_start);
 /* The replica has moved to another log directory. The files there do not list it yet. Only the high
  * watermark and the log start offset remain valid. */
 void checkpoint_state_on_moved(struct checkpoint_state *c);
+/* The log has failed, and had this high watermark. The next write stores it. */
+void checkpoint_state_expect(struct checkpoint_state *c, int64_t watermark);
 /* Compares the files with a log of this range. Sets and returns is_stale. */
 bool checkpoint_state_compare(struct checkpoint_state *c, int64_t start, int64_t end);
 /* A write of the files begins. `now` is NULL if it omits this partition. Returns whether the

@@ -51,6 +51,7 @@
 #define PARTITION_JOB_PREPARE 0x50010000u
 #define PARTITION_JOB_MOVE 0x50020000u
 #define PARTITION_JOB_SYNC 0x50030000u
+#define PARTITION_JOB_RESCUE 0x500d0000u
 
 /* The configuration of the topic, with defaults applied. */
 struct partition_config {
@@ -113,6 +114,7 @@ struct partition {
     char topic[META_NAME_MAX + 1];
     struct partition_host *host;
     enum partition_state state; /* Only partition_advance() changes it. */
+    uint64_t state_ms;          /* When it last did. */
     uint32_t dir;               /* Its log directory; DIR_NONE: unknown. */
     bool is_internal;           /* Of an internal topic, which may use the disk's reserve. */
     struct partition_config config;
@@ -151,6 +153,7 @@ struct partition {
     struct partition_mover mover;
     struct partition_corruption corruption;
     struct partition_loss loss;
+    struct rescue *rescue; /* NULL unless the failure is FAILURE_REMOVED. */
     struct partition_first_sync first_sync;
     struct partition_shared_sync shared_sync;
     struct partition_cleaner cleaner;

@@ -839,7 +839,8 @@ static void on_copy_job(struct partition *p, struct job *job)
         char why[DIR_WHY_SIZE];
         (void)snprintf(why, sizeof why, "%s-%d: %s", p->topic, p->key.partition,
                        journal_error(m->journal));
-        bool is_broken = m->phase != MOVE_OPENING && journal_fail_rc(m->journal) != -ERR_FULL;
+        int rc = journal_fail_rc(m->journal);
+        bool is_broken = m->phase != MOVE_OPENING && rc != -ERR_FULL && rc != -ERR_ABSENT;
         uint32_t dir = m->dir;
         mover_cancel(p, why);
         if (is_broken) host_fail_dir(p->host, dir, why);

@@ -60,6 +60,12 @@ bool space_is_lacking(const struct partition *p)
     return p->has_failed_write && d->space.free_bytes < reserve_of(p->host, d) / 8;
 }
 
+void space_reclaim(struct partition *p)
+{
+    if (p->state == PARTITION_READY && p->host->dirs[p->dir].is_full && !p->mover.is_swapping)
+        journal_reclaim_space(p->journal);
+}
+
 /* Returns 0 for the best directories, and an odd number for those that are too full. */
 static uint32_t rank_of(const struct partition_host *host, uint32_t dir, uint64_t percentage_max)
 {

@@ -48,6 +48,9 @@ uint64_t space_for_compaction(const struct partition_host *host, uint32_t dir);
  * topics use the reserve until a write fails, and again when an eighth of it is free. */
 bool space_is_lacking(const struct partition *p);
 
+/* On a full disk, frees at once what a trim or retention has deleted. Called every second. */
+void space_reclaim(struct partition *p);
+
 /* Returns the directory for a new replica; DIR_NONE: all are offline. Among those that are at most
  * percentage_max full, it is the one with the fewest replicas, as in Kafka. If there is none, it is
  * the one with the most free space. Full directories come after that, and cordoned ones last. */

@@ -79,6 +79,8 @@ void follow_on_opened(struct partition *p)
 
 void follow_on_reopen(struct partition *p)
 {
+    /* An older copy may be in the place of the log. */
+    if (p->failure == FAILURE_REMOVED) p->follow.is_proven = false;
     p->follow.may_be_behind = true;
 }
 

@@ -279,7 +279,6 @@ void operator_fault_begin(struct fault *f, uint64_t length_us)
         call_before_end(f, length_us, STOP_AHEAD_MAX_US, 2 * STOP_AHEAD_MAX_US, kill_others_call);
     if (f->kind == FAULT_old_disk || f->kind == FAULT_rm_stopped) return; /* Once it is down. */
     if (f->kind == FAULT_rm_running) {
-        node->halt_cause = err_text(-ERR_ABSENT);
         remove_partitions(f, node);
         return;
     }

@@ -1,4 +1,4 @@
-/* Full disks (docs/operations/disks.md) of a group coordinator, and of the target of a move. */
+/* Full disks (docs/operations/disks.md) of a coordinator, of a leader, and of a move's target. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -8,6 +8,7 @@
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/cluster/find_coordinator.h"
+#include "proto/msg/data/delete_records.h"
 #include "proto/msg/groups/offset_commit.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 
@@ -130,7 +131,7 @@ Test(cluster_full_disk, commits_may_use_the_last_bytes_of_the_reserve)
     cluster_rig_close(&r);
 }
 
-/* ---- Moves ---- */
+/* ---- No free space at all ---- */
 
 static void configure(struct cluster_rig *r, const char *key, const char *value)
 {
@@ -144,6 +145,83 @@ static void configure(struct cluster_rig *r, const char *key, const char *value)
                      &(struct incremental_alter_configs_request){.resources = {&resource, 1}});
     cr_assert_eq(cluster_rig_await(r), KAFKA_NONE, "%s", key);
 }
+
+/* Returns whether a write succeeds within that time, because the segment is gone. */
+static bool resumes_after(struct cluster_rig *r, uint64_t ms)
+{
+    struct sim_node *node = r->cluster.brokers[0].node;
+    uint64_t used = sim_disk_used(node);
+    for (uint64_t waited_ms = 0; waited_ms < ms; waited_ms += RETRY_MS) {
+        cluster_rig_run_ms(r, RETRY_MS);
+        cluster_rig_produce(r, 0);
+        if (cluster_rig_await(r) == KAFKA_NONE) return sim_disk_used(node) < used / 2;
+    }
+    return false;
+}
+
+/* One broker has 40 batches in an active segment. `excess_bytes` more than the disk holds are in
+ * use, so that much must be freed before even an empty file can be created. */
+static void open_full(struct cluster_rig *r, uint64_t excess_bytes)
+{
+    static uint8_t value[100000];
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.broker.reserve_bytes = RESERVE_BYTES;
+    o.broker.retention_check_ms = 3000;
+    cluster_rig_open(r, &o);
+    configure(r, "log.retention.ms", "-1");
+    cluster_rig_create_topic(r, 1);
+    r->value = slice_of(value, sizeof value);
+    for (int i = 0; i < 40; i++) cluster_rig_write(r, 0);
+    cr_assert_eq(journal_active_base(cluster_rig_partition(r, 0)->journal), 0);
+    struct sim_node *node = r->cluster.brokers[0].node;
+    sim_disk_limit(node, sim_disk_used(node) - excess_bytes);
+    cr_assert_not(resumes_after(r, 2000));
+}
+
+static void expect_offsets_after_power_failure(struct cluster_rig *r)
+{
+    struct cluster_node *broker = &r->cluster.brokers[0];
+    sim_node_power_fail(broker->node);
+    sim_node_boot(broker->node);
+    cluster_start(broker);
+    cluster_rig_run_ms(r, 15000);
+    const struct partition *p = cluster_replica(broker, r->topic_id, 0);
+    cr_assert_not_null(p);
+    cr_expect_geq(journal_start(p->journal), 40);
+    cluster_rig_close(r);
+}
+
+static const uint64_t EXCESS_BYTES[] = {0, 500000};
+
+Test(cluster_full_disk, a_trim_frees_the_active_segment)
+{
+    for (size_t i = 0; i < sizeof EXCESS_BYTES / sizeof EXCESS_BYTES[0]; i++) {
+        struct cluster_rig r;
+        open_full(&r, EXCESS_BYTES[i]);
+        struct delete_records_request_partition part = {.offset = -1};
+        struct delete_records_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                     .partitions = {&part, 1}};
+        struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 60000};
+        cluster_rig_send(&r, KAFKA_API_DELETE_RECORDS, &q);
+        cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+        cr_assert(resumes_after(&r, 5000), "case %zu", i);
+        expect_offsets_after_power_failure(&r);
+    }
+}
+
+Test(cluster_full_disk, retention_frees_the_active_segment)
+{
+    for (size_t i = 0; i < sizeof EXCESS_BYTES / sizeof EXCESS_BYTES[0]; i++) {
+        struct cluster_rig r;
+        open_full(&r, EXCESS_BYTES[i]);
+        configure(&r, "log.retention.bytes", "0");
+        cr_assert(resumes_after(&r, 10000), "case %zu", i);
+        configure(&r, "log.retention.bytes", "-1");
+        expect_offsets_after_power_failure(&r);
+    }
+}
+
+/* ---- Moves ---- */
 
 static const struct meta_partition *state_of(struct cluster_rig *r)
 {

@@ -214,6 +214,25 @@ static int op_changed(struct fs *base, struct file *file, int64_t *wall_ms)
     return 0;
 }
 
+/* The kernel caches this, too. Addresses are only compared for equality. */
+static int status_of(const struct sim_inode *inode, struct fs_status *out)
+{
+    if (inode == NULL) return -ERR_ABSENT;
+    *out = (struct fs_status){
+        .inode = (uintptr_t)inode, .size_bytes = inode->size, .is_unlinked = inode->links == 0};
+    return 0;
+}
+
+static int op_file_status(struct fs *base, struct file *file, struct fs_status *out)
+{
+    return status_of(open_of(fs_of(base), file)->inode, out);
+}
+
+static int op_path_status(struct fs *base, const char *path, struct fs_status *out)
+{
+    return status_of(sim_disk_find(disk_of(fs_of(base)), path), out);
+}
+
 static int op_truncate(struct fs *base, struct file *file, uint64_t size_bytes)
 {
     struct sim_fs *fs = fs_of(base);
@@ -452,6 +471,8 @@ static const struct fs_ops ops = {
     .load = op_load,
     .size = op_size,
     .changed = op_changed,
+    .file_status = op_file_status,
+    .path_status = op_path_status,
     .truncate = op_truncate,
     .sync = op_sync,
     .write_out = op_write_out,

@@ -88,6 +88,16 @@ static int rig_fs_changed(struct fs *fs, struct file *file, int64_t *wall_ms)
     return disk_of(fs)->real->ops->changed(disk_of(fs)->real, file, wall_ms);
 }
 
+static int rig_fs_file_status(struct fs *fs, struct file *file, struct fs_status *out)
+{
+    return disk_of(fs)->real->ops->file_status(disk_of(fs)->real, file, out);
+}
+
+static int rig_fs_path_status(struct fs *fs, const char *path, struct fs_status *out)
+{
+    return disk_of(fs)->real->ops->path_status(disk_of(fs)->real, path, out);
+}
+
 static int rig_fs_truncate(struct fs *fs, struct file *file, uint64_t size)
 {
     return disk_of(fs)->real->ops->truncate(disk_of(fs)->real, file, size);
@@ -195,6 +205,8 @@ static const struct fs_ops disk_ops = {
     .load = rig_fs_load,
     .size = rig_fs_size,
     .changed = rig_fs_changed,
+    .file_status = rig_fs_file_status,
+    .path_status = rig_fs_path_status,
     .truncate = rig_fs_truncate,
     .sync = rig_fs_sync,
     .write_out = rig_fs_write_out,

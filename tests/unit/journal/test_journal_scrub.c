@@ -482,14 +482,11 @@ Test(journal_scrub, a_write_finds_that_the_file_of_the_active_segment_is_missing
     descriptors_turn(&few);
     int64_t base = journal_active_base(r->j);
     lose(base);
+    int64_t written = journal_written(r->j);
     rig_fill(r, 1, 1, 10);
-    cr_expect(rig_events(r) & JOURNAL_EVENT_CORRUPT);
-    cr_expect_eq(journal_written(r->j), 306);
-    cr_expect_eq(journal_active_base(r->j), base);
-    struct journal_range range;
-    uint8_t *bytes = NULL;
-    cr_expect_eq(rig_read(r, base, 306, 1000, true, &range, &bytes), JOURNAL_READ_FAILED);
-    is_reported_missing(base);
+    cr_expect_eq(journal_state_of(r->j), JOURNAL_FAILED);
+    cr_expect_eq(journal_fail_rc(r->j), -ERR_ABSENT);
+    cr_expect_eq(journal_written(r->j), written);
 }
 
 Test(journal_scrub, a_search_by_time_finds_that_a_file_is_missing)
