@@ -1,6 +1,7 @@
 /* Rare states of a disk, in which a node removes or resets a log. */
 #include <criterion/criterion.h>
 
+#include "broker/partition/storage/executor.h"
 #include "broker/partition/steps/tier.h"
 #include "controller/state/internal.h"
 #include "journal/format/files.h"
@@ -245,6 +246,13 @@ Test(damaged, a_follower_refuses_a_base_offset_that_is_too_low)
 
 /* ---- Followers after an unclean election ---- */
 
+/* As by retention. A trim would also apply to the next leader. */
+static void raise_start(int64_t offset)
+{
+    executor_raise_start(cluster_rig_partition(r, 0), offset, PROOF_REQUESTED);
+    cluster_rig_run_ms(r, 3000);
+}
+
 /* Broker 2 has the offsets below 5. Broker 1 has those from `start` to 35. */
 static void open_with_stale_replica(int64_t start)
 {
@@ -256,8 +264,7 @@ static void open_with_stale_replica(int64_t start)
     upload_rig_fill(r, 0, 5);
     kill_broker(2);
     upload_rig_fill(r, 0, 30);
-    upload_rig_delete_records(r, start);
-    cluster_rig_run_ms(r, 3000);
+    raise_start(start);
 }
 
 static void elect_broker_2(void)
@@ -331,7 +338,7 @@ Test(damaged, a_deposed_leader_with_an_empty_log_begins_again_after_an_unclean_e
     upload_rig_fill(r, 0, 5);
     kill_broker(2);
     upload_rig_fill(r, 0, 5);
-    upload_rig_delete_records(r, 10);
+    raise_start(10);
     sim_node_pause(node(1));
     sim_reset_connections(node(1), r->cluster.controllers[0].node);
     cluster_rig_run_ms(r, 3000);

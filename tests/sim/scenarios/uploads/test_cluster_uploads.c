@@ -497,7 +497,6 @@ Test(uploads, an_adopted_first_manifest_does_not_bring_back_deleted_records)
     upload_rig_fill(r, 0, 55);
     cr_assert_gt(upload_rig_plant_copy(r, upload_rig_dir(r, 0)), 0);
     executor_raise_start(first(), 23, PROOF_REQUESTED);
-    upload_rig_delete_records(r, 23);
     cr_assert(partition_log_start(first()) == 23 && tier()->end == 0);
 
     cluster_rig_run_ms(r, 2 * UPLOAD_CHECK_MS);
