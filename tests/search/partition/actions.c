@@ -209,7 +209,7 @@ static bool fetch(struct step *step, const struct action *a)
     if (a->kind == STEP_FETCH_DELAYED) {
         NOTE(", but the request is delayed");
         step->world->late.fetch = f;
-        if (bounds.trims) step->world->nodes[a->id - 1].matched_epoch = f.epoch;
+        broker_note_fetch(step, a->id);
         return true;
     }
     if (a->kind == STEP_FETCH_LOST) NOTE(", and gets no response");

@@ -266,20 +266,34 @@ static void reset(struct step *step, uint8_t id, uint8_t start)
     n->high_watermark = start;
 }
 
+static void note_metadata(struct node *n, uint8_t id, const struct metadata *m)
+{
+    if (n->unclean_epoch != m->unclean_epoch) n->has_reported = n->has_matched = false;
+    n->unclean_epoch = m->unclean_epoch;
+    n->is_ineligible = bounds.trims && !has(m->isr | set_of(m->elr), id);
+}
+
+/* Before the first unclean election, nothing depends on has_reported or has_matched. */
+static bool tracks_matches(const struct node *n)
+{
+    return bounds.trims && n->unclean_epoch != 0;
+}
+
 static void note_view(struct step *step, uint8_t id, const struct metadata *m)
 {
     struct node *n = &step->world->nodes[id - 1];
+    note_metadata(n, id, m);
     if (!bounds.trims) return;
 
-    n->is_counted = has(m->isr | set_of(m->elr), id);
-    n->unclean_epoch = m->unclean_epoch;
-    if (m->leader != 0 && log_misses_election(n)) {
-        search_note(step->search, "; broker %d begins again at offset 0", id);
+    struct verdict verdict = log_verdict_on_assign(n, m);
+    if (verdict.action != VERDICT_CONTINUE) {
+        search_note(step->search, "; broker %d begins again at offset %d", id, (int)verdict.offset);
+        oracles_on_removal(step, id, &verdict);
         close_replica(step, id);
-        reset(step, id, 0);
-        n->unclean_epoch = m->unclean_epoch;
+        reset(step, id, (uint8_t)verdict.offset);
+        note_metadata(n, id, m);
     }
-    if (has(m->isr, id)) n->matched_epoch = m->epoch;
+    n->has_matched |= tracks_matches(n) && has(m->isr, id);
 }
 
 void broker_apply(struct step *step, uint8_t id, const struct view *view)
@@ -369,6 +383,12 @@ struct fetch broker_next_fetch(const struct world *w, uint8_t id)
                           .last_epoch = n->log.end > n->log.start ? log_last_epoch(&n->log) : 0};
 }
 
+void broker_note_fetch(struct step *step, uint8_t id)
+{
+    struct node *n = &step->world->nodes[id - 1];
+    n->has_reported |= tracks_matches(n);
+}
+
 bool broker_serves(const struct world *w, const struct fetch *fetch)
 {
     return leads(w, fetch->leader) && w->nodes[fetch->leader - 1].epoch == fetch->epoch;
@@ -409,6 +429,24 @@ static void copy_records(struct core *c, const struct node *leader, uint8_t reco
     run_offsets(c);
 }
 
+/* As executor_apply(). */
+static void remove_records(struct core *c, const struct verdict *verdict)
+{
+    struct search *search = c->step->search;
+    uint8_t offset = (uint8_t)verdict->offset;
+    bool truncates = verdict->action == VERDICT_TRUNCATE;
+    search_note(search, "; it %s offset %d", truncates ? "truncates to" : "begins again at",
+                offset);
+    search_count(search, truncates ? STEP_TRUNCATED : STEP_RESET);
+    oracles_on_removal(c->step, c->id, verdict);
+    if (truncates) {
+        log_truncate(&c->node->log, offset);
+    } else {
+        reset(c->step, c->id, offset);
+    }
+    run_offsets(c);
+}
+
 void broker_fetch(struct step *step, const struct fetch *fetch, uint8_t record_count)
 {
     struct node *follower = &step->world->nodes[fetch->follower - 1];
@@ -416,24 +454,18 @@ void broker_fetch(struct step *step, const struct fetch *fetch, uint8_t record_c
     struct response response = log_respond(leader, fetch);
     if (response.kind == RESPONSE_RECORDS) note_follower(step, fetch);
     bool is_current = !fetch->is_outdated && follower->epoch == fetch->epoch;
-    if (bounds.trims && is_current) follower->matched_epoch = fetch->epoch;
+    if (is_current) broker_note_fetch(step, fetch->follower);
     if (record_count == NO_RESPONSE) return;
 
     struct core c;
     load(&c, step, fetch->follower);
     struct verdict verdict = log_verdict(follower, &response);
-    if (verdict.kind == VERDICT_CONTINUE) {
-        copy_records(&c, leader, record_count);
-    } else if (verdict.kind == VERDICT_TRUNCATE) {
-        search_note(step->search, "; it truncates to offset %d", verdict.offset);
-        search_count(step->search, STEP_TRUNCATED);
-        log_truncate(&follower->log, verdict.offset);
-        run_offsets(&c);
-    } else if (verdict.kind == VERDICT_RESET) {
-        search_note(step->search, "; it begins again at offset %d", verdict.offset);
-        search_count(step->search, STEP_RESET);
-        reset(step, fetch->follower, verdict.offset);
-        run_offsets(&c);
+    if (response.kind == RESPONSE_RECORDS && verdict.reason != REASON_OTHER_HISTORY)
+        follower->has_matched |= tracks_matches(follower);
+    if (verdict.action == VERDICT_CONTINUE) {
+        if (response.kind == RESPONSE_RECORDS) copy_records(&c, leader, record_count);
+    } else if (verdict.action != VERDICT_WAIT) {
+        remove_records(&c, &verdict);
     }
     store(&c);
 }

@@ -31,6 +31,7 @@ void broker_trim(struct step *step, uint8_t id, uint8_t start);
 
 /* The request that the follower would send now. */
 struct fetch broker_next_fetch(const struct world *w, uint8_t id);
+void broker_note_fetch(struct step *step, uint8_t id); /* The follower sends that fetch. */
 
 /* Whether the fetch reaches a leader of its epoch (rule 4). */
 bool broker_serves(const struct world *w, const struct fetch *fetch);

@@ -1,5 +1,7 @@
 #include "tests/search/partition/log.h"
 
+#include "proto/meta/meta_history.h"
+
 struct epochs log_epochs(const struct log *log, struct epoch_start items[RECORDS_MAX])
 {
     struct epochs e = {.capacity = RECORDS_MAX, .items = items};
@@ -78,42 +80,71 @@ struct response log_respond(const struct node *node, const struct fetch *fetch)
                              .leader = leader};
 }
 
-/* The replica then begins again in a new directory. */
-static bool is_set_aside(const struct node *follower, const struct log *leader)
+/* ---- The verdict. ---- */
+
+#define SELF 1
+
+/* The model does not know the offset of a fork, and takes the safe one. */
+static const struct meta_partition *state_of(const struct node *n, uint8_t leader, uint8_t epoch)
 {
-    const struct log *log = &follower->log;
-    if (follower->is_counted || log->end == log->start || log->end <= leader->start) return false;
-    return log_last_epoch(log) < follower->unclean_epoch;
+    static struct histories first = {.count = 1};
+    static struct meta_partition state;
+    state.leader = leader != 0 ? leader : META_NOBODY;
+    state.leader_epoch = epoch;
+    state.ancestors = n->unclean_epoch != 0 ? &first : NULL;
+    state.history.id = n->unclean_epoch;
+    state.history.first_epoch = n->unclean_epoch;
+    state.history.cause = n->unclean_epoch != 0 ? HISTORY_ELECTION : HISTORY_CREATION;
+    fill_ids(&state.isr, n->is_ineligible ? 0 : bit(SELF));
+    return &state;
+}
+
+static struct log_facts facts_of(const struct node *n, const struct meta_partition *state)
+{
+    const struct log *log = &n->log;
+    int32_t last_epoch = log_last_epoch(log) != 0 ? log_last_epoch(log) : -1;
+    static struct histories recorded;
+    if (n->has_matched) recorded = meta_histories(state);
+    return (struct log_facts){.self = SELF,
+                              .state = state,
+                              .log = {.start = log->start,
+                                      .end = log->end,
+                                      .log_start = log->start,
+                                      .fetch_offset = log->end,
+                                      .high_watermark = n->high_watermark,
+                                      .last_epoch = last_epoch,
+                                      .local_epoch = last_epoch,
+                                      .recorded = n->has_matched ? &recorded : NULL,
+                                      .comparable_end = INT64_MAX,
+                                      .reported_epoch = n->has_reported ? n->unclean_epoch : 0},
+                              .answer.log_start = -1};
 }
 
 struct verdict log_verdict(const struct node *follower, const struct response *response)
 {
     const struct log *log = &follower->log, *leader = response->leader;
+    struct log_facts f = facts_of(follower, state_of(follower, follower->leader, follower->epoch));
+    struct answer_facts *a = &f.answer;
+    a->log_start = leader->start;
     if (response->kind == RESPONSE_OUT_OF_RANGE) {
-        bool resets = log->end < leader->start || log->start == log->end;
-        return (struct verdict){resets ? VERDICT_RESET : VERDICT_WAIT, leader->start};
+        f.event = LOG_EVENT_OUT_OF_RANGE;
+    } else if (response->kind == RESPONSE_RECORDS) {
+        f.event = LOG_EVENT_RECORDS;
+        a->has_batch = log->end < leader->end;
+        a->first_epoch = a->has_batch ? leader->epochs[log->end] : 0;
+        a->is_misfit = a->has_batch && a->first_epoch < f.log.last_epoch;
+    } else {
+        f.event = LOG_EVENT_DIVERGED;
+        a->has_common_epoch = response->diverging.epoch >= 0;
+        int64_t own = end_of_epoch(log, response->diverging.epoch).end_offset;
+        a->offset = response->diverging.end_offset < own ? response->diverging.end_offset : own;
     }
-    if (response->kind == RESPONSE_RECORDS) {
-        bool has_deleted_tail =
-            log->end < leader->end && leader->epochs[log->end] < log->deleted_epoch;
-        return (struct verdict){has_deleted_tail ? VERDICT_RESET : VERDICT_CONTINUE, log->end};
-    }
-
-    int64_t end = -1;
-    if (response->diverging.epoch >= 0) {
-        end = end_of_epoch(log, response->diverging.epoch).end_offset;
-        if (response->diverging.end_offset < end) end = response->diverging.end_offset;
-    }
-    if (end <= log->start && is_set_aside(follower, leader))
-        return (struct verdict){VERDICT_RESET, 0};
-    if (end < log->start) return (struct verdict){VERDICT_RESET, leader->start};
-    return (struct verdict){end < log->end ? VERDICT_TRUNCATE : VERDICT_WAIT, (uint8_t)end};
+    return verdict_of(&f);
 }
 
-bool log_misses_election(const struct node *follower)
+struct verdict log_verdict_on_assign(const struct node *follower, const struct metadata *m)
 {
-    const struct log *log = &follower->log;
-    if (log->start == 0 || log->start < log->end || follower->is_counted) return false;
-    return follower->matched_epoch < follower->unclean_epoch &&
-           log->deleted_epoch < follower->unclean_epoch;
+    struct log_facts f = facts_of(follower, state_of(follower, m->leader, m->epoch));
+    f.event = LOG_EVENT_ASSIGNED;
+    return verdict_of(&f);
 }

@@ -1,8 +1,9 @@
 /* log.h -- a model of the journal, and of what a fetch does with two logs. The leader epoch cache
- * is the real one (epochs.h). */
+ * (epochs.h) and the verdict (verdict.h) are the real ones. */
 #ifndef TESTS_SEARCH_PARTITION_LOG_H
 #define TESTS_SEARCH_PARTITION_LOG_H
 
+#include "broker/partition/replica/verdict.h"
 #include "journal/format/epochs.h"
 #include "tests/search/partition/world.h"
 
@@ -14,22 +15,13 @@ struct response {
     const struct log *leader;
 };
 
-enum verdict_kind { VERDICT_CONTINUE, VERDICT_TRUNCATE, VERDICT_RESET, VERDICT_WAIT };
-
-struct verdict {
-    enum verdict_kind kind;
-    uint8_t offset; /* The new end, or the new start of the empty log. */
-};
-
 /* What the leader answers, as partition_watch() in fetch.c. */
 struct response log_respond(const struct node *leader, const struct fetch *fetch);
 
-/* What the follower does with its log, as partition_on_fetch_result() in follow.c. No other
- * function of the model decides that. */
+/* Both collect the facts as follow.c does, and return the real verdict_of(). No other function of
+ * the model decides what a follower does with its log. */
 struct verdict log_verdict(const struct node *follower, const struct response *response);
-
-/* Whether the follower begins again at 0 before it takes its role, as follow_maybe_reset(). */
-bool log_misses_election(const struct node *follower);
+struct verdict log_verdict_on_assign(const struct node *follower, const struct metadata *m);
 
 /* The result points into `items`. */
 struct epochs log_epochs(const struct log *log, struct epoch_start items[RECORDS_MAX]);

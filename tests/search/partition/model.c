@@ -29,8 +29,6 @@ static void initial(void *state)
         m->isr |= bit(id);
         n->is_open = true;
         n->leader = n->epoch = 1;
-        n->is_counted = bounds.trims;
-        n->matched_epoch = bounds.trims != 0;
     }
     w->truth.copy_count = effective_min_isr(m);
     w->nodes[0].leading = (struct leading){.usable = all,
@@ -68,13 +66,13 @@ static void find_epochs(const struct world *w)
     add_epochs(w, &w->metadata.unclean_epoch, 1);
     add_epochs(w, w->metadata.exit_epochs, bounds.brokers);
     add_epochs(w, w->truth.committed, bounds.records);
+    if (bounds_compare_logs()) add_epochs(w, w->truth.given_up, bounds.records);
     for (int i = 0; i < PROPOSALS_MAX; i++) add_epochs(w, &w->proposals[i].epoch, 1);
     EACH_BROKER (id) {
         const struct node *n = &w->nodes[id - 1];
         add_log(w, &n->log);
         add_epochs(w, &n->epoch, 1);
-        if (bounds.trims) add_epochs(w, &n->unclean_epoch, 1);
-        if (bounds.trims) add_epochs(w, &n->matched_epoch, 1);
+        if (bounds_compare_logs()) add_epochs(w, &n->unclean_epoch, 1);
     }
     if (bounds.backups) add_log(w, &w->backup.log);
     if (!bounds.messages) return;
@@ -97,6 +95,7 @@ static size_t project(const void *state, uint8_t *out)
 {
     struct world *w = memcpy(out, state, sizeof *w);
     forget_exits(&w->late.view.metadata);
+    oracles_forget(w);
     if (!bounds_compare_logs()) {
         forget_exits(&w->metadata);
         w->truth.copy_count = 0;
@@ -195,6 +194,7 @@ static const struct search_parameter PARAMETERS[] = {
     PARAMETER(unnoticed, 0, "delay: a dead broker is not fenced yet, or a new one not unfenced"),
     PARAMETER(best,      0, "1: no candidate may have more committed records than the elected one"),
     PARAMETER(old_disk_keeps_rank, 0, "bug: a registration hides that the logs are outdated"),
+    PARAMETER(keeps_nothing, 0, "bug: a removal without a proof keeps nothing"),
     {0},
 };
 
@@ -206,6 +206,7 @@ static const struct search_parameter PARAMETERS[] = {
 #define TWO_LEADERS "faults=4 crashes=1 power=2 "
 #define ONE_WIPE "replicas=2 flush=1 faults=2 crashes=1 power=2 losses=1 wipes=1 "
 #define ONE_BACKUP "flush=1 faults=4 crashes=1 power=2 losses=1 backups=1 "
+#define ONE_LOSS "replicas=2 min_isr=1 unclean=1 faults=2 crashes=1 "
 #define ANY_LOSS "crashes=1 power=1 losses=1 tails=1 wipes=1 copies=1 "
 
 static const struct search_bounds BOUNDS[] = {
@@ -233,6 +234,7 @@ static const struct search_bounds BOUNDS[] = {
     {"four_brokers", SEARCH_STANDARD,
      "brokers=4 faults=2 moves=1 balancer=1 crashes=1 delays=1 lag=1"},
     {"trims", SEARCH_STANDARD, "records=2 faults=2 trims=1 crashes=1 delays=1 messages=1"},
+    {"last_copies", SEARCH_STANDARD, ONE_LOSS "records=2 faults=4 trims=1"},
 
     {"all_faults", SEARCH_LARGE, ALL_FAULTS ALL_DELAYS "faults=2 delays=1"},
     {"three_faults", SEARCH_LARGE, ALL_FAULTS "faults=3"},
@@ -256,6 +258,8 @@ static const struct search_canary CANARIES[] = {
     CANARY_ROW(rank_by_last_epoch, TWO_LEADERS "flush=1", "an election loses a committed record"),
     {"old_disk_keeps_rank", CANARY_NONE, ONE_BACKUP "replicas=2 old_disk_keeps_rank=1",
      "an election loses a committed record"},
+    {"keeps_nothing", CANARY_NONE, ONE_LOSS "keeps_nothing=1", "the last copy"},
+    CANARY_ROW(removal_ignores_election, ONE_LOSS, "as never committed"),
     CANARY_ROW(readd_keeps_epoch, "faults=2 moves=1 delays=1 lag=1",
                "ISR lacks a committed record"),
     CANARY_ROW(committed_isr, "faults=1 timeouts=1", "ISR lacks a committed record"),

@@ -30,8 +30,12 @@ void oracles_on_leader(struct step *step, uint8_t id)
 {
     const struct node *n = &step->world->nodes[id - 1];
     struct truth *t = &step->world->truth;
-    if (is_deposed(step->world, id)) return;
-
+    if (is_deposed(step->world, id)) {
+        for (uint8_t i = n->log.start; i < n->high_watermark; i++) {
+            if (t->committed[i] != n->log.epochs[i]) t->given_up[i] = n->log.epochs[i];
+        }
+        return;
+    }
     uint8_t count = committed_in(t, &n->log);
     if (count < n->high_watermark && count < t->committed_count)
         search_fail(step->search, "two records are committed at one offset");
@@ -41,6 +45,8 @@ void oracles_on_leader(struct step *step, uint8_t id)
         /* An election has brought back a log whose first records were deleted on request. */
         if (t->committed_count < n->log.start) t->trimmed = n->log.start;
         t->committed[t->committed_count] = n->log.epochs[t->committed_count];
+        if (t->given_up[t->committed_count] == t->committed[t->committed_count])
+            t->given_up[t->committed_count] = 0;
         t->committed_count++;
     }
 }
@@ -61,6 +67,50 @@ void oracles_on_trim(struct step *step, uint8_t id, uint8_t start)
 {
     struct truth *t = &step->world->truth;
     if (start > t->trimmed && start <= committed_on(step->world, id)) t->trimmed = start;
+    /* The leader may be deposed. */
+    for (uint8_t i = 0; i < start; i++) {
+        if (t->given_up[i] == step->world->nodes[id - 1].log.epochs[i]) t->given_up[i] = 0;
+    }
+}
+
+static uint8_t holders_of(const struct world *w, uint8_t offset, uint8_t epoch)
+{
+    uint8_t holders = 0;
+    EACH_BROKER (id) {
+        if (w->nodes[id - 1].log.epochs[offset] == epoch) holders |= bit(id);
+    }
+    return holders;
+}
+
+void oracles_on_removal(struct step *step, uint8_t id, const struct verdict *verdict)
+{
+    const struct world *w = step->world;
+    const struct truth *t = &w->truth;
+    const struct log *log = &w->nodes[id - 1].log;
+    int64_t keep_from =
+        bounds.keeps_nothing ? INT64_MAX : proof_keep_from(verdict->proof, log->start);
+    uint8_t from = verdict->action == VERDICT_TRUNCATE ? (uint8_t)verdict->offset : log->start;
+    for (uint8_t i = from; i < log->end; i++) {
+        uint8_t epoch = log->epochs[i];
+        bool is_wanted = epoch == t->given_up[i] || (epoch == t->committed[i] && i >= t->trimmed);
+        if (!is_wanted) continue;
+
+        if (i < keep_from && verdict->proof.kind == PROOF_NEVER_COMMITTED)
+            search_fail(step->search, "a committed record is removed as never committed");
+        if (holders_of(w, i, epoch) != bit(id)) continue;
+        if (i < keep_from)
+            search_fail(step->search, "the last copy of a committed record is not kept");
+        search_count(step->search, STEP_KEPT);
+    }
+}
+
+void oracles_forget(struct world *w)
+{
+    for (uint8_t i = 0; i < bounds.records; i++) {
+        uint8_t *epoch = &w->truth.given_up[i];
+        if (*epoch != 0 && w->backup.log.epochs[i] != *epoch && holders_of(w, i, *epoch) == 0)
+            *epoch = 0;
+    }
 }
 
 void oracles_on_loss(struct step *step, uint8_t id)
@@ -140,7 +190,11 @@ static void on_recovery(struct step *step, const struct metadata *before, bool i
     check_best(step, before, kept);
     search_note(step->search, "; the committed records from offset %d on are lost", kept);
     search_count(step->search, STEP_GIVEN_UP);
-    while (t->committed_count > kept) t->committed[--t->committed_count] = 0;
+    while (t->committed_count > kept) {
+        uint8_t i = --t->committed_count;
+        if (i >= t->trimmed) t->given_up[i] = t->committed[i];
+        t->committed[i] = 0;
+    }
     if (t->trimmed > kept) t->trimmed = kept;
 }
 

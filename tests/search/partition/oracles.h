@@ -3,6 +3,7 @@
 #ifndef TESTS_SEARCH_PARTITION_ORACLES_H
 #define TESTS_SEARCH_PARTITION_ORACLES_H
 
+#include "broker/partition/replica/verdict.h"
 #include "tests/search/partition/controller.h"
 
 /* Returns the invariant that the state violates, or NULL. */
@@ -17,6 +18,12 @@ void oracles_on_leader(struct step *step, uint8_t id);
 
 void oracles_on_append(struct step *step, uint8_t id);
 void oracles_on_trim(struct step *step, uint8_t id, uint8_t start);
+
+/* The broker is about to remove records of its log. */
+void oracles_on_removal(struct step *step, uint8_t id, const struct verdict *verdict);
+
+/* Forgets the records that were given up and that no log has any more. */
+void oracles_forget(struct world *w);
 
 /* A fault may have destroyed records that the broker had counted as stored. */
 void oracles_on_loss(struct step *step, uint8_t id);

@@ -27,7 +27,7 @@ struct bounds {
     int crashes, blackouts, power, checkpoints, tails, wipes, copies, backups;
     int pauses, timeouts, failovers, stops, handovers, moves, balancer, settings, trims;
     int lag, messages, unnoticed;
-    int best, old_disk_keeps_rank;
+    int best, old_disk_keeps_rank, keeps_nothing;
 };
 
 extern struct bounds bounds;
@@ -94,9 +94,11 @@ struct node {
     uint8_t leader, epoch;
     struct leading leading;
 
-    /* For follow_maybe_reset() and maybe_set_aside() of follow.c. Only with trims. */
-    bool is_counted; /* In the ISR or the ELR. */
-    uint8_t unclean_epoch, matched_epoch;
+    /* For the verdict. All but the first are kept only with trims, which alone need them. */
+    uint8_t unclean_epoch;
+    bool is_ineligible; /* Neither in the ISR nor in the ELR. */
+    bool has_reported;  /* It has fetched since that election. */
+    bool has_matched;   /* It has recorded that history. A restart loses this, which is safe. */
 };
 
 struct proposal {
@@ -142,6 +144,8 @@ struct backup {
 struct truth {
     uint8_t committed[RECORDS_MAX];
     uint8_t committed_count;
+    /* The last record at each offset that was committed, and that an election has given up. */
+    uint8_t given_up[RECORDS_MAX];
     uint8_t trimmed;    /* A user has deleted the records below. */
     uint8_t copy_count; /* So many replicas must lose records before a committed one may be lost. */
     uint8_t handed_over; /* Leaders that do not know yet that their handover was accepted. */
@@ -209,6 +213,7 @@ struct step {
     X(COMMITTED,        false, "outcome: a record is committed")          \
     X(TRUNCATED,        false, "outcome: a follower truncates its log")   \
     X(RESET,            false, "outcome: a follower begins its log again") \
+    X(KEPT,             false, "outcome: a follower keeps a last copy")   \
     X(DELETED,          false, "outcome: a removed replica is deleted")   \
     X(HANDED_OVER,      false, "outcome: a leader has handed over")       \
     X(FROM_ELR,         false, "outcome: a member of the ELR is elected") \
