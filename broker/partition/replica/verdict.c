@@ -113,8 +113,7 @@ static bool may_have_missed_removals(const struct log_facts *f)
      * gap follows it: that is below the epoch's start offset, unless the leader appends gaps. */
     bool may_join = end >= a->high_watermark && end >= a->epoch_start;
     if ((may_join && f->log.gets_gaps) || a->log_start < 0 || !a->has_gap) return false;
-    return f->log.is_added || end < f->log.removed_below || end < a->removed_below ||
-           a->hides_removals;
+    return f->log.is_added || end < f->log.removed_below || end < a->removed_below;
 }
 
 /* An empty log keeps the epoch of its deleted records, but no fetch compares that. After a rewind

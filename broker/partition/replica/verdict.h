@@ -147,7 +147,6 @@ struct answer_facts {
     bool is_misfit;      /* The first new batch is intact, but cannot follow the log. */
     bool overlaps;       /* It is valid, and begins below the log end, at `offset`. */
     bool has_gap;        /* An offset up to the last batch is missing. Not set if is_proven. */
-    bool hides_removals; /* The leader does not send removed_below. */
     /* DIVERGED: `offset` is the end of the last common epoch, in the shorter of the two logs. */
     bool has_common_epoch;
     /* START: `offset` is where the log is to start. */

@@ -50,7 +50,6 @@ static void serialize_answer(struct serializer *p, struct answer_facts *f)
     serialize_bool(p, &f->is_misfit);
     serialize_bool(p, &f->overlaps);
     serialize_bool(p, &f->has_gap);
-    serialize_bool(p, &f->hides_removals);
     serialize_bool(p, &f->has_common_epoch);
     serialize_i64(p, &f->tier_end);
     serialize_bool(p, &f->has_same_producers);

@@ -6,8 +6,6 @@
 
 /* The remaining replicas sync when they learn of the removal (steps/first_sync.h). */
 #define SYNC_HOLD_MS 5000u
-/* An earlier release leaves that to the kernel, which takes about 35 s. */
-#define EARLIER_RELEASE_HOLD_MS 60000u
 /* Every hold lasts until the leader has answered (maintenance/leader_check.h). */
 #define ANSWER_HOLD_MS 1u
 
@@ -38,11 +36,6 @@ static bool is_replaced_or_surplus(const struct partition *p, const struct meta_
 static uint32_t hold_ms(const struct partition *p, const struct meta_partition *state)
 {
     if (CANARY(join_unsynced)) return 0;
-    for (uint32_t i = 0; i < state->isr.count; i++) {
-        const struct meta_broker *broker = meta_broker_find(p->host->image, state->isr.ids[i]);
-        /* The releases that sync are those that register with this field. */
-        if (broker != NULL && uuid_is_zero(broker->dir_incarnation)) return EARLIER_RELEASE_HOLD_MS;
-    }
     if (!is_replaced_or_surplus(p, state)) return SYNC_HOLD_MS;
     /* Only a replica that was in sync a moment ago knows that the others are alive. */
     if (!id_set_has(&p->replica.isr, p->host->options->id)) return ANSWER_HOLD_MS;

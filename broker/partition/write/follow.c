@@ -468,11 +468,7 @@ static bool on_records(struct partition *p, const struct partition_fetch_result 
     f.answer.high_watermark = result->high_watermark;
     f.answer.epoch_start = result->epoch_start;
     f.answer.removed_below = result->removed_below;
-    if (!f.log.is_proven) {
-        const struct meta_broker *leader = meta_broker_find(p->host->image, p->replica.leader);
-        f.answer.hides_removals = leader != NULL && uuid_is_zero(leader->dir_incarnation);
-        f.answer.has_gap = has_gap(p, result->records);
-    }
+    f.answer.has_gap = !f.log.is_proven && has_gap(p, result->records);
     struct verdict v = decide(p, &f);
     if (v.action == VERDICT_WAIT) return request_start(p, v.offset);
     if (v.reason == REASON_OTHER_HISTORY) {

@@ -232,23 +232,6 @@ Test(cluster_removal, a_replica_joins_a_busy_partition)
     cluster_rig_close(&r);
 }
 
-Test(cluster_removal, a_replica_is_held_while_an_earlier_release_may_not_have_synced)
-{
-    struct cluster_rig r;
-    open_filled(&r, IDS(1));
-    for (uint32_t i = 0; i < r.cluster.options.shard_count; i++) {
-        const struct meta_image *image = &broker(&r, 1)->broker.shards[i]->image;
-        for (struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next)
-            b->dir_incarnation = (struct uuid){0};
-    }
-    move(&r, IDS(2));
-    cluster_rig_run_ms(&r, 50000);
-    cr_expect_eq(stored_logs(&r, 1), PARTITIONS);
-    cluster_rig_run_ms(&r, 15000);
-    cr_expect_eq(stored_logs(&r, 1), 0);
-    cluster_rig_close(&r);
-}
-
 /* ---- Removals of which a broker learns late ---- */
 
 enum absence { DOWN, PAUSED, PAUSED_IN_SYNC };

@@ -563,7 +563,7 @@ Test(compaction, a_new_replica_does_not_continue_a_log_that_has_missed_a_tombsto
 }
 
 /* What has compacted the partition, and so could not say what it has removed. */
-enum compactor { THIS_RELEASE, KILLED_AT_ONCE, BEFORE_UPGRADE, EARLIER_LEADER };
+enum compactor { THIS_RELEASE, KILLED_AT_ONCE, BEFORE_UPGRADE };
 
 /* Only Kafka's files remain. Like those of earlier releases, they have only the compacted offset.
  */
@@ -571,16 +571,6 @@ static void remove_checkpoint(int32_t id)
 {
     struct fs *fs = sim_node_fs(broker(id)->node);
     cr_assert_eq(fs->ops->unlink(fs, CLUSTER_LOG_DIR "/offset-checkpoint"), 0);
-}
-
-static void act_as_earlier_release(struct cluster_rig *r, const struct shard *s)
-{
-    forget_removals(r, s);
-    if (broker(1)->broker.shards[0] == NULL) return;
-
-    const struct meta_image *seen = &broker(1)->broker.shards[0]->image;
-    for (struct meta_broker *b = seen->brokers; b != NULL; b = b->hh.next)
-        b->dir_incarnation = (struct uuid){0};
 }
 
 /* Returns as soon as brokers 2 and 3 have removed the tombstone. */
@@ -626,7 +616,6 @@ static enum key_state key_after_restored_copy(enum compactor compactor)
     WAIT(state()->leader != META_NOBODY);
     rig.leader = (uint32_t)state()->leader - 1;
     if (compactor != KILLED_AT_ONCE) cluster_start(broker(1));
-    if (compactor == EARLIER_LEADER) rig.after_turn = act_as_earlier_release;
     wait_for_isr(3);
     enum key_state found = key_on(1);
     cluster_rig_close(&rig);
@@ -638,7 +627,6 @@ Test(compaction, nor_does_a_restored_broker)
     cr_expect_eq(key_after_restored_copy(THIS_RELEASE), KEY_ABSENT);
     cr_expect_eq(key_after_restored_copy(KILLED_AT_ONCE), KEY_ABSENT);
     cr_expect_eq(key_after_restored_copy(BEFORE_UPGRADE), KEY_ABSENT);
-    cr_expect_eq(key_after_restored_copy(EARLIER_LEADER), KEY_ABSENT);
     canary_active = CANARY_unproven_log_kept;
     cr_assert_eq(key_after_restored_copy(THIS_RELEASE), KEY_PRESENT);
 }
