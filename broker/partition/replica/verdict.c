@@ -268,10 +268,14 @@ static struct proof all_deleted(const struct log_facts *f)
     return proof_of_all(PROOF_REQUESTED);
 }
 
+/* The leader's deletions reach another history only up to their common end (rule 21). A tiered log
+ * has a rule of its own (storage/retention.h). */
 static struct proof deleted_by_leader(const struct log_facts *f)
 {
-    if (f->tier.is_newer_than_start || f->answer.log_start < 0) return NO_PROOF;
-    return proof_below(PROOF_REQUESTED, f->answer.log_start);
+    int64_t below = f->answer.log_start;
+    if (!f->tier.is_on && doubt_of(f) != NULL && common_end(f) < below) below = common_end(f);
+    if (f->tier.is_newer_than_start || below <= 0) return NO_PROOF;
+    return proof_below(PROOF_REQUESTED, below);
 }
 
 /* The leader's log continues this one, and compaction has synced it. That is not enough if it is
