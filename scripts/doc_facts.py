@@ -207,9 +207,16 @@ def check_exceptions(root: Path) -> Faults:
     yield from ((page, f"has `{name}`, which no oracle uses") for name, *_ in rows if name not in used)
 
 
+def check_verdicts(root: Path) -> Faults:
+    page = "docs/design/replication.md"
+    in_page = {name for row in rows_with(root / page, "reason", "verdict", "proof") for name in re.findall(r"`(\w+)`", row["reason"])}
+    in_code = set(re.findall(r'X\((\w+),\s+"', (root / "broker/partition/replica/verdict.h").read_text()))
+    yield from differences(page, in_page, in_code)
+
+
 def check(root: Path) -> list[str]:
     checks = (check_figures, check_features, check_services, check_cores, check_memory_classes, check_alerts, check_metrics, check_defaults,
-              check_message_sections, check_exceptions)
+              check_message_sections, check_exceptions, check_verdicts)
     return [f"{page}: {text}" for one in checks for page, text in one(root)]
 
 
