@@ -15,16 +15,14 @@
 static void log_truncation(const struct partition *p, const struct verdict *v)
 {
     long long end = journal_assigned(p->journal), offset = v->offset;
-    if (v->reason == REASON_CORRUPT_BATCH) {
+    if (v->reason == REASON_CORRUPT_BATCH && v->doubt == NULL) {
         log_warn(
             p->host->env,
             "%s-%d: truncating at the corrupt batch at offset %lld; broker %d has a valid copy",
             p->topic, p->key.partition, offset, p->replica.leader);
-        if (v->proof.kind != PROOF_NONE) return;
-    }
-    if (offset >= p->replica.high_watermark) {
-        log_burst(p->host->env, LOG_INFO, "%s-%d: truncating from %lld to %lld", p->topic,
-                  p->key.partition, end, offset);
+    } else if (offset >= p->replica.high_watermark) {
+        log_burst(p->host->env, LOG_INFO, "%s-%d: truncating from %lld to %lld: %s", p->topic,
+                  p->key.partition, end, offset, verdict_reason_text(v->reason));
     } else if (partition_is_mirrored(p)) {
         log_burst(
             p->host->env, LOG_WARN,
@@ -45,8 +43,9 @@ static void log_new_start(const struct partition *p, const struct verdict *v)
     long long start = journal_start(p->journal), end = journal_assigned(p->journal);
     long long offset = v->offset;
     enum verdict_reason reason = v->reason;
-    if (reason == REASON_DOWNLOAD || reason == REASON_BEHIND_SOURCE ||
-        reason == REASON_SOURCE_BATCH || (reason == REASON_DIFFERS_FROM_BUCKET && end == 0))
+    bool is_first_fill = reason == REASON_DOWNLOAD || reason == REASON_BEHIND_SOURCE ||
+                         reason == REASON_SOURCE_BATCH;
+    if ((is_first_fill && start == end) || (reason == REASON_DIFFERS_FROM_BUCKET && end == 0))
         return;
 
     if (reason == REASON_REWIND || reason == REASON_COMPACTED_REWIND) {
@@ -60,12 +59,6 @@ static void log_new_start(const struct partition *p, const struct verdict *v)
                   "%s-%d: this replica has missed a rewind for the mirror: the whole log is "
                   "replicated again, and the old segments are saved as .log.kept files",
                   p->topic, p->key.partition);
-    } else if (reason == REASON_MISSED_REMOVALS) {
-        log_burst(
-            p->host->env, LOG_WARN,
-            "%s-%d: copying the log again: it ends at offset %lld, and compaction may have removed "
-            "later tombstones or transaction markers",
-            p->topic, p->key.partition, end);
     } else if (reason == REASON_IN_BUCKET) {
         log_burst(
             p->host->env, LOG_INFO,
@@ -83,25 +76,16 @@ static void log_new_start(const struct partition *p, const struct verdict *v)
             p->topic, p->key.partition, start, end, offset);
     } else {
         log_burst(p->host->env, LOG_WARN,
-                  "%s-%d: resetting the log to offset %lld (had %lld to %lld)", p->topic,
-                  p->key.partition, offset, start, end);
+                  "%s-%d: resetting the log to offset %lld (had %lld to %lld): %s", p->topic,
+                  p->key.partition, offset, start, end, verdict_reason_text(reason));
     }
 }
 
 static void log_removal(const struct partition *p, const struct verdict *v)
 {
-    if (v->reason == REASON_OTHER_HISTORY) {
-        log_burst(p->host->env, LOG_WARN,
-                  "%s-%d: copying the log again: the leader has other records in leader epoch %d, "
-                  "as after "
-                  "a restore of the controllers",
-                  p->topic, p->key.partition, partition_last_epoch(p));
-    }
-    if (v->reason == REASON_OTHER_EPOCHS) {
-        log_burst(p->host->env, LOG_WARN,
-                  "%s-%d: this replica has missed a fork of the partition's history: its later "
-                  "records are saved, and the leader's are copied",
-                  p->topic, p->key.partition);
+    if (v->action == VERDICT_SET_ASIDE) {
+        log_burst(p->host->env, LOG_WARN, "%s-%d: starting again in a new directory: %s", p->topic,
+                  p->key.partition, verdict_reason_text(v->reason));
     }
     if (v->action == VERDICT_TRUNCATE) log_truncation(p, v);
     if (v->action == VERDICT_START_AGAIN) log_new_start(p, v);
