@@ -70,7 +70,7 @@ static void expect_at(int line, struct verdict wanted)
               (long long)v.offset, should, (long long)wanted.offset);
 }
 
-#define EXPECT(a, r, at, kind, below)                          \
+#define EXPECT(a, r, at, kind, below)                           \
     expect_at(__LINE__, (struct verdict){.action = VERDICT_##a, \
                                          .reason = REASON_##r,  \
                                          .offset = (at),        \
