@@ -2,7 +2,6 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/steps/stable.h"
-#include "broker/partition/steps/steps.h"
 #include "broker/partition/storage/executor.h"
 #include "broker/share/dead_letters/target.h"
 #include "broker/state/state.h"
