@@ -59,11 +59,12 @@ static void spread(struct step *step, uint8_t affected)
     }
 }
 
-/* A follower needs only the leader and its epoch. */
+/* A follower needs only the leader, its epoch and the trim. */
 static uint8_t affected_by(const struct metadata *before, const struct metadata *m)
 {
     uint8_t old = set_of(before->replicas), new = set_of(m->replicas);
-    if (m->epoch != before->epoch || m->leader != before->leader) return old | new;
+    if (m->epoch != before->epoch || m->leader != before->leader || m->trim != before->trim)
+        return old | new;
 
     uint8_t affected = bit(m->leader) | (old ^ new);
     if (bounds.trims) affected |= (before->isr | set_of(before->elr)) ^ (m->isr | set_of(m->elr));
@@ -198,8 +199,9 @@ static bool sync_log(struct step *step, const struct action *a)
 static bool trim(struct step *step, const struct action *a)
 {
     NOTE("a user deletes the records below offset %d on broker %d", a->value, a->id);
-    broker_trim(step, a->id, a->value);
-    return true;
+    uint8_t epoch = step->world->nodes[a->id - 1].epoch;
+    struct request request = {.kind = REQUEST_TRIM, .id = a->id, .epoch = epoch, .trim = a->value};
+    return decide(step, &request).has_records;
 }
 
 static bool fetch(struct step *step, const struct action *a)

@@ -296,6 +296,20 @@ static void note_view(struct step *step, uint8_t id, const struct metadata *m)
     n->has_matched |= tracks_matches(n) && has(m->isr, id);
 }
 
+/* As retention_on_tier(). A follower of an earlier history waits for its leader's start. */
+static void apply_trim(struct core *c, uint8_t trim)
+{
+    struct node *n = c->node;
+    bool is_leader = c->r.role == REPLICA_LEADER;
+    if (!is_leader && tracks_matches(n) && !n->has_matched) return;
+    if (!is_leader && trim > c->r.high_watermark) trim = (uint8_t)c->r.high_watermark;
+    if (trim <= n->log.start) return;
+
+    if (n->log.unsynced > n->log.end - trim) n->log.unsynced = (uint8_t)(n->log.end - trim);
+    log_trim(&n->log, trim);
+    run_offsets(c);
+}
+
 void broker_apply(struct step *step, uint8_t id, const struct view *view)
 {
     const struct metadata *m = &view->metadata;
@@ -309,6 +323,12 @@ void broker_apply(struct step *step, uint8_t id, const struct view *view)
     }
     if (!is_replica) return;
 
+    if (m->leader == id && n->log.end < m->trim) {
+        search_note(step->search, "; broker %d continues at the trim", id);
+        search_count(step->search, STEP_SKIPPED);
+        close_replica(step, id);
+        reset(step, id, m->trim);
+    }
     note_view(step, id, m);
     struct core c;
     load(&c, step, id);
@@ -323,6 +343,7 @@ void broker_apply(struct step *step, uint8_t id, const struct view *view)
         run(&c, &(struct replica_event){.kind = REPLICA_TERM, .term = term});
     run(&c, &(struct replica_event){.kind = REPLICA_ASSIGN,
                                     .assign = {&state, effective_min_isr(m), bounds.flush, term}});
+    apply_trim(&c, m->trim);
     store(&c);
 }
 
@@ -356,16 +377,6 @@ void broker_sync(struct step *step, uint8_t id)
     load(&c, step, id);
     c.node->log.unsynced = 0;
     if (!c.node->is_open) return;
-    run_offsets(&c);
-    store(&c);
-}
-
-void broker_trim(struct step *step, uint8_t id, uint8_t start)
-{
-    struct core c;
-    load(&c, step, id);
-    oracles_on_trim(step, id, start);
-    log_trim(&c.node->log, start);
     run_offsets(&c);
     store(&c);
 }

@@ -27,7 +27,6 @@ void broker_die(struct step *step, uint8_t id);
 bool broker_may_append(const struct world *w, uint8_t id);
 void broker_append(struct step *step, uint8_t id, bool is_synced);
 void broker_sync(struct step *step, uint8_t id);
-void broker_trim(struct step *step, uint8_t id, uint8_t start);
 
 /* The request that the follower would send now. */
 struct fetch broker_next_fetch(const struct world *w, uint8_t id);

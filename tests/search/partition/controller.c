@@ -7,6 +7,7 @@
 #include "controller/decide/handovers.h"
 #include "controller/decide/isr.h"
 #include "controller/decide/partitions.h"
+#include "controller/decide/tiers.h"
 #include "controller/decide/topics/reassign.h"
 #include "controller/decide/unclean_election.h"
 #include "proto/config/key_names.h"
@@ -60,6 +61,7 @@ void controller_fill_partition(struct meta_partition *p, const struct metadata *
     fill_ids(&p->removing, m->removing);
     fill_ids(&p->successor, bit(m->successor));
     p->removed_mask = m->removed;
+    p->trim = m->trim;
     p->move_reason = m->is_balancing ? META_MOVE_REPLICAS : META_MOVE_NONE;
     p->isr_exit_count = count_of(set_of(m->exit_ids));
     for (uint32_t i = 0; i < p->isr_exit_count; i++)
@@ -128,6 +130,7 @@ static struct metadata store(void)
         .adding = (uint8_t)id_set_mask(&p->adding),
         .removing = (uint8_t)id_set_mask(&p->removing),
         .removed = (uint8_t)p->removed_mask,
+        .trim = (uint8_t)p->trim,
         .successor = p->successor.count > 0 ? (uint8_t)p->successor.ids[0] : 0,
         .is_balancing = p->move_reason != META_MOVE_NONE,
         .min_isr = (uint8_t)topic_config_number(&fixture->image, TOPIC, MIN_ISR_KEY),
@@ -198,6 +201,23 @@ static uint8_t alter_isr(const struct proposal *p)
     decide_alter_isr(&fixture->image, &m, &fixture->d, &result);
     CHECK(result.error >= 0 && result.error <= UINT8_MAX);
     return (uint8_t)result.error;
+}
+
+static void trim(const struct request *request)
+{
+    struct rpc_tier_change change = {.topic_id = topic->id,
+                                     .leader_epoch = request->epoch,
+                                     .is_start_only = true,
+                                     .state = meta_tier_empty(request->trim, -1, false),
+                                     .is_trim = true};
+    struct rpc_msg m = {.kind = RPC_ALTER_TIERS};
+    m.alter_tiers.id = request->id;
+    m.alter_tiers.epoch = BROKER_EPOCH;
+    m.alter_tiers.count = 1;
+    m.alter_tiers.changes = &change;
+
+    struct rpc_tier_refusal refusal;
+    CHECK(decide_alter_tiers(&fixture->image, &m, &fixture->d, &refusal) == 0);
 }
 
 static void move(const struct request *request)
@@ -278,6 +298,7 @@ static struct outcome decide(const struct metadata *metadata, const struct reque
     case REQUEST_STOP: decide_stop(image, request->id, d); break;
     case REQUEST_PROPOSAL: out.error = alter_isr(&request->proposal); break;
     case REQUEST_HANDOVER_TIMEOUT: decide_handover_timeout(image, topic, 0, d); break;
+    case REQUEST_TRIM: trim(request); break;
     case REQUEST_MOVE:
     case REQUEST_BALANCER_MOVE: move(request); break;
     case REQUEST_PREFERRED:

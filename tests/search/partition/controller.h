@@ -19,6 +19,7 @@ enum request_kind {
     REQUEST_MOVE,
     REQUEST_BALANCER_MOVE,
     REQUEST_SETTING,
+    REQUEST_TRIM,
     REQUEST_REPORTS,
     REQUEST_UNCLEAN,
 };
@@ -32,6 +33,7 @@ struct request {
     uint8_t id;
     uint8_t disk;
     uint8_t min_isr;
+    uint8_t epoch, trim;         /* The sender of a trim leads in that epoch. */
     uint8_t target[BROKERS_MAX]; /* Empty: the move is cancelled. */
     struct proposal proposal;
     uint8_t reporters;

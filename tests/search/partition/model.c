@@ -263,6 +263,7 @@ static const struct search_canary CANARIES[] = {
     CANARY_ROW(removal_ignores_election, ONE_LOSS, "as never committed"),
     CANARY_ROW(readd_keeps_epoch, "faults=2 moves=1 delays=1 lag=1",
                "ISR lacks a committed record"),
+    CANARY_ROW(trim_forgotten, "faults=3 crashes=1 trims=1", "a trimmed record"),
     CANARY_ROW(committed_isr, "faults=1 timeouts=1", "ISR lacks a committed record"),
     CANARY_ROW(ignore_follower, "", "ISR lacks a committed record"),
     CANARY_ROW(under_min_isr, "faults=1 timeouts=1", "ELR lacks a committed record"),

@@ -2,16 +2,12 @@
 
 #include "tests/search/partition/log.h"
 
-/* Returns how many of the committed records the log has, from the first one on. */
+/* Returns how many of the committed records the log has, from the first one on. It needs no
+ * trimmed one. */
 static uint8_t committed_in(const struct truth *t, const struct log *log)
 {
-    uint8_t i = 0;
-    for (; i < t->committed_count && i < log->end; i++) {
-        bool is_deleted = i < log->start;
-        if (is_deleted ? i >= t->trimmed
-                       : t->committed[i] != 0 && t->committed[i] != log->epochs[i])
-            break;
-    }
+    uint8_t i = t->trimmed;
+    while (i < t->committed_count && i < log->end && t->committed[i] == log->epochs[i]) i++;
     return i;
 }
 
@@ -42,8 +38,6 @@ void oracles_on_leader(struct step *step, uint8_t id)
     while (t->committed_count < n->high_watermark) {
         search_note(step->search, "; offset %d is committed", t->committed_count);
         search_count(step->search, STEP_COMMITTED);
-        /* An election has brought back a log whose first records were deleted on request. */
-        if (t->committed_count < n->log.start) t->trimmed = n->log.start;
         t->committed[t->committed_count] = n->log.epochs[t->committed_count];
         if (t->given_up[t->committed_count] == t->committed[t->committed_count])
             t->given_up[t->committed_count] = 0;
@@ -63,14 +57,12 @@ void oracles_on_append(struct step *step, uint8_t id)
     }
 }
 
-void oracles_on_trim(struct step *step, uint8_t id, uint8_t start)
+/* The leader may answer the client at any time from now on. */
+static void on_trim(struct step *step, uint8_t offset)
 {
     struct truth *t = &step->world->truth;
-    if (start > t->trimmed && start <= committed_on(step->world, id)) t->trimmed = start;
-    /* The leader may be deposed. */
-    for (uint8_t i = 0; i < start; i++) {
-        if (t->given_up[i] == step->world->nodes[id - 1].log.epochs[i]) t->given_up[i] = 0;
-    }
+    if (offset > t->committed_count) search_fail(step->search, "a trim deletes a future record");
+    while (t->trimmed < offset) t->committed[t->trimmed++] = 0;
 }
 
 static uint8_t holders_of(const struct world *w, uint8_t offset, uint8_t epoch)
@@ -92,7 +84,7 @@ void oracles_on_removal(struct step *step, uint8_t id, const struct verdict *ver
     uint8_t from = verdict->action == VERDICT_TRUNCATE ? (uint8_t)verdict->offset : log->start;
     for (uint8_t i = from; i < log->end; i++) {
         uint8_t epoch = log->epochs[i];
-        bool is_wanted = epoch == t->given_up[i] || (epoch == t->committed[i] && i >= t->trimmed);
+        bool is_wanted = epoch == t->given_up[i] || epoch == t->committed[i];
         if (!is_wanted) continue;
 
         if (i < keep_from && verdict->proof.kind == PROOF_NEVER_COMMITTED)
@@ -192,10 +184,9 @@ static void on_recovery(struct step *step, const struct metadata *before, bool i
     search_count(step->search, STEP_GIVEN_UP);
     while (t->committed_count > kept) {
         uint8_t i = --t->committed_count;
-        if (i >= t->trimmed) t->given_up[i] = t->committed[i];
+        t->given_up[i] = t->committed[i];
         t->committed[i] = 0;
     }
-    if (t->trimmed > kept) t->trimmed = kept;
 }
 
 /* Rule 16: when the setting elects. */
@@ -244,6 +235,7 @@ void oracles_on_decision(struct step *step, const struct metadata *before,
 {
     const struct metadata *m = &outcome->metadata;
     if (request->kind == REQUEST_REPORTS) check_unclean(step, before, request, outcome);
+    if (request->kind == REQUEST_TRIM && outcome->has_records) on_trim(step, request->trim);
 
     if (m->leader != 0 && m->leader != before->leader) {
         if (request->kind == REQUEST_PROPOSAL && request->proposal.successor != 0) {
@@ -283,6 +275,8 @@ const char *oracles_check(const void *world)
             return "a high watermark covers a record that is not committed";
         if (leads(w, id) && n->epoch == m->epoch && m->leader != id)
             return "a broker leads an epoch in which it was not elected";
+        if (leads(w, id) && !n->is_lagging && n->log.start < w->truth.trimmed)
+            return "a leader has a trimmed record";
     }
     return NULL;
 }

@@ -17,7 +17,6 @@ void oracles_on_decision(struct step *step, const struct metadata *before,
 void oracles_on_leader(struct step *step, uint8_t id);
 
 void oracles_on_append(struct step *step, uint8_t id);
-void oracles_on_trim(struct step *step, uint8_t id, uint8_t start);
 
 /* The broker is about to remove records of its log. */
 void oracles_on_removal(struct step *step, uint8_t id, const struct verdict *verdict);

@@ -47,6 +47,7 @@ struct metadata {
     bool is_balancing;
     uint8_t exit_ids[BROKERS_MAX], exit_epochs[BROKERS_MAX];
     uint8_t min_isr; /* As configured. */
+    uint8_t trim;
     uint8_t fenced, stopping;
 };
 
@@ -214,6 +215,7 @@ struct step {
     X(TRUNCATED,        false, "outcome: a follower truncates its log")   \
     X(RESET,            false, "outcome: a follower begins its log again") \
     X(KEPT,             false, "outcome: a follower keeps a last copy")   \
+    X(SKIPPED,          false, "outcome: a leader continues at the trim") \
     X(DELETED,          false, "outcome: a removed replica is deleted")   \
     X(HANDED_OVER,      false, "outcome: a leader has handed over")       \
     X(FROM_ELR,         false, "outcome: a member of the ELR is elected") \
