@@ -320,6 +320,12 @@ const char *meta_record_fault(const struct meta_record *r)
 
 /* ---- A record against an image. ---- */
 
+static const char *missing_partition(const struct meta_image *image, struct uuid id, int32_t number)
+{
+    if (meta_partition_find(image, id, number) != NULL) return NULL;
+    return fail("topic id %s has no partition %d", id_text(&id).text, number);
+}
+
 const char *meta_conflict(const struct meta_image *image, const struct meta_record *r)
 {
     const struct meta_topic *topic;
@@ -364,14 +370,8 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
         if (r->config.type != META_CONFIG_TOPIC) return NULL;
         if (meta_topic_by_name(image, r->config.name) != NULL) return NULL;
         return fail("topic %.*s does not exist", TEXT(r->config.name));
-    case META_TIER:
-        if (meta_partition_find(image, r->tier.topic_id, r->tier.partition) != NULL) return NULL;
-        return fail("topic id %s has no partition %d", id_text(&r->tier.topic_id).text,
-                    r->tier.partition);
-    case META_TRIM:
-        if (meta_partition_find(image, r->trim.topic_id, r->trim.partition) != NULL) return NULL;
-        return fail("topic id %s has no partition %d", id_text(&r->trim.topic_id).text,
-                    r->trim.partition);
+    case META_TIER: return missing_partition(image, r->tier.topic_id, r->tier.partition);
+    case META_TRIM: return missing_partition(image, r->trim.topic_id, r->trim.partition);
     case META_SECURITY_KINDS: return meta_security_conflict(&image->security, r);
     case META_MIRROR_KINDS: return meta_mirror_conflict(image, r);
     case META_BUCKET:
