@@ -867,7 +867,6 @@ bool mover_on_job(struct partition *p, struct job *job)
         on_move_job(p, (struct move_job *)(void *)job);
         return true;
     }
-    if (job->link.kind != JOURNAL_JOB_KIND) return false;
     struct journal *j = journal_of_job(job);
     if (j == p->journal) return false;
     if (p->mover.move != NULL && j == p->mover.move->journal) {
