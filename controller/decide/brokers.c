@@ -89,9 +89,18 @@ static enum directories check_directories(const struct meta_image *image,
     return DIRECTORIES_OUTDATED;
 }
 
+/* A run that could not store its incarnation has not revoked the statement of an earlier one. */
+static bool is_log_intact(const struct meta_image *image, const struct rpc_msg *request)
+{
+    const struct meta_broker *before = meta_broker_find(image, request->register_broker.id);
+    bool is_unconfirmed = request->register_broker.has_rebooted && before != NULL &&
+                          !uuid_equal(before->incarnation, before->dir_incarnation);
+    return request->register_broker.is_log_intact && !is_unconfirmed;
+}
+
 static bool is_log_complete(const struct meta_image *image, const struct rpc_msg *request)
 {
-    return request->register_broker.is_log_intact &&
+    return is_log_intact(image, request) &&
            check_directories(image, request) != DIRECTORIES_OUTDATED;
 }
 
@@ -115,7 +124,7 @@ static struct slice dir_incarnation(const struct meta_image *image, const struct
 
 static const char *log_text(const struct meta_image *image, const struct rpc_msg *request)
 {
-    bool is_intact = request->register_broker.is_log_intact;
+    bool is_intact = is_log_intact(image, request);
     if (!is_intact && request->register_broker.is_log_empty) return "is empty";
     if (check_directories(image, request) != DIRECTORIES_OUTDATED)
         return is_intact ? "is complete" : "may be incomplete";

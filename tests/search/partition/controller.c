@@ -106,7 +106,7 @@ static void load(const struct metadata *m)
 
     for (struct meta_broker *b = fixture->image.brokers; b != NULL; b = b->hh.next) {
         b->epoch = b->intact_since = BROKER_EPOCH;
-        b->dir_incarnation = LAST_INCARNATION;
+        b->incarnation = b->dir_incarnation = LAST_INCARNATION;
         b->fenced = has(m->fenced, b->id);
         b->stopping = has(m->stopping, b->id);
     }

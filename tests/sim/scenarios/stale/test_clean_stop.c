@@ -219,6 +219,18 @@ Test(clean_stop, a_start_of_an_earlier_release_revokes_it_too)
     writer_close(&started);
 }
 
+/* The metadata say that a later run has registered without storing its incarnation. */
+Test(clean_stop, so_does_a_run_that_has_left_no_trace)
+{
+    open_cluster(1, 1);
+    stop(1);
+    reboot(1);
+    struct controller *c = rig.cluster.controllers[0].controller;
+    meta_broker_find(&c->tentative, 1)->incarnation = (struct uuid){{1}};
+    cr_expect_not(start(1));
+    cluster_rig_close(&rig);
+}
+
 Test(clean_stop, a_copy_is_complete_until_the_broker_runs_again)
 {
     open_cluster(1, 1);
