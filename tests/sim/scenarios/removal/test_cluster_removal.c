@@ -459,10 +459,11 @@ Test(cluster_removal, a_move_after_an_unclean_election_sets_nothing_aside)
     open_filled(&r, IDS(1, 2));
     for (int32_t id = 1; id <= 2; id++) sim_node_stop(broker(&r, id)->node);
     cluster_rig_run_ms(&r, 10000);
-    sim_node_power_fail(broker(&r, 1)->node);
-    sim_node_power_fail(broker(&r, 2)->node);
-    start(&r, 1);
-    start(&r, 2);
+    for (int32_t id = 1; id <= 2; id++) start(&r, id); /* The logs are synced, and open again. */
+    settle(&r);
+    for (int32_t id = 1; id <= 2; id++) sim_node_power_fail(broker(&r, id)->node);
+    cluster_rig_run_ms(&r, 10000);
+    for (int32_t id = 1; id <= 2; id++) start(&r, id);
     replace_disk(&r, 3);
     settle(&r);
     cr_assert_gt(meta_unclean_epoch(state(&r, 0)), 0);
