@@ -262,19 +262,20 @@ void broker_die(struct step *step, uint8_t id)
 static void reset(struct step *step, uint8_t id, uint8_t start)
 {
     struct node *n = &step->world->nodes[id - 1];
-    n->log = (struct log){.start = start, .end = start};
+    n->log = (struct log){.start = start, .end = start, .history = n->log.history};
     n->high_watermark = start;
 }
 
 static void note_metadata(struct node *n, uint8_t id, const struct metadata *m)
 {
-    if (n->unclean_epoch != m->unclean_epoch) n->has_reported = n->has_matched = false;
+    if (n->unclean_epoch != m->unclean_epoch) n->has_reported = false;
     n->unclean_epoch = m->unclean_epoch;
+    n->forks = m->forks;
     n->is_ineligible = bounds.trims && !has(m->isr | set_of(m->elr), id);
 }
 
-/* Before the first unclean election, nothing depends on has_reported or has_matched. */
-static bool tracks_matches(const struct node *n)
+/* Before the first unclean election, nothing depends on has_reported. */
+static bool tracks_reports(const struct node *n)
 {
     return bounds.trims && n->unclean_epoch != 0;
 }
@@ -283,6 +284,7 @@ static void note_view(struct step *step, uint8_t id, const struct metadata *m)
 {
     struct node *n = &step->world->nodes[id - 1];
     note_metadata(n, id, m);
+    if (has(m->isr, id)) n->log.history = m->unclean_epoch;
     if (!bounds.trims) return;
 
     struct verdict verdict = log_verdict_on_assign(n, m);
@@ -293,7 +295,6 @@ static void note_view(struct step *step, uint8_t id, const struct metadata *m)
         reset(step, id, (uint8_t)verdict.offset);
         note_metadata(n, id, m);
     }
-    n->has_matched |= tracks_matches(n) && has(m->isr, id);
 }
 
 /* As retention_on_tier(). A follower of an earlier history waits for its leader's start. */
@@ -320,6 +321,7 @@ void broker_apply(struct step *step, uint8_t id, const struct view *view)
         search_count(step->search, STEP_DELETED);
         close_replica(step, id);
         reset(step, id, 0);
+        n->log.history = 0;
     }
     if (!is_replica) return;
 
@@ -397,7 +399,7 @@ struct fetch broker_next_fetch(const struct world *w, uint8_t id)
 void broker_note_fetch(struct step *step, uint8_t id)
 {
     struct node *n = &step->world->nodes[id - 1];
-    n->has_reported |= tracks_matches(n);
+    n->has_reported |= tracks_reports(n);
 }
 
 bool broker_serves(const struct world *w, const struct fetch *fetch)
@@ -455,6 +457,7 @@ static void remove_records(struct core *c, const struct verdict *verdict)
     } else {
         reset(c->step, c->id, offset);
     }
+    if (verdict->action == VERDICT_SET_ASIDE) c->node->log.history = 0;
     run_offsets(c);
 }
 
@@ -472,7 +475,7 @@ void broker_fetch(struct step *step, const struct fetch *fetch, uint8_t record_c
     load(&c, step, fetch->follower);
     struct verdict verdict = log_verdict(follower, &response);
     if (response.kind == RESPONSE_RECORDS && verdict.reason != REASON_OTHER_HISTORY)
-        follower->has_matched |= tracks_matches(follower);
+        follower->log.history = follower->unclean_epoch;
     if (verdict.action == VERDICT_CONTINUE) {
         if (response.kind == RESPONSE_RECORDS) copy_records(&c, leader, record_count);
     } else if (verdict.action != VERDICT_WAIT) {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/crc32c.h"
+#include "common/base/zeroed.h"
 #include "controller/decide/brokers.h"
 #include "controller/decide/handovers.h"
 #include "controller/decide/isr.h"
@@ -52,7 +53,7 @@ void controller_fill_partition(struct meta_partition *p, const struct metadata *
 {
     p->leader = m->leader != 0 ? m->leader : META_NOBODY;
     p->leader_epoch = m->epoch;
-    p->history = (struct log_history){.first_epoch = m->unclean_epoch};
+    log_fill_histories(p, m->unclean_epoch, m->forks);
     fill_list(&p->replicas, m->replicas);
     fill_list(&p->elr, m->elr);
     fill_ids(&p->isr, m->isr);
@@ -101,6 +102,10 @@ static void load(const struct metadata *m)
     free(topic->partitions[0].ancestors);
     free(topic->partitions[0].losses);
     topic->partitions[0] = p;
+    if (p.ancestors != NULL) {
+        topic->partitions[0].ancestors = zeroed(sizeof *p.ancestors);
+        *topic->partitions[0].ancestors = *p.ancestors;
+    }
     fixture_drop(fixture);
     fixture->d.cause[0] = '\0';
 
@@ -114,6 +119,18 @@ static void load(const struct metadata *m)
     set_config(TOPIC_UNCLEAN_ELECTION, bounds.unclean ? "true" : "false");
 }
 
+static struct forks forks_of(const struct meta_partition *p)
+{
+    struct forks forks = {.offset = (uint8_t)p->history.fork_offset};
+    for (uint32_t i = 1; p->ancestors != NULL && i < p->ancestors->count; i++) {
+        const struct log_history *h = &p->ancestors->list[i];
+        if (i == 1 || h->fork_offset < forks.earlier_offset)
+            forks.earlier_offset = (uint8_t)h->fork_offset;
+        forks.earlier_epoch = (uint8_t)h->first_epoch;
+    }
+    return forks;
+}
+
 static struct metadata store(void)
 {
     const struct meta_partition *p = &topic->partitions[0];
@@ -125,6 +142,7 @@ static struct metadata store(void)
         .leader = p->leader != META_NOBODY ? (uint8_t)p->leader : 0,
         .epoch = (uint8_t)p->leader_epoch,
         .unclean_epoch = (uint8_t)meta_unclean_epoch(p),
+        .forks = forks_of(p),
         .isr = (uint8_t)id_set_mask(&p->isr),
         .last_known_elr = (uint8_t)id_set_mask(&p->last_known_elr),
         .adding = (uint8_t)id_set_mask(&p->adding),
@@ -251,6 +269,9 @@ static void put_report(struct log_ends *ends, uint8_t id, const struct report *r
                               .epoch_count = epochs.count};
     for (uint32_t i = 0; i < epochs.count; i++)
         end.epochs[i] = (struct log_epoch){items[i].epoch, items[i].start_offset};
+    const struct histories recorded = log_recorded(&report->log, &topic->partitions[0]);
+    end.history_count = recorded.count;
+    memcpy(end.histories, recorded.list, sizeof end.histories);
     log_ends_put(ends, &fixture->image, id, &end, REPORTED_MS);
 }
 

@@ -84,17 +84,33 @@ struct response log_respond(const struct node *node, const struct fetch *fetch)
 
 #define SELF 1
 
-/* The model does not know the offset of a fork, and takes the safe one. */
+static struct log_history election(uint8_t epoch, uint8_t offset)
+{
+    return (struct log_history){epoch, offset, epoch, HISTORY_ELECTION};
+}
+
+void log_fill_histories(struct meta_partition *p, uint8_t unclean_epoch, struct forks forks)
+{
+    static struct histories ancestors;
+    ancestors = (struct histories){.count = forks.earlier_epoch != 0 ? 2 : 1};
+    ancestors.list[1] = election(forks.earlier_epoch, forks.earlier_offset);
+    p->ancestors = unclean_epoch != 0 ? &ancestors : NULL;
+    p->history = unclean_epoch != 0 ? election(unclean_epoch, forks.offset) : ancestors.list[0];
+}
+
+struct histories log_recorded(const struct log *log, const struct meta_partition *p)
+{
+    struct histories h = meta_histories(p);
+    while (h.count > 1 && history_last(&h)->first_epoch != log->history) h.count--;
+    return h;
+}
+
 static const struct meta_partition *state_of(const struct node *n, uint8_t leader, uint8_t epoch)
 {
-    static struct histories first = {.count = 1};
     static struct meta_partition state;
     state.leader = leader != 0 ? leader : META_NOBODY;
     state.leader_epoch = epoch;
-    state.ancestors = n->unclean_epoch != 0 ? &first : NULL;
-    state.history.id = n->unclean_epoch;
-    state.history.first_epoch = n->unclean_epoch;
-    state.history.cause = n->unclean_epoch != 0 ? HISTORY_ELECTION : HISTORY_CREATION;
+    log_fill_histories(&state, n->unclean_epoch, n->forks);
     fill_ids(&state.isr, n->is_ineligible ? 0 : bit(SELF));
     return &state;
 }
@@ -104,7 +120,7 @@ static struct log_facts facts_of(const struct node *n, const struct meta_partiti
     const struct log *log = &n->log;
     int32_t last_epoch = log_last_epoch(log) != 0 ? log_last_epoch(log) : -1;
     static struct histories recorded;
-    if (n->has_matched) recorded = meta_histories(state);
+    if (log->history != 0) recorded = log_recorded(log, state);
     return (struct log_facts){.self = SELF,
                               .state = state,
                               .log = {.start = log->start,
@@ -114,7 +130,7 @@ static struct log_facts facts_of(const struct node *n, const struct meta_partiti
                                       .high_watermark = n->high_watermark,
                                       .last_epoch = last_epoch,
                                       .local_epoch = last_epoch,
-                                      .recorded = n->has_matched ? &recorded : NULL,
+                                      .recorded = log->history != 0 ? &recorded : NULL,
                                       .comparable_end = INT64_MAX,
                                       .reported_epoch = n->has_reported ? n->unclean_epoch : 0},
                               .answer.log_start = -1};

@@ -23,6 +23,11 @@ struct response log_respond(const struct node *leader, const struct fetch *fetch
 struct verdict log_verdict(const struct node *follower, const struct response *response);
 struct verdict log_verdict_on_assign(const struct node *follower, const struct metadata *m);
 
+/* p->ancestors is valid until the next call. */
+void log_fill_histories(struct meta_partition *p, uint8_t unclean_epoch, struct forks forks);
+/* A log of a history that is merged counts as one of the first history. */
+struct histories log_recorded(const struct log *log, const struct meta_partition *p);
+
 /* The result points into `items`. */
 struct epochs log_epochs(const struct log *log, struct epoch_start items[RECORDS_MAX]);
 

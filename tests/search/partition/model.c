@@ -57,6 +57,7 @@ static void add_log(const struct world *w, const struct log *log)
 {
     add_epochs(w, log->epochs, bounds.records);
     if (bounds.trims) add_epochs(w, &log->deleted_epoch, 1);
+    if (bounds_compare_logs()) add_epochs(w, &log->history, 1);
 }
 
 static void find_epochs(const struct world *w)
@@ -64,6 +65,7 @@ static void find_epochs(const struct world *w)
     epochs.count = 0;
     add_epochs(w, &w->metadata.epoch, 1);
     add_epochs(w, &w->metadata.unclean_epoch, 1);
+    add_epochs(w, &w->metadata.forks.earlier_epoch, 1);
     add_epochs(w, w->metadata.exit_epochs, bounds.brokers);
     add_epochs(w, w->truth.committed, bounds.records);
     if (bounds_compare_logs()) add_epochs(w, w->truth.given_up, bounds.records);
@@ -73,6 +75,7 @@ static void find_epochs(const struct world *w)
         add_log(w, &n->log);
         add_epochs(w, &n->epoch, 1);
         if (bounds_compare_logs()) add_epochs(w, &n->unclean_epoch, 1);
+        if (bounds_compare_logs()) add_epochs(w, &n->forks.earlier_epoch, 1);
     }
     if (bounds.backups) add_log(w, &w->backup.log);
     if (!bounds.messages) return;
@@ -81,6 +84,7 @@ static void find_epochs(const struct world *w)
     add_log(w, &w->late.report.log);
     add_epochs(w, &w->late.view.metadata.epoch, 1);
     add_epochs(w, &w->late.view.metadata.unclean_epoch, 1);
+    add_epochs(w, &w->late.view.metadata.forks.earlier_epoch, 1);
 }
 
 static void forget_exits(struct metadata *m)

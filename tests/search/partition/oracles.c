@@ -179,6 +179,8 @@ static void on_recovery(struct step *step, const struct metadata *before, bool i
 
     if (!is_unclean && t->copy_count > 0)
         search_fail(step->search, "an election loses a committed record");
+    if (kept < step->world->metadata.forks.offset)
+        search_fail(step->search, "an election loses a committed record below its fork offset");
     check_best(step, before, kept);
     search_note(step->search, "; the committed records from offset %d on are lost", kept);
     search_count(step->search, STEP_GIVEN_UP);

@@ -38,9 +38,17 @@ static inline bool bounds_compare_logs(void)
     return bounds.power || bounds.wipes || bounds.copies || bounds.backups || bounds.unclean;
 }
 
+/* The histories before the one of unclean_epoch. All but the last of them are merged. A history has
+ * its first epoch as its ID. */
+struct forks {
+    uint8_t offset;
+    uint8_t earlier_epoch, earlier_offset; /* 0: there is only the first history. */
+};
+
 /* The controller's image: struct meta_partition, the brokers and the topic's setting. */
 struct metadata {
     uint8_t leader, epoch, unclean_epoch;
+    struct forks forks;
     uint8_t replicas[BROKERS_MAX], elr[BROKERS_MAX]; /* In their order. */
     uint8_t isr, last_known_elr, adding, removing, removed;
     uint8_t successor;
@@ -66,6 +74,7 @@ struct log {
     uint8_t start, end;
     uint8_t unsynced;      /* With flush.messages=1: the last records that are not synced yet. */
     uint8_t deleted_epoch; /* Of the last record, if a trim has deleted all. */
+    uint8_t history;       /* The first epoch of the one that it has recorded; 0: none. */
 };
 
 /* What struct replica has in a leader, and the leader's image of the brokers. */
@@ -95,11 +104,11 @@ struct node {
     uint8_t leader, epoch;
     struct leading leading;
 
-    /* For the verdict. All but the first are kept only with trims, which alone need them. */
+    /* For the verdict. The last two are kept only with trims, which alone need them. */
     uint8_t unclean_epoch;
+    struct forks forks;
     bool is_ineligible; /* Neither in the ISR nor in the ELR. */
     bool has_reported;  /* It has fetched since that election. */
-    bool has_matched;   /* It has recorded that history. A restart loses this, which is safe. */
 };
 
 struct proposal {
