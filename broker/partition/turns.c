@@ -8,6 +8,7 @@
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/mover.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/write/produce.h"
 #include "common/base/check.h"
@@ -68,7 +69,7 @@ bool partition_awaits_tick(const struct partition *p)
 {
     bool is_deciding = p->replica.is_proposing || p->replica.handover != HANDOVER_NONE;
     return p->unsynced_ms != 0 || (is_deciding && partition_leads(p)) || p->mover.move != NULL ||
-           (p->assign_is_due && p->state == PARTITION_READY);
+           ((p->assign_is_due || recorded_history_needs_tick(p)) && p->state == PARTITION_READY);
 }
 
 bool partition_needs_tick(const struct partition *p)
@@ -88,6 +89,7 @@ void partition_tick(struct partition *p)
     if (p->state == PARTITION_READY) journal_purge_deleted(p->journal);
     if (p->state == PARTITION_READY) journal_tick(p->journal);
     mover_tick(p);
+    recorded_history_tick(p);
     partition_maybe_assign(p);
     if (!partition_leads(p)) return;
 

@@ -29,9 +29,11 @@ const char *verdict_doubt(const struct meta_partition *state, const struct histo
     return NULL;
 }
 
+/* After a fork, the bucket may replace the leader's log, also below the fork offset. */
 static const char *doubt_of(const struct log_facts *f)
 {
-    return verdict_doubt(f->state, f->log.recorded, f->log.last_epoch, f->log.end);
+    int64_t end = f->tier.is_on ? INT64_MAX : f->log.end;
+    return verdict_doubt(f->state, f->log.recorded, f->log.last_epoch, end);
 }
 
 static int64_t common_end(const struct log_facts *f)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/directory.h"
 #include "common/base/canary.h"
@@ -13,7 +14,7 @@
 #include "journal/format/files.h"
 #include "proto/meta/meta_history.h"
 
-#define RETRY_MS 10000
+#define RETRY_MS 1000
 
 struct history_job {
     struct job job;
@@ -116,6 +117,19 @@ static void on_failure(struct partition *p, const struct history_job *x)
                   p->key.partition, why);
     }
     p->history->retry_at_ms = env_now_ms(p->host->env) + RETRY_MS;
+    ticks_add(p);
+}
+
+bool recorded_history_needs_tick(const struct partition *p)
+{
+    return p->history != NULL && p->history->retry_at_ms != 0;
+}
+
+void recorded_history_tick(struct partition *p)
+{
+    if (!recorded_history_needs_tick(p) || recorded_history_is_writing(p)) return;
+    if (p->state != PARTITION_READY || p->mover.is_swapping) return;
+    if (env_now_ms(p->host->env) >= p->history->retry_at_ms) begin_write(p);
 }
 
 bool recorded_history_on_job(struct partition *p, struct job *job)
@@ -143,11 +157,8 @@ bool recorded_history_adopt(struct partition *p, const struct meta_partition *st
 {
     CHECK(p->state == PARTITION_READY);
     if (recorded_history_is_writing(p)) return false;
-
-    bool is_current = is_of(p, state);
-    uint64_t retry_at_ms = p->history != NULL ? p->history->retry_at_ms : 0;
-    if (is_current && (retry_at_ms == 0 || env_now_ms(p->host->env) < retry_at_ms)) return true;
-    if (p->mover.is_swapping) return is_current; /* The swap writes the file of the copy. */
+    if (is_of(p, state)) return true;
+    if (p->mover.is_swapping) return false; /* The swap writes the file of the copy. */
 
     if (p->history == NULL) p->history = zeroed(sizeof *p->history);
     p->history->histories = meta_histories(state);

@@ -30,6 +30,10 @@ struct history_match partition_match(const struct partition *p, const struct met
 const struct histories *recorded_history_of(const struct partition *p); /* NULL: none. */
 bool recorded_history_is_writing(const struct partition *p);
 
+/* These repeat a write that has failed. */
+bool recorded_history_needs_tick(const struct partition *p);
+void recorded_history_tick(struct partition *p);
+
 void recorded_history_on_read(struct partition *p, const struct histories *recorded);
 struct partition_key recorded_history_key_of(const struct job *job);
 /* Frees the job. `p` is the partition with its key, or NULL. Returns whether it waited for it. */

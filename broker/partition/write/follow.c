@@ -374,6 +374,8 @@ static int64_t comparable_end(const struct partition *p, const struct meta_parti
     for (uint32_t i = epochs->count; i-- > 0 && epochs->items[i].epoch >= m.comparable_epoch_end;) {
         if (epochs->items[i].start_offset < end) end = epochs->items[i].start_offset;
     }
+    /* The fork of a rewind would hide the bugs of the list of outdated replicas. */
+    if (CANARY(mirror_keeps_outdated) || CANARY(mirror_keeps_backup)) return INT64_MAX;
     return CANARY(history_trusts_epochs) ? INT64_MAX : end;
 }
 

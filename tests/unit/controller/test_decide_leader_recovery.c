@@ -21,6 +21,10 @@ static void report(struct log_ends *ends, const struct fixture *f, int32_t broke
                                        meta_topic_by_name(&f->image, slice_of_text("t"))->id,
                                    .epoch = epoch,
                                    .end = end};
+    /* A log with a record of the current history has recorded it. */
+    const struct histories h = meta_histories(meta_partition_find(&f->image, reported.topic_id, 0));
+    if (epoch >= history_last(&h)->first_epoch) reported.history_count = h.count;
+    memcpy(reported.histories, h.list, sizeof h.list);
     log_ends_put(ends, &f->image, broker, &reported, 0);
 }
 

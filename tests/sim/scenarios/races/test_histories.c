@@ -143,7 +143,7 @@ Test(histories, a_move_to_another_disk_takes_the_file_along)
                                     : CLUSTER_LOG_DIR_2 "/" CLUSTER_RIG_TOPIC "-0/" HISTORY_FILE));
 }
 
-Test(histories, the_oracle_detects_a_history_that_is_recorded_before_the_truncation)
+Test(history_oracle, detects_a_history_that_is_recorded_before_the_truncation)
 {
     open_with(race_options(2));
     fork_without_broker_1();
@@ -155,6 +155,8 @@ Test(histories, the_oracle_detects_a_history_that_is_recorded_before_the_truncat
         histories_check(&rig.cluster.brokers[0], i);
     const char *violation = sim_violated(rig.cluster.sim);
     cr_expect(violation != NULL && strstr(violation, "[history]") != NULL);
+    cluster_close(&rig.cluster);
+    client_close(&rig.client);
 }
 
 /* ---- Recoveries of the quorum. ---- */
@@ -233,7 +235,7 @@ static void restart_until(int32_t id, int32_t epoch)
 }
 
 /* Both logs have that epoch from offset 5 on, and their batches fit each other. */
-static void use_an_epoch_again(uint32_t old_count, uint32_t new_count)
+static bool are_equal_after_reuse(uint32_t old_count, uint32_t new_count)
 {
     open_with(race_options(2));
     race_kill(2);
@@ -262,16 +264,22 @@ static void use_an_epoch_again(uint32_t old_count, uint32_t new_count)
         sizes[i] =
             read_file(i + 1, files_segment(REPLICA_DIR, 0, ".log").text, logs[i], sizeof logs[i]);
     }
-    cr_expect(sizes[0] > 0 && sizes[0] == sizes[1] && memcmp(logs[0], logs[1], sizes[0]) == 0,
-              "the replicas have different records");
+    cr_assert_gt(sizes[0], 0);
+    return sizes[0] == sizes[1] && memcmp(logs[0], logs[1], sizes[0]) == 0;
 }
 
 Test(histories, a_follower_drops_its_records_of_an_epoch_that_restored_controllers_have_used_again)
 {
-    use_an_epoch_again(2, 4);
+    cr_expect(are_equal_after_reuse(2, 4));
 }
 
 Test(histories, also_if_the_log_from_before_the_restore_is_elected)
 {
-    use_an_epoch_again(4, 2);
+    cr_expect(are_equal_after_reuse(4, 2));
+}
+
+Test(histories, canary_a_follower_trusts_an_epoch_that_was_used_again)
+{
+    canary_active = CANARY_history_trusts_epochs;
+    cr_expect(!are_equal_after_reuse(2, 4));
 }

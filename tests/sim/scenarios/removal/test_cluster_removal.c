@@ -12,6 +12,7 @@
 #include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/world/sim_files.h"
 
 #define RECORDS 40
 #define RECORD_BYTES 10000
@@ -177,6 +178,15 @@ Test(cluster_removal, the_remaining_replica_syncs_when_the_replication_factor_is
     cr_expect_lt(end_after_power_failure(IDS(1, 2), 8000), RECORDS);
 }
 
+/* A copy is needed only if the power failure loses records. */
+static void lose_unsynced(struct cluster_rig *r, int32_t id)
+{
+    struct sim_node *node = broker(r, id)->node, *archive = sim_files_archive(r->cluster.sim);
+    cr_assert(sim_files_copy(node, CLUSTER_LOG_DIR, archive, "/synced", SIM_COPY_SYNCED));
+    sim_node_power_fail(node);
+    cr_assert(sim_files_copy(archive, "/synced", node, CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+}
+
 Test(cluster_removal, a_replica_is_held_while_the_remaining_one_may_not_have_synced)
 {
     struct cluster_rig r;
@@ -184,7 +194,7 @@ Test(cluster_removal, a_replica_is_held_while_the_remaining_one_may_not_have_syn
     sim_disk_stall(broker(&r, 2)->node, 400000);
     move(&r, IDS(2));
     cluster_rig_run_ms(&r, 100);
-    sim_node_power_fail(broker(&r, 2)->node);
+    lose_unsynced(&r, 2);
     cluster_rig_run_ms(&r, 10000);
     start(&r, 2);
     cr_expect_eq(copy_count(&r, 1), PARTITIONS);
@@ -210,7 +220,7 @@ Test(cluster_removal, a_replica_is_held_if_it_has_synced_more_than_the_added_one
     sim_node_resume(r.cluster.controllers[0].node);
     settle(&r);
     cluster_rig_run_ms(&r, 100);
-    for (int32_t id = 2; id <= 3; id++) sim_node_power_fail(broker(&r, id)->node);
+    for (int32_t id = 2; id <= 3; id++) lose_unsynced(&r, id);
     cluster_rig_run_ms(&r, 10000);
     for (int32_t id = 2; id <= 3; id++) start(&r, id);
     cr_expect_eq(copy_count(&r, 1), 1);

@@ -342,14 +342,6 @@ Test(older_metadata, the_log_start_offset_does_not_rise_before_the_first_manifes
 
 /* ---- A log of another history is elected after a recovery. ---- */
 
-static void note_loss(void *offset, struct sim_node *node, const char *text)
-{
-    (void)node;
-    static const char before[] = "committed records from offset ";
-    const char *at = strstr(text, before);
-    if (at != NULL) *(int64_t *)offset = strtoll(at + strlen(before), NULL, 10);
-}
-
 /* The other broker leaves the ISR first. */
 static void start_only(uint32_t broker)
 {
@@ -404,13 +396,16 @@ Test(older_metadata, the_high_watermark_of_another_history_does_not_limit_the_re
     cluster_rig_run_ms(r, 6000);
     cr_assert_eq(first()->checkpoint.stored.watermark, 15);
 
-    static int64_t lost_from = -1;
-    sim_watch(r->cluster.sim, (struct sim_watcher){.arg = &lost_from, .on_line = note_loss});
     recover_quorum();
     cluster_start(controller());
     start_only(0);
     elect_unclean();
-    cr_expect(lost_from >= 0 && lost_from <= 5, "%lld", (long long)lost_from);
+    const struct known_losses *losses =
+        meta_partition_find(first()->host->image, r->topic_id, 0)->losses;
+    cr_assert_not_null(losses);
+    const struct known_loss *last = &losses->items[losses->count - 1];
+    cr_expect(last->cause == LOSS_RECOVERY || last->cause == LOSS_REQUESTED);
+    cr_expect_eq(last->from_offset, 0);
 }
 
 /* ---- The older metadata have settings that delete more. ---- */
