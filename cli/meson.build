@@ -50,6 +50,7 @@ jackdaw_cli = executable('jackdaw', bench_sources, configs_sources, consume_sour
   'import/plan_topics.c', 'import/replica.c', 'import/report.c', 'import/source.c', 'local/local_verbs.c', 'log/log.c', 'log/log_dump.c', 'log/log_repair.c', 'log/log_range.c', 'main.c', 'topics/partitions.c', 'topics/throttle.c', 'records/produce.c',
   'cluster/kubernetes.c', 'cluster/quorum.c', 'cluster/quorum_recover.c', 'topics/accept_loss.c', 'topics/recover.c', 'topics/recover_copy.c', 'log/replay.c', 'topics/topics.c', 'topics/topics_change.c', 'topics/topics_deleted.c',
   'topics/topics_elect.c', 'topics/topics_show.c',
+  'log/stale_segments.c',
   'topics/details.c', 'topics/topics_trim.c',
   'records/encoder.c', 'records/produce_client.c', 'records/produce_loop.c', 'records/produce_topic.c', 'records/produce_transaction.c',
   'local/local_grow.c', 'local/local_shrink.c', 'local/local_uploads.c',

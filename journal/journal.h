@@ -68,6 +68,8 @@ struct journal_options {
     bool is_complete;
     /* Other replicas have all records: the log is truncated at the first corrupt batch. */
     bool truncates_corrupt;
+    /* The owner maintains the statement of the log, so recovery stores it (format/statement.h). */
+    bool stores_statement;
     /* Recovery validates the checksum of each batch that it reads, even if is_complete. */
     bool checks_all;
     /* Everything below this offset is known to be valid; -1: scan everything. */
@@ -479,13 +481,6 @@ const struct journal_corruption *journal_corruption(const struct journal *j);
  * one was found, or is_unrepairable is set. Returns false if this cannot repair the batch. */
 bool journal_repair(struct journal *j, struct buf *buf, struct slice batch,
                     const struct record_batch_header *header);
-
-/* Recovery truncated the log at a corrupt batch although valid batches followed. So this was not,
- * or not only, a torn write after a power failure. */
-bool journal_dropped_valid(const struct journal *j);
-
-/* Returns when `jackdaw log repair` last gave up records of this log (wall clock); 0: never. */
-int64_t journal_repaired_ms(const struct journal *j);
 
 /* Returns when opening it removed an incomplete or corrupt batch and all after it; or 0. */
 int64_t journal_truncated_ms(const struct journal *j);

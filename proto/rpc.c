@@ -67,6 +67,44 @@ static int decode_successor(const void *generated, void *native)
     return 0;
 }
 
+/* A set without holes is left out. */
+static Pb__HoleSet *encode_holes(const struct holes *from, struct pb_scratch *scratch)
+{
+    if (from->count == 0) return NULL;
+    return pb_encode(hole_set_fields(), &pb__hole_set__descriptor, from, scratch);
+}
+
+static int decode_holes(const Pb__HoleSet *from, struct holes *to)
+{
+    *to = (struct holes){0};
+    int rc = from != NULL ? pb_decode(hole_set_fields(), from, NULL, to) : 0;
+    return rc == 0 && !holes_are_valid(to) ? -ERR_MALFORMED : rc;
+}
+
+static void encode_disk_holes(const void *native, void *generated, struct pb_scratch *scratch)
+{
+    const struct rpc_replica_disk *from = native;
+    ((Pb__ReplicaDisk *)generated)->holes = encode_holes(&from->holes, scratch);
+}
+
+static int decode_disk_holes(const void *generated, void *native)
+{
+    const Pb__ReplicaDisk *from = generated;
+    return decode_holes(from->holes, &((struct rpc_replica_disk *)native)->holes);
+}
+
+static void encode_log_holes(const void *native, void *generated, struct pb_scratch *scratch)
+{
+    const struct rpc_log_end *from = native;
+    ((Pb__LogEnd *)generated)->holes = encode_holes(&from->holes, scratch);
+}
+
+static int decode_log_holes(const void *generated, void *native)
+{
+    const Pb__LogEnd *from = generated;
+    return decode_holes(from->holes, &((struct rpc_log_end *)native)->holes);
+}
+
 /* ---- The fields of each message; pb.h explains the rows ---- */
 
 /* clang-format off */
@@ -258,6 +296,7 @@ PB_TABLE(log_end, struct rpc_log_end, Pb__LogEnd,
     PB_NUMBER(epoch),
     PB_NUMBER(end),
     PB_BOOL(had_more),
+    PB_CUSTOM(log_holes),
     PB_NUMBER(high_watermark),
     PB_NUMBER(untiered_end),
     PB_ARRAY(epochs, epoch_count, log_epoch),
@@ -273,7 +312,9 @@ PB_TABLE(replica_disk, struct rpc_replica_disk, Pb__ReplicaDisk,
     PB_RANGE(partition, 0, INT32_MAX),
     PB_RANGE(disk, RPC_DISK_HEALTHY, RPC_DISK_LOST),
     PB_CUSTOM(successor),
-    PB_BOOL(is_corrupt))
+    PB_BOOL(is_corrupt),
+    PB_BOOL(is_open),
+    PB_CUSTOM(disk_holes))
 
 MESSAGE(disks,
     PB_NUMBER(id),

@@ -132,6 +132,7 @@ struct rpc_log_end {
     struct log_history histories[HISTORIES_MAX];
     /* The offsets below it were in the bucket, and a recovery of the quorum has lost that. */
     int64_t untiered_end;
+    struct holes holes;
 };
 
 /* The state of a replica's disk. */
@@ -147,6 +148,8 @@ struct rpc_replica_disk {
     enum rpc_disk disk;
     int32_t successor; /* The new leader, if this leader's disk is full. META_NOBODY: none. */
     bool is_corrupt;   /* RPC_DISK_LOST is due to a corrupt batch. Only for the cause. */
+    bool is_open;      /* Its log is open, so its holes are known. */
+    struct holes holes;
 };
 
 struct rpc_dir_load {

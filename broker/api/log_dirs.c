@@ -33,6 +33,8 @@ static void fill_partition(const struct request *r, const struct op *op, bool is
     if (r->version.number < 4) return;
     out->waits_for_space = is_future && op->log_size.future_waits;
     out->is_corrupt = !is_future && op->log_size.is_corrupt;
+    out->hole_from = is_future ? 0 : op->log_size.hole_from;
+    out->hole_end = is_future ? 0 : op->log_size.hole_end;
     out->remote_only_size = is_future ? 0 : op->log_size.remote_only_bytes;
     out->last_epoch = op->log_size.epoch;
     out->log_start = op->log_size.start;

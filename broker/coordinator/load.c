@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/steps/corruption.h"
+#include "broker/partition/storage/holes.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_compress.h"
 
@@ -195,6 +196,8 @@ static bool read_chunk(struct coordinator *c)
     struct coordinators *cs = c->host;
     struct partition *p = c->partition;
     struct journal_range range = {0};
+    if (holes_readable_end(p, c->load_at) < c->load_end) return false;
+
     enum journal_read result =
         journal_read(p->journal, c->load_at, c->load_end, CHUNK_BYTES, true, &range);
     if (result == JOURNAL_READ_WAIT) return false;

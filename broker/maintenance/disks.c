@@ -7,6 +7,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/steps/corruption.h"
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/rescue.h"
@@ -237,6 +238,7 @@ static enum rpc_disk replica_health(const struct shard *s, const struct partitio
     if (rescue_delays_report(p)) return RPC_DISK_SLOW;
     if (p->state == PARTITION_FAILED || corruption_must_report(p)) return RPC_DISK_LOST;
     if (partition_is_below_reported_end(p) || loss_is_unreported(p)) return RPC_DISK_LOST;
+    if (holes_make_lost(p)) return RPC_DISK_LOST;
     if (lacks_space_for_move(s, p, state)) return RPC_DISK_SLOW;
     /* If there is only one disk and it is slow, the whole broker hangs; the heartbeats report
      * that. */
@@ -287,8 +289,10 @@ static bool needs_report(const struct shard *s, const struct partition *p,
                                      .partition = p->key.partition,
                                      .disk = replica_health(s, p, state),
                                      .successor = better_leader(s, p, state),
-                                     .is_corrupt = corruption_must_report(p)};
-    if (out->successor != META_NOBODY) return true;
+                                     .is_corrupt = corruption_must_report(p),
+                                     .is_open = p->state == PARTITION_READY,
+                                     .holes = holes_statement(p).holes};
+    if (out->successor != META_NOBODY || holes_need_report(p, state)) return true;
     /* A replica that was reported as slow is offline already, but may still be eligible. */
     if (out->disk == RPC_DISK_LOST && id_set_has(&state->elr, s->options->id)) return true;
     return (out->disk != RPC_DISK_HEALTHY) != id_set_has(&state->offline, s->options->id);

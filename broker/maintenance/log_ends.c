@@ -5,6 +5,7 @@
 
 #include "broker/log_dirs/later_settings.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 
@@ -51,7 +52,8 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
         .partition = p->key.partition,
         .epoch = partition_last_epoch(p),
         .end = journal_written(p->journal),
-        .had_more = journal_dropped_valid(p->journal) || loss_is_detected(&p->loss),
+        .had_more = holes_had_more(p) || loss_is_detected(&p->loss),
+        .holes = holes_statement(p).holes,
         .untiered_end = has_lost_tiering(p) ? journal_start(p->journal) : 0,
         .high_watermark = p->replica.high_watermark,
     };

@@ -24,6 +24,7 @@
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/epoch_check.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/recorded_history.h"
@@ -139,7 +140,7 @@ void partition_assign(struct partition *p)
     if (state == NULL) return; /* Its deletion is under way. */
     if (!epoch_check_allows_role(p, state)) return;
     bool had_loss = loss_is_detected(&p->loss);
-    if (!loss_allows_role(p)) return;
+    if (!holes_allow_role(p) || !loss_allows_role(p)) return;
     /* The loss is handled. Only now may the checkpoint show the shorter log. */
     if (had_loss && !loss_is_detected(&p->loss) && reconcile_checkpoint(p)) return;
     partition_config_update(p);
@@ -218,6 +219,7 @@ static void become_failed(struct partition *p, enum failure_cause cause, const c
 bool partition_is_idle(const struct partition *p)
 {
     if (p->shared_sync.stage == SHARED_SYNC_WAITING || rescue_is_running(p)) return false;
+    if (!holes_are_idle(p)) return false;
     return (p->journal == NULL || journal_is_idle(p->journal)) && mover_is_idle(p);
 }
 
@@ -328,6 +330,7 @@ static void on_prepared(struct partition *p)
         .create_only = false, /* The directory holds partition.metadata already. */
         .is_complete = is_complete,
         .truncates_corrupt = truncates_corrupt,
+        .stores_statement = true,
         /* Without a recovery point, the whole log is checked. */
         .recovery_point = stored->recovery_point < 0 ? 0 : stored->recovery_point,
         .start_offset = stored->log_start,
@@ -375,6 +378,7 @@ static void on_opened(struct partition *p)
     producers_set_written(&p->producers, journal_written(p->journal));
     checkpoint_state_on_opened(&p->checkpoint, journal_start(p->journal));
     follow_on_opened(p);
+    holes_on_opened(p);
     corruption_check(p); /* A corrupt batch was that of the previous journal. */
     p->host->health_changed = true;
     const struct broker_options *o = p->host->options;
@@ -452,6 +456,7 @@ static void on_truncated(struct partition *p)
     partition_advance(p, LIFE_TRUNCATED);
     partition_offsets_changed(p);
     if (maybe_close(p)) return;
+    holes_update(p);
     partition_maybe_assign(p);
     if (p->state == PARTITION_READY) partition_append_first(p);
     partition_mark_changed(p);
@@ -510,6 +515,7 @@ void partition_on_checkpointed(struct partition *p)
         partition_remove_files(p);
     }
     if (p->checkpoint.is_stale && p->state == PARTITION_TRUNCATING) on_truncated(p);
+    if (p->holes != NULL) holes_update(p);
 }
 
 static void on_full(struct partition *p)
@@ -610,6 +616,7 @@ struct partition *partition_of_job(const struct job *job)
     }
     if (job->link.kind == PARTITION_JOB_MOVE) return mover_owner(job);
     if (job->link.kind == PARTITION_JOB_RESCUE) return rescue_owner(job);
+    if (job->link.kind == PARTITION_JOB_STATEMENT) return holes_owner_of(job);
     return journal_owner(journal_of_job(job));
 }
 
@@ -705,7 +712,7 @@ void partition_on_job(struct partition *p, struct job *job)
         on_prepared(p);
     } else if (job->link.kind == PARTITION_JOB_RESCUE) {
         on_rescued(p);
-    } else if (mover_on_job(p, job)) {
+    } else if (holes_on_job(p, job) || mover_on_job(p, job)) {
         maybe_finish_failed(p);
     } else {
         on_journal_job(p, job);
@@ -811,6 +818,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     proposal_dequeue(p);
     loans_orphan(p);
     mover_close(p, world_is_gone);
+    holes_close(p);
     if (p->journal != NULL) journal_close(p->journal, world_is_gone);
     CHECK(IMPLIES(p->prepare != NULL, world_is_gone));
     free(p->prepare);

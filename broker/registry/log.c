@@ -1,6 +1,7 @@
 #include "broker/registry/log.h"
 
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/storage/holes.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "proto/config/schema_keys.h"
@@ -40,7 +41,8 @@ void registry_log_close(struct registry_log *log)
 
 bool registry_log_can_open(const struct partition *p)
 {
-    return p->state == PARTITION_READY && partition_leads(p) && !partition_needs_download(p);
+    return p->state == PARTITION_READY && partition_leads(p) && !partition_needs_download(p) &&
+           holes_readable_end(p, 0) == INT64_MAX;
 }
 
 bool registry_log_is_valid(const struct registry_log *log)
@@ -69,10 +71,7 @@ int64_t registry_log_damage(const struct registry_log *log)
 
 int64_t registry_log_loss_ms(const struct registry_log *log)
 {
-    const struct partition *p = log->partition;
-    int64_t noted_ms = topic_config_number(p->host->image, SCHEMAS_TOPIC, TOPIC_REGISTRY_LOSS);
-    int64_t repaired_ms = journal_repaired_ms(p->journal);
-    return noted_ms > repaired_ms ? noted_ms : repaired_ms;
+    return topic_config_number(log->partition->host->image, SCHEMAS_TOPIC, TOPIC_REGISTRY_LOSS);
 }
 
 bool registry_may_warn(struct registry_service *rs)

@@ -4,6 +4,7 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/recovery/verify.h"
 #include "broker/tier/times.h"
@@ -40,7 +41,10 @@ int64_t plan_upload_start(const struct partition *p)
 
 int64_t plan_upload_limit(const struct partition *p)
 {
-    return CANARY(tier_uploads_unstable) ? journal_written(p->journal) : partition_last_stable(p);
+    if (CANARY(tier_uploads_unstable)) return journal_written(p->journal);
+
+    int64_t stable = partition_last_stable(p), hole = holes_readable_end(p, plan_upload_start(p));
+    return hole < stable ? hole : stable;
 }
 
 /* ---- When an upload is due ---- */

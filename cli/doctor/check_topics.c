@@ -442,6 +442,13 @@ static void check_damage(struct report *r, const struct replicas_health *replica
                            "If you do not need it, remove that directory.",
                            operand_prefix(chars_of(c->topic)), chars_of(c->topic), c->partition));
     }
+    EACH (h, replicas->holes) {
+        report_finding(r, DOCTOR_CORRUPT_REPLICA, say_partition_object(r, h->topic, h->partition),
+                       say(r,
+                           "its replica on broker %d lacks offsets %lld to %lld, or some of them",
+                           h->broker, (long long)h->first_offset, (long long)h->last_offset),
+                       HOLES_ADVICE);
+    }
     EACH (c, replicas->corrupt) {
         report_finding(r, DOCTOR_CORRUPT_REPLICA, say_partition_object(r, c->topic, c->partition),
                        say(r, "its replica on broker %d has a corrupt batch", c->broker),

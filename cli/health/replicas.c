@@ -26,6 +26,10 @@ static void note_replica(struct scan *x, int32_t broker, struct slice topic,
     if (is_known && p->is_corrupt)
         *POOL_ADD(x->pool, x->result.corrupt) = (struct replica_name){
             slice_of_text(pool_text(x->pool, topic)), p->partition_index, broker};
+    if (is_known && p->hole_end > 0)
+        *POOL_ADD(x->pool, x->result.holes) =
+            (struct replica_holes){slice_of_text(pool_text(x->pool, topic)), p->partition_index,
+                                   broker, p->hole_from, p->hole_end - 1};
 }
 
 static void note_dir(struct scan *x, int32_t broker,
@@ -119,6 +123,7 @@ struct replicas_health replicas_examine(struct admin *admin, struct pool *pool,
     losses_sort(x.result.losses);
 
     LIST_SORT(x.result.corrupt, by_replica);
+    LIST_SORT(x.result.holes, by_replica);
     LIST_SORT(x.result.copies, by_replica);
     LIST_SORT(x.result.kept, by_replica);
     x.result.error = health_take_error(admin, pool);

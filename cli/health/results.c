@@ -16,6 +16,7 @@ DEFINE(TIERED_PARTITION, tiered_partition);
 DEFINE(TIERED_BROKER, tiered_broker);
 DEFINE(TIERS_HEALTH, tiers_health);
 DEFINE(DISK_HEALTH, disk_health);
+DEFINE(REPLICA_HOLES, replica_holes);
 DEFINE(REPLICAS_HEALTH, replicas_health);
 DEFINE(LATE_TXN, late_txn);
 DEFINE(TRANSACTIONS_HEALTH, transactions_health);

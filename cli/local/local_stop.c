@@ -94,6 +94,7 @@ static bool is_file_of_node(const char *name)
                                         ".jackdaw-digest",
                                         ".jackdaw-repaired",
                                         ".jackdaw-history",
+                                        ".jackdaw-holes",
                                         ".jackdaw-loss",
                                         ".jackdaw-age",
                                         ".jackdaw-directories",

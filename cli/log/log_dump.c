@@ -40,6 +40,8 @@ static void print_error(struct log_dump *d, const char *path, const char *format
 static void print_error(struct log_dump *d, const char *path, const char *format, ...)
 {
     d->error_count++;
+    if (d->is_silent) return;
+
     va_list args;
     va_start(args, format);
     FILE *to = d->prints_json ? stderr : stdout;
@@ -341,7 +343,7 @@ static void dump_index(struct log_dump *d, const char *path, int64_t base, struc
                         base + entry.offset, entry.at);
         }
     }
-    printf("%s: %u entries\n", path, index_offset_count(&x));
+    if (!d->is_silent) printf("%s: %u entries\n", path, index_offset_count(&x));
     index_close(&x);
     free(log);
 }
@@ -393,7 +395,7 @@ static void dump_times(struct log_dump *d, const char *path, int64_t base, struc
                base + entry.offset);
     }
     check_times(d, path, base, &x);
-    printf("%s: %u entries\n", path, index_time_count(&x));
+    if (!d->is_silent) printf("%s: %u entries\n", path, index_time_count(&x));
     index_close(&x);
 }
 
@@ -467,7 +469,7 @@ static void dump_snapshot(struct log_dump *d, const char *path, struct slice byt
                "currentTxnFirstOffset: %" PRId64 "\n",
                id, epoch, sequence, offset, delta, timestamp, coordinator, txn);
     }
-    printf("%s: %d producers\n", path, count);
+    if (!d->is_silent) printf("%s: %d producers\n", path, count);
 }
 
 static void dump_epochs(struct log_dump *d, const char *path, const char *directory)

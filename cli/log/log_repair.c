@@ -11,8 +11,10 @@
 
 #include "cli/base/clock.h"
 #include "cli/base/local_layout.h"
+#include "cli/log/log_dump.h"
 #include "cli/log/log_range.h"
 #include "cli/log/repair_txns.h"
+#include "cli/log/stale_segments.h"
 #include "common/base/check.h"
 #include "common/base/read_error.h"
 #include "common/disk/fs_real.h"
@@ -20,7 +22,7 @@
 #include "journal/format/files.h"
 #include "journal/format/salvage.h"
 #include "journal/format/scan.h"
-#include "journal/repaired.h"
+#include "journal/format/statement.h"
 #include "proto/kafka/kafka_rebatch.h"
 
 #define SMALL_MAX_BYTES 4096
@@ -34,7 +36,9 @@ struct repair {
     char *name;    /* "orders-0" */
     long long node_id;
     struct bases logs;
+    struct bases stale;
     struct bases txn_indexes;
+    struct bases snapshots;
     struct repair_txns txns;
     bool is_compacting;
     char *invalid_name; /* A file with a segment's extension but an invalid name; NULL: none. */
@@ -42,6 +46,7 @@ struct repair {
     int64_t used_end;
     bool yes;
     uint32_t damaged;
+    bool has_holes; /* The repair gives up offsets. */
 };
 
 /* A damaged segment and its errors. */
@@ -130,6 +135,7 @@ static void visit_file(void *arg, const struct fs_entry *entry)
         r->invalid_name = copy_text(entry->name);
     if (files_parse_as(entry->name, ".log", &base)) bases_add(&r->logs, base);
     if (files_parse_as(entry->name, ABORTED_EXTENSION, &base)) bases_add(&r->txn_indexes, base);
+    if (files_parse_as(entry->name, ".snapshot", &base)) bases_add(&r->snapshots, base);
     if (files_parse_as(entry->name, ".log.swap", &base)) r->is_compacting = true;
 }
 
@@ -169,9 +175,10 @@ static int load_directory(struct repair *r)
 
 /* ---- Errors ---- */
 
-static void print_gap(const struct salvage_gap *g)
+static void print_gap(struct repair *r, const struct salvage_gap *g)
 {
     int64_t count = g->offset_end - g->offset;
+    r->has_holes |= count > 0;
     printf("  bytes %" PRIu64 " to %" PRIu64 ": %s; ", g->at, g->end, g->why);
     if (count == 0) puts("no record is known to be lost");
     if (count == 1) printf("lost: offset %" PRId64 "\n", g->offset);
@@ -196,7 +203,7 @@ static int find_gaps(struct repair *r, struct salvage *s, struct damage *d)
     d->size = s->size;
     while (rc == 0 && (rc = salvage_next(s, &gap)) == 1) {
         if (d->count == 0) printf("%s/%020" PRId64 ".log:\n", r->name, d->base);
-        print_gap(&gap);
+        print_gap(r, &gap);
         rc = read_transactions(r, d, gap.at);
         repair_txns_on_gap(&r->txns, &gap);
         d->gaps = grow_memory(d->gaps, (d->count + 1) * sizeof gap);
@@ -294,19 +301,21 @@ static int remove_index(const struct repair *r, int64_t base, const char *extens
     return rc == -ERR_ABSENT ? 0 : rc;
 }
 
-/* The broker reports the time of this file and the offset in it, so that `jackdaw why` shows the
- * loss. A lower offset of a recent repair stays. */
-static int note_loss(const struct repair *r, const struct damage *d)
+/* It precedes the empty batches, which would otherwise look like the result of a compaction. */
+static int state_holes(const struct repair *r, const struct damage *d)
 {
-    int64_t offset = d->gaps[0].offset, earlier_ms, earlier;
-    if (r->txns.has_doubt && r->txns.doubt_from < offset) offset = r->txns.doubt_from;
-    repaired_load(r->fs, r->dir, &earlier_ms, &earlier);
-    if (earlier_ms > 0 && earlier_ms > clock_wall_ms() - LOSS_MERGE_MS && earlier < offset)
-        offset = earlier;
+    struct log_statement statement;
+    struct file *file = NULL;
+    int rc = statement_load(r->fs, r->dir, &statement);
+    for (size_t i = 0; i < d->count; i++)
+        holes_add(&statement.holes, d->gaps[i].offset, d->gaps[i].offset_end);
+    if (rc != 0 || statement.holes.count == 0) return rc;
 
-    char *text = format_text("%" PRId64, offset);
-    int rc = fs_replace_file(r->fs, files_named(r->dir, REPAIRED_NAME).text, text, strlen(text));
-    free(text);
+    rc = statement_store(r->fs, r->dir, &statement);
+    if (rc == 0)
+        rc = r->fs->ops->open(r->fs, files_named(r->dir, STATEMENT_NAME).text, FS_READ, &file);
+    if (rc == 0) rc = copy_owner(d->file, file);
+    if (file != NULL) r->fs->ops->close(r->fs, file);
     return rc;
 }
 
@@ -319,7 +328,7 @@ static int replace_segment(struct repair *r, const struct damage *d)
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION), kept;
     int rc = write_repaired(r, d, &temp);
     if (rc == 0) rc = save_original(&log, &kept);
-    if (rc == 0) rc = note_loss(r, d);
+    if (rc == 0) rc = state_holes(r, d);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = remove_index(r, d->base, ".index");
     if (rc == 0) rc = remove_index(r, d->base, ".timeindex");
@@ -335,6 +344,36 @@ static int replace_segment(struct repair *r, const struct damage *d)
     return rc;
 }
 
+/* ---- Stale segments ---- */
+
+static int remove_stale(const struct repair *r, int64_t base)
+{
+    struct path log = files_segment(r->dir, base, ".log"), kept;
+    int rc = save_original(&log, &kept);
+    if (rc == 0) rc = files_remove_digest(r->fs, r->dir);
+    if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
+    if (rc == 0) rc = files_remove_segment(r->fs, r->dir, base);
+    if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
+    if (rc != 0) return fail("%s: %s", log.text, err_text(rc));
+
+    printf("  done; saved as %s\n", kept.text);
+    return EXIT_OK;
+}
+
+static int repair_stale(struct repair *r)
+{
+    int status = stale_segments_find(r->fs, r->dir, &r->logs, &r->stale);
+    for (uint32_t i = 0; status == EXIT_OK && i < r->stale.count; i++) {
+        printf("%s/%020" PRId64 ".log:\n"
+               "  stale: a compaction has joined it with an earlier segment, and a copy without "
+               "deletions has kept it; no record is lost\n",
+               r->name, r->stale.items[i]);
+        r->damaged++;
+        if (r->yes) status = remove_stale(r, r->stale.items[i]);
+    }
+    return status;
+}
+
 /* ---- Missing segments at the start ---- */
 
 /* Creates a segment that did not exist. */
@@ -343,7 +382,7 @@ static int create_first_segment(struct repair *r, const struct damage *d)
     struct path log = files_segment(r->dir, d->base, ".log");
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION);
     int rc = write_repaired(r, d, &temp);
-    if (rc == 0) rc = note_loss(r, d);
+    if (rc == 0) rc = state_holes(r, d);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = r->fs->ops->rename(r->fs, temp.text, log.text);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
@@ -374,7 +413,7 @@ static int repair_beginning(struct repair *r)
     /* A single empty segment is a valid start of a log. */
     if (rc == 0 && (size > 0 || r->logs.count > 1)) {
         printf("%s/%020" PRId64 ".log:\n", r->name, start);
-        print_gap(&gap);
+        print_gap(r, &gap);
         r->damaged++;
         /* A gap that is too large for one segment remains. */
         if (gap.offset_end - start > INT32_MAX) gap.offset_end = start;
@@ -469,12 +508,40 @@ static int repair_segment(struct repair *r, uint32_t i, struct salvage *s)
     return rc == 0 ? EXIT_OK : fail("%s: %s", path.text, err_text(rc));
 }
 
+/* Removes the files that the broker can rebuild from the log, if they are invalid. */
+static int remove_invalid(const struct repair *r, const struct bases *bases, const char *extension)
+{
+    for (uint32_t i = 0; i < bases->count; i++) {
+        struct path path = files_segment(r->dir, bases->items[i], extension);
+        struct log_dump dump = {.is_silent = true};
+        if (access(path.text, F_OK) != 0) continue;
+        if (!log_dump_path(&dump, path.text) || dump.error_count == 0) continue;
+
+        int rc = files_remove_digest(r->fs, r->dir);
+        if (rc == 0) rc = remove_index(r, bases->items[i], extension);
+        if (rc != 0) return fail("%s: %s", path.text, err_text(rc));
+        printf("%s was invalid and is removed; the broker rebuilds it\n", path.text);
+    }
+    return EXIT_OK;
+}
+
+static int repair_other_files(const struct repair *r)
+{
+    int status = remove_invalid(r, &r->logs, ".index");
+    if (status == EXIT_OK) status = remove_invalid(r, &r->logs, ".timeindex");
+    return status == EXIT_OK ? remove_invalid(r, &r->snapshots, ".snapshot") : status;
+}
+
 static int print_result(const struct repair *r)
 {
     if (r->damaged == 0) {
         printf("%s: no errors found; nothing to do\n", r->name);
         return EXIT_OK;
     }
+    if (r->has_holes)
+        puts("The repaired replica states which offsets it lacks. It fetches them from a replica "
+             "that has them, and does not lead while such a replica may return. If no replica has "
+             "them, they become a known loss of the partition.");
     if (!r->yes) {
         printf("Nothing was changed. If another replica of %s is in sync, do not repair this one: "
                "the broker restores it automatically.\n"
@@ -485,8 +552,8 @@ static int print_result(const struct repair *r)
     }
     char *command = command_of(r, "start");
     printf("%s is repaired. Start the broker: %s\n"
-           "If the partition still has no leader because other replicas are corrupt, run: jackdaw "
-           "partitions recover\n",
+           "If the partition has no leader then, start or repair its other replicas. To give up "
+           "their records instead, run: jackdaw partitions recover\n",
            r->name, command);
     free(command);
     return EXIT_OK;
@@ -497,13 +564,17 @@ int log_repair(const char *directory, bool yes)
     struct repair r = {.fs = fs_real(), .yes = yes};
     int status = identify(&r, directory);
     if (status == EXIT_OK) status = load_directory(&r);
+    if (status == EXIT_OK) status = repair_stale(&r);
     if (status == EXIT_OK) status = repair_beginning(&r);
     struct salvage s = {.epoch = -1};
     for (uint32_t i = 0; status == EXIT_OK && i < r.logs.count; i++)
         status = repair_segment(&r, i, &s);
+    if (status == EXIT_OK && yes && r.damaged > 0) status = repair_other_files(&r);
     if (status == EXIT_OK) status = print_result(&r);
     epochs_close(&r.epochs);
     bases_close(&r.logs);
+    bases_close(&r.stale);
+    bases_close(&r.snapshots);
     bases_close(&r.txn_indexes);
     repair_txns_close(&r.txns);
     free(r.invalid_name);

@@ -11,6 +11,9 @@
  * the next one begins. The original segment is kept beside the new one, with the extension
  * CORRUPT_EXTENSION. The broker ignores such files and deletes them with the topic.
  *
+ * The log states the lost offsets first (journal/format/statement.h), so the cluster does not take
+ * it for complete. Stale segments are removed (stale_segments.h).
+ *
  * After a crash each segment is either the old or the new one. Running the command again completes
  * the repair. */
 #ifndef CLI_LOG_LOG_REPAIR_H

@@ -75,8 +75,6 @@ void repair_txns_on_gap(struct repair_txns *t, const struct salvage_gap *gap)
     }
     for (const struct log_producer *p = t->seen.producers; p != NULL; p = p->hh.next) {
         if (p->first_offset < 0) continue;
-        if (!t->has_doubt || p->first_offset < t->doubt_from) t->doubt_from = p->first_offset;
-        t->has_doubt = true;
         printf("  warning: the transaction of producer %" PRId64 " from offset %" PRId64
                " may have lost records or its marker. Without a marker it takes the outcome of the "
                "producer's next transaction, or hangs; see `jackdaw txn hanging`\n",

@@ -24,8 +24,6 @@ struct repair_txns {
     struct log_txns seen;
     struct restored_marker *restored; /* In offset order. */
     size_t restored_count;
-    bool has_doubt;     /* A transaction may have lost its marker. */
-    int64_t doubt_from; /* The lowest first offset of those. */
 };
 
 /* Reads the .txnindex files with these base offsets, ascending. */

@@ -81,7 +81,8 @@ static void add_logs(const struct selection *s, int32_t broker,
                                     .epoch = p->last_epoch,
                                     .start = p->log_start,
                                     .end = p->log_end,
-                                    .high_watermark = p->high_watermark};
+                                    .high_watermark = p->high_watermark,
+                                    .holes = {p->hole_from, p->hole_end}};
         for (int32_t j = 0; j < p->epochs.count && j < LOG_EPOCHS_MAX; j++) {
             log->epochs[log->epoch_count++] =
                 (struct log_epoch){p->epochs.items[j].epoch, p->epochs.items[j].start_offset};
@@ -322,6 +323,9 @@ static void print_replica(const struct recovery *r, int32_t id)
     if (from < end) snprintf(risk, sizeof risk, "%lld to %lld at most", from, end - 1);
     printf("  %-7d online     %-6d %-10lld %-10lld %s\n", id, one->epoch, (long long)one->start,
            end, risk);
+    if (one->holes.end > 0)
+        printf("          it lacks offsets %lld to %lld, or some of them\n",
+               (long long)one->holes.from, (long long)one->holes.end - 1);
 }
 
 static void print_plan_of(struct pool *pool, const struct recovery *r)

@@ -14,6 +14,7 @@ struct replica_log {
     int64_t end;
     /* The rest is not known of a copy. */
     int64_t high_watermark;
+    struct hole holes; /* From the first to the last one. */
     uint32_t epoch_count;
     struct log_epoch epochs[LOG_EPOCHS_MAX];
 };

@@ -76,6 +76,19 @@ static json_t *corrupt_json(const struct replica_name *replica)
     return message_json(&schema_replica_name, replica);
 }
 
+static void explain_holes(struct why_report *r, const struct replica_holes *h)
+{
+    why_say(r, "%s-%d on broker %d lacks offsets %lld to %lld, or some of them.",
+            why_text(h->topic), h->partition, h->broker, (long long)h->first_offset,
+            (long long)h->last_offset);
+    why_say(r, "  " HOLES_ADVICE);
+}
+
+static json_t *holes_json(const struct replica_holes *holes)
+{
+    return message_json(&schema_replica_holes, holes);
+}
+
 static void explain_copy(struct why_report *r, const struct set_aside *copy)
 {
     const char *topic = why_text(copy->topic);
@@ -101,10 +114,11 @@ static bool explain_replicas(struct why_report *r, const struct replicas_health 
     const char *command = losses_command(&r->pool, h->losses);
     if (command != NULL) why_say(r, "  To review and accept the loss: %s", command);
     EXPLAIN_EACH(r, "corrupt", h->corrupt, explain_corrupt, corrupt_json);
+    EXPLAIN_EACH(r, "holes", h->holes, explain_holes, holes_json);
     EXPLAIN_EACH(r, "set_aside", h->copies, explain_copy, set_aside_json);
     EXPLAIN_EACH(r, "kept", h->kept, explain_kept, kept_json);
     why_not_checked(r, DAMAGE, why_text(h->error));
-    return command != NULL || h->corrupt.count + h->copies.count > 0;
+    return command != NULL || h->corrupt.count + h->holes.count + h->copies.count > 0;
 }
 
 bool explain_damage(struct why_report *r, const char *topic, int32_t partition)

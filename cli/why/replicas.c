@@ -175,6 +175,16 @@ static const char *obstacle_of(const struct subject *s, int32_t id)
     return NULL;
 }
 
+static const char *remedy_of_corruption(const struct subject *s)
+{
+    if (s->p->leader >= 0) return "it fetches the records again from the leader";
+    for (int32_t i = 0; i < s->p->replicas.count; i++) {
+        if (metadata_is_down(&s->r->metadata, s->p->replicas.items[i]))
+            return "start the other replicas; it then fetches the records again";
+    }
+    return "stop it and run `jackdaw log repair`";
+}
+
 /* Returns whether a running broker cannot open its replica. Waiting for it does not help. */
 static bool explain_offline(struct subject *s)
 {
@@ -193,8 +203,8 @@ static bool explain_offline(struct subject *s)
         why_say(s->r,
                 "Broker %d runs, but its replica is offline: search its log for \"%s-%d: \". "
                 "Read that before you stop it: it may have deleted files open. "
-                "After a corrupt batch or a missing segment, stop it and run `jackdaw log repair`.",
-                id, s->topic, s->p->number);
+                "After a corrupt batch or a missing segment, %s.",
+                id, s->topic, s->p->number, remedy_of_corruption(s));
     }
     return is_any;
 }

@@ -77,6 +77,8 @@ enum canary {
     CANARY_history_misses_leader,
     CANARY_history_trusts_epochs,
     CANARY_history_unmatched,
+    CANARY_hole_skipped,
+    CANARY_hole_unstated,
     CANARY_idle_after_removal,
     CANARY_idle_never_joins,
     CANARY_idle_never_silent,

@@ -3,8 +3,10 @@
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "controller/decide/leader_election.h"
+#include "controller/decide/leader_recovery.h"
 #include "controller/decide/partitions.h"
 #include "proto/config/topic_configs.h"
+#include "proto/meta/meta_holes.h"
 
 /* Is another member of the ISR able to lead? */
 static bool has_others(const struct meta_image *image, const struct meta_partition *p, int32_t id)
@@ -28,6 +30,56 @@ static void hand_over_from_full_disk(struct partition_change *c, int32_t id, int
         (void)partition_hand_over(c, successor);
 }
 
+/* c->to.holes must be a copy of the image's. */
+static void set_holes(struct partition_change *c, int32_t id, const struct holes *holes,
+                      struct decision *d)
+{
+    meta_holes_set(c->to.holes, id, holes);
+    struct meta_record *r = decision_add(d, META_HOLES);
+    r->holes.topic_id = c->topic->id;
+    r->holes.partition = c->number;
+    r->holes.broker = id;
+    r->holes.holes = *holes;
+}
+
+/* The offsets that all replicas lack become a known loss. */
+static void give_up_common_holes(struct partition_change *c, struct decision *d)
+{
+    struct holes lost = meta_holes_common(&c->to, &c->to.replicas);
+    if (lost.count == 0) return;
+
+    recovery_add_holes(c, &lost, true);
+    recovery_note_loss(c->image, c->topic, c->number, d);
+    holes_add_all(&lost, meta_holes_entry(&c->to, META_HOLES_LOST));
+    set_holes(c, META_HOLES_LOST, &lost, d);
+}
+
+static void commit_holes(struct partition_change *c, int32_t id, const struct holes *stated,
+                         struct decision *d)
+{
+    struct meta_partition *p = &c->to;
+    const struct holes known = *meta_holes_entry(p, id);
+    if (!holes_equal(stated, &known)) set_holes(c, id, stated, d);
+    give_up_common_holes(c, d);
+
+    /* The last complete log stays eligible: no other one is known to have the remaining records. */
+    struct holes lacking = meta_holes_of(p, id);
+    if (!holes_within(&lacking, &known))
+        partition_remove_from_isr(c, id, p->isr.count + p->elr.count == 1);
+}
+
+static void set_health(struct partition_change *c, int32_t id,
+                       const struct rpc_replica_disk *report)
+{
+    if (report->disk == RPC_DISK_HEALTHY) {
+        (void)id_set_remove(&c->to.offline, id);
+        if (report->successor != META_NOBODY) hand_over_from_full_disk(c, id, report->successor);
+        return;
+    }
+    (void)id_set_add(&c->to.offline, id);
+    partition_remove_from_isr(c, id, report->disk != RPC_DISK_LOST);
+}
+
 static void decide_one(const struct meta_image *image, int32_t id,
                        const struct rpc_replica_disk *report, struct decision *d)
 {
@@ -36,27 +88,37 @@ static void decide_one(const struct meta_image *image, int32_t id,
         meta_partition_find(image, report->topic_id, report->partition);
     if (topic == NULL || p == NULL || !id_set_has(&p->replicas, id)) return;
     if (decision_has_partition(d, report->topic_id, report->partition)) return;
+    if (report->disk == RPC_DISK_SLOW && id_set_has(&p->isr, id) && !has_others(image, p, id))
+        return;
 
     struct partition_change c = partition_change_of(image, topic, report->partition);
-    if (report->disk == RPC_DISK_HEALTHY) {
-        (void)id_set_remove(&c.to.offline, id);
-        if (report->successor != META_NOBODY) hand_over_from_full_disk(&c, id, report->successor);
-        partition_elect(&c);
-        partition_change_end(d, &c, false);
-        return;
+    struct meta_holes holes = {0};
+    uint32_t count = d->count;
+    if (report->is_open && meta_holes_are_enabled(image)) {
+        if (p->holes != NULL) holes = *p->holes;
+        c.to.holes = &holes;
+        commit_holes(&c, id, &report->holes, d);
     }
-    bool is_lost = report->disk == RPC_DISK_LOST;
-    if (!is_lost && id_set_has(&p->isr, id) && !has_others(image, p, id)) return;
-    (void)id_set_add(&c.to.offline, id);
-    partition_remove_from_isr(&c, id, !is_lost);
-    partition_elect(&c);
-    partition_change_end(d, &c, false);
+    /* Its next epoch begins after this decision, so that all its followers know the holes. */
+    bool leads_later = p->leader == id && c.to.leader == META_NOBODY && c.to.isr.count == 0;
+    set_health(&c, id, report);
+    if (!leads_later) partition_elect(&c);
+    partition_change_end(d, &c, d->count > count);
 }
 
-enum finding { FOUND_CORRUPT, FOUND_LOST, FOUND_STALLED, FOUND_HEALTHY, FOUND_FULL, FOUND_COUNT };
+enum finding {
+    FOUND_CORRUPT,
+    FOUND_HOLES,
+    FOUND_LOST,
+    FOUND_STALLED,
+    FOUND_HEALTHY,
+    FOUND_FULL,
+    FOUND_COUNT,
+};
 
 static const char *const FINDING_TEXTS[FOUND_COUNT] = {
     [FOUND_CORRUPT] = "lost (corrupt batch)",
+    [FOUND_HOLES] = "lacking offsets (a log repair)",
     [FOUND_LOST] = "lost (offline log directory or missing records)",
     [FOUND_STALLED] = "stalled (the disk hangs or has no space)",
     [FOUND_HEALTHY] = "healthy again",
@@ -64,6 +126,7 @@ static const char *const FINDING_TEXTS[FOUND_COUNT] = {
 
 static enum finding finding_of(const struct rpc_replica_disk *report)
 {
+    if (report->holes.count > 0 && !report->is_corrupt) return FOUND_HOLES;
     if (report->disk == RPC_DISK_LOST) return report->is_corrupt ? FOUND_CORRUPT : FOUND_LOST;
     if (report->disk == RPC_DISK_SLOW) return FOUND_STALLED;
     return report->successor != META_NOBODY ? FOUND_FULL : FOUND_HEALTHY;

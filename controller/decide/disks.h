@@ -12,7 +12,11 @@
  * the ISR and the ELR and gives up leadership, even if no other replica is left. A replica on a
  * hanging disk is taken out only where another member of the ISR can lead: its log is complete, and
  * waiting for it is better than having no leader. Both stay offline until the broker reports their
- * disk as healthy. The decision is empty if nothing changes. */
+ * disk as healthy. The decision is empty if nothing changes.
+ *
+ * It also commits the holes that a replica states (proto/meta/meta_holes.h). A replica with a new
+ * one leaves the ISR, and the ELR unless it is the last member. The offsets that all replicas lack
+ * become a known loss. */
 void decide_disks(const struct meta_image *image, const struct rpc_msg *request,
                   struct decision *d);
 

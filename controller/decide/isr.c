@@ -4,6 +4,7 @@
 #include "common/text/strbuf.h"
 #include "controller/decide/partitions.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_holes.h"
 
 static int16_t check_members(const struct meta_image *image, const struct meta_partition *p,
                              const struct rpc_isr_change *change)
@@ -25,6 +26,8 @@ static int16_t check_members(const struct meta_image *image, const struct meta_p
             return KAFKA_INELIGIBLE_REPLICA;
         if (id_set_has(&p->offline, member->id)) return KAFKA_INELIGIBLE_REPLICA;
         if (is_joining && (broker->stopping || broker->is_being_fenced))
+            return KAFKA_INELIGIBLE_REPLICA;
+        if (is_joining && meta_holes_are_worse(p, member->id, p->leader))
             return KAFKA_INELIGIBLE_REPLICA;
         if (!CANARY(isr_any_broker_epoch) && broker->epoch != member->broker_epoch)
             return KAFKA_INELIGIBLE_REPLICA;

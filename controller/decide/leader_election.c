@@ -1,6 +1,7 @@
 #include "controller/decide/leader_election.h"
 
 #include "common/base/check.h"
+#include "proto/meta/meta_holes.h"
 
 /* How suitable a replica is as leader, in order of preference. Even the last is better than no
  * leader. */
@@ -34,6 +35,30 @@ int32_t partition_best_candidate(const struct partition_change *c, const struct 
     return best_alive(c, set, FIT_BUT_DRAINED);
 }
 
+bool partition_awaits_holes(const struct partition_change *c, int32_t id)
+{
+    const struct meta_partition *p = &c->to;
+    if (p->holes == NULL) return false;
+
+    struct holes lacking = meta_holes_unreported(p, meta_holes_entry(p, id));
+    for (uint32_t i = 0; i < p->replicas.count; i++) {
+        int32_t other = p->replicas.ids[i];
+        bool is_away = !counts_as_alive(c, other) || id_set_has(&p->offline, other);
+        if (is_away && !holes_within(&lacking, meta_holes_entry(p, other))) return true;
+    }
+    return false;
+}
+
+static int32_t best_eligible(const struct partition_change *c)
+{
+    struct id_set eligible = c->to.elr;
+    for (uint32_t i = 0; i < c->to.elr.count; i++) {
+        int32_t id = c->to.elr.ids[i];
+        if (partition_awaits_holes(c, id)) (void)id_set_remove(&eligible, id);
+    }
+    return best_alive(c, &eligible, FIT_BUT_DRAINED);
+}
+
 void partition_elect(struct partition_change *c)
 {
     struct meta_partition *p = &c->to;
@@ -44,7 +69,7 @@ void partition_elect(struct partition_change *c)
         id = best_alive(c, &p->replicas, FIT_BUT_DRAINED);
     }
     if (id == META_NOBODY) id = best_alive(c, &p->isr, FIT_BUT_STOPPING);
-    if (id == META_NOBODY && p->isr.count == 0) id = best_alive(c, &p->elr, FIT_BUT_DRAINED);
+    if (id == META_NOBODY && p->isr.count == 0) id = best_eligible(c);
     if (id == META_NOBODY) return;
 
     if (id_set_has(&p->isr, id)) {

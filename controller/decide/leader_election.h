@@ -25,4 +25,8 @@ bool partition_hand_over(struct partition_change *c, int32_t to);
 /* The best leader in `set` that is alive and not shutting down; META_NOBODY: there is none. */
 int32_t partition_best_candidate(const struct partition_change *c, const struct id_set *set);
 
+/* Returns whether a replica that is away may have offsets that this one lacks. Only an unclean
+ * election then elects it from the ELR. */
+bool partition_awaits_holes(const struct partition_change *c, int32_t id);
+
 #endif

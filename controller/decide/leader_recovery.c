@@ -9,6 +9,7 @@
 #include "proto/config/schema_keys.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/msg/node/call_registry.h"
 
 static struct log_end_key key_of(struct uuid topic_id, int32_t number, int32_t broker)
@@ -62,6 +63,7 @@ void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t
                                     .epoch_count = report->epoch_count};
     memcpy(e->log.epochs, report->epochs, sizeof e->log.epochs);
     e->had_more = report->had_more;
+    e->holes = report->holes;
     e->untiered_end = report->untiered_end;
 }
 
@@ -94,6 +96,7 @@ int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_ima
     const struct id_set *replicas = &topic->partitions[number].replicas;
     const struct id_set *offline = &topic->partitions[number].offline;
     struct candidate_log logs[META_REPLICAS_MAX];
+    const struct holes *holes[META_REPLICAS_MAX];
     uint32_t count = 0;
     for (uint32_t i = 0; i < replicas->count; i++) {
         int32_t id = replicas->ids[i];
@@ -103,9 +106,17 @@ int32_t log_ends_best_replica(const struct log_ends *ends, const struct meta_ima
         }
         const struct log_end *e = log_ends_find(ends, image, topic->id, number, id);
         if (e == NULL) return META_NOBODY;
+        holes[count] = &e->holes;
         logs[count++] = e->log;
     }
-    return count == 0 ? META_NOBODY : best_log(&topic->partitions[number], logs, count)->broker;
+    if (count == 0) return META_NOBODY;
+
+    ptrdiff_t best = best_log(&topic->partitions[number], logs, count) - logs;
+    for (ptrdiff_t i = 0; i < (ptrdiff_t)count; i++) {
+        bool is_equal = logs[i].epoch == logs[best].epoch && logs[i].end == logs[best].end;
+        if (is_equal && holes_are_worse(holes[best], holes[i])) best = i;
+    }
+    return logs[best].broker;
 }
 
 void log_ends_remove(struct log_ends *ends, const struct meta_image *image, struct uuid topic_id,
@@ -241,6 +252,27 @@ static void add_loss(struct partition_change *c, const struct reports *r, int64_
     if (!CANARY(unclean_unreported)) partition_add_loss(c, loss);
 }
 
+void recovery_add_holes(struct partition_change *c, const struct holes *holes, bool is_certain)
+{
+    for (const struct hole *h = holes->items; h < holes->items + holes->count; h++) {
+        partition_add_loss(c, (struct known_loss){.from_offset = h->from,
+                                                  .end_offset = h->end,
+                                                  .cause = LOSS_HOLE,
+                                                  .is_certain = is_certain});
+    }
+}
+
+/* The elected replica does not wait for the offsets that it lacks. */
+static void give_up_holes(struct partition_change *c, const struct log_end *chosen)
+{
+    if (!meta_holes_are_enabled(c->image)) {
+        recovery_add_holes(c, &chosen->holes, c->to.replicas.count == 1);
+    } else if (partition_awaits_holes(c, chosen->key.broker)) {
+        struct holes holes = meta_holes_unreported(&c->to, &chosen->holes);
+        recovery_add_holes(c, &holes, false);
+    }
+}
+
 void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id,
                          struct election election, struct decision *d)
 {
@@ -250,6 +282,7 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
 
     int64_t from = best_log_loss_offset(r.state, &r.chosen->log, r.logs, r.count);
     if (!is_proven_complete(&r) || knows_of_more(&r)) add_loss(c, &r, from, election, d);
+    give_up_holes(c, r.chosen);
     if (r.chosen->untiered_end > 0)
         partition_add_loss(c, (struct known_loss){.end_offset = r.chosen->untiered_end,
                                                   .cause = LOSS_TIERING,
@@ -316,7 +349,7 @@ void decide_elr_election(const struct meta_image *image, const struct log_ends *
     if (last != NULL) found.best = last;
     bool is_complete = last != NULL || found.report_count == p->elr.count;
     if (found.best == NULL || (!is_complete && !found.is_late)) return;
-    if (decision_is_full(d)) return;
+    if (partition_awaits_holes(&c, found.best->key.broker) || decision_is_full(d)) return;
 
     /* Each eligible log has all committed records, unless it may be an old copy. */
     int32_t id = found.best->key.broker;
@@ -362,7 +395,8 @@ static bool extend_last_known_elr(struct partition_change *c, const struct log_e
     for (uint32_t i = 0; i < before.count; i++) {
         const struct log_end *e =
             log_ends_find(ends, c->image, c->topic->id, c->number, before.ids[i]);
-        if (e != NULL && e->had_more) partition_await_all_replicas(c, before.ids[i]);
+        if (e != NULL && (e->had_more || e->holes.count > 0))
+            partition_await_all_replicas(c, before.ids[i]);
     }
     return c->to.last_known_elr.count > before.count;
 }

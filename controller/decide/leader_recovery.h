@@ -29,6 +29,7 @@ struct log_end {
     struct candidate_log log;
     bool had_more;     /* Records are missing: corruption or deleted files. */
     int64_t untiered_end; /* As in struct rpc_log_end. */
+    struct holes holes;
     uint64_t since_ms; /* When this incarnation first reported. */
     uint64_t repeated_since_ms; /* Its first report after the last silence. */
     uint64_t last_ms;
@@ -99,6 +100,9 @@ struct election {
  * committed record can be missing (DESIGN 6.16). The replica must have reported. */
 void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id,
                          struct election election, struct decision *d);
+
+/* Records each hole as a loss. */
+void recovery_add_holes(struct partition_change *c, const struct holes *holes, bool is_certain);
 
 /* Follows an election that loses committed records. For _schemas, it sets TOPIC_REGISTRY_LOSS. */
 void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,

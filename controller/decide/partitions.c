@@ -6,6 +6,7 @@
 #include "controller/decide/leader_election.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/meta/trim.h"
 #include "proto/msg/node/call_registry.h"
 
@@ -144,6 +145,20 @@ static void remove_all(struct id_set *from, const struct id_set *away)
     for (uint32_t i = 0; i < away->count; i++) (void)id_set_remove(from, away->ids[i]);
 }
 
+/* Whether a replica that is to be removed may still pass on offsets that the remaining ones lack.
+ * An unclean election has given up those of a replica that is down. */
+static bool awaits_missing_offsets(const struct partition_change *c, const struct id_set *remaining)
+{
+    const struct meta_partition *p = &c->to;
+    struct holes lacking = meta_holes_common(p, remaining);
+    for (uint32_t i = 0; lacking.count > 0 && i < p->removing.count; i++) {
+        int32_t id = p->removing.ids[i];
+        bool is_awaited = counts_as_alive(c, id) || meta_holes_unreported(p, &lacking).count > 0;
+        if (is_awaited && !holes_within(&lacking, meta_holes_entry(p, id))) return true;
+    }
+    return false;
+}
+
 /* KIP-455: when all added replicas are in sync, the old ones are removed. */
 static void maybe_complete_reassignment(struct partition_change *c)
 {
@@ -159,6 +174,7 @@ static void maybe_complete_reassignment(struct partition_change *c)
     if (in_sync.count == 0 || in_sync.count < min) return;
     bool lowers_isr = in_sync.count < p->isr.count && in_sync.count < target.count;
     if (lowers_isr && p->move_reason != META_MOVE_NONE && !CANARY(balancer_lowers_isr)) return;
+    if (awaits_missing_offsets(c, &in_sync)) return;
 
     if (p->leader != META_NOBODY && id_set_has(&p->removing, p->leader)) {
         int32_t next = partition_best_candidate(c, &in_sync);
@@ -191,6 +207,21 @@ static void maybe_replace_drained_leader(struct partition_change *c)
     if (p->leader == META_NOBODY || p->successor.count > 0 || !counts_as_drained(c, p->leader))
         return;
     (void)partition_hand_over(c, META_NOBODY);
+}
+
+/* A leader with a hole hands over to a follower from which it can fetch the missing records. */
+static void maybe_replace_lacking_leader(struct partition_change *c)
+{
+    const struct meta_partition *p = &c->to;
+    if (p->holes == NULL || p->leader == META_NOBODY || p->successor.count > 0) return;
+
+    int32_t best = p->leader;
+    for (uint32_t i = 0; i < p->isr.count; i++) {
+        int32_t id = p->isr.ids[i];
+        bool is_fit = counts_as_alive(c, id) && !counts_as_stopping(c, id) && id != c->draining;
+        if (is_fit && meta_holes_are_worse(p, best, id)) best = id;
+    }
+    if (best != p->leader) (void)partition_hand_over(c, best);
 }
 
 void partition_write(struct decision *d, struct uuid topic_id, int32_t number,
@@ -269,6 +300,7 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     maybe_complete_reassignment(c);
     maybe_end_balancer_move(c);
     maybe_end_handover(c);
+    maybe_replace_lacking_leader(c);
     maybe_replace_stopping_leader(c);
     maybe_replace_drained_leader(c);
     prune_offline(&c->to);

@@ -24,6 +24,8 @@
  *   - A drained broker stays in the ISR and leads only where no other replica can. When another
  *     replica can lead, the drained broker is asked to hand over.
  *   - A replica whose disk failed or hangs is in no ISR and leads nothing (disks.h).
+ *   - A replica with a hole leads only until one that has those offsets is in sync. A reassignment
+ *     waits until the remaining replicas have them (proto/meta/meta_holes.h).
  *   - A partition that is being reassigned has its old and its new replicas until the new ones are
  *     in sync. A move of the balancer also keeps an old replica that is in sync until all others
  *     are.

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "controller/decide/leader_election.h"
 #include "controller/decide/partitions.h"
 #include "proto/config/topic_configs.h"
 #include "proto/meta/meta_terms.h"
@@ -58,6 +59,7 @@ static struct replicas_found inspect_replicas(const struct meta_image *image,
                                               uint64_t now_ms)
 {
     const struct meta_partition *p = &topic->partitions[number];
+    const struct partition_change c = partition_change_of(image, topic, number);
     struct replicas_found found = {0};
     for (uint32_t i = 0; i < p->replicas.count; i++) {
         int32_t id = p->replicas.ids[i];
@@ -74,7 +76,7 @@ static struct replicas_found inspect_replicas(const struct meta_image *image,
         bool is_silent = now_ms - e->last_ms > LOG_END_SILENCE_MS;
         uint64_t waited_ms = is_silent ? 0 : now_ms - e->repeated_since_ms;
         if (waited_ms > found.waited_ms) found.waited_ms = waited_ms;
-        found.has_eligible |= is_eligible;
+        found.has_eligible |= is_eligible && !partition_awaits_holes(&c, id);
     }
     CHECK(found.live_count > 0);
     return found;

@@ -340,6 +340,7 @@ static void on_record(struct reading *r, uint32_t position)
     case META_MIRROR_TOPIC: on_mirror_topic(r, position); return;
     case META_MIRROR_REWIND:
     case META_TRIM:
+    case META_HOLES:
     case META_TIER:
     case META_PRODUCER_IDS: return;
     case META_SECURITY_KINDS: note_other(r, HISTORY_SECURITY); return;

@@ -14,7 +14,6 @@
 #define SEGMENT_NAME_MAX 64
 #define CHECKPOINT_NAME "leader-epoch-checkpoint"
 #define CHECKPOINT_MAX ((size_t)16 * 1024 * 1024)
-#define REPAIRED_NAME ".jackdaw-repaired" /* journal/repaired.h */
 #define DIGEST_NAME ".jackdaw-digest" /* digest.h */
 
 struct path {

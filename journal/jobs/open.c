@@ -5,17 +5,18 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 #include "common/log_bursts.h"
 #include "journal/format/contents_files.h"
 #include "journal/format/salvage.h"
 #include "journal/jobs/jobs.h"
 #include "journal/jobs/open_work.h"
 #include "journal/kept_epoch.h"
-#include "journal/repaired.h"
 
 /* At the end of a log that survived a process crash, this many bytes are validated by checksum. A
  * crash can leave only one write incomplete, so this is more than enough, and it is cheap. */
 #define FINAL_BYTES (256u * 1024)
+#define STALE ": that one may be stale, as after rsync without --delete"
 #define MISPLACED "the offsets conflict with adjacent batches"
 
 /* The state of the validation of one segment. */
@@ -172,7 +173,7 @@ static int on_corrupt(struct inspection *x, const struct scan *s, uint64_t at, b
                    ": %.60s",
                    path.text, at, x->size, x->c->end_offset, what);
     x->is_truncated = o->has_truncated = true;
-    return o->dropped_valid ? 0 : find_valid_after(x, at, &o->dropped_valid);
+    return o->drops_valid ? 0 : find_valid_after(x, at, &o->drops_valid);
 }
 
 /* A process crash leaves part of a batch at the end of the file. If valid batches follow in a log
@@ -432,6 +433,15 @@ static int repair_indexes(struct inspection *x, struct found_segment *out)
     return 0;
 }
 
+static bool has_later_data(const struct inspection *x)
+{
+    const struct open_work *o = x->o;
+    for (uint32_t i = o->segment_count; i < o->logs.count; i++) {
+        if (open_segment_has_data(o, x->fs, o->logs.items[i])) return true;
+    }
+    return false;
+}
+
 /* Truncates the log after the last valid batch. Syncs it if it may contain data that was never
  * synced. */
 static int repair_log(struct inspection *x)
@@ -439,7 +449,10 @@ static int repair_log(struct inspection *x)
     struct open_work *o = x->o;
     struct fs *fs = x->fs;
     int rc = 0;
-    if (x->is_truncated && o->dropped_valid) rc = open_keep_tail(o, fs, x->file, x->c, x->size);
+    if (x->is_truncated && (o->drops_valid || has_later_data(x)))
+        rc = open_state_missing_end(o, fs, x->c->end_offset);
+    if (rc == 0 && x->is_truncated && o->drops_valid)
+        rc = open_keep_tail(o, fs, x->file, x->c, x->size);
     if (rc == 0 && x->is_truncated) rc = fs->ops->truncate(fs, x->file, x->c->size);
     bool needs_sync = o->options.sync_writes || !o->options.is_complete;
     bool past_point = x->next_base > o->options.recovery_point;
@@ -532,14 +545,14 @@ static int inspect(struct open_work *o, struct fs *fs, uint32_t i, bool *truncat
     bool may_truncate = o->options.truncates_corrupt;
     may_truncate = may_truncate || (!o->options.is_complete && o->options.recovery_point >= 0 &&
                                     may_end_at(o, out->c.end_offset));
-    if (overlap || (hole && !x.is_truncated && !may_truncate)) {
+    if ((overlap && !o->options.truncates_corrupt) || (hole && !x.is_truncated && !may_truncate)) {
         rc = work_fail(&o->w, -ERR_CORRUPT,
                        "%s ends at offset %" PRId64 " but the next segment begins at %" PRId64
-                       "; nothing was changed",
-                       path.text, out->c.end_offset, x.next_base);
+                       "%s; nothing was changed",
+                       path.text, out->c.end_offset, x.next_base, overlap ? STALE : "");
         goto out;
     }
-    if (hole && !x.is_truncated) {
+    if ((hole || overlap) && !x.is_truncated) {
         (void)snprintf(o->report, sizeof o->report,
                        "%.380s: ends at offset %" PRId64 "; segments from offset %" PRId64
                        " onward were removed",
@@ -588,7 +601,6 @@ static int inspect_all(struct open_work *o, struct fs *fs)
     }
     /* Removes the segments past the truncation, newest first, so that a crash leaves no gap. */
     for (uint32_t i = o->logs.count; i > o->segment_count; i--) {
-        o->dropped_valid = o->dropped_valid || open_segment_has_data(o, fs, o->logs.items[i - 1]);
         int rc = open_drop_segment(o, fs, o->logs.items[i - 1]);
         if (rc < 0)
             return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);
@@ -716,19 +728,9 @@ static void open_run(struct fs *fs, struct job *job)
     set_durable(o, fs);
 }
 
-bool journal_dropped_valid(const struct journal *j)
+struct log_statement journal_statement(const struct journal *j)
 {
-    return j->dropped_valid;
-}
-
-int64_t journal_repaired_ms(const struct journal *j)
-{
-    return j->repaired_ms;
-}
-
-int64_t journal_repaired_from(const struct journal *j)
-{
-    return j->repaired_from;
+    return j->statement != NULL ? *j->statement : (struct log_statement){0};
 }
 
 int64_t journal_truncated_ms(const struct journal *j)
@@ -780,9 +782,10 @@ static unsigned open_finish(struct journal *j, struct work *w)
         return JOURNAL_EVENT_OPENED;
     }
     report(j, o);
-    j->dropped_valid = o->dropped_valid;
-    j->repaired_ms = o->repaired_ms;
-    j->repaired_from = o->repaired_from;
+    if (!statement_is_empty(&o->statement)) {
+        j->statement = zeroed(sizeof *j->statement);
+        *j->statement = o->statement;
+    }
     if (o->has_truncated) j->truncated_ms = env_wall_ms(j->env);
     for (uint32_t i = 0; i < o->segment_count; i++) {
         struct segment *s = journal_push_segment(j, o->segments[i].c);

@@ -6,10 +6,8 @@
 
 #include "common/base/check.h"
 #include "common/base/grow.h"
-#include "common/text/text.h"
 #include "journal/format/kept.h"
 #include "journal/jobs/open_work.h"
-#include "journal/repaired.h"
 
 static bool ends_with(const char *name, const char *tail)
 {
@@ -29,7 +27,7 @@ static void visit(void *arg, const struct fs_entry *entry)
     o->entry_count++;
     digest_view_add(&o->view, entry);
     o->has_checkpoint = o->has_checkpoint || strcmp(entry->name, CHECKPOINT_NAME) == 0;
-    o->is_repaired = o->is_repaired || strcmp(entry->name, REPAIRED_NAME) == 0;
+    o->has_statement = o->has_statement || strcmp(entry->name, STATEMENT_NAME) == 0;
     int32_t kept_epoch = kept_epoch_of(entry->name);
     if (kept_epoch < o->kept_epoch) o->kept_epoch = kept_epoch;
 
@@ -120,6 +118,14 @@ static int32_t last_stored_epoch(const struct open_work *o, struct fs *fs)
     return epoch < 0 ? 0 : epoch;
 }
 
+int open_state_missing_end(struct open_work *o, struct fs *fs, int64_t offset)
+{
+    o->statement.lacks_end = true;
+    o->statement.end = offset;
+    int rc = o->options.stores_statement ? statement_store(fs, o->w.dir, &o->statement) : 0;
+    return rc == -ERR_FULL ? 0 : rc; /* Retention frees space only in a log that is open. */
+}
+
 int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
 {
     int rc = 0;
@@ -155,14 +161,13 @@ int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file, const 
  * crash is recognized again. */
 static int remove_all_segments(struct open_work *o, struct fs *fs)
 {
-    int rc = 0;
+    int rc = open_state_missing_end(o, fs, o->options.start_offset);
     for (uint32_t i = o->logs.count; rc == 0 && i > 0; i--) {
         rc = open_drop_segment(o, fs, o->logs.items[i - 1]);
     }
     if (rc == 0) rc = files_sync_names(fs, o->w.dir, false);
     if (rc < 0) return work_fail(&o->w, rc, "cannot remove a truncated segment in %s", o->w.dir);
     o->logs.count = 0;
-    o->dropped_valid = true;
     return 0;
 }
 
@@ -192,21 +197,6 @@ static int check_first_segment(struct open_work *o, struct fs *fs)
     return remove_all_segments(o, fs);
 }
 
-/* The file only informs operators, so an error does not prevent opening the log. */
-void repaired_load(struct fs *fs, const char *dir, int64_t *wall_ms, int64_t *offset)
-{
-    struct file *file = NULL;
-    *wall_ms = *offset = 0;
-    if (fs->ops->open(fs, files_named(dir, REPAIRED_NAME).text, FS_READ, &file) < 0) return;
-
-    uint8_t text[sizeof "9223372036854775807"];
-    size_t size = 0;
-    if (fs->ops->changed(fs, file, wall_ms) < 0) *wall_ms = 0;
-    if (fs->ops->pread(fs, file, text, sizeof text, 0, &size) < 0) size = 0;
-    if (!text_to_i64(slice_of(text, size), offset) || *offset < 0) *offset = 0;
-    fs->ops->close(fs, file);
-}
-
 int open_list(struct open_work *o, struct fs *fs)
 {
     const char *dir = o->w.dir;
@@ -224,7 +214,8 @@ int open_list(struct open_work *o, struct fs *fs)
                          "%s/%s is not a valid segment file; nothing was changed", dir,
                          o->invalid_name);
     }
-    if (o->is_repaired) repaired_load(fs, dir, &o->repaired_ms, &o->repaired_from);
+    if (o->has_statement) rc = statement_load(fs, dir, &o->statement);
+    if (rc < 0) return work_fail(&o->w, rc, "cannot read %s/%s", dir, STATEMENT_NAME);
     bases_sort(&o->logs);
     bases_sort(&o->swaps);
     rc = remove_leftovers(o, fs);

@@ -5,6 +5,7 @@
 
 #include "journal/format/kept.h"
 #include "journal/format/scan.h"
+#include "journal/format/statement.h"
 #include "journal/state/state.h"
 
 #define NAME_MAX_BYTES 256
@@ -67,11 +68,10 @@ struct open_work {
     struct kept_tail kept_tail; /* The tail that was kept, ... */
     uint64_t kept_bytes;        /* ... and its size. */
     bool is_tail_lost;          /* The disk had no space for it. */
-    bool dropped_valid;        /* Valid batches followed the truncated ones. */
-    bool has_truncated;        /* Recovery has removed an incomplete or corrupt batch. */
-    bool is_repaired;          /* The directory has REPAIRED_NAME, ... */
-    int64_t repaired_ms;       /* ... which was written then, ... */
-    int64_t repaired_from;     /* ... with this offset. */
+    struct log_statement statement;
+    bool has_statement; /* The directory has its file. */
+    bool drops_valid;   /* Valid batches follow the truncated ones. */
+    bool has_truncated; /* Recovery has removed an incomplete or corrupt batch. */
     /* The first batch whose leader epoch is too high; `at` is UINT64_MAX if there is none. */
     struct {
         int64_t segment_base;
@@ -86,6 +86,9 @@ MUST_USE int open_list(struct open_work *o, struct fs *fs);
 
 /* Whether the segment's log is not empty. */
 bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t base);
+
+/* States that the log lacks its records from `offset` on. It precedes their removal. */
+MUST_USE int open_state_missing_end(struct open_work *o, struct fs *fs, int64_t offset);
 
 /* Takes a segment out of the log. It is kept (kept.h), unless the owner knows that other replicas
  * have its records. The caller syncs the directory. */

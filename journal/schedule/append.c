@@ -115,6 +115,7 @@ void journal_close(struct journal *j, bool world_is_gone)
     free(j->cleaning);
     free(j->clean_report);
     free(j->corruption);
+    free(j->statement);
     ended_close(&j->ended);
     epochs_close(&j->epochs);
     tail_close(&j->tail);

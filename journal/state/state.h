@@ -252,11 +252,9 @@ struct journal {
     bool is_clean_held;                /* journal_clean_is_held(). */
     bool is_swapping;
     int fail_rc;          /* journal_fail_rc(). */
-    int64_t repaired_ms;  /* journal_repaired_ms(). */
-    int64_t repaired_from; /* journal_repaired_from(). */
+    struct log_statement *statement; /* journal_statement(). Owned. NULL: it is empty. */
     int64_t truncated_ms; /* journal_truncated_ms(). */
     int32_t kept_epoch;   /* journal_kept_epoch(). */
-    bool dropped_valid;   /* journal_dropped_valid(). */
     bool is_uncleanable;  /* A batch is corrupt; the log is not compacted until it is gone. */
     char *clean_report;
     bool clean_was_full; /* journal_clean_was_full(). */

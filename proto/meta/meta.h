@@ -29,6 +29,7 @@
 #include "common/base/err.h"
 #include "common/base/hash_table.h"
 #include "proto/meta/history.h"
+#include "proto/meta/holes.h"
 #include "proto/meta/known_loss.h"
 #include "proto/meta/meta_mirror.h"
 #include "proto/meta/meta_security.h"
@@ -177,6 +178,7 @@ enum meta_kind {
     META_MIRROR_TOPIC = 28,  /* The complete state of a mirrored topic, without its offsets. */
     META_MIRROR_REWIND = 29, /* The rewind offset of one partition. */
     META_TRIM = 35,          /* A higher trim of one partition (trim.h). Level 8. */
+    META_HOLES = 38,         /* The offsets that one replica lacks (meta_holes.h). Level 8. */
 };
 
 /* Why replicas move. The values are stored. */
@@ -315,6 +317,12 @@ struct meta_record {
             int32_t accepted_epoch; /* It accepts the losses up to this one; 0: none. */
             bool was_synced;
         } partition;
+        struct {
+            struct uuid topic_id;
+            int32_t partition;
+            int32_t broker; /* A replica, or META_HOLES_LOST. */
+            struct holes holes;
+        } holes;
         struct {
             int8_t type; /* Kafka's: 2 topic, 4 broker ("" is the cluster's default), 32 group. */
             struct slice name;
@@ -466,6 +474,7 @@ struct meta_partition {
     /* While the ISR is empty: the topic had flush.messages=1 when the last member left. */
     bool was_synced;
     struct known_losses *losses; /* Owned. NULL: it never had one. */
+    struct meta_holes *holes;    /* Owned. NULL: no replica has one (meta_holes.h). Level 8. */
     /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */
     int32_t move_reason;    /* Of the balancer's reassignment in progress; 0: none, or a user's. */
     int64_t assigned_ms;    /* When a user last chose its replicas, by the wall clock; 0: never. */

@@ -6,6 +6,7 @@
 
 #include "common/base/check.h"
 #include "proto/meta/meta.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/meta/meta_internal.h"
 
 /* The text of the last error. It is thread-local, so that callers need not free it. No decision
@@ -311,6 +312,9 @@ const char *meta_record_fault(const struct meta_record *r)
     case META_VOTERS: return voters_fault(r);
     case META_TIER: return tier_fault(r);
     case META_TRIM: return r->trim.offset > 0 ? NULL : fail("the offset of a trim is not positive");
+    case META_HOLES:
+        if (r->holes.partition >= 0 && holes_are_valid(&r->holes.holes)) return NULL;
+        return fail("the holes of partition %d are invalid", r->holes.partition);
     case META_BUCKET: return r->bucket.id != 0 ? NULL : fail("the bucket id is 0");
     case META_SECURITY_KINDS: return meta_security_record_fault(r);
     case META_MIRROR_KINDS: return meta_mirror_record_fault(r);
@@ -324,6 +328,16 @@ static const char *missing_partition(const struct meta_image *image, struct uuid
 {
     if (meta_partition_find(image, id, number) != NULL) return NULL;
     return fail("topic id %s has no partition %d", id_text(&id).text, number);
+}
+
+static const char *holes_conflict(const struct meta_image *image, const struct meta_record *r)
+{
+    const struct meta_partition *p =
+        meta_partition_find(image, r->holes.topic_id, r->holes.partition);
+    int32_t id = r->holes.broker;
+    if (p != NULL && (id == META_HOLES_LOST || id_set_has(&p->replicas, id))) return NULL;
+    return fail("topic id %s has no partition %d on broker %d", id_text(&r->holes.topic_id).text,
+                r->holes.partition, id);
 }
 
 const char *meta_conflict(const struct meta_image *image, const struct meta_record *r)
@@ -372,6 +386,7 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
         return fail("topic %.*s does not exist", TEXT(r->config.name));
     case META_TIER: return missing_partition(image, r->tier.topic_id, r->tier.partition);
     case META_TRIM: return missing_partition(image, r->trim.topic_id, r->trim.partition);
+    case META_HOLES: return holes_conflict(image, r);
     case META_SECURITY_KINDS: return meta_security_conflict(&image->security, r);
     case META_MIRROR_KINDS: return meta_mirror_conflict(image, r);
     case META_BUCKET:
@@ -540,6 +555,7 @@ static const char *check_next(const struct meta_image *image, const struct meta_
         return fail("producer ids below %lld are already allocated",
                     (long long)image->next_producer_id);
     case META_NOOP:
+    case META_HOLES:
     case META_FEATURE:
     case META_TOPIC:
     case META_TOPIC_DELETED:

@@ -8,6 +8,7 @@
 #include "common/base/grow.h"
 #include "proto/meta/meta.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/meta/meta_internal.h"
 #include "proto/meta/topic_names.h"
 #include "proto/meta/trim.h"
@@ -253,6 +254,8 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         const struct histories before = meta_histories(old);
         meta_history_apply(image, old, r, &next);
         trim_inherit(old, &before, r, &next);
+        next.holes = old->holes;
+        meta_holes_prune(&next);
         derive_isr_exits(old, &next);
         note_election(image, old, r);
     }
@@ -260,6 +263,14 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
     topic->partitions[number] = next;
     count_partition(image, topic, &topic->partitions[number], 1);
     if (topic->mirror != NULL) meta_mirror_on_partition(topic, number);
+}
+
+static void apply_holes(struct meta_image *image, const struct meta_record *r)
+{
+    struct meta_partition *p = meta_partition_find(image, r->holes.topic_id, r->holes.partition);
+    if (p->holes == NULL) p->holes = meta_allocate(sizeof *p->holes);
+    meta_holes_set(p->holes, r->holes.broker, &r->holes.holes);
+    meta_holes_prune(p);
 }
 
 static void apply_tier(struct meta_image *image, const struct meta_record *r)
@@ -284,6 +295,7 @@ static void free_topic(struct meta_topic *topic)
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].tier);
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].ancestors);
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].losses);
+    for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].holes);
     if (topic->mirror != NULL) free(topic->mirror->rewind_offsets);
     if (topic->mirror != NULL) free(topic->mirror->cut_offsets);
     if (topic->mirror != NULL) free(topic->mirror->logs);
@@ -448,6 +460,7 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
         if (r->producer_ids.skipped != 0) image->skipped_producer_ids = r->producer_ids.skipped;
         return;
     case META_VOTERS: apply_voters(image, r); return;
+    case META_HOLES: apply_holes(image, r); return;
     case META_TIER: apply_tier(image, r); return;
     case META_TRIM:
         meta_partition_find(image, r->trim.topic_id, r->trim.partition)->trim = r->trim.offset;

@@ -14,6 +14,7 @@
 #include "common/base/crc32c.h"
 #include "proto/meta/meta.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/meta/meta_internal.h"
 #include "proto/meta/meta_ring.h"
 
@@ -221,6 +222,12 @@ static void visit_topic(const struct meta_topic *t, const struct visitor *v)
     for (uint32_t i = 0; i < t->partition_count; i++) {
         r = record_of_partition(t, i);
         v->visit(v->context, t->partitions[i].changed_index, &r);
+        const struct meta_holes *m = t->partitions[i].holes;
+        for (uint32_t k = 0; m != NULL && k < m->count; k++) {
+            r = (struct meta_record){
+                META_HOLES, .holes = {t->id, (int32_t)i, m->items[k].broker, m->items[k].holes}};
+            v->visit(v->context, 0, &r);
+        }
         if (t->partitions[i].tier == NULL) continue;
 
         r = (struct meta_record){META_TIER, .tier = {t->id, (int32_t)i, *t->partitions[i].tier}};

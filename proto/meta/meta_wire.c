@@ -109,6 +109,12 @@ RECORD(partition,
     PB_ARRAY(earlier_trims, earlier_trim_count, earlier_trim),
     PB_NUMBER(assigned_ms))
 
+RECORD(holes,
+    PB_UUID(topic_id),
+    PB_RANGE(partition, 0, INT32_MAX),
+    PB_NUMBER(broker),
+    PB_STRUCT(holes, hole_set))
+
 RECORD(config,
     PB_RANGE(type, 0, INT8_MAX),
     PB_TEXT(name, META_NAME_MAX),
@@ -279,6 +285,7 @@ PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     X(TOPIC,          topic)          \
     X(TOPIC_DELETED,  topic_deleted)  \
     X(PARTITION,      partition)      \
+    X(HOLES,          holes)          \
     X(CONFIG,         config)         \
     X(PRODUCER_IDS,   producer_ids)   \
     X(VOTERS,         voters)         \
@@ -329,6 +336,7 @@ static int32_t level_of_record(const struct meta_record *r)
     if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;
     if (r->kind == META_TRIM || (r->kind == META_PARTITION && r->partition.has_trim))
         return META_LEVEL_HISTORY;
+    if (r->kind == META_HOLES) return META_LEVEL_HISTORY;
     if (r->kind == META_TIER || r->kind == META_BUCKET) return META_LEVEL_TIER;
     if (r->kind == META_CONFIG && r->config.type == META_CONFIG_CLIENT_METRICS)
         return META_LEVEL_SHARE;

@@ -237,6 +237,13 @@ PB_TABLE(tier_state, struct meta_tier, Pb__TierState,
     PB_NUMBER(takeover),
     PB_NUMBER(origin_bits))
 
+PB_TABLE(hole, struct hole, Pb__Hole,
+    PB_NUMBER(from),
+    PB_NUMBER(end))
+
+PB_TABLE(hole_set, struct holes, Pb__HoleSet,
+    PB_ARRAY(items, count, hole))
+
 /* Both RPC_ALTER_TIERS and META_BUCKET contain it. */
 PB_TABLE(generation, struct meta_generation, Pb__Generation,
     PB_NUMBER(number),

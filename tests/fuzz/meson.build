@@ -19,6 +19,7 @@ fuzzed = {
   'journal_aborted': [journal, common],
   'journal_digest': [journal, common],
   'journal_index': [journal, common],
+  'journal_statement': [journal, meta, common],
   'jwks': [sasl_signer, security, proto, crypto, common],
   'jwt': [sasl_signer, security, proto, crypto, common],
   'kafka_batch': [proto, common],

@@ -219,7 +219,8 @@ static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_
     cluster_options_no_faults(options);
     if (scenario == SCENARIO_MISTAKES_TRANSACTIONS || scenario == SCENARIO_LOST_LOGS)
         cluster_options_transactions(options);
-    for (uint32_t i = 0; i < options->topic_count && scenario == SCENARIO_MISTAKES_ONE_REPLICA; i++)
+    bool is_alone = scenario == SCENARIO_MISTAKES_ONE_REPLICA || scenario == SCENARIO_FLIPPED_BITS;
+    for (uint32_t i = 0; i < options->topic_count && is_alone; i++)
         options->replication_factor[i] = options->topic_min_isr[i] = 1;
     if (scenario >= SCENARIO_MISTAKES_TIERED || scenario == SCENARIO_TIERED_COPY) {
         cluster_options_tiered(options);
@@ -235,6 +236,8 @@ static void set_mistakes_scenario(enum canary_scenario scenario, struct cluster_
     }
     if (scenario == SCENARIO_OLD_CONTROLLERS)
         options->mistake_kinds = 1u << MISTAKE_old_controllers;
+    if (scenario == SCENARIO_FLIPPED_BITS)
+        options->mistake_kinds = UINT64_C(1) << MISTAKE_flipped_bits;
     if (scenario == SCENARIO_CLUSTER_COPY || scenario == SCENARIO_TIERED_COPY)
         options->mistake_kinds = 1u << MISTAKE_cluster_copy;
     options->acked_min = 0;

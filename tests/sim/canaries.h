@@ -280,6 +280,8 @@
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
       3, "recovery truncates at a corrupt batch and reports a complete log") \
+    X(hole_unstated, FLIPPED_BITS, \
+      1, "a log that `log repair` has left with a hole counts as complete") \
     X(lead_unvoted, DEFAULT, \
       7, "Raft: a candidate leads without being elected") \
     X(groups_commit_early, CLASSIC_GROUPS, \
@@ -421,7 +423,8 @@ enum canary_scenario {
     SCENARIO_MISTAKES_TRANSACTIONS,
     SCENARIO_MISTAKES_ONE_REPLICA,
     SCENARIO_UNCLEAN,         /* Only lagging replicas, and their automatic elections. */
-    SCENARIO_OLD_CONTROLLERS, /* These three make only that mistake. */
+    SCENARIO_OLD_CONTROLLERS, /* These four make only that mistake. */
+    SCENARIO_FLIPPED_BITS,
     SCENARIO_CLUSTER_COPY,
     SCENARIO_TIERED_COPY,
     SCENARIO_MISTAKES_TIERED,

@@ -80,7 +80,7 @@ test('store', executable('test_store', 'common/test_store.c', 'common/test_store
 # An image that grows decision by decision.
 decide_fixture = static_library('decide_fixture', files('controller/decide_fixture.c'),
   include_directories: root)
-foreach name : ['brokers', 'configs', 'deleted_topics', 'disks', 'drain', 'features', 'handovers',
+foreach name : ['brokers', 'configs', 'deleted_topics', 'disks', 'drain', 'features', 'handovers', 'holes',
                 'isr', 'leader_recovery', 'losses', 'mirrors', 'quorum_recovery', 'reassign', 'replay', 'slices', 'tiers', 'topics', 'trims']
   test('decide_' + name, executable('test_decide_' + name, 'controller/test_decide_@0@.c'.format(name),
     include_directories: root, c_args: unit_args, dependencies: criterion,

@@ -7,6 +7,7 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/retention.h"
 #include "common/base/check.h"
@@ -289,6 +290,9 @@ void partition_log_size(struct partition *p, struct op *op)
         op->log_size.future_dir = DIR_NONE;
     op->log_size.future_waits = mover_waits_for_space(p);
     op->log_size.is_corrupt = p->corruption.is_detected;
+    struct holes holes = holes_statement(p).holes;
+    op->log_size.hole_from = holes.items[0].from;
+    op->log_size.hole_end = holes.count > 0 ? holes.items[holes.count - 1].end : 0;
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);
     op->log_size.remote_only_bytes = remote_only_bytes(p);
     op->log_size.lag = lag > 0 ? lag : 0;

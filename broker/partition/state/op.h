@@ -177,6 +177,7 @@ struct op {
             int64_t future_lag;
             bool future_waits; /* For free space. */
             bool is_corrupt;
+            int64_t hole_from, hole_end; /* Of the first and the last hole. */
             uint32_t epoch_count;
             struct log_epoch *epochs; /* Only without a leader. The home shard frees them. */
             /* Also without a replica, if wants_copies was set. The home shard frees them. */

@@ -154,6 +154,7 @@ struct partition {
     struct partition_corruption corruption;
     struct partition_loss loss;
     struct rescue *rescue; /* NULL unless the failure is FAILURE_REMOVED. */
+    struct partition_holes *holes; /* NULL: its log has stated nothing. */
     struct partition_first_sync first_sync;
     struct partition_shared_sync shared_sync;
     struct partition_cleaner cleaner;

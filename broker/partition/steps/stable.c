@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/holes.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
@@ -100,7 +101,10 @@ int64_t partition_visible_end(const struct partition *p, const struct op *op)
     bool is_consumer = op->group->replica_id == OP_OF_CONSUMER;
     if (!is_consumer || CANARY(fetch_uncommitted)) return p->replica.written;
     if (CANARY(follower_uncommitted) && !partition_leads(p)) return p->replica.written;
-    return op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
+
+    int64_t end = op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
+    int64_t hole = holes_readable_end(p, op->fetch.offset);
+    return hole < end ? hole : end;
 }
 
 bool partition_gets_gaps(const struct partition *p)

@@ -11,6 +11,7 @@
 #include "broker/partition/storage/config.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
@@ -70,6 +71,7 @@ struct move_job {
     /* For directories. */
     struct uuid topic_id;
     struct histories histories; /* What the replica has recorded. */
+    struct log_statement holes;
     char from[FS_PATH_MAX];
     char to[FS_PATH_MAX];
 };
@@ -141,6 +143,7 @@ static void run_swap(struct fs *fs, struct job *job)
     char mark[FS_PATH_MAX + 32], parent[FS_PATH_MAX];
     (void)snprintf(mark, sizeof mark, "%s/" DIR_MOVED_FILE, x->from);
     int rc = x->histories.count > 0 ? recorded_history_write(fs, x->from, &x->histories) : 0;
+    if (rc == 0 && !statement_is_empty(&x->holes)) rc = statement_store(fs, x->from, &x->holes);
     if (rc == 0) rc = fs_replace_file(fs, mark, "", 0);
     if (rc == 0) rc = fs->ops->rename(fs, x->from, x->to);
     (void)snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(x->to, '/') - x->to), x->to);
@@ -642,6 +645,7 @@ static void on_unmarked(struct partition *p, const struct move_job *unmarked)
     }
     struct move_job *x = job_new(p, run_swap, m->dir);
     if (recorded_history_of(p) != NULL) x->histories = *recorded_history_of(p);
+    x->holes = holes_statement(p);
     memcpy(x->from, m->directory, sizeof x->from);
     (void)snprintf(x->to, sizeof x->to, "%s/%s-%d", p->host->options->log_dirs[m->dir], p->topic,
                    p->key.partition);
@@ -797,6 +801,7 @@ static void on_swapped(struct partition *p, const struct move_job *x)
     partition_journal_options(&p->config, &options);
     journal_set_options(p->journal, &options);
     partition_offsets_changed(p);
+    holes_on_moved(p);
     waiters_wake(p);
 }
 

@@ -9,19 +9,28 @@
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/kafka/kafka_rebatch.h"
+
+/* Returns the offset that a repair fetches, or -1. A corrupt batch comes before a hole. */
+static int64_t repair_offset(const struct partition *p)
+{
+    int64_t offset = corruption_refetch_offset(p);
+    return offset >= 0 ? offset : holes_fetch_offset(p);
+}
 
 struct partition_position partition_position(const struct partition *p)
 {
     CHECK(p->state == PARTITION_READY);
 
     const struct epochs *epochs = journal_epochs(p->journal);
-    int64_t offset = replica_fetch_offset(&p->replica), corruption = corruption_refetch_offset(p);
+    int64_t offset = replica_fetch_offset(&p->replica), corruption = repair_offset(p);
     if (offset < journal_start(p->journal)) offset = journal_start(p->journal);
     if (corruption >= 0 && corruption < offset) offset = corruption;
     return (struct partition_position){
@@ -244,7 +253,7 @@ static struct log_facts facts_of(const struct partition *p, enum log_event event
                 .reported_epoch = p->follow.reported_epoch,
                 .is_proven = p->follow.is_proven,
                 .is_added = p->follow.is_added,
-                .is_in_repair = exists && corruption_refetch_offset(p) >= 0,
+                .is_in_repair = exists && repair_offset(p) >= 0,
                 .is_disk_full = p->host->dirs[p->dir].is_full,
                 .gets_gaps = partition_gets_gaps(p),
                 .is_mirror = p->mirror.state != 0},
@@ -452,6 +461,59 @@ static bool repair_corruption(struct partition *p, const struct partition_fetch_
     return true;
 }
 
+/* Removes a hole with all later batches, when the leader has shown valid copies of those. */
+static bool repair_hole(struct partition *p, const struct partition_fetch_result *result)
+{
+    struct hole_check check = holes_check_copies(p, result);
+    if (check.offset < 0) return check.is_valid;
+    if (!loans_revoke(p)) return false;
+
+    p->follow.may_be_behind = true;
+    struct log_facts f = facts_of(p, LOG_EVENT_CORRUPT, result->log_start);
+    /* Its empty batch may begin below the log start offset. */
+    f.log.corrupt_offset = check.offset - (check.offset > 0 && check.offset == f.log.start);
+    struct verdict v = decide(p, &f);
+    if (check.proven < f.log.end && check.proven < v.proof.below) v.proof.below = check.proven;
+    if (check.doubt != NULL) v.doubt = check.doubt;
+    executor_apply(p, v);
+    return true;
+}
+
+/* The leader's empty batch for a hole may begin within this log, which then keeps its part of the
+ * records. */
+static bool ends_within_hole(const struct partition *p, struct slice records)
+{
+    int64_t end = journal_assigned(p->journal);
+    struct record_batch_header h;
+    struct slice batch;
+    if (!kafka_batch_next(&records, &batch, &h) || h.record_count > 0 || h.producer_id >= 0)
+        return false;
+    if (h.base_offset >= end || batch_last_offset(&h) < end || end == journal_start(p->journal))
+        return false;
+    return h.partition_leader_epoch == partition_last_epoch(p) &&
+           kafka_batch_check_crc(batch) == BATCH_OK;
+}
+
+static bool append_rest_of_hole(struct partition *p, struct slice records)
+{
+    int64_t end = journal_assigned(p->journal);
+    struct record_batch_header h;
+    CHECK(kafka_batch_peek(records, &h) == BATCH_OK);
+
+    struct writer out = writer_with(BATCH_HEADER_SIZE);
+    kafka_batch_build_hole(end, batch_last_offset(&h) + 1, h.partition_leader_epoch,
+                           h.max_timestamp, &out);
+    CHECK(writer_ok(&out));
+    struct buf *rest = buf_of(writer_slice(&out));
+    CHECK(kafka_batch_peek(buf_slice(rest), &h) == BATCH_OK);
+    journal_append(p->journal, rest, 0, rest->size, &h);
+    note_producer(p, &h, buf_slice(rest));
+    buf_unref(rest);
+    writer_close(&out);
+    partition_appended(p);
+    return true;
+}
+
 /* The log is a part of the leader's. */
 static void note_match(struct partition *p, const struct partition_fetch_result *result)
 {
@@ -465,8 +527,11 @@ static void note_match(struct partition *p, const struct partition_fetch_result 
  * the responses in flight. */
 static bool on_records(struct partition *p, const struct partition_fetch_result *result)
 {
+    if (!holes_allow_append(p)) return false;
+
+    bool is_in_hole = ends_within_hole(p, result->records);
     struct log_facts f = facts_of(p, LOG_EVENT_RECORDS, result->log_start);
-    struct slice first = add_batch_facts(p, result->records, &f);
+    struct slice first = add_batch_facts(p, is_in_hole ? (struct slice){0} : result->records, &f);
     f.answer.high_watermark = result->high_watermark;
     f.answer.epoch_start = result->epoch_start;
     f.answer.removed_below = result->removed_below;
@@ -488,7 +553,8 @@ static bool on_records(struct partition *p, const struct partition_fetch_result 
         p->follow.first_size = (uint32_t)first.size;
         return true;
     }
-    bool is_valid = append_batches(p, result);
+    bool is_valid =
+        is_in_hole ? append_rest_of_hole(p, result->records) : append_batches(p, result);
     if (result->high_watermark >= 0) {
         struct replica_event event = {.kind = REPLICA_FOLLOWED};
         event.followed.high_watermark = result->high_watermark;
@@ -512,7 +578,12 @@ bool partition_on_fetch_result(struct partition *p, const struct partition_fetch
     if (!p->fetcher.sent.is_for_corruption) return on_records(p, result);
 
     /* The leader has not validated our log end, which may diverge from its log. */
-    bool is_repaired = corruption_refetch_offset(p) < 0 || repair_corruption(p, result);
+    bool is_repaired = true;
+    if (corruption_refetch_offset(p) >= 0) {
+        is_repaired = repair_corruption(p, result);
+    } else if (holes_fetch_offset(p) >= 0) {
+        is_repaired = repair_hole(p, result);
+    }
     if (p->state == PARTITION_READY) follow_start(p, result->log_start);
     return is_repaired;
 }

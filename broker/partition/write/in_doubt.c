@@ -6,6 +6,7 @@
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/records/txn_records.h"
 
 int64_t in_doubt_offset_of_epoch(const struct partition *p, int32_t leader_epoch)
@@ -34,7 +35,9 @@ static int64_t doubted_end(const struct partition *p)
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
     int32_t epoch = p->produce.restored_epoch;
     if (state != NULL && meta_unclean_epoch(state) > epoch) epoch = meta_unclean_epoch(state);
-    return in_doubt_offset_of_epoch(p, epoch);
+    int64_t end = in_doubt_offset_of_epoch(p, epoch);
+    int64_t hole_end = state != NULL ? meta_holes_last_end(state, p->host->options->id) : 0;
+    return hole_end > end ? hole_end : end;
 }
 
 static void drop(struct doubt *d)

@@ -1,8 +1,8 @@
 /* in_doubt.h -- open transactions whose marker may never come (DESIGN 6.17). Runs on the shard that
  * owns the partition. transactions/resolver.c asks the coordinators for their outcomes.
  *
- * A transaction is in doubt if it began before the topic was restored or before an unclean
- * election, or if its producer has a later one.
+ * A transaction is in doubt if it began before the topic was restored, before an unclean election
+ * or before a hole in the log, or if its producer has a later one.
  *
  *   1. The leader ends it only with the outcome that a coordinator has recorded. If there is none,
  *      it hangs until an operator ends it, or until all its records are deleted.

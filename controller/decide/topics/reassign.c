@@ -8,6 +8,7 @@
 #include "controller/decide/topics/assignment.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_holes.h"
 
 static bool is_moving(const struct meta_partition *p)
 {
@@ -20,7 +21,10 @@ static bool are_needed(const struct meta_partition *p, const struct id_set *away
 {
     const struct id_set *last = p->isr.count > 0 ? &p->isr : &p->elr;
     if (id_set_without(&p->last_known_elr, away).count < p->last_known_elr.count) return true;
-    return last->count > 0 && id_set_without(last, away).count == 0;
+
+    struct id_set remaining = id_set_without(last, away);
+    struct holes before = meta_holes_common(p, last), after = meta_holes_common(p, &remaining);
+    return (last->count > 0 && remaining.count == 0) || !holes_within(&after, &before);
 }
 
 /* Removes replicas that an earlier reassignment had added. If one of them is the leader, they are

@@ -2,6 +2,7 @@
  *
  * Tags from 10000 on are Jackdaw's; other clients skip them. `is_corrupt`: the replica has a
  * corrupt batch. Earlier releases use the tags 10006 to 10009.
+ * `hole_from`, `hole_end`: it lacks offsets in this range; the end is 0 if it lacks none.
  * `remote_only_size`: of the records that are only in the bucket. With `partition_size`, which is
  * on the disk, it adds up to the size of the partition.
  * `copies`: the logs that are set aside (DESIGN 6.18), if the request has `wants_copies`.
@@ -64,7 +65,9 @@
     F(T, I64,  remote_only_size, 4, ANY, 0, TAG(10010))       \
     F(T, I32,  unclean_epoch,   4, ANY, 0, TAG(10011))        \
     A(T, describe_log_dirs_response_epoch,    epochs,    4, ANY, TAG(10012)) \
-    A(T, describe_log_dirs_response_isr_exit, isr_exits, 4, ANY, TAG(10013))
+    A(T, describe_log_dirs_response_isr_exit, isr_exits, 4, ANY, TAG(10013)) \
+    F(T, I64,  hole_from,       4, ANY, 0, TAG(10120))        \
+    F(T, I64,  hole_end,        4, ANY, 0, TAG(10121))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_TOPIC(T, F, A, P, S, N)            \
     F(T, STR,                                  name,       0, ANY, 0) \

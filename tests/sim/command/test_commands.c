@@ -344,8 +344,7 @@ Test(commands, a_log_is_repaired_on_its_host)
     start_broker(1);
     WAIT(end_of(&rig.cluster, "data") == 5);
     last = command_run(&rig.cluster, "why data-0");
-    SAYS("repair");
-    SAYS("Committed records from offset 1 on may be lost.");
+    SAYS("Committed records at offset 1 are lost.");
     cluster_rig_close(&rig);
 }
 
@@ -364,7 +363,7 @@ Test(commands, an_election_after_a_repair_names_the_offset_that_the_repair_has_l
     start_broker(1);
     WAIT(end_of(&rig.cluster, "data") == 5);
     last = command_run(&rig.cluster, "why data-0");
-    SAYS("Committed records from offset 1 on may be lost.");
+    SAYS("Committed records at offset 1 are lost.");
     cluster_rig_close(&rig);
 }
 

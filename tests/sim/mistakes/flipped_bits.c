@@ -111,7 +111,7 @@ static void repair(struct mistake *m, int32_t id)
 {
     const struct flipped_bits *s = m->state;
     struct scan x = scan_replica(m, id, -1);
-    remedy_repair_log(m, &m->run->cluster.brokers[id - 1], x.dir, s->topic, s->number);
+    remedy_repair_log(m, &m->run->cluster.brokers[id - 1], x.dir, s->topic);
 }
 
 static const char *remedy_corruption(struct mistake *m)

@@ -113,7 +113,7 @@ const char *remedy_ask_doctor(struct mistake *m);
 
 /* If `log dump` finds damage in the directory, it stops the broker and runs `log repair`. */
 void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *dir,
-                       const char *topic, int32_t number);
+                       const char *topic);
 
 /* Returns NULL if read_committed consumers can read all partitions to their ends. */
 const char *remedy_find_open_transaction(struct run *r);

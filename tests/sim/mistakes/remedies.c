@@ -59,17 +59,6 @@ static struct command_result judge(struct mistake *m, struct command_result resu
 
 /* ---- log repair ---- */
 
-static void report_gaps(struct cluster *c, const char *out, const char *topic, int32_t number)
-{
-    for (const char *at = out; (at = strstr(at, "lost: offset")) != NULL;) {
-        char *end = NULL;
-        int64_t first = strtoll(strchr(at + strlen("lost: "), ' '), &end, 10), last = first;
-        if (strncmp(end, " to ", 4) == 0) last = strtoll(end + 4, &end, 10);
-        ledger_reported(c, topic, number, first, last + 1);
-        at = end;
-    }
-}
-
 static bool is_damaged(struct cluster_node *n, const char *dir)
 {
     return command_run_on(n, "log dump --summary %s", dir).status == 1;
@@ -110,13 +99,12 @@ static bool stays_damaged(struct cluster_node *n, const char *dir, const char *r
 }
 
 void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *dir,
-                       const char *topic, int32_t number)
+                       const char *topic)
 {
     if (n->is_full || n->busy > 0 || !is_damaged(n, dir) || n->busy > 0) return;
 
     mistake_hold(n);
     struct command_result result = command_run_on(n, "log repair %s --yes", dir);
-    report_gaps(n->cluster, result.out, topic, number);
     if (mistake_standby(m) != NULL && strstr(result.out, "lost: offset") != NULL)
         standby_on_repaired(mistake_standby(m), topic);
     /* The broker removes an incomplete tail by itself. */
@@ -193,7 +181,7 @@ static void fix_replica(struct mistake *m, struct cluster_node *n, char *name, b
     }
     if (count == 1 && may_repair) {
         *dash = '\0';
-        remedy_repair_log(m, n, paths[0], name, (int32_t)strtol(dash + 1, NULL, 10));
+        remedy_repair_log(m, n, paths[0], name);
     }
     if (count < 2) return;
 

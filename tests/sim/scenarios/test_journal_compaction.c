@@ -10,6 +10,7 @@
 #include "common/base/canary.h"
 #include "journal/format/files.h"
 #include "journal/format/scan.h"
+#include "journal/format/statement.h"
 #include "journal/journal.h"
 #include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_rebatch.h"
@@ -586,7 +587,7 @@ Test(journal_compaction, a_corrupt_swap_without_sources_goes_only_if_others_have
     r.durable = 0;
     r.truncates_corrupt = true;
     cr_assert(start(&r), "%s", r.broken);
-    cr_expect(journal_dropped_valid(r.j) && count_files(r.node, ".swap") == 0);
+    cr_expect(journal_statement(r.j).lacks_end && count_files(r.node, ".swap") == 0);
     cr_expect(check(&r), "%s", r.broken);
     close_rig(&r);
 }

@@ -8,8 +8,8 @@
 
 #include "common/base/check.h"
 #include "journal/format/kept.h"
+#include "journal/format/statement.h"
 #include "journal/kept_epoch.h"
-#include "journal/repaired.h"
 #include "proto/kafka/kafka_rebatch.h"
 #include "tests/unit/journal/journal_rig.h"
 
@@ -215,21 +215,18 @@ Test(journal, a_segment_that_begins_in_the_future_ends_by_the_clock)
     cr_assert_not(rig_exists(r, "00000000000000000003.log"));
 }
 
-Test(journal, the_empty_repair_note_of_an_earlier_release_means_offset_0)
+Test(journal, a_statement_that_cannot_be_parsed_means_that_all_is_missing)
 {
-    static const char *const notes[] = {"42", ""};
+    static const char *const texts[] = {"2-3\n", "", "2-3", "3-2\n", "-1-2\n"};
     rig_open(r);
     rig_fill(r, 5, 1, 10);
-    int64_t end = journal_written(r->j);
-    cr_assert_gt(end, 0);
-    cr_assert_eq(journal_repaired_ms(r->j), 0);
-    for (int i = 0; i < 2; i++) {
+    cr_assert_eq(journal_statement(r->j).holes.count, 0);
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         rig_kill(r);
-        rig_store(r, ".jackdaw-repaired", notes[i], strlen(notes[i]));
+        rig_store(r, STATEMENT_NAME, texts[i], strlen(texts[i]));
         rig_open(r);
-        cr_expect_eq(journal_written(r->j), end);
-        cr_expect_gt(journal_repaired_ms(r->j), 0);
-        cr_expect_eq(journal_repaired_from(r->j), i == 0 ? 42 : 0);
+        struct hole found = journal_statement(r->j).holes.items[0];
+        cr_expect(i == 0 ? found.from == 2 && found.end == 4 : found.end == INT64_MAX);
     }
 }
 

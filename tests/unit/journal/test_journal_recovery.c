@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "journal/format/statement.h"
 #include "journal/kept_epoch.h"
 #include "tests/unit/journal/journal_rig.h"
 
@@ -140,7 +141,7 @@ Test(journal_recovery, corruption_past_the_recovery_point_is_found_and_truncated
     r->options.recovery_point = 90;
     flip(LOG0, size / 2 + 30);
     rig_open(r);
-    cr_assert(journal_dropped_valid(r->j), "others followed");
+    cr_assert(journal_statement(r->j).lacks_end, "others followed");
     expect_end(150);
     cr_assert_not_null(strstr(r->last_log, "checksum"));
     cr_assert_eq(journal_durable(r->j), 150);
@@ -220,7 +221,7 @@ Test(journal_recovery, zeros_that_a_power_failure_left_are_truncated)
     rig_kill(r);
     rig_store(r, LOG0, bytes + size, 5000);
     rig_open(r);
-    cr_assert_not(journal_dropped_valid(r->j), "no written record is lost");
+    cr_assert_not(journal_statement(r->j).lacks_end, "no written record is lost");
     expect_end(0);
     free(bytes);
 }
@@ -234,7 +235,7 @@ Test(journal_recovery, segments_after_a_truncated_one_are_removed)
     rig_open(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN);
     cr_assert_lt(journal_written(r->j), 20);
-    cr_assert(journal_dropped_valid(r->j));
+    cr_assert(journal_statement(r->j).lacks_end);
     expect_end(journal_written(r->j));
     cr_assert_eq(journal_size_bytes(r->j), journal_size_bytes(r->j));
     rig_fill(r, 60, 1, 50);
@@ -389,7 +390,7 @@ Test(journal_recovery, without_its_first_segment_a_log_is_truncated_where_that_w
         r->options.truncates_corrupt = by_power == 0; /* Other replicas have all records. */
         r->options.is_complete = by_power == 0;       /* Nothing of it was synced. */
         rig_open(r);
-        cr_assert(journal_dropped_valid(r->j));
+        cr_assert(journal_statement(r->j).lacks_end);
         cr_assert_eq(journal_start(r->j), 0);
         expect_end(0);
         rig_fill(r, 60, 2, 50);

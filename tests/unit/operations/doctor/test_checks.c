@@ -324,6 +324,7 @@ static const struct {
      "group-fault", "max.message.bytes="},
     {"groups={'not_ready': [{'group': 'g', 'cause': 'no topic'}]}", "group-not-ready", "no topic"},
     {"replicas={'corrupt': [{'topic': 't', 'broker': 2}]}", "corrupt-replica", "broker 2"},
+    {"replicas={'holes': [{'topic': 't', 'last_offset': 9}]}", "corrupt-replica", "0 to 9"},
     {"replicas={'copies': [{'topic': 't', 'broker': 2, 'end': 9}]}", "set-aside", "offsets 0 to 8"},
     {"replicas={'kept': [{'topic': 't', 'file_count': 2}]}", "", "records in 2 files"},
     {"replicas={'losses': [{'topic': 't', 'from_offset': 7}, {'topic': 'u'}]}",

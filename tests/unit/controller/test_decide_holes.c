@@ -1,0 +1,156 @@
+/* Replicas that lack offsets: the sets, the elections and the moves. */
+#include <criterion/criterion.h>
+
+#include "controller/decide/disks.h"
+#include "controller/decide/leader_recovery.h"
+#include "controller/decide/topics/reassign.h"
+#include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_holes.h"
+#include "proto/msg/cluster/elect_leaders.h"
+#include "tests/unit/controller/decide_fixture.h"
+
+#define OFFSETS 8
+
+static struct holes holes_of_mask(unsigned mask)
+{
+    struct holes h = {0};
+    for (int i = 0; i < OFFSETS; i++) {
+        if ((mask >> i & 1) != 0) holes_add(&h, i, i + 1);
+    }
+    return h;
+}
+
+Test(holes, any_two_logs_that_copy_each_other_end_with_only_their_common_holes)
+{
+    for (unsigned pair = 0; pair < 1u << 2 * OFFSETS; pair++) {
+        unsigned masks[2] = {pair >> OFFSETS, pair & ((1u << OFFSETS) - 1)};
+        unsigned common = masks[0] & masks[1];
+        for (int turn = 0; masks[0] != masks[1]; turn++) {
+            struct holes a = holes_of_mask(masks[0]), b = holes_of_mask(masks[1]);
+            int64_t at[2] = {holes_refetch_offset(&a, &b), holes_refetch_offset(&b, &a)};
+            if (turn > OFFSETS || (at[0] >= 0) == (at[1] >= 0)) cr_assert_fail("%x", pair);
+            int worse = at[1] >= 0;
+            unsigned below = (1u << at[worse]) - 1;
+            masks[worse] = (masks[worse] & below) | (masks[!worse] & ~below);
+        }
+        if (masks[0] != common) cr_assert_fail("%x", pair);
+    }
+}
+
+Test(holes, a_full_set_joins_the_closest_holes)
+{
+    struct holes h = {0};
+    for (int64_t i = 0; i < HOLES_MAX; i++) holes_add(&h, i * 100, i * 100 + 1);
+    holes_add(&h, 305, 306);
+    cr_expect_eq(h.count, HOLES_MAX);
+    cr_expect(holes_cover(&h, 300, 306) && !holes_cover(&h, 306, 307));
+}
+
+static const struct meta_topic *topic(struct fixture *f)
+{
+    return meta_topic_by_name(&f->image, slice_of_text("t"));
+}
+
+static struct fixture *open_with(int32_t brokers, const char *replicas, int32_t level)
+{
+    struct fixture *f = fixture_with(brokers, replicas);
+    fixture_config(f, CONFIG_RESOURCE_TOPIC, "t", "min.insync.replicas", "1");
+    if (level <= meta_feature_level(&f->image, META_FEATURE_METADATA)) return f;
+
+    struct meta_record *r = decision_add(&f->d, META_FEATURE);
+    r->feature.name = slice_of_text(META_FEATURE_METADATA);
+    r->feature.level = (int16_t)level;
+    (void)fixture_commit(f);
+    return f;
+}
+
+static void state(struct fixture *f, int32_t broker, int64_t from, int64_t end)
+{
+    struct rpc_replica_disk report = {
+        .topic_id = topic(f)->id, .successor = META_NOBODY, .is_open = true};
+    holes_add(&report.holes, from, end);
+    struct rpc_msg m = {.kind = RPC_DISKS,
+                        .disks = {.id = broker, .count = 1, .replicas = &report}};
+    decide_disks(&f->image, &m, &f->d);
+    if (f->d.count > 0) (void)fixture_commit(f);
+    fixture_drop(f);
+}
+
+#define P fixture_partition(f, "t", 0)
+
+Test(holes, a_replica_with_a_hole_leaves_the_isr_until_it_has_none)
+{
+    struct fixture *f = open_with(3, "1,2,3", META_LEVEL_HISTORY);
+    state(f, 1, 10, 20);
+    cr_expect(P->leader == 2 && !id_set_has(&P->isr, 1) && !id_set_has(&P->elr, 1));
+    cr_expect_eq(fixture_alter_isr(f, "t", 2, "2,3,1"), KAFKA_INELIGIBLE_REPLICA);
+    state(f, 1, 0, 0);
+    cr_expect(P->holes == NULL && P->losses == NULL);
+    cr_expect_eq(fixture_alter_isr(f, "t", 2, "2,3,1"), KAFKA_NONE);
+    fixture_close(f);
+}
+
+Test(holes, only_the_offsets_that_all_replicas_lack_are_lost_and_only_once)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
+    state(f, 1, 10, 30);
+    cr_expect_null(P->losses);
+    for (int i = 0; i < 2; i++) state(f, 2, 20, 40);
+    cr_assert(P->losses != NULL && P->losses->count == 1);
+    const struct known_loss *loss = &P->losses->items[0];
+    cr_expect(loss->from_offset == 20 && loss->end_offset == 30 && loss->is_certain);
+    cr_expect_eq(meta_holes_of(P, 1).items[0].end, 20);
+
+    struct writer out = writer_with(1 << 20);
+    struct meta_image copy = {0};
+    meta_snapshot_write(&f->image, &out);
+    cr_assert_eq(meta_snapshot_read(writer_slice(&out), &copy), 0);
+    cr_expect_eq(meta_image_hash(&copy), meta_image_hash(&f->image));
+    cr_expect_eq(meta_holes_of(meta_partition_find(&copy, topic(f)->id, 0), 1).items[0].end, 20);
+    meta_image_close(&copy);
+    writer_close(&out);
+
+    state(f, 1, 10, 20);
+    state(f, 2, 30, 40);
+    cr_expect_eq(meta_holes_entry(P, META_HOLES_LOST)->count, 0);
+    fixture_close(f);
+}
+
+Test(holes, the_last_complete_replica_waits_for_one_that_may_have_its_hole)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
+    fixture_fence(f, 2);
+    state(f, 1, 10, 20);
+    cr_assert(P->leader == META_NOBODY && id_set_has(&P->elr, 1));
+
+    struct log_ends ends = {0};
+    struct rpc_log_end report = {.topic_id = topic(f)->id, .end = 50, .holes = {1, {{10, 20}}}};
+    log_ends_put(&ends, &f->image, 1, &report, 0);
+    decide_elr_election(&f->image, &ends, topic(f), 0, 60000, 1000, &f->d);
+    cr_assert_eq(f->d.count, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+    cr_expect_eq(P->leader, 1);
+    cr_expect_eq(meta_holes_unreported(P, &report.holes).count, 0);
+    log_ends_close(&ends);
+    fixture_close(f);
+}
+
+Test(holes, a_move_waits_until_the_remaining_replica_has_the_offsets)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
+    cr_assert_eq(fixture_alter_isr(f, "t", 1, "1"), KAFKA_NONE);
+    int32_t epoch = P->leader_epoch;
+    for (int i = 0; i < 2; i++) state(f, 1, 10, 20);
+    cr_assert(P->leader == 1 && P->leader_epoch > epoch);
+
+    struct id_set target = fixture_ids("1");
+    cr_assert(decide_balancer_move(&f->image, topic(f), 0, &target, META_MOVE_NONE, &f->d));
+    (void)fixture_commit(f);
+    cr_assert_eq(fixture_alter_isr(f, "t", 1, "1,2"), KAFKA_NONE);
+    cr_assert_eq(fixture_hand_over(f, "t", 1, 2, 0), KAFKA_NONE);
+    cr_expect(P->leader == 2 && P->replicas.count == 2 && P->successor.count == 0);
+    state(f, 1, 0, 0);
+    cr_assert_eq(fixture_hand_over(f, "t", 2, 1, 0), KAFKA_NONE);
+    cr_expect_eq(P->replicas.count, 1);
+    fixture_close(f);
+}
