@@ -27,7 +27,7 @@
 
 _Static_assert(WAIT_MS < LOG_END_SILENCE_MS, "a report counts for the whole wait");
 /* No decision depends on created_index or on the offsets of losses. */
-_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 272,
+_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 280,
                "a new field needs its place in struct metadata");
 
 static const struct uuid LAST_INCARNATION = {{1}}, NEW_INCARNATION = {{2}};
@@ -136,6 +136,7 @@ static struct metadata store(void)
     const struct meta_partition *p = &topic->partitions[0];
     CHECK(p->offline.count == 0);
     CHECK(p->copy_end == 0);
+    CHECK(p->holes == NULL);
     CHECK(p->leader_epoch < 64); /* The projection has a bit for each. */
 
     struct metadata m = {

@@ -64,40 +64,6 @@ static bool is_damaged(struct cluster_node *n, const char *dir)
     return command_run_on(n, "log dump --summary %s", dir).status == 1;
 }
 
-static bool ends_with(const char *end, const char *suffix)
-{
-    return strncmp(end - strlen(suffix), suffix, strlen(suffix)) == 0;
-}
-
-/* `end` is that of a path. `repaired` is the output of the repair. */
-static bool is_index_of_other_segment(const char *end, const char *repaired)
-{
-    if (!ends_with(end, ".index") && !ends_with(end, ".timeindex")) return false;
-
-    const char *name = end;
-    while (name[-1] != '/') name--;
-    char segment[32];
-    (void)snprintf(segment, sizeof segment, "%.20s.log", name);
-    return strstr(repaired, segment) == NULL;
-}
-
-/* A power failure may have torn a producer snapshot or an index. That is left to the broker, which
- * reads the log instead. Truncated records are saved as they were, and are no part of the log. */
-static bool stays_damaged(struct cluster_node *n, const char *dir, const char *repaired)
-{
-    struct command_result r = command_run_on(n, "log dump --summary %s", dir);
-    const char *at = strstr(r.out, "WRONG ");
-    if (r.status != 1 || at == NULL) return r.status == 1;
-
-    for (; at != NULL; at = strstr(at + 1, "WRONG ")) {
-        const char *end = at + strcspn(at, ":");
-        if (ends_with(end, ".snapshot") || ends_with(end, ".kept")) continue;
-        if (!is_index_of_other_segment(end, repaired)) return true;
-    }
-    exception_use(EXCEPTION_repair_leftover, (struct excused){n->cluster, dir, .number = -1});
-    return false;
-}
-
 void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *dir,
                        const char *topic)
 {
@@ -109,12 +75,9 @@ void remedy_repair_log(struct mistake *m, struct cluster_node *n, const char *di
         standby_on_repaired(mistake_standby(m), topic);
     /* The broker removes an incomplete tail by itself. */
     bool is_repaired = result.status == 0 && strstr(result.out, " is repaired") != NULL;
-    char *repaired = strdup(result.out); /* The next command replaces the output. */
-    CHECK(repaired != NULL);
-    if (is_repaired && stays_damaged(n, dir, repaired))
+    if (is_repaired && is_damaged(n, dir))
         sim_violation(n->cluster->sim, "[command] `log repair %s` has succeeded without its effect",
                       dir);
-    free(repaired);
     m->counts->log_repair += is_repaired;
     mistake_release(n);
 }

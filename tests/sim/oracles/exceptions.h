@@ -167,10 +167,6 @@
       "with a gap of `log repair`.", \
       "Never, for the whole topic: the command cannot leave out offsets. The other oracles " \
       "apply.") \
-    X(repair_leftover, LOGS, "[command]", \
-      "After `log repair`, `log dump` names a torn snapshot or index, which the broker " \
-      "rebuilds, or a corrupt file of truncated records.", \
-      "When the broker starts; for that file, when it expires.") \
     X(stale_share_state, INHERENT, "[redelivered], [count]", \
       "A deposed leader delivers from its old state, and so does a leader after a reset of the " \
       "offsets.", \
