@@ -80,7 +80,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'partition/storage/executor.c',
   'partition/storage/recorded_history.c',
   'partition/read/lag.c', 'partition/read/lookups.c', 'partition/storage/loss.c', 'partition/storage/mover.c', 'partition/partition.c',
-  'partition/storage/holes.c',
+  'partition/storage/holes.c', 'partition/storage/unused_journals.c',
   'partition/read/batch_reader.c', 'partition/read/nearest.c', 'partition/read/position.c', 'partition/write/mirror_roles.c', 'partition/write/mirrored.c', 'partition/write/produce.c', 'partition/write/producer_lookup.c', 'partition/steps/proposal.c', 'partition/steps/recorder.c',
   'partition/write/in_doubt.c', 'partition/write/markers.c', 'partition/read/reads.c', 'partition/write/verification.c',
   'partition/storage/shared_sync.c', 'partition/storage/space.c', 'partition/steps/stable.c', 'partition/steps/steps.c', 'partition/steps/throttling.c', 'partition/steps/tier_commit.c', 'partition/steps/waiters.c',

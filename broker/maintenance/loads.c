@@ -9,6 +9,7 @@
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/space.h"
+#include "broker/partition/storage/unused_journals.h"
 #include "common/base/check.h"
 
 #define SECOND_MS 1000
@@ -59,7 +60,7 @@ static void add_replica(struct shard *s, struct partition *p, const struct perio
 {
     if (p->mover.unused != NULL) {
         for (uint32_t i = 0; i < s->options->log_dir_count; i++)
-            out->dirs[i].removed_bytes += mover_unused_bytes(p, i);
+            out->dirs[i].removed_bytes += unused_journals_bytes(p, i);
     }
     /* The planner rebuilds a replica on its broker only if it knows its offline directory. */
     uint32_t offline_dir = disks_offline_dir_of(s, p);

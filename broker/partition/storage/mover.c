@@ -14,6 +14,7 @@
 #include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/space.h"
+#include "broker/partition/storage/unused_journals.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_errors.h"
 
@@ -74,14 +75,6 @@ struct move_job {
     struct log_statement holes;
     char from[FS_PATH_MAX];
     char to[FS_PATH_MAX];
-};
-
-/* A journal that is no longer used, until its last job has completed. */
-struct unused_journal {
-    struct journal *journal;
-    struct producers producers;
-    uint32_t dir;
-    struct unused_journal *next;
 };
 
 /* ---- Jobs ---- */
@@ -232,45 +225,6 @@ static void dequeue(struct dir_move *m)
 
 /* ---- Ending a move ---- */
 
-static void add_unused(struct partition *p, struct journal *journal, uint32_t dir,
-                       struct producers *producers)
-{
-    struct unused_journal *l = calloc(1, sizeof *l);
-    CHECK(l != NULL);
-    l->journal = journal;
-    l->dir = dir;
-    if (producers != NULL) l->producers = *producers;
-    journal_set_observer(journal, &l->producers);
-    l->next = p->mover.unused;
-    p->mover.unused = l;
-}
-
-static void close_unused(struct partition *p)
-{
-    for (struct unused_journal **at = &p->mover.unused; *at != NULL;) {
-        struct unused_journal *l = *at;
-        enum journal_state state = journal_state_of(l->journal);
-        bool is_over = state == JOURNAL_STOPPED || state == JOURNAL_FAILED;
-        if (!is_over || !journal_is_idle(l->journal)) {
-            at = &l->next;
-            continue;
-        }
-        *at = l->next;
-        space_release(p->host, l->dir, journal_size_bytes(l->journal));
-        journal_close(l->journal, false);
-        producers_close(&l->producers);
-        free(l);
-    }
-}
-
-uint64_t mover_unused_bytes(const struct partition *p, uint32_t dir)
-{
-    uint64_t sum = 0;
-    for (const struct unused_journal *l = p->mover.unused; l != NULL; l = l->next)
-        if (l->dir == dir) sum += journal_size_bytes(l->journal);
-    return sum;
-}
-
 static void resume_appends(struct partition *p)
 {
     if (!p->mover.is_swapping) return;
@@ -309,14 +263,14 @@ static void abort_move(struct partition *p, bool deletes)
     if (m->journal != NULL) {
         if (is_observed(m)) return; /* So does the completion of these jobs. */
         struct journal *journal = m->journal;
-        add_unused(p, journal, m->dir, &m->producers);
+        unused_journals_add(p, journal, m->dir, &m->producers);
         if (p->host->dirs[m->dir].is_offline)
             journal_set_failed(journal, "its log directory is offline");
         if (deletes && journal_state_of(journal) != JOURNAL_FAILED) executor_delete_copy(journal);
         if (!deletes) journal_stop(journal);
     }
     end(p);
-    close_unused(p);
+    unused_journals_close(p);
 }
 
 void mover_cancel(struct partition *p, const char *why)
@@ -351,13 +305,7 @@ void mover_close(struct partition *p, bool world_is_gone)
         free(p->mover.move);
         p->mover.move = NULL;
     }
-    while (p->mover.unused != NULL) {
-        struct unused_journal *l = p->mover.unused;
-        p->mover.unused = l->next;
-        journal_close(l->journal, true);
-        producers_close(&l->producers);
-        free(l);
-    }
+    unused_journals_abandon(p);
 }
 
 /* ---- Starting a move ---- */
@@ -791,7 +739,7 @@ static void on_swapped(struct partition *p, const struct move_job *x)
     set_dir(p, m->dir);
     checkpoint_state_on_moved(&p->checkpoint);
     p->host->dirs[p->dir].checkpoint_is_due = true;
-    add_unused(p, old, old_dir, NULL);
+    unused_journals_add(p, old, old_dir, NULL);
     executor_delete_original(old, p->journal);
     log_info(p->host->env, "%s-%d: moved to log directory %s in %llu ms", p->topic,
              p->key.partition, p->host->options->log_dirs[p->dir],
@@ -879,7 +827,7 @@ bool mover_on_job(struct partition *p, struct job *job)
         return true;
     }
     (void)journal_on_job(j, job);
-    close_unused(p);
+    unused_journals_close(p);
     partition_mark_changed(p);
     return true;
 }

@@ -70,8 +70,6 @@ bool mover_waits_for_disk(const struct partition *p, uint32_t dir);
 
 /* Returns true if no move is in progress and no unused journal is left. */
 bool mover_is_idle(const struct partition *p);
-/* Returns the size of the unused journals that are being removed from that directory. */
-uint64_t mover_unused_bytes(const struct partition *p, uint32_t dir);
 void mover_close(struct partition *p, bool world_is_gone);
 
 /* Returns whether the move waits for free space. */
