@@ -302,7 +302,7 @@ static void apply_trim(struct core *c, uint8_t trim)
 {
     struct node *n = c->node;
     bool is_leader = c->r.role == REPLICA_LEADER;
-    if (!is_leader && tracks_matches(n) && !n->has_matched) return;
+    if (!is_leader && n->log.history != n->unclean_epoch) return;
     if (!is_leader && trim > c->r.high_watermark) trim = (uint8_t)c->r.high_watermark;
     if (trim <= n->log.start) return;
 
