@@ -278,6 +278,11 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
 {
     const struct reports r = reports_of(c, ends, id);
     c->fork = best_log_fork(r.state, &r.chosen->log, r.logs, r.count);
+    /* Another log may be the last copy of the offsets that the elected one lacks. */
+    const struct holes *holes = &r.chosen->holes;
+    for (const struct hole *h = holes->items; h < holes->items + holes->count; h++) {
+        if (h->from < c->fork.offset) c->fork.offset = h->from;
+    }
     partition_set_sole_leader(c, id);
 
     int64_t from = best_log_loss_offset(r.state, &r.chosen->log, r.logs, r.count);

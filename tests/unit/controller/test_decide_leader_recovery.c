@@ -301,6 +301,25 @@ Test(recover, the_image_keeps_the_offsets_of_the_last_unclean_elections)
     fixture_close(f);
 }
 
+Test(recover, the_history_forks_at_the_first_hole_of_the_elected_log)
+{
+    struct fixture *f = fixture_with(1, "1");
+    struct log_ends ends = {0};
+    struct rpc_log_end reported = {.topic_id =
+                                       meta_topic_by_name(&f->image, slice_of_text("t"))->id,
+                                   .epoch = fixture_partition(f, "t", 0)->leader_epoch,
+                                   .end = 30,
+                                   .holes = {1, {{.from = 10, .end = 20}}}};
+    cr_assert_eq(fixture_register(f, 1, 20, NULL, false), 0);
+    fixture_commit(f);
+    fixture_unfence(f, 1);
+    log_ends_put(&ends, &f->image, 1, &reported, 0);
+    cr_assert(recover(f, &ends));
+    cr_expect_eq(fixture_partition(f, "t", 0)->history.fork_offset, 10);
+    log_ends_close(&ends);
+    fixture_close(f);
+}
+
 Test(recover, another_replica_that_is_alive_may_have_more_on_its_disk)
 {
     struct fixture *f = after_power_failure();
