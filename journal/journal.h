@@ -482,9 +482,6 @@ const struct journal_corruption *journal_corruption(const struct journal *j);
 bool journal_repair(struct journal *j, struct buf *buf, struct slice batch,
                     const struct record_batch_header *header);
 
-/* Returns when opening it removed an incomplete or corrupt batch and all after it; or 0. */
-int64_t journal_truncated_ms(const struct journal *j);
-
 /* Rolls the active segment, unless it is empty. */
 void journal_roll(struct journal *j);
 

@@ -172,7 +172,7 @@ static int on_corrupt(struct inspection *x, const struct scan *s, uint64_t at, b
                    "%.380s: truncated at byte %" PRIu64 " of %" PRIu64 ", offset %" PRId64
                    ": %.60s",
                    path.text, at, x->size, x->c->end_offset, what);
-    x->is_truncated = o->has_truncated = true;
+    x->is_truncated = true;
     return o->drops_valid ? 0 : find_valid_after(x, at, &o->drops_valid);
 }
 
@@ -733,11 +733,6 @@ struct log_statement journal_statement(const struct journal *j)
     return j->statement != NULL ? *j->statement : (struct log_statement){0};
 }
 
-int64_t journal_truncated_ms(const struct journal *j)
-{
-    return j->truncated_ms;
-}
-
 int32_t journal_kept_epoch(const struct journal *j)
 {
     return j->kept_epoch;
@@ -786,7 +781,6 @@ static unsigned open_finish(struct journal *j, struct work *w)
         j->statement = zeroed(sizeof *j->statement);
         *j->statement = o->statement;
     }
-    if (o->has_truncated) j->truncated_ms = env_wall_ms(j->env);
     for (uint32_t i = 0; i < o->segment_count; i++) {
         struct segment *s = journal_push_segment(j, o->segments[i].c);
         s->is_indexed = o->segments[i].is_indexed;

@@ -71,7 +71,6 @@ struct open_work {
     struct log_statement statement;
     bool has_statement; /* The directory has its file. */
     bool drops_valid;   /* Valid batches follow the truncated ones. */
-    bool has_truncated; /* Recovery has removed an incomplete or corrupt batch. */
     /* The first batch whose leader epoch is too high; `at` is UINT64_MAX if there is none. */
     struct {
         int64_t segment_base;

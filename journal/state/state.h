@@ -253,7 +253,6 @@ struct journal {
     bool is_swapping;
     int fail_rc;          /* journal_fail_rc(). */
     struct log_statement *statement; /* journal_statement(). Owned. NULL: it is empty. */
-    int64_t truncated_ms; /* journal_truncated_ms(). */
     int32_t kept_epoch;   /* journal_kept_epoch(). */
     bool is_uncleanable;  /* A batch is corrupt; the log is not compacted until it is gone. */
     char *clean_report;
