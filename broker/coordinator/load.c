@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/steps/corruption.h"
-#include "broker/partition/storage/holes.h"
+#include "broker/partition/steps/stable.h"
 #include "common/base/check.h"
 #include "proto/kafka/kafka_compress.h"
 
@@ -196,7 +196,7 @@ static bool read_chunk(struct coordinator *c)
     struct coordinators *cs = c->host;
     struct partition *p = c->partition;
     struct journal_range range = {0};
-    if (holes_readable_end(p, c->load_at) < c->load_end) return false;
+    if (partition_readable_end(p, c->load_at) < c->load_end) return false;
 
     enum journal_read result =
         journal_read(p->journal, c->load_at, c->load_end, CHUNK_BYTES, true, &range);

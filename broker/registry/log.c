@@ -1,7 +1,6 @@
 #include "broker/registry/log.h"
 
 #include "broker/partition/steps/stable.h"
-#include "broker/partition/storage/holes.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "proto/config/schema_keys.h"
@@ -42,7 +41,7 @@ void registry_log_close(struct registry_log *log)
 bool registry_log_can_open(const struct partition *p)
 {
     return p->state == PARTITION_READY && partition_leads(p) && !partition_needs_download(p) &&
-           holes_readable_end(p, 0) == INT64_MAX;
+           partition_readable_end(p, 0) == INT64_MAX;
 }
 
 bool registry_log_is_valid(const struct registry_log *log)

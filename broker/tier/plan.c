@@ -4,7 +4,6 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
-#include "broker/partition/storage/holes.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/recovery/verify.h"
 #include "broker/tier/times.h"
@@ -43,7 +42,8 @@ int64_t plan_upload_limit(const struct partition *p)
 {
     if (CANARY(tier_uploads_unstable)) return journal_written(p->journal);
 
-    int64_t stable = partition_last_stable(p), hole = holes_readable_end(p, plan_upload_start(p));
+    int64_t stable = partition_last_stable(p),
+            hole = partition_readable_end(p, plan_upload_start(p));
     return hole < stable ? hole : stable;
 }
 

@@ -2,12 +2,13 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/state/holes_state.h"
 #include "broker/partition/steps/tier.h"
-#include "broker/partition/storage/holes.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
 #include "journal/jobs/snapshot.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/msg/data/fetch.h"
 
 static int64_t open_since(const void *producers, int64_t id)
@@ -96,6 +97,19 @@ void partition_list_aborted(const struct partition *p, struct op *op)
     qsort(op->fetch.aborted, op->fetch.aborted_count, sizeof *op->fetch.aborted, compare_aborted);
 }
 
+int64_t partition_readable_end(const struct partition *p, int64_t offset)
+{
+    if (p->holes == NULL || CANARY(hole_skipped)) return INT64_MAX;
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    if (state == NULL) return INT64_MAX;
+
+    int64_t start = journal_start(p->journal);
+    struct holes pending = meta_holes_unreported(state, &p->holes->statement.holes);
+    pending = holes_between(&pending, offset > start ? offset : start, INT64_MAX);
+    return pending.count > 0 ? pending.items[0].from : INT64_MAX;
+}
+
 int64_t partition_visible_end(const struct partition *p, const struct op *op)
 {
     bool is_consumer = op->group->replica_id == OP_OF_CONSUMER;
@@ -103,7 +117,7 @@ int64_t partition_visible_end(const struct partition *p, const struct op *op)
     if (CANARY(follower_uncommitted) && !partition_leads(p)) return p->replica.written;
 
     int64_t end = op->reads_committed ? partition_last_stable(p) : p->replica.high_watermark;
-    int64_t hole = holes_readable_end(p, op->fetch.offset);
+    int64_t hole = partition_readable_end(p, op->fetch.offset);
     return hole < end ? hole : end;
 }
 

@@ -28,6 +28,10 @@ static inline void partition_note_batch(struct partition *p,
 /* Returns the offset up to which a fetch may read. */
 int64_t partition_visible_end(const struct partition *p, const struct op *op);
 
+/* Returns the first hole from `offset` on that no known loss names, or INT64_MAX. A reader waits
+ * there (storage/holes.h). */
+int64_t partition_readable_end(const struct partition *p, int64_t offset);
+
 /* Sets op->fetch.aborted for the range that was just read. */
 void partition_list_aborted(const struct partition *p, struct op *op);
 

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/state/holes_state.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/directory.h"
@@ -18,19 +19,6 @@ struct statement_job {
     struct log_statement statement;
     uint32_t version;
     char dir[FS_PATH_MAX];
-};
-
-/* Only a partition that has stated something has it. */
-struct partition_holes {
-    struct log_statement statement;
-    uint32_t version, stored_version;
-    struct statement_job *job; /* In flight, or NULL. */
-    /* The leader of this epoch has sent valid batches from the hole at `from` up to `checked`. */
-    struct {
-        int32_t leader_epoch;
-        int64_t from, checked;
-        int64_t first_gap; /* Where it lacks records of this log; INT64_MAX: nowhere. */
-    } copies;
 };
 
 static const struct meta_partition *state_of(const struct partition *p)
@@ -88,7 +76,7 @@ bool holes_on_job(struct partition *p, struct job *job)
     int rc = job->rc;
     if (rc == 0) h->stored_version = h->job->version;
     if (rc != 0 && p->state == PARTITION_READY)
-        log_burst(p->host->env, LOG_WARN, "%s-%d: cannot write " STATEMENT_NAME ": %s", p->topic,
+        log_burst(p->host->env, LOG_WARN, "%s-%d: cannot record its holes: %s", p->topic,
                   p->key.partition, err_text(rc));
     free(h->job);
     h->job = NULL;
@@ -241,17 +229,6 @@ bool holes_had_more(const struct partition *p)
 {
     if (has_holes(p) && !meta_holes_are_enabled(p->host->image)) return true;
     return holes_statement(p).lacks_end;
-}
-
-int64_t holes_readable_end(const struct partition *p, int64_t offset)
-{
-    const struct meta_partition *state = has_holes(p) ? state_of(p) : NULL;
-    if (state == NULL || CANARY(hole_skipped)) return INT64_MAX;
-
-    int64_t start = journal_start(p->journal);
-    struct holes pending = meta_holes_unreported(state, &p->holes->statement.holes);
-    pending = holes_between(&pending, offset > start ? offset : start, INT64_MAX);
-    return pending.count > 0 ? pending.items[0].from : INT64_MAX;
 }
 
 /* ---- Fetching a hole again ---- */

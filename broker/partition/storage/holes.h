@@ -8,7 +8,7 @@
  *
  *   (1) A follower states the holes of its leader before it copies them.
  *   (2) A hole ends when the log is durably without it, or when it is a known loss.
- *   (3) Nobody reads past a hole before it is filled or reported as a loss.
+ *   (3) Nobody reads past a hole before it is filled or reported as a loss (steps/stable.h).
  *
  * Below level 8 the metadata hold no holes. The replica is then reported as lost, and its election
  * gives them up. */
@@ -37,9 +37,6 @@ bool holes_need_report(const struct partition *p, const struct meta_partition *s
 bool holes_make_lost(const struct partition *p);
 /* Returns whether an election must be told that the log had more records. */
 bool holes_had_more(const struct partition *p);
-
-/* Rule 3: returns where a reader at `offset` must stop; INT64_MAX: nowhere. */
-int64_t holes_readable_end(const struct partition *p, int64_t offset);
 
 /* Returns the offset that the replica fetches to get rid of a hole, or -1. */
 int64_t holes_fetch_offset(const struct partition *p);

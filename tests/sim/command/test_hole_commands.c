@@ -3,8 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/partition/storage/holes.h"
+#include "broker/partition/steps/stable.h"
 #include "journal/format/files.h"
+#include "journal/format/statement.h"
 #include "proto/meta/meta_holes.h"
 #include "tests/sim/cluster/disk_log.h"
 #include "tests/sim/command/command.h"
@@ -192,10 +193,10 @@ Test(holes, a_hole_that_an_operator_gives_up_is_still_filled_later)
 {
     repair_beside_a_stopped_follower(25);
     const struct partition *p = cluster_replica(broker(1), rig.topic_id, 0);
-    cr_expect_eq(holes_readable_end(p, 0), 10);
+    cr_expect_eq(partition_readable_end(p, 0), 10);
     expect(command_run(&rig.cluster, "partitions recover data-0 --yes"), 0, "lacks offsets 10 to");
     WAIT(partition_leads(p));
-    cr_expect_eq(holes_readable_end(p, 0), INT64_MAX);
+    cr_expect_eq(partition_readable_end(p, 0), INT64_MAX);
     cluster_start(broker(2));
     expect_records(RECORDS);
 }
@@ -204,7 +205,7 @@ Test(holes, canary_readers_pass_an_unreported_hole)
 {
     canary_active = CANARY_hole_skipped;
     repair_beside_a_stopped_follower(25);
-    cr_expect_eq(holes_readable_end(cluster_replica(broker(1), rig.topic_id, 0), 0), INT64_MAX);
+    cr_expect_eq(partition_readable_end(cluster_replica(broker(1), rig.topic_id, 0), 0), INT64_MAX);
 }
 
 Test(holes, a_replica_keeps_its_records_while_the_leader_has_them_only_corrupt)
