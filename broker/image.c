@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "broker/log_dirs/cordon.h"
-#include "broker/maintenance/aside_copies.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/maintenance/metadata_copy.h"
@@ -20,6 +19,7 @@
 #include "broker/partition/storage/loss.h"
 #include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/space.h"
+#include "broker/quarantine/chosen.h"
 #include "broker/services.h"
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
@@ -151,18 +151,20 @@ static void add_partition(struct shard *s, struct partition *p, bool waits)
 static struct partition *maybe_open_copy(struct shard *s, const struct meta_topic *topic,
                                          int32_t number, bool waits)
 {
-    if (!aside_copies_have_chosen(s, topic->id, number)) return NULL;
+    struct partition_key key = {.topic_id = topic->id, .partition = number};
+    const struct quarantine_entry *copy = chosen_find(s, key);
+    if (copy == NULL) return NULL;
     const struct dir_entry *e = log_dirs_find(s->host.log_dirs, topic->name, number);
     if (e != NULL && e->dir != DIR_NONE && !e->is_taken) return NULL;
 
-    struct listed_copy copy = aside_copies_take(s, topic->id, number);
+    chosen_take(s, key);
     struct partition_checkpoint checkpoint = PARTITION_CHECKPOINT_NONE;
     /* So recovery does not truncate the only copy at a corrupt batch. */
-    checkpoint.recovery_point = copy.found.end;
-    (void)count_add(&s->host.log_dirs->dirs[copy.dir].replicas, 1);
+    checkpoint.recovery_point = copy->label.end_offset;
+    (void)count_add(&s->host.log_dirs->dirs[copy->dir].replicas, 1);
     struct partition *p =
-        partition_open(&s->host, topic->id, topic->name, number, copy.dir, checkpoint, true);
-    p->copy_name = strdup(copy.name);
+        partition_open(&s->host, topic->id, topic->name, number, copy->dir, checkpoint, true);
+    p->copy_name = strdup(copy->name);
     CHECK(p->copy_name != NULL);
     add_partition(s, p, waits);
     if (!waits) partition_prepare(p);
@@ -190,6 +192,7 @@ static void delete_replica(struct shard *s, struct partition *p)
     if (!p->deletion.is_requested && meta_deleted_find(&s->image, p->key.topic_id) != NULL)
         checkpoint_keep(s, p);
     if (!partition_is_renamed(p)) directory_users_add(s, p);
+    surplus_replicas_on_deleting(s, p);
     partition_delete(p);
 }
 
@@ -197,12 +200,12 @@ static void delete_replica(struct shard *s, struct partition *p)
  * log may be elected at any time. */
 static bool is_replaced(const struct shard *s, const struct partition *p)
 {
-    if (!aside_copies_have_chosen(s, p->key.topic_id, p->key.partition)) return false;
+    if (chosen_find(s, p->key) == NULL) return false;
     if (p->state != PARTITION_READY) return p->state == PARTITION_FAILED;
 
     const struct meta_partition *state =
         meta_partition_find(&s->image, p->key.topic_id, p->key.partition);
-    return !aside_is_chosen(state, partition_last_epoch(p), journal_assigned(p->journal));
+    return !chosen_matches(state, partition_last_epoch(p), journal_assigned(p->journal));
 }
 
 void image_on_partition_changed(struct shard *s, struct partition *p)
@@ -224,6 +227,8 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
     const struct meta_partition *state = &topic->partitions[number];
     struct partition *p = shard_partition(s, topic->id, number);
     bool is_here = id_set_has(&state->replicas, s->options->id);
+    if (is_here && state->copy_end > 0)
+        chosen_want(s, (struct partition_key){.topic_id = topic->id, .partition = number});
     if (is_here && p == NULL) {
         if (surplus_replicas_release(s, topic->name, number))
             (void)open_partition(s, topic, number);
@@ -236,8 +241,6 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
             partition_on_tier(p);
     } else if (p != NULL) {
         delete_replica(s, p);
-    } else {
-        surplus_replicas_on_partition(s, topic->name, number);
     }
 }
 
@@ -253,11 +256,9 @@ void image_on_surplus_job(struct shard *s, struct job *job)
         sync_partition(s, topic, number, false);
 }
 
-void image_on_aside_job(struct shard *s, struct job *job)
+void image_on_copy_found(struct shard *s, struct uuid topic_id, int32_t number)
 {
-    struct partition_key key;
-    if (!aside_copies_on_job(s, job, &key) || s->host.is_stopping) return;
-    sync_partition(s, meta_topic_by_id(&s->image, key.topic_id), key.partition, false);
+    sync_partition(s, meta_topic_by_id(&s->image, topic_id), number, false);
 }
 
 void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t number)
@@ -369,7 +370,7 @@ static bool become_current(struct shard *s)
     sync_all(s);
     s->is_becoming_current = false;
     handle_unopened_directories(s);
-    aside_copies_begin(s);
+    surplus_replicas_begin(s);
     unused_configs_log_all(s);
     telemetry_on_new_image(s);
     return true;
@@ -400,6 +401,7 @@ static void before_records(struct shard *s, const struct meta_batch *batch)
         struct uuid id = batch->records[i].topic_deleted.id;
         const struct meta_deleted *x = meta_deleted_find(&s->image, id);
         const struct meta_topic *t = x != NULL ? x->topic : meta_topic_by_id(&s->image, id);
+        quarantine_on_topic_deleted(s, id, x != NULL ? x->index : s->image.index + 1);
         if (t != NULL && !s->is_current)
             deleted_replicas_miss(s, id, t->name, t->partition_count);
         else if (x != NULL)
@@ -462,7 +464,6 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
         return;
     case META_TOPIC_DELETED:
         services_on_topic_deleted(s, record->topic_deleted.id);
-        aside_copies_on_topic_deleted(s, record->topic_deleted.id);
         delete_topic_replicas(s, record->topic_deleted.id);
         return;
     case META_TOPIC_SOFT_DELETED:

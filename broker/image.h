@@ -20,8 +20,8 @@ void image_on_replica_closed(struct shard *s, struct uuid topic_id, int32_t numb
 
 /* A job of surplus_replicas.h has completed. Opens a replica that has waited for it. */
 void image_on_surplus_job(struct shard *s, struct job *job);
-/* The same for aside_copies.h. */
-void image_on_aside_job(struct shard *s, struct job *job);
+/* The copy that an operator has chosen is here (quarantine/chosen.h). */
+void image_on_copy_found(struct shard *s, struct uuid topic_id, int32_t number);
 
 /* Sets the log aside if a verdict has said so, or if a copy is to replace it. */
 void image_on_partition_changed(struct shard *s, struct partition *p);

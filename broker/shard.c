@@ -11,7 +11,6 @@
 #include "broker/api/share/sessions.h"
 #include "broker/api/streams_topics.h"
 #include "broker/image.h"
-#include "broker/maintenance/aside_copies.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/cleaner.h"
 #include "broker/maintenance/deleted_replicas.h"
@@ -50,6 +49,7 @@
 #include "broker/partition/storage/retention.h"
 #include "broker/partition/storage/shared_sync.h"
 #include "broker/partition/write/produce.h"
+#include "broker/quarantine/chosen.h"
 #include "broker/replication/fetcher.h"
 #include "broker/replication/throttles.h"
 #include "broker/services.h"
@@ -279,6 +279,15 @@ static void on_admin_back(struct shard *s, struct post_admin *post)
     forward_on_back(s, post);
 }
 
+static void on_quarantine_back(struct shard *s, struct post_quarantine *post)
+{
+    if (post->request != NULL) {
+        quarantine_on_answer(s, post);
+    } else {
+        chosen_on_back(s, image_on_copy_found);
+    }
+}
+
 static void on_post_back(struct shard *s, struct post *post)
 {
     if (post->link.kind == POST_LOAN) {
@@ -303,6 +312,7 @@ static void on_post_back(struct shard *s, struct post *post)
     case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
     case POST_TIER_STATUS: describe_tiers_on_post(s, post); return;
     case POST_MIRROR_STATUS: describe_mirrors_on_post(s, post); return;
+    case POST_QUARANTINE: on_quarantine_back(s, (struct post_quarantine *)(void *)post); return;
     case POST_CANCEL: request_on_cancel_back(s, post); return;
     case POST_LOG_ENDS:
     case POST_REPLICA_DISKS:
@@ -343,6 +353,7 @@ static void on_post(struct shard *s, struct post *post)
     case POST_SHARE_STATUS: describe_shares_on_post(s, post); return;
     case POST_TIER_STATUS: describe_tiers_on_post(s, post); return;
     case POST_MIRROR_STATUS: describe_mirrors_on_post(s, post); return;
+    case POST_QUARANTINE: quarantine_on_post(s, (struct post_quarantine *)(void *)post); return;
     case POST_END: on_end(s, post); return;
     case POST_OFFLINE_DIR: disks_on_offline(s, (struct post_offline_dir *)(void *)post); return;
     default:
@@ -367,7 +378,6 @@ static void on_job(struct shard *s, struct job *job)
 {
     if (job->link.kind == CHECKPOINT_JOB_KIND) {
         checkpoint_on_job(s, job);
-        surplus_replicas_on_checkpoint(s);
     } else if (job->link.kind == VALIDATOR_JOB_KIND) {
         router_on_validated(s, job);
     } else if (job->link.kind == DISK_PROBE_JOB_KIND) {
@@ -383,14 +393,12 @@ static void on_job(struct shard *s, struct job *job)
         image_on_surplus_job(s, job);
     } else if (job->link.kind == METADATA_COPY_JOB_KIND) {
         metadata_copy_on_job(s);
-    } else if (job->link.kind == ASIDE_COPIES_JOB_KIND) {
-        image_on_aside_job(s, job);
+    } else if (job->link.kind == QUARANTINE_JOB_KIND) {
+        quarantine_on_job(s, job);
     } else if (job->link.kind == TLS_CHECK_JOB_KIND) {
         alter_configs_on_job(s, job);
     } else if (job->link.kind == DESCRIBE_NODE_JOB_KIND) {
         describe_node_on_job(s, job);
-    } else if (job->link.kind == KEPT_FILES_JOB_KIND) {
-        describe_log_dirs_on_job(s, job);
     } else if (job->link.kind == TELEMETRY_JOB_KIND) {
         push_telemetry_on_job(s, job);
     } else if (job->link.kind == PARTITION_JOB_READ) {
@@ -490,7 +498,7 @@ static void remove_partition(struct shard *s, struct partition *p)
     if (keeps_files) checkpoint_keep_stopped(s, p);
     if (was_deleted) release_directory(s, p);
     if (was_deleted) deleted_replicas_on_closed(s, p);
-    aside_copies_on_closed(s, p);
+    surplus_replicas_on_closed(s, p);
     free_partition(s, p, false);
     /* The deletion may have become final meanwhile. */
     if (keeps_files && deleted_replicas_is_final(s, key.topic_id))
@@ -711,7 +719,8 @@ static uint64_t next_deadline(struct shard *s, uint64_t fetchers_ms)
     next_ms = earlier(next_ms, cleaner_turn(s));
     next_ms = earlier(next_ms, scrubber_turn(s));
     if (s->surplus != NULL) next_ms = earlier(next_ms, surplus_replicas_turn(s));
-    if (s->aside != NULL) next_ms = earlier(next_ms, aside_copies_turn(s));
+    next_ms = earlier(next_ms, chosen_turn(s));
+    next_ms = earlier(next_ms, quarantine_turn(s));
     next_ms = earlier(next_ms, end_log_bursts(s));
     return earlier(next_ms, checkpoint_turn(s));
 }
@@ -824,7 +833,8 @@ void shard_close(struct shard *s, bool world_is_gone)
 {
     s->world_is_gone = world_is_gone;
     surplus_replicas_close(s);
-    aside_copies_close(s);
+    quarantine_close(s);
+    chosen_close(s);
     services_close(s);
     fetchers_close_all(s);
     conns_close_all(s);

@@ -30,6 +30,7 @@ struct verb {
     X(balance,   "any cluster",       "show, apply, pause and cancel the balancer's moves")      \
     X(brokers,   "any cluster",       "list, drain and remove brokers")                          \
     X(disks,     "any cluster",       "show log directories, move replicas between them")        \
+    X(quarantine, "any cluster",      "list, export, restore and drop records that brokers kept") \
     X(produce,   "any cluster",       "send lines as records")                                   \
     X(consume,   "any cluster",       "read records")                                            \
     X(schemas,   "any cluster",       "list, register, check, compare and copy schemas")         \

@@ -156,15 +156,8 @@ static void collect(void *arg, const struct fs_entry *entry)
     *list = e;
 }
 
-static bool is_excluded(const struct tree_entry *e, const char *ending)
+static int remove_level(struct fs *fs, const char *path, uint32_t levels_left)
 {
-    size_t size = strlen(e->name), end = ending == NULL ? 0 : strlen(ending);
-    return ending != NULL && !e->is_dir && size >= end && strcmp(e->name + size - end, ending) == 0;
-}
-
-static int remove_level(struct fs *fs, const char *path, const char *excluded, uint32_t levels_left)
-{
-    bool is_empty = true;
     /* The entries are collected first: removing entries during a listing is undefined. */
     struct tree_entry *list = NULL;
     int rc = fs->ops->list(fs, path, collect, &list);
@@ -173,24 +166,17 @@ static int remove_level(struct fs *fs, const char *path, const char *excluded, u
         list = e->next;
         char inner[FS_PATH_MAX];
         if (rc == 0) rc = path_join(inner, path, e->name);
-        if (is_excluded(e, excluded)) {
-            is_empty = false;
-        } else if (rc == 0 && e->is_dir) {
-            rc = levels_left == 0 ? -ERR_LIMIT : remove_level(fs, inner, excluded, levels_left - 1);
+        if (rc == 0 && e->is_dir) {
+            rc = levels_left == 0 ? -ERR_LIMIT : remove_level(fs, inner, levels_left - 1);
         } else if (rc == 0) {
             rc = fs->ops->unlink(fs, inner);
         }
         free(e);
     }
-    return rc == 0 && is_empty ? fs->ops->rmdir(fs, path) : rc;
+    return rc == 0 ? fs->ops->rmdir(fs, path) : rc;
 }
 
 int fs_remove_tree(struct fs *fs, const char *path)
 {
-    return remove_level(fs, path, NULL, TREE_LEVELS_MAX - 1);
-}
-
-int fs_remove_all_but(struct fs *fs, const char *path, const char *ending)
-{
-    return remove_level(fs, path, ending, TREE_LEVELS_MAX - 1);
+    return remove_level(fs, path, TREE_LEVELS_MAX - 1);
 }

@@ -195,7 +195,5 @@ MUST_USE int fs_make_directories(struct fs *fs, const char *path);
 
 /* Removes a directory and its content, at most two levels deep (a partition's directory). */
 MUST_USE int fs_remove_tree(struct fs *fs, const char *path);
-/* Like fs_remove_tree(), but keeps files whose names end with `ending`, and their directories. */
-MUST_USE int fs_remove_all_but(struct fs *fs, const char *path, const char *ending);
 
 #endif

@@ -30,6 +30,7 @@
 #include "common/env.h"
 #include "journal/descriptors.h"
 #include "journal/format/aborted.h"
+#include "journal/format/cause.h"
 #include "journal/format/epochs.h"
 #include "journal/latency.h"
 #include "proto/kafka/kafka_batch.h"
@@ -289,27 +290,20 @@ void journal_visit_aborted(const struct journal *j, int64_t from, int64_t to,
  * JOURNAL_EVENT_TRUNCATED reports it. Appends are allowed only after that. If `offset` is inside a
  * batch, the whole batch is removed. Returns the new end offset. (If that batch's boundaries are
  * only on disk, the end may be lower: see journal_assigned() after JOURNAL_EVENT_TRUNCATED.)
- *
- * The removed batches are kept in a file beside the log (kept.h).
  */
 int64_t journal_truncate(struct journal *j, int64_t offset);
-/* A tail that ends in an earlier leader epoch may have the only copy of committed records. Later
- * truncations fail rather than lose it (kept.h). */
-void journal_set_unclean_epoch(struct journal *j, int32_t epoch);
-/* Like journal_truncate(), but does not keep the removed batches, because another replica has
- * them. */
-int64_t journal_truncate_discarding(struct journal *j, int64_t offset);
+/* The same, but the removed batches first go to the quarantine (format/quarantine.h). The journal
+ * fails rather than lose a last copy. */
+int64_t journal_truncate_keeping(struct journal *j, int64_t offset, struct quarantine_cause cause);
 
 /* Removes everything. The journal is then empty and starts at `offset`. JOURNAL_EVENT_TRUNCATED
  * follows. */
 void journal_reset(struct journal *j, int64_t offset);
-/* Like journal_reset(), but keeps the segments with records past `keep_from` beside the log
- * (kept.h). */
-void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from);
-/* The same, and the observer continues from `snapshot` (jobs/snapshot.h), which is copied. It is
- * durable before the new segment exists. */
+/* The same, but the segments with records past `keep_from` go to the quarantine. The observer
+ * continues from `snapshot` (jobs/snapshot.h), which is copied, and may be empty. It is durable
+ * before the new segment exists. */
 void journal_reset_to_snapshot(struct journal *j, int64_t offset, int64_t keep_from,
-                               struct slice snapshot);
+                               struct quarantine_cause cause, struct slice snapshot);
 
 /* Advances the log start offset. It never moves back and is <= written. */
 void journal_set_start(struct journal *j, int64_t offset);
@@ -512,9 +506,9 @@ void journal_stop_unsynced(struct journal *j);
 void journal_set_synced(struct journal *j);
 
 /* Renames the directory to Kafka's form, `dir`.UNIQUE-delete, and removes it in the background. The
- * journal is then STOPPED. retains_kept: batches that were kept after truncations (kept.h) may be
- * the last copy. They stay, in a directory whose name ends with "-stray". */
-void journal_delete(struct journal *j, bool retains_kept);
+ * journal is then STOPPED. keeps_old_files: the truncated records that an earlier release has saved
+ * there go to the quarantine. */
+void journal_delete(struct journal *j, bool keeps_old_files);
 
 /* The owner has moved the directory, or the observer. journal_set_directory() requires that no job
  * runs; journal_set_observer() requires that no job uses the observer. */

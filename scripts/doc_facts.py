@@ -50,7 +50,6 @@ FIGURES = (
     ("docs/operations/controllers.md", "controller/clients/clients.c", "accepts {CLIENTS_MAX} clients, requests of {REQUEST_MAX_BYTES:size}"),
     ("docs/operations/input-limits.md", "proto/config/properties.h proto/config/properties.c", "{PROPERTIES_MAX_BYTES:size}; {PAIRS_MAX} settings"),
     ("docs/operations/input-limits.md", "common/tls/tls_store.h", "revocation lists | {TLS_STORE_MAX_BYTES:size}"),
-    ("docs/operations/partition-recovery.md", "journal/format/kept.h", "{KEPT_FILES_MAX} per replica"),
     ("docs/security/quotas.md", "controller/decide/security/acls.h controller/decide/security/credentials.h controller/decide/security/quotas.h "
      "controller/decide/security/tokens.h", "{ACLS_MAX}; {CREDENTIAL_USERS_MAX}; {QUOTA_ENTITIES_MAX}; {TOKENS_MAX}"),
 )

@@ -101,6 +101,8 @@
     X(GET_TELEMETRY, get_telemetry)               /* telemetry.c */  \
     X(PUSH_TELEMETRY, push_telemetry)                                \
     X(DESCRIBE_CLIENT_METRICS, describe_client_metrics)              \
+    X(READ_QUARANTINE, read_quarantine)           /* quarantine.c */ \
+    X(DROP_QUARANTINE, drop_quarantine)           /* quarantine.c */ \
     X(DESCRIBE_TIERS, describe_tiers)             /* tiers/describe.c */ \
     X(DESCRIBE_MIRRORS, describe_mirrors)         /* mirror/describe.c */ \
     X(DESCRIBE_SHARES, describe_shares)           /* share/describe.c */ \
@@ -145,8 +147,10 @@ void alter_configs_on_job(struct shard *s, struct job *job);
 #define DESCRIBE_NODE_JOB_KIND 0x444e0000u
 void describe_node_on_job(struct shard *s, struct job *job);
 
-#define KEPT_FILES_JOB_KIND 0x4b460000u
-void describe_log_dirs_on_job(struct shard *s, struct job *job);
+/* quarantine.c. The request owns the post. */
+struct post_quarantine *quarantine_post_for(struct request *r);
+void quarantine_on_answer(struct shard *s, struct post_quarantine *post);
+void describe_log_dirs_answer(struct shard *s, struct request *r);
 
 void push_telemetry_on_job(struct shard *s, struct job *job);
 

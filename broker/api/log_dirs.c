@@ -1,20 +1,17 @@
 /* DescribeLogDirs: the size and directory of each local replica. The owning shards report the
  * sizes. The free space is from the last disk probe (disks.h). */
-#include <stdlib.h>
+#include <string.h>
 
 #include "broker/api/common.h"
 #include "broker/api/handlers.h"
-#include "broker/maintenance/aside_copies.h"
 #include "broker/net/router.h"
-#include "common/base/check.h"
-#include "common/base/zeroed.h"
+#include "broker/quarantine/quarantine.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/meta_recovery.h"
 #include "proto/msg/cluster/describe_log_dirs.h"
 
 #define WAIT_MS 30000
-#define LISTINGS_MAX 64 /* Of a job: the writes of its lane wait for it. */
 
 /* ---- The response. ---- */
 
@@ -105,80 +102,113 @@ static bool fill_topics(struct shard *s, const struct request *r, uint32_t dir,
     return true;
 }
 
-static struct describe_log_dirs_response_copy
-describe_copy(const struct shard *s, const struct op *op, const struct listed_copy *c)
+/* ---- The quarantine. ---- */
+
+static const struct meta_partition *partition_of(const struct shard *s, const struct label *l)
 {
-    const struct meta_partition *p = meta_partition_find(&s->image, op->topic_id, op->partition);
-    bool is_behind = p != NULL && meta_bucket_is_later(p->tier, c->found.last_epoch, c->found.end);
-    return (struct describe_log_dirs_response_copy){.topic = topic_name(s, op->topic_id),
-                                                    .partition = op->partition,
-                                                    .name = slice_of_text(c->name),
-                                                    .last_epoch = c->found.last_epoch,
-                                                    .log_start = c->found.start,
-                                                    .log_end = c->found.end,
-                                                    .size_bytes = (int64_t)c->found.size_bytes,
-                                                    .expires_in_ms = c->expires_in_ms,
-                                                    .is_behind_bucket = is_behind};
+    return meta_partition_find(&s->image, l->topic_id, (int32_t)l->partition);
 }
 
-static bool fill_copies(struct shard *s, const struct request *r, uint32_t dir,
-                        struct describe_log_dirs_response_copy_array *out)
+static struct describe_log_dirs_response_copy describe_copy(const struct shard *s,
+                                                            const struct quarantine_entry *e)
 {
-    uint32_t op_count = 0, total = 0;
-    for (uint32_t i = 0; i < r->group_count; i++) op_count += r->groups[i]->count;
-    for (uint32_t slot = 0; slot < op_count; slot++)
-        total += route_op(r, slot)->log_size.copy_count;
-    if (total == 0) return true;
-    struct describe_log_dirs_response_copy *copies = arena_take(&s->scratch, total, sizeof *copies);
-    if (copies == NULL) return false;
+    const struct label *l = &e->label;
+    const struct meta_partition *p = partition_of(s, l);
+    return (struct describe_log_dirs_response_copy){
+        .topic = p != NULL ? topic_name(s, l->topic_id) : slice_of_text(l->topic),
+        .partition = (int32_t)l->partition,
+        .name = slice_of_text(e->name),
+        .last_epoch = (int32_t)l->last_epoch,
+        .log_start = l->first_offset,
+        .log_end = l->end_offset,
+        .size_bytes = l->size_bytes,
+        .expires_in_ms = -1,
+        .is_behind_bucket =
+            p != NULL && meta_bucket_is_later(p->tier, (int32_t)l->last_epoch, l->end_offset)};
+}
 
-    int32_t count = 0;
-    for (uint32_t slot = 0; slot < op_count; slot++) {
-        const struct op *op = route_op(r, slot);
-        for (uint32_t i = 0; i < op->log_size.copy_count; i++) {
-            const struct listed_copy *c = &op->log_size.copies[i];
-            if (c->dir == dir && !c->is_replica) copies[count++] = describe_copy(s, op, c);
+static bool describe_entry(struct shard *s, const struct quarantine_entry *e,
+                           struct describe_log_dirs_response_entry *out)
+{
+    const struct label *l = &e->label;
+    struct describe_log_dirs_response_copy c = describe_copy(s, e);
+    char *id = arena_take(&s->scratch, QUARANTINE_ID_SIZE + HISTORY_TEXT_MAX, 1);
+    if (id == NULL) return false;
+
+    char *history = id + QUARANTINE_ID_SIZE;
+    struct histories last = {.count = l->histories.count > 0, {*history_last(&l->histories)}};
+    size_t history_size = history_format(&last, history);
+    quarantine_id(s, e, id);
+    *out = (struct describe_log_dirs_response_entry){
+        .id = slice_of_text(id),
+        .topic = slice_of_text(l->topic),
+        .topic_id = l->topic_id,
+        .partition = c.partition,
+        .name = c.name,
+        .reason = slice_of_text(l->reason),
+        .history = slice_of(history, history_size - (history_size > 0)),
+        .last_epoch = c.last_epoch,
+        .log_start = c.log_start,
+        .log_end = c.log_end,
+        .file_count = (int32_t)l->file_count,
+        .size_bytes = c.size_bytes,
+        .created_ms = l->created_ms,
+        .age_ms = l->age_ms,
+        .expires_in_ms = e->expires_in_ms,
+        .is_last_copy = l->is_last_copy,
+        .is_whole_log = l->is_whole_log,
+        .has_partition = partition_of(s, l) != NULL,
+        .is_behind_bucket = c.is_behind_bucket};
+    return true;
+}
+
+static bool is_requested(const struct describe_log_dirs_request *q, const struct label *l)
+{
+    for (int32_t i = 0; i < q->topics.count; i++) {
+        const struct describe_log_dirs_request_topic *t = &q->topics.items[i];
+        if (!slice_equal(t->topic, slice_of_text(l->topic))) continue;
+        for (int32_t k = 0; k < t->partitions.count; k++) {
+            if (t->partitions.items[k] == l->partition) return true;
         }
     }
-    *out = (struct describe_log_dirs_response_copy_array){copies, count};
-    return true;
+    return q->topics.count < 0;
 }
 
-static const struct listed_copy *find_kept(const struct op *op, uint32_t dir)
+static bool fill_quarantine(struct shard *s, const struct request *r,
+                            const struct describe_log_dirs_request *q, uint32_t dir,
+                            struct describe_log_dirs_response_result *out)
 {
-    for (uint32_t i = 0; i < op->log_size.copy_count; i++) {
-        const struct listed_copy *c = &op->log_size.copies[i];
-        if (c->dir == dir && c->kept.files > 0) return c;
-    }
-    return NULL;
-}
-
-static bool fill_kept(struct shard *s, const struct request *r, uint32_t dir,
-                      struct describe_log_dirs_response_kept_array *out)
-{
-    uint32_t total = 0;
+    const struct post_quarantine *post = r->state;
+    uint32_t total = post->entries.count + 1;
     for (uint32_t slot = 0; slot < r->op_count; slot++)
-        total += find_kept(route_op(r, slot), dir) != NULL;
-    if (total == 0) return true;
-    struct describe_log_dirs_response_kept *kept = arena_take(&s->scratch, total, sizeof *kept);
-    if (kept == NULL) return false;
+        total += route_op(r, slot)->log_size.copy_count;
+    out->copies.items = arena_take(&s->scratch, total, sizeof *out->copies.items);
+    out->quarantine.items = arena_take(&s->scratch, total, sizeof *out->quarantine.items);
+    if (out->copies.items == NULL || out->quarantine.items == NULL) return false;
 
-    int32_t count = 0;
+    out->is_quarantine_stale = (post->stale_dirs >> dir & 1) != 0;
+    if (s->host.log_dirs != NULL)
+        out->leaving_count = (int32_t)count_get(&s->host.log_dirs->leaving);
     for (uint32_t slot = 0; slot < r->op_count; slot++) {
         const struct op *op = route_op(r, slot);
-        const struct listed_copy *c = find_kept(op, dir);
-        if (c == NULL) continue;
-        kept[count++] =
-            (struct describe_log_dirs_response_kept){.topic = topic_name(s, op->topic_id),
-                                                     .partition = op->partition,
-                                                     .name = slice_of_text(c->name),
-                                                     .file_count = (int32_t)c->kept.files,
-                                                     .size_bytes = (int64_t)c->kept.bytes,
-                                                     .has_tails = c->kept.has_tails};
+        for (uint32_t i = 0; i < op->log_size.copy_count; i++) {
+            const struct quarantine_entry *e = &op->log_size.copies[i];
+            if (e->dir == dir) out->copies.items[out->copies.count++] = describe_copy(s, e);
+        }
     }
-    *out = (struct describe_log_dirs_response_kept_array){kept, count};
+    for (uint32_t i = 0; i < post->entries.count; i++) {
+        const struct quarantine_entry *e = &post->entries.items[i];
+        const struct label *l = &e->label;
+        if (e->dir != dir || !is_requested(q, l)) continue;
+        if (!describe_entry(s, e, &out->quarantine.items[out->quarantine.count++])) return false;
+        if (!l->is_last_copy || !l->is_whole_log || partition_of(s, l) == NULL) continue;
+        out->copies.items[out->copies.count] = describe_copy(s, e);
+        out->copies.items[out->copies.count++].is_entry = true;
+    }
     return true;
 }
+
+/* ---- Directories. ---- */
 
 static bool fill_dir(struct shard *s, const struct request *r, uint32_t dir,
                      struct describe_log_dirs_response_result *out)
@@ -196,19 +226,23 @@ static bool fill_dir(struct shard *s, const struct request *r, uint32_t dir,
         out->usable_bytes = (int64_t)d->space.free_bytes;
     }
     out->is_full = r->version.number >= 4 && d->is_full;
-    return fill_topics(s, r, dir, &out->topics) && fill_copies(s, r, dir, &out->copies) &&
-           fill_kept(s, r, dir, &out->kept);
+    return fill_topics(s, r, dir, &out->topics);
 }
 
-static void answer(struct shard *s, struct request *r)
+void describe_log_dirs_answer(struct shard *s, struct request *r)
 {
+    struct describe_log_dirs_request q = {0};
     s->scratch.used = 0;
+    bool ok = r->state == NULL || request_decode_again(s, r, &q);
     struct describe_log_dirs_response response;
     struct describe_log_dirs_response_result results[BROKER_DIRS_MAX];
     kafka_defaults(&schema_describe_log_dirs_response, &response);
     uint32_t count = s->options->log_dir_count;
     for (uint32_t i = 0; i < count; i++) {
-        if (fill_dir(s, r, i, &results[i])) continue;
+        ok = ok && fill_dir(s, r, i, &results[i]);
+        if (ok && q.wants_copies && results[i].error_code == KAFKA_NONE)
+            ok = fill_quarantine(s, r, &q, i, &results[i]);
+        if (ok) continue;
         request_answer_nothing(s, r, true);
         return;
     }
@@ -216,81 +250,13 @@ static void answer(struct shard *s, struct request *r)
     request_answer(s, r, &response);
 }
 
-/* ---- Kept files. Only the replicas that are known to have had some are listed. ---- */
-
-struct kept_job {
-    struct job job; /* Must be first. */
-    struct request *request;
-    uint32_t dir;
-    uint32_t next_slot;
-    const char *log_dir;
-    uint32_t count;
-    struct listed_copy *replicas[LISTINGS_MAX]; /* In the ops of the request. */
-};
-
-static void count_kept(struct fs *fs, struct job *job)
+static void ask_for_entries(struct shard *s, struct request *r)
 {
-    struct kept_job *x = (struct kept_job *)(void *)job;
-    for (uint32_t i = 0; i < x->count; i++) {
-        struct path path = files_named(x->log_dir, x->replicas[i]->name);
-        /* The replica may have left meanwhile. Its own jobs report a failed disk. */
-        (void)!kept_count(fs, path.text, &x->replicas[i]->kept);
+    if (s->host.is_stopping) {
+        describe_log_dirs_answer(s, r);
+    } else {
+        quarantine_ask(s, quarantine_post_for(r));
     }
-}
-
-static void take_replicas(struct kept_job *x)
-{
-    x->count = 0;
-    while (x->next_slot < x->request->op_count && x->count < LISTINGS_MAX) {
-        const struct op *op = route_op(x->request, x->next_slot++);
-        struct listed_copy *c = op->log_size.copies;
-        for (uint32_t i = 0; i < op->log_size.copy_count && x->count < LISTINGS_MAX; i++) {
-            if (c[i].is_replica && c[i].dir == x->dir) x->replicas[x->count++] = &c[i];
-        }
-    }
-}
-
-/* Submits the next job, or answers. A slow disk must not delay the rest of the response. */
-static void continue_listing(struct shard *s, struct kept_job *x)
-{
-    bool is_wanted = x->request->conn != NULL && s->stop_post == NULL;
-    for (; is_wanted && x->dir < s->options->log_dir_count; x->dir++, x->next_slot = 0) {
-        if (s->host.dirs[x->dir].is_offline || s->host.dirs[x->dir].is_slow) continue;
-        take_replicas(x);
-        if (x->count == 0) continue;
-
-        x->log_dir = s->options->log_dirs[x->dir];
-        x->job = (struct job){.link.kind = KEPT_FILES_JOB_KIND,
-                              .run = count_kept,
-                              .lane = dir_lane(s->options, x->dir, 0)};
-        s->jobs_out++;
-        env_submit(s->env, &x->job);
-        return;
-    }
-    answer(s, x->request);
-}
-
-void describe_log_dirs_on_job(struct shard *s, struct job *job)
-{
-    CHECK(s->jobs_out > 0);
-
-    s->jobs_out--;
-    continue_listing(s, (struct kept_job *)(void *)job);
-}
-
-static void free_job(struct shard *s, void *state)
-{
-    (void)s;
-    free(state);
-}
-
-static void begin_listing(struct shard *s, struct request *r)
-{
-    struct kept_job *x = zeroed(sizeof *x);
-    x->request = r;
-    r->state = x;
-    r->free_state = free_job;
-    continue_listing(s, x);
 }
 
 /* ---- The request. ---- */
@@ -343,7 +309,7 @@ bool handle_describe_log_dirs(struct shard *s, struct request *r, struct slice b
             add_op(s, &route, topic, numbers[j], q.wants_copies);
         }
     }
-    r->join = q.wants_copies ? begin_listing : answer;
+    r->join = q.wants_copies ? ask_for_entries : describe_log_dirs_answer;
     route_start(s, &route, &(struct route_limits){.wait_ms = WAIT_MS, .replica_id = -1});
     return true;
 }

@@ -57,6 +57,7 @@ enum post_kind {
     POST_SHARE_WORK,    /* shard -> owner: a member's fetch or acknowledgements (share/leader/). */
     POST_MIRROR_SYNC,   /* shard -> shard 1: SyncMirror. Back: after a round. */
     POST_SHARE_RECALL,  /* shard -> owner: finish a waiting POST_SHARE_WORK. */
+    POST_QUARANTINE,    /* shard -> shard 1: list, read or drop (quarantine/quarantine.h). */
     POST_REGISTRY,      /* shard -> owner of _schemas: a call (registry/service.h). */
 };
 
@@ -153,6 +154,9 @@ struct shard_metrics {
     uint64_t corruption_gone;
     uint64_t set_aside_copies;
     uint64_t set_aside_bytes;
+    uint64_t quarantine_entries;
+    uint64_t quarantine_bytes;
+    uint64_t quarantine_last_copies;
     uint64_t scrubbed_bytes;
     uint64_t isr_expands;
     uint64_t memory_frames_bytes;

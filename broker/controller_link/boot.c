@@ -12,6 +12,7 @@
 #include "common/base/check.h"
 #include "common/base/read_error.h"
 #include "common/text/text.h"
+#include "journal/format/quarantine.h"
 
 #define SMALL_FILE_MAX 4096
 #define KNOWN_FILE_MAX (64u * 1024)
@@ -250,6 +251,8 @@ static int scan_directory(struct fs *fs, struct boot_job *b, uint32_t dir)
     if (rc != 0 || d->is_offline) return rc;
     struct dir_scan l = {.b = b, .dir = dir};
     rc = fs->ops->list(fs, d->path, visit_directory, &l);
+    /* An entry that keeps its temporary name is not lost. The next start tries again. */
+    if (rc == 0) (void)!quarantine_recover(fs, d->path);
     if (rc != 0) {
         set_offline(d, rc, "the directory cannot be listed");
         return 0;
@@ -476,9 +479,8 @@ void boot_log_findings(struct env *env, const struct boot_job *b)
     if (b->duplicates.aside_count > 0) {
         log_warn(env,
                  "found %u duplicate replicas in log.dirs: the copies that are older, or on a disk "
-                 "that had failed, are kept as *" DUPLICATE_OLDER_SUFFIX
-                 " and *" DUPLICATE_FAILED_SUFFIX ", and may be deleted; one is %s",
-                 b->duplicates.aside_count, b->duplicates.aside);
+                 "that had failed, are in quarantine; one is %s",
+                 b->duplicates.aside_count, b->duplicates.aside.text);
     }
     if (b->unnamed[0] != '\0') {
         log_warn(env,

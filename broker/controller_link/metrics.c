@@ -64,6 +64,9 @@
     X(follower_read_bytes, FOLLOWER_READ_BYTES)     \
     X(tombstones_held, TOMBSTONES_HELD)             \
     X(connections_rejected, REJECTED)               \
+    X(quarantine_entries, QUARANTINE_ENTRIES)       \
+    X(quarantine_bytes, QUARANTINE_BYTES)           \
+    X(quarantine_last_copies, QUARANTINE_LAST_COPIES) \
     X(set_aside_copies, SET_ASIDE_COPIES)           \
     X(set_aside_bytes, SET_ASIDE_BYTES)             \
     X(logins_pending, LOGINS_PENDING)               \

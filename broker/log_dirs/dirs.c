@@ -9,6 +9,7 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "common/text/text.h"
+#include "journal/format/files.h"
 
 #define FUTURE_SUFFIX "-future" /* topic-0.UNIQUE-future, as in Kafka. */
 #define NAME_SIZE (META_NAME_MAX + 16)
@@ -64,7 +65,7 @@ bool dir_name_parse(const char *name, char topic[META_NAME_MAX + 1], int32_t *pa
 static void name_with_id(const char *topic, int32_t number, struct uuid id, const char *ending,
                          char out[DIR_DELETED_SIZE])
 {
-    char suffix[16 + HEX_SIZE + sizeof DIR_ASIDE_SUFFIX];
+    char suffix[16 + HEX_SIZE + sizeof DIR_LEAVING_SUFFIX];
     int at = snprintf(suffix, sizeof suffix, "-%d.", number);
     for (size_t i = 0; i < sizeof id.bytes; i++)
         at += snprintf(suffix + at, 3, "%02x", id.bytes[i]);
@@ -78,17 +79,17 @@ void dir_deleted_name(const char *topic, int32_t number, struct uuid id, char ou
     name_with_id(topic, number, id, DELETED_SUFFIX, out);
 }
 
-void dir_aside_name(const char *topic, int32_t number, struct uuid id, char out[DIR_DELETED_SIZE])
+void dir_leaving_name(const char *topic, int32_t number, struct uuid id, char out[DIR_DELETED_SIZE])
 {
-    name_with_id(topic, number, id, DIR_ASIDE_SUFFIX, out);
+    name_with_id(topic, number, id, DIR_LEAVING_SUFFIX, out);
 }
 
-bool dir_name_is_aside(const char *name, char topic[META_NAME_MAX + 1], int32_t *number)
+bool dir_name_is_leaving(const char *name, char topic[META_NAME_MAX + 1], int32_t *number)
 {
     char plain[DIR_DELETED_SIZE];
-    size_t size = strlen(name), suffix = strlen(DIR_ASIDE_SUFFIX), tail = 1 + HEX_SIZE + suffix;
+    size_t size = strlen(name), suffix = strlen(DIR_LEAVING_SUFFIX), tail = 1 + HEX_SIZE + suffix;
     if (size <= tail || size >= sizeof plain || name[size - tail] != '.') return false;
-    if (strcmp(name + size - suffix, DIR_ASIDE_SUFFIX) != 0) return false;
+    if (strcmp(name + size - suffix, DIR_LEAVING_SUFFIX) != 0) return false;
 
     memcpy(plain, name, size - tail);
     plain[size - tail] = '\0';
@@ -147,7 +148,7 @@ bool log_dirs_note(struct log_dirs *d, uint32_t dir, const char *name)
     size_t size = future_size(name);
     struct uuid id;
     if (size >= sizeof plain) return false;
-    if (dir_name_is_deleted(name, &id) || dir_name_is_aside(name, topic, &number)) {
+    if (dir_name_is_deleted(name, &id) || dir_name_is_leaving(name, topic, &number)) {
         entry_of(d, name, strlen(name))->dir = dir;
         return true;
     }
@@ -193,17 +194,7 @@ uint32_t log_dirs_deleted(const struct log_dirs *d, const char *topic, int32_t n
 
 int dir_read_topic_id(struct fs *fs, const char *dir, struct uuid *topic_id)
 {
-    char path[FS_PATH_MAX + 32];
-    (void)snprintf(path, sizeof path, "%s/partition.metadata", dir);
-    uint8_t *text = NULL;
-    size_t size = 0;
-    int rc = fs_read_file(fs, path, DIR_METADATA_MAX_BYTES, &text, &size);
-    if (rc != 0) return rc;
-
-    const char *at = strstr((const char *)text, "topic_id: ");
-    bool found = at != NULL && uuid_from_text(at + strlen("topic_id: "), topic_id);
-    free(text);
-    return found ? 0 : -ERR_CORRUPT;
+    return files_read_topic_id(fs, dir, topic_id);
 }
 
 uint32_t dir_thread_count(const struct broker_options *o)

@@ -49,10 +49,6 @@ struct log_dir {
     struct count reserved; /* Bytes still needed by replicas that are moving here, of all shards. */
     struct count appended; /* Bytes that all shards have reported (partition/storage/space.h). */
     struct count checkpointed; /* Shards whose own checkpoint file has all their entries. */
-    /* The size of the copies that are set aside, and by shard the rank of its oldest one: the
-     * higher the older; 0: none (maintenance/aside_copies.h). */
-    struct count aside_bytes;
-    struct count aside_ranks[RPC_SHARDS_MAX];
 };
 
 struct log_dirs {
@@ -63,6 +59,7 @@ struct log_dirs {
     struct later_settings *later; /* Those of that copy (later_settings.h). */
     struct uuid incarnation;      /* That of this run. */
     uint64_t applied_index;    /* That of the previous run (last_run.h). */
+    struct count leaving;      /* Logs of former replicas (maintenance/surplus_replicas.h). */
     struct count created;      /* Directories of replicas that the shards have created. */
     struct count unopened;     /* New replicas that have no log yet (storage/loss.h). */
 };
@@ -72,7 +69,7 @@ struct log_dirs *log_dirs_open(const struct broker_options *options);
 void log_dirs_close(struct log_dirs *d);
 
 /* Records a name that was found in a directory. Returns false if it is not the name of a replica, a
- * future replica, a deleted replica or a log that is set aside. */
+ * future replica, a deleted replica or a log that is leaving. */
 bool log_dirs_note(struct log_dirs *d, uint32_t dir, const char *name);
 struct dir_entry *log_dirs_find(const struct log_dirs *d, const char *topic, int32_t partition);
 
@@ -88,11 +85,12 @@ void dir_deleted_name(const char *topic, int32_t number, struct uuid id,
 /* Returns whether this is the name of a deleted replica. *id receives the ID in the name. It
  * belongs to no topic if the replica was to be removed immediately. */
 bool dir_name_is_deleted(const char *name, struct uuid *id);
-/* The same for a log that is set aside (aside.h): TOPIC-PARTITION.ID.aside-stray, with a random ID.
- * Earlier releases leave strays alone. `topic` may be shortened in a name of the maximum size. */
-#define DIR_ASIDE_SUFFIX ".aside-stray"
-void dir_aside_name(const char *topic, int32_t number, struct uuid id, char out[DIR_DELETED_SIZE]);
-bool dir_name_is_aside(const char *name, char topic[META_NAME_MAX + 1], int32_t *number);
+/* The same for a log that is leaving (maintenance/surplus_replicas.h), with a random ID. `topic`
+ * may be shortened in a name of the maximum size. */
+#define DIR_LEAVING_SUFFIX "-leaving"
+void dir_leaving_name(const char *topic, int32_t number, struct uuid id,
+                      char out[DIR_DELETED_SIZE]);
+bool dir_name_is_leaving(const char *name, char topic[META_NAME_MAX + 1], int32_t *number);
 /* Returns DIR_NONE if there was no such deleted replica when the broker started. */
 uint32_t log_dirs_deleted(const struct log_dirs *d, const char *topic, int32_t number,
                           struct uuid id);

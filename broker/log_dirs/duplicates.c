@@ -6,23 +6,20 @@
 #include <string.h>
 
 #include "broker/log_dirs/last_run.h"
-#include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/text/strbuf.h"
 #include "journal/format/epochs.h"
 #include "journal/format/files.h"
-#include "journal/format/kept.h"
+#include "journal/format/quarantine.h"
 #include "journal/format/scan.h"
 
 #define WHY_SIZE (2 * FS_PATH_MAX + 512)
-#define STRAYS_MAX 1000
 
 /* One of the two replicas. */
 struct copy {
     uint32_t dir;
     bool has_failed; /* Its disk failed in an earlier run. */
     bool is_moved;   /* It has the file DIR_MOVED_FILE: it replaces the other replica. */
-    bool has_kept;
     int64_t first; /* Where the first epoch of its checkpoint starts; 0 without one. */
     uint64_t run_index; /* The metadata index of the last run that used its log directory. */
     struct uuid topic_id;
@@ -40,8 +37,6 @@ static void visit_file(void *arg, const struct fs_entry *entry)
 {
     struct copy *c = arg;
     int64_t base;
-    const char *extension = strrchr(entry->name, '.');
-    if (extension != NULL && strcmp(extension, KEPT_EXTENSION) == 0) c->has_kept = true;
     if (entry->is_dir || !files_parse_as(entry->name, ".log", &base)) return;
     if (c->start < 0 || base < c->start) c->start = base;
     if (base > c->end) c->end = base;
@@ -50,7 +45,7 @@ static void visit_file(void *arg, const struct fs_entry *entry)
 }
 
 /* Finds the log end offset and the last leader epoch. Stops at the first torn or corrupt batch. */
-static int find_end(struct fs *fs, struct copy *c, bool verifies)
+static int find_end(struct fs *fs, struct copy *c)
 {
     struct path path = files_segment(c->path, c->last, ".log");
     struct scan_source source = {.fs = fs};
@@ -59,10 +54,8 @@ static int find_end(struct fs *fs, struct copy *c, bool verifies)
     if (rc != 0) return rc;
     rc = fs->ops->size(fs, source.file, &size);
     struct scan s = scan_of(source, c->last, 0, size, c->last);
-    s.reads_records = verifies;
     while (rc == 0 && (rc = scan_next(&s)) == 1) {
         rc = 0;
-        if (verifies && kafka_batch_check_crc(s.batch) != BATCH_OK) continue;
         epochs_note(&c->epochs, s.header.partition_leader_epoch, s.header.base_offset);
         if (s.offset_min > c->end) c->end = s.offset_min;
     }
@@ -71,7 +64,7 @@ static int find_end(struct fs *fs, struct copy *c, bool verifies)
     return rc == -ERR_CORRUPT ? 0 : rc;
 }
 
-static int read_copy(struct fs *fs, const char *path, bool verifies, struct copy *c)
+static int read_copy(struct fs *fs, const char *path, struct copy *c)
 {
     *c = (struct copy){.start = -1, .last = -1};
     (void)snprintf(c->path, sizeof c->path, "%s", path);
@@ -86,12 +79,12 @@ static int read_copy(struct fs *fs, const char *path, bool verifies, struct copy
     rc = files_load_epochs(fs, c->path, &c->epochs);
     if (c->epochs.count > 0) c->first = c->epochs.items[0].start_offset;
     if (rc == -ERR_ABSENT || rc == -ERR_CORRUPT) rc = 0; /* The batches name the last epochs. */
-    return rc == 0 && c->last >= 0 ? find_end(fs, c, verifies) : rc;
+    return rc == 0 && c->last >= 0 ? find_end(fs, c) : rc;
 }
 
 static int read_duplicate(struct fs *fs, const char *path, struct copy *c)
 {
-    int rc = read_copy(fs, path, false, c);
+    int rc = read_copy(fs, path, c);
     char dir[sizeof c->path];
     const char *name = strrchr(path, '/');
     CHECK(name != NULL);
@@ -110,21 +103,6 @@ static int inspect(struct fs *fs, const struct log_dirs *dirs, uint32_t dir, con
     c->dir = dir;
     c->has_failed = dirs->dirs[dir].has_failed;
     return rc;
-}
-
-int duplicates_summarize(struct fs *fs, const char *path, struct replica_summary *out)
-{
-    struct copy c;
-    int rc = read_copy(fs, path, true, &c);
-    epochs_truncate_end(&c.epochs, c.end); /* The file may have outlasted the records. */
-    *out = (struct replica_summary){.topic_id = c.topic_id,
-                                    .size_bytes = c.size_bytes,
-                                    .start = c.start,
-                                    .end = c.end,
-                                    .last_epoch = epochs_last(&c.epochs),
-                                    .has_kept = c.has_kept};
-    epochs_close(&c.epochs);
-    return rc != 0 ? rc : recorded_history_read(fs, path, &out->histories);
 }
 
 /* ---- Choosing the replica to keep ---- */
@@ -166,13 +144,13 @@ static bool is_same_log(const struct copy *ahead, const struct copy *behind)
     return ahead->start >= behind->end || (ahead->first > 0 && ahead->first >= behind->end);
 }
 
-/* Returns the replica to discard, or NULL if an operator or the metadata must decide. *suffix is
- * the suffix of the name under which the replica is kept, or NULL if it is deleted. */
-static const struct copy *loser_of(const struct copy *a, const struct copy *b, const char **suffix)
+/* Returns the replica to discard, or NULL if an operator or the metadata must decide. *reason is
+ * why the replica goes to the quarantine, or NULL if it is deleted. */
+static const struct copy *loser_of(const struct copy *a, const struct copy *b, const char **reason)
 {
     const struct copy *ahead = is_more_up_to_date(b, a) ? b : a, *behind = ahead == a ? b : a;
     const struct copy *moved = a->is_moved ? a : b, *source = moved == a ? b : a;
-    *suffix = NULL;
+    *reason = NULL;
     if (!uuid_equal(a->topic_id, b->topic_id)) return NULL;
     /* If the source is more up to date, it was used again while the directory of the copy was
      * missing. */
@@ -181,18 +159,18 @@ static const struct copy *loser_of(const struct copy *a, const struct copy *b, c
     if (moved->has_failed && !source->has_failed) is_replaced &= is_more_up_to_date(moved, source);
     if (is_replaced) return source;
     if (is_empty(behind)) return behind;
-    *suffix = DUPLICATE_FAILED_SUFFIX;
+    *reason = "its disk had failed, and the replica was created again";
     if (a->has_failed != b->has_failed) return a->has_failed ? a : b;
-    *suffix = DUPLICATE_OLDER_SUFFIX;
+    *reason = "another log directory had a later copy of the replica";
     return is_same_log(ahead, behind) ? behind : NULL;
 }
 
 const char *duplicates_choose(struct fs *fs, const char *a, const char *b)
 {
     struct copy first, second;
-    const char *suffix;
+    const char *reason;
     int rc = read_duplicate(fs, a, &first), rc_b = read_duplicate(fs, b, &second);
-    bool is_second = rc == 0 && rc_b == 0 && loser_of(&first, &second, &suffix) == &first;
+    bool is_second = rc == 0 && rc_b == 0 && loser_of(&first, &second, &reason) == &first;
     epochs_close(&first.epochs);
     epochs_close(&second.epochs);
     return is_second ? b : a;
@@ -200,37 +178,25 @@ const char *duplicates_choose(struct fs *fs, const char *a, const char *b)
 
 /* ---- Discarding the other replica ---- */
 
-/* Finds a name that no earlier duplicate has: that one may be the only copy of its records. */
-static void name_stray(struct fs *fs, const char *path, const char *suffix, char *out, size_t size)
+/* Renames the replica first, so that no partition opens it. The metadata will tell whether an entry
+ * is a last copy. */
+static int discard(struct fs *fs, const struct copy *loser, const char *reason,
+                   struct duplicates_report *report)
 {
-    struct uuid id;
-    (void)snprintf(out, size, "%s%s", path, suffix);
-    for (uint32_t i = 2; i < STRAYS_MAX && dir_read_topic_id(fs, out, &id) != -ERR_ABSENT; i++)
-        (void)snprintf(out, size, "%s.%" PRIu32 "%s", path, i, suffix);
-}
-
-/* Renames the replica first, so that no partition opens it. */
-static int discard(struct fs *fs, const struct log_dirs *dirs, const struct copy *loser,
-                   const char *suffix, struct duplicates_report *report)
-{
-    char aside[sizeof report->aside];
-    if (suffix == NULL && !loser->has_kept) {
-        (void)snprintf(aside, sizeof aside, "%s.moved-delete", loser->path);
-        int rc = fs_remove_tree(fs, aside);
-        if (rc == 0 || rc == -ERR_ABSENT) rc = fs->ops->rename(fs, loser->path, aside);
-        if (rc == 0) rc = fs_remove_tree(fs, aside);
-        /* On failure the next start finds the duplicate again and makes the same choice. */
-        MAYBE(rc != 0);
-        return 0;
+    if (reason != NULL) {
+        struct quarantine_cause cause = {reason, false, -1};
+        int rc = quarantine_take_log(fs, loser->path, NULL, cause, &report->aside);
+        report->aside_count += rc == 0;
+        return rc;
     }
-    /* The other replica does not have the truncated records. */
-    name_stray(fs, loser->path, suffix == NULL ? DUPLICATE_OLDER_SUFFIX : suffix, aside,
-               sizeof aside);
-    int rc = fs->ops->rename(fs, loser->path, aside);
-    if (rc != 0) return rc;
-    report->aside_count++;
-    memcpy(report->aside, aside, sizeof aside);
-    return fs->ops->sync_dir(fs, dirs->dirs[loser->dir].path);
+    char doomed[sizeof loser->path + sizeof ".moved-delete"];
+    (void)snprintf(doomed, sizeof doomed, "%s.moved-delete", loser->path);
+    int rc = fs_remove_tree(fs, doomed);
+    if (rc == 0 || rc == -ERR_ABSENT) rc = quarantine_doom_log(fs, loser->path, doomed, true);
+    if (rc == 0) rc = fs_remove_tree(fs, doomed);
+    /* On failure the next start finds the duplicate again and makes the same choice. */
+    MAYBE(rc != 0);
+    return 0;
 }
 
 static void describe_copy(struct strbuf *w, const struct copy *c)
@@ -269,12 +235,12 @@ void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *
 {
     if (e->duplicate == DIR_NONE) return;
     struct copy a, b;
-    const char *suffix = NULL;
+    const char *reason = NULL;
     int rc = inspect(fs, dirs, e->dir, e->name, &a),
         rc_b = inspect(fs, dirs, e->duplicate, e->name, &b);
     if (rc == 0) rc = rc_b;
-    const struct copy *loser = rc == 0 ? loser_of(&a, &b, &suffix) : NULL;
-    if (loser != NULL) rc = discard(fs, dirs, loser, suffix, report);
+    const struct copy *loser = rc == 0 ? loser_of(&a, &b, &reason) : NULL;
+    if (loser != NULL) rc = discard(fs, loser, reason, report);
     if (loser != NULL && rc == 0) {
         if (loser == &a) e->dir = b.dir;
         e->duplicate = DIR_NONE;

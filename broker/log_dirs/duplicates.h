@@ -8,10 +8,11 @@
  *     deleted.
  *   - A replica was created again while its directory was missing, and is still empty: the empty
  *     one is deleted.
- *   - A disk failed, and the replica was created again on another disk: the older one is renamed.
+ *   - A disk failed, and the replica was created again on another disk: the older one goes to
+ *     the quarantine.
  *   - log.dirs did not list a directory for a while, and the replica was fetched again from other
  *     brokers: the longer log is kept or, if they diverge, the one that was used last. The other
- *     one is renamed.
+ *     one goes to the quarantine.
  *   - The same, but there was no other replica: the two logs have nothing in common, and both hold
  *     records that exist nowhere else. An operator must choose.
  *   - The replicas belong to two topics of the same name: the metadata decide (image.c).
@@ -20,14 +21,11 @@
 #define BROKER_LOG_DIRS_DUPLICATES_H
 
 #include "broker/log_dirs/dirs.h"
-#include "common/fs.h"
-
-#define DUPLICATE_FAILED_SUFFIX ".failed-stray"
-#define DUPLICATE_OLDER_SUFFIX ".older-stray"
+#include "journal/format/files.h"
 
 struct duplicates_report {
     uint32_t aside_count;
-    char aside[FS_PATH_MAX + META_NAME_MAX + 32]; /* One of the renamed replicas. */
+    struct path aside; /* One of the new entries of the quarantine. */
 };
 
 /* Does nothing if the entry has no duplicate. */
@@ -37,18 +35,5 @@ void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *
 /* Returns which of two directories with the same topic ID duplicates_resolve() would keep, if
  * neither disk has failed. Returns `a` if an operator has to choose. Changes nothing. */
 const char *duplicates_choose(struct fs *fs, const char *a, const char *b);
-
-struct replica_summary {
-    struct uuid topic_id; /* Zeros: there is no partition.metadata. */
-    uint64_t size_bytes;
-    int64_t start;      /* The base offset of the first segment. */
-    int64_t end;        /* That of the last valid batch. */
-    int32_t last_epoch; /* -1: none. */
-    bool has_kept;      /* journal/format/kept.h */
-    struct histories histories; /* What it has recorded. */
-};
-
-/* Reads the directory of a replica that is not open, including its last segment. */
-MUST_USE int duplicates_summarize(struct fs *fs, const char *path, struct replica_summary *out);
 
 #endif

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 
-#include "broker/maintenance/aside_copies.h"
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/maintenance/disks.h"
 #include "broker/maintenance/surplus_replicas.h"
@@ -100,7 +99,6 @@ void loads_on_request(struct shard *s, struct post_loads *post)
             .removed_bytes = space_unprobed_release(&s->host, i) + deleted_replicas_bytes(s, i)};
     }
     surplus_replicas_add_loads(s, out);
-    aside_copies_add_loads(s, out);
     struct period period = end_period(s);
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
         add_replica(s, p, &period, out);

@@ -3,107 +3,133 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/maintenance/aside_copies.h"
 #include "broker/maintenance/leader_check.h"
 #include "broker/partition/replica/verdict.h"
 #include "broker/partition/storage/directory.h"
+#include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/space.h"
 #include "common/base/check.h"
+#include "common/base/grow.h"
 #include "common/base/zeroed.h"
-#include "journal/format/kept.h"
 #include "proto/config/topic_configs.h"
 
 /* An earlier release has marked a directory with it, and has promised that it stays. */
 #define NEWER_FILE "newer-than-metadata" KEPT_EXTENSION
+#define TICK_MS 250u
+#define TICK_US_EACH 50u
+#define NO_ANSWER (-1)
 
-enum step { STEP_INSPECT, STEP_RENAME, STEP_REMOVE }; /* The second one may set it aside. */
-
-enum answer { ANSWER_NONE, ANSWER_WANTED, ANSWER_ASKED, ANSWER_GIVEN }; /* Of the leader. */
+enum step { STEP_INSPECT, STEP_WAIT, STEP_KEEP, STEP_DOOM, STEP_REMOVE };
 
 struct surplus {
-    struct dir_entry *entry; /* The key. */
+    struct quarantine_entry log; /* Its place and, after the inspection, its description. */
+    struct dir_entry *entry;     /* NULL: it is leaving. */
     struct partition_key key;
-    int32_t leader_epoch; /* Of the partition, when the metadata became current. */
-    enum step step;       /* The next one, or that of the job. */
-    enum answer answer;   /* A change of the partition resets it. */
-    bool is_queued;
-    bool stays;        /* It is only listed, unless an operator chooses a copy. */
-    const char *doubt; /* As verdict_doubt() says; it lasts. */
-    struct replica_summary found;
+    enum step step;
+    bool is_from_start;
+    bool stays;           /* Unless it goes to the quarantine. */
+    const char *doubt;    /* As verdict_doubt() says; it lasts. */
+    int32_t leader_epoch; /* Of the partition at the start. Restored epochs grow again. */
+    int32_t asked_epoch;  /* The partition epoch when its leader was asked, */
+    int32_t answer_epoch; /* and when that has answered. */
+    uint64_t held_until_ms;
     TAILQ_ENTRY(surplus) link;
-    UT_hash_handle hh;
+    UT_hash_handle hh; /* By `entry`, if there is one. */
 };
 
 struct surplus_replicas {
     struct job job; /* Must be first. */
     bool is_busy;
-    struct surplus *current; /* Of the job; NULL: a new replica has taken the directory. */
-    struct surplus *all;     /* uthash */
-    TAILQ_HEAD(, surplus) queue;
-    uint32_t checkpointed_dirs; /* A bit for each whose checkpoint lists no surplus replica. */
-    uint32_t removed_count;     /* Since the last log line. */
-    uint64_t removed_bytes;
+    struct surplus *current;   /* Of the job; NULL: a new replica has taken the directory. */
+    TAILQ_HEAD(, surplus) all; /* Those that have work for a job are first. */
+    uint32_t count;
+    struct surplus *found; /* uthash */
+    uint64_t tick_due_ms;
     struct leader_check check;
-    bool wants_answers;
 
     /* The job uses only these. */
-    struct replica_summary found;
-    bool has_newer_file;
-    bool sets_aside;
-    char path[FS_PATH_MAX];
-    char renamed[FS_PATH_MAX];
+    enum step step;
+    struct label label;
+    const char *doubt;
+    struct path path;
+    struct path renamed;
 };
 
-/* ---- Jobs ---- */
-
-static void run_inspect(struct fs *fs, struct job *job)
+static void run(struct fs *fs, struct job *job)
 {
     struct surplus_replicas *all = (struct surplus_replicas *)(void *)job;
+    const char *path = all->path.text;
+    struct quarantine_cause cause = {all->doubt, all->doubt != NULL, -1};
+    if (all->doubt == NULL) cause.reason = "the replica has left this broker";
+    if (all->step == STEP_KEEP) job->rc = quarantine_take_log(fs, path, NULL, cause, &all->renamed);
+    if (all->step == STEP_DOOM) job->rc = quarantine_doom_log(fs, path, all->renamed.text, true);
+    if (all->step == STEP_REMOVE) job->rc = fs_remove_tree(fs, all->renamed.text);
+    if (all->step != STEP_INSPECT) return;
+
     struct file *file = NULL;
-    job->rc = duplicates_summarize(fs, all->path, &all->found);
-    int rc = fs->ops->open(fs, files_named(all->path, NEWER_FILE).text, FS_READ, &file);
-    all->has_newer_file = rc != -ERR_ABSENT;
+    all->label = quarantine_identify(fs, path);
+    job->rc = quarantine_entry_measure(fs, path, &all->label);
+    int rc = fs->ops->open(fs, files_named(path, NEWER_FILE).text, FS_READ, &file);
+    if (rc != -ERR_ABSENT) all->doubt = "its records are newer than the controllers' metadata";
     if (rc == 0) fs->ops->close(fs, file);
 }
 
-static void run_rename(struct fs *fs, struct job *job)
-{
-    const struct surplus_replicas *all = (struct surplus_replicas *)(void *)job;
-    /* Without its sync, a power failure may leave a part of the log under the old name. */
-    job->rc = aside_rename(fs, all->path, all->renamed);
-}
-
-static void run_remove(struct fs *fs, struct job *job)
-{
-    job->rc = fs_remove_tree(fs, ((struct surplus_replicas *)(void *)job)->renamed);
-}
-
-/* ---- On the shard's thread ---- */
+/* ---- The table ---- */
 
 static struct surplus *find(const struct shard *s, const char *topic, int32_t number)
 {
-    if (s->surplus == NULL || s->surplus->all == NULL) return NULL;
+    if (s->surplus == NULL || s->surplus->found == NULL) return NULL;
 
     const struct dir_entry *entry = log_dirs_find(s->host.log_dirs, topic, number);
     struct surplus *x = NULL;
-    HASH_FIND_PTR(s->surplus->all, &entry, x);
+    HASH_FIND_PTR(s->surplus->found, &entry, x);
     return x;
 }
 
-static void enqueue(struct surplus_replicas *all, struct surplus *x)
+static struct surplus *add(struct shard *s, uint32_t dir, const char *name, struct dir_entry *entry)
 {
-    if (x->is_queued || x == all->current) return;
-    x->is_queued = true;
-    TAILQ_INSERT_TAIL(&all->queue, x, link);
+    if (s->surplus == NULL) {
+        s->surplus = zeroed(sizeof *s->surplus);
+        TAILQ_INIT(&s->surplus->all);
+        leader_check_init(&s->surplus->check, s);
+    }
+    struct surplus *x = zeroed(sizeof *x);
+    x->log.dir = dir;
+    (void)snprintf(x->log.name, sizeof x->log.name, "%s", name);
+    x->entry = entry;
+    x->leader_epoch = INT32_MAX;
+    x->asked_epoch = x->answer_epoch = NO_ANSWER;
+    if (entry != NULL) HASH_ADD_PTR(s->surplus->found, entry, x);
+    if (entry == NULL) (void)count_add(&s->host.log_dirs->leaving, 1);
+    TAILQ_INSERT_HEAD(&s->surplus->all, x, link);
+    s->surplus->count++;
+    return x;
 }
 
-static void forget(struct surplus_replicas *all, struct surplus *x)
+static void free_surplus(struct surplus_replicas *all, struct surplus *x)
 {
-    if (x->is_queued) TAILQ_REMOVE(&all->queue, x, link);
     if (x == all->current) all->current = NULL;
-    HASH_DEL(all->all, x);
+    if (x->entry != NULL) HASH_DEL(all->found, x);
+    TAILQ_REMOVE(&all->all, x, link);
+    all->count--;
     free(x);
 }
+
+static void forget(struct shard *s, struct surplus *x)
+{
+    if (x->entry == NULL) (void)count_add(&s->host.log_dirs->leaving, (uint64_t)-1);
+    free_surplus(s->surplus, x);
+}
+
+static void set_step(struct surplus_replicas *all, struct surplus *x, enum step step)
+{
+    x->step = step;
+    TAILQ_REMOVE(&all->all, x, link);
+    if (step == STEP_WAIT) TAILQ_INSERT_TAIL(&all->all, x, link);
+    if (step != STEP_WAIT) TAILQ_INSERT_HEAD(&all->all, x, link);
+}
+
+/* ---- Deciding ---- */
 
 static const struct meta_partition *state_of(const struct shard *s, const struct surplus *x)
 {
@@ -115,58 +141,94 @@ static bool awaits_copy(const struct shard *s, const struct meta_partition *p)
     return p != NULL && p->copy_end > 0 && id_set_has(&p->replicas, s->options->id);
 }
 
-static const char *find_doubt(const struct meta_partition *p, const struct surplus *x)
+/* If the checkpoint listed a removed log, the next start would report lost records. */
+static bool is_in_checkpoint(const struct shard *s, const struct surplus *x)
 {
-    if (x->doubt != NULL || x->found.size_bytes == 0) return x->doubt;
-    return verdict_doubt(p, &x->found.histories, x->found.last_epoch, x->found.end);
+    const struct dir_checkpoint *c = &s->checkpoints[x->log.dir];
+    return x->entry != NULL && !c->is_stale_removed && c->entries != NULL;
 }
 
-static bool may_rename(const struct shard *s, struct surplus *x)
+/* Returns whether only the leader's answer is missing, or nothing. */
+static bool is_over(const struct shard *s, const struct surplus *x, const struct meta_partition *p)
+{
+    if (p == NULL || x->stays || p->leader == META_NOBODY) return false;
+    if (x->entry != NULL && id_set_has(&p->replicas, s->options->id)) return false;
+    if (x->is_from_start && p->isr.count < p->replicas.count) return false;
+    return env_now_ms(s->env) >= x->held_until_ms;
+}
+
+static enum step decide(const struct shard *s, struct surplus *x)
 {
     const struct meta_partition *p = state_of(s, x);
-    if (p == NULL || (s->surplus->checkpointed_dirs >> x->entry->dir & 1) == 0) return false;
-    if (awaits_copy(s, p)) return true;
-    if (x->stays || id_set_has(&p->replicas, s->options->id)) return false;
+    const struct label *l = &x->log.label;
+    if (is_in_checkpoint(s, x)) return STEP_WAIT;
+    /* deleted_replicas.h removes a directory that has its name. The quarantine finds out whether
+     * the topic of another one is deleted. */
+    if (p == NULL && (x->entry != NULL || meta_deleted_find(&s->image, x->key.topic_id) != NULL))
+        return STEP_WAIT;
+    if (p == NULL) return STEP_KEEP;
 
-    x->doubt = find_doubt(p, x);
-    if (x->doubt != NULL || CANARY(surplus_removed_early)) return true;
-    if (p->leader == META_NOBODY || p->isr.count < p->replicas.count) return false;
-
-    if (x->answer == ANSWER_NONE) x->answer = ANSWER_WANTED;
-    s->surplus->wants_answers |= x->answer == ANSWER_WANTED;
-    return x->answer == ANSWER_GIVEN;
+    if (x->doubt == NULL && l->size_bytes > 0)
+        x->doubt = verdict_doubt(p, &l->histories, (int32_t)l->last_epoch, l->end_offset);
+    if (awaits_copy(s, p)) return STEP_KEEP;
+    if (x->entry != NULL && id_set_has(&p->replicas, s->options->id)) return STEP_WAIT;
+    if (x->doubt != NULL) return STEP_KEEP;
+    if (CANARY(surplus_removed_early) && x->entry != NULL && !x->stays) return STEP_DOOM;
+    if (x->entry == NULL && l->size_bytes == 0) return STEP_DOOM;
+    return is_over(s, x, p) && x->answer_epoch == p->partition_epoch ? STEP_DOOM : STEP_WAIT;
 }
 
-/* The name is random: with the topic's ID in it, a new replica would restore the directory. */
-static void name_renamed(struct shard *s, const struct surplus *x, const char *topic)
+static void tick(struct shard *s)
 {
     struct surplus_replicas *all = s->surplus;
-    char name[DIR_DELETED_SIZE];
-    struct uuid unique;
-    env_random(s->env, &unique, sizeof unique);
-    /* aside_copies.h leaves the *.kept files when it removes the rest. */
-    all->sets_aside = x->doubt != NULL || x->found.has_kept || awaits_copy(s, state_of(s, x));
-    (all->sets_aside ? dir_aside_name : dir_deleted_name)(topic, x->key.partition, unique, name);
-    (void)snprintf(all->renamed, sizeof all->renamed, "%s/%s", s->options->log_dirs[x->entry->dir],
-                   name);
+    bool may_ask = leader_check_may_begin(&all->check);
+    for (struct surplus *x = TAILQ_FIRST(&all->all), *next; x != NULL; x = next) {
+        const struct meta_partition *p = state_of(s, x);
+        next = TAILQ_NEXT(x, link);
+        if (x->step != STEP_WAIT) continue;
+
+        enum step step = decide(s, x);
+        if (step != STEP_WAIT) set_step(all, x, step);
+        if (step != STEP_WAIT || !may_ask || !is_over(s, x, p)) continue;
+        if (x->answer_epoch == p->partition_epoch) continue;
+        x->asked_epoch = p->partition_epoch;
+        leader_check_want(&all->check, x->key);
+    }
+    all->tick_due_ms = env_now_ms(s->env) + TICK_MS + (uint64_t)all->count * TICK_US_EACH / 1000;
 }
+
+static void on_answers(struct surplus_replicas *all)
+{
+    struct surplus *x;
+    TAILQ_FOREACH(x, &all->all, link)
+    {
+        if (x->asked_epoch != NO_ANSWER && leader_check_has_answer(&all->check, x->key))
+            x->answer_epoch = x->asked_epoch;
+        x->asked_epoch = NO_ANSWER;
+    }
+    leader_check_end(&all->check);
+    all->tick_due_ms = 0;
+}
+
+/* ---- Running jobs ---- */
 
 static void submit(struct shard *s, struct surplus *x)
 {
-    static void (*const runs[])(struct fs *, struct job *) = {
-        [STEP_INSPECT] = run_inspect, [STEP_RENAME] = run_rename, [STEP_REMOVE] = run_remove};
     struct surplus_replicas *all = s->surplus;
-    uint32_t dir = x->entry->dir;
-    char topic[META_NAME_MAX + 1];
-    int32_t number;
-    CHECK(dir_name_parse(x->entry->name, topic, &number));
-
-    all->job = (struct job){.run = runs[x->step], .lane = dir_background_lane(dir)};
+    const char *log_dir = s->options->log_dirs[x->log.dir], *topic = x->log.label.topic;
+    all->job = (struct job){.run = run, .lane = dir_background_lane(x->log.dir)};
     all->job.link.kind = SURPLUS_REPLICAS_JOB_KIND;
-    directory_path(s->options->log_dirs[dir], topic, number, all->path);
-    if (x->step == STEP_RENAME) {
-        name_renamed(s, x, topic);
-        all->job.lane = dir_lane(s->options, dir, directory_hash(topic, number));
+    all->step = x->step;
+    all->doubt = x->doubt;
+    all->path = files_named(log_dir, x->log.name);
+    if (x->step == STEP_DOOM) {
+        /* With the topic's ID in the name, a new replica would restore the directory. */
+        struct uuid unique;
+        env_random(s->env, &unique, sizeof unique);
+        directory_deleted_path(log_dir, topic, x->key.partition, unique, all->renamed.text);
+    }
+    if (x->entry != NULL && (x->step == STEP_KEEP || x->step == STEP_DOOM)) {
+        all->job.lane = dir_lane(s->options, x->log.dir, directory_hash(topic, x->key.partition));
         all->job.priority = JOB_CLOSING;
     }
     all->current = x;
@@ -179,21 +241,104 @@ static void submit_next(struct shard *s)
 {
     struct surplus_replicas *all = s->surplus;
     struct surplus *x;
-    while (!all->is_busy && !s->host.is_stopping && (x = TAILQ_FIRST(&all->queue)) != NULL) {
-        TAILQ_REMOVE(&all->queue, x, link);
-        x->is_queued = false;
-        if (s->host.dirs[x->entry->dir].is_offline) continue;
-        if (x->step == STEP_INSPECT || may_rename(s, x)) submit(s, x);
+    while (!all->is_busy && (x = TAILQ_FIRST(&all->all)) != NULL && x->step != STEP_WAIT) {
+        /* The metadata may have changed since the tick. */
+        if (x->step == STEP_KEEP || x->step == STEP_DOOM) set_step(all, x, decide(s, x));
+        if (s->host.dirs[x->log.dir].is_offline) {
+            forget(s, x);
+        } else if (x->step != STEP_WAIT) {
+            submit(s, x);
+        }
     }
-    if (all->is_busy || all->removed_count == 0) return;
-
-    log_burst(s->env, LOG_INFO,
-              "removed the directories of replicas that have moved to other brokers: %u, with %llu "
-              "bytes",
-              all->removed_count, (unsigned long long)all->removed_bytes);
-    all->removed_count = 0;
-    all->removed_bytes = 0;
 }
+
+uint64_t surplus_replicas_turn(struct shard *s)
+{
+    struct surplus_replicas *all = s->surplus;
+    if (all->count == 0 || s->host.is_stopping) {
+        if (leader_check_is_busy(&all->check)) leader_check_end(&all->check);
+        return ENV_NEVER;
+    }
+    if (env_now_ms(s->env) >= all->tick_due_ms) tick(s);
+    if (leader_check_step(&all->check)) {
+        on_answers(all);
+        tick(s);
+    }
+    submit_next(s);
+    if (!leader_check_is_busy(&all->check)) return all->tick_due_ms;
+
+    uint64_t step_ms = leader_check_deadline(&all->check);
+    return step_ms < all->tick_due_ms ? step_ms : all->tick_due_ms;
+}
+
+static void on_inspected(struct shard *s, struct surplus *x)
+{
+    struct surplus_replicas *all = s->surplus;
+    if (x->entry != NULL && !uuid_equal(all->label.topic_id, x->key.topic_id)) {
+        if (!x->stays)
+            log_burst(
+                s->env, LOG_WARN,
+                "%s is not a replica of this broker, but stays: it does not have this topic's "
+                "ID. Remove it to free space if it is not needed",
+                all->path.text);
+        forget(s, x);
+        return;
+    }
+    x->log.label = all->label;
+    x->key.topic_id = all->label.topic_id;
+    x->doubt = all->doubt;
+    if (all->label.size_bytes > 0 && all->label.last_epoch > x->leader_epoch &&
+        !CANARY(surplus_ignores_epoch))
+        x->doubt = "its records are newer than the controllers' metadata";
+    set_step(all, x, decide(s, x));
+    if (all->count < 100) all->tick_due_ms = 0;
+}
+
+static void on_renamed(struct shard *s, struct surplus *x)
+{
+    struct surplus_replicas *all = s->surplus;
+    if (x->entry != NULL) {
+        x->entry->is_taken = true;
+        (void)count_add(&s->host.log_dirs->dirs[x->log.dir].replicas, (uint64_t)-1);
+    }
+    if (x->step == STEP_KEEP || s->host.is_stopping) {
+        forget(s, x);
+        return;
+    }
+    set_step(all, x, STEP_REMOVE);
+    submit(s, x);
+}
+
+const struct dir_entry *surplus_replicas_on_job(struct shard *s, struct job *job)
+{
+    struct surplus_replicas *all = s->surplus;
+    struct surplus *x = all->current;
+    CHECK(s->jobs_out > 0);
+    s->jobs_out--;
+    all->is_busy = false;
+    all->current = NULL;
+    if (x == NULL) return NULL;
+
+    const struct dir_entry *released = x->step != STEP_REMOVE ? x->entry : NULL;
+    if (job->rc != 0) {
+        if (job->rc != -ERR_ABSENT)
+            log_burst(s->env, LOG_WARN, "cannot remove %s: %s; the next start tries again",
+                      x->step == STEP_REMOVE ? all->renamed.text : all->path.text,
+                      err_text(job->rc));
+        forget(s, x);
+    } else if (x->step == STEP_INSPECT) {
+        on_inspected(s, x);
+    } else if (x->step != STEP_REMOVE) {
+        on_renamed(s, x);
+    } else {
+        log_burst(s->env, LOG_INFO, "removed %s, which is no longer needed", all->path.text);
+        space_release(&s->host, x->log.dir, (uint64_t)x->log.label.size_bytes);
+        forget(s, x);
+    }
+    return released;
+}
+
+/* ---- Events of the shard ---- */
 
 /* Earlier releases kept these directories, so an upgrade alone removes none. */
 static bool is_removal_enabled(const struct meta_image *image)
@@ -213,206 +358,95 @@ bool surplus_replicas_add(struct shard *s, const char *topic, int32_t number)
     if (id_set_has(&t->partitions[number].replicas, s->options->id)) return false;
     if (find(s, topic, number) != NULL) return false;
 
-    if (s->surplus == NULL) {
-        s->surplus = zeroed(sizeof *s->surplus);
-        TAILQ_INIT(&s->surplus->queue);
-        leader_check_init(&s->surplus->check, s);
-    }
-    struct surplus *x = zeroed(sizeof *x);
-    x->entry = e;
+    struct surplus *x = add(s, e->dir, e->name, e);
     x->key = (struct partition_key){.topic_id = t->id, .partition = number};
+    x->is_from_start = true;
     x->leader_epoch = t->partitions[number].leader_epoch;
     x->stays = !is_removal_enabled(&s->image);
-    HASH_ADD_PTR(s->surplus->all, entry, x);
     s->host.dirs[e->dir].checkpoint_is_due = true;
-    enqueue(s->surplus, x);
-    bool stays = x->stays;
-    surplus_replicas_on_checkpoint(s);
-    return !stays;
+    return !x->stays;
 }
 
-void surplus_replicas_on_partition(struct shard *s, const char *topic, int32_t number)
+void surplus_replicas_begin(struct shard *s)
 {
-    struct surplus *x = find(s, topic, number);
-    if (x == NULL) return;
-    x->answer = ANSWER_NONE;
-    enqueue(s->surplus, x);
-    submit_next(s);
-}
+    for (const struct dir_entry *e = s->host.log_dirs->entries; e != NULL; e = e->hh.next) {
+        char topic[META_NAME_MAX + 1];
+        int32_t number;
+        if (!dir_name_is_leaving(e->name, topic, &number)) continue;
+        if (shard_of_partition(s->options, topic, number) != s->number) continue;
 
-/* If the checkpoint listed a removed log, the next start would report lost records. */
-void surplus_replicas_on_checkpoint(struct shard *s)
-{
-    struct surplus_replicas *all = s->surplus;
-    if (all == NULL) return;
-
-    uint32_t before = all->checkpointed_dirs;
-    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
-        const struct dir_checkpoint *c = &s->checkpoints[i];
-        if (c->is_stale_removed || c->entries == NULL) all->checkpointed_dirs |= 1u << i;
-    }
-    if (all->checkpointed_dirs != before) {
-        for (struct surplus *x = all->all; x != NULL; x = x->hh.next) enqueue(all, x);
-    }
-    submit_next(s);
-}
-
-static void ask_leaders(struct shard *s)
-{
-    struct surplus_replicas *all = s->surplus;
-    all->wants_answers = false;
-    for (struct surplus *x = all->all; x != NULL; x = x->hh.next) {
-        if (x->answer != ANSWER_WANTED || state_of(s, x) == NULL) continue;
-        x->answer = ANSWER_ASKED;
-        leader_check_want(&all->check, x->key);
+        const struct meta_topic *t = meta_topic_by_name(&s->image, slice_of_text(topic));
+        struct surplus *x = add(s, e->dir, e->name, NULL);
+        x->key.partition = number;
+        x->is_from_start = true;
+        x->held_until_ms = env_now_ms(s->env) + REMOVAL_SYNC_HOLD_MS;
+        if (t != NULL && (uint32_t)number < t->partition_count)
+            x->leader_epoch = t->partitions[number].leader_epoch;
     }
 }
 
-static void on_answers(struct shard *s)
+void surplus_replicas_on_deleting(struct shard *s, const struct partition *p)
 {
-    struct surplus_replicas *all = s->surplus;
-    for (struct surplus *x = all->all; x != NULL; x = x->hh.next) {
-        if (x->answer != ANSWER_ASKED) continue;
-        x->answer = leader_check_has_answer(&all->check, x->key) ? ANSWER_GIVEN : ANSWER_NONE;
-        enqueue(all, x);
-    }
-    leader_check_end(&all->check);
-    submit_next(s);
+    if (!p->deletion.is_requested) (void)count_add(&s->host.log_dirs->leaving, 1);
 }
 
-uint64_t surplus_replicas_turn(struct shard *s)
+void surplus_replicas_on_closed(struct shard *s, const struct partition *p)
 {
-    struct surplus_replicas *all = s->surplus;
-    if (all == NULL) return ENV_NEVER;
-    if (s->host.is_stopping) {
-        leader_check_end(&all->check);
-        return ENV_NEVER;
-    }
-    if (all->wants_answers && leader_check_may_begin(&all->check)) ask_leaders(s);
-    if (leader_check_step(&all->check)) on_answers(s);
-    bool is_idle = !all->wants_answers && !leader_check_is_busy(&all->check);
-    return is_idle ? ENV_NEVER : leader_check_deadline(&all->check);
+    char name[DIR_DELETED_SIZE];
+    if (p->deletion.is_requested) (void)count_add(&s->host.log_dirs->leaving, (uint64_t)-1);
+    if (!p->deletion.sets_aside || p->deletion.doubt != NULL) return;
+
+    dir_leaving_name(p->topic, p->key.partition, p->deletion.aside_id, name);
+    struct surplus *x = add(s, p->dir, name, NULL);
+    x->key = p->key;
+    x->held_until_ms = env_now_ms(s->env) + p->deletion.hold_ms;
+    if (p->journal != NULL) x->log.label.size_bytes = (int64_t)journal_size_bytes(p->journal);
 }
 
 bool surplus_replicas_release(struct shard *s, const char *topic, int32_t number)
 {
     struct surplus *x = find(s, topic, number);
     if (x == NULL || x->step == STEP_REMOVE) return true;
-    if (x == s->surplus->current && x->step == STEP_RENAME) return false;
-    if (awaits_copy(s, state_of(s, x)) && !s->host.dirs[x->entry->dir].is_offline) {
-        surplus_replicas_on_partition(s, topic, number);
-        return false;
-    }
-    forget(s->surplus, x);
+    if (x == s->surplus->current && x->step != STEP_INSPECT) return false;
+    if (awaits_copy(s, state_of(s, x)) && !s->host.dirs[x->log.dir].is_offline) return false;
+
+    forget(s, x);
     return true;
-}
-
-static void log_stays(struct shard *s, const char *why)
-{
-    log_burst(s->env, LOG_WARN,
-              "%s is not a replica of this broker, but stays: %s. Remove it to free space if it is "
-              "not needed",
-              s->surplus->path, why);
-}
-
-static void on_inspected(struct shard *s, struct surplus *x)
-{
-    struct surplus_replicas *all = s->surplus;
-    int rc = all->job.rc;
-    if (rc != 0 || !uuid_equal(all->found.topic_id, x->key.topic_id)) {
-        if (rc != -ERR_ABSENT && !x->stays)
-            log_stays(s, rc != 0 ? err_text(rc) : "it does not have this topic's ID");
-        forget(all, x);
-        return;
-    }
-    x->step = STEP_RENAME;
-    x->found = all->found;
-    /* The epochs of restored metadata grow again, so that of the start counts. */
-    x->doubt = find_doubt(&(struct meta_partition){.leader_epoch = x->leader_epoch}, x);
-    if (all->has_newer_file) {
-        x->doubt = "its records are newer than the controllers' metadata";
-        if (!x->stays) log_stays(s, x->doubt);
-        x->stays = true;
-    }
-    enqueue(all, x);
-}
-
-static void on_renamed(struct shard *s, struct surplus *x)
-{
-    struct surplus_replicas *all = s->surplus;
-    x->entry->is_taken = true;
-    (void)count_add(&s->host.log_dirs->dirs[x->entry->dir].replicas, (uint64_t)-1);
-    if (all->sets_aside) {
-        aside_copies_add(s, x->entry->dir, strrchr(all->renamed, '/') + 1, x->doubt);
-        forget(all, x);
-        return;
-    }
-    x->step = STEP_REMOVE;
-    if (!s->host.is_stopping) submit(s, x);
-}
-
-static void on_removed(struct shard *s, struct surplus *x)
-{
-    space_release(&s->host, x->entry->dir, x->found.size_bytes);
-    s->surplus->removed_count++;
-    s->surplus->removed_bytes += x->found.size_bytes;
-    forget(s->surplus, x);
-}
-
-const struct dir_entry *surplus_replicas_on_job(struct shard *s, struct job *job)
-{
-    struct surplus_replicas *all = s->surplus;
-    struct surplus *x = all->current;
-    const struct dir_entry *released = x != NULL && x->step != STEP_REMOVE ? x->entry : NULL;
-    CHECK(s->jobs_out > 0);
-    s->jobs_out--;
-    all->is_busy = false;
-    all->current = NULL;
-    if (x == NULL) {
-        /* The result is of no use. */
-    } else if (x->step == STEP_INSPECT) {
-        on_inspected(s, x);
-    } else if (job->rc != 0) {
-        if (job->rc != -ERR_ABSENT)
-            log_burst(s->env, LOG_WARN, "cannot remove %s: %s; the next start tries again",
-                      x->step == STEP_RENAME ? all->path : all->renamed, err_text(job->rc));
-        forget(all, x);
-    } else if (x->step == STEP_RENAME) {
-        on_renamed(s, x);
-    } else {
-        on_removed(s, x);
-    }
-    submit_next(s);
-    return released;
 }
 
 void surplus_replicas_list(const struct shard *s, struct op *op)
 {
-    const struct meta_topic *t =
-        s->surplus != NULL ? meta_topic_by_id(&s->image, op->topic_id) : NULL;
-    const struct surplus *x = t != NULL ? find(s, t->name, op->partition) : NULL;
-    if (x == NULL || x->step != STEP_RENAME || x->found.size_bytes == 0) return;
-    const struct meta_partition *p = state_of(s, x);
-    if (p == NULL || (p->leader != META_NOBODY && find_doubt(p, x) == NULL)) return;
+    const struct meta_partition *p = meta_partition_find(&s->image, op->topic_id, op->partition);
+    if (s->surplus == NULL || p == NULL || p->leader != META_NOBODY) return;
 
-    struct listed_copy copy = {.dir = x->entry->dir, .found = x->found, .expires_in_ms = -1};
-    (void)snprintf(copy.name, sizeof copy.name, "%s", x->entry->name);
-    aside_copies_list_one(op, &copy);
+    const struct surplus *x;
+    TAILQ_FOREACH(x, &s->surplus->all, link)
+    {
+        if (x->step != STEP_WAIT || x->log.label.size_bytes == 0) continue;
+        if (x->key.partition != op->partition || !uuid_equal(x->key.topic_id, op->topic_id))
+            continue;
+        op->log_size.copies =
+            grow_for_one(op->log_size.copies, op->log_size.copy_count, sizeof x->log);
+        op->log_size.copies[op->log_size.copy_count++] = x->log;
+    }
 }
 
 void surplus_replicas_add_loads(const struct shard *s, struct shard_loads *out)
 {
     if (s->surplus == NULL) return;
-    for (const struct surplus *x = s->surplus->all; x != NULL; x = x->hh.next) {
-        if (!x->stays && meta_topic_by_id(&s->image, x->key.topic_id) != NULL)
-            out->dirs[x->entry->dir].removed_bytes += x->found.size_bytes;
+
+    const struct surplus *x;
+    TAILQ_FOREACH(x, &s->surplus->all, link)
+    {
+        if (!x->stays && state_of(s, x) != NULL)
+            out->dirs[x->log.dir].removed_bytes += (uint64_t)x->log.label.size_bytes;
     }
 }
 
 void surplus_replicas_close(struct shard *s)
 {
     if (s->surplus == NULL) return;
-    while (s->surplus->all != NULL) forget(s->surplus, s->surplus->all);
+    while (!TAILQ_EMPTY(&s->surplus->all)) free_surplus(s->surplus, TAILQ_FIRST(&s->surplus->all));
     leader_check_close(&s->surplus->check);
     free(s->surplus);
     s->surplus = NULL;

@@ -1,15 +1,20 @@
-/* surplus_replicas.h -- removes the directories of replicas that moved to other brokers while this
- * broker, or its log directory, was away (DESIGN 6.15).
+/* surplus_replicas.h -- removes the logs that this broker has no replica for, once their records
+ * are durable elsewhere (DESIGN 6.15, 6.18).
  *
- * Each directory is inspected once after the start. It is set aside (aside_copies.h) as soon as the
- * replicas may lack its records. Otherwise it is removed when its partition has a leader and all
- * replicas in sync, and that leader has answered (leader_check.h). As for any deleted replica, the
- * checkpoint first stops listing it, and then it is renamed, so that the next start finishes an
- * interrupted removal. A shard runs one job at a time.
+ *   found     The replica moved while this broker, or its log directory, was away. The directory
+ *             keeps its name, so that the replica can come back. As for any deleted replica, the
+ *             checkpoint first stops listing it.
+ *   leaving   A partition has closed it, and has renamed it (log_dirs/dirs.h). It waits at least
+ *             until the other replicas have synced.
+ *
+ * A log is removed when the leader of its partition has answered (leader_check.h). One from before
+ * the start also waits until all replicas are in sync. A log goes to the quarantine as soon as the
+ * replicas may lack its records; until then it is no entry. A shard runs one job at a time.
  */
 #ifndef BROKER_MAINTENANCE_SURPLUS_REPLICAS_H
 #define BROKER_MAINTENANCE_SURPLUS_REPLICAS_H
 
+#include "broker/quarantine/entry.h"
 #include "broker/state/state.h"
 
 #define SURPLUS_REPLICAS_JOB_KIND 0x53520000u
@@ -17,25 +22,25 @@
 /* The metadata have become current, and no partition has opened this directory. Returns false if it
  * stays for certain. */
 bool surplus_replicas_add(struct shard *s, const char *topic, int32_t number);
-
-/* A partition that has no replica here has changed. */
-void surplus_replicas_on_partition(struct shard *s, const char *topic, int32_t number);
-void surplus_replicas_on_checkpoint(struct shard *s);
+/* The same for all logs that were leaving at the last stop. */
+void surplus_replicas_begin(struct shard *s);
+/* A partition is about to be deleted; it has closed. In between, its log counts as leaving. */
+void surplus_replicas_on_deleting(struct shard *s, const struct partition *p);
+void surplus_replicas_on_closed(struct shard *s, const struct partition *p);
 
 /* Leaves the directory to a new replica of that name. Returns false while it is being renamed. If
- * an operator has chosen a copy for the partition, the directory is set aside first. */
+ * an operator has chosen a copy for the partition, the directory goes to the quarantine first. */
 bool surplus_replicas_release(struct shard *s, const char *topic, int32_t number);
 
-/* Asks the leaders. Returns the time of its next call. */
-uint64_t surplus_replicas_turn(struct shard *s);
+uint64_t surplus_replicas_turn(struct shard *s); /* Returns the time of its next call. */
 
 /* Returns the directory for which a new replica may have waited, or NULL. */
 const struct dir_entry *surplus_replicas_on_job(struct shard *s, struct job *job);
 
-/* Adds the directory of its partition to an OP_LOG_SIZE, if its records may be needed. */
+/* Adds the logs of its partition to an OP_LOG_SIZE, if that has no leader. */
 void surplus_replicas_list(const struct shard *s, struct op *op);
 
-/* Adds the sizes of the directories that wait for their removal. */
+/* Adds the sizes of the logs that wait for their removal. */
 void surplus_replicas_add_loads(const struct shard *s, struct shard_loads *out);
 
 void surplus_replicas_close(struct shard *s);

@@ -1,9 +1,9 @@
 #include "broker/metrics/collect.h"
 
 #include "broker/lag/lag.h"
-#include "broker/maintenance/aside_copies.h"
 #include "broker/metrics/gauges.h"
 #include "broker/metrics/record.h"
+#include "broker/quarantine/quarantine.h"
 #include "broker/telemetry/telemetry.h"
 
 static void update_numbers(struct shard *s)
@@ -25,7 +25,11 @@ static void update_numbers(struct shard *s)
     n->isr_expands = s->host.isr_expands;
     n->corruption_found = s->host.corruption.found;
     n->corruption_gone = s->host.corruption.repaired;
-    aside_copies_count(s, &n->set_aside_copies, &n->set_aside_bytes);
+    struct quarantine_totals quarantine = quarantine_totals(s);
+    n->quarantine_entries = quarantine.count;
+    n->quarantine_bytes = quarantine.size_bytes;
+    n->quarantine_last_copies = n->set_aside_copies = quarantine.last_copy_count;
+    n->set_aside_bytes = quarantine.last_copy_bytes;
 }
 
 static void move_items(struct writer *from, struct writer *to)

@@ -135,9 +135,14 @@
       "Corrupt batches found, by the scrub or by a reader.")                                       \
     X(CORRUPTION_GONE, COUNTER, "corruption_gone_total", "", "corruption_gone rot_gone",           \
       "Corrupt batches repaired from a replica, or deleted.")                                      \
+    X(QUARANTINE_ENTRIES, GAUGE, "quarantine_entries", "", "", "Entries of the quarantine here.")  \
+    X(QUARANTINE_BYTES, GAUGE, "quarantine_bytes", "", "", "Size of those entries.")               \
+    X(QUARANTINE_LAST_COPIES, GAUGE, "quarantine_last_copies", "", "",                             \
+      "Entries here that may be the last copy of committed records.")                              \
     X(SET_ASIDE_COPIES, GAUGE, "set_aside_copies", "", "",                                         \
-      "Logs here that are set aside, because no replica may have their records.")                  \
-    X(SET_ASIDE_BYTES, GAUGE, "set_aside_bytes", "", "", "Size of the logs that are set aside.")   \
+      "The earlier name of jackdaw_broker_quarantine_last_copies.")                                \
+    X(SET_ASIDE_BYTES, GAUGE, "set_aside_bytes", "", "",                                           \
+      "Size of the entries that may be the last copy.")                                            \
     X(SCRUBBED, GAUGE, "scrubbed_bytes", "", "",                                                   \
       "Bytes that the scrub has read, of replicas here.")                                          \
     X(TIER_LOCAL_BYTES, GAUGE, "tier_local_bytes", "", "",                                         \

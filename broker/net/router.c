@@ -3,7 +3,6 @@
 #include <stddef.h>
 #include <stdlib.h>
 
-#include "broker/maintenance/aside_copies.h"
 #include "broker/maintenance/surplus_replicas.h"
 #include "broker/net/validator.h"
 #include "broker/partition/partition.h"
@@ -252,10 +251,7 @@ static void start_op(struct shard *s, struct op *op)
         op_finish(&s->host, op, op->error);
         return;
     }
-    if (op->group->kind == OP_LOG_SIZE && op->log_size.wants_copies) {
-        aside_copies_list(s, op);
-        surplus_replicas_list(s, op);
-    }
+    if (op->group->kind == OP_LOG_SIZE && op->log_size.wants_copies) surplus_replicas_list(s, op);
     struct partition *p = shard_partition(s, op->topic_id, op->partition);
     if (CANARY(any_partition) && op->group->kind == OP_PRODUCE && p != NULL) {
         struct partition *other = shard_partition(s, op->topic_id, op->partition ^ 1);

@@ -266,7 +266,8 @@ struct shard {
     LIST_HEAD(, missed) missed;                /* Deletions that this broker missed. */
     struct kept_topic *kept_topics;            /* uthash: the sizes of restorable topics. */
     struct surplus_replicas *surplus;          /* surplus_replicas.h; NULL: there were none. */
-    struct aside_copies *aside;                /* aside_copies.h; NULL: there were none. */
+    struct quarantine *quarantine;             /* quarantine/quarantine.h; only on shard 1. */
+    struct choices *choices;                   /* quarantine/chosen.h; NULL: there were none. */
 
     const struct gate_ops *gate; /* net/gate.h, and the data of its steps. */
     struct authentication *authentication;

@@ -11,11 +11,13 @@
 #include "cli/cluster/cordon.h"
 #include "cli/cluster/remove.h"
 #include "cli/local/local_shrink.h"
+#include "cli/quarantine/listing.h"
 #include "cli/topics/throttle.h"
 #include "cli/verbs.h"
 #include "proto/config/key_names.h"
 
 #define POLL_US 50000
+#define QUARANTINE_TIMEOUT_MS 5000
 
 struct brokers_call {
     struct where where;
@@ -97,10 +99,26 @@ static int wait_until_drained(struct brokers_call *c, int32_t id)
     }
 }
 
+/* A drain destroys nothing, and precedes restarts, so a last copy does not fail it. */
+static void warn_of_last_copies(struct brokers_call *c, int32_t id)
+{
+    struct admin quick;
+    struct quarantine_listing listing = {0};
+    if (metadata_is_down(&c->m, id)) return;
+
+    admin_init_from(&quick, &c->admin, QUARANTINE_TIMEOUT_MS);
+    quick.skips_hung = true;
+    if (quarantine_read(&quick, &c->pool, id, &listing) &&
+        quarantine_print_last_copies(&c->pool, &listing, "warning: ") > 0)
+        fail("warning: keep the disks of broker %d while it has these entries", id);
+    admin_close(&quick);
+}
+
 static int drain(struct brokers_call *c)
 {
     int32_t id = c->ids.items[0], leaders = metadata_broker(&c->m, id)->leader_count;
     if (set_drained(c, id, "true") != EXIT_OK) return EXIT_FAILED;
+    warn_of_last_copies(c, id);
     if (c->how.is_dry_run) {
         printf("Dry run: would drain broker %d, which leads %d partition%s\n", id, leaders,
                leaders == 1 ? "" : "s");
@@ -241,7 +259,8 @@ int verb_brokers(int argc, char **argv)
             "  remove ID...\n"
             "              cordon the brokers, reassign their replicas to the others, balanced\n"
             "              by rack and load, and unregister each once it is stopped. After an\n"
-            "              interruption, run it again",
+            "              interruption, run it again. Fails while a running broker has\n"
+            "              a last copy (jackdaw quarantine)",
         ROWS(rows),
         .example = "jackdaw brokers remove 4 --dry-run && jackdaw brokers remove 4\n"
                    "  jackdaw brokers remove 4 5 --throttle 50MB --wait",

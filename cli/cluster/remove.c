@@ -8,11 +8,13 @@
 #include "cli/base/wait_notice.h"
 #include "cli/client/where.h"
 #include "cli/cluster/plan_facts.h"
+#include "cli/quarantine/listing.h"
 #include "cli/topics/throttle.h"
 #include "proto/config/key_names.h"
 #include "proto/msg/cluster/unregister_broker.h"
 
 #define POLL_US 50000
+#define QUARANTINE_TIMEOUT_MS 5000
 #define UNPLACED_PRINTED_MAX 20u
 
 struct leaver {
@@ -187,6 +189,66 @@ static int evacuate(struct removal *r)
     return status;
 }
 
+/* ---- The quarantine. ---- */
+
+/* With `waits`, it waits until the logs that have just left the broker are durable elsewhere. A
+ * broker that does not answer may have stopped a moment ago, and is then fenced soon. */
+static int read_quarantine(struct removal *r, int32_t id, bool waits, struct quarantine_listing *l)
+{
+    struct admin quick;
+    uint64_t began_ms = clock_ms();
+    int status = EXIT_OK;
+    admin_init_from(&quick, r->admin, QUARANTINE_TIMEOUT_MS);
+    for (; status == EXIT_OK; pause_us(POLL_US)) {
+        *l = (struct quarantine_listing){0};
+        admin_forget(&quick);
+        bool has_brokers = admin_read_brokers(&quick);
+        if (has_brokers && admin_is_down(&quick, id)) break;
+
+        bool is_read = has_brokers && quarantine_read(&quick, &r->start.pool, id, l);
+        bool is_late = clock_ms() - began_ms >= (uint64_t)r->o->timeout_ms;
+        if (is_read && (!waits || (l->log_count == 0 && l->stale_dir == NULL))) break;
+        if (!is_read && (is_late || quick.is_final)) status = admin_report(&quick);
+        if (is_read && is_late)
+            status = fail("broker %d may still have the only durable copy of a log; see `jackdaw "
+                          "doctor`, then run this command again",
+                          id);
+        wait_notice(began_ms, "broker %d to confirm that it has no last copy", id);
+    }
+    admin_close(&quick);
+    return status;
+}
+
+/* A broker that is down, or whose disk has failed, must be removable. */
+static int check_quarantine(struct removal *r, int32_t id, bool waits)
+{
+    struct pool *pool = &r->start.pool;
+    struct quarantine_listing l;
+    if (read_quarantine(r, id, waits, &l) != EXIT_OK) return EXIT_FAILED;
+
+    if (waits && metadata_is_down(&r->start, id))
+        fail("warning: broker %d is down, so this run cannot check its quarantine", id);
+    if (l.offline_dir != NULL && waits)
+        fail("warning: broker %d cannot read the quarantine of %s, which is offline", id,
+             l.offline_dir);
+    const char *kind = r->o->is_dry_run ? "warning: " : "";
+    if (quarantine_print_last_copies(pool, &l, kind) == 0) return EXIT_OK;
+
+    fail("%sbroker %d cannot be removed: first restore or export these entries, and drop them "
+         "(jackdaw quarantine%s list)",
+         kind, id, where_options());
+    return r->o->is_dry_run ? EXIT_OK : EXIT_FAILED;
+}
+
+static int check_quarantines(struct removal *r, bool waits)
+{
+    int status = EXIT_OK;
+    for (int32_t i = 0; i < r->ids.count && !admin_is_foreign(r->admin); i++) {
+        if (check_quarantine(r, r->ids.items[i], waits) != EXIT_OK) status = EXIT_FAILED;
+    }
+    return status;
+}
+
 /* ---- Unregistering. ---- */
 
 static int unregister(const struct removal *r, int32_t id)
@@ -316,7 +378,9 @@ int remove_brokers(const struct remove_options *o, struct admin *admin, struct i
     int status = find_brokers(&r, ids);
     bool has_work = r.ids.count > 0;
     if (status == EXIT_OK && has_work) status = check_plan(&r);
+    if (status == EXIT_OK && has_work) status = check_quarantines(&r, false);
     if (status == EXIT_OK && has_work && !o->is_dry_run) status = evacuate(&r);
+    if (status == EXIT_OK && has_work && !o->is_dry_run) status = check_quarantines(&r, true);
     if (status == EXIT_OK && has_work && !o->is_dry_run) status = unregister_all(&r);
     metadata_close(&r.start);
     return status;

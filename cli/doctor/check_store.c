@@ -193,8 +193,8 @@ static const char *advise_on_loss(struct report *r, const struct facts *facts,
     long long end = p->missing_end_offset;
     if (mirror != NULL)
         return say(r,
-                   "copy the topic again if the source still has its records: save the topic's "
-                   "*.kept files, also those in the bucket, then run `jackdaw mirror pause %s`, "
+                   "copy the topic again if the source still has its records: export the topic's "
+                   "quarantine, save its *.kept objects, then run `jackdaw mirror pause %s`, "
                    "`jackdaw topics delete %s%s` and `jackdaw mirror resume %s`. If the source is "
                    "lost, fail over and run `jackdaw doctor` again",
                    mirror, operand_prefix(topic), topic, mirror);

@@ -5,7 +5,6 @@
 #include "cli/doctor/checks.h"
 
 #define SAFE_FACTOR 3
-#define KEPT_NAMED_MAX 10
 
 /* Returns the beginning of the command that changes a setting in this cluster. */
 static const char *say_alter(struct report *r, const struct facts *facts, const char *subcommand)
@@ -368,20 +367,21 @@ static void check_broker_settings(struct report *r, const struct facts *facts)
     }
 }
 
-/* The list may be cut short, so the users' topics come first. */
-static void note_kept(struct report *r, struct kept_files_array kept)
+static void check_quarantine(struct report *r, struct set_aside_array copies)
 {
-    size_t count = 0;
-    for (int internal = 0; internal <= 1; internal++) {
-        EACH (files, kept) {
-            if (is_internal_topic(chars_of(files->topic)) != internal) continue;
-            if (count++ < KEPT_NAMED_MAX) report_note(r, kept_files_text(&r->pool, files));
-        }
+    int32_t expiring_count = 0;
+    EACH (c, copies) expiring_count += !c->is_last_copy;
+    if (expiring_count > 0)
+        report_note(r, say(r,
+                           "entries of the quarantine that expire, because the replicas have "
+                           "their committed records: %d (see `jackdaw quarantine list`)",
+                           expiring_count));
+    EACH (c, copies) {
+        if (!c->is_last_copy) continue;
+        report_finding(r, DOCTOR_SET_ASIDE, say_partition_object(r, c->topic, c->partition),
+                       say(r, "it may lack records: %s", set_aside_text(&r->pool, c)),
+                       set_aside_advice(&r->pool, c));
     }
-    if (count > KEPT_NAMED_MAX)
-        report_note(
-            r, say(r, "replicas with saved truncated records: %zu more (see `jackdaw why --json`)",
-                   count - KEPT_NAMED_MAX));
 }
 
 static bool is_alike(const struct record_loss *a, const struct record_loss *b)
@@ -433,15 +433,7 @@ static void check_damage(struct report *r, const struct replicas_health *replica
         report_not_checked(r, "lost records and corruption", "the replicas",
                            chars_of(replicas->error));
     check_losses(r, replicas->losses);
-    note_kept(r, replicas->kept);
-    EACH (c, replicas->copies) {
-        report_finding(r, DOCTOR_SET_ASIDE, say_partition_object(r, c->topic, c->partition),
-                       say(r, "it may lack records: %s", set_aside_text(&r->pool, c)),
-                       say(r,
-                           "Compare or use the copy with `jackdaw partitions recover %s%s-%d`. "
-                           "If you do not need it, remove that directory.",
-                           operand_prefix(chars_of(c->topic)), chars_of(c->topic), c->partition));
-    }
+    check_quarantine(r, replicas->copies);
     EACH (h, replicas->holes) {
         report_finding(r, DOCTOR_CORRUPT_REPLICA, say_partition_object(r, h->topic, h->partition),
                        say(r,

@@ -2,46 +2,121 @@
 
 #include "cli/base/text.h"
 #include "cli/client/message_json.h"
+#include "cli/health/health.h"
+
+static struct slice kept(struct pool *pool, struct slice text)
+{
+    return slice_of_text(pool_text(pool, text));
+}
 
 static struct slice path_in(struct pool *pool, struct slice dir, struct slice name)
 {
     return slice_of_text(pool_format(pool, "%s/%s", pool_text(pool, dir), pool_text(pool, name)));
 }
 
-struct set_aside set_aside_of(struct pool *pool, int32_t broker,
-                              const struct describe_log_dirs_response_result *dir, int32_t index)
+static struct set_aside of_entry(struct pool *pool,
+                                 const struct describe_log_dirs_response_entry *e)
 {
-    const struct describe_log_dirs_response_copy *c = &dir->copies.items[index];
-    return (struct set_aside){.topic = slice_of_text(pool_text(pool, c->topic)),
+    const char *command = pool_format(pool, "jackdaw quarantine export %s", pool_word(pool, e->id));
+    return (struct set_aside){.topic = kept(pool, e->topic),
+                              .partition = e->partition,
+                              .entry = kept(pool, e->id),
+                              .topic_id = e->topic_id,
+                              .path = e->name,
+                              .reason = kept(pool, e->reason),
+                              .history = kept(pool, e->history),
+                              .epoch = e->last_epoch,
+                              .start = e->log_start,
+                              .end = e->log_end,
+                              .file_count = e->file_count,
+                              .size_bytes = e->size_bytes,
+                              .created_ms = e->created_ms,
+                              .age_ms = e->age_ms,
+                              .expires_in_ms = e->expires_in_ms,
+                              .is_last_copy = e->is_last_copy,
+                              .is_whole_log = e->is_whole_log,
+                              .has_partition = e->has_partition,
+                              .is_behind_bucket = e->is_behind_bucket,
+                              .command = slice_of_text(command)};
+}
+
+static struct set_aside of_copy(struct pool *pool, const struct describe_log_dirs_response_copy *c)
+{
+    return (struct set_aside){.topic = kept(pool, c->topic),
                               .partition = c->partition,
-                              .broker = broker,
-                              .path = path_in(pool, dir->log_dir, c->name),
+                              .entry = slice_of_text(""),
+                              .path = c->name,
                               .epoch = c->last_epoch,
                               .start = c->log_start,
                               .end = c->log_end,
                               .size_bytes = c->size_bytes,
-                              .expires_in_ms = c->expires_in_ms};
+                              .expires_in_ms = c->expires_in_ms,
+                              .is_last_copy = true,
+                              .is_whole_log = true,
+                              .has_partition = true,
+                              .is_behind_bucket = c->is_behind_bucket};
 }
 
-static const char *expiry_text(struct pool *pool, long long ms)
+struct set_aside_array set_aside_of(struct pool *pool, int32_t broker,
+                                    const struct describe_log_dirs_response_result *dir)
+{
+    struct set_aside_array all = {0};
+    for (int32_t i = 0; i < dir->quarantine.count; i++)
+        *POOL_ADD(pool, all) = of_entry(pool, &dir->quarantine.items[i]);
+    for (int32_t i = 0; i < dir->copies.count; i++) {
+        if (!dir->copies.items[i].is_entry)
+            *POOL_ADD(pool, all) = of_copy(pool, &dir->copies.items[i]);
+    }
+    for (int32_t i = 0; i < all.count; i++) {
+        all.items[i].broker = broker;
+        all.items[i].path = path_in(pool, dir->log_dir, all.items[i].path);
+        all.items[i].is_disk_full = dir->is_full;
+    }
+    return all;
+}
+
+const char *set_aside_span(struct pool *pool, int64_t ms)
 {
     static const struct {
         long long ms;
         const char *name;
     } units[] = {{86400000, "days"}, {3600000, "h"}, {60000, "min"}, {1000, "s"}};
-    if (ms < 0) return "does not expire at present";
-
     size_t i = 0;
     while (i + 1 < sizeof units / sizeof units[0] && ms < 2 * units[i].ms) i++;
-    return pool_format(pool, "is removed in %lld %s", ms / units[i].ms, units[i].name);
+    return pool_format(pool, "%lld %s", ms / units[i].ms, units[i].name);
 }
 
 const char *set_aside_text(struct pool *pool, const struct set_aside *copy)
 {
     long long start = copy->start, last = copy->end > 0 ? copy->end - 1 : 0;
-    return pool_format(pool, "broker %d has set aside offsets %lld to %lld in %s, which %s",
-                       copy->broker, start, last, pool_word(pool, copy->path),
-                       expiry_text(pool, copy->expires_in_ms));
+    const char *offsets = last >= start ? pool_format(pool, "offsets %lld to %lld", start, last)
+                                        : pool_format(pool, "corrupt data from offset %lld", start);
+    if (copy->entry.size == 0)
+        return pool_format(pool, "broker %d has set aside %s in %s", copy->broker, offsets,
+                           pool_word(pool, copy->path));
+
+    const char *fate = "which may be the last copy";
+    if (!copy->is_last_copy && copy->expires_in_ms < 0) fate = "which does not expire at present";
+    if (!copy->is_last_copy && copy->expires_in_ms >= 0)
+        fate = pool_format(pool, "which expires in %s", set_aside_span(pool, copy->expires_in_ms));
+    return pool_format(pool, "broker %d has %s in quarantine entry %s, %s", copy->broker, offsets,
+                       pool_word(pool, copy->entry), fate);
+}
+
+const char *set_aside_advice(struct pool *pool, const struct set_aside *copy)
+{
+    const char *topic = pool_text(pool, copy->topic), *id = pool_word(pool, copy->entry);
+    const char *use = "";
+    if (set_aside_is_restorable(copy))
+        use = pool_format(pool, "Compare or use it with `jackdaw partitions recover %s%s-%d`.",
+                          operand_prefix(topic), topic, copy->partition);
+    if (copy->entry.size == 0) return use;
+
+    return pool_format(pool,
+                       "%s%sPrint its records with `jackdaw quarantine export %s`. It stays%s "
+                       "until you run `jackdaw quarantine drop %s`.",
+                       use, *use != 0 ? " " : "", id,
+                       copy->is_disk_full ? ", although its disk is full," : "", id);
 }
 
 json_t *set_aside_json(const struct set_aside *copy)
@@ -49,31 +124,4 @@ json_t *set_aside_json(const struct set_aside *copy)
     json_t *row = message_json(&schema_set_aside, copy);
     json_object_set_new(row, "expires_in_ms", known_json(copy->expires_in_ms));
     return row;
-}
-
-struct kept_files kept_files_of(struct pool *pool, int32_t broker,
-                                const struct describe_log_dirs_response_result *dir, int32_t index)
-{
-    const struct describe_log_dirs_response_kept *k = &dir->kept.items[index];
-    struct kept_files kept = {.topic = slice_of_text(pool_text(pool, k->topic)),
-                              .partition = k->partition,
-                              .broker = broker,
-                              .path = path_in(pool, dir->log_dir, k->name),
-                              .file_count = k->file_count,
-                              .size_bytes = k->size_bytes};
-    kept.command =
-        slice_of_text(pool_format(pool, "jackdaw log dump --json %s/*%s.kept",
-                                  pool_word(pool, kept.path), k->has_tails ? "" : ".log"));
-    return kept;
-}
-
-const char *kept_files_text(struct pool *pool, const struct kept_files *kept)
-{
-    return pool_format(pool,
-                       "%.*s-%d: broker %d has saved truncated records in %d file%s (%lld bytes), "
-                       "which may be their only copy. Print them on its host with `%s`; see "
-                       "\"Truncated records\" in docs/operations/partition-recovery.md",
-                       SLICE_TEXT(kept->topic), kept->partition, kept->broker, kept->file_count,
-                       kept->file_count == 1 ? "" : "s", (long long)kept->size_bytes,
-                       pool_text(pool, kept->command));
 }

@@ -1,5 +1,5 @@
-/* copies.h -- the logs that brokers have set aside (DESIGN 6.18) and the truncated records that
- * they have saved, for `why`, `doctor` and `partitions recover`. Pure. */
+/* copies.h -- the entries of the brokers' quarantines (DESIGN 6.18), for every verb that shows or
+ * checks them. Pure. */
 #ifndef CLI_HEALTH_COPIES_H
 #define CLI_HEALTH_COPIES_H
 
@@ -13,42 +13,52 @@
     F(T, I32, partition, 0, ANY, 0)    \
     F(T, I32, broker,    0, ANY, 0)
 
-/* `expires_in_ms` is negative while no time is running. */
-#define SET_ASIDE(T, F, A, P, S, N)     \
-    REPLICA_NAME(T, F, A, P, S, N)      \
-    F(T, STR, path,          0, ANY, 0) \
-    F(T, I32, epoch,         0, ANY, 0) \
-    F(T, I64, start,         0, ANY, 0) \
-    F(T, I64, end,           0, ANY, 0) \
-    F(T, I64, size_bytes,    0, ANY, 0) \
-    F(T, I64, expires_in_ms, 0, ANY, -1)
-
-/* A replica's files of truncated records. `command` prints them. */
-#define KEPT_FILES(T, F, A, P, S, N) \
-    REPLICA_NAME(T, F, A, P, S, N)   \
-    F(T, STR, path,       0, ANY, 0) \
-    F(T, I32, file_count, 0, ANY, 0) \
-    F(T, I64, size_bytes, 0, ANY, 0) \
-    F(T, STR, command,    0, ANY, 0)
+/* The fields are those of describe_log_dirs.h. `entry` is empty for a copy that is no entry: one of
+ * an earlier release, or a surplus log whose partition has no leader. `command` prints its records.
+ */
+#define SET_ASIDE(T, F, A, P, S, N)          \
+    REPLICA_NAME(T, F, A, P, S, N)           \
+    F(T, STR,  entry,            0, ANY, 0)  \
+    F(T, UUID, topic_id,         0, ANY, 0)  \
+    F(T, STR,  path,             0, ANY, 0)  \
+    F(T, STR,  reason,           0, ANY, 0)  \
+    F(T, STR,  history,          0, ANY, 0)  \
+    F(T, I32,  epoch,            0, ANY, 0)  \
+    F(T, I64,  start,            0, ANY, 0)  \
+    F(T, I64,  end,              0, ANY, 0)  \
+    F(T, I32,  file_count,       0, ANY, 0)  \
+    F(T, I64,  size_bytes,       0, ANY, 0)  \
+    F(T, I64,  created_ms,       0, ANY, 0)  \
+    F(T, I64,  age_ms,           0, ANY, 0)  \
+    F(T, I64,  expires_in_ms,    0, ANY, -1) \
+    F(T, BOOL, is_last_copy,     0, ANY, 1)  \
+    F(T, BOOL, is_whole_log,     0, ANY, 1)  \
+    F(T, BOOL, has_partition,    0, ANY, 1)  \
+    F(T, BOOL, is_behind_bucket, 0, ANY, 0)  \
+    F(T, BOOL, is_disk_full,     0, ANY, 0)  \
+    F(T, STR,  command,          0, ANY, 0)
 /* clang-format on */
 
 DECLARE(REPLICA_NAME, replica_name);
 DECLARE(SET_ASIDE, set_aside);
-DECLARE(KEPT_FILES, kept_files);
 
-/* These return item `index` of the directory's `copies` or `kept`. */
-struct set_aside set_aside_of(struct pool *pool, int32_t broker,
-                              const struct describe_log_dirs_response_result *dir, int32_t index);
-struct kept_files kept_files_of(struct pool *pool, int32_t broker,
-                                const struct describe_log_dirs_response_result *dir, int32_t index);
+/* Returns the entries and the other copies of a directory. */
+struct set_aside_array set_aside_of(struct pool *pool, int32_t broker,
+                                    const struct describe_log_dirs_response_result *dir);
 
-/* Returns "broker 1 has set aside offsets 0 to 99 in PATH, which is removed in 6 days". */
+static inline bool set_aside_is_restorable(const struct set_aside *copy)
+{
+    return copy->is_whole_log && copy->has_partition;
+}
+
+/* Returns "broker 1 has offsets 0 to 99 in quarantine (entry 1-5f3a9c1e), which may be ...". */
 const char *set_aside_text(struct pool *pool, const struct set_aside *copy);
+/* Returns sentences that name the commands for it. */
+const char *set_aside_advice(struct pool *pool, const struct set_aside *copy);
+/* Returns "6 days", for a length of time. */
+const char *set_aside_span(struct pool *pool, int64_t ms);
 
-/* Returns sentences that name the files and say how to read them. */
-const char *kept_files_text(struct pool *pool, const struct kept_files *kept);
-
-/* The caller owns the row. That of kept files is their message_json(). */
+/* The caller owns the row. */
 json_t *set_aside_json(const struct set_aside *copy);
 
 #endif

@@ -40,14 +40,9 @@ static void note_dir(struct scan *x, int32_t broker,
         for (int32_t k = 0; k < t->partitions.count; k++)
             note_replica(x, broker, t->name, &t->partitions.items[k]);
     }
-    for (int32_t i = 0; i < d->copies.count; i++) {
-        if (is_examined(x, d->copies.items[i].topic, d->copies.items[i].partition))
-            *POOL_ADD(x->pool, x->result.copies) = set_aside_of(x->pool, broker, d, i);
-    }
-    for (int32_t i = 0; i < d->kept.count; i++) {
-        if (is_examined(x, d->kept.items[i].topic, d->kept.items[i].partition))
-            *POOL_ADD(x->pool, x->result.kept) = kept_files_of(x->pool, broker, d, i);
-    }
+    struct set_aside_array copies = set_aside_of(x->pool, broker, d);
+    for (int32_t i = 0; i < copies.count; i++)
+        *POOL_ADD(x->pool, x->result.copies) = copies.items[i];
     if (x->topic != NULL) return;
 
     struct log_dir_usage usage = log_dir_usage(d);
@@ -125,7 +120,6 @@ struct replicas_health replicas_examine(struct admin *admin, struct pool *pool,
     LIST_SORT(x.result.corrupt, by_replica);
     LIST_SORT(x.result.holes, by_replica);
     LIST_SORT(x.result.copies, by_replica);
-    LIST_SORT(x.result.kept, by_replica);
     x.result.error = health_take_error(admin, pool);
     return x.result;
 }

@@ -33,7 +33,6 @@
     A(T, replica_name, corrupt,      0, ANY)    \
     A(T, replica_holes, holes,       0, ANY)    \
     A(T, set_aside,    copies,       0, ANY)    \
-    A(T, kept_files,   kept,         0, ANY)    \
     A(T, disk_health,  disks,        0, ANY)    \
     F(T, BOOL,         hides_topics, 0, ANY, 0) \
     F(T, NSTR,         error,        0, ANY, NIL)

@@ -9,7 +9,6 @@
 
 DEFINE(REPLICA_NAME, replica_name);
 DEFINE(SET_ASIDE, set_aside);
-DEFINE(KEPT_FILES, kept_files);
 DEFINE(CRASH_FIELDS, crash);
 DEFINE(MISMATCH_FIELDS, mismatch);
 DEFINE(TIERED_PARTITION, tiered_partition);

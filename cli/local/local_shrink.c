@@ -13,6 +13,7 @@
 #include "cli/local/local_grow.h"
 #include "cli/local/local_process.h"
 #include "cli/local/local_stop.h"
+#include "journal/format/quarantine.h"
 #include "proto/config/properties.h"
 
 #define STOP_TIMEOUT_MS 60000
@@ -81,13 +82,31 @@ static char *read_identity(const char *dir, const char *name)
     return properties_read_text(path, &text, why) == 0 ? text : NULL;
 }
 
+/* An entry without a readable label counts as a last copy. */
+static bool has_last_copy(const char *folder)
+{
+    struct strings entries = {0};
+    bool is_found = !list_matches(folder, "*", &entries);
+    for (size_t i = 0; i < entries.count && !is_found; i++) {
+        char path[LOCAL_PATH_SIZE], why[PROPERTIES_WHY_SIZE], *text = NULL;
+        struct label label;
+        path_of(path, "%s/" LABEL_NAME, entries.items[i]);
+        is_found = properties_read_text(path, &text, why) != 0 ||
+                   label_parse(slice_of_text(text), &label) != 0 || label.is_last_copy;
+        free(text);
+    }
+    strings_close(&entries);
+    return is_found;
+}
+
 /* Whether an entry of a log directory has only records of a partition that is in `others`. That is
- * not so for a stray, for saved truncated records, and for a deleted topic. */
+ * not so for what an earlier release has kept, for a log that is leaving, and for a deleted topic.
+ */
 static bool is_elsewhere(const char *path, const struct strings *others)
 {
     struct strings kept = {0}, segments = {0};
     bool is_plain = list_matches(path, "*.kept", &kept) && list_matches(path, "*.log", &segments) &&
-                    kept.count == 0 && fnmatch("*-stray", path, 0) != 0;
+                    kept.count == 0 && fnmatch("*-@(stray|leaving)", path, FNM_EXTMATCH) != 0;
     bool is_found = segments.count == 0;
     char *name = copy_text(strrchr(path, '/') + 1), *own = read_identity(path, ".");
     if (fnmatch("*.*-@(delete|future)", name, FNM_EXTMATCH) == 0) *strrchr(name, '.') = 0;
@@ -107,12 +126,18 @@ static bool is_elsewhere(const char *path, const struct strings *others)
 static int maybe_wipe(const struct cluster *c, const struct node *n, bool is_dry_run,
                       bool *has_kept)
 {
-    struct strings own = {0}, others = {0}, entries = {0};
+    struct strings own = {0}, others = {0}, entries = {0}, folders = {0};
     const char *unique = NULL;
     list_log_dirs(n, &own);
     for (int64_t i = 0; i < c->layout.brokers; i++) list_log_dirs(&c->nodes[i], &others);
     for (size_t i = 0; i < own.count; i++) {
         if (!list_matches(own.items[i], "*-*", &entries)) unique = own.items[i];
+    }
+    for (size_t i = 0; i < own.count && unique == NULL; i++) {
+        if (!list_matches(own.items[i], QUARANTINE_DIR, &folders)) unique = own.items[i];
+    }
+    for (size_t i = 0; i < folders.count && unique == NULL; i++) {
+        if (has_last_copy(folders.items[i])) unique = folders.items[i];
     }
     for (size_t i = 0; i < entries.count && unique == NULL; i++) {
         if (!is_elsewhere(entries.items[i], &others)) unique = entries.items[i];
@@ -128,6 +153,7 @@ static int maybe_wipe(const struct cluster *c, const struct node *n, bool is_dry
     strings_close(&own);
     strings_close(&others);
     strings_close(&entries);
+    strings_close(&folders);
     return status;
 }
 

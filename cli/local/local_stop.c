@@ -14,6 +14,7 @@
 #include "cli/base/clock.h"
 #include "cli/local/local_process.h"
 #include "cli/local/secrets.h"
+#include "journal/format/quarantine.h"
 
 #define KILLED_WAIT_MS 10000
 #define TREE_DESCRIPTORS_MAX 16
@@ -76,6 +77,9 @@ static bool is_file_of_node(const char *name)
                                         "quorum-state",
                                         "log-reached",
                                         "history",
+                                        "entry.properties",
+                                        "old-files.properties",
+                                        "part",
                                         "last-crash",
                                         "reserve",
                                         ".lock",
@@ -108,10 +112,11 @@ static bool is_file_of_node(const char *name)
 static bool is_replica_suffix(const char *suffix)
 {
     return *suffix == 0 || fnmatch(".*-delete", suffix, 0) == 0 ||
-           fnmatch(".*-future", suffix, 0) == 0 || fnmatch(".*-stray", suffix, 0) == 0;
+           fnmatch(".*-future", suffix, 0) == 0 || fnmatch(".*-stray", suffix, 0) == 0 ||
+           fnmatch(".*-leaving", suffix, 0) == 0;
 }
 
-/* TOPIC-NUMBER, alone or with a suffix: .ID-delete, .ID-future or .ID-stray. */
+/* TOPIC-NUMBER, alone or with a suffix: .ID-delete, .ID-future, .ID-leaving or .ID-stray. */
 static bool is_directory_of_node(const char *name)
 {
     for (const char *dash = strchr(name, '-'); dash != NULL; dash = strchr(dash + 1, '-')) {
@@ -130,9 +135,22 @@ static void report_kept(const char *path)
         fprintf(stderr, "jackdaw: not removing %s: it does not belong to the cluster\n", path);
 }
 
-/* Nodes write only to the log directory and to the partition directories directly in it. */
+/* Returns whether the path is the folder of the quarantine, or in it. */
+static bool is_in_quarantine(const char *path, const struct FTW *where)
+{
+    const char *top = path + where->base;
+    for (int level = where->level; level > 1; level--) {
+        for (top--; top[-1] != '/';) top--;
+    }
+    return where->level > 0 && strcspn(top, "/") == strlen(QUARANTINE_DIR) &&
+           strncmp(top, QUARANTINE_DIR, strlen(QUARANTINE_DIR)) == 0;
+}
+
+/* Nodes write only to the log directory, to the partition directories directly in it, and to the
+ * entries of its quarantine. */
 static bool is_in_foreign_directory(const char *path, const struct FTW *where)
 {
+    if (is_in_quarantine(path, where)) return where->level > 3;
     if (where->level != 2) return where->level > 2;
     char *parent = format_text("%.*s", where->base - 1, path);
     bool is_foreign = !is_directory_of_node(strrchr(parent, '/') + 1);
@@ -147,6 +165,7 @@ static int remove_entry(const char *path, const struct stat *st, int kind, struc
     const char *name = path + where->base;
     bool is_directory = kind == FTW_DP;
     bool is_ours = where->level == 0 ||
+                   (is_directory && where->level < 3 && is_in_quarantine(path, where)) ||
                    (is_directory && where->level == 1 && is_directory_of_node(name)) ||
                    (kind == FTW_F && is_file_of_node(name));
     if (!is_ours) {

@@ -16,7 +16,7 @@
 #include "common/disk/fs_real.h"
 #include "journal/format/aborted.h"
 #include "journal/format/index.h"
-#include "journal/format/kept.h"
+#include "journal/format/quarantine.h"
 #include "journal/format/scan.h"
 #include "proto/kafka/kafka_compress.h"
 #include "proto/meta/meta.h"

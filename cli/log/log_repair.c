@@ -20,6 +20,7 @@
 #include "common/disk/fs_real.h"
 #include "journal/format/contents.h"
 #include "journal/format/files.h"
+#include "journal/format/quarantine.h"
 #include "journal/format/salvage.h"
 #include "journal/format/scan.h"
 #include "journal/format/statement.h"
@@ -27,7 +28,6 @@
 
 #define SMALL_MAX_BYTES 4096
 #define TEMP_EXTENSION ".log.tmp" /* The journal deletes it after a crash. */
-#define CORRUPT_FILES_MAX 1000
 
 struct repair {
     struct fs *fs;
@@ -274,24 +274,31 @@ static int write_repaired(const struct repair *r, const struct damage *d, const 
     return rc;
 }
 
-/* Creates a hard link to the original segment, which remains when the first name is replaced. After
- * a crash the link may exist already. */
-static int save_original(const struct path *log, struct path *kept)
+/* The broker must be able to change what root has created for it. */
+static int give_to_owner(const char *path, const struct stat *owner)
 {
-    struct stat is, was;
-    if (stat(log->text, &is) != 0) return -ERR_IO;
-    size_t size = strlen(log->text) - strlen(".log");
-    for (int i = 1; i <= CORRUPT_FILES_MAX; i++) {
-        char number[16] = "";
-        if (i > 1) (void)snprintf(number, sizeof number, "-%d", i);
-        int printed = snprintf(kept->text, sizeof kept->text, "%.*s" CORRUPT_EXTENSION "%s",
-                               (int)size, log->text, number);
-        CHECK(printed > 0 && (size_t)printed < sizeof kept->text);
-        if (link(log->text, kept->text) == 0) return 0;
-        if (errno != EEXIST) return errno == EPERM ? -ERR_UNSUPPORTED : -ERR_IO;
-        if (stat(kept->text, &was) == 0 && was.st_ino == is.st_ino) return 0;
-    }
-    return -ERR_LIMIT;
+    struct stat is;
+    if (stat(path, &is) != 0 || is.st_uid == owner->st_uid) return 0;
+    return chown(path, owner->st_uid, owner->st_gid) == 0 ? 0 : -ERR_DENIED;
+}
+
+/* Makes an entry of the quarantine with a hard link to the original segment, which remains when the
+ * first name is replaced. */
+static int save_original(const struct repair *r, int64_t base, struct quarantine_cause cause,
+                         struct path *kept)
+{
+    struct new_entry e = {.dir = r->dir, .cause = cause};
+    struct stat owner;
+    int rc = stat(r->dir, &owner) == 0 ? quarantine_begin(r->fs, &e) : -ERR_IO;
+    if (rc == 0) rc = give_to_owner(files_named(r->log_dir, QUARANTINE_DIR).text, &owner);
+    if (rc == 0) rc = give_to_owner(e.path.text, &owner);
+    if (rc == 0) rc = give_to_owner(files_named(e.path.text, LABEL_NAME).text, &owner);
+    if (rc == 0 && link(files_segment(r->dir, base, ".log").text,
+                        files_segment(e.path.text, base, ".log").text) != 0)
+        rc = errno == EPERM ? -ERR_UNSUPPORTED : -ERR_IO;
+    int commit_rc = quarantine_commit(r->fs, &e);
+    *kept = files_segment(e.path.text, base, ".log");
+    return rc != 0 ? rc : commit_rc;
 }
 
 static int remove_index(const struct repair *r, int64_t base, const char *extension)
@@ -327,7 +334,8 @@ static int replace_segment(struct repair *r, const struct damage *d)
     struct path log = files_segment(r->dir, d->base, ".log");
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION), kept;
     int rc = write_repaired(r, d, &temp);
-    if (rc == 0) rc = save_original(&log, &kept);
+    struct quarantine_cause cause = {"`jackdaw log repair` has replaced this segment", true, -1};
+    if (rc == 0) rc = save_original(r, d->base, cause, &kept);
     if (rc == 0) rc = state_holes(r, d);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
     if (rc == 0) rc = remove_index(r, d->base, ".index");
@@ -349,7 +357,8 @@ static int replace_segment(struct repair *r, const struct damage *d)
 static int remove_stale(const struct repair *r, int64_t base)
 {
     struct path log = files_segment(r->dir, base, ".log"), kept;
-    int rc = save_original(&log, &kept);
+    struct quarantine_cause cause = {"a compaction had replaced this segment", false, -1};
+    int rc = save_original(r, base, cause, &kept);
     if (rc == 0) rc = files_remove_digest(r->fs, r->dir);
     if (rc == 0) rc = r->fs->ops->sync_dir(r->fs, r->dir);
     if (rc == 0) rc = files_remove_segment(r->fs, r->dir, base);
@@ -546,8 +555,8 @@ static int print_result(const struct repair *r)
         printf("Nothing was changed. If another replica of %s is in sync, do not repair this one: "
                "the broker restores it automatically.\n"
                "Otherwise, run again with --yes. Remaining records keep their offsets, and corrupt "
-               "files are saved as *%s.\n",
-               r->name, CORRUPT_EXTENSION);
+               "files go to the quarantine.\n",
+               r->name);
         return EXIT_FAILED;
     }
     char *command = command_of(r, "start");

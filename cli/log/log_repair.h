@@ -8,8 +8,8 @@
  *
  * Only damaged segments are changed. Valid batches keep their offsets. An empty batch header
  * replaces lost records, as after compaction: no offset is assigned twice, and a segment ends where
- * the next one begins. The original segment is kept beside the new one, with the extension
- * CORRUPT_EXTENSION. The broker ignores such files and deletes them with the topic.
+ * the next one begins. The original segment goes to the quarantine
+ * (journal/format/quarantine.h).
  *
  * The log states the lost offsets first (journal/format/statement.h), so the cluster does not take
  * it for complete. Stale segments are removed (stale_segments.h).
@@ -20,8 +20,6 @@
 #define CLI_LOG_LOG_REPAIR_H
 
 #include <stdbool.h>
-
-#define CORRUPT_EXTENSION ".log.rotten"
 
 /* Prints the errors in the directory and the changes that repair them. With `yes` it applies the
  * changes. Returns an exit status. */

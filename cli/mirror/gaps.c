@@ -35,9 +35,9 @@ char *gaps_text(const char *mirror, const struct copied_topic *t)
 
     char *loss = gaps_loss(t);
     char *copy = is_below_start(t)
-                     ? format_text("; to copy all that the source has, save the topic's *.kept "
-                                   "files, also those in the bucket, then run `jackdaw mirror "
-                                   "pause %s`, `jackdaw topics delete %s` and "
+                     ? format_text("; to copy all that the source has, export the topic's "
+                                   "quarantine, save its *.kept objects, then run `jackdaw "
+                                   "mirror pause %s`, `jackdaw topics delete %s` and "
                                    "`jackdaw mirror resume %s`",
                                    mirror, t->name, mirror)
                      : copy_text("");

@@ -296,9 +296,9 @@ int rewind_plan_open(struct rewind_plan *p, struct mirror_command *c, const stru
         control_say(c, "by its leader epochs, the source has all records; nothing is cut");
     control_say(c, "if a partition's last common batch differs, all its records are saved and cut");
     if (count > 0)
-        control_say(c, "cut records are saved as *.kept: in each replica's directory, and for a "
+        control_say(c, "cut records are kept: in each broker's quarantine, and for a "
                        "tiered topic also in kept/ of the partition's directory in the bucket; "
-                       "`jackdaw log dump FILE` reads them");
+                       "see `jackdaw quarantine` and `jackdaw log dump FILE`");
     return EXIT_OK;
 }
 

@@ -318,7 +318,7 @@ static const char summary[] =
     "                             show the replicas of leaderless partitions and the\n"
     "                             offsets at risk; with --yes, elect the replica with\n"
     "                             the most up-to-date log (an unclean election),\n"
-    "                             or a longer copy that a broker has set aside\n"
+    "                             or a longer copy from the quarantine\n"
     "  accept-loss TOPIC|PARTITION...\n"
     "                             show the losses of records that `jackdaw doctor`\n"
     "                             reports; with --yes, accept them\n\n"

@@ -22,6 +22,7 @@ struct selection {
     struct recovery *items;
     size_t count;
     struct metadata *m; /* Its pool has all memory. */
+    const char *copy;   /* That of the options. */
     size_t *positions;  /* In `items`, from 1, for each of its partitions; until choose(). */
 };
 
@@ -91,26 +92,30 @@ static void add_logs(const struct selection *s, int32_t broker,
     }
 }
 
+const char *recover_copy_id(struct pool *pool, const struct set_aside *copy)
+{
+    return pool_format(pool, "%d:%d:%lld", copy->broker, copy->epoch, (long long)copy->end);
+}
+
 static void add_log_dir(const struct selection *s, int32_t broker,
                         const struct describe_log_dirs_response_result *dir)
 {
     struct pool *pool = &s->m->pool;
     for (int32_t i = 0; i < dir->topics.count; i++) add_logs(s, broker, &dir->topics.items[i]);
-    for (int32_t i = 0; i < dir->copies.count; i++) {
-        const struct describe_log_dirs_response_copy *c = &dir->copies.items[i];
+    struct set_aside_array all = set_aside_of(pool, broker, dir);
+    for (int32_t i = 0; i < all.count; i++) {
+        const struct set_aside *c = &all.items[i];
         struct recovery *r = find_selected(s, c->topic, c->partition);
         if (r == NULL) continue;
-        const char *id =
-            pool_format(pool, "%d:%d:%lld", broker, c->last_epoch, (long long)c->log_end);
+        const char *id = recover_copy_id(pool, c);
+        bool is_wanted = c->is_last_copy || r->partition->leader < 0 ||
+                         (s->copy != NULL && strcmp(s->copy, id) == 0);
         struct replica_log log = {
-            .broker = broker, .epoch = c->last_epoch, .start = c->log_start, .end = c->log_end};
-        *POOL_ADD(pool, r->copies) = (struct recovery_copy){log, id, c->is_behind_bucket,
-                                                            set_aside_of(pool, broker, dir, i)};
-    }
-    for (int32_t i = 0; i < dir->kept.count; i++) {
-        const struct describe_log_dirs_response_kept *k = &dir->kept.items[i];
-        struct recovery *r = find_selected(s, k->topic, k->partition);
-        if (r != NULL) *POOL_ADD(pool, r->kept) = kept_files_of(pool, broker, dir, i);
+            .broker = broker, .epoch = c->epoch, .start = c->start, .end = c->end};
+        if (is_wanted && set_aside_is_restorable(c))
+            *POOL_ADD(pool, r->copies) = (struct recovery_copy){log, id, *c};
+        else if (c->is_last_copy)
+            *POOL_ADD(pool, r->kept) = *c;
     }
 }
 
@@ -235,8 +240,9 @@ static bool choose(const struct recover_options *o, struct selection *s)
             table_printf("%s-%d is led by broker %d: there is nothing to recover\n", p->topic->name,
                          p->number, p->leader);
         for (int32_t i = 0; i < r->kept.count; i++)
-            display_line(o->json ? stderr : stdout, "%s",
-                         kept_files_text(&s->m->pool, &r->kept.items[i]));
+            display_line(o->json ? stderr : stdout, "%s-%d: %s. %s", p->topic->name, p->number,
+                         set_aside_text(&s->m->pool, &r->kept.items[i]),
+                         set_aside_advice(&s->m->pool, &r->kept.items[i]));
     }
     s->count = left;
     s->positions = NULL;
@@ -264,11 +270,10 @@ static void add_copies_json(json_t *row, const struct recovery *r)
         const struct recovery_copy *c = &r->copies.items[i];
         json_t *copy = set_aside_json(&c->found);
         json_object_set_new(copy, "id", json_string(c->id));
-        json_object_set_new(copy, "is_behind_bucket", json_boolean(c->is_behind_bucket));
         json_array_append_new(copies, copy);
     }
     json_object_set_new(row, "copies", copies);
-    json_object_set_new(row, "kept", MESSAGES_JSON(kept_files, r->kept));
+    json_object_set_new(row, "kept", MESSAGES_JSON(set_aside, r->kept));
 }
 
 /* Returns the rows of --json. With `plan` NULL, they have only what the ID of the plan covers. */
@@ -374,8 +379,8 @@ static int print_results(const struct elect_leaders_response *r)
             int size = (int)topics[i].topic.size;
             if (p[j].error_code == 0) {
                 table_printf(
-                    "%.*s-%d has a leader again; followers save the records that they truncate "
-                    "beside their logs\n",
+                    "%.*s-%d has a leader again; followers keep the records that they give up "
+                    "(jackdaw quarantine)\n",
                     size, name, p[j].partition_id);
                 continue;
             }
@@ -472,6 +477,7 @@ int recover(const struct recover_options *o, struct admin *admin, struct metadat
             const struct strings *names)
 {
     struct selection s = {.m = m,
+                          .copy = o->copy,
                           .positions = pool_take(&m->pool, m->partition_count, sizeof(size_t))};
     if (require_controller(admin) != EXIT_OK) return EXIT_FAILED;
     for (size_t i = 0; i < names->count; i++) {

@@ -5,6 +5,7 @@
 #define CLI_TOPICS_RECOVER_H
 
 #include "cli/client/queries/metadata.h"
+#include "cli/health/copies.h"
 
 struct recover_options {
     bool yes;         /* Elect a leader. Otherwise only show the plan. */
@@ -16,5 +17,8 @@ struct recover_options {
 /* `m` has all topics. Each name is a topic or a partition. Returns an exit status. */
 int recover(const struct recover_options *o, struct admin *admin, struct metadata *m,
             const struct strings *names);
+
+/* Returns the name of a copy for `copy` of the options. */
+const char *recover_copy_id(struct pool *pool, const struct set_aside *copy);
 
 #endif

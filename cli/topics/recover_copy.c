@@ -29,7 +29,8 @@ static const struct recovery_copy *find_longest(const struct recovery *r)
     const struct recovery_copy *best = NULL;
     for (size_t i = 0; i < r->copies.count; i++) {
         const struct recovery_copy *copy = &r->copies.items[i];
-        if (copy->is_behind_bucket || (longest != NULL && copy->log.end <= longest->end)) continue;
+        if (copy->found.is_behind_bucket || (longest != NULL && copy->log.end <= longest->end))
+            continue;
         best = copy;
         longest = &copy->log;
     }
@@ -74,12 +75,15 @@ void recover_copy_print(struct pool *pool, const struct recovery *r)
         const struct recovery_copy *copy = &r->copies.items[i];
         printf("  copy %s: %s\n", copy->id, set_aside_text(pool, &copy->found));
         print_comparison(r, &copy->log);
+        const char *print = copy->found.entry.size > 0 ? pool_text(pool, copy->found.command)
+                                                       : "jackdaw log dump --json";
         if (r->is_mirrored) {
-            puts("    it cannot be used while the topic is mirrored; print it with `jackdaw log "
-                 "dump --json`");
-        } else if (copy->is_behind_bucket) {
-            puts("    it cannot be used, because the bucket has later records; print it with "
-                 "`jackdaw log dump --json`");
+            printf("    it cannot be used while the topic is mirrored; print it with `%s`\n",
+                   print);
+        } else if (copy->found.is_behind_bucket) {
+            printf("    it cannot be used, because the bucket has later records; print it with "
+                   "`%s`\n",
+                   print);
         } else if (copy == r->chosen) {
             printf("    broker %d would take it back and be elected\n", copy->log.broker);
         } else {

@@ -21,8 +21,7 @@ struct replica_log {
 
 struct recovery_copy {
     struct replica_log log;
-    const char *id;        /* For --copy. */
-    bool is_behind_bucket; /* The plan does not use it, unless the operator names it. */
+    const char *id; /* For --copy. */
     struct set_aside found;
 };
 
@@ -40,7 +39,7 @@ struct recovery {
         struct recovery_copy *items;
         size_t count;
     } copies;
-    struct kept_files_array kept;
+    struct set_aside_array kept;        /* The last copies that cannot be taken back. */
     const struct replica_log *log;      /* It leads, or would without a copy. NULL: none answers. */
     const struct recovery_copy *chosen; /* The copy that the plan uses, or NULL. */
 };

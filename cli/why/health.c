@@ -94,18 +94,23 @@ static void explain_copy(struct why_report *r, const struct set_aside *copy)
     const char *topic = why_text(copy->topic);
     why_say(r, "%s-%d may lack records: %s.", topic, copy->partition,
             set_aside_text(&r->pool, copy));
-    why_say(r, "  To compare or use it: jackdaw partitions recover %s%s-%d", operand_prefix(topic),
-            topic, copy->partition);
+    why_say(r, "  %s", set_aside_advice(&r->pool, copy));
 }
 
-static void explain_kept(struct why_report *r, const struct kept_files *kept)
+/* Only what may be the last copy explains anything. Returns whether there is such an entry. */
+static bool explain_quarantine(struct why_report *r, struct set_aside_array all)
 {
-    why_say(r, "%s.", kept_files_text(&r->pool, kept));
-}
-
-static json_t *kept_json(const struct kept_files *kept)
-{
-    return message_json(&schema_kept_files, kept);
+    struct set_aside_array logs = {0}, parts = {0};
+    json_t *entries = json_array();
+    for (const struct set_aside *c = all.items; c != NULL && c < all.items + all.count; c++) {
+        if (c->entry.size > 0) json_array_append_new(entries, set_aside_json(c));
+        if (c->is_last_copy && c->is_whole_log) *POOL_ADD(&r->pool, logs) = *c;
+        if (c->is_last_copy && !c->is_whole_log) *POOL_ADD(&r->pool, parts) = *c;
+    }
+    EXPLAIN_EACH(r, "set_aside", logs, explain_copy, set_aside_json);
+    EXPLAIN_EACH(r, "kept", parts, explain_copy, set_aside_json);
+    json_object_set_new(r->facts, "quarantine", entries);
+    return logs.count + parts.count > 0;
 }
 
 static bool explain_replicas(struct why_report *r, const struct replicas_health *h)
@@ -115,10 +120,9 @@ static bool explain_replicas(struct why_report *r, const struct replicas_health 
     if (command != NULL) why_say(r, "  To review and accept the loss: %s", command);
     EXPLAIN_EACH(r, "corrupt", h->corrupt, explain_corrupt, corrupt_json);
     EXPLAIN_EACH(r, "holes", h->holes, explain_holes, holes_json);
-    EXPLAIN_EACH(r, "set_aside", h->copies, explain_copy, set_aside_json);
-    EXPLAIN_EACH(r, "kept", h->kept, explain_kept, kept_json);
+    bool has_copies = explain_quarantine(r, h->copies);
     why_not_checked(r, DAMAGE, why_text(h->error));
-    return command != NULL || h->corrupt.count + h->holes.count + h->copies.count > 0;
+    return command != NULL || h->corrupt.count + h->holes.count > 0 || has_copies;
 }
 
 bool explain_damage(struct why_report *r, const char *topic, int32_t partition)

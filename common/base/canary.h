@@ -94,6 +94,7 @@ enum canary {
     CANARY_keys_from_error_page,
     CANARY_lag_omits_open,
     CANARY_later_epochs_ignored,
+    CANARY_last_copy_expires,
     CANARY_lead_on,
     CANARY_lead_unsettled,
     CANARY_lead_unvoted,

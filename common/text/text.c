@@ -93,3 +93,9 @@ bool text_next_entry(struct slice *list, struct slice *entry)
     *list = slice_of(list->data + taken, list->size - taken);
     return true;
 }
+
+bool text_ends_with(const char *text, const char *ending)
+{
+    size_t size = strlen(text), ending_size = strlen(ending);
+    return size >= ending_size && strcmp(text + size - ending_size, ending) == 0;
+}

@@ -21,6 +21,8 @@ bool uuid_from_text(const char *text, struct uuid *out);
  * not one. */
 bool text_to_i64(struct slice text, int64_t *out);
 
+bool text_ends_with(const char *text, const char *ending);
+
 /* Removes the next entry from a comma-separated list. Returns false if the list is empty. */
 bool text_next_entry(struct slice *list, struct slice *entry);
 

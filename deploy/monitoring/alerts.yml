@@ -183,14 +183,14 @@ groups:
           manual: docs/operations/partition-recovery.md#partition-without-a-leader
 
       - alert: JackdawCopySetAside
-        expr: jackdaw_broker_set_aside_copies > 0
+        expr: jackdaw_broker_quarantine_last_copies > 0 or jackdaw_broker_set_aside_copies > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "Logs that {{ $labels.instance }} has set aside, because no replica may have their records: {{ $value }}"
+          summary: "Entries in the quarantine of {{ $labels.instance }} that may be the last copy of committed records: {{ $value }}"
           action: >-
-            `jackdaw doctor` names them, and when they are removed. Compare or use each with `jackdaw partitions recover`.
-            Remove the directory of one that you do not need.
+            `jackdaw quarantine list` names them. Restore or export each, and drop those that you do not need.
+            They never expire.
           manual: docs/operations/partition-recovery.md#copies-that-are-set-aside
 
       - alert: JackdawClockDoubted

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/check.h"
+#include "journal/format/quarantine.h"
 #include "journal/format/scan.h"
 #include "journal/format/snapshots.h"
 #include "proto/kafka/kafka_compress.h"
@@ -563,13 +564,16 @@ static int end_of_swap(struct fs *fs, const char *dir, int64_t base, int64_t *en
     return rc;
 }
 
-/* Renames a corrupt .swap file to .swap.rotten, for manual inspection. The next pass compacts its
+/* Moves a corrupt .swap file to the quarantine. The next pass compacts its
  * source segments again. If some are gone already, recovery reports them as missing. */
-static int rename_corrupt_swap(struct fs *fs, const char *dir, int64_t base)
+static int keep_corrupt_swap(struct fs *fs, const char *dir, int64_t base)
 {
-    struct path from = named(dir, base, 0, ".swap"), to = named(dir, base, 0, ".swap.rotten");
-    int rc = fs->ops->rename(fs, from.text, to.text);
-    for (size_t i = 1; i < EXTENSIONS && rc == 0; i++) {
+    struct new_entry entry = {.dir = dir,
+                              .cause = {"a compaction has left a corrupt segment", true, -1}};
+    int rc = quarantine_move(fs, &entry, named(dir, base, 0, ".swap").text, base);
+    int commit_rc = quarantine_commit(fs, &entry);
+    if (rc == 0) rc = commit_rc;
+    for (size_t i = 0; i < EXTENSIONS && rc == 0; i++) {
         struct path index = named(dir, base, i, ".swap");
         rc = fs->ops->unlink(fs, index.text);
         if (rc == -ERR_ABSENT) rc = 0;
@@ -584,7 +588,7 @@ static int finish_one(struct fs *fs, const char *dir, int64_t base, struct bases
     int rc = end_of_swap(fs, dir, base, &end);
     /* The first source segment is removed last. A corrupt or empty .swap log never replaces it. */
     bool is_corrupt = rc == -ERR_CORRUPT || (rc == 0 && end == base);
-    if (is_corrupt && bases_have(logs, base)) return rename_corrupt_swap(fs, dir, base);
+    if (is_corrupt && bases_have(logs, base)) return keep_corrupt_swap(fs, dir, base);
     if (is_corrupt && takes_corrupt) rc = 0;
     struct bases left = {0};
     for (uint32_t i = 0; rc == 0 && i < logs->count; i++) {

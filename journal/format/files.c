@@ -8,6 +8,7 @@
 #include "common/base/bytes.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
+#include "common/text/text.h"
 
 #define BASE_DIGITS 20
 #define COPY_BYTES (256u * 1024)
@@ -145,6 +146,71 @@ int files_append(struct fs *fs, struct file *from, uint64_t at, uint64_t end, st
     }
     free(bytes);
     return rc;
+}
+
+int files_store_part(struct fs *fs, const char *path, struct file *from, uint64_t at, uint64_t end)
+{
+    /* Its name must not be taken for that of a data file. */
+    struct path temporary;
+    (void)snprintf(temporary.text, sizeof temporary.text, "%.*s/part.tmp",
+                   (int)(strrchr(path, '/') - path), path);
+    struct file *to = NULL;
+    uint64_t size = 0;
+    int rc = fs->ops->open(fs, temporary.text, FS_WRITE | FS_CREATE | FS_TRUNC, &to);
+    if (rc != 0) return rc;
+
+    rc = files_append(fs, from, at, end, to, &size);
+    if (rc == 0) rc = fs->ops->sync(fs, to);
+    fs->ops->close(fs, to);
+    if (rc == 0) rc = files_sync_parent(fs, path); /* The rename may replace the only copy. */
+    if (rc == 0) rc = fs->ops->rename(fs, temporary.text, path);
+    if (rc != 0) (void)fs->ops->unlink(fs, temporary.text);
+    return rc;
+}
+
+struct lister {
+    bool are_dirs;
+    bool (*wants)(const char *);
+    struct file_list *out;
+};
+
+static void add_listed(void *arg, const struct fs_entry *entry)
+{
+    const struct lister *x = arg;
+    struct file_list *l = x->out;
+    if (entry->is_dir != x->are_dirs || !x->wants(entry->name)) return;
+
+    l->items = grow_for_one(l->items, l->count, sizeof *l->items);
+    l->items[l->count] = (struct listed_file){strdup(entry->name), entry->size_bytes};
+    CHECK(l->items[l->count].name != NULL);
+    l->count++;
+}
+
+int files_list(struct fs *fs, const char *dir, bool are_dirs, bool (*wants)(const char *),
+               struct file_list *out)
+{
+    return fs->ops->list(fs, dir, add_listed, &(struct lister){are_dirs, wants, out});
+}
+
+void file_list_close(struct file_list *l)
+{
+    for (uint32_t i = 0; i < l->count; i++) free(l->items[i].name);
+    free(l->items);
+    *l = (struct file_list){0};
+}
+
+int files_read_topic_id(struct fs *fs, const char *dir, struct uuid *topic_id)
+{
+    uint8_t *text = NULL;
+    size_t size = 0;
+    int rc = fs_read_file(fs, files_named(dir, "partition.metadata").text,
+                          PARTITION_METADATA_MAX_BYTES, &text, &size);
+    if (rc != 0) return rc;
+
+    const char *at = strstr((const char *)text, "topic_id: ");
+    bool found = at != NULL && uuid_from_text(at + strlen("topic_id: "), topic_id);
+    free(text);
+    return found ? 0 : -ERR_CORRUPT;
 }
 
 int files_store_indexes(struct fs *fs, const char *dir, const struct contents *c, bool sync)

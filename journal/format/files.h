@@ -59,6 +59,28 @@ MUST_USE int files_overwrite(struct fs *fs, const struct path *path, const void 
 MUST_USE int files_append(struct fs *fs, struct file *from, uint64_t at, uint64_t end,
                           struct file *to, uint64_t *size);
 
+/* Makes a durable file of the bytes [at, end) of `from`. It appears under its name only when it is
+ * complete. The caller syncs the directory. */
+MUST_USE int files_store_part(struct fs *fs, const char *path, struct file *from, uint64_t at,
+                              uint64_t end);
+
+/* The sorted names in a directory. A zeroed struct is empty. */
+struct file_list {
+    struct listed_file {
+        char *name;
+        uint64_t size_bytes;
+    } * items;
+    uint32_t count;
+};
+/* Adds the directories, or else the files, whose names `wants` accepts. */
+MUST_USE int files_list(struct fs *fs, const char *dir, bool are_dirs, bool (*wants)(const char *),
+                        struct file_list *out);
+void file_list_close(struct file_list *l);
+
+/* Reads the topic ID from partition.metadata. Returns -ERR_ABSENT if there is no such file. */
+#define PARTITION_METADATA_MAX_BYTES 256
+MUST_USE int files_read_topic_id(struct fs *fs, const char *dir, struct uuid *topic_id);
+
 /* Writes both index files of a segment. */
 MUST_USE int files_store_indexes(struct fs *fs, const char *dir, const struct contents *c,
                                  bool sync);

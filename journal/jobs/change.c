@@ -7,7 +7,7 @@
 #include "common/base/grow.h"
 #include "common/log_bursts.h"
 #include "journal/format/contents_files.h"
-#include "journal/format/kept.h"
+#include "journal/format/quarantine.h"
 #include "journal/jobs/jobs.h"
 
 /* Characters of the old directory name that remain; the suffix needs the rest of 255. */
@@ -21,8 +21,7 @@ struct change_work {
     int64_t *removed; /* Segments to remove, newest first, so that a crash leaves no gap. */
     uint32_t removed_count;
     uint32_t keep_count; /* How many of the newest of them are kept as whole segments. */
-    int32_t unclean_epoch;
-    struct kept_log kept_log;
+    struct new_entry entry;
     struct contents c; /* The new active segment. */
     bool is_indexed;   /* The indexes of `c` are in memory. */
     uint64_t size;     /* Size of its file before the change. */
@@ -37,8 +36,7 @@ struct change_work {
     uint32_t kept_count;
     bool sync;
     bool sync_parent;
-    uint64_t kept_bytes; /* Size of the tail that was kept. */
-    int kept_rc;
+    int keep_rc; /* An error that has not stopped the change. */
     /* The disk has no space for the first segment of a reset, or for a tail. */
     bool is_disk_full;
 };
@@ -55,15 +53,33 @@ static int store_epochs(struct work *w, struct fs *fs, const struct epochs *epoc
     return work_fail(w, rc, "cannot write %s", path.text);
 }
 
-/* Keeps the segments of a log that may be the last copy. An error ends the change, since nothing
- * may be removed that is not kept. The directory is synced later, after the other removals. */
+/* An error ends the change, since nothing may be removed that is not kept. Only a full disk does
+ * not keep a replica from its leader for the sake of records that would expire. */
+static int check_kept(struct change_work *x, int rc)
+{
+    x->keep_rc = rc == -ERR_FULL && !x->entry.cause.is_last_copy ? rc : x->keep_rc;
+    if (rc == 0 || rc == x->keep_rc) return 0;
+
+    x->is_disk_full = rc == -ERR_FULL;
+    return work_fail(&x->w, rc, "%s is not truncated, because its records cannot be saved",
+                     x->w.dir);
+}
+
+static int keep_tail(struct change_work *x, struct fs *fs)
+{
+    return check_kept(x,
+                      quarantine_copy(fs, &x->entry, x->file, x->c.size, x->size, x->c.end_offset));
+}
+
+/* The directory is synced later, after the other removals. */
 static int keep_segments(struct change_work *x, struct fs *fs)
 {
-    for (uint32_t i = 0; i < x->keep_count; i++) {
-        int rc = kept_rename(fs, x->w.dir, x->removed[i], x->change.last_epoch, &x->kept_log);
-        if (rc < 0) return work_fail(&x->w, rc, "cannot keep a segment of %s", x->w.dir);
+    int rc = 0;
+    for (uint32_t i = 0; i < x->keep_count && rc == 0; i++) {
+        struct path path = files_segment(x->w.dir, x->removed[i], ".log");
+        rc = quarantine_move(fs, &x->entry, path.text, x->removed[i]);
     }
-    return 0;
+    return check_kept(x, rc);
 }
 
 static int remove_segments(struct change_work *x, struct fs *fs)
@@ -150,39 +166,6 @@ static int open_new_active(struct change_work *x, struct fs *fs)
     return 0;
 }
 
-static bool may_be_committed(const struct change_work *x)
-{
-    return x->change.last_epoch >= 0 && x->change.last_epoch < x->unclean_epoch;
-}
-
-/* After a clean election, an error does not stop the truncation: a replica that cannot follow its
- * leader is worse. Committed records must be durable first. Whole segments of them are renamed,
- * which needs no space. */
-static int keep_tail(struct change_work *x, struct fs *fs)
-{
-    if (may_be_committed(x)) x->keep_count = x->removed_count;
-    struct kept_tail tail = {.offset = x->c.end_offset,
-                             .epoch = x->change.last_epoch,
-                             .file = x->file,
-                             .at = x->c.size,
-                             .size = x->size,
-                             .removed = x->removed,
-                             .removed_count = x->removed_count - x->keep_count,
-                             .unclean_epoch = x->unclean_epoch};
-    x->kept_rc = kept_write(fs, x->w.dir, &tail, &x->kept_bytes);
-    if (!may_be_committed(x)) return 0;
-
-    int rc = x->kept_rc;
-    if (rc == 0 && x->kept_bytes > 0 && x->unclean_epoch == KEPT_ALL_EPOCHS) {
-        rc = kept_rename_tail(fs, x->w.dir, &tail, &x->kept_log);
-        x->kept_bytes = 0;
-    }
-    if (rc == 0 && x->kept_bytes > 0) rc = kept_sync(fs, x->w.dir, tail.offset, tail.epoch);
-    x->is_disk_full = rc == -ERR_FULL;
-    if (rc == 0) return 0;
-    return work_fail(&x->w, rc, "%s is not truncated, because its tail cannot be saved", x->w.dir);
-}
-
 static int truncate_files(struct change_work *x, struct fs *fs)
 {
     struct path path = files_segment(x->w.dir, x->c.base, ".log");
@@ -223,13 +206,15 @@ static void change_run(struct fs *fs, struct job *job)
     if (rc < 0) (void)work_fail(&x->w, rc, "cannot remove %s/%s", x->w.dir, DIGEST_NAME);
     if (rc == 0 && x->change.kind == CHANGE_TRUNCATE) {
         rc = open_new_active(x, fs);
-        if (rc == 0 && !x->change.discards) rc = keep_tail(x, fs);
+        if (rc == 0 && x->change.keep_from != INT64_MAX) rc = keep_tail(x, fs);
     }
     /* The checkpoint is written before the log is truncated, so that it never names an epoch that
      * the log does not contain. */
     x->keeps_checkpoint = rc == 0 && keeps_checkpoint(x, fs);
     if (rc == 0 && !x->keeps_checkpoint) rc = store_epochs(&x->w, fs, &x->epochs);
     if (rc == 0) rc = keep_segments(x, fs);
+    int commit_rc = quarantine_commit(fs, &x->entry);
+    if (rc == 0) rc = check_kept(x, commit_rc);
     if (rc == 0) rc = remove_segments(x, fs);
     if (rc == 0 && x->snapshot.bytes != NULL) rc = replace_snapshots(x, fs);
     /* After the removals, because the first segment of a reset log may have the name of a removed
@@ -272,59 +257,14 @@ static void adopt(struct journal *j, struct change_work *x)
     j->is_observer_ahead = false;
 }
 
-struct keep_work {
-    struct work w;
-    int64_t offset;
-    int32_t epoch;
-};
-
-static void keep_run(struct fs *fs, struct job *job)
-{
-    struct keep_work *x = (struct keep_work *)job;
-    job->rc = kept_sync(fs, x->w.dir, x->offset, x->epoch);
-}
-
-static unsigned keep_finish(struct journal *j, struct work *w)
-{
-    const struct keep_work *x = (struct keep_work *)w;
-    if (w->job.rc < 0) {
-        log_error(j->env, "%s: cannot sync the saved batches truncated at offset %lld: %s", j->dir,
-                  (long long)x->offset, err_text(w->job.rc));
-    }
-    return 0;
-}
-
-/* Syncs the kept tail in the background, so that the follower, and its leader, need not wait. */
-static void sync_kept(struct journal *j, const struct change_work *change)
-{
-    static const struct work_kind kind = {.finish = keep_finish};
-    struct keep_work *x = work_new(j, &kind, sizeof *x, keep_run);
-    x->w.job.lane = j->write_out_lane;
-    x->offset = change->c.end_offset;
-    x->epoch = change->change.last_epoch;
-    work_submit(j, &x->w);
-}
-
 static void report_kept(struct journal *j, const struct change_work *x)
 {
-    if (x->kept_rc < 0) {
+    if (x->keep_rc < 0) {
         log_error(j->env, "%s: cannot save the batches truncated at offset %lld: %s", j->dir,
-                  (long long)x->c.end_offset, err_text(x->kept_rc));
-    } else if (x->kept_bytes > 0) {
-        log_burst(j->env, LOG_INFO,
-                  "%s: truncated batches are kept in %020lld-%d" KEPT_EXTENSION " (%llu bytes)",
-                  j->dir, (long long)x->c.end_offset, x->change.last_epoch,
-                  (unsigned long long)x->kept_bytes);
-        sync_kept(j, x);
-        if (x->change.last_epoch < j->kept_epoch) j->kept_epoch = x->change.last_epoch;
-    }
-    if (x->kept_log.files > 0) {
-        j->kept_epoch = -1;
-        log_warn(j->env,
-                 "%s: the previous log is kept until removed manually, starting with %s "
-                 "(files: %u, bytes: %llu)",
-                 j->dir, x->kept_log.last, x->kept_log.files,
-                 (unsigned long long)x->kept_log.bytes);
+                  (long long)x->c.end_offset, err_text(x->keep_rc));
+    } else if (x->entry.path.text[0] != '\0' && x->w.job.rc == 0) {
+        log_burst(j->env, LOG_INFO, "%s: the removed batches are kept in %s", j->dir,
+                  x->entry.path.text);
     }
 }
 
@@ -332,7 +272,7 @@ static unsigned change_finish(struct journal *j, struct work *w)
 {
     struct change_work *x = (struct change_work *)w;
     j->allocated = (struct allocated){0}; /* The change has removed the zeros. */
-    report_kept(j, x);                    /* Reported even after an error: the files exist. */
+    report_kept(j, x);
     if (w->job.rc < 0) {
         if (x->is_disk_full || w->job.rc == -ERR_CORRUPT) j->fail_rc = w->job.rc;
         return journal_fail_work(j, w);
@@ -423,7 +363,7 @@ void change_begin(struct journal *j)
     j->change_wanted = (struct change){0};
     struct change_work *x = work_new(j, &kind, sizeof *x, change_run);
     x->change = j->changing;
-    x->unclean_epoch = j->unclean_epoch;
+    x->entry = (struct new_entry){.dir = x->w.dir, .cause = x->change.cause};
     x->interval = j->limits.index_interval_bytes;
     x->sync = j->sync_writes;
     x->sync_parent = x->sync && j->parent_dirty;
@@ -444,6 +384,7 @@ void change_begin(struct journal *j)
     for (uint32_t i = j->segment_count; i > keep; i--) {
         x->removed[x->removed_count++] = j->segments[i - 1]->c.base;
     }
+    if (keep > 0 && x->change.keep_from != INT64_MAX) x->keep_count = x->removed_count;
     x->kept = calloc(keep + 1, sizeof *x->kept);
     CHECK(x->kept != NULL);
     for (; x->kept_count < keep; x->kept_count++) {
@@ -748,33 +689,18 @@ void stop_begin(struct journal *j)
 /* ---- Deletion ---- */
 
 #define DELETED "-delete"
-#define STRAY "-stray"
 
 struct delete_work {
     struct work w;
-    bool retains_kept;
-    bool has_kept;
+    bool keeps_old_files;
     char renamed[FS_PATH_MAX + SEGMENT_NAME_MAX];
 };
-
-static void visit_kept(void *arg, const struct fs_entry *entry)
-{
-    size_t size = strlen(entry->name), end = sizeof KEPT_EXTENSION - 1;
-    bool *has_kept = arg;
-    if (size > end && strcmp(entry->name + size - end, KEPT_EXTENSION) == 0) *has_kept = true;
-}
 
 static void delete_run(struct fs *fs, struct job *job)
 {
     struct delete_work *x = (struct delete_work *)job;
-    if (x->retains_kept) (void)fs->ops->list(fs, x->w.dir, visit_kept, &x->has_kept);
-    if (x->has_kept) memcpy(strrchr(x->renamed, '-'), STRAY, sizeof STRAY);
-    /* A single rename: after a crash there is either the partition or a directory to remove. */
-    int rc = fs->ops->rename(fs, x->w.dir, x->renamed);
-    /* Otherwise a power failure may leave the old directory name with a log but without
-     * partition.metadata. */
-    if (rc == 0) rc = files_sync_parent(fs, x->renamed);
-    if (rc == 0) rc = fs_remove_all_but(fs, x->renamed, x->has_kept ? KEPT_EXTENSION : NULL);
+    int rc = quarantine_doom_log(fs, x->w.dir, x->renamed, x->keeps_old_files);
+    if (rc == 0) rc = fs_remove_tree(fs, x->renamed);
     if (rc == -ERR_ABSENT) rc = 0;
     if (rc < 0) (void)work_fail(&x->w, rc, "cannot remove %s", x->w.dir);
     job->rc = rc;
@@ -782,11 +708,7 @@ static void delete_run(struct fs *fs, struct job *job)
 
 static unsigned delete_finish(struct journal *j, struct work *w)
 {
-    const struct delete_work *x = (const struct delete_work *)w;
     if (w->job.rc < 0) log_warn(j->env, "%s (%s)", w->why, err_text(w->job.rc));
-    if (x->has_kept && w->job.rc == 0)
-        log_info(j->env, "batches truncated from %s are kept in %s until removed manually", j->dir,
-                 x->renamed);
     j->state = JOURNAL_STOPPED;
     return JOURNAL_EVENT_STOPPED;
 }
@@ -813,7 +735,7 @@ void delete_begin(struct journal *j)
     static const struct work_kind kind = {.finish = delete_finish, .outlives_failure = true};
     struct delete_work *x = work_new(j, &kind, sizeof *x, delete_run);
     x->w.job.priority = JOB_CLOSING;
-    x->retains_kept = j->retains_kept;
+    x->keeps_old_files = j->keeps_old_files;
     name_deleted(j, x);
     close_files(j);
     j->is_ending = true;

@@ -11,7 +11,6 @@
 #include "journal/format/salvage.h"
 #include "journal/jobs/jobs.h"
 #include "journal/jobs/open_work.h"
-#include "journal/kept_epoch.h"
 
 /* At the end of a log that survived a process crash, this many bytes are validated by checksum. A
  * crash can leave only one write incomplete, so this is more than enough, and it is cheap. */
@@ -685,7 +684,7 @@ static bool load_digest(struct open_work *o, struct fs *fs)
     return true;
 }
 
-static void open_run(struct fs *fs, struct job *job)
+static void recover(struct fs *fs, struct job *job)
 {
     struct open_work *o = (struct open_work *)job;
     job->rc = open_list(o, fs);
@@ -728,32 +727,28 @@ static void open_run(struct fs *fs, struct job *job)
     set_durable(o, fs);
 }
 
+static void open_run(struct fs *fs, struct job *job)
+{
+    struct open_work *o = (struct open_work *)job;
+    recover(fs, job);
+    int rc = quarantine_commit(fs, &o->entry);
+    if (rc < 0 && job->rc == 0)
+        job->rc = work_fail(&o->w, rc, "cannot keep a part of %s", o->w.dir);
+}
+
 struct log_statement journal_statement(const struct journal *j)
 {
     return j->statement != NULL ? *j->statement : (struct log_statement){0};
 }
 
-int32_t journal_kept_epoch(const struct journal *j)
-{
-    return j->kept_epoch;
-}
-
 static void report_kept(struct journal *j, const struct open_work *o)
 {
-    const struct kept_tail *tail = &o->kept_tail;
     if (o->is_tail_lost) {
         log_error(j->env, "%s: cannot save the batches truncated at offset %lld: %s", j->dir,
-                  (long long)tail->offset, err_text(-ERR_FULL));
-    } else if (o->kept_bytes > 0) {
-        log_burst(j->env, LOG_INFO,
-                  "%s: truncated batches are kept in %020lld-%d" KEPT_EXTENSION " (%llu bytes)",
-                  j->dir, (long long)tail->offset, tail->epoch, (unsigned long long)o->kept_bytes);
-    }
-    if (o->kept_log.files > 0) {
-        log_warn(j->env,
-                 "%s: the previous log is kept until removed manually, starting with %s "
-                 "(files: %" PRIu32 ", bytes: %" PRIu64 ")",
-                 j->dir, o->kept_log.last, o->kept_log.files, o->kept_log.bytes);
+                  (long long)o->segments[o->segment_count - 1].c.end_offset, err_text(-ERR_FULL));
+    } else if (o->entry.path.text[0] != '\0') {
+        log_burst(j->env, LOG_INFO, "%s: the removed batches are kept in %s", j->dir,
+                  o->entry.path.text);
     }
 }
 
@@ -770,7 +765,6 @@ static void report(struct journal *j, const struct open_work *o)
 static unsigned open_finish(struct journal *j, struct work *w)
 {
     struct open_work *o = (struct open_work *)w;
-    j->kept_epoch = o->kept_epoch;
     if (w->job.rc < 0) {
         j->fail_rc = w->job.rc;
         (void)journal_fail_work(j, w);

@@ -6,15 +6,8 @@
 
 #include "common/base/check.h"
 #include "common/base/grow.h"
-#include "journal/format/kept.h"
+#include "common/text/text.h"
 #include "journal/jobs/open_work.h"
-
-static bool ends_with(const char *name, const char *tail)
-{
-    size_t a = strlen(name);
-    size_t b = strlen(tail);
-    return a >= b && strcmp(name + a - b, tail) == 0;
-}
 
 static void copy_name(char *to, const char *name)
 {
@@ -28,8 +21,6 @@ static void visit(void *arg, const struct fs_entry *entry)
     digest_view_add(&o->view, entry);
     o->has_checkpoint = o->has_checkpoint || strcmp(entry->name, CHECKPOINT_NAME) == 0;
     o->has_statement = o->has_statement || strcmp(entry->name, STATEMENT_NAME) == 0;
-    int32_t kept_epoch = kept_epoch_of(entry->name);
-    if (kept_epoch < o->kept_epoch) o->kept_epoch = kept_epoch;
 
     int64_t base = 0;
     const char *extension = NULL;
@@ -52,8 +43,8 @@ static void visit(void *arg, const struct fs_entry *entry)
         bases_add(&o->swaps, base);
         return;
     }
-    if (!ends_with(entry->name, ".deleted") && !ends_with(entry->name, ".cleaned") &&
-        !ends_with(entry->name, ".swap") && !ends_with(entry->name, ".tmp")) {
+    if (!text_ends_with(entry->name, ".deleted") && !text_ends_with(entry->name, ".cleaned") &&
+        !text_ends_with(entry->name, ".swap") && !text_ends_with(entry->name, ".tmp")) {
         return;
     }
     struct names *n = &o->leftovers;
@@ -109,13 +100,19 @@ bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t bas
     return size > 0;
 }
 
-/* The epoch in the names of kept files: the checkpoint's last, or 0 if that cannot be read. */
-static int32_t last_stored_epoch(const struct open_work *o, struct fs *fs)
+/* Other replicas may have the records. If they do not, an unclean election follows, after which the
+ * broker finds the entry in doubt. */
+static struct new_entry *entry_of(struct open_work *o, struct fs *fs)
 {
     struct epochs stored = {0};
-    int32_t epoch = files_load_epochs(fs, o->w.dir, &stored) < 0 ? 0 : epochs_last(&stored);
+    if (o->entry.dir != NULL) return &o->entry;
+
+    int32_t epoch = files_load_epochs(fs, o->w.dir, &stored) < 0 ? -1 : epochs_last(&stored);
     epochs_close(&stored);
-    return epoch < 0 ? 0 : epoch;
+    o->entry.dir = o->w.dir;
+    o->entry.cause = (struct quarantine_cause){
+        "these records followed a torn, corrupt or missing part of the log", false, epoch};
+    return &o->entry;
 }
 
 int open_state_missing_end(struct open_work *o, struct fs *fs, int64_t offset)
@@ -129,10 +126,9 @@ int open_state_missing_end(struct open_work *o, struct fs *fs, int64_t offset)
 int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base)
 {
     int rc = 0;
-    if (!o->options.truncates_corrupt) {
-        rc = kept_rename(fs, o->w.dir, base, last_stored_epoch(o, fs), &o->kept_log);
-    }
-    if (o->kept_log.files > 0) o->kept_epoch = -1;
+    if (!o->options.truncates_corrupt)
+        rc = quarantine_move(fs, entry_of(o, fs), files_segment(o->w.dir, base, ".log").text, base);
+    if (rc == 0 && o->entry.path.text[0] != '\0') rc = fs->ops->sync_dir(fs, o->entry.path.text);
     return rc < 0 ? rc : files_remove_segment(fs, o->w.dir, base);
 }
 
@@ -140,17 +136,9 @@ int open_keep_tail(struct open_work *o, struct fs *fs, struct file *file, const 
                    uint64_t size)
 {
     if (o->options.truncates_corrupt) return 0;
-    /* The last unclean election is not known here, so no other tail is removed for this one. */
-    struct kept_tail tail = {.offset = c->end_offset,
-                             .epoch = last_stored_epoch(o, fs),
-                             .file = file,
-                             .at = c->size,
-                             .size = size,
-                             .unclean_epoch = KEPT_ALL_EPOCHS};
-    o->kept_tail = tail;
-    int rc = kept_write(fs, o->w.dir, &tail, &o->kept_bytes);
-    if (o->kept_bytes > 0 && tail.epoch < o->kept_epoch) o->kept_epoch = tail.epoch;
-    if (rc == 0) rc = kept_sync(fs, o->w.dir, tail.offset, tail.epoch);
+
+    int rc = quarantine_copy(fs, entry_of(o, fs), file, c->size, size, c->end_offset);
+    if (rc == 0 && o->entry.path.text[0] != '\0') rc = fs->ops->sync_dir(fs, o->entry.path.text);
     /* Retention frees space only in a log that is open. */
     o->is_tail_lost = rc == -ERR_FULL;
     return o->is_tail_lost ? 0 : rc;
@@ -200,7 +188,6 @@ static int check_first_segment(struct open_work *o, struct fs *fs)
 int open_list(struct open_work *o, struct fs *fs)
 {
     const char *dir = o->w.dir;
-    o->kept_epoch = KEPT_NO_EPOCH;
     int rc = fs->ops->list(fs, dir, visit, o);
     if (rc == -ERR_ABSENT) {
         rc = fs->ops->mkdir(fs, dir);

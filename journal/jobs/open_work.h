@@ -3,7 +3,7 @@
 #ifndef JOURNAL_JOBS_OPEN_WORK_H
 #define JOURNAL_JOBS_OPEN_WORK_H
 
-#include "journal/format/kept.h"
+#include "journal/format/quarantine.h"
 #include "journal/format/scan.h"
 #include "journal/format/statement.h"
 #include "journal/state/state.h"
@@ -38,7 +38,6 @@ struct open_work {
     struct bases swaps;       /* Compacted .swap logs that are not yet renamed. */
     struct names leftovers;
     uint32_t entry_count;
-    int32_t kept_epoch;                /* journal_kept_epoch() */
     char invalid_name[NAME_MAX_BYTES]; /* The first unexpected file name. */
 
     struct epochs checkpoint;
@@ -64,10 +63,8 @@ struct open_work {
     struct tail tail;
     int64_t durable;
     char report[WORK_WHY_MAX]; /* What was truncated, if anything. */
-    struct kept_log kept_log;  /* The truncated segments that were renamed. */
-    struct kept_tail kept_tail; /* The tail that was kept, ... */
-    uint64_t kept_bytes;        /* ... and its size. */
-    bool is_tail_lost;          /* The disk had no space for it. */
+    struct new_entry entry;    /* For what was truncated. */
+    bool is_tail_lost;         /* The disk had no space for it. */
     struct log_statement statement;
     bool has_statement; /* The directory has its file. */
     bool drops_valid;   /* Valid batches follow the truncated ones. */
@@ -89,8 +86,8 @@ bool open_segment_has_data(const struct open_work *o, struct fs *fs, int64_t bas
 /* States that the log lacks its records from `offset` on. It precedes their removal. */
 MUST_USE int open_state_missing_end(struct open_work *o, struct fs *fs, int64_t offset);
 
-/* Takes a segment out of the log. It is kept (kept.h), unless the owner knows that other replicas
- * have its records. The caller syncs the directory. */
+/* Takes a segment out of the log. It goes to the quarantine, unless the owner knows that other
+ * replicas have its records. The caller syncs the directory. */
 MUST_USE int open_drop_segment(struct open_work *o, struct fs *fs, int64_t base);
 
 /* Saves the bytes of `file` after the valid ones of `c`, durably, under the same condition. */

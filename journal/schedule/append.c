@@ -346,7 +346,21 @@ static int64_t batch_boundary(const struct journal *j, int64_t offset)
     return base < offset ? base : offset;
 }
 
-static int64_t truncate_at(struct journal *j, int64_t offset, bool discards)
+/* A change that replaces a pending one also keeps what that one would have kept. */
+static void want_change(struct journal *j, struct change next)
+{
+    const struct change *before = &j->change_wanted;
+    CHECK(IMPLIES(next.keep_from != INT64_MAX, next.cause.reason != NULL));
+
+    next.last_epoch = before->kind == CHANGE_NONE ? epochs_last(&j->epochs) : before->last_epoch;
+    if (before->kind != CHANGE_NONE && before->keep_from != INT64_MAX) {
+        if (next.keep_from == INT64_MAX || before->cause.is_last_copy) next.cause = before->cause;
+        if (before->keep_from < next.keep_from) next.keep_from = before->keep_from;
+    }
+    j->change_wanted = next;
+}
+
+int64_t journal_truncate_keeping(struct journal *j, int64_t offset, struct quarantine_cause cause)
 {
     CHECK(j->state == JOURNAL_OPEN);
     CHECK(offset >= 0);
@@ -360,11 +374,10 @@ static int64_t truncate_at(struct journal *j, int64_t offset, bool discards)
 
     offset = batch_boundary(j, offset);
     if (offset < j->start) offset = j->start;
-    bool is_further = j->change_wanted.kind == CHANGE_TRUNCATE;
-    int32_t epoch = is_further ? j->change_wanted.last_epoch : epochs_last(&j->epochs);
-    discards = discards && (!is_further || j->change_wanted.discards);
-    j->change_wanted = (struct change){
-        .kind = CHANGE_TRUNCATE, .offset = offset, .last_epoch = epoch, .discards = discards};
+    want_change(j, (struct change){.kind = CHANGE_TRUNCATE,
+                                   .offset = offset,
+                                   .keep_from = cause.reason != NULL ? offset : INT64_MAX,
+                                   .cause = cause});
     epochs_truncate_end(&j->epochs, offset);
     j->epochs_dirty = true;
     advance(j);
@@ -373,46 +386,28 @@ static int64_t truncate_at(struct journal *j, int64_t offset, bool discards)
 
 int64_t journal_truncate(struct journal *j, int64_t offset)
 {
-    return truncate_at(j, offset, false);
-}
-
-void journal_set_unclean_epoch(struct journal *j, int32_t epoch)
-{
-    j->unclean_epoch = epoch;
-}
-
-int64_t journal_truncate_discarding(struct journal *j, int64_t offset)
-{
-    return truncate_at(j, offset, true);
+    return journal_truncate_keeping(j, offset, (struct quarantine_cause){0});
 }
 
 void journal_reset_to_snapshot(struct journal *j, int64_t offset, int64_t keep_from,
-                               struct slice snapshot)
+                               struct quarantine_cause cause, struct slice snapshot)
 {
     CHECK(j->state == JOURNAL_OPEN);
     CHECK(offset >= 0);
     snapshots_free(&j->reset_snapshot);
     j->reset_snapshot = snapshots_copy(snapshot);
-    const struct change *before = &j->change_wanted;
-    int32_t epoch = before->kind == CHANGE_NONE ? epochs_last(&j->epochs) : before->last_epoch;
-    if (before->kind == CHANGE_RESET && before->keep_from < keep_from) {
-        keep_from = before->keep_from;
-    }
-    j->change_wanted = (struct change){
-        .kind = CHANGE_RESET, .offset = offset, .last_epoch = epoch, .keep_from = keep_from};
+    want_change(
+        j, (struct change){
+               .kind = CHANGE_RESET, .offset = offset, .keep_from = keep_from, .cause = cause});
     j->epochs.count = 0;
     j->epochs_dirty = true;
     advance(j);
 }
 
-void journal_reset_keeping(struct journal *j, int64_t offset, int64_t keep_from)
-{
-    journal_reset_to_snapshot(j, offset, keep_from, (struct slice){0});
-}
-
 void journal_reset(struct journal *j, int64_t offset)
 {
-    journal_reset_keeping(j, offset, INT64_MAX);
+    journal_reset_to_snapshot(j, offset, INT64_MAX, (struct quarantine_cause){0},
+                              (struct slice){0});
 }
 
 void journal_set_start(struct journal *j, int64_t offset)
@@ -532,10 +527,10 @@ void journal_set_failed(struct journal *j, const char *why)
     journal_clean_interrupt(j);
 }
 
-void journal_delete(struct journal *j, bool retains_kept)
+void journal_delete(struct journal *j, bool keeps_old_files)
 {
     CHECK(j->state != JOURNAL_STOPPED);
-    j->retains_kept = retains_kept;
+    j->keeps_old_files = keeps_old_files;
     j->delete_wanted = true;
     if (j->state == JOURNAL_OPEN) j->state = JOURNAL_STOPPING;
     for (uint32_t i = 0; i < j->pending.count; i++) buf_unref(j->pending.items[i].buf);

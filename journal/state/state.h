@@ -136,8 +136,8 @@ struct change {
     enum change_kind kind;
     int64_t offset;
     int32_t last_epoch;  /* Last leader epoch of the log before the truncation. */
-    bool discards;       /* The removed batches are not kept (kept.h). */
-    int64_t keep_from;   /* A reset keeps the segments that end past this offset. */
+    int64_t keep_from;   /* The records from here on go to the quarantine; INT64_MAX: none. */
+    struct quarantine_cause cause;
     int64_t last_stable; /* When the job began. */
 };
 
@@ -179,7 +179,6 @@ struct journal {
     struct segment_limits limits;
     int64_t segment_ms;
     int64_t segment_jitter_ms;
-    int32_t unclean_epoch; /* journal_set_unclean_epoch() */
     int64_t delete_delay_ms;
     uint64_t rolled_ms;
     uint64_t name_check_ms; /* From then on, a write checks that its file still has its name. */
@@ -238,7 +237,7 @@ struct journal {
     bool stop_wanted;
     bool stops_unsynced;
     bool delete_wanted;
-    bool retains_kept;               /* For delete_wanted: see journal_delete(). */
+    bool keeps_old_files;            /* For delete_wanted: see journal_delete(). */
     struct deleted_segment *deleted; /* In order of removal. */
     uint32_t deleted_count;
     uint32_t deleted_capacity;
@@ -253,7 +252,6 @@ struct journal {
     bool is_swapping;
     int fail_rc;          /* journal_fail_rc(). */
     struct log_statement *statement; /* journal_statement(). Owned. NULL: it is empty. */
-    int32_t kept_epoch;   /* journal_kept_epoch(). */
     bool is_uncleanable;  /* A batch is corrupt; the log is not compacted until it is gone. */
     char *clean_report;
     bool clean_was_full; /* journal_clean_was_full(). */

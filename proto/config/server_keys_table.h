@@ -416,11 +416,11 @@ X("log.scrub.interval.ms", NUMBER, SUPPORTED, BROKER, "86400000", 1, INT64_MAX,
 X("log.segment.bytes", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.segment.delete.delay.ms", TEXT, SEED, BOTH, NULL, 0, 0, NULL)
 X("log.set.aside.max.percentage", NUMBER, SUPPORTED, BROKER, "10", 0, 100,
-  "share of a disk that set-aside copies may keep when the disk is full; beyond it, the oldest are "
-  "removed early")
+  "share of a full disk that the quarantine may use; beyond it, the oldest entries are removed "
+  "early, but never one that may be the last copy")
 X("log.set.aside.retention.ms", NUMBER, SUPPORTED, BROKER, "604800000", 1, INT64_MAX,
-  "how long a log that may have the only copy of records is set aside before it is removed; only "
-  "the time in which the broker runs counts")
+  "how long an entry of the quarantine stays, unless it may be the last copy of committed "
+  "records; only the time in which the broker runs counts")
 X("max.connection.creation.rate", NUMBER, SECURITY, BOTH, "2147483647", 0, INT32_MAX,
   "new connections per second; a listener's own limit applies in addition")
 X("max.connections", NUMBER, SUPPORTED, BOTH, "2147483647", 0, INT32_MAX,

@@ -127,6 +127,8 @@
     X(10013, SYNC_MIRROR, sync_mirror, "SyncMirror", 0, 0, 0)                                \
     X(10014, QUERY_SOURCE, query_source, "QuerySource", 0, 0, 0)                             \
     X(10015, CALL_REGISTRY, call_registry, "CallRegistry", 0, 0, 0)                          \
+    X(10020, READ_QUARANTINE, read_quarantine, "ReadQuarantine", 0, 0, 0)                    \
+    X(10021, DROP_QUARANTINE, drop_quarantine, "DropQuarantine", 0, 0, 0)                    \
     X(20000, REPLICA_HELLO, replica_hello, "ReplicaHello", 0, 0, 0)                          \
     X(20001, REPLICA_START, replica_start, "ReplicaStart", 0, 0, 0)                          \
     X(20002, COPY_OFFSETS, copy_offsets, "CopyOffsets", 0, 0, 0)

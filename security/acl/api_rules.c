@@ -258,6 +258,8 @@ static const struct acl_api APIS[] = {
     API(OFFSET_FOR_LEADER_EPOCH) = {RULES(
         {DO(FAILS_ENTRY, DESCRIBE, TOPIC), .unless = ACL_CLUSTER_ACTION})},
     API(DELETE_RECORDS) = {RULES({DO(FAILS_ENTRY, DELETE, TOPIC)})},
+    API(READ_QUARANTINE) = {RULES({DO(FAILS_REQUEST, READ, TOPIC)})},
+    API(DROP_QUARANTINE) = {RULES({DO(FAILS_REQUEST, DELETE, TOPIC)})},
     API(DESCRIBE_PRODUCERS) = {RULES({DO(FAILS_ENTRY, READ, TOPIC), STANDARD})},
 
     /* Topics. Without Describe, a client cannot learn whether a topic exists. */

@@ -10,6 +10,7 @@
 #include "proto/msg/admin/alter_configs.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
+#include "proto/msg/cluster/quarantine.h"
 #include "proto/msg/cluster/update_features.h"
 #include "proto/msg/mirror/query_source.h"
 #include "proto/msg/mirror/sync_mirror.h"
@@ -334,6 +335,13 @@ static bool print_sync(const struct acl_request *q, int32_t index, struct strbuf
     return index == 0;
 }
 
+static bool print_dropped(const struct acl_request *q, int32_t index, struct strbuf *out)
+{
+    const struct drop_quarantine_request *r = q->message;
+    strbuf_printf(out, "drop entry=%.*s", SLICE_TEXT(r->id));
+    return index == 0;
+}
+
 /* It changes nothing, but the broker connects to a host that the client chooses. */
 static bool print_query(const struct acl_request *q, int32_t index, struct strbuf *out)
 {
@@ -371,6 +379,7 @@ static const struct change {
     {KAFKA_API_QUERY_SOURCE,                  print_query,      NULL},
     {KAFKA_API_CREATE_PARTITIONS,             NULL,             print_validation},
     {KAFKA_API_DELETE_RECORDS,                NULL,             NULL},
+    {KAFKA_API_DROP_QUARANTINE,               print_dropped,    NULL},
     {KAFKA_API_ALTER_CONFIGS,                 NULL,             print_configs},
     {KAFKA_API_INCREMENTAL_ALTER_CONFIGS,     NULL,             print_config_changes},
     {KAFKA_API_DELETE_GROUPS,                 NULL,             NULL},

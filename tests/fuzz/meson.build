@@ -26,6 +26,7 @@ fuzzed = {
   'kafka_compress': [proto, common],
   'kafka_session': [sasl_signer, security, proto, crypto, common],
   'log_dirs/log_history': [meta, common],
+  'log_dirs/label': [journal, meta, proto, common],
   'log_dirs/last_run': [broker, journal, meta, proto, common],
   'log_dirs/statement': [journal, meta, common],
   'meta': [meta, common],

@@ -138,6 +138,8 @@
       1, "a member acquires the gaps in a compacted batch") \
     X(removal_ignores_election, MISTAKES, \
       46, "an old replica is deleted although an empty log was elected") \
+    X(last_copy_expires, MISTAKES, \
+      46, "an entry of the quarantine expires although it may be the last copy") \
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \

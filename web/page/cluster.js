@@ -216,10 +216,10 @@ async function listOffsets(partitions, timestamp, problems, isStable = false) {
 }
 
 // The log directories of the brokers that serve, with the replicas of `partitions`; null: with all replicas.
-async function describeLogDirs(partitions, problems) {
+async function describeLogDirs(partitions, problems, more = {}) {
   const topics = partitions && byTopic(partitions).map(([topic, list]) => ({ topic, partitions: list.map(p => p.partition) }));
   const lists = await askServing(
-      problems, async broker => checked(await askBroker(broker, "DescribeLogDirs", {topics}))
+      problems, async broker => checked(await askBroker(broker, "DescribeLogDirs", {topics, ...more}))
                                     .results.map(directory => ({broker, ...directory})));
   return lists.flat();
 }

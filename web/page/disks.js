@@ -13,11 +13,12 @@ function diskHealth(directory) {
 
 async function loadDisks() {
   const problems = [];
-  const disks = (await describeLogDirs(null, problems)).map(directory => {
+  const disks = (await describeLogDirs(null, problems, { wants_copies: true })).map(directory => {
     const replicas = directory.topics.flatMap(topic => topic.partitions.map(p => ({ ...p, topic: topic.name })));
     const moves = replicas.filter(p => p.is_future_key), { total_bytes: total, usable_bytes: free } = directory;
     return {
       broker: directory.broker, path: directory.log_dir, health: diskHealth(directory), isCordoned: directory.is_cordoned, total, free, moves,
+      quarantine: directory.quarantine ?? [],
       used: total > 0 ? 1 - free / total : null, replicas: replicas.length - moves.length, size: sum(replicas, p => p.partition_size),
     };
   });
@@ -40,6 +41,26 @@ function diskMovesCard(disks) {
       { title: "To", class: "name", cell: m => [brokerLink(m.disk.broker), " ", h("code", named(m.disk.path))] },
       { title: "State", cell: m => (m.waits_for_space ? state("warn", "Waits for free space") : state("info", "Copying")) },
       numberColumn("Copied", m => m.partition_size, bytes), numberColumn("Records behind", m => m.offset_lag),
+    ],
+  }));
+}
+
+function quarantineCard(disks) {
+  const rows = disks.flatMap(disk => disk.quarantine.map(entry => ({ ...entry, disk })));
+  const fate = e => (e.is_last_copy ? state("warn", "May be the last copy")
+    : state("info", e.expires_in_ms < 0 ? "Does not expire at present" : `Expires in ${duration(e.expires_in_ms)}`));
+  return rows.length > 0 && card("Quarantine", null, table({
+    label: "Quarantine", rows, keyOf: e => e.id, prefix: "quarantine-",
+    commandsOf: e => [["Print its records", command("quarantine export", [e.id])],
+      e.is_whole_log && e.has_partition && ["Make it the partition's log", command("quarantine restore", [e.id])],
+      ["Delete it for good", command("quarantine drop", [e.id])]],
+    columns: [
+      { title: "Entry", class: "name", cell: e => h("code", named(e.id)) },
+      { title: "Partition", class: "name", cell: e => (e.has_partition ? partitionLink(e.topic, e.partition) : named(partitionKey(e.topic, e.partition))) },
+      { title: "Broker", cell: e => brokerLink(e.disk.broker), sortBy: e => e.disk.broker },
+      { title: "State", class: "text", cell: e => [fate(e), h("div.muted", capitalized(e.reason))] },
+      numberColumn("First offset", e => e.log_start), numberColumn("End offset", e => e.log_end),
+      numberColumn("Size", e => e.size_bytes, bytes), numberColumn("Age", e => e.age_ms, duration),
     ],
   }));
 }
@@ -68,6 +89,7 @@ function disksView(cluster) {
       ],
     }))),
     diskMovesCard(resource.data?.disks ?? []),
+    quarantineCard(resource.data?.disks ?? []),
     storesCard(),
   ];
 }

@@ -73,12 +73,14 @@ function transactionFindings(open) {
 
 async function loadDamage() {
   const problems = [], { partitionsByKey } = currentCluster();
-  const replicas = (await describeLogDirs(null, problems)).flatMap(directory => directory.topics.flatMap(topic =>
+  const directories = await describeLogDirs(null, problems, { wants_copies: true });
+  const lastCopies = directories.flatMap(directory => directory.quarantine ?? []).filter(entry => entry.is_last_copy);
+  const replicas = directories.flatMap(directory => directory.topics.flatMap(topic =>
     topic.partitions.map(p => ({ ...p, topic: topic.name, key: partitionKey(topic.name, p.partition_index) }))));
   if (session.login !== "none" && replicas.some(p => !partitionsByKey.has(p.key))) {
     problems.push(new Failure("you need Describe on all topics", { isDenied: true }));
   }
-  return {corrupt : replicas.filter(p => p.is_corrupt && partitionsByKey.has(p.key)), problems};
+  return {corrupt : replicas.filter(p => p.is_corrupt && partitionsByKey.has(p.key)), lastCopies, problems};
 }
 
 function corruptFinding(corrupt)
@@ -135,6 +137,11 @@ function lossFindings(losses)
                  [ "topics", list[0].topic ]]);
 }
 
+function quarantineFinding(entries) {
+  return entries.length > 0 && ["warn",
+    `The quarantine may have the last copy of records of ${some(distinct(entries.map(e => partitionKey(e.topic, e.partition))))}`, ["disks"]];
+}
+
 async function loadCertificates() {
   const problems = [];
   const lists = await askServing(
@@ -172,6 +179,7 @@ function useHealth(mayDescribeCluster) {
   return {
       found : [
           corruptFinding(damage?.data?.corrupt ?? []), ...lossFindings(losses.data ?? []),
+          quarantineFinding(damage?.data?.lastCopies ?? []),
           ...storeFindings(stores?.data), ...mirrorFindings(mirrors?.data),
           ...transactionFindings(transactions.data?.open ?? []),
           shareFinding(groups.data?.groups ?? []), ...groupFindings(lateGroups),

@@ -56,7 +56,7 @@ enum op_fetch_state {
 
 struct marker_request; /* markers_state.h */
 struct fetch_response_aborted_transaction;
-struct listed_copy; /* maintenance/aside_copies.h */
+struct quarantine_entry; /* quarantine/entry.h */
 struct op_group;
 struct op_lag; /* read/lag.h */
 struct partition;
@@ -183,7 +183,7 @@ struct op {
             /* Also without a replica, if wants_copies was set. The home shard frees them. */
             bool wants_copies;
             uint32_t copy_count;
-            struct listed_copy *copies;
+            struct quarantine_entry *copies;
         } log_size;
         struct {
             /* The result, which the home shard frees. */

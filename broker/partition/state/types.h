@@ -133,7 +133,7 @@ struct partition {
     uint64_t unsynced_ms;       /* Since when there are unsynced records; 0: none. */
     struct partition_deletion deletion;
 
-    /* The copy that becomes its directory (maintenance/aside_copies.h), until it is prepared. */
+    /* The copy that becomes its directory (quarantine/chosen.h), until it is prepared. */
     char *copy_name; /* NULL: none. Owned. */
 
     /* Each is owned by the module of that name. */

@@ -1,17 +1,14 @@
 #include "broker/partition/storage/directory.h"
 
-#include <limits.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/log_dirs/aside.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/text/text.h"
-#include "journal/format/files.h"
+#include "journal/format/quarantine.h"
 
 /* The IDs of two topics differ in about 64 bits. One flipped bit in the text changes up to 6 of
  * them. */
@@ -64,40 +61,23 @@ static void count_segment(void *arg, const struct fs_entry *entry)
                         files_parse_as(entry->name, ".log.swap", &base);
 }
 
-/* Returns the new name of a directory that is in the place of another topic's:
- * topic-partition.ID-stray. The topic is shortened if the name would be too long. */
-static void name_stray(const char *dir, struct uuid owner_id, char out[FS_PATH_MAX])
+/* Returns where the topic's directory is while one of another topic has its name. The second form
+ * is that of a full disk, and of earlier releases. */
+static struct path displaced_path(const struct prepare_job *prepare, bool is_stray)
 {
     char id[UUID_TEXT_SIZE];
+    uuid_to_text(prepare->topic_id, id);
+    return quarantine_path(prepare->dir, id, is_stray);
+}
+
+static int displace(struct fs *fs, struct prepare_job *prepare, struct uuid owner_id)
+{
+    char id[UUID_TEXT_SIZE];
+    struct path entry;
+    struct quarantine_cause cause = {"another topic has taken the name of its topic", true, -1};
     uuid_to_text(owner_id, id);
-    const char *slash = strrchr(dir, '/');
-    const char *name = slash == NULL ? dir : slash + 1;
-    const char *number = strrchr(name, '-');
-    CHECK(number != NULL);
-    size_t topic_max = NAME_MAX - strlen(number) - strlen(id) - strlen(".-stray");
-    size_t topic = (size_t)(number - name);
-    if (topic > topic_max) topic = topic_max;
-    int size = snprintf(out, FS_PATH_MAX, "%.*s%s.%s-stray", (int)(name - dir + (ptrdiff_t)topic),
-                        dir, number, id);
-    CHECK(size > 0 && size < FS_PATH_MAX);
-}
-
-static int rename_stray(struct fs *fs, struct prepare_job *prepare, struct uuid found)
-{
-    char aside[FS_PATH_MAX];
-    name_stray(prepare->dir, found, aside);
     prepare->stray = true;
-    return fs->ops->rename(fs, prepare->dir, aside);
-}
-
-static int sync_parent(struct fs *fs, const char *path)
-{
-    char parent[FS_PATH_MAX];
-    (void)snprintf(parent, sizeof parent, "%s", path);
-    char *slash = strrchr(parent, '/');
-    CHECK(slash != NULL && slash != parent);
-    *slash = '\0';
-    return fs->ops->sync_dir(fs, parent);
+    return quarantine_take_log(fs, prepare->dir, id, cause, &entry);
 }
 
 static int identify(struct fs *fs, struct prepare_job *prepare, const char *dir,
@@ -121,15 +101,13 @@ static void clear_unfinished(struct fs *fs, const struct prepare_job *prepare)
  * -ERR_ABSENT if there is none. */
 static int restore_directory(struct fs *fs, struct prepare_job *prepare)
 {
-    char stray[FS_PATH_MAX];
-    name_stray(prepare->dir, prepare->topic_id, stray);
-    const char *names[] = {prepare->deleted, stray};
+    struct path entry = displaced_path(prepare, false), stray = displaced_path(prepare, true);
+    const char *names[] = {prepare->deleted, entry.text, stray.text};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         struct uuid owner_id = {0};
         int rc = identify(fs, prepare, names[i], &owner_id);
         if (rc == -ERR_ABSENT || (rc == 0 && !uuid_equal(owner_id, prepare->topic_id))) continue;
-        if (rc == 0) rc = fs->ops->rename(fs, names[i], prepare->dir);
-        if (rc == 0) rc = sync_parent(fs, prepare->dir);
+        if (rc == 0) rc = quarantine_take_back(fs, names[i], prepare->dir);
         prepare->is_restored = rc == 0;
         return rc;
     }
@@ -149,11 +127,10 @@ static bool is_similar(struct uuid a, struct uuid b)
  * the plain name then belongs to another topic. */
 static bool has_renamed_copy(struct fs *fs, const struct prepare_job *prepare)
 {
-    char stray[FS_PATH_MAX];
     struct uuid owner_id;
-    name_stray(prepare->dir, prepare->topic_id, stray);
     return dir_read_topic_id(fs, prepare->deleted, &owner_id) != -ERR_ABSENT ||
-           dir_read_topic_id(fs, stray, &owner_id) != -ERR_ABSENT;
+           dir_read_topic_id(fs, displaced_path(prepare, false).text, &owner_id) != -ERR_ABSENT ||
+           dir_read_topic_id(fs, displaced_path(prepare, true).text, &owner_id) != -ERR_ABSENT;
 }
 
 /* Returns whether the directory belongs to the topic although partition.metadata (rc, found) does
@@ -218,7 +195,7 @@ static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
         prepare->repair_rc = write_identity(fs, path, prepare->topic_id, FS_SYNC_ALL);
         return 0;
     }
-    if (rc == 0) rc = rename_stray(fs, prepare, found);
+    if (rc == 0) rc = displace(fs, prepare, found);
     if (rc != 0 && rc != -ERR_ABSENT) return rc;
     clear_unfinished(fs, prepare);
     rc = restore_directory(fs, prepare);
@@ -252,7 +229,7 @@ static void run(struct fs *fs, struct job *job)
     struct prepare_job *prepare = (struct prepare_job *)(void *)job;
     if (prepare->is_taken_back) {
         clear_unfinished(fs, prepare);
-        job->rc = aside_rename(fs, prepare->aside, prepare->dir);
+        job->rc = quarantine_take_back(fs, prepare->aside, prepare->dir);
     } else {
         job->rc = prepare_directory(fs, prepare);
     }
@@ -265,8 +242,16 @@ static void run(struct fs *fs, struct job *job)
 static void run_rename_deleted(struct fs *fs, struct job *job)
 {
     const struct prepare_job *prepare = (const struct prepare_job *)(const void *)job;
-    job->rc = prepare->aside[0] != '\0' ? aside_rename(fs, prepare->dir, prepare->aside)
-                                        : fs->ops->rename(fs, prepare->dir, prepare->deleted);
+    struct quarantine_cause cause = {prepare->doubt, true, -1};
+    struct path entry;
+    if (prepare->doubt != NULL) {
+        job->rc = quarantine_take_log(fs, prepare->dir, NULL, cause, &entry);
+    } else if (prepare->aside[0] != '\0') {
+        job->rc = fs->ops->rename(fs, prepare->dir, prepare->aside);
+        if (job->rc == 0) job->rc = files_sync_parent(fs, prepare->aside);
+    } else {
+        job->rc = fs->ops->rename(fs, prepare->dir, prepare->deleted);
+    }
 }
 
 /* The same, but first checks that the directory still belongs to the topic. */
@@ -311,9 +296,10 @@ void directory_error_text(const struct prepare_job *prepare, char out[DIRECTORY_
 /* The job sets the directory aside, or takes a copy back. */
 static void name_aside(struct partition *p, struct prepare_job *prepare)
 {
-    char name[DIR_DELETED_SIZE];
+    char name[sizeof QUARANTINE_DIR + DIR_DELETED_SIZE];
     if (p->deletion.sets_aside) {
-        dir_aside_name(p->topic, p->key.partition, p->deletion.aside_id, name);
+        prepare->doubt = p->deletion.doubt;
+        dir_leaving_name(p->topic, p->key.partition, p->deletion.aside_id, name);
     } else if (p->copy_name != NULL) {
         (void)snprintf(name, sizeof name, "%s", p->copy_name);
         prepare->is_taken_back = true;
@@ -392,9 +378,10 @@ void directory_log_findings(const struct partition *p, const struct prepare_job 
                  is_repaired ? "" : err_text(prepare->repair_rc));
     }
     if (prepare->stray) {
-        log_burst(env, LOG_WARN,
-                  "%s-%d: renamed a stray directory of another topic with the same name", p->topic,
-                  p->key.partition);
+        log_burst(
+            env, LOG_WARN,
+            "%s-%d: moved the directory of another topic with the same name to the quarantine",
+            p->topic, p->key.partition);
     }
     if (prepare->is_taken_back)
         log_warn(env, "%s-%d: took back the copy %s", p->topic, p->key.partition, prepare->aside);

@@ -15,8 +15,8 @@ struct prepare_job {
     struct uuid topic_id;
     bool created;       /* The directory is new and empty. */
     bool is_restored;   /* It was kept while its topic was deleted; the topic is restored. */
-    bool is_taken_back; /* It is the copy that had the name `aside` (log_dirs/aside.h). */
-    bool stray;    /* A directory of another topic was in its place; it was renamed, not deleted. */
+    bool is_taken_back; /* It is the copy that had the name `aside`. */
+    bool stray;         /* A directory of another topic was in its place; it is in quarantine. */
     bool is_known; /* The checkpoints show that the partition has been open in this directory. */
     bool corrupt;  /* partition.metadata was corrupt, but the directory is this topic's. */
     bool must_exist;  /* If it has no log, the job creates nothing, and fails with -ERR_ABSENT. */
@@ -28,7 +28,8 @@ struct prepare_job {
     struct histories histories; /* recorded_history.h */
     char dir[FS_PATH_MAX];
     char deleted[FS_PATH_MAX]; /* Its name while its topic is deleted and can be restored. */
-    char aside[FS_PATH_MAX];   /* Its name as a copy that is set aside, or "". */
+    char aside[FS_PATH_MAX];   /* Its name as a leaving log, or as a copy to take back; or "". */
+    const char *doubt;         /* If not NULL, it goes to the quarantine instead. */
     /* The last partition.metadata that was read. If rc is -ERR_CORRUPT, this file is the cause. */
     char metadata[FS_PATH_MAX + 32];
 };

@@ -6,9 +6,7 @@
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
-#include "journal/format/kept.h"
 #include "proto/kafka/kafka_errors.h"
-#include "proto/meta/meta_history.h"
 
 /* ---- Log lines ---- */
 
@@ -26,8 +24,8 @@ static void log_truncation(const struct partition *p, const struct verdict *v)
     } else if (partition_is_mirrored(p)) {
         log_burst(
             p->host->env, LOG_WARN,
-            "%s-%d: rewinding from %lld to %lld for the mirror; the removed records are saved in a "
-            ".kept file",
+            "%s-%d: rewinding from %lld to %lld for the mirror; the removed records go to the "
+            "quarantine",
             p->topic, p->key.partition, end, offset);
     } else {
         log_error(p->host->env,
@@ -52,12 +50,12 @@ static void log_new_start(const struct partition *p, const struct verdict *v)
         log_burst(
             p->host->env, LOG_WARN,
             "%s-%d: rewinding from %lld to %lld for the mirror: the whole log is copied again, and "
-            "the old segments are saved as .log.kept files",
+            "the old segments go to the quarantine",
             p->topic, p->key.partition, end, (long long)v->diverges_at);
     } else if (reason == REASON_OUTDATED) {
         log_burst(p->host->env, LOG_WARN,
                   "%s-%d: this replica has missed a rewind for the mirror: the whole log is "
-                  "replicated again, and the old segments are saved as .log.kept files",
+                  "replicated again, and the old segments go to the quarantine",
                   p->topic, p->key.partition);
     } else if (reason == REASON_IN_BUCKET) {
         log_burst(
@@ -93,30 +91,26 @@ static void log_removal(const struct partition *p, const struct verdict *v)
 
 /* ---- Verdicts ---- */
 
-/* Tells the journal which of its saved tails may be the last copy (journal/format/kept.h). */
-static void protect_tail(struct partition *p, int64_t offset)
+/* Records without a proof may be the last copy. There are two exceptions, which expire unless a
+ * later fork puts them in doubt: the leader has them but may not have synced them; or they are the
+ * uncommitted tail of a mirror's failover. */
+static struct quarantine_cause cause_of(const struct partition *p, const struct verdict *v)
 {
-    const struct meta_partition *state =
-        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    /* A replica may have been offline from the rewind until after the next promotion. */
-    bool is_rewind =
-        partition_is_rewinding(p) || (p->mirror.state != 0 && offset < p->replica.high_watermark);
-    if (is_rewind) {
-        journal_set_unclean_epoch(p->journal, KEPT_ALL_EPOCHS);
-    } else if (state != NULL) {
-        journal_set_unclean_epoch(p->journal, meta_unclean_epoch(state));
-    }
+    bool is_at_leader = v->proof.kind != PROOF_NONE && v->proof.below >= v->offset &&
+                        (v->reason == REASON_MISSED_REMOVALS || v->reason == REASON_IN_BUCKET);
+    bool is_uncommitted = v->reason == REASON_DIVERGED && !partition_is_rewinding(p) &&
+                          v->offset >= p->replica.high_watermark;
+    bool expires = v->doubt == NULL && (is_at_leader || is_uncommitted);
+    return (struct quarantine_cause){verdict_reason_text(v->reason), !expires, -1};
 }
 
 static void truncate_log(struct partition *p, const struct verdict *v)
 {
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
-    bool is_covered = v->proof.kind != PROOF_NONE && v->proof.below >= journal_assigned(p->journal);
-    if (is_covered && v->proof.kind != PROOF_NEVER_COMMITTED) {
-        (void)journal_truncate_discarding(p->journal, v->offset);
-    } else {
-        protect_tail(p, v->offset);
+    if (v->proof.kind != PROOF_NONE && v->proof.below >= journal_assigned(p->journal)) {
         (void)journal_truncate(p->journal, v->offset);
+    } else {
+        (void)journal_truncate_keeping(p->journal, v->offset, cause_of(p, v));
     }
 }
 
@@ -129,7 +123,8 @@ static void start_again(struct partition *p, const struct verdict *v)
     p->first_sync.is_due = !CANARY(join_unsynced);
     waiters_fail_all(p, KAFKA_NOT_LEADER_OR_FOLLOWER);
     journal_reset_to_snapshot(p->journal, v->offset,
-                              proof_keep_from(v->proof, journal_start(p->journal)), v->producers);
+                              proof_keep_from(v->proof, journal_start(p->journal)), cause_of(p, v),
+                              v->producers);
     partition_reset_times(p);
 }
 
@@ -200,7 +195,7 @@ void executor_delete(struct journal *journal, enum proof_kind proof)
 
 void executor_reset_copy(struct journal *copy, int64_t offset, struct slice producers)
 {
-    journal_reset_to_snapshot(copy, offset, INT64_MAX, producers);
+    journal_reset_to_snapshot(copy, offset, INT64_MAX, (struct quarantine_cause){0}, producers);
 }
 
 void executor_delete_copy(struct journal *copy)

@@ -3,8 +3,8 @@
  * No other code of the broker calls the journal's destructive functions; scripts/tidy.py checks
  * that. This module decides nothing: its callers bring a verdict or a proof (replica/verdict.h).
  *
- *   (1) Records that the proof does not cover are kept (DESIGN 6.18).
- *   (2) A tail that was never committed is kept for a while, too: acks=1 may have acknowledged it.
+ * Records that the proof does not cover go to the quarantine (DESIGN 6.18). A removal with a proof
+ * keeps nothing.
  */
 #ifndef BROKER_PARTITION_STORAGE_EXECUTOR_H
 #define BROKER_PARTITION_STORAGE_EXECUTOR_H
@@ -29,8 +29,8 @@ void executor_remove_segments(struct partition *p);
  * JOURNAL_EVENT_TRUNCATED follows. */
 void executor_drop_unwritten(struct partition *p);
 
-/* Deletes a log, or only stops its journal if there is no proof. The records that earlier removals
- * have kept are deleted only on request. */
+/* Deletes a log, or only stops its journal if there is no proof. The records that an earlier
+ * release has saved beside it are deleted only on request. */
 void executor_delete(struct journal *journal, enum proof_kind proof);
 
 /* For the copy that a move to another log directory makes (mover.h). The proof is the original log

@@ -4,8 +4,6 @@
 #include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 
-/* The remaining replicas sync when they learn of the removal (steps/first_sync.h). */
-#define SYNC_HOLD_MS 5000u
 /* Every hold lasts until the leader has answered (maintenance/leader_check.h). */
 #define ANSWER_HOLD_MS 1u
 
@@ -36,7 +34,7 @@ static bool is_replaced_or_surplus(const struct partition *p, const struct meta_
 static uint32_t hold_ms(const struct partition *p, const struct meta_partition *state)
 {
     if (CANARY(join_unsynced)) return 0;
-    if (!is_replaced_or_surplus(p, state)) return SYNC_HOLD_MS;
+    if (!is_replaced_or_surplus(p, state)) return REMOVAL_SYNC_HOLD_MS;
     /* Only a replica that was in sync a moment ago knows that the others are alive. */
     if (!id_set_has(&p->replica.isr, p->host->options->id)) return ANSWER_HOLD_MS;
     return p->deletion.hold_ms;
@@ -79,7 +77,8 @@ void removal_decide(struct partition *p)
 
     d->doubt = partition_doubt(p);
     d->hold_ms = hold_ms(p, state);
-    if (d->hold_ms < SYNC_HOLD_MS && has_synced_in_move(p)) d->hold_ms = SYNC_HOLD_MS;
+    if (d->hold_ms < REMOVAL_SYNC_HOLD_MS && has_synced_in_move(p))
+        d->hold_ms = REMOVAL_SYNC_HOLD_MS;
     if (d->doubt != NULL || d->hold_ms > 0 || state->leader == META_NOBODY) set_aside(p);
 }
 
@@ -102,7 +101,7 @@ void removal_decide_failed(struct partition *p)
     if (has_left || p->deletion.doubt != NULL) set_aside(p);
 }
 
-/* The epochs of the log are unknown here. aside_copies.h reads them, and decides. */
+/* The epochs of the log are unknown here. surplus_replicas.h reads them, and decides. */
 bool removal_replaces_truncation(struct partition *p)
 {
     CHECK(p->state == PARTITION_FAILED);

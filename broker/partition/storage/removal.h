@@ -2,8 +2,9 @@
  *
  *   its topic can be restored      it is renamed (maintenance/deleted_replicas.h)
  *   its topic is gone              it is removed
- *   its records are elsewhere      it is removed, except for *.kept files
- *   that is in doubt, or not yet   it is set aside (maintenance/aside_copies.h)
+ *   its records are elsewhere      it is removed
+ *   they are not durable there yet it is leaving (maintenance/surplus_replicas.h)
+ *   that is in doubt               it goes to the quarantine
  *
  * The partition calls this module on the thread of its shard.
  */
@@ -12,6 +13,9 @@
 
 #include "broker/partition/replica/verdict.h"
 #include "broker/partition/state/types.h"
+
+/* The remaining replicas sync when they learn of the removal (steps/first_sync.h). */
+#define REMOVAL_SYNC_HOLD_MS 5000u
 
 /* Both set `keeps_files` and `sets_aside` of p->deletion. The first is for a partition that is
  * READY, the second for one that has failed. */

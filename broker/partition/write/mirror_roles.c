@@ -38,7 +38,7 @@ static bool may_change_log(struct partition *p)
     return !p->mover.is_swapping && loans_revoke(p);
 }
 
-/* A truncation copies the tail, and goes on if that fails. A reset only renames the segments. */
+/* A truncation copies the tail. A reset only renames the segments. */
 static bool can_save_tail(const struct partition *p, int64_t offset)
 {
     uint64_t bytes = journal_bytes_between(p->journal, offset, journal_assigned(p->journal));

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "journal/format/kept.h"
+#include "journal/format/quarantine.h"
 #include "journal/remote/load.h"
 #include "journal/remote/unlisted.h"
 

@@ -8,7 +8,7 @@
 enum log_dirs_detail {
     DIRS_ONLY,
     DIRS_WITH_REPLICAS,
-    DIRS_WITH_COPIES, /* Also the logs that are set aside, and the saved truncated records. */
+    DIRS_WITH_COPIES, /* Also the quarantine. */
 };
 
 /* Asks one broker. *out is valid until the next request to it. False: a failure is recorded. */

@@ -5,10 +5,14 @@
  * `hole_from`, `hole_end`: it lacks offsets in this range; the end is 0 if it lacks none.
  * `remote_only_size`: of the records that are only in the bucket. With `partition_size`, which is
  * on the disk, it adds up to the size of the partition.
- * `copies`: the logs that are set aside (DESIGN 6.18), if the request has `wants_copies`.
- * `is_behind_bucket`: the bucket has later records, so the copy cannot be taken back.
- * `kept`: then also the replicas with files of truncated records that may have been committed.
- * These are *.log.kept files, and with `has_tails` other *.kept files, too. */
+ *
+ * With `wants_copies`, a directory also has the following (DESIGN 6.18).
+ * `quarantine`: its entries; for a request without topics, also those whose topic is unknown.
+ * `expires_in_ms` is negative while no time is running. `is_behind_bucket`: the bucket has later
+ * records, so the log cannot be taken back. `is_quarantine_stale`: entries may be missing.
+ * `copies`: the whole logs that a recovery should consider. Those with `is_entry` repeat an entry,
+ * for the command of an earlier release.
+ * `leaving_count`: the broker's former replicas that are closing, or wait for their successors. */
 #ifndef PROTO_MSG_CLUSTER_DESCRIBE_LOG_DIRS_H
 #define PROTO_MSG_CLUSTER_DESCRIBE_LOG_DIRS_H
 
@@ -32,15 +36,29 @@
     F(T, I64, log_end,       0, ANY, 0)                   \
     F(T, I64, size_bytes,    0, ANY, 0)                   \
     F(T, I64, expires_in_ms, 0, ANY, 0)                   \
-    F(T, BOOL, is_behind_bucket, 4, ANY, 0, TAG(0))
+    F(T, BOOL, is_behind_bucket, 4, ANY, 0, TAG(0))       \
+    F(T, BOOL, is_entry,         4, ANY, 0, TAG(1))
 
-#define DESCRIBE_LOG_DIRS_RESPONSE_KEPT(T, F, A, P, S, N) \
-    F(T, STR,  topic,      0, ANY, 0)                     \
-    F(T, I32,  partition,  0, ANY, 0)                     \
-    F(T, STR,  name,       0, ANY, 0)                     \
-    F(T, I32,  file_count, 0, ANY, 0)                     \
-    F(T, I64,  size_bytes, 0, ANY, 0)                     \
-    F(T, BOOL, has_tails,  0, ANY, 0)
+#define DESCRIBE_LOG_DIRS_RESPONSE_ENTRY(T, F, A, P, S, N) \
+    F(T, STR,  id,               0, ANY, 0)                \
+    F(T, STR,  topic,            0, ANY, 0)                \
+    F(T, UUID, topic_id,         0, ANY, 0)                \
+    F(T, I32,  partition,        0, ANY, 0)                \
+    F(T, STR,  name,             0, ANY, 0)                \
+    F(T, STR,  reason,           0, ANY, 0)                \
+    F(T, STR,  history,          0, ANY, 0)                \
+    F(T, I32,  last_epoch,       0, ANY, 0)                \
+    F(T, I64,  log_start,        0, ANY, 0)                \
+    F(T, I64,  log_end,          0, ANY, 0)                \
+    F(T, I32,  file_count,       0, ANY, 0)                \
+    F(T, I64,  size_bytes,       0, ANY, 0)                \
+    F(T, I64,  created_ms,       0, ANY, 0)                \
+    F(T, I64,  age_ms,           0, ANY, 0)                \
+    F(T, I64,  expires_in_ms,    0, ANY, 0)                \
+    F(T, BOOL, is_last_copy,     0, ANY, 0)                \
+    F(T, BOOL, is_whole_log,     0, ANY, 0)                \
+    F(T, BOOL, has_partition,    0, ANY, 0)                \
+    F(T, BOOL, is_behind_bucket, 0, ANY, 0)
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_EPOCH(T, F, A, P, S, N) \
     F(T, I32, epoch,        0, ANY, 0)                     \
@@ -82,7 +100,9 @@
     F(T, BOOL,                             is_cordoned,  5, ANY, 0, IGNORABLE)    \
     F(T, BOOL,                             is_full,      4, ANY, 0, TAG(10000))    \
     A(T, describe_log_dirs_response_copy,  copies,       4, ANY, TAG(10020))       \
-    A(T, describe_log_dirs_response_kept,  kept,         4, ANY, TAG(10021))
+    A(T, describe_log_dirs_response_entry, quarantine,   4, ANY, TAG(10150))       \
+    F(T, BOOL,                      is_quarantine_stale, 4, ANY, 0, TAG(10151))    \
+    F(T, I32,                              leaving_count, 4, ANY, 0, TAG(10152))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE(T, F, A, P, S, N)                               \
     F(T, I32,                               throttle_time_ms, 0, ANY, 0)           \
@@ -93,7 +113,7 @@
 DECLARE(DESCRIBE_LOG_DIRS_REQUEST_TOPIC, describe_log_dirs_request_topic);
 DECLARE(DESCRIBE_LOG_DIRS_REQUEST, describe_log_dirs_request);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_COPY, describe_log_dirs_response_copy);
-DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_KEPT, describe_log_dirs_response_kept);
+DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_ENTRY, describe_log_dirs_response_entry);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_EPOCH, describe_log_dirs_response_epoch);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_ISR_EXIT, describe_log_dirs_response_isr_exit);
 DECLARE(DESCRIBE_LOG_DIRS_RESPONSE_PARTITION, describe_log_dirs_response_partition);

@@ -12,6 +12,7 @@
 #include "proto/msg/cluster/list_config_resources.h"
 #include "proto/msg/cluster/list_partition_reassignments.h"
 #include "proto/msg/cluster/metadata.h"
+#include "proto/msg/cluster/quarantine.h"
 #include "proto/msg/cluster/raft_voters.h"
 #include "proto/msg/cluster/replica_hello.h"
 #include "proto/msg/cluster/replica_start.h"
@@ -110,13 +111,18 @@ DEFINE(ALTER_LOG_DIRS_RESPONSE, alter_log_dirs_response);
 DEFINE(DESCRIBE_LOG_DIRS_REQUEST_TOPIC, describe_log_dirs_request_topic);
 DEFINE(DESCRIBE_LOG_DIRS_REQUEST, describe_log_dirs_request);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_COPY, describe_log_dirs_response_copy);
-DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_KEPT, describe_log_dirs_response_kept);
+DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_ENTRY, describe_log_dirs_response_entry);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_EPOCH, describe_log_dirs_response_epoch);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_ISR_EXIT, describe_log_dirs_response_isr_exit);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_PARTITION, describe_log_dirs_response_partition);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_TOPIC, describe_log_dirs_response_topic);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE_RESULT, describe_log_dirs_response_result);
 DEFINE(DESCRIBE_LOG_DIRS_RESPONSE, describe_log_dirs_response);
+
+DEFINE(READ_QUARANTINE_REQUEST, read_quarantine_request);
+DEFINE(READ_QUARANTINE_RESPONSE, read_quarantine_response);
+DEFINE(DROP_QUARANTINE_REQUEST, drop_quarantine_request);
+DEFINE(DROP_QUARANTINE_RESPONSE, drop_quarantine_response);
 
 DEFINE(ADD_RAFT_VOTER_REQUEST_LISTENER, add_raft_voter_request_listener);
 DEFINE(ADD_RAFT_VOTER_REQUEST, add_raft_voter_request);

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import random
+import shutil
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -167,8 +168,8 @@ class Scene(contextlib.ExitStack):
         self.next_trim |= {(COPIES, copies[w.value][0]): copies[w.value][1] for w in recent if w.value is not None and w.value in copies}
         self.trim_time = time.monotonic()
         for site in (self.main, self.standby):  # The manual leaves these to the operator.
-            for path in list_paths(site.dir, "broker-*/data/app.*/*.kept"):
-                path.unlink(missing_ok=True)
+            for path in list_paths(site.dir, "broker-*/data/quarantine/app.*"):
+                shutil.rmtree(path, ignore_errors=True)
         for key in self.s3.objects():
             if "/kept/" in key:
                 self.s3.request("DELETE", key)

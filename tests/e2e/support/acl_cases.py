@@ -310,6 +310,8 @@ for title, action, needs in (("restore", 1, ["Create topic x"]), ("purge", 2, ["
 for api in ("DescribeEvents", "DescribeBalance", "DescribeNode", "DescribeActivity"):
     case(api, "", ["Describe cluster"], {})
 mixed("DescribeEvents", "of a topic", ["Describe cluster"], dict(topic="b"), others={"exact": ["Describe cluster", "Describe topic b"]})
+case("ReadQuarantine", "", ["Read topic x"], dict(topic="x", id="1-00000000"))
+case("DropQuarantine", "", ["Delete topic x"], dict(topic="x", id="1-00000000"))
 case("RestoreBackup", "", ["Alter cluster"], {})
 case("DescribeMirrors", "", ["Describe cluster"], {})
 for api, fields in (("AlterMirror", dict(action=2)), ("SyncMirror", {}), ("QuerySource", dict(api_key=18))):

@@ -261,6 +261,12 @@ DescribeShares
   none,without-1,deny-1  0  =0
   exact  0  s/a=0
   without-2,deny-2  0  s=0
+ReadQuarantine
+  none,deny-1  0  =29
+  exact  0  =91
+DropQuarantine
+  none,deny-1  0  =29
+  exact  0  =91
 RestoreBackup
   none,deny-1  0  =31[error_message=<text>]
   exact  0  =0

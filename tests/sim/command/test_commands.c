@@ -559,9 +559,8 @@ Test(commands, the_only_replica_continues_after_a_crash_in_a_rewind)
     (void)command_run(&rig.cluster, "mirror create back --from b.broker-1:9092 --set "
                                     "mirror.replication.factor=1 --reverse --yes --timeout 4");
     WAIT(meta_broker_find(image_of(&rig.cluster), 1)->fenced);
-    /* The saved records reach the offset of the checkpoint, but the log does not. */
+    /* The log does not reach the offset of the checkpoint. */
     EXPECT(1, command_run_on(broker(1), "log dump --summary " REPLICA_DIR));
-    SAYS("offsets 5 to 8");
     SAYS("the log ends at offset 5, but it had records up to offset 7");
 
     start_broker(1);

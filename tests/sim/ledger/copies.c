@@ -9,13 +9,13 @@
 #include "broker/partition/write/follow.h"
 #include "broker/shard.h"
 #include "common/base/check.h"
+#include "journal/format/quarantine.h"
 #include "journal/remote/layout.h"
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
 /* The product decides before it deletes. It cannot know of a fault in between. */
 #define DECISION_US 1500000
-#define DISK_FULL_US 10000000 /* The age of a broker's last look at its free space. */
 
 struct wanted {
     struct ledger_entry *entry;
@@ -30,8 +30,7 @@ struct search {
     struct ledger *ledger;
     const struct cluster_node *node; /* Of the destruction; NULL: a request to the bucket. */
     const char *what;                /* Its path or key. */
-    bool is_aside;                   /* It destroys a copy that was set aside. */
-    bool is_stray;                   /* aside_remove() gives that name to a copy with kept files. */
+    bool is_entry;                   /* It destroys an entry of the quarantine. */
     bool is_future; /* Or that of a cancelled move, which leaves the log as durable as it was. */
     /* What is destroyed: a tree, an object, or the bytes [from, to) of a file. */
     const struct sim_inode *inode;
@@ -302,16 +301,6 @@ bool ledger_accounts_for(const struct ledger_log *log, int64_t base_offset)
 
 /* ---- The verdict. ---- */
 
-/* The limits are log.set.aside.retention.ms, and a share of a full disk. */
-static bool has_expired(const struct search *s, const struct ledger_entry *e)
-{
-    uint64_t now_us = sim_now_us(s->ledger->sim);
-    const struct cluster_node *n = s->node;
-    if (n->is_full || (n->full_until_us > 0 && now_us < n->full_until_us + DISK_FULL_US))
-        return true;
-    return (now_us - e->aside_us) / 1000 >= n->broker.options.aside_retention_ms;
-}
-
 /* A late request may arrive long after its sender has given up, or has died. */
 static uint64_t sent_us(const struct ledger *l)
 {
@@ -388,7 +377,7 @@ static const struct partition *find_replica(const struct cluster_node *n,
  * repetition; the first removal was judged. */
 static bool note_removal(const struct search *s, struct ledger_entry *e)
 {
-    if (s->node == NULL || s->is_stray || !ends_with(s->what, ".log")) return false;
+    if (s->node == NULL || s->is_entry || !ends_with(s->what, ".log")) return false;
     const struct partition *p = find_replica(s->node, e->log);
     if (p == NULL || e->base_offset >= p->checkpoint.stored.log_start) return false;
 
@@ -487,17 +476,6 @@ static bool may_follow_misled_leader(const struct search *s, const struct ledger
     return e->log->misled_end > e->log->seen_end && e->batch.is_keyed && ends_with(s->what, ".log");
 }
 
-/* The rename for a topic's deletion has waited for a stalled disk until the topic was restored.
- * The broker takes that directory back; otherwise [unreported] fails. */
-static bool is_late_deletion(const struct search *s, const struct ledger_log *log)
-{
-    if (s->node == NULL || !s->inode->is_dir || log->undeleted_us == 0) return false;
-    if (sim_disk_stalled_from_us(s->node->node) > log->undeleted_us) return false;
-
-    uint64_t until_us = sim_disk_stalled_until_us(s->node->node);
-    return log->undeleted_us <= until_us && sim_now_us(s->ledger->sim) < until_us + DECISION_US;
-}
-
 static void want(void *search, struct ledger_entry *e, uint16_t records, bool is_durable)
 {
     struct search *s = search;
@@ -535,7 +513,7 @@ static bool is_surplus(const struct search *s, const struct ledger_entry *e)
 {
     if (s->object != NULL)
         return is_above_tier_end(e) || was_never_listed(e->log->cluster, s->object);
-    if (s->is_future || is_cancelled_swap(s, e->log)) return true;
+    if (s->is_future || s->is_entry || is_cancelled_swap(s, e->log)) return true;
     return (!is_inherited(e) || e->log->is_mirrored) && is_after_removal(s->node, e);
 }
 
@@ -548,7 +526,6 @@ static enum exception find_exception(const struct search *s, const struct wanted
     if (w->is_repeated) return EXCEPTION_repeated_removal;
     if (w->has_flipped_copy) return EXCEPTION_flipped_copy;
     if (may_follow_misled_leader(s, e)) return EXCEPTION_misled_leader;
-    if (is_late_deletion(s, log)) return EXCEPTION_late_deletion;
     if (s->object != NULL && log->borrows_objects && is_inherited(e))
         return EXCEPTION_shared_objects;
     for (const struct ledger_log *x = log; x != owner; x = x->parent) {
@@ -556,8 +533,6 @@ static enum exception find_exception(const struct search *s, const struct wanted
     }
     if (owner != log && log->is_given_up) return EXCEPTION_forgotten_restore;
 
-    bool is_aside = s->is_aside || (s->is_stray && e->aside_us != 0);
-    if (is_aside && has_expired(s, e)) return EXCEPTION_expired_aside;
     return was_overtaken_by_fault(s, e) ? EXCEPTION_late_fault : EXCEPTION_NONE;
 }
 
@@ -630,31 +605,42 @@ static const struct cluster_node *find_broker(const struct ledger *l, const stru
     return NULL;
 }
 
+/* A directory with the ID of a topic that was restored is taken back, also if a stalled disk has
+ * delayed its rename. So only its removal is a destruction. */
+static bool comes_back(const struct ledger *l, const char *path)
+{
+    char dir[FS_PATH_MAX];
+    struct uuid id;
+    const char *end = strstr(path, "-delete");
+    if (end == NULL) return false;
+
+    (void)snprintf(dir, sizeof dir, "%.*s-delete", (int)(end - path), path);
+    if (!dir_name_is_deleted(dir, &id)) return false;
+    for (uint32_t i = 0; i < l->log_count; i++) {
+        const struct ledger_log *log = l->logs[i];
+        if (uuid_equal(log->topic_id, id) && log->undeleted_us > 0 && !log->is_deleted) return true;
+    }
+    return false;
+}
+
 static void on_bytes(void *ledger, struct sim_node *node, const char *path,
                      const struct sim_inode *file, uint64_t from, uint64_t to)
 {
     struct search s = {.ledger = ledger, .inode = file, .from = from, .to = to};
     s.node = find_broker(ledger, node);
-    if (s.node == NULL || is_doomed(path)) return;
+    if (s.node == NULL || (is_doomed(path) && !comes_back(ledger, path))) return;
 
-    s.is_aside = strstr(path, DIR_ASIDE_SUFFIX) != NULL;
-    s.is_stray = strstr(path, "-stray") != NULL;
+    s.is_entry =
+        strstr(path, "/" QUARANTINE_DIR "/") != NULL || strstr(path, QUARANTINE_STRAY) != NULL;
     s.is_future = strstr(path, "-future") != NULL;
     judge(&s, path);
-}
-
-static void note_aside(void *ledger, struct ledger_entry *e, uint16_t records, bool is_durable)
-{
-    (void)records, (void)is_durable;
-    if (e->aside_us == 0) e->aside_us = sim_now_us(((struct ledger *)ledger)->sim);
 }
 
 static void on_rename(void *ledger, struct sim_node *node, const char *from, const char *to,
                       const struct sim_inode *inode)
 {
-    if (ends_with(to, DIR_ASIDE_SUFFIX))
-        walk_tree(&(struct walk){ledger, note_aside, ledger, 0, UINT64_MAX}, inode);
-    if (is_doomed(to)) on_bytes(ledger, node, from, inode, 0, UINT64_MAX);
+    if (is_doomed(to) && !comes_back(ledger, to))
+        on_bytes(ledger, node, from, inode, 0, UINT64_MAX);
 }
 
 static void on_object(void *ledger, const struct sim_object *object)

@@ -15,7 +15,7 @@
  * got. The ledger follows no metadata, so epochs may repeat and several entries may have the same
  * offset.
  *
- * Retention, compaction and the expiry of set-aside copies are derived from the settings and the
+ * Retention and compaction are derived from the settings and the
  * true time (asked.c). The harness must announce what a *command* asks for, before it runs it.
  *
  * Faults need no announcement: only the calls of processes and the requests to the bucket are

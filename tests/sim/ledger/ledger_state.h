@@ -45,7 +45,6 @@ struct ledger_entry {
     bool was_committed;       /* Before a restore from files made it open again. */
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
     uint64_t fault_us;        /* When a fault last destroyed a copy; 0: never. */
-    uint64_t aside_us;        /* When a copy was first set aside; 0: never. */
     uint32_t removed_by;      /* Bit per broker: it has removed it below its local start. */
     uint16_t excused;         /* Records that a restore has left out, and has said so. */
     uint16_t compacted;       /* asked_note_removal() */

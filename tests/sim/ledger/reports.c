@@ -19,7 +19,7 @@ static const struct {
     {"rewinding from %lld to %lld for the mirror; the removed%n", SECOND_BELOW_FIRST},
     {"rewinding from %lld to %lld for the mirror: the whole log%n", ALL},
     {"rewinding the bucket from %lld to %lld for the mirror%n", SECOND_BELOW_FIRST},
-    {"offsets %lld to %lld (%*u bytes) are set aside for%n", FIRST_TO_SECOND},
+    {"offsets %lld to %lld (%*u bytes) are in quarantine%n", FIRST_TO_SECOND},
     {"skipping the lost offsets %lld to %lld:%n", FIRST_TO_SECOND},
     {"offsets %lld to %lld are neither in the bucket nor in the local log%n", FIRST_TO_SECOND},
     {"offsets %lld to %lld are only in the bucket, in a manifest that%n", FIRST_TO_SECOND},
@@ -142,15 +142,13 @@ static void read_line_of_copy(struct cluster *c, const char *topic, int32_t numb
     }
 }
 
-/* A line begins with a partition, or with the path of a copy that is set aside. */
+/* A line begins with a partition. */
 static bool parse_subject(const char *text, size_t size, char topic[META_NAME_MAX + 1],
                           int32_t *number)
 {
     char subject[FS_PATH_MAX];
     (void)snprintf(subject, sizeof subject, "%.*s", (int)size, text);
-    const char *slash = strrchr(subject, '/');
-    return slash == NULL ? dir_name_parse(subject, topic, number)
-                         : dir_name_is_aside(slash + 1, topic, number);
+    return strchr(subject, '/') == NULL && dir_name_parse(subject, topic, number);
 }
 
 void reports_on_line(void *ledger, struct sim_node *node, const char *text)

@@ -7,7 +7,8 @@
 #include "broker/partition/state/types.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
-#include "journal/format/kept.h"
+#include "common/text/text.h"
+#include "journal/format/quarantine.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
 
@@ -207,7 +208,7 @@ static void read_kept(struct search *s, struct slice bytes)
 static void visit_file(void *search, const struct fs_entry *entry)
 {
     struct search *s = search;
-    if (strstr(entry->name, KEPT_EXTENSION) == NULL) return;
+    if (!text_ends_with(entry->name, ".log")) return;
 
     char path[2 * FS_PATH_MAX];
     (void)snprintf(path, sizeof path, "%s/%s", s->dir, entry->name);
@@ -219,6 +220,25 @@ static void visit_file(void *search, const struct fs_entry *entry)
     s->fs->ops->close(s->fs, file);
     read_kept(s, slice_of(bytes, got));
     free(bytes);
+}
+
+static bool is_any_name(const char *name)
+{
+    return name[0] != '\0';
+}
+
+static void read_entries(struct search *s, const char *log_dir, const char *prefix)
+{
+    struct path folder = files_named(log_dir, QUARANTINE_DIR);
+    struct file_list found = {0};
+    if (files_list(s->fs, folder.text, true, is_any_name, &found) != 0) return;
+
+    for (uint32_t i = 0; i < found.count; i++) {
+        if (strncmp(found.items[i].name, prefix, strlen(prefix)) != 0) continue;
+        (void)snprintf(s->dir, sizeof s->dir, "%.500s/%.256s", folder.text, found.items[i].name);
+        (void)!s->fs->ops->list(s->fs, s->dir, visit_file, s);
+    }
+    file_list_close(&found);
 }
 
 static void read_bucket(struct search *s, const struct tier_history *t, uint32_t part)
@@ -252,11 +272,13 @@ static void check_saved(struct mirror_history *m, uint32_t part)
     if (log->copy.tail_count == 0) return;
 
     const struct topic_info *topic = &h->topics[log->topic];
+    char prefix[META_NAME_MAX + 16];
+    (void)snprintf(prefix, sizeof prefix, "%s-%d.", topic->name, log->number);
     struct search s = {.copy = &log->copy, .is_saved = zeroed(log->copy.tail_count)};
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         s.fs = sim_node_fs(c->brokers[i].node);
-        cluster_directory(&c->brokers[i], topic->name, topic->id, log->number, s.dir, sizeof s.dir);
-        if (s.fs->ops->list(s.fs, s.dir, visit_file, &s) != 0) continue; /* Not a replica. */
+        for (uint32_t k = 0; k < cluster_dir_count(&c->brokers[i]); k++)
+            read_entries(&s, cluster_dir(&c->brokers[i], k), prefix);
     }
     if (part < m->own->tiers.part_count) read_bucket(&s, &m->own->tiers, part);
     for (uint32_t i = 0; i < log->copy.tail_count; i++) {

@@ -36,13 +36,6 @@
       "A power failure or an old disk has brought a removed segment back. Recovery removes it " \
       "again without a look at the bucket.", \
       "When the log is open.") \
-    X(late_deletion, LOGS, "[destroyed]", \
-      "A stalled disk delays the rename of a deleted topic's directory until the topic is " \
-      "restored. The broker then takes it back.", \
-      "1.5 s after the stall.") \
-    X(expired_aside, LOGS, "[destroyed]", \
-      "The last copy was set aside, and its time or its share of a full disk has run out.", \
-      "With that removal.") \
     X(misled_leader, INHERENT, "[destroyed]", \
       "A leader with another cluster's controllers compacts by records that the ledger has not " \
       "read.", \
@@ -154,9 +147,9 @@
       "A rewind cuts above or below the divergence, because the records that would show it are " \
       "deleted or compacted.", \
       "With that rewind.") \
-    X(unsaved_tail, LOGS, "[tail]", \
-      "A rewound batch is not in the replica's saved tail. It was compacted, a fault has " \
-      "destroyed it, or the whole log is set aside.", \
+    X(unsaved_tail, INHERENT, "[tail]", \
+      "A rewound batch is in no quarantine. It was compacted, or a fault has " \
+      "destroyed it.", \
       "With that rewind.") \
     X(offsets_ahead, CLUSTERS, "[ahead], [setback], [reset]", \
       "While a partition is copied again, the offsets of its groups are above the log's end. A " \

@@ -17,6 +17,7 @@
 #include "proto/msg/cluster/alter_partition_reassignments.h"
 #include "proto/msg/data/delete_records.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_internal.h"
 
@@ -783,15 +784,8 @@ Test(cluster_moves, an_upgraded_cluster_removes_surplus_directories_only_with_th
     cluster_rig_close(&r);
 }
 
-static void count_stray(void *arg, const struct fs_entry *entry)
-{
-    uint32_t *counts = arg;
-    counts[0] += strstr(entry->name, DIR_ASIDE_SUFFIX) != NULL;
-    counts[1] += strstr(entry->name, "-stray") != NULL;
-}
-
 /* Partition 0 has a later epoch, 1 a kept tail, 2 another topic's ID, and 3 the mark of an earlier
- * release. Returns how many are set aside. */
+ * release. Returns the number of entries. */
 static uint32_t return_with_unknown_records(void)
 {
     struct cluster_rig r;
@@ -810,23 +804,22 @@ static uint32_t return_with_unknown_records(void)
     sim_node_kill(r.cluster.brokers[1].node);
     start_and_wait(&r, 1);
 
-    uint32_t counts[2] = {0};
-    cr_assert_eq(fs->ops->list(fs, CLUSTER_LOG_DIR, count_stray, counts), 0);
-    cr_expect_eq(left_directories(&r), 014);
-    cr_expect_eq(counts[1] - counts[0], 1, "the kept tail stays");
+    struct quarantined q = quarantined_in(fs, CLUSTER_LOG_DIR, ".log.kept");
+    cr_expect_eq(left_directories(&r), 004);
+    cr_expect_eq(q.file_count, 1, "the kept tail stays");
     cluster_rig_close(&r);
-    return counts[0];
+    return q.entry_count;
 }
 
 Test(cluster_moves, surplus_directories_with_unknown_records_stay)
 {
-    cr_expect_eq(return_with_unknown_records(), 1);
+    cr_expect_eq(return_with_unknown_records(), 3);
 }
 
 Test(cluster_moves, surplus_directories_whose_epoch_is_ignored_are_noticed)
 {
     canary_active = CANARY_surplus_ignores_epoch;
-    cr_expect_eq(return_with_unknown_records(), 0);
+    cr_expect_eq(return_with_unknown_records(), 2);
 }
 
 /* The disk stalls at each of the first jobs of the removal, until the replicas have moved back. */

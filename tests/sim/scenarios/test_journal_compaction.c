@@ -14,6 +14,7 @@
 #include "journal/journal.h"
 #include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_rebatch.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/world/sim_internal.h"
 
 #define DIR "/data"
@@ -562,7 +563,8 @@ Test(journal_compaction, a_corrupt_swap_does_not_replace_its_sources)
     struct rig r;
     left = ALL_SOURCES;
     cr_expect(start_with_corrupt_swap(&r) && check(&r), "%s", r.broken);
-    cr_expect(count_files(r.node, ".log.swap.rotten") == 1 && count_files(r.node, ".swap") == 0);
+    cr_expect(quarantined_in(sim_node_fs(r.node), DIR, ".log").file_count == 1 &&
+              count_files(r.node, ".swap") == 0);
     close_rig(&r);
 }
 
@@ -572,7 +574,7 @@ Test(journal_compaction, the_sources_that_a_corrupt_swap_has_replaced_count_as_m
     left = FIRST_SOURCE;
     cr_assert_not(start_with_corrupt_swap(&r));
     cr_expect_eq(journal_fail_rc(r.j), -ERR_CORRUPT, "%s", r.broken);
-    cr_expect_eq(count_files(r.node, ".log.swap.rotten"), 1);
+    cr_expect_eq(quarantined_in(sim_node_fs(r.node), DIR, ".log").file_count, 1);
     close_rig(&r);
 }
 

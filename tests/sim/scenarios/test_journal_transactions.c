@@ -244,7 +244,7 @@ static void clean(struct rig *r)
 
 static void truncate_at(struct rig *r, int64_t offset)
 {
-    (void)journal_truncate_discarding(r->j, offset);
+    (void)journal_truncate(r->j, offset);
     r->is_changing = true;
     r->epoch++;
     r->totals->truncations++;

@@ -22,7 +22,8 @@ static struct rig_fs *disk_of(struct fs *fs)
 static int rig_fs_open(struct fs *fs, const char *path, unsigned mode, struct file **out)
 {
     disk_of(fs)->opens++;
-    bool may_make = (mode & FS_CREATE) != 0 && strstr(path, ".log") != NULL;
+    bool may_make = (mode & FS_CREATE) != 0 &&
+                    (strstr(path, ".log") != NULL || strstr(path, "part.tmp") != NULL);
     if (may_make && disk_of(fs)->create_rc != 0) return disk_of(fs)->create_rc;
     int rc = disk_of(fs)->real->ops->open(disk_of(fs)->real, path, mode, out);
     bool is_index = strstr(path, "index") != NULL;
@@ -196,7 +197,14 @@ static int rig_fs_list(struct fs *fs, const char *path,
     return disk_of(fs)->real->ops->list(disk_of(fs)->real, path, visit, arg);
 }
 
+static int64_t rig_fs_wall_ms(struct fs *fs)
+{
+    (void)fs;
+    return 0;
+}
+
 static const struct fs_ops disk_ops = {
+    .wall_ms = rig_fs_wall_ms,
     .open = rig_fs_open,
     .close = rig_fs_close,
     .pwritev = rig_fs_pwritev,
@@ -463,6 +471,13 @@ const char *rig_path(const struct rig *r, const char *name)
     char *path = paths[next++ % 4];
     snprintf(path, sizeof paths[0], "%s/%s", r->options.dir, name);
     return path;
+}
+
+const char *rig_kept(uint32_t entry, int64_t base)
+{
+    static char name[SEGMENT_NAME_MAX];
+    snprintf(name, sizeof name, "../quarantine/topic-0.%x/%020lld.log", entry, (long long)base);
+    return name;
 }
 
 uint8_t *rig_load(const struct rig *r, const char *name, size_t *size)

@@ -96,6 +96,8 @@ enum journal_read rig_read(struct rig *r, int64_t offset, int64_t limit, uint32_
 /* Files, by their names in the journal's directory. A change makes a file newer than all that the
  * journal has written. */
 const char *rig_path(const struct rig *r, const char *name);
+/* The name of a segment in the quarantine, for rig_load(). Entries count from 0. */
+const char *rig_kept(uint32_t entry, int64_t base);
 uint8_t *rig_load(const struct rig *r, const char *name, size_t *size);
 void rig_store(const struct rig *r, const char *name, const void *bytes, size_t size);
 void rig_truncate(const struct rig *r, const char *name, size_t size);

@@ -7,9 +7,8 @@
 #include <unistd.h>
 
 #include "common/base/check.h"
-#include "journal/format/kept.h"
+#include "journal/format/quarantine.h"
 #include "journal/format/statement.h"
-#include "journal/kept_epoch.h"
 #include "proto/kafka/kafka_rebatch.h"
 #include "tests/unit/journal/journal_rig.h"
 
@@ -546,45 +545,94 @@ Test(journal, a_kill_with_everything_in_flight_leaks_nothing)
     cr_assert_geq(r->queued, 4);
 }
 
-Test(journal, truncated_batches_are_kept_beside_the_log)
+static const struct quarantine_cause LAST_COPY = {"of a test", true, -1};
+
+static void reset_keeping(int64_t offset, int64_t keep_from)
+{
+    journal_reset_to_snapshot(r->j, offset, keep_from, LAST_COPY, (struct slice){0});
+    rig_run_all(r);
+}
+
+/* Walks the segments of an entry from this offset on. */
+static int64_t walk_kept(uint32_t entry, int64_t offset, int64_t end)
+{
+    while (offset < end) {
+        cr_assert(rig_exists(r, rig_kept(entry, offset)), "%s", rig_kept(entry, offset));
+        size_t size = 0;
+        uint8_t *bytes = rig_load(r, rig_kept(entry, offset), &size);
+        offset = walk(bytes, size, offset);
+        free(bytes);
+    }
+    return offset;
+}
+
+Test(journal, truncated_batches_go_to_the_quarantine)
 {
     r->options.segment_bytes = 1000;
     rig_open(r);
     rig_fill(r, 20, 3, 50);
     rig_fill(r, 20, 7, 50);
-    (void)journal_truncate(r->j, 31); /* Inside a batch: the whole batch is removed. */
+    (void)journal_truncate_keeping(r->j, 31, LAST_COPY); /* The whole batch is removed. */
     rig_run_all(r);
     cr_assert_eq(journal_assigned(r->j), 30);
-    size_t size = 0;
-    uint8_t *bytes = rig_load(r, "00000000000000000030-7.kept", &size);
-    cr_assert_eq(walk(bytes, size, 30), 120, "across all removed segments");
-    free(bytes);
+    cr_assert_eq(walk_kept(0, 30, 120), 120, "across all removed segments");
 
-    (void)journal_truncate(r->j, 30);
+    struct label l;
+    size_t size = 0;
+    uint8_t *text = rig_load(r, "../quarantine/topic-0.0/" LABEL_NAME, &size);
+    cr_assert_eq(label_parse(slice_of(text, size), &l), 0);
+    cr_assert(l.is_last_copy && !l.is_whole_log && strcmp(l.topic, "topic") == 0);
+    for (size_t i = 0; i < 8 * size; i++) {
+        text[i / 8] ^= (uint8_t)(1u << i % 8);
+        cr_assert_neq(label_parse(slice_of(text, size), &l), 0, "bit %zu", i);
+        text[i / 8] ^= (uint8_t)(1u << i % 8);
+    }
+    free(text);
+
+    (void)journal_truncate_keeping(r->j, 30, LAST_COPY);
     rig_run_all(r);
-    cr_assert_not(rig_exists(r, "00000000000000000030-3.kept"), "nothing was truncated");
-    rig_fill(r, 2, 9, 50);
-    (void)journal_truncate(r->j, 0);
-    rig_run_all(r);
-    bytes = rig_load(r, "00000000000000000000-9.kept", &size);
-    cr_assert_eq(walk(bytes, size, 0), 36);
-    free(bytes);
+    cr_assert_not(rig_exists(r, "../quarantine/topic-0.1"), "nothing was truncated");
 }
 
 /* A leader of acks=all waits for a follower that truncates. */
-Test(journal, a_truncation_does_not_wait_until_what_it_keeps_is_synced)
+Test(journal, a_truncation_with_a_proof_keeps_nothing_and_syncs_once)
 {
     rig_open(r);
     rig_fill(r, 20, 3, 50);
     rig_run_all(r);
-    (void)rig_events(r);
     uint32_t before = r->disk.syncs;
     (void)journal_truncate(r->j, 30);
-    while ((r->events & JOURNAL_EVENT_TRUNCATED) == 0) cr_assert(rig_run_one(r));
-    cr_assert_eq(r->disk.syncs - before, 1, "only the log, not %u", r->disk.syncs - before);
-    cr_assert(rig_exists(r, "00000000000000000030-3.kept"));
     rig_run_all(r);
-    cr_assert_eq(r->disk.syncs - before, 3, "and then the file and its name");
+    cr_assert_eq(r->disk.syncs - before, 1, "only the log, not %u", r->disk.syncs - before);
+    cr_assert_not(rig_exists(r, "../quarantine"));
+}
+
+Test(journal, a_change_that_replaces_a_pending_one_keeps_what_that_would_have_kept)
+{
+    rig_open(r);
+    rig_fill(r, 20, 3, 50);
+    (void)journal_truncate(r->j, 45); /* Its job delays the next two. */
+    (void)journal_truncate_keeping(r->j, 30, LAST_COPY);
+    journal_reset(r->j, 100);
+    rig_run_all(r);
+    cr_assert_geq(walk_kept(0, 0, 45), 45);
+}
+
+Test(journal, a_full_disk_fails_a_truncation_only_for_a_last_copy)
+{
+    rig_open(r);
+    rig_fill(r, 20, 3, 50);
+    r->disk.create_rc = -ERR_FULL;
+    (void)journal_truncate_keeping(r->j, 45, (struct quarantine_cause){"of a test", false, -1});
+    rig_run_all(r);
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
+    (void)journal_truncate_keeping(r->j, 30, LAST_COPY);
+    rig_run_all(r);
+    cr_assert_eq(journal_fail_rc(r->j), -ERR_FULL);
+    rig_kill(r);
+    r->disk.create_rc = 0;
+    rig_open(r);
+    cr_assert_eq(journal_written(r->j), 45);
 }
 
 Test(journal, a_truncation_that_removes_an_epoch_stores_the_checkpoint)
@@ -603,74 +651,24 @@ Test(journal, a_truncation_that_removes_an_epoch_stores_the_checkpoint)
     free(text);
 }
 
-Test(journal, the_number_of_kept_tails_is_limited)
-{
-    rig_open(r);
-    for (int32_t epoch = 0; epoch < KEPT_FILES_MAX + 2; epoch++) {
-        rig_fill(r, 2, epoch, 50);
-        (void)journal_truncate(r->j, journal_assigned(r->j) - 3);
-        rig_run_all(r);
-    }
-    cr_assert_not(rig_exists(r, "00000000000000000003-0.kept"));
-    cr_assert_not(rig_exists(r, "00000000000000000006-1.kept"));
-    cr_assert(rig_exists(r, "00000000000000000009-2.kept"));
-}
-
-Test(journal, the_limit_spares_tails_from_before_an_unclean_election)
-{
-    rig_open(r);
-    journal_set_unclean_epoch(r->j, 1);
-    for (int32_t epoch = 0; epoch < KEPT_FILES_MAX + 2; epoch++) {
-        rig_fill(r, 2, epoch, 50);
-        (void)journal_truncate(r->j, journal_assigned(r->j) - 3);
-        rig_run_all(r);
-    }
-    cr_assert(rig_exists(r, "00000000000000000003-0.kept"));
-    cr_assert_not(rig_exists(r, "00000000000000000006-1.kept"));
-}
-
-/* The kept segments, from this offset on, of a log whose last epoch is 3. */
-static int64_t walk_kept(int64_t offset, int64_t end)
-{
-    while (offset < end) {
-        char name[SEGMENT_NAME_MAX];
-        snprintf(name, sizeof name, "%020d-3" KEPT_LOG_EXTENSION, (int)offset);
-        cr_assert(rig_exists(r, name), "%s", name);
-        size_t size = 0;
-        uint8_t *bytes = rig_load(r, name, &size);
-        offset = walk(bytes, size, offset);
-        free(bytes);
-    }
-    return offset;
-}
-
 Test(journal, a_reset_log_can_be_kept)
 {
     r->options.segment_bytes = 1000;
     rig_open(r);
     rig_fill(r, 10, 1, 50);
     rig_fill(r, 10, 3, 50);
-    cr_assert_eq(journal_kept_epoch(r->j), KEPT_NO_EPOCH);
-    journal_reset_keeping(r->j, 7, 12);
-    rig_run_all(r);
-    cr_assert_eq(journal_kept_epoch(r->j), -1);
+    reset_keeping(7, 12);
     cr_assert_eq(journal_start(r->j), 7);
     cr_assert_eq(journal_assigned(r->j), 7);
-    cr_assert_eq(walk_kept(12, 60), 60);
-    cr_assert_not(rig_exists(r, "00000000000000000000-3.log.kept"), "it lies below");
+    cr_assert_eq(walk_kept(0, 12, 60), 60);
+    cr_assert_not(rig_exists(r, rig_kept(0, 0)), "it lies below");
     cr_assert_not(rig_exists(r, "00000000000000000012.log"));
-    cr_assert_not_null(strstr(r->last_log, "00000000000000000012-3.log.kept"), "%s", r->last_log);
+    cr_assert_not_null(strstr(r->last_log, "quarantine/topic-0.0"), "%s", r->last_log);
 
     rig_fill(r, 1, 4, 50);
     journal_reset(r->j, 0);
     rig_run_all(r);
-    cr_assert_not(rig_exists(r, "00000000000000000007-4.log.kept"), "it was not requested");
-    rig_stop(r);
-    rig_open(r);
-    cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN);
-    cr_assert_eq(journal_assigned(r->j), 0);
-    cr_assert_eq(walk_kept(12, 60), 60);
-    cr_assert_eq(journal_kept_epoch(r->j), -1);
+    cr_assert_not(rig_exists(r, rig_kept(1, 7)), "it was not requested");
 }
 
 Test(journal, expired_or_empty_segments_are_not_kept)
@@ -679,13 +677,11 @@ Test(journal, expired_or_empty_segments_are_not_kept)
     rig_open(r);
     rig_fill(r, 20, 3, 50);
     journal_set_start(r->j, 40);
-    journal_reset_keeping(r->j, 0, 0);
-    rig_run_all(r);
-    cr_assert_eq(walk_kept(36, 60), 60);
-    cr_assert_not(rig_exists(r, "00000000000000000024-3.log.kept"));
-    journal_reset_keeping(r->j, 5, 0);
-    rig_run_all(r);
-    cr_assert_not(rig_exists(r, "00000000000000000000--1.log.kept"));
+    reset_keeping(0, 0);
+    cr_assert_eq(walk_kept(0, 36, 60), 60);
+    cr_assert_not(rig_exists(r, rig_kept(0, 24)));
+    reset_keeping(5, 0);
+    cr_assert_not(rig_exists(r, "../quarantine/topic-0.1"));
 }
 
 Test(journal, a_log_that_is_kept_is_never_replaced)
@@ -693,18 +689,10 @@ Test(journal, a_log_that_is_kept_is_never_replaced)
     rig_open(r);
     for (int i = 0; i < 2; i++) {
         rig_fill(r, 20, 3, 50);
-        journal_reset_keeping(r->j, 0, 0);
-        rig_run_all(r);
+        reset_keeping(0, 0);
     }
-    cr_assert(rig_exists(r, "00000000000000000000-3-2.log.kept"), "the name was taken");
-    for (int32_t epoch = 4; epoch < KEPT_FILES_MAX + 5; epoch++) {
-        rig_fill(r, 2, epoch, 50);
-        (void)journal_truncate(r->j, journal_assigned(r->j) - 3);
-        rig_run_all(r);
-    }
-    cr_assert_not(rig_exists(r, "00000000000000000003-4.kept"), "one tail too many");
-    cr_assert(rig_exists(r, "00000000000000000006-5.kept"));
-    cr_assert_eq(walk_kept(0, 60), 60);
+    cr_assert_eq(walk_kept(0, 0, 60), 60);
+    cr_assert_eq(walk_kept(1, 0, 60), 60);
 }
 
 /* The recovered log and the kept files together hold all records. */
@@ -716,12 +704,12 @@ Test(journal, a_crash_while_a_log_is_being_kept_loses_nothing)
         rig_open(r);
         rig_fill(r, 20, 3, 50);
         r->disk.names_left = names;
-        journal_reset_keeping(r->j, 7, 0);
-        rig_run_all(r);
+        reset_keeping(7, 0);
         is_done = journal_state_of(r->j) == JOURNAL_OPEN;
         rig_kill(r);
 
         r->disk.names_left = 0;
+        cr_assert_eq(quarantine_recover(&r->disk.fs, r->root), 0);
         rig_open(r);
         cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
         int64_t end = journal_written(r->j);
@@ -729,7 +717,7 @@ Test(journal, a_crash_while_a_log_is_being_kept_loses_nothing)
         cr_assert(IMPLIES(is_done, is_new));
         cr_assert(IMPLIES(is_new, end == 7));
         if (!is_new) read_through(0, end, 1 << 20);
-        cr_assert_eq(walk_kept(is_new ? 0 : end, 60), 60, "after %u names", names);
+        cr_assert_eq(walk_kept(0, is_new ? 0 : end, 60), 60, "after %u names", names);
         rig_end();
         rig_begin();
     }

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "journal/format/statement.h"
-#include "journal/kept_epoch.h"
 #include "tests/unit/journal/journal_rig.h"
 
 static struct rig *const r = &suite_rig;
@@ -401,15 +400,10 @@ Test(journal_recovery, without_its_first_segment_a_log_is_truncated_where_that_w
     }
 }
 
-/* The size of the file with this offset and extension, whatever its epoch; 0 if there is none. */
-static size_t kept_size(int64_t offset, const char *extension)
+static size_t kept_size(int64_t offset)
 {
     size_t size = 0;
-    for (int epoch = 0; epoch < 10 && size == 0; epoch++) {
-        char name[64];
-        snprintf(name, sizeof name, "%020d-%d%s", (int)offset, epoch, extension);
-        if (rig_exists(r, name)) free(rig_load(r, name, &size));
-    }
+    if (rig_exists(r, rig_kept(0, offset))) free(rig_load(r, rig_kept(0, offset), &size));
     return size;
 }
 
@@ -434,8 +428,7 @@ Test(journal_recovery, segments_after_a_missing_one_are_kept)
         r->options.recovery_point = 0;
         rig_open(r);
         expect_end(lost);
-        cr_expect_eq(kept_size(next, ".log.kept"), size, "first: %d", is_first);
-        cr_expect_eq(journal_kept_epoch(r->j), -1);
+        cr_expect_eq(kept_size(next), size, "first: %d", is_first);
     }
 }
 
@@ -451,7 +444,7 @@ Test(journal_recovery, valid_batches_after_a_corrupt_one_are_kept)
     r->options.recovery_point = 0;
     rig_open(r);
     expect_end(0);
-    cr_assert_eq(kept_size(0, ".kept"), size);
+    cr_assert_eq(kept_size(0), size);
 }
 
 Test(journal_recovery, a_log_that_was_reset_misses_no_segment)
@@ -542,9 +535,7 @@ static void expect_swap_renamed(size_t swap_size)
         expect_end(30);
         rig_stop(r);
     }
-    size_t size = 0;
-    free(rig_load(r, "00000000000000000000.log.swap.rotten", &size));
-    cr_assert_eq(size, swap_size, "its bytes stay");
+    cr_assert_eq(kept_size(0), swap_size, "its bytes stay");
 }
 
 Test(journal_recovery, a_swap_that_is_corrupt_does_not_replace_its_sources)

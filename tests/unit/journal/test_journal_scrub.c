@@ -174,7 +174,7 @@ Test(journal_scrub, a_corrupt_length_within_a_segment_still_allows_truncation_th
     (void)pass(300);
     cr_assert_not_null(journal_corruption(r->j));
     cr_expect_eq(journal_corruption(r->j)->offset, offset);
-    (void)journal_truncate_discarding(r->j, offset);
+    (void)journal_truncate(r->j, offset);
     rig_run_all(r);
     cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN);
     cr_expect_null(journal_corruption(r->j));
@@ -426,7 +426,7 @@ static void is_reported_missing(int64_t base)
     cr_expect_eq(journal_corruption(r->j)->offset, base);
     cr_expect_not_null(strstr(journal_corruption(r->j)->why, "missing"), "%s",
                        journal_corruption(r->j)->why);
-    (void)journal_truncate_discarding(r->j, base);
+    (void)journal_truncate(r->j, base);
     rig_run_all(r);
     cr_expect_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     cr_expect_eq(journal_assigned(r->j), base);
@@ -540,7 +540,7 @@ static void compaction_finds(int64_t offset)
     cr_expect_eq(journal_cleaned(r->j), cleaned);
     cr_expect_not(journal_clean(r->j, &how), "it would end there again");
 
-    (void)journal_truncate_discarding(r->j, offset);
+    (void)journal_truncate(r->j, offset);
     rig_run_all(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_OPEN, "%s", journal_error(r->j));
     rig_fill(r, 100, 1, 10);

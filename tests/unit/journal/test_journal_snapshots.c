@@ -349,7 +349,7 @@ Test(journal_snapshots, a_log_continues_from_the_snapshot_of_its_reset)
 {
     fill(60, 1);
     struct built_snapshot *built = build(120);
-    journal_reset_to_snapshot(r->j, 120, INT64_MAX, bytes_of(built));
+    journal_reset_to_snapshot(r->j, 120, INT64_MAX, (struct quarantine_cause){0}, bytes_of(built));
     built_snapshot_free(built);
     rig_run_all(r);
     cr_assert_eq(tally.sum, expected[40]);
@@ -366,7 +366,7 @@ Test(journal_snapshots, a_reset_creates_no_segment_before_its_snapshot_is_stored
     fill(60, 1);
     struct built_snapshot *built = build(120);
     r->disk.create_rc = -ERR_IO;
-    journal_reset_to_snapshot(r->j, 120, INT64_MAX, bytes_of(built));
+    journal_reset_to_snapshot(r->j, 120, INT64_MAX, (struct quarantine_cause){0}, bytes_of(built));
     built_snapshot_free(built);
     rig_run_all(r);
     cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);

@@ -1,14 +1,15 @@
 /* Rare states of a disk, in which a node removes or resets a log. */
 #include <criterion/criterion.h>
 
-#include "broker/partition/storage/executor.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/executor.h"
 #include "controller/state/internal.h"
 #include "journal/format/files.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/elect_leaders.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_internal.h"
@@ -83,17 +84,10 @@ static void expect_in_sync(int32_t id, int64_t start, int64_t end)
               (long long)journal_start(j), (long long)journal_written(j));
 }
 
-static void add_kept(void *bytes, const struct fs_entry *entry)
-{
-    if (strstr(entry->name, ".kept") != NULL) *(uint64_t *)bytes += entry->size_bytes;
-}
-
 /* In batches of upload_rig_fill(), as the last one of the log is. */
 static uint64_t kept_count(int32_t id)
 {
-    uint64_t bytes = 0;
-    struct fs *fs = sim_node_fs(node(id));
-    cr_assert_eq(fs->ops->list(fs, REPLICA_DIR, add_kept, &bytes), 0);
+    uint64_t bytes = quarantined_in(sim_node_fs(node(id)), CLUSTER_LOG_DIR, ".log").size_bytes;
     const struct journal *j = replica(id)->journal;
     return bytes / journal_bytes_between(j, journal_written(j) - 1, journal_written(j));
 }

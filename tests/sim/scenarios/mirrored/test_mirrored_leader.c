@@ -14,7 +14,7 @@
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/broker_rig.h"
 #include "tests/sim/scenarios/mirrored/source_batches.h"
-#include "tests/sim/world/sim_files.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 
 #define SETTLE_MS 300
 #define TOPIC_CONFIG 2
@@ -394,7 +394,7 @@ Test(mirrored, a_first_gap_within_the_next_batch_saves_the_log)
 {
     copy_until_gap(100);
     expect_split_batch();
-    cr_expect(sim_files_exist(rig.broker, "/log/t-0/00000000000000000000-0.log.kept"));
+    cr_expect_eq(quarantined_in(sim_node_fs(rig.broker), "/log", "00000.log").file_count, 1);
 }
 
 Test(mirrored, the_start_of_another_history_deletes_nothing)

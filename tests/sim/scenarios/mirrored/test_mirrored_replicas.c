@@ -6,7 +6,6 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/storage/executor.h"
-#include "journal/format/kept.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/mirror/alter_mirror.h"
@@ -15,6 +14,7 @@
 #include "tests/sim/clients/group_requests.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 #include "tests/sim/scenarios/mirrored/source_batches.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/world/sim_files.h"
 
 #define BROKER_COUNT 3
@@ -231,13 +231,7 @@ Test(mirrored_replicas, the_copy_waits_for_slow_followers)
 
 static bool has_kept_file(uint32_t broker, const char *name)
 {
-    char path[FS_PATH_MAX];
-    (void)snprintf(path, sizeof path, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/%s", name);
-    struct fs *fs = sim_node_fs(node(broker));
-    struct file *file = NULL;
-    if (fs->ops->open(fs, path, FS_READ, &file) != 0) return false;
-    fs->ops->close(fs, file);
-    return true;
+    return quarantined_in(sim_node_fs(node(broker)), CLUSTER_LOG_DIR, name).file_count > 0;
 }
 
 Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_saved_its_tail)
@@ -259,7 +253,7 @@ Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_saved_its_tail)
     settle_for(SETTLE_MS);
     expect_logs(0, 30, 5);
     for (uint32_t i = 0; i < BROKER_COUNT; i++)
-        cr_expect(has_kept_file(i, "00000000000000000012-3.log.kept"), "broker %u", i);
+        cr_expect(has_kept_file(i, "00000000000000000012.log"), "broker %u", i);
 }
 
 /* Retention has deleted the tail, so the rewind truncates nothing. */
@@ -284,7 +278,7 @@ Test(mirrored_replicas, the_epoch_of_a_deleted_tail_does_not_survive_a_rewind)
     settle_for(2 * SETTLE_MS);
     expect_logs(20, 30, 3);
     for (uint32_t i = 0; i < BROKER_COUNT; i++)
-        cr_expect(!has_kept_file(i, "00000000000000000020-7.kept"), "broker %u", i);
+        cr_expect(!has_kept_file(i, "00000000000000000020.log"), "broker %u", i);
 }
 
 static bool has_rewound(void)
@@ -304,25 +298,6 @@ Test(mirrored_replicas, a_rewind_ends_when_each_replica_has_deleted_what_the_lea
     cr_expect(has_rewound());
     for (uint32_t i = 0; i < BROKER_COUNT; i++)
         cr_expect_eq(journal_start(replica(i)->journal), 20, "broker %u", i);
-}
-
-Test(mirrored_replicas, later_truncations_do_not_remove_the_tail_of_a_rewind)
-{
-    copy(0, 20, 3);
-    settle_for(SETTLE_MS);
-    alter(MIRROR_REWIND, 0);
-    alter(MIRROR_REWIND_TO, 12);
-    cluster_rig_run_ms(&rig, 2 * SETTLE_MS);
-    finish_rewind();
-    for (int64_t end = 12; end <= 12 + KEPT_FILES_MAX; end++) {
-        copy(end, end + 2, 5);
-        executor_apply(leader(), verdict_truncate(REASON_DIVERGED, end + 1, NO_PROOF));
-        cluster_rig_produce(&rig, 0);
-        (void)cluster_rig_await(&rig);
-        cluster_rig_run_ms(&rig, SETTLE_MS);
-    }
-    cr_expect(!has_kept_file(0, "00000000000000000013-5.kept"));
-    cr_expect(has_kept_file(0, "00000000000000000012-3.log.kept"));
 }
 
 /* Only broker 2 closes its segment, so only it compacts. It keeps the offsets 11, 19 and 20. */
@@ -414,7 +389,7 @@ Test(mirrored_replicas,
     alter(MIRROR_PROMOTE, 0);
     cluster_rig_run_ms(&rig, SETTLE_MS);
     expect_logs(0, 0, -1);
-    cr_expect(has_kept_file(0, "00000000000000000000-3.log.kept"));
+    cr_expect(has_kept_file(0, "00000000000000000000.log"));
 }
 
 /* The log is copied again with the same epochs and end, but without the offsets 0 to 9. Returns
@@ -437,7 +412,7 @@ static bool keeps_old_copy(void)
 Test(mirrored_replicas, a_replica_that_misses_a_new_copy_saves_its_log_and_replicates_again)
 {
     cr_expect(!keeps_old_copy());
-    cr_expect(has_kept_file(1, "00000000000000000000-3.log.kept"));
+    cr_expect(has_kept_file(1, "00000000000000000000.log"));
     const struct meta_topic *topic = meta_topic_by_id(leader()->host->image, rig.topic_id);
     cr_expect_eq(meta_mirror_log_of(topic, 0)->outdated.count, 0);
 }

@@ -1,9 +1,9 @@
-/* A replica is deleted only when its records are durable elsewhere. Otherwise it is set aside
- * (DESIGN 6.18). */
+/* A replica is deleted only when its records are durable elsewhere. Otherwise it goes to the
+ * quarantine (DESIGN 6.18). */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
-#include "broker/maintenance/aside_copies.h"
+#include "broker/quarantine/quarantine.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/quorum/quorum.h"
 #include "proto/kafka/kafka_errors.h"
@@ -11,7 +11,9 @@
 #include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/cluster/alter_partition_reassignments.h"
+#include "proto/msg/data/delete_records.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/world/sim_files.h"
 
 #define RECORDS 40
@@ -131,12 +133,28 @@ static uint64_t stored_logs(struct cluster_rig *r, int32_t id)
 
 static uint64_t copy_count(struct cluster_rig *r, int32_t id)
 {
-    uint64_t sum = 0, count, size_bytes;
-    for (uint32_t i = 0; i < r->cluster.options.shard_count; i++) {
-        aside_copies_count(broker(r, id)->broker.shards[i], &count, &size_bytes);
-        sum += count;
-    }
-    return sum;
+    return quarantine_totals(broker(r, id)->broker.shards[0]).last_copy_count;
+}
+
+static struct quarantined on_disk(struct cluster_rig *r, int32_t id)
+{
+    return quarantined_in(sim_node_fs(broker(r, id)->node), CLUSTER_LOG_DIR, ".log");
+}
+
+/* Adds an entry that is no last copy, with all records of the replica. */
+static void add_entry(struct cluster_rig *r, int32_t id, int32_t partition)
+{
+    struct fs *fs = sim_node_fs(broker(r, id)->node);
+    char dir[FS_PATH_MAX];
+    (void)snprintf(dir, sizeof dir, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-%d", partition);
+    struct new_entry e = {.dir = dir, .cause = {"of a test", false, -1}};
+    struct file *file = NULL;
+    uint64_t size = 0;
+    cr_assert_eq(fs->ops->open(fs, files_segment(dir, 0, ".log").text, FS_READ, &file), 0);
+    cr_assert_eq(fs->ops->size(fs, file, &size), 0);
+    cr_assert_eq(quarantine_copy(fs, &e, file, 0, size, 0), 0);
+    cr_assert_eq(quarantine_commit(fs, &e), 0);
+    fs->ops->close(fs, file);
 }
 
 /* ---- Power failures after a move ---- */
@@ -342,7 +360,7 @@ static int16_t choose_copy(struct cluster_rig *r, int32_t id, int32_t epoch, int
     return error;
 }
 
-Test(cluster_removal, a_copy_stays_for_its_time_across_restarts_and_clock_jumps)
+static uint64_t last_copies_after_time_and_a_full_disk(void)
 {
     struct cluster_rig r;
     open_emptied(&r);
@@ -350,11 +368,139 @@ Test(cluster_removal, a_copy_stays_for_its_time_across_restarts_and_clock_jumps)
     sim_node_wall_jump(broker(&r, 1)->node, 30 * 86400000LL);
     cluster_rig_run_ms(&r, RETENTION_MS * 2 / 3);
     restart(&r, 1);
-    cr_expect_eq(copy_count(&r, 1), PARTITIONS);
-    cr_expect_eq(stored_logs(&r, 1), PARTITIONS);
     cluster_rig_run_ms(&r, RETENTION_MS * 2 / 3);
-    cr_expect_eq(copy_count(&r, 1), 0);
+    sim_disk_limit(broker(&r, 1)->node, sim_disk_used(broker(&r, 1)->node) + 10000);
+    cluster_rig_run_ms(&r, 12000);
+    uint64_t count = stored_logs(&r, 1);
+    cr_expect_eq(copy_count(&r, 1), count);
+    cluster_rig_close(&r);
+    return count;
+}
+
+Test(cluster_removal, a_last_copy_stays_past_its_time_and_on_a_full_disk)
+{
+    cr_expect_eq(last_copies_after_time_and_a_full_disk(), PARTITIONS);
+}
+
+Test(cluster_removal, a_last_copy_that_expires_is_noticed)
+{
+    canary_active = CANARY_last_copy_expires;
+    cr_expect_eq(last_copies_after_time_and_a_full_disk(), 0);
+}
+
+Test(cluster_removal, another_entry_expires_by_the_time_of_short_runs_and_not_by_the_clock)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2));
+    add_entry(&r, 2, 0);
+    sim_node_wall_jump(broker(&r, 2)->node, 30 * 86400000LL);
+    uint64_t began_ms = cluster_rig_now_ms(&r);
+    while (on_disk(&r, 2).entry_count > 0 && cluster_rig_now_ms(&r) - began_ms < 3 * RETENTION_MS) {
+        cr_assert_eq(copy_count(&r, 2), 0);
+        restart(&r, 2);
+        cluster_rig_run_ms(&r, 2000);
+    }
+    cr_expect_eq(on_disk(&r, 2).entry_count, 0);
+    cr_expect_geq(cluster_rig_now_ms(&r) - began_ms, RETENTION_MS);
+    cr_expect(!sim_files_exist(broker(&r, 2)->node, CLUSTER_LOG_DIR "/" QUARANTINE_DIR));
+    cluster_rig_close(&r);
+}
+
+Test(cluster_removal, an_entry_becomes_a_last_copy_when_an_empty_log_is_elected)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2));
+    add_entry(&r, 1, 0);
+    move(&r, IDS(2));
+    cluster_rig_run_ms(&r, 8000);
+    cr_assert(on_disk(&r, 1).entry_count == 1 && copy_count(&r, 1) == 0);
+    replace_disk(&r, 2);
+    cluster_rig_run_ms(&r, 2 * RETENTION_MS);
+    cr_expect_eq(copy_count(&r, 1), 1);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_removal, an_entry_without_a_readable_label_is_a_last_copy)
+{
+    struct cluster_rig r;
+    struct file_list found = {0};
+    open_filled(&r, IDS(1, 2));
+    sim_node_kill(broker(&r, 2)->node);
+    add_entry(&r, 2, 0);
+    struct fs *fs = sim_node_fs(broker(&r, 2)->node);
+    const char *folder = CLUSTER_LOG_DIR "/" QUARANTINE_DIR;
+    cr_assert_eq(files_list(fs, folder, true, quarantined_any, &found), 0);
+    struct path entry = files_named(folder, found.items[0].name);
+    cr_assert_eq(sim_disk_flip(broker(&r, 2)->node, files_named(entry.text, LABEL_NAME).text, 9, 1),
+                 0);
+    start(&r, 2);
+    cr_expect_eq(copy_count(&r, 2), 1);
+    file_list_close(&found);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_removal, a_failover_and_a_move_make_no_entry)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2, 3));
+    cluster_rig_run_ms(&r, 1000);
+    for (int32_t id = 2; id <= 3; id++) sim_block(broker(&r, 1)->node, broker(&r, id)->node, true);
+    r.acks = 1;
+    cluster_rig_write(&r, 0);
+    sim_node_kill(broker(&r, 1)->node);
+    for (int32_t id = 2; id <= 3; id++) restart(&r, id);
+    sim_heal_all(r.cluster.sim);
+    cluster_rig_run_ms(&r, 15000);
+    start(&r, 1);
+    settle(&r);
+    cr_assert_eq(log_end(&r), RECORDS, "the last record is truncated");
+
+    send_move(&r, IDS(2, 3));
+    cluster_rig_run_ms(&r, 1500);
+    cr_assert_eq(stored_logs(&r, 1), PARTITIONS, "they wait for the sync of the others");
+    cr_expect_eq(on_disk(&r, 1).entry_count + copy_count(&r, 1), 0);
+    restart(&r, 1);
+    cluster_rig_run_ms(&r, 8000);
     cr_expect_eq(stored_logs(&r, 1), 0);
+    cr_expect(!sim_files_exist(broker(&r, 1)->node, CLUSTER_LOG_DIR "/" QUARANTINE_DIR));
+    cluster_rig_close(&r);
+}
+
+static void trim(struct cluster_rig *r, int64_t offset)
+{
+    struct delete_records_request_partition part = {.offset = offset};
+    struct delete_records_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                 .partitions = {&part, 1}};
+    cluster_rig_send(r, KAFKA_API_DELETE_RECORDS,
+                     &(struct delete_records_request){.topics = {&topic, 1}, .timeout_ms = 30000});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+Test(cluster_removal, a_trim_erases_the_records_of_an_entry_on_a_broker_that_was_away)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2, 3));
+    for (int32_t i = 0; i < PARTITIONS; i++) add_entry(&r, 3, i);
+    sim_node_kill(broker(&r, 3)->node);
+    cluster_rig_run_ms(&r, 5000);
+    trim(&r, RECORDS / 4);
+    start(&r, 3);
+    cr_expect_eq(on_disk(&r, 3).size_bytes / RECORD_BYTES, 2 * RECORDS - RECORDS / 4);
+    trim(&r, RECORDS);
+    cluster_rig_run_ms(&r, 3000);
+    cr_expect_eq(on_disk(&r, 3).entry_count, 1);
+    cr_expect_eq(on_disk(&r, 3).size_bytes / RECORD_BYTES, RECORDS);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_removal, a_trim_spares_the_records_of_another_history)
+{
+    struct cluster_rig r;
+    open_emptied(&r);
+    for (int32_t i = 0; i < 5; i++) cluster_rig_write(&r, 0);
+    trim(&r, 5);
+    cluster_rig_run_ms(&r, 3000);
+    cr_expect_eq(on_disk(&r, 1).size_bytes / RECORD_BYTES, PARTITIONS * RECORDS);
     cluster_rig_close(&r);
 }
 
@@ -367,17 +513,39 @@ Test(cluster_removal, a_removal_that_ignores_the_election_is_noticed)
     cluster_rig_close(&r);
 }
 
-Test(cluster_removal, copies_give_way_only_on_a_full_disk_and_only_as_far_as_needed)
+Test(cluster_removal, entries_give_way_only_on_a_full_disk_and_only_as_far_as_needed)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2));
+    struct sim_node *node = broker(&r, 1)->node;
+    broker(&r, 1)->broker.options.aside_max_percentage = 30;
+    for (int32_t i = 0; i < PARTITIONS; i++) add_entry(&r, 1, i);
+    sim_disk_limit(node, sim_disk_used(node) * 5 / 4);
+    cluster_rig_run_ms(&r, 8000);
+    cr_expect_eq(on_disk(&r, 1).entry_count, PARTITIONS);
+    sim_disk_limit(node, sim_disk_used(node) + 10000);
+    cluster_rig_run_ms(&r, 12000);
+    cr_expect_eq(on_disk(&r, 1).entry_count, 1);
+    cluster_rig_close(&r);
+}
+
+static void delete_topic(struct cluster_rig *r)
+{
+    struct delete_topics_request_topic topic = {.topic_id = r->topic_id};
+    cluster_rig_send(r, KAFKA_API_DELETE_TOPICS,
+                     &(struct delete_topics_request){.topics = {&topic, 1}, .timeout_ms = 10000});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+}
+
+Test(cluster_removal, copies_are_removed_with_a_topic_that_was_deleted_while_their_broker_was_away)
 {
     struct cluster_rig r;
     open_emptied(&r);
-    struct sim_node *node = broker(&r, 1)->node;
-    sim_disk_limit(node, sim_disk_used(node) * 5 / 4);
-    cluster_rig_run_ms(&r, 8000);
-    cr_expect_eq(stored_logs(&r, 1), PARTITIONS);
-    sim_disk_limit(node, sim_disk_used(node) + 10000);
-    cluster_rig_run_ms(&r, 12000);
-    cr_expect_eq(stored_logs(&r, 1), 1);
+    sim_node_kill(broker(&r, 1)->node);
+    delete_topic(&r);
+    cluster_rig_run_ms(&r, 70000);
+    start(&r, 1);
+    cr_expect_eq(stored_logs(&r, 1), 0);
     cluster_rig_close(&r);
 }
 
@@ -385,11 +553,7 @@ Test(cluster_removal, copies_are_removed_with_their_topic)
 {
     struct cluster_rig r;
     open_emptied(&r);
-    broker(&r, 1)->broker.options.aside_retention_ms = 100 * RETENTION_MS;
-    struct delete_topics_request_topic topic = {.topic_id = r.topic_id};
-    cluster_rig_send(&r, KAFKA_API_DELETE_TOPICS,
-                     &(struct delete_topics_request){.topics = {&topic, 1}, .timeout_ms = 10000});
-    cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+    delete_topic(&r);
     cluster_rig_run_ms(&r, 5000);
     cr_expect_eq(stored_logs(&r, 1), PARTITIONS);
     cluster_rig_run_ms(&r, 65000);

@@ -11,6 +11,7 @@
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
 #include "tests/sim/world/sim_watch.h"
@@ -606,14 +607,9 @@ static void write_without_the_store(void)
     cr_assert_eq(first()->replica.isr.count, 2);
 }
 
-static void note_kept(void *bytes, const struct fs_entry *entry)
-{
-    if (strstr(entry->name, ".log.kept") != NULL) *(uint64_t *)bytes += entry->size_bytes;
-}
-
 static void expect_kept_by_next_leader(int64_t from)
 {
-    uint64_t log_bytes = journal_bytes_between(first()->journal, from, 35), kept_bytes = 0;
+    uint64_t log_bytes = journal_bytes_between(first()->journal, from, 35);
     r->cluster.s3.outage = OUTAGE_NONE;
     struct sim *sim = r->cluster.sim;
     cr_assert(sim_run_while_not(sim, is_adopted, NULL, sim_now_us(sim) + OWNER_WAIT_MS * 2000ull));
@@ -625,9 +621,7 @@ static void expect_kept_by_next_leader(int64_t from)
 
     cr_assert(partition_leads(first()) && journal_assigned(first()->journal) == 50);
     struct fs *fs = sim_node_fs(r->cluster.brokers[r->leader].node);
-    const char *dir = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
-    cr_assert_eq(fs->ops->list(fs, dir, note_kept, &kept_bytes), 0);
-    cr_expect_geq(kept_bytes, log_bytes);
+    cr_expect_geq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").size_bytes, log_bytes);
 }
 
 Test(older_metadata, the_next_leader_keeps_the_records_that_an_adoption_replaces)
@@ -692,11 +686,8 @@ static void expect_kept_despite_start(int64_t start, uint32_t count)
     recover_from_backup();
 
     for (r->leader = 0; r->leader < 2; r->leader++) {
-        uint64_t kept_bytes = 0;
         struct fs *fs = sim_node_fs(r->cluster.brokers[r->leader].node);
-        const char *dir = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
-        cr_assert_eq(fs->ops->list(fs, dir, note_kept, &kept_bytes), 0);
-        cr_expect_geq(kept_bytes, log_bytes);
+        cr_expect_geq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").size_bytes, log_bytes);
         cr_expect(journal_start(first()->journal) == start && first()->replica.isr.count == 2);
     }
 }

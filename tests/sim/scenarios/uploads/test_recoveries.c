@@ -12,6 +12,7 @@
 #include "proto/msg/admin/create_partitions.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "proto/msg/mirror/alter_mirror.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
 #define ENABLE "remote.storage.enable=true"
@@ -118,18 +119,10 @@ static void open_behind_the_bucket(uint32_t broker_count)
     writer_close(&bytes);
 }
 
-static void note_kept(void *count, const struct fs_entry *entry)
-{
-    *(uint32_t *)count += strstr(entry->name, ".kept") != NULL;
-}
-
 static uint32_t count_kept(uint32_t broker)
 {
-    uint32_t count = 0;
     struct fs *fs = sim_node_fs(r->cluster.brokers[broker].node);
-    const char *dir = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
-    cr_assert_eq(fs->ops->list(fs, dir, note_kept, &count), 0);
-    return count;
+    return quarantined_in(fs, CLUSTER_LOG_DIR, ".log").file_count;
 }
 
 Test(recoveries, a_newer_manifest_is_adopted_before_the_first_write_also_by_the_next_leader)

@@ -10,6 +10,7 @@
 #include "proto/meta/meta_history.h"
 #include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
+#include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 #include "tests/sim/world/sim_files.h"
 
@@ -103,11 +104,6 @@ Test(upload_checks, a_replica_that_trusts_the_manifest_loses_the_records)
     cr_expect_eq(tier_verify_missing(first())->end, 30);
 }
 
-static void count_kept(void *count, const struct fs_entry *entry)
-{
-    *(uint32_t *)count += strstr(entry->name, ".log.kept") != NULL;
-}
-
 /* The follower has six segments, and the leader's log starts above them. */
 static void leave_follower_behind(void)
 {
@@ -126,11 +122,8 @@ static uint32_t count_kept_after_return(void)
     cluster_rig_run_ms(r, 15000);
     cr_assert_eq(first()->replica.isr.count, 2);
 
-    uint32_t count = 0;
     struct fs *fs = sim_node_fs(r->cluster.brokers[1].node);
-    const char *dir = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0";
-    cr_assert_eq(fs->ops->list(fs, dir, count_kept, &count), 0);
-    return count;
+    return quarantined_in(fs, CLUSTER_LOG_DIR, ".log").file_count;
 }
 
 Test(upload_checks, a_follower_that_begins_again_saves_its_segments_from_a_missing_object_on)
@@ -201,15 +194,10 @@ Test(upload_checks, a_follower_that_begins_again_saves_nothing_while_its_checks_
     s3->faults.delay_max_ms = 1900;
     cluster_start(&r->cluster.brokers[1]);
     cluster_rig_run_ms(r, 120000);
-    uint32_t count = 0;
     struct fs *fs = sim_node_fs(r->cluster.brokers[1].node);
-    for (int32_t i = 0; i < PARTITIONS; i++) {
-        char dir[FS_PATH_MAX];
-        (void)snprintf(dir, sizeof dir, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-%d", i);
+    for (int32_t i = 0; i < PARTITIONS; i++)
         cr_assert_eq(cluster_rig_partition(r, i)->replica.isr.count, 2);
-        cr_assert_eq(fs->ops->list(fs, dir, count_kept, &count), 0);
-    }
-    cr_expect_eq(count, 0);
+    cr_expect_eq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").entry_count, 0);
 }
 
 /* Broker 0 has 15 records. Broker 1 is elected without them, and uploads 40 others. */

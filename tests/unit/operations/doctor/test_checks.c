@@ -138,8 +138,6 @@ static char *examine(const char *changes, char **dump)
 #define HOST NODE_2 "node/host/"
 #define DISK NODE_2 "node/directories/0/"
 #define VOTERS "cluster/quorum/current_voters/"
-#define TWO_INTERNAL "{'topic': '__consumer_offsets'}, {'topic': '__transaction_state'},"
-#define TEN_INTERNAL TWO_INTERNAL TWO_INTERNAL TWO_INTERNAL TWO_INTERNAL TWO_INTERNAL
 #define P0 "topics/partitions/0/"
 #define INTER(node, address) "nodes/" #node "/inter_broker={'address': '" address "'};"
 #define INTERS INTER(0, "i1:1") INTER(1, "i2:1") INTER(2, "i3:1")
@@ -325,8 +323,11 @@ static const struct {
     {"groups={'not_ready': [{'group': 'g', 'cause': 'no topic'}]}", "group-not-ready", "no topic"},
     {"replicas={'corrupt': [{'topic': 't', 'broker': 2}]}", "corrupt-replica", "broker 2"},
     {"replicas={'holes': [{'topic': 't', 'last_offset': 9}]}", "corrupt-replica", "0 to 9"},
-    {"replicas={'copies': [{'topic': 't', 'broker': 2, 'end': 9}]}", "set-aside", "offsets 0 to 8"},
-    {"replicas={'kept': [{'topic': 't', 'file_count': 2}]}", "", "records in 2 files"},
+    {"replicas={'copies': [{'topic': 't', 'broker': 2, 'end': 9, 'is_last_copy': true}]}",
+     "set-aside", "offsets 0 to 8"},
+    {"replicas={'copies': [{'entry': '2-e', 'is_last_copy': true, 'is_disk_full': true}]}",
+     "set-aside", "although its disk is full"},
+    {"replicas={'copies': [{'topic': 't', 'is_last_copy': false}]}", "", "quarantine that expire"},
     {"replicas={'losses': [{'topic': 't', 'from_offset': 7}, {'topic': 'u'}]}",
      "possible-loss", "may be lost: t-0 from offset 7 on, u-0 from offset 0 on"},
     {"replicas={'losses': [{'topic': 't'}, {'topic': 'u'}]}",
@@ -337,7 +338,6 @@ static const struct {
      "lost-records", "are lost: t-0 at offsets 7 to 8"},
     {"replicas={'losses': [{'topic': 't', 'is_certain': true}]}",
      "lost-records", "accept-loss t-0`"},
-    {"replicas={'kept': [" TEN_INTERNAL "{'topic': 'mine'}]}", "", "mine-0"},
     {"mismatch={'brokers': [1,2], 'advice': 'Run:', 'commands': ['a', 'b']}",
      "metadata-mismatch", "Run: a && b"},
     {TIERS UPLOAD "fault='use `jackdaw restore x`'", "uploads", "The uploads of t continue"},

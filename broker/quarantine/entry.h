@@ -1,0 +1,74 @@
+/* entry.h -- finds, describes, trims and removes the entries of one log directory.
+ *
+ * A directory can be two entries: its segments, and its old files (journal/format/quarantine.h).
+ * Every function blocks, and runs in a job of the log directory's background lane. This module
+ * does not know the metadata.
+ */
+#ifndef BROKER_QUARANTINE_ENTRY_H
+#define BROKER_QUARANTINE_ENTRY_H
+
+#include "journal/format/quarantine.h"
+
+#define ENTRY_NAME_SIZE (sizeof QUARANTINE_DIR + 256)
+
+struct quarantine_entry {
+    uint32_t dir;               /* The index in log.dirs. */
+    char name[ENTRY_NAME_SIZE]; /* Of its directory, relative to the log directory. */
+    bool is_old_files;
+    struct label label;
+    bool is_stored; /* The disk has that label, except for its age. */
+    bool is_gone;
+    /* Owned by quarantine.c. */
+    uint64_t found_ms;
+    uint64_t counted_ms; /* label.age_ms is that of this time. */
+    int64_t stored_age_ms;
+    int64_t expires_in_ms; /* -1: no time is running. */
+    int64_t trim;
+    const char *removal; /* Why it is to be removed; NULL: it stays. Static. */
+    bool is_announced;
+    int rc; /* Of the last attempt to change it. */
+};
+
+/* A zeroed struct is empty. */
+struct quarantine_entries {
+    struct quarantine_entry *items;
+    uint32_t count;
+    uint32_t capacity;
+};
+
+enum entry_search {
+    SEARCH_FOLDER,
+    SEARCH_STRAYS,   /* Also the strays in the log directory, */
+    SEARCH_REPLICAS, /* and the old files in each other directory. */
+};
+
+/* Adds the entries that `all` lacks, and marks those that are gone. Removes the folder if it is
+ * empty. After an error, the list may be incomplete. */
+MUST_USE int quarantine_entries_refresh(struct fs *fs, const char *log_dir, uint32_t dir,
+                                        enum entry_search search, struct quarantine_entries *all);
+void quarantine_entries_add(struct quarantine_entries *all, const struct quarantine_entry *e);
+int quarantine_entries_compare(const void *a, const void *b); /* The order of that list. */
+
+/* Sets the size, the offsets and the last epoch to those of the segments in a directory. */
+MUST_USE int quarantine_entry_measure(struct fs *fs, const char *path, struct label *l);
+
+MUST_USE int quarantine_entry_store(struct fs *fs, const char *log_dir, struct quarantine_entry *e);
+/* Erases the batches that end at or below the offset. What follows a corrupt batch stays. */
+MUST_USE int quarantine_entry_trim(struct fs *fs, const char *log_dir, struct quarantine_entry *e,
+                                   int64_t offset);
+MUST_USE int quarantine_entry_remove(struct fs *fs, const char *log_dir,
+                                     struct quarantine_entry *e);
+
+/* A part of one of the entry's files, which are in the order of their names. */
+struct entry_chunk {
+    uint32_t file;
+    uint64_t position;
+    uint8_t *bytes;
+    size_t size; /* The capacity, and then the result. */
+    uint32_t file_count;
+    uint64_t file_bytes;
+};
+MUST_USE int quarantine_entry_read(struct fs *fs, const char *log_dir,
+                                   const struct quarantine_entry *e, struct entry_chunk *chunk);
+
+#endif

@@ -1,0 +1,148 @@
+#include "broker/quarantine/rules.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/partition/replica/verdict.h"
+#include "common/base/canary.h"
+#include "proto/meta/meta_history.h"
+#include "proto/meta/trim.h"
+
+#define STORE_AGE_MIN_MS 1000
+#define STORE_AGE_MAX_MS (10 * 60 * 1000)
+
+/* A recovery of the quorum may have given up the topic, or a decision that restored it. */
+static bool is_recovered_since(const struct meta_image *image, uint64_t index)
+{
+    const struct meta_term *recovery = meta_last_recovery(image);
+    return recovery != NULL && index < recovery->first_index;
+}
+
+/* That the metadata lack a topic is no proof. They must have had it, or have deleted it. */
+static bool is_deleted(const struct rules *r, const struct label *l)
+{
+    for (uint32_t i = 0; i < r->deletions->count && i < RULES_DELETIONS_MAX; i++) {
+        const struct deletion *d = &r->deletions->items[i];
+        if (uuid_equal(d->topic_id, l->topic_id) && !is_recovered_since(r->image, d->index))
+            return true;
+    }
+    struct meta_position seen = {.index = (uint64_t)l->seen_index,
+                                 .term = (uint64_t)l->seen_term,
+                                 .term_id = (uint64_t)l->seen_term_id};
+    return seen.index > 0 && meta_relation_to(r->image, &seen) == META_CONTAINS &&
+           !is_recovered_since(r->image, seen.index);
+}
+
+static void note_topic(const struct rules *r, struct quarantine_entry *e,
+                       const struct meta_topic *t)
+{
+    struct label *l = &e->label;
+    struct meta_position seen = meta_position_of(r->image);
+    if (l->seen_index == 0 || is_recovered_since(r->image, (uint64_t)l->seen_index))
+        e->is_stored = false;
+    l->seen_index = (int64_t)seen.index;
+    l->seen_term = (int64_t)seen.term;
+    l->seen_term_id = (int64_t)seen.term_id;
+    /* The name of a directory may have only a part of it. */
+    (void)snprintf(l->topic, sizeof l->topic, "%s", t->name);
+}
+
+static void become_last_copy(struct quarantine_entry *e)
+{
+    e->is_stored &= e->label.is_last_copy;
+    e->label.is_last_copy = true;
+}
+
+static int32_t epoch_of(const struct label *l)
+{
+    int64_t epoch = l->last_epoch > l->log_epoch ? l->last_epoch : l->log_epoch;
+    return epoch > 0 ? (int32_t)epoch : 0;
+}
+
+static void review_log(struct quarantine_entry *e, const struct meta_partition *p)
+{
+    const struct label *l = &e->label;
+    int64_t end = l->is_corrupt ? INT64_MAX : l->end_offset;
+    if (verdict_doubt(p, &l->histories, epoch_of(l), end) != NULL) become_last_copy(e);
+}
+
+static int64_t find_trim(const struct label *l, const struct meta_partition *p)
+{
+    struct histories histories = meta_log_histories(p, &l->histories, epoch_of(l));
+    return trim_of(p, &histories);
+}
+
+static void review(const struct rules *r, struct quarantine_entry *e)
+{
+    struct label *l = &e->label;
+    if (e->found_ms == 0) e->found_ms = e->counted_ms = r->now_ms;
+    l->age_ms += (int64_t)(r->now_ms - e->counted_ms);
+    e->counted_ms = r->now_ms;
+    e->expires_in_ms = -1;
+    e->trim = 0;
+    e->removal = l->size_bytes == 0 ? "it has no records" : NULL;
+
+    /* An earlier release has removed the topic ID together with the segments. */
+    bool has_id = !uuid_is_zero(l->topic_id);
+    const struct meta_topic *t = has_id ? meta_topic_by_id(r->image, l->topic_id)
+                                        : meta_topic_by_name(r->image, slice_of_text(l->topic));
+    if (t == NULL && has_id && meta_deleted_find(r->image, l->topic_id) != NULL) return;
+    if (t == NULL && has_id && is_deleted(r, l)) {
+        e->removal = "its topic is deleted";
+        return;
+    }
+    const struct meta_partition *p =
+        t != NULL && l->partition < t->partition_count ? &t->partitions[l->partition] : NULL;
+    if (p == NULL && (has_id || !e->is_old_files)) become_last_copy(e);
+    if (p != NULL) review_log(e, p);
+    if (r->is_image_doubted) return;
+
+    if (p != NULL && has_id) {
+        note_topic(r, e, t);
+        if (l->histories.count == 0 && epoch_of(l) <= p->leader_epoch)
+            l->histories = meta_log_histories(p, NULL, epoch_of(l));
+        e->trim = find_trim(l, p);
+    }
+    if (l->is_last_copy && !CANARY(last_copy_expires)) return;
+    if (p != NULL && p->leader == META_NOBODY) return;
+
+    uint64_t age_ms = (uint64_t)l->age_ms;
+    e->expires_in_ms = age_ms < r->retention_ms ? (int64_t)(r->retention_ms - age_ms) : 0;
+    if (e->expires_in_ms == 0) e->removal = "it is older than log.set.aside.retention.ms";
+}
+
+static struct quarantine_entry *find_oldest(struct quarantine_entries *all)
+{
+    struct quarantine_entry *oldest = NULL;
+    for (uint32_t i = 0; i < all->count; i++) {
+        struct quarantine_entry *e = &all->items[i];
+        if (e->removal != NULL || e->expires_in_ms < 0) continue;
+        if (oldest == NULL || e->label.age_ms > oldest->label.age_ms) oldest = e;
+    }
+    return oldest;
+}
+
+void rules_apply(const struct rules *r, struct quarantine_entries *all)
+{
+    uint64_t size_bytes = 0;
+    for (uint32_t i = 0; i < all->count; i++) {
+        struct quarantine_entry *e = &all->items[i];
+        review(r, e);
+        if (e->removal == NULL && e->label.size_bytes > 0)
+            size_bytes += (uint64_t)e->label.size_bytes;
+    }
+    struct quarantine_entry *e;
+    while (size_bytes > r->budget_bytes && (e = find_oldest(all)) != NULL) {
+        e->removal = "the disk is full, and the quarantine exceeds log.set.aside.max.percentage";
+        size_bytes -= (uint64_t)e->label.size_bytes;
+    }
+}
+
+/* The interval grows with the run, so that each run adds at least 4/5 of its time to the age. */
+bool rules_want_store(const struct quarantine_entry *e)
+{
+    int64_t step_ms = (int64_t)(e->counted_ms - e->found_ms) / 5;
+    if (step_ms < STORE_AGE_MIN_MS) step_ms = STORE_AGE_MIN_MS;
+    if (step_ms > STORE_AGE_MAX_MS) step_ms = STORE_AGE_MAX_MS;
+    return !e->is_stored || e->label.age_ms - e->stored_age_ms >= step_ms;
+}

@@ -1,0 +1,39 @@
+/* rules.h -- what the metadata and the settings mean for an entry (DESIGN 6.18). Pure.
+ *
+ *   (1) An entry that may be the last copy stays so, and is removed only on request.
+ *   (2) Nothing expires while its partition has no leader.
+ *   (3) A deletion reaches only entries of its topic ID, and a trim only those of its history.
+ */
+#ifndef BROKER_QUARANTINE_RULES_H
+#define BROKER_QUARANTINE_RULES_H
+
+#include "broker/quarantine/entry.h"
+#include "proto/meta/meta.h"
+
+#define RULES_DELETIONS_MAX 256
+
+/* The latest final deletions that this broker has applied. A zeroed struct has none. */
+struct deletions {
+    uint32_t count; /* Of all; the array is a ring. */
+    struct deletion {
+        struct uuid topic_id;
+        uint64_t index;
+    } items[RULES_DELETIONS_MAX];
+};
+
+struct rules {
+    const struct meta_image *image;
+    const struct deletions *deletions;
+    bool is_image_doubted; /* The metadata may be older than the logs. */
+    uint64_t now_ms;
+    uint64_t retention_ms;
+    uint64_t budget_bytes; /* For all entries of the log directory. */
+};
+
+/* Updates the labels, and sets `trim`, `removal` and `expires_in_ms`. */
+void rules_apply(const struct rules *r, struct quarantine_entries *all);
+
+/* Returns whether the label should be written now. */
+bool rules_want_store(const struct quarantine_entry *e);
+
+#endif
