@@ -79,7 +79,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'partition/state/checkpoint_state.c', 'partition/storage/config.c', 'partition/steps/corruption.c',
   'partition/storage/directory.c', 'partition/write/early_batches.c', 'partition/read/fetch.c', 'partition/write/follow.c', 'partition/steps/idle_sessions.c', 'partition/steps/followers.c', 'partition/read/loans.c',
   'partition/storage/executor.c',
-  'partition/storage/recorded_history.c',
+  'partition/storage/recorded_history.c', 'log_dirs/recorded_history_file.c',
   'partition/read/lag.c', 'partition/read/lookups.c', 'partition/storage/loss.c', 'partition/storage/mover.c', 'partition/partition.c',
   'partition/storage/holes.c', 'partition/storage/unused_journals.c',
   'partition/read/batch_reader.c', 'partition/read/nearest.c', 'partition/read/position.c', 'partition/write/mirror_roles.c', 'partition/write/mirrored.c', 'partition/write/produce.c', 'partition/write/producer_lookup.c', 'partition/steps/proposal.c', 'partition/steps/recorder.c',

@@ -407,7 +407,10 @@ static void on_job(struct shard *s, struct job *job)
         struct partition_key key = recorded_history_key_of(job);
         struct partition *p = shard_partition(s, key.topic_id, key.partition);
         note_change(s);
-        if (recorded_history_on_job(p, job)) partition_maybe_assign(p);
+        bool has_failed = job->rc == -ERR_IO, is_awaited = recorded_history_on_job(p, job);
+        if (is_awaited && has_failed)
+            host_fail_dir(&s->host, p->dir, "an I/O error in the write of " HISTORY_FILE);
+        if (is_awaited) partition_maybe_assign(p);
     } else if (job->link.kind == PARTITION_JOB_SYNC) {
         note_change(s);
         partitions_on_sync(&s->host, job);

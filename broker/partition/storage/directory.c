@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/partition/storage/recorded_history.h"
+#include "broker/log_dirs/recorded_history_file.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "common/text/text.h"

@@ -1,9 +1,7 @@
 #include "broker/partition/storage/recorded_history.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/ticks.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/directory.h"
@@ -11,7 +9,6 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
-#include "journal/format/files.h"
 #include "proto/meta/meta_history.h"
 
 #define RETRY_MS 1000
@@ -28,28 +25,6 @@ struct recorded_history {
     const struct history_job *job; /* In flight, or NULL. It outlives the partition. */
     uint64_t retry_at_ms;          /* After a failed write; otherwise 0. */
 };
-
-int recorded_history_read(struct fs *fs, const char *dir, struct histories *out)
-{
-    uint8_t *bytes = NULL;
-    size_t size = 0;
-    *out = (struct histories){0};
-    int rc = fs_read_file(fs, files_named(dir, HISTORY_FILE).text, HISTORY_TEXT_MAX, &bytes, &size);
-    if (rc == 0) rc = history_parse(slice_of(bytes, size), out);
-    free(bytes);
-    return rc == -ERR_ABSENT || rc == -ERR_MALFORMED || rc == -ERR_LIMIT ? 0 : rc;
-}
-
-int recorded_history_write(struct fs *fs, const char *dir, const struct histories *h)
-{
-    CHECK(h->count > 0);
-
-    char text[HISTORY_TEXT_MAX];
-    size_t size = history_format(h, text);
-    /* A truncation syncs the segment that it shortens, but not the removal of the later ones. */
-    int rc = fs->ops->sync_dir(fs, dir);
-    return rc != 0 ? rc : fs_replace_file(fs, files_named(dir, HISTORY_FILE).text, text, size);
-}
 
 const struct histories *recorded_history_of(const struct partition *p)
 {
@@ -107,14 +82,9 @@ struct partition_key recorded_history_key_of(const struct job *job)
 
 static void on_failure(struct partition *p, const struct history_job *x)
 {
-    char why[DIR_WHY_SIZE];
-    (void)snprintf(why, sizeof why, "%.900s/" HISTORY_FILE " cannot be written: %s", x->dir,
-                   err_text(x->job.rc));
-    if (x->job.rc == -ERR_IO) {
-        host_fail_dir(p->host, p->dir, why);
-    } else if (p->history->retry_at_ms == 0) {
-        log_burst(p->host->env, LOG_WARN, "%s-%d: %s; trying again later", p->topic,
-                  p->key.partition, why);
+    if (p->history->retry_at_ms == 0) {
+        log_burst(p->host->env, LOG_WARN, "%s-%d: cannot write " HISTORY_FILE ": %s", p->topic,
+                  p->key.partition, err_text(x->job.rc));
     }
     p->history->retry_at_ms = env_now_ms(p->host->env) + RETRY_MS;
     ticks_add(p);

@@ -13,6 +13,7 @@
 #ifndef BROKER_PARTITION_STORAGE_RECORDED_HISTORY_H
 #define BROKER_PARTITION_STORAGE_RECORDED_HISTORY_H
 
+#include "broker/log_dirs/recorded_history_file.h"
 #include "broker/partition/state/types.h"
 
 #define PARTITION_JOB_HISTORY 0x50060000u
@@ -38,9 +39,5 @@ void recorded_history_on_read(struct partition *p, const struct histories *recor
 struct partition_key recorded_history_key_of(const struct job *job);
 /* Frees the job. `p` is the partition with its key, or NULL. Returns whether it waited for it. */
 bool recorded_history_on_job(struct partition *p, struct job *job);
-
-/* For jobs. A directory without a valid file has an empty list. */
-MUST_USE int recorded_history_read(struct fs *fs, const char *dir, struct histories *out);
-MUST_USE int recorded_history_write(struct fs *fs, const char *dir, const struct histories *h);
 
 #endif
