@@ -80,61 +80,34 @@ async function loadDamage() {
   if (session.login !== "none" && replicas.some(p => !partitionsByKey.has(p.key))) {
     problems.push(new Failure("you need Describe on all topics", { isDenied: true }));
   }
-  return {corrupt : replicas.filter(p => p.is_corrupt && partitionsByKey.has(p.key)), lastCopies, problems};
+  return { corrupt: replicas.filter(p => p.is_corrupt && partitionsByKey.has(p.key)), lastCopies, problems };
 }
 
-function corruptFinding(corrupt)
-{
-    return corrupt.length > 0 && [
-        "bad",
-        `${plural(corrupt.length, "replica", "has", "have")} a corrupt batch: ${
-            some(distinct(corrupt.map(p => p.key)))}`,
-        [ "topics", corrupt[0].topic ]
-    ];
+function corruptFinding(corrupt) {
+  return corrupt.length > 0 && ["bad",
+    `${plural(corrupt.length, "replica", "has", "have")} a corrupt batch: ${some(distinct(corrupt.map(p => p.key)))}`, ["topics", corrupt[0].topic]];
 }
 
 // The losses that nobody has accepted, those of the users' topics first.
-async function loadLosses()
-{
-    const losses = [];
-    let cursor = null;
-    do {
-        const response = await askAnyBroker("DescribeTopicPartitions", {
-            topics : [],
-            ...cursor &&
-                {
-                    cursor
-                }
-        });
-        losses.push(...response.topics.flatMap(
-            t =>
-                t.partitions.flatMap(p => (p.losses ?? [])
-                                              .filter(loss => !loss.is_accepted)
-                                              .map(loss => ({
-                                                       ...loss,
-                                                       topic : t.name,
-                                                       isInternal : t.is_internal,
-                                                       key : partitionKey(t.name, p.partition_index)
-                                                   })))));
-        cursor = response.next_cursor;
-    } while (cursor);
-    return losses.sort((a, b) => a.isInternal - b.isInternal);
+async function loadLosses() {
+  const losses = [];
+  let cursor = null;
+  do {
+    const response = await askAnyBroker("DescribeTopicPartitions", { topics: [], ...cursor && { cursor } });
+    losses.push(...response.topics.flatMap(t => t.partitions.flatMap(p => (p.losses ?? []).filter(loss => !loss.is_accepted)
+      .map(loss => ({ ...loss, topic: t.name, isInternal: t.is_internal, key: partitionKey(t.name, p.partition_index) })))));
+    cursor = response.next_cursor;
+  } while (cursor);
+  return losses.sort((a, b) => a.isInternal - b.isInternal);
 }
 
-function lossFindings(losses)
-{
-    const offsets = ({from_offset : from, end_offset : end}) =>
-        end < 0 ? `from offset ${from} on`
-        : end - from === 1 ? `at offset ${from}`
-                           : `at offsets ${from} to ${end - 1}`;
-    return [...groupBy(losses, loss => `${loss.is_certain} ${loss.cause}`).values() ].map(
-        list => [list[0].is_certain ? "bad" : "warn",
-                 `Committed records ${list[0].is_certain ? "are" : "may be"} lost: ${
-                     some(list.map(loss => `${loss.key} ${offsets(loss)}`))}. ` +
-                     `Cause, ${duration(now() - greatest(list, loss => loss.wall_ms))} ago: ${
-                         list[0].cause}. ` +
-                     "Review and accept the loss with jackdaw partitions accept-loss --all",
-                 [ "topics", list[0].topic ]]);
+function lossFindings(losses) {
+  const offsets = ({ from_offset: from, end_offset: end }) =>
+    end < 0 ? `from offset ${from} on` : end - from === 1 ? `at offset ${from}` : `at offsets ${from} to ${end - 1}`;
+  return [...groupBy(losses, loss => `${loss.is_certain} ${loss.cause}`).values()].map(list => [list[0].is_certain ? "bad" : "warn",
+    `Committed records ${list[0].is_certain ? "are" : "may be"} lost: ${some(list.map(loss => `${loss.key} ${offsets(loss)}`))}. ` +
+    `Cause, ${duration(now() - greatest(list, loss => loss.wall_ms))} ago: ${list[0].cause}. ` +
+    "Review and accept the loss with jackdaw partitions accept-loss --all", ["topics", list[0].topic]]);
 }
 
 function quarantineFinding(entries) {
@@ -163,32 +136,20 @@ function certificateFinding(certificates) {
 function useHealth(mayDescribeCluster) {
   const slow = { everyMs: 30000, followsMetadata: true };
   const groups = useGroups(5000), transactions = use("transactions", loadTransactions, { everyMs: 10000, coversAll: true });
-  const losses = use("losses", loadLosses, {...slow, coversAll : true});
-  const [damage, certificates] = !mayDescribeCluster ? [] : [
-      use("damage", loadDamage, {...slow, coversAll : true}),
-      use("certificates", loadCertificates, {everyMs : 60000})
-  ];
+  const losses = use("losses", loadLosses, { ...slow, coversAll: true });
+  const [damage, certificates] = !mayDescribeCluster ? [] : [use("damage", loadDamage, { ...slow, coversAll: true }),
+    use("certificates", loadCertificates, { everyMs: 60000 })];
   const stores = mayDescribeCluster ? useStores() : undefined;
   const mirrors = mayDescribeCluster && currentCluster().topics.some(mayBeMirrored) ? useMirrors(5000) : undefined;
-  const parts = [
-      [ "groups", groups ], [ "transactions", transactions ], [ "replicas", damage ],
-      [ "lost records", losses ], [ "certificates", certificates ], [ "the object store", stores ],
-      [ "mirrors", mirrors ]
-  ].filter(([, resource ]) => resource);
+  const parts = [["groups", groups], ["transactions", transactions], ["replicas", damage], ["lost records", losses],
+    ["certificates", certificates], ["the object store", stores], ["mirrors", mirrors]].filter(([, resource]) => resource);
   const lateGroups = (groups.data?.groups ?? []).map(g => ({ id: g.id, ...groupLateness(g) }));
   return {
-      found : [
-          corruptFinding(damage?.data?.corrupt ?? []), ...lossFindings(losses.data ?? []),
-          quarantineFinding(damage?.data?.lastCopies ?? []),
-          ...storeFindings(stores?.data), ...mirrorFindings(mirrors?.data),
-          ...transactionFindings(transactions.data?.open ?? []),
-          shareFinding(groups.data?.groups ?? []), ...groupFindings(lateGroups),
-          certificateFinding(certificates?.data?.certificates ?? [])
-      ].filter(Boolean),
-      unchecked : parts.map(([ what, {failure, data} ]) => [what, failure ?? data?.problems?.[0]])
-                      .filter(([, cause ]) => cause)
-                      .map(([ what, cause ]) => `${what} (${cause.message})`),
-      isWaiting : parts.some(([, {failure, data} ]) => !failure && !data) ||
-                      lateGroups.some(g => g.state === "watched"),
+    found: [corruptFinding(damage?.data?.corrupt ?? []), ...lossFindings(losses.data ?? []), quarantineFinding(damage?.data?.lastCopies ?? []),
+      ...storeFindings(stores?.data), ...mirrorFindings(mirrors?.data), ...transactionFindings(transactions.data?.open ?? []),
+      shareFinding(groups.data?.groups ?? []), ...groupFindings(lateGroups), certificateFinding(certificates?.data?.certificates ?? [])].filter(Boolean),
+    unchecked: parts.map(([what, { failure, data }]) => [what, failure ?? data?.problems?.[0]]).filter(([, cause]) => cause)
+      .map(([what, cause]) => `${what} (${cause.message})`),
+    isWaiting: parts.some(([, { failure, data }]) => !failure && !data) || lateGroups.some(g => g.state === "watched"),
   };
 }

@@ -21,8 +21,8 @@ static struct rpc_log_end log_ends_with_epochs[] = {
     {.topic_id = ID(1), .partition = 2, .epoch = 4, .end = BIG, .high_watermark = 7,
      .epoch_count = 2, .epochs = {{3, 5}, {4, 6}}}};
 static struct rpc_replica_disk disks[] = {
-    {ID(1), 3, RPC_DISK_LOST, META_NOBODY, false},
-    {ID(2), INT32_MAX, RPC_DISK_SLOW, INT32_MAX - 1, false}};
+    {ID(1), 3, RPC_DISK_LOST, .successor = META_NOBODY},
+    {ID(2), INT32_MAX, RPC_DISK_SLOW, .successor = INT32_MAX - 1}};
 static struct rpc_tier_change tier_changes[] = {{ID(1), 2, 3, true, TIER, false}};
 static struct rpc_tier_refusal tier_refusals[] = {{2}};
 static struct rpc_dir_load dir_loads[] = {{TEXT("/"), 1, 2, 0, true, true}};

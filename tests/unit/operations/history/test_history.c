@@ -248,7 +248,7 @@ Test(history, an_isr_change_says_which_follower_and_why)
     cr_expect_str_eq(text_of(ASK()->summary),
                      "t-0: ISR set to 1,3 (proposed by broker 1): broker 3 has caught up");
 
-    struct rpc_replica_disk disk = {id_of("t"), 0, RPC_DISK_LOST, META_NOBODY, true};
+    struct rpc_replica_disk disk = {id_of("t"), 0, RPC_DISK_LOST, META_NOBODY, .is_corrupt = true};
     struct rpc_msg msg = {.kind = RPC_DISKS, .disks = {.id = 3, .count = 1, .replicas = &disk}};
     decide_disks(&image, &msg, &d);
     commit();
