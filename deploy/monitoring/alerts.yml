@@ -169,7 +169,7 @@ groups:
           action: >-
             `jackdaw doctor` names the partitions, the offsets and the cause. Produce the records again if you can, and check
             the offsets of the consumer groups. The alert stays until you run `jackdaw partitions accept-loss`.
-          manual: docs/operations/partition-recovery.md#partition-without-a-leader
+          manual: docs/operations/partition-recovery.md#losses
 
       - alert: JackdawUncleanElection
         expr: sum by (cluster) (increase(jackdaw_controller_unclean_leader_elections_total[15m])) > 0
@@ -191,7 +191,7 @@ groups:
           action: >-
             `jackdaw quarantine list` names them. Restore or export each, and drop those that you do not need.
             They never expire.
-          manual: docs/operations/partition-recovery.md#copies-that-are-set-aside
+          manual: docs/operations/quarantine.md
 
       - alert: JackdawClockDoubted
         expr: jackdaw_broker_clock_doubt_seconds > 0
