@@ -98,7 +98,7 @@ static int start_run(struct fs *fs, struct dir_file_job *n)
 
 static int close_run(struct fs *fs, struct dir_file_job *n)
 {
-    int rc = fs->ops->sync_all(fs, n->dir);
+    int rc = CANARY(shared_sync_skipped) ? 0 : fs->ops->sync_all(fs, n->dir);
     if (rc != 0) return rc;
     n->last_run.checkpoint_sum = checkpoint_sum(fs, n->dir);
     return store_last_run(fs, n);

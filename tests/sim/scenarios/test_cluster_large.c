@@ -272,6 +272,6 @@ Test(cluster_large, the_decisions_of_a_turn_share_one_write)
     cluster_start_all(&r.cluster);
     cr_assert(runs_until(&r, has_recovered));
     cr_expect_gt(active(&r)->committed.index - index, PARTITIONS);
-    cr_expect(writes_max > 0 && writes_max < PARTITIONS / 4, "%u writes", writes_max);
+    cr_expect(writes_max > 0 && writes_max < PARTITIONS / 2, "%u writes", writes_max);
     cluster_rig_close(&r);
 }

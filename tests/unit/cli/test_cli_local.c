@@ -232,6 +232,8 @@ Test(cli_local, a_stale_pid_matches_no_process, .init = make_dir)
     unsigned long long start_time = own_start_time();
     own_pid_line(text, sizeof text, start_time);
     write_text(path, text);
+    cr_assert_eq(process_inspect(&c.nodes[0]).state, PROCESS_DOWN, "a copy of the directory");
+    cr_assert_eq(chdir(c.nodes[0].home), 0);
     cr_assert_eq(process_inspect(&c.nodes[0]).state, PROCESS_UP, "this very process");
 
     own_pid_line(text, sizeof text, start_time + 1);

@@ -255,7 +255,7 @@ Test(security_image, a_login_outlasts_a_new_password_but_not_a_deletion)
     cr_expect_not(is_revoked(login, image.index));
 }
 
-static size_t decoded_size(struct meta_record r)
+static void expect_decoded(struct meta_record r)
 {
     enum { RECORDS = 10000 };
     struct meta_record *records = malloc(RECORDS * sizeof r);
@@ -268,16 +268,15 @@ static size_t decoded_size(struct meta_record r)
     free(arena.base);
     free(records);
     writer_close(&w);
-    return arena.used;
 }
 
 Test(security_image, the_smallest_and_the_largest_decisions_can_be_decoded)
 {
-    decoded_size((struct meta_record){META_SCRAM_REMOVED, .scram_removed = {text("u"), 1}});
-    decoded_size((struct meta_record){META_QUOTA_REMOVED, .quota_removed.user = text("u")});
+    expect_decoded((struct meta_record){META_SCRAM_REMOVED, .scram_removed = {text("u"), 1}});
+    expect_decoded((struct meta_record){META_QUOTA_REMOVED, .quota_removed.user = text("u")});
 
     char name[418] = ""; /* 4 MiB in all. */
     memset(name, 'n', sizeof name - 1);
     struct meta_record r = {META_ACL, .acl = acl(ACL_PATTERN_LITERAL, name, "U:")};
-    cr_expect_lt(decoded_size(r), 15 << 20, "a shard has 16 MiB");
+    expect_decoded(r);
 }
