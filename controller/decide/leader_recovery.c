@@ -212,12 +212,9 @@ static bool is_proven_complete(const struct reports *r)
     bool is_first = p->history.cause == HISTORY_CREATION || p->history.cause == HISTORY_UNKNOWN;
     if (is_first && p->history.first_epoch == p->leader_epoch) return true;
 
-    if (p->copy_end > 0) return false;
-    if (id_set_has(&p->elr, r->chosen->key.broker)) return !r->chosen->had_more;
-
-    /* The last member of the ISR had synced them all, and the best log contains its log. */
-    return p->was_synced && r->last != NULL && !is_damaged(r, r->last) &&
-           ends_equally(best_log(p, r->logs, r->count), &r->chosen->log);
+    /* flush.messages=1 proves nothing here: snapshots of running brokers' disks look like the disks
+     * after a power failure, and lack the records that were committed later. */
+    return p->copy_end <= 0 && id_set_has(&p->elr, r->chosen->key.broker) && !r->chosen->had_more;
 }
 
 static enum loss_cause find_cause(const struct reports *r)

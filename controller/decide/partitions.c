@@ -8,7 +8,6 @@
 #include "proto/meta/meta_history.h"
 #include "proto/meta/meta_holes.h"
 #include "proto/meta/trim.h"
-#include "proto/msg/node/call_registry.h"
 
 struct partition_change partition_change_of(const struct meta_image *image,
                                             const struct meta_topic *topic, int32_t number)
@@ -243,7 +242,6 @@ void partition_write(struct decision *d, struct uuid topic_id, int32_t number,
     r->partition.offline = p->offline;
     r->partition.move_reason = p->move_reason;
     r->partition.assigned_ms = p->assigned_ms;
-    r->partition.was_synced = p->was_synced && p->isr.count == 0;
     if (p->leader != META_NOBODY) return; /* Any election ends the wait for a copy. */
     r->partition.copy_epoch = p->copy_epoch;
     r->partition.copy_end = p->copy_end;
@@ -268,13 +266,6 @@ static bool needs_new_epoch(const struct meta_partition *from, const struct meta
 
     struct id_set added = id_set_without(&to->replicas, &from->replicas);
     return (id_set_mask(&added) & from->removed_mask) != 0 && !CANARY(readd_keeps_epoch);
-}
-
-/* It is noted when the ISR becomes empty, because a later change of the setting syncs nothing. */
-static bool syncs_each_record(const struct partition_change *c)
-{
-    return strcmp(c->topic->name, SCHEMAS_TOPIC) == 0 ||
-           topic_config_number(c->image, c->topic->name, "flush.messages") == 1;
 }
 
 void partition_add_loss(struct partition_change *c, struct known_loss loss)
@@ -311,7 +302,6 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     to->partition_epoch = from->partition_epoch + 1;
     to->leader_epoch = from->leader_epoch;
     if (needs_new_epoch(from, to)) to->leader_epoch++;
-    if (from->isr.count > 0 && to->isr.count == 0) to->was_synced = syncs_each_record(c);
     if (CANARY(unclean_alarm) && from->isr.count > 1 && to->isr.count == 1)
         partition_add_loss(c, (struct known_loss){0, LOSS_END_UNKNOWN, .cause = LOSS_UNSYNCED});
     partition_write(d, c->topic->id, c->number, to);

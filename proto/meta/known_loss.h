@@ -21,7 +21,7 @@
 /* clang-format off */
 #define LOSS_CAUSES(X)                                                                           \
     X(UNSYNCED,  1, "unsynced",                                                                  \
-      "all complete replicas had a power failure or a disk failure")                             \
+      "all complete replicas had a power failure or a disk failure, or were restored")           \
     X(REPLACED,  2, "replaced_disk", "the replicas returned with empty or outdated disks")       \
     X(MISSING,   3, "missing_files", "files of the elected replica were missing or corrupt")     \
     X(ELECTION,  4, "unclean_election",                                                          \

@@ -315,7 +315,6 @@ struct meta_record {
             uint32_t loss_count; /* The losses that it adds; in snapshots, all. */
             struct known_loss losses[KNOWN_LOSSES_MAX];
             int32_t accepted_epoch; /* It accepts the losses up to this one; 0: none. */
-            bool was_synced;
         } partition;
         struct {
             struct uuid topic_id;
@@ -471,8 +470,6 @@ struct meta_partition {
     int32_t copy_epoch;
     int64_t copy_end;
     uint32_t replaced_exits; /* Bit i: the broker of isr_exits[i] has returned without that log. */
-    /* While the ISR is empty: the topic had flush.messages=1 when the last member left. */
-    bool was_synced;
     struct known_losses *losses; /* Owned. NULL: it never had one. */
     struct meta_holes *holes;    /* Owned. NULL: no replica has one (meta_holes.h). Level 8. */
     /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */

@@ -182,7 +182,6 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .copy_epoch = r->partition.copy_epoch,
         .copy_end = r->partition.copy_end,
         .replaced_exits = r->partition.replaced_exits,
-        .was_synced = r->partition.was_synced,
         .created_index = r->partition.created_index,
         .changed_index = index,
     };

@@ -116,7 +116,6 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.copy_epoch = p->copy_epoch;
     r.partition.copy_end = p->copy_end;
     r.partition.replaced_exits = p->replaced_exits;
-    r.partition.was_synced = p->was_synced;
     for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++)
         r.partition.losses[r.partition.loss_count++] = p->losses->items[i];
     return r;
@@ -320,8 +319,7 @@ static uint64_t hash_losses(const struct meta_record *r, uint64_t hash)
                                    x->cause,       x->is_certain, x->is_accepted};
         hash = XXH64(numbers, sizeof numbers, hash);
     }
-    const int64_t facts[] = {r->partition.was_synced, r->partition.replaced_exits};
-    return XXH64(facts, sizeof facts, hash);
+    return XXH64(&r->partition.replaced_exits, sizeof r->partition.replaced_exits, hash);
 }
 
 /* Most records are partitions and configurations, and the simulator hashes every image. So these

@@ -90,31 +90,29 @@ static int16_t accept_until(struct uuid topic_id, int32_t epoch)
                    (struct elect_leaders_request_topic){.topic_id = topic_id, .loss_epoch = epoch});
 }
 
-Test(losses, the_logs_decide_whether_a_loss_is_certain_possible_or_none)
+Test(losses, the_logs_decide_whether_a_loss_is_certain_or_possible)
 {
     /* clang-format off */
     static const struct {
-        const char *flush, *disks;
+        const char *disks;
         int64_t ends[3], high_watermark;
         enum loss_state state;
         int cause;
         int64_t from;
     } rows[] = {
-        {"1", "ppp", {70, 70, 70},  0, LOSS_STATE_NONE,     0,              0},
-        {"1", "ppp", { 0,  0,  0},  0, LOSS_STATE_NONE,     0,              0},
-        {"1", "pww", {70,  0,  0},  0, LOSS_STATE_NONE,     0,              0},
-        {"2", "ppp", {70, 70, 70},  0, LOSS_STATE_POSSIBLE, LOSS_UNSYNCED, 70},
-        {"2", "ppp", { 0,  0,  0},  0, LOSS_STATE_POSSIBLE, LOSS_UNSYNCED,  0},
-        {"2", "wpw", { 0,  0,  0},  0, LOSS_STATE_POSSIBLE, LOSS_REPLACED,  0},
-        {"1", "wwp", { 0,  0, 30},  0, LOSS_STATE_POSSIBLE, LOSS_REPLACED, 30},
-        {"1", "www", { 0,  0,  0},  0, LOSS_STATE_CERTAIN,  LOSS_REPLACED,  0},
-        {"1", "dpp", {70, 30, 30},  0, LOSS_STATE_CERTAIN,  LOSS_MISSING,  70},
-        {"2", "ppd", {70, 70, 75},  0, LOSS_STATE_POSSIBLE, LOSS_MISSING,  75},
+        {"ppp", {70, 70, 70},  0, LOSS_STATE_POSSIBLE, LOSS_UNSYNCED, 70},
+        {"pww", {70,  0,  0},  0, LOSS_STATE_POSSIBLE, LOSS_UNSYNCED, 70},
+        {"ppp", { 0,  0,  0},  0, LOSS_STATE_POSSIBLE, LOSS_UNSYNCED,  0},
+        {"wpw", { 0,  0,  0},  0, LOSS_STATE_POSSIBLE, LOSS_REPLACED,  0},
+        {"wwp", { 0,  0, 30},  0, LOSS_STATE_POSSIBLE, LOSS_REPLACED, 30},
+        {"www", { 0,  0,  0},  0, LOSS_STATE_CERTAIN,  LOSS_REPLACED,  0},
+        {"dpp", {70, 30, 30},  0, LOSS_STATE_CERTAIN,  LOSS_MISSING,  70},
+        {"ppd", {70, 70, 75},  0, LOSS_STATE_POSSIBLE, LOSS_MISSING,  75},
     };
     /* clang-format on */
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         f = fixture_with(3, "1,2,3");
-        fixture_config(f, CONFIG_RESOURCE_TOPIC, "t", "flush.messages", rows[i].flush);
+        fixture_config(f, CONFIG_RESOURCE_TOPIC, "t", "flush.messages", "1");
         fail_all();
         recover(rows[i].disks, rows[i].ends, rows[i].high_watermark);
         cr_expect_eq(known_losses_state(losses()), rows[i].state, "row %zu", i);
@@ -126,26 +124,6 @@ Test(losses, the_logs_decide_whether_a_loss_is_certain_possible_or_none)
         }
         close_all();
     }
-}
-
-Test(losses, a_setting_from_after_the_power_failure_proves_nothing)
-{
-    f = fixture_with(3, "1,2,3");
-    fail_all();
-    fixture_config(f, CONFIG_RESOURCE_TOPIC, "t", "flush.messages", "1");
-    recover("ppp", (int64_t[]){70, 70, 70}, 0);
-    cr_expect_eq(known_losses_state(losses()), LOSS_STATE_POSSIBLE);
-}
-
-Test(losses, synced_logs_prove_nothing_after_a_recovery_of_the_quorum)
-{
-    f = fixture_with(3, "1,2,3");
-    fixture_config(f, CONFIG_RESOURCE_TOPIC, "t", "flush.messages", "1");
-    fail_all();
-    cr_assert(decide_quorum_recovery(&f->image, f->image.index, &f->d));
-    fixture_commit(f);
-    recover("ppp", (int64_t[]){70, 70, 70}, 0);
-    cr_expect_eq(known_losses_state(losses()), LOSS_STATE_POSSIBLE);
 }
 
 /* The leader 1 is alone in the ISR, and fails. */

@@ -108,16 +108,10 @@ static void restore_power(void)
     AWAIT(race_state()->isr.count == 3);
 }
 
-Test(reports, a_power_failure_loses_nothing_if_each_record_is_synced)
+/* Snapshots of the disks would look the same, so it does not help that each record is synced. */
+Test(reports, a_power_failure_is_a_possible_loss)
 {
     fail_power("flush.messages=1");
-    restore_power();
-    cr_expect_null(race_state()->losses);
-}
-
-Test(reports, a_power_failure_is_otherwise_a_possible_loss)
-{
-    fail_power("flush.messages=1000");
     restore_power();
     cr_assert_not_null(race_state()->losses);
     cr_expect_eq(race_state()->losses->items[0].cause, LOSS_UNSYNCED);
