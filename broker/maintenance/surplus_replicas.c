@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "broker/maintenance/leader_check.h"
-#include "broker/partition/replica/verdict.h"
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/space.h"
+#include "broker/quarantine/rules.h"
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
@@ -28,7 +28,7 @@ struct surplus {
     enum step step;
     bool is_from_start;
     bool stays;           /* Unless it goes to the quarantine. */
-    const char *doubt;    /* As verdict_doubt() says; it lasts. */
+    const char *doubt;    /* As rules_doubt() says; it lasts. */
     int32_t leader_epoch; /* Of the partition at the start. Restored epochs grow again. */
     int32_t asked_epoch;  /* The partition epoch when its leader was asked, */
     int32_t answer_epoch; /* and when that has answered. */
@@ -168,8 +168,7 @@ static enum step decide(const struct shard *s, struct surplus *x)
         return STEP_WAIT;
     if (p == NULL) return STEP_KEEP;
 
-    if (x->doubt == NULL && l->size_bytes > 0)
-        x->doubt = verdict_doubt(p, &l->histories, (int32_t)l->last_epoch, l->end_offset);
+    if (x->doubt == NULL && l->size_bytes > 0) x->doubt = rules_doubt(l, p);
     if (awaits_copy(s, p)) return STEP_KEEP;
     if (x->entry != NULL && id_set_has(&p->replicas, s->options->id)) return STEP_WAIT;
     if (x->doubt != NULL) return STEP_KEEP;

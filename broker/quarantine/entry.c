@@ -133,7 +133,9 @@ static int measure(struct fs *fs, const char *path, bool is_old_files, struct la
         l->is_corrupt = false;
         rc = (is_old_files ? measure_old_files : measure_segments)(fs, path, &files, l);
         if (l->first_offset < l->trimmed_below) l->first_offset = l->trimmed_below;
-        l->size_bytes = size;
+        /* After an error the end is unknown, and the next start measures it again. */
+        l->size_bytes = rc == 0 ? size : -1;
+        l->is_corrupt |= rc != 0;
     }
     file_list_close(&files);
     return rc;

@@ -59,11 +59,10 @@ static int32_t epoch_of(const struct label *l)
     return epoch > 0 ? (int32_t)epoch : 0;
 }
 
-static void review_log(struct quarantine_entry *e, const struct meta_partition *p)
+const char *rules_doubt(const struct label *l, const struct meta_partition *p)
 {
-    const struct label *l = &e->label;
     int64_t end = l->is_corrupt ? INT64_MAX : l->end_offset;
-    if (verdict_doubt(p, &l->histories, epoch_of(l), end) != NULL) become_last_copy(e);
+    return verdict_doubt(p, &l->histories, epoch_of(l), end);
 }
 
 static int64_t find_trim(const struct label *l, const struct meta_partition *p)
@@ -94,7 +93,7 @@ static void review(const struct rules *r, struct quarantine_entry *e)
     const struct meta_partition *p =
         t != NULL && l->partition < t->partition_count ? &t->partitions[l->partition] : NULL;
     if (p == NULL && (has_id || !e->is_old_files)) become_last_copy(e);
-    if (p != NULL) review_log(e, p);
+    if (rules_doubt(l, p) != NULL) become_last_copy(e);
     if (r->is_image_doubted) return;
 
     if (p != NULL && has_id) {

@@ -33,6 +33,9 @@ struct rules {
 /* Updates the labels, and sets `trim`, `removal` and `expires_in_ms`. */
 void rules_apply(const struct rules *r, struct quarantine_entries *all);
 
+/* Returns verdict_doubt() of the log that a label describes. `p` may be NULL. */
+const char *rules_doubt(const struct label *l, const struct meta_partition *p);
+
 /* Returns whether the label should be written now. */
 bool rules_want_store(const struct quarantine_entry *e);
 

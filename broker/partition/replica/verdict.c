@@ -14,10 +14,12 @@ const char *verdict_reason_text(enum verdict_reason reason)
 
 /* ---- Might this be the last copy? ---- */
 
-const char *verdict_doubt(const struct meta_partition *state, const struct histories *recorded,
-                          int32_t last_epoch, int64_t end)
+static const char *find_doubt(const struct meta_partition *state, const struct histories *recorded,
+                              int32_t last_epoch, int64_t end, bool is_tiered)
 {
     if (state == NULL) return NULL;
+    /* After a fork, the bucket may replace the leader's log, also below the fork offset. */
+    if (is_tiered) end = INT64_MAX;
     if (last_epoch > state->leader_epoch) {
         if (!CANARY(surplus_ignores_epoch))
             return "its records are newer than the controllers' metadata";
@@ -29,11 +31,16 @@ const char *verdict_doubt(const struct meta_partition *state, const struct histo
     return NULL;
 }
 
-/* After a fork, the bucket may replace the leader's log, also below the fork offset. */
+const char *verdict_doubt(const struct meta_partition *state, const struct histories *recorded,
+                          int32_t last_epoch, int64_t end)
+{
+    bool is_tiered = state != NULL && state->tier != NULL && !state->tier->is_copy;
+    return find_doubt(state, recorded, last_epoch, end, is_tiered);
+}
+
 static const char *doubt_of(const struct log_facts *f)
 {
-    int64_t end = f->tier.is_on ? INT64_MAX : f->log.end;
-    return verdict_doubt(f->state, f->log.recorded, f->log.last_epoch, end);
+    return find_doubt(f->state, f->log.recorded, f->log.last_epoch, f->log.end, f->tier.is_on);
 }
 
 static int64_t common_end(const struct log_facts *f)
@@ -171,6 +178,19 @@ static bool is_behind_leader(const struct log_facts *f)
 static bool is_ahead_of_leader(const struct log_facts *f)
 {
     return f->answer.log_start >= 0 && is_empty(f) && !f->log.is_in_repair;
+}
+
+/* A repair fetches below the log end, so the leader has not compared the logs. Its deletions do not
+ * end that repair, because they reach only up to the common end. */
+static bool has_nothing_to_repair_from(const struct log_facts *f)
+{
+    if (!f->log.is_in_repair || !is_ineligible(f) || doubt_of(f) == NULL) return false;
+    return common_end(f) < f->answer.log_start;
+}
+
+static bool has_unrepaired_log_to_choose(const struct log_facts *f)
+{
+    return has_nothing_to_repair_from(f) && may_be_chosen(f);
 }
 
 /* With older metadata, this replica would take its local start for the log start offset. A leader
@@ -370,6 +390,8 @@ ROW(DIVERGED, always,                   TRUNCATE,    DIVERGED,         ANSWER, u
 
 ROW(OUT_OF_RANGE, is_behind_leader,   START_AGAIN, BEHIND_LEADER,   LEADER_START, passed_by_leader),
 ROW(OUT_OF_RANGE, is_ahead_of_leader, START_AGAIN, AHEAD_OF_LEADER, LEADER_START, all_deleted),
+ROW(OUT_OF_RANGE, has_unrepaired_log_to_choose, SET_ASIDE,   NO_COMMON_RECORD, ZERO,         NULL),
+ROW(OUT_OF_RANGE, has_nothing_to_repair_from,   START_AGAIN, NO_COMMON_RECORD, LEADER_START, NULL),
 ROW(OUT_OF_RANGE, always,             WAIT,        OUT_OF_RANGE,    NONE,         NULL),
 
 ROW(MOVED, is_new_replica, WAIT, NEW_REPLICA, TIER_END, NULL),

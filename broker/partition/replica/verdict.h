@@ -168,8 +168,8 @@ struct log_facts {
 struct verdict verdict_of(const struct log_facts *facts);
 
 /* Returns why a log may be the last copy of committed records, or NULL if any leader has them all.
- * It may if it ends above its common end with the partition's history. `recorded` may be NULL. The
- * text follows "because". */
+ * It may if it ends above its common end with the partition's history, or is tiered and has missed
+ * a fork. `recorded` may be NULL. The text follows "because". */
 const char *verdict_doubt(const struct meta_partition *state, const struct histories *recorded,
                           int32_t last_epoch, int64_t end);
 

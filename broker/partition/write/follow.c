@@ -195,6 +195,13 @@ static void follow_start(struct partition *p, int64_t leader_start)
     if (leader_start < 0 || retention_is_newer_than_start(p)) return;
 
     int64_t start = leader_start;
+    /* The leader's deletions reach another history only up to their common end (rule 21). */
+    if (start > journal_start(p->journal) && partition_doubt(p) != NULL) {
+        const struct meta_partition *state =
+            meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+        int64_t common_end = partition_match(p, state).common_end;
+        if (start > common_end) start = common_end;
+    }
     if (start > journal_written(p->journal)) start = journal_written(p->journal);
     if (start > p->replica.high_watermark) start = p->replica.high_watermark;
     executor_raise_start(p, start, PROOF_REQUESTED);
@@ -431,9 +438,9 @@ static bool on_out_of_range(struct partition *p, const struct partition_fetch_re
         if (f.log.is_in_repair) follow_start(p, result->log_start);
         return false;
     }
-    if (v.reason == REASON_AHEAD_OF_LEADER) p->follow.reported_end = 0;
+    if (v.reason != REASON_BEHIND_LEADER) p->follow.reported_end = 0;
     executor_apply(p, v);
-    return true;
+    return v.action != VERDICT_SET_ASIDE;
 }
 
 static bool on_moved_to_bucket(struct partition *p)

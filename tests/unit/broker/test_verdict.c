@@ -252,6 +252,37 @@ Test(verdict, only_an_empty_log_goes_back_for_an_offset_that_is_out_of_range)
     EXPECT_WAIT(OUT_OF_RANGE, -1);
 }
 
+Test(verdict, a_log_in_repair_starts_again_if_its_leader_starts_above_their_common_end)
+{
+    given(LOG_EVENT_OUT_OF_RANGE);
+    facts.log.is_in_repair = true;
+    facts.answer.log_start = 15;
+    EXPECT_WAIT(OUT_OF_RANGE, -1);
+    after_unclean_election();
+    state.history.fork_offset = 15;
+    EXPECT_WAIT(OUT_OF_RANGE, -1);
+    state.history.fork_offset = 14;
+    EXPECT(SET_ASIDE, NO_COMMON_RECORD, 0, NONE, 0);
+    facts.log.is_disk_full = true;
+    EXPECT(START_AGAIN, NO_COMMON_RECORD, 15, NONE, 0);
+    state.elr = (struct id_set){.count = 1, .ids = {SELF}};
+    EXPECT_WAIT(OUT_OF_RANGE, -1);
+}
+
+Test(verdict, a_tiered_log_is_in_doubt_after_any_fork)
+{
+    struct meta_tier tier = {.is_copy = true};
+    given(LOG_EVENT_RECORDS);
+    state.tier = &tier;
+    after_unclean_election();
+    state.history.fork_offset = 25;
+    cr_expect_null(verdict_doubt(&state, NULL, 3, 20));
+    tier.is_copy = false;
+    cr_expect_not_null(verdict_doubt(&state, NULL, 3, 20));
+    recorded = meta_histories(&state);
+    cr_expect_null(verdict_doubt(&state, &recorded, 3, 20));
+}
+
 Test(verdict, a_start_above_the_bucket_needs_the_same_tier_end)
 {
     given(LOG_EVENT_START);

@@ -369,7 +369,6 @@ Test(damaged, a_compacted_log_that_begins_again_keeps_the_segments_below_its_tai
 /* Broker 1 finds a corrupt batch before the new leader can tell it of the divergence. */
 static void return_with_corrupt_batch(int64_t segment, uint64_t at)
 {
-    elect_stale_replica();
     sim_block_both(node(1), node(2), true);
     start_broker(1);
     AWAIT(replica(1) != NULL);
@@ -383,8 +382,10 @@ static void return_with_corrupt_batch(int64_t segment, uint64_t at)
 Test(damaged, a_truncation_at_a_corrupt_batch_keeps_what_the_leader_may_lack)
 {
     open_with_stale_replica(0);
+    uint64_t at = journal_bytes_between(replica(1)->journal, 0, 5) + 100;
+    elect_stale_replica();
     /* The leader's batch at offset 5 is smaller, so it cannot replace this one. */
-    return_with_corrupt_batch(0, journal_bytes_between(replica(1)->journal, 0, 5) + 100);
+    return_with_corrupt_batch(0, at);
     expect_in_sync(1, 0, 45);
     cr_expect_eq(kept_count(1), 30);
 }
@@ -392,9 +393,20 @@ Test(damaged, a_truncation_at_a_corrupt_batch_keeps_what_the_leader_may_lack)
 Test(damaged, a_reset_for_a_corrupt_batch_below_the_start_keeps_what_the_leader_may_lack)
 {
     open_with_stale_replica(15);
+    elect_stale_replica();
     return_with_corrupt_batch(10, 100);
     expect_in_sync(1, 0, 45);
     cr_expect_geq(kept_count(1), 20);
+}
+
+Test(damaged, a_log_in_repair_does_not_take_the_start_of_another_history)
+{
+    open_with_stale_replica(0);
+    elect_stale_replica();
+    raise_start(20);
+    return_with_corrupt_batch(10, 100);
+    expect_in_sync(1, 20, 45);
+    cr_expect_geq(kept_count(1), 30);
 }
 
 /* ---- The bucket ---- */

@@ -3,6 +3,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "broker/quarantine/entry.h"
 #include "broker/quarantine/quarantine.h"
 #include "controller/decide/elect_leaders_api.h"
 #include "controller/quorum/quorum.h"
@@ -596,20 +597,9 @@ Test(cluster_removal, a_copy_that_is_missing_replaces_nothing)
     cluster_rig_close(&r);
 }
 
-Test(cluster_removal, a_corrupt_log_is_not_truncated_for_an_empty_leader)
+static void elect_uncleanly(struct cluster_rig *r)
 {
-    struct cluster_rig r;
-    open_filled(&r, IDS(1, 2));
-    cluster_rig_run_ms(&r, 6000);
-    sim_node_stop(broker(&r, 1)->node);
-    cluster_rig_run_ms(&r, 10000);
-    const char *path = CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/00000000000000000000.log";
-    struct fs *fs = sim_node_fs(broker(&r, 1)->node);
-    char moved[FS_PATH_MAX];
-    (void)snprintf(moved, sizeof moved, "%s/%s-0/%020d.log", CLUSTER_LOG_DIR, CLUSTER_RIG_TOPIC, 5);
-    cr_assert_eq(fs->ops->rename(fs, path, moved), 0); /* Its first segment is missing now. */
-    replace_disk(&r, 2);
-    struct controller *c = r.cluster.controllers[0].controller;
+    struct controller *c = r->cluster.controllers[0].controller;
     struct elect_leaders_request q = {.election_type = ELECTION_UNCLEAN,
                                       .topic_partitions.count = -1};
     struct decision d = decision_begin(c, 65536);
@@ -619,6 +609,74 @@ Test(cluster_removal, a_corrupt_log_is_not_truncated_for_an_empty_leader)
         0);
     cr_assert_eq(quorum_propose(c, &d, &index), 0);
     decision_close(&d);
+}
+
+#define FIRST_SEGMENT CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/00000000000000000000.log"
+
+Test(cluster_removal, a_surplus_log_is_kept_for_the_records_behind_a_corrupt_batch)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2));
+    sim_node_kill(broker(&r, 2)->node);
+    cluster_rig_run_ms(&r, 5000);
+    cluster_rig_write(&r, 0);
+    sim_node_stop(broker(&r, 1)->node);
+    cluster_rig_run_ms(&r, 10000);
+    cr_assert_eq(sim_disk_flip(broker(&r, 1)->node, FIRST_SEGMENT, 16, 6), 0); /* The magic byte. */
+    start(&r, 2);
+    elect_uncleanly(&r);
+    cr_assert_eq(log_end(&r), RECORDS);
+    move(&r, IDS(2));
+    start(&r, 1);
+    cluster_rig_run_ms(&r, 10000);
+    cr_expect_eq(copy_count(&r, 1), 1);
+    cr_expect_eq(stored_logs(&r, 1), 1);
+    cluster_rig_close(&r);
+}
+
+static const struct fs_ops *disk_ops;
+
+static int open_no_segment(struct fs *fs, const char *path, unsigned flags, struct file **out)
+{
+    return strstr(path, ".log") != NULL ? -ERR_LIMIT : disk_ops->open(fs, path, flags, out);
+}
+
+Test(cluster_removal, an_entry_that_could_not_be_read_is_measured_again)
+{
+    struct cluster_rig r;
+    struct quarantine_entries first = {0}, second = {0};
+    open_filled(&r, IDS(1));
+    sim_node_kill(broker(&r, 1)->node);
+    add_entry(&r, 1, 0);
+    struct fs *fs = sim_node_fs(broker(&r, 1)->node);
+    struct fs_ops ops = *(disk_ops = fs->ops);
+    ops.open = open_no_segment;
+    fs->ops = &ops;
+    cr_assert_eq(quarantine_entries_refresh(fs, CLUSTER_LOG_DIR, 0, SEARCH_FOLDER, &first), 0);
+    fs->ops = disk_ops;
+    cr_assert(first.count == 1 && first.items[0].rc != 0);
+    cr_assert_eq(quarantine_entry_store(fs, CLUSTER_LOG_DIR, first.items), 0);
+
+    cr_assert_eq(quarantine_entries_refresh(fs, CLUSTER_LOG_DIR, 0, SEARCH_FOLDER, &second), 0);
+    cr_expect_eq(second.items[0].label.end_offset, RECORDS);
+    free(first.items);
+    free(second.items);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_removal, a_corrupt_log_is_not_truncated_for_an_empty_leader)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2));
+    cluster_rig_run_ms(&r, 6000);
+    sim_node_stop(broker(&r, 1)->node);
+    cluster_rig_run_ms(&r, 10000);
+    struct fs *fs = sim_node_fs(broker(&r, 1)->node);
+    char moved[FS_PATH_MAX];
+    (void)snprintf(moved, sizeof moved, "%s/%s-0/%020d.log", CLUSTER_LOG_DIR, CLUSTER_RIG_TOPIC, 5);
+    cr_assert_eq(fs->ops->rename(fs, FIRST_SEGMENT, moved), 0);
+    replace_disk(&r, 2);
+    elect_uncleanly(&r);
     start(&r, 1);
     settle(&r);
     cr_expect_eq(log_end(&r), 0);
