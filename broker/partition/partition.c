@@ -406,6 +406,7 @@ void partition_prepare(struct partition *p)
     partition_advance(p, LIFE_PREPARE);
     p->prepare = directory_prepare(p);
     p->prepare->must_exist = loss_needs_directory(p);
+    p->prepare->states_loss = loss_needs_statement(p);
     p->prepare->had_segment = loss_needs_segment(p);
     p->prepare->shares_sync = shares_sync(p, p->host->opening_count - 1);
     env_submit(p->host->env, &p->prepare->job);

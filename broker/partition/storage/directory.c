@@ -9,6 +9,7 @@
 #include "common/log_bursts.h"
 #include "common/text/text.h"
 #include "journal/format/quarantine.h"
+#include "journal/format/statement.h"
 
 /* The IDs of two topics differ in about 64 bits. One flipped bit in the text changes up to 6 of
  * them. */
@@ -48,10 +49,10 @@ static int write_identity(struct fs *fs, const char *path, struct uuid topic_id,
     return fs_replace_file_as(fs, path, text, (size_t)size, sync);
 }
 
+/* The statement of a new directory precedes its partition.metadata. */
 static void count_entry(void *arg, const struct fs_entry *entry)
 {
-    (void)entry;
-    (*(uint32_t *)arg)++;
+    *(uint32_t *)arg += strncmp(entry->name, STATEMENT_NAME, sizeof STATEMENT_NAME - 1) != 0;
 }
 
 static void count_segment(void *arg, const struct fs_entry *entry)
@@ -158,13 +159,22 @@ static bool is_unfinished(struct fs *fs, const struct prepare_job *prepare)
 
 /* The file must be durable before the log has a record. */
 static int write_first_identity(struct fs *fs, struct prepare_job *prepare, const char *path,
-                                bool has_log)
+                                bool has_files)
 {
-    bool skips_sync = prepare->shares_sync && !has_log;
+    bool skips_sync = prepare->shares_sync && !has_files;
     int rc =
         write_identity(fs, path, prepare->topic_id, skips_sync ? FS_SYNC_NOTHING : FS_SYNC_ALL);
     prepare->is_unsynced = rc == 0 && skips_sync;
     return rc;
+}
+
+/* Once the directory has a segment again, only this file shows that its records are gone. */
+static int maybe_state_loss(struct fs *fs, const struct prepare_job *prepare)
+{
+    if (!prepare->has_no_log || !prepare->states_loss) return 0;
+
+    struct log_statement s = {.lacks_end = true, .end = prepare->created ? 0 : prepare->log_start};
+    return statement_store(fs, prepare->dir, &s);
 }
 
 /* The directory belongs to the topic. */
@@ -175,7 +185,10 @@ static int check_own(struct fs *fs, struct prepare_job *prepare, const char *pat
                           fs->ops->list(fs, prepare->dir, count_segment, &segments) == 0 &&
                           segments == 0;
     if (prepare->has_no_log && prepare->must_exist) return -ERR_ABSENT;
-    return is_unfinished(fs, prepare) ? write_first_identity(fs, prepare, path, false) : 0;
+    int rc = 0;
+    if (is_unfinished(fs, prepare))
+        rc = write_first_identity(fs, prepare, path, prepare->states_loss);
+    return rc != 0 ? rc : maybe_state_loss(fs, prepare);
 }
 
 static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
@@ -209,7 +222,9 @@ static int prepare_directory(struct fs *fs, struct prepare_job *prepare)
     rc = fs->ops->list(fs, prepare->dir, count_entry, &entries);
     prepare->created = rc == -ERR_ABSENT || (rc == 0 && entries == 0);
     rc = fs->ops->mkdir(fs, prepare->dir);
-    return rc != 0 ? rc : write_first_identity(fs, prepare, path, !prepare->created);
+    if (rc == 0) rc = maybe_state_loss(fs, prepare);
+    if (rc != 0) return rc;
+    return write_first_identity(fs, prepare, path, !prepare->created || prepare->states_loss);
 }
 
 int directory_ensure(struct fs *fs, const char *dir, struct uuid topic_id)
@@ -327,6 +342,7 @@ struct prepare_job *directory_prepare(struct partition *p)
     /* The checkpoint files also list partitions that were never opened. Their log start offset is
      * unknown. */
     prepare->is_known = p->checkpoint.stored.knows_start;
+    if (p->checkpoint.stored.log_start > 0) prepare->log_start = p->checkpoint.stored.log_start;
     directory_path(o->log_dirs[p->dir], p->topic, p->key.partition, prepare->dir);
     directory_deleted_path(o->log_dirs[p->dir], p->topic, p->key.partition, p->key.topic_id,
                            prepare->deleted);

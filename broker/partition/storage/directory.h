@@ -25,6 +25,8 @@ struct prepare_job {
     bool shares_sync; /* A new directory need not be synced (shared_sync.h). */
     bool is_unsynced; /* It was created without a sync. */
     int repair_rc;    /* If so: the result of rewriting it. The directory is usable anyway. */
+    bool states_loss; /* If it has no log, the job states that it lacks its end (statement.h). */
+    int64_t log_start;          /* Of that log, by the checkpoint. */
     struct histories histories; /* recorded_history.h */
     char dir[FS_PATH_MAX];
     char deleted[FS_PATH_MAX]; /* Its name while its topic is deleted and can be restored. */

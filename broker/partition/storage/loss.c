@@ -74,6 +74,17 @@ bool loss_needs_segment(const struct partition *p)
            is_from_earlier_run(p);
 }
 
+static bool is_awaited(const struct partition *p)
+{
+    const struct meta_partition *state = state_of(p);
+    return state != NULL && id_set_has(&state->last_known_elr, p->host->options->id);
+}
+
+bool loss_needs_statement(const struct partition *p)
+{
+    return is_awaited(p) && had_directory(p);
+}
+
 void loss_on_prepared(struct partition *p, const struct prepare_job *prepare)
 {
     if (p->loss.stage == LOSS_SUSPECTED) p->loss.stage = LOSS_NONE;
@@ -133,8 +144,7 @@ bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
     /* Without another replica, it would stay offline. */
     if (is_short && state->replicas.count == 1 && may_be_rewound(p, end)) is_short = false;
     /* It reports that it had more records, so that an election waits for all replicas. */
-    bool had_more = state != NULL && p->loss.stage == LOSS_SUSPECTED &&
-                    id_set_has(&state->last_known_elr, p->host->options->id);
+    bool had_more = p->loss.stage == LOSS_SUSPECTED && is_awaited(p);
     p->loss.stage = is_short || is_replaced(p, state) || had_more ? LOSS_DETECTED : LOSS_NONE;
     if (!is_short) return true;
 

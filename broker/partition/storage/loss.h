@@ -37,6 +37,8 @@ void loss_maybe_end_opening(struct partition *p);
 bool loss_needs_directory(const struct partition *p);
 /* Returns whether that directory had a segment, whose loss the checkpoint would not reveal. */
 bool loss_needs_segment(const struct partition *p);
+/* Returns whether an election must be told of a missing log, also after a restart. */
+bool loss_needs_statement(const struct partition *p);
 void loss_on_prepared(struct partition *p, const struct prepare_job *prepare);
 
 /* Derives the expected log end offset from the checkpoint, before the log is opened. is_complete:

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/partition/storage/directory.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
@@ -27,6 +28,7 @@ struct rescue {
     const char *log_dir;
     char dir[FS_PATH_MAX];
     struct histories histories;
+    struct log_statement statement;
     struct segment_file *segments;
     uint32_t segment_count;
     bool is_running;
@@ -68,14 +70,32 @@ static int copy_segment(struct fs *fs, const struct segment_file *s, const char 
     return rc;
 }
 
-/* A copy that is in the directory's place keeps its own history. */
+/* Adds to the statement of a copy that is in the directory's place. */
+static int ensure_statement(struct fs *fs, const struct rescue *x)
+{
+    struct log_statement found, s = x->statement;
+    if (statement_is_empty(&s)) return 0;
+    int rc = statement_load(fs, x->dir, &found);
+    if (rc != 0) return rc;
+    if (holes_within(&s.holes, &found.holes) && (found.lacks_end || !s.lacks_end)) return 0;
+
+    holes_add_all(&found.holes, &s.holes);
+    if (s.lacks_end) found = (struct log_statement){found.holes, true, s.end};
+    return statement_store(fs, x->dir, &found);
+}
+
+/* Such a copy keeps its own history. partition.metadata shows that the history is written. */
 static int ensure_directory(struct fs *fs, const struct rescue *x)
 {
     struct uuid found;
     bool is_new = dir_read_topic_id(fs, x->dir, &found) == -ERR_ABSENT;
-    int rc = directory_ensure(fs, x->dir, x->topic_id);
-    if (rc != 0 || !is_new || x->histories.count == 0) return rc;
-    return recorded_history_write(fs, x->dir, &x->histories);
+    int rc = 0;
+    if (is_new && x->histories.count > 0) {
+        rc = fs->ops->mkdir(fs, x->dir);
+        if (rc == 0) rc = recorded_history_write(fs, x->dir, &x->histories);
+    }
+    if (rc == 0) rc = directory_ensure(fs, x->dir, x->topic_id);
+    return rc != 0 ? rc : ensure_statement(fs, x);
 }
 
 /* Another file in the segment's place is not overwritten. */
@@ -156,6 +176,7 @@ void rescue_begin(struct partition *p)
     x->log_dir = p->host->options->log_dirs[p->dir];
     directory_path(x->log_dir, p->topic, p->key.partition, x->dir);
     if (recorded_history_of(p) != NULL) x->histories = *recorded_history_of(p);
+    x->statement = holes_statement(p);
     x->segments = journal_segment_files(p->journal, &x->segment_count);
     /* The next opening must expect all committed records, also after a restart. */
     checkpoint_state_expect(&p->checkpoint, p->replica.high_watermark);

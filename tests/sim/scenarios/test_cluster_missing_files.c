@@ -3,6 +3,7 @@
 
 #include "controller/state/internal.h"
 #include "journal/format/files.h"
+#include "journal/format/statement.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 #include "tests/sim/world/sim_files.h"
 
@@ -187,5 +188,47 @@ Test(missing_files, no_record_is_lost_if_the_directories_of_all_replicas_are_rem
     cluster_rig_run_ms(&rig, 10000);
     WAIT(state(0)->isr.count == 3, 30000);
     for (uint32_t i = 0; i < 3; i++) expect_on_disk(i, RECORDS);
+    cluster_rig_close(&rig);
+}
+
+Test(missing_files, a_loss_stays_certain_if_a_broker_restarts_before_the_election)
+{
+    open_cluster(2, 0);
+    cluster_rig_run_ms(&rig, 10000);
+    for (uint32_t i = 0; i < 2; i++) sim_node_kill(node(i));
+    for (uint32_t i = 0; i < 2; i++) make(REMOVE_DIRECTORY, i);
+    cluster_rig_run_ms(&rig, 10000);
+    cluster_start(&rig.cluster.brokers[0]);
+    WAIT(log_end(0) == 0, 30000);
+    cluster_rig_run_ms(&rig, 10000);
+    expect_on_disk(0, 0);
+    cr_assert_eq(state(0)->leader, META_NOBODY);
+
+    cluster_start(&rig.cluster.brokers[1]);
+    WAIT(state(0)->isr.count == 2, 30000);
+    cr_expect_eq(known_losses_state(state(0)->losses), LOSS_STATE_CERTAIN);
+    for (uint32_t i = 0; i < 2; i++)
+        WAIT(!sim_files_exist(node(i), REPLICA_DIR "/" STATEMENT_NAME), 3000);
+    cluster_rig_close(&rig);
+}
+
+Test(missing_files, the_holes_are_written_back_before_the_segments)
+{
+    struct log_statement stated = {.holes = {1, {{1, 3}}}}, found;
+    open_cluster(2, 0);
+    sim_node_kill(node(1));
+    WAIT(state(0)->isr.count == 1, 30000);
+    sim_node_kill(node(0));
+    cr_assert_eq(statement_store(sim_node_fs(node(0)), REPLICA_DIR, &stated), 0);
+    cluster_start(&rig.cluster.brokers[0]);
+    WAIT(state(0)->holes != NULL && state(0)->leader == META_NOBODY, 30000);
+
+    make(REMOVE_DIRECTORY, 0);
+    uint64_t until_us = sim_now_us(rig.cluster.sim) + 30000000;
+    while (!sim_files_exist(node(0), SEGMENT))
+        cr_assert(sim_step(rig.cluster.sim) && sim_now_us(rig.cluster.sim) < until_us);
+    sim_node_kill(node(0));
+    cr_assert_eq(statement_load(sim_node_fs(node(0)), REPLICA_DIR, &found), 0);
+    cr_expect(holes_equal(&found.holes, &stated.holes));
     cluster_rig_close(&rig);
 }
