@@ -55,6 +55,13 @@ static void add_partition(struct image_builder *m, const struct topic_plan *t,
     r.partition.partition_epoch = k->partition_epoch;
     r.partition.replicas = k->replicas;
     r.partition.last_known_elr = x->candidates;
+    /* Its first history here begins in this epoch. Kafka's elections may have been unclean. */
+    if (k->partition_epoch > 0 && x->leader_epoch > 0) {
+        r.partition.histories[0] = (struct log_history){.first_epoch = x->leader_epoch};
+        r.partition.histories[1] =
+            (struct log_history){.first_epoch = x->leader_epoch, .cause = HISTORY_UNKNOWN};
+        r.partition.history_count = 2;
+    }
     /* Kafka does not record when the others left its ISR, only that they have. */
     const struct replica_plan *leader = plan_leader(x);
     if (leader != NULL) {

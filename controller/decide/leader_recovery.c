@@ -208,9 +208,11 @@ static bool is_only_damaged(const struct reports *r)
 static bool is_proven_complete(const struct reports *r)
 {
     const struct meta_partition *p = r->state;
-    /* It never had a leader here. An import reports what it has found. */
-    bool is_first = p->history.cause == HISTORY_CREATION || p->history.cause == HISTORY_UNKNOWN;
-    if (is_first && p->history.first_epoch == p->leader_epoch) return true;
+    /* It was created or imported in this leader epoch, so it never had a leader here. An import
+     * reports what it has found. */
+    const struct log_history first = meta_histories(p).list[0];
+    bool is_new = first.cause == HISTORY_CREATION && first.first_epoch == p->leader_epoch;
+    if (is_new && !r->is_after_recovery && p->copy_end <= 0) return true;
 
     /* flush.messages=1 proves nothing here: snapshots of running brokers' disks look like the disks
      * after a power failure, and lack the records that were committed later. */
@@ -260,13 +262,20 @@ void recovery_add_holes(struct partition_change *c, const struct holes *holes, b
 }
 
 /* The elected replica does not wait for the offsets that it lacks. */
-static void give_up_holes(struct partition_change *c, const struct log_end *chosen)
+static void give_up_holes(struct partition_change *c, const struct log_end *chosen,
+                          struct decision *d)
 {
     if (!meta_holes_are_enabled(c->image)) {
         recovery_add_holes(c, &chosen->holes, c->to.replicas.count == 1);
     } else if (partition_awaits_holes(c, chosen->key.broker)) {
         struct holes holes = meta_holes_unreported(&c->to, &chosen->holes);
         recovery_add_holes(c, &holes, false);
+        holes_add_all(&holes, meta_holes_entry(&c->to, META_HOLES_GIVEN_UP));
+        struct meta_record *r = decision_add(d, META_HOLES);
+        r->holes.topic_id = c->topic->id;
+        r->holes.partition = c->number;
+        r->holes.broker = META_HOLES_GIVEN_UP;
+        r->holes.holes = holes;
     }
 }
 
@@ -284,7 +293,7 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
 
     int64_t from = best_log_loss_offset(r.state, &r.chosen->log, r.logs, r.count);
     if (!is_proven_complete(&r) || knows_of_more(&r)) add_loss(c, &r, from, election, d);
-    give_up_holes(c, r.chosen);
+    give_up_holes(c, r.chosen, d);
     if (r.chosen->untiered_end > 0)
         partition_add_loss(c, (struct known_loss){.end_offset = r.chosen->untiered_end,
                                                   .cause = LOSS_TIERING,

@@ -61,6 +61,8 @@ static void merge(const struct known_loss *earlier, struct known_loss *later)
         later->end_offset = earlier->end_offset;
     if (earlier->is_certain && !later->is_certain) later->cause = earlier->cause;
     later->is_certain |= earlier->is_certain;
+    /* The range may now include intact records, which that of a hole never does. */
+    if (later->cause == LOSS_HOLE) later->cause = LOSS_MISSING;
 }
 
 static void make_room(struct known_losses *losses)

@@ -38,37 +38,37 @@ bool meta_holes_are_worse(const struct meta_partition *p, int32_t broker, int32_
     return holes_are_worse(&own, &others);
 }
 
-static struct holes known_losses_of(const struct meta_partition *p, bool only_certain)
-{
-    struct holes known = *meta_holes_entry(p, META_HOLES_LOST);
-    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
-        const struct known_loss *loss = &p->losses->items[i];
-        if (loss->cause != LOSS_HOLE || (only_certain && !loss->is_certain)) continue;
-        /* It was merged with the loss of an election. */
-        bool is_open = loss->end_offset == LOSS_END_UNKNOWN;
-        holes_add(&known, loss->from_offset, is_open ? INT64_MAX : loss->end_offset);
-    }
-    return known;
-}
-
 struct holes meta_holes_unreported(const struct meta_partition *p, const struct holes *holes)
 {
-    struct holes known = known_losses_of(p, false);
-    return holes_without(holes, &known);
+    struct holes rest = holes_without(holes, meta_holes_entry(p, META_HOLES_LOST));
+    return holes_without(&rest, meta_holes_entry(p, META_HOLES_GIVEN_UP));
 }
 
+/* A loss has the cause LOSS_HOLE only while its range is exact (known_loss.c). */
 bool meta_holes_are_lost(const struct meta_partition *p, const struct holes *holes)
 {
-    struct holes known = known_losses_of(p, true);
-    return holes_within(holes, &known);
+    struct holes rest = holes_without(holes, meta_holes_entry(p, META_HOLES_LOST));
+    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
+        const struct known_loss *x = &p->losses->items[i];
+        if (x->cause != LOSS_HOLE || !x->is_certain || x->end_offset == LOSS_END_UNKNOWN) continue;
+        rest = holes_without(&rest, &(struct holes){1, {{x->from_offset, x->end_offset}}});
+    }
+    return rest.count == 0;
 }
 
 int64_t meta_holes_last_end(const struct meta_partition *p, int32_t broker)
 {
     if (p->holes == NULL && p->losses == NULL) return 0;
 
-    struct holes all = known_losses_of(p, false);
-    holes_add_all(&all, meta_holes_entry(p, broker));
+    struct holes all = *meta_holes_entry(p, broker);
+    holes_add_all(&all, meta_holes_entry(p, META_HOLES_LOST));
+    holes_add_all(&all, meta_holes_entry(p, META_HOLES_GIVEN_UP));
+    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
+        const struct known_loss *x = &p->losses->items[i];
+        bool has_holes = x->cause == LOSS_HOLE || x->cause == LOSS_MISSING;
+        if (has_holes && x->end_offset != LOSS_END_UNKNOWN)
+            holes_add(&all, x->from_offset, x->end_offset);
+    }
     if (all.count == 0) return 0;
 
     const struct hole *last = &all.items[all.count - 1];
@@ -85,9 +85,18 @@ void meta_holes_set(struct meta_holes *m, int32_t broker, const struct holes *ho
     if (at < m->count && e->broker == broker) memmove(e, e + 1, (--m->count - at) * sizeof *e);
     if (holes->count == 0) return;
 
-    CHECK(m->count <= META_REPLICAS_MAX);
+    CHECK(m->count < sizeof m->items / sizeof *e);
     memmove(e + 1, e, (m->count++ - at) * sizeof *e);
     *e = (struct meta_holes_entry){broker, *holes};
+}
+
+static void prune_unstated(struct meta_partition *p, int32_t id)
+{
+    const struct meta_holes *m = p->holes;
+    for (uint32_t i = 0; i < m->count && m->items[i].broker > META_HOLES_LOST; i++) {
+        if (holes_common(&m->items[i].holes, meta_holes_entry(p, id)).count > 0) return;
+    }
+    meta_holes_set(p->holes, id, &NO_HOLES);
 }
 
 void meta_holes_prune(struct meta_partition *p)
@@ -95,16 +104,12 @@ void meta_holes_prune(struct meta_partition *p)
     struct meta_holes *m = p->holes;
     if (m == NULL) return;
 
-    bool states_lost = false;
     for (uint32_t i = m->count; i-- > 0;) {
-        const struct meta_holes_entry *e = &m->items[i];
-        if (id_set_has(&p->replicas, e->broker)) {
-            states_lost |= holes_common(&e->holes, meta_holes_entry(p, META_HOLES_LOST)).count > 0;
-        } else if (e->broker != META_HOLES_LOST) {
-            meta_holes_set(m, e->broker, &NO_HOLES);
-        }
+        int32_t id = m->items[i].broker;
+        if (id > META_HOLES_LOST && !id_set_has(&p->replicas, id)) meta_holes_set(m, id, &NO_HOLES);
     }
-    if (!states_lost) meta_holes_set(m, META_HOLES_LOST, &NO_HOLES);
+    prune_unstated(p, META_HOLES_LOST);
+    prune_unstated(p, META_HOLES_GIVEN_UP);
     if (m->count > 0) return;
 
     free(m);

@@ -135,6 +135,53 @@ Test(holes, the_last_complete_replica_waits_for_one_that_may_have_its_hole)
     fixture_close(f);
 }
 
+Test(holes, an_election_gives_up_exactly_its_holes_although_their_losses_are_merged)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
+    struct rpc_replica_disk disk = {
+        .topic_id = topic(f)->id, .successor = META_NOBODY, .is_open = true};
+    for (int64_t i = 1; i <= KNOWN_LOSSES_MAX + 2; i++) holes_add(&disk.holes, i * 10, i * 10 + 5);
+    struct rpc_msg m = {.kind = RPC_DISKS, .disks = {.id = 1, .count = 1, .replicas = &disk}};
+    fixture_fence(f, 2);
+    decide_disks(&f->image, &m, &f->d);
+    (void)fixture_commit(f);
+
+    struct log_ends ends = {0};
+    struct rpc_log_end report = {.topic_id = topic(f)->id, .end = 99, .holes = disk.holes};
+    log_ends_put(&ends, &f->image, 1, &report, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+    cr_expect_eq(meta_holes_unreported(P, &report.holes).count, 0);
+    cr_expect_eq(meta_holes_unreported(P, &(struct holes){1, {{16, 18}}}).count, 1);
+
+    struct writer out = writer_with(1 << 20);
+    struct meta_image copy = {0};
+    meta_snapshot_write(&f->image, &out);
+    cr_assert_eq(meta_snapshot_read(writer_slice(&out), &copy), 0);
+    cr_expect_eq(meta_image_hash(&copy), meta_image_hash(&f->image));
+    meta_image_close(&copy);
+    writer_close(&out);
+
+    state(f, 1, 0, 0);
+    cr_expect_null(P->holes);
+    log_ends_close(&ends);
+    fixture_close(f);
+}
+
+Test(holes, a_merged_loss_excuses_no_other_offsets)
+{
+    const struct holes other = {1, {{30, 40}}};
+    for (int is_open = 0; is_open <= 1; is_open++) {
+        struct known_losses all = {0};
+        struct meta_partition p = {.losses = &all};
+        known_losses_add(&all, is_open ? (struct known_loss){5, -1, 0, 0, LOSS_COPY, false, false}
+                                       : (struct known_loss){5, 6, 0, 0, LOSS_HOLE, true, false});
+        for (int64_t at = 50; at < 50 + 2 * KNOWN_LOSSES_MAX; at += 2)
+            known_losses_add(&all, (struct known_loss){at, at + 1, 0, 1, LOSS_HOLE, true, false});
+        cr_expect_eq(meta_holes_unreported(&p, &other).count, 1);
+        cr_expect_not(meta_holes_are_lost(&p, &other));
+    }
+}
+
 Test(holes, a_move_waits_until_the_remaining_replica_has_the_offsets)
 {
     struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);

@@ -204,7 +204,23 @@ Test(losses, a_full_list_drops_an_accepted_loss_and_otherwise_merges)
     known_losses_add(&all, (struct known_loss){9, -1, 0, 5, LOSS_UNSYNCED, false, false});
     const struct known_loss *merged = &all.items[0];
     cr_expect(merged->from_offset == 5 && merged->end_offset == LOSS_END_UNKNOWN);
-    cr_expect(merged->is_certain && merged->cause == LOSS_HOLE);
+    cr_expect(merged->is_certain && merged->cause == LOSS_MISSING);
     known_losses_accept(&all, 1);
     cr_expect_not(merged->is_accepted);
+}
+
+/* An earlier release's snapshot has a fork at the current leader epoch, and so has an import. */
+Test(losses, only_a_partition_that_never_had_a_leader_is_complete_without_proof)
+{
+    for (int is_import = 0; is_import <= 1; is_import++) {
+        f = fixture_with(3, "1,2,3");
+        fail_all();
+        struct meta_partition *p = &topic()->partitions[0];
+        p->ancestors = calloc(1, sizeof *p->ancestors);
+        *p->ancestors = (struct histories){1, {{.first_epoch = is_import ? p->leader_epoch : 0}}};
+        p->history = (struct log_history){.first_epoch = p->leader_epoch, .cause = HISTORY_UNKNOWN};
+        recover("ppp", (int64_t[]){70, 70, 70}, 0);
+        cr_expect_eq(losses() == NULL, is_import);
+        close_all();
+    }
 }
