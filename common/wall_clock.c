@@ -125,6 +125,11 @@ static void log_doubt(const struct wall_clock *c, struct env *env)
                  "the wall clock is %lld s %s the time of %s: data expire by the earlier "
                  "time until they agree. Check the clocks of all hosts",
                  llabs(doubt_s), side, peer);
+    } else if (c->doubt == WALL_DOUBT_START && doubt_s > 0) {
+        log_info(env,
+                 "by the wall clock, this broker was down for %lld s: data expire by the time "
+                 "before that for up to %d minutes",
+                 doubt_s, WALL_JUMP_WAIT_MS / 60000);
     } else {
         log_warn(env,
                  "the wall clock is %lld s %s the time before %s: data expire by the earlier time "

@@ -429,7 +429,9 @@ static void write_all(struct link *l, bool with_names, struct writer *out)
     write_numbers(out, &all);
     write_shards(out, l);
     write_link(out, l);
-    WRITE(out, CLOCK_DOUBT, (uint64_t)llabs(wall_doubt_ms(l->env)) / 1000 * 1000000);
+    int64_t doubt_ms = wall_doubt_ms(l->env);
+    if (l->env->wall.doubt == WALL_DOUBT_START && doubt_ms > 0) doubt_ms = 0; /* It was down. */
+    WRITE(out, CLOCK_DOUBT, (uint64_t)llabs(doubt_ms) / 1000 * 1000000);
     write_gauges(out, t);
     tier_metrics_write(t, l->options->tier.store, out);
     mirror_metrics_write(t, out);

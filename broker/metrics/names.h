@@ -40,7 +40,7 @@
     X(TOMBSTONES_HELD, GAUGE, "tombstones_held_partitions", "", "",                                \
       "Led compacted partitions that keep tombstones and markers for a replica out of sync.")      \
     X(CLOCK_DOUBT, GAUGE, "clock_doubt_seconds", "", "",                                           \
-      "How far the wall clock is from the time that contradicts it; 0 if it is trusted.")          \
+      "How far the wall clock is from the time that contradicts it; a downtime does not count.")   \
     X(OFFLINE, GAUGE, "offline", "", "", "Offline replicas on this broker.")                       \
     X(FOLLOWER_RECORDS, GAUGE, "follower_lag_records", "follower", "",                             \
       "Records that a follower lacks, in all partitions led here.")                                \

@@ -376,8 +376,8 @@ void decide_elr_election(const struct meta_image *image, const struct log_ends *
     if (d->unclean_count > 0) {
         loss = "; timed out waiting for some replicas: records that only they have are lost";
     } else if (d->may_lose_data) {
-        loss = "; timed out waiting for some replicas: records that only they acknowledged "
-               "(acks=1) are lost";
+        loss = "; timed out waiting for some replicas, which may have later records that were "
+               "not committed (acks=1)";
     }
     decision_series(
         d, "leaderless partitions: elected the eligible replica with the most up-to-date log%s",

@@ -62,7 +62,7 @@
 #define META_STREAMS_LEVEL 1
 #define META_FEATURE_METADATA "metadata.version" /* Its levels are Jackdaw's, not Kafka's. */
 #define META_LEVEL 8          /* The highest metadata.version that this program supports. */
-#define META_LEVEL_HISTORY 8  /* From this level on: histories, trims, holes and losses of logs. */
+#define META_LEVEL_HISTORY 8  /* From this level on: the histories, trims and holes of logs. */
 #define META_LEVEL_MIRROR 7   /* From this level on: the records of mirrors. */
 #define META_LEVEL_TIER 6     /* From this level on: the records of tiered storage. */
 #define META_LEVEL_SHARE 5    /* From this level on: share and streams groups, client metrics. */
@@ -319,7 +319,7 @@ struct meta_record {
         struct {
             struct uuid topic_id;
             int32_t partition;
-            int32_t broker; /* A replica, or META_HOLES_LOST. */
+            int32_t broker; /* A replica, META_HOLES_LOST or META_HOLES_GIVEN_UP. */
             struct holes holes;
         } holes;
         struct {
