@@ -196,12 +196,12 @@ static void delete_replica(struct shard *s, struct partition *p)
     partition_delete(p);
 }
 
-/* Returns whether a copy that an operator has chosen is to replace the log. If they are equal, the
- * log may be elected at any time. */
+/* Returns whether a copy that an operator has chosen is to replace the log. */
 static bool is_replaced(const struct shard *s, const struct partition *p)
 {
     if (chosen_find(s, p->key) == NULL) return false;
     if (p->state != PARTITION_READY) return p->state == PARTITION_FAILED;
+    if (!chosen_is_settled(s, p->key)) return true;
 
     const struct meta_partition *state =
         meta_partition_find(&s->image, p->key.topic_id, p->key.partition);

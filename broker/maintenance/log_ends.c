@@ -7,6 +7,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
+#include "broker/quarantine/chosen.h"
 #include "common/base/check.h"
 
 #define REPEAT_MS 1000
@@ -41,6 +42,16 @@ static bool has_lost_tiering(const struct partition *p)
     if (journal_start(p->journal) == 0 || partition_is_tiered(p)) return false;
     if (p->config.tier.is_enabled || meta_last_recovery(p->host->image) == NULL) return false;
     return later_settings_have_tiered(p->host->log_dirs->later, p->key.topic_id);
+}
+
+/* The log ends like the copy that an operator has chosen, and would be elected in its place. */
+static bool awaits_copy(const struct shard *s, const struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(&s->image, p->key.topic_id, p->key.partition);
+    return state != NULL &&
+           chosen_matches(state, partition_last_epoch(p), journal_written(p->journal)) &&
+           !chosen_is_settled(s, p->key);
 }
 
 static void add_log_end(struct post_log_ends *post, struct partition *p)
@@ -85,7 +96,7 @@ uint64_t log_ends_turn(struct shard *s, bool image_changed)
             s->log_ends_due_ms = due_ms;
         bool is_reported = !is_all && p->log_ends.reported_epoch == p->replica.leader_epoch;
         if (!needs_report(p) || is_reported || awaits_limits(s, p)) continue;
-        if (recorded_history_is_writing(p)) continue;
+        if (recorded_history_is_writing(p) || awaits_copy(s, p)) continue;
         if (post == NULL) {
             post = calloc(1, sizeof *post);
             CHECK(post != NULL);

@@ -1,7 +1,9 @@
 #include "broker/quarantine/chosen.h"
 
 #include <stdlib.h>
+#include <string.h>
 
+#include "broker/partition/replica/verdict.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
@@ -11,6 +13,7 @@
 struct choice {
     struct partition_key key;
     bool is_found;
+    int32_t settled_epoch; /* The leader epoch for which chosen_is_settled() holds; 0: none. */
     uint64_t ignored_until_ms;
     struct quarantine_entry entry;
     UT_hash_handle hh;
@@ -36,12 +39,40 @@ static void forget(struct choices *c, struct choice *x)
     free(x);
 }
 
+static const struct meta_partition *state_of(const struct shard *s, struct partition_key key)
+{
+    return meta_partition_find(&s->image, key.topic_id, key.partition);
+}
+
+/* A copy has replaced this log. If both end equally, they must not replace each other in turn. */
+static bool is_displaced(const struct quarantine_entry *e)
+{
+    return strcmp(e->label.reason, verdict_reason_text(REASON_COPY_CHOSEN)) == 0;
+}
+
+static void settle(struct shard *s, struct choice *x)
+{
+    const struct meta_partition *p = state_of(s, x->key);
+    if (p == NULL || p->copy_end == 0 || x->settled_epoch == p->leader_epoch) return;
+
+    x->settled_epoch = p->leader_epoch;
+    s->log_ends_due_ms = 0;
+}
+
+bool chosen_is_settled(const struct shard *s, struct partition_key key)
+{
+    const struct choice *x = find(s, key);
+    const struct meta_partition *p = state_of(s, key);
+    return x != NULL && p != NULL && x->settled_epoch == p->leader_epoch;
+}
+
 static bool is_chosen(const struct shard *s, const struct quarantine_entry *e)
 {
     const struct label *l = &e->label;
     const struct meta_partition *p =
         meta_partition_find(&s->image, l->topic_id, (int32_t)l->partition);
     return p != NULL && l->is_whole_log && !s->host.dirs[e->dir].is_offline &&
+           id_set_has(&p->last_known_elr, s->options->id) &&
            chosen_matches(p, l->last_epoch, l->end_offset);
 }
 
@@ -69,6 +100,7 @@ void chosen_take(struct shard *s, struct partition_key key)
 
     x->is_found = false;
     x->ignored_until_ms = env_now_ms(s->env) + RETRY_MS;
+    settle(s, x);
 }
 
 void chosen_on_back(struct shard *s, void (*on_found)(struct shard *, struct uuid, int32_t))
@@ -85,11 +117,15 @@ void chosen_on_back(struct shard *s, void (*on_found)(struct shard *, struct uui
         struct choice *x =
             find(s, (struct partition_key){.topic_id = e->label.topic_id,
                                            .partition = (int32_t)e->label.partition});
-        if (x == NULL || x->is_found || env_now_ms(s->env) < x->ignored_until_ms) continue;
-        if (!is_chosen(s, e)) continue;
+        if (x == NULL || env_now_ms(s->env) < x->ignored_until_ms || !is_chosen(s, e)) continue;
+        if (x->is_found && !is_displaced(&x->entry)) continue;
         x->is_found = true;
         x->entry = *e;
-        on_found(s, x->key.topic_id, x->key.partition);
+    }
+    for (struct choice *x = c->all; x != NULL && !s->host.is_stopping; x = x->hh.next) {
+        if (env_now_ms(s->env) < x->ignored_until_ms) continue;
+        if (!x->is_found || is_displaced(&x->entry)) settle(s, x);
+        if (x->is_found) on_found(s, x->key.topic_id, x->key.partition);
     }
 }
 
@@ -101,8 +137,7 @@ uint64_t chosen_turn(struct shard *s)
 
     HASH_ITER(hh, c->all, x, next)
     {
-        const struct meta_partition *p =
-            meta_partition_find(&s->image, x->key.topic_id, x->key.partition);
+        const struct meta_partition *p = state_of(s, x->key);
         if (p == NULL || p->copy_end == 0) forget(c, x);
     }
     if (c->all == NULL) return ENV_NEVER;

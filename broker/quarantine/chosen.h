@@ -18,6 +18,9 @@ void chosen_want(struct shard *s, struct partition_key key);
 
 /* Returns NULL unless that copy is known to be here. */
 const struct quarantine_entry *chosen_find(const struct shard *s, struct partition_key key);
+/* Returns whether a log that ends like the copy may be reported as the copy: it was taken back, or
+ * no entry is to replace it. The log then stays, because it may be elected at any time. */
+bool chosen_is_settled(const struct shard *s, struct partition_key key);
 /* A new partition renames it. */
 void chosen_take(struct shard *s, struct partition_key key);
 

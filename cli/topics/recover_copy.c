@@ -6,6 +6,7 @@
 #include "cli/base/clock.h"
 #include "cli/base/table.h"
 #include "cli/base/wait_notice.h"
+#include "cli/quarantine/listing.h"
 #include "proto/msg/cluster/elect_leaders.h"
 
 #define POLL_US 50000
@@ -43,11 +44,18 @@ void recover_copy_choose(struct recovery *r, const char *id)
 }
 
 /* Prints the offsets of log `a` that may be missing from log `b`, which may be NULL. Of two logs
- * with the same last epoch, one is a prefix of the other. */
-static void print_missing(const struct replica_log *a, const struct replica_log *b)
+ * with the same last epoch, one is a prefix of the other, except for the `gaps` of `b`. */
+static void print_missing(const struct replica_log *a, const struct replica_log *b,
+                          struct hole gaps)
 {
     long long from = a->start, end = a->end;
     if (b != NULL && a->epoch == b->epoch && b->start <= from && b->end > from) from = b->end;
+    if (gaps.from < a->start) gaps.from = a->start;
+    if (gaps.end > a->end) gaps.end = a->end;
+    if (gaps.from < gaps.end) {
+        if (from >= end) end = gaps.end;
+        if (gaps.from < from) from = gaps.from;
+    }
     if (from >= end) {
         printf("none");
     } else {
@@ -55,18 +63,36 @@ static void print_missing(const struct replica_log *a, const struct replica_log 
     }
 }
 
+/* Returns a range with the holes of the partition's log, and with those that are known losses. */
+static struct hole find_gaps(const struct recovery *r)
+{
+    struct hole all = r->log != NULL ? r->log->holes : (struct hole){0};
+    for (int32_t i = 0; i < r->partition->losses.count; i++) {
+        const struct described_loss *x = &r->partition->losses.items[i];
+        if (x->end_offset <= x->from_offset) continue;
+        if (all.end == 0 || x->from_offset < all.from) all.from = x->from_offset;
+        if (x->end_offset > all.end) all.end = x->end_offset;
+    }
+    return all;
+}
+
 static void print_comparison(const struct recovery *r, const struct replica_log *copy)
 {
     printf("    gained: ");
-    print_missing(copy, r->log);
+    print_missing(copy, r->log, find_gaps(r));
     printf("\n    at risk: ");
     if (r->log == NULL) {
         printf("the records that only the replicas have");
     } else {
-        print_missing(r->log, copy);
+        print_missing(r->log, copy, (struct hole){0});
     }
     if (r->partition->leader >= 0) printf(", and what is written from now on");
     printf("; the replicas save what they give up\n");
+    if (r->log == NULL || copy->start >= r->log->start) return;
+
+    int64_t end = copy->end < r->log->start ? copy->end : r->log->start;
+    printf("    offsets %lld to %lld would return, although a trim or retention has deleted them\n",
+           (long long)copy->start, (long long)end - 1);
 }
 
 void recover_copy_print(struct pool *pool, const struct recovery *r)
@@ -110,9 +136,30 @@ static int32_t find_new_leader(struct admin *admin, const struct partition_info 
     return leader;
 }
 
-static int await_leader(struct admin *admin, const struct partition_info *p,
-                        const struct replica_log *copy)
+/* The metadata name a copy only by its end, which another log of its broker may have, too. */
+static int check_entry_is_gone(struct admin *admin, const struct set_aside *copy)
 {
+    struct pool pool = {0};
+    struct quarantine_listing l = {0};
+    int status = EXIT_OK;
+    if (copy->entry.size == 0) return status;
+
+    if (!quarantine_read(admin, &pool, copy->broker, &l)) status = admin_report(admin);
+    for (int32_t i = 0; i < l.entries.count; i++) {
+        if (!slice_equal(l.entries.items[i].entry, copy->entry)) continue;
+        status = fail("%.*s-%d: broker %d leads with another log that has the same end. Entry %.*s "
+                      "is still in the quarantine; print it with `%.*s`",
+                      SLICE_TEXT(copy->topic), copy->partition, copy->broker,
+                      SLICE_TEXT(copy->entry), SLICE_TEXT(copy->command));
+    }
+    pool_close(&pool);
+    return status;
+}
+
+static int await_leader(struct admin *admin, const struct partition_info *p,
+                        const struct recovery_copy *chosen)
+{
+    const struct replica_log *copy = &chosen->log;
     const char *topic = p->topic->name;
     int32_t number = p->number, broker = copy->broker, leader;
     uint64_t deadline_ms = clock_ms() + admin->timeout_ms;
@@ -136,6 +183,7 @@ static int await_leader(struct admin *admin, const struct partition_info *p,
         return fail("%s-%d: broker %d was elected, not broker %d; run `jackdaw partitions "
                     "recover %s-%d` to see whether the copy is still needed",
                     topic, number, leader, broker, topic, number);
+    if (check_entry_is_gone(admin, &chosen->found) != EXIT_OK) return EXIT_FAILED;
 
     table_printf(
         "%s-%d has a leader again: broker %d has taken back offsets %lld to %lld. The "
@@ -170,7 +218,7 @@ int recover_copy_use(struct admin *admin, const struct recovery *r)
     if (a.replica_election_results.count != 1 || t->partition_result.count != 1)
         return fail("%s-%d: the response has no result", name, number);
     const struct elect_leaders_response_partition *p = t->partition_result.items;
-    if (p->error_code == KAFKA_NONE) return await_leader(admin, r->partition, copy);
+    if (p->error_code == KAFKA_NONE) return await_leader(admin, r->partition, r->chosen);
     if (p->error_message.data == NULL)
         return fail("%s-%d: %s", name, number, kafka_error_name(p->error_code));
     if (p->error_code == KAFKA_INVALID_REQUEST && r->partition->leader < 0)

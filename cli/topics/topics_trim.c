@@ -11,6 +11,7 @@
 #include "cli/client/queries/leaders.h"
 #include "cli/client/queries/rights.h"
 #include "cli/configs/settings.h"
+#include "cli/quarantine/listing.h"
 #include "cli/topics/details.h"
 #include "cli/topics/topics.h"
 #include "cli/topics/trim_file.h"
@@ -20,6 +21,9 @@
 
 #define DELETE_RECORDS_VERSION 2
 #define PARTITIONS_PER_REQUEST 500
+#define QUARANTINE_WAIT_MS 1000 /* For brokers to learn of the trim, and to apply it. */
+#define QUARANTINE_POLL_US 100000
+#define QUARANTINE_TIMEOUT_MS 4000
 #define COMPACTED "%s is compacted, and only a topic whose cleanup.policy has delete can be trimmed"
 
 struct cut {
@@ -357,6 +361,50 @@ static void warn_if_uncommitted(const struct trim *t)
          "leader. To prevent that, run `jackdaw features upgrade`, and then this command again");
 }
 
+/* Returns the entries of the quarantines that have records below the new start offsets. */
+static struct set_aside_array find_untrimmed(const struct trim *t, struct admin *admin)
+{
+    struct pool *pool = &t->m->pool;
+    struct set_aside_array found = {0};
+    EACH_BROKER (t->m, b) {
+        struct quarantine_listing l = {0};
+        if (b->is_fenced || !quarantine_read(admin, pool, b->id, &l)) continue;
+        for (int32_t i = 0; i < l.entries.count; i++) {
+            const struct set_aside *e = &l.entries.items[i];
+            const struct partition_info *p = metadata_partition(t->m, e->topic, e->partition);
+            if (p == NULL || e->entry.size == 0) continue;
+            size_t at = metadata_index(t->m, p);
+            const struct cut *cut = &t->cuts[at];
+            if (t->logs[at].is_wanted && cut->new_start >= 0 && e->start < cut->before)
+                *POOL_ADD(pool, found) = *e;
+        }
+    }
+    return found;
+}
+
+/* A trim erases only the records that an entry is known to share with the log. */
+static void warn_of_quarantine(const struct trim *t)
+{
+    if (t->command->o->dry_run || t->admin->cause != NULL || admin_is_foreign(t->admin)) return;
+
+    struct admin quick;
+    admin_init_from(&quick, t->admin, QUARANTINE_TIMEOUT_MS);
+    uint64_t end_ms = clock_ms() + QUARANTINE_WAIT_MS;
+    struct set_aside_array found;
+    while ((found = find_untrimmed(t, &quick)).count > 0 && clock_ms() < end_ms)
+        pause_us(QUARANTINE_POLL_US);
+    admin_close(&quick);
+
+    (void)fflush(stdout);
+    for (int32_t i = 0; i < found.count; i++) {
+        const struct set_aside *e = &found.items[i];
+        fail("warning: %.*s-%d: the trim has not reached quarantine entry %.*s, which has offsets "
+             "%lld to %lld. To delete all of it, run `jackdaw quarantine drop %.*s`",
+             SLICE_TEXT(e->topic), e->partition, SLICE_TEXT(e->entry), (long long)e->start,
+             (long long)e->end - 1, SLICE_TEXT(e->entry));
+    }
+}
+
 static void warn_of_schemas(const struct trim *t)
 {
     const struct partition_info *p = metadata_partition(t->m, slice_of_text(SCHEMAS_TOPIC), 0);
@@ -395,5 +443,6 @@ int topics_trim(struct topics_command *c)
         print_table(&t);
     warn_of_schemas(&t);
     warn_if_uncommitted(&t);
+    warn_of_quarantine(&t);
     return admin->cause == NULL ? EXIT_OK : admin_report(admin);
 }

@@ -279,6 +279,47 @@ static void give_up_holes(struct partition_change *c, const struct log_end *chos
     }
 }
 
+/* Returns the offsets that the other logs may lack without stating it, and the chosen one may have.
+ */
+static struct holes regained_holes(const struct partition_change *c, const struct reports *r)
+{
+    const struct meta_partition *p = r->state;
+    bool is_copy = p->copy_end > 0;
+    struct holes lost = *meta_holes_entry(p, META_HOLES_LOST);
+    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
+        const struct known_loss *x = &p->losses->items[i];
+        bool has_holes = x->cause == LOSS_HOLE || x->cause == LOSS_MISSING;
+        bool is_stated = !x->is_certain && meta_holes_are_enabled(c->image);
+        if (has_holes && x->end_offset != LOSS_END_UNKNOWN && (is_copy || !is_stated))
+            holes_add(&lost, x->from_offset, x->end_offset);
+    }
+    /* A replica has the same gaps as the others, unless it has missed a fork below them. */
+    const struct histories all = meta_histories(p);
+    int64_t from = is_copy ? 0 : history_compare(&all, &r->chosen->log.histories).common_end;
+    if (from < c->fork.trim) from = c->fork.trim;
+    lost = holes_between(&lost, from, r->chosen->log.end);
+    return holes_without(&lost, &r->chosen->holes);
+}
+
+/* A gap has the leader epoch of the records that it replaces. So the followers must truncate at the
+ * fork without comparing epochs, as they do for a merged history. */
+static void regain_holes(struct partition_change *c, const struct reports *r, struct decision *d)
+{
+    const struct holes regained = regained_holes(c, r);
+    if (regained.count == 0) return;
+
+    if (regained.items[0].from < c->fork.offset) c->fork.offset = regained.items[0].from;
+    c->fork.cause = HISTORY_MERGED;
+    const struct holes *lost = meta_holes_entry(r->state, META_HOLES_LOST);
+    if (holes_common(lost, &regained).count == 0) return;
+
+    struct meta_record *record = decision_add(d, META_HOLES);
+    record->holes.topic_id = c->topic->id;
+    record->holes.partition = c->number;
+    record->holes.broker = META_HOLES_LOST;
+    record->holes.holes = holes_without(lost, &regained);
+}
+
 void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id,
                          struct election election, struct decision *d)
 {
@@ -289,6 +330,7 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
     for (const struct hole *h = holes->items; h < holes->items + holes->count; h++) {
         if (h->from < c->fork.offset) c->fork.offset = h->from;
     }
+    regain_holes(c, &r, d);
     partition_set_sole_leader(c, id);
 
     int64_t from = best_log_loss_offset(r.state, &r.chosen->log, r.logs, r.count);
@@ -452,13 +494,15 @@ void recovery_note_loss(const struct meta_image *image, const struct meta_topic 
     if (number == 0 && !meta_topic_is_mirrored(topic)) decide_registry_loss(image, topic, d);
 }
 
-/* An operator has chosen a copy. Its broker reports that log when it has taken it back. */
+/* An operator has chosen a copy. Its broker is the last known ELR, and reports that log when it has
+ * taken it back. Another log with the same end may have gaps. */
 static void elect_copy(struct partition_change *c, const struct log_ends *ends, struct decision *d)
 {
     const struct meta_partition *p = &c->to;
     for (uint32_t i = 0; i < p->replicas.count; i++) {
         int32_t id = p->replicas.ids[i];
         const struct log_end *e = log_ends_find(ends, c->image, c->topic->id, c->number, id);
+        if (!id_set_has(&p->last_known_elr, id)) continue;
         if (e == NULL || e->log.epoch != p->copy_epoch || e->log.end != p->copy_end) continue;
         if (!broker_is_usable(c->image, id) || id_set_has(&p->offline, id)) continue;
 
