@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/space.h"
 #include "broker/quarantine/rules.h"
 #include "common/base/check.h"
@@ -12,6 +13,7 @@
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
+#include "journal/format/statement.h"
 
 #define OWNER 1
 #define POLL_MS 1000u
@@ -33,6 +35,7 @@ struct dir_job {
     uint32_t dir;
     enum entry_search search;
     struct quarantine_entries entries;
+    struct quarantine_entry *refetched; /* One of them for which rules_is_refetched(), or NULL. */
     struct post_quarantine *post; /* If not NULL, the job only serves it, ... */
     uint32_t target;              /* ... with this entry. */
 };
@@ -89,10 +92,22 @@ void quarantine_id(const struct shard *s, const struct quarantine_entry *e,
 
 /* ---- Jobs ---- */
 
+static void maybe_end_last_copy(struct fs *fs, const char *log_dir, struct quarantine_entry *e)
+{
+    char dir[FS_PATH_MAX];
+    struct log_statement statement;
+    directory_path(log_dir, e->label.topic, (int32_t)e->label.partition, dir);
+    if (statement_load(fs, dir, &statement) != 0 || !statement_is_empty(&statement)) return;
+
+    e->label.is_last_copy = false;
+    e->is_stored = false;
+}
+
 static void run_refresh(struct fs *fs, struct job *job)
 {
     struct dir_job *x = (struct dir_job *)(void *)job;
     uint32_t store_count = 0;
+    if (x->refetched != NULL) maybe_end_last_copy(fs, x->log_dir, x->refetched);
     for (uint32_t i = 0; i < x->entries.count; i++) {
         struct quarantine_entry *e = &x->entries.items[i];
         int rc = needs_trim(e) && e->removal == NULL
@@ -179,6 +194,11 @@ static void begin_refresh(struct shard *s, uint32_t dir)
     d->job.entries.count = 0;
     for (uint32_t i = 0; i < d->entries.count; i++)
         quarantine_entries_add(&d->job.entries, &d->entries.items[i]);
+    d->job.refetched = NULL;
+    for (uint32_t i = 0; i < d->job.entries.count && s->mismatch == META_MISMATCH_NONE; i++) {
+        struct quarantine_entry *e = &d->job.entries.items[i];
+        if (rules_is_refetched(&s->image, &e->label)) d->job.refetched = e;
+    }
     /* On a full disk, a log becomes a stray (journal/format/quarantine.h). */
     bool is_asked = d->begun_ticket < s->quarantine->ticket;
     if (s->host.dirs[dir].is_full && d->search == SEARCH_FOLDER) d->search = SEARCH_STRAYS;

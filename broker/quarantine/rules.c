@@ -5,7 +5,9 @@
 
 #include "broker/partition/replica/verdict.h"
 #include "common/base/canary.h"
+#include "journal/format/repair_reason.h"
 #include "proto/meta/meta_history.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/meta/trim.h"
 
 #define STORE_AGE_MIN_MS 1000
@@ -65,6 +67,34 @@ const char *rules_doubt(const struct label *l, const struct meta_partition *p)
     return verdict_doubt(p, &l->histories, epoch_of(l), end);
 }
 
+static bool is_repaired_segment(const struct label *l)
+{
+    return strcmp(l->reason, REPAIR_REASON) == 0;
+}
+
+static bool overlaps_loss(const struct label *l, const struct meta_partition *p)
+{
+    int64_t end = l->is_corrupt ? INT64_MAX : l->end_offset;
+    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
+        const struct known_loss *x = &p->losses->items[i];
+        bool ends_before = x->end_offset != LOSS_END_UNKNOWN && x->end_offset <= l->first_offset;
+        if (!ends_before && x->from_offset < end) return true;
+    }
+    return false;
+}
+
+bool rules_is_refetched(const struct meta_image *image, const struct label *l)
+{
+    if (!l->is_last_copy || !is_repaired_segment(l) || l->size_bytes < 0) return false;
+    const struct meta_partition *p = meta_partition_find(image, l->topic_id, (int32_t)l->partition);
+    if (p == NULL || !meta_holes_are_enabled(image) || p->holes != NULL) return false;
+    if (p->leader == META_NOBODY || p->isr.count < 2 || p->isr.count < p->replicas.count)
+        return false;
+    /* A full list may have dropped a loss. */
+    if (p->losses != NULL && p->losses->count == KNOWN_LOSSES_MAX) return false;
+    return !overlaps_loss(l, p) && rules_doubt(l, p) == NULL;
+}
+
 static int64_t find_trim(const struct label *l, const struct meta_partition *p)
 {
     struct histories histories = meta_log_histories(p, &l->histories, epoch_of(l));
@@ -94,6 +124,7 @@ static void review(const struct rules *r, struct quarantine_entry *e)
         t != NULL && l->partition < t->partition_count ? &t->partitions[l->partition] : NULL;
     if (p == NULL && (has_id || !e->is_old_files)) become_last_copy(e);
     if (rules_doubt(l, p) != NULL) become_last_copy(e);
+    if (p != NULL && is_repaired_segment(l) && overlaps_loss(l, p)) become_last_copy(e);
     if (r->is_image_doubted) return;
 
     if (p != NULL && has_id) {

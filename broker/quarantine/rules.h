@@ -1,6 +1,7 @@
 /* rules.h -- what the metadata and the settings mean for an entry (DESIGN 6.18). Pure.
  *
- *   (1) An entry that may be the last copy stays so, and is removed only on request.
+ *   (1) An entry that may be the last copy stays so, and is removed only on request. The
+ *       exception is a segment that a repair has replaced, once its records are fetched again.
  *   (2) Nothing expires while its partition has no leader.
  *   (3) A deletion reaches only entries of its topic ID, and a trim only those of its history.
  */
@@ -35,6 +36,11 @@ void rules_apply(const struct rules *r, struct quarantine_entries *all);
 
 /* Returns verdict_doubt() of the log that a label describes. `p` may be NULL. */
 const char *rules_doubt(const struct label *l, const struct meta_partition *p);
+
+/* Returns whether a last copy is a segment that a repair has replaced, and the metadata show that
+ * the replicas have all its records. They may not know of the repair yet. So the entry is an
+ * ordinary one only if the replica's directory states no hole either. */
+bool rules_is_refetched(const struct meta_image *image, const struct label *l);
 
 /* Returns whether the label should be written now. */
 bool rules_want_store(const struct quarantine_entry *e);

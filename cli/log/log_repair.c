@@ -21,6 +21,7 @@
 #include "journal/format/contents.h"
 #include "journal/format/files.h"
 #include "journal/format/quarantine.h"
+#include "journal/format/repair_reason.h"
 #include "journal/format/salvage.h"
 #include "journal/format/scan.h"
 #include "journal/format/statement.h"
@@ -334,7 +335,7 @@ static int replace_segment(struct repair *r, const struct damage *d)
     struct path log = files_segment(r->dir, d->base, ".log");
     struct path temp = files_segment(r->dir, d->base, TEMP_EXTENSION), kept;
     int rc = write_repaired(r, d, &temp);
-    struct quarantine_cause cause = {"`jackdaw log repair` has replaced this segment", true, -1};
+    struct quarantine_cause cause = {REPAIR_REASON, true, -1};
     if (rc == 0) rc = save_original(r, d->base, cause, &kept);
     if (rc == 0) rc = state_holes(r, d);
     if (rc == 0) rc = repair_txns_invalidate(&r->txns, r->fs, r->dir, d->base);
