@@ -201,3 +201,29 @@ Test(holes, a_move_waits_until_the_remaining_replica_has_the_offsets)
     cr_expect_eq(P->replicas.count, 1);
     fixture_close(f);
 }
+
+Test(holes, followers_truncate_below_a_lost_hole_if_a_log_from_before_the_loss_is_elected)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
+    struct log_ends ends = {0};
+    struct rpc_log_end report = {.topic_id = topic(f)->id, .end = 50, .holes = {1, {{10, 20}}}};
+    fixture_fence(f, 2);
+    state(f, 1, 10, 20);
+    log_ends_put(&ends, &f->image, 1, &report, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+    cr_expect_eq(P->history.cause, HISTORY_ELECTION);
+    state(f, 2, 10, 20);
+    cr_assert_eq(meta_holes_entry(P, META_HOLES_LOST)->count, 1);
+
+    /* Broker 2 returns with an intact log of the first history. */
+    fixture_fence(f, 1);
+    fixture_unfence(f, 2);
+    report.holes.count = 0;
+    report.high_watermark = 50;
+    log_ends_put(&ends, &f->image, 2, &report, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+    cr_expect(P->history.cause == HISTORY_MERGED && P->history.fork_offset <= 10);
+    cr_expect_eq(meta_holes_entry(P, META_HOLES_LOST)->count, 0);
+    log_ends_close(&ends);
+    fixture_close(f);
+}
