@@ -88,6 +88,7 @@ Test(retention, a_follower_applies_the_log_start_offset_up_to_its_high_watermark
     static struct meta_topic topic = {.partition_count = 1, .partitions = &state};
     HASH_ADD(by_id, image.topics_by_id, id, sizeof topic.id, &topic);
     tier.start = 10;
+    tier.start_epoch = EPOCH;
     p.replica.high_watermark = 4;
     cr_assert_eq(local_start(), 4);
     p.replica.high_watermark = END;

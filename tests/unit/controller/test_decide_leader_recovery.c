@@ -80,7 +80,7 @@ Test(elect_from_elr, the_loss_is_limited_to_acks_1_only_for_a_verified_log)
         struct fixture *f = stopped(&ends);
         meta_broker_find(&f->image, 2)->is_log_verified = is_verified;
         decide_elr_elections(&f->image, &ends, 2 * WAIT_WARNING_MS, WAIT_WARNING_MS, &f->d);
-        cr_assert_not_null(strstr(f->d.cause, "are lost"));
+        cr_assert_eq(strstr(f->d.cause, "are lost") == NULL, is_verified);
         cr_assert_eq(strstr(f->d.cause, "acks=1") != NULL, is_verified);
         log_ends_close(&ends);
         fixture_close(f);
