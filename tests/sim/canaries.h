@@ -17,27 +17,27 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(trim_forgotten, DENSE, \
-      1, "a change of a partition drops its trim") \
+      247, "a change of a partition drops its trim") \
     X(trim_uncommitted, DEFAULT, \
-      1, "DeleteRecords is answered without a commit of its offset") \
+      3, "DeleteRecords is answered without a commit of its offset") \
     X(committed_isr, DEFAULT, \
-      76, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      63, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(waiting_any_batch, DEFAULT, \
-      7, "a follower gets the bytes of another batch that waits for it") \
+      12, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
       28, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
-      3, "an old incarnation of a broker may join an ISR (KIP-903)") \
+      26, "an old incarnation of a broker may join an ISR (KIP-903)") \
     X(elect_outside_isr, DEFAULT, \
       5, "any live replica may be elected") \
     X(rank_by_last_epoch, DENSE, \
-      27, "without an ISR or ELR, the log with the highest last epoch is elected") \
+      37, "without an ISR or ELR, the log with the highest last epoch is elected") \
     X(readd_keeps_epoch, DENSE, \
-      52, "a replica is removed and added again in one leader epoch") \
+      37, "a replica is removed and added again in one leader epoch") \
     X(no_leader_epoch_bump, DEFAULT, \
       1, "the leader epoch does not rise with a new leader") \
     X(snapshot_forgets_elr, DEFAULT, \
@@ -47,11 +47,11 @@
     X(join_early, DEFAULT, \
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
-      5, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+      14, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
       44, "a log directory that the broker's last run did not use counts as complete") \
     X(stays_closed, DENSE, \
-      1, "a start does not revoke the statement that its logs are closed cleanly") \
+      2, "a start does not revoke the statement that its logs are closed cleanly") \
     X(unreported_directory, DRAWN, \
       52, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \
@@ -59,13 +59,13 @@
     X(tombstones_early, ABSENCES, \
       1, "compaction removes a tombstone that an absent replica has not seen") \
     X(unproven_log_kept, ABSENCES, \
-      7, "a replica that is added again continues its old log") \
+      5, "a replica that is added again continues its old log") \
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
     X(tier_leaves_unended, TIERED_ABSENCES, \
-      62, "a reset loses the marker of an aborted transaction, and reads ignore that") \
+      2, "a reset loses the marker of an aborted transaction, and reads ignore that") \
     X(share_letters_wait_for_clock, SHARE_CLOCK, \
-      33, "dead letters wait while the target refuses the time of a wrong clock") \
+      3, "dead letters wait while the target refuses the time of a wrong clock") \
     X(share_starts_by_own_clock, SHARE_CLOCK, \
       22, "a share group that starts by the time skips records if a clock is ahead") \
     X(mirror_accepts_writes, MIRROR, \
@@ -97,7 +97,7 @@
     X(mirror_trusts_gaps, MIRROR_DRAWN, \
       8, "a mirror that was away passes the gaps of compaction without a doubt") \
     X(mirror_keeps_outdated, MIRROR_DRAWN, \
-      8, "a replica that has missed a new copy of a mirror continues its old log") \
+      25, "a replica that has missed a new copy of a mirror continues its old log") \
     X(schema_ack_uncommitted, SCHEMAS, \
       1, "the registry acknowledges a change before it is committed") \
     X(schema_any_offset, SCHEMAS, \
@@ -105,7 +105,7 @@
     X(schema_version_reused, SCHEMAS, \
       1, "a new version gets the number of one that is deleted softly") \
     X(schema_loads_partly, SCHEMAS, \
-      6, "a new leader of _schemas misses the last batch") \
+      7, "a new leader of _schemas misses the last batch") \
     X(schema_forgets_highest_id, SCHEMAS, \
       7, "compaction removes the last trace of the highest ID") \
     X(schema_stale_read, SCHEMAS_DEPOSED, \
@@ -115,7 +115,7 @@
     X(share_acks_unstored, SHARE_FAILOVERS, \
       4, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      42, "the share coordinator stores the writes of a deposed leader") \
+      9, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
       2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
@@ -139,7 +139,7 @@
     X(removal_ignores_election, MISTAKES, \
       46, "an old replica is deleted although an empty log was elected") \
     X(last_copy_expires, MISTAKES, \
-      46, "an entry of the quarantine expires although it may be the last copy") \
+      656, "an entry of the quarantine expires although it may be the last copy") \
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
@@ -151,13 +151,13 @@
     X(admits_lost_decisions, OLD_CONTROLLERS, \
       10, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
     X(follows_older_leader, OLD_CONTROLLERS, \
-      28, "a controller follows a leader that lacks its committed decisions") \
+      13, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
       4, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_alarm, DEFAULT, \
-      1, "a loss is recorded when one replica remains in the ISR") \
+      2, "a loss is recorded when one replica remains in the ISR") \
     X(history_unmatched, UNCLEAN, \
-      1, "a follower records the new history before it has truncated its log") \
+      2, "a follower records the new history before it has truncated its log") \
     X(unclean_from_zero, UNCLEAN, \
       2, "the loss of an unclean election covers the whole log") \
     X(unclean_unreported, MISTAKES, \
@@ -175,13 +175,13 @@
     X(tier_deletes_inherited, HASTY_COPY, \
       1, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
-      9, "after a takeover, a leader does not compare its log with the bucket") \
+      11, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
       3, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      6, "a response goes on past an aborted transaction whose marker is lost") \
+      12, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
-      14, "a sweep deletes the object of a failed upload after an unclean election") \
+      30, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
@@ -191,11 +191,11 @@
     X(balancer_ignores_restart, BALANCER, \
       4, "moves begin during a rolling restart") \
     X(balancer_lowers_isr, BALANCER, \
-      8, "a move removes an in-sync replica while another is out of sync") \
+      14, "a move removes an in-sync replica while another is out of sync") \
     X(balancer_unlimited, BALANCER, \
-      3, "moves begin beyond balancer.moves.max") \
+      8, "moves begin beyond balancer.moves.max") \
     X(balancer_ignores_empty, BALANCER, \
-      2, "a broker without replicas gets none") \
+      4, "a broker without replicas gets none") \
     X(balancer_restless, BALANCER, \
       2, "the brokers are emptied in turn") \
     X(no_lease, DEFAULT, \
@@ -207,7 +207,7 @@
     X(ignore_follower, DEFAULT, \
       2, "the high watermark is the leader's log end offset") \
     X(hand_over_early, DEFAULT, \
-      20, "a leader hands over to a successor that is missing the last records") \
+      3, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, CUT_HANDOVERS, \
       8, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
@@ -231,7 +231,7 @@
     X(always_complete, DEFAULT, \
       20, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
-      7, "the leader does not report where a follower's log diverges (KIP-279)") \
+      2, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
       5, "followers do not track producer sequences") \
     X(forget_evicted, DEFAULT, \
@@ -243,13 +243,13 @@
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, POWER_CUTS, \
-      8, "the first member of the last known ELR to return is elected") \
+      13, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      31, "controllers do not wait for the brokers in a cluster shutdown") \
+      16, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -267,7 +267,7 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      12, "a same-name directory is used without checking its topic id") \
+      7, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
       12, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
@@ -281,9 +281,9 @@
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
-      3, "recovery truncates at a corrupt batch and reports a complete log") \
+      43, "recovery truncates at a corrupt batch and reports a complete log") \
     X(hole_unstated, FLIPPED_BITS, \
-      1, "a log that `log repair` has left with a hole counts as complete") \
+      2, "a log that `log repair` has left with a hole counts as complete") \
     X(lead_unvoted, DEFAULT, \
       7, "Raft: a candidate leads without being elected") \
     X(groups_commit_early, CLASSIC_GROUPS, \
