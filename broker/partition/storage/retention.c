@@ -314,6 +314,7 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
     if (!built->is_stored || built->rc == -ERR_AGAIN || p->state != PARTITION_READY) return;
     if (!has_local_retention(p) || built->offset > local_limit(p)) return;
     if (built->offset <= journal_start(p->journal)) return;
+    if (built->rc == -ERR_FULL && !p->host->dirs[p->dir].is_full) return; /* It can wait. */
 
     const struct journal_corruption *corruption = journal_corruption(p->journal);
     const char *cause = p->host->dirs[p->dir].is_full ? "full disk" : "local retention";
