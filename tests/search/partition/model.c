@@ -68,6 +68,7 @@ static void find_epochs(const struct world *w)
     add_epochs(w, &w->metadata.forks.earlier_epoch, 1);
     add_epochs(w, w->metadata.exit_epochs, bounds.brokers);
     add_epochs(w, w->truth.committed, bounds.records);
+    if (bounds.unclean && bounds.trims) add_epochs(w, w->truth.erased, bounds.records);
     if (bounds_compare_logs()) add_epochs(w, w->truth.given_up, bounds.records);
     for (int i = 0; i < PROPOSALS_MAX; i++) add_epochs(w, &w->proposals[i].epoch, 1);
     EACH_BROKER (id) {

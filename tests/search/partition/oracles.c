@@ -62,7 +62,32 @@ static void on_trim(struct step *step, uint8_t offset)
 {
     struct truth *t = &step->world->truth;
     if (offset > t->committed_count) search_fail(step->search, "a trim deletes a future record");
-    while (t->trimmed < offset) t->committed[t->trimmed++] = 0;
+    for (; t->trimmed < offset; t->trimmed++) {
+        if (bounds.unclean) t->erased[t->trimmed] = t->committed[t->trimmed];
+        t->committed[t->trimmed] = 0;
+    }
+}
+
+/* An election lowers a trim to the common end of the histories. See README.md for `best`. */
+static void on_lowered_trim(struct step *step)
+{
+    const struct world *w = step->world;
+    struct truth *t = &step->world->truth;
+    const struct log *log = &w->nodes[w->metadata.leader - 1].log;
+    if (!bounds.unclean || w->metadata.trim >= t->trimmed) return;
+
+    uint8_t from = w->metadata.trim;
+    while (from < t->trimmed && t->erased[from] != 0 && log->epochs[from] == t->erased[from])
+        from++;
+    if (bounds.best && from > w->metadata.trim)
+        search_fail(step->search, "an election brings back a trimmed record");
+    if (from == t->trimmed) return;
+
+    for (uint8_t i = from; i < t->committed_count; i++) {
+        if (t->committed[i] != 0) t->given_up[i] = t->committed[i];
+        t->committed[i] = t->erased[i] = 0;
+    }
+    t->committed_count = t->trimmed = from;
 }
 
 static uint8_t holders_of(const struct world *w, uint8_t offset, uint8_t epoch)
@@ -170,6 +195,7 @@ static void check_best(struct step *step, const struct metadata *before, uint8_t
 static void on_recovery(struct step *step, const struct metadata *before, bool is_unclean)
 {
     struct truth *t = &step->world->truth;
+    on_lowered_trim(step);
     uint8_t kept = committed_on(step->world, step->world->metadata.leader);
     search_count(step->search, STEP_RECOVERED);
     if (!bounds.crashes && !bounds.blackouts && !is_unclean && step->world->loss_count == 0)
@@ -277,7 +303,8 @@ const char *oracles_check(const void *world)
             return "a high watermark covers a record that is not committed";
         if (leads(w, id) && n->epoch == m->epoch && m->leader != id)
             return "a broker leads an epoch in which it was not elected";
-        if (leads(w, id) && !n->is_lagging && n->log.start < w->truth.trimmed)
+        uint8_t trimmed = bounds.unclean ? m->trim : w->truth.trimmed; /* on_lowered_trim() */
+        if (leads(w, id) && !n->is_lagging && n->log.start < trimmed)
             return "a leader has a trimmed record";
     }
     return NULL;

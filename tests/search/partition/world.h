@@ -156,6 +156,7 @@ struct truth {
     uint8_t committed_count;
     /* The last record at each offset that was committed, and that an election has given up. */
     uint8_t given_up[RECORDS_MAX];
+    uint8_t erased[RECORDS_MAX]; /* The trimmed records, if elections may be unclean. */
     uint8_t trimmed;    /* A user has deleted the records below. */
     uint8_t copy_count; /* So many replicas must lose records before a committed one may be lost. */
     uint8_t handed_over; /* Leaders that do not know yet that their handover was accepted. */

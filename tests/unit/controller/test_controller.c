@@ -318,7 +318,9 @@ static void setup(void)
     snprintf(directory, sizeof directory, "/tmp/test_controller.XXXXXX");
     CHECK(mkdtemp(directory) != NULL);
     uint16_t ports[VOTERS];
-    for (uint32_t i = 0; i < VOTERS; i++) ports[i] = free_port();
+    do {
+        for (uint32_t i = 0; i < VOTERS; i++) ports[i] = free_port();
+    } while (ports[0] == ports[1] || ports[0] == ports[2] || ports[1] == ports[2]);
     for (uint32_t i = 0; i < VOTERS; i++) {
         struct controller_options *o = &options[i];
         controller_options_default(o);
