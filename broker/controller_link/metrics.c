@@ -430,7 +430,9 @@ static void write_all(struct link *l, bool with_names, struct writer *out)
     write_shards(out, l);
     write_link(out, l);
     int64_t doubt_ms = wall_doubt_ms(l->env);
-    if (l->env->wall.doubt == WALL_DOUBT_START && doubt_ms > 0) doubt_ms = 0; /* It was down. */
+    /* That is a downtime, unless nodes that have kept running contradict it. */
+    if (l->env->wall.doubt == WALL_DOUBT_START && doubt_ms > 0 && !l->clock.is_peer_settled)
+        doubt_ms = 0;
     WRITE(out, CLOCK_DOUBT, (uint64_t)llabs(doubt_ms) / 1000 * 1000000);
     write_gauges(out, t);
     tier_metrics_write(t, l->options->tier.store, out);
