@@ -30,6 +30,8 @@ POLL_S, POLL_MAX_S = 0.005, 0.1
 PORT_FIRST, PORTS = 22092, 600
 CONTROLLERS = [f"controller-{n}" for n in (1, 2, 3)]
 BROKERS = [f"broker-{n}" for n in range(1, 91)]
+# With these settings, a broker that stalls or is frozen keeps its leaderships and stays in sync. A kill is still noticed at once.
+LONG_TIMEOUTS = [f"{timer}=60000" for timer in ("broker.session.timeout.ms", "broker.hang.timeout.ms", "replica.hang.time.max.ms")]
 
 
 def until(what, condition, timeout=TIMEOUT_S):
@@ -147,6 +149,12 @@ class Cluster:
         done.stderr = "".join(line for line in done.stderr.splitlines(keepends=True) if not line.startswith(NOTICE))
         return done
 
+    def await_success(self, *words):
+        """Repeats a command that changes nothing. It may fail until the node that answers has learned of another node's start."""
+        with contextlib.suppress(AssertionError):
+            return until("it succeeds", lambda: (done := self.run(*words, check=False)).returncode == 0 and done)
+        return self.run(*words)
+
     def up(self):
         shape = ["--brokers", str(len(self.brokers)), "--controllers", str(len(self.controllers)), "--port", str(self.port)]
         shape += ["--secure"] if self.is_secure else []
@@ -198,6 +206,15 @@ class Cluster:
     def thaw(self, *nodes):
         for node in nodes:
             assert self.signal(node, signal.SIGCONT), f"{node} runs"
+
+    @contextlib.contextmanager
+    def frozen(self, *nodes):
+        """For copying or removing a directory in which these nodes create and rename files."""
+        self.freeze(*nodes)
+        try:
+            yield
+        finally:
+            self.thaw(*nodes)
 
     def kib(self, node, name):
         """A field of /proc/PID/status, such as VmRSS."""
