@@ -14,7 +14,7 @@
 #include "proto/msg/cluster/describe_quorum.h"
 #include "proto/msg/cluster/elect_leaders.h"
 
-#define BROKER_TIMEOUT_MS 2000
+#define BROKER_TIMEOUT_MS 10000 /* A broker with a slow disk lists its quarantine after 3 s. */
 #define PLAN_SIZE 16
 
 /* The partitions in the order of the operands, on which the ID of the plan depends. */
