@@ -189,8 +189,8 @@ void metadata_copy_begin(struct shard *s, enum meta_relation relation)
     s->copy->keeping_dirs = UINT32_MAX;
     log_warn(s->env,
              "the quorum was recovered from older metadata than this broker had: the directories "
-             "of later topics are kept, but not served, and those of later moves are set aside. "
-             "Its own metadata are kept as " META_COPY_FILE
+             "of later topics are kept, but not served, and those of later moves go to the "
+             "quarantine. Its own metadata are kept as " META_COPY_FILE
              ".%llu in log.dirs; `jackdaw quorum recover --from-broker` takes that "
              "file",
              index);

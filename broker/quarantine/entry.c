@@ -166,7 +166,7 @@ static void guess_label(struct fs *fs, const char *path, struct quarantine_entry
         *l = quarantine_identify(fs, path);
 
     const char *reason = "of an unknown cause: its label is missing or unreadable";
-    if (text_ends_with(e->name, QUARANTINE_STRAY)) reason = "it was set aside without a label";
+    if (text_ends_with(e->name, QUARANTINE_STRAY)) reason = "it is in quarantine without a label";
     if (is_duplicate) reason = "another log directory had a later copy of the replica";
     if (e->is_old_files) reason = "an earlier release has saved these records";
     (void)snprintf(l->reason, sizeof l->reason, "%s", reason);

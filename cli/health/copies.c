@@ -92,7 +92,7 @@ const char *set_aside_text(struct pool *pool, const struct set_aside *copy)
     const char *offsets = last >= start ? pool_format(pool, "offsets %lld to %lld", start, last)
                                         : pool_format(pool, "corrupt data from offset %lld", start);
     if (copy->entry.size == 0)
-        return pool_format(pool, "broker %d has set aside %s in %s", copy->broker, offsets,
+        return pool_format(pool, "broker %d keeps %s in %s", copy->broker, offsets,
                            pool_word(pool, copy->path));
 
     const char *fate = "which may be the last copy";

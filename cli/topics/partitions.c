@@ -356,7 +356,7 @@ int verb_partitions(int argc, char **argv)
                  "recover, accept-loss: fail if the state has changed since this plan was shown",
                  .of = "recover accept-loss", .harmless = "moves"),
         OPT_TEXT("copy", 0, &c.recover.copy, "COPY",
-                 "recover: use this set-aside copy of the plan, or none", .of = "recover"),
+                 "recover: restore this copy of the plan, or none", .of = "recover"),
         OPT_FLAG("json", 0, &c.json, "moves, plan, recover, accept-loss: print JSON",
                  .of = "moves plan recover accept-loss", .harmless = EVERY),
     };

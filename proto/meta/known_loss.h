@@ -27,7 +27,7 @@
     X(ELECTION,  4, "unclean_election",                                                          \
       "unclean leader election because unclean.leader.election.enable=true")                     \
     X(REQUESTED, 5, "requested_election", "unclean leader election on request")                  \
-    X(COPY,      6, "copy", "a copy that was set aside has replaced the log")                    \
+    X(COPY,      6, "copy", "a copy from the quarantine has replaced the log")                   \
     X(RECOVERY,  7, "quorum_recovery", "a recovery of the quorum has lost the latest metadata")  \
     X(TIERING,   8, "lost_tiering",                                                              \
       "a recovery of the quorum has lost that the topic was tiered; the bucket may have them")   \

@@ -139,7 +139,7 @@ void verdict_format(const struct verdict *v, char *to, size_t size)
                                           [VERDICT_WAIT] = "wait",
                                           [VERDICT_TRUNCATE] = "truncate",
                                           [VERDICT_START_AGAIN] = "start again",
-                                          [VERDICT_SET_ASIDE] = "set the log aside"};
+                                          [VERDICT_SET_ASIDE] = "move the log to the quarantine"};
     struct strbuf w = {.to = to, .size = size};
     strbuf_printf(&w, "%s", actions[v->action]);
     if (v->action == VERDICT_TRUNCATE || v->action == VERDICT_START_AGAIN) {
