@@ -46,7 +46,8 @@ int64_t wall_doubt_ms(struct env *env)
 struct wall_reading wall_clock_read(const struct wall_clock *c, const struct env *env)
 {
     int64_t wall_ms = (int64_t)env_now_ms(env) + c->offset_ms;
-    return (struct wall_reading){.wall_ms = wall_ms > 0 ? wall_ms : 1, .is_settled = c->is_settled};
+    if (wall_ms <= WALL_NOT_YET_MS) wall_ms = WALL_NOT_YET_MS + 1;
+    return (struct wall_reading){.wall_ms = wall_ms, .is_settled = c->is_settled};
 }
 
 static void accept_offset(struct wall_clock *c, int64_t offset_ms, bool is_settled)
@@ -99,7 +100,7 @@ struct wall_jump wall_clock_jump(const struct wall_clock *c, const struct env *e
 static struct wall_bounds bounds_of(const struct wall_clock *c)
 {
     struct wall_bounds b = {.is_set = true,
-                            .is_confirmed = c->has_heard,
+                            .is_confirmed = c->has_peer,
                             .doubt = (uint8_t)c->doubt,
                             .low_offset_ms = c->offset_ms,
                             .high_offset_ms = c->offset_ms};
@@ -159,7 +160,7 @@ void wall_clock_init(struct wall_clock *c, struct env *env)
 void wall_clock_on_stored(struct wall_clock *c, struct env *env, int64_t stored_ms,
                           struct wall_jump jump)
 {
-    CHECK(!c->has_heard);
+    CHECK(!c->has_peer);
     CHECK(stored_ms > 0 && stored_ms <= WALL_MAX_MS);
 
     int64_t passed_ms = env_wall_ms(env) - stored_ms;
@@ -179,16 +180,13 @@ void wall_clock_on_stored(struct wall_clock *c, struct env *env, int64_t stored_
 
 void wall_clock_on_peer(struct wall_clock *c, struct env *env, int32_t id, struct wall_reading r)
 {
-    if (r.wall_ms == WALL_NOT_YET_MS) return;
-    if (r.wall_ms < 0 || r.wall_ms > WALL_MAX_MS) r.wall_ms = 0;
+    if (!wall_reading_has_time(r)) return;
 
     int64_t own_ms = wall_offset_ms(env);
-    c->has_heard = true;
-    c->has_peer = r.wall_ms > 0;
+    c->has_peer = true;
     c->is_peer_settled = r.is_settled;
     c->peer_id = id;
     c->peer_offset_ms = r.wall_ms - (int64_t)env_now_ms(env);
-    if (c->has_peer && r.is_settled && wall_times_agree(c->peer_offset_ms, own_ms))
-        accept_offset(c, own_ms, true);
+    if (r.is_settled && wall_times_agree(c->peer_offset_ms, own_ms)) accept_offset(c, own_ms, true);
     wall_clock_turn(c, env);
 }

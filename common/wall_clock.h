@@ -43,12 +43,17 @@ int64_t wall_doubt_ms(struct env *env);
 
 /* A node's steady time, as heartbeats and their replies carry it. */
 struct wall_reading {
-    int64_t wall_ms; /* 0: an earlier release, which sends none. */
+    int64_t wall_ms;
     bool is_settled; /* Something has confirmed it, or it has lasted WALL_JUMP_WAIT_MS. */
 };
 
 /* In place of a time: the active controller has not heard all brokers yet. */
 #define WALL_NOT_YET_MS 1
+
+static inline bool wall_reading_has_time(struct wall_reading r)
+{
+    return r.wall_ms > WALL_NOT_YET_MS && r.wall_ms <= WALL_MAX_MS;
+}
 
 /* An offset is a wall time minus the monotonic time. */
 struct wall_clock {
@@ -59,7 +64,6 @@ struct wall_clock {
     uint64_t since_ms;        /* Of that jump; without one, of the start. */
     uint64_t waited_ms;       /* For how long earlier runs have seen that jump. */
 
-    bool has_heard; /* Of a peer, also of one that sends no time. */
     bool has_peer;
     bool is_peer_settled;
     int32_t peer_id;

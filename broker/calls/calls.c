@@ -96,8 +96,7 @@ void call_retry(struct broker_call *call)
 
 /* ---- Connections ---- */
 
-/* These calls have a connection of their own. Their responses may be large or late, and a broker of
- * an earlier release closes the connection at CallRegistry. */
+/* These calls have a connection of their own, because their responses may be large or late. */
 static bool is_of_registry(const struct broker_call *call)
 {
     return call->ops->api_key == KAFKA_API_CALL_REGISTRY ||

@@ -14,9 +14,7 @@
 #define REQUEST_BURST 64 /* ... after this many. */
 #define RENEWAL_GAP_MS 10
 #define RETRY_MS 20
-#define QUIET_MS                                                                    \
-    500 /* After a lost connection. A broker of an earlier release closes each one. \
-         */
+#define QUIET_MS 500 /* After a lost connection, or each waiting entry would open another one. */
 #define UNUSED_MAX_MS 3600000
 #define TARGET_MAX_BYTES 1024
 

@@ -271,9 +271,7 @@ static bool why_waiting(const struct balancer *b, char out[BALANCER_WHY_SIZE])
     if (b->tracker.allows != TRACKER_ALL)
         memcpy(out, b->tracker.why, BALANCER_WHY_SIZE);
     else if (b->silent_id != META_NOBODY)
-        (void)snprintf(out, BALANCER_WHY_SIZE,
-                       "broker %d has not reported its load; it may run an earlier release",
-                       b->silent_id);
+        (void)snprintf(out, BALANCER_WHY_SIZE, "broker %d has not reported its load", b->silent_id);
     else if (b->earlier_dir_moves > 0)
         (void)snprintf(out, BALANCER_WHY_SIZE, "replicas move between log directories");
     else

@@ -21,7 +21,7 @@ static bool collect(const struct controller *c, struct liveness_time *out, uint3
         const struct meta_broker *b = meta_broker_find(&c->tentative, live->id);
         if (b == NULL) continue;
         if (!b->fenced && !live->time.is_heard) return false;
-        if (live->time.is_known && env_now_ms(c->env) - live->time.heard_ms <= WALL_JUMP_WAIT_MS)
+        if (live->time.is_heard && env_now_ms(c->env) - live->time.heard_ms <= WALL_JUMP_WAIT_MS)
             out[(*count)++] = live->time;
     }
     return true;
@@ -29,8 +29,6 @@ static bool collect(const struct controller *c, struct liveness_time *out, uint3
 
 static struct wall_reading reading_of(const struct controller *c, const struct liveness_time *t)
 {
-    if (!t->is_known) return (struct wall_reading){0};
-
     return (struct wall_reading){(int64_t)env_now_ms(c->env) + t->offset_ms, t->is_settled};
 }
 
@@ -42,8 +40,8 @@ static void select_medians(struct controller *c)
     struct liveness_time *times = calloc(c->liveness.count, sizeof *times);
     CHECK(times != NULL);
     *m = (struct liveness_times){.due_ms = env_now_ms(c->env) + SELECT_INTERVAL_MS};
-    m->is_complete = collect(c, times, &m->count);
-    if (m->is_complete && m->count > 0) {
+    m->is_complete = collect(c, times, &m->count) && m->count > 0;
+    if (m->is_complete) {
         qsort(times, m->count, sizeof *times, compare_times);
         m->low = times[(m->count - 1) / 2];
         m->high = times[m->count / 2];
@@ -66,7 +64,7 @@ static struct wall_reading time_for(const struct controller *c, int32_t id)
     bool has_majority = m->count >= 3;
     const struct liveness_time *other = has_majority || m->low.id != id ? &m->low : &m->high;
     struct wall_reading own = wall_clock_read(&c->clock, c->env), theirs = reading_of(c, other);
-    if (!other->is_known || (!has_majority && other->id == id)) return own;
+    if (!has_majority && other->id == id) return own;
     if (wall_times_agree(own.wall_ms, theirs.wall_ms)) {
         own.is_settled |= theirs.is_settled;
         return own;
@@ -77,14 +75,15 @@ static struct wall_reading time_for(const struct controller *c, int32_t id)
 struct wall_reading clocks_on_heartbeat(struct controller *c, struct liveness_broker *from,
                                         struct wall_reading reading)
 {
+    if (!wall_reading_has_time(reading)) return (struct wall_reading){.wall_ms = WALL_NOT_YET_MS};
+
     uint64_t now_ms = env_now_ms(c->env);
     struct liveness_time before = from->time, *t = &from->time;
-    *t = (struct liveness_time){.id = from->id, .is_heard = true, .heard_ms = now_ms};
-    if (reading.wall_ms > 0 && reading.wall_ms <= WALL_MAX_MS) {
-        t->is_known = true;
-        t->is_settled = reading.is_settled;
-        t->offset_ms = reading.wall_ms - (int64_t)now_ms;
-    }
+    *t = (struct liveness_time){.id = from->id,
+                                .is_heard = true,
+                                .is_settled = reading.is_settled,
+                                .offset_ms = reading.wall_ms - (int64_t)now_ms,
+                                .heard_ms = now_ms};
     bool has_changed = !before.is_heard || !wall_times_agree(before.offset_ms, t->offset_ms);
     if (has_changed || now_ms >= c->liveness.times.due_ms) select_medians(c);
     return time_for(c, from->id);

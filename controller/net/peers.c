@@ -31,7 +31,7 @@
 #define FLAG_GRANTED 1u
 #define FLAG_TRANSFER 2u
 #define FLAG_MAY_VOTE 4u /* The sender may vote (voters.h). */
-#define FLAG_STOPPING 8u /* The sender shuts down. Older versions ignore it. */
+#define FLAG_STOPPING 8u /* The sender shuts down. */
 
 static const struct raft_membership *last_set(const struct controller *c)
 {
@@ -438,7 +438,7 @@ bool peers_on_hello(struct controller *c, struct controller_conn *conn, const st
     }
     /* A controller that is not in the quorum yet accepts any member that connects. */
     bool is_member = raft_members_find(raft_members(&c->raft), c->options.node_id) != NULL;
-    uint64_t term = msg->hello.term; /* 0: an older version that does not send it. */
+    uint64_t term = msg->hello.term; /* 0: it has never had a term. */
     if (is_member && peers_find(c, id) == NULL && cluster.size > 0 && term > 0 &&
         c->raft.vote.term >= term + RECOVERY_TERM_GAP) {
         send_refused(c, conn, KAFKA_STALE_CONTROLLER_EPOCH,

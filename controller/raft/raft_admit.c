@@ -17,7 +17,7 @@ static bool is_other_disk(const struct raft *r, uint32_t id, const uint8_t *disk
 }
 
 /* A response goes to whichever process has the ID now. So a grant may be meant for an earlier one,
- * whose disk had a longer log. Earlier releases do not send the end of their log. */
+ * whose disk had a longer log. */
 static bool has_later_log(const struct raft *r, const struct raft_msg *grant)
 {
     uint64_t term = raft_term_map_last_term(&r->terms);

@@ -44,7 +44,6 @@ struct liveness_verdict {
 struct liveness_time {
     int32_t id;
     bool is_heard; /* In this leadership. */
-    bool is_known; /* An earlier release sends no time. */
     bool is_settled;
     int64_t offset_ms; /* From the controller's monotonic clock. */
     uint64_t heard_ms;

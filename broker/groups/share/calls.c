@@ -323,7 +323,6 @@ static void take_unfinished(struct share_calls_item *item, struct lag_range_arra
     memcpy(item->unfinished.items, ranges.items, (size_t)ranges.count * sizeof all);
 }
 
-/* A leader of an earlier release returns no lags, so each unfinished offset counts. */
 static void take_lag(struct share_calls_item *item, const struct list_offsets_response_partition *p)
 {
     struct lag_result sum = {.timestamp = -1};
@@ -332,7 +331,6 @@ static void take_lag(struct share_calls_item *item, const struct list_offsets_re
         sum.records += p->lags.items[i].records;
         sum.is_upper_bound |= p->lags.items[i].is_upper_bound;
     }
-    if (p->lags.count <= 0) sum = (struct lag_result){INT64_MAX, -1, .is_upper_bound = true};
     sum.records = unfinished_lag(sum.records, p->offset - start_of(item), item->complete_count);
     sum.is_upper_bound &= sum.records > 0;
     item->end_offset = p->offset;

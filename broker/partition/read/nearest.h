@@ -2,8 +2,8 @@
  * replica.selector.class names the rack-aware selector. Runs on the shard that owns the partition.
  *
  *   (1) A follower *offers* a partition by sending its high watermark in its fetches (KIP-1166).
- *       The leader responds as soon as it has a higher one. A follower of an earlier release, or
- *       without the selector, sends none.
+ *       The leader responds as soon as it has a higher one. A follower without the selector
+ *       sends none.
  *   (2) The leader redirects a consumer only to an offering follower that would serve it. Otherwise
  *       the two would send the consumer back and forth.
  *   (3) A follower serves up to its own high watermark, which is at most the leader's.

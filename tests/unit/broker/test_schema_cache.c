@@ -217,7 +217,7 @@ static void send_marker(struct broker_call *call)
     call_send(call, LEADER, &(struct write_txn_markers_request){0});
 }
 
-Test(schema_cache, an_earlier_release_gets_few_connections_and_keeps_that_of_the_markers)
+Test(schema_cache, a_broker_that_closes_connections_gets_few_and_keeps_that_of_the_markers)
 {
     static const struct call_ops ops = {KAFKA_API_WRITE_TXN_MARKERS, 1, send_marker, NULL, 0};
     struct broker_call marker;

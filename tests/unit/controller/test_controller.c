@@ -146,6 +146,7 @@ static void beat(struct script *s)
     m.heartbeat.epoch = s->epoch;
     m.heartbeat.applied_index = s->image.index;
     m.heartbeat.shard_count = 1;
+    m.heartbeat.wall_ms = env_wall_ms(s->env);
     send_msg(s, s->session, &m);
     s->beat_ms = env_now_ms(s->env) + 100;
 }
