@@ -402,8 +402,13 @@ static void report_losses(struct report *r, struct record_loss_array all,
         partition_count += !loss_is_of_same_partition(loss, last);
         last = loss;
         if (loss->wall_ms > wall_ms) wall_ms = loss->wall_ms;
-        names_add(r, &names, ", ", "%s-%d %s", chars_of(loss->topic), loss->partition,
-                  loss_offsets_text(&r->pool, loss));
+    }
+    struct loss_group_array groups = losses_group(&r->pool, all);
+    EACH (g, groups) {
+        if (!is_alike(g->loss, first)) continue;
+        names_add(r, &names, ", ", "%s %s", loss_group_name(&r->pool, g),
+                  g->partition_count > 1 ? "if they had records"
+                                         : loss_offsets_text(&r->pool, g->loss));
     }
     char when[TIME_TEXT_SIZE];
     report_finding(r, first->is_certain ? DOCTOR_LOST_RECORDS : DOCTOR_POSSIBLE_LOSS,

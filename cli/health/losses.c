@@ -53,6 +53,52 @@ const char *loss_offsets_text(struct pool *pool, const struct record_loss *loss)
     return pool_format(pool, "at offsets %lld to %lld", from, end - 1);
 }
 
+static bool is_of_whole_log(const struct record_loss *loss)
+{
+    return loss->from_offset == 0 && loss->end_offset <= 0;
+}
+
+/* Counts the partitions that have a loss like `first`, and marks those losses unless `is_taken` is
+ * NULL. */
+static int32_t count_alike(struct record_loss_array all, int32_t first, bool *is_taken)
+{
+    const struct record_loss *x = &all.items[first], *last = x;
+    int32_t count = 1;
+    for (int32_t i = first + 1; i < all.count && slice_equal(all.items[i].topic, x->topic); i++) {
+        const struct record_loss *y = &all.items[i];
+        if (!is_of_whole_log(y) || y->is_certain != x->is_certain ||
+            y->is_accepted != x->is_accepted || !slice_equal(y->cause, x->cause))
+            continue;
+        count += y->partition != last->partition;
+        last = y;
+        if (is_taken != NULL) is_taken[i] = true;
+    }
+    return count;
+}
+
+struct loss_group_array losses_group(struct pool *pool, struct record_loss_array losses)
+{
+    struct loss_group_array groups = {0};
+    bool *is_taken = pool_take(pool, ARRAY_LENGTH(losses), sizeof *is_taken);
+    for (int32_t i = 0; i < losses.count; i++) {
+        if (is_taken[i]) continue;
+
+        struct loss_group group = {&losses.items[i], 1};
+        if (is_of_whole_log(group.loss) && count_alike(losses, i, NULL) >= LOSS_GROUP_MIN)
+            group.partition_count = count_alike(losses, i, is_taken);
+        *POOL_ADD(pool, groups) = group;
+    }
+    return groups;
+}
+
+const char *loss_group_name(struct pool *pool, const struct loss_group *group)
+{
+    const char *topic = pool_text(pool, group->loss->topic);
+    if (group->partition_count == 1)
+        return pool_format(pool, "%s-%d", topic, group->loss->partition);
+    return pool_format(pool, "%d partitions of %s", group->partition_count, topic);
+}
+
 const char *losses_command(struct pool *pool, struct record_loss_array losses)
 {
     const struct record_loss *first = NULL;

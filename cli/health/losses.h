@@ -35,6 +35,24 @@ bool loss_is_of_same_partition(const struct record_loss *a, const struct record_
 /* Returns "from offset 5 on", "at offset 5" or "at offsets 5 to 9". */
 const char *loss_offsets_text(struct pool *pool, const struct record_loss *loss);
 
+/* One loss, or the equal losses of whole logs in LOSS_GROUP_MIN or more partitions of a topic.
+ * Such logs may have been empty, as most of __consumer_offsets is. */
+#define LOSS_GROUP_MIN 4
+struct loss_group {
+    const struct record_loss *loss; /* The first. */
+    int32_t partition_count;
+};
+struct loss_group_array {
+    struct loss_group *items;
+    int32_t count;
+};
+
+/* `losses` are sorted, and the result keeps their order. */
+struct loss_group_array losses_group(struct pool *pool, struct record_loss_array losses);
+
+/* Returns "orders-0" or "50 partitions of orders". */
+const char *loss_group_name(struct pool *pool, const struct loss_group *group);
+
 /* Returns the command that shows the pending losses for acceptance, or NULL if there is none. */
 const char *losses_command(struct pool *pool, struct record_loss_array losses);
 

@@ -52,15 +52,28 @@ static void end_list(struct why_report *r, const char *key, json_t *rows, size_t
 
 /* ---- Replicas. ---- */
 
-static void explain_loss(struct why_report *r, const struct record_loss *loss)
+static void explain_loss(struct why_report *r, const struct loss_group *g)
 {
+    const struct record_loss *loss = g->loss;
+    const char *has = g->partition_count > 1 ? "have" : "has";
     char when[WHEN_SIZE];
-    why_say(r, "%s-%d %s records at %s%s.", why_text(loss->topic), loss->partition,
-            loss->is_certain ? "has lost" : "may have lost", why_when(r, loss->wall_ms, when),
+    why_say(r, "%s %s lost records at %s%s.", loss_group_name(&r->pool, g),
+            loss->is_certain ? has : "may have", why_when(r, loss->wall_ms, when),
             loss->is_accepted ? "; this is accepted" : "");
     why_say(r, "  Cause: %s", why_text(loss->cause));
-    why_say(r, "  Committed records %s %s lost.", loss_offsets_text(&r->pool, loss),
-            loss->is_certain ? "are" : "may be");
+    why_say(r, "  Committed records %s %s lost%s.", loss_offsets_text(&r->pool, loss),
+            loss->is_certain ? "are" : "may be",
+            g->partition_count > 1 ? ", unless these partitions were empty" : "");
+}
+
+static void explain_losses(struct why_report *r, struct record_loss_array losses)
+{
+    struct loss_group_array groups = losses_group(&r->pool, losses);
+    json_t *rows = json_array();
+    for (int32_t i = 0; i < groups.count && i < LIST_SHOWN_MAX; i++)
+        explain_loss(r, &groups.items[i]);
+    EACH (loss, losses) json_array_append_new(rows, record_loss_json(loss));
+    end_list(r, "losses", rows, (size_t)groups.count);
 }
 
 static void explain_corrupt(struct why_report *r, const struct replica_name *replica)
@@ -115,7 +128,7 @@ static bool explain_quarantine(struct why_report *r, struct set_aside_array all)
 
 static bool explain_replicas(struct why_report *r, const struct replicas_health *h)
 {
-    EXPLAIN_EACH(r, "losses", h->losses, explain_loss, record_loss_json);
+    explain_losses(r, h->losses);
     const char *command = losses_command(&r->pool, h->losses);
     if (command != NULL) why_say(r, "  To review and accept the loss: %s", command);
     EXPLAIN_EACH(r, "corrupt", h->corrupt, explain_corrupt, corrupt_json);
