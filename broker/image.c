@@ -490,6 +490,7 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
     case META_MIRROR_KINDS: on_mirror(s, record, has_new_config); return;
     case META_HOLES: /* The record of its partition follows. */
     case META_BUCKET:
+    case META_LAST_COPIES:
     case META_PRODUCER_IDS:
     case META_SECURITY_KINDS:
     case META_VOTERS: return;

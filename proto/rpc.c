@@ -195,6 +195,10 @@ MESSAGE(heartbeat,
     PB_BOOL(is_clock_settled),
     PB_NUMBER(replicas_max),
     PB_NUMBER(partitions_max),
+    PB_BOOL(knows_last_copies),
+    PB_NUMBER(last_copy_count),
+    PB_BYTES(last_copy_topic_id, sizeof(struct uuid)),
+    PB_NUMBER(last_copy_partition),
     PB_BOOL(is_cordoned))
 
 MESSAGE(heartbeat_reply,

@@ -248,6 +248,7 @@ static void on_stop(struct link *l)
     l->stop_last_ms = env_now_ms(l->env) + l->options->stop_max_ms;
     if (l->stop_by_ms > l->stop_last_ms) l->stop_by_ms = l->stop_last_ms;
     l->heartbeat_due_ms = 0;
+    l->probe_due_ms = 0; /* The last heartbeats report the quarantine as it is now. */
     log_info(l->env, "starting controlled shutdown");
 }
 

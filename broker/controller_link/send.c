@@ -128,6 +128,17 @@ static bool is_cordoned(const struct link *l)
     return !CANARY(cordon_unreported);
 }
 
+static void add_last_copies(const struct shard_metrics *from, struct rpc_msg *msg)
+{
+    const struct last_copies *x = &from->last_copies;
+    msg->heartbeat.knows_last_copies = from->knows_last_copies;
+    if (x->count == 0) return;
+
+    msg->heartbeat.last_copy_count = x->count;
+    msg->heartbeat.last_copy_topic_id = slice_of(x->topic_id.bytes, sizeof x->topic_id);
+    msg->heartbeat.last_copy_partition = x->partition;
+}
+
 void link_send_heartbeat(struct link *l)
 {
     uint64_t now_ms = env_now_ms(l->env);
@@ -142,6 +153,7 @@ void link_send_heartbeat(struct link *l)
     msg.heartbeat.replicas_max = l->options->memory.replicas_max;
     msg.heartbeat.partitions_max = l->options->memory.partitions_max;
     msg.heartbeat.is_cordoned = is_cordoned(l);
+    add_last_copies(&l->shards[1].numbers, &msg);
     struct wall_reading reading = wall_clock_read(&l->clock, l->env);
     msg.heartbeat.wall_ms = reading.wall_ms;
     msg.heartbeat.is_clock_settled = reading.is_settled;

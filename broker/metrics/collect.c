@@ -30,6 +30,7 @@ static void update_numbers(struct shard *s)
     n->quarantine_bytes = quarantine.size_bytes;
     n->quarantine_last_copies = n->set_aside_copies = quarantine.last_copy_count;
     n->set_aside_bytes = quarantine.last_copy_bytes;
+    n->knows_last_copies = quarantine_last_copies(s, &n->last_copies);
 }
 
 static void move_items(struct writer *from, struct writer *to)

@@ -43,6 +43,7 @@ struct dir_job {
 struct dir_state {
     struct dir_job job;
     bool is_busy;
+    bool was_listed; /* Since the start, without an error. */
     struct quarantine_entries entries;
     enum entry_search search; /* Of the next job. */
     uint64_t due_ms;
@@ -249,6 +250,7 @@ static void on_refreshed(struct shard *s, struct dir_state *d)
         if (!x->entries.items[i].is_gone) quarantine_entries_add(&d->entries, &x->entries.items[i]);
     }
     d->rc = x->job.rc;
+    d->was_listed |= d->rc == 0;
     d->done_ticket = d->begun_ticket;
     if (d->rc == 0 && x->search == d->search) d->search = SEARCH_FOLDER;
     d->due_ms = env_now_ms(s->env);
@@ -434,6 +436,32 @@ struct quarantine_totals quarantine_totals(const struct shard *s)
         }
     }
     return t;
+}
+
+static void add_last_copy(const struct shard *s, const struct label *l, struct last_copies *to)
+{
+    if (to->count++ > 0) return;
+
+    const struct meta_topic *named = meta_topic_by_name(&s->image, slice_of_text(l->topic));
+    to->topic_id = uuid_is_zero(l->topic_id) && named != NULL ? named->id : l->topic_id;
+    to->partition = (int32_t)l->partition;
+}
+
+bool quarantine_last_copies(const struct shard *s, struct last_copies *out)
+{
+    *out = (struct last_copies){0};
+    if (s->quarantine == NULL) return false;
+
+    bool is_complete = true;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        const struct dir_state *d = &s->quarantine->dirs[i];
+        is_complete &= d->was_listed && !s->host.dirs[i].is_offline;
+        for (uint32_t k = 0; k < d->entries.count; k++) {
+            const struct quarantine_entry *e = &d->entries.items[k];
+            if (is_listed(e) && e->label.is_last_copy) add_last_copy(s, &e->label, out);
+        }
+    }
+    return is_complete || out->count > 0;
 }
 
 void quarantine_close(struct shard *s)

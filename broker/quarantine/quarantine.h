@@ -45,6 +45,9 @@ struct quarantine_totals {
 };
 struct quarantine_totals quarantine_totals(const struct shard *s);
 
+/* False: it has found none, but has not listed all log directories. */
+bool quarantine_last_copies(const struct shard *s, struct last_copies *out);
+
 /* The deletion of a topic is final. `index` is the decision that deleted it first. */
 void quarantine_on_topic_deleted(struct shard *s, struct uuid topic_id, uint64_t index);
 

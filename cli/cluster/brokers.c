@@ -231,6 +231,8 @@ int verb_brokers(int argc, char **argv)
                  .of = "remove", .harmless = EVERY, .excludes = DRY_RUN),
         OPT_FLAG("if-exists", 0, &c.how.if_exists, "remove: succeed if a broker is not registered",
                  .of = "remove"),
+        OPT_FLAG("force", 0, &c.how.force,
+                 "remove: also a broker that is down, and may have a last copy", .of = "remove"),
         OPT_TEXT("throttle", 0, &c.throttle, "SIZE",
                  "remove: the bytes per second that a broker may copy", .of = "remove",
                  .harmless = "remove", .excludes = DRY_RUN),
@@ -259,8 +261,8 @@ int verb_brokers(int argc, char **argv)
             "  remove ID...\n"
             "              cordon the brokers, reassign their replicas to the others, balanced\n"
             "              by rack and load, and unregister each once it is stopped. After an\n"
-            "              interruption, run it again. Fails while a running broker has\n"
-            "              a last copy (jackdaw quarantine)",
+            "              interruption, run it again. Fails while a broker may have the\n"
+            "              last copy of committed records (jackdaw quarantine)",
         ROWS(rows),
         .example = "jackdaw brokers remove 4 --dry-run && jackdaw brokers remove 4\n"
                    "  jackdaw brokers remove 4 5 --throttle 50MB --wait",

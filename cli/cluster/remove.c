@@ -8,6 +8,7 @@
 #include "cli/base/wait_notice.h"
 #include "cli/client/where.h"
 #include "cli/cluster/plan_facts.h"
+#include "cli/health/losses.h"
 #include "cli/quarantine/listing.h"
 #include "cli/topics/throttle.h"
 #include "proto/config/key_names.h"
@@ -16,6 +17,7 @@
 #define POLL_US 50000
 #define QUARANTINE_TIMEOUT_MS 5000
 #define UNPLACED_PRINTED_MAX 20u
+#define LOSSES_PRINTED_MAX 5
 
 struct leaver {
     const struct broker_info *info; /* At the start. */
@@ -203,7 +205,10 @@ static int read_quarantine(struct removal *r, int32_t id, bool waits, struct qua
         *l = (struct quarantine_listing){0};
         admin_forget(&quick);
         bool has_brokers = admin_read_brokers(&quick);
-        if (has_brokers && admin_is_down(&quick, id)) break;
+        if (has_brokers && admin_is_down(&quick, id)) {
+            l->is_down = true;
+            break;
+        }
 
         bool is_read = has_brokers && quarantine_read(&quick, &r->start.pool, id, l);
         bool is_late = clock_ms() - began_ms >= (uint64_t)r->o->timeout_ms;
@@ -219,25 +224,88 @@ static int read_quarantine(struct removal *r, int32_t id, bool waits, struct qua
     return status;
 }
 
-/* A broker that is down, or whose disk has failed, must be removable. */
+static void print_reported(struct metadata *m, const struct broker_info *b, const char *kind)
+{
+    const char *name = "a partition of an unknown topic", *more = "";
+    EACH_TOPIC (m, t) {
+        if (uuid_equal(t->id, b->last_copy_topic_id))
+            name = pool_format(&m->pool, "%s-%d", t->name, b->last_copy_partition);
+    }
+    if (b->last_copy_count > 1)
+        more = pool_format(&m->pool, ", and %d more", b->last_copy_count - 1);
+    fail("%s%s: broker %d has reported a quarantine entry that may be the last copy%s", kind, name,
+         b->id, more);
+}
+
+/* Any broker may have them: also a former replica keeps its log while it is away. */
+static void print_losses(struct pool *pool, struct record_loss_array losses, int32_t id,
+                         const char *kind)
+{
+    struct loss_group_array groups = losses_group(pool, losses);
+    for (int32_t i = 0; i < groups.count && i < LOSSES_PRINTED_MAX; i++) {
+        const struct loss_group *g = &groups.items[i];
+        fail("%s%s: committed records %s %s lost, and broker %d may have them", kind,
+             loss_group_name(pool, g), loss_offsets_text(pool, g->loss),
+             g->loss->is_certain ? "are" : "may be", id);
+    }
+    if (groups.count > LOSSES_PRINTED_MAX)
+        fail("... and %d more", groups.count - LOSSES_PRINTED_MAX);
+}
+
+/* The metadata answer for a broker that cannot list all its entries. They have its last report,
+ * and the losses that it may have missed (DESIGN 6.18). */
+static int check_metadata(struct removal *r, struct metadata *m, int32_t id, bool is_down)
+{
+    struct record_loss_array losses = {0};
+    if (!moves_read(m, r->admin)) return admin_report(r->admin);
+    const struct broker_info *b = metadata_broker(m, id);
+    if (b == NULL) return EXIT_OK; /* Another run has removed it. */
+
+    EACH_PARTITION (m, p) losses_add(&m->pool, &losses, p, false);
+    losses_sort(losses);
+    if (b->last_copy_count <= 0 && losses.count == 0) return EXIT_OK;
+
+    const char *kind = r->o->is_dry_run || r->o->force ? "warning: " : "", *accept = "";
+    if (b->last_copy_count > 0) print_reported(m, b, kind);
+    print_losses(&m->pool, losses, id, kind);
+    if (r->o->force) return EXIT_OK;
+
+    if (b->last_copy_count <= 0)
+        accept =
+            pool_format(&m->pool, ", or accept the losses (jackdaw partitions%s accept-loss --all)",
+                        where_options());
+    fail("%sbroker %d cannot be removed: %s and see `jackdaw quarantine%s list`%s. If its disks "
+         "are gone: jackdaw brokers%s remove %d --force",
+         kind, id, is_down ? "start it" : "start it with all its log directories", where_options(),
+         accept, where_options(), id);
+    return r->o->is_dry_run ? EXIT_OK : EXIT_FAILED;
+}
+
 static int check_quarantine(struct removal *r, int32_t id, bool waits)
 {
-    struct pool *pool = &r->start.pool;
     struct quarantine_listing l;
     if (read_quarantine(r, id, waits, &l) != EXIT_OK) return EXIT_FAILED;
 
-    if (waits && metadata_is_down(&r->start, id))
-        fail("warning: broker %d is down, so this run cannot check its quarantine", id);
-    if (l.offline_dir != NULL && waits)
+    if (waits && l.is_down && metadata_broker(&r->start, id)->last_copy_count < 0)
+        fail("warning: broker %d is down, and this metadata.version does not record its quarantine",
+             id);
+    if (waits && l.offline_dir != NULL)
         fail("warning: broker %d cannot read the quarantine of %s, which is offline", id,
              l.offline_dir);
     const char *kind = r->o->is_dry_run ? "warning: " : "";
-    if (quarantine_print_last_copies(pool, &l, kind) == 0) return EXIT_OK;
+    if (quarantine_print_last_copies(&r->start.pool, &l, kind) > 0) {
+        fail("%sbroker %d cannot be removed: first restore or export these entries, and drop them "
+             "(jackdaw quarantine%s list)",
+             kind, id, where_options());
+        return r->o->is_dry_run ? EXIT_OK : EXIT_FAILED;
+    }
+    bool warns_later = r->o->force && !waits && !r->o->is_dry_run;
+    if ((!l.is_down && l.offline_dir == NULL) || warns_later) return EXIT_OK;
 
-    fail("%sbroker %d cannot be removed: first restore or export these entries, and drop them "
-         "(jackdaw quarantine%s list)",
-         kind, id, where_options());
-    return r->o->is_dry_run ? EXIT_OK : EXIT_FAILED;
+    struct metadata now = {0};
+    int status = check_metadata(r, &now, id, l.is_down);
+    metadata_close(&now);
+    return status;
 }
 
 static int check_quarantines(struct removal *r, bool waits)

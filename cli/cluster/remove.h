@@ -11,6 +11,7 @@ struct remove_options {
     bool is_dry_run; /* Only print the plan. */
     bool wait; /* Until the brokers are down. */
     bool if_exists;
+    bool force;          /* Also a broker that cannot be asked, and may have a last copy. */
     int64_t bytes_per_s; /* 0: no throttle. */
     int64_t timeout_ms;  /* Of each step. */
     /* Called with `dir` for each unregistered broker: cluster_forget_broker(). */

@@ -11,6 +11,7 @@ struct quarantine_listing {
     int32_t log_count;       /* 0: the broker has no replica, and no former one is waiting. */
     const char *offline_dir; /* These two: a log directory that is not listed, or NULL. */
     const char *stale_dir;
+    bool is_down; /* For the caller: the broker was not asked. */
 };
 
 /* Adds the broker's entries. False: a failure is recorded. */

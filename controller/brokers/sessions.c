@@ -325,6 +325,16 @@ static void begin_stop(struct controller *c, int32_t id)
     decision_close(&d);
 }
 
+static void record_last_copies(struct controller *c, const struct rpc_msg *msg)
+{
+    struct decision d = decision_begin(c, 0);
+    uint64_t index;
+    decide_last_copies(decision_image(c), msg, &d);
+    /* If it cannot be proposed now, the next heartbeat reports them again. */
+    if (d.count > 0) (void)!quorum_propose(c, &d, &index);
+    decision_close(&d);
+}
+
 /* Returns the broker if the session has its current epoch and incarnation; else NULL. */
 static const struct meta_broker *
 session_broker(struct controller *c, const struct controller_conn *conn, int32_t id, int64_t epoch)
@@ -362,6 +372,7 @@ static void on_heartbeat(struct controller *c, struct controller_conn *conn,
         live->partitions_max = msg->heartbeat.partitions_max;
         /* What the metadata says is not kept, because it can change while the broker is down. */
         live->is_cordoned = msg->heartbeat.is_cordoned && !broker_is_cordoned(&c->committed, id);
+        if (last_copies_have_changed(&c->tentative, msg)) record_last_copies(c, msg);
         if (msg->heartbeat.wants_stop && !b->stopping && slices_may_begin(c)) begin_stop(c, id);
 
         reply.heartbeat_reply.epoch = msg->heartbeat.epoch;

@@ -331,3 +331,38 @@ void decide_stop(const struct meta_image *image, int32_t id, struct decision *d)
             leave(image, t, (int32_t)i, broker, d);
     }
 }
+
+static struct last_copies last_copies_in(const struct rpc_msg *msg)
+{
+    struct reader id = reader_of(msg->heartbeat.last_copy_topic_id);
+    if (msg->heartbeat.last_copy_count == 0) return (struct last_copies){0};
+
+    return (struct last_copies){msg->heartbeat.last_copy_count, read_uuid(&id),
+                                msg->heartbeat.last_copy_partition};
+}
+
+bool last_copies_have_changed(const struct meta_image *image, const struct rpc_msg *heartbeat)
+{
+    const struct meta_broker *broker = meta_broker_find(image, heartbeat->heartbeat.id);
+    CHECK(broker != NULL);
+    if (!heartbeat->heartbeat.knows_last_copies) return false;
+
+    const struct last_copies was = broker->last_copies, is = last_copies_in(heartbeat);
+    if (was.count == is.count && was.partition == is.partition &&
+        uuid_equal(was.topic_id, is.topic_id))
+        return false;
+    return meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_HISTORY;
+}
+
+void decide_last_copies(const struct meta_image *image, const struct rpc_msg *heartbeat,
+                        struct decision *d)
+{
+    CHECK(heartbeat->kind == RPC_HEARTBEAT);
+    if (!last_copies_have_changed(image, heartbeat)) return;
+
+    int32_t id = heartbeat->heartbeat.id;
+    const struct last_copies x = last_copies_in(heartbeat);
+    decision_cause(d, "broker %d reports the last copies in its quarantine: %u", id, x.count);
+    *decision_add(d, META_LAST_COPIES) = (struct meta_record){
+        META_LAST_COPIES, .last_copies = {id, x.count, x.topic_id, x.partition}};
+}

@@ -31,4 +31,12 @@ void decide_unfence(const struct meta_image *image, int32_t id, const char *why,
  * which may be empty. */
 void decide_stop(const struct meta_image *image, int32_t id, struct decision *d);
 
+/* Records the last copies in a registered broker's heartbeat if they have changed, so that they are
+ * known while it is down. */
+void decide_last_copies(const struct meta_image *image, const struct rpc_msg *heartbeat,
+                        struct decision *d);
+
+/* Returns whether decide_last_copies() would add a record. */
+bool last_copies_have_changed(const struct meta_image *image, const struct rpc_msg *heartbeat);
+
 #endif

@@ -338,6 +338,7 @@ static void on_record(struct reading *r, uint32_t position)
     case META_MIRROR_REMOVED:
     case META_MIRROR_SETTING: note_other(r, HISTORY_CONFIG); return;
     case META_MIRROR_TOPIC: on_mirror_topic(r, position); return;
+    case META_LAST_COPIES:
     case META_MIRROR_REWIND:
     case META_TRIM:
     case META_HOLES:

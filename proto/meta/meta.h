@@ -145,6 +145,13 @@ struct earlier_trim {
     int64_t offset;
 };
 
+/* The entries of a broker's quarantine that may be the last copy (DESIGN 6.18). Zeroed: none. */
+struct last_copies {
+    uint32_t count;
+    struct uuid topic_id; /* These two: of the first entry. The ID may be unknown, or zero. */
+    int32_t partition;
+};
+
 /* ---- Records. Strings are slices: of the request, of a decoded batch, or of an image. ---- */
 
 enum meta_kind {
@@ -179,6 +186,7 @@ enum meta_kind {
     META_MIRROR_REWIND = 29, /* The rewind offset of one partition. */
     META_TRIM = 35,          /* A higher trim of one partition (trim.h). Level 8. */
     META_HOLES = 38,         /* The offsets that one replica lacks (meta_holes.h). Level 8. */
+    META_LAST_COPIES = 67,   /* What a broker has reported of its quarantine. Level 8. */
 };
 
 /* Why replicas move. The values are stored. */
@@ -263,6 +271,12 @@ struct meta_record {
         struct {
             int32_t id;
         } broker_removed;
+        struct {
+            int32_t broker;
+            uint32_t count; /* These are as in struct last_copies. */
+            struct uuid topic_id;
+            int32_t partition;
+        } last_copies;
         struct {
             struct uuid id;
             struct slice name;
@@ -547,6 +561,7 @@ struct meta_broker {
     /* Earlier releases drop the next two (DESIGN 6.10). */
     struct uuid dir_incarnation; /* Its current log directories have stored it; zeros: unknown. */
     bool is_log_verified;        /* It has not kept its eligibility without that proof. */
+    struct last_copies last_copies; /* Its last report, also of an earlier incarnation. Level 8. */
     struct uuid incarnation;
     struct uuid secret;
     bool fenced;

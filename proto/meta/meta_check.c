@@ -294,6 +294,7 @@ const char *meta_record_fault(const struct meta_record *r)
         return text_fault("feature name", r->feature.name, 1, META_TEXT_MAX);
     case META_BROKER: return broker_fault(r);
     case META_BROKER_STATE:
+    case META_LAST_COPIES:
     case META_BROKER_REMOVED: return NULL;
     case META_TOPIC: return topic_fault(r);
     case META_TOPIC_DELETED:
@@ -353,6 +354,9 @@ const char *meta_conflict(const struct meta_image *image, const struct meta_reco
     case META_BROKER_REMOVED:
         if (meta_broker_find(image, r->broker_removed.id) != NULL) return NULL;
         return fail("broker %d is not registered", r->broker_removed.id);
+    case META_LAST_COPIES:
+        if (meta_broker_find(image, r->last_copies.broker) != NULL) return NULL;
+        return fail("broker %d is not registered", r->last_copies.broker);
     case META_TOPIC:
         if (meta_topic_by_name(image, r->topic.name) != NULL)
             return fail("topic %.*s exists already", TEXT(r->topic.name));
@@ -556,6 +560,7 @@ static const char *check_next(const struct meta_image *image, const struct meta_
         return fail("producer ids below %lld are already allocated",
                     (long long)image->next_producer_id);
     case META_NOOP:
+    case META_LAST_COPIES:
     case META_HOLES:
     case META_FEATURE:
     case META_TOPIC:

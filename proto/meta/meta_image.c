@@ -154,6 +154,12 @@ static void apply_broker_removed(struct meta_image *image, const struct meta_rec
     free(broker);
 }
 
+static void apply_last_copies(struct meta_image *image, const struct meta_record *r)
+{
+    meta_broker_find(image, r->last_copies.broker)->last_copies = (struct last_copies){
+        r->last_copies.count, r->last_copies.topic_id, r->last_copies.partition};
+}
+
 static void attach_topic(struct meta_image *image, struct meta_topic *topic)
 {
     HASH_ADD(by_id, image->topics_by_id, id, sizeof topic->id, topic);
@@ -449,6 +455,7 @@ void meta_apply_record(struct meta_image *image, uint64_t index, const struct me
     case META_BROKER: apply_broker(image, r); return;
     case META_BROKER_STATE: apply_broker_state(image, r); return;
     case META_BROKER_REMOVED: apply_broker_removed(image, r); return;
+    case META_LAST_COPIES: apply_last_copies(image, r); return;
     case META_TOPIC: apply_topic(image, index, r); return;
     case META_TOPIC_DELETED: apply_topic_deleted(image, r); return;
     case META_TOPIC_SOFT_DELETED: apply_topic_soft_deleted(image, index, r); return;

@@ -180,6 +180,11 @@ static void visit_brokers(const struct meta_image *image, const struct visitor *
         r.broker_state.stopping = b->stopping;
         v->visit(v->context, 0, &r);
         if (b->is_being_fenced) v->visit(v->context, 0, &r);
+
+        const struct last_copies *x = &b->last_copies;
+        r = (struct meta_record){META_LAST_COPIES,
+                                 .last_copies = {b->id, x->count, x->topic_id, x->partition}};
+        if (x->count > 0) v->visit(v->context, 0, &r);
     }
 }
 

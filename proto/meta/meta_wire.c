@@ -52,6 +52,12 @@ RECORD(broker_state,
 RECORD(broker_removed,
     PB_NUMBER(id))
 
+RECORD(last_copies,
+    PB_NUMBER(broker),
+    PB_NUMBER(count),
+    PB_UUID(topic_id),
+    PB_NUMBER(partition))
+
 RECORD(topic,
     PB_UUID(id),
     PB_TEXT(name, META_NAME_MAX))
@@ -281,6 +287,7 @@ PB_TABLE(batch_head, struct meta_batch, Pb__Batch,
     X(BROKER,         broker)         \
     X(BROKER_STATE,   broker_state)   \
     X(BROKER_REMOVED, broker_removed) \
+    X(LAST_COPIES,    last_copies)    \
     X(TOPIC,          topic)          \
     X(TOPIC_DELETED,  topic_deleted)  \
     X(PARTITION,      partition)      \
@@ -335,7 +342,7 @@ static int32_t level_of_record(const struct meta_record *r)
     if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;
     if (r->kind == META_TRIM || (r->kind == META_PARTITION && r->partition.has_trim))
         return META_LEVEL_HISTORY;
-    if (r->kind == META_HOLES) return META_LEVEL_HISTORY;
+    if (r->kind == META_HOLES || r->kind == META_LAST_COPIES) return META_LEVEL_HISTORY;
     if (r->kind == META_TIER || r->kind == META_BUCKET) return META_LEVEL_TIER;
     if (r->kind == META_CONFIG && r->config.type == META_CONFIG_CLIENT_METRICS)
         return META_LEVEL_SHARE;

@@ -18,6 +18,11 @@ void describe_broker_state(const struct meta_image *image, const struct meta_bro
     out->stopping = broker->stopping;
     out->drained = broker_is_drained(image, broker->id);
     out->cordoned = broker_is_cordoned(image, broker->id);
+    if (meta_feature_level(image, META_FEATURE_METADATA) < META_LEVEL_HISTORY) return;
+
+    out->last_copy_count = (int32_t)broker->last_copies.count;
+    out->last_copy_topic_id = broker->last_copies.topic_id;
+    out->last_copy_partition = broker->last_copies.partition;
 }
 
 bool describe_is_serving(const struct meta_image *image, int32_t broker_id)

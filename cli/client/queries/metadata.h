@@ -24,6 +24,10 @@ struct broker_info {
     bool is_stopping;
     bool is_drained;
     bool is_cordoned; /* By `jackdaw brokers cordon`; see log_dirs_add_cordons(). */
+    /* Its last report of the quarantine, and the partition of one entry. A count of -1: unknown. */
+    int32_t last_copy_count;
+    struct uuid last_copy_topic_id;
+    int32_t last_copy_partition;
 
     /* Of the partitions that were read. */
     int32_t leader_count;

@@ -83,6 +83,9 @@ static void take_cluster(struct metadata *m, const struct describe_cluster_respo
         b->is_stopping = from->stopping;
         b->is_drained = from->drained;
         b->is_cordoned = from->cordoned;
+        b->last_copy_count = from->last_copy_count;
+        b->last_copy_topic_id = from->last_copy_topic_id;
+        b->last_copy_partition = from->last_copy_partition;
     }
     finish_brokers(m, count);
 }

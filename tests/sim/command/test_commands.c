@@ -270,6 +270,10 @@ Test(commands, a_partition_is_recovered_and_then_takes_a_copy_that_was_set_aside
     set_a_copy_aside();
     EXPECT(1, command_run(&rig.cluster, "doctor"));
     SAYS("aside");
+    kill_broker(1);
+    EXPECT(1, command_run(&rig.cluster, "brokers remove 1"));
+    SAYS("data-0: broker 1 has reported");
+    start_broker(1);
     RUN("partitions recover data-0 --yes");
     WAIT(end_of(&rig.cluster, "data") == 10);
     cluster_rig_close(&rig);

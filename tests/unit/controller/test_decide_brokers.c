@@ -269,3 +269,52 @@ Test(canary, electing_outside_of_the_isr_is_possible_only_when_requested)
     EXPECT(f, "t", "leader 2 epoch 1 isr 2 elr -");
     fixture_close(f);
 }
+
+/* ---- Last copies. ---- */
+
+static void set_level(struct fixture *f, int32_t level)
+{
+    *decision_add(&f->d, META_FEATURE) = (struct meta_record){
+        META_FEATURE, .feature = {slice_of_text(META_FEATURE_METADATA), level}};
+    fixture_commit(f);
+}
+
+/* Returns whether the heartbeat of broker 1 has changed the metadata. */
+static bool report_last_copies(struct fixture *f, bool is_known, uint32_t count)
+{
+    struct rpc_msg m = {RPC_HEARTBEAT, .heartbeat = {.id = 1, .last_copy_count = count}};
+    m.heartbeat.knows_last_copies = is_known;
+    decide_last_copies(&f->image, &m, &f->d);
+    if (f->d.count == 0) return false;
+
+    fixture_commit(f);
+    return true;
+}
+
+Test(last_copies, a_report_stays_until_the_broker_has_listed_its_quarantine_again)
+{
+    struct fixture *f = fixture_with(2, "2");
+    set_level(f, META_LEVEL_MIRROR);
+    cr_expect_not(report_last_copies(f, true, 2), "the level is too low");
+    set_level(f, META_LEVEL_HISTORY);
+    cr_expect_not(report_last_copies(f, true, 0));
+    cr_expect(report_last_copies(f, true, 2));
+    cr_expect_not(report_last_copies(f, true, 2));
+
+    fixture_fence(f, 1);
+    cr_assert_eq(fixture_register(f, 1, 9, NULL, true), KAFKA_NONE);
+    fixture_commit(f);
+    cr_expect_not(report_last_copies(f, false, 0));
+
+    struct meta_image copy = {0};
+    struct writer snapshot = writer_with(1 << 20);
+    meta_snapshot_write(&f->image, &snapshot);
+    cr_assert_eq(meta_snapshot_read(writer_slice(&snapshot), &copy), 0);
+    cr_expect_eq(meta_broker_find(&copy, 1)->last_copies.count, 2);
+    writer_close(&snapshot);
+    meta_image_close(&copy);
+
+    cr_expect(report_last_copies(f, true, 0));
+    cr_expect_eq(meta_broker_find(&f->image, 1)->last_copies.count, 0);
+    fixture_close(f);
+}
