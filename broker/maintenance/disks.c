@@ -125,6 +125,7 @@ void disks_on_probe(struct shard *s, struct job *job)
     if (probe->released_bytes > d->probed_release) d->probed_release = probe->released_bytes;
     bool was_full = d->is_full;
     space_update(&s->host, probe->dir);
+    if (space_is_short(&s->host, probe->dir) && s->disks_due_ms == ENV_NEVER) s->disks_due_ms = 0;
     if (!was_full || d->is_full) return;
 
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
@@ -303,7 +304,7 @@ static void send_reports(struct shard *s)
     struct post_replica_disks *post = NULL;
     /* Check again later: a follower may get free space or rejoin the ISR. */
     for (uint32_t i = 0; i < s->options->log_dir_count; i++)
-        if (s->host.dirs[i].is_full) s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;
+        if (space_is_short(&s->host, i)) s->disks_due_ms = env_now_ms(s->env) + REPEAT_MS;
     for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
         if (p->state == PARTITION_READY && s->host.dirs[p->dir].is_full) retention_on_tier(p);
         space_reclaim(p);

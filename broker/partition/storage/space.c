@@ -1,6 +1,7 @@
 #include "broker/partition/storage/space.h"
 
 #define REPORT_STEP_BYTES (256u * 1024)
+#define RECLAIM_BYTES (16u * 1024 * 1024) /* Or a twentieth of a small disk. */
 
 uint64_t space_appended(const struct partition_host *host, uint32_t dir)
 {
@@ -60,9 +61,16 @@ bool space_is_lacking(const struct partition *p)
     return p->has_failed_write && d->space.free_bytes < reserve_of(p->host, d) / 8;
 }
 
+bool space_is_short(const struct partition_host *host, uint32_t dir)
+{
+    const struct host_dir *d = &host->dirs[dir];
+    uint64_t left = estimated_free(host, dir);
+    return d->is_full || (left < RECLAIM_BYTES && left < d->space.total_bytes / 20);
+}
+
 void space_reclaim(struct partition *p)
 {
-    if (p->state == PARTITION_READY && p->host->dirs[p->dir].is_full && !p->mover.is_swapping)
+    if (p->state == PARTITION_READY && space_is_short(p->host, p->dir) && !p->mover.is_swapping)
         journal_reclaim_space(p->journal);
 }
 

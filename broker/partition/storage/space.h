@@ -48,7 +48,10 @@ uint64_t space_for_compaction(const struct partition_host *host, uint32_t dir);
  * topics use the reserve until a write fails, and again when an eighth of it is free. */
 bool space_is_lacking(const struct partition *p);
 
-/* On a full disk, frees at once what a trim or retention has deleted. Called every second. */
+/* Returns whether the disk is full or nearly so. Without a reserve it never counts as full. */
+bool space_is_short(const struct partition_host *host, uint32_t dir);
+
+/* On such a disk, frees at once what a trim or retention has deleted. Called every second. */
 void space_reclaim(struct partition *p);
 
 /* Returns the directory for a new replica; DIR_NONE: all are offline. Among those that are at most
