@@ -285,6 +285,22 @@ static void write_losses(struct decision *d, const struct known_losses *added)
     }
 }
 
+static void write_fork(struct decision *d, const struct partition_change *c)
+{
+    struct meta_record *r = &d->records[d->count - 1];
+    meta_record_fork(r, &c->fork.parent, c->fork.cause, c->fork.offset);
+    trim_set_for_fork(r, &c->topic->partitions[c->number], c->fork.trim);
+    /* A mirror's leader may replace the elected records with its source's. */
+    if (meta_feature_level(c->image, META_FEATURE_METADATA) < META_LEVEL_HISTORY ||
+        meta_topic_is_mirrored(c->topic))
+        return;
+
+    for (uint32_t i = 0; i < c->fork.epochs.count; i++) {
+        const struct inherited_epoch *x = &c->fork.epochs.items[i];
+        if (x->end > c->fork.offset) r->partition.inherited[r->partition.inherited_count++] = *x;
+    }
+}
+
 void partition_change_end(struct decision *d, struct partition_change *c, bool even_if_equal)
 {
     const struct meta_partition *from = &c->topic->partitions[c->number];
@@ -305,9 +321,6 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     if (CANARY(unclean_alarm) && from->isr.count > 1 && to->isr.count == 1)
         partition_add_loss(c, (struct known_loss){0, LOSS_END_UNKNOWN, .cause = LOSS_UNSYNCED});
     partition_write(d, c->topic->id, c->number, to);
-    if (c->fork.cause != HISTORY_CREATION) {
-        meta_record_fork(&d->records[d->count - 1], &c->fork.parent, c->fork.cause, c->fork.offset);
-        trim_set_for_fork(&d->records[d->count - 1], from, c->fork.trim);
-    }
+    if (c->fork.cause != HISTORY_CREATION) write_fork(d, c);
     write_losses(d, &c->added_losses);
 }

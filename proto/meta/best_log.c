@@ -157,7 +157,12 @@ static int64_t committed_end(const struct meta_partition *p, const struct histor
  */
 static int64_t inherited_trim(const struct meta_partition *p, const struct candidate_log *chosen)
 {
-    int64_t own = trim_of(p, &chosen->histories);
+    const struct candidate_log log = with_epochs(chosen);
+    int64_t own = 0;
+    for (uint32_t i = 0; i < log.epoch_count; i++) {
+        int64_t trim = trim_of_epoch(p, &log.histories, log.epochs[i].epoch, end_of_epoch(&log, i));
+        if (trim > own) own = trim;
+    }
     return chosen->end <= own && own < p->trim ? p->trim : own;
 }
 
@@ -209,6 +214,23 @@ static struct best_log_fork fork_at_election(const struct meta_partition *p,
     return fork;
 }
 
+static struct inherited_epochs last_epochs(const struct meta_partition *p,
+                                           const struct candidate_log *chosen)
+{
+    const struct candidate_log log = with_epochs(chosen);
+    const struct histories own = meta_histories(p);
+    struct inherited_epochs all = {0};
+    /* A leader gives up its log if the bucket has the records of another history. */
+    bool has_objects = p->tier != NULL && !p->tier->is_copy;
+    if (has_objects && p->tier->end > history_compare(&own, &log.histories).common_end) return all;
+
+    for (uint32_t i = log.epoch_count; i-- > 0 && all.count < ELECTED_EPOCHS_MAX;) {
+        struct inherited_epoch x = {.epoch = log.epochs[i].epoch, .end = end_of_epoch(&log, i)};
+        if (x.epoch >= 0) all.items[all.count++] = x;
+    }
+    return all;
+}
+
 struct best_log_fork best_log_fork(const struct meta_partition *p,
                                    const struct candidate_log *chosen,
                                    const struct candidate_log *logs, uint32_t count)
@@ -220,5 +242,6 @@ struct best_log_fork best_log_fork(const struct meta_partition *p,
     fork.trim = inherited_trim(p, chosen);
     int64_t trimmed = lower(fork.trim, trim_of(p, &fork.parent));
     if (trimmed > fork.offset) fork.offset = trimmed;
+    fork.epochs = last_epochs(p, chosen);
     return fork;
 }

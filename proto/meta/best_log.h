@@ -59,6 +59,7 @@ struct best_log_fork {
     enum history_cause cause;
     int64_t offset;
     int64_t trim; /* Of the new history. */
+    struct inherited_epochs epochs; /* The last ones of the log (trim.h). */
 };
 
 /* The new history usually follows the partition's, and forks where the loss begins. It follows the

@@ -145,6 +145,21 @@ struct earlier_trim {
     int64_t offset;
 };
 
+#define INHERITED_EPOCHS_MAX 6
+
+/* A leader epoch that an elected log had above its fork offset (trim.h). The offsets refer to the
+ * log of that epoch's leader. */
+struct inherited_epoch {
+    int32_t epoch;
+    int64_t end;  /* The current history has the records below. */
+    int64_t trim; /* The trim of an earlier history has deleted the records below. */
+};
+
+struct inherited_epochs {
+    uint32_t count;
+    struct inherited_epoch items[INHERITED_EPOCHS_MAX]; /* Those of the last election first. */
+};
+
 /* The entries of a broker's quarantine that may be the last copy (DESIGN 6.18). Zeroed: none. */
 struct last_copies {
     uint32_t count;
@@ -325,6 +340,8 @@ struct meta_record {
             int64_t trim;  /* Also in snapshots. */
             uint32_t earlier_trim_count; /* Only in snapshots. */
             struct earlier_trim earlier_trims[1];
+            uint32_t inherited_count; /* Those of the elected log; in snapshots, all. */
+            struct inherited_epoch inherited[INHERITED_EPOCHS_MAX];
             uint32_t replaced_exits; /* Only in snapshots. */
             uint32_t loss_count; /* The losses that it adds; in snapshots, all. */
             struct known_loss losses[KNOWN_LOSSES_MAX];
@@ -494,6 +511,7 @@ struct meta_partition {
     struct meta_tier *tier; /* Owned. NULL: nothing was uploaded. Level 6. */
     int64_t trim;           /* Of the current history (trim.h). Level 8. */
     struct earlier_trim earlier_trim;
+    struct inherited_epochs *inherited; /* Owned. NULL: none. Level 8. */
 };
 
 /* Returns the replication factor. During a reassignment there are more replicas. The smaller of the

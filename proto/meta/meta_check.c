@@ -212,6 +212,12 @@ static const char *partition_fault(const struct meta_record *r)
 
     if (r->partition.trim < 0 || r->partition.earlier_trims[0].offset < 0)
         return fail("a trim is negative");
+    if (r->partition.inherited_count > INHERITED_EPOCHS_MAX) return fail("too many epochs");
+    for (uint32_t i = 0; i < r->partition.inherited_count; i++) {
+        const struct inherited_epoch *x = &r->partition.inherited[i];
+        if (x->epoch < 0 || x->end < 0 || x->trim < 0)
+            return fail("an inherited epoch has a negative number");
+    }
 
     if (r->partition.loss_count > KNOWN_LOSSES_MAX) return fail("too many losses");
     for (uint32_t i = 0; i < r->partition.loss_count; i++) {

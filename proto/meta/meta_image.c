@@ -246,8 +246,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         topic->partition_count++;
         image->partition_count++;
         meta_history_apply(image, NULL, r, &next);
-        next.trim = r->partition.trim;
-        if (r->partition.earlier_trim_count > 0) next.earlier_trim = r->partition.earlier_trims[0];
+        trim_load(r, &next);
     } else {
         struct meta_partition *old = &topic->partitions[number];
         count_partition(image, topic, old, -1);
@@ -300,6 +299,7 @@ static void free_topic(struct meta_topic *topic)
 {
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].tier);
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].ancestors);
+    for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].inherited);
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].losses);
     for (uint32_t i = 0; i < topic->partition_count; i++) free(topic->partitions[i].holes);
     if (topic->mirror != NULL) free(topic->mirror->rewind_offsets);

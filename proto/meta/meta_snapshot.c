@@ -17,6 +17,7 @@
 #include "proto/meta/meta_holes.h"
 #include "proto/meta/meta_internal.h"
 #include "proto/meta/meta_ring.h"
+#include "proto/meta/trim.h"
 
 #define SNAPSHOT_MAGIC 0x4a444157 /* "JDAW" */
 #define SNAPSHOT_VERSION_OLD 1
@@ -106,9 +107,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     const struct histories histories = meta_histories(p);
     r.partition.history_count = histories.count;
     memcpy(r.partition.histories, histories.list, histories.count * sizeof histories.list[0]);
-    r.partition.trim = p->trim;
-    r.partition.earlier_trim_count = p->earlier_trim.offset > 0;
-    r.partition.earlier_trims[0] = p->earlier_trim;
+    trim_store(p, &r);
     r.partition.created_index = p->created_index;
     r.partition.removed_mask = p->removed_mask;
     r.partition.isr_exit_count = p->isr_exit_count;
@@ -348,7 +347,7 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                r->partition.assigned_ms,
                                r->partition.removed_mask,
                                r->partition.trim};
-    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 504, "a new field is hashed");
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 656, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)
@@ -360,6 +359,10 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                  hash);
     hash = XXH64(r->partition.earlier_trims,
                  r->partition.earlier_trim_count * sizeof(struct earlier_trim), hash);
+    for (uint32_t i = 0; i < r->partition.inherited_count; i++) {
+        const struct inherited_epoch *x = &r->partition.inherited[i];
+        hash = XXH64((int64_t[]){x->epoch, x->end, x->trim}, 3 * sizeof(int64_t), hash);
+    }
     hash = XXH64(&r->partition.created_index, sizeof r->partition.created_index, hash);
     return XXH64(numbers, sizeof numbers, hash_losses(r, hash));
 }

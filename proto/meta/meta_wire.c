@@ -82,6 +82,11 @@ PB_TABLE(earlier_trim, struct earlier_trim, Pb__EarlierTrim,
     PB_STRUCT(history, history),
     PB_NUMBER(offset))
 
+PB_TABLE(inherited_epoch, struct inherited_epoch, Pb__InheritedEpoch,
+    PB_RANGE(epoch, 0, INT32_MAX),
+    PB_NUMBER(end),
+    PB_NUMBER(trim))
+
 RECORD(partition,
     PB_UUID(topic_id),
     PB_NUMBER(partition),
@@ -112,6 +117,7 @@ RECORD(partition,
     PB_BOOL(has_trim),
     PB_NUMBER(trim),
     PB_ARRAY(earlier_trims, earlier_trim_count, earlier_trim),
+    PB_ARRAY(inherited, inherited_count, inherited_epoch),
     PB_NUMBER(assigned_ms))
 
 RECORD(holes,
@@ -342,6 +348,7 @@ static int32_t level_of_record(const struct meta_record *r)
     if (r->kind >= META_ACL && r->kind <= META_QUOTA_REMOVED) return META_LEVEL_SECURITY;
     if (r->kind == META_TRIM || (r->kind == META_PARTITION && r->partition.has_trim))
         return META_LEVEL_HISTORY;
+    if (r->kind == META_PARTITION && r->partition.inherited_count > 0) return META_LEVEL_HISTORY;
     if (r->kind == META_HOLES || r->kind == META_LAST_COPIES) return META_LEVEL_HISTORY;
     if (r->kind == META_TIER || r->kind == META_BUCKET) return META_LEVEL_TIER;
     if (r->kind == META_CONFIG && r->config.type == META_CONFIG_CLIENT_METRICS)

@@ -27,7 +27,7 @@
 
 _Static_assert(WAIT_MS < LOG_END_SILENCE_MS, "a report counts for the whole wait");
 /* No decision depends on created_index or on the offsets of losses. */
-_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 280,
+_Static_assert(sizeof(struct meta_partition) == 8 * sizeof(struct id_set) + 288,
                "a new field needs its place in struct metadata");
 
 static const struct uuid LAST_INCARNATION = {{1}}, NEW_INCARNATION = {{2}};
@@ -86,6 +86,32 @@ static void set_config(const char *key, const char *value)
     import(&r);
 }
 
+static void load_earlier(struct meta_partition *p, const struct earlier_trims *e)
+{
+    if (e->offset > 0)
+        p->earlier_trim = (struct earlier_trim){log_history_of(e->history, 0), e->offset};
+    p->inherited = zeroed(sizeof *p->inherited);
+    for (int i = 0; i < INHERITED_MAX && e->epochs[i] != 0; i++)
+        p->inherited->items[p->inherited->count++] =
+            (struct inherited_epoch){e->epochs[i], e->ends[i], e->trims[i]};
+}
+
+static struct earlier_trims earlier_of(const struct meta_partition *p)
+{
+    struct earlier_trims e = {(uint8_t)p->earlier_trim.history.first_epoch,
+                              .offset = (uint8_t)p->earlier_trim.offset};
+    if (!bounds.trims || bounds.forgets_epochs || p->inherited == NULL) return e;
+
+    CHECK(p->inherited->count <= INHERITED_MAX);
+    for (uint32_t i = 0; i < p->inherited->count; i++) {
+        const struct inherited_epoch *x = &p->inherited->items[i];
+        e.epochs[i] = (uint8_t)x->epoch;
+        e.ends[i] = (uint8_t)x->end;
+        e.trims[i] = (uint8_t)x->trim;
+    }
+    return e;
+}
+
 static void load(const struct metadata *m)
 {
     if (fixture == NULL) {
@@ -101,6 +127,8 @@ static void load(const struct metadata *m)
     import(&fixture->d.records[0]);
     free(topic->partitions[0].ancestors);
     free(topic->partitions[0].losses);
+    free(topic->partitions[0].inherited);
+    load_earlier(&p, &m->earlier);
     topic->partitions[0] = p;
     if (p.ancestors != NULL) {
         topic->partitions[0].ancestors = zeroed(sizeof *p.ancestors);
@@ -150,6 +178,7 @@ static struct metadata store(void)
         .removing = (uint8_t)id_set_mask(&p->removing),
         .removed = (uint8_t)p->removed_mask,
         .trim = (uint8_t)p->trim,
+        .earlier = earlier_of(p),
         .successor = p->successor.count > 0 ? (uint8_t)p->successor.ids[0] : 0,
         .is_balancing = p->move_reason != META_MOVE_NONE,
         .min_isr = (uint8_t)topic_config_number(&fixture->image, TOPIC, MIN_ISR_KEY),
@@ -347,7 +376,7 @@ struct outcome controller_decide(struct search *s, const struct metadata *metada
         struct key {
             struct metadata metadata;
             struct request request;
-            uint8_t unclean, keeps_rank, canary[2];
+            uint8_t unclean, keeps_rank, has_epochs, canary[2];
         } key;
         struct outcome outcome;
     } memos[MEMO_COUNT];
@@ -358,6 +387,7 @@ struct outcome controller_decide(struct search *s, const struct metadata *metada
                       *request,
                       (uint8_t)bounds.unclean,
                       (uint8_t)bounds.old_disk_keeps_rank,
+                      bounds.trims && !bounds.forgets_epochs,
                       {(uint8_t)canary_active, (uint8_t)(canary_active >> 8)}};
     struct memo *memo = &memos[crc32c(&key, sizeof key) % MEMO_COUNT];
     if (memcmp(&memo->key, &key, sizeof key) != 0) {

@@ -84,8 +84,9 @@ struct response log_respond(const struct node *node, const struct fetch *fetch)
 
 #define SELF 1
 
-static struct log_history election(uint8_t epoch, uint8_t offset)
+struct log_history log_history_of(uint8_t epoch, uint8_t offset)
 {
+    if (epoch == 0) return (struct log_history){0};
     return (struct log_history){epoch, offset, epoch, HISTORY_ELECTION};
 }
 
@@ -93,9 +94,10 @@ void log_fill_histories(struct meta_partition *p, uint8_t unclean_epoch, struct 
 {
     static struct histories ancestors;
     ancestors = (struct histories){.count = forks.earlier_epoch != 0 ? 2 : 1};
-    ancestors.list[1] = election(forks.earlier_epoch, forks.earlier_offset);
+    ancestors.list[1] = log_history_of(forks.earlier_epoch, forks.earlier_offset);
     p->ancestors = unclean_epoch != 0 ? &ancestors : NULL;
-    p->history = unclean_epoch != 0 ? election(unclean_epoch, forks.offset) : ancestors.list[0];
+    p->history =
+        unclean_epoch != 0 ? log_history_of(unclean_epoch, forks.offset) : ancestors.list[0];
 }
 
 struct histories log_recorded(const struct log *log, const struct meta_partition *p)

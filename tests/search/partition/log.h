@@ -38,4 +38,7 @@ void log_append(struct log *log, uint8_t epoch);
 void log_truncate(struct log *log, uint8_t end);
 void log_trim(struct log *log, uint8_t start);
 
+/* Returns the history that an election has begun in that epoch; 0: the first one. */
+struct log_history log_history_of(uint8_t epoch, uint8_t offset);
+
 #endif

@@ -68,7 +68,12 @@ static void find_epochs(const struct world *w)
     add_epochs(w, &w->metadata.forks.earlier_epoch, 1);
     add_epochs(w, w->metadata.exit_epochs, bounds.brokers);
     add_epochs(w, w->truth.committed, bounds.records);
-    if (bounds.unclean && bounds.trims) add_epochs(w, w->truth.erased, bounds.records);
+    if (bounds.trims) {
+        add_epochs(w, w->truth.erased, bounds.records);
+        add_epochs(w, w->truth.erased_before, bounds.records);
+        add_epochs(w, &w->metadata.earlier.history, 1);
+        add_epochs(w, w->metadata.earlier.epochs, INHERITED_MAX);
+    }
     if (bounds_compare_logs()) add_epochs(w, w->truth.given_up, bounds.records);
     for (int i = 0; i < PROPOSALS_MAX; i++) add_epochs(w, &w->proposals[i].epoch, 1);
     EACH_BROKER (id) {
@@ -100,6 +105,7 @@ static size_t project(const void *state, uint8_t *out)
 {
     struct world *w = memcpy(out, state, sizeof *w);
     forget_exits(&w->late.view.metadata);
+    w->late.view.metadata.earlier = (struct earlier_trims){0};
     oracles_forget(w);
     if (!bounds_compare_logs()) {
         forget_exits(&w->metadata);
@@ -199,6 +205,7 @@ static const struct search_parameter PARAMETERS[] = {
     PARAMETER(unnoticed, 0, "delay: a dead broker is not fenced yet, or a new one not unfenced"),
     PARAMETER(best,      0, "1: no candidate may have more committed records than the elected one"),
     PARAMETER(old_disk_keeps_rank, 0, "bug: a registration hides that the logs are outdated"),
+    PARAMETER(forgets_epochs, 0, "bug: an election does not record the epochs of the elected log"),
     PARAMETER(keeps_nothing, 0, "bug: a removal without a proof keeps nothing"),
     {0},
 };
@@ -240,7 +247,7 @@ static const struct search_bounds BOUNDS[] = {
     {"four_brokers", SEARCH_STANDARD,
      "brokers=4 faults=2 moves=1 balancer=1 crashes=1 delays=1 lag=1"},
     {"trims", SEARCH_STANDARD, "records=2 faults=2 trims=1 crashes=1 delays=1 messages=1"},
-    {"last_copies", SEARCH_STANDARD, ONE_LOSS "records=2 faults=4 trims=1"},
+    {"last_copies", SEARCH_STANDARD, ONE_LOSS "records=2 faults=5 trims=1"},
 
     {"all_faults", SEARCH_LARGE, ALL_FAULTS ALL_DELAYS "faults=2 delays=1"},
     {"three_faults", SEARCH_LARGE, ALL_FAULTS "faults=3"},
@@ -254,6 +261,7 @@ static const struct search_bounds BOUNDS[] = {
     {"blackouts", SEARCH_LARGE, "faults=3 crashes=1 blackouts=1 power=2 flush=1 best=1"},
     {"trimmed_tails", SEARCH_LARGE,
      "min_isr=1 records=2 faults=3 crashes=1 trims=1 power=2 checkpoints=1 losses=1 tails=1"},
+    {"trimmed_forks", SEARCH_LARGE, ONE_LOSS "records=2 faults=6 trims=1"},
     {"three_reboots", SEARCH_LARGE, "records=1 faults=3 stops=1 power=2 losses=1 backups=1"},
     {"moved_logs", SEARCH_LARGE, "brokers=4 faults=3 moves=1 crashes=1 power=2 flush=1"},
     {0},
@@ -264,6 +272,8 @@ static const struct search_canary CANARIES[] = {
     CANARY_ROW(rank_by_last_epoch, TWO_LEADERS "flush=1", "an election loses a committed record"),
     {"old_disk_keeps_rank", CANARY_NONE, ONE_BACKUP "replicas=2 old_disk_keeps_rank=1",
      "an election loses a committed record"},
+    {"forgets_epochs", CANARY_NONE, ONE_LOSS "faults=4 trims=1 forgets_epochs=1",
+     "a trimmed record"},
     {"keeps_nothing", CANARY_NONE, ONE_LOSS "keeps_nothing=1", "the last copy"},
     CANARY_ROW(removal_ignores_election, ONE_LOSS, "as never committed"),
     CANARY_ROW(readd_keeps_epoch, "faults=2 moves=1 delays=1 lag=1",

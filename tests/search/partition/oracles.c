@@ -57,37 +57,50 @@ void oracles_on_append(struct step *step, uint8_t id)
     }
 }
 
+static bool is_erased(const struct truth *t, const struct log *log, uint8_t offset)
+{
+    uint8_t epoch = log->epochs[offset];
+    return epoch != 0 && (epoch == t->erased[offset] || epoch == t->erased_before[offset]);
+}
+
 /* The leader may answer the client at any time from now on. */
 static void on_trim(struct step *step, uint8_t offset)
 {
     struct truth *t = &step->world->truth;
     if (offset > t->committed_count) search_fail(step->search, "a trim deletes a future record");
     for (; t->trimmed < offset; t->trimmed++) {
-        if (bounds.unclean) t->erased[t->trimmed] = t->committed[t->trimmed];
-        t->committed[t->trimmed] = 0;
+        uint8_t i = t->trimmed;
+        if (bounds_compare_logs()) {
+            t->erased_before[i] = t->erased[i];
+            t->erased[i] = t->committed[i];
+        }
+        t->committed[i] = 0;
     }
 }
 
-/* An election lowers a trim to the common end of the histories. See README.md for `best`. */
-static void on_lowered_trim(struct step *step)
+/* The elected log may be of another history, with other records at the trimmed offsets. The leader
+ * then starts at another offset, and gives up the committed records in between. */
+static void on_elected_trim(struct step *step)
 {
     const struct world *w = step->world;
     struct truth *t = &step->world->truth;
     const struct log *log = &w->nodes[w->metadata.leader - 1].log;
-    if (!bounds.unclean || w->metadata.trim >= t->trimmed) return;
-
-    uint8_t from = w->metadata.trim;
-    while (from < t->trimmed && t->erased[from] != 0 && log->epochs[from] == t->erased[from])
-        from++;
-    if (bounds.best && from > w->metadata.trim)
-        search_fail(step->search, "an election brings back a trimmed record");
-    if (from == t->trimmed) return;
-
-    for (uint8_t i = from; i < t->committed_count; i++) {
-        if (t->committed[i] != 0) t->given_up[i] = t->committed[i];
-        t->committed[i] = t->erased[i] = 0;
+    uint8_t start = log->start > w->metadata.trim ? log->start : w->metadata.trim;
+    for (uint8_t i = log->start; i < start && i < log->end; i++) {
+        bool is_wanted = log->epochs[i] == t->given_up[i] || log->epochs[i] == t->committed[i];
+        if (is_wanted && !is_erased(t, log, i))
+            search_fail(step->search, "an election trims a record that no user has trimmed");
     }
-    t->committed_count = t->trimmed = from;
+    /* Without a second history, no election has a reason to lower a trim. */
+    if (start == t->trimmed || w->metadata.forks.earlier_epoch == 0) return;
+
+    uint8_t end = start < t->trimmed ? t->committed_count : start;
+    for (uint8_t i = 0; i < end; i++) {
+        if (t->committed[i] != 0) t->given_up[i] = t->committed[i];
+        t->committed[i] = 0;
+    }
+    if (start < t->trimmed || t->committed_count < start) t->committed_count = start;
+    t->trimmed = start;
 }
 
 static uint8_t holders_of(const struct world *w, uint8_t offset, uint8_t epoch)
@@ -195,7 +208,7 @@ static void check_best(struct step *step, const struct metadata *before, uint8_t
 static void on_recovery(struct step *step, const struct metadata *before, bool is_unclean)
 {
     struct truth *t = &step->world->truth;
-    on_lowered_trim(step);
+    on_elected_trim(step);
     uint8_t kept = committed_on(step->world, step->world->metadata.leader);
     search_count(step->search, STEP_RECOVERED);
     if (!bounds.crashes && !bounds.blackouts && !is_unclean && step->world->loss_count == 0)
@@ -303,9 +316,12 @@ const char *oracles_check(const void *world)
             return "a high watermark covers a record that is not committed";
         if (leads(w, id) && n->epoch == m->epoch && m->leader != id)
             return "a broker leads an epoch in which it was not elected";
-        uint8_t trimmed = bounds.unclean ? m->trim : w->truth.trimmed; /* on_lowered_trim() */
-        if (leads(w, id) && !n->is_lagging && n->log.start < trimmed)
-            return "a leader has a trimmed record";
+        if (!leads(w, id) || n->is_lagging) continue;
+
+        if (n->log.start < w->truth.trimmed) return "a leader has a trimmed record";
+        for (uint8_t i = n->log.start; i < n->log.end; i++) {
+            if (is_erased(&w->truth, &n->log, i)) return "an election brings back a trimmed record";
+        }
     }
     return NULL;
 }

@@ -27,7 +27,7 @@ struct bounds {
     int crashes, blackouts, power, checkpoints, tails, wipes, copies, backups;
     int pauses, timeouts, failovers, stops, handovers, moves, balancer, settings, trims;
     int lag, messages, unnoticed;
-    int best, old_disk_keeps_rank, keeps_nothing;
+    int best, old_disk_keeps_rank, keeps_nothing, forgets_epochs;
 };
 
 extern struct bounds bounds;
@@ -45,6 +45,14 @@ struct forks {
     uint8_t earlier_epoch, earlier_offset; /* 0: there is only the first history. */
 };
 
+#define INHERITED_MAX 4
+
+/* What the partition knows of the trims and records of other histories (proto/meta/trim.h). */
+struct earlier_trims {
+    uint8_t history, offset;
+    uint8_t epochs[INHERITED_MAX], ends[INHERITED_MAX], trims[INHERITED_MAX];
+};
+
 /* The controller's image: struct meta_partition, the brokers and the topic's setting. */
 struct metadata {
     uint8_t leader, epoch, unclean_epoch;
@@ -56,6 +64,7 @@ struct metadata {
     uint8_t exit_ids[BROKERS_MAX], exit_epochs[BROKERS_MAX];
     uint8_t min_isr; /* As configured. */
     uint8_t trim;
+    struct earlier_trims earlier; /* Only with trims. */
     uint8_t fenced, stopping;
 };
 
@@ -156,7 +165,8 @@ struct truth {
     uint8_t committed_count;
     /* The last record at each offset that was committed, and that an election has given up. */
     uint8_t given_up[RECORDS_MAX];
-    uint8_t erased[RECORDS_MAX]; /* The trimmed records, if elections may be unclean. */
+    /* The last two records at each offset that a user has trimmed. */
+    uint8_t erased[RECORDS_MAX], erased_before[RECORDS_MAX];
     uint8_t trimmed;    /* A user has deleted the records below. */
     uint8_t copy_count; /* So many replicas must lose records before a committed one may be lost. */
     uint8_t handed_over; /* Leaders that do not know yet that their handover was accepted. */

@@ -16,6 +16,7 @@ struct log {
 };
 
 static struct fixture *f;
+static bool forgets_watermark; /* The elections then fork at offset 0. */
 
 static const struct meta_partition *state(void)
 {
@@ -67,7 +68,7 @@ static void elect(int32_t id, const struct log *log)
     struct rpc_log_end report = {.topic_id = topic_id(),
                                  .epoch = log->end > 0 ? log->epoch : -1,
                                  .end = log->end,
-                                 .high_watermark = log->end,
+                                 .high_watermark = forgets_watermark ? 0 : log->end,
                                  .history_count = log->histories.count};
     memcpy(report.histories, log->histories.list, sizeof report.histories);
     log_ends_put(&ends, &f->image, id, &report, 0);
@@ -115,6 +116,50 @@ Test(decide_trims, each_of_two_histories_keeps_its_own)
     cr_expect_eq(state()->trim, 800);
     cr_expect_eq(trim_of(state(), &third.histories), 600);
     cr_expect_eq(trim_of(state(), &first.histories), 500);
+}
+
+/* Both logs have the records below 500, but no fork offset shows that. */
+static struct log fork_below_shared_records(void)
+{
+    const struct log shorter = current_log(500), first = current_log(1000);
+    forgets_watermark = true;
+    meta_partition_find(&f->image, topic_id(), 0)->leader_epoch += 2; /* As after a restart. */
+    elect(2, &shorter);
+    cr_assert_eq(state()->history.fork_offset, 0);
+    return first;
+}
+
+Test(decide_trims, it_reaches_the_shared_records_above_the_fork_offset)
+{
+    const struct log first = fork_below_shared_records();
+    trim(300);
+    cr_expect_eq(trim_of_epoch(state(), &first.histories, first.epoch, 1000), 300);
+    trim(800);
+    cr_expect_eq(trim_of_epoch(state(), &first.histories, first.epoch, 200), 200);
+    cr_expect_eq(trim_of_epoch(state(), &first.histories, first.epoch + 1, 1000), 0);
+    cr_expect_eq(trim_shared_end(state(), &first.histories, first.epoch), 500);
+    elect(1, &first);
+    cr_expect_eq(state()->trim, 500);
+}
+
+Test(decide_trims, the_shared_records_outlast_a_recovery_and_their_deletion)
+{
+    const struct log first = fork_below_shared_records();
+    trim(800);
+    const struct log second = current_log(900);
+    recover_quorum();
+    elect(2, &second);
+    cr_assert_eq(state()->trim, 800);
+    elect(1, &first);
+    cr_expect_eq(state()->trim, 500);
+}
+
+Test(decide_trims, it_spares_an_epoch_that_a_rewind_has_used_again)
+{
+    struct log rewound = fork_below_shared_records();
+    history_fork(&rewound.histories, (struct log_history){7, 100, 1, HISTORY_REWIND});
+    trim(300);
+    cr_expect_eq(trim_of_epoch(state(), &rewound.histories, rewound.epoch, 1000), 100);
 }
 
 Test(decide_trims, a_log_with_nothing_left_continues_at_the_trim_of_another_history)

@@ -1,5 +1,6 @@
 /* A trim is committed before its response, and reaches the replicas that were away. */
 #include "journal/format/files.h"
+#include "journal/format/snapshots.h"
 #include "proto/msg/data/delete_records.h"
 #include "tests/sim/scenarios/races/race_rig.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -129,6 +130,26 @@ Test(trims, nor_does_the_start_of_a_copy_that_it_has_raised)
     race_expect_in_sync(1, 5, 25);
 }
 
+/* Broker 2 is killed before it has stored a high watermark for its 15 records. */
+Test(trims, it_reaches_the_common_records_above_the_fork_offset)
+{
+    open_cluster(2, "min.insync.replicas=1 unclean.leader.election.enable=true");
+    upload_rig_fill(&rig, 0, 15);
+    race_kill(2);
+    upload_rig_fill(&rig, 0, 10);
+    race_kill(1);
+    race_start(1);
+    race_kill(1);
+    cr_assert_eq(start_as_leader(2), 0);
+    cr_assert_lt(race_state()->history.fork_offset, 15);
+    upload_rig_fill(&rig, 0, 5);
+    upload_rig_delete_records(&rig, 18);
+    race_kill(2);
+    cr_expect_eq(start_as_leader(1), 15);
+    race_start(2);
+    race_expect_in_sync(2, 15, 25);
+}
+
 Test(trims, without_a_controller_it_times_out_and_deletes_nothing)
 {
     open_cluster(2, "min.insync.replicas=1");
@@ -174,6 +195,45 @@ Test(trims, a_full_disk_does_not_delay_it)
     AWAIT(race_is_ready(1));
     cr_expect_eq(trim(1, 22, 1000), KAFKA_NONE);
     cr_expect_eq(journal_start(race_replica(1)->journal), 22);
+}
+
+Test(trims, it_frees_a_full_disk_that_has_no_reserve)
+{
+    struct cluster_options o = race_options(1);
+    o.broker.retention_first_ms = o.broker.retention_check_ms = 300000;
+    cr_assert_eq(o.broker.reserve_bytes, 0);
+    cluster_rig_open(&rig, &o);
+    race_create(1);
+    upload_rig_set(&rig, "retention.ms=-1 file.delete.delay.ms=300000");
+    upload_rig_fill(&rig, 0, 25);
+    sim_disk_limit(race_node(1), sim_disk_used(race_node(1)));
+    cluster_rig_produce(&rig, 0);
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_KAFKA_STORAGE_ERROR);
+    AWAIT(race_is_ready(1));
+    uint64_t used = sim_disk_used(race_node(1));
+    cr_assert_eq(trim(1, 25, 1000), KAFKA_NONE);
+    AWAIT(sim_disk_used(race_node(1)) < used - 20 * UPLOAD_VALUE_BYTES);
+    upload_rig_fill(&rig, 0, 1);
+}
+
+/* Without the snapshot, a restarted replica would not know the producers of those segments. */
+Test(trims, local_retention_waits_for_a_snapshot_that_it_cannot_write)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(&rig, &o, 1);
+    upload_rig_set(&rig, "remote.storage.enable=true retention.ms=-1");
+    upload_rig_fill(&rig, 0, 25);
+    AWAIT(race_state()->tier != NULL && race_state()->tier->end == 20);
+    struct sim_node *node = race_node(1);
+    cr_assert_eq(snapshots_remove(sim_node_fs(node), REPLICA_DIR, 20), 0);
+    sim_disk_limit(node, 1);
+    upload_rig_set(&rig, "local.retention.bytes=1");
+    HOLDS_FOR_MS(5 * UPLOAD_CHECK_MS, journal_start(race_replica(1)->journal) == 0);
+
+    sim_disk_limit(node, 1u << 30);
+    AWAIT(journal_start(race_replica(1)->journal) == 20);
+    struct path snapshot = files_segment(REPLICA_DIR, 20, ".snapshot");
+    cr_expect_not_null(sim_disk_find(sim_node_disk(node), snapshot.text));
 }
 
 Test(trims, many_partitions_share_few_decisions_and_a_repetition_needs_none)
