@@ -6,6 +6,7 @@
 #include "broker/api/handlers.h"
 #include "broker/net/router.h"
 #include "broker/quarantine/quarantine.h"
+#include "broker/quarantine/rules.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/meta_recovery.h"
@@ -150,6 +151,7 @@ static bool describe_entry(struct shard *s, const struct quarantine_entry *e,
         .last_epoch = c.last_epoch,
         .log_start = c.log_start,
         .log_end = c.log_end,
+        .shared_end = rules_shared_end(l, partition_of(s, l)),
         .file_count = (int32_t)l->file_count,
         .size_bytes = c.size_bytes,
         .created_ms = l->created_ms,

@@ -95,10 +95,27 @@ bool rules_is_refetched(const struct meta_image *image, const struct label *l)
     return !overlaps_loss(l, p) && rules_doubt(l, p) == NULL;
 }
 
-static int64_t find_trim(const struct label *l, const struct meta_partition *p)
+static bool has_last_epoch(const struct label *l)
 {
+    return l->size_bytes > 0 && !l->is_corrupt && l->last_epoch >= 0;
+}
+
+/* The files that an earlier release has kept in one directory may be of several logs. */
+static int64_t find_trim(const struct quarantine_entry *e, const struct meta_partition *p)
+{
+    const struct label *l = &e->label;
     struct histories histories = meta_log_histories(p, &l->histories, epoch_of(l));
-    return trim_of(p, &histories);
+    return has_last_epoch(l) && !e->is_old_files
+               ? trim_of_epoch(p, &histories, (int32_t)l->last_epoch, l->end_offset)
+               : trim_of(p, &histories);
+}
+
+int64_t rules_shared_end(const struct label *l, const struct meta_partition *p)
+{
+    if (p == NULL || uuid_is_zero(l->topic_id)) return INT64_MAX;
+
+    struct histories histories = meta_log_histories(p, &l->histories, epoch_of(l));
+    return trim_shared_end(p, &histories, has_last_epoch(l) ? (int32_t)l->last_epoch : INT32_MAX);
 }
 
 static void review(const struct rules *r, struct quarantine_entry *e)
@@ -131,7 +148,7 @@ static void review(const struct rules *r, struct quarantine_entry *e)
         note_topic(r, e, t);
         if (l->histories.count == 0 && epoch_of(l) <= p->leader_epoch)
             l->histories = meta_log_histories(p, NULL, epoch_of(l));
-        e->trim = find_trim(l, p);
+        e->trim = find_trim(e, p);
     }
     if (l->is_last_copy && !CANARY(last_copy_expires)) return;
     if (p != NULL && p->leader == META_NOBODY) return;

@@ -3,7 +3,8 @@
  *   (1) An entry that may be the last copy stays so, and is removed only on request. The
  *       exception is a segment that a repair has replaced, once its records are fetched again.
  *   (2) Nothing expires while its partition has no leader.
- *   (3) A deletion reaches only entries of its topic ID, and a trim only those of its history.
+ *   (3) A deletion reaches only entries of its topic ID, and a trim only records of the trimmed
+ * log.
  */
 #ifndef BROKER_QUARANTINE_RULES_H
 #define BROKER_QUARANTINE_RULES_H
@@ -41,6 +42,9 @@ const char *rules_doubt(const struct label *l, const struct meta_partition *p);
  * the replicas have all its records. They may not know of the repair yet. So the entry is an
  * ordinary one only if the replica's directory states no hole either. */
 bool rules_is_refetched(const struct meta_image *image, const struct label *l);
+
+/* Returns trim_shared_end() of the log that a label describes. `p` may be NULL. */
+int64_t rules_shared_end(const struct label *l, const struct meta_partition *p);
 
 /* Returns whether the label should be written now. */
 bool rules_want_store(const struct quarantine_entry *e);

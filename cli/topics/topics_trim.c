@@ -21,7 +21,6 @@
 
 #define DELETE_RECORDS_VERSION 2
 #define PARTITIONS_PER_REQUEST 500
-#define QUARANTINE_WAIT_MS 1000 /* For brokers to learn of the trim, and to apply it. */
 #define QUARANTINE_POLL_US 100000
 #define QUARANTINE_TIMEOUT_MS 4000
 #define COMPACTED "%s is compacted, and only a topic whose cleanup.policy has delete can be trimmed"
@@ -350,59 +349,94 @@ static void print_table(const struct trim *t)
              "records\nstays on disk until those are deleted, too.");
 }
 
+static bool is_uncommitted(const struct trim *t)
+{
+    for (size_t i = 0; i < t->m->partition_count; i++) {
+        if (t->cuts[i].is_uncommitted) return true;
+    }
+    return false;
+}
+
 static void warn_if_uncommitted(const struct trim *t)
 {
-    bool is_uncommitted = false;
-    for (size_t i = 0; i < t->m->partition_count; i++) is_uncommitted |= t->cuts[i].is_uncommitted;
-    if (!is_uncommitted || admin_is_foreign(t->admin)) return;
+    if (!is_uncommitted(t) || admin_is_foreign(t->admin)) return;
 
     (void)fflush(stdout);
     fail("warning: the records can return if a replica that has missed this trim becomes the "
          "leader. To prevent that, run `jackdaw features upgrade`, and then this command again");
 }
 
-/* Returns the entries of the quarantines that have records below the new start offsets. */
-static struct set_aside_array find_untrimmed(const struct trim *t, struct admin *admin)
+/* The entries of the quarantines that have offsets below the new start offsets. */
+struct remains {
+    struct set_aside_array trimmed; /* They may have trimmed records. */
+    struct set_aside_array others;  /* Their records are of another history. */
+    struct i32_array unchecked;     /* Brokers that may have further entries. */
+};
+
+static void add_remains(const struct trim *t, const struct set_aside *e, struct remains *r)
 {
-    struct pool *pool = &t->m->pool;
-    struct set_aside_array found = {0};
-    EACH_BROKER (t->m, b) {
-        struct quarantine_listing l = {0};
-        if (b->is_fenced || !quarantine_read(admin, pool, b->id, &l)) continue;
-        for (int32_t i = 0; i < l.entries.count; i++) {
-            const struct set_aside *e = &l.entries.items[i];
-            const struct partition_info *p = metadata_partition(t->m, e->topic, e->partition);
-            if (p == NULL || e->entry.size == 0) continue;
-            size_t at = metadata_index(t->m, p);
-            const struct cut *cut = &t->cuts[at];
-            if (t->logs[at].is_wanted && cut->new_start >= 0 && e->start < cut->before)
-                *POOL_ADD(pool, found) = *e;
-        }
-    }
-    return found;
+    const struct partition_info *p = metadata_partition(t->m, e->topic, e->partition);
+    if (p == NULL || e->entry.size == 0) return;
+    if (!uuid_is_zero(e->topic_id) && !uuid_equal(e->topic_id, p->topic->id)) return;
+
+    size_t at = metadata_index(t->m, p);
+    const struct cut *cut = &t->cuts[at];
+    if (!t->logs[at].is_wanted || cut->new_start < 0 || e->start >= cut->before) return;
+
+    if (e->start < e->shared_end)
+        *POOL_ADD(&t->m->pool, r->trimmed) = *e;
+    else
+        *POOL_ADD(&t->m->pool, r->others) = *e;
 }
 
-/* A trim erases only the records that an entry is known to share with the log. */
-static void warn_of_quarantine(const struct trim *t)
+static struct remains find_remains(const struct trim *t, struct admin *admin)
 {
-    if (t->command->o->dry_run || t->admin->cause != NULL || admin_is_foreign(t->admin)) return;
+    struct remains r = {0};
+    EACH_BROKER (t->m, b) {
+        struct quarantine_listing l = {0};
+        if (b->is_fenced || !quarantine_read(admin, &t->m->pool, b->id, &l) ||
+            l.offline_dir != NULL || l.stale_dir != NULL)
+            *POOL_ADD(&t->m->pool, r.unchecked) = b->id;
+        for (int32_t i = 0; i < l.entries.count; i++) add_remains(t, &l.entries.items[i], &r);
+    }
+    return r;
+}
+
+static void print_entry(const struct set_aside *e, const char *kind, const char *text)
+{
+    fail("%s%.*s-%d: quarantine entry %.*s has offsets %lld to %lld, %s. To delete all of it, run "
+         "`jackdaw quarantine drop %.*s`",
+         kind, SLICE_TEXT(e->topic), e->partition, SLICE_TEXT(e->entry), (long long)e->start,
+         (long long)e->end - 1, text, SLICE_TEXT(e->entry));
+}
+
+/* Waits for the brokers to trim their entries. Returns false if one may keep trimmed records. A
+ * broker that does not answer is no failure, because it finds a committed trim in the metadata. */
+static bool check_quarantines(const struct trim *t)
+{
+    if (t->command->o->dry_run || t->admin->cause != NULL || admin_is_foreign(t->admin))
+        return true;
 
     struct admin quick;
     admin_init_from(&quick, t->admin, QUARANTINE_TIMEOUT_MS);
-    uint64_t end_ms = clock_ms() + QUARANTINE_WAIT_MS;
-    struct set_aside_array found;
-    while ((found = find_untrimmed(t, &quick)).count > 0 && clock_ms() < end_ms)
+    bool is_committed = !is_uncommitted(t); /* Otherwise it promises only what Kafka does. */
+    uint64_t end_ms = is_committed ? clock_ms() + t->admin->timeout_ms : 0;
+    struct remains r;
+    (void)fflush(stdout);
+    while ((r = find_remains(t, &quick)).trimmed.count > 0 && clock_ms() < end_ms)
         pause_us(QUARANTINE_POLL_US);
     admin_close(&quick);
 
-    (void)fflush(stdout);
-    for (int32_t i = 0; i < found.count; i++) {
-        const struct set_aside *e = &found.items[i];
-        fail("warning: %.*s-%d: the trim has not reached quarantine entry %.*s, which has offsets "
-             "%lld to %lld. To delete all of it, run `jackdaw quarantine drop %.*s`",
-             SLICE_TEXT(e->topic), e->partition, SLICE_TEXT(e->entry), (long long)e->start,
-             (long long)e->end - 1, SLICE_TEXT(e->entry));
-    }
+    for (int32_t i = 0; i < r.unchecked.count && is_committed; i++)
+        fail("note: broker %d has not listed its quarantine. The trim is committed, so a broker or "
+             "a disk that is down applies it when it returns",
+             r.unchecked.items[i]);
+    for (int32_t i = 0; i < r.others.count; i++)
+        print_entry(&r.others.items[i], "note: ", "which stay: they are of another history");
+    for (int32_t i = 0; i < r.trimmed.count; i++)
+        print_entry(&r.trimmed.items[i],
+                    is_committed ? "" : "warning: ", "and may still have trimmed records");
+    return r.trimmed.count == 0 || !is_committed;
 }
 
 static void warn_of_schemas(const struct trim *t)
@@ -443,6 +477,6 @@ int topics_trim(struct topics_command *c)
         print_table(&t);
     warn_of_schemas(&t);
     warn_if_uncommitted(&t);
-    warn_of_quarantine(&t);
+    if (!check_quarantines(&t)) return EXIT_FAILED;
     return admin->cause == NULL ? EXIT_OK : admin_report(admin);
 }
