@@ -331,20 +331,9 @@ static struct proof passed_by_leader(const struct log_facts *f)
     return unless_in_doubt(f, proof_of_all(PROOF_REQUESTED));
 }
 
-static struct proof log_at_leader(const struct log_facts *f)
-{
-    return unless_in_doubt(f, proof_of_all(PROOF_DURABLE_ELSEWHERE));
-}
-
-static struct proof tail_at_leader(const struct log_facts *f)
-{
-    return doubt_of(f) == NULL ? proof_of_all(PROOF_DURABLE_ELSEWHERE) : NO_PROOF;
-}
-
 /* The caller lowers it to the objects that it finds (storage/retention.h, rule 6). */
 static struct proof in_bucket(const struct log_facts *f)
 {
-    if (f->log.is_in_repair) return log_at_leader(f);
     return unless_in_doubt(f, proof_below(PROOF_DURABLE_ELSEWHERE, f->answer.offset));
 }
 
@@ -401,8 +390,9 @@ ROW(START, has_other_tier_end, WAIT,        OTHER_TIER_END, NONE,   NULL),
 ROW(START, has_same_start,     CONTINUE,    NONE,           NONE,   NULL),
 ROW(START, always,             START_AGAIN, IN_BUCKET,      ANSWER, in_bucket),
 
-ROW(CORRUPT, has_corrupt_start, START_AGAIN, CORRUPT_START, SAFE_START, log_at_leader),
-ROW(CORRUPT, always,            TRUNCATE,    CORRUPT_BATCH, CORRUPTION, tail_at_leader),
+/* The leader has these records, but no replica is known to have synced them. */
+ROW(CORRUPT, has_corrupt_start, START_AGAIN, CORRUPT_START, SAFE_START, NULL),
+ROW(CORRUPT, always,            TRUNCATE,    CORRUPT_BATCH, CORRUPTION, NULL),
 
 ROW(ASSIGNED, has_other_epochs_to_choose, SET_ASIDE,   OTHER_EPOCHS, ZERO, NULL),
 ROW(ASSIGNED, has_only_other_epochs,      START_AGAIN, OTHER_EPOCHS, ZERO, NULL),

@@ -98,6 +98,7 @@ static struct quarantine_cause cause_of(const struct partition *p, const struct 
 {
     bool is_at_leader = v->proof.kind != PROOF_NONE && v->proof.below >= v->offset &&
                         (v->reason == REASON_MISSED_REMOVALS || v->reason == REASON_IN_BUCKET);
+    is_at_leader |= v->reason == REASON_CORRUPT_BATCH || v->reason == REASON_CORRUPT_START;
     bool is_uncommitted = v->reason == REASON_DIVERGED && !partition_is_rewinding(p) &&
                           v->offset >= p->replica.high_watermark;
     bool expires = v->doubt == NULL && (is_at_leader || is_uncommitted);

@@ -320,10 +320,7 @@ struct hole_check holes_check_copies(struct partition *p,
 
     check.is_valid = true;
     check.offset = from;
-    check.proven = h->copies.checked;
-    if (h->copies.first_gap < check.proven) {
-        check.proven = h->copies.first_gap;
+    if (h->copies.first_gap < h->copies.checked)
         check.doubt = "the leader lacks some of its records";
-    }
     return check;
 }

@@ -44,7 +44,6 @@ int64_t holes_fetch_offset(const struct partition *p);
 struct hole_check {
     bool is_valid;  /* False: the fetch is repeated after a delay. */
     int64_t offset; /* The log is now to be truncated here; -1: not yet. */
-    int64_t proven; /* The leader has all its records below this offset. */
     const char *doubt;
 };
 

@@ -480,7 +480,6 @@ static bool repair_hole(struct partition *p, const struct partition_fetch_result
     /* Its empty batch may begin below the log start offset. */
     f.log.corrupt_offset = check.offset - (check.offset > 0 && check.offset == f.log.start);
     struct verdict v = decide(p, &f);
-    if (check.proven < f.log.end && check.proven < v.proof.below) v.proof.below = check.proven;
     if (check.doubt != NULL) v.doubt = check.doubt;
     executor_apply(p, v);
     return true;

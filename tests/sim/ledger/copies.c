@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "broker/log_dirs/dirs.h"
-#include "broker/partition/write/follow.h"
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "journal/format/quarantine.h"
@@ -23,7 +22,6 @@ struct wanted {
     uint16_t anywhere; /* Records of which no copy is found yet, */
     uint16_t durable;  /* and no durable copy. */
     bool has_flipped_copy;
-    bool is_repeated; /* note_removal() */
 };
 
 struct search {
@@ -374,7 +372,7 @@ static const struct partition *find_replica(const struct cluster_node *n,
 
 /* The removal of a segment below the checkpoint's start is not synced. A power failure or a copy of
  * the disk may bring the file back, and recovery removes it again. Returns whether this is such a
- * repetition; the first removal was judged. */
+ * repetition. It is the same removal, which was judged the first time (oracles/README.md). */
 static bool note_removal(const struct search *s, struct ledger_entry *e)
 {
     if (s->node == NULL || s->is_entry || !ends_with(s->what, ".log")) return false;
@@ -385,17 +383,6 @@ static bool note_removal(const struct search *s, struct ledger_entry *e)
     bool is_repeated = p->state == PARTITION_OPENING && (e->removed_by & broker) != 0;
     e->removed_by |= broker;
     return is_repeated;
-}
-
-/* A follower truncates at a corrupt batch, and fetches the rest again. */
-static bool is_repairing(const struct cluster_node *n, const struct ledger_log *log)
-{
-    const struct partition *p = n == NULL ? NULL : find_replica(n, log);
-    if (p == NULL) return false;
-
-    /* If its first fetch of the epoch was for that batch, it has reported no higher offset. */
-    bool is_truncating = p->state == PARTITION_TRUNCATING && p->corruption.is_detected;
-    return (is_truncating && p->follow.may_be_behind) || partition_is_below_reported_end(p);
 }
 
 static bool is_in_directory_of(const struct search *s, const struct ledger_log *log)
@@ -483,7 +470,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     if (s->node != NULL && cluster_joined_by(s->node) != log->cluster) return;
     if (s->object != NULL && belongs_to_peer(s->object, e)) return;
     if (s->node != NULL) asked_note_removal(e, records);
-    bool is_repeated = note_removal(s, e);
+    if (note_removal(s, e)) return;
     records = asked_to_keep(e, records);
     if (records == 0 || find_owner(s, log) == NULL) return;
 
@@ -497,8 +484,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     s->wanted[s->count++] = (struct wanted){.entry = e,
                                             .first_id = e->batch.first_id,
                                             .anywhere = records,
-                                            .durable = is_durable ? records : 0,
-                                            .is_repeated = is_repeated};
+                                            .durable = is_durable ? records : 0};
     s->open_count++;
 }
 
@@ -522,8 +508,6 @@ static enum exception find_exception(const struct search *s, const struct wanted
     const struct ledger_entry *e = w->entry;
     const struct ledger_log *log = e->log, *owner = find_owner(s, log);
     if (w->anywhere == 0 && is_surplus(s, e)) return EXCEPTION_surplus_copy;
-    if (w->anywhere == 0 && is_repairing(s->node, log)) return EXCEPTION_corrupt_truncation;
-    if (w->is_repeated) return EXCEPTION_repeated_removal;
     if (w->has_flipped_copy) return EXCEPTION_flipped_copy;
     if (may_follow_misled_leader(s, e)) return EXCEPTION_misled_leader;
     if (s->object != NULL && log->borrows_objects && is_inherited(e))

@@ -28,14 +28,10 @@
       "The only synced copy is that of a cancelled move, an uncommitted upload or a removed " \
       "replica. The replicas have the records.", \
       "When a replica syncs.") \
-    X(corrupt_truncation, LOGS, "[destroyed], [watermark]", \
-      "A follower truncates at a corrupt batch. As in Kafka, it does not wait until the others " \
-      "have synced the later ones.", \
-      "When it has fetched them again.") \
-    X(repeated_removal, LOGS, "[destroyed]", \
-      "A power failure or an old disk has brought a removed segment back. Recovery removes it " \
-      "again without a look at the bucket.", \
-      "When the log is open.") \
+    X(refetched_log, INHERENT, "[watermark]", \
+      "A follower outside the ISR fetches its log again from a corrupt batch on. Its high " \
+      "watermark cannot be above its log end offset.", \
+      "With that truncation.") \
     X(misled_leader, INHERENT, "[destroyed]", \
       "A leader with another cluster's controllers compacts by records that the ledger has not " \
       "read.", \

@@ -163,7 +163,7 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
     if (r->high_watermark < view->watermark && r->log_start < r->written) {
         struct excused what = excused_part(o->history, part, r->high_watermark, view->watermark);
         if ((view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) &&
-            exception_use(EXCEPTION_corrupt_truncation, what))
+            exception_use(EXCEPTION_refetched_log, what))
             return;
         sim_violation(
             o->cluster->sim,

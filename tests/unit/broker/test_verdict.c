@@ -314,9 +314,9 @@ Test(verdict, a_corrupt_batch_is_removed_with_all_later_ones)
 {
     given(LOG_EVENT_CORRUPT);
     facts.log.corrupt_offset = 13;
-    EXPECT(TRUNCATE, CORRUPT_BATCH, 13, DURABLE_ELSEWHERE, ALL);
+    EXPECT(TRUNCATE, CORRUPT_BATCH, 13, NONE, 0);
     facts.log.corrupt_offset = 9;
-    EXPECT(START_AGAIN, CORRUPT_START, 10, DURABLE_ELSEWHERE, ALL);
+    EXPECT(START_AGAIN, CORRUPT_START, 10, NONE, 0);
     after_unclean_election();
     EXPECT(START_AGAIN, CORRUPT_START, 5, NONE, 0);
     facts.log.corrupt_offset = 13;

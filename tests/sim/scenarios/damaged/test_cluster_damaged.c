@@ -210,6 +210,21 @@ Test(damaged, a_wrong_leader_epoch_that_a_start_finds_is_fetched_again)
     flip_while_stopped(EPOCH_AT, 0);
 }
 
+/* A batch is overwritten only if a valid one follows it. */
+Test(damaged, a_truncation_at_a_corrupt_batch_keeps_the_later_ones_until_they_expire)
+{
+    struct cluster_options o = options_of(3);
+    o.broker.scrub_bytes_per_s = 1 << 20;
+    o.broker.scrub_interval_ms = 1000;
+    o.broker.aside_retention_ms = 5000;
+    upload_rig_open(r, &o, 1);
+    upload_rig_fill(r, 0, 25);
+    for (int64_t offset = 11; offset <= 12; offset++) flip_header(2, offset, OFFSET_AT, 3);
+    await_valid_logs(25);
+    cr_assert_eq(kept_count(2), 15, "the scrub blames offset 10, which the wrong one follows");
+    AWAIT(quarantined_in(sim_node_fs(node(2)), CLUSTER_LOG_DIR, ".log").entry_count == 0);
+}
+
 /* Broker 3 fetches 25 records, in which the leader has a wrong base offset. */
 static void fetch_wrong_offset(uint64_t age_ms, int64_t offset, uint32_t bit)
 {
