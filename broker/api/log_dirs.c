@@ -64,6 +64,7 @@ static bool fill_election(struct shard *s, const struct op *op,
     out->epochs.count = (int32_t)op->log_size.epoch_count;
     out->isr_exits.items = exits;
     out->isr_exits.count = (int32_t)p->isr_exit_count;
+    out->eligible_exits = (int32_t)p->eligible_exits;
     return true;
 }
 

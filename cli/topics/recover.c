@@ -62,7 +62,8 @@ static struct meta_partition *state_of(struct pool *pool,
                                        const struct describe_log_dirs_response_partition *p)
 {
     struct meta_partition *state = pool_take(pool, 1, sizeof *state);
-    *state = (struct meta_partition){.history.first_epoch = p->unclean_epoch};
+    *state = (struct meta_partition){.history.first_epoch = p->unclean_epoch,
+                                     .eligible_exits = (uint32_t)p->eligible_exits};
     for (int32_t i = 0; i < p->isr_exits.count && i < META_REPLICAS_MAX; i++) {
         state->isr_exits[state->isr_exit_count++] =
             (struct isr_exit){p->isr_exits.items[i].id, p->isr_exits.items[i].leader_epoch};

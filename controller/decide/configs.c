@@ -492,11 +492,11 @@ static void clear_elrs_of(const struct resource *r, const struct meta_topic *t)
 {
     for (uint32_t i = 0; i < t->partition_count; i++) {
         const struct meta_partition *p = &t->partitions[i];
-        if (p->isr.count == 0 || p->elr.count == 0) continue;
+        if (p->isr.count == 0 || (p->elr.count == 0 && p->eligible_exits == 0)) continue;
         if (decision_has_partition(r->d, t->id, (int32_t)i)) continue;
         struct partition_change c = partition_change_of(r->image, t, (int32_t)i);
         partition_clear_elr(&c);
-        partition_change_end(r->d, &c, false);
+        partition_change_end(r->d, &c, true);
     }
 }
 

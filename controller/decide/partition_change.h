@@ -21,6 +21,7 @@ struct partition_change {
     int32_t stopping;         /* This broker counts as shutting down. */
     int32_t draining;         /* This broker counts as drained. */
     bool is_from_leader;      /* Proposed by the leader: it is alive and has all records. */
+    bool may_commit;          /* partition_clear_elr() has run. */
     struct best_log_fork fork;        /* Of an unclean election. Zeroed: none. */
     struct known_losses added_losses; /* See partition_add_loss(). */
 };

@@ -45,6 +45,7 @@ void partition_clear_elr(struct partition_change *c)
     struct meta_partition *p = &c->to;
     for (uint32_t i = 0; i < p->elr.count; i++) (void)id_set_add(&p->last_known_elr, p->elr.ids[i]);
     p->elr = (struct id_set){0};
+    c->may_commit = true;
     if (c->is_from_leader || p->isr.count > 1) p->last_known_elr = (struct id_set){0};
 }
 
@@ -321,6 +322,9 @@ void partition_change_end(struct decision *d, struct partition_change *c, bool e
     if (CANARY(unclean_alarm) && from->isr.count > 1 && to->isr.count == 1)
         partition_add_loss(c, (struct known_loss){0, LOSS_END_UNKNOWN, .cause = LOSS_UNSYNCED});
     partition_write(d, c->topic->id, c->number, to);
+    /* An earlier controller may lower min.insync.replicas without a record for the partition. */
+    if (meta_feature_level(c->image, META_FEATURE_METADATA) >= META_LEVEL_HISTORY)
+        d->records[d->count - 1].partition.is_below_min_isr = !c->may_commit;
     if (c->fork.cause != HISTORY_CREATION) write_fork(d, c);
     write_losses(d, &c->added_losses);
 }

@@ -22,6 +22,15 @@ static struct rank rank_of(const struct meta_partition *p, const struct candidat
     return (struct rank){log->epoch, UINT32_MAX};
 }
 
+/* Returns whether the replica had all committed records until its broker last stopped. */
+static bool was_eligible(const struct meta_partition *p, const struct candidate_log *log)
+{
+    for (uint32_t i = 0; i < p->isr_exit_count; i++) {
+        if (p->isr_exits[i].id == log->broker) return (p->eligible_exits >> i & 1) != 0;
+    }
+    return false;
+}
+
 static bool ranks_above(struct rank a, struct rank b)
 {
     return a.epoch != b.epoch ? a.epoch > b.epoch : a.step > b.step;
@@ -87,6 +96,9 @@ static bool replaces(const struct meta_partition *p, const struct candidate_log 
         int64_t start_a = a.epochs[0].start_offset, start_b = b.epochs[0].start_offset;
         equal_until = start_a > start_b ? start_a : start_b; /* They differ there at the latest. */
     }
+    /* The replica of `other` had all committed records. So those in which `chosen` differs are
+     * not committed, and `chosen` may be an old copy. */
+    if (was_eligible(p, other) && chosen->high_watermark <= equal_until) return true;
     return other->high_watermark > equal_until || other->high_watermark >= chosen->end;
 }
 
@@ -125,13 +137,32 @@ static bool was_last_in_sync(const struct meta_partition *p, const struct candid
            last->leader_epoch >= p->leader_epoch - 1;
 }
 
-/* Returns the offset below which this log alone proves that it has the committed records of the
- * last of `histories`. */
-static int64_t proven_end(const struct meta_partition *p, const struct histories *histories,
-                          const struct candidate_log *log)
+/* The log may be an old copy, with a tail that its replica has truncated since. That needs a leader
+ * after its last record. Returns the offset from which a log that was in sync with such a leader
+ * has other records, or the log's end. */
+static int64_t undisputed_end(const struct meta_partition *p, const struct candidate_log *log,
+                              const struct candidate_log *logs, uint32_t count)
 {
-    bool has_last_epoch = log->epoch >= 0 && log->epoch == p->leader_epoch - 1;
-    int64_t offset = has_last_epoch || was_last_in_sync(p, log) ? log->end : log->high_watermark;
+    const struct candidate_log own = with_epochs(log);
+    int64_t offset = log->end;
+    for (uint32_t i = 0; i < count && log->epoch >= 0; i++) {
+        if (logs[i].epoch < 0 || rank_of(p, &logs[i]).epoch <= log->epoch) continue;
+        const struct candidate_log other = with_epochs(&logs[i]);
+        int64_t equal_until = equal_end(&own, &other);
+        if (equal_until < other.end) offset = lower(offset, equal_until);
+    }
+    return offset > log->high_watermark ? offset : log->high_watermark;
+}
+
+/* Returns the offset below which this log proves that it has the committed records of the last of
+ * `histories`. */
+static int64_t proven_end(const struct meta_partition *p, const struct histories *histories,
+                          const struct candidate_log *log, const struct candidate_log *logs,
+                          uint32_t count)
+{
+    int64_t offset = log->high_watermark;
+    if (was_last_in_sync(p, log)) offset = undisputed_end(p, log, logs, count);
+    if (log->epoch >= 0 && log->epoch == p->leader_epoch - 1) offset = log->end;
     return lower(offset, history_compare(histories, &log->histories).common_end);
 }
 
@@ -143,11 +174,12 @@ static int64_t committed_end(const struct meta_partition *p, const struct histor
     CHECK(p->leader == META_NOBODY);
     CHECK(count <= META_REPLICAS_MAX);
 
-    int64_t offset = proven_end(p, histories, chosen);
+    int64_t offset = proven_end(p, histories, chosen, logs, count);
     const struct candidate_log own = with_epochs(chosen);
     for (uint32_t i = 0; i < count; i++) {
         const struct candidate_log other = with_epochs(&logs[i]);
-        int64_t proven = lower(equal_end(&own, &other), proven_end(p, histories, &other));
+        int64_t proven =
+            lower(equal_end(&own, &other), proven_end(p, histories, &other, logs, count));
         if (proven > offset) offset = proven;
     }
     return offset > 0 ? offset : 0;

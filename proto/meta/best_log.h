@@ -11,8 +11,15 @@
  * replaces the chosen one if it has a later last record, and either contains the chosen log or
  * knows that the records in which they differ are committed.
  *
+ * It also does if nothing was committed since its replica left the ISR (eligible_exits). Of two
+ * such present logs, either is right. But one may be a copy from its broker's last run, which
+ * nothing marks as old, and a stale tail usually has the earlier epoch.
+ *
  *   (1) If the replica that was in sync last lost nothing, the result has all committed records.
- *   (2) If it has lost its end, the result has at least its remaining records.
+ *   (2) If it has lost its end, the result has at least its remaining committed records.
+ *
+ * Neither holds if such a copy has a stale tail of the later epoch. No choice is always right then
+ * (tests/search/partition/README.md).
  */
 #ifndef PROTO_META_BEST_LOG_H
 #define PROTO_META_BEST_LOG_H
@@ -39,7 +46,7 @@ struct candidate_log {
 };
 
 /* Returns one of the logs, or NULL if there is none. Of equal logs it returns the first. Only
- * isr_exits and the histories of the partition are used. */
+ * the exits and the histories of the partition are used. */
 const struct candidate_log *best_log(const struct meta_partition *p,
                                      const struct candidate_log *logs, uint32_t count);
 
@@ -49,7 +56,10 @@ const struct candidate_log *best_log(const struct meta_partition *p,
  * The log of the last ISR member, and a log with a record of the last leader, agree with the
  * committed records up to their ends. Any other log agrees up to its high watermark. Both end at
  * the common end of its history with the partition's. The chosen log also agrees with the committed
- * records as far as it equals another log that does. Records in the bucket stay. */
+ * records as far as it equals another log that does. Records in the bucket stay.
+ *
+ * The log of the last ISR member may be an old copy. It proves nothing where it differs from a log
+ * that was in sync after its last record. */
 int64_t best_log_loss_offset(const struct meta_partition *p, const struct candidate_log *chosen,
                              const struct candidate_log *logs, uint32_t count);
 

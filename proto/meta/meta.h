@@ -336,6 +336,8 @@ struct meta_record {
             int32_t copy_epoch;
             int64_t copy_end;
             int64_t assigned_ms;
+            /* Nothing is committed in this state. False: unknown. Never in snapshots. */
+            bool is_below_min_isr;
             bool has_trim; /* Its fork does not inherit the partition's trim, but has `trim`. */
             int64_t trim;  /* Also in snapshots. */
             uint32_t earlier_trim_count; /* Only in snapshots. */
@@ -343,6 +345,7 @@ struct meta_record {
             uint32_t inherited_count; /* Those of the elected log; in snapshots, all. */
             struct inherited_epoch inherited[INHERITED_EPOCHS_MAX];
             uint32_t replaced_exits; /* Only in snapshots. */
+            uint32_t eligible_exits; /* The same. */
             uint32_t loss_count; /* The losses that it adds; in snapshots, all. */
             struct known_loss losses[KNOWN_LOSSES_MAX];
             int32_t accepted_epoch; /* It accepts the losses up to this one; 0: none. */
@@ -501,6 +504,7 @@ struct meta_partition {
     int32_t copy_epoch;
     int64_t copy_end;
     uint32_t replaced_exits; /* Bit i: the broker of isr_exits[i] has returned without that log. */
+    uint32_t eligible_exits; /* Bit i: it has not, and nothing was committed since it left. */
     struct known_losses *losses; /* Owned. NULL: it never had one. */
     struct meta_holes *holes;    /* Owned. NULL: no replica has one (meta_holes.h). Level 8. */
     /* Earlier releases drop the next two. A move then counts as a user's, without a hold. */

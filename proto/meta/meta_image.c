@@ -82,6 +82,7 @@ static void clear_isr_exits(struct meta_topic *topic, int32_t id)
             if (p->isr_exits[j].id != id) continue;
             p->isr_exits[j].leader_epoch = 0;
             p->replaced_exits |= 1u << j;
+            p->eligible_exits &= ~(1u << j);
         }
     }
 }
@@ -206,19 +207,24 @@ static uint32_t next_removed_mask(const struct meta_partition *old, const struct
 }
 
 /* Sets the isr_exits of `next` from the state before it. */
-static void derive_isr_exits(const struct meta_partition *old, struct meta_partition *next)
+static void derive_isr_exits(const struct meta_partition *old, struct meta_partition *next,
+                             bool is_below_min_isr)
 {
     struct id_set outside = id_set_without(&next->replicas, &next->isr);
-    next->isr_exit_count = next->replaced_exits = 0;
+    next->isr_exit_count = next->replaced_exits = next->eligible_exits = 0;
     for (uint32_t i = 0; i < old->isr_exit_count; i++) {
         if (!id_set_remove(&outside, old->isr_exits[i].id)) continue;
         next->replaced_exits |= (old->replaced_exits >> i & 1) << next->isr_exit_count;
+        next->eligible_exits |= (old->eligible_exits >> i & 1) << next->isr_exit_count;
         next->isr_exits[next->isr_exit_count++] = old->isr_exits[i];
     }
     for (uint32_t i = 0; i < old->isr.count; i++) {
         struct isr_exit left = {old->isr.ids[i], old->leader_epoch};
-        if (id_set_remove(&outside, left.id)) next->isr_exits[next->isr_exit_count++] = left;
+        if (!id_set_remove(&outside, left.id)) continue;
+        next->eligible_exits |= 1u << next->isr_exit_count;
+        next->isr_exits[next->isr_exit_count++] = left;
     }
+    if (!is_below_min_isr) next->eligible_exits = 0;
 }
 
 static void apply_losses(struct meta_partition *p, const struct meta_record *r)
@@ -261,7 +267,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         trim_inherit(old, &before, r, &next);
         next.holes = old->holes;
         meta_holes_prune(&next);
-        derive_isr_exits(old, &next);
+        derive_isr_exits(old, &next, r->partition.is_below_min_isr);
         note_election(image, old, r);
     }
     apply_losses(&next, r);
@@ -385,7 +391,7 @@ static void apply_topic_restored(struct meta_image *image, uint64_t index,
         p->last_known_elr = known;
         p->isr = p->elr = p->successor = (struct id_set){0};
         p->leader = META_NOBODY;
-        derive_isr_exits(&old, p);
+        derive_isr_exits(&old, p, false);
         /* The source ends the transactions of a mirrored topic. */
         if (meta_has_transactions(image) && !meta_topic_is_mirrored(topic) &&
             p->leader_epoch < INT32_MAX)

@@ -182,6 +182,7 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .copy_epoch = r->partition.copy_epoch,
         .copy_end = r->partition.copy_end,
         .replaced_exits = r->partition.replaced_exits,
+        .eligible_exits = r->partition.eligible_exits,
         .created_index = r->partition.created_index,
         .changed_index = index,
     };

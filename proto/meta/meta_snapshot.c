@@ -115,6 +115,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.copy_epoch = p->copy_epoch;
     r.partition.copy_end = p->copy_end;
     r.partition.replaced_exits = p->replaced_exits;
+    r.partition.eligible_exits = p->eligible_exits;
     for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++)
         r.partition.losses[r.partition.loss_count++] = p->losses->items[i];
     return r;
@@ -323,7 +324,8 @@ static uint64_t hash_losses(const struct meta_record *r, uint64_t hash)
                                    x->cause,       x->is_certain, x->is_accepted};
         hash = XXH64(numbers, sizeof numbers, hash);
     }
-    return XXH64(&r->partition.replaced_exits, sizeof r->partition.replaced_exits, hash);
+    const uint32_t exits[] = {r->partition.replaced_exits, r->partition.eligible_exits};
+    return XXH64(exits, sizeof exits, hash);
 }
 
 /* Most records are partitions and configurations, and the simulator hashes every image. So these
@@ -347,7 +349,7 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                r->partition.assigned_ms,
                                r->partition.removed_mask,
                                r->partition.trim};
-    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 656, "a new field is hashed");
+    _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 664, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++)

@@ -67,6 +67,7 @@ void controller_fill_partition(struct meta_partition *p, const struct metadata *
     p->isr_exit_count = count_of(set_of(m->exit_ids));
     for (uint32_t i = 0; i < p->isr_exit_count; i++)
         p->isr_exits[i] = (struct isr_exit){m->exit_ids[i], m->exit_epochs[i]};
+    p->eligible_exits = m->eligible_exits;
 }
 
 /* Unlike meta_apply(), it does not ask whether the record may follow the present image. */
@@ -177,6 +178,7 @@ static struct metadata store(void)
         .adding = (uint8_t)id_set_mask(&p->adding),
         .removing = (uint8_t)id_set_mask(&p->removing),
         .removed = (uint8_t)p->removed_mask,
+        .eligible_exits = (uint8_t)p->eligible_exits,
         .trim = (uint8_t)p->trim,
         .earlier = earlier_of(p),
         .successor = p->successor.count > 0 ? (uint8_t)p->successor.ids[0] : 0,

@@ -97,6 +97,7 @@ static void forget_exits(struct metadata *m)
 {
     memset(m->exit_ids, 0, sizeof m->exit_ids);
     memset(m->exit_epochs, 0, sizeof m->exit_epochs);
+    m->eligible_exits = 0;
 }
 
 /* Renumbers the leader epochs in their order. The election from the ELR also asks whether an epoch
@@ -228,6 +229,7 @@ static const struct search_bounds BOUNDS[] = {
     {"lost_tails", SEARCH_STANDARD, TWO_LEADERS "losses=1 tails=1 best=1"},
     {"wiped_disk", SEARCH_STANDARD, TWO_LEADERS "flush=1 losses=1 wipes=1 best=1"},
     {"old_disk", SEARCH_STANDARD, ONE_BACKUP "replicas=2 records=2"},
+    {"last_run", SEARCH_STANDARD, ONE_BACKUP "replicas=2 backups=2"},
     {"small_isr", SEARCH_STANDARD, ANY_LOSS "replicas=2 faults=6"},
     {"reboots", SEARCH_STANDARD,
      "replicas=2 records=2 faults=3 stops=1 power=2 losses=1 backups=1"},
@@ -255,6 +257,7 @@ static const struct search_bounds BOUNDS[] = {
      TWO_LEADERS "records=2 checkpoints=1 losses=1 tails=1 wipes=1 best=1"},
     {"three_losses", SEARCH_LARGE, "faults=4 crashes=1 power=2 losses=3 tails=1 wipes=1"},
     {"backups", SEARCH_LARGE, ONE_BACKUP "best=1"},
+    {"last_runs", SEARCH_LARGE, ONE_BACKUP "backups=2"},
     {"late_recovery", SEARCH_LARGE, TWO_LEADERS "flush=1 delays=1 best=1 " ALL_DELAYS},
     {"synced_isr", SEARCH_LARGE, ANY_LOSS "flush=1 faults=4"},
     {"late_small_isr", SEARCH_LARGE, ANY_LOSS ALL_DELAYS "replicas=2 flush=1 faults=4 delays=1"},

@@ -204,6 +204,21 @@ static void check_best(struct step *step, const struct metadata *before, uint8_t
     }
 }
 
+/* Whether the gaps that README.md names for a backup from the broker's last run apply. */
+static bool has_restored_any_run(const struct world *w)
+{
+    return bounds.backups == BACKUPS_ANY_RUN && !bounds.best && w->loss_count > 0 &&
+           w->backup.id == 0;
+}
+
+static bool has_candidate_with_more(const struct world *w, const struct metadata *m, uint8_t kept)
+{
+    EACH_BROKER (id) {
+        if (has(candidates_of(m), id) && committed_on(w, id) > kept) return true;
+    }
+    return false;
+}
+
 /* The new leader comes from outside the ISR and the ELR. */
 static void on_recovery(struct step *step, const struct metadata *before, bool is_unclean)
 {
@@ -216,16 +231,20 @@ static void on_recovery(struct step *step, const struct metadata *before, bool i
     if (is_unclean && t->copy_count > 1) t->copy_count = 1;
     if (kept == t->committed_count) return;
 
-    if (!is_unclean && t->copy_count > 0)
+    const struct world *w = step->world;
+    uint8_t epoch = log_last_epoch(&w->nodes[w->metadata.leader - 1].log);
+    bool is_later_tail = has_restored_any_run(w) && epoch > t->committed[t->committed_count - 1];
+    bool is_unseen = has_restored_any_run(w) && !has_candidate_with_more(w, before, kept);
+    if (!is_unclean && t->copy_count > 0 && !is_later_tail)
         search_fail(step->search, "an election loses a committed record");
-    if (kept < step->world->metadata.forks.offset)
+    if (kept < w->metadata.forks.offset && !is_unseen)
         search_fail(step->search, "an election loses a committed record below its fork offset");
-    check_best(step, before, kept);
+    if (!is_later_tail) check_best(step, before, kept);
     search_note(step->search, "; the committed records from offset %d on are lost", kept);
     search_count(step->search, STEP_GIVEN_UP);
     while (t->committed_count > kept) {
         uint8_t i = --t->committed_count;
-        t->given_up[i] = t->committed[i];
+        t->given_up[i] = is_unseen && kept < w->metadata.forks.offset ? 0 : t->committed[i];
         t->committed[i] = 0;
     }
 }
@@ -268,6 +287,9 @@ static void count_copies(struct step *step, const struct metadata *before)
     uint8_t removed = count_of(without(before->isr | set_of(before->elr), set_of(m->replicas)));
     t->copy_count = t->copy_count > removed ? (uint8_t)(t->copy_count - removed) : 0;
     if (count_of(m->isr) >= min || t->copy_count > min) t->copy_count = min;
+    uint8_t known = count_of(m->isr | set_of(m->elr) | m->last_known_elr);
+    if (m->unclean_epoch != before->unclean_epoch) known = 1;
+    if (bounds.backups == BACKUPS_ANY_RUN && t->copy_count > known) t->copy_count = known;
     if (m->isr != 0 && t->copy_count == 0) t->copy_count = 1;
 }
 

@@ -61,7 +61,7 @@ struct metadata {
     uint8_t isr, last_known_elr, adding, removing, removed;
     uint8_t successor;
     bool is_balancing;
-    uint8_t exit_ids[BROKERS_MAX], exit_epochs[BROKERS_MAX];
+    uint8_t exit_ids[BROKERS_MAX], exit_epochs[BROKERS_MAX], eligible_exits;
     uint8_t min_isr; /* As configured. */
     uint8_t trim;
     struct earlier_trims earlier; /* Only with trims. */

@@ -232,7 +232,7 @@ Test(recover, waits_for_lagging_replicas_after_corruption_in_last_known_elr)
     fixture_close(f);
 }
 
-Test(recover, a_higher_epoch_beats_a_longer_log_only_if_that_was_not_in_sync_later)
+Test(recover, a_higher_epoch_beats_a_longer_log_that_was_in_sync_later_only_below_the_minimum)
 {
     struct fixture *f = after_power_failure();
     struct log_ends ends = {0};
@@ -241,11 +241,29 @@ Test(recover, a_higher_epoch_beats_a_longer_log_only_if_that_was_not_in_sync_lat
     const struct meta_topic *t = meta_topic_by_name(&f->image, slice_of_text("t"));
     report(&ends, f, 2, 1, 50);
     report(&ends, f, 3, 0, 500);
+    cr_expect_eq(log_ends_best_replica(&ends, &f->image, t, 0, NULL), 2, "3 may be an old copy");
+    t->partitions[0].eligible_exits = 0;
     cr_expect_eq(log_ends_best_replica(&ends, &f->image, t, 0, NULL), 3, "it led in epoch 2");
     report(&ends, f, 2, 2, 50);
     cr_expect(recover(f, &ends));
     EXPECT(f, "t", "leader 2 epoch 4 isr 2 elr - last 3");
     log_ends_close(&ends);
+    fixture_close(f);
+}
+
+Test(recover, no_replica_stays_eligible_once_a_lower_minimum_allows_commits)
+{
+    struct fixture *f = fixture_with(3, "1,2,3");
+    fixture_fence(f, 3);
+    fixture_fence(f, 2);
+    power_returns(f, 2);
+    EXPECT(f, "t", "leader 1 epoch 0 isr 1 elr - last 2");
+    cr_expect_eq(fixture_partition(f, "t", 0)->eligible_exits, 2);
+    cr_assert_eq(fixture_alter_config(f, CONFIG_RESOURCE_TOPIC, "t", CONFIG_OP_SET,
+                                      "min.insync.replicas", "1", NULL),
+                 0);
+    fixture_commit(f);
+    cr_expect_eq(fixture_partition(f, "t", 0)->eligible_exits, 0);
     fixture_close(f);
 }
 
@@ -263,12 +281,15 @@ Test(recover, the_image_records_when_each_replica_left_the_isr)
     const struct meta_partition *p = fixture_partition(f, "t", 0);
     cr_assert_eq(p->isr_exit_count, 3);
     cr_expect_eq(memcmp(p->isr_exits, expected, sizeof expected), 0);
+    cr_expect_eq(p->eligible_exits, 6, "records may have been committed since broker 2 left");
 
     power_returns(f, 1);
     cr_assert_eq(fixture_register_empty(f, 3, 13), 0);
     fixture_commit(f);
     const struct isr_exit later[] = {{2, 1}, {1, 2}, {3, 0}};
     cr_expect_eq(memcmp(p->isr_exits, later, sizeof later), 0, "only broker 3 has other logs");
+    cr_expect(id_set_has(&p->last_known_elr, 2));
+    cr_expect_eq(p->eligible_exits, 2);
     fixture_close(f);
 }
 

@@ -26,12 +26,15 @@ static struct candidate_log log_of(int32_t broker, const char *text)
     return log;
 }
 
-/* `exits` has pairs of digits, the broker and the epoch, in the order in which they left. */
+/* `exits` has pairs of digits, the broker and the epoch, in the order in which they left. With a
+ * `+`, nothing was committed since. */
 static struct meta_partition partition_of(const char *exits, int32_t unclean_epoch)
 {
     struct meta_partition p = {.history.first_epoch = unclean_epoch};
-    for (; *exits != 0; exits += exits[2] == ' ' ? 3 : 2)
+    for (; *exits != 0; exits += 2 + strspn(exits + 2, "+ ")) {
+        if (exits[2] == '+') p.eligible_exits |= 1u << p.isr_exit_count;
         p.isr_exits[p.isr_exit_count++] = (struct isr_exit){exits[0] - '0', exits[1] - '0'};
+    }
     return p;
 }
 
@@ -55,6 +58,9 @@ Test(best_log, has_the_most_committed_records)
         {"a known old copy has no rank of its broker", {"011", "011", "00"}, "11 22 30", 0, 1},
         {"nor does its later epoch win", {"000", "000", "01"}, "12 23 30", 0, 1},
         {"an old copy loses to committed records", {"0111", "02|2", "0"}, "32 22 13", 0, 2},
+        {"and to a later record of an eligible log", {"01", "022", "0"}, "31 22+ 13+", 0, 2},
+        {"unless its own records are committed", {"01|", "022", "0"}, "31 22+ 13+", 0, 1},
+        {"an eligible log with an earlier record loses", {"02", "011", ""}, "23+ 13+", 0, 1},
         {"a log from before a mirror's rewind loses", {"0111|", "08", ""}, "11 28", 0, 2},
         {"a watermark below the difference proves nothing", {"01", "0|2", ""}, "22 13", 0, 1},
         {"an unclean election stays in force", {"01", "022|", ""}, "22 13", 3, 1},
@@ -125,6 +131,9 @@ Test(best_log, the_loss_begins_after_what_the_logs_prove)
         {"and only while the logs are equal", {"1|133", "1122|"}, .offset = 2},
         {"the last ISR member proves its whole log", {"1|111"}, .offset = 4, .exits = "27 18"},
         {"also for an equal log", {"1|111", "1|111"}, .offset = 4, .exits = "17 28"},
+        {"but not where a later one differs", {"1|133", "1|12"}, .offset = 2, .exits = "27 18"},
+        {"a shorter log does not differ", {"1|133", "1|1"}, .offset = 4, .exits = "27 18"},
+        {"an earlier stale tail does not count", {"1|133", "1|12"}, .offset = 4, .exits = "22 18"},
         {"an earlier member does not", {"1|111"}, .offset = 1, .exits = "18 28"},
         {"nor does an old copy of its disk", {"1|111"}, .offset = 1, .exits = "27 10"},
         {"a missed election has used offsets again", {"1111|"}, .offset = 2, .last = {5, 2}},
