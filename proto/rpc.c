@@ -303,6 +303,7 @@ PB_TABLE(log_end, struct rpc_log_end, Pb__LogEnd,
     PB_CUSTOM(log_holes),
     PB_NUMBER(high_watermark),
     PB_NUMBER(untiered_end),
+    PB_NUMBER(start),
     PB_ARRAY(epochs, epoch_count, log_epoch),
     PB_ARRAY(histories, history_count, history))
 
@@ -318,6 +319,8 @@ PB_TABLE(replica_disk, struct rpc_replica_disk, Pb__ReplicaDisk,
     PB_CUSTOM(successor),
     PB_BOOL(is_corrupt),
     PB_BOOL(is_open),
+    PB_NUMBER(bucket_end),
+    PB_NUMBER(start),
     PB_CUSTOM(disk_holes))
 
 MESSAGE(disks,

@@ -122,6 +122,7 @@ struct rpc_log_end {
     struct uuid topic_id;
     int32_t partition;
     int32_t epoch; /* Of its last record; -1: it has none. */
+    int64_t start; /* Of the local log. Earlier releases send 0. */
     int64_t end;
     bool had_more; /* It was truncated at a corrupt batch, or has lost its end. */
     /* As in struct candidate_log. Earlier releases send zeros. */
@@ -150,6 +151,8 @@ struct rpc_replica_disk {
     bool is_corrupt;   /* RPC_DISK_LOST is due to a corrupt batch. Only for the cause. */
     bool is_open;      /* Its log is open, so its holes are known. */
     struct holes holes;
+    int64_t start;      /* Of the local log, if it is open. */
+    int64_t bucket_end; /* The bucket can replace its segments below this offset. */
 };
 
 struct rpc_dir_load {

@@ -293,7 +293,9 @@ static bool needs_report(const struct shard *s, const struct partition *p,
                                      .is_corrupt = corruption_must_report(p),
                                      .is_open = p->state == PARTITION_READY,
                                      .holes = holes_statement(p).holes};
-    if (out->successor != META_NOBODY || holes_need_report(p, state)) return true;
+    if (out->is_open) out->start = journal_start(p->journal);
+    if (out->is_open && out->holes.count > 0) out->bucket_end = retention_replaceable_end(p);
+    if (out->successor != META_NOBODY || holes_need_report(p, state, out->bucket_end)) return true;
     /* A replica that was reported as slow is offline already, but may still be eligible. */
     if (out->disk == RPC_DISK_LOST && id_set_has(&state->elr, s->options->id)) return true;
     return (out->disk != RPC_DISK_HEALTHY) != id_set_has(&state->offline, s->options->id);

@@ -11,7 +11,9 @@
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "common/base/zeroed.h"
+#include "journal/format/statement.h"
 #include "proto/config/topic_configs.h"
+#include "proto/meta/meta_holes.h"
 
 /* An earlier release has marked a directory with it, and has promised that it stays. */
 #define NEWER_FILE "newer-than-metadata" KEPT_EXTENSION
@@ -25,6 +27,7 @@ struct surplus {
     struct quarantine_entry log; /* Its place and, after the inspection, its description. */
     struct dir_entry *entry;     /* NULL: it is leaving. */
     struct partition_key key;
+    struct holes holes; /* After the inspection. */
     enum step step;
     bool is_from_start;
     bool stays;           /* Unless it goes to the quarantine. */
@@ -50,6 +53,7 @@ struct surplus_replicas {
     /* The job uses only these. */
     enum step step;
     struct label label;
+    struct log_statement statement;
     const char *doubt;
     struct path path;
     struct path renamed;
@@ -69,6 +73,7 @@ static void run(struct fs *fs, struct job *job)
     struct file *file = NULL;
     all->label = quarantine_identify(fs, path);
     job->rc = quarantine_entry_measure(fs, path, &all->label);
+    if (statement_load(fs, path, &all->statement) != 0) all->statement = (struct log_statement){0};
     int rc = fs->ops->open(fs, files_named(path, NEWER_FILE).text, FS_READ, &file);
     if (rc != -ERR_ABSENT) all->doubt = "its records are newer than the controllers' metadata";
     if (rc == 0) fs->ops->close(fs, file);
@@ -171,6 +176,8 @@ static enum step decide(const struct shard *s, struct surplus *x)
     if (x->doubt == NULL && l->size_bytes > 0) x->doubt = rules_doubt(l, p);
     if (awaits_copy(s, p)) return STEP_KEEP;
     if (x->entry != NULL && id_set_has(&p->replicas, s->options->id)) return STEP_WAIT;
+    if (x->doubt == NULL && meta_holes_may_fill(p, &x->holes, l->first_offset, l->end_offset))
+        x->doubt = META_HOLES_DOUBT;
     if (x->doubt != NULL) return STEP_KEEP;
     if (CANARY(surplus_removed_early) && x->entry != NULL && !x->stays) return STEP_DOOM;
     if (x->entry == NULL && l->size_bytes == 0) return STEP_DOOM;
@@ -284,6 +291,7 @@ static void on_inspected(struct shard *s, struct surplus *x)
         return;
     }
     x->log.label = all->label;
+    x->holes = all->statement.holes;
     x->key.topic_id = all->label.topic_id;
     x->doubt = all->doubt;
     if (all->label.size_bytes > 0 && all->label.last_epoch > x->leader_epoch &&

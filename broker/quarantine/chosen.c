@@ -44,12 +44,6 @@ static const struct meta_partition *state_of(const struct shard *s, struct parti
     return meta_partition_find(&s->image, key.topic_id, key.partition);
 }
 
-/* A copy has replaced this log. If both end equally, they must not replace each other in turn. */
-static bool is_displaced(const struct quarantine_entry *e)
-{
-    return strcmp(e->label.reason, verdict_reason_text(REASON_COPY_CHOSEN)) == 0;
-}
-
 static void settle(struct shard *s, struct choice *x)
 {
     const struct meta_partition *p = state_of(s, x->key);
@@ -66,6 +60,14 @@ bool chosen_is_settled(const struct shard *s, struct partition_key key)
     return x != NULL && p != NULL && x->settled_epoch == p->leader_epoch;
 }
 
+static bool is_named(const struct shard *s, const struct meta_partition *p,
+                     const struct quarantine_entry *e)
+{
+    if (p->copy_entry != 0) return p->copy_entry == quarantine_hash(s, e);
+    /* A log and the one that it has replaced must not replace each other in turn. */
+    return strcmp(e->label.reason, verdict_reason_text(REASON_COPY_CHOSEN)) != 0;
+}
+
 static bool is_chosen(const struct shard *s, const struct quarantine_entry *e)
 {
     const struct label *l = &e->label;
@@ -73,7 +75,7 @@ static bool is_chosen(const struct shard *s, const struct quarantine_entry *e)
         meta_partition_find(&s->image, l->topic_id, (int32_t)l->partition);
     return p != NULL && l->is_whole_log && !s->host.dirs[e->dir].is_offline &&
            id_set_has(&p->last_known_elr, s->options->id) &&
-           chosen_matches(p, l->last_epoch, l->end_offset);
+           chosen_matches(p, l->last_epoch, l->end_offset) && is_named(s, p, e);
 }
 
 void chosen_want(struct shard *s, struct partition_key key)
@@ -118,13 +120,12 @@ void chosen_on_back(struct shard *s, void (*on_found)(struct shard *, struct uui
             find(s, (struct partition_key){.topic_id = e->label.topic_id,
                                            .partition = (int32_t)e->label.partition});
         if (x == NULL || env_now_ms(s->env) < x->ignored_until_ms || !is_chosen(s, e)) continue;
-        if (x->is_found && !is_displaced(&x->entry)) continue;
         x->is_found = true;
         x->entry = *e;
     }
     for (struct choice *x = c->all; x != NULL && !s->host.is_stopping; x = x->hh.next) {
         if (env_now_ms(s->env) < x->ignored_until_ms) continue;
-        if (!x->is_found || is_displaced(&x->entry)) settle(s, x);
+        if (!x->is_found) settle(s, x);
         if (x->is_found) on_found(s, x->key.topic_id, x->key.partition);
     }
 }

@@ -1,7 +1,8 @@
 /* chosen.h -- finds the entry that an operator has chosen as a partition's log (DESIGN 6.18).
  *
- * The metadata name it by its last epoch and its end offset. The shard that owns the partition
- * asks for the list (quarantine.h) until that choice is over.
+ * The metadata name it by the hash in its ID, its last epoch and its end offset. The hash is 0 for
+ * a log that was not yet an entry, or with a controller or a command of an earlier release. The
+ * shard that owns the partition asks for the list (quarantine.h) until that choice is over.
  */
 #ifndef BROKER_QUARANTINE_CHOSEN_H
 #define BROKER_QUARANTINE_CHOSEN_H

@@ -81,14 +81,18 @@ static bool needs_trim(const struct quarantine_entry *e)
     return e->trim > e->label.trimmed_below && e->trim > e->label.first_offset;
 }
 
-void quarantine_id(const struct shard *s, const struct quarantine_entry *e,
-                   char out[QUARANTINE_ID_SIZE])
+uint32_t quarantine_hash(const struct shard *s, const struct quarantine_entry *e)
 {
     char text[2 * FS_PATH_MAX];
     int size = snprintf(text, sizeof text, "%s/%s %d", s->options->log_dirs[e->dir], e->name,
                         e->is_old_files);
-    (void)snprintf(out, QUARANTINE_ID_SIZE, "%d-%08" PRIx32, s->options->id,
-                   crc32c(text, (size_t)size));
+    return crc32c(text, (size_t)size);
+}
+
+void quarantine_id(const struct shard *s, const struct quarantine_entry *e,
+                   char out[QUARANTINE_ID_SIZE])
+{
+    (void)snprintf(out, QUARANTINE_ID_SIZE, "%d-%08" PRIx32, s->options->id, quarantine_hash(s, e));
 }
 
 /* ---- Jobs ---- */
@@ -98,7 +102,8 @@ static void maybe_end_last_copy(struct fs *fs, const char *log_dir, struct quara
     char dir[FS_PATH_MAX];
     struct log_statement statement;
     directory_path(log_dir, e->label.topic, (int32_t)e->label.partition, dir);
-    if (statement_load(fs, dir, &statement) != 0 || !statement_is_empty(&statement)) return;
+    if (statement_load(fs, dir, &statement) != 0 || statement.lacks_end) return;
+    if (rules_has_hole(&e->label, &statement.holes)) return;
 
     e->label.is_last_copy = false;
     e->is_stored = false;

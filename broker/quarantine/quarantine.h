@@ -35,6 +35,7 @@ void quarantine_ask(struct shard *s, struct post_quarantine *post);
 /* The name by which operators know an entry: the broker's ID and a hash. */
 void quarantine_id(const struct shard *s, const struct quarantine_entry *e,
                    char out[QUARANTINE_ID_SIZE]);
+uint32_t quarantine_hash(const struct shard *s, const struct quarantine_entry *e);
 
 /* The other functions do nothing on other shards. */
 struct quarantine_totals {

@@ -83,11 +83,22 @@ static bool overlaps_loss(const struct label *l, const struct meta_partition *p)
     return false;
 }
 
+/* The segment's last batches may have been missing, so a hole may begin at its end. */
+bool rules_has_hole(const struct label *l, const struct holes *holes)
+{
+    int64_t end = l->is_corrupt || l->end_offset < 0 ? INT64_MAX : l->end_offset + 1;
+    return holes_between(holes, l->first_offset, end).count > 0;
+}
+
 bool rules_is_refetched(const struct meta_image *image, const struct label *l)
 {
     if (!l->is_last_copy || !is_repaired_segment(l) || l->size_bytes < 0) return false;
     const struct meta_partition *p = meta_partition_find(image, l->topic_id, (int32_t)l->partition);
-    if (p == NULL || !meta_holes_are_enabled(image) || p->holes != NULL) return false;
+    if (p == NULL || !meta_holes_are_enabled(image)) return false;
+    for (uint32_t i = 0; i < p->replicas.count; i++) {
+        const struct holes *holes = meta_holes_entry(p, p->replicas.ids[i]);
+        if (rules_has_hole(l, holes)) return false;
+    }
     if (p->leader == META_NOBODY || p->isr.count < 2 || p->isr.count < p->replicas.count)
         return false;
     /* A full list may have dropped a loss. */

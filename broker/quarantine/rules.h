@@ -40,8 +40,9 @@ const char *rules_doubt(const struct label *l, const struct meta_partition *p);
 
 /* Returns whether a last copy is a segment that a repair has replaced, and the metadata show that
  * the replicas have all its records. They may not know of the repair yet. So the entry is an
- * ordinary one only if the replica's directory states no hole either. */
+ * ordinary one only if the replica's directory states no hole in it either. */
 bool rules_is_refetched(const struct meta_image *image, const struct label *l);
+bool rules_has_hole(const struct label *l, const struct holes *holes);
 
 /* Returns trim_shared_end() of the log that a label describes. `p` may be NULL. */
 int64_t rules_shared_end(const struct label *l, const struct meta_partition *p);

@@ -11,6 +11,7 @@
 #include "cli/quarantine/export.h"
 #include "cli/quarantine/listing.h"
 #include "cli/topics/recover.h"
+#include "cli/topics/recover_copy.h"
 #include "cli/verbs.h"
 #include "common/text/text.h"
 #include "proto/msg/cluster/quarantine.h"

@@ -93,11 +93,6 @@ static void add_logs(const struct selection *s, int32_t broker,
     }
 }
 
-const char *recover_copy_id(struct pool *pool, const struct set_aside *copy)
-{
-    return pool_format(pool, "%d:%d:%lld", copy->broker, copy->epoch, (long long)copy->end);
-}
-
 static void add_log_dir(const struct selection *s, int32_t broker,
                         const struct describe_log_dirs_response_result *dir)
 {
@@ -110,7 +105,7 @@ static void add_log_dir(const struct selection *s, int32_t broker,
         if (r == NULL) continue;
         const char *id = recover_copy_id(pool, c);
         bool is_wanted = c->is_last_copy || r->partition->leader < 0 ||
-                         (s->copy != NULL && strcmp(s->copy, id) == 0);
+                         (s->copy != NULL && recover_copy_has_name(c, s->copy));
         struct replica_log log = {
             .broker = broker, .epoch = c->epoch, .start = c->start, .end = c->end};
         if (is_wanted && set_aside_is_restorable(c))

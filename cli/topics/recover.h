@@ -18,7 +18,4 @@ struct recover_options {
 int recover(const struct recover_options *o, struct admin *admin, struct metadata *m,
             const struct strings *names);
 
-/* Returns the name of a copy for `copy` of the options. */
-const char *recover_copy_id(struct pool *pool, const struct set_aside *copy);
-
 #endif

@@ -1,6 +1,7 @@
 #include "cli/topics/recover_copy.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cli/base/clock.h"
@@ -10,11 +11,40 @@
 #include "proto/msg/cluster/elect_leaders.h"
 
 #define POLL_US 50000
+#define END_TEXT_SIZE 48
+
+static void format_end(const struct set_aside *copy, char out[END_TEXT_SIZE])
+{
+    (void)snprintf(out, END_TEXT_SIZE, "%d:%d:%lld", copy->broker, copy->epoch,
+                   (long long)copy->end);
+}
+
+const char *recover_copy_id(struct pool *pool, const struct set_aside *copy)
+{
+    char end[END_TEXT_SIZE];
+    format_end(copy, end);
+    return pool_text(pool, copy->entry.size > 0 ? copy->entry : slice_of_text(end));
+}
+
+bool recover_copy_has_name(const struct set_aside *copy, const char *name)
+{
+    char end[END_TEXT_SIZE];
+    format_end(copy, end);
+    return strcmp(end, name) == 0 ||
+           (copy->entry.size > 0 && slice_equal(copy->entry, slice_of_text(name)));
+}
+
+/* Returns the hash in an ID such as 2-5f3a9c1e; 0: the copy is no entry. */
+static int64_t entry_hash(const struct recovery_copy *copy)
+{
+    const char *dash = copy->found.entry.size > 0 ? strrchr(copy->id, '-') : NULL;
+    return dash != NULL ? (uint32_t)strtoul(dash + 1, NULL, 16) : 0;
+}
 
 static const struct recovery_copy *find_copy(const struct recovery *r, const char *id)
 {
     for (size_t i = 0; i < r->copies.count; i++) {
-        if (strcmp(r->copies.items[i].id, id) == 0) return &r->copies.items[i];
+        if (recover_copy_has_name(&r->copies.items[i].found, id)) return &r->copies.items[i];
     }
     return NULL;
 }
@@ -136,7 +166,7 @@ static int32_t find_new_leader(struct admin *admin, const struct partition_info 
     return leader;
 }
 
-/* The metadata name a copy only by its end, which another log of its broker may have, too. */
+/* A controller of an earlier release names a copy only by its end, as another log may have it. */
 static int check_entry_is_gone(struct admin *admin, const struct set_aside *copy)
 {
     struct pool pool = {0};
@@ -202,6 +232,7 @@ int recover_copy_use(struct admin *admin, const struct recovery *r)
                                                 .copy_broker = copy->broker,
                                                 .copy_epoch = copy->epoch,
                                                 .copy_end = copy->end,
+                                                .copy_entry = entry_hash(r->chosen),
                                                 .leader_epoch = r->partition->leader_epoch};
     struct elect_leaders_request q = {.election_type = ELECTION_COPY,
                                       .topic_partitions = {&topic, 1},

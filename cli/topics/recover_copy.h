@@ -44,6 +44,11 @@ struct recovery {
     const struct recovery_copy *chosen; /* The copy that the plan uses, or NULL. */
 };
 
+/* Returns the name of a copy for --copy. */
+const char *recover_copy_id(struct pool *pool, const struct set_aside *copy);
+/* Returns whether --copy names it: by the ID of its entry, or as BROKER:EPOCH:END. */
+bool recover_copy_has_name(const struct set_aside *copy, const char *name);
+
 /* Sets `chosen`: the copy with this ID, or with NULL the longest one, if it ends above `log`. */
 void recover_copy_choose(struct recovery *r, const char *id);
 

@@ -35,6 +35,7 @@ static void set_holes(struct partition_change *c, int32_t id, const struct holes
                       struct decision *d)
 {
     meta_holes_set(c->to.holes, id, holes);
+    if (id >= 0 && id == c->to.leader) meta_holes_follow_leader(&c->to);
     struct meta_record *r = decision_add(d, META_HOLES);
     r->holes.topic_id = c->topic->id;
     r->holes.partition = c->number;
@@ -42,10 +43,11 @@ static void set_holes(struct partition_change *c, int32_t id, const struct holes
     r->holes.holes = *holes;
 }
 
-/* The offsets that all replicas lack become a known loss. */
-static void give_up_common_holes(struct partition_change *c, struct decision *d)
+/* The offsets that all replicas and the bucket lack become a known loss. */
+static void give_up_common_holes(struct partition_change *c, int64_t bucket_end, struct decision *d)
 {
-    struct holes lost = meta_holes_common(&c->to, &c->to.replicas);
+    struct holes lost = meta_holes_of_all(&c->to);
+    lost = holes_between(&lost, bucket_end, INT64_MAX);
     if (lost.count == 0) return;
 
     recovery_add_holes(c, &lost, true);
@@ -54,16 +56,29 @@ static void give_up_common_holes(struct partition_change *c, struct decision *d)
     set_holes(c, META_HOLES_LOST, &lost, d);
 }
 
-static void commit_holes(struct partition_change *c, int32_t id, const struct holes *stated,
-                         struct decision *d)
+static void note_deleted_holes(struct partition_change *c, int64_t start, struct decision *d)
+{
+    const struct holes *known = meta_holes_entry(&c->to, META_HOLES_DELETED);
+    struct holes deleted = holes_between(meta_holes_entry(&c->to, META_HOLES_LOST), 0, start);
+    if (holes_within(&deleted, known)) return;
+
+    holes_add_all(&deleted, known);
+    set_holes(c, META_HOLES_DELETED, &deleted, d);
+}
+
+static void commit_holes(struct partition_change *c, int32_t id,
+                         const struct rpc_replica_disk *report, struct decision *d)
 {
     struct meta_partition *p = &c->to;
     const struct holes known = *meta_holes_entry(p, id);
-    if (!holes_equal(stated, &known)) set_holes(c, id, stated, d);
-    give_up_common_holes(c, d);
+    if (!holes_equal(&report->holes, &known)) {
+        if (id_set_has(&p->isr, id)) note_deleted_holes(c, report->start, d);
+        set_holes(c, id, &report->holes, d);
+    }
+    give_up_common_holes(c, report->bucket_end, d);
 
     /* The last complete log stays eligible: no other one is known to have the remaining records. */
-    struct holes lacking = meta_holes_of(p, id);
+    struct holes lacking = meta_holes_not_lost(p, &report->holes);
     if (!holes_within(&lacking, &known))
         partition_remove_from_isr(c, id, p->isr.count + p->elr.count == 1);
 }
@@ -97,7 +112,7 @@ static void decide_one(const struct meta_image *image, int32_t id,
     if (report->is_open && meta_holes_are_enabled(image)) {
         if (p->holes != NULL) holes = *p->holes;
         c.to.holes = &holes;
-        commit_holes(&c, id, &report->holes, d);
+        commit_holes(&c, id, report, d);
     }
     /* Its next epoch begins after this decision, so that all its followers know the holes. */
     bool leads_later = p->leader == id && c.to.leader == META_NOBODY && c.to.isr.count == 0;
@@ -124,9 +139,12 @@ static const char *const FINDING_TEXTS[FOUND_COUNT] = {
     [FOUND_HEALTHY] = "healthy again",
     [FOUND_FULL] = "handing over from a full disk"};
 
-static enum finding finding_of(const struct rpc_replica_disk *report)
+static enum finding finding_of(const struct meta_image *image,
+                               const struct rpc_replica_disk *report)
 {
-    if (report->holes.count > 0 && !report->is_corrupt) return FOUND_HOLES;
+    const struct meta_partition *p =
+        meta_partition_find(image, report->topic_id, report->partition);
+    if (meta_holes_not_lost(p, &report->holes).count > 0 && !report->is_corrupt) return FOUND_HOLES;
     if (report->disk == RPC_DISK_LOST) return report->is_corrupt ? FOUND_CORRUPT : FOUND_LOST;
     if (report->disk == RPC_DISK_SLOW) return FOUND_STALLED;
     return report->successor != META_NOBODY ? FOUND_FULL : FOUND_HEALTHY;
@@ -143,7 +161,7 @@ void decide_disks(const struct meta_image *image, const struct rpc_msg *request,
         const struct rpc_replica_disk *report = &request->disks.replicas[i];
         uint32_t before = d->count;
         decide_one(image, id, report, d);
-        if (d->count > before) counts[finding_of(report)]++;
+        if (d->count > before) counts[finding_of(image, report)]++;
     }
     struct strbuf cause = {.to = d->cause, .size = sizeof d->cause};
     struct strbuf series = {.to = d->series, .size = sizeof d->series};

@@ -145,6 +145,7 @@ static struct refusal choose_copy(const struct meta_image *image, const struct m
         .last_known_elr = {.count = 1, .ids = {q->copy_broker}},
         .assigned_ms = d->wall_ms,
         .copy_epoch = q->copy_epoch,
+        .copy_entry = (uint32_t)q->copy_entry,
         .copy_end = q->copy_end,
     }; /* Brokers report their offline replicas again. */
     partition_write(d, topic->id, number, &p);

@@ -63,6 +63,7 @@ void log_ends_put(struct log_ends *ends, const struct meta_image *image, int32_t
                                     .epoch_count = report->epoch_count};
     memcpy(e->log.epochs, report->epochs, sizeof e->log.epochs);
     e->had_more = report->had_more;
+    e->start = report->start;
     e->holes = report->holes;
     e->untiered_end = report->untiered_end;
 }
@@ -279,45 +280,32 @@ static void give_up_holes(struct partition_change *c, const struct log_end *chos
     }
 }
 
-/* Returns the offsets that the other logs may lack without stating it, and the chosen one may have.
- */
-static struct holes regained_holes(const struct partition_change *c, const struct reports *r)
+/* Returns the lost offsets that no replica states, and that the chosen log may have. Replicas
+ * forget the holes that are given up below level 8. */
+static struct holes unstated_holes(const struct partition_change *c, const struct reports *r)
 {
     const struct meta_partition *p = r->state;
-    bool is_copy = p->copy_end > 0;
-    struct holes lost = *meta_holes_entry(p, META_HOLES_LOST);
+    bool is_copy = p->copy_end > 0, is_enabled = meta_holes_are_enabled(c->image);
+    struct holes lost = {0};
     for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
         const struct known_loss *x = &p->losses->items[i];
-        bool has_holes = x->cause == LOSS_HOLE || x->cause == LOSS_MISSING;
-        bool is_stated = !x->is_certain && meta_holes_are_enabled(c->image);
-        if (has_holes && x->end_offset != LOSS_END_UNKNOWN && (is_copy || !is_stated))
+        bool has_holes = x->cause == LOSS_HOLE || (x->cause == LOSS_MISSING && !is_enabled);
+        if (has_holes && x->end_offset != LOSS_END_UNKNOWN && (is_copy || !is_enabled))
             holes_add(&lost, x->from_offset, x->end_offset);
     }
     /* A replica has the same gaps as the others, unless it has missed a fork below them. */
     const struct histories all = meta_histories(p);
     int64_t from = is_copy ? 0 : history_compare(&all, &r->chosen->log.histories).common_end;
     if (from < c->fork.trim) from = c->fork.trim;
+    lost = meta_holes_unreported(p, &lost);
     lost = holes_between(&lost, from, r->chosen->log.end);
     return holes_without(&lost, &r->chosen->holes);
 }
 
-/* A gap has the leader epoch of the records that it replaces. So the followers must truncate at the
- * fork without comparing epochs, as they do for a merged history. */
-static void regain_holes(struct partition_change *c, const struct reports *r, struct decision *d)
+static void fork_below(struct partition_change *c, const struct holes *holes)
 {
-    const struct holes regained = regained_holes(c, r);
-    if (regained.count == 0) return;
-
-    if (regained.items[0].from < c->fork.offset) c->fork.offset = regained.items[0].from;
-    c->fork.cause = HISTORY_MERGED;
-    const struct holes *lost = meta_holes_entry(r->state, META_HOLES_LOST);
-    if (holes_common(lost, &regained).count == 0) return;
-
-    struct meta_record *record = decision_add(d, META_HOLES);
-    record->holes.topic_id = c->topic->id;
-    record->holes.partition = c->number;
-    record->holes.broker = META_HOLES_LOST;
-    record->holes.holes = holes_without(lost, &regained);
+    if (holes->count > 0 && holes->items[0].from < c->fork.offset)
+        c->fork.offset = holes->items[0].from;
 }
 
 void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id,
@@ -326,11 +314,13 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
     const struct reports r = reports_of(c, ends, id);
     c->fork = best_log_fork(r.state, &r.chosen->log, r.logs, r.count);
     /* Another log may be the last copy of the offsets that the elected one lacks. */
-    const struct holes *holes = &r.chosen->holes;
-    for (const struct hole *h = holes->items; h < holes->items + holes->count; h++) {
-        if (h->from < c->fork.offset) c->fork.offset = h->from;
-    }
-    regain_holes(c, &r, d);
+    const struct holes lacking = meta_holes_not_lost(r.state, &r.chosen->holes);
+    fork_below(c, &lacking);
+    /* A gap has the leader epoch of the records that it replaces. So followers that do not state it
+     * must truncate at the fork without comparing epochs. */
+    const struct holes unstated = unstated_holes(c, &r);
+    fork_below(c, &unstated);
+    if (unstated.count > 0) c->fork.cause = HISTORY_REFILL;
     partition_set_sole_leader(c, id);
 
     int64_t from = best_log_loss_offset(r.state, &r.chosen->log, r.logs, r.count);
@@ -448,7 +438,7 @@ static bool extend_last_known_elr(struct partition_change *c, const struct log_e
     for (uint32_t i = 0; i < before.count; i++) {
         const struct log_end *e =
             log_ends_find(ends, c->image, c->topic->id, c->number, before.ids[i]);
-        if (e != NULL && (e->had_more || e->holes.count > 0))
+        if (e != NULL && (e->had_more || meta_holes_not_lost(&c->to, &e->holes).count > 0))
             partition_await_all_replicas(c, before.ids[i]);
     }
     return c->to.last_known_elr.count > before.count;
@@ -494,6 +484,20 @@ void recovery_note_loss(const struct meta_image *image, const struct meta_topic 
     if (number == 0 && !meta_topic_is_mirrored(topic)) decide_registry_loss(image, topic, d);
 }
 
+/* Returns the partition epoch up to which all pending losses are holes that the log fills. */
+static int32_t filled_epoch(const struct meta_partition *p, const struct log_end *e)
+{
+    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
+        const struct known_loss *x = &p->losses->items[i];
+        bool is_filled = x->cause == LOSS_HOLE && x->end_offset != LOSS_END_UNKNOWN &&
+                         e->start <= x->from_offset && x->end_offset <= e->log.end &&
+                         holes_between(&e->holes, x->from_offset, x->end_offset).count == 0;
+        if (!is_filled && !x->is_accepted)
+            return x->partition_epoch > 0 ? x->partition_epoch - 1 : 0;
+    }
+    return p->losses != NULL ? p->partition_epoch : 0;
+}
+
 /* An operator has chosen a copy. Its broker is the last known ELR, and reports that log when it has
  * taken it back. Another log with the same end may have gaps. */
 static void elect_copy(struct partition_change *c, const struct log_ends *ends, struct decision *d)
@@ -510,8 +514,10 @@ static void elect_copy(struct partition_change *c, const struct log_ends *ends, 
                        "unclean leader election of the chosen copy of %s-%d: broker %d has taken "
                        "it back (epoch %d, log end offset %lld)",
                        c->topic->name, c->number, id, e->log.epoch, (long long)e->log.end);
+        int32_t accepted_epoch = filled_epoch(p, e);
         recovery_set_leader(c, ends, id, (struct election){LOSS_COPY, .is_accepted = true}, d);
         partition_change_end(d, c, false);
+        d->records[d->count - 1].partition.accepted_epoch = accepted_epoch;
         recovery_note_loss(c->image, c->topic, c->number, d);
         return;
     }

@@ -146,14 +146,17 @@ static void remove_all(struct id_set *from, const struct id_set *away)
 }
 
 /* Whether a replica that is to be removed may still pass on offsets that the remaining ones lack.
- * An unclean election has given up those of a replica that is down. */
+ * Nobody waits for one that is down after an unclean election, nor for one that is offline after a
+ * known loss. Its broker keeps such a log (meta_holes_may_fill()). */
 static bool awaits_missing_offsets(const struct partition_change *c, const struct id_set *remaining)
 {
     const struct meta_partition *p = &c->to;
     struct holes lacking = meta_holes_common(p, remaining);
     for (uint32_t i = 0; lacking.count > 0 && i < p->removing.count; i++) {
         int32_t id = p->removing.ids[i];
-        bool is_awaited = counts_as_alive(c, id) || meta_holes_unreported(p, &lacking).count > 0;
+        bool is_hopeless = id_set_has(&p->offline, id) && meta_holes_are_lost(p, &lacking);
+        bool is_awaited = counts_as_alive(c, id) && !is_hopeless;
+        is_awaited |= meta_holes_unreported(p, &lacking).count > 0;
         if (is_awaited && !holes_within(&lacking, meta_holes_entry(p, id))) return true;
     }
     return false;
@@ -245,6 +248,7 @@ void partition_write(struct decision *d, struct uuid topic_id, int32_t number,
     r->partition.assigned_ms = p->assigned_ms;
     if (p->leader != META_NOBODY) return; /* Any election ends the wait for a copy. */
     r->partition.copy_epoch = p->copy_epoch;
+    r->partition.copy_entry = p->copy_entry;
     r->partition.copy_end = p->copy_end;
 }
 

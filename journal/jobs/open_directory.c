@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/grow.h"
 #include "common/text/text.h"
+#include "journal/format/scan.h"
 #include "journal/jobs/open_work.h"
 
 static void copy_name(char *to, const char *name)
@@ -75,15 +76,37 @@ static int remove_leftovers(struct open_work *o, struct fs *fs)
     return 0;
 }
 
+/* Returns whether the segment ends where one above `first` begins. A compaction has then joined
+ * them, and the segments in between are stale. */
+static bool has_replaced(const struct open_work *o, struct fs *fs, int64_t base, int64_t first)
+{
+    struct file *file = NULL;
+    uint64_t size = 0;
+    if (fs->ops->open(fs, files_segment(o->w.dir, base, ".log").text, FS_READ, &file) < 0)
+        return false;
+    if (fs->ops->size(fs, file, &size) < 0) size = 0;
+
+    struct scan s = scan_of((struct scan_source){.fs = fs, .file = file}, base, 0, size, base);
+    int64_t end = base;
+    while (scan_next(&s) == 1) end = s.offset_min;
+    scan_close(&s);
+    fs->ops->close(fs, file);
+    return end > first && bases_have(&o->logs, end);
+}
+
 /* Excludes the segments below the log start offset or the owner's snapshot. They may have been
- * removed before a power failure brought some of them back, with gaps between them. */
-static void exclude_below_start(struct open_work *o)
+ * removed before a power failure brought some of them back, with gaps between them. A compacted
+ * segment that reaches above the next name stays, so that the overlap is found. */
+static void exclude_below_start(struct open_work *o, struct fs *fs)
 {
     const struct journal_options *options = &o->options;
     int64_t below = options->start_offset > options->snapshot_end ? options->start_offset
                                                                   : options->snapshot_end;
     uint32_t count = 0;
     while (count + 1 < o->logs.count && o->logs.items[count + 1] <= below) count++;
+    for (uint32_t i = 0; i < count && o->logs.items[i] < options->cleaned; i++) {
+        if (has_replaced(o, fs, o->logs.items[i], o->logs.items[count])) count = i;
+    }
     for (uint32_t i = 0; i < count; i++) bases_add(&o->below_start, o->logs.items[i]);
     o->logs.count -= count;
     if (count > 0) memmove(o->logs.items, &o->logs.items[count], o->logs.count * sizeof(int64_t));
@@ -213,6 +236,6 @@ int open_list(struct open_work *o, struct fs *fs)
         struct path path = files_segment(dir, at, ".log.swap");
         return work_fail(&o->w, rc, "cannot finish a compaction with %s", path.text);
     }
-    exclude_below_start(o);
+    exclude_below_start(o, fs);
     return check_first_segment(o, fs);
 }

@@ -42,7 +42,8 @@
     X(REWIND,         7, "rewind",         false, true)  /* A mirror copies the source's epochs. */\
     X(PROMOTION,      8, "promotion",      false, false)                                           \
     X(TAKEOVER,       9, "takeover",       false, false) /* Of a bucket. */                        \
-    X(MERGED,        10, "merged",         true,  true)  /* With a forgotten one. */
+    X(MERGED,        10, "merged",         true,  true)  /* With a forgotten one. */  \
+    X(REFILL,        11, "refill",         true,  true)  /* Of a hole that nobody states. */
 
 enum history_cause {
 #define X(id, value, name, is_election, reuses_epochs) HISTORY_##id = value,

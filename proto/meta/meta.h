@@ -334,6 +334,7 @@ struct meta_record {
             uint32_t history_count; /* Only in snapshots and at forks (meta_history.h). */
             struct log_history histories[HISTORIES_MAX];
             int32_t copy_epoch;
+            uint32_t copy_entry;
             int64_t copy_end;
             int64_t assigned_ms;
             /* Nothing is committed in this state. False: unknown. Never in snapshots. */
@@ -353,7 +354,7 @@ struct meta_record {
         struct {
             struct uuid topic_id;
             int32_t partition;
-            int32_t broker; /* A replica, META_HOLES_LOST or META_HOLES_GIVEN_UP. */
+            int32_t broker; /* A replica, or one of META_HOLES_*. */
             struct holes holes;
         } holes;
         struct {
@@ -500,8 +501,9 @@ struct meta_partition {
     uint32_t isr_exit_count;
     struct isr_exit isr_exits[META_REPLICAS_MAX];
     /* While there is no leader: the last epoch and the end offset of the copy that an operator has
-     * chosen (DESIGN 6.18). copy_end 0: none. Earlier releases drop both. */
+     * chosen (DESIGN 6.18). copy_end 0: none. Earlier releases drop all three. */
     int32_t copy_epoch;
+    uint32_t copy_entry; /* The hash in its ID. 0: it was not yet in the quarantine, or unknown. */
     int64_t copy_end;
     uint32_t replaced_exits; /* Bit i: the broker of isr_exits[i] has returned without that log. */
     uint32_t eligible_exits; /* Bit i: it has not, and nothing was committed since it left. */

@@ -15,9 +15,28 @@ const struct holes *meta_holes_entry(const struct meta_partition *p, int32_t bro
     return &NO_HOLES;
 }
 
+static struct holes final_gaps(const struct meta_partition *p)
+{
+    int64_t uploaded = p->tier != NULL && !p->tier->is_copy ? p->tier->end : 0;
+    struct holes gaps = holes_between(meta_holes_entry(p, META_HOLES_LOST), 0, uploaded);
+    holes_add_all(&gaps, meta_holes_entry(p, META_HOLES_DELETED));
+    return gaps;
+}
+
+struct holes meta_holes_fillable(const struct meta_partition *p, const struct holes *stated)
+{
+    struct holes gaps = final_gaps(p);
+    return holes_without(stated, &gaps);
+}
+
 struct holes meta_holes_of(const struct meta_partition *p, int32_t broker)
 {
-    return holes_without(meta_holes_entry(p, broker), meta_holes_entry(p, META_HOLES_LOST));
+    return meta_holes_fillable(p, meta_holes_entry(p, broker));
+}
+
+struct holes meta_holes_not_lost(const struct meta_partition *p, const struct holes *holes)
+{
+    return holes_without(holes, meta_holes_entry(p, META_HOLES_LOST));
 }
 
 struct holes meta_holes_common(const struct meta_partition *p, const struct id_set *brokers)
@@ -27,7 +46,21 @@ struct holes meta_holes_common(const struct meta_partition *p, const struct id_s
     struct holes common = *meta_holes_entry(p, brokers->ids[0]);
     for (uint32_t i = 1; i < brokers->count; i++)
         common = holes_common(&common, meta_holes_entry(p, brokers->ids[i]));
-    return holes_without(&common, meta_holes_entry(p, META_HOLES_LOST));
+    return meta_holes_fillable(p, &common);
+}
+
+struct holes meta_holes_of_all(const struct meta_partition *p)
+{
+    struct holes common = meta_holes_common(p, &p->replicas);
+    return meta_holes_not_lost(p, &common);
+}
+
+bool meta_holes_may_fill(const struct meta_partition *p, const struct holes *stated, int64_t start,
+                         int64_t end)
+{
+    struct holes lacking = meta_holes_common(p, p->isr.count > 0 ? &p->isr : &p->replicas);
+    lacking = holes_between(&lacking, start, end);
+    return !holes_within(&lacking, stated);
 }
 
 bool meta_holes_are_worse(const struct meta_partition *p, int32_t broker, int32_t other)
@@ -40,14 +73,14 @@ bool meta_holes_are_worse(const struct meta_partition *p, int32_t broker, int32_
 
 struct holes meta_holes_unreported(const struct meta_partition *p, const struct holes *holes)
 {
-    struct holes rest = holes_without(holes, meta_holes_entry(p, META_HOLES_LOST));
+    struct holes rest = meta_holes_not_lost(p, holes);
     return holes_without(&rest, meta_holes_entry(p, META_HOLES_GIVEN_UP));
 }
 
 /* A loss has the cause LOSS_HOLE only while its range is exact (known_loss.c). */
 bool meta_holes_are_lost(const struct meta_partition *p, const struct holes *holes)
 {
-    struct holes rest = holes_without(holes, meta_holes_entry(p, META_HOLES_LOST));
+    struct holes rest = meta_holes_not_lost(p, holes);
     for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
         const struct known_loss *x = &p->losses->items[i];
         if (x->cause != LOSS_HOLE || !x->is_certain || x->end_offset == LOSS_END_UNKNOWN) continue;
@@ -90,6 +123,18 @@ void meta_holes_set(struct meta_holes *m, int32_t broker, const struct holes *ho
     *e = (struct meta_holes_entry){broker, *holes};
 }
 
+void meta_holes_follow_leader(struct meta_partition *p)
+{
+    if (p->holes == NULL || p->leader == META_NOBODY) return;
+
+    struct holes lacking = final_gaps(p);
+    holes_add_all(&lacking, meta_holes_entry(p, p->leader));
+    for (int32_t id = META_HOLES_GIVEN_UP; id <= META_HOLES_LOST; id++) {
+        struct holes rest = holes_common(meta_holes_entry(p, id), &lacking);
+        meta_holes_set(p->holes, id, &rest);
+    }
+}
+
 static void prune_unstated(struct meta_partition *p, int32_t id)
 {
     const struct meta_holes *m = p->holes;
@@ -108,8 +153,7 @@ void meta_holes_prune(struct meta_partition *p)
         int32_t id = m->items[i].broker;
         if (id > META_HOLES_LOST && !id_set_has(&p->replicas, id)) meta_holes_set(m, id, &NO_HOLES);
     }
-    prune_unstated(p, META_HOLES_LOST);
-    prune_unstated(p, META_HOLES_GIVEN_UP);
+    for (int32_t id = META_HOLES_DELETED; id <= META_HOLES_LOST; id++) prune_unstated(p, id);
     if (m->count > 0) return;
 
     free(m);

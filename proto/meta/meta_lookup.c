@@ -180,6 +180,7 @@ struct meta_partition meta_partition_of(const struct meta_record *r, uint64_t in
         .removed_mask = r->partition.removed_mask,
         .isr_exit_count = r->partition.isr_exit_count,
         .copy_epoch = r->partition.copy_epoch,
+        .copy_entry = r->partition.copy_entry,
         .copy_end = r->partition.copy_end,
         .replaced_exits = r->partition.replaced_exits,
         .eligible_exits = r->partition.eligible_exits,

@@ -113,6 +113,7 @@ static struct meta_record record_of_partition(const struct meta_topic *t, uint32
     r.partition.isr_exit_count = p->isr_exit_count;
     memcpy(r.partition.isr_exits, p->isr_exits, sizeof p->isr_exits);
     r.partition.copy_epoch = p->copy_epoch;
+    r.partition.copy_entry = p->copy_entry;
     r.partition.copy_end = p->copy_end;
     r.partition.replaced_exits = p->replaced_exits;
     r.partition.eligible_exits = p->eligible_exits;
@@ -336,19 +337,13 @@ static uint64_t hash_partition(uint64_t index, const struct meta_record *r)
                                    &r->partition.elr,       &r->partition.last_known_elr,
                                    &r->partition.adding,    &r->partition.removing,
                                    &r->partition.successor, &r->partition.offline};
-    const int64_t numbers[] = {r->partition.partition,
-                               r->partition.leader,
-                               r->partition.leader_epoch,
-                               r->partition.partition_epoch,
-                               r->partition.restored_epoch,
-                               r->partition.promoted_epoch,
-                               r->partition.move_reason,
-                               r->partition.clean_epoch_count,
-                               r->partition.copy_epoch,
-                               r->partition.copy_end,
-                               r->partition.assigned_ms,
-                               r->partition.removed_mask,
-                               r->partition.trim};
+    const int64_t numbers[] = {r->partition.partition,      r->partition.leader,
+                               r->partition.leader_epoch,   r->partition.partition_epoch,
+                               r->partition.restored_epoch, r->partition.promoted_epoch,
+                               r->partition.move_reason,    r->partition.clean_epoch_count,
+                               r->partition.copy_epoch,     r->partition.copy_entry,
+                               r->partition.copy_end,       r->partition.assigned_ms,
+                               r->partition.removed_mask,   r->partition.trim};
     _Static_assert(sizeof r->partition == 8 * sizeof(struct id_set) + 664, "a new field is hashed");
 
     uint64_t hash = XXH64(r->partition.topic_id.bytes, sizeof r->partition.topic_id.bytes, index);

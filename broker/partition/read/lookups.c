@@ -290,7 +290,7 @@ void partition_log_size(struct partition *p, struct op *op)
         op->log_size.future_dir = DIR_NONE;
     op->log_size.future_waits = mover_waits_for_space(p);
     op->log_size.is_corrupt = p->corruption.is_detected;
-    struct holes holes = holes_statement(p).holes;
+    struct holes holes = holes_pending(p);
     op->log_size.hole_from = holes.items[0].from;
     op->log_size.hole_end = holes.count > 0 ? holes.items[holes.count - 1].end : 0;
     op->log_size.size_bytes = (int64_t)journal_size_bytes(p->journal);

@@ -31,6 +31,13 @@ struct log_statement holes_statement(const struct partition *p)
     return p->holes != NULL ? p->holes->statement : (struct log_statement){0};
 }
 
+struct holes holes_pending(const struct partition *p)
+{
+    struct holes holes = holes_statement(p).holes;
+    const struct meta_partition *state = holes.count > 0 ? state_of(p) : NULL;
+    return state != NULL ? meta_holes_not_lost(state, &holes) : holes;
+}
+
 static bool has_holes(const struct partition *p)
 {
     return p->holes != NULL && p->holes->statement.holes.count > 0;
@@ -124,7 +131,8 @@ void holes_on_opened(struct partition *p)
     holes_add_all(&s.holes, &known);
     set_statement(p, &s);
     if (!is_stored) p->holes->version++;
-    for (const struct hole *h = s.holes.items; h < s.holes.items + s.holes.count; h++)
+    struct holes pending = holes_pending(p);
+    for (const struct hole *h = pending.items; h < pending.items + pending.count; h++)
         log_burst(p->host->env, LOG_WARN, "%s-%d: this replica lacks offsets %lld to %lld",
                   p->topic, p->key.partition, (long long)h->from, (long long)h->end - 1);
 }
@@ -160,11 +168,11 @@ static struct holes current_holes(const struct partition *p, const struct meta_p
     if (state->leader == META_NOBODY) {
         ahead = *stated;
     } else if (state->leader != id) {
-        ahead = meta_holes_of(state, state->leader);
+        ahead = *meta_holes_entry(state, state->leader);
     }
     ahead = holes_between(&ahead, end, INT64_MAX);
     holes_add_all(&holes, &ahead);
-    return holes_without(&holes, meta_holes_entry(state, META_HOLES_LOST));
+    return holes;
 }
 
 void holes_update(struct partition *p)
@@ -204,17 +212,31 @@ bool holes_allow_append(struct partition *p)
     return holes_within(&p->holes->statement.holes, meta_holes_entry(state, p->host->options->id));
 }
 
+/* ---- Holes that the bucket has ---- */
+
+int64_t holes_expired_below(const struct partition *p, int64_t bucket_end)
+{
+    const struct meta_partition *state = has_holes(p) ? state_of(p) : NULL;
+    if (state == NULL || !partition_leads(p)) return 0;
+
+    struct holes holes = meta_holes_of_all(state);
+    holes = holes_between(&holes, journal_start(p->journal), bucket_end);
+    if (holes.count == 0) return 0;
+    return journal_segment_at(p->journal, holes.items[holes.count - 1].end - 1).end_offset;
+}
+
 /* ---- Reports ---- */
 
-bool holes_need_report(const struct partition *p, const struct meta_partition *state)
+bool holes_need_report(const struct partition *p, const struct meta_partition *state,
+                       int64_t bucket_end)
 {
     if (p->state != PARTITION_READY || (!has_holes(p) && state->holes == NULL)) return false;
     if (!meta_holes_are_enabled(p->host->image)) return false;
 
-    struct holes stated = holes_statement(p).holes;
+    struct holes stated = holes_statement(p).holes, of_all = meta_holes_of_all(state);
     /* Only a report gives up the holes that a reassignment has left in all replicas. */
     return !holes_equal(&stated, meta_holes_entry(state, p->host->options->id)) ||
-           meta_holes_common(state, &state->replicas).count > 0;
+           holes_between(&of_all, bucket_end, INT64_MAX).count > 0;
 }
 
 bool holes_make_lost(const struct partition *p)
@@ -242,7 +264,8 @@ static int64_t hole_to_fill(const struct partition *p)
     if (state == NULL || state->leader != p->replica.leader) return -1;
 
     int64_t start = journal_start(p->journal), end = journal_assigned(p->journal);
-    struct holes own = holes_between(&p->holes->statement.holes, start, end);
+    struct holes own = meta_holes_fillable(state, &p->holes->statement.holes);
+    own = holes_between(&own, start, end);
     struct holes leader = meta_holes_of(state, state->leader);
     leader = holes_between(&leader, start, end);
     return holes_refetch_offset(&own, &leader);

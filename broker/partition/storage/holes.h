@@ -7,8 +7,9 @@
  *     --it has read valid copies of all later batches from the leader--> truncated at the hole
  *
  *   (1) A follower states the holes of its leader before it copies them.
- *   (2) A hole ends when the log is durably without it, or when it is a known loss.
+ *   (2) A hole ends only when the log is durably without it. A known loss does not end it.
  *   (3) Nobody reads past a hole before it is filled or reported as a loss (steps/stable.h).
+ *   (4) If all replicas lack offsets that are in the bucket, the leader removes those segments.
  *
  * Below level 8 the metadata hold no holes. The replica is then reported as lost, and its election
  * gives them up. */
@@ -27,13 +28,19 @@ void holes_update(struct partition *p);
 void holes_on_moved(struct partition *p); /* The log is in another directory. */
 
 struct log_statement holes_statement(const struct partition *p);
+struct holes holes_pending(const struct partition *p); /* Those that are no known loss. */
+
+/* Returns the offset below which local retention must remove the segments for (4), or 0. A hole
+ * below bucket_end is no loss (retention_replaceable_end()). */
+int64_t holes_expired_below(const struct partition *p, int64_t bucket_end);
 
 /* Both update the statement first. */
 bool holes_allow_role(struct partition *p);
 bool holes_allow_append(struct partition *p);
 
 /* Returns whether the controllers need the holes, whatever the state of the disk is. */
-bool holes_need_report(const struct partition *p, const struct meta_partition *state);
+bool holes_need_report(const struct partition *p, const struct meta_partition *state,
+                       int64_t bucket_end);
 bool holes_make_lost(const struct partition *p);
 /* Returns whether an election must be told that the log had more records. */
 bool holes_had_more(const struct partition *p);

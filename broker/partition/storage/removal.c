@@ -1,8 +1,10 @@
 #include "broker/partition/storage/removal.h"
 
 #include "broker/partition/steps/steps.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
+#include "proto/meta/meta_holes.h"
 
 /* Every hold lasts until the leader has answered (maintenance/leader_check.h). */
 #define ANSWER_HOLD_MS 1u
@@ -75,7 +77,11 @@ void removal_decide(struct partition *p)
     }
     if (state == NULL || id_set_has(&state->replicas, p->host->options->id)) return;
 
+    struct holes holes = holes_statement(p).holes;
     d->doubt = partition_doubt(p);
+    if (d->doubt == NULL &&
+        meta_holes_may_fill(state, &holes, journal_start(p->journal), journal_assigned(p->journal)))
+        d->doubt = META_HOLES_DOUBT;
     d->hold_ms = hold_ms(p, state);
     if (d->hold_ms < REMOVAL_SYNC_HOLD_MS && has_synced_in_move(p))
         d->hold_ms = REMOVAL_SYNC_HOLD_MS;

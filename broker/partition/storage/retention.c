@@ -7,6 +7,7 @@
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/executor.h"
+#include "broker/partition/storage/holes.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "common/base/check.h"
 #include "common/log_bursts.h"
@@ -186,6 +187,24 @@ static bool has_local_retention(const struct partition *p)
            !p->mover.is_swapping && !may_differ_from_bucket(p);
 }
 
+int64_t retention_replaceable_end(const struct partition *p)
+{
+    if (!partition_is_tiered(p) || !p->config.tier.is_enabled || p->config.is_compacted) return 0;
+    if (contradicts_bucket(p)) return 0;
+
+    const struct tier_removal *r = &p->tier.removal;
+    int64_t end = p->tier.committed->end;
+    if (r->has_missing) end = lower(end, r->missing_from);
+    if (end <= journal_start(p->journal)) return 0;
+    if (end >= journal_assigned(p->journal)) return end;
+    return journal_segment_at(p->journal, end).base;
+}
+
+static int64_t replaced_hole_end(const struct partition *p)
+{
+    return p->holes != NULL ? holes_expired_below(p, retention_replaceable_end(p)) : 0;
+}
+
 static int64_t local_limit(const struct partition *p)
 {
     int64_t end = CANARY(tier_deletes_before_commit) ? INT64_MAX : p->tier.committed->end;
@@ -282,8 +301,11 @@ static void apply_local(struct partition *p)
         /* The segment must end before the bucket can have all of it. */
         if (corruption->offset >= journal_active_base(p->journal)) journal_maybe_roll(p->journal);
     }
+    bool is_urgent = retention.expired_below > 0;
+    int64_t hole_end = replaced_hole_end(p);
+    if (hole_end > retention.expired_below) retention.expired_below = hole_end;
     int64_t start = journal_apply_retention(p->journal, &retention);
-    retention.limit = verified_limit(p, start, retention.expired_below > 0);
+    retention.limit = verified_limit(p, start, is_urgent);
     if (retention.limit < start) start = journal_apply_retention(p->journal, &retention);
     if (start > journal_start(p->journal)) partition_build_snapshot(p, start, true);
 }
@@ -318,6 +340,7 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
 
     const struct journal_corruption *corruption = journal_corruption(p->journal);
     const char *cause = p->host->dirs[p->dir].is_full ? "full disk" : "local retention";
+    if (replaced_hole_end(p) > 0) cause = "hole";
     if (corruption != NULL && corruption->offset < built->offset) cause = "corrupt batch";
     log_burst(p->host->env, LOG_INFO, "%s-%d: %s: records below offset %lld are only in the bucket",
               p->topic, p->key.partition, cause, (long long)built->offset);

@@ -36,6 +36,9 @@ void retention_delete_below(struct partition *p, int64_t offset);
  * check. A full disk or a corrupt batch also removes segments that are in the bucket. */
 void retention_on_tier(struct partition *p);
 
+/* Returns the offset below which local retention can remove the segments, as far as is known. */
+int64_t retention_replaceable_end(const struct partition *p);
+
 /* Rule 6, before a reset to `offset`. Returns false while the check runs; the caller tries again.
  * Otherwise it ends the proof at the first record that the bucket may lack. */
 bool retention_check_reset(struct partition *p, int64_t offset, struct proof *proof);

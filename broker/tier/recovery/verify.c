@@ -350,6 +350,7 @@ static void on_checked(struct tier_request *r, int rc)
     }
     close_check(v);
     update(v);
+    p->host->health_changed |= p->holes != NULL; /* The bucket may lack a hole, too. */
     retention_on_tier(p);
 }
 

@@ -1,7 +1,8 @@
 /* elect_leaders.h -- API 43, ElectLeaders: versions 0 to 2, flexible from 2.
  *
  * ELECTION_COPY and the tags are Jackdaw's. They name a copy that a broker has set aside, by its
- * last leader epoch and its end offset. `leader_epoch` is the partition's current one.
+ * last leader epoch, its end offset, and the hash in the ID of its entry, if it has one.
+ * `leader_epoch` is the partition's current one.
  *
  * `accepts_loss`: the operator has seen what the unclean election of the log with `shown_epoch` and
  * `shown_end` loses. ELECTION_ACCEPT_LOSS elects nobody. It accepts the losses up to `loss_epoch`
@@ -26,6 +27,7 @@ enum election_type {
     F(T, I32, copy_epoch,   2, ANY, 0, TAG(10001))      \
     F(T, I64, copy_end,     2, ANY, 0, TAG(10002))      \
     F(T, I32, leader_epoch, 2, ANY, 0, TAG(10003))      \
+    F(T, I64, copy_entry,   2, ANY, 0, TAG(10063))      \
     F(T, BOOL, accepts_loss, 2, ANY, 0, TAG(10130))     \
     F(T, I32,  shown_epoch,  2, ANY, 0, TAG(10131))     \
     F(T, I64,  shown_end,    2, ANY, 0, TAG(10132))     \

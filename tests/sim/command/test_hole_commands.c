@@ -4,6 +4,9 @@
 #include <string.h>
 
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/tier.h"
+#include "controller/decide/partitions.h"
+#include "controller/quorum/quorum.h"
 #include "journal/format/files.h"
 #include "journal/format/statement.h"
 #include "proto/meta/meta_holes.h"
@@ -66,6 +69,11 @@ static void remove_segment(int32_t id, int64_t base)
     sim_files_remove(broker(id)->node, files_segment(REPLICA_DIR, base, ".log").text);
 }
 
+static void run(const char *line)
+{
+    expect(command_run(&rig.cluster, "%s", line), 0, "");
+}
+
 static void repair(int32_t id)
 {
     expect(command_run_on(broker(id), "log repair " REPLICA_DIR " --yes"), 0, "lost: offsets");
@@ -87,22 +95,30 @@ static int32_t records_of(int32_t id)
     return count;
 }
 
+/* All replicas are in sync, and state only the known losses. */
 static bool is_settled(void)
 {
-    for (int32_t id = 1; id <= (int32_t)state()->replicas.count; id++) {
+    const struct holes *lost = meta_holes_entry(state(), META_HOLES_LOST);
+    for (uint32_t i = 0; i < state()->replicas.count; i++) {
+        int32_t id = state()->replicas.ids[i];
         const struct partition *p = cluster_replica(broker(id), rig.topic_id, 0);
+        struct log_statement stated;
         if (p == NULL || p->replica.role == REPLICA_NONE || !id_set_has(&state()->isr, id))
             return false;
-        if (sim_files_exist(broker(id)->node, REPLICA_DIR "/" STATEMENT_NAME)) return false;
+        cr_assert_eq(statement_load(sim_node_fs(broker(id)->node), REPLICA_DIR, &stated), 0);
+        if (!holes_equal(&stated.holes, lost) || !holes_equal(meta_holes_entry(state(), id), lost))
+            return false;
     }
-    return state()->holes == NULL;
+    return true;
 }
 
 static void expect_records(int32_t count)
 {
     WAIT(is_settled());
-    for (int32_t id = 1; id <= (int32_t)state()->replicas.count; id++)
+    for (uint32_t i = 0; i < state()->replicas.count; i++) {
+        int32_t id = state()->replicas.ids[i];
         cr_expect_eq(records_of(id), count, "broker %d has %d", id, records_of(id));
+    }
 }
 
 static void repair_one_of_three(void)
@@ -225,4 +241,296 @@ Test(holes, a_replica_keeps_its_records_while_the_leader_has_them_only_corrupt)
     cluster_start(broker(2));
     expect_records(RECORDS);
     cr_expect_null(state()->losses);
+}
+
+/* ---- Holes that are known losses ---- */
+
+static void repair_both(void)
+{
+    open_with(2, RECORDS);
+    for (int32_t id = 1; id <= 2; id++) {
+        stop(id);
+        remove_segment(id, 10);
+        repair(id);
+    }
+}
+
+static void remove_lost_hole(const char *command)
+{
+    repair_both();
+    for (int32_t id = 1; id <= 2; id++) cluster_start(broker(id));
+    WAIT(state()->losses != NULL && is_settled());
+    int32_t epoch = state()->leader_epoch;
+    run(command);
+    WAIT(state()->holes == NULL || state()->isr.count < 2);
+    cr_expect_eq(state()->isr.count, 2);
+    cr_expect_eq(state()->leader_epoch, epoch);
+    cr_expect_eq(state()->losses->count, 1);
+}
+
+Test(holes, a_trim_of_a_lost_hole_changes_no_role)
+{
+    remove_lost_hole("topics trim data-0 --before-offset 25");
+}
+
+Test(holes, retention_of_a_lost_hole_changes_no_role)
+{
+    remove_lost_hole("configs set topic data retention.bytes=10000");
+}
+
+Test(holes, local_retention_of_a_lost_hole_changes_no_role)
+{
+    remove_lost_hole("configs set topic data remote.storage.enable=true local.retention.bytes=1");
+}
+
+Test(holes, a_lost_hole_stays_stated_and_is_reported_once)
+{
+    repair_both();
+    for (int round = 0; round < 2; round++) {
+        for (int32_t id = 1; id <= 2; id++) cluster_start(broker(id));
+        WAIT(state()->losses != NULL && state()->leader != META_NOBODY);
+        expect_records(RECORDS - 10);
+        cr_expect(holes_cover(meta_holes_entry(state(), 2), 10, 20));
+        if (round == 0) run("partitions accept-loss data-0 --yes");
+        cr_expect_null(strstr(command_run(&rig.cluster, "doctor").out, "lacks offsets"));
+        cr_expect_eq(state()->losses->count, 1);
+        for (int32_t id = 1; id <= 2; id++) stop(id);
+    }
+}
+
+/* Broker 2 is down with an intact log. The replicas, 1 and 3, have lost 10 to 19. */
+static void lose_hole_beside_an_intact_log(void)
+{
+    run("partitions move data-0 --to 1,2 --fewer --wait");
+    stop(2);
+    stop(1);
+    remove_segment(1, 10);
+    repair(1);
+    cluster_start(broker(1));
+    cluster_rig_run_ms(&rig, 15000);
+    run("partitions recover data-0 --yes");
+    run("partitions move data-0 --to 1,3 --wait");
+    WAIT(state()->isr.count == 2 && state()->losses != NULL);
+    expect_records(RECORDS - 10);
+}
+
+/* Copies the ID of the first whole log in a broker's quarantine. */
+static bool find_entry(int32_t id, char out[32])
+{
+    const json_t *row, *all = command_json(command_run(&rig.cluster, "quarantine --json"));
+    size_t i;
+    json_array_foreach(all, i, row)
+    {
+        if (json_integer_value(json_object_get(row, "broker")) != id) continue;
+        if (!json_is_true(json_object_get(row, "is_whole_log"))) continue;
+        (void)snprintf(out, 32, "%s", json_string_value(json_object_get(row, "entry")));
+        return true;
+    }
+    return false;
+}
+
+static void restore_entry_of(int32_t id)
+{
+    char entry[32];
+    WAIT(find_entry(id, entry));
+    expect(command_run(&rig.cluster, "quarantine restore %s --yes", entry), 0, "taken back");
+}
+
+static void propose(struct decision *d)
+{
+    uint64_t index;
+    decision_cause(d, "a test");
+    cr_assert_eq(quorum_propose(rig.cluster.controllers[0].controller, d, &index), 0);
+    decision_close(d);
+    sim_node_wake(rig.cluster.controllers[0].node);
+}
+
+/* As a move does just before the broker is fenced. */
+static void add_stopped_broker(int32_t id)
+{
+    struct decision d = decision_begin(rig.cluster.controllers[0].controller, 4096);
+    struct meta_partition p = *state();
+    p.partition_epoch++;
+    p.leader_epoch++;
+    cr_assert(id_set_add(&p.replicas, id) && id_set_add(&p.adding, id));
+    partition_write(&d, rig.topic_id, 0, &p);
+    propose(&d);
+    WAIT(id_set_has(&state()->replicas, id));
+}
+
+Test(holes, an_intact_log_that_becomes_a_replica_again_fills_a_lost_hole)
+{
+    open_with(3, RECORDS);
+    lose_hole_beside_an_intact_log();
+    add_stopped_broker(2);
+    cluster_start(broker(2));
+    WAIT(state()->isr.count == 3);
+    run("partitions move data-0 --to 1,3 --fewer --wait");
+    expect_records(RECORDS);
+    cr_expect_null(state()->holes);
+}
+
+Test(holes, a_restored_log_fills_a_hole_that_the_list_of_losses_has_dropped)
+{
+    open_with(3, RECORDS);
+    lose_hole_beside_an_intact_log();
+    for (int64_t base = 30; base < 30 + 10 * KNOWN_LOSSES_MAX; base += 10) {
+        run("partitions accept-loss data-0 --yes");
+        for (int32_t id = 1; id <= 3; id += 2) {
+            stop(id);
+            remove_segment(id, base);
+            repair(id);
+        }
+        for (int32_t id = 1; id <= 3; id += 2) cluster_start(broker(id));
+        WAIT(known_losses_state(state()->losses) == LOSS_STATE_CERTAIN && is_settled());
+    }
+    cr_assert_eq(state()->losses->items[0].from_offset, 30);
+    cluster_start(broker(2));
+    restore_entry_of(2);
+    cr_expect_eq(known_losses_state(state()->losses), LOSS_STATE_NONE);
+    run("partitions move data-0 --to 1,3 --wait");
+    expect_records(RECORDS);
+}
+
+Test(holes, two_equally_long_logs_replace_each_other_on_request)
+{
+    open_with(3, RECORDS);
+    lose_hole_beside_an_intact_log();
+    char entry[32];
+    cluster_start(broker(2));
+    WAIT(find_entry(2, entry));
+    run("partitions move data-0 --to 2 --fewer --wait");
+    for (int round = 1; round <= 3; round++) {
+        restore_entry_of(2);
+        expect_records(round % 2 == 1 ? RECORDS : RECORDS - 10);
+    }
+}
+
+Test(holes, a_removed_log_is_kept_if_it_has_offsets_that_the_replicas_lack)
+{
+    open_with(2, RECORDS);
+    stop(2);
+    run("partitions move data-0 --to 1 --fewer --wait");
+    stop(1);
+    remove_segment(1, 10);
+    repair(1);
+    cluster_start(broker(1));
+    WAIT(state()->losses != NULL && state()->leader == 1);
+    cluster_start(broker(2));
+    WAIT(!sim_files_exist(broker(2)->node, REPLICA_DIR "/partition.metadata"));
+    restore_entry_of(2);
+    expect_records(RECORDS);
+}
+
+Test(holes, crashes_while_a_lost_hole_is_filled_lose_nothing)
+{
+    open_with(3, RECORDS);
+    lose_hole_beside_an_intact_log();
+    add_stopped_broker(2);
+    cluster_start(broker(2));
+    for (uint32_t ms = 10, i = 0; state()->holes != NULL; ms += ms / 8, i++) {
+        cr_assert_lt(ms, 60000);
+        cluster_rig_run_ms(&rig, ms);
+        sim_node_kill(broker((int32_t)(i % 3) + 1)->node);
+        cluster_start(broker((int32_t)(i % 3) + 1));
+    }
+    expect_records(RECORDS);
+}
+
+/* ---- Tiered partitions ---- */
+
+static void repair_uploaded_segment(int32_t broker_count, bool loses_objects)
+{
+    open_with((uint32_t)broker_count, RECORDS);
+    upload_rig_set(&rig, "remote.storage.enable=true");
+    WAIT(state()->tier != NULL && state()->tier->end == 60);
+    struct remote_key data = layout_objects(upload_rig_dir(&rig, 0).text, OBJECT_DATA);
+    for (int32_t id = broker_count; id >= 1; id--) {
+        stop(id);
+        remove_segment(id, 10);
+        repair(id);
+    }
+    for (uint32_t i = rig.cluster.s3.bucket.count; loses_objects && i > 0; i--) {
+        struct sim_object *object = rig.cluster.s3.bucket.objects[i - 1];
+        if (strncmp(object->key, data.text, strlen(data.text)) == 0) sim_object_delete(object);
+    }
+    for (int32_t id = 1; id <= broker_count; id++) cluster_start(broker(id));
+    WAIT(state()->holes != NULL);
+}
+
+static void expect_hole_from_bucket(int32_t broker_count)
+{
+    repair_uploaded_segment(broker_count, false);
+    WAIT(state()->holes == NULL && is_settled());
+    cr_expect_null(state()->losses);
+    const struct partition *p = cluster_replica(broker(state()->leader), rig.topic_id, 0);
+    cr_expect(partition_is_remote(p, 19) && !partition_is_remote(p, 20));
+    cr_expect_eq(upload_rig_committed(&rig, 0).record_count, 60);
+}
+
+Test(holes, the_bucket_replaces_the_hole_of_an_only_replica)
+{
+    expect_hole_from_bucket(1);
+}
+
+Test(holes, the_bucket_replaces_a_hole_of_all_replicas)
+{
+    expect_hole_from_bucket(2);
+}
+
+Test(holes, a_hole_is_lost_if_the_bucket_lacks_its_objects)
+{
+    repair_uploaded_segment(1, true);
+    WAIT(known_losses_state(state()->losses) == LOSS_STATE_CERTAIN);
+    expect_records(RECORDS - 10);
+}
+
+/* ---- Below level 8 ---- */
+
+/* No request can lower the level. The metadata have nothing of level 8 yet. */
+static void open_below_level_8(uint32_t broker_count)
+{
+    open_with(broker_count, RECORDS);
+    struct controller *c = rig.cluster.controllers[0].controller;
+    struct decision d = decision_begin(c, 4096);
+    struct meta_record *r = decision_add(&d, META_FEATURE);
+    r->feature.name = slice_of_text(META_FEATURE_METADATA);
+    r->feature.level = META_LEVEL_HISTORY - 1;
+    propose(&d);
+    WAIT(!meta_holes_are_enabled(controller_image(c)));
+}
+
+Test(holes, below_level_8_a_repaired_replica_fetches_its_hole_again)
+{
+    open_below_level_8(3);
+    stop(1);
+    remove_segment(1, 10);
+    repair(1);
+    cluster_start(broker(1));
+    expect_records(RECORDS);
+    cr_expect_null(state()->losses);
+}
+
+Test(holes, below_level_8_the_hole_of_an_only_replica_is_a_known_loss)
+{
+    open_below_level_8(1);
+    stop(1);
+    remove_segment(1, 10);
+    repair(1);
+    cluster_start(broker(1));
+    expect_records(RECORDS - 10);
+    cr_expect_null(state()->holes);
+    cr_expect(meta_holes_are_lost(state(), &(struct holes){1, {{10, 20}}}));
+}
+
+Test(holes, a_restored_log_fills_a_hole_that_was_given_up_below_level_8)
+{
+    open_below_level_8(3);
+    lose_hole_beside_an_intact_log();
+    cluster_start(broker(2));
+    WAIT(!meta_broker_find(controller_image(cluster_active(&rig.cluster)), 2)->fenced);
+    run("features upgrade");
+    restore_entry_of(2);
+    cr_expect_eq(state()->history.cause, HISTORY_REFILL);
+    expect_records(RECORDS);
 }

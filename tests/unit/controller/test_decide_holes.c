@@ -99,14 +99,14 @@ Test(holes, only_the_offsets_that_all_replicas_lack_are_lost_and_only_once)
     cr_assert(P->losses != NULL && P->losses->count == 1);
     const struct known_loss *loss = &P->losses->items[0];
     cr_expect(loss->from_offset == 20 && loss->end_offset == 30 && loss->is_certain);
-    cr_expect_eq(meta_holes_of(P, 1).items[0].end, 20);
+    cr_expect_eq(meta_holes_of(P, 1).items[0].end, 30);
 
     struct writer out = writer_with(1 << 20);
     struct meta_image copy = {0};
     meta_snapshot_write(&f->image, &out);
     cr_assert_eq(meta_snapshot_read(writer_slice(&out), &copy), 0);
     cr_expect_eq(meta_image_hash(&copy), meta_image_hash(&f->image));
-    cr_expect_eq(meta_holes_of(meta_partition_find(&copy, topic(f)->id, 0), 1).items[0].end, 20);
+    cr_expect_eq(meta_holes_of(meta_partition_find(&copy, topic(f)->id, 0), 1).items[0].end, 30);
     meta_image_close(&copy);
     writer_close(&out);
 
@@ -202,7 +202,7 @@ Test(holes, a_move_waits_until_the_remaining_replica_has_the_offsets)
     fixture_close(f);
 }
 
-Test(holes, followers_truncate_below_a_lost_hole_if_a_log_from_before_the_loss_is_elected)
+Test(holes, a_lost_hole_counts_again_if_a_log_from_before_the_loss_is_elected)
 {
     struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
     struct log_ends ends = {0};
@@ -218,11 +218,12 @@ Test(holes, followers_truncate_below_a_lost_hole_if_a_log_from_before_the_loss_i
     /* Broker 2 returns with an intact log of the first history. */
     fixture_fence(f, 1);
     fixture_unfence(f, 2);
+    state(f, 2, 0, 0);
     report.holes.count = 0;
     report.high_watermark = 50;
     log_ends_put(&ends, &f->image, 2, &report, 0);
     cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
-    cr_expect(P->history.cause == HISTORY_MERGED && P->history.fork_offset <= 10);
+    cr_expect(P->leader == 2 && meta_holes_are_worse(P, 1, 2));
     cr_expect_eq(meta_holes_entry(P, META_HOLES_LOST)->count, 0);
     log_ends_close(&ends);
     fixture_close(f);

@@ -400,3 +400,29 @@ Test(journal_compact, a_small_result_needs_no_free_space)
     cr_expect(compact_with(FLOOR, 0));
     cr_expect_not(first_segment_has("old"));
 }
+
+Test(journal_compact, a_stale_segment_is_found_although_the_log_starts_in_it)
+{
+    size_t first_size, stale_size;
+    r->options.segment_bytes = 200;
+    rig_open(r);
+    rig_fill(r, 3, 1, 30);
+    rig_stop(r);
+    rig_remove_digest(r);
+    /* Segment 0 is joined with segment 3, which remains. */
+    uint8_t *first = rig_load(r, "00000000000000000000.log", &first_size);
+    uint8_t *stale = rig_load(r, "00000000000000000003.log", &stale_size);
+    uint8_t joined[1000];
+    memcpy(joined, first, first_size);
+    memcpy(joined + first_size, stale, stale_size);
+    rig_store(r, "00000000000000000000.log", joined, first_size + stale_size);
+    free(first);
+    free(stale);
+
+    r->options.start_offset = 4;
+    r->options.cleaned = 6;
+    rig_open(r);
+    cr_assert_eq(journal_state_of(r->j), JOURNAL_FAILED);
+    cr_expect_not_null(strstr(journal_error(r->j), "stale"), "%s", journal_error(r->j));
+    cr_expect(rig_exists(r, "00000000000000000000.log"));
+}
