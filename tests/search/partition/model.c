@@ -229,7 +229,7 @@ static const struct search_bounds BOUNDS[] = {
     {"lost_tails", SEARCH_STANDARD, TWO_LEADERS "losses=1 tails=1 best=1"},
     {"wiped_disk", SEARCH_STANDARD, TWO_LEADERS "flush=1 losses=1 wipes=1 best=1"},
     {"old_disk", SEARCH_STANDARD, ONE_BACKUP "replicas=2 records=2"},
-    {"last_run", SEARCH_STANDARD, ONE_BACKUP "replicas=2 backups=2"},
+    {"last_run", SEARCH_STANDARD, ONE_BACKUP "replicas=2 faults=5 power=1 backups=2"},
     {"small_isr", SEARCH_STANDARD, ANY_LOSS "replicas=2 faults=6"},
     {"reboots", SEARCH_STANDARD,
      "replicas=2 records=2 faults=3 stops=1 power=2 losses=1 backups=1"},
