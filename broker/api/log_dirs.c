@@ -140,6 +140,7 @@ static bool describe_entry(struct shard *s, const struct quarantine_entry *e,
     char *history = id + QUARANTINE_ID_SIZE;
     struct histories last = {.count = l->histories.count > 0, {*history_last(&l->histories)}};
     size_t history_size = history_format(&last, history);
+    struct shared_records shared = rules_shared_records(e, partition_of(s, l));
     quarantine_id(s, e, id);
     *out = (struct describe_log_dirs_response_entry){
         .id = slice_of_text(id),
@@ -152,7 +153,8 @@ static bool describe_entry(struct shard *s, const struct quarantine_entry *e,
         .last_epoch = c.last_epoch,
         .log_start = c.log_start,
         .log_end = c.log_end,
-        .shared_end = rules_shared_end(l, partition_of(s, l)),
+        .trimmable_end = shared.trimmable_end,
+        .shared_end = shared.end,
         .file_count = (int32_t)l->file_count,
         .size_bytes = c.size_bytes,
         .created_ms = l->created_ms,

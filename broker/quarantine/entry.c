@@ -147,6 +147,73 @@ int quarantine_entry_measure(struct fs *fs, const char *path, struct label *l)
     return measure(fs, path, false, l);
 }
 
+/* Notes the epochs of the file's batches, or only of its first one. No checksum covers an epoch, so
+ * one that decreases counts as corruption. */
+static int note_epochs(struct fs *fs, const char *path, const struct listed_file *f,
+                       bool is_first_only, struct epochs *all)
+{
+    struct scan s;
+    int rc = begin_scan(fs, path, f, &s);
+    if (rc != 0) return rc;
+
+    while ((rc = scan_next(&s)) == 1 && s.header.partition_leader_epoch >= epochs_last(all)) {
+        epochs_note(all, s.header.partition_leader_epoch, s.header.base_offset);
+        if (is_first_only) break;
+    }
+    if (rc == -ERR_CORRUPT && has_only_zeros(fs, s.source.file, s.at, s.end)) rc = 0;
+    if (rc == 1) rc = s.header.partition_leader_epoch < epochs_last(all) ? -ERR_CORRUPT : 0;
+    end_scan(fs, &s);
+    return rc;
+}
+
+/* A tail has no leader epoch cache, so the batches are read. A segment has only one epoch if the
+ * next one begins with the same. */
+static int find_epochs(struct fs *fs, const char *path, const struct file_list *files,
+                       struct epochs *all)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < files->count && rc == 0; i++) {
+        struct epochs next = {0};
+        rc = note_epochs(fs, path, &files->items[i], true, all);
+        if (rc == 0 && i + 1 < files->count)
+            rc = note_epochs(fs, path, &files->items[i + 1], true, &next);
+        if (rc == 0 && epochs_last(&next) != epochs_last(all))
+            rc = note_epochs(fs, path, &files->items[i], false, all);
+        epochs_close(&next);
+    }
+    return rc;
+}
+
+int quarantine_entry_read_epochs(struct fs *fs, const char *log_dir, struct quarantine_entry *e)
+{
+    CHECK(!e->is_old_files);
+
+    struct path path = files_named(log_dir, e->name);
+    struct file_list files = {0};
+    struct epochs all = {0};
+    int rc = list_files(fs, path.text, false, &files);
+    if (rc == 0) rc = find_epochs(fs, path.text, &files, &all);
+
+    struct entry_epochs found = {0};
+    uint32_t first = all.count < ENTRY_EPOCHS_MAX ? 0 : all.count - ENTRY_EPOCHS_MAX + 1;
+    int32_t epoch = -1;
+    for (uint32_t i = first; i < all.count && rc == 0; i++) {
+        if (i > 0)
+            found.items[found.count++] = (struct epoch_end){epoch, all.items[i].start_offset};
+        epoch = all.items[i].epoch;
+    }
+    found.items[found.count++] = (struct epoch_end){epoch, e->label.end_offset};
+    if (rc == -ERR_CORRUPT) {
+        found.items[found.count++] =
+            (struct epoch_end){(int32_t)e->label.last_epoch, e->label.end_offset};
+        rc = 0;
+    }
+    if (rc == 0) e->epochs = found;
+    epochs_close(&all);
+    file_list_close(&files);
+    return rc;
+}
+
 static bool load_label(struct fs *fs, const char *path, const char *name, struct label *out)
 {
     uint8_t *text = NULL;

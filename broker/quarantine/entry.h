@@ -7,9 +7,17 @@
 #ifndef BROKER_QUARANTINE_ENTRY_H
 #define BROKER_QUARANTINE_ENTRY_H
 
+#include "journal/format/epochs.h"
 #include "journal/format/quarantine.h"
 
 #define ENTRY_NAME_SIZE (sizeof QUARANTINE_DIR + 256)
+#define ENTRY_EPOCHS_MAX 16
+
+/* The leader epochs of an entry's batches, oldest first. The epoch -1 stands for unknown ones. */
+struct entry_epochs {
+    uint32_t count; /* 0: they have not been read. */
+    struct epoch_end items[ENTRY_EPOCHS_MAX];
+};
 
 struct quarantine_entry {
     uint32_t dir;               /* The index in log.dirs. */
@@ -18,12 +26,14 @@ struct quarantine_entry {
     struct label label;
     bool is_stored; /* The disk has that label, except for its age. */
     bool is_gone;
+    struct entry_epochs epochs;
     /* Owned by quarantine.c. */
     uint64_t found_ms;
     uint64_t counted_ms; /* label.age_ms is that of this time. */
     int64_t stored_age_ms;
     int64_t expires_in_ms; /* -1: no time is running. */
     int64_t trim;
+    bool needs_epochs;   /* They may raise `trim`. */
     const char *removal; /* Why it is to be removed; NULL: it stays. Static. */
     bool is_announced;
     int rc; /* Of the last attempt to change it. */
@@ -51,6 +61,10 @@ int quarantine_entries_compare(const void *a, const void *b); /* The order of th
 
 /* Sets the size, the offsets and the last epoch to those of the segments in a directory. */
 MUST_USE int quarantine_entry_measure(struct fs *fs, const char *path, struct label *l);
+
+/* Sets `epochs`, for an entry of segments. */
+MUST_USE int quarantine_entry_read_epochs(struct fs *fs, const char *log_dir,
+                                          struct quarantine_entry *e);
 
 MUST_USE int quarantine_entry_store(struct fs *fs, const char *log_dir, struct quarantine_entry *e);
 /* Erases the batches that end at or below the offset. What follows a corrupt batch stays. */

@@ -119,6 +119,8 @@ static void run_refresh(struct fs *fs, struct job *job)
         int rc = needs_trim(e) && e->removal == NULL
                      ? quarantine_entry_trim(fs, x->log_dir, e, e->trim)
                      : 0;
+        if (rc == 0 && e->needs_epochs && e->removal == NULL)
+            rc = quarantine_entry_read_epochs(fs, x->log_dir, e);
         if (e->removal != NULL) {
             rc = quarantine_entry_remove(fs, x->log_dir, e);
         } else if (rc == 0 && rules_want_store(e) && store_count++ < STORES_MAX) {

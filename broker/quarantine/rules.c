@@ -106,27 +106,44 @@ bool rules_is_refetched(const struct meta_image *image, const struct label *l)
     return !overlaps_loss(l, p) && rules_doubt(l, p) == NULL;
 }
 
-static bool has_last_epoch(const struct label *l)
+/* The files that an earlier release has kept in one directory may be of several logs. */
+static bool has_unread_epochs(const struct quarantine_entry *e)
 {
-    return l->size_bytes > 0 && !l->is_corrupt && l->last_epoch >= 0;
+    return e->epochs.count == 0 && e->label.size_bytes > 0 && !e->label.is_corrupt &&
+           !e->is_old_files;
 }
 
-/* The files that an earlier release has kept in one directory may be of several logs. */
-static int64_t find_trim(const struct quarantine_entry *e, const struct meta_partition *p)
+/* Returns the highest result of trim_of_epoch() or trim_shared_end() for the entry's epochs. */
+static int64_t highest_of(const struct quarantine_entry *e, const struct meta_partition *p,
+                          int64_t (*of_epoch)(const struct meta_partition *,
+                                              const struct histories *, int32_t, int64_t))
 {
     const struct label *l = &e->label;
     struct histories histories = meta_log_histories(p, &l->histories, epoch_of(l));
-    return has_last_epoch(l) && !e->is_old_files
-               ? trim_of_epoch(p, &histories, (int32_t)l->last_epoch, l->end_offset)
-               : trim_of(p, &histories);
+    if (e->epochs.count == 0) return of_epoch(p, &histories, -1, INT64_MAX);
+
+    int64_t highest = 0;
+    for (uint32_t i = 0; i < e->epochs.count; i++) {
+        const struct epoch_end *x = &e->epochs.items[i];
+        int64_t offset = of_epoch(p, &histories, x->epoch, x->end_offset);
+        if (offset > highest) highest = offset;
+    }
+    return highest;
 }
 
-int64_t rules_shared_end(const struct label *l, const struct meta_partition *p)
+struct shared_records rules_shared_records(const struct quarantine_entry *e,
+                                           const struct meta_partition *p)
 {
-    if (p == NULL || uuid_is_zero(l->topic_id)) return INT64_MAX;
+    if (uuid_is_zero(e->label.topic_id)) return (struct shared_records){0, INT64_MAX};
+    if (p == NULL) return (struct shared_records){INT64_MAX, INT64_MAX}; /* Its metadata may lag. */
 
-    struct histories histories = meta_log_histories(p, &l->histories, epoch_of(l));
-    return trim_shared_end(p, &histories, has_last_epoch(l) ? (int32_t)l->last_epoch : INT32_MAX);
+    struct meta_partition trimmed = *p;
+    trimmed.trim = INT64_MAX;
+    struct shared_records shared = {highest_of(e, &trimmed, trim_of_epoch),
+                                    highest_of(e, p, trim_shared_end)};
+    if (has_unread_epochs(e) && trim_of_any_epoch(&trimmed) > shared.trimmable_end)
+        shared.trimmable_end = trim_of_any_epoch(&trimmed);
+    return shared;
 }
 
 static void review(const struct rules *r, struct quarantine_entry *e)
@@ -137,6 +154,7 @@ static void review(const struct rules *r, struct quarantine_entry *e)
     e->counted_ms = r->now_ms;
     e->expires_in_ms = -1;
     e->trim = 0;
+    e->needs_epochs = false;
     e->removal = l->size_bytes == 0 ? "it has no records" : NULL;
 
     /* An earlier release has removed the topic ID together with the segments. */
@@ -159,7 +177,9 @@ static void review(const struct rules *r, struct quarantine_entry *e)
         note_topic(r, e, t);
         if (l->histories.count == 0 && epoch_of(l) <= p->leader_epoch)
             l->histories = meta_log_histories(p, NULL, epoch_of(l));
-        e->trim = find_trim(e, p);
+        e->trim = highest_of(e, p, trim_of_epoch);
+        int64_t possible = trim_of_any_epoch(p);
+        e->needs_epochs = has_unread_epochs(e) && possible > e->trim && possible > l->first_offset;
     }
     if (l->is_last_copy && !CANARY(last_copy_expires)) return;
     if (p != NULL && p->leader == META_NOBODY) return;

@@ -3,8 +3,8 @@
  *   (1) An entry that may be the last copy stays so, and is removed only on request. The
  *       exception is a segment that a repair has replaced, once its records are fetched again.
  *   (2) Nothing expires while its partition has no leader.
- *   (3) A deletion reaches only entries of its topic ID, and a trim only records of the trimmed
- * log.
+ *   (3) A deletion reaches only entries of its topic ID, and a trim only records of the
+ *       trimmed log.
  */
 #ifndef BROKER_QUARANTINE_RULES_H
 #define BROKER_QUARANTINE_RULES_H
@@ -32,7 +32,7 @@ struct rules {
     uint64_t budget_bytes; /* For all entries of the log directory. */
 };
 
-/* Updates the labels, and sets `trim`, `removal` and `expires_in_ms`. */
+/* Updates the labels, and sets `trim`, `needs_epochs`, `removal` and `expires_in_ms`. */
 void rules_apply(const struct rules *r, struct quarantine_entries *all);
 
 /* Returns verdict_doubt() of the log that a label describes. `p` may be NULL. */
@@ -44,8 +44,14 @@ const char *rules_doubt(const struct label *l, const struct meta_partition *p);
 bool rules_is_refetched(const struct meta_image *image, const struct label *l);
 bool rules_has_hole(const struct label *l, const struct holes *holes);
 
-/* Returns trim_shared_end() of the log that a label describes. `p` may be NULL. */
-int64_t rules_shared_end(const struct label *l, const struct meta_partition *p);
+/* What an entry has in common with its partition. Between the two offsets it is in doubt. */
+struct shared_records {
+    int64_t trimmable_end; /* A trim can erase the entry's records below. */
+    int64_t end;           /* From here on, the entry surely has none of the partition's records. */
+};
+/* `p` may be NULL. */
+struct shared_records rules_shared_records(const struct quarantine_entry *e,
+                                           const struct meta_partition *p);
 
 /* Returns whether the label should be written now. */
 bool rules_want_store(const struct quarantine_entry *e);

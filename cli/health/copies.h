@@ -26,6 +26,7 @@
     F(T, I32,  epoch,            0, ANY, 0)  \
     F(T, I64,  start,            0, ANY, 0)  \
     F(T, I64,  end,              0, ANY, 0)  \
+    F(T, I64,  trimmable_end,    0, ANY, 0)  \
     F(T, I64,  shared_end,       0, ANY, 0)  \
     F(T, I32,  file_count,       0, ANY, 0)  \
     F(T, I64,  size_bytes,       0, ANY, 0)  \

@@ -371,6 +371,7 @@ struct remains {
     struct set_aside_array trimmed; /* They may have trimmed records. */
     struct set_aside_array others;  /* Their records are of another history. */
     struct i32_array unchecked;     /* Brokers that may have further entries. */
+    bool is_pending;                /* A broker can still trim one of `trimmed`. */
 };
 
 static void add_remains(const struct trim *t, const struct set_aside *e, struct remains *r)
@@ -383,6 +384,7 @@ static void add_remains(const struct trim *t, const struct set_aside *e, struct 
     const struct cut *cut = &t->cuts[at];
     if (!t->logs[at].is_wanted || cut->new_start < 0 || e->start >= cut->before) return;
 
+    r->is_pending |= e->start < e->shared_end && e->start < e->trimmable_end;
     if (e->start < e->shared_end)
         *POOL_ADD(&t->m->pool, r->trimmed) = *e;
     else
@@ -423,7 +425,7 @@ static bool check_quarantines(const struct trim *t)
     uint64_t end_ms = is_committed ? clock_ms() + t->admin->timeout_ms : 0;
     struct remains r;
     (void)fflush(stdout);
-    while ((r = find_remains(t, &quick)).trimmed.count > 0 && clock_ms() < end_ms)
+    while ((r = find_remains(t, &quick)).is_pending && clock_ms() < end_ms)
         pause_us(QUARANTINE_POLL_US);
     admin_close(&quick);
 

@@ -59,24 +59,41 @@ int64_t trim_of_epoch(const struct meta_partition *p, const struct histories *lo
     return trim;
 }
 
-int64_t trim_shared_end(const struct meta_partition *p, const struct histories *log,
-                        int32_t last_epoch)
+/* A list without room keeps the later epochs. A fork below META_LEVEL_HISTORY records none. */
+static bool may_lack_epoch(const struct meta_partition *p, const struct histories *own,
+                           const struct history_match *m, int32_t epoch)
+{
+    for (uint32_t i = 1; i < own->count; i++) {
+        if (own->list[i].id == 0 && own->list[i].first_epoch >= m->comparable_epoch_end)
+            return true;
+    }
+    uint32_t later_count = 0;
+    for (uint32_t i = 0; i < inherited_count(p); i++)
+        later_count += p->inherited->items[i].epoch > epoch;
+    return later_count >= ELECTED_EPOCHS_MAX;
+}
+
+int64_t trim_shared_end(const struct meta_partition *p, const struct histories *log, int32_t epoch,
+                        int64_t end)
 {
     const struct histories own = trimmed_histories(meta_histories(p));
     const struct history_match m = history_compare(&own, log);
-    if (inherited_count(p) >= ELECTED_EPOCHS_MAX) return INT64_MAX; /* Some may be missing. */
+    if (may_lack_epoch(p, &own, &m, epoch)) return end;
 
-    /* A fork below META_LEVEL_HISTORY has recorded no epochs. */
-    for (uint32_t i = 1; i < own.count; i++) {
-        if (own.list[i].id == 0 && own.list[i].first_epoch >= m.comparable_epoch_end)
-            return INT64_MAX;
-    }
-    int64_t end = m.common_end;
+    int64_t shared = m.common_end;
     for (uint32_t i = 0; i < inherited_count(p); i++) {
         const struct inherited_epoch *x = &p->inherited->items[i];
-        if (x->epoch <= last_epoch) end = higher(end, x->end);
+        if (epoch < 0 || x->epoch == epoch) shared = higher(shared, x->end);
     }
-    return end;
+    return lower(shared, end);
+}
+
+int64_t trim_of_any_epoch(const struct meta_partition *p)
+{
+    int64_t trim = 0;
+    for (uint32_t i = 0; i < inherited_count(p); i++)
+        trim = higher(trim, deleted_end(p, &p->inherited->items[i]));
+    return trim;
 }
 
 void trim_set_for_fork(struct meta_record *r, const struct meta_partition *p, int64_t trim)

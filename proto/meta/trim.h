@@ -2,7 +2,8 @@
  * Pure. From META_LEVEL_HISTORY on, the controllers commit it before the client is answered.
  *
  *   (1) Within a history, the trim never decreases.
- *   (2) A trim reaches only those records of another history that the trimmed log had, too.
+ *   (2) A trim reaches only those records of another history that the trimmed log had, too, or
+ *       lacked only because of a hole: the user has named the same records of the same epoch.
  *   (3) A fork inherits the trim, unless its decision sets the one that applies to the log that it
  *       continues. The partition remembers the last trim that it has given up in that way.
  *   (4) A trim also raises the start of the partition's objects (meta_tier.h).
@@ -26,9 +27,13 @@ int64_t trim_of(const struct meta_partition *p, const struct histories *log);
 int64_t trim_of_epoch(const struct meta_partition *p, const struct histories *log, int32_t epoch,
                       int64_t end);
 
-/* Returns the offset from which the current history surely has none of that log's records. */
-int64_t trim_shared_end(const struct meta_partition *p, const struct histories *log,
-                        int32_t last_epoch);
+/* Returns the offset from which the current history surely has none of those records. A negative
+ * `epoch` stands for any epochs. */
+int64_t trim_shared_end(const struct meta_partition *p, const struct histories *log, int32_t epoch,
+                        int64_t end);
+
+/* Returns an upper bound of trim_of_epoch() for all logs; 0: it equals trim_of(). */
+int64_t trim_of_any_epoch(const struct meta_partition *p);
 
 /* Sets the trim of the history that the record forks from `p`. */
 void trim_set_for_fork(struct meta_record *r, const struct meta_partition *p, int64_t trim);

@@ -10,6 +10,7 @@
  * `quarantine`: its entries; for a request without topics, also those whose topic is unknown.
  * `expires_in_ms` is negative while no time is running. `is_behind_bucket`: the bucket has later
  * records, so the log cannot be taken back. `is_quarantine_stale`: entries may be missing.
+ * `trimmable_end`: a trim cannot erase the entry's records from this offset on.
  * `shared_end`: from this offset on, the entry surely has none of the partition's records.
  * `copies`: the whole logs that a recovery should consider. Those with `is_entry` repeat an entry,
  * for the command of an earlier release.
@@ -51,6 +52,7 @@
     F(T, I32,  last_epoch,       0, ANY, 0)                \
     F(T, I64,  log_start,        0, ANY, 0)                \
     F(T, I64,  log_end,          0, ANY, 0)                \
+    F(T, I64,  trimmable_end,    0, ANY, 0)                \
     F(T, I64,  shared_end,       0, ANY, 0)                \
     F(T, I32,  file_count,       0, ANY, 0)                \
     F(T, I64,  size_bytes,       0, ANY, 0)                \

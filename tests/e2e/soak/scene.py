@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import json
 import random
+import re
 import shutil
 import time
 from collections.abc import Callable
@@ -150,6 +151,14 @@ class Scene(contextlib.ExitStack):
         assert not reports, "\n".join(reports)
         self.trim(wanted)
 
+    def try_trim(self, plan: Path) -> bool:
+        """An entry may be in doubt, for example if it is corrupt and of an earlier history. The operator drops it, as the command advises."""
+        done = self.main.run("topics", "trim", "--from-file", plan, check=False)
+        for entry in re.findall(r"may still have trimmed records.*quarantine drop (\S+)`", done.stderr):
+            print(f"        {self.main.name}: the trim may have missed quarantine entry {entry}", flush=True)
+            self.main.run("quarantine", "drop", entry, "--yes", check=False)
+        return bool(done.returncode == 0)
+
     def trim(self, wanted: list[Write]) -> None:
         """Deletes what an earlier check has covered, so that disk use and the cost of a check level off."""
         if time.monotonic() - self.trim_time < TRIM_INTERVAL_S:
@@ -158,7 +167,7 @@ class Scene(contextlib.ExitStack):
             plan = self.directory / "trim.json"
             plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": partition, "offset": offset}
                                                                      for (topic, partition), offset in self.next_trim.items()]}))
-            self.main.insist("topics", "trim", "--from-file", plan)
+            wait("the trim succeeds", lambda: self.try_trim(plan), lambda: self.main.last)
             self.trimmed |= self.next_trim
             self.load.history.forget(self.trimmed)
         history = self.load.history

@@ -137,9 +137,22 @@ Test(decide_trims, it_reaches_the_shared_records_above_the_fork_offset)
     trim(800);
     cr_expect_eq(trim_of_epoch(state(), &first.histories, first.epoch, 200), 200);
     cr_expect_eq(trim_of_epoch(state(), &first.histories, first.epoch + 1, 1000), 0);
-    cr_expect_eq(trim_shared_end(state(), &first.histories, first.epoch), 500);
+    cr_expect_eq(trim_shared_end(state(), &first.histories, first.epoch, 1000), 500);
+    cr_expect_eq(trim_shared_end(state(), &first.histories, first.epoch, 200), 200);
+    cr_expect_eq(trim_shared_end(state(), &first.histories, first.epoch + 1, 400), 0);
+    cr_expect_eq(trim_shared_end(state(), &first.histories, -1, 1000), 500);
     elect(1, &first);
     cr_expect_eq(state()->trim, 500);
+}
+
+Test(decide_trims, only_an_epoch_that_the_metadata_may_have_dropped_is_in_doubt)
+{
+    const struct log first = fork_below_shared_records();
+    struct inherited_epochs *all = state()->inherited;
+    *all = (struct inherited_epochs){4, {{9, 500, 0}, {8, 400, 0}, {6, 300, 0}, {5, 200, 0}}};
+    cr_expect_eq(trim_shared_end(state(), &first.histories, 4, 150), 150);
+    cr_expect_eq(trim_shared_end(state(), &first.histories, 7, 400), 0);
+    cr_expect_eq(trim_shared_end(state(), &first.histories, -1, 1000), 1000);
 }
 
 Test(decide_trims, the_shared_records_outlast_a_recovery_and_their_deletion)
