@@ -60,6 +60,8 @@ static int64_t delay_ms(const struct partition *p, const struct journal_segment 
 {
     const struct tier_config *c = &p->config.tier;
     if (has_no_lag(c)) return 0;
+    /* Readers wait at a hole until the bucket replaces its segment. */
+    if (partition_readable_end(p, s->base) < s->end_offset) return 0;
     if (c->copy_lag_bytes > 0 &&
         journal_bytes_from(p->journal, s->end_offset) >= (uint64_t)c->copy_lag_bytes)
         return 0;

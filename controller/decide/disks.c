@@ -66,6 +66,14 @@ static void note_deleted_holes(struct partition_change *c, int64_t start, struct
     set_holes(c, META_HOLES_DELETED, &deleted, d);
 }
 
+/* Only the leader's segments must be replaced, so only it can tell that the bucket is of no use. */
+static int64_t bucket_end_of(const struct meta_partition *p, int32_t id,
+                             const struct rpc_replica_disk *report)
+{
+    if (id == p->leader) return report->bucket_end;
+    return p->tier != NULL && !p->tier->is_copy ? p->tier->end : 0;
+}
+
 static void commit_holes(struct partition_change *c, int32_t id,
                          const struct rpc_replica_disk *report, struct decision *d)
 {
@@ -75,7 +83,7 @@ static void commit_holes(struct partition_change *c, int32_t id,
         if (id_set_has(&p->isr, id)) note_deleted_holes(c, report->start, d);
         set_holes(c, id, &report->holes, d);
     }
-    give_up_common_holes(c, report->bucket_end, d);
+    give_up_common_holes(c, bucket_end_of(p, id, report), d);
 
     /* The last complete log stays eligible: no other one is known to have the remaining records. */
     struct holes lacking = meta_holes_not_lost(p, &report->holes);

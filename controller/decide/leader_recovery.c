@@ -281,16 +281,16 @@ static void give_up_holes(struct partition_change *c, const struct log_end *chos
 }
 
 /* Returns the lost offsets that no replica states, and that the chosen log may have. Replicas
- * forget the holes that are given up below level 8. */
+ * forget the holes that are given up below level 8, and a loss does not show its level. */
 static struct holes unstated_holes(const struct partition_change *c, const struct reports *r)
 {
     const struct meta_partition *p = r->state;
-    bool is_copy = p->copy_end > 0, is_enabled = meta_holes_are_enabled(c->image);
+    bool is_copy = p->copy_end > 0;
     struct holes lost = {0};
     for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
         const struct known_loss *x = &p->losses->items[i];
-        bool has_holes = x->cause == LOSS_HOLE || (x->cause == LOSS_MISSING && !is_enabled);
-        if (has_holes && x->end_offset != LOSS_END_UNKNOWN && (is_copy || !is_enabled))
+        bool has_holes = x->cause == LOSS_HOLE || x->cause == LOSS_MISSING;
+        if (has_holes && x->end_offset != LOSS_END_UNKNOWN)
             holes_add(&lost, x->from_offset, x->end_offset);
     }
     /* A replica has the same gaps as the others, unless it has missed a fork below them. */

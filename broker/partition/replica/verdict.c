@@ -181,11 +181,12 @@ static bool is_ahead_of_leader(const struct log_facts *f)
 }
 
 /* A repair fetches below the log end, so the leader has not compared the logs. Its deletions do not
- * end that repair, because they reach only up to the common end. */
+ * end that repair, because they reach only up to the common end. A fetch at the log start has no
+ * epoch, so a leader that ends below it reports no divergence either. */
 static bool has_nothing_to_repair_from(const struct log_facts *f)
 {
     if (!f->log.is_in_repair || !is_ineligible(f) || doubt_of(f) == NULL) return false;
-    return common_end(f) < f->answer.log_start;
+    return common_end(f) < f->answer.log_start || common_end(f) < f->log.start;
 }
 
 static bool has_unrepaired_log_to_choose(const struct log_facts *f)

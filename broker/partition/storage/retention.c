@@ -190,13 +190,16 @@ static bool has_local_retention(const struct partition *p)
 int64_t retention_replaceable_end(const struct partition *p)
 {
     if (!partition_is_tiered(p) || !p->config.tier.is_enabled || p->config.is_compacted) return 0;
-    if (contradicts_bucket(p)) return 0;
 
     const struct tier_removal *r = &p->tier.removal;
     int64_t end = p->tier.committed->end;
+    /* Such a log is reset before it leads. */
+    if (contradicts_bucket(p)) return partition_leads(p) ? 0 : end;
+    /* The leader uploads the rest of the segment that has the tier end. */
+    if (!r->has_missing && !p->config.tier.is_copy_disabled) return end;
+
     if (r->has_missing) end = lower(end, r->missing_from);
-    if (end <= journal_start(p->journal)) return 0;
-    if (end >= journal_assigned(p->journal)) return end;
+    if (end <= journal_start(p->journal) || end >= journal_assigned(p->journal)) return end;
     return journal_segment_at(p->journal, end).base;
 }
 
@@ -298,12 +301,12 @@ static void apply_local(struct partition *p)
     if (corruption != NULL && corruption->offset < retention.limit) {
         if (corruption->offset >= retention.expired_below)
             retention.expired_below = corruption->offset + 1;
-        /* The segment must end before the bucket can have all of it. */
-        if (corruption->offset >= journal_active_base(p->journal)) journal_maybe_roll(p->journal);
     }
     bool is_urgent = retention.expired_below > 0;
     int64_t hole_end = replaced_hole_end(p);
     if (hole_end > retention.expired_below) retention.expired_below = hole_end;
+    /* The segment must end before the bucket can have all of it. */
+    if (retention.expired_below > journal_active_base(p->journal)) journal_maybe_roll(p->journal);
     int64_t start = journal_apply_retention(p->journal, &retention);
     retention.limit = verified_limit(p, start, is_urgent);
     if (retention.limit < start) start = journal_apply_retention(p->journal, &retention);

@@ -243,6 +243,48 @@ Test(holes, a_replica_keeps_its_records_while_the_leader_has_them_only_corrupt)
     cr_expect_null(state()->losses);
 }
 
+/* Broker 1 starts at its hole, so its fetch has no epoch. Broker 2 is elected with five records. */
+static void elect_log_that_ends_below_a_hole(uint32_t new_records)
+{
+    open_with(2, 5);
+    stop(2);
+    upload_rig_fill(&rig, 0, RECORDS - 5);
+    stop(1);
+    cr_assert_eq(
+        sim_disk_flip(broker(1)->node, files_segment(REPLICA_DIR, 10, ".log").text, 200, 1), 0);
+    expect(command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"), 0, "lost: offset 10");
+    cluster_start(broker(1));
+    cluster_rig_run_ms(&rig, 15000);
+    run("partitions recover data-0 --yes");
+    const struct partition *p = cluster_replica(broker(1), rig.topic_id, 0);
+    WAIT(partition_leads(p));
+    expect(command_run(&rig.cluster, "configs set topic data retention.bytes=%llu",
+                       (unsigned long long)journal_bytes_from(p->journal, 10)),
+           0, "");
+    WAIT(journal_start(p->journal) == 10);
+    run("configs set topic data retention.bytes=-1");
+    stop(1);
+    cluster_start(broker(2));
+    cluster_rig_run_ms(&rig, 15000);
+    run("partitions recover data-0 --yes");
+    WAIT(state()->leader == 2);
+    cluster_rig_run_ms(&rig, 1000);
+    rig.leader = 1;
+    upload_rig_fill(&rig, 0, new_records);
+    cluster_start(broker(1));
+    expect_records(5 + (int32_t)new_records);
+}
+
+Test(holes, a_log_that_starts_at_a_hole_follows_a_leader_that_ends_below_it)
+{
+    elect_log_that_ends_below_a_hole(0);
+}
+
+Test(holes, a_log_that_starts_at_a_hole_gets_the_new_records_below_it)
+{
+    elect_log_that_ends_below_a_hole(20);
+}
+
 /* ---- Holes that are known losses ---- */
 
 static void repair_both(void)
@@ -476,6 +518,51 @@ Test(holes, the_bucket_replaces_the_hole_of_an_only_replica)
 Test(holes, the_bucket_replaces_a_hole_of_all_replicas)
 {
     expect_hole_from_bucket(2);
+}
+
+/* All replicas lack offset 1. The bucket ends at 5, within their only segment. */
+static void repair_partly_uploaded_segment(int32_t broker_count, const char *settings)
+{
+    open_with((uint32_t)broker_count, 5);
+    upload_rig_set(&rig, "remote.storage.enable=true remote.upload.interval.ms=100");
+    WAIT(state()->tier != NULL && state()->tier->end == 5);
+    upload_rig_set(&rig, "remote.upload.interval.ms=-1");
+    upload_rig_set(&rig, settings);
+    upload_rig_fill(&rig, 0, 3);
+    for (int32_t id = broker_count; id >= 1; id--) {
+        stop(id);
+        struct sim_node *node = broker(id)->node;
+        cr_assert_eq(sim_disk_flip(node, files_segment(REPLICA_DIR, 0, ".log").text, 700, 1), 0);
+        expect(command_run_on(broker(id), "log repair " REPLICA_DIR " --yes"), 0, "lost: offset 1");
+    }
+    cr_assert_eq(state()->tier->end, 5);
+    for (int32_t id = 1; id <= broker_count; id++) cluster_start(broker(id));
+    WAIT(state()->holes != NULL);
+    WAIT(state()->losses != NULL || (state()->holes == NULL && is_settled()));
+}
+
+static void expect_segment_from_bucket(int32_t broker_count, const char *settings)
+{
+    repair_partly_uploaded_segment(broker_count, settings);
+    cr_assert_null(state()->losses);
+    cr_expect(partition_is_remote(cluster_replica(broker(state()->leader), rig.topic_id, 0), 1));
+    cr_expect_eq(upload_rig_committed(&rig, 0).record_count, 8);
+}
+
+Test(holes, the_bucket_replaces_a_hole_in_a_partly_uploaded_segment)
+{
+    expect_segment_from_bucket(2, "remote.copy.lag.ms=0");
+}
+
+Test(holes, a_copy_lag_does_not_delay_the_segment_of_a_hole)
+{
+    expect_segment_from_bucket(1, "remote.copy.lag.ms=3600000 remote.copy.lag.bytes=1000000");
+}
+
+Test(holes, a_hole_is_lost_if_the_rest_of_its_segment_cannot_be_uploaded)
+{
+    repair_partly_uploaded_segment(2, "remote.log.copy.disable=true");
+    cr_expect_eq(known_losses_state(state()->losses), LOSS_STATE_CERTAIN);
 }
 
 Test(holes, a_hole_is_lost_if_the_bucket_lacks_its_objects)

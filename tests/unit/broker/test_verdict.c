@@ -269,6 +269,20 @@ Test(verdict, a_log_in_repair_starts_again_if_its_leader_starts_above_their_comm
     EXPECT_WAIT(OUT_OF_RANGE, -1);
 }
 
+Test(verdict, a_log_in_repair_starts_again_if_it_starts_above_the_common_end)
+{
+    given(LOG_EVENT_OUT_OF_RANGE);
+    facts.log.is_in_repair = true;
+    facts.log.fetch_offset = 10;
+    after_unclean_election();
+    state.history.fork_offset = 10;
+    EXPECT_WAIT(OUT_OF_RANGE, -1);
+    state.history.fork_offset = 9;
+    EXPECT(SET_ASIDE, NO_COMMON_RECORD, 0, NONE, 0);
+    facts.log.is_disk_full = true;
+    EXPECT(START_AGAIN, NO_COMMON_RECORD, 5, NONE, 0);
+}
+
 Test(verdict, a_tiered_log_is_in_doubt_after_any_fork)
 {
     struct meta_tier tier = {.is_copy = true};

@@ -1,6 +1,7 @@
 /* Replicas that lack offsets: the sets, the elections and the moves. */
 #include <criterion/criterion.h>
 
+#include "common/base/zeroed.h"
 #include "controller/decide/disks.h"
 #include "controller/decide/leader_recovery.h"
 #include "controller/decide/topics/reassign.h"
@@ -51,16 +52,19 @@ static const struct meta_topic *topic(struct fixture *f)
     return meta_topic_by_name(&f->image, slice_of_text("t"));
 }
 
-static struct fixture *open_with(int32_t brokers, const char *replicas, int32_t level)
+static void set_level(struct fixture *f, int32_t level)
 {
-    struct fixture *f = fixture_with(brokers, replicas);
-    fixture_config(f, CONFIG_RESOURCE_TOPIC, "t", "min.insync.replicas", "1");
-    if (level <= meta_feature_level(&f->image, META_FEATURE_METADATA)) return f;
-
     struct meta_record *r = decision_add(&f->d, META_FEATURE);
     r->feature.name = slice_of_text(META_FEATURE_METADATA);
     r->feature.level = (int16_t)level;
     (void)fixture_commit(f);
+}
+
+static struct fixture *open_with(int32_t brokers, const char *replicas, int32_t level)
+{
+    struct fixture *f = fixture_with(brokers, replicas);
+    fixture_config(f, CONFIG_RESOURCE_TOPIC, "t", "min.insync.replicas", "1");
+    if (level != meta_feature_level(&f->image, META_FEATURE_METADATA)) set_level(f, level);
     return f;
 }
 
@@ -226,5 +230,73 @@ Test(holes, a_lost_hole_counts_again_if_a_log_from_before_the_loss_is_elected)
     cr_expect(P->leader == 2 && meta_holes_are_worse(P, 1, 2));
     cr_expect_eq(meta_holes_entry(P, META_HOLES_LOST)->count, 0);
     log_ends_close(&ends);
+    fixture_close(f);
+}
+
+/* Broker 1 is elected below level 8, and forgets its holes. After the upgrade, broker 2 is elected
+ * with a log that has the first of them. */
+static void expect_refill_after_upgrade(int64_t later_count)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY - 1);
+    fixture_fence(f, 2);
+    struct rpc_replica_disk disk = {
+        .topic_id = topic(f)->id, .successor = META_NOBODY, .disk = RPC_DISK_LOST};
+    struct rpc_msg m = {.kind = RPC_DISKS, .disks = {.id = 1, .count = 1, .replicas = &disk}};
+    decide_disks(&f->image, &m, &f->d);
+    (void)fixture_commit(f);
+    state(f, 1, 0, 0);
+
+    struct log_ends ends = {0};
+    struct rpc_log_end report = {.topic_id = topic(f)->id, .end = 99, .high_watermark = 99};
+    for (int64_t i = 1; i <= 2; i++) holes_add(&report.holes, i * 10, i * 10 + 5);
+    log_ends_put(&ends, &f->image, 1, &report, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+    set_level(f, META_LEVEL_HISTORY);
+    struct known_losses *losses = P->losses;
+    losses->items[0].is_accepted = true; /* That of the election, which has no end. */
+    for (int64_t at = 50; at < 50 + later_count; at++)
+        known_losses_add(losses, (struct known_loss){at, at + 1, 0, 1, LOSS_HOLE, false, false});
+    cr_assert(later_count == 0 || losses->items[0].cause == LOSS_MISSING);
+
+    fixture_fence(f, 1);
+    fixture_unfence(f, 2);
+    report = (struct rpc_log_end){.topic_id = topic(f)->id, .end = 18, .high_watermark = 18};
+    log_ends_put(&ends, &f->image, 2, &report, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+    cr_expect_eq(P->history.cause, HISTORY_REFILL);
+    cr_expect_leq(P->history.fork_offset, 10);
+    log_ends_close(&ends);
+    fixture_close(f);
+}
+
+Test(holes, an_old_log_refills_a_hole_that_was_given_up_before_the_upgrade)
+{
+    expect_refill_after_upgrade(0);
+}
+
+Test(holes, an_old_log_refills_a_hole_whose_loss_is_merged)
+{
+    expect_refill_after_upgrade(KNOWN_LOSSES_MAX - 1);
+}
+
+Test(holes, only_the_leader_decides_that_the_bucket_cannot_replace_a_hole)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
+    for (int i = 0; i < 2; i++) state(f, 2, 10, 20);
+    struct meta_partition *p = &topic(f)->partitions[0];
+    p->tier = zeroed(sizeof *p->tier);
+    p->tier->end = 30;
+    struct rpc_replica_disk disk = {.topic_id = topic(f)->id,
+                                    .successor = META_NOBODY,
+                                    .is_open = true,
+                                    .holes = {1, {{10, 20}}},
+                                    .bucket_end = 30};
+    struct rpc_msg m = {.kind = RPC_DISKS, .disks = {.id = 1, .count = 1, .replicas = &disk}};
+    decide_disks(&f->image, &m, &f->d);
+    (void)fixture_commit(f);
+    state(f, 2, 10, 20);
+    cr_assert_null(P->losses);
+    for (int i = 0; i < 2; i++) state(f, 1, 10, 20);
+    cr_expect(P->leader == 1 && P->losses != NULL);
     fixture_close(f);
 }
