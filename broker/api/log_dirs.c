@@ -125,6 +125,7 @@ static struct describe_log_dirs_response_copy describe_copy(const struct shard *
         .log_end = l->end_offset,
         .size_bytes = l->size_bytes,
         .expires_in_ms = -1,
+        .trimmed_end = rules_trimmed_end(&s->image, e),
         .is_behind_bucket =
             p != NULL && meta_bucket_is_later(p->tier, (int32_t)l->last_epoch, l->end_offset)};
 }
@@ -155,6 +156,7 @@ static bool describe_entry(struct shard *s, const struct quarantine_entry *e,
         .log_end = c.log_end,
         .trimmable_end = shared.trimmable_end,
         .shared_end = shared.end,
+        .trimmed_end = c.trimmed_end,
         .file_count = (int32_t)l->file_count,
         .size_bytes = c.size_bytes,
         .created_ms = l->created_ms,

@@ -146,6 +146,34 @@ struct shared_records rules_shared_records(const struct quarantine_entry *e,
     return shared;
 }
 
+/* An earlier release has removed the topic ID together with the segments. */
+static const struct meta_topic *topic_of(const struct meta_image *image, const struct label *l)
+{
+    return uuid_is_zero(l->topic_id) ? meta_topic_by_name(image, slice_of_text(l->topic))
+                                     : meta_topic_by_id(image, l->topic_id);
+}
+
+int64_t rules_trimmed_end(const struct meta_image *image, const struct quarantine_entry *e)
+{
+    const struct label *l = &e->label;
+    const struct meta_topic *t = topic_of(image, l);
+    if (t == NULL || l->partition >= t->partition_count) return 0;
+
+    const struct meta_partition *p = &t->partitions[l->partition];
+    const struct shared_records shared = rules_shared_records(e, p);
+    int64_t end = p->trim;
+    if (shared.end > shared.trimmable_end && p->earlier_trim.offset > end)
+        end = p->earlier_trim.offset;
+    if (shared.end < end) end = shared.end;
+    if (!l->is_corrupt && l->end_offset < end) end = l->end_offset;
+
+    /* A restore keeps the trim that the epochs prove, whether or not they have been read. */
+    int64_t proven = shared.trimmable_end;
+    if (shared.end == INT64_MAX && !uuid_is_zero(l->topic_id))
+        proven = highest_of(e, p, trim_of_epoch);
+    return end > proven && end > l->first_offset ? end : 0;
+}
+
 static void review(const struct rules *r, struct quarantine_entry *e)
 {
     struct label *l = &e->label;
@@ -157,10 +185,8 @@ static void review(const struct rules *r, struct quarantine_entry *e)
     e->needs_epochs = false;
     e->removal = l->size_bytes == 0 ? "it has no records" : NULL;
 
-    /* An earlier release has removed the topic ID together with the segments. */
     bool has_id = !uuid_is_zero(l->topic_id);
-    const struct meta_topic *t = has_id ? meta_topic_by_id(r->image, l->topic_id)
-                                        : meta_topic_by_name(r->image, slice_of_text(l->topic));
+    const struct meta_topic *t = topic_of(r->image, l);
     if (t == NULL && has_id && meta_deleted_find(r->image, l->topic_id) != NULL) return;
     if (t == NULL && has_id && is_deleted(r, l)) {
         e->removal = "its topic is deleted";

@@ -53,6 +53,10 @@ struct shared_records {
 struct shared_records rules_shared_records(const struct quarantine_entry *e,
                                            const struct meta_partition *p);
 
+/* Returns the offset below which the entry may have trimmed records, although nothing proves it.
+ * No trim erases those, and a restore would serve them. 0: it has none. */
+int64_t rules_trimmed_end(const struct meta_image *image, const struct quarantine_entry *e);
+
 /* Returns whether the label should be written now. */
 bool rules_want_store(const struct quarantine_entry *e);
 

@@ -377,6 +377,9 @@ static void check_quarantine(struct report *r, struct set_aside_array copies)
                            "their committed records: %d (see `jackdaw quarantine list`)",
                            expiring_count));
     EACH (c, copies) {
+        if (!c->is_last_copy && c->trimmed_end > 0)
+            report_note(r, say(r, "%s: %s", say_partition_object(r, c->topic, c->partition),
+                               set_aside_text(&r->pool, c)));
         if (!c->is_last_copy) continue;
         report_finding(r, DOCTOR_SET_ASIDE, say_partition_object(r, c->topic, c->partition),
                        say(r, "it may lack records: %s", set_aside_text(&r->pool, c)),

@@ -30,6 +30,7 @@ static struct set_aside of_entry(struct pool *pool,
                               .end = e->log_end,
                               .trimmable_end = e->trimmable_end,
                               .shared_end = e->shared_end,
+                              .trimmed_end = e->trimmed_end,
                               .file_count = e->file_count,
                               .size_bytes = e->size_bytes,
                               .created_ms = e->created_ms,
@@ -51,6 +52,7 @@ static struct set_aside of_copy(struct pool *pool, const struct describe_log_dir
                               .epoch = c->last_epoch,
                               .start = c->log_start,
                               .end = c->log_end,
+                              .trimmed_end = c->trimmed_end,
                               .size_bytes = c->size_bytes,
                               .expires_in_ms = c->expires_in_ms,
                               .is_last_copy = true,
@@ -93,16 +95,17 @@ const char *set_aside_text(struct pool *pool, const struct set_aside *copy)
     long long start = copy->start, last = copy->end > 0 ? copy->end - 1 : 0;
     const char *offsets = last >= start ? pool_format(pool, "offsets %lld to %lld", start, last)
                                         : pool_format(pool, "corrupt data from offset %lld", start);
+    const char *trimmed = copy->trimmed_end > 0 ? " and may have trimmed records" : "";
     if (copy->entry.size == 0)
-        return pool_format(pool, "broker %d keeps %s in %s", copy->broker, offsets,
-                           pool_word(pool, copy->path));
+        return pool_format(pool, "broker %d keeps %s in %s%s", copy->broker, offsets,
+                           pool_word(pool, copy->path), trimmed);
 
     const char *fate = "which may be the last copy";
     if (!copy->is_last_copy && copy->expires_in_ms < 0) fate = "which does not expire at present";
     if (!copy->is_last_copy && copy->expires_in_ms >= 0)
         fate = pool_format(pool, "which expires in %s", set_aside_span(pool, copy->expires_in_ms));
-    return pool_format(pool, "broker %d has %s in quarantine entry %s, %s", copy->broker, offsets,
-                       pool_word(pool, copy->entry), fate);
+    return pool_format(pool, "broker %d has %s in quarantine entry %s, %s%s", copy->broker, offsets,
+                       pool_word(pool, copy->entry), fate, trimmed);
 }
 
 const char *set_aside_advice(struct pool *pool, const struct set_aside *copy)

@@ -28,6 +28,7 @@
     F(T, I64,  end,              0, ANY, 0)  \
     F(T, I64,  trimmable_end,    0, ANY, 0)  \
     F(T, I64,  shared_end,       0, ANY, 0)  \
+    F(T, I64,  trimmed_end,      0, ANY, 0)  \
     F(T, I32,  file_count,       0, ANY, 0)  \
     F(T, I64,  size_bytes,       0, ANY, 0)  \
     F(T, I64,  created_ms,       0, ANY, 0)  \

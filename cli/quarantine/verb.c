@@ -123,10 +123,11 @@ static void print_table(struct pool *pool, struct set_aside_array all)
            width, "PARTITION");
     for (int32_t i = 0; i < all.count; i++) {
         const struct set_aside *e = &all.items[i];
-        table_row("", "%-13s %-*s  %-16s %-11lld %-8s %-10s %-8s %s", pool_text(pool, e->entry),
+        table_row("", "%-13s %-*s  %-16s %-11lld %-8s %-10s %-8s %s%s", pool_text(pool, e->entry),
                   width, names[i], offsets_text(pool, e), (long long)e->size_bytes,
                   set_aside_span(pool, e->age_ms), e->is_last_copy ? "maybe" : "no",
-                  expiry_text(pool, e), pool_text(pool, e->reason));
+                  expiry_text(pool, e), pool_text(pool, e->reason),
+                  e->trimmed_end > 0 ? "; it may have trimmed records" : "");
     }
 }
 
@@ -177,6 +178,9 @@ static int show(struct call *c)
     table_printf("created:    %s\nage:        %s\nlast copy:  %s\nexpires:    %s\n",
                  time_to_text(e->created_ms, created), set_aside_span(pool, e->age_ms),
                  e->is_last_copy ? "maybe, of committed records" : "no", expiry_text(pool, e));
+    if (e->trimmed_end > 0)
+        printf("trimmed:    it may have trimmed records below offset %lld\n",
+               (long long)e->trimmed_end);
     table_printf("broker:     %d\npath:       %.*s\n", e->broker, SLICE_TEXT(e->path));
     if (e->is_last_copy) table_printf("%s\n", set_aside_advice(pool, e));
     return EXIT_OK;
@@ -314,6 +318,8 @@ int verb_quarantine(int argc, char **argv)
         OPT_TEXT("plan", 0, &c.recover.plan, "PLAN",
                  "restore: fail if the state has changed since this plan was shown",
                  .of = "restore"),
+        OPT_FLAG("with-trimmed", 0, &c.recover.with_trimmed,
+                 "restore: allow trimmed records to return", .of = "restore"),
         OPT_DURATION("timeout", 0, &c.timeout_ms, 1000, 1000, 1000000000,
                      "timeout of each request (default: 30s)", .of = EVERY),
         OPT_FLAG("json", 0, &c.json, "print JSON, as export always does", .of = EVERY),

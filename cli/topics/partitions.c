@@ -357,6 +357,8 @@ int verb_partitions(int argc, char **argv)
                  .of = "recover accept-loss", .harmless = "moves"),
         OPT_TEXT("copy", 0, &c.recover.copy, "COPY",
                  "recover: restore this copy of the plan, or none", .of = "recover"),
+        OPT_FLAG("with-trimmed", 0, &c.recover.with_trimmed,
+                 "recover: allow trimmed records of --copy to return", .of = "recover"),
         OPT_FLAG("json", 0, &c.json, "moves, plan, recover, accept-loss: print JSON",
                  .of = "moves plan recover accept-loss", .harmless = EVERY),
     };

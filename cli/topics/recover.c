@@ -421,8 +421,26 @@ static int carry_out(struct admin *admin, const struct selection *s)
         if (recover_copy_use(admin, r) != EXIT_OK) status = EXIT_FAILED;
     }
     if (is_any) return status;
-    return fail("nothing was changed: no copy is known to end above its leader's log; to use one "
-                "anyway, add --copy");
+
+    bool has_trimmed = false;
+    for (struct recovery *r = s->items; r < s->items + s->count; r++) {
+        for (size_t i = 0; i < r->copies.count; i++)
+            has_trimmed |= r->copies.items[i].found.trimmed_end > 0;
+    }
+    return fail("nothing was changed: no copy is known to end above its leader's log%s; to use one "
+                "anyway, add --copy",
+                has_trimmed ? " and to have no trimmed records" : "");
+}
+
+/* Only --copy chooses such a copy, and only for one partition. */
+static int refuse_trimmed(const struct recovery *r)
+{
+    (void)fflush(stdout);
+    return fail("%s-%d: copy %s may have trimmed records below offset %lld, and consumers would "
+                "read them again. To allow that, add --with-trimmed. To delete them afterwards, "
+                "run `jackdaw topics trim` again",
+                r->partition->topic->name, r->partition->number, r->chosen->id,
+                (long long)r->chosen->found.trimmed_end);
 }
 
 /* Prints the plan, and carries it out if the operator has confirmed it. */
@@ -445,6 +463,9 @@ static int execute(const struct recover_options *o, struct admin *admin, const s
         return fail("plan %s is out of date: review the current plan, then use --plan %s", o->plan,
                     plan);
     }
+    if (has_copy && !o->with_trimmed && s->items->chosen != NULL &&
+        s->items->chosen->found.trimmed_end > 0)
+        return refuse_trimmed(s->items);
     if (o->yes) return carry_out(admin, s);
     if ((is_any || has_copy) && !o->json) {
         printf("plan %s: run again with --yes --plan %s to elect the %s\n", plan, plan,

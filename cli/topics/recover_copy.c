@@ -60,8 +60,8 @@ static const struct recovery_copy *find_longest(const struct recovery *r)
     const struct recovery_copy *best = NULL;
     for (size_t i = 0; i < r->copies.count; i++) {
         const struct recovery_copy *copy = &r->copies.items[i];
-        if (copy->found.is_behind_bucket || (longest != NULL && copy->log.end <= longest->end))
-            continue;
+        if (copy->found.is_behind_bucket || copy->found.trimmed_end > 0) continue;
+        if (longest != NULL && copy->log.end <= longest->end) continue;
         best = copy;
         longest = &copy->log;
     }
@@ -143,7 +143,8 @@ void recover_copy_print(struct pool *pool, const struct recovery *r)
         } else if (copy == r->chosen) {
             printf("    broker %d would take it back and be elected\n", copy->log.broker);
         } else {
-            printf("    it would not be used; to choose it, add --copy %s\n", copy->id);
+            printf("    it would not be used; to choose it, add --copy %s%s\n", copy->id,
+                   copy->found.trimmed_end > 0 ? " --with-trimmed" : "");
         }
     }
 }

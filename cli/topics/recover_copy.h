@@ -49,7 +49,8 @@ const char *recover_copy_id(struct pool *pool, const struct set_aside *copy);
 /* Returns whether --copy names it: by the ID of its entry, or as BROKER:EPOCH:END. */
 bool recover_copy_has_name(const struct set_aside *copy, const char *name);
 
-/* Sets `chosen`: the copy with this ID, or with NULL the longest one, if it ends above `log`. */
+/* Sets `chosen`: the copy with this ID, or with NULL the longest one, if it ends above `log`.
+ * A copy that may have trimmed records is chosen only by its ID. */
 void recover_copy_choose(struct recovery *r, const char *id);
 
 /* Prints each copy, and what the chosen one gains and risks. */

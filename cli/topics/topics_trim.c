@@ -366,10 +366,11 @@ static void warn_if_uncommitted(const struct trim *t)
          "leader. To prevent that, run `jackdaw features upgrade`, and then this command again");
 }
 
-/* The entries of the quarantines that have offsets below the new start offsets. */
+/* The quarantine entries of the trimmed partitions. */
 struct remains {
     struct set_aside_array trimmed; /* They may have trimmed records. */
     struct set_aside_array others;  /* Their records are of another history. */
+    struct set_aside_array later;   /* They begin at or above the requested offset. */
     struct i32_array unchecked;     /* Brokers that may have further entries. */
     bool is_pending;                /* A broker can still trim one of `trimmed`. */
 };
@@ -382,8 +383,11 @@ static void add_remains(const struct trim *t, const struct set_aside *e, struct 
 
     size_t at = metadata_index(t->m, p);
     const struct cut *cut = &t->cuts[at];
-    if (!t->logs[at].is_wanted || cut->new_start < 0 || e->start >= cut->before) return;
-
+    if (!t->logs[at].is_wanted || cut->new_start < 0) return;
+    if (e->start >= cut->before) {
+        *POOL_ADD(&t->m->pool, r->later) = *e;
+        return;
+    }
     r->is_pending |= e->start < e->shared_end && e->start < e->trimmable_end;
     if (e->start < e->shared_end)
         *POOL_ADD(&t->m->pool, r->trimmed) = *e;
@@ -413,7 +417,7 @@ static void print_entry(const struct set_aside *e, const char *kind, const char 
 }
 
 /* Waits for the brokers to trim their entries. Returns false if one may keep trimmed records. A
- * broker that does not answer is no failure, because it finds a committed trim in the metadata. */
+ * broker that does not answer is no failure, because no recovery uses such an entry by itself. */
 static bool check_quarantines(const struct trim *t)
 {
     if (t->command->o->dry_run || t->admin->cause != NULL || admin_is_foreign(t->admin))
@@ -430,9 +434,12 @@ static bool check_quarantines(const struct trim *t)
     admin_close(&quick);
 
     for (int32_t i = 0; i < r.unchecked.count && is_committed; i++)
-        fail("note: broker %d has not listed its quarantine. The trim is committed, so a broker or "
-             "a disk that is down applies it when it returns",
+        fail("note: broker %d has not listed all its quarantine entries, and they may keep trimmed "
+             "records. A broker or a disk that is down trims its replicas when it returns. Then "
+             "see `jackdaw quarantine list`",
              r.unchecked.items[i]);
+    for (int32_t i = 0; i < r.later.count; i++)
+        print_entry(&r.later.items[i], "note: ", "which stay: the trim ends before them");
     for (int32_t i = 0; i < r.others.count; i++)
         print_entry(&r.others.items[i], "note: ", "which stay: they are of another history");
     for (int32_t i = 0; i < r.trimmed.count; i++)

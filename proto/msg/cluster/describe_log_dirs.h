@@ -12,6 +12,7 @@
  * records, so the log cannot be taken back. `is_quarantine_stale`: entries may be missing.
  * `trimmable_end`: a trim cannot erase the entry's records from this offset on.
  * `shared_end`: from this offset on, the entry surely has none of the partition's records.
+ * `trimmed_end`: it may have trimmed records below this offset, which a restore would serve; 0: no.
  * `copies`: the whole logs that a recovery should consider. Those with `is_entry` repeat an entry,
  * for the command of an earlier release.
  * `leaving_count`: the broker's former replicas that are closing, or wait for their successors. */
@@ -39,7 +40,8 @@
     F(T, I64, size_bytes,    0, ANY, 0)                   \
     F(T, I64, expires_in_ms, 0, ANY, 0)                   \
     F(T, BOOL, is_behind_bucket, 4, ANY, 0, TAG(0))       \
-    F(T, BOOL, is_entry,         4, ANY, 0, TAG(1))
+    F(T, BOOL, is_entry,         4, ANY, 0, TAG(1))       \
+    F(T, I64,  trimmed_end,      4, ANY, 0, TAG(2))
 
 #define DESCRIBE_LOG_DIRS_RESPONSE_ENTRY(T, F, A, P, S, N) \
     F(T, STR,  id,               0, ANY, 0)                \
@@ -54,6 +56,7 @@
     F(T, I64,  log_end,          0, ANY, 0)                \
     F(T, I64,  trimmable_end,    0, ANY, 0)                \
     F(T, I64,  shared_end,       0, ANY, 0)                \
+    F(T, I64,  trimmed_end,      0, ANY, 0)                \
     F(T, I32,  file_count,       0, ANY, 0)                \
     F(T, I64,  size_bytes,       0, ANY, 0)                \
     F(T, I64,  created_ms,       0, ANY, 0)                \
