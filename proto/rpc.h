@@ -148,7 +148,7 @@ struct rpc_replica_disk {
     int32_t partition;
     enum rpc_disk disk;
     int32_t successor; /* The new leader, if this leader's disk is full. META_NOBODY: none. */
-    bool is_corrupt;   /* RPC_DISK_LOST is due to a corrupt batch. Only for the cause. */
+    bool is_corrupt;   /* RPC_DISK_LOST is due to corruption. If not open, it is unchanged. */
     bool is_open;      /* Its log is open, so its holes are known. */
     struct holes holes;
     int64_t start;      /* Of the local log, if it is open. */

@@ -18,6 +18,7 @@
 #include "common/base/check.h"
 #include "common/log_bursts.h"
 #include "proto/config/topic_configs.h"
+#include "proto/meta/meta_holes.h"
 
 #define REPEAT_MS 1000
 #define REFUSES_MS 5000 /* Clients retry sooner than that. */
@@ -290,14 +291,17 @@ static bool needs_report(const struct shard *s, const struct partition *p,
                                      .partition = p->key.partition,
                                      .disk = replica_health(s, p, state),
                                      .successor = better_leader(s, p, state),
-                                     .is_corrupt = corruption_must_report(p),
                                      .is_open = p->state == PARTITION_READY,
                                      .holes = holes_statement(p).holes};
+    out->is_corrupt = out->is_open ? corruption_must_report(p) : loss_is_only_corrupt(p);
     if (out->is_open) out->start = journal_start(p->journal);
     if (out->is_open && out->holes.count > 0) out->bucket_end = retention_replaceable_end(p);
     if (out->successor != META_NOBODY || holes_need_report(p, state, out->bucket_end)) return true;
     /* A replica that was reported as slow is offline already, but may still be eligible. */
-    if (out->disk == RPC_DISK_LOST && id_set_has(&state->elr, s->options->id)) return true;
+    bool stays = out->is_corrupt && !out->is_open && meta_holes_are_enabled(&s->image) &&
+                 state->isr.count + state->elr.count == 1;
+    if (out->disk == RPC_DISK_LOST && id_set_has(&state->elr, s->options->id) && !stays)
+        return true;
     return (out->disk != RPC_DISK_HEALTHY) != id_set_has(&state->offline, s->options->id);
 }
 

@@ -91,6 +91,14 @@ static void commit_holes(struct partition_change *c, int32_t id,
         partition_remove_from_isr(c, id, p->isr.count + p->elr.count == 1);
 }
 
+/* The last complete log stays eligible while it waits for a repair, as it does afterwards. Its
+ * broker then reports what it lacks. Below level 8, the metadata could not hold that. */
+static bool awaits_repair(const struct partition_change *c, const struct rpc_replica_disk *report)
+{
+    return report->is_corrupt && !report->is_open && meta_holes_are_enabled(c->image) &&
+           c->to.isr.count + c->to.elr.count == 1;
+}
+
 static void set_health(struct partition_change *c, int32_t id,
                        const struct rpc_replica_disk *report)
 {
@@ -100,7 +108,7 @@ static void set_health(struct partition_change *c, int32_t id,
         return;
     }
     (void)id_set_add(&c->to.offline, id);
-    partition_remove_from_isr(c, id, report->disk != RPC_DISK_LOST);
+    partition_remove_from_isr(c, id, report->disk != RPC_DISK_LOST || awaits_repair(c, report));
 }
 
 static void decide_one(const struct meta_image *image, int32_t id,

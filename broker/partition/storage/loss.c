@@ -160,6 +160,13 @@ bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE])
     return true;
 }
 
+bool loss_is_only_corrupt(const struct partition *p)
+{
+    if (p->state != PARTITION_FAILED || p->failure != FAILURE_CORRUPT) return false;
+    return p->checkpoint.stored.closed.end > 0 && p->loss.stage == LOSS_NONE &&
+           !p->host->dirs[p->dir].is_offline;
+}
+
 bool loss_is_unreported(const struct partition *p)
 {
     return p->loss.stage == LOSS_DETECTED && is_counted_on(p);

@@ -53,6 +53,10 @@ struct closed_log loss_closed_log(const struct partition *p);
  * end; `why` describes the loss. */
 bool loss_check_log(struct partition *p, char why[DIR_WHY_SIZE]);
 
+/* Returns whether a closed log could not be opened because it is corrupt. It is unchanged and keeps
+ * its statement, so the start after a repair still notices all that it lacks. */
+bool loss_is_only_corrupt(const struct partition *p);
+
 /* Returns whether the metadata still count on the lost records. */
 bool loss_is_unreported(const struct partition *p);
 

@@ -120,6 +120,33 @@ Test(holes, only_the_offsets_that_all_replicas_lack_are_lost_and_only_once)
     fixture_close(f);
 }
 
+static void fail_to_open(struct fixture *f, int32_t broker, bool is_corrupt)
+{
+    struct rpc_replica_disk report = {.topic_id = topic(f)->id,
+                                      .disk = RPC_DISK_LOST,
+                                      .successor = META_NOBODY,
+                                      .is_corrupt = is_corrupt};
+    struct rpc_msg m = {.kind = RPC_DISKS,
+                        .disks = {.id = broker, .count = 1, .replicas = &report}};
+    decide_disks(&f->image, &m, &f->d);
+    (void)fixture_commit(f);
+}
+
+Test(holes, only_the_last_complete_log_stays_eligible_while_it_waits_for_a_repair)
+{
+    for (int32_t level = META_LEVEL_HISTORY - 1; level <= META_LEVEL_HISTORY; level++) {
+        struct fixture *f = open_with(2, "1,2", level);
+        fail_to_open(f, 1, true);
+        cr_expect(P->leader == 2 && P->elr.count == 0);
+        fail_to_open(f, 2, true);
+        cr_expect_eq(P->leader, META_NOBODY);
+        cr_expect_eq(id_set_has(&P->elr, 2), level == META_LEVEL_HISTORY);
+        if (level == META_LEVEL_HISTORY) fail_to_open(f, 2, false);
+        cr_expect(P->elr.count == 0 && id_set_has(&P->last_known_elr, 2));
+        fixture_close(f);
+    }
+}
+
 Test(holes, the_last_complete_replica_waits_for_one_that_may_have_its_hole)
 {
     struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
