@@ -61,12 +61,6 @@ static int32_t epoch_of(const struct label *l)
     return epoch > 0 ? (int32_t)epoch : 0;
 }
 
-const char *rules_doubt(const struct label *l, const struct meta_partition *p)
-{
-    int64_t end = l->is_corrupt ? INT64_MAX : l->end_offset;
-    return verdict_doubt(p, &l->histories, epoch_of(l), end);
-}
-
 static bool is_repaired_segment(const struct label *l)
 {
     return strcmp(l->reason, REPAIR_REASON) == 0;
@@ -90,20 +84,49 @@ bool rules_has_hole(const struct label *l, const struct holes *holes)
     return holes_between(holes, l->first_offset, end).count > 0;
 }
 
+/* An election forks below a hole, although the elected log has the segment's later records. */
+static bool is_inherited(const struct label *l, const struct meta_partition *p)
+{
+    bool is_tiered = p->tier != NULL && !p->tier->is_copy;
+    if (p->inherited == NULL || is_tiered || l->is_corrupt) return false;
+    if (epoch_of(l) > p->leader_epoch) return false;
+
+    struct history_match m = meta_log_match(p, &l->histories, epoch_of(l));
+    if (l->last_epoch >= m.comparable_epoch_end || l->end_offset > m.comparable_end) return false;
+    for (uint32_t i = 0; i < p->inherited->count; i++) {
+        const struct inherited_epoch *x = &p->inherited->items[i];
+        if (x->epoch == l->last_epoch && x->end >= l->end_offset) return true;
+    }
+    return false;
+}
+
+/* Returns whether a replica lacks some offsets of the segment, or may have lost them. */
+static bool may_be_lacking(const struct label *l, const struct meta_partition *p)
+{
+    for (uint32_t i = 0; i < p->replicas.count; i++) {
+        if (rules_has_hole(l, meta_holes_entry(p, p->replicas.ids[i]))) return true;
+    }
+    /* A full list may have dropped a loss. */
+    return (p->losses != NULL && p->losses->count == KNOWN_LOSSES_MAX) || overlaps_loss(l, p);
+}
+
+const char *rules_doubt(const struct label *l, const struct meta_partition *p)
+{
+    if (p != NULL && is_repaired_segment(l) && is_inherited(l, p) && !may_be_lacking(l, p))
+        return NULL;
+
+    int64_t end = l->is_corrupt ? INT64_MAX : l->end_offset;
+    return verdict_doubt(p, &l->histories, epoch_of(l), end);
+}
+
 bool rules_is_refetched(const struct meta_image *image, const struct label *l)
 {
     if (!l->is_last_copy || !is_repaired_segment(l) || l->size_bytes < 0) return false;
     const struct meta_partition *p = meta_partition_find(image, l->topic_id, (int32_t)l->partition);
     if (p == NULL || !meta_holes_are_enabled(image)) return false;
-    for (uint32_t i = 0; i < p->replicas.count; i++) {
-        const struct holes *holes = meta_holes_entry(p, p->replicas.ids[i]);
-        if (rules_has_hole(l, holes)) return false;
-    }
     if (p->leader == META_NOBODY || p->isr.count < 2 || p->isr.count < p->replicas.count)
         return false;
-    /* A full list may have dropped a loss. */
-    if (p->losses != NULL && p->losses->count == KNOWN_LOSSES_MAX) return false;
-    return !overlaps_loss(l, p) && rules_doubt(l, p) == NULL;
+    return !may_be_lacking(l, p) && rules_doubt(l, p) == NULL;
 }
 
 /* The files that an earlier release has kept in one directory may be of several logs. */

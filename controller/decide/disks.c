@@ -36,11 +36,7 @@ static void set_holes(struct partition_change *c, int32_t id, const struct holes
 {
     meta_holes_set(c->to.holes, id, holes);
     if (id >= 0 && id == c->to.leader) meta_holes_follow_leader(&c->to);
-    struct meta_record *r = decision_add(d, META_HOLES);
-    r->holes.topic_id = c->topic->id;
-    r->holes.partition = c->number;
-    r->holes.broker = id;
-    r->holes.holes = *holes;
+    recovery_write_holes(c, id, holes, d);
 }
 
 /* The offsets that all replicas and the bucket lack become a known loss. */
@@ -74,6 +70,19 @@ static int64_t bucket_end_of(const struct meta_partition *p, int32_t id,
     return p->tier != NULL && !p->tier->is_copy ? p->tier->end : 0;
 }
 
+/* The leader's log starts at `start`. Offsets that are uploaded stay a gap in the bucket. */
+static void end_filled_losses(struct partition_change *c, int64_t start, struct decision *d)
+{
+    const struct meta_partition *p = &c->to;
+    const struct holes *unchecked = meta_holes_entry(p, META_HOLES_UNCHECKED);
+    if (unchecked->count == 0) return;
+
+    if (p->trim > start) start = p->trim;
+    if (p->tier != NULL && !p->tier->is_copy && p->tier->end > start) start = p->tier->end;
+    struct holes filled = holes_between(unchecked, start, INT64_MAX);
+    recovery_write_holes(c, META_HOLES_FILLED, &filled, d);
+}
+
 static void commit_holes(struct partition_change *c, int32_t id,
                          const struct rpc_replica_disk *report, struct decision *d)
 {
@@ -83,6 +92,7 @@ static void commit_holes(struct partition_change *c, int32_t id,
         if (id_set_has(&p->isr, id)) note_deleted_holes(c, report->start, d);
         set_holes(c, id, &report->holes, d);
     }
+    if (id == p->leader) end_filled_losses(c, report->start, d);
     give_up_common_holes(c, bucket_end_of(p, id, report), d);
 
     /* The last complete log stays eligible: no other one is known to have the remaining records. */

@@ -262,6 +262,16 @@ void recovery_add_holes(struct partition_change *c, const struct holes *holes, b
     }
 }
 
+void recovery_write_holes(const struct partition_change *c, int32_t id, const struct holes *holes,
+                          struct decision *d)
+{
+    struct meta_record *r = decision_add(d, META_HOLES);
+    r->holes.topic_id = c->topic->id;
+    r->holes.partition = c->number;
+    r->holes.broker = id;
+    r->holes.holes = *holes;
+}
+
 /* The elected replica does not wait for the offsets that it lacks. */
 static void give_up_holes(struct partition_change *c, const struct log_end *chosen,
                           struct decision *d)
@@ -272,12 +282,11 @@ static void give_up_holes(struct partition_change *c, const struct log_end *chos
         struct holes holes = meta_holes_unreported(&c->to, &chosen->holes);
         recovery_add_holes(c, &holes, false);
         holes_add_all(&holes, meta_holes_entry(&c->to, META_HOLES_GIVEN_UP));
-        struct meta_record *r = decision_add(d, META_HOLES);
-        r->holes.topic_id = c->topic->id;
-        r->holes.partition = c->number;
-        r->holes.broker = META_HOLES_GIVEN_UP;
-        r->holes.holes = holes;
+        recovery_write_holes(c, META_HOLES_GIVEN_UP, &holes, d);
     }
+    /* Its report of a log with fewer holes may arrive only after the election. */
+    if (!holes_within(meta_holes_entry(&c->to, chosen->key.broker), &chosen->holes))
+        recovery_write_holes(c, chosen->key.broker, &chosen->holes, d);
 }
 
 /* Returns the lost offsets that no replica states, and that the chosen log may have. Replicas
@@ -484,20 +493,6 @@ void recovery_note_loss(const struct meta_image *image, const struct meta_topic 
     if (number == 0 && !meta_topic_is_mirrored(topic)) decide_registry_loss(image, topic, d);
 }
 
-/* Returns the partition epoch up to which all pending losses are holes that the log fills. */
-static int32_t filled_epoch(const struct meta_partition *p, const struct log_end *e)
-{
-    for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
-        const struct known_loss *x = &p->losses->items[i];
-        bool is_filled = x->cause == LOSS_HOLE && x->end_offset != LOSS_END_UNKNOWN &&
-                         e->start <= x->from_offset && x->end_offset <= e->log.end &&
-                         holes_between(&e->holes, x->from_offset, x->end_offset).count == 0;
-        if (!is_filled && !x->is_accepted)
-            return x->partition_epoch > 0 ? x->partition_epoch - 1 : 0;
-    }
-    return p->losses != NULL ? p->partition_epoch : 0;
-}
-
 /* An operator has chosen a copy. Its broker is the last known ELR, and reports that log when it has
  * taken it back. Another log with the same end may have gaps. */
 static void elect_copy(struct partition_change *c, const struct log_ends *ends, struct decision *d)
@@ -514,10 +509,8 @@ static void elect_copy(struct partition_change *c, const struct log_ends *ends, 
                        "unclean leader election of the chosen copy of %s-%d: broker %d has taken "
                        "it back (epoch %d, log end offset %lld)",
                        c->topic->name, c->number, id, e->log.epoch, (long long)e->log.end);
-        int32_t accepted_epoch = filled_epoch(p, e);
         recovery_set_leader(c, ends, id, (struct election){LOSS_COPY, .is_accepted = true}, d);
         partition_change_end(d, c, false);
-        d->records[d->count - 1].partition.accepted_epoch = accepted_epoch;
         recovery_note_loss(c->image, c->topic, c->number, d);
         return;
     }

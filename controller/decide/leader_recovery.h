@@ -105,6 +105,10 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
 /* Records each hole as a loss. */
 void recovery_add_holes(struct partition_change *c, const struct holes *holes, bool is_certain);
 
+/* Adds a META_HOLES. `id` is a replica, or one of META_HOLES_*. */
+void recovery_write_holes(const struct partition_change *c, int32_t id, const struct holes *holes,
+                          struct decision *d);
+
 /* Follows an election that loses committed records. For _schemas, it sets TOPIC_REGISTRY_LOSS. */
 void recovery_note_loss(const struct meta_image *image, const struct meta_topic *topic,
                         int32_t number, struct decision *d);

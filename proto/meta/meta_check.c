@@ -342,7 +342,7 @@ static const char *holes_conflict(const struct meta_image *image, const struct m
     const struct meta_partition *p =
         meta_partition_find(image, r->holes.topic_id, r->holes.partition);
     int32_t id = r->holes.broker;
-    bool is_of_partition = id >= META_HOLES_DELETED && id <= META_HOLES_LOST;
+    bool is_of_partition = id >= META_HOLES_FILLED && id <= META_HOLES_LOST;
     if (p != NULL && (is_of_partition || id_set_has(&p->replicas, id))) return NULL;
     return fail("topic id %s has no partition %d on broker %d", id_text(&r->holes.topic_id).text,
                 r->holes.partition, id);

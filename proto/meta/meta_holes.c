@@ -135,6 +135,77 @@ void meta_holes_follow_leader(struct meta_partition *p)
     }
 }
 
+static struct holes reported_holes(const struct meta_partition *p)
+{
+    struct holes all = *meta_holes_entry(p, META_HOLES_LOST);
+    holes_add_all(&all, meta_holes_entry(p, META_HOLES_GIVEN_UP));
+    return all;
+}
+
+/* Adds the offsets of `before` that are no longer lost or given up. */
+static void add_unchecked(struct meta_partition *p, const struct holes *before)
+{
+    struct holes now = reported_holes(p), unchecked = holes_without(before, &now);
+    holes_add_all(&unchecked, meta_holes_entry(p, META_HOLES_UNCHECKED));
+    meta_holes_set(p->holes, META_HOLES_UNCHECKED, &unchecked);
+}
+
+void meta_holes_follow_partition(const struct meta_partition *old, const struct meta_record *r,
+                                 struct meta_partition *p)
+{
+    if (p->holes == NULL) return;
+
+    /* The leader of a fork may start lower. */
+    if (r->partition.history_count > 0) meta_holes_set(p->holes, META_HOLES_DELETED, &NO_HOLES);
+    if (p->leader != old->leader) {
+        struct holes before = reported_holes(p);
+        meta_holes_follow_leader(p);
+        add_unchecked(p, &before);
+    }
+    if (r->partition.history_count == 0 && p->history.first_epoch == old->history.first_epoch)
+        return;
+
+    /* It uses the offsets after the end of its log again, for other records. */
+    int64_t end = p->history.fork_offset;
+    for (uint32_t i = 0; i < r->partition.inherited_count; i++) {
+        if (r->partition.inherited[i].end > end) end = r->partition.inherited[i].end;
+    }
+    struct holes kept = holes_between(meta_holes_entry(p, META_HOLES_UNCHECKED), 0, end);
+    meta_holes_set(p->holes, META_HOLES_UNCHECKED, &kept);
+}
+
+static bool is_filled(const struct meta_partition *p, const struct known_loss *x,
+                      const struct holes *filled)
+{
+    if (x->cause != LOSS_HOLE || x->end_offset == LOSS_END_UNKNOWN) return false;
+
+    const struct holes *lacking = meta_holes_entry(p, p->leader);
+    return holes_cover(filled, x->from_offset, x->end_offset) &&
+           holes_between(lacking, x->from_offset, x->end_offset).count == 0;
+}
+
+void meta_holes_end_losses(struct meta_partition *p, const struct holes *filled)
+{
+    meta_holes_set(p->holes, META_HOLES_UNCHECKED, &NO_HOLES);
+    struct known_losses *losses = p->losses;
+    if (losses == NULL) return;
+
+    /* A full list stays full, because only that shows that it may have dropped a loss. */
+    bool is_full = losses->count == KNOWN_LOSSES_MAX;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < losses->count; i++) {
+        struct known_loss x = losses->items[i];
+        bool has_ended = is_filled(p, &x, filled);
+        x.is_accepted |= has_ended;
+        if (!has_ended || is_full) losses->items[count++] = x;
+    }
+    losses->count = count;
+    if (count > 0) return;
+
+    free(losses);
+    p->losses = NULL;
+}
+
 static void prune_unstated(struct meta_partition *p, int32_t id)
 {
     const struct meta_holes *m = p->holes;
@@ -153,7 +224,9 @@ void meta_holes_prune(struct meta_partition *p)
         int32_t id = m->items[i].broker;
         if (id > META_HOLES_LOST && !id_set_has(&p->replicas, id)) meta_holes_set(m, id, &NO_HOLES);
     }
+    struct holes before = reported_holes(p);
     for (int32_t id = META_HOLES_DELETED; id <= META_HOLES_LOST; id++) prune_unstated(p, id);
+    if (p->leader == META_NOBODY) add_unchecked(p, &before);
     if (m->count > 0) return;
 
     free(m);

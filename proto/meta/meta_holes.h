@@ -8,9 +8,12 @@
  *       loss (known_loss.h), so nobody waits for them, and they are not reported again.
  *   (3) The entry of META_HOLES_GIVEN_UP has the offsets for which an election has ended the wait.
  *   (4) A lost offset is *final* if it is uploaded, or in the entry of META_HOLES_DELETED: an
- * in-sync log starts above it. That log states no hole there, but has no records either. (5) Any
- * other offset leaves (2) and (3) when a leader does not lack it. An entry of the partition ends
- * when no replica states it. */
+ *       in-sync log starts above it. That log states no hole there, but has no records either.
+ *   (5) Any other offset leaves (2) and (3) when a leader does not lack it. These three entries end
+ *       when no replica states them.
+ *   (6) A new leader that does not lack an offset may start above it. So the offset is in the entry
+ *       of META_HOLES_UNCHECKED until a leader has reported its log start. A record for
+ *       META_HOLES_FILLED then names the offsets that it has, and ends their losses. */
 #ifndef PROTO_META_META_HOLES_H
 #define PROTO_META_META_HOLES_H
 
@@ -19,13 +22,15 @@
 #define META_HOLES_LOST META_NOBODY
 #define META_HOLES_GIVEN_UP (META_NOBODY - 1)
 #define META_HOLES_DELETED (META_NOBODY - 2)
+#define META_HOLES_UNCHECKED (META_NOBODY - 3)
+#define META_HOLES_FILLED (META_NOBODY - 4) /* Only in records. */
 
 struct meta_holes {
     uint32_t count;
     struct meta_holes_entry {
         int32_t broker;
         struct holes holes;         /* Never empty. */
-    } items[META_REPLICAS_MAX + 3]; /* By descending ID, so the replicas are first. */
+    } items[META_REPLICAS_MAX + 4]; /* By descending ID, so the replicas are first. */
 };
 
 /* Returns the offsets that the replica lacks, except the final ones. */
@@ -65,8 +70,15 @@ const struct holes *meta_holes_entry(const struct meta_partition *p, int32_t bro
 /* Replaces an entry. The broker is a replica, or one of META_HOLES_*. */
 void meta_holes_set(struct meta_holes *m, int32_t broker, const struct holes *holes);
 
-/* Applies (5). The partition has a new leader, or its leader has a new entry. */
+/* Applies (5). The leader has a new entry. */
 void meta_holes_follow_leader(struct meta_partition *p);
+
+/* Applies (5) and (6). `p` is the result of `r`, a META_PARTITION, and has the holes of `old`. */
+void meta_holes_follow_partition(const struct meta_partition *old, const struct meta_record *r,
+                                 struct meta_partition *p);
+
+/* Applies a record for META_HOLES_FILLED. */
+void meta_holes_end_losses(struct meta_partition *p, const struct holes *filled);
 
 /* For meta_apply(): removes what is outdated, and frees p->holes if nothing remains. */
 void meta_holes_prune(struct meta_partition *p);

@@ -266,10 +266,7 @@ static void apply_partition(struct meta_image *image, uint64_t index, const stru
         meta_history_apply(image, old, r, &next);
         trim_inherit(old, &before, r, &next);
         next.holes = old->holes;
-        /* The leader of a fork may start lower. */
-        if (next.holes != NULL && r->partition.history_count > 0)
-            meta_holes_set(next.holes, META_HOLES_DELETED, &(struct holes){0});
-        if (next.leader != old->leader) meta_holes_follow_leader(&next);
+        meta_holes_follow_partition(old, r, &next);
         meta_holes_prune(&next);
         derive_isr_exits(old, &next, r->partition.is_below_min_isr);
         note_election(image, old, r);
@@ -284,7 +281,14 @@ static void apply_holes(struct meta_image *image, const struct meta_record *r)
 {
     struct meta_partition *p = meta_partition_find(image, r->holes.topic_id, r->holes.partition);
     if (p->holes == NULL) p->holes = meta_allocate(sizeof *p->holes);
-    meta_holes_set(p->holes, r->holes.broker, &r->holes.holes);
+    if (r->holes.broker == META_HOLES_FILLED) {
+        struct meta_topic *topic = meta_topic_by_id(image, r->holes.topic_id);
+        count_partition(image, topic, p, -1);
+        meta_holes_end_losses(p, &r->holes.holes);
+        count_partition(image, topic, p, 1);
+    } else {
+        meta_holes_set(p->holes, r->holes.broker, &r->holes.holes);
+    }
     if (r->holes.broker >= 0 && r->holes.broker == p->leader) meta_holes_follow_leader(p);
     meta_holes_prune(p);
 }

@@ -232,6 +232,7 @@ bool holes_need_report(const struct partition *p, const struct meta_partition *s
 {
     if (p->state != PARTITION_READY || (!has_holes(p) && state->holes == NULL)) return false;
     if (!meta_holes_are_enabled(p->host->image)) return false;
+    if (partition_leads(p) && meta_holes_entry(state, META_HOLES_UNCHECKED)->count > 0) return true;
 
     struct holes stated = holes_statement(p).holes, of_all = meta_holes_of_all(state);
     /* Only a report gives up the holes that a reassignment has left in all replicas. */

@@ -173,13 +173,19 @@ Test(holes, replicas_with_different_holes_lose_only_what_both_lack)
     cr_expect(meta_holes_are_lost(state(), &(struct holes){1, {{20, 30}}}));
 }
 
-/* Broker 2 has the offsets below `end`. Broker 1 has all but 10 to 19, and does not lead. */
-static void repair_beside_a_stopped_follower(uint32_t end)
+/* Broker 1 was the last leader. Broker 2 ends at `end`. */
+static void stop_follower_then_leader(uint32_t end)
 {
     open_with(2, end);
     stop(2);
     upload_rig_fill(&rig, 0, RECORDS - end);
     stop(1);
+}
+
+/* Broker 2 has the offsets below `end`. Broker 1 has all but 10 to 19, and does not lead. */
+static void repair_beside_a_stopped_follower(uint32_t end)
+{
+    stop_follower_then_leader(end);
     remove_segment(1, 10);
     repair(1);
     cluster_start(broker(1));
@@ -214,6 +220,78 @@ Test(holes, a_hole_that_an_operator_gives_up_is_still_filled_later)
     WAIT(partition_leads(p));
     cr_expect_eq(partition_readable_end(p, 0), INT64_MAX);
     cluster_start(broker(2));
+    expect_records(RECORDS);
+}
+
+static bool has_pending_loss(void)
+{
+    return known_losses_state(state()->losses) != LOSS_STATE_NONE;
+}
+
+static bool prints(const char *line, const char *text)
+{
+    return strstr(command_run(&rig.cluster, "%s", line).out, text) != NULL;
+}
+
+Test(holes, a_filled_hole_is_no_loss_and_its_segment_no_last_copy)
+{
+    stop_follower_then_leader(RECORDS);
+    cr_assert_eq(
+        sim_disk_flip(broker(1)->node, files_segment(REPLICA_DIR, 40, ".log").text, 200, 1), 0);
+    expect(command_run_on(broker(1), "log repair " REPLICA_DIR " --yes"), 0, "lost: offset 40");
+    cluster_start(broker(1));
+    cluster_rig_run_ms(&rig, 15000);
+    run("partitions recover data-0 --yes");
+    cr_assert(has_pending_loss());
+    cluster_start(broker(2));
+    expect_records(RECORDS);
+    WAIT(!has_pending_loss());
+    for (int i = 0; prints("doctor", "last copy"); i++) {
+        cr_assert_lt(i, 20, "%s", command_run(&rig.cluster, "doctor").out);
+        cluster_rig_run_ms(&rig, 5000);
+    }
+    cr_expect_null(state()->holes);
+}
+
+Test(holes, a_loss_stays_if_the_next_leader_has_only_a_part_of_the_hole)
+{
+    repair_beside_a_stopped_follower(15);
+    run("partitions recover data-0 --yes");
+    cluster_start(broker(2));
+    expect_records(RECORDS - 5);
+    cr_expect(has_pending_loss());
+}
+
+Test(holes, a_loss_stays_if_the_next_leader_ends_below_the_hole)
+{
+    repair_beside_a_stopped_follower(5);
+    run("partitions recover data-0 --yes");
+    stop(1);
+    cluster_start(broker(2));
+    cluster_rig_run_ms(&rig, 15000);
+    run("partitions recover data-0 --yes");
+    WAIT(state()->leader == 2);
+    cluster_rig_run_ms(&rig, 5000);
+    cr_expect(has_pending_loss());
+}
+
+Test(holes, the_advice_for_a_corrupt_last_leader_loses_nothing)
+{
+    stop_follower_then_leader(RECORDS - 1);
+    remove_segment(1, 10);
+    cluster_start(broker(1));
+    WAIT(id_set_has(&state()->offline, 1));
+    for (int round = 0; round < 2; round++) {
+        cluster_rig_run_ms(&rig, 15000);
+        const char *why = "why data-0 --timeout 1";
+        cr_expect(prints(why, "run `jackdaw log repair`, and start all replicas"));
+        cr_expect(prints(why, "the replicas on these brokers are online: 1"));
+        cr_expect(prints("doctor", "`jackdaw log repair` loses only"));
+        if (round == 0) cluster_start(broker(2));
+    }
+    stop(1);
+    repair(1);
+    cluster_start(broker(1));
     expect_records(RECORDS);
 }
 
@@ -410,6 +488,7 @@ Test(holes, an_intact_log_that_becomes_a_replica_again_fills_a_lost_hole)
     run("partitions move data-0 --to 1,3 --fewer --wait");
     expect_records(RECORDS);
     cr_expect_null(state()->holes);
+    cr_expect_not(has_pending_loss());
 }
 
 Test(holes, a_restored_log_fills_a_hole_that_the_list_of_losses_has_dropped)
@@ -429,7 +508,7 @@ Test(holes, a_restored_log_fills_a_hole_that_the_list_of_losses_has_dropped)
     cr_assert_eq(state()->losses->items[0].from_offset, 30);
     cluster_start(broker(2));
     restore_entry_of(2);
-    cr_expect_eq(known_losses_state(state()->losses), LOSS_STATE_NONE);
+    WAIT(!has_pending_loss());
     run("partitions move data-0 --to 1,3 --wait");
     expect_records(RECORDS);
 }
@@ -445,6 +524,7 @@ Test(holes, two_equally_long_logs_replace_each_other_on_request)
     for (int round = 1; round <= 3; round++) {
         restore_entry_of(2);
         expect_records(round % 2 == 1 ? RECORDS : RECORDS - 10);
+        WAIT(has_pending_loss() == (round % 2 == 0));
     }
 }
 
