@@ -138,34 +138,52 @@ static bool has_broker_down(const struct facts *facts, const struct partition_in
     return false;
 }
 
+static bool has_offline_on_running_broker(const struct facts *facts,
+                                          const struct partition_info *partition)
+{
+    EACH (id, partition->offline) {
+        if (!metadata_is_down(&facts->metadata, *id)) return true;
+    }
+    return false;
+}
+
+static const char *leaderless_remedy(bool is_any_down, bool is_any_offline)
+{
+    if (!is_any_down)
+        return "Their brokers run, so a disk has failed or a log is corrupt. `jackdaw log repair` "
+               "loses only the records that no replica has. To go on without that log, see";
+    if (!is_any_offline)
+        return "Start the brokers of their replicas. If those are lost, this shows";
+    return "Start the brokers of their replicas. A running one has a failed disk or a corrupt "
+           "log, which may still keep a leader from being elected. `jackdaw log repair` loses only "
+           "the records that no replica has. To go on without those logs, see";
+}
+
 static void check_partitions(struct report *r, const struct facts *facts,
                              const struct topic_info *t, long long min_isr,
                              struct shortages *shortages)
 {
     struct names offline = {0};
     const struct crash *crash = NULL;
-    bool is_any_down = false;
+    bool is_any_down = false, is_any_offline = false;
     EACH_PARTITION (t, p) {
         if (p->leader >= 0) {
             add_shortage(r, facts, shortages, p, min_isr);
             continue;
         }
         is_any_down |= has_broker_down(facts, p);
+        is_any_offline |= has_offline_on_running_broker(facts, p);
         if (crash == NULL) crash = crash_of_partition(facts->crashes, p->elr, p->replicas);
         names_add_partition(r, &offline, p);
     }
     if (offline.count > 0)
-        report_finding(
-            r, DOCTOR_PARTITION_OFFLINE, say(r, "topic %s", t->name),
-            say(r, "partitions without a leader: %s", say_names(r, &offline)),
-            crash != NULL
-                ? say_see_crash(r, crash)
-                : say(r, "%s what can be saved: jackdaw partitions recover %s%s",
-                      is_any_down
-                          ? "Start the brokers of their replicas. If those are lost, this shows"
-                          : "Their brokers run, so a disk has failed or a log needs `jackdaw log "
-                            "repair`. This shows",
-                      operand_prefix(t->name), t->name));
+        report_finding(r, DOCTOR_PARTITION_OFFLINE, say(r, "topic %s", t->name),
+                       say(r, "partitions without a leader: %s", say_names(r, &offline)),
+                       crash != NULL
+                           ? say_see_crash(r, crash)
+                           : say(r, "%s what can be saved: jackdaw partitions recover %s%s",
+                                 leaderless_remedy(is_any_down, is_any_offline),
+                                 operand_prefix(t->name), t->name));
 }
 
 /* ---- Settings. ---- */

@@ -175,14 +175,21 @@ static const char *obstacle_of(const struct subject *s, int32_t id)
     return NULL;
 }
 
-static const char *remedy_of_corruption(const struct subject *s)
+/* The election waits for this replica, so starting the others does not suffice. */
+static bool is_awaited(const struct partition_info *p, int32_t id)
+{
+    if (p->elr.count > 0) return p->elr.count == 1 && p->elr.items[0] == id;
+    return p->last_known_elr.count == 0 || ids_contain(p->last_known_elr, id);
+}
+
+/* A repair keeps the replica's later records, which an election without it may give up. */
+static const char *remedy_of_corruption(const struct subject *s, int32_t id)
 {
     if (s->p->leader >= 0) return "it fetches the records again from the leader";
-    for (int32_t i = 0; i < s->p->replicas.count; i++) {
-        if (metadata_is_down(&s->r->metadata, s->p->replicas.items[i]))
-            return "start the other replicas; it then fetches the records again";
-    }
-    return "stop it and run `jackdaw log repair`";
+    if (s->p->replicas.count == 1) return "stop it and run `jackdaw log repair`";
+    if (!is_awaited(s->p, id)) return "it fetches the records again once there is a leader";
+    return "stop it, run `jackdaw log repair`, and start all replicas. That loses only the records "
+           "that no replica has";
 }
 
 /* Returns whether a running broker cannot open its replica. Waiting for it does not help. */
@@ -204,7 +211,7 @@ static bool explain_offline(struct subject *s)
                 "Broker %d runs, but its replica is offline: search its log for \"%s-%d: \". "
                 "Read that before you stop it: it may have deleted files open. "
                 "After a corrupt batch or a missing segment, %s.",
-                id, s->topic, s->p->number, remedy_of_corruption(s));
+                id, s->topic, s->p->number, remedy_of_corruption(s, id));
     }
     return is_any;
 }
@@ -241,7 +248,7 @@ static void explain_leaderless(struct subject *s, const struct cluster_event *ev
     else
         why_say(r,
                 "No replica is known to have all committed records. The controller compares the "
-                "logs when these brokers are up: %s.",
+                "logs when the replicas on these brokers are online: %s.",
                 ids_format(s->p->last_known_elr.count > 0 ? s->p->last_known_elr : s->p->replicas,
                            ids));
     char *operand =
