@@ -35,7 +35,8 @@ struct rules {
 /* Updates the labels, and sets `trim`, `needs_epochs`, `removal` and `expires_in_ms`. */
 void rules_apply(const struct rules *r, struct quarantine_entries *all);
 
-/* Returns verdict_doubt() of the log that a label describes. `p` may be NULL. */
+/* Returns verdict_doubt() of the log that a label describes, except for a repaired segment that the
+ * elected log has whole. `p` may be NULL. */
 const char *rules_doubt(const struct label *l, const struct meta_partition *p);
 
 /* Returns whether a last copy is a segment that a repair has replaced, and the metadata show that

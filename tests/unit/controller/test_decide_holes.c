@@ -327,3 +327,41 @@ Test(holes, only_the_leader_decides_that_the_bucket_cannot_replace_a_hole)
     cr_expect(P->leader == 1 && P->losses != NULL);
     fixture_close(f);
 }
+
+/* Broker 2 is elected with a log of [start, end) after 10 to 19 were given up, and reports it. */
+static bool is_hole_lost_after(int64_t start, int64_t end)
+{
+    struct fixture *f = open_with(2, "1,2", META_LEVEL_HISTORY);
+    struct log_ends ends = {0};
+    struct rpc_log_end report = {.topic_id = topic(f)->id, .end = 50, .holes = {1, {{10, 20}}}};
+    fixture_fence(f, 2);
+    state(f, 1, 10, 20);
+    log_ends_put(&ends, &f->image, 1, &report, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+
+    fixture_fence(f, 1);
+    fixture_unfence(f, 2);
+    report = (struct rpc_log_end){.topic_id = topic(f)->id, .start = start, .end = end};
+    log_ends_put(&ends, &f->image, 2, &report, 0);
+    cr_assert_eq(fixture_elect(f, &ends, "t", ELECTION_UNCLEAN), KAFKA_NONE);
+    struct rpc_replica_disk disk = {
+        .topic_id = topic(f)->id, .successor = META_NOBODY, .is_open = true, .start = start};
+    struct rpc_msg request = {.kind = RPC_DISKS, .disks = {.id = 2, .count = 1, .replicas = &disk}};
+    decide_disks(&f->image, &request, &f->d);
+    (void)fixture_commit(f);
+    cr_expect_eq(meta_holes_entry(P, META_HOLES_UNCHECKED)->count, 0);
+
+    bool is_lost = false;
+    for (uint32_t i = 0; P->losses != NULL && i < P->losses->count; i++)
+        is_lost |= P->losses->items[i].cause == LOSS_HOLE && !P->losses->items[i].is_accepted;
+    log_ends_close(&ends);
+    fixture_close(f);
+    return is_lost;
+}
+
+Test(holes, a_loss_ends_only_if_the_new_leader_has_the_whole_hole)
+{
+    cr_expect_not(is_hole_lost_after(10, 20));
+    cr_expect(is_hole_lost_after(11, 50));
+    cr_expect(is_hole_lost_after(0, 19));
+}
