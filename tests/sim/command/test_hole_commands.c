@@ -285,7 +285,7 @@ Test(holes, the_advice_for_a_corrupt_last_leader_loses_nothing)
         cluster_rig_run_ms(&rig, 15000);
         const char *why = "why data-0 --timeout 1";
         cr_expect(prints(why, "run `jackdaw log repair`, and start all replicas"));
-        cr_expect(prints(why, "the replicas on these brokers are online: 1"));
+        cr_expect(prints(why, "see the log of broker 1"));
         cr_expect(prints("doctor", "`jackdaw log repair` loses only"));
         if (round == 0) cluster_start(broker(2));
     }
