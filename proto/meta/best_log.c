@@ -205,8 +205,11 @@ int64_t best_log_loss_offset(const struct meta_partition *p, const struct candid
     int64_t offset = committed_end(p, &histories, chosen, logs, count);
     int64_t trimmed = lower(inherited_trim(p, chosen), p->trim);
     if (trimmed > offset) offset = trimmed;
-    bool has_objects = p->tier != NULL && !p->tier->is_copy;
-    return has_objects && p->tier->end > offset ? p->tier->end : offset;
+    const struct meta_tier *t = p->tier;
+    if (t == NULL) return offset;
+    /* A log that ends below the start of the bucket's copy continues there. */
+    int64_t in_bucket = !t->is_copy ? t->end : chosen->end < t->start ? t->start : 0;
+    return in_bucket > offset ? in_bucket : offset;
 }
 
 /* The decisions that a recovery has given up may have forked the history. A fork with an ID shows

@@ -170,6 +170,20 @@ Test(best_log, the_loss_begins_after_what_the_logs_prove)
     }
 }
 
+Test(best_log, offsets_that_a_tiered_copy_has_deleted_are_not_lost)
+{
+    const struct histories all = {.count = 1};
+    struct histories ancestors;
+    struct meta_partition p = leaderless(&all, 9, &ancestors);
+    struct meta_tier tier = {.start = 50, .end = 80, .is_copy = true};
+    p.tier = &tier;
+    struct candidate_log log = log_of(1, "11|1");
+    log.histories = all;
+    cr_expect_eq(best_log_loss_offset(&p, &log, &log, 1), 50);
+    tier.start = 3;
+    cr_expect_eq(best_log_loss_offset(&p, &log, &log, 1), 2, "the log stays, and has a tail");
+}
+
 /* Restored controllers have elected `restored` in epoch 2, which `old` had used before. */
 Test(best_log, an_election_after_a_recovery_continues_the_history_of_its_log)
 {
