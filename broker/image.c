@@ -20,6 +20,7 @@
 #include "broker/partition/storage/removal.h"
 #include "broker/partition/storage/space.h"
 #include "broker/quarantine/chosen.h"
+#include "broker/quarantine/quarantine.h"
 #include "broker/services.h"
 #include "broker/state/directory_users.h"
 #include "broker/state/preferences.h"
@@ -371,6 +372,7 @@ static bool become_current(struct shard *s)
     s->is_becoming_current = false;
     handle_unopened_directories(s);
     surplus_replicas_begin(s);
+    quarantine_begin_lists(s, deleted_replicas_have_missed);
     unused_configs_log_all(s);
     telemetry_on_new_image(s);
     return true;

@@ -184,6 +184,13 @@ MESSAGE(registered,
     PB_NUMBER(index),
     PB_TEXT(cluster_id, META_CLUSTER_ID_SIZE))
 
+PB_TABLE(dir_report, struct last_copies, Pb__DirReport,
+    PB_UUID(dir_id),
+    PB_NUMBER(count),
+    PB_UUID(topic_id),
+    PB_NUMBER(partition),
+    PB_BOOL(is_listed))
+
 MESSAGE(heartbeat,
     PB_NUMBER(id),
     PB_NUMBER(epoch),
@@ -195,10 +202,7 @@ MESSAGE(heartbeat,
     PB_BOOL(is_clock_settled),
     PB_NUMBER(replicas_max),
     PB_NUMBER(partitions_max),
-    PB_BOOL(knows_last_copies),
-    PB_NUMBER(last_copy_count),
-    PB_BYTES(last_copy_topic_id, sizeof(struct uuid)),
-    PB_NUMBER(last_copy_partition),
+    PB_ARRAY(dirs, dir_count, dir_report),
     PB_BOOL(is_cordoned))
 
 MESSAGE(heartbeat_reply,

@@ -298,11 +298,8 @@ struct rpc_msg {
             /* Its struct wall_reading (common/wall_clock.h). */
             int64_t wall_ms;
             bool is_clock_settled;
-            /* Its struct last_copies, if it has listed its quarantine. */
-            bool knows_last_copies;
-            uint32_t last_copy_count;
-            struct slice last_copy_topic_id; /* Empty: there is none. */
-            int32_t last_copy_partition;
+            uint32_t dir_count; /* One for each directory ID. Earlier releases send none. */
+            struct last_copies dirs[META_REPORTED_DIRS_MAX];
         } heartbeat;
         struct {
             int64_t epoch; /* 0: unknown, register again. */

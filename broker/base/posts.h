@@ -180,8 +180,8 @@ struct shard_metrics {
     uint64_t throttled_by_quota[METRICS_CAUSES_MAX];
     uint64_t throttled_ms_by_quota[METRICS_CAUSES_MAX];
     uint64_t disk_oldest_job_ms; /* Age of the oldest unfinished job; 0: none. */
-    bool knows_last_copies;      /* These two are for the heartbeat. Only shard 1 sets them. */
-    struct last_copies last_copies;
+    /* For the heartbeat, without the directory IDs. Only shard 1 sets is_listed. */
+    struct last_copies last_copies[BROKER_DIRS_MAX];
 };
 
 struct post_probe {

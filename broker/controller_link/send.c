@@ -128,15 +128,27 @@ static bool is_cordoned(const struct link *l)
     return !CANARY(cordon_unreported);
 }
 
-static void add_last_copies(const struct shard_metrics *from, struct rpc_msg *msg)
+/* Directories without an ID share one report. A new directory is known to be empty, so a new broker
+ * has reported before it is unfenced. */
+static void add_last_copies(const struct link *l, uint32_t dir, struct rpc_msg *msg)
 {
-    const struct last_copies *x = &from->last_copies;
-    msg->heartbeat.knows_last_copies = from->knows_last_copies;
-    if (x->count == 0) return;
+    _Static_assert(BROKER_DIRS_MAX <= META_REPORTED_DIRS_MAX, "a heartbeat has all directories");
+    const struct log_dir *d = &l->dirs->dirs[dir];
+    struct last_copies *to = msg->heartbeat.dirs, *end = to + msg->heartbeat.dir_count;
+    while (to < end && !uuid_equal(to->dir_id, d->id)) to++;
+    if (to == end) *to = (struct last_copies){.dir_id = d->id, .is_listed = true};
+    msg->heartbeat.dir_count += to == end;
 
-    msg->heartbeat.last_copy_count = x->count;
-    msg->heartbeat.last_copy_topic_id = slice_of(x->topic_id.bytes, sizeof x->topic_id);
-    msg->heartbeat.last_copy_partition = x->partition;
+    to->is_listed &=
+        l->shards[1].numbers.last_copies[dir].is_listed || (d->is_new && !d->is_offline);
+    for (uint32_t i = 1; i <= l->options->shard_count; i++) {
+        const struct last_copies *x = &l->shards[i].numbers.last_copies[dir];
+        if (to->count == 0) {
+            to->topic_id = x->topic_id;
+            to->partition = x->partition;
+        }
+        to->count += x->count;
+    }
 }
 
 void link_send_heartbeat(struct link *l)
@@ -153,7 +165,7 @@ void link_send_heartbeat(struct link *l)
     msg.heartbeat.replicas_max = l->options->memory.replicas_max;
     msg.heartbeat.partitions_max = l->options->memory.partitions_max;
     msg.heartbeat.is_cordoned = is_cordoned(l);
-    add_last_copies(&l->shards[1].numbers, &msg);
+    for (uint32_t i = 0; i < l->options->log_dir_count; i++) add_last_copies(l, i, &msg);
     struct wall_reading reading = wall_clock_read(&l->clock, l->env);
     msg.heartbeat.wall_ms = reading.wall_ms;
     msg.heartbeat.is_clock_settled = reading.is_settled;

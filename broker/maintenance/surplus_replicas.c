@@ -438,6 +438,21 @@ void surplus_replicas_list(const struct shard *s, struct op *op)
     }
 }
 
+void surplus_replicas_add_last_copies(const struct shard *s, struct last_copies *dirs)
+{
+    if (s->surplus == NULL) return;
+
+    const struct surplus *x;
+    TAILQ_FOREACH(x, &s->surplus->all, link)
+    {
+        const struct meta_partition *p = state_of(s, x);
+        if (p == NULL || p->leader != META_NOBODY || x->log.label.size_bytes == 0) continue;
+        if (dirs[x->log.dir].count++ > 0) continue;
+        dirs[x->log.dir].topic_id = x->key.topic_id;
+        dirs[x->log.dir].partition = x->key.partition;
+    }
+}
+
 void surplus_replicas_add_loads(const struct shard *s, struct shard_loads *out)
 {
     if (s->surplus == NULL) return;

@@ -1,4 +1,5 @@
 #include "broker/metrics/collect.h"
+#include "broker/maintenance/surplus_replicas.h"
 
 #include "broker/lag/lag.h"
 #include "broker/metrics/gauges.h"
@@ -30,7 +31,8 @@ static void update_numbers(struct shard *s)
     n->quarantine_bytes = quarantine.size_bytes;
     n->quarantine_last_copies = n->set_aside_copies = quarantine.last_copy_count;
     n->set_aside_bytes = quarantine.last_copy_bytes;
-    n->knows_last_copies = quarantine_last_copies(s, &n->last_copies);
+    quarantine_last_copies(s, n->last_copies);
+    surplus_replicas_add_last_copies(s, n->last_copies);
 }
 
 static void move_items(struct writer *from, struct writer *to)

@@ -300,7 +300,7 @@ static int search_directory(struct search *s, const char *prefix, const char *na
         (void)snprintf(kinds[i].name, sizeof kinds[i].name, "%s%s", prefix, name);
         struct quarantine_entry *known = find_known(s, &kinds[i]);
         if (known != NULL) known->is_gone = false;
-        is_known |= known != NULL;
+        is_known |= known != NULL && !known->is_unclaimed;
     }
     if (is_known) return 0;
 
@@ -380,6 +380,36 @@ static void check_files(struct search *s, struct quarantine_entry *e)
     file_list_close(&files);
 }
 
+/* A replica may have taken the name. An unreadable topic ID counts as zero. */
+static bool has_topic_id(struct fs *fs, const char *path, struct uuid id)
+{
+    struct uuid found;
+    int rc = files_read_topic_id(fs, path, &found);
+    return rc == 0 ? uuid_equal(found, id) : rc != -ERR_ABSENT && uuid_is_zero(id);
+}
+
+/* Without partition.metadata, it is somebody else's directory. */
+static void check_unclaimed(struct search *s, struct quarantine_entry *e)
+{
+    struct path path = files_named(s->log_dir, e->name);
+    struct label *l = &e->label;
+    if (l->size_bytes != 0) {
+        struct uuid id;
+        if (files_read_topic_id(s->fs, path.text, &id) == 0 && !uuid_equal(id, l->topic_id))
+            e->is_gone = true;
+        else
+            check_files(s, e);
+        return;
+    }
+    *l = quarantine_identify(s->fs, path.text);
+    e->is_gone =
+        !l->is_whole_log || (!uuid_is_zero(l->topic_id) && uuid_equal(l->topic_id, e->surplus_id));
+    if (e->is_gone) return;
+
+    l->is_whole_log = false; /* It cannot be restored by a rename. */
+    e->is_gone = measure(s->fs, path.text, false, l) == -ERR_ABSENT || l->size_bytes == 0;
+}
+
 int quarantine_entries_refresh(struct fs *fs, const char *log_dir, uint32_t dir,
                                enum entry_search search, struct quarantine_entries *all)
 {
@@ -392,7 +422,11 @@ int quarantine_entries_refresh(struct fs *fs, const char *log_dir, uint32_t dir,
     int top_rc = search == SEARCH_FOLDER ? 0 : search_log_dir(&s, search);
     for (uint32_t i = 0; i < s.known_count; i++) {
         struct quarantine_entry *e = &all->items[i];
-        if (strchr(e->name, '/') == NULL || e->is_old_files) check_files(&s, e);
+        if (e->is_unclaimed) {
+            check_unclaimed(&s, e);
+        } else if (strchr(e->name, '/') == NULL || e->is_old_files) {
+            check_files(&s, e);
+        }
     }
     if (all->count > s.known_count)
         qsort(all->items, all->count, sizeof *all->items, quarantine_entries_compare);
@@ -486,8 +520,28 @@ static int remove_files(struct fs *fs, const char *log_dir, struct quarantine_en
     return rc;
 }
 
+/* Another thread may give the name to a new replica at any time. So the directory first becomes an
+ * ordinary entry, and only that is removed, if it is still the same log. */
+static int take_unclaimed(struct fs *fs, const char *log_dir, struct quarantine_entry *e)
+{
+    struct path path = files_named(log_dir, e->name), entry;
+    struct quarantine_cause cause = {e->label.reason, true, -1};
+    if (!has_topic_id(fs, path.text, e->label.topic_id)) return -ERR_ABSENT;
+    int rc = quarantine_take_log(fs, path.text, NULL, cause, &entry);
+    if (rc != 0) return rc;
+    if (!has_topic_id(fs, entry.text, e->label.topic_id)) return -ERR_ABSENT;
+
+    (void)snprintf(e->name, sizeof e->name, "%.*s", (int)sizeof e->name - 1,
+                   entry.text + strlen(log_dir) + 1);
+    e->is_unclaimed = false;
+    return 0;
+}
+
 int quarantine_entry_remove(struct fs *fs, const char *log_dir, struct quarantine_entry *e)
 {
+    int taken = e->is_unclaimed ? take_unclaimed(fs, log_dir, e) : 0;
+    if (taken != 0) return taken;
+
     struct path path = files_named(log_dir, e->name), doomed;
     struct file_list others = {0};
     bool is_replica = strchr(e->name, '/') == NULL && !is_stray(e->name);

@@ -23,6 +23,8 @@ struct quarantine_entry {
     uint32_t dir;               /* The index in log.dirs. */
     char name[ENTRY_NAME_SIZE]; /* Of its directory, relative to the log directory. */
     bool is_old_files;
+    bool is_unclaimed; /* It has the name of a replica (unclaimed.h). Only a drop changes it. */
+    struct uuid surplus_id; /* If it turns out to have this topic ID, it is no entry. */
     struct label label;
     bool is_stored; /* The disk has that label, except for its age. */
     bool is_gone;

@@ -8,6 +8,7 @@
 #include "broker/partition/storage/directory.h"
 #include "broker/partition/storage/space.h"
 #include "broker/quarantine/rules.h"
+#include "broker/quarantine/unclaimed.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/grow.h"
@@ -189,6 +190,7 @@ static bool review(struct shard *s, uint32_t dir)
     rules_apply(&rules, &d->entries);
     for (uint32_t i = 0; i < d->entries.count; i++) {
         struct quarantine_entry *e = &d->entries.items[i];
+        if (e->is_unclaimed) unclaimed_review(s, e);
         announce(s, e);
         has_work |= e->rc == 0 && (e->removal != NULL || needs_trim(e));
     }
@@ -323,6 +325,7 @@ static const struct quarantine_entry *find_entry(struct shard *s,
             if (!is_listed(e) || strcmp(e->label.topic, post->topic) != 0) continue;
             quarantine_id(s, e, id);
             if (strcmp(id, post->id) != 0) continue;
+            if (e->is_unclaimed && unclaimed_is_over(s, e)) continue;
             if (found != NULL) return NULL;
             found = e;
         }
@@ -419,6 +422,17 @@ uint64_t quarantine_turn(struct shard *s)
     return next_ms;
 }
 
+void quarantine_begin_lists(struct shard *s,
+                            bool (*is_deleted)(const struct shard *, const char *topic))
+{
+    if (s->number != OWNER) return;
+
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        struct dir_state *d = &open_once(s)->dirs[i];
+        if (!d->is_busy && d->entries.count == 0) unclaimed_list(s, i, &d->entries, is_deleted);
+    }
+}
+
 void quarantine_on_topic_deleted(struct shard *s, struct uuid topic_id, uint64_t index)
 {
     if (s->number != OWNER) return;
@@ -454,21 +468,17 @@ static void add_last_copy(const struct shard *s, const struct label *l, struct l
     to->partition = (int32_t)l->partition;
 }
 
-bool quarantine_last_copies(const struct shard *s, struct last_copies *out)
+void quarantine_last_copies(const struct shard *s, struct last_copies out[BROKER_DIRS_MAX])
 {
-    *out = (struct last_copies){0};
-    if (s->quarantine == NULL) return false;
-
-    bool is_complete = true;
-    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+    memset(out, 0, BROKER_DIRS_MAX * sizeof *out);
+    for (uint32_t i = 0; s->quarantine != NULL && i < s->options->log_dir_count; i++) {
         const struct dir_state *d = &s->quarantine->dirs[i];
-        is_complete &= d->was_listed && !s->host.dirs[i].is_offline;
         for (uint32_t k = 0; k < d->entries.count; k++) {
             const struct quarantine_entry *e = &d->entries.items[k];
-            if (is_listed(e) && e->label.is_last_copy) add_last_copy(s, &e->label, out);
+            if (is_listed(e) && e->label.is_last_copy) add_last_copy(s, &e->label, &out[i]);
         }
+        out[i].is_listed = d->was_listed || out[i].count > 0;
     }
-    return is_complete || out->count > 0;
 }
 
 void quarantine_close(struct shard *s)

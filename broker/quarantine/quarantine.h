@@ -46,8 +46,12 @@ struct quarantine_totals {
 };
 struct quarantine_totals quarantine_totals(const struct shard *s);
 
-/* False: it has found none, but has not listed all log directories. */
-bool quarantine_last_copies(const struct shard *s, struct last_copies *out);
+/* Fills the report of each log directory, except for its ID. Other shards get empty ones. */
+void quarantine_last_copies(const struct shard *s, struct last_copies out[BROKER_DIRS_MAX]);
+
+/* The metadata have become current, and no list has been made yet (unclaimed.h). */
+void quarantine_begin_lists(struct shard *s,
+                            bool (*is_deleted)(const struct shard *, const char *topic));
 
 /* The deletion of a topic is final. `index` is the decision that deleted it first. */
 void quarantine_on_topic_deleted(struct shard *s, struct uuid topic_id, uint64_t index);

@@ -254,6 +254,7 @@ void rules_apply(const struct rules *r, struct quarantine_entries *all)
     uint64_t size_bytes = 0;
     for (uint32_t i = 0; i < all->count; i++) {
         struct quarantine_entry *e = &all->items[i];
+        if (e->is_unclaimed) continue;
         review(r, e);
         if (e->removal == NULL && e->label.size_bytes > 0)
             size_bytes += (uint64_t)e->label.size_bytes;

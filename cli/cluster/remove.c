@@ -11,7 +11,9 @@
 #include "cli/health/losses.h"
 #include "cli/quarantine/listing.h"
 #include "cli/topics/throttle.h"
+#include "common/text/text.h"
 #include "proto/config/key_names.h"
+#include "proto/meta/meta.h"
 #include "proto/msg/cluster/unregister_broker.h"
 
 #define POLL_US 50000
@@ -235,6 +237,13 @@ static void print_reported(struct metadata *m, const struct broker_info *b, cons
         more = pool_format(&m->pool, ", and %d more", b->last_copy_count - 1);
     fail("%s%s: broker %d has reported a quarantine entry that may be the last copy%s", kind, name,
          b->id, more);
+    if (!b->is_last_copy_missing) return;
+
+    char dir_id[UUID_TEXT_SIZE];
+    uuid_to_text(b->last_copy_dir_id, dir_id);
+    fail("%s%s: broker %d has since run without that log directory, whose meta.properties has "
+         "directory.id=%s",
+         kind, name, b->id, dir_id);
 }
 
 /* Any broker may have them: also a former replica keeps its log while it is away. */
@@ -263,21 +272,27 @@ static int check_metadata(struct removal *r, struct metadata *m, int32_t id, boo
 
     EACH_PARTITION (m, p) losses_add(&m->pool, &losses, p, false);
     losses_sort(losses);
-    if (b->last_copy_count <= 0 && losses.count == 0) return EXIT_OK;
+    bool may_have_entry = b->last_copy_count > 0 || b->is_unreported;
+    if (!may_have_entry && losses.count == 0) return EXIT_OK;
 
     const char *kind = r->o->is_dry_run || r->o->force ? "warning: " : "", *accept = "";
     if (b->last_copy_count > 0) print_reported(m, b, kind);
+    if (b->is_unreported)
+        fail("%sbroker %d has never reported its whole quarantine, so it may have a last copy. "
+             "Brokers report from metadata.version %d on",
+             kind, id, META_LEVEL_HISTORY);
     print_losses(&m->pool, losses, id, kind);
     if (r->o->force) return EXIT_OK;
 
-    if (b->last_copy_count <= 0)
+    if (!may_have_entry)
         accept =
             pool_format(&m->pool, ", or accept the losses (jackdaw partitions%s accept-loss --all)",
                         where_options());
     fail("%sbroker %d cannot be removed: %s and see `jackdaw quarantine%s list`%s. If its disks "
          "are gone: jackdaw brokers%s remove %d --force",
-         kind, id, is_down ? "start it" : "start it with all its log directories", where_options(),
-         accept, where_options(), id);
+         kind, id,
+         is_down && !b->is_last_copy_missing ? "start it" : "start it with all its log directories",
+         where_options(), accept, where_options(), id);
     return r->o->is_dry_run ? EXIT_OK : EXIT_FAILED;
 }
 
@@ -286,10 +301,12 @@ static int check_quarantine(struct removal *r, int32_t id, bool waits)
     struct quarantine_listing l;
     if (read_quarantine(r, id, waits, &l) != EXIT_OK) return EXIT_FAILED;
 
-    if (waits && l.is_down && metadata_broker(&r->start, id)->last_copy_count < 0)
+    const struct broker_info *b = metadata_broker(&r->start, id);
+    bool is_last_check = waits || r->o->is_dry_run;
+    if (is_last_check && l.is_down && b->last_copy_count < 0)
         fail("warning: broker %d is down, and this metadata.version does not record its quarantine",
              id);
-    if (waits && l.offline_dir != NULL)
+    if (is_last_check && l.offline_dir != NULL)
         fail("warning: broker %d cannot read the quarantine of %s, which is offline", id,
              l.offline_dir);
     const char *kind = r->o->is_dry_run ? "warning: " : "";
@@ -299,8 +316,8 @@ static int check_quarantine(struct removal *r, int32_t id, bool waits)
              kind, id, where_options());
         return r->o->is_dry_run ? EXIT_OK : EXIT_FAILED;
     }
-    bool warns_later = r->o->force && !waits && !r->o->is_dry_run;
-    if ((!l.is_down && l.offline_dir == NULL) || warns_later) return EXIT_OK;
+    bool is_complete = !l.is_down && l.offline_dir == NULL && !b->is_last_copy_missing;
+    if (is_complete || (r->o->force && !is_last_check)) return EXIT_OK;
 
     struct metadata now = {0};
     int status = check_metadata(r, &now, id, l.is_down);

@@ -45,20 +45,22 @@ static struct set_aside of_entry(struct pool *pool,
 
 static struct set_aside of_copy(struct pool *pool, const struct describe_log_dirs_response_copy *c)
 {
-    return (struct set_aside){.topic = kept(pool, c->topic),
-                              .partition = c->partition,
-                              .entry = slice_of_text(""),
-                              .path = c->name,
-                              .epoch = c->last_epoch,
-                              .start = c->log_start,
-                              .end = c->log_end,
-                              .trimmed_end = c->trimmed_end,
-                              .size_bytes = c->size_bytes,
-                              .expires_in_ms = c->expires_in_ms,
-                              .is_last_copy = true,
-                              .is_whole_log = true,
-                              .has_partition = true,
-                              .is_behind_bucket = c->is_behind_bucket};
+    return (struct set_aside){
+        .topic = kept(pool, c->topic),
+        .partition = c->partition,
+        .entry = slice_of_text(""),
+        .path = c->name,
+        .reason = slice_of_text("its replica has moved, and the partition has no leader"),
+        .epoch = c->last_epoch,
+        .start = c->log_start,
+        .end = c->log_end,
+        .trimmed_end = c->trimmed_end,
+        .size_bytes = c->size_bytes,
+        .expires_in_ms = c->expires_in_ms,
+        .is_last_copy = true,
+        .is_whole_log = true,
+        .has_partition = true,
+        .is_behind_bucket = c->is_behind_bucket};
 }
 
 struct set_aside_array set_aside_of(struct pool *pool, int32_t broker,

@@ -98,6 +98,7 @@ static const char *offsets_text(struct pool *pool, const struct set_aside *e)
 
 static const char *expiry_text(struct pool *pool, const struct set_aside *e)
 {
+    if (e->entry.size == 0) return "paused";
     if (e->is_last_copy) return "never";
     return e->expires_in_ms < 0 ? "paused" : set_aside_span(pool, e->expires_in_ms);
 }
@@ -123,10 +124,11 @@ static void print_table(struct pool *pool, struct set_aside_array all)
            width, "PARTITION");
     for (int32_t i = 0; i < all.count; i++) {
         const struct set_aside *e = &all.items[i];
-        table_row("", "%-13s %-*s  %-16s %-11lld %-8s %-10s %-8s %s%s", pool_text(pool, e->entry),
-                  width, names[i], offsets_text(pool, e), (long long)e->size_bytes,
-                  set_aside_span(pool, e->age_ms), e->is_last_copy ? "maybe" : "no",
-                  expiry_text(pool, e), pool_text(pool, e->reason),
+        table_row("", "%-13s %-*s  %-16s %-11lld %-8s %-10s %-8s %s%s",
+                  e->entry.size > 0 ? pool_text(pool, e->entry) : "-", width, names[i],
+                  offsets_text(pool, e), (long long)e->size_bytes, set_aside_span(pool, e->age_ms),
+                  e->is_last_copy ? "maybe" : "no", expiry_text(pool, e),
+                  pool_text(pool, e->reason),
                   e->trimmed_end > 0 ? "; it may have trimmed records" : "");
     }
 }
@@ -137,11 +139,7 @@ static int list(struct call *c)
     EACH_BROKER (&c->m, b) {
         if (c->broker < 0 && read_broker(c, b->id) != EXIT_OK) status = EXIT_FAILED;
     }
-    struct set_aside_array all = {0};
-    for (int32_t i = 0; i < c->listing.entries.count; i++) {
-        const struct set_aside *e = &c->listing.entries.items[i];
-        if (e->entry.size > 0) *POOL_ADD(&c->m.pool, all) = *e;
-    }
+    struct set_aside_array all = c->listing.entries;
     if (all.count > 0) qsort(all.items, (size_t)all.count, sizeof *all.items, compare_entries);
     if (c->json) {
         json_t *rows = json_array();

@@ -332,37 +332,71 @@ void decide_stop(const struct meta_image *image, int32_t id, struct decision *d)
     }
 }
 
-static struct last_copies last_copies_in(const struct rpc_msg *msg)
+static const struct last_copies *find_report(const struct last_copies *all, uint32_t count,
+                                             struct uuid dir_id)
 {
-    struct reader id = reader_of(msg->heartbeat.last_copy_topic_id);
-    if (msg->heartbeat.last_copy_count == 0) return (struct last_copies){0};
+    for (uint32_t i = 0; i < count; i++) {
+        if (uuid_equal(all[i].dir_id, dir_id)) return &all[i];
+    }
+    return NULL;
+}
 
-    return (struct last_copies){msg->heartbeat.last_copy_count, read_uuid(&id),
-                                msg->heartbeat.last_copy_partition};
+static bool is_recorded(const struct meta_broker *b, const struct last_copies *x)
+{
+    const struct last_copies *was = find_report(b->last_copies, b->reported_dir_count, x->dir_id);
+    if (was == NULL) return x->count == 0 || b->reported_dir_count == META_REPORTED_DIRS_MAX;
+
+    return was->count == x->count && was->partition == x->partition &&
+           uuid_equal(was->topic_id, x->topic_id) && !was->is_missing;
+}
+
+struct report_changes {
+    uint32_t count;
+    struct last_copies items[2 * META_REPORTED_DIRS_MAX];
+    bool is_complete;
+};
+
+/* Only a directory's own listing replaces its report. */
+static struct report_changes find_changes(const struct meta_image *image, const struct rpc_msg *msg)
+{
+    const struct meta_broker *b = meta_broker_find(image, msg->heartbeat.id);
+    const struct last_copies *dirs = msg->heartbeat.dirs;
+    uint32_t count = msg->heartbeat.dir_count;
+    struct report_changes c = {.is_complete = true};
+    CHECK(b != NULL);
+    if (count == 0 || meta_feature_level(image, META_FEATURE_METADATA) < META_LEVEL_HISTORY)
+        return c;
+
+    for (uint32_t i = 0; i < count; i++) {
+        c.is_complete &= dirs[i].is_listed;
+        if (dirs[i].is_listed && !is_recorded(b, &dirs[i])) c.items[c.count++] = dirs[i];
+    }
+    if (c.is_complete && !b->has_reported && c.count == 0) c.items[c.count++] = dirs[0];
+    for (const struct last_copies *x = b->last_copies; x < b->last_copies + b->reported_dir_count;
+         x++) {
+        if (x->is_missing || find_report(dirs, count, x->dir_id) != NULL) continue;
+        c.items[c.count] = *x;
+        c.items[c.count++].is_missing = true;
+    }
+    return c;
 }
 
 bool last_copies_have_changed(const struct meta_image *image, const struct rpc_msg *heartbeat)
 {
-    const struct meta_broker *broker = meta_broker_find(image, heartbeat->heartbeat.id);
-    CHECK(broker != NULL);
-    if (!heartbeat->heartbeat.knows_last_copies) return false;
-
-    const struct last_copies was = broker->last_copies, is = last_copies_in(heartbeat);
-    if (was.count == is.count && was.partition == is.partition &&
-        uuid_equal(was.topic_id, is.topic_id))
-        return false;
-    return meta_feature_level(image, META_FEATURE_METADATA) >= META_LEVEL_HISTORY;
+    return find_changes(image, heartbeat).count > 0;
 }
 
 void decide_last_copies(const struct meta_image *image, const struct rpc_msg *heartbeat,
                         struct decision *d)
 {
     CHECK(heartbeat->kind == RPC_HEARTBEAT);
-    if (!last_copies_have_changed(image, heartbeat)) return;
 
     int32_t id = heartbeat->heartbeat.id;
-    const struct last_copies x = last_copies_in(heartbeat);
-    decision_cause(d, "broker %d reports the last copies in its quarantine: %u", id, x.count);
-    *decision_add(d, META_LAST_COPIES) = (struct meta_record){
-        META_LAST_COPIES, .last_copies = {id, x.count, x.topic_id, x.partition}};
+    const struct report_changes c = find_changes(image, heartbeat);
+    if (c.count > 0) decision_cause(d, "broker %d reports its quarantine", id);
+    for (const struct last_copies *x = c.items; x < c.items + c.count; x++) {
+        *decision_add(d, META_LAST_COPIES) = (struct meta_record){
+            META_LAST_COPIES, .last_copies = {id, x->count, x->topic_id, x->partition, x->dir_id,
+                                              x->is_missing, c.is_complete}};
+    }
 }

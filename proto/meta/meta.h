@@ -160,12 +160,16 @@ struct inherited_epochs {
     struct inherited_epoch items[INHERITED_EPOCHS_MAX]; /* Those of the last election first. */
 };
 
-/* The entries of a broker's quarantine that may be the last copy (DESIGN 6.18). Zeroed: none. */
+/* The logs in one log directory that may be the last copy (DESIGN 6.18). */
 struct last_copies {
+    struct uuid dir_id;
     uint32_t count;
-    struct uuid topic_id; /* These two: of the first entry. The ID may be unknown, or zero. */
+    struct uuid topic_id; /* These two: of the first one. The ID may be unknown, or zero. */
     int32_t partition;
+    bool is_listed;  /* Not in the metadata. False: the broker does not know them yet. */
+    bool is_missing; /* Only in the metadata: the broker has since run without the directory. */
 };
+#define META_REPORTED_DIRS_MAX 16
 
 /* ---- Records. Strings are slices: of the request, of a decoded batch, or of an image. ---- */
 
@@ -201,7 +205,7 @@ enum meta_kind {
     META_MIRROR_REWIND = 29, /* The rewind offset of one partition. */
     META_TRIM = 35,          /* A higher trim of one partition (trim.h). Level 8. */
     META_HOLES = 38,         /* The offsets that one replica lacks (meta_holes.h). Level 8. */
-    META_LAST_COPIES = 67,   /* What a broker has reported of its quarantine. Level 8. */
+    META_LAST_COPIES = 67,   /* The last copies in one log directory. Level 8. */
 };
 
 /* Why replicas move. The values are stored. */
@@ -288,9 +292,12 @@ struct meta_record {
         } broker_removed;
         struct {
             int32_t broker;
-            uint32_t count; /* These are as in struct last_copies. */
+            uint32_t count; /* These five are as in struct last_copies. */
             struct uuid topic_id;
             int32_t partition;
+            struct uuid dir_id;
+            bool is_missing;
+            bool is_complete; /* The broker has listed all its log directories. */
         } last_copies;
         struct {
             struct uuid id;
@@ -585,7 +592,10 @@ struct meta_broker {
     /* Earlier releases drop the next two (DESIGN 6.10). */
     struct uuid dir_incarnation; /* Its current log directories have stored it; zeros: unknown. */
     bool is_log_verified;        /* It has not kept its eligibility without that proof. */
-    struct last_copies last_copies; /* Its last report, also of an earlier incarnation. Level 8. */
+    /* The last report of each log directory that has any, also of earlier incarnations. Level 8. */
+    struct last_copies last_copies[META_REPORTED_DIRS_MAX];
+    uint32_t reported_dir_count;
+    bool has_reported; /* Once, for all the log directories that it had. */
     struct uuid incarnation;
     struct uuid secret;
     bool fenced;

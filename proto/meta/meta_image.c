@@ -155,10 +155,24 @@ static void apply_broker_removed(struct meta_image *image, const struct meta_rec
     free(broker);
 }
 
+/* A report that does not fit is dropped. The broker repeats it with each heartbeat. */
 static void apply_last_copies(struct meta_image *image, const struct meta_record *r)
 {
-    meta_broker_find(image, r->last_copies.broker)->last_copies = (struct last_copies){
-        r->last_copies.count, r->last_copies.topic_id, r->last_copies.partition};
+    struct meta_broker *b = meta_broker_find(image, r->last_copies.broker);
+    struct last_copies *x = b->last_copies, *end = x + b->reported_dir_count;
+    while (x < end && !uuid_equal(x->dir_id, r->last_copies.dir_id)) x++;
+
+    b->has_reported |= r->last_copies.is_complete;
+    if (r->last_copies.count == 0 && x < end) {
+        *x = b->last_copies[--b->reported_dir_count];
+    } else if (r->last_copies.count > 0 && x < b->last_copies + META_REPORTED_DIRS_MAX) {
+        b->reported_dir_count += x == end;
+        *x = (struct last_copies){.dir_id = r->last_copies.dir_id,
+                                  .count = r->last_copies.count,
+                                  .topic_id = r->last_copies.topic_id,
+                                  .partition = r->last_copies.partition,
+                                  .is_missing = r->last_copies.is_missing};
+    }
 }
 
 static void attach_topic(struct meta_image *image, struct meta_topic *topic)

@@ -182,10 +182,15 @@ static void visit_brokers(const struct meta_image *image, const struct visitor *
         v->visit(v->context, 0, &r);
         if (b->is_being_fenced) v->visit(v->context, 0, &r);
 
-        const struct last_copies *x = &b->last_copies;
-        r = (struct meta_record){META_LAST_COPIES,
-                                 .last_copies = {b->id, x->count, x->topic_id, x->partition}};
-        if (x->count > 0) v->visit(v->context, 0, &r);
+        r = (struct meta_record){META_LAST_COPIES, .last_copies = {b->id, .is_complete = true}};
+        if (b->has_reported) v->visit(v->context, 0, &r);
+        for (uint32_t k = 0; k < b->reported_dir_count; k++) {
+            const struct last_copies *x = &b->last_copies[k];
+            r = (struct meta_record){META_LAST_COPIES,
+                                     .last_copies = {b->id, x->count, x->topic_id, x->partition,
+                                                     x->dir_id, x->is_missing}};
+            v->visit(v->context, 0, &r);
+        }
     }
 }
 

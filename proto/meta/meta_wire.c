@@ -56,7 +56,10 @@ RECORD(last_copies,
     PB_NUMBER(broker),
     PB_NUMBER(count),
     PB_UUID(topic_id),
-    PB_NUMBER(partition))
+    PB_NUMBER(partition),
+    PB_UUID(dir_id),
+    PB_BOOL(is_missing),
+    PB_BOOL(is_complete))
 
 RECORD(topic,
     PB_UUID(id),

@@ -20,9 +20,18 @@ void describe_broker_state(const struct meta_image *image, const struct meta_bro
     out->cordoned = broker_is_cordoned(image, broker->id);
     if (meta_feature_level(image, META_FEATURE_METADATA) < META_LEVEL_HISTORY) return;
 
-    out->last_copy_count = (int32_t)broker->last_copies.count;
-    out->last_copy_topic_id = broker->last_copies.topic_id;
-    out->last_copy_partition = broker->last_copies.partition;
+    const uint32_t count_max = INT32_MAX / META_REPORTED_DIRS_MAX;
+    out->unreported = !broker->has_reported;
+    out->last_copy_count = 0;
+    for (uint32_t i = 0; i < broker->reported_dir_count; i++) {
+        const struct last_copies *x = &broker->last_copies[i];
+        out->last_copy_count += (int32_t)(x->count < count_max ? x->count : count_max);
+        if (i > 0 && !x->is_missing) continue;
+        out->last_copy_topic_id = x->topic_id;
+        out->last_copy_partition = x->partition;
+        out->last_copy_dir_id = x->dir_id;
+        out->last_copy_missing = x->is_missing;
+    }
 }
 
 bool describe_is_serving(const struct meta_image *image, int32_t broker_id)

@@ -28,6 +28,9 @@ struct broker_info {
     int32_t last_copy_count;
     struct uuid last_copy_topic_id;
     int32_t last_copy_partition;
+    struct uuid last_copy_dir_id;
+    bool is_last_copy_missing; /* The broker has since run without that log directory. */
+    bool is_unreported;        /* The metadata.version records reports, but it has sent none. */
 
     /* Of the partitions that were read. */
     int32_t leader_count;

@@ -86,6 +86,9 @@ static void take_cluster(struct metadata *m, const struct describe_cluster_respo
         b->last_copy_count = from->last_copy_count;
         b->last_copy_topic_id = from->last_copy_topic_id;
         b->last_copy_partition = from->last_copy_partition;
+        b->last_copy_dir_id = from->last_copy_dir_id;
+        b->is_last_copy_missing = from->last_copy_missing;
+        b->is_unreported = from->unreported;
     }
     finish_brokers(m, count);
 }

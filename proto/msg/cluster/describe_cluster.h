@@ -3,8 +3,9 @@
  * Tags from 10000 on are Jackdaw's; other clients skip them. include_brokers_elsewhere adds the
  * brokers that do not have the request's listener. Their host is empty. `cordoned`: the broker's
  * dynamic cordoned.log.dirs is "*". DescribeLogDirs also shows its paths, and those of its file.
- * The last three are the broker's struct last_copies (proto/meta/meta.h). A count of -1: the
- * metadata.version records none. */
+ * last_copy_count is the sum of the broker's struct last_copies (proto/meta/meta.h), or -1 if the
+ * metadata.version records none. The other last_copy fields are of one of them, if possible of a
+ * missing directory. `unreported`: that level records them, but the broker has never sent all. */
 #ifndef PROTO_MSG_CLUSTER_DESCRIBE_CLUSTER_H
 #define PROTO_MSG_CLUSTER_DESCRIBE_CLUSTER_H
 
@@ -29,7 +30,10 @@
     F(T, BOOL, cordoned,  2, ANY, 0, TAG(10003))           \
     F(T, I32,  last_copy_count,     2, ANY, -1, TAG(10004)) \
     F(T, UUID, last_copy_topic_id,  2, ANY, 0, TAG(10005))  \
-    F(T, I32,  last_copy_partition, 2, ANY, 0, TAG(10006))
+    F(T, I32,  last_copy_partition, 2, ANY, 0, TAG(10006))  \
+    F(T, UUID, last_copy_dir_id,    2, ANY, 0, TAG(10007))  \
+    F(T, BOOL, last_copy_missing,   2, ANY, 0, TAG(10008))  \
+    F(T, BOOL, unreported,          2, ANY, 0, TAG(10009))
 
 #define DESCRIBE_CLUSTER_RESPONSE(T, F, A, P, S, N)                          \
     F(T, I32,  throttle_time_ms,              0, ANY, 0)                     \

@@ -279,11 +279,11 @@ static void set_level(struct fixture *f, int32_t level)
     fixture_commit(f);
 }
 
-/* Returns whether the heartbeat of broker 1 has changed the metadata. */
-static bool report_last_copies(struct fixture *f, bool is_known, uint32_t count)
+/* Returns whether the heartbeat of broker 1, which has one log directory, has changed anything. */
+static bool report_dir(struct fixture *f, uint8_t dir, bool is_known, uint32_t count)
 {
-    struct rpc_msg m = {RPC_HEARTBEAT, .heartbeat = {.id = 1, .last_copy_count = count}};
-    m.heartbeat.knows_last_copies = is_known;
+    struct rpc_msg m = {RPC_HEARTBEAT, .heartbeat = {.id = 1, .dir_count = 1}};
+    m.heartbeat.dirs[0] = (struct last_copies){{{dir}}, count, .is_listed = is_known};
     decide_last_copies(&f->image, &m, &f->d);
     if (f->d.count == 0) return false;
 
@@ -295,26 +295,34 @@ Test(last_copies, a_report_stays_until_the_broker_has_listed_its_quarantine_agai
 {
     struct fixture *f = fixture_with(2, "2");
     set_level(f, META_LEVEL_MIRROR);
-    cr_expect_not(report_last_copies(f, true, 2), "the level is too low");
+    cr_expect_not(report_dir(f, 1, true, 2), "the level is too low");
     set_level(f, META_LEVEL_HISTORY);
-    cr_expect_not(report_last_copies(f, true, 0));
-    cr_expect(report_last_copies(f, true, 2));
-    cr_expect_not(report_last_copies(f, true, 2));
+    cr_expect_not(report_dir(f, 1, false, 0));
+    cr_expect_not(meta_broker_find(&f->image, 1)->has_reported);
+    cr_expect(report_dir(f, 1, true, 0), "an empty report is not the same as none");
+    cr_expect_not(report_dir(f, 1, true, 0));
+    cr_expect(report_dir(f, 1, true, 2));
+    cr_expect_not(report_dir(f, 1, true, 2));
 
     fixture_fence(f, 1);
     cr_assert_eq(fixture_register(f, 1, 9, NULL, true), KAFKA_NONE);
     fixture_commit(f);
-    cr_expect_not(report_last_copies(f, false, 0));
+    cr_expect_not(report_dir(f, 1, false, 0));
+    cr_expect(report_dir(f, 2, true, 0), "the first directory is missing");
+    cr_expect_not(report_dir(f, 2, true, 0));
 
     struct meta_image copy = {0};
     struct writer snapshot = writer_with(1 << 20);
     meta_snapshot_write(&f->image, &snapshot);
     cr_assert_eq(meta_snapshot_read(writer_slice(&snapshot), &copy), 0);
-    cr_expect_eq(meta_broker_find(&copy, 1)->last_copies.count, 2);
+    const struct meta_broker *b = meta_broker_find(&copy, 1);
+    cr_expect(b->has_reported && b->reported_dir_count == 1);
+    cr_expect(b->last_copies[0].count == 2 && b->last_copies[0].is_missing);
+    cr_expect_not(meta_broker_find(&copy, 2)->has_reported);
     writer_close(&snapshot);
     meta_image_close(&copy);
 
-    cr_expect(report_last_copies(f, true, 0));
-    cr_expect_eq(meta_broker_find(&f->image, 1)->last_copies.count, 0);
+    cr_expect(report_dir(f, 1, true, 0));
+    cr_expect_eq(meta_broker_find(&f->image, 1)->reported_dir_count, 0);
     fixture_close(f);
 }
