@@ -69,7 +69,7 @@ uint32_t history_part(struct history *h, struct uuid topic_id, const char *name,
 
 const char *history_part_name(const struct history *h, uint32_t part)
 {
-    static char names[4][64];
+    static char names[4][80];
     static uint32_t next;
     char *name = names[next++ % 4];
     const struct part_info *p = &h->parts[part];

@@ -124,7 +124,7 @@ struct part_info {
 
 struct topic_info {
     struct uuid id;
-    char name[32];
+    char name[64]; /* A restore names an unknown topic after its directory. */
     bool is_deleted; /* Deletion was requested. */
     bool was_restorable; /* It has been deleted, and may have been restored. */
     uint8_t mirror_state; /* enum mirror_state, in the committed metadata; 0: never mirrored. */

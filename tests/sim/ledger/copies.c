@@ -566,7 +566,7 @@ static void judge(struct search *s, const char *what)
     if (s->object == NULL) walk_tree(&w, s->inode);
     if (s->count == 0) return;
 
-    char prefix[48];
+    char prefix[80];
     const struct ledger_log *log = s->wanted[0].entry->log;
     (void)snprintf(prefix, sizeof prefix, "%s-%d", log->topic, log->number);
     s->ledger->counts.searches++;

@@ -78,7 +78,7 @@ struct ledger_log {
     struct ledger *ledger;
     struct cluster *cluster;
     struct uuid topic_id;
-    char topic[32];
+    char topic[64];
     int32_t number;
     bool is_internal;                /* Brokers write its records, or dead letters. */
     const struct ledger_log *parent; /* Of a restored topic, or in a copy of the cluster. */
@@ -159,7 +159,7 @@ struct ledger_record {
 
 struct ledger_statement {
     const struct cluster *cluster;
-    char topic[32];
+    char topic[64];
     int32_t number;
     int64_t from;
     int64_t to;

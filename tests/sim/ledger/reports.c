@@ -37,7 +37,7 @@ void ledger_reported(struct cluster *c, const char *topic, int32_t number, int64
     struct ledger_statement *s = &l->statements[l->statement_count++];
     *s = (struct ledger_statement){
         .cluster = c, .number = number, .from = from, .to = to, .made_us = sim_now_us(l->sim)};
-    (void)snprintf(s->topic, sizeof s->topic, "%.31s", topic);
+    (void)snprintf(s->topic, sizeof s->topic, "%.63s", topic);
     l->counts.statements++;
     l->counts.open_statements += to == LEDGER_NO_END;
     l->counts.statements_from_0 += to == LEDGER_NO_END && from == 0;
