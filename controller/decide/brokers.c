@@ -393,7 +393,7 @@ void decide_last_copies(const struct meta_image *image, const struct rpc_msg *he
 
     int32_t id = heartbeat->heartbeat.id;
     const struct report_changes c = find_changes(image, heartbeat);
-    if (c.count > 0) decision_cause(d, "broker %d reports its quarantine", id);
+    if (c.count > 0) decision_cause(d, "broker %d reports its log directories", id);
     for (const struct last_copies *x = c.items; x < c.items + c.count; x++) {
         *decision_add(d, META_LAST_COPIES) = (struct meta_record){
             META_LAST_COPIES, .last_copies = {id, x->count, x->topic_id, x->partition, x->dir_id,
