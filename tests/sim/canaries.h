@@ -17,7 +17,7 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(trim_forgotten, DENSE, \
-      247, "a change of a partition drops its trim") \
+      39, "a change of a partition drops its trim") \
     X(trim_uncommitted, DEFAULT, \
       3, "DeleteRecords is answered without a commit of its offset") \
     X(committed_isr, DEFAULT, \
@@ -25,7 +25,7 @@
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(waiting_any_batch, DEFAULT, \
-      12, "a follower gets the bytes of another batch that waits for it") \
+      14, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
       28, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
@@ -55,11 +55,11 @@
     X(unreported_directory, DRAWN, \
       52, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \
-      3, "a move to a full disk never ends") \
+      7, "a move to a full disk never ends") \
     X(tombstones_early, ABSENCES, \
       1, "compaction removes a tombstone that an absent replica has not seen") \
     X(unproven_log_kept, ABSENCES, \
-      5, "a replica that is added again continues its old log") \
+      7, "a replica that is added again continues its old log") \
     X(clock_unchecked, ABSENCES, \
       9, "data expire by a clock that is far ahead") \
     X(tier_leaves_unended, TIERED_ABSENCES, \
@@ -115,21 +115,21 @@
     X(share_acks_unstored, SHARE_FAILOVERS, \
       4, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      9, "the share coordinator stores the writes of a deposed leader") \
+      20, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
       2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
       1, "a record is delivered beyond the delivery limit") \
     X(share_never_expires, SHARE, \
-      1, "the lock of a record never expires") \
+      3, "the lock of a record never expires") \
     X(share_skips_record, SHARE_FAILOVERS, \
       1, "a new leader skips the records that were in their first delivery") \
     X(share_reads_aborted, SHARE_TRANSACTIONS, \
       1, "a share group with read_committed gets aborted records") \
     X(share_archives_early, SHARE_FAILOVERS, \
-      2, "a record is archived before its dead letter is committed") \
+      3, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
-      4, "a new leader sends dead letters with a new producer ID") \
+      9, "a new leader sends dead letters with a new producer ID") \
     X(share_delay_restarts, SHARE_FAILOVERS, \
       5, "a retry delay starts again when its share-partition is loaded") \
     X(share_last_not_alone, SHARE, \
@@ -151,7 +151,7 @@
     X(admits_lost_decisions, OLD_CONTROLLERS, \
       10, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
     X(follows_older_leader, OLD_CONTROLLERS, \
-      13, "a controller follows a leader that lacks its committed decisions") \
+      28, "a controller follows a leader that lacks its committed decisions") \
     X(restart_ends_copy_wait, TIERED_COPY, \
       4, "a copy of a cluster takes the bucket as soon as one of its brokers restarts") \
     X(unclean_alarm, DEFAULT, \
@@ -179,13 +179,13 @@
     X(tier_trusts_manifest, LOST_OBJECTS, \
       3, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      12, "a response goes on past an aborted transaction whose marker is lost") \
+      10, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
-      30, "a sweep deletes the object of a failed upload after an unclean election") \
+      15, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
-      7, "the replicas of a drained broker are rebuilt") \
+      3, "the replicas of a drained broker are rebuilt") \
     X(balancer_ignores_outage, BALANCER, \
       2, "moves begin while a third of the brokers are away") \
     X(balancer_ignores_restart, BALANCER, \
@@ -193,9 +193,9 @@
     X(balancer_lowers_isr, BALANCER, \
       14, "a move removes an in-sync replica while another is out of sync") \
     X(balancer_unlimited, BALANCER, \
-      8, "moves begin beyond balancer.moves.max") \
+      9, "moves begin beyond balancer.moves.max") \
     X(balancer_ignores_empty, BALANCER, \
-      4, "a broker without replicas gets none") \
+      6, "a broker without replicas gets none") \
     X(balancer_restless, BALANCER, \
       2, "the brokers are emptied in turn") \
     X(no_lease, DEFAULT, \
@@ -207,9 +207,9 @@
     X(ignore_follower, DEFAULT, \
       2, "the high watermark is the leader's log end offset") \
     X(hand_over_early, DEFAULT, \
-      3, "a leader hands over to a successor that is missing the last records") \
+      31, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, CUT_HANDOVERS, \
-      8, "a leader resumes appending without a response to its handover") \
+      2, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
@@ -231,7 +231,7 @@
     X(always_complete, DEFAULT, \
       20, "a broker reports its log as complete even after data loss") \
     X(no_divergence, DEFAULT, \
-      2, "the leader does not report where a follower's log diverges (KIP-279)") \
+      5, "the leader does not report where a follower's log diverges (KIP-279)") \
     X(forget_producers, DEFAULT, \
       5, "followers do not track producer sequences") \
     X(forget_evicted, DEFAULT, \
@@ -249,7 +249,7 @@
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      16, "controllers do not wait for the brokers in a cluster shutdown") \
+      14, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -285,7 +285,7 @@
     X(hole_unstated, FLIPPED_BITS, \
       2, "a log that `log repair` has left with a hole counts as complete") \
     X(lead_unvoted, DEFAULT, \
-      7, "Raft: a candidate leads without being elected") \
+      1, "Raft: a candidate leads without being elected") \
     X(groups_commit_early, CLASSIC_GROUPS, \
       5, "group records take effect when appended, before they are committed") \
     X(groups_no_fence, CLASSIC_GROUPS, \
@@ -297,7 +297,7 @@
     X(groups_no_wait, CONSUMER_GROUPS, \
       4, "a member is assigned a partition that another member still owns (KIP-848)") \
     X(groups_no_session, CONSUMER_GROUPS, \
-      3, "sessions of consumer protocol members never expire") \
+      4, "sessions of consumer protocol members never expire") \
     X(streams_no_revoke, STREAMS_GROUPS, \
       4, "a member is assigned an active task that another member still runs (KIP-1071)") \
     X(txn_skip_marker, TRANSACTIONS, \
@@ -307,7 +307,7 @@
     X(txn_no_resend, TRANSACTIONS, \
       5, "a new coordinator does not send the markers of prepared transactions") \
     X(txn_markers_early, TRANSACTIONS, \
-      5, "markers are sent before the decision is committed") \
+      7, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
       6, "a verification still counts after a marker (KIP-890)") \
     X(txn_no_epoch_check, TRANSACTIONS, \
@@ -327,17 +327,17 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      4, "a late copy of a marker of version 1 is appended") \
+      6, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       7, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
       4, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
-      3, "Raft: votes are given without comparing logs") \
+      12, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \
       7, "Raft: a voter votes again in the same term") \
     X(never_truncate, DEFAULT, \
-      1, "Raft: a follower keeps entries that conflict") \
+      8, "Raft: a follower keeps entries that conflict") \
     X(ignore_prev, RAFT, \
       3, "Raft: a follower accepts entries without checking the previous one") \
     X(commit_old_term, RAFT, \
