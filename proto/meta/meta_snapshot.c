@@ -188,7 +188,7 @@ static void visit_brokers(const struct meta_image *image, const struct visitor *
             const struct last_copies *x = &b->last_copies[k];
             r = (struct meta_record){META_LAST_COPIES,
                                      .last_copies = {b->id, x->count, x->topic_id, x->partition,
-                                                     x->dir_id, x->is_missing}};
+                                                     x->dir_id, x->is_missing, false}};
             v->visit(v->context, 0, &r);
         }
     }
