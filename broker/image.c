@@ -372,7 +372,7 @@ static bool become_current(struct shard *s)
     s->is_becoming_current = false;
     handle_unopened_directories(s);
     surplus_replicas_begin(s);
-    quarantine_begin_lists(s, deleted_replicas_have_missed);
+    quarantine_begin_lists(s);
     unused_configs_log_all(s);
     telemetry_on_new_image(s);
     return true;

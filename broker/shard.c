@@ -281,7 +281,9 @@ static void on_admin_back(struct shard *s, struct post_admin *post)
 
 static void on_quarantine_back(struct shard *s, struct post_quarantine *post)
 {
-    if (post->request != NULL) {
+    if (post->action == QUARANTINE_TAKE) {
+        quarantine_on_taken(s, post);
+    } else if (post->request != NULL) {
         quarantine_on_answer(s, post);
     } else {
         chosen_on_back(s, image_on_copy_found);

@@ -139,8 +139,7 @@ static void add_last_copies(const struct link *l, uint32_t dir, struct rpc_msg *
     if (to == end) *to = (struct last_copies){.dir_id = d->id, .is_listed = true};
     msg->heartbeat.dir_count += to == end;
 
-    to->is_listed &=
-        l->shards[1].numbers.last_copies[dir].is_listed || (d->is_new && !d->is_offline);
+    bool is_listed = true, has_any = false;
     for (uint32_t i = 1; i <= l->options->shard_count; i++) {
         const struct last_copies *x = &l->shards[i].numbers.last_copies[dir];
         if (to->count == 0) {
@@ -148,7 +147,10 @@ static void add_last_copies(const struct link *l, uint32_t dir, struct rpc_msg *
             to->partition = x->partition;
         }
         to->count += x->count;
+        is_listed &= x->is_listed;
+        has_any |= x->count > 0;
     }
+    to->is_listed &= is_listed || has_any || (d->is_new && !d->is_offline);
 }
 
 void link_send_heartbeat(struct link *l)

@@ -440,12 +440,14 @@ void surplus_replicas_list(const struct shard *s, struct op *op)
 
 void surplus_replicas_add_last_copies(const struct shard *s, struct last_copies *dirs)
 {
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) dirs[i].is_listed &= s->is_current;
     if (s->surplus == NULL) return;
 
     const struct surplus *x;
     TAILQ_FOREACH(x, &s->surplus->all, link)
     {
         const struct meta_partition *p = state_of(s, x);
+        if (x->is_from_start && x->step == STEP_INSPECT) dirs[x->log.dir].is_listed = false;
         if (p == NULL || p->leader != META_NOBODY || x->log.label.size_bytes == 0) continue;
         if (dirs[x->log.dir].count++ > 0) continue;
         dirs[x->log.dir].topic_id = x->key.topic_id;

@@ -39,7 +39,8 @@ const struct dir_entry *surplus_replicas_on_job(struct shard *s, struct job *job
 
 /* Adds the logs of its partition to an OP_LOG_SIZE, if that has no leader. */
 void surplus_replicas_list(const struct shard *s, struct op *op);
-/* Counts the same logs, of all partitions, in the report of each log directory. */
+/* Counts the same logs, of all partitions, in the report of each log directory. Clears its
+ * `is_listed` until the logs that the start has found are inspected. */
 void surplus_replicas_add_last_copies(const struct shard *s, struct last_copies *dirs);
 
 /* Adds the sizes of the logs that wait for their removal. */

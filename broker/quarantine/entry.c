@@ -380,14 +380,6 @@ static void check_files(struct search *s, struct quarantine_entry *e)
     file_list_close(&files);
 }
 
-/* A replica may have taken the name. An unreadable topic ID counts as zero. */
-static bool has_topic_id(struct fs *fs, const char *path, struct uuid id)
-{
-    struct uuid found;
-    int rc = files_read_topic_id(fs, path, &found);
-    return rc == 0 ? uuid_equal(found, id) : rc != -ERR_ABSENT && uuid_is_zero(id);
-}
-
 /* Without partition.metadata, it is somebody else's directory. */
 static void check_unclaimed(struct search *s, struct quarantine_entry *e)
 {
@@ -520,27 +512,9 @@ static int remove_files(struct fs *fs, const char *log_dir, struct quarantine_en
     return rc;
 }
 
-/* Another thread may give the name to a new replica at any time. So the directory first becomes an
- * ordinary entry, and only that is removed, if it is still the same log. */
-static int take_unclaimed(struct fs *fs, const char *log_dir, struct quarantine_entry *e)
-{
-    struct path path = files_named(log_dir, e->name), entry;
-    struct quarantine_cause cause = {e->label.reason, true, -1};
-    if (!has_topic_id(fs, path.text, e->label.topic_id)) return -ERR_ABSENT;
-    int rc = quarantine_take_log(fs, path.text, NULL, cause, &entry);
-    if (rc != 0) return rc;
-    if (!has_topic_id(fs, entry.text, e->label.topic_id)) return -ERR_ABSENT;
-
-    (void)snprintf(e->name, sizeof e->name, "%.*s", (int)sizeof e->name - 1,
-                   entry.text + strlen(log_dir) + 1);
-    e->is_unclaimed = false;
-    return 0;
-}
-
 int quarantine_entry_remove(struct fs *fs, const char *log_dir, struct quarantine_entry *e)
 {
-    int taken = e->is_unclaimed ? take_unclaimed(fs, log_dir, e) : 0;
-    if (taken != 0) return taken;
+    CHECK(!e->is_unclaimed);
 
     struct path path = files_named(log_dir, e->name), doomed;
     struct file_list others = {0};

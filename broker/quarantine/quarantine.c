@@ -1,6 +1,7 @@
 #include "broker/quarantine/quarantine.h"
 
 #include <inttypes.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,8 +42,17 @@ struct dir_job {
     uint32_t target;              /* ... with this entry. */
 };
 
+/* QUARANTINE_TAKE: the shard of an unclaimed entry's partition renames its directory. */
+struct take {
+    struct job job; /* Must be first. */
+    struct post_quarantine post;
+    const char *log_dir;
+    struct quarantine_entry *entry; /* That of the dir_job, which waits. */
+};
+
 struct dir_state {
     struct dir_job job;
+    struct take take; /* Before the job, while `is_busy`. */
     bool is_busy;
     bool was_listed; /* Since the start, without an error. */
     struct quarantine_entries entries;
@@ -156,6 +166,52 @@ static void submit(struct shard *s, uint32_t dir, void (*run)(struct fs *, struc
     env_submit(s->env, &d->job.job);
 }
 
+/* ---- Taking an unclaimed entry ---- */
+
+static struct take *take_of(struct post_quarantine *post)
+{
+    return (void *)((char *)post - offsetof(struct take, post));
+}
+
+static void run_take(struct fs *fs, struct job *job)
+{
+    const struct take *x = (struct take *)(void *)job;
+    job->rc = unclaimed_take(fs, x->log_dir, x->entry);
+}
+
+static void send_take(struct shard *s, struct dir_state *d)
+{
+    struct quarantine_entry *e = &d->job.entries.items[0];
+    d->is_busy = true;
+    d->take = (struct take){.post = {.post.link.kind = POST_QUARANTINE, .action = QUARANTINE_TAKE},
+                            .log_dir = s->options->log_dirs[e->dir],
+                            .entry = e};
+    s->posts_out++;
+    env_post(s->env, shard_of_partition(s->options, e->label.topic, (int32_t)e->label.partition),
+             &d->take.post.post);
+}
+
+static void end_take(struct shard *s, struct take *x, int rc)
+{
+    x->post.rc = rc;
+    env_give_back(s->env, &x->post.post);
+}
+
+static void on_take(struct shard *s, struct take *x)
+{
+    const struct quarantine_entry *e = x->entry;
+    if (s->host.is_stopping || !unclaimed_release(s, e)) {
+        end_take(s, x, -ERR_ABSENT);
+        return;
+    }
+    uint32_t hash = directory_hash(e->label.topic, (int32_t)e->label.partition);
+    x->job = (struct job){.link.kind = QUARANTINE_JOB_KIND,
+                          .run = run_take,
+                          .lane = dir_lane(s->options, e->dir, hash)};
+    s->jobs_out++;
+    env_submit(s->env, &x->job);
+}
+
 /* ---- The lists ---- */
 
 static void announce(struct shard *s, struct quarantine_entry *e)
@@ -190,7 +246,7 @@ static bool review(struct shard *s, uint32_t dir)
     rules_apply(&rules, &d->entries);
     for (uint32_t i = 0; i < d->entries.count; i++) {
         struct quarantine_entry *e = &d->entries.items[i];
-        if (e->is_unclaimed) unclaimed_review(s, e);
+        if (e->is_unclaimed) unclaimed_review(s, rules.deletions, e);
         announce(s, e);
         has_work |= e->rc == 0 && (e->removal != NULL || needs_trim(e));
     }
@@ -277,6 +333,10 @@ void quarantine_ask(struct shard *s, struct post_quarantine *post)
 
 void quarantine_on_post(struct shard *s, struct post_quarantine *post)
 {
+    if (post->action == QUARANTINE_TAKE) {
+        on_take(s, take_of(post));
+        return;
+    }
     struct quarantine *q = open_once(s);
     /* A reader of many chunks needs no search for each. */
     if (post->action != QUARANTINE_READ) q->ticket++;
@@ -325,7 +385,7 @@ static const struct quarantine_entry *find_entry(struct shard *s,
             if (!is_listed(e) || strcmp(e->label.topic, post->topic) != 0) continue;
             quarantine_id(s, e, id);
             if (strcmp(id, post->id) != 0) continue;
-            if (e->is_unclaimed && unclaimed_is_over(s, e)) continue;
+            if (e->is_unclaimed && unclaimed_is_over(s, &s->quarantine->deletions, e)) continue;
             if (found != NULL) return NULL;
             found = e;
         }
@@ -350,7 +410,11 @@ static bool maybe_serve(struct shard *s, struct waiter *w)
     quarantine_entries_add(&d->job.entries, e);
     d->job.post = w->post;
     d->job.target = (uint32_t)(e - d->entries.items);
-    submit(s, e->dir, run_for_post);
+    if (e->is_unclaimed && w->post->action == QUARANTINE_DROP) {
+        send_take(s, d);
+    } else {
+        submit(s, e->dir, run_for_post);
+    }
     return false;
 }
 
@@ -380,13 +444,29 @@ static void on_served(struct shard *s, struct dir_state *d)
 
 /* ---- Events of the shard ---- */
 
+void quarantine_on_taken(struct shard *s, struct post_quarantine *post)
+{
+    uint32_t dir = take_of(post)->entry->dir;
+    struct dir_state *d = &s->quarantine->dirs[dir];
+    CHECK(d->is_busy);
+
+    d->is_busy = false;
+    d->job.job.rc = post->rc;
+    if (post->rc == 0) submit(s, dir, run_for_post);
+    if (post->rc != 0) on_served(s, d);
+}
+
 void quarantine_on_job(struct shard *s, struct job *job)
 {
+    CHECK(s->jobs_out > 0);
+    s->jobs_out--;
+    if (job->run == run_take) {
+        end_take(s, (struct take *)(void *)job, job->rc);
+        return;
+    }
     struct dir_state *d = &s->quarantine->dirs[((struct dir_job *)(void *)job)->dir];
     CHECK(d->is_busy);
-    CHECK(s->jobs_out > 0);
 
-    s->jobs_out--;
     d->is_busy = false;
     if (d->job.post != NULL) on_served(s, d);
     if (d->job.post == NULL) on_refreshed(s, d);
@@ -422,14 +502,13 @@ uint64_t quarantine_turn(struct shard *s)
     return next_ms;
 }
 
-void quarantine_begin_lists(struct shard *s,
-                            bool (*is_deleted)(const struct shard *, const char *topic))
+void quarantine_begin_lists(struct shard *s)
 {
     if (s->number != OWNER) return;
 
     for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
         struct dir_state *d = &open_once(s)->dirs[i];
-        if (!d->is_busy && d->entries.count == 0) unclaimed_list(s, i, &d->entries, is_deleted);
+        if (!d->is_busy && d->entries.count == 0) unclaimed_list(s, i, &d->entries);
     }
 }
 
@@ -471,13 +550,16 @@ static void add_last_copy(const struct shard *s, const struct label *l, struct l
 void quarantine_last_copies(const struct shard *s, struct last_copies out[BROKER_DIRS_MAX])
 {
     memset(out, 0, BROKER_DIRS_MAX * sizeof *out);
-    for (uint32_t i = 0; s->quarantine != NULL && i < s->options->log_dir_count; i++) {
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        out[i].is_listed = s->number != OWNER;
+        if (s->quarantine == NULL) continue;
+
         const struct dir_state *d = &s->quarantine->dirs[i];
         for (uint32_t k = 0; k < d->entries.count; k++) {
             const struct quarantine_entry *e = &d->entries.items[k];
             if (is_listed(e) && e->label.is_last_copy) add_last_copy(s, &e->label, &out[i]);
         }
-        out[i].is_listed = d->was_listed || out[i].count > 0;
+        out[i].is_listed = d->was_listed;
     }
 }
 

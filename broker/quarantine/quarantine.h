@@ -13,7 +13,8 @@
 #define QUARANTINE_JOB_KIND 0x51520000u
 #define QUARANTINE_ID_SIZE sizeof "2147483647-ffffffff"
 
-enum quarantine_action { QUARANTINE_LIST, QUARANTINE_READ, QUARANTINE_DROP };
+/* QUARANTINE_TAKE goes from shard 1 to the shard of a partition (unclaimed.h). */
+enum quarantine_action { QUARANTINE_LIST, QUARANTINE_READ, QUARANTINE_DROP, QUARANTINE_TAKE };
 
 /* POST_QUARANTINE. The sender owns it, and frees `entries.items` and `chunk.bytes`. */
 struct post_quarantine {
@@ -46,17 +47,17 @@ struct quarantine_totals {
 };
 struct quarantine_totals quarantine_totals(const struct shard *s);
 
-/* Fills the report of each log directory, except for its ID. Other shards get empty ones. */
+/* Fills the report of each log directory, except for its ID. Other shards have no entries. */
 void quarantine_last_copies(const struct shard *s, struct last_copies out[BROKER_DIRS_MAX]);
 
 /* The metadata have become current, and no list has been made yet (unclaimed.h). */
-void quarantine_begin_lists(struct shard *s,
-                            bool (*is_deleted)(const struct shard *, const char *topic));
+void quarantine_begin_lists(struct shard *s);
 
 /* The deletion of a topic is final. `index` is the decision that deleted it first. */
 void quarantine_on_topic_deleted(struct shard *s, struct uuid topic_id, uint64_t index);
 
 void quarantine_on_post(struct shard *s, struct post_quarantine *post);
+void quarantine_on_taken(struct shard *s, struct post_quarantine *post); /* It is back. */
 void quarantine_on_job(struct shard *s, struct job *job);
 uint64_t quarantine_turn(struct shard *s); /* Returns the time of its next call. */
 void quarantine_close(struct shard *s);

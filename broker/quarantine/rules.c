@@ -20,14 +20,24 @@ static bool is_recovered_since(const struct meta_image *image, uint64_t index)
     return recovery != NULL && index < recovery->first_index;
 }
 
+bool rules_has_deletion(const struct meta_image *image, const struct deletions *deletions,
+                        struct uuid topic_id)
+{
+    const struct meta_deleted *restorable = meta_deleted_find(image, topic_id);
+    if (restorable != NULL) return !is_recovered_since(image, restorable->index);
+
+    for (uint32_t i = 0; i < deletions->count && i < RULES_DELETIONS_MAX; i++) {
+        const struct deletion *d = &deletions->items[i];
+        if (uuid_equal(d->topic_id, topic_id) && !is_recovered_since(image, d->index)) return true;
+    }
+    return false;
+}
+
 /* That the metadata lack a topic is no proof. They must have had it, or have deleted it. */
 static bool is_deleted(const struct rules *r, const struct label *l)
 {
-    for (uint32_t i = 0; i < r->deletions->count && i < RULES_DELETIONS_MAX; i++) {
-        const struct deletion *d = &r->deletions->items[i];
-        if (uuid_equal(d->topic_id, l->topic_id) && !is_recovered_since(r->image, d->index))
-            return true;
-    }
+    if (rules_has_deletion(r->image, r->deletions, l->topic_id)) return true;
+
     struct meta_position seen = {.index = (uint64_t)l->seen_index,
                                  .term = (uint64_t)l->seen_term,
                                  .term_id = (uint64_t)l->seen_term_id};
@@ -158,6 +168,9 @@ struct shared_records rules_shared_records(const struct quarantine_entry *e,
                                            const struct meta_partition *p)
 {
     if (uuid_is_zero(e->label.topic_id)) return (struct shared_records){0, INT64_MAX};
+    if (e->is_unclaimed)
+        return (struct shared_records){0,
+                                       p != NULL ? highest_of(e, p, trim_shared_end) : INT64_MAX};
     if (p == NULL) return (struct shared_records){INT64_MAX, INT64_MAX}; /* Its metadata may lag. */
 
     struct meta_partition trimmed = *p;
@@ -192,7 +205,7 @@ int64_t rules_trimmed_end(const struct meta_image *image, const struct quarantin
 
     /* A restore keeps the trim that the epochs prove, whether or not they have been read. */
     int64_t proven = shared.trimmable_end;
-    if (shared.end == INT64_MAX && !uuid_is_zero(l->topic_id))
+    if (shared.end == INT64_MAX && !uuid_is_zero(l->topic_id) && !e->is_unclaimed)
         proven = highest_of(e, p, trim_of_epoch);
     return end > proven && end > l->first_offset ? end : 0;
 }

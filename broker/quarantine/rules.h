@@ -35,6 +35,11 @@ struct rules {
 /* Updates the labels, and sets `trim`, `needs_epochs`, `removal` and `expires_in_ms`. */
 void rules_apply(const struct rules *r, struct quarantine_entries *all);
 
+/* Returns whether the topic is deleted, finally or not, and no recovery of the quorum may have lost
+ * a decision that restored it. */
+bool rules_has_deletion(const struct meta_image *image, const struct deletions *deletions,
+                        struct uuid topic_id);
+
 /* Returns verdict_doubt() of the log that a label describes, except for a repaired segment that the
  * elected log has whole. `p` may be NULL. */
 const char *rules_doubt(const struct label *l, const struct meta_partition *p);

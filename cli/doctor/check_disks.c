@@ -223,17 +223,17 @@ static void check_unknown(struct report *r, const char *object,
     long long count = d->unknown_count;
     if (count <= 0) return;
 
-    report_finding(r, DOCTOR_UNKNOWN_DIRECTORY, object,
-                   say(r,
-                       "it has directories of partitions that the metadata lack: %s%s. Unless "
-                       "these were deleted, the metadata are older than the broker's data, and the "
-                       "directories may be the only copy of their records",
-                       chars_of(d->unknown_name),
-                       count > 1 ? say(r, " and %lld more", count - 1) : ""),
-                   "If the controllers were restored from a backup, see "
-                   "docs/operations/lost-quorum.md. `jackdaw log dump --json DIRECTORY` prints the "
-                   "records, and the broker's log names all directories. Remove those that you do "
-                   "not need, or move them out of log.dirs.");
+    report_finding(
+        r, DOCTOR_UNKNOWN_DIRECTORY, object,
+        say(r,
+            "it has directories of partitions that the metadata lack: %s%s. Unless "
+            "these were deleted, the metadata are older than the broker's data, and the "
+            "directories may be the only copy of their records",
+            chars_of(d->unknown_name), count > 1 ? say(r, " and %lld more", count - 1) : ""),
+        "If the controllers were restored from a backup, see "
+        "docs/operations/lost-quorum.md. `jackdaw quarantine list` names the directories "
+        "that have records. `jackdaw quarantine export ENTRY` prints those, and `jackdaw "
+        "quarantine drop ENTRY` removes them. Remove an empty directory by hand.");
 }
 
 static bool is_reported_full(const struct probed_node *node, const char *path)
