@@ -25,6 +25,12 @@ def cpu_s(pids: Iterable[str]) -> float:
     return sum(time.clock_gettime(~int(pid) << 3 | 2) for pid in pids)
 
 
+def busy_cpu_s() -> float:
+    """Of all processes, the kernel's threads and interrupts, on all CPUs."""
+    user, nice, system, _idle, _io_wait, interrupts, soft_interrupts = map(int, read("/proc/stat").split()[1:8])
+    return (user + nice + system + interrupts + soft_interrupts) / TICKS_PER_S
+
+
 def threads_cpu_s(pids: Iterable[str]) -> dict[tuple[str, str], float]:
     """By the ID and the name of the thread."""
     threads = {}
@@ -70,5 +76,8 @@ def counters(device: pathlib.Path) -> dict[str, float]:
     idle, io_wait, steal = (sum(int(row[column]) for row in rows) / TICKS_PER_S for column in (4, 5, 8))
     values = {"idle CPU, cores": idle + io_wait, "CPU stolen by a hypervisor, cores": steal}
     if disk := read(device / "stat").split():
-        values |= {"disk writes, MB/s": int(disk[6]) * SECTOR_BYTES / 1e6, "disk busy, %": int(disk[9]) / 10}
+        values |= {"disk writes, MB/s": int(disk[6]) * SECTOR_BYTES / 1e6, "disk busy, %": int(disk[9]) / 10,
+                   "disk writes, requests/s": int(disk[4]), "disk reads, MB/s": int(disk[2]) * SECTOR_BYTES / 1e6}
+    if len(disk) > 16:  # Since Linux 5.5.
+        values |= {"disk flushes/s": int(disk[15]), "disk flushing, %": int(disk[16]) / 10}
     return values

@@ -1,13 +1,18 @@
-"""A cluster under measurement, `jackdaw bench` as its load, and the floors of the machine."""
+"""A cluster under measurement, `jackdaw bench` as its load, and the floors of the machine. No signal leaves such a cluster behind."""
 
 import contextlib
 import dataclasses
+import functools
 import glob
 import json
 import os
 import pathlib
+import resource
 import shlex
+import signal
+import ssl
 import subprocess
+import sys
 import time
 from collections.abc import Iterator
 
@@ -22,6 +27,42 @@ FAILURES = (AssertionError, OSError, RuntimeError, ValueError, Closed, wire.Refu
 CIPHER = "TLS_AES_128_GCM_SHA256"  # By default, Java and Jackdaw choose different ones.
 KEYS = {"ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"], "rsa": ["rsa:2048"]}
 LISTENERS = ("PLAINTEXT", "EXTERNAL", "INTERNAL", "CONTROLLER")
+SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
+
+def ignore_signals() -> None:
+    """A second Ctrl-C must not leave nodes or data behind."""
+    signal.pthread_sigmask(signal.SIG_BLOCK, SIGNALS)  # Python prints a traceback for a signal that arrives during the change.
+    for number in SIGNALS:
+        signal.signal(number, signal.SIG_IGN)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, SIGNALS)
+
+
+def on_signal(number: int, _frame: object) -> None:
+    ignore_signals()
+    sys.exit(128 + number)
+
+
+def prepare_process() -> None:
+    # The user's variables and profile are meant for another cluster.
+    for name in [name for name in os.environ if name.startswith(("JACKDAW_", "KAFKA_"))]:
+        del os.environ[name]
+    os.environ["XDG_CONFIG_HOME"] = os.devnull
+    limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (min(limit, 1 << 20), limit))
+    for number in SIGNALS:
+        if signal.getsignal(number) != signal.SIG_IGN:  # As under nohup.
+            signal.signal(number, on_signal)
+
+
+def split_setting(word: str) -> tuple[str, str]:
+    """(the name of the cluster or "", KEY=VALUE)."""
+    name = word.split("=")[0].rpartition(":")[0]
+    return name, word.removeprefix(f"{name}:")
+
+
+def settings_of(name: str, words: list[str]) -> list[str]:
+    return [pair for owner, pair in map(split_setting, words) if owner in ("", name)]
 
 
 def tls_settings(directory: pathlib.Path, kind: str = "ec") -> tuple[pathlib.Path, list[str]]:
@@ -101,6 +142,16 @@ class Subject:
     def port(self, node: str) -> int:
         return int(self.address(node).rsplit(":", 1)[1])
 
+    @functools.cached_property
+    def tls_context(self) -> ssl.SSLContext | None:
+        return ssl.create_default_context(cafile=self.certificate) if self.certificate else None
+
+    def connect(self, node: str) -> Connection:
+        c = Connection(self.port(node))
+        if self.tls_context:
+            c.socket = self.tls_context.wrap_socket(c.socket, server_hostname="127.0.0.1")
+        return c
+
     def leader(self, topic: str) -> str:
         """Of partition 0."""
         address = wire.leader(self.cluster.bootstrap, topic)[1]
@@ -133,7 +184,7 @@ class Subject:
     def committed(self, topic: str) -> int | None:
         """The records below the high watermarks. None: a broker does not know the topic yet, or a leader does not serve it."""
         with contextlib.ExitStack() as stack:
-            brokers = {n: stack.enter_context(Connection(self.port(f"broker-{n}"))) for n in (1, 2, 3)}
+            brokers = {n: stack.enter_context(self.connect(f"broker-{n}")) for n in (1, 2, 3)}
             answers = [c.metadata(topic) for c in brokers.values()]
             if any(error or not parts or any(part[2] not in brokers for part in parts) for error, parts in answers):
                 return None
