@@ -125,7 +125,8 @@ struct fs_ops {
     /* Removes the whole pages of a range from the page cache, if they are on disk. Up to 2 MiB
      * before the range may be removed, too. */
     void (*uncache)(struct fs *fs, struct file *file, uint64_t at, uint64_t size);
-    /* syncfs on the file system of `path`. Reports the error of an earlier failed write, too. */
+    /* syncfs on the file system of `path`. Reports the error of an earlier failed write, too. For
+     * a directory that this process has locked, every call after a failed one fails. */
     int (*sync_all)(struct fs *fs, const char *path);
     int (*rename)(struct fs *fs, const char *from, const char *to);
     int (*unlink)(struct fs *fs, const char *path);
@@ -150,6 +151,9 @@ struct fs_ops {
     int (*http)(struct fs *fs, const struct http_client_request *request,
                 struct http_client_response *response);
     int64_t (*wall_ms)(struct fs *fs); /* As env_wall_ms(), to sign a request. */
+    /* Returns whether sync_all() of this locked directory reports every failed write-back since
+     * lock(), also of a file that was closed. A sync of that file may not. NULL: it does not. */
+    bool (*keeps_write_errors)(struct fs *fs, const char *path);
     /* These may be NULL: there is no real host. */
     int (*volume)(struct fs *fs, const char *path, struct fs_volume *out);
     /* Counts the open descriptors of the process, and the sockets among them. */

@@ -4,13 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <sys/utsname.h>
@@ -18,6 +21,7 @@
 
 #include "common/base/check.h"
 #include "common/base/grow.h"
+#include "common/base/zeroed.h"
 #include "common/disk/fs_direct.h"
 #include "common/http/http_curl.h"
 #include "common/loop/loop.h"
@@ -453,14 +457,93 @@ static int sync_each(struct fs *fs, const char *directory)
     return rc == 0 ? sync_file(directory) : rc;
 }
 
-static int real_sync_all(struct fs *fs, const char *path)
+/* syncfs() reports a failed write once to each descriptor that was open at the time. A later one
+ * misses it if any process has been told. So a locked directory is synced through its lock file,
+ * and remembers the error. Like the locks, this list belongs to the process and only grows. */
+struct locked_directory {
+    struct locked_directory *next;
+    dev_t device;
+    ino_t inode;
+    int fd;
+    pthread_mutex_t lock; /* For `rc`, and the call that sets it. */
+    int rc;
+};
+
+static pthread_mutex_t locked_list_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct locked_directory *locked_list;
+
+static void add_locked(const char *path, int fd)
+{
+    struct stat st;
+    if (stat(path, &st) != 0) return;
+
+    struct locked_directory *d = zeroed(sizeof *d);
+    *d = (struct locked_directory){.device = st.st_dev, .inode = st.st_ino, .fd = fd};
+    CHECK(pthread_mutex_init(&d->lock, NULL) == 0);
+    CHECK(pthread_mutex_lock(&locked_list_lock) == 0);
+    d->next = locked_list;
+    locked_list = d;
+    CHECK(pthread_mutex_unlock(&locked_list_lock) == 0);
+}
+
+/* *out is NULL if the directory is not locked. */
+static int find_locked(const char *path, struct locked_directory **out)
+{
+    struct stat st;
+    if (stat(path, &st) != 0) return err_now();
+
+    CHECK(pthread_mutex_lock(&locked_list_lock) == 0);
+    struct locked_directory *d = locked_list;
+    while (d != NULL && (d->device != st.st_dev || d->inode != st.st_ino)) d = d->next;
+    CHECK(pthread_mutex_unlock(&locked_list_lock) == 0);
+    *out = d;
+    return 0;
+}
+
+/* A thread with private descriptors (disk.h) must not call it. */
+static int sync_locked(struct locked_directory *d)
+{
+    CHECK(pthread_mutex_lock(&d->lock) == 0);
+    if (d->rc == 0 && syncfs(d->fd) != 0) d->rc = err_now();
+    int rc = d->rc;
+    CHECK(pthread_mutex_unlock(&d->lock) == 0);
+    return rc;
+}
+
+static int sync_unlocked(const char *path)
 {
     int fd = open_retrying(path, O_RDONLY);
     if (fd < 0) return err_now();
     int rc = syncfs(fd) == 0 ? 0 : err_now();
     (void)close(fd);
+    return rc;
+}
+
+static int real_sync_all(struct fs *fs, const char *path)
+{
+    struct locked_directory *d = NULL;
+    int rc = find_locked(path, &d);
+    if (rc == 0) rc = d != NULL ? sync_locked(d) : sync_unlocked(path);
     if (rc != 0 || syncfs_reports_failed_writes()) return rc;
     return sync_each(fs, path); /* Nothing is left to write: this only reports errors. */
+}
+
+/* The listed file systems record the error in their own superblock, or write nothing back.
+ * overlayfs, for example, does not pass on that of the file system below it. */
+static bool real_keeps_write_errors(struct fs *fs, const char *path)
+{
+    static const uint32_t kinds[] = {EXT4_SUPER_MAGIC, XFS_SUPER_MAGIC, BTRFS_SUPER_MAGIC,
+                                     F2FS_SUPER_MAGIC, TMPFS_MAGIC};
+    (void)fs;
+    struct locked_directory *d = NULL;
+    struct statfs st;
+    if (!syncfs_reports_failed_writes() || find_locked(path, &d) != 0 || d == NULL) return false;
+    if (fstatfs(d->fd, &st) != 0) return false;
+
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        if ((uint32_t)st.f_type == kinds[i]) return true;
+    }
+    return false;
 }
 
 static int real_space(struct fs *fs, const char *path, struct fs_space *out)
@@ -493,6 +576,7 @@ static int real_lock(struct fs *fs, const char *path)
         return rc;
     }
     /* Never closed: the kernel releases the lock when the process ends. */
+    add_locked(path, fd);
     return 0;
 }
 
@@ -623,6 +707,7 @@ struct fs *fs_real(void)
         .boot_mark = real_boot_mark,
         .http = real_http,
         .wall_ms = real_wall_ms,
+        .keeps_write_errors = real_keeps_write_errors,
         .volume = real_volume,
         .count_descriptors = real_count_descriptors,
     };

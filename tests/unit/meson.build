@@ -69,7 +69,7 @@ test('schema_cache', executable('test_schema_cache', 'broker/test_schema_cache.c
   include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [schemas, security, meta, proto, common]))
 
 # Functions that a test replaces. (preadv64v2 is how preadv2 is called with large files.)
-kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync'],
+kernel = {'fs': ['-Wl,--wrap=uname', '-Wl,--wrap=fsync', '-Wl,--wrap=syncfs'],
           'world': ['-Wl,--wrap=preadv64v2']}
 foreach name : ['backoff', 'buf_cache', 'crash', 'escape', 'grow', 'hash_table', 'log_bursts', 'frame_in', 'fs', 'fs_cache', 'loop', 'mailbox', 'spread', 'textlog', 'strbuf',
                 'world', 'world_sending',

@@ -466,6 +466,13 @@ static int64_t op_wall_ms(struct fs *base)
     return sim_host_wall_ms(fs->node->host, fs->node->sim->now_us + fs->cost_us);
 }
 
+/* No write-back fails here. */
+static bool op_keeps_write_errors(struct fs *base, const char *path)
+{
+    (void)base, (void)path;
+    return true;
+}
+
 static const struct fs_ops ops = {
     .open = op_open,
     .close = op_close,
@@ -494,6 +501,7 @@ static const struct fs_ops ops = {
     .boot_mark = op_boot_mark,
     .http = sim_http_op,
     .wall_ms = op_wall_ms,
+    .keeps_write_errors = op_keeps_write_errors,
 };
 
 void sim_fs_init(struct sim_fs *fs, struct sim_node *node, bool is_outside)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/utsname.h>
 #include <sys/wait.h>
@@ -129,6 +130,46 @@ Test(fs, where_syncfs_hides_failed_writes_each_file_is_synced)
     cr_expect_eq(syncs, 4, "two files and two directories");
     cr_expect_eq(sync_all_on("4.19.0", 1), -ERR_IO, "the file in the directory");
     cr_expect_eq(syncs, 1);
+}
+
+static int synced_fd = -1;
+static int syncfs_errno; /* Of the next call only, as in Linux; 0: none. */
+
+int __wrap_syncfs(int fd)
+{
+    synced_fd = fd;
+    errno = syncfs_errno;
+    syncfs_errno = 0;
+    return errno == 0 ? 0 : -1;
+}
+
+Test(fs, a_locked_directory_is_synced_through_a_descriptor_that_stays_open)
+{
+    struct fs *fs = fs_real();
+    struct stat lock, synced;
+    cr_assert_eq(fs->ops->lock(fs, root), 0);
+    cr_assert_eq(sync_all_on("6.1.0", 0), 0);
+    cr_assert_eq(stat(in_root(".lock"), &lock), 0);
+    cr_assert_eq(fstat(synced_fd, &synced), 0);
+    cr_expect_eq(synced.st_ino, lock.st_ino);
+}
+
+Test(fs, a_failed_write_back_is_reported_to_every_later_sync_of_a_locked_directory)
+{
+    struct fs *fs = fs_real();
+    cr_assert_eq(fs->ops->lock(fs, root), 0);
+    syncfs_errno = EIO;
+    cr_expect_eq(sync_all_on("6.1.0", 0), -ERR_IO);
+    cr_expect_eq(sync_all_on("6.1.0", 0), -ERR_IO);
+}
+
+Test(fs, write_errors_are_not_kept_without_a_lock_or_by_an_old_kernel)
+{
+    struct fs *fs = fs_real();
+    cr_expect_not(fs->ops->keeps_write_errors(fs, root));
+    cr_assert_eq(fs->ops->lock(fs, root), 0);
+    kernel_release = "5.4.0-200-generic";
+    cr_expect_not(fs->ops->keeps_write_errors(fs, root));
 }
 
 Test(fs, errors_have_their_names)
