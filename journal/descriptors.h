@@ -2,13 +2,14 @@
  *
  * Each shard has one `struct descriptors` for all of its journals, and uses it on its own thread.
  *
- * Which files stay open: a file that is being read, written or sent to a client, and a file with
- * unsynced bytes. A write-back error is reported only to a sync of the same descriptor.
- * descriptors_turn() asks the journal to sync such a file and closes it later, so the number of
- * open files can exceed `max` by what one turn uses. A job that needs a closed file opens it again.
+ * A file stays open while it is being read, written or sent to a client, so the number of open
+ * files can exceed `max` by what one turn uses. A job that needs a closed file opens it again.
+ *
+ * A file with unsynced bytes is closed at once if its journal has unsynced_closes.h. Otherwise a
+ * write-back error could go unnoticed, so descriptors_turn() syncs the file and closes it later.
  *
  * Waiting: while `limit` files are open or being opened, jobs that open files wait here in FIFO
- * order. Each file that is synced and closed frees a slot. If nothing is being synced or opened,
+ * order. Each file that is closed frees a slot. If nothing is being synced or opened,
  * one job proceeds although the limit is reached: all open files may be held by waiting jobs, or by
  * clients that do not read. Code that already holds files and wants more checks
  * descriptors_at_limit() first, and does without.

@@ -33,6 +33,7 @@
 #include "journal/format/cause.h"
 #include "journal/format/epochs.h"
 #include "journal/latency.h"
+#include "journal/unsynced_closes.h"
 #include "proto/kafka/kafka_batch.h"
 
 /* The link.kind of every journal job, by which the owner's event loop recognizes them. */
@@ -113,6 +114,8 @@ struct journal_options {
     int64_t cleaned;   /* The last journal_cleaned() value; 0: nothing is compacted. */
     struct descriptors *descriptors; /* Limit on open files; NULL: no limit. */
     struct latencies *latencies;     /* Must outlive all jobs. NULL: nothing is timed. */
+    /* Must outlive all jobs. NULL: `descriptors` syncs a file before it closes it. */
+    struct unsynced_closes *unsynced_closes;
     /* Path of a placeholder file. When a write finds the disk full, the journal removes this file
      * and tries again. The string belongs to the owner and must outlive the journal. NULL: none. */
     const char *reserve;

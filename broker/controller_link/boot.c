@@ -248,6 +248,8 @@ static int scan_directory(struct fs *fs, struct boot_job *b, uint32_t dir)
                                       : "the directory cannot be created or locked");
         return 0;
     }
+    if (fs->ops->keeps_write_errors != NULL && fs->ops->keeps_write_errors(fs, d->path))
+        d->unsynced_closes.path = d->path;
     rc = read_meta(fs, b, d);
     if (rc != 0 || d->is_offline) return rc;
     struct dir_scan l = {.b = b, .dir = dir};

@@ -15,6 +15,7 @@
 #include "common/base/count.h"
 #include "common/base/hash_table.h"
 #include "common/fs.h"
+#include "journal/unsynced_closes.h"
 #include "proto/meta/meta_terms.h"
 #include "proto/rpc.h"
 
@@ -50,6 +51,7 @@ struct log_dir {
     struct count reserved; /* Bytes still needed by replicas that are moving here, of all shards. */
     struct count appended; /* Bytes that all shards have reported (partition/storage/space.h). */
     struct count checkpointed; /* Shards whose own checkpoint file has all their entries. */
+    struct unsynced_closes unsynced_closes; /* Without a path, no unsynced file may be closed. */
 };
 
 struct log_dirs {

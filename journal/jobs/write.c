@@ -479,6 +479,8 @@ struct sync_work {
     bool parent;
     bool is_sealed; /* Closed segments only, in the background. */
     int64_t target;
+    struct unsynced_closes *closes;
+    uint64_t unchecked_close; /* Must be checked before `target` is durable; 0: none. */
 };
 
 static int sync_item(struct sync_work *x, struct fs *fs, const struct sync_item *item)
@@ -513,9 +515,43 @@ static void sync_run(struct fs *fs, struct job *job)
     job->rc = rc;
 }
 
+/* Checks the closes of unsynced files, unless an earlier job of its lane has done that. */
+static void check_run(struct fs *fs, struct job *job)
+{
+    struct sync_work *x = (struct sync_work *)job;
+    job->rc = 0;
+    if (count_get(&x->closes->checked) >= x->unchecked_close) return;
+
+    uint64_t closed = count_get(&x->closes->closed);
+    CHECK(closed >= x->unchecked_close);
+    job->rc = fs->ops->sync_all(fs, x->closes->path);
+    if (job->rc == 0) count_set(&x->closes->checked, closed);
+    if (job->rc < 0)
+        (void)work_fail(&x->w, job->rc, "cannot sync log directory %s", x->closes->path);
+}
+
+/* Continues a sync in the background. A sync of the file system may take seconds, and a journal's
+ * lane that waits so long counts as a stalled disk. */
+static void check_begin(struct journal *j, const struct sync_work *sync)
+{
+    struct sync_work *x = work_new(j, sync->w.kind, sizeof *x, check_run);
+    x->w.job.lane = j->background_lane;
+    x->w.generation = sync->w.generation;
+    x->is_sealed = sync->is_sealed;
+    x->target = sync->target;
+    x->closes = sync->closes;
+    x->unchecked_close = sync->unchecked_close;
+    work_submit(j, &x->w);
+}
+
 static unsigned sync_finish(struct journal *j, struct work *w)
 {
     struct sync_work *x = (struct sync_work *)w;
+    if (w->job.rc == 0 && x->unchecked_close != 0 &&
+        count_get(&x->closes->checked) < x->unchecked_close) {
+        check_begin(j, x);
+        return 0;
+    }
     if (x->is_sealed) {
         j->is_syncing_sealed = false;
     } else {
@@ -561,6 +597,8 @@ static struct sync_work *sync_work_new(struct journal *j, uint32_t count)
         s->log_dirty = false;
         s->index_dirty = false;
     }
+    x->closes = j->unsynced_closes;
+    x->unchecked_close = journal_unchecked_close(j);
     x->names = j->names_dirty;
     x->parent = j->parent_dirty;
     j->names_dirty = false;

@@ -68,6 +68,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
     j->owner = options->owner;
     j->kept = options->kept;
     j->descriptors = options->descriptors;
+    j->unsynced_closes = options->unsynced_closes;
     j->reserve = options->reserve;
     j->latencies = options->latencies;
     CHECK((options->restore == NULL) == (options->save == NULL));
@@ -169,7 +170,12 @@ static void advance(struct journal *j)
     bool may_remove = !j->is_removing && !j->is_swapping && j->changing.kind == CHANGE_NONE;
     if (j->remove_wanted && may_remove) remove_begin(j);
     /* Stopping is the last operation: no job may finish after it. */
-    if (is_quiet(j) && j->stop_wanted && j->work_count == 0) stop_begin(j);
+    if (!is_quiet(j) || !j->stop_wanted || j->work_count > 0) return;
+    if (!j->stops_unsynced && journal_unchecked_close(j) != 0) {
+        sync_begin(j);
+    } else {
+        stop_begin(j);
+    }
 }
 
 unsigned journal_on_job(struct journal *j, struct job *job)

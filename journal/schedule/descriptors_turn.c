@@ -5,6 +5,12 @@
 #define SCAN_MAX 64u  /* Files per turn that are examined but not closed. */
 #define SYNCS_MAX 16u /* Journals per turn that are asked to sync. */
 
+/* A stop that has begun would not check the close. */
+static bool may_close(const struct journal *j, const struct segment *s)
+{
+    return !s->log_dirty || (j->unsynced_closes != NULL && j->state == JOURNAL_OPEN);
+}
+
 /* Closes the least recently used files. True if files that cannot be closed yet are being
  * synced. */
 static bool close_unused(struct descriptors *d)
@@ -16,7 +22,8 @@ static bool close_unused(struct descriptors *d)
         next = TAILQ_NEXT(s, used_link);
         struct journal *j = s->journal;
         bool is_busy = s->file->refs > 1;
-        if (!is_busy && !s->log_dirty) {
+        if (!is_busy && may_close(j, s)) {
+            if (s->log_dirty) j->unsynced_close = count_add(&j->unsynced_closes->closed, 1);
             segment_close_file(j, s);
             d->closed_count++;
             continue;

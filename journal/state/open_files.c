@@ -40,6 +40,15 @@ void segment_used(struct journal *j, struct segment *s)
     TAILQ_INSERT_TAIL(&j->descriptors->used, s, used_link);
 }
 
+uint64_t journal_unchecked_close(const struct journal *j)
+{
+    const struct unsynced_closes *closes = j->unsynced_closes;
+    if (closes == NULL || j->unsynced_close <= count_get(&closes->checked)) return 0;
+
+    /* Recovery sets the number 1, which this run may not have given to any close. */
+    return j->unsynced_close <= count_get(&closes->closed) ? j->unsynced_close : 0;
+}
+
 static bool has_capacity(struct descriptors *d, uint32_t opens)
 {
     if (TAILQ_EMPTY(&d->waiting) && d->count + d->opening + opens <= d->limit) return true;

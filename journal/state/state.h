@@ -192,6 +192,9 @@ struct journal {
     const char *reserve;             /* NULL: none. */
     struct latencies *latencies;     /* NULL: none. */
 
+    struct unsynced_closes *unsynced_closes; /* NULL: files are synced before they are closed. */
+    uint64_t unsynced_close;                 /* The number of its latest one; 0: none. */
+
     enum journal_state state;
     char *why;
 
@@ -335,6 +338,8 @@ void direct_on_written(struct journal *j, uint64_t size_bytes, uint64_t waited_u
 void segment_take_file(struct journal *j, struct segment *s, struct file *file);
 void segment_close_file(struct journal *j, struct segment *s);
 void segment_used(struct journal *j, struct segment *s);
+/* Returns the number of the journal's close that a sync has to check (unsynced_closes.h), or 0. */
+uint64_t journal_unchecked_close(const struct journal *j);
 /* descriptors_admit() returns whether the work item can be submitted now. If not,
  * descriptors_turn() submits it later. descriptors_leave() must be called for every work item when
  * it ends. */

@@ -80,6 +80,53 @@ Test(cluster_bulk, a_stop_makes_all_records_durable_with_few_syncs)
     cr_expect_lt(with_canary, 3 * PARTITIONS);
 }
 
+static void open_with_few_files(struct cluster_rig *r, uint32_t shard_count)
+{
+    struct cluster_options o = cluster_rig_options(1, shard_count);
+    o.broker.own_syncs_max = OWN_SYNCS;
+    o.broker.open_files_max = 30;
+    o.broker.open_files_limit = 40;
+    cluster_rig_open(r, &o);
+    cluster_rig_create_topic(r, PARTITIONS);
+}
+
+Test(cluster_bulk, writes_and_a_restart_beyond_the_limit_on_open_files_need_few_syncs)
+{
+    for (uint32_t shards = 1; shards <= 3; shards++) {
+        struct cluster_rig r;
+        uint64_t seen = 0;
+        open_with_few_files(&r, shards);
+        (void)take_syncs(&r, &seen);
+        write_all(&r);
+        cr_expect_lt(take_syncs(&r, &seen), PARTITIONS / 10, "syncs of the writes");
+        const struct descriptors *files = &cluster_rig_owner(&r, 0)->host.descriptors;
+        cr_expect_leq(files->count, files->limit);
+
+        r.may_lose_responses = true;
+        sim_node_kill(r.cluster.brokers[0].node);
+        cluster_start(&r.cluster.brokers[0]);
+        cluster_rig_run_ms(&r, 20000);
+        cr_expect_eq(count_ready(&r, 1), PARTITIONS);
+        cr_expect_lt(take_syncs(&r, &seen), PARTITIONS / 2, "syncs of the restart");
+        cluster_rig_close(&r);
+    }
+}
+
+Test(cluster_bulk, a_sync_makes_the_records_of_closed_files_durable)
+{
+    struct cluster_rig r;
+    open_with_few_files(&r, 2);
+    write_all(&r);
+    for (int32_t i = 0; i < PARTITIONS; i++) journal_sync(cluster_rig_partition(&r, i)->journal);
+    cluster_rig_run_ms(&r, 20000);
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        cr_assert_eq(journal_durable(cluster_rig_partition(&r, i)->journal), 1);
+
+    fail_power_and_start(&r);
+    cr_expect_eq(count_ready(&r, 1), PARTITIONS);
+    cluster_rig_close(&r);
+}
+
 static bool awaits_sync(void *arg)
 {
     const struct shard *s = ((struct cluster_rig *)arg)->cluster.brokers[0].broker.shards[0];

@@ -143,6 +143,13 @@ static int rig_fs_sync_path(struct fs *fs, const char *path)
     return 0;
 }
 
+static int rig_fs_sync_all(struct fs *fs, const char *path)
+{
+    disk_of(fs)->sync_alls++;
+    int rc = rig_fs_sync_path(fs, path);
+    return rc != 0 ? rc : disk_of(fs)->sync_all_rc;
+}
+
 /* Simulates a crash between two changes. */
 static bool is_over(struct rig_fs *d)
 {
@@ -220,7 +227,7 @@ static const struct fs_ops disk_ops = {
     .write_out = rig_fs_write_out,
     .flush_disk = rig_fs_flush_disk,
     .uncache = rig_fs_uncache,
-    .sync_all = rig_fs_sync_path,
+    .sync_all = rig_fs_sync_all,
     .rename = rig_fs_rename,
     .unlink = rig_fs_unlink,
     .mkdir = rig_fs_mkdir,

@@ -26,6 +26,8 @@ struct rig_fs {
     uint32_t space_calls;
     uint32_t writes;
     uint32_t syncs;
+    uint32_t sync_alls; /* They count as syncs, too. */
+    int sync_all_rc;
     struct file *index;   /* The index file that was opened last, ... */
     uint32_t index_syncs; /* ... and how often one was synced. */
     uint32_t opens;

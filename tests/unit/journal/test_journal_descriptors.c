@@ -238,3 +238,106 @@ Test(journal_descriptors_many, waiters_are_dropped_when_the_process_ends)
     for (uint32_t i = 0; i < 3; i++) rig_open(&many[i]);
     cr_assert(!TAILQ_EMPTY(&files.waiting));
 }
+
+/* ---- A file system that keeps write errors (unsynced_closes.h) ---- */
+
+static struct unsynced_closes closes = {.path = "logs"};
+
+static uint32_t count_syncs(bool only_sync_alls)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < 3; i++)
+        count += only_sync_alls ? many[i].disk.sync_alls : many[i].disk.syncs;
+    return count;
+}
+
+static void write_each(void)
+{
+    for (uint32_t i = 0; i < 3; i++) {
+        rig_fill(&many[i], 1, 1, 10);
+        take_turns();
+    }
+}
+
+/* The first two journals have closed their files with unsynced records. */
+static void begin_unsynced(void)
+{
+    begin_many();
+    for (uint32_t i = 0; i < 3; i++) {
+        many[i].options.unsynced_closes = &closes;
+        many[i].options.segment_bytes = 1000000;
+        rig_open(&many[i]);
+        take_turns();
+    }
+    write_each();
+    cr_assert_eq(count_get(&closes.closed), 2);
+}
+
+TestSuite(journal_unsynced_closes, .init = begin_unsynced, .fini = end_many);
+
+Test(journal_unsynced_closes, writes_to_more_journals_than_files_need_no_sync)
+{
+    uint32_t syncs = count_syncs(false);
+    for (uint32_t round = 0; round < 10; round++) write_each();
+
+    cr_expect_eq(count_syncs(false), syncs);
+    cr_expect_eq(files.count, 1);
+    for (uint32_t i = 0; i < 3; i++) {
+        cr_expect_eq(journal_written(many[i].j), 33);
+        cr_expect_eq(journal_durable(many[i].j), 0);
+    }
+}
+
+Test(journal_unsynced_closes, records_are_durable_only_after_a_shared_sync_of_the_file_system)
+{
+    for (uint32_t i = 0; i < 2; i++) {
+        journal_sync(many[i].j);
+        cr_assert(rig_run_one(&many[i]));
+        cr_expect_eq(journal_durable(many[i].j), 0);
+    }
+    take_turns();
+    for (uint32_t i = 0; i < 2; i++) cr_expect_eq(journal_durable(many[i].j), 3);
+    cr_expect_eq(count_syncs(true), 1);
+}
+
+Test(journal_unsynced_closes, a_file_that_has_stayed_open_needs_only_its_own_sync)
+{
+    journal_sync(many[2].j);
+    take_turns();
+    cr_expect_eq(journal_durable(many[2].j), 3);
+    cr_expect_eq(count_syncs(true), 0);
+}
+
+Test(journal_unsynced_closes, a_close_after_the_check_needs_another_one)
+{
+    for (uint32_t round = 1; round <= 2; round++) {
+        journal_sync(many[0].j);
+        take_turns();
+        cr_expect_eq(count_syncs(true), round);
+        write_each();
+    }
+}
+
+Test(journal_unsynced_closes, a_write_error_that_only_the_file_system_has_kept_fails_the_sync)
+{
+    many[0].disk.sync_all_rc = -ERR_IO;
+    rig_fill(&many[0], 1, 1, 10); /* The new descriptor knows of no error. */
+    journal_sync(many[0].j);
+    take_turns();
+    cr_expect_eq(journal_state_of(many[0].j), JOURNAL_FAILED);
+    cr_expect_eq(journal_durable(many[0].j), 0);
+    cr_expect_eq(count_get(&closes.checked), 0);
+}
+
+Test(journal_unsynced_closes, a_stop_checks_the_close_first)
+{
+    many[0].disk.sync_all_rc = -ERR_IO;
+    for (uint32_t i = 0; i < 2; i++) {
+        journal_stop(many[i].j);
+        take_turns();
+    }
+    cr_expect_eq(journal_state_of(many[0].j), JOURNAL_FAILED);
+    cr_expect_eq(journal_durable(many[0].j), 0);
+    cr_expect_eq(journal_state_of(many[1].j), JOURNAL_STOPPED);
+    cr_expect_eq(journal_durable(many[1].j), 3);
+}
