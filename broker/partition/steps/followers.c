@@ -24,7 +24,7 @@ static struct follower_broker *find_broker(const struct partition_host *host, in
     return found;
 }
 
-static void note_broker(struct partition_host *host, int32_t id)
+static struct follower_broker *note_broker(struct partition_host *host, int32_t id)
 {
     struct follower_broker *broker = find_broker(host, id);
     if (broker == NULL) {
@@ -33,6 +33,7 @@ static void note_broker(struct partition_host *host, int32_t id)
         HASH_ADD_INT(host->followers.brokers, id, broker);
     }
     broker->fetch_ms = env_now_ms(host->env);
+    return broker;
 }
 
 void followers_on_group(struct partition_host *host, const struct op_group *group)
@@ -50,7 +51,7 @@ void followers_on_group(struct partition_host *host, const struct op_group *grou
         HASH_ADD_INT(host->followers.sessions, id, session);
     }
     session->fetch_number = group->fetch_number;
-    note_broker(host, group->replica_id);
+    (void)note_broker(host, group->replica_id);
 }
 
 void followers_on_report(struct partition_host *host, const struct fetch_report *report)
@@ -61,7 +62,12 @@ void followers_on_report(struct partition_host *host, const struct fetch_report 
     session->fetch_number = report->fetch_number;
     session->fetch_ms = env_now_ms(host->env);
     if (report->alive_ms > session->alive_ms) session->alive_ms = report->alive_ms;
-    note_broker(host, session->replica_id);
+    struct follower_broker *broker = note_broker(host, session->replica_id);
+    if (report->filled_count <= session->filled_count) return;
+
+    session->filled_count = report->filled_count;
+    broker->filling_ms = session->fetch_ms;
+    broker->filling_epoch = session->replica_epoch;
 }
 
 /* After a pause of the shard, each follower has half of the usual time for its next fetch. */
@@ -148,6 +154,12 @@ static void step_alive(struct partition *p, int32_t id, uint64_t fetch_ms, uint6
     recorder_after_step(p, &event, &effects);
 }
 
+/* No record waits for such a follower. */
+static bool has_all(const struct partition *p, const struct replica_peer *peer)
+{
+    return peer->has_fetched && peer->end >= replica_local_end(&p->replica);
+}
+
 /* Returns the follower that owns the session, if it has fetched in this epoch and incarnation. */
 static const struct replica_peer *peer_of(const struct partition *p,
                                           const struct follower_session *session)
@@ -179,6 +191,17 @@ static uint64_t opening_until_ms(const struct partition *p, const struct replica
     return count < OPENED_PER_S ? 0 : until_ms < now_ms ? until_ms : now_ms;
 }
 
+/* Returns when the follower was last busy with other partitions of this shard, if that counts for
+ * this one; else 0. */
+static uint64_t busy_until_ms(const struct partition *p, const struct replica_peer *peer)
+{
+    const struct follower_broker *broker = find_broker(p->host, peer->id);
+    if (broker == NULL || CANARY(opening_blames_followers)) return 0;
+    if (!peer->has_fetched) return broker->fetch_ms;
+
+    return has_all(p, peer) && peer->broker_epoch == broker->filling_epoch ? broker->filling_ms : 0;
+}
+
 static void update_peer(struct partition *p, const struct replica_peer *peer)
 {
     for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
@@ -186,10 +209,8 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
         if (session != NULL && session->replica_id == peer->id) followers_note_session(p, session);
     }
     uint64_t fetch_ms = excused_until_ms(p->host);
-    const struct follower_broker *broker =
-        peer->has_fetched ? NULL : find_broker(p->host, peer->id);
-    if (broker != NULL && broker->fetch_ms > fetch_ms && !CANARY(opening_blames_followers))
-        fetch_ms = broker->fetch_ms;
+    uint64_t busy_ms = busy_until_ms(p, peer);
+    if (busy_ms > fetch_ms) fetch_ms = busy_ms;
     if (opening_until_ms(p, peer) > fetch_ms) fetch_ms = opening_until_ms(p, peer);
     if (fetch_ms > peer->fetch_ms) step_alive(p, peer->id, fetch_ms, 0);
 }

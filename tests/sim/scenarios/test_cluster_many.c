@@ -351,3 +351,57 @@ Test(cluster_many, a_follower_without_a_session_has_time_to_open_many_new_logs)
     cr_expect_eq(count_changed(&r), 0);
     cluster_rig_close(&r);
 }
+
+/* ---- Busy brokers ---- */
+
+static void open_large(struct cluster_rig *r, uint32_t count)
+{
+    struct cluster_options o = cluster_rig_options(2, 1);
+    o.controller.broker_session_timeout_ms = o.broker.session_ms = o.controller.hang_ms = 60000;
+    cluster_rig_open(r, &o);
+    cluster_rig_create_topic(r, count);
+    cluster_rig_run_ms(r, 3 * SETTLE_MS);
+    cr_assert_eq(cluster_rig_owner(r, 0)->host.isr_shrinks, 0);
+}
+
+static void delay_links(struct cluster_rig *r, uint64_t delay_ms)
+{
+    sim_link_delay(leader_node(r), cluster_rig_follower(r), delay_ms * 1000);
+    sim_link_delay(cluster_rig_follower(r), leader_node(r), delay_ms * 1000);
+}
+
+static void run_until(struct cluster_rig *r, bool (*is_done)(void *))
+{
+    struct sim *sim = r->cluster.sim;
+    cr_assert(sim_run_while_not(sim, is_done, r, sim_now_us(sim) + SETTLE_MS * 1000ull));
+}
+
+static bool is_filling(void *arg)
+{
+    const struct shard *s = cluster_rig_owner(arg, 0);
+    return s->session_part_count > 0 && s->session_part_count < s->partition_count;
+}
+
+/* The five fetches that fill the session take longer than replica_hang_ms. */
+static uint64_t shrinks_while_filling(bool hangs)
+{
+    struct cluster_rig r;
+    open_large(&r, 9000);
+    sim_reset_connections(cluster_rig_follower(&r), leader_node(&r));
+    run_until(&r, is_filling);
+    delay_links(&r, 175);
+    if (hangs) sim_node_pause(cluster_rig_follower(&r));
+    cluster_rig_run_ms(&r, 3000);
+
+    uint64_t count = cluster_rig_owner(&r, 0)->host.isr_shrinks;
+    cluster_rig_close(&r);
+    return count;
+}
+
+Test(cluster_many, a_follower_stays_while_it_fills_a_new_session_unless_it_hangs)
+{
+    cr_expect_eq(shrinks_while_filling(false), 0);
+    cr_expect_eq(shrinks_while_filling(true), 9000);
+    canary_active = CANARY_opening_blames_followers;
+    cr_expect_gt(shrinks_while_filling(false), 0);
+}
