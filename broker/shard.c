@@ -782,8 +782,7 @@ static uint64_t run_requests(struct shard *s)
 static void note_pause(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    if (now_ms > s->turn_due_ms && now_ms - s->turn_due_ms > s->options->replica_hang_ms / 4)
-        s->host.followers.paused_until_ms = now_ms;
+    if (now_ms > s->turn_due_ms) followers_on_late_turn(&s->host, now_ms - s->turn_due_ms);
 }
 
 uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)

@@ -7,6 +7,8 @@
 #include "common/base/zeroed.h"
 
 #define OPENED_PER_S 100u /* New logs that a slow follower opens. */
+#define LATE_PART 20u     /* A turn is late from this part of replica_hang_ms on, ... */
+#define PAUSE_PART 4u     /* ... and follows a pause from this one. */
 
 /* ---- The sessions that fetch from a shard. ---- */
 
@@ -70,11 +72,31 @@ void followers_on_report(struct partition_host *host, const struct fetch_report 
     broker->filling_epoch = session->replica_epoch;
 }
 
+static uint64_t postponed(const struct partition_host *host, uint64_t time_ms, uint64_t by_ms)
+{
+    uint64_t now_ms = env_now_ms(host->env);
+    return time_ms + by_ms < now_ms ? time_ms + by_ms : now_ms;
+}
+
+void followers_on_late_turn(struct partition_host *host, uint64_t late_ms)
+{
+    struct host_followers *all = &host->followers;
+    uint32_t hang_ms = host->options->replica_hang_ms;
+    if (late_ms <= hang_ms / LATE_PART || CANARY(pause_blames_followers)) return;
+
+    if (late_ms > hang_ms / PAUSE_PART) all->paused_until_ms = env_now_ms(host->env);
+    all->late_ms += late_ms;
+    for (struct follower_session *s = all->sessions; s != NULL; s = s->hh.next)
+        s->fetch_ms = postponed(host, s->fetch_ms, late_ms);
+    for (struct follower_broker *b = all->brokers; b != NULL; b = b->hh.next)
+        b->filling_ms = postponed(host, b->filling_ms, late_ms);
+}
+
 /* After a pause of the shard, each follower has half of the usual time for its next fetch. */
 static uint64_t excused_until_ms(const struct partition_host *host)
 {
     uint64_t half_ms = host->options->replica_hang_ms / 2;
-    uint64_t paused_ms = CANARY(pause_blames_followers) ? 0 : host->followers.paused_until_ms;
+    uint64_t paused_ms = host->followers.paused_until_ms;
     return paused_ms > half_ms ? paused_ms - half_ms : 0;
 }
 
@@ -160,6 +182,22 @@ static bool has_all(const struct partition *p, const struct replica_peer *peer)
     return peer->has_fetched && peer->end >= replica_local_end(&p->replica);
 }
 
+/* Call it before anything else changes a peer's fetch_ms. Otherwise a late turn before that fetch
+ * would count as one after it. */
+static void excuse_late_turns(struct partition *p)
+{
+    uint64_t late_ms = p->host->followers.late_ms - p->idle_sessions.late_ms;
+    if (late_ms == 0) return;
+
+    const struct replica *r = &p->replica;
+    p->idle_sessions.late_ms += late_ms;
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        const struct replica_peer *peer = &r->peers[i];
+        if (id_set_has(&r->isr, peer->id) && has_all(p, peer))
+            step_alive(p, peer->id, postponed(p->host, peer->fetch_ms, late_ms), 0);
+    }
+}
+
 /* Returns the follower that owns the session, if it has fetched in this epoch and incarnation. */
 static const struct replica_peer *peer_of(const struct partition *p,
                                           const struct follower_session *session)
@@ -175,6 +213,7 @@ void followers_note_session(struct partition *p, const struct follower_session *
 {
     const struct replica_peer *peer = peer_of(p, session);
     if (peer == NULL) return;
+    excuse_late_turns(p);
     if (session->fetch_ms > peer->fetch_ms || session->alive_ms > peer->alive_ms)
         step_alive(p, peer->id, session->fetch_ms, session->alive_ms);
 }
@@ -219,6 +258,7 @@ void followers_before_step(struct partition *p)
 {
     const struct replica *r = &p->replica;
     uint64_t now_ms = env_now_ms(p->host->env);
+    excuse_late_turns(p);
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *peer = &r->peers[i];
         /* The shortest time that the core compares with is half of hang_ms. */

@@ -8,7 +8,9 @@
  *   (2) The follower has not fetched in this leader epoch, for example because it is opening
  *       thousands of logs. Its fetches for other partitions of this shard show that it is alive.
  *       Without any, it has a second for every hundred new partitions.
- *   (3) The shard itself was paused, and has not responded to the follower's last fetch.
+ *   (3) The shard itself was paused, and has not responded to the follower's last fetch. Shorter
+ *       delays add up, so the time by which turns are late does not count against a follower that
+ *       has all records.
  *   (4) The follower is filling a new session, which takes many fetches. Each one that makes the
  *       session larger counts for the partitions of which the follower has all records.
  *
@@ -27,6 +29,9 @@ void followers_on_group(struct partition_host *host, const struct op_group *grou
 
 /* A session has fetched. Call it after the ops of that fetch have started. */
 void followers_on_report(struct partition_host *host, const struct fetch_report *report);
+
+/* This turn begins late_ms after its deadline. Call it before the turn's events. */
+void followers_on_late_turn(struct partition_host *host, uint64_t late_ms);
 
 bool followers_is_silent(const struct partition_host *host, const struct follower_session *session);
 

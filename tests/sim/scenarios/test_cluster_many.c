@@ -405,3 +405,46 @@ Test(cluster_many, a_follower_stays_while_it_fills_a_new_session_unless_it_hangs
     canary_active = CANARY_opening_blames_followers;
     cr_expect_gt(shrinks_while_filling(false), 0);
 }
+
+/* Fetches are 900 ms apart. No single delay of the leader is long enough to count as a pause. */
+static uint64_t shrinks_after_late_turns(void)
+{
+    struct cluster_rig r;
+    open_large(&r, PARTITIONS);
+    delay_links(&r, 200);
+    for (uint32_t i = 0; i < 100; i++) {
+        sim_node_pause(leader_node(&r));
+        cluster_rig_run_ms(&r, 240);
+        sim_node_resume(leader_node(&r));
+        cluster_rig_run_ms(&r, 900 + 7 * i);
+    }
+    uint64_t count = cluster_rig_owner(&r, 0)->host.isr_shrinks;
+    cluster_rig_close(&r);
+    return count;
+}
+
+Test(cluster_many, late_turns_of_the_leader_remove_no_follower_that_has_all_records)
+{
+    cr_expect_eq(shrinks_after_late_turns(), 0);
+    canary_active = CANARY_pause_blames_followers;
+    cr_expect_gt(shrinks_after_late_turns(), 0);
+}
+
+Test(cluster_many, a_record_does_not_wait_longer_for_a_hung_follower_while_the_leader_is_late)
+{
+    struct cluster_rig r;
+    open_large(&r, PARTITIONS);
+    sim_node_pause(cluster_rig_follower(&r));
+    cluster_rig_produce(&r, 0);
+    for (uint32_t i = 0; i < LEAVES_MS / 200; i++) {
+        cluster_rig_run_ms(&r, 20);
+        sim_node_pause(leader_node(&r));
+        cluster_rig_run_ms(&r, 180);
+        sim_node_resume(leader_node(&r));
+    }
+    cluster_rig_run_ms(&r, 20);
+    const struct replica *replica = &cluster_rig_partition(&r, 0)->replica;
+    cr_expect_eq((replica->is_proposing ? replica->proposed : replica->isr).count, 1);
+    cr_expect_eq(cluster_rig_await(&r), KAFKA_NONE);
+    cluster_rig_close(&r);
+}
