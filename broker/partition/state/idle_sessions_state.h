@@ -35,6 +35,7 @@ struct host_followers {
     struct follower_broker *brokers;
     uint64_t paused_until_ms; /* When the shard last resumed after a long turn or a pause. */
     uint64_t late_ms;         /* By how much its turns have been late, in total. */
+    uint64_t late_at_ms;      /* When the last such turn began. */
 };
 
 struct idle_session {

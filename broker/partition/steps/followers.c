@@ -86,6 +86,7 @@ void followers_on_late_turn(struct partition_host *host, uint64_t late_ms)
 
     if (late_ms > hang_ms / PAUSE_PART) all->paused_until_ms = env_now_ms(host->env);
     all->late_ms += late_ms;
+    all->late_at_ms = env_now_ms(host->env);
     for (struct follower_session *s = all->sessions; s != NULL; s = s->hh.next)
         s->fetch_ms = postponed(host, s->fetch_ms, late_ms);
     for (struct follower_broker *b = all->brokers; b != NULL; b = b->hh.next)

@@ -448,3 +448,38 @@ Test(cluster_many, a_record_does_not_wait_longer_for_a_hung_follower_while_the_l
     cr_expect_eq(cluster_rig_await(&r), KAFKA_NONE);
     cluster_rig_close(&r);
 }
+
+static bool has_just_fetched(void *arg)
+{
+    return cluster_rig_owner(arg, 0)->sessions->used_ms == cluster_rig_now_ms(arg);
+}
+
+static void pause_follower(struct cluster_rig *r, uint64_t pause_ms)
+{
+    sim_node_pause(cluster_rig_follower(r));
+    cluster_rig_run_ms(r, pause_ms);
+    sim_node_resume(cluster_rig_follower(r));
+}
+
+Test(cluster_many, a_busy_follower_of_many_partitions_stays_until_it_hangs)
+{
+    const uint32_t count = 1200;
+    struct cluster_rig r;
+    open_large(&r, count);
+    const struct shard *s = cluster_rig_owner(&r, 0);
+    run_until(&r, has_just_fetched);
+    for (uint32_t i = 0; i < 20; i++) {
+        pause_follower(&r, 800);
+        cluster_rig_run_ms(&r, 1000 + 27 * i);
+    }
+    cr_expect_eq(s->host.isr_shrinks, 0);
+
+    cluster_rig_run_ms(&r, 15000);
+    uint64_t before = s->numbers.fetch_requests;
+    cluster_rig_run_ms(&r, 5000);
+    cr_expect_leq(s->numbers.fetch_requests - before, 15, "it still fetches as if it were busy");
+
+    pause_follower(&r, LEAVES_MS + 400);
+    cr_expect_eq(s->host.isr_shrinks, count);
+    cluster_rig_close(&r);
+}
