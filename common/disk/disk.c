@@ -13,22 +13,30 @@
 
 #include "common/base/bit_set.h"
 #include "common/base/check.h"
+#include "common/base/hash_table.h"
+#include "common/base/zeroed.h"
 #include "common/disk/fs_real.h"
 #include "common/loop/loop.h"
 #include "common/ring/crash_dump.h"
 
 #define STACK_BYTES (1024 * 1024)
 #define RETRY_MS 1
-#define NICE_STEP 5 /* A third of the CPU share of the other threads. */
-#define HELD_LANES 1024u
+#define NICE_STEP 5     /* A third of the CPU share of the other threads. */
 #define HELD_CLASSES 2u /* JOB_OPENING and JOB_CLOSING. */
 #define NO_QUEUE UINT32_MAX
 #define SHORT_JOBS_PER_WAKE 32
+
+struct held_lane {
+    uint32_t lane;
+    uint32_t job_count; /* Above 0. */
+    UT_hash_handle hh;
+};
 
 /* A queue of held jobs, in the order of submission. */
 struct held {
     struct message *first;
     struct message *last;
+    struct held_lane *lanes; /* uthash: those of its jobs. */
 };
 
 struct io_thread {
@@ -45,8 +53,6 @@ struct io_thread {
     uint32_t next_held;     /* The queue whose first job runs next. */
     uint64_t held_ns;       /* The duration of the last held job, ... */
     uint64_t others_ns;     /* ... and of the jobs that ran since then. */
-    /* The number of held jobs by lane: most lanes have none. */
-    uint32_t held_lanes[HELD_CLASSES][HELD_LANES];
 };
 
 /* The threads that have jobs of an actor. It reads no other lanes, so the cost of its turns does
@@ -100,18 +106,32 @@ static uint64_t run_job(struct io_thread *t, uint32_t actor, struct message *m)
     return now_ns() - began_ns;
 }
 
-static uint32_t *held_lane(struct io_thread *t, uint32_t queue, uint32_t lane)
+static struct held_lane *find_lane(const struct held *held, uint32_t lane)
 {
-    return &t->held_lanes[queue % HELD_CLASSES][lane * 2654435761u % HELD_LANES];
+    struct held_lane *found = NULL;
+    HASH_FIND(hh, held->lanes, &lane, sizeof lane, found);
+    return found;
 }
 
-static bool holds_lane(struct io_thread *t, uint32_t queue, uint32_t lane)
+static void enter_lane(struct held *held, uint32_t lane)
 {
-    if (*held_lane(t, queue, lane) == 0) return false;
-    for (struct message *m = t->held[queue].first; m != NULL; m = m->next) {
-        if (job_of(m)->lane == lane) return true;
+    struct held_lane *entry = find_lane(held, lane);
+    if (entry == NULL) {
+        entry = zeroed(sizeof *entry);
+        entry->lane = lane;
+        HASH_ADD(hh, held->lanes, lane, sizeof entry->lane, entry);
     }
-    return false;
+    entry->job_count++;
+}
+
+static void leave_lane(struct held *held, uint32_t lane)
+{
+    struct held_lane *entry = find_lane(held, lane);
+    CHECK(entry != NULL);
+    if (--entry->job_count > 0) return;
+
+    HASH_DEL(held->lanes, entry);
+    free(entry);
 }
 
 /* Returns the queue that must hold the job, or NO_QUEUE. All held jobs of a lane are in one queue,
@@ -121,7 +141,7 @@ static uint32_t queue_of(struct io_thread *t, uint32_t actor, const struct job *
     uint32_t first = actor * HELD_CLASSES;
     uint32_t own = job->priority == JOB_NORMAL ? NO_QUEUE : first + job->priority - JOB_OPENING;
     for (uint32_t queue = first; queue < first + HELD_CLASSES; queue++) {
-        if (queue != own && holds_lane(t, queue, job->lane)) return queue;
+        if (queue != own && find_lane(&t->held[queue], job->lane) != NULL) return queue;
     }
     return own;
 }
@@ -136,7 +156,7 @@ static void hold(struct io_thread *t, uint32_t queue, struct message *m)
         held->last->next = m;
     }
     held->last = m;
-    (*held_lane(t, queue, job_of(m)->lane))++;
+    enter_lane(held, job_of(m)->lane);
 }
 
 /* Runs one job of each actor, so that no actor starves. True if there was a job. */
@@ -167,7 +187,7 @@ static bool run_held(struct io_thread *t)
         struct message *m = t->held[queue].first;
         if (m == NULL) continue;
         t->held[queue].first = m->next;
-        (*held_lane(t, queue, job_of(m)->lane))--;
+        leave_lane(&t->held[queue], job_of(m)->lane);
         t->held_ns = run_job(t, queue / HELD_CLASSES, m);
         t->others_ns = 0;
         return true;
