@@ -29,6 +29,7 @@
 #include "broker/unused_configs.h"
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
+#include "common/base/zeroed.h"
 #include "common/log_bursts.h"
 #include "proto/config/topic_configs.h"
 #include "proto/kafka/kafka_batch.h"
@@ -386,13 +387,31 @@ static void note_self(struct shard *s)
     s->has_served |= !self->fenced;
 }
 
-static void delete_topic_replicas(struct shard *s, struct uuid topic_id)
+static void delete_topic_replicas(struct shard *s, struct uuid topic_id, uint32_t partition_count)
 {
-    struct partition *p, *next;
-    HASH_ITER(hh, s->partitions, p, next)
-    {
-        if (uuid_equal(p->key.topic_id, topic_id)) delete_replica(s, p);
+    for (uint32_t i = 0; i < partition_count; i++) {
+        struct partition *p = shard_partition(s, topic_id, (int32_t)i);
+        if (p != NULL) delete_replica(s, p);
     }
+}
+
+/* Returns, by record, the partitions of the topic that it deletes; NULL if the batch deletes none.
+ * Call it before the batch is applied. The caller frees the array. */
+static uint32_t *count_deleted(const struct shard *s, const struct meta_batch *batch)
+{
+    uint32_t *counts = NULL;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct meta_record *r = &batch->records[i];
+        bool is_final = r->kind == META_TOPIC_DELETED;
+        if (!is_final && r->kind != META_TOPIC_SOFT_DELETED) continue;
+        struct uuid id = is_final ? r->topic_deleted.id : r->topic_soft_deleted.id;
+        const struct meta_deleted *x = meta_deleted_find(&s->image, id);
+        const struct meta_topic *t = x != NULL ? x->topic : meta_topic_by_id(&s->image, id);
+        if (t == NULL) continue;
+        if (counts == NULL) counts = zeroed(batch->count * sizeof *counts);
+        counts[i] = t->partition_count;
+    }
+    return counts;
 }
 
 /* Handles final deletions before the batch removes their topics from the image. */
@@ -442,7 +461,8 @@ static void on_mirror(struct shard *s, const struct meta_record *record, bool ha
 }
 
 /* Updates the local partitions after the record's batch has been applied. */
-static void on_record(struct shard *s, const struct meta_record *record, bool has_new_config)
+static void on_record(struct shard *s, const struct meta_record *record, bool has_new_config,
+                      uint32_t deleted_count)
 {
     const struct meta_topic *topic = NULL;
     switch (record->kind) {
@@ -466,11 +486,11 @@ static void on_record(struct shard *s, const struct meta_record *record, bool ha
         return;
     case META_TOPIC_DELETED:
         services_on_topic_deleted(s, record->topic_deleted.id);
-        delete_topic_replicas(s, record->topic_deleted.id);
+        delete_topic_replicas(s, record->topic_deleted.id, deleted_count);
         return;
     case META_TOPIC_SOFT_DELETED:
         services_on_topic_soft_deleted(s, record->topic_soft_deleted.id);
-        delete_topic_replicas(s, record->topic_soft_deleted.id);
+        delete_topic_replicas(s, record->topic_soft_deleted.id, deleted_count);
         return;
     case META_TOPIC_RESTORED:
         topic = meta_topic_by_id(&s->image, record->topic_restored.id);
@@ -515,7 +535,7 @@ static void note_if_late(struct shard *s, const struct meta_batch *batch)
 }
 
 static bool apply_batch(struct shard *s, struct meta_batch batch,
-                        const struct record_batch_header *h)
+                        const struct record_batch_header *h, const uint32_t *deleted_counts)
 {
     if (CANARY(apply_differently) && batch.count > 1 &&
         batch.records[batch.count - 1].kind == META_PARTITION)
@@ -536,7 +556,8 @@ static bool apply_batch(struct shard *s, struct meta_batch batch,
     /* The batch is atomic: no partition gets its new state with the old configuration. */
     bool has_config = false;
     for (uint32_t i = 0; i < batch.count; i++) has_config |= batch.records[i].kind == META_CONFIG;
-    for (uint32_t i = 0; i < batch.count; i++) on_record(s, &batch.records[i], has_config);
+    for (uint32_t i = 0; i < batch.count; i++)
+        on_record(s, &batch.records[i], has_config, deleted_counts != NULL ? deleted_counts[i] : 0);
     return true;
 }
 
@@ -557,7 +578,9 @@ static bool apply_one(struct shard *s, struct slice bytes, const struct record_b
         rc = meta_batch_decode(record.value, &large, &batch);
     }
     if (rc != 0) halt(s, "an entry", rc);
-    bool is_applied = rc == 0 && apply_batch(s, batch, h);
+    uint32_t *deleted_counts = rc == 0 ? count_deleted(s, &batch) : NULL;
+    bool is_applied = rc == 0 && apply_batch(s, batch, h, deleted_counts);
+    free(deleted_counts);
     free(large.base);
     return is_applied;
 }
