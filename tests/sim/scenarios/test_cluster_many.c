@@ -406,17 +406,29 @@ Test(cluster_many, a_follower_stays_while_it_fills_a_new_session_unless_it_hangs
     cr_expect_gt(shrinks_while_filling(false), 0);
 }
 
+static bool has_just_fetched(void *arg)
+{
+    return cluster_rig_owner(arg, 0)->sessions->used_ms == cluster_rig_now_ms(arg);
+}
+
 /* Fetches are 900 ms apart. No single delay of the leader is long enough to count as a pause. */
 static uint64_t shrinks_after_late_turns(void)
 {
     struct cluster_rig r;
     open_large(&r, PARTITIONS);
     delay_links(&r, 200);
-    for (uint32_t i = 0; i < 100; i++) {
+    for (uint32_t i = 0; i < 10; i++) {
+        run_until(&r, has_just_fetched);
+        cluster_rig_run_ms(&r, 490); /* The response is almost due. */
         sim_node_pause(leader_node(&r));
         cluster_rig_run_ms(&r, 240);
         sim_node_resume(leader_node(&r));
-        cluster_rig_run_ms(&r, 900 + 7 * i);
+        /* These requests make the leader tick. */
+        for (uint32_t j = 0; j < 50; j++) {
+            cluster_rig_produce(&r, PARTITIONS);
+            cr_assert_eq(cluster_rig_await(&r), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+            cluster_rig_run_ms(&r, 10);
+        }
     }
     uint64_t count = cluster_rig_owner(&r, 0)->host.isr_shrinks;
     cluster_rig_close(&r);
@@ -447,11 +459,6 @@ Test(cluster_many, a_record_does_not_wait_longer_for_a_hung_follower_while_the_l
     cr_expect_eq((replica->is_proposing ? replica->proposed : replica->isr).count, 1);
     cr_expect_eq(cluster_rig_await(&r), KAFKA_NONE);
     cluster_rig_close(&r);
-}
-
-static bool has_just_fetched(void *arg)
-{
-    return cluster_rig_owner(arg, 0)->sessions->used_ms == cluster_rig_now_ms(arg);
 }
 
 static void pause_follower(struct cluster_rig *r, uint64_t pause_ms)
