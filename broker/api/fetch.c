@@ -536,8 +536,7 @@ static bool add_active_of_session(struct shard *s, struct request *r, struct fet
         struct op *op = add_op(s, r, route, part->key.topic_id, name, part->key.partition);
         op_of_part(op, part);
         /* A report names removed partitions by their topic ID. */
-        op->fetch.may_be_idle =
-            fetch_session_allows_idle(session, part) && (has_ids(r) || !session->is_replica);
+        op->fetch.may_be_idle = has_ids(r) || !session->is_replica;
         part->has_notice = false;
     }
     return true;

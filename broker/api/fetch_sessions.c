@@ -267,30 +267,20 @@ bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_n
 
     bool was_idle = part->is_idle;
     part->has_notice = true;
-    part->empty_count = 0;
     activate(session, part);
     session->lacks_partition |= was_idle;
     session->is_urgent |= was_idle && notice->is_urgent && session->is_replica;
     return was_idle;
 }
 
-/* A partition that is idle too early costs a notice and a repeated fetch. One that is active for
- * too long costs an op in each fetch, which is worse if there are many. */
-bool fetch_session_allows_idle(const struct fetch_session *session, const struct fetch_part *part)
-{
-    return part->empty_count == FETCH_IDLE_AFTER || session->active_count > FETCH_ACTIVE_FEW;
-}
-
 void fetch_session_on_result(struct fetch_session *session, struct fetch_part *part,
                              bool has_records, bool may_be_idle)
 {
     if (has_records) {
-        part->empty_count = 0;
         unlink_part(session, part);
         add_last(session, part, false);
         return;
     }
-    if (part->empty_count < FETCH_IDLE_AFTER) part->empty_count++;
     /* A notice can overtake the result that it outdates. */
     if (!may_be_idle || part->has_notice || part->is_idle || session->active_count == 1) return;
     unlink_part(session, part);

@@ -8,8 +8,7 @@
  * new client session evicts only an idle one, so that active clients do not evict each other.
  *
  * A fetch covers only the *active* partitions of its session, so its cost does not depend on the
- * others. A partition becomes *idle* after several empty results in a row, or after one if many
- * partitions are active.
+ * others. A partition becomes *idle* with its first empty result.
  *
  *   (1) It becomes active again when a request lists it, or by a notice of its owner
  *       (partition/steps/idle_sessions.h).
@@ -23,9 +22,6 @@
 #define BROKER_API_FETCH_SESSIONS_H
 
 #include "broker/state/state.h"
-
-#define FETCH_IDLE_AFTER 6 /* Empty results. */
-#define FETCH_ACTIVE_FEW 8 /* With more active partitions, one empty result is enough. */
 
 struct fetch_part_key {
     struct uuid topic_id;
@@ -45,7 +41,6 @@ struct fetch_part {
     int64_t reported_watermark; /* -1: nothing yet. */
     int64_t reported_stable;
     int64_t reported_start;
-    uint32_t empty_count; /* Results without records in a row, up to FETCH_IDLE_AFTER. */
     bool is_idle;
     bool has_notice; /* Since the latest fetch was started. */
     uint64_t idle_since_ms;
@@ -102,8 +97,6 @@ void fetch_session_activate_due(struct fetch_session *session);
 
 /* Returns true if a waiting fetch of the session has to be started again. */
 bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_notice *notice);
-
-bool fetch_session_allows_idle(const struct fetch_session *session, const struct fetch_part *part);
 
 /* Records the result of the latest fetch. A partition that has returned records moves to the end of
  * the order, so that max_bytes does not starve the others. */

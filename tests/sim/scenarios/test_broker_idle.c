@@ -16,15 +16,22 @@ static const struct fetch_session *session_of(struct rig *r, const struct rig_fe
     return fetch_session_peek(r->shards[fetch_session_shard(f->session_id) - 1], f->session_id);
 }
 
-/* Returns the next fetch of a session whose fetches have found nothing for a while. */
-static struct rig_fetch idle_session(struct rig *r)
+/* Returns the next fetch of a session that has had one empty result for each partition. */
+static struct rig_fetch new_session(struct rig *r, uint32_t partition_count)
 {
     struct rig_fetch f = rig_fetch_of_all(0, 1000000);
+    f.count = partition_count;
     f.has_session = true;
     f.session_id = rig_fetch_answer(r, rig_fetch(r, &f))->session_id;
+    f.session_epoch = 1;
+    return f;
+}
+
+/* The same for a fetch that lists no partition, and waits. */
+static struct rig_fetch idle_session(struct rig *r)
+{
+    struct rig_fetch f = new_session(r, RIG_PARTITIONS);
     f.count = 0;
-    for (f.session_epoch = 1; f.session_epoch <= FETCH_IDLE_AFTER; f.session_epoch++)
-        cr_assert_eq(rig_fetch_answer(r, rig_fetch(r, &f))->responses.count, 0);
     f.wait_ms = WAIT_MS;
     return f;
 }
@@ -178,26 +185,14 @@ Test(broker_idle, without_notices_the_record_is_late)
     rig_close(&r);
 }
 
-/* Returns the next fetch of a session that has had one empty result for each partition. */
-static struct rig_fetch new_session(struct rig *r, uint32_t partition_count)
-{
-    struct rig_fetch f = rig_fetch_of_all(0, 1000000);
-    f.count = partition_count;
-    f.has_session = true;
-    f.session_id = rig_fetch_answer(r, rig_fetch(r, &f))->session_id;
-    f.session_epoch = 1;
-    return f;
-}
-
-Test(broker_idle, one_empty_result_is_enough_only_if_many_partitions_are_active)
+Test(broker_idle, one_empty_result_makes_a_partition_idle)
 {
     struct rig r;
     rig_open(&r, 3, 1);
-    rig_add_partitions(&r, FETCH_ACTIVE_FEW + 1);
-    struct rig_fetch few = new_session(&r, FETCH_ACTIVE_FEW);
-    struct rig_fetch many = new_session(&r, FETCH_ACTIVE_FEW + 1);
-    cr_expect_eq(session_of(&r, &few)->active_count, FETCH_ACTIVE_FEW);
-    cr_expect_eq(session_of(&r, &many)->active_count, 1);
+    for (uint32_t count = 1; count <= RIG_PARTITIONS; count++) {
+        struct rig_fetch f = new_session(&r, count);
+        cr_expect_eq(session_of(&r, &f)->active_count, 1);
+    }
     rig_close(&r);
 }
 
