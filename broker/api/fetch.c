@@ -663,11 +663,7 @@ static void start_route(struct shard *s, struct request *r, struct route *route)
 static bool has_result(const struct request *r)
 {
     for (uint32_t i = 0; i < r->group_count; i++) {
-        const struct op_group *g = r->groups[i];
-        if (g->must_respond) return true;
-        for (uint32_t j = 0; j < g->count; j++) {
-            if (g->ops[j].error != KAFKA_NONE || g->ops[j].fetch.range.size > 0) return true;
-        }
+        if (op_group_has_result(r->groups[i])) return true;
     }
     return false;
 }

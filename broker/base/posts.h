@@ -5,7 +5,8 @@
  * thread.
  *
  * Every post is a cross-shard request: one actor creates it, another one processes and returns it,
- * and the first one frees it (mailbox.h). Only one actor accesses a post at any time.
+ * and the first one frees it (mailbox.h). Only one actor accesses a post at any time, except
+ * for the fields of a waiting fetch that net/kept_fetches.h names.
  */
 #ifndef BROKER_BASE_POSTS_H
 #define BROKER_BASE_POSTS_H

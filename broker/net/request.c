@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/metrics/record.h"
+#include "broker/net/kept_fetches.h"
 #include "broker/net/router.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
@@ -177,8 +178,8 @@ static void free_request(struct shard *s, struct request *r)
 
 void request_on_cancel_back(struct shard *s, struct post *cancel)
 {
-    struct request *r = router_on_cancel_back(cancel);
-    if (r->is_over && r->cancels_out == 0) destroy_request(s, r);
+    struct request *r = router_on_cancel_back(s, cancel);
+    if (r != NULL && r->is_over && r->cancels_out == 0) destroy_request(s, r);
 }
 
 /* Releases an unsent response. After the world has closed, its files are released already, and
@@ -213,6 +214,7 @@ static void free_conn(struct shard *s, struct conn *c)
         TAILQ_REMOVE(&c->requests, r, link);
         drop_request(s, r);
     }
+    kept_fetches_cancel(s, c);
     if (c->on_closed != NULL) c->on_closed(s, c);
     s->gate->on_closed(s, c);
     leave_lists(s, c);
@@ -828,4 +830,5 @@ void requests_destroy_all(struct shard *s)
 
     struct request *r;
     while ((r = TAILQ_FIRST(&s->requests)) != NULL) destroy_request(s, r);
+    kept_fetches_close(s);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/maintenance/surplus_replicas.h"
+#include "broker/net/kept_fetches.h"
 #include "broker/net/validator.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/read/fetch.h"
@@ -153,7 +154,14 @@ void route_start(struct shard *s, struct route *route, const struct route_limits
     r->groups_pending = r->group_count;
     index_ops(r, route->count);
     count_memory(s, route, limits->replica_id >= 0);
-    BIT_SET_EACH (n, owners & ~own) shard_post(s, n, &groups[n]->post);
+    BIT_SET_EACH (n, owners & ~own) {
+        if (route->kind == OP_FETCH) {
+            kept_fetches_start(s, groups[n]);
+        } else {
+            shard_post(s, n, &groups[n]->post);
+        }
+    }
+    if (route->kind == OP_FETCH && r->conn != NULL) kept_fetches_cancel(s, r->conn);
     if ((owners & own) != 0) router_start_group(s, groups[s->number]);
 }
 
@@ -211,11 +219,15 @@ void route_cancel(struct shard *s, struct request *r)
 {
     for (uint32_t i = 0; i < r->group_count; i++) {
         struct op_group *g = r->groups[i];
-        if (g->kind != OP_FETCH || g->is_home) continue;
+        if (g->kind != OP_FETCH || g->is_home || g->is_cancel_sent) continue;
         if (g->owner == s->number) {
             recall(s, g);
-        } else if (!g->is_cancel_sent) {
-            g->is_cancel_sent = true;
+            continue;
+        }
+        g->is_cancel_sent = true;
+        if (g->kept != NULL) {
+            kept_fetches_end(s, g);
+        } else {
             r->cancels_out++;
             shard_post(s, g->owner, &g->cancel);
         }
@@ -234,9 +246,14 @@ void router_on_cancel(struct shard *s, struct post *cancel)
     env_give_back(s->env, cancel);
 }
 
-struct request *router_on_cancel_back(struct post *cancel)
+struct request *router_on_cancel_back(struct shard *s, struct post *cancel)
 {
-    struct request *r = group_of_cancel(cancel)->request;
+    const struct op_group *g = group_of_cancel(cancel);
+    if (g->kept != NULL) {
+        kept_fetches_on_cancel_back(s, g->kept);
+        return NULL;
+    }
+    struct request *r = g->request;
     CHECK(r->cancels_out > 0);
 
     r->cancels_out--;
@@ -299,6 +316,7 @@ static void start_ops(struct shard *s, struct op_group *g)
                         op_group_due_ms(g) <= env_now_ms(s->env);
         timers_set(&s->deadlines, &g->timer, op_group_due_ms(g));
         if (is_ready) recall(s, g);
+        if (!is_ready && g->kept != NULL) kept_fetches_on_parked(g);
     } else if (g->count == 0) {
         g->is_finished = true;
         TAILQ_INSERT_TAIL(&s->host.finished, g, link);
@@ -432,7 +450,8 @@ static void on_group_returned(struct shard *s, struct op_group *g)
 
 void router_on_post_back(struct shard *s, struct op_group *g)
 {
-    on_group_returned(s, g);
+    if (g->kept != NULL) g = kept_fetches_on_back(s, g->kept);
+    if (g != NULL) on_group_returned(s, g);
 }
 
 static void return_group(struct shard *s, struct op_group *g)

@@ -53,7 +53,7 @@ void route_drop_ranges(struct shard *s, const struct request *r);
 /* The request is finished or dropped: frees its groups. */
 void route_free(struct request *r);
 
-/* Ends a parked fetch, because its connection has closed or sent another request. */
+/* Ends the wait of a fetch. r->join is called later, never within this call. */
 void route_cancel(struct shard *s, struct request *r);
 
 /* ---- The owner's side. ---- */
@@ -72,7 +72,8 @@ void router_on_post_back(struct shard *s, struct op_group *group);
 
 void router_on_cancel(struct shard *s, struct post *cancel);
 
-/* Returns the request of a returned POST_CANCEL. It may be freed when none is outstanding. */
-struct request *router_on_cancel_back(struct post *cancel);
+/* Returns the request of a returned POST_CANCEL. It may be freed when none is outstanding. NULL:
+ * the post was that of a kept fetch. */
+struct request *router_on_cancel_back(struct shard *s, struct post *cancel);
 
 #endif

@@ -91,6 +91,7 @@ struct conn {
     uint32_t in_flight;
     uint64_t in_flight_bytes;
     struct request_list requests;                       /* In the order of arrival. */
+    LIST_HEAD(, kept_fetch) kept_fetches;               /* The detached ones (net/). */
     LIST_HEAD(, share_session) share_sessions;          /* Of api/share/, which also sets ... */
     void (*on_closed)(struct shard *s, struct conn *c); /* ... this. */
     UT_hash_handle hh;
@@ -299,6 +300,7 @@ struct shard {
     bool clients_wait;       /* A connection has CONN_PAUSE_START. */
     struct request_list requests; /* All requests. */
     struct request_list held;
+    LIST_HEAD(, kept_fetch) kept_fetches; /* All of them (net/kept_fetches.h). */
     struct validating_conn *validating; /* uthash (net/validator.h). */
     uint64_t validating_due_ms;         /* When the first of their waits ends. */
     struct fair_queue validations;      /* Their jobs that take turns. */

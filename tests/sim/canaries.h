@@ -240,6 +240,10 @@
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
       1, "a fetch session gets no notice when an idle partition changes") \
+    X(kept_fetch_unnoticed, DEFAULT, \
+      1, "a kept fetch still counts as unchanged after its partition has changed") \
+    X(fetch_sleeps, DEFAULT, \
+      1, "new records do not wake the waiting fetch of a consumer") \
     X(overtake_validation, DEFAULT, \
       8, "a produce request overtakes an earlier one that is validated in a job") \
     X(no_dedupe, DEFAULT, \

@@ -384,13 +384,17 @@ static struct follower_session *steady_session(const struct partition *p, const 
     return session;
 }
 
-/* The reader is at the end of the log, and all of it is committed and stable. */
+bool partition_has_nothing_for(const struct partition *p, const struct op *op)
+{
+    if (!partition_leads(p) && !op->fetch.is_from_follower) return false;
+    /* A follower may discard a response. Without its leader, it may soon have to stop serving. */
+    if (op_lacks_watermark(op, op->fetch.high_watermark) || p->fetcher.is_queued) return false;
+    return op->fetch.offset == p->replica.written && op->fetch.offset == op->fetch.last_stable;
+}
+
 static void maybe_become_idle(struct partition *p, struct op *op)
 {
-    if (!op->fetch.may_be_idle || !(partition_leads(p) || op->fetch.is_from_follower)) return;
-    /* A follower may discard a response. Without its leader, it may soon have to stop serving. */
-    if (op_lacks_watermark(op, op->fetch.high_watermark) || p->fetcher.is_queued) return;
-    if (op->fetch.offset != p->replica.written || op->fetch.offset != op->fetch.last_stable) return;
+    if (!op->fetch.may_be_idle || !partition_has_nothing_for(p, op)) return;
 
     struct follower_session *follower = is_follower(op) ? steady_session(p, op) : NULL;
     if (is_follower(op) && follower == NULL) return;

@@ -18,6 +18,10 @@ void partition_continue_fetches(struct partition *p);
  * none; op->fetch.remote may hold records from the bucket instead. It never waits for the store. */
 enum journal_read partition_read(struct op *op, uint64_t max_bytes, bool at_least_one);
 
+/* Returns whether the reader is at the end of the log, and all of it is committed and stable. The
+ * op's result then stays the same until idle_sessions_notify(). Its offsets must be current. */
+bool partition_has_nothing_for(const struct partition *p, const struct op *op);
+
 /* Copies the range that partition_read() has found for a follower, if all its batches are in
  * produce requests that wait for their acknowledgement. False: the caller must read the file. */
 bool partition_copy_waiting(const struct partition *p, const struct op *op, uint8_t *to);

@@ -57,6 +57,7 @@ enum op_fetch_state {
 struct marker_request; /* markers_state.h */
 struct fetch_response_aborted_transaction;
 struct quarantine_entry; /* quarantine/entry.h */
+struct kept_fetch;       /* net/kept_fetches.h */
 struct op_group;
 struct op_lag; /* read/lag.h */
 struct partition;
@@ -232,7 +233,7 @@ struct op_group {
     uint32_t pending; /* Number of ops that are not done. */
     bool is_finished;
     bool is_home;        /* For the home shard: the group has returned. */
-    bool is_cancel_sent; /* For the home shard: `cancel` was sent. */
+    bool is_cancel_sent; /* For the home shard: it has ended the wait at another shard. */
     bool is_woken;       /* In the owner's list of groups to check. */
     bool is_parked;      /* A fetch that waits for records. */
     bool is_due;         /* The deadline has passed, or it was cancelled: read now. */
@@ -253,6 +254,9 @@ struct op_group {
     uint64_t max_bytes;
     struct count ready; /* Bytes. The request's first group counts them for all its groups. */
     struct count *all_ready;
+    /* Of a request's group: the kept fetch that waits in its place. Of that one's copy: itself. */
+    struct kept_fetch *kept;
+    struct count is_unchanged; /* Of such a copy: 1 while it would return its published offsets. */
     uint64_t deadline_ms;
     /* Of a fetch that needs the store; 0: none. Use op_group_due_ms() and op_group_min_bytes(). */
     uint64_t store_wait_ms;  /* It waits for any record until then, even past its deadline. */
@@ -321,6 +325,26 @@ static inline uint64_t op_group_due_ms(const struct op_group *g)
 static inline uint64_t op_group_min_bytes(const struct op_group *g)
 {
     return g->store_wait_ms != 0 ? 1 : g->min_bytes;
+}
+
+static inline bool op_group_is_unchanged(const struct op_group *g)
+{
+    return count_get(&g->is_unchanged) != 0;
+}
+
+/* For the owner: the result of a waiting fetch may have changed. */
+static inline void op_group_note_change(struct op_group *g)
+{
+    if (op_group_is_unchanged(g) && !CANARY(kept_fetch_unnoticed)) count_set(&g->is_unchanged, 0);
+}
+
+/* Returns whether a finished fetch has something that ends the wait of its request. */
+static inline bool op_group_has_result(const struct op_group *g)
+{
+    for (uint32_t i = 0; i < g->count; i++) {
+        if (g->ops[i].error != 0 || g->ops[i].fetch.range.size > 0) return true;
+    }
+    return g->must_respond;
 }
 
 /* Returns whether all groups of the request together have min_bytes. */

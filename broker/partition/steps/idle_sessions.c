@@ -89,6 +89,9 @@ void idle_sessions_on_isr(struct partition *p)
 
 bool idle_sessions_notify(struct partition *p, bool is_urgent)
 {
+    struct op *op;
+    TAILQ_FOREACH(op, &p->waiters.fetches, wait) op_group_note_change(op->group);
+
     struct partition_idle_sessions *idle = &p->idle_sessions;
     if (idle->count == 0 || CANARY(idle_unnoticed)) return false;
 

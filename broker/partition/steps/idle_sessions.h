@@ -31,7 +31,8 @@ void idle_sessions_expire(struct partition *p);
 void idle_sessions_on_isr(struct partition *p);
 
 /* Adds the notices to host->notices. With is_urgent, followers get a response at once. Returns
- * whether there was a session. */
+ * whether there was a session. The fetches that wait here no longer count as unchanged
+ * (net/kept_fetches.h). */
 bool idle_sessions_notify(struct partition *p, bool is_urgent);
 
 void idle_sessions_close(struct partition *p);

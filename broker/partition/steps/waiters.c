@@ -297,6 +297,7 @@ void waiters_wake_group(struct partition_host *host, struct op_group *group)
 {
     if (group->is_woken || !group->is_parked) return;
 
+    op_group_note_change(group);
     group->is_woken = true;
     TAILQ_INSERT_TAIL(&host->woken, group, link);
 }
@@ -354,6 +355,7 @@ void waiters_recount(struct partition *p)
     TAILQ_FOREACH(op, &p->waiters.fetches, wait)
     {
         recount(p, op);
+        if (CANARY(fetch_sleeps) && op->group->replica_id < 0) continue;
         if (op_lacks_watermark(op, p->replica.high_watermark)) {
             op->group->must_respond = true;
             waiters_wake_group(p->host, op->group);

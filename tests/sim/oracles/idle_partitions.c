@@ -1,6 +1,7 @@
 #include "tests/sim/oracles/idle_partitions.h"
 
 #include "broker/api/fetch_sessions.h"
+#include "broker/net/kept_fetches.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
@@ -40,6 +41,45 @@ static void check_sessions(const struct cluster_node *n, const struct partition 
     }
 }
 
+static bool is_published(const struct partition *p, const struct op *op)
+{
+    const struct kept_op *published = &op->group->kept->ops[op - op->group->ops];
+    int32_t epoch = op->current_leader_epoch;
+    if (epoch != -1 && epoch != p->replica.leader_epoch) return false;
+    if (!partition_leads(p) && !op->fetch.is_from_follower) return false;
+    return op->fetch.offset == p->replica.written &&
+           published->high_watermark == p->replica.high_watermark &&
+           published->last_stable == partition_last_stable(p) &&
+           published->start == partition_log_start(p);
+}
+
+/* A throttle may hold a follower back. A consumer before a hole may wait for its deadline. */
+static bool sleeps_with_records(const struct partition *p, const struct op *op)
+{
+    const struct op_group *g = op->group;
+    if (g->replica_id != OP_OF_CONSUMER || g->min_bytes > 1 || g->is_woken || g->is_due)
+        return false;
+    if (p->state != PARTITION_READY || p->holes != NULL || op->fetch.state != OP_FETCH_READY)
+        return false;
+    return op->fetch.offset < partition_visible_end(p, op);
+}
+
+static void check_waiting(const struct cluster_node *n, const struct partition *p)
+{
+    const struct op *op;
+    TAILQ_FOREACH(op, &p->waiters.fetches, wait)
+    {
+        bool is_stale = op_group_is_unchanged(op->group) && !is_published(p, op);
+        if (!is_stale && !sleeps_with_records(p, op)) continue;
+        sim_violation(n->cluster->sim,
+                      "[idle] %s-%d on %s %s: its offset is %lld, the high watermark is %lld",
+                      p->topic, p->key.partition, sim_node_name(n->node),
+                      is_stale ? "has changed, but a kept fetch counts as unchanged"
+                               : "has records, but a fetch sleeps",
+                      (long long)op->fetch.offset, (long long)p->replica.high_watermark);
+    }
+}
+
 static void check_fetcher(const struct cluster_node *n, const struct partition *p)
 {
     const struct partition_fetcher *f = &p->fetcher;
@@ -61,6 +101,7 @@ void idle_partitions_check(const struct cluster_node *n, uint32_t shard)
     const struct shard *s = n->broker.shards[shard];
     for (const struct partition *p = s->partitions; p != NULL && !s->is_halted; p = p->hh.next) {
         check_sessions(n, p);
+        check_waiting(n, p);
         check_fetcher(n, p);
         if (!p->steps.is_ticking && partition_needs_tick(p))
             sim_violation(n->cluster->sim, "[idle] %s-%d on %s needs a tick, but gets none",

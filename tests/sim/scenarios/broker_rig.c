@@ -1,11 +1,13 @@
 #include "tests/sim/scenarios/broker_rig.h"
 
 #include <criterion/criterion.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "broker/base/posts.h"
+#include "broker/net/kept_fetches.h"
 #include "broker/state/state.h"
 #include "proto/kafka/kafka_batch.h"
 #include "proto/meta/meta.h"
@@ -324,6 +326,24 @@ static void close_broker(void *process)
     while ((p = TAILQ_FIRST(&r->posts)) != NULL) on_home(r, p);
 }
 
+static bool is_of_fetch(const struct post *post)
+{
+    uint32_t kind = post->link.kind;
+    if (kind == POST_OPS) return ((const struct op_group *)(const void *)post)->kind == OP_FETCH;
+    return kind == POST_CANCEL || kind == POST_LOAN || kind == POST_FETCH_NOTICES;
+}
+
+static uint64_t counting_turn(void *shard, const struct env_event *events, uint32_t count)
+{
+    const struct shard *s = shard;
+    struct rig *r = (struct rig *)((uintptr_t)s->options - offsetof(struct rig, options));
+    for (uint32_t i = 0; i < count; i++) {
+        if (events[i].kind == ENV_POSTED && is_of_fetch(events[i].post))
+            r->fetch_posts[s->number - 1]++;
+    }
+    return shard_turn(shard, events, count);
+}
+
 static void open_broker(void *arg, struct sim_node *node, struct env *const *envs, uint32_t count,
                         struct sim_process *out)
 {
@@ -335,7 +355,7 @@ static void open_broker(void *arg, struct sim_node *node, struct env *const *env
         .turns = {link_of_rig}, .actors = {r}, .process = r, .close = close_broker};
     for (uint32_t i = 1; i < count; i++) {
         r->shards[i - 1] = shard_open(envs[i], &r->options);
-        out->turns[i] = shard_turn;
+        out->turns[i] = counting_turn;
         out->actors[i] = r->shards[i - 1];
     }
 }
@@ -636,7 +656,8 @@ uint32_t rig_fetch(struct rig *r, const struct rig_fetch *fetch)
     for (uint32_t i = 0; i < fetch->count; i++) {
         kafka_defaults(&schema_fetch_request_partition, &parts[i]);
         parts[i].partition = fetch->partitions[i];
-        parts[i].fetch_offset = fetch->offset;
+        parts[i].fetch_offset =
+            fetch->offsets != NULL ? fetch->offsets[fetch->partitions[i]] : fetch->offset;
         parts[i].partition_max_bytes = (int32_t)fetch->partition_max_bytes;
     }
     struct fetch_request_topic topic;
@@ -691,10 +712,18 @@ uint64_t rig_fetched_bytes(const void *answer)
     return bytes;
 }
 
+uint64_t rig_detached_count(const struct rig *r, uint32_t shard)
+{
+    uint64_t count = 0;
+    const struct kept_fetch *kept;
+    LIST_FOREACH(kept, &r->shards[shard - 1]->kept_fetches, shard_link) count += kept->is_listed;
+    return count;
+}
+
 uint64_t rig_in_flight(const struct rig *r, uint32_t shard)
 {
     const struct shard *s = r->shards[shard - 1];
-    return s->posts_out + !TAILQ_EMPTY(&s->host.loans);
+    return s->posts_out - rig_detached_count(r, shard) + !TAILQ_EMPTY(&s->host.loans);
 }
 
 void rig_expect_all_returned(struct rig *r)

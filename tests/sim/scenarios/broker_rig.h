@@ -65,6 +65,7 @@ struct rig {
     uint32_t stops_out, ends_out;
     bool has_ended;
     struct shard *shards[RIG_SHARDS_MAX]; /* Index 0 is actor 1. */
+    uint64_t fetch_posts[RIG_SHARDS_MAX]; /* The messages that each has got because of fetches. */
     struct uuid topic_id;
     struct rig_client client;
     struct arena arena;
@@ -139,6 +140,7 @@ struct rig_fetch {
     const int32_t *partitions;
     uint32_t count;
     int64_t offset;   /* In each partition. */
+    const int64_t *offsets; /* Instead, by the partition's number; may be NULL. */
     bool is_debugger; /* Fetches as kafka-replica-verification does. */
     bool reads_committed;
     bool has_session; /* The session's id and epoch; 0 and 0 create one. */
@@ -156,7 +158,9 @@ uint64_t rig_fetched_bytes(const void *answer);
 /* Returns a bit for each partition that has records in the response. */
 uint32_t rig_fetched_set(const struct fetch_response *a);
 
-/* Counts the groups, calls and loans of one shard that have not returned. */
+/* Counts the kept fetches of one shard that wait for a client's next fetch. */
+uint64_t rig_detached_count(const struct rig *r, uint32_t shard);
+/* Counts its other groups, calls and loans that have not returned. */
 uint64_t rig_in_flight(const struct rig *r, uint32_t shard);
 /* Expects that no shard has any a moment later. */
 void rig_expect_all_returned(struct rig *r);
