@@ -171,6 +171,10 @@ static void set_records(struct shard *s, struct fetch_response_partition *out, s
     out->records = (struct records){.data = (const uint8_t *)"", .size_bytes = 0};
     if (range->size == 0) return;
 
+    if (op->fetch.remote != NULL && range->size <= ROUTE_COPIED_BYTES) {
+        out->records = (struct records){.data = op->fetch.remote->data, .size_bytes = range->size};
+        return;
+    }
     if (range->file != NULL && range->size <= SMALL_RANGE_BYTES && range->size <= *copy_bytes) {
         *copy_bytes -= range->size;
         uint8_t *copy = arena_take_bytes(&s->scratch, range->size);

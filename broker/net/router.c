@@ -335,15 +335,35 @@ void router_on_validated(struct shard *s, struct job *job)
     validator_on_job(s, job, start_ops);
 }
 
-/* False: it must wait for the disk. */
-static bool read_range(struct shard *s, struct op *op, uint64_t max_bytes, bool at_least_one)
+/* The return of a loan would wake this shard again. False: the bytes are not in the page cache. */
+static bool copy_for_home(struct shard *s, struct op *op)
+{
+    struct journal_range *range = &op->fetch.range;
+    struct buf *copy = buf_new(range->size);
+    if (env_read_now(s->env, range->file, copy->data, range->size, range->at) != 0) {
+        buf_unref(copy);
+        return false;
+    }
+    copy->size = range->size;
+    op->fetch.remote = copy;
+    env_file_unref(s->env, range->file);
+    range->file = NULL;
+    return true;
+}
+
+/* `used` is what the group has read so far. False: it must wait for the disk. */
+static bool read_range(struct shard *s, struct op *op, uint64_t used, uint64_t max_bytes,
+                       bool at_least_one)
 {
     struct partition *p = op->replica;
     if (partition_read(op, max_bytes, at_least_one) == JOURNAL_READ_WAIT) return false;
 
     struct journal_range *range = &op->fetch.range;
     uint32_t home = op->group->post.home;
-    if (range->file != NULL && home != s->number) range->file = loan_make(p, range->file, home);
+    if (range->file == NULL || home == s->number) return true;
+
+    bool is_tiny = range->size > 0 && used + range->size <= ROUTE_COPIED_BYTES;
+    if (!is_tiny || !copy_for_home(s, op)) range->file = loan_make(p, range->file, home);
     return true;
 }
 
@@ -390,7 +410,7 @@ static bool read_ranges(struct shard *s, struct op_group *g, bool only_small, ui
             uint64_t allowed = remote_bytes_max(s) > copied ? remote_bytes_max(s) - copied : 0;
             if (left > allowed) left = allowed;
         }
-        if (!read_range(s, op, left, at_least_one)) return false;
+        if (!read_range(s, op, *used, left, at_least_one)) return false;
         if (op->fetch.remote != NULL) copied += op->fetch.range.size;
         *used += op->fetch.range.size;
     }

@@ -8,6 +8,10 @@
 
 #include "broker/state/state.h"
 
+/* An owner copies the first ranges of a fetch for another shard up to this sum, and lends the rest.
+ * It is small, because no limit of memory counts them before the response. */
+#define ROUTE_COPIED_BYTES (8u * 1024)
+
 /* A request's ops before they are split: an array in the scratch arena, slot = index. */
 struct route {
     struct request *request;

@@ -136,7 +136,8 @@ struct op {
             int32_t diverging_epoch; /* -1: the logs do not diverge. */
             int64_t diverging_end;
             struct journal_range range;
-            /* In place of range.file: records from the bucket. One reference. */
+            /* In place of range.file: records from the bucket, or a few that the owner has copied
+             * for another shard. One reference. */
             struct buf *remote;
             /* The aborted transactions of the range. The home shard frees them. */
             struct fetch_response_aborted_transaction *aborted;

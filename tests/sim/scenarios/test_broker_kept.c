@@ -135,8 +135,8 @@ static void count_messages(bool has_session)
             if (owner == c.home || (n != owner && n != c.home)) {
                 cr_expect_eq(count, 0, "round %d: shard %u got %d", round, n, (int)count);
             } else if (!has_session) {
-                /* The home shard gets the result. The owner gets its loan, and the next fetch. */
-                cr_expect_eq(count, n == owner ? 2 : 1, "shard %u got %d", n, (int)count);
+                /* The home shard gets the result, and the owner the next fetch. */
+                cr_expect_eq(count, 1, "shard %u got %d", n, (int)count);
             }
         }
     }
