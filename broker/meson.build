@@ -20,7 +20,7 @@ replica = static_library('replica', files(
   'partition/batch/keys.c', 'partition/producers/producers.c', 'partition/batch/recompress.c',
   'partition/producers/producers_load.c', 'partition/producers/producers_snapshot.c', 'partition/producers/producers_table.c',
   'partition/replica/replica.c', 'partition/replica/replica_record.c', 'partition/replica/replica_replay.c',
-  'partition/producers/refusals.c', 'partition/replica/throttle.c', 'partition/batch/timestamps.c', 'partition/batch/validate.c',
+  'partition/producers/refusals.c', 'partition/replica/throttle.c', 'partition/batch/inspect.c', 'partition/batch/validate.c',
   'share/state/snapshot.c',
   'transactions/transaction.c', 'transactions/transaction_partitions.c',
 ), include_directories: root, link_with: [meta, proto, pattern, common])

@@ -1,5 +1,5 @@
 proto = static_library('proto', files(
-  'records/group_records.c', 'records/kraft_records.c', 'kafka/kafka_apis.c', 'kafka/kafka_batch.c', 'kafka/kafka_codec.c', 'kafka/kafka_compress.c', 'kafka/kafka_errors.c', 'kafka/kafka_frame.c', 'kafka/kafka_rebatch.c',
+  'records/group_records.c', 'records/kraft_records.c', 'kafka/kafka_apis.c', 'kafka/kafka_batch.c', 'kafka/kafka_codec.c', 'kafka/kafka_compress.c', 'kafka/kafka_errors.c', 'kafka/kafka_frame.c', 'kafka/kafka_rebatch.c', 'kafka/kafka_scan.c',
   'msg/admin/msg_admin.c', 'msg/cluster/msg_cluster.c', 'msg/data/msg_data.c', 'msg/groups/msg_groups.c', 'msg/security/msg_security.c', 'msg/transactions/msg_transactions.c',
   'msg/mirror/msg_mirror.c', 'msg/share/msg_share.c', 'msg/streams/msg_streams.c', 'msg/telemetry/msg_telemetry.c',
   'msg/node/msg_activity.c', 'msg/node/msg_balance.c', 'msg/node/msg_events.c', 'msg/node/msg_node.c', 'msg/node/msg_registry.c', 'msg/node/msg_tiers.c', 'metrics/node_facts.c',

@@ -22,6 +22,7 @@
 #define FIRST_VERSION_WITH_LEADERS 10
 #define FIRST_VERSION_WITH_ZSTD 7
 #define RECORD_ERRORS_MAX 1000 /* Because of schemas, in a response; then one per partition. */
+#define KEYLESS_PLAIN_BYTES (2u << 20) /* What a response may decompress to list records. */
 #define READ_ONLY_TEXT "the topic is read-only until it is promoted: mirror %s copies it"
 #define FENCED_TEXT \
     "the topic is read-only: `jackdaw mirror switch` moves its writes to cluster %.63s"
@@ -53,7 +54,7 @@ static void set_leader(struct produce_response_partition *out, const struct op *
 }
 
 /* KIP-467: lists the invalid records of the batch. The client may resend the others. */
-static void name_records(struct shard *s, const struct op *op,
+static void name_records(struct shard *s, const struct op *op, size_t *plain_left_bytes,
                          struct produce_response_partition *out)
 {
     int32_t most = op->produce.keyless;
@@ -63,8 +64,7 @@ static void name_records(struct shard *s, const struct op *op,
         arena_take(&s->scratch, (size_t)most, sizeof *errors);
     if (indexes == NULL || errors == NULL) return;
 
-    int32_t count =
-        batch_keyless(op->produce.records, s->options->memory.produced_max_bytes, indexes, most);
+    int32_t count = batch_keyless(op->produce.records, plain_left_bytes, indexes, most);
     for (int32_t i = 0; i < count; i++) {
         errors[i] = (struct produce_response_record_error){
             .batch_index = indexes[i],
@@ -72,7 +72,7 @@ static void name_records(struct shard *s, const struct op *op,
         };
     }
     out->record_errors.items = errors;
-    out->record_errors.count = count > 0 ? count : 0;
+    out->record_errors.count = count;
 }
 
 static bool may_read_subject(struct shard *s, const struct request *r, const char *subject)
@@ -167,7 +167,6 @@ static void fill_partition(struct shard *s, struct produce_response_partition *o
     if (op->produce.why != NULL) out->error_message = slice_of_text(op->produce.why);
     if (op->error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION && op->produce.base_offset >= 0)
         out->error_message = slice_of_text(REMOVED_AFTER_APPEND_TEXT);
-    name_records(s, op, out);
     name_mirror(s, op, out);
     set_leader(out, op);
 }
@@ -185,6 +184,7 @@ static bool fill_response(struct shard *s, struct request *r, struct produce_res
     if (topics == NULL && topic_count > 0) return false;
     const struct produce_request_topic *requested = request.topic_data.items;
     uint32_t slot = 0, listed_count = 0;
+    size_t plain_left_bytes = KEYLESS_PLAIN_BYTES;
     for (int32_t i = 0; i < topic_count; i++) {
         int32_t count = requested[i].partition_data.count;
         struct produce_response_partition *parts =
@@ -197,6 +197,7 @@ static bool fill_response(struct shard *s, struct request *r, struct produce_res
                 r->version.number < FIRST_VERSION_WITH_ABORTABLE)
                 parts[j].error_code = KAFKA_INVALID_TXN_STATE;
             if (op->error == 0) continue;
+            name_records(s, op, &plain_left_bytes, &parts[j]);
             listed_count += name_refused(s, r, op, listed_count, &parts[j]);
             *any_error = true;
             metrics_on_error(s, r, parts[j].error_code);

@@ -67,6 +67,7 @@ struct log_dirs {
     struct count unopened;     /* New replicas that have no log yet (storage/loss.h). */
     struct count is_witness;   /* 1: a directory was one, or the bucket was owned in this run. */
     struct count dropped; /* Entries of the bucket's quarantine that the shards have dropped. */
+    struct count window_bytes; /* Reserved by the shards to inspect batches (net/validator.h). */
 };
 
 /* Returns the configured directories, all of them healthy and empty. */

@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 
+#include "broker/log_dirs/dirs.h"
+#include "broker/partition/batch/inspect.h"
 #include "broker/partition/batch/validate.h"
 #include "broker/partition/storage/config.h"
 #include "broker/partition/write/produce.h"
@@ -16,6 +18,21 @@
 /* A group waits for the registry for half of its request's timeout, within these limits. */
 #define WAIT_MIN_MS 500
 #define WAIT_MAX_MS 5000
+
+#define MIB ((size_t)1024 * 1024)
+/* A job inspects the shard's limit for a whole batch, within these limits. */
+#define SLICE_MIN_BYTES MIB
+#define SLICE_MAX_BYTES (8 * MIB)
+#define WINDOW_DEFAULT_MAX_BYTES (256 * MIB) /* Without a memory budget. */
+#define CONTEXT_BYTES (MIB / 2)              /* Of a codec, besides its window. */
+#define MEMORY_RETRY_MS 10                   /* Other shards do not report what they release. */
+
+struct validator {
+    size_t slice_bytes;
+    size_t window_max_bytes;
+    struct inspector worker;              /* Only jobs use it. */
+    TAILQ_HEAD(, validator_job) starving; /* They wait for memory. */
+};
 
 struct conn_key {
     uint64_t home;
@@ -32,7 +49,9 @@ struct validating_conn {
 struct validator_job {
     struct job job;
     struct env *env;
+    struct validator *validator;
     struct op_group *group;
+    TAILQ_ENTRY(validator_job) starving_link;
     STAILQ_ENTRY(validator_job) link;
     struct fair_item turn;
     struct budget budget; /* Of all its batches with schemas, also if they are checked again. */
@@ -40,6 +59,9 @@ struct validator_job {
     bool is_expensive;
     bool takes_turns; /* Its time is not linear in its size. */
     bool is_complete;
+    bool has_reserved;    /* Memory for `own`, which the next job uses. */
+    size_t window_bytes;  /* What the batch of `own` needs, as far as is known. */
+    struct inspector own; /* Of a batch that takes several jobs. */
     uint64_t job_us; /* Of the last job. */
     bool has_schemas;
     bool is_repeated;
@@ -106,9 +128,11 @@ static bool needs_registry(const struct validator_job *v, const struct validatio
            (check->verdict.count == 0 || !v->is_repeated) && !CANARY(schema_unvalidated);
 }
 
-static void validate_batch(struct validator_job *v, struct op *op, struct validation *result)
+static void validate_batch(struct validator_job *v, struct op *op, struct validation *result,
+                           struct inspector *x)
 {
     if (budget_is_cancelled(&v->budget)) {
+        inspector_abandon(x);
         result->is_done = true;
         result->error = (struct batch_error){KAFKA_NOT_LEADER_OR_FOLLOWER, NULL};
         return;
@@ -117,14 +141,14 @@ static void validate_batch(struct validator_job *v, struct op *op, struct valida
         result->budget = &v->budget;
         schema_check_begin(check_of(result), v->table, &v->budget);
     }
-    batch_validate(op_batch(op), op->produce.records.size, result);
+    batch_validate(op_batch(op), op->produce.records.size, result, x);
     if (result->visitor != NULL) schema_check_end(check_of(result));
 }
 
 /* A job that takes turns ends early. Returns whether all batches are validated. */
-static bool validate_batches(struct validator_job *v, uint64_t began_us)
+static bool validate_batches(struct validator_job *v, struct inspector *x, uint64_t began_us)
 {
-    uint64_t steps_before = v->budget.steps_left;
+    uint64_t steps_before = v->budget.steps_left, work_before = x->work;
     bool is_turn_over = false;
     for (uint32_t i = 0; i < v->group->count; i++) {
         struct op *op = &v->group->ops[i];
@@ -132,9 +156,11 @@ static bool validate_batches(struct validator_job *v, uint64_t began_us)
         if (result == NULL || result->is_done) continue;
         if (is_turn_over) return false;
 
-        validate_batch(v, op, result);
+        validate_batch(v, op, result, x);
+        if (!result->is_done) return false;
         is_turn_over =
-            v->takes_turns && (steps_before - v->budget.steps_left >= BUDGET_STEPS_PER_JOB ||
+            v->takes_turns && (v->has_reserved || x->work - work_before >= x->work_max ||
+                               steps_before - v->budget.steps_left >= BUDGET_STEPS_PER_JOB ||
                                env_clock_us(v->env) - began_us >= FAIR_QUEUE_SHORT_US / 2);
     }
     return true;
@@ -145,7 +171,15 @@ static void run(struct fs *fs, struct job *job)
     (void)fs;
     struct validator_job *v = (struct validator_job *)(void *)job;
     uint64_t began_us = env_clock_us(v->env);
-    v->is_complete = validate_batches(v, began_us);
+    struct inspector *x = v->has_reserved ? &v->own : &v->validator->worker;
+    x->work_max = v->validator->slice_bytes;
+    x->memory_max = v->has_reserved ? v->window_bytes : v->validator->slice_bytes;
+    x->has_all_memory = x->memory_max >= v->validator->window_max_bytes;
+    v->is_complete = validate_batches(v, x, began_us);
+    if (x->is_suspended && !v->has_reserved) {
+        v->own = *x;
+        *x = (struct inspector){0};
+    }
     v->job_us = env_clock_us(v->env) - began_us;
     v->group->validated_us += v->job_us;
 }
@@ -172,7 +206,7 @@ static void validate(struct shard *s, struct validator_job *v)
     v->checked = s->schema_cache->sequence;
     v->is_out = v->is_expensive;
     if (!v->is_expensive) {
-        CHECK(validate_batches(v, 0));
+        CHECK(validate_batches(v, &(struct inspector){0}, 0));
         schema_cache_release(s->schema_cache, v->table);
     } else if (v->takes_turns) {
         fair_queue_add(&s->validations, &v->turn, v->group->user);
@@ -193,6 +227,70 @@ static void validate_again(struct shard *s, struct validator_job *v)
     }
     v->is_repeated = true;
     validate(s, v);
+}
+
+/* ---- The memory of batches that take several jobs ---- */
+
+static void release(struct shard *s, struct validator_job *v)
+{
+    if (v->has_reserved)
+        (void)count_add(&s->host.log_dirs->window_bytes, 0 - (v->window_bytes + CONTEXT_BYTES));
+    v->has_reserved = false;
+}
+
+/* The limit leaves room for other batches beside the largest window. */
+static bool reserve(struct shard *s, struct validator_job *v)
+{
+    CHECK(!v->has_reserved);
+
+    size_t limit = v->validator->window_max_bytes / 4 * 5 + CONTEXT_BYTES;
+    uint64_t used = count_add(&s->host.log_dirs->window_bytes, v->window_bytes + CONTEXT_BYTES);
+    v->has_reserved = true;
+    if (used > limit) release(s, v);
+    return v->has_reserved;
+}
+
+static void retry_soon(struct shard *s)
+{
+    uint64_t due_ms = env_now_ms(s->env) + MEMORY_RETRY_MS;
+    if (due_ms < s->validating_due_ms) s->validating_due_ms = due_ms;
+}
+
+/* After a job. Returns false if the group must wait for memory. */
+static bool settle_memory(struct shard *s, struct validator_job *v)
+{
+    if (!v->own.is_suspended) {
+        release(s, v);
+        inspector_close(&v->own);
+        v->window_bytes = 0;
+        return true;
+    }
+    size_t most = v->validator->window_max_bytes;
+    size_t need = v->own.need_bytes < most ? v->own.need_bytes : most;
+    if (v->has_reserved && need <= v->window_bytes) return true;
+
+    release(s, v);
+    v->window_bytes = need;
+    if (reserve(s, v)) return true;
+
+    inspector_close(&v->own);
+    TAILQ_INSERT_TAIL(&v->validator->starving, v, starving_link);
+    retry_soon(s);
+    return false;
+}
+
+/* The job of a stopping shard needs no memory: it cancels the batch. */
+static void retry_starving(struct shard *s)
+{
+    struct validator_job *v, *next;
+    for (v = TAILQ_FIRST(&s->validator->starving); v != NULL; v = next) {
+        next = TAILQ_NEXT(v, starving_link);
+        if (!s->host.is_stopping && !reserve(s, v)) continue;
+        TAILQ_REMOVE(&s->validator->starving, v, starving_link);
+        fair_queue_add(&s->validations, &v->turn, v->group->user);
+    }
+    if (!TAILQ_EMPTY(&s->validator->starving)) retry_soon(s);
+    submit_next(s);
 }
 
 /* ---- The wait for the registry ---- */
@@ -262,6 +360,7 @@ void validator_turn(struct shard *s, group_starter *start)
 
     s->schema_cache->has_changed = false;
     s->validating_due_ms = ENV_NEVER;
+    retry_starving(s);
     struct validating_conn *c, *next;
     HASH_ITER(hh, s->validating, c, next) advance_conn(s, c, start);
 }
@@ -283,10 +382,26 @@ static void add_check(struct shard *s, const struct partition *p, struct validat
     result->verdict = &check->verdict;
 }
 
+static struct validator *validator_of(struct shard *s)
+{
+    if (s->validator != NULL) return s->validator;
+
+    const struct memory_options *m = &s->options->memory;
+    struct validator *all = s->validator = zeroed(sizeof *all);
+    all->slice_bytes = m->produced_max_bytes;
+    if (all->slice_bytes < SLICE_MIN_BYTES) all->slice_bytes = SLICE_MIN_BYTES;
+    if (all->slice_bytes > SLICE_MAX_BYTES) all->slice_bytes = SLICE_MAX_BYTES;
+    all->window_max_bytes = m->stored_max_bytes;
+    if (all->window_max_bytes == 0) all->window_max_bytes = WINDOW_DEFAULT_MAX_BYTES;
+    TAILQ_INIT(&all->starving);
+    return all;
+}
+
 static struct validator_job *new_job(struct shard *s, struct op_group *g)
 {
     struct validator_job *v = zeroed(sizeof *v + g->count * sizeof v->results[0]);
     v->env = s->env;
+    v->validator = validator_of(s);
     v->group = g;
     v->submitted_ms = env_now_ms(s->env);
     uint64_t wait_ms =
@@ -344,11 +459,12 @@ void validator_on_job(struct shard *s, struct job *job, group_starter *start)
 
     s->jobs_out--;
     if (v->takes_turns) fair_queue_on_done(&s->validations, &v->turn, v->job_us);
+    bool may_continue = settle_memory(s, v);
     if (v->is_complete) {
         v->is_out = false;
         schema_cache_release(s->schema_cache, v->table);
         advance_conn(s, c, start);
-    } else {
+    } else if (may_continue) {
         fair_queue_add(&s->validations, &v->turn, v->group->user);
     }
     submit_next(s);
@@ -364,6 +480,7 @@ void validator_free(struct op_group *g)
         if (result->visitor != NULL) schema_check_close(check_of(result));
         free(result->visitor);
     }
+    inspector_close(&g->validator->own);
     budget_close(&g->validator->budget);
     free(g->validator);
     g->validator = NULL;
@@ -372,6 +489,9 @@ void validator_free(struct op_group *g)
 void validator_close(struct shard *s)
 {
     struct validating_conn *c = s->validating;
+    if (s->validator != NULL) inspector_close(&s->validator->worker);
+    free(s->validator);
+    s->validator = NULL;
     fair_queue_close(&s->validations);
     HASH_CLEAR(hh, s->validating);
     while (c != NULL) {

@@ -12,6 +12,9 @@
  *   (3) The batches of a group that have schemas share one budget (schemas/base/budget.h).
  *   (4) Groups that use a codec or decode payloads take turns by their users, a few batches at a
  *       time. A stopping shard cancels what is left of them.
+ *   (5) A job inspects a few MiB of a batch. The rest takes further turns, and keeps the codec's
+ *       window between them. That memory is reserved from a limit that all shards share. A group
+ *       that gets none frees its window, waits, and begins the batch again.
  */
 #ifndef BROKER_NET_VALIDATOR_H
 #define BROKER_NET_VALIDATOR_H

@@ -305,6 +305,7 @@ struct shard {
     uint64_t validating_due_ms;         /* When the first of their waits ends. */
     struct fair_queue validations;      /* Their jobs that take turns. */
     struct count validations_cancel;    /* Above 0: the shard stops. */
+    struct validator *validator;        /* NULL before its first use. */
     struct schema_cache *schema_cache;  /* validation/ */
     uint64_t create_refused_logged_ms;
     uint64_t files_short_count;   /* Of host.descriptors, when it was last logged. */

@@ -233,6 +233,7 @@ enum canary {
     CANARY_txn_skip_marker,
     CANARY_txn_stable_ignores_open,
     CANARY_txn_stale_verification,
+    CANARY_unchecked_compressed,
     CANARY_unclean_alarm,
     CANARY_unclean_at_once,
     CANARY_unclean_first_log,

@@ -34,6 +34,8 @@ static const char STRATEGIES[] = "TopicNameStrategy,RecordNameStrategy,TopicReco
       "level of lz4 when batches are recompressed; 9 is the fast compressor") \
     X("compression.type", STRING, "producer", 0, 0, "uncompressed,zstd,lz4,snappy,gzip,producer", \
       "compression.type", true, "codec of stored batches; producer: keep the producer's codec") \
+    X("compression.validation.enable", BOOLEAN, "true", 0, 1, NULL, NULL, true, \
+      "a producer's compressed batch is decompressed, and refused if its records are invalid") \
     X("compression.zstd.level", INT, "3", -131072, 22, NULL, "compression.zstd.level", true, \
       "level of zstd when batches are recompressed") \
     X("confluent.key.schema.validation", BOOLEAN, "false", 0, 1, NULL, NULL, true, \

@@ -7,8 +7,9 @@
 #include <zstd.h>
 
 #include "common/base/check.h"
+#include "common/base/zeroed.h"
 
-#define CHUNK ((size_t)64 * 1024)
+#define CHUNK DECOMPRESS_CHUNK_BYTES
 #define GZIP_WINDOW (15 + 16)
 #define SNAPPY_BLOCK ((size_t)32 * 1024)
 #define SNAPPY_HEAD_SIZE 16
@@ -17,26 +18,88 @@
 static const uint8_t snappy_head[SNAPPY_HEAD_SIZE] = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0,
                                                       0,    0,   0,   1,   0,   0,   0,   1};
 #define SNAPPY_MAGIC_SIZE 8
+#define SNAPPY_RATIO_MAX 22 /* The longest copy has 64 bytes, and takes three. */
+
+/* The descriptor of an lz4 frame. */
+#define LZ4_FLAGS_AT 4
+#define LZ4_SIZES_AT 5
+#define LZ4_HAS_INDEPENDENT_BLOCKS 0x20
+#define LZ4_HAS_DICTIONARY 0x01
+
+/* The header of a zstd frame (RFC 8878, 3.1.1.1). */
+#define ZSTD_FLAGS_AT 4
+#define ZSTD_WINDOW_AT 5
+#define ZSTD_IS_SINGLE_SEGMENT 0x20
+#define ZSTD_WINDOW_USUAL_BYTES ((size_t)8 << 20) /* Up to level 19. */
+#define ZSTD_WINDOW_MAX_BYTES ((uint64_t)1 << 27) /* The library's default limit, as in Kafka. */
+
+struct decompressor {
+    enum batch_codec codec;
+    struct reader in;
+    size_t compressed_size;
+    uint64_t plain_size;
+    size_t need_bytes;
+    size_t allocated_bytes; /* The largest need since the buffers were freed. */
+    bool is_strict;
+    bool is_in_frame; /* Its header has been seen. */
+    bool has_gzip;
+    z_stream gzip;
+    LZ4F_dctx *lz4;
+    ZSTD_DStream *zstd;
+    struct writer buffer;
+};
+
+static bool has_prefix(const struct reader *in, const void *prefix, size_t size)
+{
+    return reader_left(in) >= size && memcmp(in->at, prefix, size) == 0;
+}
+
+static size_t at_most(size_t size, size_t limit)
+{
+    return size < limit ? size : limit;
+}
+
+static void note_need(struct decompressor *d, size_t bytes)
+{
+    if (bytes > d->need_bytes) d->need_bytes = bytes;
+    if (bytes > d->allocated_bytes) d->allocated_bytes = bytes;
+}
+
+/* Returns space for a chunk. The caller then sets the size of the buffer. */
+static uint8_t *chunk_space(struct decompressor *d)
+{
+    uint8_t *space = writer_grow(&d->buffer, CHUNK);
+    CHECK(space != NULL && d->buffer.size == CHUNK);
+    return space;
+}
+
+static enum decompress_status end_of_stream(const struct decompressor *d)
+{
+    return reader_left(&d->in) == 0 ? DECOMPRESS_END : DECOMPRESS_TRAILING;
+}
 
 /* ---- gzip ---- */
 
-static bool gunzip(struct slice compressed, struct writer *out)
+static enum decompress_status gunzip(struct decompressor *d)
 {
-    z_stream z = {0};
-    uint8_t chunk[CHUNK];
-    if (compressed.size > UINT32_MAX || inflateInit2(&z, GZIP_WINDOW) != Z_OK) return false;
-
-    memcpy(&z.next_in, &compressed.data, sizeof compressed.data); /* It is not written to. */
-    z.avail_in = (uInt)compressed.size;
-    int rc = Z_OK;
-    while (rc == Z_OK && writer_ok(out)) {
-        z.next_out = chunk;
-        z.avail_out = sizeof chunk;
-        rc = inflate(&z, Z_NO_FLUSH);
-        write_bytes(out, chunk, sizeof chunk - z.avail_out);
+    z_stream *z = &d->gzip;
+    if (!d->is_in_frame) {
+        int begun = d->has_gzip ? inflateReset(z) : inflateInit2(z, GZIP_WINDOW);
+        CHECK(begun == Z_OK);
+        d->has_gzip = d->is_in_frame = true;
     }
-    (void)inflateEnd(&z);
-    return rc == Z_STREAM_END && writer_ok(out);
+    size_t offered = at_most(reader_left(&d->in), CHUNK); /* Empty blocks take time, too. */
+    memcpy(&z->next_in, &d->in.at, sizeof d->in.at);      /* It is not written to. */
+    z->avail_in = (uInt)offered;
+    z->next_out = chunk_space(d);
+    z->avail_out = (uInt)CHUNK;
+    int rc = inflate(z, Z_NO_FLUSH);
+    d->in.at += offered - z->avail_in;
+    d->buffer.size = CHUNK - z->avail_out;
+    if (rc != Z_STREAM_END) return rc == Z_OK ? DECOMPRESS_MORE : DECOMPRESS_BROKEN;
+
+    d->is_in_frame = false;
+    return has_prefix(&d->in, "\x1f\x8b", 2) ? DECOMPRESS_MORE : end_of_stream(d);
 }
 
 static bool gzip(struct slice plain, int32_t level, struct writer *out)
@@ -62,34 +125,34 @@ static bool gzip(struct slice plain, int32_t level, struct writer *out)
 
 /* ---- snappy ---- */
 
-static bool unsnappy_block(struct slice block, struct writer *out)
+/* Appends the next block. snappy-java may repeat its header between blocks. */
+static enum decompress_status unsnappy(struct decompressor *d, size_t memory_max,
+                                       struct writer *out)
 {
-    size_t size = 0;
-    const char *in = (const char *)block.data;
-    if (snappy_uncompressed_length(in, block.size, &size) != SNAPPY_OK) return false;
-    size_t before = out->size;
-    uint8_t *to = writer_grow(out, size);
-    if (to == NULL) return false;
-    if (snappy_uncompress(in, block.size, (char *)to, &size) == SNAPPY_OK) return true;
-    out->size = before;
-    return false;
-}
-
-static bool unsnappy(struct slice compressed, struct writer *out)
-{
-    bool is_framed = compressed.size >= SNAPPY_HEAD_SIZE &&
-                     memcmp(compressed.data, snappy_head, SNAPPY_MAGIC_SIZE) == 0;
-    if (!is_framed) return unsnappy_block(compressed, out);
-
-    struct reader in = reader_of(compressed);
-    (void)read_slice(&in, SNAPPY_HEAD_SIZE);
-    while (reader_left(&in) > 0) {
-        int32_t size = read_i32(&in);
-        if (size < 0) return false;
-        struct slice block = read_slice(&in, (size_t)size);
-        if (!reader_ok(&in) || !unsnappy_block(block, out)) return false;
+    struct reader in = d->in;
+    if (reader_left(&in) >= SNAPPY_HEAD_SIZE && has_prefix(&in, snappy_head, SNAPPY_MAGIC_SIZE)) {
+        d->in.at += SNAPPY_HEAD_SIZE;
+        d->is_in_frame = true;
+        return reader_left(&d->in) > 0 ? DECOMPRESS_MORE : DECOMPRESS_END;
     }
-    return true;
+    struct slice block = read_slice(&in, d->is_in_frame ? read_u32(&in) : reader_left(&in));
+    const char *from = (const char *)block.data;
+    size_t size = 0;
+    if (!reader_ok(&in) || snappy_uncompressed_length(from, block.size, &size) != SNAPPY_OK ||
+        size / SNAPPY_RATIO_MAX > block.size)
+        return DECOMPRESS_BROKEN;
+    note_need(d, size);
+    if (size > memory_max) return DECOMPRESS_NEEDS_MEMORY;
+
+    size_t before = out->size;
+    char none, *to = size > 0 ? (char *)writer_grow(out, size) : &none;
+    if (to == NULL) return DECOMPRESS_NEEDS_MEMORY;
+    if (snappy_uncompress(from, block.size, to, &size) != SNAPPY_OK) {
+        out->size = before;
+        return DECOMPRESS_BROKEN;
+    }
+    d->in = in;
+    return reader_left(&in) > 0 ? DECOMPRESS_MORE : DECOMPRESS_END;
 }
 
 static bool snappy(struct slice plain, struct writer *out)
@@ -110,24 +173,37 @@ static bool snappy(struct slice plain, struct writer *out)
 
 /* ---- lz4 ---- */
 
-static bool unlz4(struct slice compressed, struct writer *out)
+/* The Java client reads one frame, of independent blocks. */
+static bool begin_lz4(struct decompressor *d)
 {
-    LZ4F_dctx *d = NULL;
-    uint8_t chunk[CHUNK];
-    if (LZ4F_isError(LZ4F_createDecompressionContext(&d, LZ4F_VERSION))) return false;
+    if (reader_left(&d->in) <= LZ4_SIZES_AT) return false;
 
-    size_t at = 0;
-    size_t hint = 1; /* 0: the frame is complete. */
-    while (hint != 0 && writer_ok(out)) {
-        size_t got = sizeof chunk;
-        size_t taken = compressed.size - at;
-        hint = LZ4F_decompress(d, chunk, &got, compressed.data + at, &taken, NULL);
-        if (LZ4F_isError(hint) || (got == 0 && taken == 0)) break;
-        at += taken;
-        write_bytes(out, chunk, got);
-    }
-    (void)LZ4F_freeDecompressionContext(d);
-    return hint == 0 && writer_ok(out);
+    uint8_t flags = d->in.at[LZ4_FLAGS_AT] & (LZ4_HAS_INDEPENDENT_BLOCKS | LZ4_HAS_DICTIONARY);
+    bool is_portable =
+        has_prefix(&d->in, "\x04\x22\x4d\x18", 4) && flags == LZ4_HAS_INDEPENDENT_BLOCKS;
+    if (d->is_strict && !is_portable) return false;
+
+    size_t block_bytes = (size_t)256 << 2 * (d->in.at[LZ4_SIZES_AT] >> 4 & 7);
+    note_need(d, block_bytes);
+    if (d->lz4 == NULL) (void)LZ4F_createDecompressionContext(&d->lz4, LZ4F_VERSION);
+    CHECK(d->lz4 != NULL);
+    d->is_in_frame = true;
+    return true;
+}
+
+static enum decompress_status unlz4(struct decompressor *d)
+{
+    if (!d->is_in_frame && !begin_lz4(d)) return DECOMPRESS_BROKEN;
+
+    size_t got = CHUNK, taken = reader_left(&d->in);
+    size_t hint = LZ4F_decompress(d->lz4, chunk_space(d), &got, d->in.at, &taken, NULL);
+    if (LZ4F_isError(hint)) return DECOMPRESS_BROKEN;
+
+    d->in.at += taken;
+    d->buffer.size = got;
+    if (hint != 0) return got > 0 || taken > 0 ? DECOMPRESS_MORE : DECOMPRESS_BROKEN;
+    d->is_in_frame = false;
+    return end_of_stream(d);
 }
 
 static bool lz4(struct slice plain, int32_t level, struct writer *out)
@@ -149,23 +225,55 @@ static bool lz4(struct slice plain, int32_t level, struct writer *out)
 
 /* ---- zstd ---- */
 
-static bool unzstd(struct slice compressed, struct writer *out)
+static uint32_t zstd_magic(const struct reader *in)
 {
-    ZSTD_DStream *d = ZSTD_createDStream();
-    uint8_t chunk[CHUNK];
-    CHECK(d != NULL);
+    uint32_t magic = 0;
+    if (reader_left(in) >= sizeof magic) memcpy(&magic, in->at, sizeof magic);
+    return le32toh(magic);
+}
 
-    ZSTD_inBuffer in = {.src = compressed.data, .size = compressed.size};
-    size_t rc = 1; /* 0: the frame is complete. */
-    while (rc != 0 && !ZSTD_isError(rc) && writer_ok(out)) {
-        ZSTD_outBuffer to = {.dst = chunk, .size = sizeof chunk};
-        size_t before = in.pos;
-        rc = ZSTD_decompressStream(d, &to, &in);
-        if (!ZSTD_isError(rc)) write_bytes(out, chunk, to.pos);
-        if (to.pos == 0 && in.pos == before) break;
+static bool is_zstd_frame(const struct reader *in)
+{
+    return zstd_magic(in) == ZSTD_MAGICNUMBER ||
+           (zstd_magic(in) & ZSTD_MAGIC_SKIPPABLE_MASK) == ZSTD_MAGIC_SKIPPABLE_START;
+}
+
+/* Returns how much of its window the next frame can fill. The library refuses a larger window. */
+static size_t zstd_window(const struct reader *in)
+{
+    if (zstd_magic(in) != ZSTD_MAGICNUMBER || reader_left(in) <= ZSTD_WINDOW_AT) return 0;
+
+    uint64_t bytes = ZSTD_getFrameContentSize(in->at, reader_left(in)); /* Huge if unknown. */
+    if ((in->at[ZSTD_FLAGS_AT] & ZSTD_IS_SINGLE_SEGMENT) == 0) {
+        uint8_t code = in->at[ZSTD_WINDOW_AT];
+        uint64_t window = ((uint64_t)128 << (code >> 3)) * (8u + (code & 7u));
+        if (window < bytes) bytes = window;
     }
-    (void)ZSTD_freeDStream(d);
-    return rc == 0 && writer_ok(out);
+    return bytes <= ZSTD_WINDOW_MAX_BYTES ? (size_t)bytes : 0;
+}
+
+/* The library allocates the whole window, but touches only as much as it has written. */
+static enum decompress_status unzstd(struct decompressor *d, size_t memory_max)
+{
+    if (!d->is_in_frame) {
+        if (!is_zstd_frame(&d->in)) return DECOMPRESS_BROKEN;
+        if (d->zstd == NULL) d->zstd = ZSTD_createDStream();
+        CHECK(d->zstd != NULL);
+        note_need(d, zstd_window(&d->in));
+        d->is_in_frame = true;
+    }
+    if (d->need_bytes > memory_max && d->plain_size > memory_max) return DECOMPRESS_NEEDS_MEMORY;
+
+    ZSTD_inBuffer from = {.src = d->in.at, .size = at_most(reader_left(&d->in), 4 * CHUNK)};
+    ZSTD_outBuffer to = {.dst = chunk_space(d), .size = CHUNK};
+    size_t hint = ZSTD_decompressStream(d->zstd, &to, &from);
+    if (ZSTD_isError(hint)) return DECOMPRESS_BROKEN;
+
+    d->in.at += from.pos;
+    d->buffer.size = to.pos;
+    if (hint != 0) return to.pos > 0 || from.pos > 0 ? DECOMPRESS_MORE : DECOMPRESS_BROKEN;
+    d->is_in_frame = false;
+    return is_zstd_frame(&d->in) ? DECOMPRESS_MORE : end_of_stream(d);
 }
 
 static bool zstd(struct slice plain, int32_t level, struct writer *out)
@@ -181,17 +289,101 @@ static bool zstd(struct slice plain, int32_t level, struct writer *out)
     return true;
 }
 
+/* ---- All codecs ---- */
+
+static void free_buffers(struct decompressor *d)
+{
+    if (d->lz4 != NULL) (void)LZ4F_freeDecompressionContext(d->lz4);
+    (void)ZSTD_freeDStream(d->zstd);
+    d->lz4 = NULL;
+    d->zstd = NULL;
+    d->allocated_bytes = 0;
+    writer_close(&d->buffer);
+}
+
+struct decompressor *decompressor_new(void)
+{
+    return zeroed(sizeof(struct decompressor));
+}
+
+void decompressor_free(struct decompressor *d)
+{
+    if (d == NULL) return;
+
+    if (d->has_gzip) (void)inflateEnd(&d->gzip);
+    free_buffers(d);
+    free(d);
+}
+
+void decompressor_begin(struct decompressor *d, enum batch_codec codec, struct slice compressed,
+                        bool is_strict)
+{
+    CHECK(!d->is_in_frame);
+
+    d->codec = codec;
+    d->in = reader_of(slice_or_empty(compressed));
+    d->compressed_size = compressed.size;
+    d->plain_size = d->need_bytes = 0;
+    d->is_strict = is_strict;
+    d->buffer.size_max = SIZE_MAX;
+}
+
+enum decompress_status decompressor_next(struct decompressor *d, size_t memory_max,
+                                         struct slice *chunk)
+{
+    enum decompress_status status = DECOMPRESS_BROKEN; /* The codec is from an untrusted header. */
+    writer_reset(&d->buffer);
+    switch (d->codec) {
+    case BATCH_CODEC_NONE: break;
+    case BATCH_CODEC_GZIP: status = gunzip(d); break;
+    case BATCH_CODEC_SNAPPY: status = unsnappy(d, memory_max, &d->buffer); break;
+    case BATCH_CODEC_LZ4: status = unlz4(d); break;
+    case BATCH_CODEC_ZSTD: status = unzstd(d, memory_max); break;
+    }
+    if (status == DECOMPRESS_BROKEN) writer_reset(&d->buffer);
+    *chunk = slice_or_empty(writer_slice(&d->buffer));
+    d->plain_size += chunk->size;
+    return status;
+}
+
+uint64_t decompressor_work(const struct decompressor *d)
+{
+    return d->compressed_size - reader_left(&d->in) + d->plain_size;
+}
+
+size_t decompressor_need(const struct decompressor *d)
+{
+    return d->need_bytes;
+}
+
+void decompressor_end(struct decompressor *d, size_t keep_bytes)
+{
+    /* A later frame fills zstd's buffer whatever window it declares. */
+    bool is_large = d->allocated_bytes > ZSTD_WINDOW_USUAL_BYTES ||
+                    (d->allocated_bytes > keep_bytes && d->plain_size > keep_bytes);
+    bool is_unfinished = d->is_in_frame && d->codec != BATCH_CODEC_SNAPPY; /* It has no context. */
+    if (is_large || is_unfinished) free_buffers(d);
+    d->is_in_frame = false;
+}
+
 bool kafka_decompress(enum batch_codec codec, struct slice compressed, struct writer *out)
 {
     if (compressed.size == 0) return codec == BATCH_CODEC_NONE;
-    switch (codec) {
-    case BATCH_CODEC_NONE: write_slice(out, compressed); return writer_ok(out);
-    case BATCH_CODEC_GZIP: return gunzip(compressed, out);
-    case BATCH_CODEC_SNAPPY: return unsnappy(compressed, out);
-    case BATCH_CODEC_LZ4: return unlz4(compressed, out);
-    case BATCH_CODEC_ZSTD: return unzstd(compressed, out);
+    if (codec == BATCH_CODEC_NONE) {
+        write_slice(out, compressed);
+        return writer_ok(out);
     }
-    return false; /* The codec comes from an untrusted header. */
+    struct decompressor *d = decompressor_new();
+    enum decompress_status status = DECOMPRESS_MORE;
+    decompressor_begin(d, codec, compressed, false);
+    while (status == DECOMPRESS_MORE && writer_ok(out)) {
+        struct slice chunk = {0};
+        status = codec == BATCH_CODEC_SNAPPY ? unsnappy(d, SIZE_MAX, out)
+                                             : decompressor_next(d, SIZE_MAX, &chunk);
+        write_slice(out, chunk);
+    }
+    decompressor_free(d);
+    return (status == DECOMPRESS_END || status == DECOMPRESS_TRAILING) && writer_ok(out);
 }
 
 bool kafka_compress(enum batch_codec codec, int32_t level, struct slice plain, struct writer *out)

@@ -19,4 +19,40 @@ MUST_USE bool kafka_decompress(enum batch_codec codec, struct slice compressed, 
 MUST_USE bool kafka_compress(enum batch_codec codec, int32_t level, struct slice plain,
                              struct writer *out);
 
+/* ---- Decompression in chunks. One thread at a time uses a decompressor. ---- */
+
+#define DECOMPRESS_CHUNK_BYTES ((size_t)64 * 1024) /* A block of snappy may be larger. */
+
+enum decompress_status {
+    DECOMPRESS_MORE,
+    DECOMPRESS_END,
+    DECOMPRESS_TRAILING,     /* The stream has ended, and other bytes follow. */
+    DECOMPRESS_BROKEN,       /* It is corrupt or cut. */
+    DECOMPRESS_NEEDS_MEMORY, /* Nothing was done. A call with a higher limit continues. */
+};
+
+/* It keeps the codecs' contexts and its buffer from one stream to the next. */
+struct decompressor;
+
+struct decompressor *decompressor_new(void);
+void decompressor_free(struct decompressor *d); /* It may be NULL. */
+
+/* `is_strict`: a framing that Kafka's Java client cannot read counts as broken. */
+void decompressor_begin(struct decompressor *d, enum batch_codec codec, struct slice compressed,
+                        bool is_strict);
+
+/* `chunk` may be empty, and is valid until the next call. `memory_max` limits the used part of
+ * zstd's window, and a block of snappy. The blocks of lz4 have at most 4 MiB. */
+enum decompress_status decompressor_next(struct decompressor *d, size_t memory_max,
+                                         struct slice *chunk);
+
+/* Returns the bytes of this stream that it has read and written. */
+uint64_t decompressor_work(const struct decompressor *d);
+
+/* Returns the largest window or block that this stream has declared so far. */
+size_t decompressor_need(const struct decompressor *d);
+
+/* Ends or abandons the stream. Frees its buffers if they may hold more than `keep_bytes`. */
+void decompressor_end(struct decompressor *d, size_t keep_bytes);
+
 #endif

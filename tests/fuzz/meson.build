@@ -30,6 +30,7 @@ fuzzed = {
   'kafka_batch': [proto, common],
   'kafka_codec': [proto, common],
   'kafka_compress': [proto, common],
+  'kafka_scan': [proto, common],
   'kafka_session': [sasl_signer, security, proto, crypto, common],
   'log_dirs/log_history': [meta, common],
   'log_dirs/label': [journal, meta, proto, common],

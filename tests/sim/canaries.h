@@ -246,6 +246,8 @@
       1, "new records do not wake the waiting fetch of a consumer") \
     X(overtake_validation, DEFAULT, \
       8, "a produce request overtakes an earlier one that is validated in a job") \
+    X(unchecked_compressed, DEFAULT, \
+      3, "the records of a compressed batch are not validated") \
     X(no_dedupe, DEFAULT, \
       3, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \

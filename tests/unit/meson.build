@@ -54,7 +54,7 @@ endforeach
 test('bucket_verdict', executable('test_bucket_verdict', 'broker/test_bucket_verdict.c', '../../broker/tier/recovery/bucket_verdict.c',
   include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [journal, meta, proto, common]))
 
-foreach name : ['assignor', 'consumer', 'consumer_racks', 'consumer_runs', 'group', 'locality', 'share_group', 'txn_offsets', 'replica', 'producers', 'readiness', 'recompress', 'share_window', 'stamps', 'streams', 'throttle', 'timestamps', 'transaction', 'verdict']
+foreach name : ['assignor', 'consumer', 'consumer_racks', 'consumer_runs', 'group', 'inspect', 'locality', 'share_group', 'txn_offsets', 'replica', 'producers', 'readiness', 'recompress', 'share_window', 'stamps', 'streams', 'throttle', 'transaction', 'verdict']
   test(name, executable('test_' + name, 'broker/test_@0@.c'.format(name), include_directories: root,
     c_args: unit_args, dependencies: criterion, link_with: [replica, meta, proto, common]))
 endforeach

@@ -1,4 +1,4 @@
-/* keys.h -- finds records that a topic does not accept: records without a key, or too large ones.
+/* keys.h -- finds the records of a batch that have no key.
  *
  * A compacted topic keeps the last record of each key, so it cannot store records without a key.
  * The produce response lists them (KIP-467). Pure.
@@ -8,14 +8,9 @@
 
 #include "common/base/bytes.h"
 
-#define KEYS_UNREADABLE (-1)
-
-/* Returns the number of records without a key in a valid batch. `places` receives the indexes of
- * the first `max` of them within the batch. Returns KEYS_UNREADABLE if the batch cannot be
- * decompressed. Allocates memory for the decompressed records during the call, up to the limit. */
-int32_t batch_keyless(struct slice batch, size_t plain_max_bytes, int32_t *places, int32_t max);
-
-/* Returns the size of the largest record after decompression, or KEYS_UNREADABLE. */
-int32_t batch_largest_record(struct slice batch, size_t plain_max_bytes);
+/* Returns the number of records without a key in a valid batch. `indexes` receives the indexes of
+ * the first `max` of them within the batch. It decompresses at most *plain_left_bytes, and
+ * subtracts what it has used. Returns 0 if that is not enough. */
+int32_t batch_keyless(struct slice batch, size_t *plain_left_bytes, int32_t *indexes, int32_t max);
 
 #endif

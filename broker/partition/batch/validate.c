@@ -1,10 +1,9 @@
 #include "broker/partition/batch/validate.h"
 
+#include "broker/partition/batch/inspect.h"
 #include "broker/partition/batch/keys.h"
 #include "broker/partition/batch/recompress.h"
-#include "broker/partition/batch/timestamps.h"
 #include "common/base/check.h"
-#include "proto/kafka/kafka_compress.h"
 #include "proto/kafka/kafka_errors.h"
 #include "schemas/base/budget.h"
 
@@ -12,8 +11,7 @@
 
 #define PLAIN_BYTES_PER_STEP 64
 
-#define OR_TOO_LARGE \
-    "; or the batch is too large after decompression (memory.max.bytes of the broker)"
+#define TOO_LARGE "the batch is too large after decompression (memory.max.bytes of the broker)"
 
 static const struct batch_error no_error = {KAFKA_NONE, NULL};
 
@@ -28,7 +26,7 @@ bool batch_rules_equal(const struct batch_rules *a, const struct batch_rules *b)
            a->max_record_bytes == b->max_record_bytes && a->plain_max_bytes == b->plain_max_bytes &&
            a->compression_level == b->compression_level && a->codec == b->codec &&
            a->is_compacted == b->is_compacted && a->is_log_append_time == b->is_log_append_time &&
-           a->needs_oldest == b->needs_oldest &&
+           a->needs_oldest == b->needs_oldest && a->trusts_compressed == b->trusts_compressed &&
            memcmp(&a->schemas, &b->schemas, sizeof a->schemas) == 0;
 }
 
@@ -42,17 +40,19 @@ static bool is_compressed(const struct record_batch_header *h)
     return batch_codec(h) != BATCH_CODEC_NONE;
 }
 
-/* The decompressed size of a batch has its own limit, so the default needs no check. */
-static bool must_check_sizes(const struct record_batch_header *h, const struct batch_rules *rules)
+/* The header has the maximum timestamp, but not the minimum. sarama leaves the maximum at -1, and
+ * retention would then delete the records at once. */
+static bool needs_timestamps(const struct record_batch_header *h, const struct batch_rules *rules)
 {
-    return is_compressed(h) && rules->max_record_bytes < RECORD_BYTES_UNLIMITED;
+    if (rules->is_log_append_time) return false;
+    return rules->needs_oldest || h->max_timestamp <= 0 || h->max_timestamp < h->base_timestamp;
 }
 
-/* The header has the maximum timestamp, but not the minimum. */
-static bool must_scan_timestamps(const struct batch_facts *facts, const struct batch_rules *rules)
+/* Returns whether a rule of the topic depends on the records of a compressed batch. */
+static bool needs_records(const struct record_batch_header *h, const struct batch_rules *rules)
 {
-    if (rules->is_log_append_time || facts->walked) return false;
-    return rules->needs_oldest || batch_needs_timestamp_scan(facts);
+    return rules->is_compacted || rules->max_record_bytes < RECORD_BYTES_UNLIMITED ||
+           schema_rules_reach(&rules->schemas, LEVEL_ID) || needs_timestamps(h, rules);
 }
 
 static bool must_convert(const struct record_batch_header *h, const struct batch_rules *rules)
@@ -60,15 +60,18 @@ static bool must_convert(const struct record_batch_header *h, const struct batch
     return rules->codec >= 0 && (enum batch_codec)rules->codec != batch_codec(h);
 }
 
+static bool must_inspect(const struct record_batch_header *h, const struct batch_rules *rules)
+{
+    if (!is_compressed(h)) return false;
+    if (!rules->trusts_compressed && !CANARY(unchecked_compressed)) return true;
+    return needs_records(h, rules) || must_convert(h, rules);
+}
+
 bool batch_needs_codec(struct slice batch, const struct batch_rules *rules)
 {
-    struct batch_facts facts = {0};
-    const struct record_batch_header *h = &facts.header;
-    if (kafka_batch_peek(batch, &facts.header) != BATCH_OK) return false;
-    if (must_convert(h, rules)) return true;
-    if (!is_compressed(h)) return false;
-    if (schema_rules_reach(&rules->schemas, LEVEL_ID)) return true;
-    return rules->is_compacted || must_check_sizes(h, rules) || must_scan_timestamps(&facts, rules);
+    struct record_batch_header h;
+    if (kafka_batch_peek(batch, &h) != BATCH_OK) return false;
+    return must_convert(&h, rules) || must_inspect(&h, rules);
 }
 
 static struct batch_error check_frame(struct slice batch, struct validation *v)
@@ -91,59 +94,66 @@ static struct batch_error check_frame(struct slice batch, struct validation *v)
     return no_error;
 }
 
-static bool decompress(struct slice batch, struct validation *v, struct writer *plain)
+/* `plain` is NULL unless a later step needs the records. */
+static enum inspection inspect(struct slice batch, struct validation *v, struct inspector *x,
+                               struct writer *plain)
 {
-    if (!budget_spend(v->budget, 0, 0)) return false;
+    if (!budget_spend(v->budget, 0, 0)) return INSPECTION_TOO_LARGE;
 
-    size_t size_max = plain->size_max;
-    if (v->budget != NULL && v->budget->bytes_left + BATCH_HEADER_SIZE < size_max)
-        plain->size_max = v->budget->bytes_left + BATCH_HEADER_SIZE;
-    write_bytes(plain, batch.data, BATCH_HEADER_SIZE);
-    bool is_done = kafka_decompress(batch_codec(&v->facts.header), records_of(batch), plain);
-    size_t size = (writer_ok(plain) ? plain->size : plain->size_max + 1) - BATCH_HEADER_SIZE;
-    return budget_spend(v->budget, size / PLAIN_BYTES_PER_STEP, size) && is_done;
+    /* Compaction holds a whole batch, too. */
+    bool is_held = plain != NULL || v->rules.is_compacted;
+    struct inspection_request request = {
+        .batch = batch,
+        .header = &v->facts.header,
+        .is_strict = !v->rules.trusts_compressed,
+        .plain_max_bytes = is_held ? v->rules.plain_max_bytes : UINT64_MAX,
+        .plain = plain,
+    };
+    if (v->budget != NULL && v->budget->bytes_left < request.plain_max_bytes)
+        request.plain_max_bytes = v->budget->bytes_left;
+    if (plain != NULL) write_bytes(plain, batch.data, BATCH_HEADER_SIZE);
+    enum inspection result = inspector_run(x, &request);
+    uint64_t size = result == INSPECTION_TOO_LARGE ? request.plain_max_bytes + 1 : x->plain_bytes;
+    (void)budget_spend(v->budget, size / PLAIN_BYTES_PER_STEP, size);
+    return result;
 }
 
-/* Shows the records of a compressed batch to the visitor. `plain` gets the batch without its codec,
- * so that the further steps do not decompress it again. */
-static struct batch_error visit_compressed(struct slice batch, struct validation *v,
-                                           struct writer *plain)
+static struct batch_error take_scan(const struct record_scan *scan, struct validation *v)
 {
-    struct batch_facts found = {.header = v->facts.header};
-    found.header.attributes &= ~BATCH_LOG_APPEND_TIME; /* As in batch_scan_timestamps(). */
-    if (!decompress(batch, v, plain) ||
-        !kafka_records_visit(records_of(writer_slice(plain)), &found, v->visitor)) {
-        if (budget_is_exceeded(v->budget)) return no_error;
-        return invalid("the records of a batch for a topic that validates schemas cannot be "
-                       "decompressed or do not match the header" OR_TOO_LARGE);
-    }
-    plain->base[BATCH_CHECKED_FROM + 1] &= (uint8_t)~BATCH_CODEC_MASK;
-    found.header = v->facts.header;
-    v->facts = found;
+    v->facts.walked = true;
+    v->facts.timestamp_max = scan->timestamp_max;
+    v->facts.timestamp_min = scan->timestamp_min;
+    if (scan->largest_bytes > v->rules.max_record_bytes)
+        return invalid("a record of the batch exceeds max.decompressed.message.bytes of the topic");
+    if (v->rules.is_compacted) v->keyless = scan->keyless_count;
     return no_error;
 }
 
-static struct batch_error check_records(struct slice batch, struct validation *v)
+static struct batch_error error_of(enum inspection result, const struct inspector *x,
+                                   struct validation *v)
 {
-    if (must_check_sizes(&v->facts.header, &v->rules)) {
-        int32_t largest = batch_largest_record(batch, v->rules.plain_max_bytes);
-        if (largest < 0 || (uint32_t)largest > v->rules.max_record_bytes) {
-            return invalid("a record of the batch cannot be decompressed or exceeds "
-                           "max.decompressed.message.bytes of the topic" OR_TOO_LARGE);
-        }
+    switch (result) {
+    case INSPECTION_VALID: return take_scan(&x->scan, v);
+    case INSPECTION_FAULTY:
+        return invalid(x->fault == BATCH_BAD_COUNT
+                           ? "the batch has fewer records than its header says"
+                           : batch_fault_text(x->fault));
+    case INSPECTION_BROKEN: /* Kafka has no other code for it. Clients do not retry this one. */
+        return (struct batch_error){KAFKA_UNKNOWN_SERVER_ERROR,
+                                    "the records of the batch cannot be decompressed: the stream "
+                                    "is corrupt or cut, or has a format that Kafka does not read"};
+    case INSPECTION_TOO_LARGE: /* A lack of memory alone refuses no batch that may be valid. */
+        return needs_records(&v->facts.header, &v->rules) ? invalid(TOO_LARGE) : no_error;
+    case INSPECTION_SUSPENDED: break;
     }
-    if (v->rules.is_compacted) v->keyless = batch_keyless(batch, v->rules.plain_max_bytes, NULL, 0);
-    if (v->keyless == KEYS_UNREADABLE) {
-        return invalid("the records of a batch for a compacted topic cannot be decompressed or do "
-                       "not match the header" OR_TOO_LARGE);
-    }
-    if (v->keyless > 0) return invalid("a compacted topic does not accept records without a key");
-    if (must_scan_timestamps(&v->facts, &v->rules) &&
-        !batch_scan_timestamps(batch, v->rules.plain_max_bytes, &v->facts)) {
-        return invalid("the batch header has no usable timestamps, and the records cannot be "
-                       "decompressed or do not match the header" OR_TOO_LARGE);
-    }
+    UNREACHABLE();
     return no_error;
+}
+
+static void visit_plain(struct slice plain, struct validation *v)
+{
+    struct batch_facts facts = {.header = v->facts.header};
+    CHECK(kafka_records_visit(records_of(plain), &facts, v->visitor));
 }
 
 /* Retention and look-ups by time use the timestamp in the header. As in Kafka, it is corrected if
@@ -165,8 +175,7 @@ static struct batch_error convert(struct slice batch, bool is_plain, struct vali
     v->converted = batch_recompress(batch, &header, (enum batch_codec)v->rules.codec,
                                     v->rules.compression_level, v->rules.plain_max_bytes);
     if (v->converted == NULL) {
-        return invalid("the batch cannot be converted to compression.type: its records cannot be "
-                       "decompressed or do not match the header" OR_TOO_LARGE);
+        return invalid("the batch cannot be converted to compression.type: " TOO_LARGE);
     }
     if (v->converted->size <= v->rules.max_message_bytes) return no_error;
 
@@ -177,28 +186,44 @@ static struct batch_error convert(struct slice batch, bool is_plain, struct vali
                                 "max.message.bytes of the topic"};
 }
 
-void batch_validate(uint8_t *batch, size_t size, struct validation *v)
+/* Returns false if the inspection is suspended. If `plain` is not empty afterwards, it has the
+ * header and the decompressed records. */
+static bool check_records(struct slice batch, struct validation *v, struct inspector *x,
+                          struct writer *plain)
+{
+    const struct record_batch_header *h = &v->facts.header;
+    if (!is_compressed(h) && v->rules.is_compacted)
+        v->keyless = batch_keyless(batch, &(size_t){0}, NULL, 0);
+    if (!must_inspect(h, &v->rules)) return true;
+
+    bool keeps = v->visitor != NULL || must_convert(h, &v->rules);
+    enum inspection result = inspect(batch, v, x, keeps ? plain : NULL);
+    if (result == INSPECTION_SUSPENDED) return false;
+    if (result != INSPECTION_VALID) writer_close(plain);
+    if (budget_is_exceeded(v->budget)) return true;
+
+    CHECK(writer_ok(plain));
+    if (result == INSPECTION_VALID && v->visitor != NULL) visit_plain(writer_slice(plain), v);
+    v->error = error_of(result, x, v);
+    return true;
+}
+
+void batch_validate(uint8_t *batch, size_t size, struct validation *v, struct inspector *inspector)
 {
     CHECK(!v->is_done && v->converted == NULL);
     CHECK(IMPLIES(batch == NULL, size == 0));
 
     struct slice bytes = slice_of(batch, size);
-    v->is_done = true;
-    v->error = check_frame(bytes, v);
-    if (v->error.code != KAFKA_NONE) return;
-
+    if (!inspector->is_suspended) v->error = check_frame(bytes, v);
     struct writer plain = writer_with((size_t)v->rules.plain_max_bytes + BATCH_HEADER_SIZE);
-    bool is_plain = v->visitor != NULL && is_compressed(&v->facts.header);
-    if (is_plain) {
-        v->error = visit_compressed(bytes, v, &plain);
-        bytes = writer_slice(&plain);
-    }
-    bool goes_on = v->error.code == KAFKA_NONE && !budget_is_exceeded(v->budget);
-    if (goes_on) v->error = check_records(bytes, v);
-    if (goes_on && v->error.code == KAFKA_NONE) {
+    v->is_done = v->error.code != KAFKA_NONE || check_records(bytes, v, inspector, &plain);
+    if (v->keyless > 0)
+        v->error = invalid("a compacted topic does not accept records without a key");
+    if (v->is_done && v->error.code == KAFKA_NONE && !budget_is_exceeded(v->budget)) {
+        bool is_plain = plain.size > 0;
         if (!v->rules.is_log_append_time) correct_time(batch, size, &v->facts);
         if (must_convert(&v->facts.header, &v->rules))
-            v->conversion_error = convert(bytes, is_plain, v);
+            v->conversion_error = convert(is_plain ? writer_slice(&plain) : bytes, is_plain, v);
     }
-    if (is_plain) writer_close(&plain);
+    if (plain.base != NULL) writer_close(&plain);
 }

@@ -14,12 +14,13 @@
 struct batch_rules {
     uint32_t max_message_bytes;
     uint32_t max_record_bytes; /* max.decompressed.message.bytes */
-    uint32_t plain_max_bytes;  /* Of a batch that the broker decompresses; from its memory. */
+    uint32_t plain_max_bytes;  /* Of a batch that the broker must hold whole; from its memory. */
     int32_t compression_level;
     int8_t codec; /* compression.type; -1: the producer's. */
     bool is_compacted;
     bool is_log_append_time;
     bool needs_oldest; /* message.timestamp.before.max.ms is set. */
+    bool trusts_compressed; /* compression.validation.enable is false. */
     struct schema_rules schemas;
 };
 
@@ -30,6 +31,7 @@ struct batch_error {
 };
 
 struct budget;
+struct inspector;
 
 struct validation {
     struct batch_rules rules;
@@ -41,7 +43,7 @@ struct validation {
     struct budget *budget;
     bool is_done;
     struct batch_error error;
-    int32_t keyless; /* Records without a required key, or KEYS_UNREADABLE. */
+    int32_t keyless; /* Records without a required key. */
     /* The rest is set if there is no error. */
     struct batch_facts facts;
     struct buf *converted; /* The batch in compression.type; NULL: it needs no conversion, ... */
@@ -54,7 +56,8 @@ bool batch_rules_equal(const struct batch_rules *a, const struct batch_rules *b)
 bool batch_needs_codec(struct slice batch, const struct batch_rules *rules);
 
 /* Validates the batch by v->rules, and sets the other fields. It corrects the maximum timestamp of
- * the header in place. The caller owns v->converted. */
-void batch_validate(uint8_t *batch, size_t size, struct validation *v);
+ * the header in place. The caller owns v->converted. v->is_done stays false if the inspector has
+ * reached a limit (inspect.h); the caller then calls again. */
+void batch_validate(uint8_t *batch, size_t size, struct validation *v, struct inspector *inspector);
 
 #endif

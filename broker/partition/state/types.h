@@ -64,6 +64,7 @@ struct partition_config {
     int32_t compression_level; /* Compression level of that codec. */
     int64_t flush_ms;          /* flush.ms: the longest time until written records are synced. */
     int64_t flush_messages;    /* flush.messages: the most records that may be unsynced. */
+    bool trusts_compressed;    /* compression.validation.enable is false. */
     bool is_compacted;
     bool is_mirrored;
     bool is_fenced;           /* The topic has TOPIC_FENCED_BY. */

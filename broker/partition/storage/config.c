@@ -173,6 +173,7 @@ static void read_topic(const struct meta_image *image, const char *topic,
         .index_interval_bytes = (uint32_t)number(image, topic, "index.interval.bytes"),
         .segment_index_bytes = (uint32_t)number(image, topic, "segment.index.bytes"),
     };
+    out->trusts_compressed = contains(image, topic, "compression.validation.enable", "false");
     read_codec(image, topic, out);
     read_tier(image, topic, out);
     read_schemas(image, topic, out);

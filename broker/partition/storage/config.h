@@ -27,6 +27,7 @@ static inline struct batch_rules partition_batch_rules(const struct partition *p
                                 .compression_level = c->compression_level,
                                 .codec = c->codec,
                                 .is_compacted = c->is_compacted,
+                                .trusts_compressed = c->trusts_compressed,
                                 .is_log_append_time = c->is_log_append_time,
                                 .needs_oldest = c->timestamp_before_max_ms < INT64_MAX};
 }

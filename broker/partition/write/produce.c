@@ -1,5 +1,6 @@
 #include "broker/partition/write/produce.h"
 
+#include "broker/partition/batch/inspect.h"
 #include "broker/partition/batch/validate.h"
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/stable.h"
@@ -20,6 +21,7 @@
 #include "proto/records/txn_records.h"
 
 #define ACKS_ALL (-1)
+#define INSPECTED_MAX_BYTES (256u * 1024) /* Of a batch that has no result of the validator. */
 #define GAP_LOGGED_MS 10000
 #define SCHEMA_LOGGED_MS 10000
 #define GAP_GRACE_MS 5000 /* Clients wait a second before they send again. */
@@ -86,7 +88,8 @@ static int16_t check_time(const struct partition *p, struct op *op, const struct
     return KAFKA_NONE;
 }
 
-/* Takes the result of the op's job if it still applies. The caller owns out->converted. */
+/* Takes the result of the op's job if it still applies. The caller owns out->converted.
+ * The result is not done if the batch needs a job. */
 static void validate(const struct partition *p, struct op *op, struct validation *out)
 {
     *out = (struct validation){.rules = partition_batch_rules(p)};
@@ -97,7 +100,9 @@ static void validate(const struct partition *p, struct op *op, struct validation
         *out = *earlier;
         earlier->converted = NULL;
     } else {
-        batch_validate(op_batch(op), op->produce.records.size, out);
+        struct inspector x = {.work_max = INSPECTED_MAX_BYTES, .memory_max = INSPECTED_MAX_BYTES};
+        batch_validate(op_batch(op), op->produce.records.size, out, &x);
+        inspector_close(&x);
     }
     op->produce.keyless = out->keyless;
 }
@@ -460,11 +465,22 @@ static void produce_validated(struct partition *p, struct op *op, struct validat
     partition_appended(p);
 }
 
+static void refuse_for_now(struct partition *p, struct op *op, int16_t error)
+{
+    waiters_note_refusal(p, op);
+    op_refuse(p->host, op, error);
+}
+
 static void produce_batch(struct partition *p, struct op *op)
 {
     struct validation v;
     validate(p, op, &v);
-    produce_validated(p, op, &v);
+    if (v.is_done) {
+        produce_validated(p, op, &v);
+    } else {
+        op->produce.why = "the partition has changed while the batch waited for its validation";
+        refuse_for_now(p, op, KAFKA_NOT_ENOUGH_REPLICAS);
+    }
     buf_unref(v.converted);
 }
 
@@ -507,12 +523,6 @@ static bool await_verification(struct partition *p, struct op *op)
     if (producers_check(&p->producers, &header, &found) == PRODUCERS_DUPLICATE) return false;
     verification_wait_op(p, &writer, op);
     return true;
-}
-
-static void refuse_for_now(struct partition *p, struct op *op, int16_t error)
-{
-    waiters_note_refusal(p, op);
-    op_refuse(p->host, op, error);
 }
 
 /* Kafka uses the same error while it cannot verify a transaction, so clients retry it. */

@@ -1,6 +1,8 @@
 /* A producer, idempotent or not, that batches per partition. It retries as the Java client does: a
  * batch is sent again only when no earlier batch of its partition is pending. Each partition has
- * its own producer id, which is replaced when a batch is abandoned. */
+ * its own producer id, which is replaced when a batch is abandoned.
+ *
+ * In a quarter of the seeds it compresses its batches, and also sends faulty copies of some. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/queue.h>
@@ -9,6 +11,7 @@
 #include "proto/msg/data/init_producer_id.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/clients/clients.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/oracles/handovers.h"
 
 #define QUEUES_MAX 64
@@ -59,6 +62,7 @@ struct producer_client {
     bool retries;
     bool is_idle;      /* It makes no batches of its own. */
     uint64_t vanishes; /* It abandons the records below this ID in its next turn; 0: none. */
+    bool compresses;
     uint32_t in_flight_max;
     uint32_t pause_ms;
     uint32_t delivery_ms;
@@ -76,6 +80,12 @@ static struct producer_client *producer_of(struct client *c)
 
 /* ---- Batches. ---- */
 
+/* Not zstd, which the old versions of Produce and Fetch refuse. */
+static enum batch_codec codec_of(const struct producer_client *p, const struct out_batch *b)
+{
+    return p->compresses ? (enum batch_codec)(b->first_id % BATCH_CODEC_ZSTD) : BATCH_CODEC_NONE;
+}
+
 static void build(const struct producer_client *p, struct out_batch *b)
 {
     struct batch_spec spec = {.partition_leader_epoch = -1,
@@ -89,6 +99,7 @@ static void build(const struct producer_client *p, struct out_batch *b)
         spec.base_sequence = b->sequence;
     }
     struct writer w = history_build(p->c.history, spec, b->first_id, env_wall_ms(p->c.env));
+    compressed_pack(&w, codec_of(p, b));
     free(b->bytes);
     b->bytes = writer_take(&w, &b->size);
 }
@@ -197,6 +208,43 @@ static void make_batch(struct producer_client *p)
 
 /* ---- Sending. ---- */
 
+/* `b` is NULL for a faulty batch, which always gets a response. */
+static bool send_bytes(struct producer_client *p, const struct queue *queue, struct slice bytes,
+                       struct out_batch *b, int32_t leader)
+{
+    struct produce_request_partition part = {
+        .index = queue->number,
+        .records = {.data = bytes.data, .size_bytes = (uint32_t)bytes.size}};
+    struct produce_request_topic topic;
+    kafka_defaults(&schema_produce_request_topic, &topic);
+    topic.name = slice_of_text(queue->topic);
+    topic.topic_id = queue->topic_id;
+    topic.partition_data = (struct produce_request_partition_array){&part, 1};
+    struct produce_request q;
+    kafka_defaults(&schema_produce_request, &q);
+    q.acks = b != NULL ? p->acks : 1;
+    q.timeout_ms = (int32_t)p->c.request_timeout_ms;
+    q.topic_data = (struct produce_request_topic_array){&topic, 1};
+    return client_send(&p->c, (uint32_t)leader - 1, KAFKA_API_PRODUCE, &q, b, q.acks != 0);
+}
+
+/* The copy has a right checksum and no producer, but no records, an extra byte or a cut stream. */
+static void maybe_send_faulty(struct producer_client *p, const struct out_batch *b, int32_t leader)
+{
+    if (codec_of(p, b) == BATCH_CODEC_NONE || !prng_chance(&p->c.prng, 1, 16)) return;
+
+    struct batch_spec spec = batch_spec_of(NULL, (int32_t)b->count);
+    struct writer w = history_build(p->c.history, spec, b->first_id, env_wall_ms(p->c.env));
+    uint64_t fault = prng_range(&p->c.prng, 0, 2);
+    if (fault == 0) w.size = BATCH_HEADER_SIZE;
+    if (fault == 1) write_u8(&w, 0);
+    compressed_pack(&w, codec_of(p, b));
+    if (fault == 2) w.size -= prng_range(&p->c.prng, 1, w.size - BATCH_HEADER_SIZE);
+    compressed_seal(&w);
+    (void)send_bytes(p, b->queue, writer_slice(&w), NULL, leader);
+    writer_close(&w);
+}
+
 static bool send_batch(struct producer_client *p, struct out_batch *b, int32_t leader)
 {
     struct queue *queue = b->queue;
@@ -207,25 +255,14 @@ static bool send_batch(struct producer_client *p, struct out_batch *b, int32_t l
         }
         build(p, b);
     }
-    struct produce_request_partition part = {
-        .index = queue->number, .records = {.data = b->bytes, .size_bytes = (uint32_t)b->size}};
-    struct produce_request_topic topic;
-    kafka_defaults(&schema_produce_request_topic, &topic);
-    topic.name = slice_of_text(queue->topic);
-    topic.topic_id = queue->topic_id;
-    topic.partition_data = (struct produce_request_partition_array){&part, 1};
-    struct produce_request q;
-    kafka_defaults(&schema_produce_request, &q);
-    q.acks = p->acks;
-    q.timeout_ms = (int32_t)p->c.request_timeout_ms;
-    q.topic_data = (struct produce_request_topic_array){&topic, 1};
-    if (!client_send(&p->c, (uint32_t)leader - 1, KAFKA_API_PRODUCE, &q, b, p->acks != 0)) {
+    if (!send_bytes(p, queue, slice_of(b->bytes, b->size), b, leader)) {
         if (p->is_idempotent && b->attempts == 0) b->producer_id = -1;
         return false;
     }
     if (p->is_idempotent && b->attempts == 0) queue->next_sequence += (int32_t)b->count;
     b->attempts++;
     history_attempt(p->c.history, b->first_id, b->count);
+    maybe_send_faulty(p, b, leader);
     return true;
 }
 
@@ -374,12 +411,24 @@ static void on_produced(struct producer_client *p, uint32_t broker,
     }
 }
 
+static void check_faulty(struct client *c, uint32_t broker, const struct produce_response *m)
+{
+    if (m == NULL) return;
+
+    const struct produce_response_topic *topic = m->responses.items;
+    const struct produce_response_partition *part = topic->partition_responses.items;
+    if (part->error_code != KAFKA_NONE) return;
+    sim_violation(c->history->sim, "[content] broker %u acknowledged a faulty compressed batch",
+                  broker + 1);
+}
+
 static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
                         void *context)
 {
     struct producer_client *p = producer_of(c);
     if (api == KAFKA_API_PRODUCE) {
-        on_produced(p, broker, message, context);
+        if (context == NULL) check_faulty(c, broker, message);
+        if (context != NULL) on_produced(p, broker, message, context);
         return;
     }
     CHECK(api == KAFKA_API_INIT_PRODUCER_ID);
@@ -486,6 +535,7 @@ struct client *producer_open(struct cluster *cluster, struct history *history, u
     if (cluster->options.txn_id_count > 0) p->pause_ms += 100; /* Most load is transactional. */
     p->delivery_ms = (uint32_t)prng_range(prng, 3000, 60000);
     p->records_max = (uint32_t)prng_range(prng, 1, HISTORY_BATCH_RECORDS_MAX);
+    p->compresses = cluster->options.seed % 4 == 3;
     return &p->c;
 }
 
@@ -494,6 +544,7 @@ struct client *producer_open_idle(struct cluster *cluster, struct history *histo
 {
     struct producer_client *p = producer_of(producer_open(cluster, history, number));
     p->is_idle = true;
+    p->compresses = false;
     p->acks = own.acks;
     p->is_idempotent = p->retries = own.is_idempotent;
     p->in_flight_max = 5;

@@ -7,6 +7,7 @@
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "proto/records/txn_marker.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/world/grown.h"
 
@@ -287,7 +288,7 @@ bool history_has_value(const struct record *record, uint64_t id)
 
 uint64_t history_ids_of(struct slice batch, const char **why)
 {
-    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record_cursor cursor = compressed_records(batch);
     struct record record;
     uint64_t first = HISTORY_NO_ID;
     uint64_t count = 0;

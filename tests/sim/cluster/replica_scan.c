@@ -5,6 +5,7 @@
 
 #include "broker/shard.h"
 #include "common/base/check.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/cluster/disk_log.h"
 
 struct reading {
@@ -57,7 +58,7 @@ static bool visit_batch(void *arg, struct slice batch, const struct record_batch
     copy->epoch = header->partition_leader_epoch;
     if (first == HISTORY_NO_ID) return true;
 
-    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record_cursor cursor = compressed_records(batch);
     struct record record;
     while (kafka_record_next(&cursor, &record)) {
         int32_t i = record.offset_delta;

@@ -6,6 +6,7 @@
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
 #include "common/base/zeroed.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/ledger/ledger_state.h"
 #include "tests/sim/world/grown.h"
 
@@ -138,7 +139,7 @@ struct ledger_parser ledger_parser(const struct ledger *l, struct slice batch,
     p.is_done = p.is_corrupt = kafka_batch_check_crc(batch) != BATCH_OK;
     if (p.is_corrupt) return p;
 
-    p.cursor = kafka_batch_records(batch);
+    p.cursor = compressed_records(batch);
     p.is_done = batch_is_control(&p.cursor.header);
     return p;
 }

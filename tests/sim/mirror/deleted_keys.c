@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/partition/state/types.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/oracles/exceptions.h"
 
 /* By key: the offset of the last record that a replica has and the source has committed. */
@@ -20,7 +21,7 @@ static bool visit_batch(void *last, struct slice batch, const struct record_batc
     if (b == NULL || b->is_marker) return true;
     if (txn_history_outcome(l->source, l->source_part, b) != OUTCOME_COMMITTED) return true;
 
-    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record_cursor cursor = compressed_records(batch);
     struct record record;
     while (kafka_record_next(&cursor, &record))
         l->offsets[history_key(b->first_id + (uint64_t)record.offset_delta)] = record.offset;

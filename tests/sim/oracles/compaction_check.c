@@ -1,5 +1,6 @@
 #include "tests/sim/oracles/compaction_check.h"
 
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/oracles/true_time.h"
 
@@ -42,7 +43,7 @@ static void check_absent(struct txn_history *t, uint32_t part, int64_t offset, c
 void compaction_check(struct txn_history *t, uint32_t part, int64_t from, struct slice batch,
                       const char *who)
 {
-    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record_cursor cursor = compressed_records(batch);
     struct record record;
     while (kafka_record_next(&cursor, &record)) {
         for (; from < record.offset; from++) check_absent(t, part, from, who);

@@ -4,6 +4,7 @@
 
 #include "broker/partition/state/types.h"
 #include "common/base/check.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/mirror/deleted_keys.h"
 #include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/oracles/true_time.h"
@@ -59,7 +60,7 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
     if (outcome == OUTCOME_ABORTED) note_aborted(s, b);
     if (outcome != OUTCOME_COMMITTED) return true;
 
-    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record_cursor cursor = compressed_records(batch);
     struct record record;
     while (kafka_record_next(&cursor, &record)) {
         CHECK(record.key.size == 1 && record.key.data[0] < HISTORY_KEYS);

@@ -13,6 +13,7 @@
 #include "proto/meta/meta.h"
 #include "proto/msg/data/fetch.h"
 #include "proto/msg/data/produce.h"
+#include "tests/sim/cluster/compressed.h"
 
 #define PORT 9092
 #define ARENA_BYTES (4u * 1024 * 1024)
@@ -612,6 +613,7 @@ uint32_t rig_produce(struct rig *r, int16_t acks, const int32_t *partitions, uin
     }
     struct writer batch = writer_with(OUT_MAX_BYTES);
     kafka_batch_build(&spec, &batch);
+    compressed_pack(&batch, (enum batch_codec)r->codec);
     struct produce_request_partition parts[RIG_PARTITIONS_MAX];
     for (uint32_t i = 0; i < count; i++) {
         kafka_defaults(&schema_produce_request_partition, &parts[i]);

@@ -60,6 +60,7 @@ struct rig {
     uint32_t log_end_reports; /* Reports of leaderless logs that the link received. */
     int64_t producer_id;      /* For rig_produce(); -1: no producer ID. */
     int32_t sequence;
+    int8_t codec;               /* For rig_produce(): an enum batch_codec. */
     struct any_post_list posts; /* The link's requests in flight. */
     bool is_stopping;
     uint32_t stops_out, ends_out;

@@ -1,6 +1,7 @@
 /* Expensive batches are validated in jobs. They keep their order, and delay no other connection. */
 #include <criterion/criterion.h>
 
+#include "broker/log_dirs/dirs.h"
 #include "broker/state/state.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/fetch.h"
@@ -235,5 +236,88 @@ Test(broker_validation, a_shard_stops_after_its_jobs)
     cr_expect_eq(first_partition(&r)->state, PARTITION_GONE);
     cr_expect_not(r.has_ended);
     release(&r);
+    rig_close(&r);
+}
+
+/* ---- Compressed batches ---- */
+
+#define MIB (1u << 20)
+#define HUGE_BYTES (3 * MIB)
+
+static void open_compressing(struct rig *r)
+{
+    open_holding(r, 1);
+    r->codec = BATCH_CODEC_GZIP;
+    r->options.memory.produced_max_bytes = MIB; /* Of one job. */
+}
+
+static struct count *reserved_bytes(const struct rig *r)
+{
+    return &r->shards[0]->host.log_dirs->window_bytes;
+}
+
+static int64_t written(const struct rig *r)
+{
+    return journal_written(first_partition(r)->journal);
+}
+
+Test(broker_validation, a_huge_batch_takes_turns_with_those_of_other_connections)
+{
+    struct rig r;
+    open_compressing(&r);
+    uint32_t id = send(&r, HUGE_BYTES);
+    release(&r);
+    cr_expect_gt(count_get(reserved_bytes(&r)), 0);
+    rig_produce_elsewhere(&r, rig_partitions, 1, SMALL);
+    rig_run_ms(&r, 200);
+    release(&r);
+    cr_expect_eq(written(&r), 1);
+    while (held.count > 0) release(&r);
+    cr_expect_eq(result(&r, id)->base_offset, 1);
+    cr_expect_eq(count_get(reserved_bytes(&r)), 0);
+    rig_close(&r);
+}
+
+Test(broker_validation, only_a_huge_batch_waits_for_the_memory_of_other_shards)
+{
+    struct rig r;
+    open_compressing(&r);
+    count_set(reserved_bytes(&r), 1024 * MIB);
+    uint32_t id = send(&r, HUGE_BYTES);
+    rig_produce_elsewhere(&r, rig_partitions, 1, MIB / 2);
+    rig_run_ms(&r, 200);
+    while (held.count > 0) release(&r);
+    cr_expect_eq(written(&r), 1);
+
+    count_set(reserved_bytes(&r), 0);
+    rig_run_ms(&r, 200);
+    while (held.count > 0) release(&r);
+    cr_expect_eq(result(&r, id)->base_offset, 1);
+    rig_close(&r);
+}
+
+Test(broker_validation, a_shard_stops_while_a_batch_waits_for_memory)
+{
+    struct rig r;
+    open_compressing(&r);
+    count_set(reserved_bytes(&r), 1024 * MIB);
+    (void)send(&r, HUGE_BYTES);
+    release(&r);
+    cr_assert_eq(held.count, 0);
+    sim_node_stop(r.broker);
+    rig_run_ms(&r, 2000);
+    cr_expect_eq(held.count, 1, "the job that cancels it");
+    release(&r);
+    rig_close(&r);
+}
+
+Test(broker_validation, the_shard_does_not_inspect_a_huge_batch_after_a_change_of_its_topic)
+{
+    struct rig r;
+    open_compressing(&r);
+    uint32_t id = send(&r, MIB / 2);
+    first_partition(&r)->config.max_message_bytes--;
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_NOT_ENOUGH_REPLICAS);
+    cr_expect_eq(error_after_jobs(&r, send(&r, MIB / 2)), KAFKA_NONE);
     rig_close(&r);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "proto/msg/share/share_fetch.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/world/grown.h"
 
@@ -412,7 +413,7 @@ static bool walk_to(struct walk *k, const struct taking *t, uint32_t part, int64
         k->is_corrupt = t->w->c->cluster->has_corrupt && kafka_batch_check_crc(batch) != BATCH_OK;
         if (k->is_corrupt) return false;
         history_read(t->w->c->history, part, batch, &header, t->w->c->name);
-        if (!batch_is_control(&header)) k->cursor = kafka_batch_records(batch);
+        if (!batch_is_control(&header)) k->cursor = compressed_records(batch);
     }
     return k->offset == offset;
 }

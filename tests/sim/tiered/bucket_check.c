@@ -5,6 +5,7 @@
 
 #include "broker/tier/times.h"
 #include "common/base/check.h"
+#include "tests/sim/cluster/compressed.h"
 
 #define NO_PART UINT32_MAX
 
@@ -158,7 +159,7 @@ static void note_copied(struct checking *c, const struct object_entry *entry, in
         if (b == NULL || b->is_marker) continue;
         if (txn_history_outcome(c->t->txns, c->part, b) != OUTCOME_COMMITTED) continue;
 
-        struct record_cursor cursor = kafka_batch_records(batch);
+        struct record_cursor cursor = compressed_records(batch);
         struct record record;
         while (kafka_record_next(&cursor, &record)) last[record.key.data[0]] = record.offset;
     }

@@ -9,6 +9,7 @@
 #include "journal/remote/backup.h"
 #include "proto/records/txn_marker.h"
 #include "tests/sim/clients/txn_filter.h"
+#include "tests/sim/cluster/compressed.h"
 #include "tests/sim/command/command.h"
 #include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/tiered/bucket_check.h"
@@ -372,7 +373,7 @@ static void take_records(struct restore_client *r, struct restored *p, struct sl
 {
     const char *why;
     uint64_t first = history_ids_of(batch, &why);
-    struct record_cursor cursor = kafka_batch_records(batch);
+    struct record_cursor cursor = compressed_records(batch);
     struct record record;
     while (kafka_record_next(&cursor, &record)) {
         if (record.offset < p->position) continue;

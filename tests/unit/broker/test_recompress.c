@@ -2,7 +2,6 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "broker/partition/batch/keys.h"
 #include "broker/partition/batch/recompress.h"
 #include "proto/kafka/kafka_compress.h"
 
@@ -118,28 +117,4 @@ Test(recompress, a_batch_that_cannot_be_decompressed_is_rejected)
                                     COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES));
     buf_unref(plain);
     buf_unref(compressed);
-}
-
-Test(recompress, the_largest_record_is_measured_decompressed)
-{
-    char text[5000];
-    memset(text, 'a', sizeof text);
-    struct record_spec records[2] = {{.value = slice_of_text("small")},
-                                     {.value = slice_of(text, sizeof text)}};
-    struct batch_spec spec = batch_spec_of(records, 2);
-    struct writer out = writer_with(10000);
-    kafka_batch_build(&spec, &out);
-    struct record_batch_header h;
-    cr_assert_eq(kafka_batch_peek(writer_slice(&out), &h), BATCH_OK);
-    struct buf *compressed = batch_recompress(writer_slice(&out), &h, BATCH_CODEC_ZSTD,
-                                              COMPRESSION_LEVEL_DEFAULT, PLAIN_MAX_BYTES);
-    cr_assert_not_null(compressed);
-    cr_assert_lt(compressed->size, 200);
-    int32_t largest = batch_largest_record(buf_slice(compressed), PLAIN_MAX_BYTES);
-    cr_expect_geq(largest, 5000);
-    cr_expect_lt(largest, 5020);
-    compressed->data[BATCH_HEADER_SIZE + 2] ^= 0xff;
-    cr_expect_eq(batch_largest_record(buf_slice(compressed), PLAIN_MAX_BYTES), KEYS_UNREADABLE);
-    buf_unref(compressed);
-    writer_close(&out);
 }

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "broker/partition/batch/inspect.h"
 #include "broker/partition/batch/recompress.h"
 #include "broker/partition/batch/validate.h"
 #include "broker/validation/check.h"
@@ -96,7 +97,10 @@ static int16_t produce(const struct record_spec *records, int32_t count)
     schema_check_init(&check, rules.schemas, "orders", context, ARRIVED);
     schema_check_begin(&check, has_registry ? &table : NULL, budget);
     result = (struct validation){.rules = rules, .visitor = &check.visitor, .budget = budget};
-    batch_validate(batch->data, batch->size, &result);
+    struct inspector inspector = {0};
+    batch_validate(batch->data, batch->size, &result, &inspector);
+    cr_assert(result.is_done);
+    inspector_close(&inspector);
     schema_check_end(&check);
     buf_unref(batch);
     return result.error.code != KAFKA_NONE ? result.error.code : check.verdict.error;
@@ -283,7 +287,7 @@ Test(schema_check, the_other_checks_use_the_decompressed_records)
     cr_expect_eq(result.keyless, 1);
     rules.plain_max_bytes = 10;
     cr_expect_eq(produce(&record, 1), KAFKA_INVALID_RECORD);
-    cr_expect_not_null(strstr(result.error.why, "validates schemas"));
+    cr_expect_not_null(strstr(result.error.why, "memory.max.bytes"));
 }
 
 /* A batch of `count` equal values, which compresses well. */
