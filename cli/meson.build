@@ -31,7 +31,7 @@ consume_text = static_library('consume_text', files('records/consume_format.c', 
   'records/shown_record.c', 'worker/held.c'),
   include_directories: root, link_with: cli, dependencies: [rdkafka, jansson])
 consume_sources = files('records/consume_fetch.c', 'records/consume_group.c', 'records/consume_loop.c', 'records/consume_output.c',
-  'records/consume_partitions.c', 'records/consume_settings.c', 'records/consume_tail.c', 'records/decoder.c')
+  'records/consume_partitions.c', 'records/consume_settings.c', 'records/consume_tail.c', 'records/consume_unreadable.c', 'records/decoder.c')
 
 # Reads Apache Kafka's metadata log, for the import and its tests.
 kafka_import = static_library('kafka_import', files('import/kafka_state.c', 'import/metadata.c'), include_directories: root,

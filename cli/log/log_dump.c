@@ -148,7 +148,7 @@ static void dump_batch(const struct scan *s)
 static void dump_records(struct log_dump *d, const char *path, const struct scan *s)
 {
     enum batch_codec codec = batch_codec(&s->header);
-    if (codec != BATCH_CODEC_NONE && !d->prints_records) return;
+    if (s->header.record_count == 0) return;
 
     struct writer plain = writer_with(DECOMPRESSED_MAX);
     struct slice records =
@@ -160,7 +160,9 @@ static void dump_records(struct log_dump *d, const char *path, const struct scan
     while (is_read && kafka_record_next(&cursor, &record)) {
         if (d->prints_records) print_record(d, s, &record);
     }
+    bool is_too_large = !writer_ok(&plain); /* It may be valid. */
     writer_close(&plain);
+    if (is_too_large && !d->prints_records) return;
     if (!is_read || !record_cursor_ok(&cursor)) {
         print_error(d, path, "byte %" PRIu64 ", offset %" PRId64 ": a record does not parse",
                     s->batch_at, s->header.base_offset);

@@ -9,6 +9,7 @@
 #include "cli/records/consume_fetch.h"
 #include "cli/records/consume_group.h"
 #include "cli/records/consume_output.h"
+#include "cli/records/consume_unreadable.h"
 #include "cli/records/decoder.h"
 #include "cli/records/record_json.h"
 
@@ -29,6 +30,7 @@ struct consumer {
     struct consume_output output;
     struct decoder decoder;
     struct stall stall;
+    struct unreadable_search unreadable;
     int status;
     bool has_assignment; /* False before the group has assigned partitions, and in a rebalance. */
     bool has_new_end;    /* A partition has caught up since the last query for ends. */
@@ -277,6 +279,11 @@ static bool is_missing(rd_kafka_resp_err_t err)
            err == RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC || err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION;
 }
 
+static bool is_bad_batch(rd_kafka_resp_err_t err)
+{
+    return err == RD_KAFKA_RESP_ERR__BAD_COMPRESSION || err == RD_KAFKA_RESP_ERR__BAD_MSG;
+}
+
 /* `p` is NULL if the error concerns no partition. */
 static void on_error(struct consumer *c, struct read_partition *p, const rd_kafka_message_t *m)
 {
@@ -289,6 +296,11 @@ static void on_error(struct consumer *c, struct read_partition *p, const rd_kafk
     /* A broker may not know a new partition yet. librdkafka keeps looking for it. */
     if (p != NULL && p->is_late && m->err == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION) return;
 
+    if (p != NULL && is_bad_batch(m->err) && c->corrupt_since_ms == 0) {
+        flush(c);
+        keep_failure(c, unreadable_search_in(&c->unreadable, &c->all, p));
+        if (c->status != EXIT_OK) return;
+    }
     char *name = p != NULL          ? format_text("%s-%d", p->topic, p->index)
                  : o->group != NULL ? format_text("group %s", o->group)
                                     : copy_text("consume");
@@ -446,6 +458,14 @@ static void check_silence(struct consumer *c)
                          (unsigned long long)c->got);
 }
 
+/* While the brokers do not answer, a search would only delay their records. */
+static void check_batches(struct consumer *c)
+{
+    bool is_idle = clock_ms() >= c->event_ms + STALL_SEARCH_MS;
+    if (is_idle && c->stall.admin.cause != NULL) return;
+    keep_failure(c, unreadable_maybe_search(&c->unreadable, &c->all, is_idle));
+}
+
 /* Runs when the queue is empty, and every TICK_MS. */
 static void tick(struct consumer *c)
 {
@@ -453,6 +473,7 @@ static void tick(struct consumer *c)
     if (!is_over(c)) maybe_query_ends(c);
     if (!is_over(c)) maybe_commit(c);
     if (!is_over(c)) check_silence(c);
+    if (!is_over(c)) check_batches(c);
     if (!is_over(c)) maybe_discover(c); /* Its wait is not a silence. */
     if (!is_over(c) && !has_end(c->o)) consume_output_probe(&c->output);
     c->tick_ms = clock_ms();
@@ -519,6 +540,7 @@ int consume_loop(const struct consume_options *o, const char *bootstrap)
     c->o = c->all.o = o;
     c->all.bootstrap = bootstrap;
     stall_init(&c->stall, bootstrap);
+    unreadable_init(&c->unreadable, bootstrap);
     c->status = decoder_open(&c->decoder, o, bootstrap);
     if (c->status != EXIT_OK) return c->status;
     if (!fetcher_open(&c->fetcher, o, c->all.bootstrap, on_rebalance, c)) return EXIT_FAILED;

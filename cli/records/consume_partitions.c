@@ -42,7 +42,7 @@ struct read_partition *read_partitions_add(struct read_partitions *all, const ch
     if (p != NULL) return p;
 
     p = get_memory(sizeof *p + strlen(topic) + 1);
-    p->next = RD_KAFKA_OFFSET_INVALID;
+    p->next = p->watched = RD_KAFKA_OFFSET_INVALID;
     p->end = p->resumed = p->printed = p->committed = -1;
     p->is_late = all->has_listed;
     p->index = index;

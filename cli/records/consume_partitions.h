@@ -15,6 +15,8 @@ struct read_partition {
     int64_t resumed;     /* The committed offset at the start, or 0; -1: the start skips records. */
     int64_t printed;     /* The records before this offset are written; -1: none is. */
     int64_t committed;   /* The value of `printed` at the last commit. */
+    int64_t watched;     /* `next` at the last search for unreadable batches. */
+    int64_t searched;    /* Where that search continues while `next` stays; -1: it is over. */
     bool is_late;        /* It was created after the command started. */
     bool was_leaderless; /* When it was discovered. */
     bool is_assigned;

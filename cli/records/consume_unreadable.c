@@ -1,0 +1,220 @@
+#include "cli/records/consume_unreadable.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* metadata.h has a macro of this name for its own partitions. */
+#undef EACH_PARTITION
+
+#include "cli/base/clock.h"
+#include "cli/client/command_config.h"
+#include "cli/client/queries/leaders.h"
+#include "proto/kafka/kafka_compress.h"
+#include "proto/msg/data/fetch.h"
+
+#define TIMEOUT_MS 500
+#define IDLE_INTERVAL_MS 2000
+#define BUSY_INTERVAL_MS 10000
+#define PAUSE_FACTOR 20 /* The consumer gets at least this many times the duration of a search. */
+#define FETCH_VERSION 12
+#define FETCH_PARTITION_BYTES \
+    (32 * 1024) /* The first partition with a batch gets it in any case. */
+#define FETCH_BYTES (1024 * 1024)
+#define PLAIN_MAX_BYTES ((size_t)64 * 1024 * 1024) /* A larger batch counts as readable. */
+
+struct search {
+    const struct consume_options *o;
+    struct read_partition **partitions; /* By metadata_index(); NULL: it is not searched. */
+    bool is_idle;
+    int status;
+};
+
+static bool is_readable(struct slice batch, const struct record_batch_header *h)
+{
+    struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
+    if (batch_codec(h) == BATCH_CODEC_NONE) return true;       /* Every leader has checked it. */
+    if (kafka_batch_check_crc(batch) != BATCH_OK) return true; /* librdkafka reports that. */
+
+    struct writer plain = writer_with(PLAIN_MAX_BYTES);
+    bool is_read = kafka_decompress(batch_codec(h), records, &plain);
+    struct record_cursor cursor = kafka_records_of(writer_slice(&plain), h);
+    struct record record;
+    while (is_read && kafka_record_next(&cursor, &record)) continue;
+    is_read = is_read && record_cursor_ok(&cursor) && reader_left(&cursor.in) == 0;
+    is_read |= !writer_ok(&plain);
+    writer_close(&plain);
+    return is_read;
+}
+
+static int report(const struct consume_options *o, const struct read_partition *p,
+                  const struct record_batch_header *h)
+{
+    long long last = batch_last_offset(h);
+    char *advice =
+        o->group != NULL
+            ? format_text("stop the group's members and run `jackdaw groups reset %s %s-%d "
+                          "--to-offset %lld --execute`",
+                          o->group, p->topic, p->index, last + 1)
+            : format_text("run `jackdaw consume %s --partition %d --offset %lld`", p->topic,
+                          p->index, last + 1);
+    int status = fail("%s-%d: cannot read the batch at offsets %lld to %lld: its producer sent "
+                      "faulty compressed records; to skip them, %s",
+                      p->topic, p->index, (long long)h->base_offset, last, advice);
+    free(advice);
+    return status;
+}
+
+/* Passes the batches that give the consumer no record, and checks the first other one. A consumer
+ * of committed records that waits at a readable transaction has skipped it as aborted. */
+static void check_batches(struct search *s, struct read_partition *p, struct slice rest)
+{
+    struct slice batch;
+    struct record_batch_header h;
+    while (p->searched >= 0 && s->status == EXIT_OK && kafka_batch_next(&rest, &batch, &h)) {
+        if (batch_last_offset(&h) < p->searched) continue;
+
+        bool has_records = h.record_count > 0 && !batch_is_control(&h);
+        bool may_be_aborted = s->o->committed && batch_is_transactional(&h);
+        if (has_records && may_be_aborted && !s->is_idle) return;
+        if (has_records && !is_readable(batch, &h)) s->status = report(s->o, p, &h);
+        p->searched = has_records && !may_be_aborted ? -1 : batch_last_offset(&h) + 1;
+    }
+}
+
+static const void *build_fetch(struct leader_query *q, const struct partition_info *const *list,
+                               size_t count)
+{
+    const struct search *s = q->context;
+    struct fetch_request *request = pool_take(&q->pool, 1, sizeof *request);
+    struct fetch_request_partition *parts = pool_take(&q->pool, count, sizeof *parts);
+    kafka_defaults(&schema_fetch_request, request);
+    request->max_bytes = FETCH_BYTES;
+    if (s->o->committed) request->isolation_level = FETCH_READ_COMMITTED;
+    for (size_t i = 0; i < count; i++) {
+        kafka_defaults(&schema_fetch_request_partition, &parts[i]);
+        parts[i].partition = list[i]->number;
+        parts[i].fetch_offset = s->partitions[metadata_index(q->metadata, list[i])]->searched;
+        parts[i].partition_max_bytes = FETCH_PARTITION_BYTES;
+    }
+    for (size_t i = 0, size = 0; i < count; i += size) {
+        size = leaders_same_topic(list + i, count - i);
+        *POOL_ADD(&q->pool, request->topics) = (struct fetch_request_topic){
+            .topic = slice_of_text(list[i]->topic->name), .partitions = {parts + i, (int32_t)size}};
+    }
+    return request;
+}
+
+static void read_fetch(struct leader_query *q, const void *message)
+{
+    struct search *s = q->context;
+    const struct fetch_response *response = message;
+    EACH (t, response->responses) {
+        EACH (p, t->partitions) {
+            int64_t index = leaders_answer(q, t->topic, p->partition_index, p->error_code);
+            if (index >= 0)
+                check_batches(s, s->partitions[index],
+                              slice_of(p->records.data, p->records.size_bytes));
+        }
+    }
+}
+
+/* A partition that has delivered nothing has no offset yet. */
+static void find_starts(struct metadata *m, struct admin *a, struct search *s, bool *is_open)
+{
+    bool *is_wanted = pool_take(&m->pool, m->partition_count, sizeof *is_wanted);
+    int64_t *starts = pool_take(&m->pool, m->partition_count, sizeof *starts);
+    bool has_any = false;
+    for (size_t i = 0; i < m->partition_count; i++) {
+        is_wanted[i] = is_open[i] && s->partitions[i]->next < 0 && s->partitions[i]->searched == 0;
+        has_any |= is_wanted[i];
+    }
+    if (has_any) (void)leaders_offsets(m, a, POSITION_START, is_wanted, starts, 0);
+    for (size_t i = 0; i < m->partition_count; i++) {
+        if (is_wanted[i] && starts[i] > 0) s->partitions[i]->searched = starts[i];
+    }
+}
+
+/* Begins the search of a partition again if it has advanced. Returns whether it has. */
+static bool follow(struct read_partition *p)
+{
+    if (p->watched == p->next) return false;
+
+    p->watched = p->next;
+    p->searched = p->next >= 0 ? p->next : p->next == RD_KAFKA_OFFSET_BEGINNING ? 0 : -1;
+    return true;
+}
+
+struct partition_list {
+    struct read_partition **items;
+    size_t count;
+};
+
+/* A failed request is no error: the next search repeats it. */
+static int search(struct admin *a, const struct consume_options *o, struct partition_list list,
+                  bool is_idle)
+{
+    if (list.count == 0 || command_config()->unsupported != NULL) return EXIT_OK;
+
+    struct strings topics = {0};
+    for (size_t i = 0; i < list.count; i++) {
+        if (i == 0 || strcmp(list.items[i - 1]->topic, list.items[i]->topic) != 0)
+            strings_add(&topics, list.items[i]->topic);
+    }
+    struct metadata m = {0};
+    struct search s = {.o = o, .is_idle = is_idle, .status = EXIT_OK};
+    admin_forget(a);
+    if (metadata_read_brief(&m, a, &topics) && m.partition_count > 0) {
+        bool *is_open = pool_take(&m.pool, m.partition_count, sizeof *is_open);
+        s.partitions = pool_take(&m.pool, m.partition_count, sizeof *s.partitions);
+        EACH_BROKER (&m, b) admin_set_address(a, b->id, slice_of_text(b->host), b->port);
+        for (size_t i = 0; i < list.count; i++) {
+            const struct partition_info *info =
+                metadata_partition(&m, slice_of_text(list.items[i]->topic), list.items[i]->index);
+            if (info == NULL) continue;
+            s.partitions[metadata_index(&m, info)] = list.items[i];
+            is_open[metadata_index(&m, info)] = true;
+        }
+        find_starts(&m, a, &s, is_open);
+        struct leader_query q = {.api = API_RANGE(fetch, FETCH_VERSION, FETCH_VERSION),
+                                 .build = build_fetch,
+                                 .read = read_fetch,
+                                 .context = &s};
+        (void)leaders_ask(&m, a, &q, is_open, 0);
+    }
+    metadata_close(&m);
+    strings_close(&topics);
+    return s.status;
+}
+
+void unreadable_init(struct unreadable_search *s, const char *bootstrap)
+{
+    *s = (struct unreadable_search){.searched_ms = clock_ms()};
+    admin_init(&s->admin, bootstrap, TIMEOUT_MS);
+}
+
+int unreadable_search_in(struct unreadable_search *s, struct read_partitions *all,
+                         struct read_partition *p)
+{
+    (void)follow(p);
+    if (p->searched < 0) return EXIT_OK;
+    return search(&s->admin, all->o, (struct partition_list){&p, 1}, true);
+}
+
+int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions *all, bool is_idle)
+{
+    uint64_t began_ms = clock_ms(), pause_ms = is_idle ? IDLE_INTERVAL_MS : BUSY_INTERVAL_MS;
+    if (began_ms < s->searched_ms + pause_ms + s->took_ms * PAUSE_FACTOR) return EXIT_OK;
+
+    struct partition_list list = {get_memory((HASH_COUNT(all->table) + 1) * sizeof *list.items), 0};
+    for (struct read_partition *p = all->table; p != NULL; p = p->hh.next) {
+        bool has_advanced = follow(p) && !is_idle;
+        if (p->is_assigned && !p->is_done && !has_advanced && p->searched >= 0 &&
+            p->next != RD_KAFKA_OFFSET_INVALID)
+            list.items[list.count++] = p;
+    }
+    int status = search(&s->admin, all->o, list, is_idle);
+    free(list.items);
+    s->searched_ms = clock_ms();
+    s->took_ms = s->searched_ms - began_ms;
+    return status;
+}
