@@ -102,6 +102,73 @@ static enum batch_fault take_byte(struct record_scan *s, uint8_t byte)
     return take_field(s, value, size);
 }
 
+/* ---- Ordinary records, at once. Anything else is left to take_byte(), which finds faults. ---- */
+
+/* The reads below check no bounds. They go at most 10 bytes past the end of a record. */
+#define SLACK_BYTES 16
+#define ZIGZAG_NULL 1u
+#define ZIGZAG_LONG UINT32_MAX /* More than three bytes. As a size, it is negative. */
+
+#define INLINED __attribute__((always_inline)) static inline
+
+INLINED uint32_t short_zigzag(const uint8_t *data, size_t *at)
+{
+    uint32_t low = data[(*at)++];
+    if (low < 0x80) return low;
+    uint32_t middle = data[(*at)++];
+    if (middle < 0x80) return (low & 0x7f) | middle << 7;
+    uint32_t high = data[(*at)++];
+    return high < 0x80 ? (low & 0x7f) | (middle & 0x7f) << 7 | high << 14 : ZIGZAG_LONG;
+}
+
+/* Passes the data whose size was just read. */
+INLINED bool pass_data(uint32_t zigzag, size_t *at, size_t end)
+{
+    *at += zigzag >> 1;
+    return ((zigzag & 1) == 0 || zigzag == ZIGZAG_NULL) && *at <= end;
+}
+
+INLINED bool pass_headers(const uint8_t *data, size_t *at, size_t end)
+{
+    uint32_t count = short_zigzag(data, at);
+    if ((count & 1) != 0) return false;
+
+    for (; count > 0; count -= 2) {
+        uint32_t key = short_zigzag(data, at);
+        if (key == ZIGZAG_NULL || !pass_data(key, at, end)) return false;
+        if (!pass_data(short_zigzag(data, at), at, end)) return false;
+    }
+    return *at == end;
+}
+
+/* Returns the start of the first record that it has not taken. */
+static size_t take_records(struct record_scan *scan, struct slice chunk, size_t start)
+{
+    const uint8_t *data = chunk.data;
+    struct record_scan s = *scan; /* A copy stays in registers. */
+    while (s.count < s.expected_count && start + SLACK_BYTES <= chunk.size) {
+        size_t at = start;
+        uint32_t length = short_zigzag(data, &at);
+        size_t end = at + (length >> 1);
+        if ((length & 1) != 0 || end + SLACK_BYTES > chunk.size) break;
+
+        at++; /* The attributes. */
+        uint32_t time = short_zigzag(data, &at);
+        if (time == ZIGZAG_LONG || short_zigzag(data, &at) != 2 * (uint32_t)s.count) break;
+        uint32_t key = short_zigzag(data, &at);
+        if (!pass_data(key, &at, end) || !pass_data(short_zigzag(data, &at), &at, end)) break;
+        if (!pass_headers(data, &at, end)) break;
+
+        note_time(&s, signed_of(time));
+        note_size(&s, (uint32_t)(end - start));
+        s.keyless_count += key == ZIGZAG_NULL;
+        s.count++;
+        start = end;
+    }
+    *scan = s;
+    return start;
+}
+
 /* ---- Chunks ---- */
 
 enum batch_fault record_scan_add(struct record_scan *s, struct slice chunk)
@@ -112,6 +179,7 @@ enum batch_fault record_scan_add(struct record_scan *s, struct slice chunk)
     while (s->skip_bytes < chunk.size - at) {
         at += s->skip_bytes;
         s->skip_bytes = 0;
+        if (s->field == SCAN_LENGTH && s->shift == 0) at = take_records(s, chunk, at);
         enum batch_fault fault = take_byte(s, chunk.data[at++]);
         if (fault != BATCH_OK) return fault;
     }
