@@ -791,6 +791,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     if (s->is_halted) return ENV_NEVER;
 
     metrics_begin_turn(s);
+    validator_begin_turn(s);
     note_pause(s);
     (void)end_log_bursts(s);
     s->host.stop_count = 0;

@@ -27,7 +27,13 @@
 #define CONTEXT_BYTES (MIB / 2)              /* Of a codec, besides its window. */
 #define MEMORY_RETRY_MS 10                   /* Other shards do not report what they release. */
 
+/* Of a batch that the shard inspects: as it was sent, and after decompression. */
+#define SMALL_MAX_BYTES ((size_t)32 * 1024)
+#define SMALL_WORK_MAX_BYTES ((size_t)256 * 1024)
+
 struct validator {
+    struct inspector shard;
+    uint64_t turn_bytes; /* The work of `shard` in this turn. */
     size_t slice_bytes;
     size_t window_max_bytes;
     struct inspector worker;              /* Only jobs use it. */
@@ -103,7 +109,8 @@ static bool may_take_long(struct slice batch, const struct batch_rules *rules)
     return batch_needs_codec(batch, rules) || schema_rules_reach(&rules->schemas, LEVEL_PAYLOAD);
 }
 
-static bool is_expensive(const struct shard *s, const struct op_group *g, bool *has_schemas)
+/* `is_needed`: the partitions cannot validate the group by themselves, even if it is cheap. */
+static bool is_expensive(const struct shard *s, const struct op_group *g, bool *is_needed)
 {
     uint64_t bytes = 0;
     for (uint32_t i = 0; i < g->count; i++) {
@@ -112,8 +119,11 @@ static bool is_expensive(const struct shard *s, const struct op_group *g, bool *
         if (p == NULL) continue;
         struct batch_rules rules = partition_batch_rules(p);
         bytes += batch.size;
-        *has_schemas |= schema_rules_reach(&rules.schemas, LEVEL_ID);
-        if (bytes > s->options->validate_inline_bytes || may_take_long(batch, &rules)) return true;
+        *is_needed |= schema_rules_reach(&rules.schemas, LEVEL_ID);
+        if (bytes > s->options->validate_inline_bytes) return true;
+        if (!may_take_long(batch, &rules)) continue;
+        if (batch.size > SMALL_MAX_BYTES || !batch_is_only_scanned(batch, &rules)) return true;
+        *is_needed = true;
     }
     return false;
 }
@@ -166,6 +176,41 @@ static bool validate_batches(struct validator_job *v, struct inspector *x, uint6
     return true;
 }
 
+/* Returns false if a job must do the rest. */
+static bool validate_on_shard(struct shard *s, struct validator_job *v)
+{
+    struct validator *all = v->validator;
+    struct inspector *x = &all->shard;
+    x->work_max = x->memory_max = SMALL_WORK_MAX_BYTES;
+    for (uint32_t i = 0; i < v->group->count; i++) {
+        struct op *op = &v->group->ops[i];
+        struct validation *result = op->produce.validation;
+        if (result == NULL || result->is_done) continue;
+        if (v->takes_turns && all->turn_bytes >= s->options->validate_inline_bytes) return false;
+
+        x->work = 0;
+        validate_batch(v, op, result, x);
+        all->turn_bytes += x->work;
+        if (result->is_done) continue;
+
+        /* The codec may have decompressed a whole block, which can be far larger. */
+        all->turn_bytes += x->need_bytes;
+        inspector_abandon(x);
+        return false;
+    }
+    return true;
+}
+
+/* The quota counts the time on the connection's shard as that of the request's handler. */
+static bool try_on_shard(struct shard *s, struct validator_job *v)
+{
+    bool is_timed = v->takes_turns && v->group->post.home != s->number;
+    uint64_t began_us = is_timed ? env_clock_us(s->env) : 0;
+    bool is_complete = validate_on_shard(s, v);
+    if (is_timed) v->group->validated_us += env_clock_us(s->env) - began_us;
+    return is_complete;
+}
+
 static void run(struct fs *fs, struct job *job)
 {
     (void)fs;
@@ -204,9 +249,9 @@ static void validate(struct shard *s, struct validator_job *v)
 
     v->table = v->has_schemas ? schema_cache_hold(s->schema_cache) : NULL;
     v->checked = s->schema_cache->sequence;
+    if (!v->is_expensive) v->is_expensive = !try_on_shard(s, v);
     v->is_out = v->is_expensive;
     if (!v->is_expensive) {
-        CHECK(validate_batches(v, &(struct inspector){0}, 0));
         schema_cache_release(s->schema_cache, v->table);
     } else if (v->takes_turns) {
         fair_queue_add(&s->validations, &v->turn, v->group->user);
@@ -352,6 +397,11 @@ uint64_t validator_deadline(const struct shard *s)
     return s->schema_cache->has_changed ? env_now_ms(s->env) : s->validating_due_ms;
 }
 
+void validator_begin_turn(struct shard *s)
+{
+    if (s->validator != NULL) s->validator->turn_bytes = 0;
+}
+
 void validator_turn(struct shard *s, group_starter *start)
 {
     if (s->validating == NULL) return;
@@ -430,9 +480,9 @@ bool validator_submit(struct shard *s, struct op_group *g)
     CHECK(g->kind == OP_PRODUCE && g->validator == NULL);
 
     struct validating_conn *c = find_conn(s, g);
-    bool must_follow = c != NULL && !CANARY(overtake_validation), has_schemas = false;
-    bool needs_job = must_follow || is_expensive(s, g, &has_schemas);
-    if (!needs_job && !has_schemas) return false;
+    bool must_follow = c != NULL && !CANARY(overtake_validation), is_needed = false;
+    bool needs_job = must_follow || is_expensive(s, g, &is_needed);
+    if (!needs_job && !is_needed) return false;
 
     struct validator_job *v = g->validator = new_job(s, g);
     v->is_expensive = needs_job;
@@ -489,7 +539,10 @@ void validator_free(struct op_group *g)
 void validator_close(struct shard *s)
 {
     struct validating_conn *c = s->validating;
-    if (s->validator != NULL) inspector_close(&s->validator->worker);
+    if (s->validator != NULL) {
+        inspector_close(&s->validator->shard);
+        inspector_close(&s->validator->worker);
+    }
     free(s->validator);
     s->validator = NULL;
     fair_queue_close(&s->validations);

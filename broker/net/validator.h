@@ -1,7 +1,7 @@
 /* validator.h -- validates the batches of a produce group before it starts, if that is expensive or
  * needs schemas. Runs on the shard that owns their partitions.
  *
- * A group is expensive if it is large, if a batch must be decompressed or compressed, or if
+ * A group is expensive if it is large, if a batch needs much work of a codec (6), or if
  * payloads must be decoded. A worker thread validates it, so that it delays no other connection. A
  * group with an unknown schema ID waits for the registry, and is validated again. It starts when
  * that is done, as if the request had arrived then. No partition knows it before.
@@ -15,6 +15,8 @@
  *   (5) A job inspects a few MiB of a batch. The rest takes further turns, and keeps the codec's
  *       window between them. That memory is reserved from a limit that all shards share. A group
  *       that gets none frees its window, waits, and begins the batch again.
+ *   (6) The shard itself inspects small compressed batches, up to validate_inline_bytes in a turn.
+ *       A job takes over at the first batch that exceeds a limit.
  */
 #ifndef BROKER_NET_VALIDATOR_H
 #define BROKER_NET_VALIDATOR_H
@@ -29,6 +31,8 @@ typedef void group_starter(struct shard *s, struct op_group *g);
 bool validator_submit(struct shard *s, struct op_group *g);
 
 void validator_on_job(struct shard *s, struct job *job, group_starter *start);
+
+void validator_begin_turn(struct shard *s);
 
 /* Continues the groups that wait for the registry. */
 void validator_turn(struct shard *s, group_starter *start);

@@ -74,6 +74,14 @@ bool batch_needs_codec(struct slice batch, const struct batch_rules *rules)
     return must_convert(&h, rules) || must_inspect(&h, rules);
 }
 
+bool batch_is_only_scanned(struct slice batch, const struct batch_rules *rules)
+{
+    struct record_batch_header h;
+    if (kafka_batch_peek(batch, &h) != BATCH_OK) return false;
+    return batch_codec(&h) != BATCH_CODEC_GZIP && !must_convert(&h, rules) &&
+           !schema_rules_reach(&rules->schemas, LEVEL_ID);
+}
+
 static struct batch_error check_frame(struct slice batch, struct validation *v)
 {
     if (batch.size == 0) return invalid("the request holds no record batch");

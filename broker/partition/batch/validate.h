@@ -55,6 +55,9 @@ bool batch_rules_equal(const struct batch_rules *a, const struct batch_rules *b)
 /* Returns whether batch_validate() may decompress or compress. It reads only the header. */
 bool batch_needs_codec(struct slice batch, const struct batch_rules *rules);
 
+/* Returns whether it at most decompresses, with a fast codec, and keeps none of the records. */
+bool batch_is_only_scanned(struct slice batch, const struct batch_rules *rules);
+
 /* Validates the batch by v->rules, and sets the other fields. It corrects the maximum timestamp of
  * the header in place. The caller owns v->converted. v->is_done stays false if the inspector has
  * reached a limit (inspect.h); the caller then calls again. */

@@ -321,3 +321,22 @@ Test(broker_validation, the_shard_does_not_inspect_a_huge_batch_after_a_change_o
     cr_expect_eq(error_after_jobs(&r, send(&r, MIB / 2)), KAFKA_NONE);
     rig_close(&r);
 }
+
+Test(broker_validation, the_shard_inspects_small_batches_within_its_limits)
+{
+    struct rig r;
+    open_holding(&r, 1);
+    r.codec = BATCH_CODEC_LZ4;
+    r.options.validate_inline_bytes = 2 * MIB;
+    cr_expect_eq(result(&r, send(&r, LARGE))->error_code, KAFKA_NONE);
+    uint32_t id = send(&r, MIB / 2);
+    cr_expect_eq(held.count, 1, "the limit of a batch");
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_NONE);
+
+    r.options.validate_inline_bytes = LARGE;
+    id = send_to(&r, 1, 2, LARGE);
+    cr_expect_eq(held.count, 1, "the limit of a turn");
+    cr_expect_eq(error_after_jobs(&r, id), KAFKA_NONE);
+    cr_expect_eq(result(&r, send(&r, LARGE))->error_code, KAFKA_NONE, "a new turn");
+    rig_close(&r);
+}
