@@ -480,15 +480,15 @@ bool validator_submit(struct shard *s, struct op_group *g)
     CHECK(g->kind == OP_PRODUCE && g->validator == NULL);
 
     struct validating_conn *c = find_conn(s, g);
-    bool must_follow = c != NULL && !CANARY(overtake_validation), is_needed = false;
-    bool needs_job = must_follow || is_expensive(s, g, &is_needed);
+    bool must_follow = c != NULL && !CANARY(overtake_validation), is_needed = must_follow;
+    bool needs_job = is_expensive(s, g, &is_needed);
     if (!needs_job && !is_needed) return false;
 
     struct validator_job *v = g->validator = new_job(s, g);
     v->is_expensive = needs_job;
     validate(s, v);
     if (s->validating == NULL) s->validating_due_ms = ENV_NEVER;
-    if (advance_group(s, v)) return false;
+    if (!must_follow && advance_group(s, v)) return false;
 
     if (c == NULL) {
         c = zeroed(sizeof *c);

@@ -7,7 +7,7 @@
  * that is done, as if the request had arrived then. No partition knows it before.
  *
  *   (1) The produce groups of a connection start in the order of their requests. While one has not
- *       started, the following ones get jobs, too. Only the first one asks the registry.
+ *       started, the following ones wait behind it. Only the first one asks the registry.
  *   (2) A result counts only if the topic still has the rules that it was made with.
  *   (3) The batches of a group that have schemas share one budget (schemas/base/budget.h).
  *   (4) Groups that use a codec or decode payloads take turns by their users, a few batches at a
