@@ -163,7 +163,7 @@ static void dump_records(struct log_dump *d, const char *path, const struct scan
     bool is_too_large = !writer_ok(&plain); /* It may be valid. */
     writer_close(&plain);
     if (is_too_large && !d->prints_records) return;
-    if (!is_read || !record_cursor_ok(&cursor)) {
+    if (!is_read || !record_cursor_ok(&cursor) || reader_left(&cursor.in) > 0) {
         print_error(d, path, "byte %" PRIu64 ", offset %" PRId64 ": a record does not parse",
                     s->batch_at, s->header.base_offset);
     }

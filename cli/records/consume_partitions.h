@@ -17,6 +17,7 @@ struct read_partition {
     int64_t committed;   /* The value of `printed` at the last commit. */
     int64_t watched;     /* `next` at the last search for unreadable batches. */
     int64_t searched;    /* Where that search continues while `next` stays; -1: it is over. */
+    size_t withheld_bytes; /* Of the batches before `searched`, from the first with records on. */
     bool is_late;        /* It was created after the command started. */
     bool was_leaderless; /* When it was discovered. */
     bool is_assigned;

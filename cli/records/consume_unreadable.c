@@ -19,7 +19,8 @@
 #define FETCH_VERSION 12
 #define FETCH_PARTITION_BYTES \
     (32 * 1024) /* The first partition with a batch gets it in any case. */
-#define FETCH_BYTES (1024 * 1024)
+#define FETCH_BYTES (1024 * 1024) /* As in the consumer's own fetches. */
+#define ONE_BATCH "max.partition.fetch.bytes=1"
 #define PLAIN_MAX_BYTES ((size_t)64 * 1024 * 1024) /* A larger batch counts as readable. */
 
 struct search {
@@ -29,6 +30,30 @@ struct search {
     int status;
 };
 
+/* librdkafka reads only the first member of gzip. Each member ends with its own size. */
+static bool is_one_member(struct slice stream, size_t plain_size)
+{
+    uint32_t size;
+    memcpy(&size, stream.data + stream.size - sizeof size, sizeof size);
+    return le32toh(size) == plain_size;
+}
+
+static bool decompress(enum batch_codec codec, struct slice stream, struct writer *plain)
+{
+    struct decompressor *d = decompressor_new();
+    enum decompress_status status = DECOMPRESS_MORE;
+    decompressor_begin(d, codec, stream, false);
+    while (status == DECOMPRESS_MORE && writer_ok(plain)) {
+        struct slice chunk;
+        status = decompressor_next(d, PLAIN_MAX_BYTES, &chunk);
+        write_slice(plain, chunk);
+    }
+    decompressor_free(d);
+    plain->bad |= status == DECOMPRESS_NEEDS_MEMORY;
+    return status == DECOMPRESS_END &&
+           (codec != BATCH_CODEC_GZIP || is_one_member(stream, plain->size));
+}
+
 static bool is_readable(struct slice batch, const struct record_batch_header *h)
 {
     struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
@@ -36,7 +61,7 @@ static bool is_readable(struct slice batch, const struct record_batch_header *h)
     if (kafka_batch_check_crc(batch) != BATCH_OK) return true; /* librdkafka reports that. */
 
     struct writer plain = writer_with(PLAIN_MAX_BYTES);
-    bool is_read = kafka_decompress(batch_codec(h), records, &plain);
+    bool is_read = decompress(batch_codec(h), records, &plain);
     struct record_cursor cursor = kafka_records_of(writer_slice(&plain), h);
     struct record record;
     while (is_read && kafka_record_next(&cursor, &record)) continue;
@@ -57,15 +82,20 @@ static int report(const struct consume_options *o, const struct read_partition *
                           o->group, p->topic, p->index, last + 1)
             : format_text("run `jackdaw consume %s --partition %d --offset %lld`", p->topic,
                           p->index, last + 1);
-    int status = fail("%s-%d: cannot read the batch at offsets %lld to %lld: its producer sent "
-                      "faulty compressed records; to skip them, %s",
-                      p->topic, p->index, (long long)h->base_offset, last, advice);
+    const char *first = p->withheld_bytes > 0 ? "some records before it are not printed, so first "
+                                                "repeat the command with `-X " ONE_BATCH "`; "
+                                              : "";
+    int status = fail("%s-%d: cannot read the batch at offsets %lld to %lld: its compressed "
+                      "records are faulty or have an unusual format; %sto skip the batch, %s",
+                      p->topic, p->index, (long long)h->base_offset, last, first, advice);
     free(advice);
     return status;
 }
 
 /* Passes the batches that give the consumer no record, and checks the first other one. A consumer
- * of committed records that waits at a readable transaction has skipped it as aborted. */
+ * of committed records that waits at a readable transaction has skipped it as aborted.
+ * librdkafka loops forever in a cut gzip stream, and then withholds the earlier batches of the
+ * same fetch. So the search continues for gzip, as far as a fetch reaches. */
 static void check_batches(struct search *s, struct read_partition *p, struct slice rest)
 {
     struct slice batch;
@@ -75,9 +105,12 @@ static void check_batches(struct search *s, struct read_partition *p, struct sli
 
         bool has_records = h.record_count > 0 && !batch_is_control(&h);
         bool may_be_aborted = s->o->committed && batch_is_transactional(&h);
+        bool may_block = p->withheld_bytes == 0 || batch_codec(&h) == BATCH_CODEC_GZIP;
         if (has_records && may_be_aborted && !s->is_idle) return;
-        if (has_records && !is_readable(batch, &h)) s->status = report(s->o, p, &h);
-        p->searched = has_records && !may_be_aborted ? -1 : batch_last_offset(&h) + 1;
+        if (has_records && may_block && !is_readable(batch, &h)) s->status = report(s->o, p, &h);
+        if (p->withheld_bytes > 0 || (has_records && !may_be_aborted))
+            p->withheld_bytes += batch.size;
+        p->searched = p->withheld_bytes < FETCH_BYTES ? batch_last_offset(&h) + 1 : -1;
     }
 }
 
@@ -94,7 +127,7 @@ static const void *build_fetch(struct leader_query *q, const struct partition_in
         kafka_defaults(&schema_fetch_request_partition, &parts[i]);
         parts[i].partition = list[i]->number;
         parts[i].fetch_offset = s->partitions[metadata_index(q->metadata, list[i])]->searched;
-        parts[i].partition_max_bytes = FETCH_PARTITION_BYTES;
+        parts[i].partition_max_bytes = s->is_idle ? FETCH_BYTES : FETCH_PARTITION_BYTES;
     }
     for (size_t i = 0, size = 0; i < count; i += size) {
         size = leaders_same_topic(list + i, count - i);
@@ -140,6 +173,7 @@ static bool follow(struct read_partition *p)
     if (p->watched == p->next) return false;
 
     p->watched = p->next;
+    p->withheld_bytes = 0;
     p->searched = p->next >= 0 ? p->next : p->next == RD_KAFKA_OFFSET_BEGINNING ? 0 : -1;
     return true;
 }
