@@ -24,6 +24,7 @@
 #define SLICE_MIN_BYTES MIB
 #define SLICE_MAX_BYTES (8 * MIB)
 #define WINDOW_DEFAULT_MAX_BYTES (256 * MIB) /* Without a memory budget. */
+#define WINDOW_ZSTD_MAX_BYTES (128 * MIB)    /* The largest that Kafka reads. */
 #define CONTEXT_BYTES (MIB / 2)              /* Of a codec, besides its window. */
 #define MEMORY_RETRY_MS 10                   /* Other shards do not report what they release. */
 
@@ -432,6 +433,17 @@ static void add_check(struct shard *s, const struct partition *p, struct validat
     result->verdict = &check->verdict;
 }
 
+/* What follows a larger window or block stays unchecked. So one batch may exceed the memory class,
+ * up to a quarter of the broker's memory. */
+static size_t largest_window(const struct memory_options *m)
+{
+    if (m->stored_max_bytes == 0) return WINDOW_DEFAULT_MAX_BYTES;
+
+    uint64_t bytes = m->budget_bytes / 4;
+    if (bytes > WINDOW_ZSTD_MAX_BYTES) bytes = WINDOW_ZSTD_MAX_BYTES;
+    return bytes > m->stored_max_bytes ? (size_t)bytes : m->stored_max_bytes;
+}
+
 static struct validator *validator_of(struct shard *s)
 {
     if (s->validator != NULL) return s->validator;
@@ -441,8 +453,7 @@ static struct validator *validator_of(struct shard *s)
     all->slice_bytes = m->produced_max_bytes;
     if (all->slice_bytes < SLICE_MIN_BYTES) all->slice_bytes = SLICE_MIN_BYTES;
     if (all->slice_bytes > SLICE_MAX_BYTES) all->slice_bytes = SLICE_MAX_BYTES;
-    all->window_max_bytes = m->stored_max_bytes;
-    if (all->window_max_bytes == 0) all->window_max_bytes = WINDOW_DEFAULT_MAX_BYTES;
+    all->window_max_bytes = largest_window(m);
     TAILQ_INIT(&all->starving);
     return all;
 }
@@ -472,6 +483,8 @@ static struct validator_job *new_job(struct shard *s, struct op_group *g)
         v->has_schemas = true;
     }
     v->budget = budget_of_batches(size, &s->validations_cancel);
+    /* One batch fits whatever its ratio is, also if it is checked again. */
+    v->budget.bytes_left += 2 * (uint64_t)s->options->memory.produced_max_bytes;
     return v;
 }
 

@@ -125,12 +125,15 @@ static bool gzip(struct slice plain, int32_t level, struct writer *out)
 
 /* ---- snappy ---- */
 
-/* Appends the next block. snappy-java may repeat its header between blocks. */
+/* Appends the next block. snappy-java may repeat its header between blocks, and refuses a version
+ * below 1 in the first one. */
 static enum decompress_status unsnappy(struct decompressor *d, size_t memory_max,
                                        struct writer *out)
 {
     struct reader in = d->in;
     if (reader_left(&in) >= SNAPPY_HEAD_SIZE && has_prefix(&in, snappy_head, SNAPPY_MAGIC_SIZE)) {
+        (void)read_slice(&in, SNAPPY_MAGIC_SIZE);
+        if (d->is_strict && !d->is_in_frame && read_i32(&in) < 1) return DECOMPRESS_BROKEN;
         d->in.at += SNAPPY_HEAD_SIZE;
         d->is_in_frame = true;
         return reader_left(&d->in) > 0 ? DECOMPRESS_MORE : DECOMPRESS_END;
@@ -142,8 +145,10 @@ static enum decompress_status unsnappy(struct decompressor *d, size_t memory_max
         size / SNAPPY_RATIO_MAX > block.size)
         return DECOMPRESS_BROKEN;
     note_need(d, size);
-    if (size > memory_max) return DECOMPRESS_NEEDS_MEMORY;
-
+    if (size > memory_max) { /* This check needs no memory. */
+        bool is_whole = snappy_validate_compressed_buffer(from, block.size) == SNAPPY_OK;
+        return is_whole ? DECOMPRESS_NEEDS_MEMORY : DECOMPRESS_BROKEN;
+    }
     size_t before = out->size;
     char none, *to = size > 0 ? (char *)writer_grow(out, size) : &none;
     if (to == NULL) return DECOMPRESS_NEEDS_MEMORY;
@@ -238,7 +243,8 @@ static bool is_zstd_frame(const struct reader *in)
            (zstd_magic(in) & ZSTD_MAGIC_SKIPPABLE_MASK) == ZSTD_MAGIC_SKIPPABLE_START;
 }
 
-/* Returns how much of its window the next frame can fill. The library refuses a larger window. */
+/* Returns how much of its window the next frame can fill. The library takes one byte more than
+ * ZSTD_WINDOW_MAX_BYTES, and refuses a larger window. */
 static size_t zstd_window(const struct reader *in)
 {
     if (zstd_magic(in) != ZSTD_MAGICNUMBER || reader_left(in) <= ZSTD_WINDOW_AT) return 0;
@@ -249,7 +255,7 @@ static size_t zstd_window(const struct reader *in)
         uint64_t window = ((uint64_t)128 << (code >> 3)) * (8u + (code & 7u));
         if (window < bytes) bytes = window;
     }
-    return bytes <= ZSTD_WINDOW_MAX_BYTES ? (size_t)bytes : 0;
+    return (size_t)(bytes < ZSTD_WINDOW_MAX_BYTES ? bytes : ZSTD_WINDOW_MAX_BYTES);
 }
 
 /* The library allocates the whole window, but touches only as much as it has written. */
@@ -353,10 +359,10 @@ uint64_t decompressor_work(const struct decompressor *d)
 
 size_t decompressor_need(const struct decompressor *d)
 {
-    return d->need_bytes;
+    return d->allocated_bytes;
 }
 
-void decompressor_end(struct decompressor *d, size_t keep_bytes)
+bool decompressor_end(struct decompressor *d, size_t keep_bytes)
 {
     /* A later frame fills zstd's buffer whatever window it declares. */
     bool is_large = d->allocated_bytes > ZSTD_WINDOW_USUAL_BYTES ||
@@ -364,6 +370,7 @@ void decompressor_end(struct decompressor *d, size_t keep_bytes)
     bool is_unfinished = d->is_in_frame && d->codec != BATCH_CODEC_SNAPPY; /* It has no context. */
     if (is_large || is_unfinished) free_buffers(d);
     d->is_in_frame = false;
+    return is_large || is_unfinished;
 }
 
 bool kafka_decompress(enum batch_codec codec, struct slice compressed, struct writer *out)

@@ -49,10 +49,11 @@ enum decompress_status decompressor_next(struct decompressor *d, size_t memory_m
 /* Returns the bytes of this stream that it has read and written. */
 uint64_t decompressor_work(const struct decompressor *d);
 
-/* Returns the largest window or block that this stream has declared so far. */
+/* Returns the largest window or block that this stream has declared so far, or has inherited. */
 size_t decompressor_need(const struct decompressor *d);
 
-/* Ends or abandons the stream. Frees its buffers if they may hold more than `keep_bytes`. */
-void decompressor_end(struct decompressor *d, size_t keep_bytes);
+/* Ends or abandons the stream. Frees its buffers if they may hold more than `keep_bytes`, or if the
+ * stream is unfinished. Returns whether it has freed them. */
+bool decompressor_end(struct decompressor *d, size_t keep_bytes);
 
 #endif

@@ -6,6 +6,9 @@
 /* Of buffers between two batches: the window of zstd's default level. */
 #define KEEP_MAX_BYTES ((size_t)2 * 1024 * 1024)
 
+/* The work of freeing a codec's context and creating the next one. */
+#define CONTEXT_WORK_BYTES (64 * 1024)
+
 static void begin(struct inspector *x, const struct inspection_request *r)
 {
     CHECK(r->batch.size >= BATCH_HEADER_SIZE);
@@ -59,13 +62,17 @@ enum inspection inspector_run(struct inspector *x, const struct inspection_reque
     x->work += work;
     x->need_bytes = decompressor_need(x->decompressor);
     x->is_suspended = result == INSPECTION_SUSPENDED;
-    if (!x->is_suspended) decompressor_end(x->decompressor, KEEP_MAX_BYTES);
+    if (x->is_suspended) return result;
+
+    /* The codec may have decompressed a whole block, and has delivered little or none of it. */
+    if (result != INSPECTION_VALID) x->work += x->need_bytes;
+    if (decompressor_end(x->decompressor, KEEP_MAX_BYTES)) x->work += CONTEXT_WORK_BYTES;
     return result;
 }
 
 void inspector_abandon(struct inspector *x)
 {
-    if (x->is_suspended) decompressor_end(x->decompressor, KEEP_MAX_BYTES);
+    if (x->is_suspended) (void)decompressor_end(x->decompressor, KEEP_MAX_BYTES);
     x->is_suspended = false;
 }
 

@@ -4,7 +4,7 @@
  *   (1) A call that reaches a limit suspends the inspection. The next call continues it, and must
  *       have the same batch, unless inspector_abandon() comes first.
  *   (2) Work is the number of bytes that are read and written. A call may exceed its limit by a
- *       chunk or a block.
+ *       chunk or a block. A refused batch counts its whole window or block.
  */
 #ifndef BROKER_PARTITION_BATCH_INSPECT_H
 #define BROKER_PARTITION_BATCH_INSPECT_H

@@ -196,6 +196,54 @@ Test(inspect, a_window_waits_for_memory_and_passes_if_there_is_no_more)
     cr_expect(result.is_done && !result.facts.walked);
 }
 
+/* Makes `stream` a zstd frame of the records. `head` is its header after the magic. Runs of one
+ * byte become RLE blocks, and other bytes raw blocks. */
+static void pack_zstd(struct slice head, struct slice records)
+{
+    write_slice(&stream, BYTES("\x28\xb5\x2f\xfd"));
+    write_slice(&stream, head);
+    for (size_t at = 0, size; at < records.size; at += size) {
+        const uint8_t *from = records.data + at;
+        size = records.size - at < 1024 ? records.size - at : 1024;
+        bool is_run = memcmp(from, from + 1, size - 1) == 0;
+        uint32_t block = htole32((uint32_t)size << 3 | (is_run ? 2u : 0u));
+        write_bytes(&stream, &block, 3);
+        write_bytes(&stream, from, is_run ? 1 : size);
+    }
+    write_slice(&stream, BYTES("\1\0\0"));
+}
+
+Test(inspect, the_largest_window_that_zstd_takes_needs_memory)
+{
+    pack_zstd(BYTES("\xa0\1\0\0\x08"), records_with(2 * MIB)); /* One segment of 128 MiB + 1. */
+    inspector.memory_max = MIB / 4;
+    (void)produce(BATCH_CODEC_ZSTD);
+    cr_expect_not(result.is_done);
+    cr_expect_eq(inspector.need_bytes, 128 * MIB);
+}
+
+Test(inspect, a_suspended_batch_needs_the_window_that_it_inherits)
+{
+    pack_zstd(BYTES("\0\x68"), records_with(10)); /* 8 MiB */
+    expect_walked(BATCH_CODEC_ZSTD);
+    pack_zstd(BYTES("\0\0"), records_with(4 * MIB)); /* 1 KiB */
+    expect_walked(BATCH_CODEC_ZSTD);
+    cr_expect_eq(inspector.need_bytes, 8 * MIB);
+}
+
+Test(inspect, a_refused_batch_and_a_new_context_count_as_work)
+{
+    pack(BATCH_CODEC_SNAPPY, records_with(30000));
+    stream.base[20]++; /* The block is a byte shorter than it says. */
+    cr_expect_eq(produce(BATCH_CODEC_SNAPPY), KAFKA_UNKNOWN_SERVER_ERROR);
+    cr_expect_geq(inspector.work, 30000);
+
+    inspector.work = 0;
+    pack_zstd(BYTES("\0\x88"), records_with(10)); /* A window of 128 MiB is not kept. */
+    expect_walked(BATCH_CODEC_ZSTD);
+    cr_expect_geq(inspector.work, 30000);
+}
+
 Test(inspect, the_header_gets_the_latest_time_of_the_records)
 {
     static const int64_t claims_ms[] = {-1, 0, 1999, 2000, 9000};
