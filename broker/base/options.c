@@ -128,6 +128,7 @@ void broker_options_default(struct broker_options *o)
     o->memory.budget_bytes = MEMORY_UNLIMITED;
     for (uint32_t i = 0; i < MEMORY_CLASS_COUNT; i++) o->memory.limits[i] = MEMORY_UNLIMITED;
     o->memory.produced_max_bytes = 64 * 1024 * 1024;
+    o->memory.stored_max_bytes = 256 * 1024 * 1024;
     o->transactions = TRANSACTIONS_DEFAULT;
     o->groups = GROUPS_DEFAULT;
     o->share = SHARE_DEFAULT;

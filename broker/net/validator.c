@@ -23,7 +23,6 @@
 /* A job inspects the shard's limit for a whole batch, within these limits. */
 #define SLICE_MIN_BYTES MIB
 #define SLICE_MAX_BYTES (8 * MIB)
-#define WINDOW_DEFAULT_MAX_BYTES (256 * MIB) /* Without a memory budget. */
 #define WINDOW_ZSTD_MAX_BYTES (128 * MIB)    /* The largest that Kafka reads. */
 #define CONTEXT_BYTES (MIB / 2)              /* Of a codec, besides its window. */
 #define MEMORY_RETRY_MS 10                   /* Other shards do not report what they release. */
@@ -437,8 +436,6 @@ static void add_check(struct shard *s, const struct partition *p, struct validat
  * up to a quarter of the broker's memory. */
 static size_t largest_window(const struct memory_options *m)
 {
-    if (m->stored_max_bytes == 0) return WINDOW_DEFAULT_MAX_BYTES;
-
     uint64_t bytes = m->budget_bytes / 4;
     if (bytes > WINDOW_ZSTD_MAX_BYTES) bytes = WINDOW_ZSTD_MAX_BYTES;
     return bytes > m->stored_max_bytes ? (size_t)bytes : m->stored_max_bytes;
