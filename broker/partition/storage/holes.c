@@ -198,7 +198,10 @@ bool holes_allow_role(struct partition *p)
     CHECK(state != NULL);
 
     holes_update(p);
-    if (p->holes != NULL) waiters_wake(p); /* A hole may have become a known loss. */
+    if (p->holes != NULL) { /* A hole may have become a known loss. */
+        waiters_recount(p);
+        waiters_wake(p);
+    }
     return !is_unreported(p, state);
 }
 

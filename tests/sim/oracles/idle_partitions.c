@@ -53,14 +53,13 @@ static bool is_published(const struct partition *p, const struct op *op)
            published->start == partition_log_start(p);
 }
 
-/* A throttle may hold a follower back. A consumer before a hole may wait for its deadline. */
+/* A throttle may hold a follower back. */
 static bool sleeps_with_records(const struct partition *p, const struct op *op)
 {
     const struct op_group *g = op->group;
     if (g->replica_id != OP_OF_CONSUMER || g->min_bytes > 1 || g->is_woken || g->is_due)
         return false;
-    if (p->state != PARTITION_READY || p->holes != NULL || op->fetch.state != OP_FETCH_READY)
-        return false;
+    if (p->state != PARTITION_READY || op->fetch.state != OP_FETCH_READY) return false;
     return op->fetch.offset < partition_visible_end(p, op);
 }
 

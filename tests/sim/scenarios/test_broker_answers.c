@@ -1,8 +1,11 @@
 /* A broker's responses, byte for byte, in cases that client libraries hide. */
 #include <criterion/criterion.h>
 
+#include "broker/partition/state/holes_state.h"
 #include "broker/state/state.h"
+#include "common/base/zeroed.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_holes.h"
 #include "proto/msg/admin/describe_configs.h"
 #include "proto/msg/cluster/api_versions.h"
 #include "proto/msg/cluster/describe_cluster.h"
@@ -296,6 +299,55 @@ Test(broker_answers, a_producer_expires_only_after_its_records_are_deleted)
     cr_expect_eq(producers_of(&r, partition), 1);
     rig_run_ms(&r, 2000);
     cr_expect_eq(producers_of(&r, partition), 0);
+    rig_close(&r);
+}
+
+/* ---- Holes. ---- */
+
+/* Sets an entry of partition 0. Its leader and leader epoch stay. */
+static void decide_holes(struct rig *r, int32_t entry, struct holes holes)
+{
+    const struct meta_partition *old = meta_partition_find(&r->shards[0]->image, r->topic_id, 0);
+    struct meta_record records[] = {
+        {META_HOLES, .holes = {r->topic_id, 0, entry, holes}},
+        {META_PARTITION, .partition = {.topic_id = r->topic_id,
+                                       .leader = old->leader,
+                                       .partition_epoch = old->partition_epoch + 1,
+                                       .replicas = old->replicas,
+                                       .isr = old->isr}},
+    };
+    rig_apply(r, records, 2);
+}
+
+Test(broker_answers, a_fetch_before_a_hole_ends_when_the_hole_becomes_a_known_loss)
+{
+    struct rig r;
+    int32_t partition = 0;
+    struct holes hole = {1, {{1, 2}}};
+    rig_open(&r, 1, 9);
+    struct meta_record level = {
+        META_FEATURE, .feature = {slice_of_text(META_FEATURE_METADATA), META_LEVEL_HISTORY}};
+    rig_apply(&r, &level, 1);
+    for (int i = 0; i < 3; i++) {
+        (void)rig_answer(&r, rig_produce(&r, 1, &partition, 1, 100), KAFKA_API_PRODUCE,
+                         RIG_PRODUCE_VERSION);
+    }
+    struct partition *p = shard_partition(r.shards[0], r.topic_id, partition);
+    p->holes = zeroed(sizeof *p->holes);
+    p->holes->statement.holes = hole;
+    decide_holes(&r, r.options.id, hole);
+
+    struct rig_fetch f = rig_fetch_of_all(50000, 1000000);
+    f.count = 1;
+    f.offset = 1;
+    uint32_t id = rig_fetch(&r, &f), answered = r.client.frame_count;
+    rig_run_ms(&r, 1000);
+    cr_assert_eq(r.client.frame_count, answered);
+
+    decide_holes(&r, META_HOLES_LOST, hole);
+    rig_run_ms(&r, 100);
+    cr_expect_eq(r.client.frame_count, answered + 1, "the fetch still waits");
+    cr_expect_eq(rig_fetched_set(rig_fetch_answer(&r, id)), 1);
     rig_close(&r);
 }
 
