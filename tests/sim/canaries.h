@@ -241,7 +241,7 @@
     X(idle_unnoticed, DEFAULT, \
       1, "a fetch session gets no notice when an idle partition changes") \
     X(kept_fetch_unnoticed, DEFAULT, \
-      1, "a kept fetch still counts as unchanged after its partition has changed") \
+      2, "a kept fetch still counts as unchanged after its partition has changed") \
     X(fetch_sleeps, DEFAULT, \
       1, "new records do not wake the waiting fetch of a consumer") \
     X(overtake_validation, DEFAULT, \

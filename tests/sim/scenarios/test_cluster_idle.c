@@ -12,6 +12,7 @@
 #define BROKERS 3u
 #define FETCH_WAIT_MS 500
 #define SOON_MS 50
+#define TRIM_PAUSE_MS 100 /* Above the pause between two commits (steps/tier_commit.c). */
 #define GROUP "group"
 #define BUSY 0 /* The partition that gets the writes. */
 
@@ -19,6 +20,7 @@
 static int32_t open_with_topic(struct cluster_rig *r, uint32_t shard_count)
 {
     struct cluster_options o = cluster_rig_options(BROKERS, shard_count);
+    o.broker.retention_first_ms = o.broker.retention_check_ms; /* The records have no time. */
     cluster_rig_open(r, &o);
     int32_t idle = BUSY + 1;
     while (cluster_rig_owner(r, idle) != cluster_rig_owner(r, BUSY)) idle++;
@@ -92,6 +94,7 @@ static void delete_between_fetches(uint32_t shard_count, bool is_of_idle)
     int32_t idle = open_with_topic(&r, shard_count);
     for (uint64_t delay_us = 0; delay_us < 1000; delay_us += 4) {
         cluster_rig_write(&r, idle);
+        cluster_rig_run_ms(&r, TRIM_PAUSE_MS);
         make_idle(&r, cluster_rig_partition(&r, idle));
         cluster_rig_produce(&r, BUSY);
         cluster_rig_run_us(&r, delay_us);
@@ -215,15 +218,16 @@ Test(cluster_idle, a_repeated_fetch_does_not_count_as_a_fetch_of_the_follower)
     const struct partition *both[] = {cluster_rig_partition(&r, idle),
                                       cluster_rig_partition(&r, BUSY)};
     make_idle(&r, both[0]);
-    const struct fetch_session *session = session_of(&r, both[0]->idle_sessions.items[0].id);
+    struct fetch_session *session = session_of(&r, both[0]->idle_sessions.items[0].id);
     for (uint32_t i = 1; i < BROKERS; i++) sim_node_pause(r.cluster.brokers[i].node);
-    uint64_t fetch_ms[] = {both[0]->replica.peers[0].fetch_ms, both[1]->replica.peers[0].fetch_ms};
+    uint64_t paused_ms = env_now_ms(both[0]->host->env);
     cluster_rig_run_ms(&r, 150);
 
     cluster_rig_produce(&r, idle);
     cluster_rig_run_ms(&r, SOON_MS);
-    cr_assert(session->active_count == 2 && !session->lacks_partition, "no fetch was repeated");
-    for (uint32_t i = 0; i < 2; i++) cr_expect_eq(both[i]->replica.peers[0].fetch_ms, fetch_ms[i]);
+    cr_assert(!fetch_session_find_part(session, r.topic_id, idle)->is_idle);
+    cr_assert(!session->lacks_partition, "no fetch was repeated");
+    for (uint32_t i = 0; i < 2; i++) cr_expect_leq(both[i]->replica.peers[0].fetch_ms, paused_ms);
     cluster_rig_close(&r);
 }
 

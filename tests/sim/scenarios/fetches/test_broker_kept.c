@@ -216,7 +216,9 @@ Test(broker_kept, the_loss_of_a_partition_ends_the_next_fetch)
         rig_move_away_and_back(&c.r, c.quiet);
         rig_run_ms(&c.r, SETTLE_MS);
         if (!is_attached) send_fetch(&c);
-        cr_expect_eq(part_of(answer_soon(&c), c.quiet)->error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        /* A fetch that waits sees the deletion of the replica, and a later one the new replica. */
+        cr_expect_eq(part_of(answer_soon(&c), c.quiet)->error_code,
+                     is_attached ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_NOT_LEADER_OR_FOLLOWER);
         rig_close(&c.r);
     }
 }
