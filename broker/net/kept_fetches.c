@@ -1,6 +1,7 @@
 #include "broker/net/kept_fetches.h"
 
 #include <stdalign.h>
+#include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,6 +34,11 @@ void kept_fetches_on_parked(struct op_group *copy)
     count_set(&copy->is_unchanged, 1);
 }
 
+bool kept_fetches_is_detached(const struct op_group *g)
+{
+    return g->kept != NULL && count_get(&g->kept->is_detached) != 0;
+}
+
 /* ---- Creating and freeing. ---- */
 
 /* With a larger min_bytes, the groups share a counter, which is freed with their request. */
@@ -52,6 +58,16 @@ static bool has_memory(const struct shard *s, uint64_t size_bytes)
     return shard_response_bytes(s) + size_bytes <= limit / MEMORY_SHARE;
 }
 
+/* It leaves out `ready`, to which the owner of another group may be adding. */
+static struct op_group *copy_group(char *to, const struct op_group *g, size_t size)
+{
+    size_t from = offsetof(struct op_group, ready), end = from + sizeof g->ready;
+    struct op_group *copy = memcpy(to, g, from);
+    count_init(&copy->ready, 0);
+    memcpy(to + end, (const char *)g + end, size - end);
+    return copy;
+}
+
 /* Returns NULL if memory is short. */
 static struct kept_fetch *new_kept(struct shard *s, struct op_group *g)
 {
@@ -64,7 +80,7 @@ static struct kept_fetch *new_kept(struct shard *s, struct op_group *g)
     char *bytes = malloc(size);
     CHECK(bytes != NULL);
     struct kept_fetch *kept = (struct kept_fetch *)(void *)bytes;
-    struct op_group *copy = memcpy(bytes + head_size, g, group_size);
+    struct op_group *copy = copy_group(bytes + head_size, g, group_size);
     *kept = (struct kept_fetch){.copy = copy,
                                 .group = g,
                                 .image_index = s->image.index,
@@ -73,7 +89,6 @@ static struct kept_fetch *new_kept(struct shard *s, struct op_group *g)
     copy->kept = kept;
     copy->request = NULL;
     copy->frame = NULL;
-    count_init(&copy->ready, 0);
     copy->all_ready = &copy->ready;
     if (g->rack != NULL) copy->rack = memcpy(bytes + head_size + group_size, g->rack, rack_size);
     for (uint32_t i = 0; i < g->count; i++) {
@@ -196,6 +211,7 @@ static bool maybe_attach(const struct shard *s, struct op_group *g)
 
     CHECK(kept->group == NULL);
     unlist(kept);
+    count_set(&kept->is_detached, 0);
     kept->group = g;
     g->kept = kept;
     return true;
@@ -243,6 +259,7 @@ void kept_fetches_end(struct shard *s, struct op_group *g)
     take_published(s, kept, g);
     g->kept = NULL;
     kept->group = NULL;
+    count_set(&kept->is_detached, 1);
     kept->is_listed = true;
     LIST_INSERT_HEAD(&r->conn->kept_fetches, kept, conn_link);
 }

@@ -23,6 +23,8 @@
  *       a closed connection. Otherwise each returns at its deadline at the latest.
  *   (5) While the copy is away, the home shard reads only is_unchanged, the published offsets, and
  *       fields that the owner never writes.
+ *   (6) A detached copy reads no records, because nobody would send them. If it is attached at that
+ *       very moment, the fetch returns early without them.
  */
 #ifndef BROKER_NET_KEPT_FETCHES_H
 #define BROKER_NET_KEPT_FETCHES_H
@@ -41,10 +43,11 @@ struct kept_op {
     uint32_t index; /* For the home shard: of the same op in `group`. */
 };
 
-/* One allocation. The owner accesses only `ops`, the copy and the rack. */
+/* One allocation. The owner accesses only `ops`, is_detached, the copy and the rack. */
 struct kept_fetch {
     struct op_group *copy;
     struct op_group *group; /* The request's; NULL: detached. */
+    struct count is_detached;
     uint64_t image_index;
     uint64_t deadline_ms;
     uint64_t size_bytes; /* In shard->response_bytes. */
@@ -77,5 +80,8 @@ void kept_fetches_close(struct shard *s);
 
 /* For the owner: the copy has begun to wait. */
 void kept_fetches_on_parked(struct op_group *copy);
+
+/* For the owner of any fetch: returns whether it is a copy for which no request waits. */
+bool kept_fetches_is_detached(const struct op_group *group);
 
 #endif

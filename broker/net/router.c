@@ -397,15 +397,16 @@ static bool is_small(const struct op *op)
 /* In the order of the request. False: a read must wait for the disk. */
 static bool read_ranges(struct shard *s, struct op_group *g, bool only_small, uint64_t *used)
 {
+    bool is_wanted = !kept_fetches_is_detached(g);
     uint64_t copied = 0;
     for (uint32_t i = 0; i < g->count; i++) {
         struct op *op = &g->ops[i];
         if (op->is_done || (only_small && (*used > g->max_bytes / 2 || !is_small(op)))) continue;
-        uint64_t left = g->max_bytes > *used ? g->max_bytes - *used : 0;
+        uint64_t left = is_wanted && g->max_bytes > *used ? g->max_bytes - *used : 0;
         if (*used > 0 && must_skip_open(s, op)) left = 0;
         /* The first batch is returned whatever its size. A follower gets that of each partition;
          * otherwise, if it lags in several, it would catch up in none. */
-        bool at_least_one = *used == 0 || (g->replica_id >= 0 && left > 0);
+        bool at_least_one = (is_wanted && *used == 0) || (g->replica_id >= 0 && left > 0);
         if (partition_is_remote(op->replica, op->fetch.offset)) {
             uint64_t allowed = remote_bytes_max(s) > copied ? remote_bytes_max(s) - copied : 0;
             if (left > allowed) left = allowed;

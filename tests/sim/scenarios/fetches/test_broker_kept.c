@@ -171,6 +171,23 @@ Test(broker_kept, no_record_is_late_around_the_next_fetch)
     }
 }
 
+/* The balancer would take the partition for twice as busy. */
+Test(broker_kept, a_record_between_two_fetches_is_read_once)
+{
+    struct consumer c;
+    open_consumer(&c, 10, WAIT_MS, false);
+    detach(&c);
+    produce(&c, c.quiet);
+    rig_run_ms(&c.r, SETTLE_MS);
+    cr_assert_eq(rig_detached_count(&c.r, c.home), 0);
+
+    send_fetch(&c);
+    uint64_t fetched_bytes = rig_fetched_bytes(receive(&c, c.quiet));
+    const struct shard *owner = c.r.shards[rig_owner(&c.r, c.quiet) - 1];
+    cr_expect_eq(shard_partition(owner, c.r.topic_id, c.quiet)->load.out.bytes, fetched_bytes);
+    rig_close(&c.r);
+}
+
 Test(broker_kept, a_fetch_from_another_offset_does_not_attach)
 {
     struct consumer c;
