@@ -8,7 +8,8 @@
  * new client session evicts only an idle one, so that active clients do not evict each other.
  *
  * A fetch covers only the *active* partitions of its session, so its cost does not depend on the
- * others. A partition becomes *idle* with its first empty result.
+ * others. A partition becomes *idle* with its first empty result. In a kept fetch
+ * (net/kept_fetches.h), only a result at the deadline counts.
  *
  *   (1) It becomes active again when a request lists it, or by a notice of its owner
  *       (partition/steps/idle_sessions.h).

@@ -395,6 +395,8 @@ bool partition_has_nothing_for(const struct partition *p, const struct op *op)
 static void maybe_become_idle(struct partition *p, struct op *op)
 {
     if (!op->fetch.may_be_idle || !partition_has_nothing_for(p, op)) return;
+    /* In a kept fetch, an active partition costs no message, while a notice costs two. */
+    if (op->group->kept != NULL && env_now_ms(p->host->env) < op->group->deadline_ms) return;
 
     struct follower_session *follower = is_follower(op) ? steady_session(p, op) : NULL;
     if (is_follower(op) && follower == NULL) return;

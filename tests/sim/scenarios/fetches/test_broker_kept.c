@@ -134,7 +134,7 @@ static void count_messages(bool has_session)
             uint64_t count = c.r.fetch_posts[n - 1];
             if (owner == c.home || (n != owner && n != c.home)) {
                 cr_expect_eq(count, 0, "round %d: shard %u got %d", round, n, (int)count);
-            } else if (!has_session) {
+            } else {
                 /* The home shard gets the result, and the owner the next fetch. */
                 cr_expect_eq(count, 1, "shard %u got %d", n, (int)count);
             }
