@@ -233,9 +233,9 @@ class Connection:
         self.send(FETCH, 11, body + array([string(topic) + parts]) + array([]) + string(""))
 
     def receive_fetched(self, timeout=None):
-        """(top-level error, [(partition, error, high watermark, records)])."""
+        """(top-level error, [(partition, error, high watermark, records)]). It also sets `fetch_session`."""
         r = self.receive(timeout)
-        _throttle, top_error, _session = r.take("ihi")
+        _throttle, top_error, self.fetch_session = r.take("ihi")
 
         def one():
             number, error, watermark, _stable, _start = r.take("ihqqq")

@@ -1,8 +1,8 @@
 """request_counts.py -- counts what three brokers do for one produce request. For `request_budget` and tests/bench/request.
 
-The request has one record of 1 KiB and acks=all, and goes to one of 16 partitions. A consumer without a fetch session waits at each broker
-for all partitions that it leads, gets the record, and fetches again. The next request follows when all brokers sleep. The nodes' clocks stand
-still, so no periodic work is counted. A figure is the median of several series."""
+The request has one record of 1 KiB and acks=all, and goes to one of 16 partitions. A consumer waits at each broker for all partitions
+that it leads, gets the record, and fetches again. By default it has no fetch session. The next request follows when all brokers sleep.
+The nodes' clocks stand still, so no periodic work is counted. A figure is the median of several series."""
 
 from __future__ import annotations
 
@@ -35,8 +35,9 @@ Counts = dict[str, float]
 
 
 class Load:
-    def __init__(self, cluster: Cluster, pids: list[int], stack: contextlib.ExitStack) -> None:
+    def __init__(self, cluster: Cluster, pids: list[int], stack: contextlib.ExitStack, has_session: bool) -> None:
         self.pids, self.offsets = pids, [0] * PARTITIONS
+        self.epochs = [0 if has_session else -1] * 3  # Of the consumer's fetch session at each broker.
         replicas = (":".join(str((p + i) % 3 + 1) for i in range(3)) for p in range(PARTITIONS))
         cluster.run("topics", "create", TOPIC, "--assignment", ",".join(replicas))
         self.producers, self.consumers = ([stack.enter_context(cluster.connect(node)) for node in cluster.brokers] for _ in range(2))
@@ -48,9 +49,12 @@ class Load:
             f.write(struct.pack("q", int(time.clock_gettime(time.CLOCK_BOOTTIME)) + JUMP_S))
         self.run_series()
 
-    def fetch(self, broker: int) -> None:
-        parts = array(struct.pack(">iiqqi", p, -1, self.offsets[p], -1, 1 << 20) for p in range(broker, PARTITIONS, 3))
-        head = struct.pack(">iiiibii", -1, 300_000, 1, 1 << 20, 0, 0, -1)
+    def fetch(self, broker: int, changed: int = -1) -> None:
+        epoch = self.epochs[broker]
+        listed, session = ([changed], self.consumers[broker].fetch_session) if epoch > 0 else (range(broker, PARTITIONS, 3), 0)
+        self.epochs[broker] += epoch >= 0
+        parts = array(struct.pack(">iiqqi", p, -1, self.offsets[p], -1, 1 << 20) for p in listed)
+        head = struct.pack(">iiiibii", -1, 300_000, 1, 1 << 20, 0, session, epoch)
         self.consumers[broker].send(FETCH, 11, head + array([string(TOPIC) + parts]) + array([]) + string(""))
 
     def run_series(self) -> None:
@@ -61,7 +65,7 @@ class Load:
             fetched = [(number, len(records)) for number, _, _, records in self.consumers[broker].receive_fetched()[1] if records]
             assert fetched == [(partition, len(records_of(SIZE)))], f"the consumer got {fetched} after a write to partition {partition}"
             self.offsets[partition] += 1
-            self.fetch(broker)
+            self.fetch(broker, partition)
             while any(map(is_running, self.pids)):
                 time.sleep(0.0002)
 
@@ -107,11 +111,11 @@ def one_thread_at_a_time() -> Iterator[None]:
 
 
 @one_thread_at_a_time()
-def count_instructions(build: str, shards: int, series: int, tools: pathlib.Path, keep: str | None = None) -> Counts:
+def count_instructions(build: str, shards: int, series: int, tools: pathlib.Path, keep: str | None = None, has_session: bool = False) -> Counts:
     """`tools` is a build with the LIBRARIES. `keep` is a directory for the profiles of the last series."""
     with cluster_of(build, shards, [tools / LIBRARIES[1]]) as cluster, in_callgrind(cluster, build, cluster.brokers) as pids, \
             contextlib.ExitStack() as stack:
-        load = Load(cluster, pids, stack)
+        load = Load(cluster, pids, stack, has_session)
         totals = {"instructions": 0.0}
 
         def read_totals() -> Counts:
@@ -133,7 +137,7 @@ def sleeps_of(pid: int) -> int:
 
 
 @one_thread_at_a_time()
-def count_calls(build: str, shards: int, series: int, tools: pathlib.Path) -> Counts:
+def count_calls(build: str, shards: int, series: int, tools: pathlib.Path, has_session: bool = False) -> Counts:
     """The other columns. Copies are multiples of the batch."""
     with cluster_of(build, shards, [tools / name for name in LIBRARIES]) as cluster, contextlib.ExitStack() as stack:
         pids = [cluster.pid(node) for node in cluster.brokers]
@@ -144,7 +148,7 @@ def count_calls(build: str, shards: int, series: int, tools: pathlib.Path) -> Co
                 totals.update(dict(zip(COUNTER_NAMES, COUNTERS.unpack_from(pathlib.Path(os.environ["COUNTING_DIR"], str(pid)).read_bytes()))))
             return {name: totals[name] / (len(records_of(SIZE)) if "copies" in name else 1) for name in COLUMNS[1:]}
 
-        return Load(cluster, pids, stack).measure(read_totals, series)
+        return Load(cluster, pids, stack, has_session).measure(read_totals, series)
 
 
 def cell(name: str, count: float) -> str:
