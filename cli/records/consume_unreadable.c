@@ -183,6 +183,13 @@ struct partition_list {
     size_t count;
 };
 
+static size_t withheld_bytes_of(struct partition_list list)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i < list.count; i++) bytes += list.items[i]->withheld_bytes;
+    return bytes;
+}
+
 /* A failed request is no error: the next search repeats it. */
 static int search(struct admin *a, const struct consume_options *o, struct partition_list list,
                   bool is_idle)
@@ -237,6 +244,7 @@ int unreadable_search_in(struct unreadable_search *s, struct read_partitions *al
 int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions *all, bool is_idle)
 {
     uint64_t began_ms = clock_ms(), pause_ms = is_idle ? IDLE_INTERVAL_MS : BUSY_INTERVAL_MS;
+    if (is_idle && s->has_more) pause_ms = 0;
     if (began_ms < s->searched_ms + pause_ms + s->took_ms * PAUSE_FACTOR) return EXIT_OK;
 
     struct partition_list list = {get_memory((HASH_COUNT(all->table) + 1) * sizeof *list.items), 0};
@@ -246,7 +254,9 @@ int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions 
             p->next != RD_KAFKA_OFFSET_INVALID)
             list.items[list.count++] = p;
     }
+    size_t before = withheld_bytes_of(list);
     int status = search(&s->admin, all->o, list, is_idle);
+    s->has_more = withheld_bytes_of(list) > before;
     free(list.items);
     s->searched_ms = clock_ms();
     s->took_ms = s->searched_ms - began_ms;

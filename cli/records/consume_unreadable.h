@@ -1,7 +1,7 @@
 /* consume_unreadable.h -- finds a batch with a right checksum whose records cannot be read.
  *
  * librdkafka takes most such batches for the cut end of a response, and fetches them again forever.
- * So this module fetches the next batch of each partition that does not advance. Only the main
+ * So this module fetches the next batches of each partition that does not advance. Only the main
  * thread uses it. Its functions return an exit status, and have printed the error. */
 #ifndef CLI_RECORDS_CONSUME_UNREADABLE_H
 #define CLI_RECORDS_CONSUME_UNREADABLE_H
@@ -13,6 +13,7 @@ struct unreadable_search {
     struct admin admin;
     uint64_t searched_ms; /* The end of the last search. */
     uint64_t took_ms;
+    bool has_more; /* The last search has found readable batches that the consumer lacks. */
 };
 
 /* Does not connect yet. */
