@@ -1,7 +1,9 @@
 #include "cli/records/consume_unreadable.h"
 
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* metadata.h has a macro of this name for its own partitions. */
 #undef EACH_PARTITION
@@ -16,6 +18,7 @@
 #define IDLE_INTERVAL_MS 2000
 #define BUSY_INTERVAL_MS 10000
 #define PAUSE_FACTOR 20 /* The consumer gets at least this many times the duration of a search. */
+#define ABORT_DELAY_S 30 /* Two searches of a busy consumer. */
 #define FETCH_VERSION 12
 #define FETCH_PARTITION_BYTES \
     (32 * 1024) /* The first partition with a batch gets it in any case. */
@@ -54,11 +57,19 @@ static bool decompress(enum batch_codec codec, struct slice stream, struct write
            (codec != BATCH_CODEC_GZIP || is_one_member(stream, plain->size));
 }
 
-static bool is_readable(struct slice batch, const struct record_batch_header *h)
+enum readability {
+    READABLE,
+    UNREADABLE,
+    /* librdkafka loops forever in a cut gzip stream, and fails an assertion if a stream has no
+     * content. It then withholds the earlier batches of the same fetch. */
+    BLOCKING,
+};
+
+static enum readability readability_of(struct slice batch, const struct record_batch_header *h)
 {
     struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
-    if (batch_codec(h) == BATCH_CODEC_NONE) return true;       /* Every leader has checked it. */
-    if (kafka_batch_check_crc(batch) != BATCH_OK) return true; /* librdkafka reports that. */
+    if (batch_codec(h) == BATCH_CODEC_NONE) return READABLE; /* Every leader has checked it. */
+    if (kafka_batch_check_crc(batch) != BATCH_OK) return READABLE; /* librdkafka reports that. */
 
     struct writer plain = writer_with(PLAIN_MAX_BYTES);
     bool is_read = decompress(batch_codec(h), records, &plain);
@@ -67,8 +78,9 @@ static bool is_readable(struct slice batch, const struct record_batch_header *h)
     while (is_read && kafka_record_next(&cursor, &record)) continue;
     is_read = is_read && record_cursor_ok(&cursor) && reader_left(&cursor.in) == 0;
     is_read |= !writer_ok(&plain);
+    bool is_blocking = batch_codec(h) == BATCH_CODEC_GZIP || plain.size == 0;
     writer_close(&plain);
-    return is_read;
+    return is_read ? READABLE : is_blocking ? BLOCKING : UNREADABLE;
 }
 
 static int report(const struct consume_options *o, const struct read_partition *p,
@@ -94,8 +106,7 @@ static int report(const struct consume_options *o, const struct read_partition *
 
 /* Passes the batches that give the consumer no record, and checks the first other one. A consumer
  * of committed records that waits at a readable transaction has skipped it as aborted.
- * librdkafka loops forever in a cut gzip stream, and then withholds the earlier batches of the
- * same fetch. So the search continues for gzip, as far as a fetch reaches. */
+ * After a readable batch, the search continues for a blocking one, as far as a fetch reaches. */
 static void check_batches(struct search *s, struct read_partition *p, struct slice rest)
 {
     struct slice batch;
@@ -105,9 +116,11 @@ static void check_batches(struct search *s, struct read_partition *p, struct sli
 
         bool has_records = h.record_count > 0 && !batch_is_control(&h);
         bool may_be_aborted = s->o->committed && batch_is_transactional(&h);
-        bool may_block = p->withheld_bytes == 0 || batch_codec(&h) == BATCH_CODEC_GZIP;
         if (has_records && may_be_aborted && !s->is_idle) return;
-        if (has_records && may_block && !is_readable(batch, &h)) s->status = report(s->o, p, &h);
+
+        enum readability found = has_records ? readability_of(batch, &h) : READABLE;
+        if (found == BLOCKING || (found == UNREADABLE && p->withheld_bytes == 0))
+            s->status = report(s->o, p, &h);
         if (p->withheld_bytes > 0 || (has_records && !may_be_aborted))
             p->withheld_bytes += batch.size;
         p->searched = p->withheld_bytes < FETCH_BYTES ? batch_last_offset(&h) + 1 : -1;
@@ -227,8 +240,17 @@ static int search(struct admin *a, const struct consume_options *o, struct parti
     return s.status;
 }
 
+/* A failed assertion of librdkafka's threads ends the process only after the main thread has had
+ * time to name a batch that has caused it. */
+static void on_abort(int signal_number)
+{
+    (void)signal_number;
+    if (gettid() != getpid()) (void)sleep(ABORT_DELAY_S);
+}
+
 void unreadable_init(struct unreadable_search *s, const char *bootstrap)
 {
+    (void)sigaction(SIGABRT, &(struct sigaction){.sa_handler = on_abort}, NULL);
     *s = (struct unreadable_search){.searched_ms = clock_ms()};
     admin_init(&s->admin, bootstrap, TIMEOUT_MS);
 }

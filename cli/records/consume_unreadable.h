@@ -16,7 +16,7 @@ struct unreadable_search {
     bool has_more; /* The last search has found readable batches that the consumer lacks. */
 };
 
-/* Does not connect yet. */
+/* Does not connect yet. Installs a handler of SIGABRT. */
 void unreadable_init(struct unreadable_search *s, const char *bootstrap);
 
 /* Searches every few seconds. `is_idle`: no partition has had an event for a while. */
