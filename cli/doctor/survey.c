@@ -121,12 +121,16 @@ int survey_groups(const void *target)
     return end(&s, &schema_groups_health, &result);
 }
 
+/* The checks of a broker whose store fails do not end, and that failure is a finding. */
 static int64_t count_unverified(struct admin *admin)
 {
     int64_t count = 0;
     struct pool pool = {0};
     struct tiers_health h = tiers_examine(admin, &pool, &(struct strings){0}, TIERS_WITH_STORES);
-    EACH (b, h.brokers) count += b->state.unverified_count;
+    EACH (b, h.brokers) {
+        if (!b->state.is_store_down && !b->state.is_marker_missing)
+            count += b->state.unverified_count;
+    }
     pool_close(&pool);
     return count;
 }

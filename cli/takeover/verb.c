@@ -14,6 +14,7 @@
 #include "proto/config/key_names.h"
 #include "proto/meta/meta.h"
 #include "proto/msg/admin/describe_features.h"
+#include "proto/msg/cluster/metadata.h"
 #include "proto/msg/node/call_registry.h"
 
 #define POLL_US 200000
@@ -122,13 +123,37 @@ static int ask_brokers(struct takeover *t, unsigned flags)
     return await_leaders(t, 0, &t->comparison.ownership);
 }
 
-/* Returns a number that rises with each change of a leader. -1: a failure is recorded. */
+/* A broker that lags behind the others may not know that it leads. */
+static bool read_epoch_sum(struct admin *a, int64_t *out)
+{
+    *out = 0;
+    if (!admin_read_brokers(a)) return false;
+
+    for (int32_t i = 0; i < a->running.count; i++) {
+        struct metadata_request request = {.topics.count = -1};
+        struct metadata_response response;
+        if (!ADMIN_CALL_RANGE(a, a->running.items[i], metadata, 7, 12, &request, &response))
+            return false;
+
+        int64_t sum = 0;
+        EACH (topic, response.topics) {
+            EACH (p, topic->partitions) sum += (int64_t)p->leader_epoch + 1;
+        }
+        if (i > 0 && sum != *out)
+            return admin_fail(a, KAFKA_REQUEST_TIMED_OUT, "the brokers name different leaders");
+        *out = sum;
+    }
+    return true;
+}
+
+/* Returns a number that rises with each change of a leader, when all brokers agree on it. -1: a
+ * failure is recorded. */
 static int64_t sum_leader_epochs(struct takeover *t)
 {
-    int64_t sum = 0;
-    if (!admin_read_brokers(&t->admin) || !metadata_read(&t->m, &t->admin, NULL)) return -1;
-
-    EACH_PARTITION (&t->m, p) sum += (int64_t)p->leader_epoch + 1;
+    int64_t sum;
+    while (!read_epoch_sum(&t->admin, &sum)) {
+        if (!admin_may_retry(&t->admin, t->end_ms)) return -1;
+    }
     return sum;
 }
 
@@ -205,8 +230,9 @@ static int take_over(struct takeover *t)
     return await_leaders(t, c->ownership.generation, &after);
 }
 
-/* Waits until the leaders have checked their objects, and returns their partitions. */
-static int verify_objects(struct takeover *t, struct tiers_health *out)
+/* Waits until the leaders have checked their objects, and returns their partitions. A leader that
+ * is not ready ignores the request, and one that does not own the bucket reports no loss. */
+static int verify_once(struct takeover *t, struct tiers_health *out)
 {
     uint64_t since_ms = clock_ms();
     for (unsigned flags = TIERS_VERIFY;; pause_us(POLL_US)) {
@@ -214,17 +240,49 @@ static int verify_objects(struct takeover *t, struct tiers_health *out)
         if (!admin_read_brokers(&t->admin)) admin_forget(&t->admin);
         struct tiers_health h =
             tiers_examine(&t->admin, &pool, &(struct strings){0}, TIERS_WITH_STORES | flags);
-        bool is_answered = h.has_store && h.error.size == 0, is_over = is_answered && flags == 0;
+        struct ownership o = ownership_of(&pool, &h);
+        bool is_ready = o.role == BUCKET_OWNER && o.uncompared_count == 0;
+        bool is_over = is_ready && flags == 0;
         EACH (b, h.brokers) is_over &= b->state.unverified_count == 0;
+        char fault[176] = "";
+        if (o.fault != NULL) (void)snprintf(fault, sizeof fault, ": %.160s", o.fault);
         pool_close(&pool);
-        if (is_answered) flags = 0;
+        if (is_ready) flags = 0;
         if (is_over) *out = tiers_examine(&t->admin, &t->pool, NULL, TIERS_ONLY_PROBLEMS);
         if (is_over && out->has_store && out->error.size == 0) return EXIT_OK;
         if (clock_ms() >= t->end_ms)
             return fail("the cluster owns its directory in the bucket, but the check of its "
-                        "objects has timed out. Run this command again to continue");
-        wait_notice(since_ms, "the leaders to check their objects");
+                        "objects has timed out%s. Run this command again to continue",
+                        fault);
+        wait_notice(since_ms, "the leaders to check their objects%s", fault);
     }
+}
+
+static int refuse_leaderless(struct takeover *t)
+{
+    int64_t count = count_leaderless(t);
+    if (count < 0) return admin_report(&t->admin);
+    if (count == 0) return EXIT_OK;
+
+    return fail("the cluster owns the bucket, but partitions without a leader have not compared "
+                "with it: %lld. They do when they have one; see `jackdaw why`",
+                (long long)count);
+}
+
+/* Only the leader that has checked has the result, so a new one would show no loss. */
+static int verify_objects(struct takeover *t, struct tiers_health *out)
+{
+    for (int64_t sum = sum_leader_epochs(t); sum >= 0;) {
+        if (verify_once(t, out) != EXIT_OK || refuse_leaderless(t) != EXIT_OK) return EXIT_FAILED;
+
+        int64_t before = sum;
+        sum = sum_leader_epochs(t);
+        if (sum == before) return EXIT_OK;
+        if (sum >= 0 && clock_ms() >= t->end_ms)
+            return fail("the cluster owns its directory in the bucket, but leaders keep changing "
+                        "during the check of its objects. Run this command again to continue");
+    }
+    return admin_report(&t->admin);
 }
 
 /* The other cluster may have erased objects. A leader uploads those again that its log has. */
@@ -255,14 +313,7 @@ static int refuse_unreadable(struct takeover *t)
 /* Also for a cluster that owned the bucket before: an earlier run may have been interrupted. */
 static int finish(struct takeover *t)
 {
-    int64_t count = count_leaderless(t);
-    if (count < 0) return admin_report(&t->admin);
-    if (count > 0)
-        return fail(
-            "the cluster owns the bucket, but partitions without a leader have not compared "
-            "with it: %lld. They do when they have one; see `jackdaw why`",
-            (long long)count);
-
+    if (refuse_leaderless(t) != EXIT_OK) return EXIT_FAILED;
     if (t->yes && refuse_unreadable(t) != EXIT_OK) return EXIT_FAILED;
 
     t->is_done = true;

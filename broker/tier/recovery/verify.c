@@ -26,6 +26,7 @@ struct tier_verify {
     struct tier_missing missing[SCOPE_COUNT];
     int64_t local_missing[SCOPE_COUNT]; /* The first of those offsets that the log has; -1: none. */
     bool is_pending;                    /* It counts in pending_count. */
+    bool is_asked_again;                /* Since the start of the check, whose result is older. */
     uint32_t failure_count;
     uint32_t outdated_count;
 
@@ -131,6 +132,14 @@ static void set_pending(struct tier_verify *v, bool is_pending)
     v->host->tier.verifies->pending_count -= v->is_pending;
     v->host->tier.verifies->pending_count += is_pending;
     v->is_pending = is_pending;
+}
+
+static void make_pending(struct tier_verify *v)
+{
+    set_pending(v, true);
+    v->is_asked_again = v->request.is_active && v->scope == SCOPE_ALL;
+    /* A check that waits for its turn keeps its place. */
+    if (v->due_ms[SCOPE_ALL] > now_of(v)) v->due_ms[SCOPE_ALL] = now_of(v);
 }
 
 static void detach(struct tier_verify *v)
@@ -335,8 +344,7 @@ static void on_checked(struct tier_request *r, int rc)
     }
     v->failure_count = rc == 0 ? 0 : v->failure_count + 1;
     if (rc != 0 && v->scope == SCOPE_ALL) {
-        set_pending(v, false);
-        v->due_ms[SCOPE_ALL] = repeat_due_ms(v);
+        v->due_ms[SCOPE_ALL] = repeat_due_ms(v); /* Rule 3. */
     } else if (rc != 0) {
         v->due_ms[SCOPE_REMOVAL] =
             now_of(v) + tier_backoff_ms(v->host->tier.uploads, v->failure_count);
@@ -348,6 +356,7 @@ static void on_checked(struct tier_request *r, int rc)
         take_result(v);
         extend_resets(v->host->tier.verifies, now_of(v));
     }
+    if (v->is_asked_again) make_pending(v);
     close_check(v);
     update(v);
     p->host->health_changed |= p->holes != NULL; /* The bucket may lack a hole, too. */
@@ -395,9 +404,7 @@ void tier_verify_all(struct partition *p)
     if (p->host->tier.uploads == NULL || !is_usable(p) || !is_wanted(p, SCOPE_ALL)) return;
 
     struct tier_verify *v = attach(p);
-    if (v->is_pending) return;
-    set_pending(v, true);
-    v->due_ms[SCOPE_ALL] = now_of(v);
+    make_pending(v);
     update(v);
 }
 

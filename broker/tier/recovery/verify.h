@@ -8,6 +8,8 @@
  *   (1) An object counts as missing only if the cluster's sentinel exists.
  *   (2) It is not reported while the bucket may have a later manifest than the metadata, whose
  *       writer has deleted what it replaces. Local retention keeps the records all the same.
+ *   (3) A check of all objects is pending until it has a result, or the partition does not lead.
+ *       After an error of the store, it is repeated at that interval, or on the next request.
  */
 #ifndef BROKER_TIER_RECOVERY_VERIFY_H
 #define BROKER_TIER_RECOVERY_VERIFY_H
@@ -29,7 +31,7 @@ const struct tier_missing *tier_verify_missing(const struct partition *p);
 /* Starts a check of all objects, if the partition leads. */
 void tier_verify_all(struct partition *p);
 
-/* Returns the number of those checks that have not ended. */
+/* Returns the number of those checks that are pending. */
 uint32_t tier_verify_pending_count(const struct partition_host *host);
 
 /* Returns whether the leader must upload its log again from a missing object on (repair.h). */

@@ -60,6 +60,7 @@ static uint32_t count_entries(void)
 }
 
 static struct sim_delay (*on_request)(void *arg, struct sim_node *node, struct slice frame);
+static uint32_t sweep_interval_ms = UPLOAD_SWEEP_MS;
 
 static void open_with(uint32_t broker_count)
 {
@@ -67,6 +68,7 @@ static void open_with(uint32_t broker_count)
     o.world.on_request = on_request;
     o.world.verbose = getenv("VERBOSE") != NULL;
     o.broker.aside_retention_ms = LIFETIME_MS;
+    o.broker.tier.sweep_interval_ms = sweep_interval_ms;
     upload_rig_open(r, &o, 1);
     upload_rig_set(r, "remote.storage.enable=true");
     run(0, "configs set cluster remote.delete.delay.ms=1000");
@@ -361,6 +363,79 @@ Test(ownership, the_comparison_is_repeated_after_a_leader_change)
     run(0, "takeover --dry-run");
     cr_assert_gt(cluster_rig_partition(r, 0)->replica.leader_epoch, epoch);
     EXPECT_SAID("the bucket's 25-39");
+}
+
+static void (*disturb)(void); /* NULL: it has run. */
+
+static struct sim_delay disturb_check(void *arg, struct sim_node *node, struct slice frame)
+{
+    (void)arg;
+    (void)node;
+    static const uint8_t verifies[] = {1, 0, 1, 1}; /* The only tag is `verify_objects`. */
+    struct reader in = reader_of(frame);
+    if (disturb != NULL && read_i16(&in) == KAFKA_API_DESCRIBE_TIERS &&
+        memcmp(frame.data + frame.size - sizeof verifies, verifies, sizeof verifies) == 0) {
+        disturb();
+        disturb = NULL;
+    }
+    return (struct sim_delay){0};
+}
+
+/* No leader knows of the loss yet. `fault` begins with the command's check of the objects. */
+static void open_with_lost_object(uint32_t broker_count, void (*fault)(void))
+{
+    on_request = disturb_check;
+    sweep_interval_ms = 100 * UPLOAD_SWEEP_MS;
+    open_with(broker_count);
+    upload_rig_set(r, "local.retention.bytes=1");
+    cluster_rig_run_ms(r, SOON_MS);
+    sim_object_delete(last_object(OBJECT_DATA));
+    disturb = fault;
+}
+
+static void deny_requests(void)
+{
+    r->cluster.s3.outage = OUTAGE_DENIES;
+}
+
+Test(ownership, a_check_of_objects_that_the_store_has_failed_is_not_over)
+{
+    open_with_lost_object(1, deny_requests);
+    run(1, "takeover --yes --timeout 200");
+    EXPECT_SAID("the check of its objects has timed out");
+    end_outage(NULL);
+    run(1, "takeover --yes");
+    EXPECT_SAID("the bucket lacks records");
+}
+
+static void kill_node(void *node)
+{
+    sim_node_kill(node);
+}
+
+static void lose_leader_during_check(void)
+{
+    struct sim *sim = r->cluster.sim;
+    r->cluster.s3.outage = OUTAGE_HANGS;
+    r->cluster.s3.outage_node = r->cluster.brokers[r->leader].node;
+    sim_at(sim, sim_now_us(sim) + SECOND_US, kill_node, r->cluster.brokers[r->leader].node);
+}
+
+Test(ownership, the_check_of_objects_is_repeated_after_a_leader_change)
+{
+    open_with_lost_object(2, lose_leader_during_check);
+    run(1, "takeover --yes");
+    cr_assert_null(disturb);
+    EXPECT_SAID("the bucket lacks records");
+}
+
+Test(ownership, a_partition_that_loses_its_only_replica_during_the_check_is_reported)
+{
+    open_with_lost_object(2, lose_leader_during_check);
+    run(0, "topics create single --partitions 2 --replication-factor 1");
+    run(1, "takeover --yes");
+    cr_assert_null(disturb);
+    EXPECT_SAID("partitions without a leader");
 }
 
 /* ---- Directories without a leader ---- */
