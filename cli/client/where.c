@@ -253,7 +253,9 @@ static int open_profile(const struct where *w, struct profile *p)
 {
     if (w->command_config != NULL && load_config(w->command_config, w->properties) != EXIT_OK)
         return w->profile != NULL ? EXIT_FAILED : EXIT_OK; /* where_open() fails later. */
-    if (w->profile != NULL) return profile_open(p, w->profile, "--profile names it");
+    if (w->profile != NULL)
+        return profile_open(p, w->profile,
+                            selected.is_one_of_two ? "an argument names it" : "--profile names it");
     if (w->dir != NULL || brokers_of_options(w).addresses != NULL) return EXIT_OK;
 
     const char *name = variable("JACKDAW_PROFILE");

@@ -38,6 +38,7 @@ struct mirror_command {
     struct pool *pool;   /* Until the command ends, so not for loops that poll. */
     struct pool round_pool; /* Of the last control_sync(). */
     json_t *steps;          /* In a switch: the results so far. The last one is this step's. */
+    const struct pairs *fenced; /* In a switch: as in struct sides. */
 };
 
 int mirror_list(struct mirror_command *c);

@@ -170,7 +170,9 @@ static void maybe_add_condition(struct cutover *x, struct alter_mirror_topic *to
     struct pool *pool = x->command->pool;
     if (!x->is_cancellable) return;
 
-    const char *since = pool_format(pool, "%lld", (long long)t->since_ms);
+    /* A value from after the fence could be that of a cancellation. */
+    const char *since = pairs_get(x->command->fenced, t->name);
+    if (since == NULL) since = pool_format(pool, "%lld", (long long)t->since_ms);
     *POOL_ADD(pool, topic->configs) =
         (struct mirror_setting_entry){slice_of_text(MIRROR_IF_SINCE), slice_of_text(since)};
 }

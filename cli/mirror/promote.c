@@ -19,6 +19,7 @@
 #include "cli/mirror/rewind.h"
 #include "cli/mirror/schema_ids.h"
 #include "cli/mirror/show.h"
+#include "proto/mirror/cancellation.h"
 
 #define CHANGES_SHOWN_MAX 20
 #define IDLE_POLL_MS 250
@@ -83,6 +84,14 @@ static void accept_stopped(struct promotion *p)
     }
 }
 
+/* The controller would refuse, too, but the command would first wait for an idle source. */
+static bool is_cancelled(const struct cutover *x, const struct copied_topic *t)
+{
+    const struct pairs *fenced = x->command->fenced;
+    const char *since = fenced != NULL ? pairs_get(fenced, t->name) : NULL;
+    return since != NULL && cutover_takes(x, t) && strtoll(since, NULL, 10) != t->since_ms;
+}
+
 static struct verdict check_states(const struct promotion *p)
 {
     const struct cutover *x = &p->cutover;
@@ -91,6 +100,7 @@ static struct verdict check_states(const struct promotion *p)
         if (cutover_takes(x, t) && t->state == MIRROR_STOPPED &&
             pairs_get(&p->stopped, t->name) == NULL)
             return refuses(show_stop(x->command->name, t));
+        if (is_cancelled(x, t)) return refuses(format_text("%s: " MIRROR_CANCELLED_TEXT, t->name));
         if (!cutover_takes(x, t) || x->command->accepts_missing) continue;
         if (gaps_exist(t)) return refuses(gaps_text(x->command->name, t));
         if (gaps_exist_in_bucket(t)) return refuses(gaps_bucket_text(t));

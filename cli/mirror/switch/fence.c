@@ -37,10 +37,12 @@ static int alter(struct mirror_command *c, const struct metadata *m, const char 
                                            .source_cluster_id = slice_of_text(cluster_id)};
     EACH_TOPIC (m, t) {
         if (!strings_have(&c->names, t->name)) continue;
-        *POOL_ADD(c->pool, request.topics) =
-            (struct alter_mirror_topic){.name = slice_of_text(t->name),
-                                        .topic_id = t->id,
-                                        .partition_count = t->partition_count};
+        struct alter_mirror_topic topic = {.name = slice_of_text(t->name),
+                                           .topic_id = t->id,
+                                           .partition_count = t->partition_count};
+        if (action == MIRROR_UNFENCE)
+            POOL_ADD(c->pool, topic.partitions)->leader_epoch = t->partitions->leader_epoch;
+        *POOL_ADD(c->pool, request.topics) = topic;
     }
     if (request.topics.count == 0 || control_alter(c, request)) return EXIT_OK;
     return command_fail(c, "%s: %s", c->here.name, c->here.cause);

@@ -9,7 +9,8 @@
  * the pool of `m`. NULL: the admin has the failure. */
 const char **fences_read(struct metadata *m, struct admin *a);
 
-/* These act on c->names, and return an exit status. `cluster_id` is the other cluster's. */
+/* These act on c->names, and return an exit status. `cluster_id` is the other cluster's.
+ * fence_lift() fails if a fence is newer than `m`. */
 int fence_set(struct mirror_command *c, const struct metadata *m, const char *cluster_id);
 int fence_lift(struct mirror_command *c, const struct metadata *m, const char *cluster_id);
 

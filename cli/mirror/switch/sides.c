@@ -42,7 +42,8 @@ int side_open(struct mirror_command *c, struct sides *s, struct side *side, cons
                                  .has_timeout = o->has_timeout,
                                  .end_ms = clock_ms() + (uint64_t)o->timeout_ms,
                                  .pool = o->pool,
-                                 .steps = o->steps};
+                                 .steps = o->steps,
+                                 .fenced = &s->fenced};
     if (load(s, side) != EXIT_OK) return EXIT_FAILED;
 
     c->bootstrap = side->bootstrap;
@@ -134,5 +135,6 @@ void sides_close(struct sides *s)
         mirrors_close(&both[i]->mirrors);
         free(both[i]->bootstrap);
     }
+    pairs_close(&s->fenced);
     *s = (struct sides){0};
 }

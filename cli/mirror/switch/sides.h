@@ -23,6 +23,7 @@ struct side {
 struct sides {
     struct mirror_command *command; /* Its options. It has no connections. */
     struct side from, to;
+    struct pairs fenced;       /* The topics that it has fenced, and TO's since_ms before that. */
     const struct side *loaded; /* Whose credentials. */
     bool is_open;
 };

@@ -323,14 +323,15 @@ static int run_on_mirror(struct sides *s, const struct survey *v)
 /* ---- Fences. ---- */
 
 /* The promotion of an interrupted switch may be on its way, or newer than the survey. Only the
- * controller of FROM can exclude both. A stop has already done so, and an earlier release would
- * resume such a topic. */
+ * controller of FROM can exclude both. An earlier release would resume a stopped topic. */
 static int cancel_promotion(struct sides *s, const struct survey *v)
 {
     struct pool *pool = s->command->pool;
     struct alter_mirror_request request = {.action = MIRROR_RESUME};
     EACH (t, v->topics) {
-        if (t->next.step != STEP_LIFT || t->state.from != SIDE_FOLLOWS) continue;
+        bool cancels = t->state.from == SIDE_FOLLOWS ||
+                       (t->state.from == SIDE_STOPPED && !s->from.release.has_earlier_node);
+        if (t->next.step != STEP_LIFT || !cancels) continue;
         const struct copied_topic *copy = mirrors_topic(&s->from.mirrors, t->name);
         if (copy == NULL) continue;
 
@@ -352,6 +353,22 @@ static int cancel_promotion(struct sides *s, const struct survey *v)
     return status;
 }
 
+/* The promotion names these values, which are from before the fence (cancellation.h). */
+static int note_fenced(struct sides *s, const struct strings *names)
+{
+    for (size_t i = 0; i < names->count; i++) {
+        const char *name = names->items[i], *old = pairs_get(&s->fenced, name);
+        const struct copied_topic *copy = mirrors_topic(&s->to.mirrors, name);
+        CHECK(copy != NULL);
+
+        const char *since = pool_format(s->command->pool, "%lld", (long long)copy->since_ms);
+        if (old != NULL && strcmp(old, since) != 0)
+            return command_fail(s->command, "%s: " MIRROR_CANCELLED_TEXT, name);
+        pairs_set(&s->fenced, name, since);
+    }
+    return EXIT_OK;
+}
+
 static int run_on_fence(struct sides *s, const struct survey *v)
 {
     struct mirror_command c;
@@ -362,6 +379,7 @@ static int run_on_fence(struct sides *s, const struct survey *v)
         bool is_included = v->step != STEP_PROMOTE || t->state.from == SIDE_FENCED;
         if (t->next.step == v->step && is_included) strings_add(&c.names, t->name);
     }
+    if (status == EXIT_OK && v->step == STEP_FENCE) status = note_fenced(s, &c.names);
     if (status == EXIT_OK && v->step == STEP_FENCE) status = fence_set(&c, &side->metadata, to_id);
     if (status == EXIT_OK && v->step == STEP_PROMOTE) status = fence_await(&c, to_id);
     if (status == EXIT_OK && v->step == STEP_LIFT)

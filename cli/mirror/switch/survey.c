@@ -127,6 +127,7 @@ static void add_topic(struct survey *v, const struct sides *s, const struct topi
         !is_copy_of(&s->to, name, v->from_id) && !is_copy_of(&s->from, name, to_id);
     state.needs_rewind = copy != NULL && stop_needs_rewind(copy->stop);
     state.can_fence &= theirs != NULL;
+    state.is_old_fence = state.from == SIDE_FENCED && pairs_get(&s->fenced, name) == NULL;
     /* A copy has higher leader epochs than its source (DESIGN 17.2), whatever the clocks say. */
     state.is_from_later =
         theirs != NULL && theirs->partitions->leader_epoch > t->partitions->leader_epoch;

@@ -53,7 +53,8 @@ static struct switch_choice next_while_mirrored(const struct switch_state *s)
     if (s->is_unselected) return refuse(UNSELECTED_TEXT);
     if (!s->is_prepared) return take(STEP_PREPARE);
 
-    bool fences = s->from == SIDE_WRITABLE && s->can_fence && !CANARY(switch_skips_fence);
+    bool needs_fence = s->from == SIDE_WRITABLE || s->is_old_fence;
+    bool fences = needs_fence && s->can_fence && !CANARY(switch_skips_fence);
     return take(fences ? STEP_FENCE : STEP_PROMOTE);
 }
 
@@ -101,7 +102,10 @@ struct switch_state switch_after(struct switch_state s, enum switch_step step)
     CHECK(step < STEP_WAIT);
 
     if (step == STEP_PREPARE) s.is_prepared = true;
-    if (step == STEP_FENCE) s.from = SIDE_FENCED;
+    if (step == STEP_FENCE) {
+        s.from = SIDE_FENCED;
+        s.is_old_fence = false;
+    }
     if (step == STEP_REVERSE || step == STEP_REWIND) s.from = SIDE_FOLLOWS;
     if (step == STEP_FAILOVER || step == STEP_CYCLE || step == STEP_PROMOTE || step == STEP_LIFT) {
         s.to = SIDE_WRITABLE;

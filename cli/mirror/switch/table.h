@@ -48,6 +48,7 @@ struct switch_state {
     bool needs_rewind;   /* That is the remedy for the stop in FROM. */
     bool to_mirror_runs; /* TO's mirror of FROM has not ended. */
     bool can_fence;      /* FROM has the feature level. */
+    bool is_old_fence;   /* An earlier command has set that of FROM; its end may be on its way. */
     bool is_prepared;
     bool force;
 };

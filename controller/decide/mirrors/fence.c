@@ -52,8 +52,7 @@ struct refusal mirror_fence(const struct mirror_change *c, uint32_t index)
                       topic->name);
 
     const char *old = fenced_by(c->image, topic);
-    if (old != NULL && slice_equal(slice_of_text(old), successor)) return GRANTED;
-    if (old != NULL)
+    if (old != NULL && !slice_equal(slice_of_text(old), successor))
         return REFUSE(c->d, KAFKA_POLICY_VIOLATION,
                       "topic %s is being switched to cluster %s; finish or cancel that switch",
                       topic->name, old);
@@ -69,6 +68,15 @@ struct refusal mirror_unfence(const struct mirror_change *c, uint32_t index)
 {
     const struct meta_topic *topic = c->topics[index];
     if (fenced_by(c->image, topic) == NULL) return GRANTED;
+
+    struct alter_mirror_partition_array seen = c->requested[index].partitions;
+    if (seen.count != 1 || seen.items[0].partition != 0 || topic->partition_count == 0)
+        return REFUSE(c->d, KAFKA_INVALID_REQUEST,
+                      "the end of a fence needs the leader epoch of partition 0");
+    if (seen.items[0].leader_epoch != topic->partitions[0].leader_epoch)
+        return REFUSE(c->d, KAFKA_INVALID_REQUEST,
+                      "another switch has renewed the fence, or a leader has changed; repeat the "
+                      "command");
 
     struct refusal refusal = change_key(topic, (struct slice){0}, c->d);
     if (refusal.error == 0) decision_cause(c->d, "topic %s is no longer fenced", topic->name);

@@ -2,7 +2,10 @@
  *
  * A fenced topic takes no writes, because another cluster is about to. Only these decisions and
  * the topic's rewind change TOPIC_FENCED_BY. Each change begins a leader epoch, so the end offsets
- * that a leader of that epoch reports cover all records from before the fence (KIP-207). */
+ * that a leader of that epoch reports cover all records from before the fence (KIP-207).
+ *
+ * A repeated fence begins an epoch, too, and MIRROR_UNFENCE must name the current one of partition
+ * 0. So no request lifts a fence that was renewed after its sender has read it (cancellation.h). */
 #ifndef CONTROLLER_DECIDE_MIRRORS_FENCE_H
 #define CONTROLLER_DECIDE_MIRRORS_FENCE_H
 

@@ -152,8 +152,7 @@ static struct refusal check_not_cancelled(const struct mirror_change *c, uint32_
     char since[sizeof "-9223372036854775808"];
     (void)snprintf(since, sizeof since, "%lld", (long long)c->topics[index]->mirror->since_ms);
     if (e == NULL || slice_equal(e->value, slice_of_text(since))) return GRANTED;
-    return REFUSE(c->d, KAFKA_INVALID_REQUEST,
-                  "the switch was cancelled, or the state of the topic has changed");
+    return REFUSE(c->d, KAFKA_INVALID_REQUEST, MIRROR_CANCELLED_TEXT);
 }
 
 /* ---- One function per action ---- */

@@ -125,17 +125,15 @@ class Operator:
     def run(self, line):
         return subprocess.run([self.jackdaw, *shlex.split(line)], env=self.environment, capture_output=True, text=True, timeout=3 * TIMEOUT_S)
 
-    def interrupt(self, source, target, count):
-        """Runs a switch, and kills it when it sends its AlterMirror number `count`, which still arrives. Returns whether it has got that far."""
-        sent, has_started = itertools.count(1), threading.Event()
+    def switch(self, source, target, before):
+        """Runs a switch, and `before(key, process)` before each of its requests. Returns its exit status and its output."""
+        has_started = threading.Event()
 
-        def maybe_kill(key):
-            if key == ALTER_MIRROR and next(sent) == count:
-                has_started.wait()
-                process.kill()
-                process.wait()
+        def on_request(key):
+            has_started.wait()
+            before(key, process)
 
-        with relay(self.clusters[source], maybe_kill) as first, relay(self.clusters[target], maybe_kill) as second:
+        with relay(self.clusters[source], on_request) as first, relay(self.clusters[target], on_request) as second:
             words = [self.jackdaw, "mirror", "switch", first, second, "--from", bootstrap(self.clusters[target])]
             with subprocess.Popen(words, env=self.environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
                 has_started.set()
@@ -143,8 +141,20 @@ class Operator:
                     output = process.communicate(timeout=3 * TIMEOUT_S)[0]
                 finally:
                     process.kill()
-        assert process.returncode <= 0, output
-        return process.returncode < 0
+        return process.returncode, output
+
+    def interrupt(self, source, target, count):
+        """Runs a switch, and kills it when it sends its AlterMirror number `count`, which still arrives. Returns whether it has got that far."""
+        sent = itertools.count(1)
+
+        def maybe_kill(key, process):
+            if key == ALTER_MIRROR and next(sent) == count:
+                process.kill()
+                process.wait()
+
+        status, output = self.switch(source, target, maybe_kill)
+        assert status <= 0, output
+        return status < 0
 
     def overtake(self, cluster, line, other_line):
         """Runs `other_line` when `line` is about to make its first change in the cluster. Returns the exit statuses of the other and of it."""

@@ -7,7 +7,7 @@
 #include "common/base/canary.h"
 
 #define SIDE_COUNT 5
-#define FLAG_COUNT 9
+#define FLAG_COUNT 10
 
 static struct switch_state usual(enum switch_side from, enum switch_side to)
 {
@@ -50,7 +50,8 @@ static struct switch_state state_at(unsigned number)
                                  .to_mirror_runs = (number & 32) != 0,
                                  .can_fence = (number & 64) != 0,
                                  .is_prepared = (number & 128) != 0,
-                                 .force = (number & 256) != 0};
+                                 .force = (number & 256) != 0,
+                                 .is_old_fence = (number & 512) != 0};
 }
 
 Test(switch_table, each_pair_has_its_step)
@@ -79,6 +80,13 @@ Test(switch_table, a_planned_switch_fences_before_it_promotes)
     s.can_fence = false;
     s.is_from_later = true;
     cr_expect_str_eq(walk(s), "prepare promote reverse wait");
+}
+
+Test(switch_table, a_repeated_switch_renews_the_fence)
+{
+    struct switch_state s = usual(SIDE_FENCED, SIDE_FOLLOWS);
+    s.is_old_fence = true;
+    cr_expect_str_eq(walk(s), "fence promote reverse wait");
 }
 
 Test(switch_table, canary_a_switch_skips_the_fence)

@@ -549,6 +549,12 @@ static int16_t fence(const char *name, const char *successor)
                  .topics = LIST(alter_mirror_topic, {.name = TEXT(name)}));
 }
 
+static int16_t unfence(int32_t epoch)
+{
+    struct alter_mirror_partition seen = {.leader_epoch = epoch};
+    return TOPIC(MIRROR_UNFENCE, "t", .partitions = {&seen, 1});
+}
+
 static bool is_fenced(void)
 {
     return meta_config_find(&f->image, CONFIG_RESOURCE_TOPIC, "t", TOPIC_FENCED_BY) != NULL;
@@ -562,12 +568,25 @@ Test(mirrors, only_a_switch_sets_and_ends_a_fence)
     cr_expect(fence("t", "") == KAFKA_INVALID_REQUEST && !is_fenced());
     int32_t epoch = epoch_of("t", 0);
     cr_assert(fence("t", "b") == 0 && is_fenced() && epoch_of("t", 0) == epoch + 1);
-    cr_expect(fence("t", "b") == 0 && record_count == 0);
     cr_expect(fence("t", "c") == KAFKA_POLICY_VIOLATION && grow("t", 2) == KAFKA_POLICY_VIOLATION);
     cr_expect_eq(fixture_alter_config(f, 2, "t", CONFIG_OP_DELETE, TOPIC_FENCED_BY, NULL, NULL),
                  KAFKA_INVALID_CONFIG);
-    cr_expect(TOPIC(MIRROR_UNFENCE, "t") == 0 && !is_fenced());
+    cr_expect(unfence(epoch + 1) == 0 && !is_fenced());
     cr_expect(fence("t", "source") == 0 && TOPIC(MIRROR_REWIND, "t") == 0 && !is_fenced());
+}
+
+Test(mirrors, a_late_request_does_not_lift_a_renewed_fence)
+{
+    cr_assert_eq(fence("t", "b"), 0);
+    int32_t epoch = epoch_of("t", 0);
+    cr_assert_eq(fence("t", "b"), 0);
+    cr_expect(unfence(epoch) == KAFKA_INVALID_REQUEST && is_fenced());
+    cr_expect(TOPIC(MIRROR_UNFENCE, "t") == KAFKA_INVALID_REQUEST && is_fenced());
+
+    epoch = epoch_of("t", 0);
+    cr_expect(unfence(epoch) == 0 && !is_fenced());
+    cr_expect(unfence(epoch) == 0 && record_count == 0);
+    cr_expect(fence("t", "b") == 0 && unfence(epoch) == KAFKA_INVALID_REQUEST && is_fenced());
 }
 
 static void step_reversal(int64_t offset, int8_t report)

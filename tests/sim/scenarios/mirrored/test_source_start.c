@@ -416,6 +416,8 @@ Test(source_start, a_fenced_topic_refuses_records_and_trims)
     cr_expect_eq(produce(), KAFKA_POLICY_VIOLATION);
     cr_expect_eq(trim(1), KAFKA_POLICY_VIOLATION);
     WAIT(all_have(0, 1));
-    ALTER(UNFENCE, .stop = 0);
+    int32_t epoch = cluster_rig_partition(&rig, 0)->replica.leader_epoch;
+    struct alter_mirror_partition seen = {.leader_epoch = epoch};
+    ALTER(UNFENCE, .partitions = {&seen, 1});
     cr_expect_eq(produce(), KAFKA_NONE);
 }
