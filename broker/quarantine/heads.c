@@ -9,6 +9,7 @@
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/quarantine/quarantine.h"
 #include "common/base/grow.h"
+#include "common/base/min_max.h"
 #include "common/base/zeroed.h"
 #include "common/log_bursts.h"
 
@@ -17,11 +18,6 @@ struct read_job {
     struct post_quarantine *post;
     struct path path;
 };
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* Returns whether the partition has a head. Earlier segments are about to become entries. */
 static bool find_head(const struct shard *s, const struct partition *p, struct quarantine_entry *e)

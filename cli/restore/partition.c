@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "cli/restore/entries.h"
+#include "common/base/min_max.h"
 #include "journal/remote/load.h"
 #include "journal/remote/unlisted.h"
 #include "proto/meta/saved_tier.h"
@@ -28,11 +29,6 @@ struct search {
     struct inventory inventory;
     struct object_entries chosen; /* In offset order. */
 };
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static bool is_lost(int rc)
 {

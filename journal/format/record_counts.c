@@ -3,18 +3,9 @@
 #include <string.h>
 
 #include "common/base/grow.h"
+#include "common/base/min_max.h"
 #include "journal/format/aborted_lookup.h"
 #include "journal/format/batch_times.h"
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 void record_counts_close(struct record_counts *c)
 {

@@ -1,6 +1,7 @@
 #include "proto/meta/best_log.h"
 
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/trim.h"
 
@@ -54,11 +55,6 @@ static int64_t end_of_epoch(const struct candidate_log *log, uint32_t i)
 {
     bool is_last = i + 1 == log->epoch_count || log->epochs[i + 1].start_offset > log->end;
     return is_last ? log->end : log->epochs[i + 1].start_offset;
-}
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* Returns the offset up to which two logs are equal (KIP-279), or -1 if they list no common

@@ -4,18 +4,9 @@
 #include <string.h>
 
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "proto/meta/meta_history.h"
 #include "proto/meta/meta_internal.h"
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static uint32_t inherited_count(const struct meta_partition *p)
 {

@@ -11,6 +11,7 @@
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/partition/storage/source_start.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "common/log_bursts.h"
 #include "common/wall_clock.h"
 #include "proto/meta/meta_history.h"
@@ -20,11 +21,6 @@
 #define URGENT_WAIT_MS 5000
 /* For that before a reset, unless the store is down. The time in a moving queue does not count. */
 #define RESET_WAIT_MS 30000
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* KIP-101: logs with the same leader epoch at an offset are equal up to there. */
 static bool contradicts_bucket(const struct partition *p)

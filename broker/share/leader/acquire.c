@@ -2,12 +2,8 @@
 #include "broker/share/leader/window.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "common/base/zeroed.h"
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
 
 static int64_t room_of(const struct window *w)
 {

@@ -3,6 +3,7 @@
 #include "broker/coordinator/owned_slice.h"
 #include "common/base/canary.h"
 #include "common/base/grow.h"
+#include "common/base/min_max.h"
 #include "proto/kafka/kafka_codec.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/share/share_leader_data.h"
@@ -12,11 +13,6 @@
 static const struct kafka_version KEY = {0, false}, VALUE = {VALUE_VERSION, true};
 
 /* ---- Batches ---- */
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* Of two states of a record, the one with the higher rank is the later. */
 static int32_t rank_of(const struct share_state_batch *b)
@@ -74,7 +70,7 @@ static struct share_state_batch_array merge_sorted(struct share_state_batch_arra
             b = a;
             a = first;
         }
-        at = larger(at, a->first_offset);
+        at = higher(at, a->first_offset);
         bool overlaps = b != NULL && b->first_offset <= at;
         struct share_state_batch next = overlaps && rank_of(b) > rank_of(a) ? *b : *a;
         int64_t other_last = b == NULL  ? INT64_MAX
@@ -162,7 +158,7 @@ struct state_error snapshot_write(struct share_snapshot *s, const struct share_w
     enum write_order order = order_of(w->leader_data, s->leader_data, scratch);
     if (order == WRITE_TRUNCATES) {
         struct share_snapshot next = {0};
-        if (!apply_batches(&next, w->state_batches, larger(-1, w->start_offset)))
+        if (!apply_batches(&next, w->state_batches, higher(-1, w->start_offset)))
             return (struct state_error){KAFKA_INVALID_REQUEST, "the state has too many batches"};
         free(s->state_batches.items);
         s->state_batches = next.state_batches;
@@ -170,7 +166,7 @@ struct state_error snapshot_write(struct share_snapshot *s, const struct share_w
         s->delivery_complete_count = w->delivery_complete_count;
     }
     int64_t before = s->start_offset;
-    if (!apply_batches(s, w->state_batches, larger(before, w->start_offset)))
+    if (!apply_batches(s, w->state_batches, higher(before, w->start_offset)))
         return (struct state_error){KAFKA_INVALID_REQUEST, "the state has too many batches"};
     if (w->start_offset > before ||
         (w->start_offset == before && w->delivery_complete_count > s->delivery_complete_count))
@@ -237,7 +233,7 @@ static int replay_update(struct share_snapshot *s, struct slice value, struct ar
     int rc = decode(&schema_share_update, VALUE, value, VALUE_VERSION, arena, &u);
     if (rc != 0) return rc;
     if (!are_valid(u.state_batches) ||
-        !apply_batches(s, u.state_batches, larger(s->start_offset, u.start_offset)))
+        !apply_batches(s, u.state_batches, higher(s->start_offset, u.start_offset)))
         return -ERR_MALFORMED;
 
     if (u.leader_epoch > s->leader_epoch) s->leader_epoch = u.leader_epoch;

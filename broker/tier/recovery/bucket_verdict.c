@@ -2,16 +2,7 @@
 
 #include "common/base/canary.h"
 #include "common/base/check.h"
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
+#include "common/base/min_max.h"
 
 bool bucket_is_foreign(enum meta_relation relation, bool is_owner, bool is_takeover)
 {

@@ -4,17 +4,13 @@
 
 #include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "proto/records/txn_marker.h"
 #include "tests/sim/mirror/rewinds.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/oracles/exceptions.h"
 
 #define SHORT_RETENTION_MS 60000 /* Markers can disappear during a run. */
-
-static int64_t higher(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* ---- Batches. ---- */
 

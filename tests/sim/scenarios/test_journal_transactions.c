@@ -10,6 +10,7 @@
 #include "broker/partition/steps/stable.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "journal/format/files.h"
 #include "tests/sim/world/sim_world.h"
 
@@ -57,11 +58,6 @@ struct rig {
 static int64_t draw(struct rig *r, int64_t low, int64_t high)
 {
     return (int64_t)prng_range(&r->prng, (uint64_t)low, (uint64_t)high);
-}
-
-static int64_t lower(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
 }
 
 static void expect(struct rig *r, bool holds, const char *what, int64_t offset)

@@ -1,0 +1,17 @@
+/* min_max.h -- the lower and the higher of two offsets, times or counts. */
+#ifndef COMMON_BASE_MIN_MAX_H
+#define COMMON_BASE_MIN_MAX_H
+
+#include <stdint.h>
+
+static inline int64_t lower(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline int64_t higher(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+#endif
