@@ -9,6 +9,7 @@
 #define OPENED_PER_S 100u /* New logs that a slow follower opens. */
 #define LATE_PART 20u     /* A turn is late from this part of replica_hang_ms on, ... */
 #define PAUSE_PART 4u     /* ... and follows a pause from this one. */
+#define LATE_HANGS_MAX 4u /* Late turns excuse this many times replica_hang_ms. */
 
 /* ---- The sessions that fetch from a shard. ---- */
 
@@ -72,12 +73,6 @@ void followers_on_report(struct partition_host *host, const struct fetch_report 
     broker->filling_epoch = session->replica_epoch;
 }
 
-static uint64_t postponed(const struct partition_host *host, uint64_t time_ms, uint64_t by_ms)
-{
-    uint64_t now_ms = env_now_ms(host->env);
-    return time_ms + by_ms < now_ms ? time_ms + by_ms : now_ms;
-}
-
 void followers_on_late_turn(struct partition_host *host, uint64_t late_ms)
 {
     struct host_followers *all = &host->followers;
@@ -85,12 +80,24 @@ void followers_on_late_turn(struct partition_host *host, uint64_t late_ms)
     if (late_ms <= hang_ms / LATE_PART || CANARY(pause_blames_followers)) return;
 
     if (late_ms > hang_ms / PAUSE_PART) all->paused_until_ms = env_now_ms(host->env);
-    all->late_ms += late_ms;
     all->late_at_ms = env_now_ms(host->env);
-    for (struct follower_session *s = all->sessions; s != NULL; s = s->hh.next)
-        s->fetch_ms = postponed(host, s->fetch_ms, late_ms);
-    for (struct follower_broker *b = all->brokers; b != NULL; b = b->hh.next)
-        b->filling_ms = postponed(host, b->filling_ms, late_ms);
+}
+
+/* Limits an excuse. It must not make a silent follower fit for a handover, for which the core
+ * requires a fetch within half of replica_hang_ms. */
+static uint64_t before_half(const struct partition_host *host, uint64_t time_ms)
+{
+    uint64_t half_ms = host->options->replica_hang_ms / 2 + 1;
+    return time_ms > half_ms ? time_ms - half_ms : 0;
+}
+
+/* After a late turn, a follower that has all records has half of the usual time for its next
+ * fetch. The limit removes a hung follower although every turn is late. */
+static uint64_t late_until_ms(const struct partition_host *host, uint64_t heard_ms)
+{
+    uint64_t until_ms = before_half(host, host->followers.late_at_ms);
+    uint64_t max_ms = heard_ms + (uint64_t)host->options->replica_hang_ms * LATE_HANGS_MAX;
+    return until_ms < max_ms ? until_ms : max_ms;
 }
 
 /* After a pause of the shard, each follower has half of the usual time for its next fetch. */
@@ -103,6 +110,8 @@ static uint64_t excused_until_ms(const struct partition_host *host)
 
 static bool is_silent_since(const struct partition_host *host, uint64_t fetch_ms)
 {
+    uint64_t late_ms = late_until_ms(host, fetch_ms);
+    if (fetch_ms < late_ms) fetch_ms = late_ms;
     if (fetch_ms < excused_until_ms(host)) fetch_ms = excused_until_ms(host);
     return env_now_ms(host->env) - fetch_ms > host->options->replica_hang_ms;
 }
@@ -183,22 +192,6 @@ static bool has_all(const struct partition *p, const struct replica_peer *peer)
     return peer->has_fetched && peer->end >= replica_local_end(&p->replica);
 }
 
-/* Call it before anything else changes a peer's fetch_ms. Otherwise a late turn before that fetch
- * would count as one after it. */
-static void excuse_late_turns(struct partition *p)
-{
-    uint64_t late_ms = p->host->followers.late_ms - p->idle_sessions.late_ms;
-    if (late_ms == 0) return;
-
-    const struct replica *r = &p->replica;
-    p->idle_sessions.late_ms += late_ms;
-    for (uint32_t i = 0; i < r->peer_count; i++) {
-        const struct replica_peer *peer = &r->peers[i];
-        if (id_set_has(&r->isr, peer->id) && has_all(p, peer))
-            step_alive(p, peer->id, postponed(p->host, peer->fetch_ms, late_ms), 0);
-    }
-}
-
 /* Returns the follower that owns the session, if it has fetched in this epoch and incarnation. */
 static const struct replica_peer *peer_of(const struct partition *p,
                                           const struct follower_session *session)
@@ -214,7 +207,6 @@ void followers_note_session(struct partition *p, const struct follower_session *
 {
     const struct replica_peer *peer = peer_of(p, session);
     if (peer == NULL) return;
-    excuse_late_turns(p);
     if (session->fetch_ms > peer->fetch_ms || session->alive_ms > peer->alive_ms)
         step_alive(p, peer->id, session->fetch_ms, session->alive_ms);
 }
@@ -238,8 +230,10 @@ static uint64_t busy_until_ms(const struct partition *p, const struct replica_pe
     const struct follower_broker *broker = find_broker(p->host, peer->id);
     if (broker == NULL || CANARY(opening_blames_followers)) return 0;
     if (!peer->has_fetched) return broker->fetch_ms;
+    if (!has_all(p, peer) || peer->broker_epoch != broker->filling_epoch) return 0;
 
-    return has_all(p, peer) && peer->broker_epoch == broker->filling_epoch ? broker->filling_ms : 0;
+    uint64_t max_ms = before_half(p->host, env_now_ms(p->host->env));
+    return broker->filling_ms < max_ms ? broker->filling_ms : max_ms;
 }
 
 static void update_peer(struct partition *p, const struct replica_peer *peer)
@@ -251,6 +245,8 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
     uint64_t fetch_ms = excused_until_ms(p->host);
     uint64_t busy_ms = busy_until_ms(p, peer);
     if (busy_ms > fetch_ms) fetch_ms = busy_ms;
+    uint64_t late_ms = has_all(p, peer) ? late_until_ms(p->host, peer->alive_ms) : 0;
+    if (late_ms > fetch_ms) fetch_ms = late_ms;
     if (opening_until_ms(p, peer) > fetch_ms) fetch_ms = opening_until_ms(p, peer);
     if (fetch_ms > peer->fetch_ms) step_alive(p, peer->id, fetch_ms, 0);
 }
@@ -259,7 +255,6 @@ void followers_before_step(struct partition *p)
 {
     const struct replica *r = &p->replica;
     uint64_t now_ms = env_now_ms(p->host->env);
-    excuse_late_turns(p);
     for (uint32_t i = 0; i < r->peer_count; i++) {
         const struct replica_peer *peer = &r->peers[i];
         /* The shortest time that the core compares with is half of hang_ms. */

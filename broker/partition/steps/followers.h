@@ -9,8 +9,8 @@
  *       thousands of logs. Its fetches for other partitions of this shard show that it is alive.
  *       Without any, it has a second for every hundred new partitions.
  *   (3) The shard itself was paused, and has not responded to the follower's last fetch. Shorter
- *       delays add up, so the time by which turns are late does not count against a follower that
- *       has all records.
+ *       delays add up, so for a few seconds a late turn counts as a pause for a follower that has
+ *       all records.
  *   (4) The follower is filling a new session, which takes many fetches. Each one that makes the
  *       session larger counts for the partitions of which the follower has all records.
  *

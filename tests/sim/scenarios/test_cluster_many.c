@@ -10,6 +10,7 @@
 
 #define BROKERS 3u
 #define PARTITIONS 120
+#define FILLED 7000 /* Four fetches add them to a session. */
 #define SETTLE_MS 4000
 #define LEAVES_MS 1600 /* replica_hang_ms, and a delayed tick. */
 
@@ -382,15 +383,23 @@ static bool is_filling(void *arg)
     return s->session_part_count > 0 && s->session_part_count < s->partition_count;
 }
 
-/* The five fetches that fill the session take longer than replica_hang_ms. */
+static bool is_filled(void *arg)
+{
+    const struct shard *s = cluster_rig_owner(arg, 0);
+    return s->session_part_count == s->partition_count;
+}
+
+/* The fetches that fill the session take longer than replica_hang_ms and a round of ticks. */
 static uint64_t shrinks_while_filling(bool hangs)
 {
     struct cluster_rig r;
-    open_large(&r, 9000);
+    open_large(&r, FILLED);
     sim_reset_connections(cluster_rig_follower(&r), leader_node(&r));
     run_until(&r, is_filling);
-    delay_links(&r, 175);
+    delay_links(&r, 450);
     if (hangs) sim_node_pause(cluster_rig_follower(&r));
+    if (!hangs) run_until(&r, is_filled);
+    delay_links(&r, 0);
     cluster_rig_run_ms(&r, 3000);
 
     uint64_t count = cluster_rig_owner(&r, 0)->host.isr_shrinks;
@@ -401,7 +410,7 @@ static uint64_t shrinks_while_filling(bool hangs)
 Test(cluster_many, a_follower_stays_while_it_fills_a_new_session_unless_it_hangs)
 {
     cr_expect_eq(shrinks_while_filling(false), 0);
-    cr_expect_eq(shrinks_while_filling(true), 9000);
+    cr_expect_eq(shrinks_while_filling(true), FILLED);
     canary_active = CANARY_opening_blames_followers;
     cr_expect_gt(shrinks_while_filling(false), 0);
 }
@@ -440,6 +449,22 @@ Test(cluster_many, late_turns_of_the_leader_remove_no_follower_that_has_all_reco
     cr_expect_eq(shrinks_after_late_turns(), 0);
     canary_active = CANARY_pause_blames_followers;
     cr_expect_gt(shrinks_after_late_turns(), 0);
+}
+
+Test(cluster_many, a_hung_follower_leaves_although_every_turn_of_the_leader_is_late)
+{
+    struct cluster_rig r;
+    open_large(&r, PARTITIONS);
+    sim_node_pause(cluster_rig_follower(&r));
+    for (uint32_t i = 0; i < 30; i++) {
+        cluster_rig_owner(&r, 0)->changed_ms = cluster_rig_now_ms(&r); /* It delays no tick. */
+        cluster_rig_run_ms(&r, 20);
+        sim_node_pause(leader_node(&r));
+        cluster_rig_run_ms(&r, 220);
+        sim_node_resume(leader_node(&r));
+    }
+    cr_expect_eq(cluster_rig_owner(&r, 0)->host.isr_shrinks, PARTITIONS);
+    cluster_rig_close(&r);
 }
 
 Test(cluster_many, a_record_does_not_wait_longer_for_a_hung_follower_while_the_leader_is_late)
