@@ -7,6 +7,8 @@
 #include "broker/log_dirs/cordon.h"
 #include "broker/maintenance/checkpoint.h"
 #include "broker/maintenance/deleted_replicas.h"
+#include "broker/maintenance/disks.h"
+#include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/metadata_copy.h"
 #include "broker/maintenance/surplus_replicas.h"
 #include "broker/partition/partition.h"
@@ -241,6 +243,8 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
         if (state->copy_end > 0) partition_mark_changed(p);
         if (has_new_tier || (has_new_config && s->options->tier.store != NULL))
             partition_on_tier(p);
+        disks_on_assign(s, p);
+        log_ends_on_assign(s, p);
     } else if (p != NULL) {
         delete_replica(s, p);
     }
@@ -549,7 +553,8 @@ static bool apply_batch(struct shard *s, struct meta_batch batch,
         return halt_diverged(s, h, why);
     for (uint32_t i = 0; i < batch.count; i++) {
         enum meta_kind kind = batch.records[i].kind;
-        if (kind != META_TIER && kind != META_TRIM) s->roles_index = s->image.index;
+        if (kind != META_TIER && kind != META_TRIM && kind != META_PARTITION)
+            s->roles_index = s->image.index;
     }
     if (become_current(s) || !s->is_current) return true;
     note_if_late(s, &batch);

@@ -294,7 +294,6 @@ static bool needs_report(const struct shard *s, const struct partition *p,
                                      .is_open = p->state == PARTITION_READY,
                                      .holes = holes_statement(p).holes};
     out->is_corrupt = out->is_open ? corruption_must_report(p) : loss_is_only_corrupt(p);
-    if (out->is_open) out->start = journal_start(p->journal);
     if (out->is_open && out->holes.count > 0) out->bucket_end = retention_replaceable_end(p);
     if (out->successor != META_NOBODY || holes_need_report(p, state, out->bucket_end)) return true;
     /* A replica that was reported as slow is offline already, but may still be eligible. */
@@ -322,12 +321,19 @@ static void send_reports(struct shard *s)
             CHECK(post != NULL);
             post->post.link.kind = POST_REPLICA_DISKS;
         }
+        if (report.is_open) report.start = journal_start(p->journal);
         post->replicas[post->count++] = report;
         if (post->count < POST_DISKS_MAX) continue;
         shard_post(s, BROKER_LINK_ACTOR, &post->post);
         post = NULL;
     }
     if (post != NULL) shard_post(s, BROKER_LINK_ACTOR, &post->post);
+}
+
+void disks_on_assign(struct shard *s, const struct partition *p)
+{
+    struct rpc_replica_disk report;
+    if (needs_report(s, p, &report)) s->disks_due_ms = 0;
 }
 
 uint64_t disks_turn(struct shard *s, bool image_changed)

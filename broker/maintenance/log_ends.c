@@ -76,6 +76,11 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
     memcpy(report->histories, recorded->list, sizeof report->histories);
 }
 
+void log_ends_on_assign(struct shard *s, const struct partition *p)
+{
+    if (needs_report(p) || may_need_report(p)) s->log_ends_due_ms = 0;
+}
+
 uint64_t log_ends_turn(struct shard *s, bool image_changed)
 {
     uint64_t now_ms = env_now_ms(s->env);

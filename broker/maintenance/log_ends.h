@@ -8,9 +8,12 @@
 
 #include "broker/state/state.h"
 
+/* The metadata of this partition have changed, and it has seen them. */
+void log_ends_on_assign(struct shard *s, const struct partition *p);
+
 /* Reports each replica as soon as its log is open, and all of them again every second: a shard does
  * not know whether the active controller has received a report. Returns the time of the next
- * report. */
+ * report. image_changed: by more than the records of partitions. */
 uint64_t log_ends_turn(struct shard *s, bool image_changed);
 
 #endif
