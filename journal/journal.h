@@ -208,6 +208,8 @@ void journal_flush(struct journal *j);
 
 /* Requests a sync of everything written. JOURNAL_EVENT_WRITTEN follows. */
 void journal_sync(struct journal *j);
+/* Does so if the journal has an unchecked close (unsynced_closes.h). Returns whether it has. */
+bool journal_check_closes(struct journal *j);
 
 /* ---- Reading. ---- */
 

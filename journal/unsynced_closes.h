@@ -8,6 +8,9 @@
  *   (2) A successful sync_all() *checks* all closes before its start.
  *   (3) A journal's durable offset does not advance while it has an unchecked close.
  *
+ * A journal syncs its own file before that, too: before Linux 5.17, sync_all() does not report a
+ * failed commit of the file system's journal.
+ *
  * So a close costs no sync, and the journals that sync later share one sync_all(). All shards use
  * this object. Only the directory's background lane changes `checked`.
  */

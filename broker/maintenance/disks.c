@@ -20,6 +20,7 @@
 #include "proto/config/topic_configs.h"
 #include "proto/meta/meta_holes.h"
 
+#define CHECK_CLOSES_MS 60000
 #define REPEAT_MS 1000
 #define REFUSES_MS 5000 /* Clients retry sooner than that. */
 #define IDLE_MS 1000
@@ -330,6 +331,23 @@ static void send_reports(struct shard *s)
     if (post != NULL) shard_post(s, BROKER_LINK_ACTOR, &post->post);
 }
 
+/* Only this process is sure to learn of a write error of a closed file, and a quiet log never
+ * syncs. The sync of one such log checks all closes in its directory. */
+static void maybe_check_closes(struct shard *s)
+{
+    if (env_now_ms(s->env) < s->closes_due_ms) return;
+
+    s->closes_due_ms = env_now_ms(s->env) + CHECK_CLOSES_MS;
+    for (uint32_t i = 0; i < s->options->log_dir_count; i++) {
+        const struct unsynced_closes *closes = &s->host.log_dirs->dirs[i].unsynced_closes;
+        if (count_get(&closes->closed) == count_get(&closes->checked)) continue;
+        for (struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
+            if (p->dir == i && p->state == PARTITION_READY && journal_check_closes(p->journal))
+                break;
+        }
+    }
+}
+
 void disks_on_assign(struct shard *s, const struct partition *p)
 {
     struct rpc_replica_disk report;
@@ -345,6 +363,7 @@ uint64_t disks_turn(struct shard *s, bool image_changed)
         s->disks_due_ms = 0;
     }
     if (!s->is_current || s->host.is_stopping) return ENV_NEVER;
+    maybe_check_closes(s);
     if (s->host.health_changed || image_changed) s->disks_due_ms = 0;
     s->host.health_changed = false;
     if (s->disks_due_ms < s->disks_scan_ms) s->disks_due_ms = s->disks_scan_ms;

@@ -369,6 +369,7 @@ struct shard {
     struct ring_file ring_file; /* Of host.ring. */
     bool is_halted;
     bool world_is_gone; /* Closing after a crash: no post or job returns. */
+    uint64_t closes_due_ms; /* When disks.c next checks the closes of unsynced files. */
 };
 
 /* Returns the shard (actor) that owns a partition. */

@@ -776,8 +776,9 @@ static unsigned open_finish(struct journal *j, struct work *w)
         bool is_durable = s->c.end_offset <= o->durable;
         s->log_dirty = !is_durable;
         s->index_dirty = !is_durable;
-        /* If this run closes unsynced files, the last one probably did, too. */
-        if (!is_durable) j->unsynced_close = 1;
+        /* Any earlier close may have been one of this log. */
+        if (!is_durable && j->unsynced_closes != NULL)
+            j->unsynced_close = count_get(&j->unsynced_closes->closed);
     }
     struct segment *active = journal_active(j);
     if (o->active != NULL) segment_take_file(j, active, o->active);

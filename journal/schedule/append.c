@@ -334,6 +334,14 @@ void journal_sync(struct journal *j)
     advance(j);
 }
 
+bool journal_check_closes(struct journal *j)
+{
+    if (j->state != JOURNAL_OPEN || journal_unchecked_close(j) == 0) return false;
+
+    journal_sync(j);
+    return true;
+}
+
 void journal_sync_sealed(struct journal *j)
 {
     j->sealed_sync_wanted = true;

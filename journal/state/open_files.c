@@ -44,9 +44,7 @@ uint64_t journal_unchecked_close(const struct journal *j)
 {
     const struct unsynced_closes *closes = j->unsynced_closes;
     if (closes == NULL || j->unsynced_close <= count_get(&closes->checked)) return 0;
-
-    /* Recovery sets the number 1, which this run may not have given to any close. */
-    return j->unsynced_close <= count_get(&closes->closed) ? j->unsynced_close : 0;
+    return j->unsynced_close;
 }
 
 static bool has_capacity(struct descriptors *d, uint32_t opens)

@@ -148,6 +148,7 @@ void journal_trim_files(struct journal *j)
         /* A file that is still being sent must stay findable: env_revoke() revokes it when the log
          * is truncated. */
         if (closed->file->refs > 1) continue;
+        if (closed->log_dirty) continue; /* A write error could get lost (unsynced_closes.h). */
         open_count++;
         if (oldest == NULL || closed->used < oldest->used) oldest = closed;
     }

@@ -380,7 +380,7 @@ uint64_t journal_segment_written(const struct journal *j, const struct segment *
 /* Hands over a segment file that a job has opened, with its reference. */
 void journal_take_file(struct journal *j, int64_t base, struct file *file);
 /* Closes the least recently used file of a closed segment if more than CLOSED_FILES_MAX are
- * open. */
+ * open and synced. */
 void journal_trim_files(struct journal *j);
 /* Whether there are appended batches, or a new segment, that no write job has taken yet. */
 bool journal_has_unwritten(const struct journal *j);

@@ -86,6 +86,7 @@ static void open_with_few_files(struct cluster_rig *r, uint32_t shard_count)
     o.broker.own_syncs_max = OWN_SYNCS;
     o.broker.open_files_max = 30;
     o.broker.open_files_limit = 40;
+    o.broker.retention_first_ms = o.broker.retention_check_ms; /* The records are expired. */
     cluster_rig_open(r, &o);
     cluster_rig_create_topic(r, PARTITIONS);
 }
@@ -124,6 +125,23 @@ Test(cluster_bulk, a_sync_makes_the_records_of_closed_files_durable)
 
     fail_power_and_start(&r);
     cr_expect_eq(count_ready(&r, 1), PARTITIONS);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_bulk, the_closes_of_quiet_logs_are_checked_within_a_minute_and_with_few_syncs)
+{
+    struct cluster_rig r;
+    uint64_t seen = 0;
+    open_with_few_files(&r, 2);
+    write_all(&r);
+    const struct unsynced_closes *closes =
+        &cluster_rig_owner(&r, 0)->host.log_dirs->dirs[0].unsynced_closes;
+    cr_assert_gt(count_get(&closes->closed), count_get(&closes->checked));
+
+    (void)take_syncs(&r, &seen);
+    cluster_rig_run_ms(&r, 65000);
+    cr_expect_eq(count_get(&closes->checked), count_get(&closes->closed));
+    cr_expect_lt(take_syncs(&r, &seen), PARTITIONS / 10);
     cluster_rig_close(&r);
 }
 

@@ -54,6 +54,24 @@ static void read_all(int64_t end)
     }
 }
 
+Test(journal_descriptors, a_reader_of_old_segments_closes_none_that_is_unsynced)
+{
+    rig_open(r);
+    rig_fill(r, 100, 1, 10);
+    rig_kill(r);
+    r->options.is_complete = true;
+    r->options.recovery_point = 0;
+    rig_open(r);
+    for (int64_t at = 0; at < 300; at += 3) {
+        struct journal_range range;
+        uint8_t *bytes = NULL;
+        cr_assert_eq(rig_read(r, at, 300, 4096, true, &range, &bytes), JOURNAL_READ_OK);
+        free(bytes);
+    }
+    cr_assert_eq(journal_durable(r->j), 0);
+    cr_expect_geq(files.count, 9);
+}
+
 Test(journal_descriptors, many_segments_are_read_with_one_file_open)
 {
     fill_and_sync();
@@ -340,4 +358,23 @@ Test(journal_unsynced_closes, a_stop_checks_the_close_first)
     cr_expect_eq(journal_durable(many[0].j), 0);
     cr_expect_eq(journal_state_of(many[1].j), JOURNAL_STOPPED);
     cr_expect_eq(journal_durable(many[1].j), 3);
+}
+
+Test(journal_unsynced_closes, a_journal_that_is_opened_again_still_checks_its_close)
+{
+    journal_sync(many[0].j);
+    take_turns();
+    write_each();
+    rig_kill(&many[0]);
+    many[0].options.is_complete = true;
+    many[0].options.recovery_point = 3;
+    rig_open(&many[0]);
+    take_turns();
+    files.max = 3;
+
+    many[0].disk.sync_all_rc = -ERR_IO;
+    journal_sync(many[0].j);
+    take_turns();
+    cr_expect_eq(journal_state_of(many[0].j), JOURNAL_FAILED);
+    cr_expect_eq(journal_durable(many[0].j), 3);
 }
