@@ -34,8 +34,7 @@ struct host_followers {
     struct follower_session *sessions;
     struct follower_broker *brokers;
     uint64_t paused_until_ms; /* When the shard last resumed after a long turn or a pause. */
-    uint64_t late_ms;         /* By how much its turns have been late, in total. */
-    uint64_t late_at_ms;      /* When the last such turn began. */
+    uint64_t late_at_ms;      /* When its last late turn began. */
 };
 
 struct idle_session {
@@ -47,7 +46,6 @@ struct partition_idle_sessions {
     struct idle_session *items; /* The oldest first. */
     uint32_t count;
     uint32_t capacity;
-    uint64_t late_ms; /* The part of host_followers.late_ms that the core knows of. */
 };
 
 /* The notices of this turn. api/fetch_notices.c delivers them. */
