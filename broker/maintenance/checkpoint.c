@@ -535,8 +535,9 @@ static void write_now(struct shard *s, uint32_t dir)
     for (const struct checkpoint_entry *e = c->entries; e != NULL; e = e->hh.next) {
         bool may_be_needed = !may_drop && e->is_own && !e->is_taken;
         struct partition_checkpoint stored = e->stored;
-        if (!is_restorable(s, e)) stored.closed = (struct closed_log){0};
-        if (may_be_needed || is_restorable(s, e)) add_native_line(&lines, e->key, &stored);
+        bool may_return = is_restorable(s, e);
+        if (!may_return) stored.closed = (struct closed_log){0};
+        if (may_be_needed || may_return) add_native_line(&lines, e->key, &stored);
     }
     struct closing_line closing = closing_line(s->host.log_dirs->incarnation);
     if (c->has_last) write_bytes(&lines.out[NATIVE], closing.text, strlen(closing.text));
