@@ -36,6 +36,7 @@ class Job:
     seconds: float
     requests_max: float
     lag_max_bytes: int  # In each partition. The producer then waits for the consumer, so that retention deletes no unread record.
+    earlier: int = 0  # The records that each partition has already.
 
 
 @dataclasses.dataclass
@@ -64,7 +65,7 @@ class Producer(Link):
 class Client:
     def __init__(self, job: Job) -> None:
         self.job, self.poll = job, select.epoll()
-        self.offsets = dict.fromkeys(job.batches[0], 0)
+        self.offsets = dict.fromkeys(job.batches[0], job.earlier)
         self.known = {p: {checksum(batches[p]): batches[p][MAGIC_AT:] for batches in job.batches} for p in self.offsets}
         self.lag_max = max(1, job.lag_max_bytes // max(len(batch) for batches in job.batches for batch in batches.values()))
         self.consumer = Link(self.poll, job.port, job.context, len(self.offsets) * PARTITION_FETCH_BYTES + SPARE_BYTES)
@@ -132,7 +133,7 @@ class Client:
             start, at = at + FETCHED.size, at + FETCHED.size + max(size, 0)
             self.check_batches(partition, start, at)
             at_end += self.offsets[partition] >= watermark
-        self.consumed = min(self.offsets.values()) // self.job.count
+        self.consumed = (min(self.offsets.values()) - self.job.earlier) // self.job.count
         is_complete = not self.is_producing and self.consumed == self.acknowledged == self.sent
         self.is_done = is_complete or (self.is_draining and at_end == len(self.offsets))
         if not self.is_done:
@@ -167,8 +168,8 @@ class Client:
 
         each = self.acknowledged * self.job.count
         for partition, offset in self.offsets.items():
-            if offset != each:
-                raise RuntimeError(f"partition {partition}: {each} records were acknowledged, but {offset} consumed")
+            if offset - self.job.earlier != each:
+                raise RuntimeError(f"partition {partition}: {each} records were acknowledged, but {offset - self.job.earlier} consumed")
         if self.consumed_sum != self.acknowledged_sum:
             raise RuntimeError("batches were consumed at other offsets than their acknowledgements named")
         return Result(each * len(self.offsets), self.size_bytes, began, time.monotonic())
