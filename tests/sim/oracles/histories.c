@@ -10,6 +10,13 @@ static uint64_t recorded_id(const struct partition *p)
     return h != NULL ? history_last(h)->id : 0;
 }
 
+/* Its log ends before the offset, and an earlier leader may have downloaded more. */
+static bool will_download(const struct partition *leader, int64_t offset)
+{
+    return partition_needs_download(leader) && offset >= journal_assigned(leader->journal) &&
+           offset < leader->tier.committed->end;
+}
+
 static void check_replica(const struct cluster *c, const struct partition *p)
 {
     /* A mirror has the epochs of its source, and a bucket may replace the leader's log. */
@@ -25,6 +32,7 @@ static void check_replica(const struct cluster *c, const struct partition *p)
             cluster_replica(&c->brokers[i], p->key.topic_id, p->key.partition);
         if (leader == NULL || recorded_id(leader) != h->id || !partition_leads(leader)) continue;
         if (last < journal_start(leader->journal)) continue;
+        if (will_download(leader, last)) continue;
 
         /* A replica that has copied a compacted log may begin an epoch at a later offset. */
         int32_t theirs = epochs_of(journal_epochs(leader->journal), last);

@@ -2,7 +2,8 @@
  * (proto/meta/history.h).
  *
  * All leaders of a history have every record that it has inherited. So if the last record of a log
- * is from before the fork, the log is of that history only if the leader has that record. */
+ * is from before the fork, the log is of that history only if the leader has that record, or has
+ * yet to download it from the bucket. */
 #ifndef TESTS_SIM_ORACLES_HISTORIES_H
 #define TESTS_SIM_ORACLES_HISTORIES_H
 

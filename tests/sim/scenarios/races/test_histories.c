@@ -2,9 +2,13 @@
  * compared. */
 #include <string.h>
 
+#include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/mover.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "journal/format/files.h"
+#include "proto/meta/meta_history.h"
+#include "proto/meta/saved_tier.h"
+#include "proto/msg/admin/restore_backup.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/oracles/histories.h"
 #include "tests/sim/scenarios/races/race_rig.h"
@@ -157,6 +161,67 @@ Test(history_oracle, detects_a_history_that_is_recorded_before_the_truncation)
     cr_expect(violation != NULL && strstr(violation, "[history]") != NULL);
     cluster_close(&rig.cluster);
     client_close(&rig.client);
+}
+
+/* Restores the compacted topic under another name, which the rig then uses. */
+static void restore_copy(void)
+{
+    const char *name = "old";
+    struct meta_tier state = *race_state()->tier;
+    memcpy(state.origin, upload_rig_dir(&rig, 0).text, sizeof state.origin);
+    struct saved_tier saved = saved_tier_of(&state);
+    struct histories all = meta_histories(race_state());
+    char text[HISTORY_TEXT_MAX];
+    struct saved_partition partition = {.tier = &saved,
+                                        .histories = slice_of(text, history_format(&all, text))};
+    struct create_topics_request_config configs[] = {
+        {slice_of_text("remote.storage.enable"), slice_of_text("true")},
+        {slice_of_text("cleanup.policy"), slice_of_text("compact")}};
+    struct saved_topic topic = {.name = slice_of_text(name),
+                                .topic_id = rig.topic_id,
+                                .replication_factor = 2,
+                                .configs = {configs, 2},
+                                .partitions = {&partition, 1}};
+    cluster_rig_send(&rig, KAFKA_API_RESTORE_BACKUP,
+                     &(struct restore_backup_request){.timeout_ms = 3000, .topics = {&topic, 1}});
+    cr_assert_eq(cluster_rig_await(&rig), KAFKA_NONE);
+    rig.topic_id = upload_rig_topic(&rig, name)->id;
+    cluster_rig_run_ms(&rig, 1000);
+}
+
+/* Downloaded batches are appended after the fork, but keep their earlier epochs. */
+Test(history_oracle, a_new_leader_may_have_downloaded_less_than_the_former_one)
+{
+    struct cluster_options o = upload_rig_options(2);
+    o.shard_count = 1; /* race_replica() finds the shard by the first topic's name. */
+    upload_rig_open(&rig, &o, 1);
+    upload_rig_set(&rig, "cleanup.policy=compact remote.storage.enable=true "
+                         "remote.upload.interval.ms=200");
+    for (int key = 0; key < 15; key++) upload_rig_put(&rig, 0, key, false);
+    AWAIT(race_state()->tier != NULL && race_state()->tier->end == 15);
+    rig.cluster.s3.outage = OUTAGE_THROTTLES;
+    restore_copy();
+
+    int32_t former = race_state()->leader, next = 3 - former;
+    rig.cluster.s3.outage_node = race_node(next);
+    AWAIT(journal_assigned(race_replica(former)->journal) > 0);
+    sim_block_both(race_node(former), race_node(next), true);
+    AWAIT(journal_written(race_replica(former)->journal) > 0);
+    race_kill(former);
+    AWAIT(partition_leads(race_replica(next)));
+    race_start(former);
+    cr_assert(partition_needs_download(race_replica(next)));
+    cr_assert_not_null(recorded_history_of(race_replica(former)));
+    cr_assert_gt(journal_assigned(race_replica(former)->journal),
+                 journal_assigned(race_replica(next)->journal));
+    histories_check(&rig.cluster.brokers[former - 1], 0);
+    cr_assert_null(sim_violated(rig.cluster.sim), "%s", sim_violated(rig.cluster.sim));
+
+    sim_block_both(race_node(former), race_node(next), false);
+    rig.cluster.s3.outage = OUTAGE_NONE;
+    AWAIT(!race_state()->tier->needs_download);
+    for (int32_t id = 1; id <= 2; id++) race_expect_in_sync(id, 0, 15);
+    race_close();
 }
 
 /* ---- Recoveries of the quorum. ---- */
