@@ -68,7 +68,7 @@ static void note_record(struct second_pass *s, const struct record *r, bool is_a
 
 /* ---- Batches ---- */
 
-/* Returns false if it cannot be decompressed. Compaction keeps such a batch as it is. */
+/* Returns false if it cannot be decompressed, and then leaves *out unchanged. */
 static bool open_batch(struct second_pass *s, const struct record_batch_header *h,
                        struct slice batch, struct writer *plain, struct record_cursor *out)
 {
@@ -83,11 +83,12 @@ static bool open_batch(struct second_pass *s, const struct record_batch_header *
     return true;
 }
 
-/* `theirs` has the records that the source still has of our batch; NULL: it has all. */
-static void note_batch(struct second_pass *s, const struct read_batch *ours,
+/* `theirs` has the records that the source still has of our batch; NULL: it has all.
+ * Returns false if it needs our records, and cannot decompress them. */
+static bool note_batch(struct second_pass *s, const struct read_batch *ours,
                        struct record_cursor *theirs)
 {
-    if (theirs == NULL && s->keys == NULL) return;
+    if (theirs == NULL && s->keys == NULL) return true;
 
     struct writer plain;
     struct record_cursor cursor;
@@ -100,9 +101,11 @@ static void note_batch(struct second_pass *s, const struct read_batch *ours,
         note_record(s, &record, theirs != NULL && other.offset != record.offset);
     }
     writer_close(&plain);
+    return is_open;
 }
 
-static void compare_batch(struct second_pass *s, const struct read_batch *ours)
+/* Returns false if the source may lack records of the batch whose keys cannot be read. */
+static bool compare_batch(struct second_pass *s, const struct read_batch *ours)
 {
     struct record_batch_header h;
     struct slice rest = s->theirs, batch;
@@ -110,15 +113,17 @@ static void compare_batch(struct second_pass *s, const struct read_batch *ours)
     while ((has_batch = kafka_batch_next(&rest, &batch, &h)) &&
            h.base_offset < ours->header.base_offset)
         s->theirs = rest;
-    if (!has_batch || h.base_offset != ours->header.base_offset) {
-        note_batch(s, ours, &(struct record_cursor){0});
-        return;
+    has_batch = has_batch && h.base_offset == ours->header.base_offset;
+    if (has_batch && (h.crc == ours->header.crc || h.record_count > h.last_offset_delta)) {
+        (void)note_batch(s, ours, NULL);
+        return true;
     }
     struct writer plain = {0};
-    struct record_cursor cursor;
-    bool has_all = h.crc == ours->header.crc || h.record_count > h.last_offset_delta;
-    note_batch(s, ours, !has_all && open_batch(s, &h, batch, &plain, &cursor) ? &cursor : NULL);
+    struct record_cursor cursor = {0}; /* An unreadable batch proves no record. */
+    if (has_batch) (void)open_batch(s, &h, batch, &plain, &cursor);
+    bool is_read = note_batch(s, ours, &cursor);
     writer_close(&plain);
+    return is_read || batch_last_offset(&ours->header) < s->source_start;
 }
 
 static bool has_values(const struct read_batch *b)
@@ -171,7 +176,7 @@ static enum pass_result compare_next(struct second_pass *s, int64_t *offset)
     if (has_values(&ours)) {
         *offset = batch_last_offset(&ours.header);
         if (*offset >= s->covered_end) return PASS_NEEDS_SOURCE;
-        compare_batch(s, &ours);
+        if (!compare_batch(s, &ours)) return PASS_MISSED;
     }
     s->offset = batch_last_offset(&ours.header) + 1;
     return PASS_GOES_ON;
@@ -187,7 +192,7 @@ static enum pass_result search_next(struct second_pass *s)
     }
     if (result != BATCH_READ_OK) return PASS_WAITS;
 
-    if (has_values(&ours)) note_batch(s, &ours, NULL);
+    if (has_values(&ours)) (void)note_batch(s, &ours, NULL);
     s->offset = batch_last_offset(&ours.header) + 1;
     return PASS_GOES_ON;
 }
