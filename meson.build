@@ -28,7 +28,7 @@ if not get_option('tests')
 endif
 subdir('tests')
 
-sim = executable('sim', sim_sources, include_directories: root, dependencies: sim_command,
+sim = executable('sim', sim_sources, include_directories: root, dependencies: [sim_command, literal_streams],
   link_with: [schedule_text, sim_world, raft_sim, raft, broker, replica, journal, controller, controller_replay, meta, proto,
     security, common])
 

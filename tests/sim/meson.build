@@ -21,6 +21,11 @@ test('sim_world', executable('test_sim_world', 'scenarios/test_sim_world.c', inc
 test('true_time', executable('test_true_time', 'oracles/test_true_time.c', 'oracles/true_time.c', 'oracles/exceptions.c',
   include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [sim_world, common]))
 
+# A seed's run must not depend on the version of a compression library.
+literal_streams = declare_dependency(sources: files('cluster/literal_streams.c'), link_args: '-Wl,--wrap=kafka_compress')
+test('literal_streams', executable('test_literal_streams', 'cluster/test_literal_streams.c', include_directories: root,
+  c_args: unit_args, dependencies: [criterion, literal_streams], link_with: [proto, common]))
+
 subdir('command')
 
 # The text of a schedule.
