@@ -35,9 +35,6 @@
 #define TIMEOUT_FACTOR 4 /* Fetch waits without a response until the connection times out. */
 /* Filling a new session delays both brokers, so a large one is given up later. */
 #define TIMEOUT_PARTITIONS_PER_MS 32
-#define BUSY_MS 10000u        /* A shard counts as busy for this long after a late turn. */
-#define BUSY_PARTITIONS 1000u /* A smaller session leaves and joins its ISRs at little cost. */
-#define BUSY_WAIT_PART 10u    /* Of replica_hang_ms. */
 
 enum fetcher_state { FETCHER_IDLE, FETCHER_HELLO, FETCHER_READY };
 
@@ -541,18 +538,6 @@ static void settle_bytes(struct shard *s, struct fetcher *f, uint64_t bytes)
     f->reserved_bytes = 0;
 }
 
-/* The leader allows replica_hang_ms between two fetches, and the wait is a part of that. A busy
- * shard needs most of the time for its turns. */
-static uint32_t fetch_wait_ms(const struct shard *s, const struct fetcher *f)
-{
-    uint32_t wait_ms = broker_fetch_wait_ms(s->options);
-    uint32_t busy_wait_ms = s->options->replica_hang_ms / BUSY_WAIT_PART + 1;
-    uint64_t late_at_ms = s->host.followers.late_at_ms;
-    bool is_busy = f->partition_count >= BUSY_PARTITIONS && late_at_ms != 0 &&
-                   env_now_ms(s->env) - late_at_ms < BUSY_MS;
-    return is_busy && busy_wait_ms < wait_ms ? busy_wait_ms : wait_ms;
-}
-
 static void fetch(struct shard *s, struct fetcher *f)
 {
     uint64_t max_bytes = reserve_bytes(s, f);
@@ -571,7 +556,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     /* The fetch that creates the session returns immediately: other partitions may be waiting for
      * it. */
     bool may_wait = q.session_epoch > 0 && TAILQ_EMPTY(&f->queued);
-    q.max_wait_ms = may_wait ? (int32_t)fetch_wait_ms(s, f) : 0;
+    q.max_wait_ms = may_wait ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
     /* No second fetch of a throttled fetcher could add the partition when its sync has ended. */
     const struct partition *p = f->throttle != NULL ? first_changed(f) : NULL;
     while (p != NULL && !first_sync_holds_fetch(p)) p = next_of(p);

@@ -542,7 +542,7 @@ X("replica.fetch.wait.max.ms", NUMBER, SUPPORTED, BROKER, "500", 1, 600000,
   "maximum time that a follower's fetch waits for records; "
   "at most half of replica.hang.time.max.ms is used")
 X("replica.hang.time.max.ms", NUMBER, SUPPORTED, BROKER, "1000", 10, 3600000,
-  "a follower leaves the ISR if it does not fetch for this time")
+  "a follower leaves the ISR if it does not fetch for this time after a response")
 X("replica.high.watermark.checkpoint.interval.ms", NUMBER, NO_EFFECT, BOTH, NULL, -1, INT64_MAX,
   "checkpoints are written as they change")
 X("replica.lag.time.max.ms", NUMBER, SUPPORTED, BROKER, "30000", 10, INT32_MAX,

@@ -138,11 +138,25 @@ static bool may_join(const struct replica *r, const struct replica_peer *p)
     return p->end >= r->epoch_start || CANARY(join_below_epoch);
 }
 
+bool replica_peer_has_all(const struct replica *r, const struct replica_peer *p)
+{
+    return (p->has_fetched ? p->end : r->high_watermark) >= replica_local_end(r);
+}
+
+/* A follower cannot fetch before it has its response. The leader holds a fetch until a record
+ * arrives (note_growth), and at most for half of hang_ms. */
+static uint64_t responded_ms(const struct replica *r, const struct replica_peer *p)
+{
+    uint64_t latest_ms = p->fetch_ms + r->options.hang_ms / 2;
+    if (replica_peer_has_all(r, p) || p->caught_up_ms > latest_ms) return latest_ms;
+    return p->caught_up_ms > p->fetch_ms ? p->caught_up_ms : p->fetch_ms;
+}
+
 /* A member leaves the ISR if it has not fetched, or not caught up, for too long. */
 static bool must_leave(const struct replica *r, const struct replica_peer *p, uint64_t now_ms)
 {
     if (!id_set_has(&r->isr, p->id)) return false;
-    if (now_ms - p->fetch_ms > r->options.hang_ms) return true;
+    if (now_ms > responded_ms(r, p) + r->options.hang_ms) return true;
 
     bool is_behind = !p->has_fetched || p->end < replica_local_end(r);
     return is_behind && now_ms - p->caught_up_ms > r->options.lag_max_ms;

@@ -19,8 +19,8 @@
  *       min.insync.replicas.
  *   (7) A follower is proposed for the ISR only if it has fetched in this epoch and its log end
  *       offset is >= the high watermark and >= the start of the epoch.
- *   (9) A follower is proposed to leave the ISR if it has not fetched for hang_ms, or has not
- *       caught up for lag_max_ms. Both timers restart when the leader epoch begins.
+ *   (9) A follower is proposed to leave the ISR if it has not fetched for hang_ms after a response,
+ *       or has not caught up for lag_max_ms. Both timers restart when the leader epoch begins.
  */
 #ifndef BROKER_PARTITION_REPLICA_REPLICA_H
 #define BROKER_PARTITION_REPLICA_REPLICA_H
@@ -204,6 +204,9 @@ bool replica_needs_tick(const struct replica *r);
 const struct id_set *replica_proposal(const struct replica *r);
 
 const struct replica_peer *replica_peer_find(const struct replica *r, int32_t id);
+
+/* Leader: returns whether no record waits for this member of the ISR. */
+bool replica_peer_has_all(const struct replica *r, const struct replica_peer *p);
 
 /* The partition is being removed: it no longer leads or follows. */
 void replica_resign(struct replica *r);

@@ -113,7 +113,8 @@ static bool is_silent_since(const struct partition_host *host, uint64_t fetch_ms
     uint64_t late_ms = late_until_ms(host, fetch_ms);
     if (fetch_ms < late_ms) fetch_ms = late_ms;
     if (fetch_ms < excused_until_ms(host)) fetch_ms = excused_until_ms(host);
-    return env_now_ms(host->env) - fetch_ms > host->options->replica_hang_ms;
+    /* As in the core, for a follower that has all records. */
+    return env_now_ms(host->env) - fetch_ms > (uint64_t)host->options->replica_hang_ms * 3 / 2;
 }
 
 bool followers_is_silent(const struct partition_host *host, const struct follower_session *session)

@@ -235,13 +235,36 @@ Test(replica, a_follower_below_the_start_of_the_epoch_is_not_proposed)
 Test(replica, a_silent_member_is_proposed_out_after_the_hang_time)
 {
     struct replica r = leader_with(set_of(1, 2, 3), 10);
-    (void)fetched(&r, 2, 10, 500);
-    (void)fetched(&r, 3, 10, 900);
+    (void)fetched(&r, 2, 9, 500);
+    (void)fetched(&r, 3, 9, 900);
     cr_assert_not(tick(&r, 1500).propose_isr);
     cr_assert(tick(&r, 1501).propose_isr);
     cr_assert_not(id_set_has(&r.proposed, 2));
     cr_assert(id_set_has(&r.proposed, 3));
     cr_assert(id_set_has(&r.isr, 2), "the ISR changes only through the metadata");
+}
+
+/* Both followers fetch at the log end at 100 ms. Returns when they are proposed to leave. */
+static uint64_t leave_after_record(uint64_t record_ms)
+{
+    struct replica r = leader_with(set_of(1, 2, 3), 10);
+    (void)fetched(&r, 2, 10, 100);
+    (void)fetched(&r, 3, 10, 100);
+    uint64_t now_ms = 100;
+    while (now_ms < 5000 && !tick(&r, ++now_ms).propose_isr) {
+        struct replica_event e = {.kind = REPLICA_OFFSETS, .now_ms = now_ms};
+        e.ends.written = r.written + 1;
+        if (now_ms >= record_ms) (void)step(&r, e);
+    }
+    return now_ms;
+}
+
+Test(replica, the_hang_time_counts_from_the_response_to_a_held_fetch)
+{
+    cr_expect_eq(leave_after_record(101), 1102);
+    cr_expect_eq(leave_after_record(400), 1401);
+    cr_expect_eq(leave_after_record(900), 1601, "the wait of the fetch has ended at 600 ms");
+    cr_expect_eq(leave_after_record(UINT64_MAX), 1601);
 }
 
 /* Its fetch is parked at the log end, with nothing to fetch. */
@@ -268,8 +291,12 @@ Test(replica, a_new_leader_gives_followers_time_before_it_proposes_them_out)
     struct replica r;
     replica_init(&r, &OPTIONS, 0, 10, 10);
     (void)assign(&r, SELF, 5, 1, set_of(1, 2, 3), 100000);
+    struct replica idle = r;
+    (void)ends(&r, 11);
     cr_assert_not(tick(&r, 100900).propose_isr);
     cr_assert(tick(&r, 101001).propose_isr);
+    cr_assert_not(tick(&idle, 101500).propose_isr, "no record waits for them");
+    cr_assert(tick(&idle, 101501).propose_isr);
 }
 
 Test(replica, a_lost_proposal_is_made_again_unchanged)
