@@ -54,7 +54,6 @@ void fetch_reports_send(struct shard *s, const struct fetch_session *session,
     for (uint32_t n = 1; n <= s->options->shard_count && !s->host.is_stopping; n++) {
         if ((session->owners & UINT64_C(1) << n) == 0) continue;
         struct post_fetch_report *post = new_post(q, report);
-        if (q->max_wait_ms == 0) post->report.filled_count = HASH_COUNT(session->parts);
         if (n != s->number) {
             shard_post(s, n, &post->post);
             continue;

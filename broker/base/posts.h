@@ -255,7 +255,6 @@ struct fetch_report {
     int32_t replica_id;
     uint64_t fetch_number;
     uint64_t alive_ms; /* The follower sent the fetch at this time or later. 0: unknown. */
-    uint32_t filled_count; /* The partitions of the session, if more may follow at once; else 0. */
 };
 
 struct post_fetch_report {

@@ -14,7 +14,6 @@ struct follower_session {
     uint64_t fetch_number;   /* Of its latest fetch. */
     uint64_t fetch_ms;       /* When the latest report arrived. */
     uint64_t alive_ms;       /* That fetch was sent at this time or later. */
-    uint32_t filled_count;   /* The highest one of its reports. */
     uint32_t idle_count;     /* The partitions of this shard that are idle in it. */
     bool awaits_eligibility; /* One of them is idle because the follower may not join its ISR. */
     bool may_join;           /* That has changed in this tick. */
@@ -25,8 +24,6 @@ struct follower_session {
 struct follower_broker {
     int32_t id;
     uint64_t fetch_ms; /* When a fetch of any of its sessions last arrived. */
-    uint64_t filling_ms;   /* When a fetch last made one of them larger, ... */
-    int64_t filling_epoch; /* ... and the broker epoch of that session. */
     UT_hash_handle hh;
 };
 
@@ -34,7 +31,6 @@ struct host_followers {
     struct follower_session *sessions;
     struct follower_broker *brokers;
     uint64_t paused_until_ms; /* When the shard last resumed after a long turn or a pause. */
-    uint64_t late_at_ms;      /* When its last late turn began. */
 };
 
 struct idle_session {

@@ -6,10 +6,15 @@
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
-#define OPENED_PER_S 100u /* New logs that a slow follower opens. */
-#define LATE_PART 20u     /* A turn is late from this part of replica_hang_ms on, ... */
-#define PAUSE_PART 4u     /* ... and follows a pause from this one. */
-#define LATE_HANGS_MAX 4u /* Late turns excuse this many times replica_hang_ms. */
+#define OPENED_PER_S 100u     /* New logs that a slow follower opens. */
+#define PAUSE_PART 4u         /* A turn that is late by this part of replica_hang_ms is a pause. */
+#define PARTITIONS_PER_MS 20u /* Of the extra time in a large cluster, ... */
+#define EXTRA_HANGS_MAX 4u    /* ... which is at most this many times replica_hang_ms. */
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
 
 /* ---- The sessions that fetch from a shard. ---- */
 
@@ -27,7 +32,7 @@ static struct follower_broker *find_broker(const struct partition_host *host, in
     return found;
 }
 
-static struct follower_broker *note_broker(struct partition_host *host, int32_t id)
+static void note_broker(struct partition_host *host, int32_t id)
 {
     struct follower_broker *broker = find_broker(host, id);
     if (broker == NULL) {
@@ -36,7 +41,6 @@ static struct follower_broker *note_broker(struct partition_host *host, int32_t 
         HASH_ADD_INT(host->followers.brokers, id, broker);
     }
     broker->fetch_ms = env_now_ms(host->env);
-    return broker;
 }
 
 void followers_on_group(struct partition_host *host, const struct op_group *group)
@@ -54,7 +58,7 @@ void followers_on_group(struct partition_host *host, const struct op_group *grou
         HASH_ADD_INT(host->followers.sessions, id, session);
     }
     session->fetch_number = group->fetch_number;
-    (void)note_broker(host, group->replica_id);
+    note_broker(host, group->replica_id);
 }
 
 void followers_on_report(struct partition_host *host, const struct fetch_report *report)
@@ -65,39 +69,23 @@ void followers_on_report(struct partition_host *host, const struct fetch_report 
     session->fetch_number = report->fetch_number;
     session->fetch_ms = env_now_ms(host->env);
     if (report->alive_ms > session->alive_ms) session->alive_ms = report->alive_ms;
-    struct follower_broker *broker = note_broker(host, session->replica_id);
-    if (report->filled_count <= session->filled_count) return;
-
-    session->filled_count = report->filled_count;
-    broker->filling_ms = session->fetch_ms;
-    broker->filling_epoch = session->replica_epoch;
+    note_broker(host, session->replica_id);
 }
 
 void followers_on_late_turn(struct partition_host *host, uint64_t late_ms)
 {
-    struct host_followers *all = &host->followers;
-    uint32_t hang_ms = host->options->replica_hang_ms;
-    if (late_ms <= hang_ms / LATE_PART || CANARY(pause_blames_followers)) return;
-
-    if (late_ms > hang_ms / PAUSE_PART) all->paused_until_ms = env_now_ms(host->env);
-    all->late_at_ms = env_now_ms(host->env);
+    if (late_ms > host->options->replica_hang_ms / PAUSE_PART && !CANARY(pause_blames_followers))
+        host->followers.paused_until_ms = env_now_ms(host->env);
 }
 
-/* Limits an excuse. It must not make a silent follower fit for a handover, for which the core
- * requires a fetch within half of replica_hang_ms. */
-static uint64_t before_half(const struct partition_host *host, uint64_t time_ms)
+/* Returns the extra time of a follower that has all records. */
+static uint64_t extra_ms(const struct partition_host *host)
 {
-    uint64_t half_ms = host->options->replica_hang_ms / 2 + 1;
-    return time_ms > half_ms ? time_ms - half_ms : 0;
-}
+    if (CANARY(opening_blames_followers)) return 0;
 
-/* After a late turn, a follower that has all records has half of the usual time for its next
- * fetch. The limit removes a hung follower although every turn is late. */
-static uint64_t late_until_ms(const struct partition_host *host, uint64_t heard_ms)
-{
-    uint64_t until_ms = before_half(host, host->followers.late_at_ms);
-    uint64_t max_ms = heard_ms + (uint64_t)host->options->replica_hang_ms * LATE_HANGS_MAX;
-    return until_ms < max_ms ? until_ms : max_ms;
+    uint64_t ms = host->image->partition_count / PARTITIONS_PER_MS;
+    uint64_t max_ms = (uint64_t)host->options->replica_hang_ms * EXTRA_HANGS_MAX;
+    return ms < max_ms ? ms : max_ms;
 }
 
 /* After a pause of the shard, each follower has half of the usual time for its next fetch. */
@@ -108,18 +96,12 @@ static uint64_t excused_until_ms(const struct partition_host *host)
     return paused_ms > half_ms ? paused_ms - half_ms : 0;
 }
 
-static bool is_silent_since(const struct partition_host *host, uint64_t fetch_ms)
-{
-    uint64_t late_ms = late_until_ms(host, fetch_ms);
-    if (fetch_ms < late_ms) fetch_ms = late_ms;
-    if (fetch_ms < excused_until_ms(host)) fetch_ms = excused_until_ms(host);
-    /* As in the core, for a follower that has all records. */
-    return env_now_ms(host->env) - fetch_ms > (uint64_t)host->options->replica_hang_ms * 3 / 2;
-}
-
+/* The core has the same limit for a follower that has all records. */
 bool followers_is_silent(const struct partition_host *host, const struct follower_session *session)
 {
-    return is_silent_since(host, session->fetch_ms) && !CANARY(idle_never_silent);
+    uint64_t since_ms = later(session->fetch_ms + extra_ms(host), excused_until_ms(host));
+    uint64_t limit_ms = (uint64_t)host->options->replica_hang_ms * 3 / 2;
+    return env_now_ms(host->env) > since_ms + limit_ms && !CANARY(idle_never_silent);
 }
 
 bool followers_is_eligible(const struct partition_host *host, int32_t id, int64_t epoch)
@@ -187,12 +169,6 @@ static void step_alive(struct partition *p, int32_t id, uint64_t fetch_ms, uint6
     recorder_after_step(p, &event, &effects);
 }
 
-/* No record waits for such a follower. */
-static bool has_all(const struct partition *p, const struct replica_peer *peer)
-{
-    return peer->has_fetched && peer->end >= replica_local_end(&p->replica);
-}
-
 /* Returns the follower that owns the session, if it has fetched in this epoch and incarnation. */
 static const struct replica_peer *peer_of(const struct partition *p,
                                           const struct follower_session *session)
@@ -224,17 +200,23 @@ static uint64_t opening_until_ms(const struct partition *p, const struct replica
     return count < OPENED_PER_S ? 0 : until_ms < now_ms ? until_ms : now_ms;
 }
 
-/* Returns when the follower was last busy with other partitions of this shard, if that counts for
- * this one; else 0. */
+/* Returns when a follower that has not fetched in this epoch last fetched other partitions of this
+ * shard; else 0. */
 static uint64_t busy_until_ms(const struct partition *p, const struct replica_peer *peer)
 {
-    const struct follower_broker *broker = find_broker(p->host, peer->id);
-    if (broker == NULL || CANARY(opening_blames_followers)) return 0;
-    if (!peer->has_fetched) return broker->fetch_ms;
-    if (!has_all(p, peer) || peer->broker_epoch != broker->filling_epoch) return 0;
+    if (peer->has_fetched || CANARY(opening_blames_followers)) return 0;
 
-    uint64_t max_ms = before_half(p->host, env_now_ms(p->host->env));
-    return broker->filling_ms < max_ms ? broker->filling_ms : max_ms;
+    const struct follower_broker *broker = find_broker(p->host, peer->id);
+    return broker != NULL ? broker->fetch_ms : 0;
+}
+
+/* Limits an excuse. It must not make a silent follower fit for a handover, for which the core
+ * requires a fetch within half of replica_hang_ms. */
+static uint64_t limit_excuse(const struct partition_host *host, uint64_t until_ms)
+{
+    uint64_t now_ms = env_now_ms(host->env), half_ms = host->options->replica_hang_ms / 2 + 1;
+    uint64_t max_ms = now_ms > half_ms ? now_ms - half_ms : 0;
+    return until_ms < max_ms ? until_ms : max_ms;
 }
 
 static void update_peer(struct partition *p, const struct replica_peer *peer)
@@ -243,12 +225,13 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
         const struct follower_session *session = p->idle_sessions.items[i].follower;
         if (session != NULL && session->replica_id == peer->id) followers_note_session(p, session);
     }
-    uint64_t fetch_ms = excused_until_ms(p->host);
-    uint64_t busy_ms = busy_until_ms(p, peer);
-    if (busy_ms > fetch_ms) fetch_ms = busy_ms;
-    uint64_t late_ms = has_all(p, peer) ? late_until_ms(p->host, peer->alive_ms) : 0;
-    if (late_ms > fetch_ms) fetch_ms = late_ms;
-    if (opening_until_ms(p, peer) > fetch_ms) fetch_ms = opening_until_ms(p, peer);
+    uint64_t busy_ms = later(busy_until_ms(p, peer), opening_until_ms(p, peer));
+    uint64_t excused_ms = excused_until_ms(p->host);
+    if (replica_peer_has_all(&p->replica, peer)) {
+        uint64_t heard_ms = peer->has_fetched ? peer->alive_ms : later(busy_ms, p->steps.role_ms);
+        excused_ms = later(excused_ms, heard_ms + extra_ms(p->host));
+    }
+    uint64_t fetch_ms = later(busy_ms, limit_excuse(p->host, excused_ms));
     if (fetch_ms > peer->fetch_ms) step_alive(p, peer->id, fetch_ms, 0);
 }
 

@@ -8,11 +8,9 @@
  *   (2) The follower has not fetched in this leader epoch, for example because it is opening
  *       thousands of logs. Its fetches for other partitions of this shard show that it is alive.
  *       Without any, it has a second for every hundred new partitions.
- *   (3) The shard itself was paused, and has not responded to the follower's last fetch. Shorter
- *       delays add up, so for a few seconds a late turn counts as a pause for a follower that has
- *       all records.
- *   (4) The follower is filling a new session, which takes many fetches. Each one that makes the
- *       session larger counts for the partitions of which the follower has all records.
+ *   (3) The shard itself was paused, and has not responded to the follower's last fetch.
+ *   (4) The cluster has many partitions. So the turns of both brokers may be long, and a new
+ *       session is filled by many fetches. A follower for which no record waits gets extra time.
  *
  * Only (1) counts for the lease. Runs on the shard that owns the partitions.
  */

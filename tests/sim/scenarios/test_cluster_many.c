@@ -10,7 +10,6 @@
 
 #define BROKERS 3u
 #define PARTITIONS 120
-#define FILLED 7000 /* Four fetches add them to a session. */
 #define SETTLE_MS 4000
 #define LEAVES_MS 2100 /* The wait of a fetch, replica_hang_ms, and a delayed tick. */
 
@@ -309,7 +308,7 @@ Test(cluster_many, thousands_of_isr_changes_reach_the_controller_in_parts)
     cluster_rig_run_ms(&r, SETTLE_MS);
     r.after_turn = note_posts;
     sim_node_pause(cluster_rig_follower(&r));
-    cluster_rig_run_ms(&r, LEAVES_MS + 400);
+    cluster_rig_run_ms(&r, LEAVES_MS + 1400);
 
     for (int32_t i = 0; i < count; i++)
         cr_assert_eq(cluster_rig_partition(&r, i)->replica.isr.count, 1);
@@ -365,54 +364,10 @@ static void open_large(struct cluster_rig *r, uint32_t count)
     cr_assert_eq(cluster_rig_owner(r, 0)->host.isr_shrinks, 0);
 }
 
-static void delay_links(struct cluster_rig *r, uint64_t delay_ms)
-{
-    sim_link_delay(leader_node(r), cluster_rig_follower(r), delay_ms * 1000);
-    sim_link_delay(cluster_rig_follower(r), leader_node(r), delay_ms * 1000);
-}
-
 static void run_until(struct cluster_rig *r, bool (*is_done)(void *))
 {
     struct sim *sim = r->cluster.sim;
     cr_assert(sim_run_while_not(sim, is_done, r, sim_now_us(sim) + SETTLE_MS * 1000ull));
-}
-
-static bool is_filling(void *arg)
-{
-    const struct shard *s = cluster_rig_owner(arg, 0);
-    return s->session_part_count > 0 && s->session_part_count < s->partition_count;
-}
-
-static bool is_filled(void *arg)
-{
-    const struct shard *s = cluster_rig_owner(arg, 0);
-    return s->session_part_count == s->partition_count;
-}
-
-/* The fetches that fill the session take longer than replica_hang_ms and a round of ticks. */
-static uint64_t shrinks_while_filling(bool hangs)
-{
-    struct cluster_rig r;
-    open_large(&r, FILLED);
-    sim_reset_connections(cluster_rig_follower(&r), leader_node(&r));
-    run_until(&r, is_filling);
-    delay_links(&r, 450);
-    if (hangs) sim_node_pause(cluster_rig_follower(&r));
-    if (!hangs) run_until(&r, is_filled);
-    delay_links(&r, 0);
-    cluster_rig_run_ms(&r, 3000);
-
-    uint64_t count = cluster_rig_owner(&r, 0)->host.isr_shrinks;
-    cluster_rig_close(&r);
-    return count;
-}
-
-Test(cluster_many, a_follower_stays_while_it_fills_a_new_session_unless_it_hangs)
-{
-    cr_expect_eq(shrinks_while_filling(false), 0);
-    cr_expect_eq(shrinks_while_filling(true), FILLED);
-    canary_active = CANARY_opening_blames_followers;
-    cr_expect_gt(shrinks_while_filling(false), 0);
 }
 
 static bool has_just_fetched(void *arg)
@@ -479,5 +434,26 @@ Test(cluster_many, the_wait_of_a_fetch_does_not_count_against_the_follower)
         cluster_rig_run_ms(&r, 1000);
     }
     cr_expect_eq(cluster_rig_owner(&r, 0)->host.isr_shrinks, 0);
+    cluster_rig_close(&r);
+}
+
+static uint64_t shrinks_after_pause(struct cluster_rig *r, uint64_t pause_ms)
+{
+    run_until(r, has_just_fetched);
+    sim_node_pause(cluster_rig_follower(r));
+    run_busy(r, pause_ms);
+    sim_node_resume(cluster_rig_follower(r));
+    cluster_rig_run_ms(r, 1000);
+    return cluster_rig_owner(r, 0)->host.isr_shrinks;
+}
+
+/* 7,000 partitions add 350 ms. */
+Test(cluster_many, a_follower_that_has_all_records_gets_extra_time_in_a_large_cluster)
+{
+    struct cluster_rig r;
+    open_large(&r, 7000);
+    cr_expect_eq(shrinks_after_pause(&r, 1750), 0);
+    canary_active = CANARY_opening_blames_followers;
+    cr_expect_gt(shrinks_after_pause(&r, 1750), 0);
     cluster_rig_close(&r);
 }
