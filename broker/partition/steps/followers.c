@@ -88,18 +88,10 @@ static uint64_t extra_ms(const struct partition_host *host)
     return ms < max_ms ? ms : max_ms;
 }
 
-/* After a pause of the shard, each follower has half of the usual time for its next fetch. */
-static uint64_t excused_until_ms(const struct partition_host *host)
-{
-    uint64_t half_ms = host->options->replica_hang_ms / 2;
-    uint64_t paused_ms = host->followers.paused_until_ms;
-    return paused_ms > half_ms ? paused_ms - half_ms : 0;
-}
-
 /* The core has the same limit for a follower that has all records. */
 bool followers_is_silent(const struct partition_host *host, const struct follower_session *session)
 {
-    uint64_t since_ms = later(session->fetch_ms + extra_ms(host), excused_until_ms(host));
+    uint64_t since_ms = later(session->fetch_ms + extra_ms(host), host->followers.paused_until_ms);
     uint64_t limit_ms = (uint64_t)host->options->replica_hang_ms * 3 / 2;
     return env_now_ms(host->env) > since_ms + limit_ms && !CANARY(idle_never_silent);
 }
@@ -226,7 +218,7 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
         if (session != NULL && session->replica_id == peer->id) followers_note_session(p, session);
     }
     uint64_t busy_ms = later(busy_until_ms(p, peer), opening_until_ms(p, peer));
-    uint64_t excused_ms = excused_until_ms(p->host);
+    uint64_t excused_ms = p->host->followers.paused_until_ms;
     if (replica_peer_has_all(&p->replica, peer)) {
         uint64_t heard_ms = peer->has_fetched ? peer->alive_ms : later(busy_ms, p->steps.role_ms);
         excused_ms = later(excused_ms, heard_ms + extra_ms(p->host));

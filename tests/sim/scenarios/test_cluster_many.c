@@ -457,3 +457,21 @@ Test(cluster_many, a_follower_that_has_all_records_gets_extra_time_in_a_large_cl
     cr_expect_gt(shrinks_after_pause(&r, 1750), 0);
     cluster_rig_close(&r);
 }
+
+Test(cluster_many, a_follower_has_the_whole_limit_after_a_pause_of_the_leader)
+{
+    struct cluster_rig r;
+    open_large(&r, PARTITIONS);
+    sim_node_pause(cluster_rig_follower(&r));
+    cluster_rig_produce(&r, 0);
+    cluster_rig_run_ms(&r, 20);
+    sim_node_pause(leader_node(&r));
+    cluster_rig_run_ms(&r, 600);
+    sim_node_resume(leader_node(&r));
+    cluster_rig_run_ms(&r, 900);
+    const struct replica *replica = &cluster_rig_partition(&r, 0)->replica;
+    cr_expect_eq(replica->isr.count, 2);
+    cluster_rig_run_ms(&r, 300);
+    cr_expect_eq(replica->isr.count, 1);
+    cluster_rig_close(&r);
+}
