@@ -22,6 +22,7 @@
 #define PARTITION_RETRY_MAX_MS 160
 #define IN_FLIGHT_MAX 2
 #define ADDED_MAX 2048  /* Partitions that one fetch adds to the session. */
+#define ADDED_WAITING_MAX 64 /* See may_wait(). */
 #define WRITE_WAIT_MS 5 /* How long the next fetch waits for writes of the previous response. */
 #define SYNC_WAIT_MS 10 /* How long a fetch waits at the leader while first_sync.h holds one. */
 /* A check of all partitions finds the changes that no event reports: the end of a high volume or of
@@ -65,6 +66,7 @@ struct fetcher {
     /* New partitions, and all after a reconnect. Each fetch marks ADDED_MAX of them as changed. */
     struct session_part_list queued;
     uint32_t admitted_count; /* Since the last fetch. */
+    uint32_t added_count;    /* To the session. At ADDED_WAITING_MAX, all fetches end first. */
     uint64_t checked_all_ms;
     bool was_full; /* A disk was, at that time. */
     UT_hash_handle hh;
@@ -467,7 +469,10 @@ static bool fill_session(struct shard *s, struct fetcher *f, struct fetch_reques
         fetcher_session_unmark(&f->session, &p->fetcher.part);
         struct partition_position at = partition_position(p);
         if (!position_changed(s, p, &at)) continue;
-        if (!continues_sent(p, &at)) p->fetcher.first_correlation = f->login.client.correlation;
+        if (!continues_sent(p, &at)) {
+            p->fetcher.first_correlation = f->login.client.correlation;
+            f->added_count++;
+        }
         list_partition(s, &draft, p, &at);
     }
     fetcher_session_finish(&draft, q);
@@ -488,6 +493,7 @@ static bool may_fetch(struct shard *s, const struct fetcher *f)
     /* Without a session, a second fetch would create another one, and the leader would drop the
      * first. */
     bool may_overlap = f->is_urgent && f->session.epoch > 0 && f->throttle == NULL;
+    may_overlap &= f->added_count < ADDED_WAITING_MAX;
     uint32_t in_flight_max = may_overlap ? IN_FLIGHT_MAX : 1;
     if (f->in_flight >= in_flight_max) return false;
 
@@ -538,6 +544,14 @@ static void settle_bytes(struct shard *s, struct fetcher *f, uint64_t bytes)
     f->reserved_bytes = 0;
 }
 
+/* The fetch that creates the session returns immediately: other partitions may be waiting for it.
+ * A fetch that the next one ends makes no partition idle. While partitions are added continually,
+ * each fetch would cover all of them, unless some fetches end by themselves. */
+static bool may_wait(const struct fetcher *f, const struct fetch_request *q)
+{
+    return q->session_epoch > 0 && TAILQ_EMPTY(&f->queued) && f->added_count < ADDED_WAITING_MAX;
+}
+
 static void fetch(struct shard *s, struct fetcher *f)
 {
     uint64_t max_bytes = reserve_bytes(s, f);
@@ -553,10 +567,7 @@ static void fetch(struct shard *s, struct fetcher *f)
     }
     q.replica_state.replica_id = s->options->id;
     q.replica_state.replica_epoch = s->broker_epoch;
-    /* The fetch that creates the session returns immediately: other partitions may be waiting for
-     * it. */
-    bool may_wait = q.session_epoch > 0 && TAILQ_EMPTY(&f->queued);
-    q.max_wait_ms = may_wait ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
+    q.max_wait_ms = may_wait(f, &q) ? (int32_t)broker_fetch_wait_ms(s->options) : 0;
     /* No second fetch of a throttled fetcher could add the partition when its sync has ended. */
     const struct partition *p = f->throttle != NULL ? first_changed(f) : NULL;
     while (p != NULL && !first_sync_holds_fetch(p)) p = next_of(p);
@@ -681,6 +692,7 @@ static void on_frame(struct shard *s, struct fetcher *f, struct buf *frame)
     f->responses_seen = f->responses_seen == INT32_MAX ? 0 : f->responses_seen + 1;
     bool ok = f->in_flight > 0 && on_fetch_response(s, f, frame);
     maybe_check_all(s, f);
+    if (f->in_flight == 0 && f->added_count >= ADDED_WAITING_MAX) f->added_count = 0;
     if (ok && f->in_flight == 0) regroup(s, f);
     if (!ok) drop_conn(s, f);
 }

@@ -475,3 +475,33 @@ Test(cluster_many, a_follower_has_the_whole_limit_after_a_pause_of_the_leader)
     cr_expect_eq(replica->isr.count, 1);
     cluster_rig_close(&r);
 }
+
+static void note_active_while_opening(struct cluster_rig *r, const struct shard *s)
+{
+    if (meta_broker_find(&s->image, (int32_t)r->leader + 2)->fenced) note_active(r, s);
+}
+
+Test(cluster_many, the_partitions_of_a_follower_become_idle_while_it_opens_others)
+{
+    const uint32_t count = 1500;
+    for (uint32_t shards = 1; shards <= 2; shards++) {
+        struct cluster_rig r;
+        struct cluster_options o = cluster_rig_options(2, shards);
+        o.world.job_delay.min_us = 1000; /* The logs open one by one. */
+        o.world.job_delay.max_us = 2000;
+        cluster_rig_open(&r, &o);
+        cluster_rig_create_topic(&r, count);
+        cluster_rig_run_ms(&r, 2 * SETTLE_MS);
+        sim_node_kill(cluster_rig_follower(&r));
+        cluster_rig_run_ms(&r, 1000);
+
+        most_active = 0;
+        r.after_turn = note_active_while_opening;
+        cluster_start(&r.cluster.brokers[r.leader + 1]);
+        cluster_rig_run_ms(&r, 3 * SETTLE_MS);
+        cr_expect_eq(count_with_isr(&r, 2), PARTITIONS);
+        cr_expect_gt(most_active, 0);
+        cr_expect_lt(most_active, 200, "%u with %u shards", most_active, shards);
+        cluster_rig_close(&r);
+    }
+}
