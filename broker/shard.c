@@ -691,10 +691,10 @@ static void maybe_finish_stop(struct shard *s)
     if (s->stop_post == NULL || !checkpoint_is_idle(s) || !services_are_idle(s)) return;
     if (s->posts_out > 0 || s->jobs_out > 0 || !TAILQ_EMPTY(&s->host.loans)) return;
     if (!LIST_EMPTY(&s->host.waiters.read_jobs)) return;
-    if (!node_jobs_finish(&s->node_auth.jobs)) return;
+    if (!node_jobs_finish(&s->node_auth.jobs) || s->host.gone_count < s->partition_count) return;
 
     struct partition *p, *next;
-    for (p = s->partitions; p != NULL; p = p->hh.next) {
+    for (p = s->partitions; p != NULL; p = p->hh.next, s->visit_count++) {
         if (p->state != PARTITION_GONE || !partition_is_idle(p)) return;
     }
     if (checkpoint_write_last(s)) return;

@@ -817,6 +817,7 @@ void partition_close(struct partition *p, bool world_is_gone)
     struct partition_host *host = p->host;
     if (p->dir != DIR_NONE && host->log_dirs != NULL && !world_is_gone)
         (void)count_add(&host->log_dirs->dirs[p->dir].replicas, (uint64_t)-1);
+    if (p->state == PARTITION_GONE) host->gone_count--;
     partition_unmark_dirty(p);
     partition_unmark_changed(p);
     ticks_remove(p);

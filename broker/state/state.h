@@ -233,6 +233,7 @@ struct shard {
     struct log_bursts log_bursts;
     struct partition *partitions; /* uthash, by key. */
     uint32_t partition_count;
+    uint64_t visit_count; /* Partitions visited by the loops that events repeat. For tests. */
     struct directory_users *directory_users; /* uthash, by name. */
     uint64_t turn_due_ms;                    /* The deadline that the last turn has returned. */
     uint64_t next_tick_ms;

@@ -218,6 +218,7 @@ struct partition_host {
         uint32_t tolerated_count; /* Replicas that may still have later epochs. */
     } epoch_check;                /* storage/epoch_check.h */
     uint32_t opening_count;       /* Partitions for which life_is_opening(). */
+    uint32_t gone_count;          /* Partitions that are GONE. */
     uint32_t stop_count;    /* Journals that have begun to stop in this turn. */
     struct partition_list dirty;
     struct partition_list proposals;

@@ -28,6 +28,7 @@ void partition_advance(struct partition *p, enum life_event event)
 
     if (life_is_opening(p->state)) p->host->opening_count--;
     if (life_is_opening(next)) p->host->opening_count++;
+    if (next == PARTITION_GONE) p->host->gone_count++;
     p->state = next;
     p->state_ms = env_now_ms(p->host->env);
 }

@@ -228,3 +228,38 @@ Test(cluster_bulk, a_start_with_many_deleted_replicas_lists_the_log_directory_a_
     cr_expect_eq(count_ready(&r, 1), PARTITIONS);
     cluster_rig_close(&r);
 }
+
+/* ---- Loops over all partitions ---- */
+
+/* Without shared syncs, each log closes in a turn of its own. */
+static void open_with_own_syncs(struct cluster_rig *r)
+{
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.broker.own_syncs_max = 2 * PARTITIONS;
+    o.world.job_delay.min_us = 500;
+    o.world.job_delay.max_us = 1000;
+    cluster_rig_open(r, &o);
+}
+
+static uint64_t visit_count;
+
+static void note_visits(struct cluster_rig *r, const struct shard *s)
+{
+    (void)r;
+    visit_count = s->visit_count;
+}
+
+Test(cluster_bulk, a_stop_visits_each_partition_a_few_times)
+{
+    struct cluster_rig r;
+    open_with_own_syncs(&r);
+    cluster_rig_create_topic(&r, PARTITIONS);
+    write_all(&r);
+    uint64_t before = cluster_rig_owner(&r, 0)->visit_count;
+    r.after_turn = note_visits;
+    sim_node_stop(r.cluster.brokers[0].node);
+    cluster_rig_run_ms(&r, 3000);
+    cr_assert_eq(sim_node_state(r.cluster.brokers[0].node), SIM_DOWN);
+    cr_expect_lt(visit_count - before, 5 * PARTITIONS, "%d", (int)(visit_count - before));
+    cluster_rig_close(&r);
+}
