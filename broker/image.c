@@ -147,7 +147,6 @@ static void add_partition(struct shard *s, struct partition *p, bool waits)
     s->partition_count++;
     loss_begin_opening(p);
     if (waits) directory_users_add(s, p);
-    s->log_ends_due_ms = 0; /* It may have waited since the metadata changed. */
 }
 
 /* Opens the copy that an operator has chosen, unless another directory has the replica's name. That
@@ -215,6 +214,7 @@ static bool is_replaced(const struct shard *s, const struct partition *p)
 void image_on_partition_changed(struct shard *s, struct partition *p)
 {
     loss_maybe_end_opening(p);
+    log_ends_on_changed(s, p);
     if (p->deletion.is_requested || s->host.is_stopping) return;
     enum verdict_reason chosen = REASON_COPY_CHOSEN;
     if (is_replaced(s, p))
@@ -244,7 +244,7 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
         if (has_new_tier || (has_new_config && s->options->tier.store != NULL))
             partition_on_tier(p);
         disks_on_assign(s, p);
-        log_ends_on_assign(s, p);
+        log_ends_on_changed(s, p);
     } else if (p != NULL) {
         delete_replica(s, p);
     }

@@ -120,6 +120,7 @@ struct shard *shard_open(struct env *env, const struct broker_options *options)
     TAILQ_INIT(&s->deferred);
     TAILQ_INIT(&s->requests);
     TAILQ_INIT(&s->held);
+    TAILQ_INIT(&s->leaderless);
     TAILQ_INIT(&s->wanting_producer_ids);
     LIST_INIT(&s->deleted_replicas);
     LIST_INIT(&s->missed);
@@ -486,6 +487,7 @@ static void free_partition(struct shard *s, struct partition *p, bool world_is_g
     fetcher_forget(s, p);
     cleaner_forget(s, p);
     scrubber_forget(s, p);
+    log_ends_forget(s, p);
     missing_files_forget(s, p);
     directory_users_remove(s, p);
     HASH_DEL(s->partitions, p);
@@ -815,10 +817,11 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     uint64_t gate_ms = gate_turn(s, image_changed);
     if (!TAILQ_EMPTY(&s->ready)) gate_ms = env_now_ms(s->env);
     gate_ms = earlier(gate_ms, pressure_turn(s));
-    bool roles_changed = s->roles_index != roles_index; /* These two then visit every partition. */
-    uint64_t reports_ms = earlier(log_ends_turn(s, roles_changed), disks_turn(s, roles_changed));
+    bool roles_changed = s->roles_index != roles_index;
+    uint64_t reports_ms = disks_turn(s, roles_changed);
     reports_ms = earlier(reports_ms, movers_turn(&s->host));
     if (!TAILQ_EMPTY(&s->host.changed)) handle_changed(s);
+    reports_ms = earlier(reports_ms, log_ends_turn(s, roles_changed));
     uint64_t fetchers_ms = fetchers_turn(s);
     services_ms = earlier(services_ms, services_late_turn(s));
     flush_dirty(s);

@@ -369,7 +369,7 @@ uint64_t disks_turn(struct shard *s, bool image_changed)
     if (s->disks_due_ms < s->disks_scan_ms) s->disks_due_ms = s->disks_scan_ms;
     if (env_now_ms(s->env) < s->disks_due_ms) return s->disks_due_ms;
 
-    s->disks_scan_ms = shard_next_scan_ms(s);
+    s->disks_scan_ms = shard_next_scan_ms(s, s->partition_count);
     s->disks_due_ms = ENV_NEVER;
     send_reports(s);
     return s->disks_due_ms;

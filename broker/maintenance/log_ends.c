@@ -11,19 +11,12 @@
 #include "common/base/check.h"
 
 #define REPEAT_MS 1000
-#define OPENING_MS 50 /* Sooner while a log is being opened: an election waits for it. */
+#define WRITING_MS 50 /* Sooner while a history is being written: an election waits for it. */
 
 static bool needs_report(const struct partition *p)
 {
     return p->state == PARTITION_READY && p->replica.leader == META_NOBODY &&
            p->replica.partition_epoch >= 0;
-}
-
-/* The log is being opened or truncated, or an earlier replica is still closing. No event reports
- * the end of that. */
-static bool may_need_report(const struct partition *p)
-{
-    return p->state != PARTITION_READY && p->state != PARTITION_FAILED;
 }
 
 /* Another replica might be elected, and apply the older limits (api/raise_limits.h). */
@@ -76,9 +69,19 @@ static void add_log_end(struct post_log_ends *post, struct partition *p)
     memcpy(report->histories, recorded->list, sizeof report->histories);
 }
 
-void log_ends_on_assign(struct shard *s, const struct partition *p)
+void log_ends_on_changed(struct shard *s, struct partition *p)
 {
-    if (needs_report(p) || may_need_report(p)) s->log_ends_due_ms = 0;
+    if (!needs_report(p)) return;
+
+    s->log_ends_due_ms = 0;
+    if (!p->log_ends.is_listed) TAILQ_INSERT_TAIL(&s->leaderless, p, log_ends.link);
+    p->log_ends.is_listed = true;
+}
+
+void log_ends_forget(struct shard *s, struct partition *p)
+{
+    if (p->log_ends.is_listed) TAILQ_REMOVE(&s->leaderless, p, log_ends.link);
+    p->log_ends.is_listed = false;
 }
 
 uint64_t log_ends_turn(struct shard *s, bool image_changed)
@@ -88,20 +91,22 @@ uint64_t log_ends_turn(struct shard *s, bool image_changed)
         s->log_ends_due_ms = s->log_ends_scan_ms;
     if (now_ms < s->log_ends_due_ms) return s->log_ends_due_ms;
 
-    s->log_ends_scan_ms = shard_next_scan_ms(s);
     bool is_all = now_ms >= s->log_ends_all_due_ms;
     if (is_all) s->log_ends_all_due_ms = now_ms + REPEAT_MS;
     s->log_ends_due_ms = ENV_NEVER;
     struct post_log_ends *post = NULL;
-    struct partition *p, *next;
-    HASH_ITER(hh, s->partitions, p, next)
-    {
-        uint64_t due_ms = may_need_report(p) ? now_ms + OPENING_MS : s->log_ends_all_due_ms;
-        if ((needs_report(p) || may_need_report(p)) && due_ms < s->log_ends_due_ms)
-            s->log_ends_due_ms = due_ms;
+    uint32_t count = 0;
+    for (struct partition *p = TAILQ_FIRST(&s->leaderless), *next; p != NULL; p = next, count++) {
+        next = TAILQ_NEXT(p, log_ends.link);
+        if (!needs_report(p)) {
+            log_ends_forget(s, p);
+            continue;
+        }
+        bool is_writing = recorded_history_is_writing(p);
+        uint64_t due_ms = is_writing ? now_ms + WRITING_MS : s->log_ends_all_due_ms;
+        if (due_ms < s->log_ends_due_ms) s->log_ends_due_ms = due_ms;
         bool is_reported = !is_all && p->log_ends.reported_epoch == p->replica.leader_epoch;
-        if (!needs_report(p) || is_reported || awaits_limits(s, p)) continue;
-        if (recorded_history_is_writing(p) || awaits_copy(s, p)) continue;
+        if (is_reported || is_writing || awaits_limits(s, p) || awaits_copy(s, p)) continue;
         if (post == NULL) {
             post = calloc(1, sizeof *post);
             CHECK(post != NULL);
@@ -113,5 +118,7 @@ uint64_t log_ends_turn(struct shard *s, bool image_changed)
         post = NULL;
     }
     if (post != NULL) shard_post(s, BROKER_LINK_ACTOR, &post->post);
+    s->log_ends_scan_ms = shard_next_scan_ms(s, count);
+    s->visit_count += count;
     return s->log_ends_due_ms;
 }

@@ -8,8 +8,11 @@
 
 #include "broker/state/state.h"
 
-/* The metadata of this partition have changed, and it has seen them. */
-void log_ends_on_assign(struct shard *s, const struct partition *p);
+/* The state or the metadata of this partition have changed. */
+void log_ends_on_changed(struct shard *s, struct partition *p);
+
+/* The partition is about to be freed. */
+void log_ends_forget(struct shard *s, struct partition *p);
 
 /* Reports each replica as soon as its log is open, and all of them again every second: a shard does
  * not know whether the active controller has received a report. Returns the time of the next

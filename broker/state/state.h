@@ -348,6 +348,7 @@ struct shard {
     uint64_t log_ends_scan_ms;      /* and for log_ends.h. */
     uint64_t disks_due_ms;          /* For disks.h. */
     struct preference *preferences; /* uthash, by key (preferences.h). */
+    struct partition_list leaderless; /* log_ends.h; some may have a leader by now. */
     uint64_t log_ends_due_ms;       /* For log_ends.h. */
     uint64_t log_ends_all_due_ms;   /* When all log end offsets are reported again. */
     uint64_t loads_since_ms;        /* For loads.h: the start of the current period, */
@@ -407,11 +408,11 @@ static inline uint64_t shard_frame_bytes_max(const struct shard *s)
     return s->options->queued_request_max_bytes / s->options->shard_count;
 }
 
-/* Returns when a loop over all partitions that runs now may run again. The pause keeps a series of
- * changes from causing a loop each. */
-static inline uint64_t shard_next_scan_ms(const struct shard *s)
+/* Returns when a loop that runs now over `count` partitions may run again. The pause keeps a series
+ * of changes from causing a loop each. */
+static inline uint64_t shard_next_scan_ms(const struct shard *s, uint32_t count)
 {
-    return env_now_ms(s->env) + s->partition_count / 200;
+    return env_now_ms(s->env) + count / 200;
 }
 
 #endif

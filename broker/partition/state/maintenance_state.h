@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/queue.h>
 
 struct partition_cleaner {
     uint64_t last_pass;    /* Its number among the passes of the shard; 0: none. */
@@ -15,6 +16,8 @@ struct partition_cleaner {
 
 struct partition_log_ends {
     int32_t reported_epoch; /* The last leaderless epoch for which the log end was reported. */
+    bool is_listed;         /* In shard->leaderless. */
+    TAILQ_ENTRY(partition) link;
 };
 
 struct load_counter {

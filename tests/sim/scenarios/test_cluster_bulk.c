@@ -3,6 +3,7 @@
 
 #include "broker/partition/storage/directory.h"
 #include "common/base/canary.h"
+#include "proto/msg/admin/create_topics.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "tests/sim/scenarios/cluster_rig.h"
 
@@ -261,5 +262,26 @@ Test(cluster_bulk, a_stop_visits_each_partition_a_few_times)
     cluster_rig_run_ms(&r, 3000);
     cr_assert_eq(sim_node_state(r.cluster.brokers[0].node), SIM_DOWN);
     cr_expect_lt(visit_count - before, 5 * PARTITIONS, "%d", (int)(visit_count - before));
+    cluster_rig_close(&r);
+}
+
+Test(cluster_bulk, a_new_topic_causes_no_loop_over_the_other_partitions)
+{
+    struct cluster_rig r;
+    open_alone(&r, 1, 1);
+    cluster_rig_create_topic(&r, PARTITIONS);
+    cluster_rig_run_ms(&r, 1000);
+    const struct shard *s = cluster_rig_owner(&r, 0);
+    uint64_t before = s->visit_count;
+    struct create_topics_request_topic topic = {
+        .name = slice_of_text("more"), .num_partitions = 1, .replication_factor = 1};
+    sim_disk_stall(r.cluster.brokers[0].node, 1000 * 1000);
+    cluster_rig_send(&r, KAFKA_API_CREATE_TOPICS,
+                     &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 60000});
+    cr_assert_eq(cluster_rig_await(&r), KAFKA_NONE);
+    cluster_rig_run_ms(&r, 1200);
+    cr_assert_eq(s->partition_count, PARTITIONS + 1);
+    cr_assert_eq(s->host.opening_count, 0);
+    cr_expect_lt(s->visit_count - before, PARTITIONS);
     cluster_rig_close(&r);
 }

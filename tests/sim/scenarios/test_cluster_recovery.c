@@ -8,7 +8,7 @@
 
 #define BROKERS 3
 #define FIRST_ID 1
-#define SLOW_LINK_US 40000
+#define SLOW_LINK_US 80000
 #define LIMIT_US 60000000
 
 static const struct meta_image *image(const struct cluster_rig *r)
