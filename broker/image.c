@@ -235,7 +235,7 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
         chosen_want(s, (struct partition_key){.topic_id = topic->id, .partition = number});
     if (is_here && p == NULL) {
         if (surplus_replicas_release(s, topic->name, number))
-            (void)open_partition(s, topic, number);
+            disks_check(s, open_partition(s, topic, number));
     } else if (is_here) {
         if (has_new_config) partition_config_invalidate(p);
         bool has_new_tier = tier_commit_refresh(p);
@@ -243,7 +243,7 @@ static void sync_partition(struct shard *s, const struct meta_topic *topic, int3
         if (state->copy_end > 0) partition_mark_changed(p);
         if (has_new_tier || (has_new_config && s->options->tier.store != NULL))
             partition_on_tier(p);
-        disks_on_assign(s, p);
+        disks_check(s, p);
         log_ends_on_changed(s, p);
     } else if (p != NULL) {
         delete_replica(s, p);
@@ -553,7 +553,7 @@ static bool apply_batch(struct shard *s, struct meta_batch batch,
         return halt_diverged(s, h, why);
     for (uint32_t i = 0; i < batch.count; i++) {
         enum meta_kind kind = batch.records[i].kind;
-        if (kind != META_TIER && kind != META_TRIM && kind != META_PARTITION)
+        if (kind != META_TIER && kind != META_TRIM && kind != META_PARTITION && kind != META_TOPIC)
             s->roles_index = s->image.index;
     }
     if (become_current(s) || !s->is_current) return true;

@@ -429,7 +429,10 @@ static void on_job(struct shard *s, struct job *job)
         partitions_on_sync(&s->host, job);
     } else if (!services_on_job(s, job) && !gate_on_job(s, job)) {
         note_change(s);
-        partition_on_job(partition_of_job(job), job);
+        struct partition *p = partition_of_job(job);
+        bool is_opening = p->state == PARTITION_OPENING;
+        partition_on_job(p, job);
+        if (is_opening) disks_check(s, p);
     }
 }
 

@@ -348,7 +348,7 @@ static void maybe_check_closes(struct shard *s)
     }
 }
 
-void disks_on_assign(struct shard *s, const struct partition *p)
+void disks_check(struct shard *s, const struct partition *p)
 {
     struct rpc_replica_disk report;
     if (needs_report(s, p, &report)) s->disks_due_ms = 0;
@@ -371,6 +371,7 @@ uint64_t disks_turn(struct shard *s, bool image_changed)
 
     s->disks_scan_ms = shard_next_scan_ms(s, s->partition_count);
     s->disks_due_ms = ENV_NEVER;
+    s->visit_count += s->partition_count;
     send_reports(s);
     return s->disks_due_ms;
 }

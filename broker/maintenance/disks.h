@@ -32,11 +32,11 @@ bool disks_may_rebuild(const struct shard *s, const struct partition *p);
 /* Does so, if `dir` takes new replicas. */
 void disks_maybe_rebuild(struct shard *s, struct partition *p, uint32_t dir);
 
-/* The metadata of this partition have changed, and it has seen them. */
-void disks_on_assign(struct shard *s, const struct partition *p);
+/* The partition is new, has opened its log, or has seen new metadata. */
+void disks_check(struct shard *s, const struct partition *p);
 
 /* Handles failed disks and sends due reports. Returns the time of the next report. image_changed:
- * by more than the records of partitions. */
+ * by more than the records of topics and partitions. */
 uint64_t disks_turn(struct shard *s, bool image_changed);
 
 #endif

@@ -16,7 +16,7 @@ void log_ends_forget(struct shard *s, struct partition *p);
 
 /* Reports each replica as soon as its log is open, and all of them again every second: a shard does
  * not know whether the active controller has received a report. Returns the time of the next
- * report. image_changed: by more than the records of partitions. */
+ * report. image_changed: by more than the records of topics and partitions. */
 uint64_t log_ends_turn(struct shard *s, bool image_changed);
 
 #endif

@@ -382,7 +382,6 @@ static void on_opened(struct partition *p)
     follow_on_opened(p);
     holes_on_opened(p);
     corruption_check(p); /* A corrupt batch was that of the previous journal. */
-    p->host->health_changed = true;
     const struct broker_options *o = p->host->options;
     struct replica_options options = {
         .self = o->id,

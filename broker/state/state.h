@@ -228,7 +228,7 @@ struct shard {
     const struct broker_options *options;
     uint32_t number; /* From 1: its actor. */
     struct meta_image image;
-    uint64_t roles_index; /* The last decision with more than objects, trims and partitions. */
+    uint64_t roles_index; /* The last decision not only of objects, trims, topics, partitions. */
     struct partition_host host;
     struct log_bursts log_bursts;
     struct partition *partitions; /* uthash, by key. */
