@@ -44,7 +44,7 @@ broker = static_library('broker', net_sources, metrics_sources, telemetry_source
   'maintenance/checkpoint.c', 'maintenance/cleaner.c', 'maintenance/deleted_replicas.c',
   'maintenance/metadata_copy.c', 'log_dirs/later_settings.c', 'api/raise_limits.c',
   'partition/storage/epoch_check.c',
-  'maintenance/leader_check.c', 'maintenance/surplus_replicas.c',
+  'maintenance/idle_check.c', 'maintenance/leader_check.c', 'maintenance/surplus_replicas.c',
   'quarantine/chosen.c', 'quarantine/entry.c', 'quarantine/heads.c', 'quarantine/quarantine.c', 'quarantine/rules.c', 'quarantine/unclaimed.c',
   'api/quarantine/bucket_entries.c', 'api/quarantine/entries.c',
   'partition/storage/removal.c', 'partition/steps/first_sync.c',

@@ -15,6 +15,7 @@
 #include "broker/maintenance/cleaner.h"
 #include "broker/maintenance/deleted_replicas.h"
 #include "broker/maintenance/disks.h"
+#include "broker/maintenance/idle_check.h"
 #include "broker/maintenance/loads.h"
 #include "broker/maintenance/log_ends.h"
 #include "broker/maintenance/metadata_copy.h"
@@ -38,7 +39,6 @@
 #include "broker/partition/read/batch_reader.h"
 #include "broker/partition/read/loans.h"
 #include "broker/partition/steps/followers.h"
-#include "broker/partition/steps/idle_sessions.h"
 #include "broker/partition/steps/proposal.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/ticks.h"
@@ -491,6 +491,7 @@ static void free_partition(struct shard *s, struct partition *p, bool world_is_g
     cleaner_forget(s, p);
     scrubber_forget(s, p);
     log_ends_forget(s, p);
+    idle_check_forget(s, p);
     missing_files_forget(s, p);
     directory_users_remove(s, p);
     HASH_DEL(s->partitions, p);
@@ -608,10 +609,7 @@ static void give_back_applied(struct shard *s)
 /* Ticks the next share of the partitions, round-robin. */
 static void tick_partitions(struct shard *s)
 {
-    if (followers_expire(&s->host)) {
-        for (struct partition *p = s->partitions; p != NULL; p = p->hh.next)
-            idle_sessions_expire(p);
-    }
+    idle_check_tick(s);
     uint32_t count = s->host.tick_count / TICK_SHARE;
     if (count < TICK_AT_LEAST) count = TICK_AT_LEAST;
     if (count > s->host.tick_count) count = s->host.tick_count;

@@ -246,6 +246,7 @@ struct shard {
     uint64_t next_clean_ms;
     struct throttle clean_throttle; /* This shard's part of log.cleaner.io.max.bytes.per.second. */
     struct clean_budget clean_budget;
+    struct partition *idle_next; /* Where the pass of idle_check.h goes on; NULL: none runs. */
     struct partition *scrubbing; /* The partition that is read next (scrubber.h); NULL: none. */
     uint64_t next_scrub_ms;
     uint64_t scrub_pass_ms; /* When the next pass may begin. */

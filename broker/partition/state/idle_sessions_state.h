@@ -16,8 +16,7 @@ struct follower_session {
     uint64_t alive_ms;       /* That fetch was sent at this time or later. */
     uint32_t idle_count;     /* The partitions of this shard that are idle in it. */
     bool awaits_eligibility; /* One of them is idle because the follower may not join its ISR. */
-    bool may_join;           /* That has changed in this tick. */
-    uint32_t join_count;     /* Partitions that it may join, in this tick. */
+    bool may_join;           /* That had changed when the current pass began. */
     UT_hash_handle hh;
 };
 

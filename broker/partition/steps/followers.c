@@ -112,7 +112,6 @@ bool followers_expire(struct partition_host *host)
             session->awaits_eligibility && !CANARY(idle_never_joins) &&
             followers_is_eligible(host, session->replica_id, session->replica_epoch);
         if (session->may_join) session->awaits_eligibility = false;
-        session->join_count = 0;
         any |= session->may_join;
         if (!followers_is_silent(host, session)) continue;
         any |= session->idle_count > 0;

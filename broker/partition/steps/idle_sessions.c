@@ -8,8 +8,6 @@
 #include "common/base/check.h"
 #include "common/base/grow.h"
 
-#define JOINS_MAX 2048u /* Of one session in one tick. A fetch for more would block the shard. */
-
 static void add_notice(const struct partition *p, int32_t session_id, bool is_urgent)
 {
     struct fetch_notices *notices = &p->host->notices;
@@ -68,10 +66,6 @@ void idle_sessions_expire(struct partition *p)
         struct follower_session *follower = session->follower;
         if (follower == NULL) continue;
         bool may_join = follower->may_join && !id_set_has(&p->replica.isr, follower->replica_id);
-        if (may_join && follower->join_count++ >= JOINS_MAX) {
-            follower->awaits_eligibility = true;
-            may_join = false;
-        }
         if (!may_join && !followers_is_silent(p->host, follower)) continue;
         add_notice(p, session->id, may_join);
         remove_at(p, i);

@@ -330,8 +330,11 @@ Test(cluster_many, an_unfenced_follower_joins_thousands_of_partitions_in_parts)
     cr_assert_eq(count_with_isr(&r, 1), PARTITIONS);
 
     most_active = 0;
+    uint64_t visit_count = cluster_rig_owner(&r, 0)->visit_count;
     sim_heal_all(r.cluster.sim);
     cluster_rig_run_ms(&r, 4000);
+    visit_count = cluster_rig_owner(&r, 0)->visit_count - visit_count;
+    cr_expect_lt(visit_count, 4u * (uint32_t)count, "%d visits", (int)visit_count);
     for (int32_t i = 0; i < count; i++)
         cr_assert_eq(cluster_rig_partition(&r, i)->replica.isr.count, 2);
     cr_expect_lt(most_active, (uint32_t)count);
