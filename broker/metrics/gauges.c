@@ -109,6 +109,7 @@ static uint64_t count_logs(const struct shard *s, uint64_t *bytes)
     uint64_t visited = 0;
     for (const struct partition *p = s->partitions; p != NULL; p = p->hh.next) {
         bytes[MEMORY_PARTITIONS] += sizeof *p;
+        visited += p->state != PARTITION_READY;
         if (p->state != PARTITION_READY) continue;
         struct journal_memory memory = journal_memory(p->journal);
         bytes[MEMORY_PARTITIONS] += memory.fixed_bytes;

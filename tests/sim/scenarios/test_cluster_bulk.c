@@ -1,6 +1,7 @@
 /* Many partitions are created, stopped and deleted with a few syncs (shared_sync.h). */
 #include <criterion/criterion.h>
 
+#include "broker/metrics/record.h"
 #include "broker/partition/storage/directory.h"
 #include "common/base/canary.h"
 #include "proto/msg/admin/create_topics.h"
@@ -283,5 +284,18 @@ Test(cluster_bulk, a_new_topic_causes_no_loop_over_the_other_partitions)
     cr_assert_eq(s->partition_count, PARTITIONS + 1);
     cr_assert_eq(s->host.opening_count, 0);
     cr_expect_lt(s->visit_count - before, PARTITIONS);
+    cluster_rig_close(&r);
+}
+
+Test(cluster_bulk, logs_that_are_being_opened_make_the_count_of_memory_rarer)
+{
+    struct cluster_rig r;
+    open_alone(&r, 1, 1);
+    sim_disk_stall(r.cluster.brokers[0].node, 1200 * 1000);
+    cluster_rig_send_create(&r, PARTITIONS);
+    cluster_rig_run_ms(&r, 900);
+    const struct shard *s = r.cluster.brokers[0].broker.shards[0];
+    cr_assert_eq(s->host.opening_count, PARTITIONS);
+    cr_expect_geq(s->metrics->memory_due_ms, s->metrics->memory_counted_ms + PARTITIONS);
     cluster_rig_close(&r);
 }
