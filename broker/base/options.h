@@ -131,7 +131,7 @@ struct memory_options {
     uint64_t budget_bytes;               /* memory.max.bytes, or what the broker has found. */
     uint64_t limits[MEMORY_CLASS_COUNT]; /* Of all shards. */
     uint32_t produced_max_bytes;         /* Of a produced batch after decompression: 64 MiB */
-    uint32_t stored_max_bytes; /* The same for compaction and look-ups; 0: the journal's */
+    uint32_t stored_max_bytes; /* The same for compaction and look-ups: 256 MiB */
     uint32_t replicas_max;     /* On this broker; 0: no limit. */
     uint32_t partitions_max;   /* In the cluster; 0: no limit. */
 };
