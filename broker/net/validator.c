@@ -20,7 +20,7 @@
 #define WAIT_MAX_MS 5000
 
 #define MIB ((size_t)1024 * 1024)
-/* A job inspects the shard's limit for a whole batch, within these limits. */
+/* The work of a job is the shard's limit for a whole batch, within these limits. */
 #define SLICE_MIN_BYTES MIB
 #define SLICE_MAX_BYTES (8 * MIB)
 #define WINDOW_ZSTD_MAX_BYTES (128 * MIB)    /* The largest that Kafka reads. */
@@ -35,7 +35,9 @@ struct validator {
     struct inspector shard;
     uint64_t turn_bytes; /* The work of `shard` in this turn. */
     size_t slice_bytes;
+    size_t unreserved_bytes; /* The window or block that `worker` may fill. */
     size_t window_max_bytes;
+    size_t shared_bytes;                  /* The limit of the reservations of all shards. */
     struct inspector worker;              /* Only jobs use it. */
     TAILQ_HEAD(, validator_job) starving; /* They wait for memory. */
 };
@@ -193,8 +195,7 @@ static bool validate_on_shard(struct shard *s, struct validator_job *v)
         all->turn_bytes += x->work;
         if (result->is_done) continue;
 
-        /* The codec may have decompressed a whole block, which can be far larger. */
-        all->turn_bytes += x->need_bytes;
+        all->turn_bytes += x->memory_max; /* The codec may have read a block without a result. */
         inspector_abandon(x);
         return false;
     }
@@ -218,7 +219,7 @@ static void run(struct fs *fs, struct job *job)
     uint64_t began_us = env_clock_us(v->env);
     struct inspector *x = v->has_reserved ? &v->own : &v->validator->worker;
     x->work_max = v->validator->slice_bytes;
-    x->memory_max = v->has_reserved ? v->window_bytes : v->validator->slice_bytes;
+    x->memory_max = v->has_reserved ? v->window_bytes : v->validator->unreserved_bytes;
     x->has_all_memory = x->memory_max >= v->validator->window_max_bytes;
     v->is_complete = validate_batches(v, x, began_us);
     if (x->is_suspended && !v->has_reserved) {
@@ -276,22 +277,26 @@ static void validate_again(struct shard *s, struct validator_job *v)
 
 /* ---- The memory of batches that take several jobs ---- */
 
+/* One window may exceed the limit. It excludes a second one, but leaves room for small ones. */
+static size_t charge_of(const struct validator_job *v)
+{
+    size_t bytes = v->window_bytes + CONTEXT_BYTES, most = v->validator->shared_bytes / 5 * 4;
+    return bytes < most ? bytes : most;
+}
+
 static void release(struct shard *s, struct validator_job *v)
 {
-    if (v->has_reserved)
-        (void)count_add(&s->host.log_dirs->window_bytes, 0 - (v->window_bytes + CONTEXT_BYTES));
+    if (v->has_reserved) (void)count_add(&s->host.log_dirs->window_bytes, 0 - charge_of(v));
     v->has_reserved = false;
 }
 
-/* The limit leaves room for other batches beside the largest window. */
 static bool reserve(struct shard *s, struct validator_job *v)
 {
     CHECK(!v->has_reserved);
 
-    size_t limit = v->validator->window_max_bytes / 4 * 5 + CONTEXT_BYTES;
-    uint64_t used = count_add(&s->host.log_dirs->window_bytes, v->window_bytes + CONTEXT_BYTES);
+    uint64_t used = count_add(&s->host.log_dirs->window_bytes, charge_of(v));
     v->has_reserved = true;
-    if (used > limit) release(s, v);
+    if (used > v->validator->shared_bytes) release(s, v);
     return v->has_reserved;
 }
 
@@ -441,16 +446,22 @@ static size_t largest_window(const struct memory_options *m)
     return bytes > m->stored_max_bytes ? (size_t)bytes : m->stored_max_bytes;
 }
 
+static size_t within(uint64_t bytes, size_t least, size_t most)
+{
+    if (bytes < least) return least;
+    return bytes < most ? (size_t)bytes : most;
+}
+
 static struct validator *validator_of(struct shard *s)
 {
     if (s->validator != NULL) return s->validator;
 
     const struct memory_options *m = &s->options->memory;
     struct validator *all = s->validator = zeroed(sizeof *all);
-    all->slice_bytes = m->produced_max_bytes;
-    if (all->slice_bytes < SLICE_MIN_BYTES) all->slice_bytes = SLICE_MIN_BYTES;
-    if (all->slice_bytes > SLICE_MAX_BYTES) all->slice_bytes = SLICE_MAX_BYTES;
+    all->slice_bytes = within(m->produced_max_bytes, SLICE_MIN_BYTES, SLICE_MAX_BYTES);
+    all->unreserved_bytes = within(m->produced_max_bytes, SMALL_WORK_MAX_BYTES, SLICE_MAX_BYTES);
     all->window_max_bytes = largest_window(m);
+    all->shared_bytes = within(m->limits[MEMORY_DECOMPRESSION], 0, all->window_max_bytes / 4 * 5);
     TAILQ_INIT(&all->starving);
     return all;
 }

@@ -1,15 +1,20 @@
 #include "proto/kafka/kafka_compress.h"
 
 #include <lz4frame.h>
+#include <malloc.h>
 #include <snappy-c.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <zlib.h>
+#define ZSTD_STATIC_LINKING_ONLY /* For its allocator. The shared library has that, too. */
 #include <zstd.h>
 
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
 #define CHUNK DECOMPRESS_CHUNK_BYTES
+#define PAGE_MAX_BYTES ((size_t)64 * 1024)
+#define RETURNED_MIN_BYTES ((size_t)512 * 1024)
 #define GZIP_WINDOW (15 + 16)
 #define SNAPPY_BLOCK ((size_t)32 * 1024)
 #define SNAPPY_HEAD_SIZE 16
@@ -20,11 +25,18 @@ static const uint8_t snappy_head[SNAPPY_HEAD_SIZE] = {0x82, 'S', 'N', 'A', 'P', 
 #define SNAPPY_MAGIC_SIZE 8
 #define SNAPPY_RATIO_MAX 22 /* The longest copy has 64 bytes, and takes three. */
 
-/* The descriptor of an lz4 frame. */
+/* An lz4 frame. */
+#define LZ4_MAGIC "\x04\x22\x4d\x18"
 #define LZ4_FLAGS_AT 4
 #define LZ4_SIZES_AT 5
 #define LZ4_HAS_INDEPENDENT_BLOCKS 0x20
+#define LZ4_HAS_BLOCK_CHECKSUMS 0x10
+#define LZ4_HAS_CONTENT_SIZE 0x08
 #define LZ4_HAS_DICTIONARY 0x01
+#define LZ4_HEAD_MIN_SIZE 7
+#define LZ4_BLOCK_IS_STORED 0x80000000u
+#define LZ4_MATCH_MIN_BYTES 4
+#define LZ4_RATIO_MAX 255
 
 /* The header of a zstd frame (RFC 8878, 3.1.1.1). */
 #define ZSTD_FLAGS_AT 4
@@ -41,6 +53,7 @@ struct decompressor {
     size_t need_bytes;
     size_t allocated_bytes; /* The largest need since the buffers were freed. */
     bool is_strict;
+    bool is_temporary; /* The next one reuses its memory at once. */
     bool is_in_frame; /* Its header has been seen. */
     bool has_gzip;
     z_stream gzip;
@@ -63,6 +76,16 @@ static void note_need(struct decompressor *d, size_t bytes)
 {
     if (bytes > d->need_bytes) d->need_bytes = bytes;
     if (bytes > d->allocated_bytes) d->allocated_bytes = bytes;
+}
+
+/* Precedes free(). Otherwise malloc keeps a free window or block for each thread that had one. */
+static void return_pages(const struct decompressor *d, void *block)
+{
+    size_t size = d->is_temporary ? 0 : malloc_usable_size(block);
+    if (size < RETURNED_MIN_BYTES) return;
+
+    size_t skip = (0 - (uintptr_t)block) % PAGE_MAX_BYTES;
+    (void)madvise((uint8_t *)block + skip, (size - skip) & ~(PAGE_MAX_BYTES - 1), MADV_DONTNEED);
 }
 
 /* Returns space for a chunk. The caller then sets the size of the buffer. */
@@ -178,27 +201,63 @@ static bool snappy(struct slice plain, struct writer *out)
 
 /* ---- lz4 ---- */
 
-/* The Java client reads one frame, of independent blocks. */
-static bool begin_lz4(struct decompressor *d)
+static size_t read_lz4_length(struct reader *in, size_t length)
 {
-    if (reader_left(&d->in) <= LZ4_SIZES_AT) return false;
+    for (uint8_t more = length == 15 ? 255 : 0; more == 255; length += more) more = read_u8(in);
+    return length;
+}
+
+/* Returns whether the frame may have more than `limit` bytes of content. It only adds up the
+ * lengths of literals and matches; the library finds the faults. */
+static bool lz4_exceeds(struct reader in, size_t limit)
+{
+    if (reader_left(&in) <= limit / LZ4_RATIO_MAX || !has_prefix(&in, LZ4_MAGIC, 4)) return false;
+
+    uint8_t flags = in.at[LZ4_FLAGS_AT];
+    (void)read_slice(&in, LZ4_HEAD_MIN_SIZE + (flags & LZ4_HAS_CONTENT_SIZE ? 8u : 0u) +
+                              (flags & LZ4_HAS_DICTIONARY ? 4u : 0u));
+    size_t total = 0;
+    for (uint32_t word; total <= limit && (word = __builtin_bswap32(read_u32(&in))) != 0;) {
+        size_t size = at_most(word & ~LZ4_BLOCK_IS_STORED, reader_left(&in));
+        struct reader block = reader_of(slice_or_empty(read_slice(&in, size)));
+        if (flags & LZ4_HAS_BLOCK_CHECKSUMS) (void)read_u32(&in);
+        if (word & LZ4_BLOCK_IS_STORED) total += read_slice(&block, size).size;
+        while (total <= limit && reader_ok(&block) && reader_left(&block) > 0) {
+            uint8_t token = read_u8(&block);
+            size_t literals = read_lz4_length(&block, token >> 4);
+            total += literals;
+            (void)read_slice(&block, literals + 2); /* With the offset of the match, if any. */
+            if (reader_ok(&block))
+                total += LZ4_MATCH_MIN_BYTES + read_lz4_length(&block, token & 15);
+        }
+    }
+    return total > limit;
+}
+
+/* The Java client reads one frame, of independent blocks. The library allocates the declared size
+ * of a block, but touches only as much as it writes. Clients in Go declare 4 MiB for any batch. */
+static enum decompress_status begin_lz4(struct decompressor *d, size_t memory_max)
+{
+    if (reader_left(&d->in) <= LZ4_SIZES_AT) return DECOMPRESS_BROKEN;
 
     uint8_t flags = d->in.at[LZ4_FLAGS_AT] & (LZ4_HAS_INDEPENDENT_BLOCKS | LZ4_HAS_DICTIONARY);
-    bool is_portable =
-        has_prefix(&d->in, "\x04\x22\x4d\x18", 4) && flags == LZ4_HAS_INDEPENDENT_BLOCKS;
-    if (d->is_strict && !is_portable) return false;
+    bool is_portable = has_prefix(&d->in, LZ4_MAGIC, 4) && flags == LZ4_HAS_INDEPENDENT_BLOCKS;
+    if (d->is_strict && !is_portable) return DECOMPRESS_BROKEN;
 
     size_t block_bytes = (size_t)256 << 2 * (d->in.at[LZ4_SIZES_AT] >> 4 & 7);
     note_need(d, block_bytes);
+    if (block_bytes > memory_max && lz4_exceeds(d->in, memory_max)) return DECOMPRESS_NEEDS_MEMORY;
+
     if (d->lz4 == NULL) (void)LZ4F_createDecompressionContext(&d->lz4, LZ4F_VERSION);
     CHECK(d->lz4 != NULL);
     d->is_in_frame = true;
-    return true;
+    return DECOMPRESS_MORE;
 }
 
-static enum decompress_status unlz4(struct decompressor *d)
+static enum decompress_status unlz4(struct decompressor *d, size_t memory_max)
 {
-    if (!d->is_in_frame && !begin_lz4(d)) return DECOMPRESS_BROKEN;
+    enum decompress_status status = d->is_in_frame ? DECOMPRESS_MORE : begin_lz4(d, memory_max);
+    if (status != DECOMPRESS_MORE) return status;
 
     size_t got = CHUNK, taken = reader_left(&d->in);
     size_t hint = LZ4F_decompress(d->lz4, chunk_space(d), &got, d->in.at, &taken, NULL);
@@ -229,6 +288,18 @@ static bool lz4(struct slice plain, int32_t level, struct writer *out)
 }
 
 /* ---- zstd ---- */
+
+static void *zstd_allocate(void *d, size_t size)
+{
+    (void)d;
+    return malloc(size);
+}
+
+static void zstd_free(void *d, void *block)
+{
+    return_pages(d, block);
+    free(block);
+}
 
 static uint32_t zstd_magic(const struct reader *in)
 {
@@ -263,7 +334,8 @@ static enum decompress_status unzstd(struct decompressor *d, size_t memory_max)
 {
     if (!d->is_in_frame) {
         if (!is_zstd_frame(&d->in)) return DECOMPRESS_BROKEN;
-        if (d->zstd == NULL) d->zstd = ZSTD_createDStream();
+        if (d->zstd == NULL)
+            d->zstd = ZSTD_createDStream_advanced((ZSTD_customMem){zstd_allocate, zstd_free, d});
         CHECK(d->zstd != NULL);
         note_need(d, zstd_window(&d->in));
         d->is_in_frame = true;
@@ -304,6 +376,7 @@ static void free_buffers(struct decompressor *d)
     d->lz4 = NULL;
     d->zstd = NULL;
     d->allocated_bytes = 0;
+    return_pages(d, d->buffer.base);
     writer_close(&d->buffer);
 }
 
@@ -343,7 +416,7 @@ enum decompress_status decompressor_next(struct decompressor *d, size_t memory_m
     case BATCH_CODEC_NONE: break;
     case BATCH_CODEC_GZIP: status = gunzip(d); break;
     case BATCH_CODEC_SNAPPY: status = unsnappy(d, memory_max, &d->buffer); break;
-    case BATCH_CODEC_LZ4: status = unlz4(d); break;
+    case BATCH_CODEC_LZ4: status = unlz4(d, memory_max); break;
     case BATCH_CODEC_ZSTD: status = unzstd(d, memory_max); break;
     }
     if (status == DECOMPRESS_BROKEN) writer_reset(&d->buffer);
@@ -382,6 +455,7 @@ bool kafka_decompress(enum batch_codec codec, struct slice compressed, struct wr
     }
     struct decompressor *d = decompressor_new();
     enum decompress_status status = DECOMPRESS_MORE;
+    d->is_temporary = true;
     decompressor_begin(d, codec, compressed, false);
     while (status == DECOMPRESS_MORE && writer_ok(out)) {
         struct slice chunk = {0};

@@ -42,7 +42,7 @@ void decompressor_begin(struct decompressor *d, enum batch_codec codec, struct s
                         bool is_strict);
 
 /* `chunk` may be empty, and is valid until the next call. `memory_max` limits the used part of
- * zstd's window, and a block of snappy. The blocks of lz4 have at most 4 MiB. */
+ * zstd's window, or of a block of lz4 or snappy. */
 enum decompress_status decompressor_next(struct decompressor *d, size_t memory_max,
                                          struct slice *chunk);
 

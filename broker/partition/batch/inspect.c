@@ -9,6 +9,12 @@
 /* The work of freeing a codec's context and creating the next one. */
 #define CONTEXT_WORK_BYTES (64 * 1024)
 
+static bool end(struct inspector *x)
+{
+    return decompressor_end(x->decompressor,
+                            x->memory_max < KEEP_MAX_BYTES ? x->memory_max : KEEP_MAX_BYTES);
+}
+
 static void begin(struct inspector *x, const struct inspection_request *r)
 {
     CHECK(r->batch.size >= BATCH_HEADER_SIZE);
@@ -66,13 +72,13 @@ enum inspection inspector_run(struct inspector *x, const struct inspection_reque
 
     /* The codec may have decompressed a whole block, and has delivered little or none of it. */
     if (result != INSPECTION_VALID) x->work += x->need_bytes;
-    if (decompressor_end(x->decompressor, KEEP_MAX_BYTES)) x->work += CONTEXT_WORK_BYTES;
+    if (end(x)) x->work += CONTEXT_WORK_BYTES;
     return result;
 }
 
 void inspector_abandon(struct inspector *x)
 {
-    if (x->is_suspended) (void)decompressor_end(x->decompressor, KEEP_MAX_BYTES);
+    if (x->is_suspended) (void)end(x);
     x->is_suspended = false;
 }
 

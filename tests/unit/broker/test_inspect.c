@@ -196,6 +196,30 @@ Test(inspect, a_window_waits_for_memory_and_passes_if_there_is_no_more)
     cr_expect(result.is_done && !result.facts.walked);
 }
 
+/* Makes `stream` an lz4 frame that declares blocks of 4 MiB, as clients in Go do. */
+static void pack_large_lz4(struct slice records)
+{
+    pack(BATCH_CODEC_LZ4, records);
+    memcpy(stream.base + 4, "\x60\x70\x73", 3);
+}
+
+Test(inspect, a_large_lz4_block_waits_for_memory_only_if_the_content_is_large)
+{
+    for (size_t size = 10; size < 3 * MIB; size *= 8) {
+        struct slice records = records_with(size);
+        pack_large_lz4(records);
+        inspector.memory_max = records.size;
+        expect_walked(BATCH_CODEC_LZ4);
+
+        inspector.memory_max--;
+        (void)produce(BATCH_CODEC_LZ4);
+        cr_assert(!result.is_done && inspector.plain_bytes == 0, "%zu bytes", size);
+        inspector.memory_max = inspector.need_bytes;
+        while (!result.is_done) batch_validate(batch.base, batch.size, &result, &inspector);
+        cr_expect(result.error.code == KAFKA_NONE && result.facts.walked);
+    }
+}
+
 /* Makes `stream` a zstd frame of the records. `head` is its header after the magic. Runs of one
  * byte become RLE blocks, and other bytes raw blocks. */
 static void pack_zstd(struct slice head, struct slice records)
