@@ -1,5 +1,8 @@
 #include "cli/records/consume_fetch.h"
 
+#include <signal.h>
+#include <unistd.h>
+
 /* No fetch begins while the queue has this much. The size also limits a fetch response, so the
  * queue holds at most one more response of each broker, however many partitions there are. */
 #define QUEUE_COUNT 1000
@@ -8,6 +11,36 @@
 #define TEXT(number) TEXT_OF(number)
 #define SECRET_SIZE_MAX 4096
 #define REFRESH_TIMEOUT_MS 2000
+#define ABORT_DELAY_S 30 /* Two searches of a busy consumer for unreadable batches. */
+#define INTERCEPTOR "delay-abort"
+
+/* librdkafka fails an assertion at a compressed stream without content. The process ends only after
+ * the main thread has had time to name that batch. */
+static void on_abort(int signal_number)
+{
+    (void)signal_number;
+    if (gettid() != getpid()) (void)sleep(ABORT_DELAY_S);
+}
+
+/* librdkafka's threads block all signals. From glibc 2.41, abort() then skips the handler. */
+static rd_kafka_resp_err_t on_thread_start(rd_kafka_t *rk, rd_kafka_thread_type_t type,
+                                           const char *name, void *context)
+{
+    (void)rk, (void)type, (void)name, (void)context;
+    sigset_t signals;
+    (void)sigemptyset(&signals);
+    (void)sigaddset(&signals, SIGABRT);
+    (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
+    return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static rd_kafka_resp_err_t on_new(rd_kafka_t *rk, const rd_kafka_conf_t *conf, void *context,
+                                  char *error, size_t error_size)
+{
+    (void)conf, (void)context, (void)error, (void)error_size;
+    (void)sigaction(SIGABRT, &(struct sigaction){.sa_handler = on_abort}, NULL);
+    return rd_kafka_interceptor_add_on_thread_start(rk, INTERCEPTOR, on_thread_start, NULL);
+}
 
 /* From version 2.2, a setting says how soon librdkafka fetches again after its queue was full. */
 static bool has_queue_backoff(void)
@@ -63,6 +96,7 @@ bool fetcher_open(struct fetcher *f, const struct consume_options *o, const char
     if (conf == NULL) return false;
 
     rd_kafka_conf_set_opaque(conf, context);
+    (void)rd_kafka_conf_interceptor_add_on_new(conf, INTERCEPTOR, on_new, NULL);
     if (o->group != NULL) rd_kafka_conf_set_rebalance_cb(conf, on_rebalance);
     rd_kafka_t *rk = client_new(RD_KAFKA_CONSUMER, conf);
     if (rk == NULL) return false;

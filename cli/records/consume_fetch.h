@@ -13,7 +13,8 @@ struct fetcher {
     size_t taken_count, taken_bytes; /* Since the client's threads were last woken. */
 };
 
-/* With a group, fetcher_next() calls `on_rebalance`. False: the error is printed. */
+/* With a group, fetcher_next() calls `on_rebalance`. Installs a handler of SIGABRT.
+ * False: the error is printed. */
 bool fetcher_open(struct fetcher *f, const struct consume_options *o, const char *bootstrap,
                   void (*on_rebalance)(rd_kafka_t *, rd_kafka_resp_err_t,
                                        rd_kafka_topic_partition_list_t *, void *context),

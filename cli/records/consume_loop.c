@@ -298,7 +298,9 @@ static void on_error(struct consumer *c, struct read_partition *p, const rd_kafk
 
     if (p != NULL && is_bad_batch(m->err) && c->corrupt_since_ms == 0) {
         flush(c);
-        keep_failure(c, unreadable_search_in(&c->unreadable, &c->all, p));
+        bool is_refused = m->err == RD_KAFKA_RESP_ERR__BAD_COMPRESSION && m->offset >= 0;
+        keep_failure(c, is_refused ? unreadable_name_refused(&c->unreadable, &c->all, p, m->offset)
+                                   : unreadable_search_in(&c->unreadable, &c->all, p));
         if (c->status != EXIT_OK) return;
     }
     char *name = p != NULL          ? format_text("%s-%d", p->topic, p->index)
@@ -438,7 +440,7 @@ static void report_idle(struct consumer *c)
     struct stall_needs needs = {&topics, is_read, &c->all, .needs_commits = c->o->committed};
     if (topics.count > 0 && !stall_report(&c->stall, &needs, c->event_ms, "records") &&
         behind != NULL)
-        wait_notice(c->event_ms, "records: the leader of %s-%d has not answered", behind->topic,
+        wait_notice(c->event_ms, "records: %s-%d has not been read to its end", behind->topic,
                     behind->index);
     strings_close(&topics);
 }

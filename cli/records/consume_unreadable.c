@@ -1,9 +1,7 @@
 #include "cli/records/consume_unreadable.h"
 
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 /* metadata.h has a macro of this name for its own partitions. */
 #undef EACH_PARTITION
@@ -11,6 +9,7 @@
 #include "cli/base/clock.h"
 #include "cli/client/command_config.h"
 #include "cli/client/queries/leaders.h"
+#include "common/base/min_max.h"
 #include "proto/kafka/kafka_compress.h"
 #include "proto/msg/data/fetch.h"
 
@@ -18,7 +17,7 @@
 #define IDLE_INTERVAL_MS 2000
 #define BUSY_INTERVAL_MS 10000
 #define PAUSE_FACTOR 20 /* The consumer gets at least this many times the duration of a search. */
-#define ABORT_DELAY_S 30 /* Two searches of a busy consumer. */
+#define REFUSED_ATTEMPTS 10
 #define FETCH_VERSION 12
 #define FETCH_PARTITION_BYTES \
     (32 * 1024) /* The first partition with a batch gets it in any case. */
@@ -30,10 +29,12 @@ struct search {
     const struct consume_options *o;
     struct read_partition **partitions; /* By metadata_index(); NULL: it is not searched. */
     bool is_idle;
+    int64_t refused; /* An offset in a batch that librdkafka could not decompress; -1: none. */
     int status;
 };
 
-/* librdkafka reads only the first member of gzip. Each member ends with its own size. */
+/* librdkafka reads only the first member of gzip. Each member ends with its own size, so this
+ * misses only empty members before the last one. */
 static bool is_one_member(struct slice stream, size_t plain_size)
 {
     uint32_t size;
@@ -45,16 +46,18 @@ static bool decompress(enum batch_codec codec, struct slice stream, struct write
 {
     struct decompressor *d = decompressor_new();
     enum decompress_status status = DECOMPRESS_MORE;
+    bool begins_empty = false; /* A chunk of gzip ends with its member. */
     decompressor_begin(d, codec, stream, false);
     while (status == DECOMPRESS_MORE && writer_ok(plain)) {
         struct slice chunk;
         status = decompressor_next(d, PLAIN_MAX_BYTES, &chunk);
         write_slice(plain, chunk);
+        begins_empty |= plain->size == 0;
     }
     decompressor_free(d);
     plain->bad |= status == DECOMPRESS_NEEDS_MEMORY;
     return status == DECOMPRESS_END &&
-           (codec != BATCH_CODEC_GZIP || is_one_member(stream, plain->size));
+           (codec != BATCH_CODEC_GZIP || (!begins_empty && is_one_member(stream, plain->size)));
 }
 
 enum readability {
@@ -65,11 +68,13 @@ enum readability {
     BLOCKING,
 };
 
-static enum readability readability_of(struct slice batch, const struct record_batch_header *h)
+static enum readability readability_of(struct slice batch, const struct record_batch_header *h,
+                                       int64_t refused)
 {
     struct slice records = slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE);
     if (batch_codec(h) == BATCH_CODEC_NONE) return READABLE; /* Every leader has checked it. */
     if (kafka_batch_check_crc(batch) != BATCH_OK) return READABLE; /* librdkafka reports that. */
+    if (h->base_offset <= refused && refused <= batch_last_offset(h)) return UNREADABLE;
 
     struct writer plain = writer_with(PLAIN_MAX_BYTES);
     bool is_read = decompress(batch_codec(h), records, &plain);
@@ -98,7 +103,8 @@ static int report(const struct consume_options *o, const struct read_partition *
                                                 "repeat the command with `-X " ONE_BATCH "`; "
                                               : "";
     int status = fail("%s-%d: cannot read the batch at offsets %lld to %lld: its compressed "
-                      "records are faulty or have an unusual format; %sto skip the batch, %s",
+                      "records are faulty, too large, or in an unusual format; %sto skip the "
+                      "batch, %s",
                       p->topic, p->index, (long long)h->base_offset, last, first, advice);
     free(advice);
     return status;
@@ -118,7 +124,7 @@ static void check_batches(struct search *s, struct read_partition *p, struct sli
         bool may_be_aborted = s->o->committed && batch_is_transactional(&h);
         if (has_records && may_be_aborted && !s->is_idle) return;
 
-        enum readability found = has_records ? readability_of(batch, &h) : READABLE;
+        enum readability found = has_records ? readability_of(batch, &h, s->refused) : READABLE;
         if (found == BLOCKING || (found == UNREADABLE && p->withheld_bytes == 0))
             s->status = report(s->o, p, &h);
         if (p->withheld_bytes > 0 || (has_records && !may_be_aborted))
@@ -171,12 +177,14 @@ static void find_starts(struct metadata *m, struct admin *a, struct search *s, b
     int64_t *starts = pool_take(&m->pool, m->partition_count, sizeof *starts);
     bool has_any = false;
     for (size_t i = 0; i < m->partition_count; i++) {
-        is_wanted[i] = is_open[i] && s->partitions[i]->next < 0 && s->partitions[i]->searched == 0;
+        is_wanted[i] = is_open[i] && s->partitions[i]->next < 0 &&
+                       s->partitions[i]->searched == higher(s->refused, 0);
         has_any |= is_wanted[i];
     }
     if (has_any) (void)leaders_offsets(m, a, POSITION_START, is_wanted, starts, 0);
     for (size_t i = 0; i < m->partition_count; i++) {
-        if (is_wanted[i] && starts[i] > 0) s->partitions[i]->searched = starts[i];
+        if (is_wanted[i] && starts[i] > s->partitions[i]->searched)
+            s->partitions[i]->searched = starts[i];
     }
 }
 
@@ -205,7 +213,7 @@ static size_t withheld_bytes_of(struct partition_list list)
 
 /* A failed request is no error: the next search repeats it. */
 static int search(struct admin *a, const struct consume_options *o, struct partition_list list,
-                  bool is_idle)
+                  bool is_idle, int64_t refused)
 {
     if (list.count == 0 || command_config()->unsupported != NULL) return EXIT_OK;
 
@@ -215,7 +223,7 @@ static int search(struct admin *a, const struct consume_options *o, struct parti
             strings_add(&topics, list.items[i]->topic);
     }
     struct metadata m = {0};
-    struct search s = {.o = o, .is_idle = is_idle, .status = EXIT_OK};
+    struct search s = {.o = o, .is_idle = is_idle, .refused = refused, .status = EXIT_OK};
     admin_forget(a);
     if (metadata_read_brief(&m, a, &topics) && m.partition_count > 0) {
         bool *is_open = pool_take(&m.pool, m.partition_count, sizeof *is_open);
@@ -240,17 +248,8 @@ static int search(struct admin *a, const struct consume_options *o, struct parti
     return s.status;
 }
 
-/* A failed assertion of librdkafka's threads ends the process only after the main thread has had
- * time to name a batch that has caused it. */
-static void on_abort(int signal_number)
-{
-    (void)signal_number;
-    if (gettid() != getpid()) (void)sleep(ABORT_DELAY_S);
-}
-
 void unreadable_init(struct unreadable_search *s, const char *bootstrap)
 {
-    (void)sigaction(SIGABRT, &(struct sigaction){.sa_handler = on_abort}, NULL);
     *s = (struct unreadable_search){.searched_ms = clock_ms()};
     admin_init(&s->admin, bootstrap, TIMEOUT_MS);
 }
@@ -260,7 +259,19 @@ int unreadable_search_in(struct unreadable_search *s, struct read_partitions *al
 {
     (void)follow(p);
     if (p->searched < 0) return EXIT_OK;
-    return search(&s->admin, all->o, (struct partition_list){&p, 1}, true);
+    return search(&s->admin, all->o, (struct partition_list){&p, 1}, true, -1);
+}
+
+int unreadable_name_refused(struct unreadable_search *s, struct read_partitions *all,
+                            struct read_partition *p, int64_t offset)
+{
+    int status = EXIT_OK;
+    int64_t from = higher(offset, p->next); /* The log may begin inside the batch. */
+    p->searched = from;
+    p->withheld_bytes = 0;
+    for (int i = 0; i < REFUSED_ATTEMPTS && status == EXIT_OK && p->searched == from; i++)
+        status = search(&s->admin, all->o, (struct partition_list){&p, 1}, true, offset);
+    return status;
 }
 
 int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions *all, bool is_idle)
@@ -277,7 +288,7 @@ int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions 
             list.items[list.count++] = p;
     }
     size_t before = withheld_bytes_of(list);
-    int status = search(&s->admin, all->o, list, is_idle);
+    int status = search(&s->admin, all->o, list, is_idle, -1);
     s->has_more = withheld_bytes_of(list) > before;
     free(list.items);
     s->searched_ms = clock_ms();

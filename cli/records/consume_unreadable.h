@@ -16,7 +16,7 @@ struct unreadable_search {
     bool has_more; /* The last search has found readable batches that the consumer lacks. */
 };
 
-/* Does not connect yet. Installs a handler of SIGABRT. */
+/* Does not connect yet. */
 void unreadable_init(struct unreadable_search *s, const char *bootstrap);
 
 /* Searches every few seconds. `is_idle`: no partition has had an event for a while. */
@@ -25,5 +25,10 @@ int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions 
 /* Searches now, after librdkafka has reported a bad batch of the partition. */
 int unreadable_search_in(struct unreadable_search *s, struct read_partitions *all,
                          struct read_partition *p);
+
+/* Names the batch at `offset`, which librdkafka could not decompress, even if it is valid.
+ * EXIT_OK: the leader has not returned that batch with a right checksum. */
+int unreadable_name_refused(struct unreadable_search *s, struct read_partitions *all,
+                            struct read_partition *p, int64_t offset);
 
 #endif
