@@ -113,7 +113,7 @@ static bool read_windows(struct search *s)
     while (left > 0 && !consume_is_interrupted() && clock_ms() - heard_ms < SILENCE_MAX_MS) {
         rd_kafka_message_t *m = fetcher_next(s->fetcher, POLL_MS);
         if (m == NULL) {
-            wait_notice(heard_ms, "the last records: a leader has not answered");
+            wait_notice(heard_ms, "the last records: a partition has not been read to its end");
             continue;
         }
         if (m->rkt != NULL) heard_ms = clock_ms();

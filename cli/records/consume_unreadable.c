@@ -170,21 +170,36 @@ static void read_fetch(struct leader_query *q, const void *message)
     }
 }
 
+/* The consumer starts a number of offsets before the end. */
+static bool is_at_tail(const struct read_partition *p)
+{
+    return p->next <= RD_KAFKA_OFFSET_TAIL_BASE;
+}
+
 /* A partition that has delivered nothing has no offset yet. */
 static void find_starts(struct metadata *m, struct admin *a, struct search *s, bool *is_open)
 {
     bool *is_wanted = pool_take(&m->pool, m->partition_count, sizeof *is_wanted);
     int64_t *starts = pool_take(&m->pool, m->partition_count, sizeof *starts);
-    bool has_any = false;
+    int64_t *ends = pool_take(&m->pool, m->partition_count, sizeof *ends);
+    bool has_any = false, has_tail = false;
     for (size_t i = 0; i < m->partition_count; i++) {
-        is_wanted[i] = is_open[i] && s->partitions[i]->next < 0 &&
-                       s->partitions[i]->searched == higher(s->refused, 0);
+        const struct read_partition *p = s->partitions[i];
+        is_wanted[i] = is_open[i] && p->next < 0 && p->searched == higher(s->refused, 0);
         has_any |= is_wanted[i];
+        has_tail |= is_wanted[i] && is_at_tail(p) && s->refused < 0;
     }
     if (has_any) (void)leaders_offsets(m, a, POSITION_START, is_wanted, starts, 0);
+    if (has_tail) (void)leaders_offsets(m, a, POSITION_END, is_wanted, ends, 0);
     for (size_t i = 0; i < m->partition_count; i++) {
-        if (is_wanted[i] && starts[i] > s->partitions[i]->searched)
-            s->partitions[i]->searched = starts[i];
+        struct read_partition *p = s->partitions[i];
+        if (!is_wanted[i]) continue;
+        if (has_tail && is_at_tail(p)) {
+            is_open[i] = ends[i] > 0;
+            if (!is_open[i]) continue;
+            p->searched = ends[i] - (RD_KAFKA_OFFSET_TAIL_BASE - p->next);
+        }
+        p->searched = higher(p->searched, higher(starts[i], 0));
     }
 }
 
@@ -195,7 +210,8 @@ static bool follow(struct read_partition *p)
 
     p->watched = p->next;
     p->withheld_bytes = 0;
-    p->searched = p->next >= 0 ? p->next : p->next == RD_KAFKA_OFFSET_BEGINNING ? 0 : -1;
+    bool has_start = p->next == RD_KAFKA_OFFSET_BEGINNING || is_at_tail(p);
+    p->searched = p->next >= 0 ? p->next : has_start ? 0 : -1;
     return true;
 }
 
