@@ -17,15 +17,15 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(trim_forgotten, DENSE, \
-      39, "a change of a partition drops its trim") \
+      123, "a change of a partition drops its trim") \
     X(trim_uncommitted, DEFAULT, \
       3, "DeleteRecords is answered without a commit of its offset") \
     X(committed_isr, DEFAULT, \
-      25, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      14, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(waiting_any_batch, DEFAULT, \
-      5, "a follower gets the bytes of another batch that waits for it") \
+      3, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
       16, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
@@ -35,7 +35,7 @@
     X(elect_outside_isr, DEFAULT, \
       5, "any live replica may be elected") \
     X(rank_by_last_epoch, DENSE, \
-      37, "without an ISR or ELR, the log with the highest last epoch is elected") \
+      94, "without an ISR or ELR, the log with the highest last epoch is elected") \
     X(readd_keeps_epoch, DENSE, \
       37, "a replica is removed and added again in one leader epoch") \
     X(no_leader_epoch_bump, DEFAULT, \
@@ -47,7 +47,7 @@
     X(join_early, DEFAULT, \
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
-      14, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+      5, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
       44, "a log directory that the broker's last run did not use counts as complete") \
     X(stays_closed, DENSE, \
@@ -113,9 +113,9 @@
     X(schema_unvalidated, SCHEMAS_DEPOSED, \
       1, "a record is accepted if the registry does not respond") \
     X(share_acks_unstored, SHARE_FAILOVERS, \
-      3, "an acknowledgement is confirmed before its state is committed") \
+      4, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      16, "the share coordinator stores the writes of a deposed leader") \
+      9, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
       2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
@@ -151,7 +151,7 @@
     X(admits_lost_decisions, OLD_CONTROLLERS, \
       5, "controllers admit a broker whose decisions they lack, and it takes their snapshot") \
     X(follows_older_leader, OLD_CONTROLLERS, \
-      97, "a controller follows a leader that lacks its committed decisions") \
+      13, "a controller follows a leader that lacks its committed decisions") \
     X(copy_is_witness, TIERED_COPY, \
       2, "a copy of a cluster's files takes the bucket") \
     X(names_without_nonce, OLD_FILES, \
@@ -173,7 +173,7 @@
     X(mirror_keeps_link, MIRROR, \
       1, "a promoted log still counts as a copy of its source") \
     X(mirror_obeys_start, MIRROR_MISTAKES, \
-      1, "a mirror destroys the records that its source has trimmed") \
+      2, "a mirror destroys the records that its source has trimmed") \
     X(reversal_follows_start, UNEQUAL_RETENTION, \
       1, "a reversal deletes the records that only this cluster has") \
     X(switch_skips_fence, PLANNED_SWITCH, \
@@ -199,21 +199,21 @@
     X(unclean_lists_no_aborted, MISTAKES_TRANSACTIONS, \
       3, "after an unclean election, a fetch lists no aborted transactions") \
     X(tier_deletes_inherited, HASTY_COPY, \
-      13, "objects are deleted before a restored topic has copied them") \
+      3, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
       11, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
       10, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      8, "a response goes on past an aborted transaction whose marker is lost") \
+      29, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
       34, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
-      3, "the replicas of a drained broker are rebuilt") \
+      2, "the replicas of a drained broker are rebuilt") \
     X(balancer_ignores_outage, BALANCER, \
-      2, "moves begin while a third of the brokers are away") \
+      5, "moves begin while a third of the brokers are away") \
     X(balancer_ignores_restart, BALANCER, \
       4, "moves begin during a rolling restart") \
     X(balancer_lowers_isr, BALANCER, \
@@ -223,7 +223,7 @@
     X(balancer_ignores_empty, BALANCER, \
       6, "a broker without replicas gets none") \
     X(balancer_restless, BALANCER, \
-      2, "the brokers are emptied in turn") \
+      4, "the brokers are emptied in turn") \
     X(no_lease, DEFAULT, \
       3, "a leader acknowledges acks=1 after its lease has expired") \
     X(own_pace, SLOW_HEARTBEATS, \
@@ -233,9 +233,9 @@
     X(ignore_follower, DEFAULT, \
       2, "the high watermark is the leader's log end offset") \
     X(hand_over_early, DEFAULT, \
-      31, "a leader hands over to a successor that is missing the last records") \
+      32, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, CUT_HANDOVERS, \
-      2, "a leader resumes appending without a response to its handover") \
+      9, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
@@ -275,13 +275,13 @@
     X(register_keeps, DEFAULT, \
       5, "a new incarnation keeps its leaderships and ISR memberships") \
     X(any_last_known_elr, POWER_CUTS, \
-      13, "the first member of the last known ELR to return is elected") \
+      2, "the first member of the last known ELR to return is elected") \
     X(shortest, DEFAULT, \
       24, "leader recovery elects the least up-to-date log") \
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      16, "controllers do not wait for the brokers in a cluster shutdown") \
+      43, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -299,9 +299,9 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      6, "a same-name directory is used without checking its topic id") \
+      8, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
-      3, "a gap after a rejected batch is immediately reported as a sequence error") \
+      2, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
       6, "one segment beyond the log start offset is deleted") \
     X(early_clock, DEFAULT, \
@@ -313,11 +313,11 @@
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
-      43, "recovery truncates at a corrupt batch and reports a complete log") \
+      29, "recovery truncates at a corrupt batch and reports a complete log") \
     X(hole_unstated, FLIPPED_BITS, \
-      3, "a log that `log repair` has left with a hole counts as complete") \
+      14, "a log that `log repair` has left with a hole counts as complete") \
     X(lead_unvoted, DEFAULT, \
-      3, "Raft: a candidate leads without being elected") \
+      7, "Raft: a candidate leads without being elected") \
     X(groups_commit_early, CLASSIC_GROUPS, \
       5, "group records take effect when appended, before they are committed") \
     X(groups_no_fence, CLASSIC_GROUPS, \
@@ -359,13 +359,13 @@
     X(txn_aborted_before, TRANSACTIONS, \
       1, "Fetch lists aborted transactions that ended before its offset") \
     X(txn_late_marker, TRANSACTIONS, \
-      6, "a late copy of a marker of version 1 is appended") \
+      2, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
       7, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
       4, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
-      10, "Raft: votes are given without comparing logs") \
+      3, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \
       3, "Raft: a voter votes again in the same term") \
     X(never_truncate, DEFAULT, \
@@ -397,7 +397,7 @@
     X(tier_collects_uncommitted, TIERED_FAILOVERS, \
       1, "objects above the committed manifest are collected") \
     X(tier_no_fence, TIERED_FAILOVERS, \
-      17, "the controller accepts the manifest of a former leader") \
+      29, "the controller accepts the manifest of a former leader") \
     X(tier_no_producers, TIERED_FAILOVERS, \
       25, "a replica that starts at the leader's local start has no producer state") \
     X(tier_uploads_unstable, TIERED_TRANSACTIONS, \
