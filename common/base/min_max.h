@@ -14,4 +14,14 @@ static inline int64_t higher(int64_t a, int64_t b)
     return a > b ? a : b;
 }
 
+static inline uint64_t lower_u64(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline uint64_t higher_u64(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
 #endif

@@ -138,7 +138,8 @@ static bool may_join(const struct replica *r, const struct replica_peer *p)
     return p->end >= r->epoch_start || CANARY(join_below_epoch);
 }
 
-bool replica_peer_has_all(const struct replica *r, const struct replica_peer *p)
+/* Returns whether no record waits for this member of the ISR. */
+static bool has_all_records(const struct replica *r, const struct replica_peer *p)
 {
     return (p->has_fetched ? p->end : r->high_watermark) >= replica_local_end(r);
 }
@@ -148,7 +149,7 @@ bool replica_peer_has_all(const struct replica *r, const struct replica_peer *p)
 static uint64_t responded_ms(const struct replica *r, const struct replica_peer *p)
 {
     uint64_t latest_ms = p->fetch_ms + r->options.hang_ms / 2;
-    if (replica_peer_has_all(r, p) || p->caught_up_ms > latest_ms) return latest_ms;
+    if (has_all_records(r, p) || p->caught_up_ms > latest_ms) return latest_ms;
     return p->caught_up_ms > p->fetch_ms ? p->caught_up_ms : p->fetch_ms;
 }
 

@@ -205,9 +205,6 @@ const struct id_set *replica_proposal(const struct replica *r);
 
 const struct replica_peer *replica_peer_find(const struct replica *r, int32_t id);
 
-/* Leader: returns whether no record waits for this member of the ISR. */
-bool replica_peer_has_all(const struct replica *r, const struct replica_peer *p);
-
 /* The partition is being removed: it no longer leads or follows. */
 void replica_resign(struct replica *r);
 

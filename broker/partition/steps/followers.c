@@ -4,17 +4,11 @@
 
 #include "broker/partition/steps/recorder.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "common/base/zeroed.h"
 
-#define OPENED_PER_S 100u     /* New logs that a slow follower opens. */
-#define PAUSE_PART 4u         /* A turn that is late by this part of replica_hang_ms is a pause. */
-#define PARTITIONS_PER_MS 20u /* Of the extra time in a large cluster, ... */
-#define EXTRA_HANGS_MAX 4u    /* ... which is at most this many times replica_hang_ms. */
-
-static uint64_t later(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
+#define OPENED_PER_S 100u /* New logs that a slow follower opens. */
+#define PAUSE_PART 4u     /* A turn that is late by this part of replica_hang_ms is a pause. */
 
 /* ---- The sessions that fetch from a shard. ---- */
 
@@ -78,20 +72,10 @@ void followers_on_late_turn(struct partition_host *host, uint64_t late_ms)
         host->followers.paused_until_ms = env_now_ms(host->env);
 }
 
-/* Returns the extra time of a follower that has all records. */
-static uint64_t extra_ms(const struct partition_host *host)
-{
-    if (CANARY(opening_blames_followers)) return 0;
-
-    uint64_t ms = host->image->partition_count / PARTITIONS_PER_MS;
-    uint64_t max_ms = (uint64_t)host->options->replica_hang_ms * EXTRA_HANGS_MAX;
-    return ms < max_ms ? ms : max_ms;
-}
-
 /* The core has the same limit for a follower that has all records. */
 bool followers_is_silent(const struct partition_host *host, const struct follower_session *session)
 {
-    uint64_t since_ms = later(session->fetch_ms + extra_ms(host), host->followers.paused_until_ms);
+    uint64_t since_ms = higher_u64(session->fetch_ms, host->followers.paused_until_ms);
     uint64_t limit_ms = (uint64_t)host->options->replica_hang_ms * 3 / 2;
     return env_now_ms(host->env) > since_ms + limit_ms && !CANARY(idle_never_silent);
 }
@@ -188,7 +172,7 @@ static uint64_t opening_until_ms(const struct partition *p, const struct replica
     uint64_t count = (uint64_t)p->host->tick_count * p->host->options->shard_count;
     uint64_t until_ms = p->steps.role_ms + count / OPENED_PER_S * 1000;
     uint64_t now_ms = env_now_ms(p->host->env);
-    return count < OPENED_PER_S ? 0 : until_ms < now_ms ? until_ms : now_ms;
+    return count < OPENED_PER_S ? 0 : lower_u64(until_ms, now_ms);
 }
 
 /* Returns when a follower that has not fetched in this epoch last fetched other partitions of this
@@ -216,13 +200,9 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
         const struct follower_session *session = p->idle_sessions.items[i].follower;
         if (session != NULL && session->replica_id == peer->id) followers_note_session(p, session);
     }
-    uint64_t busy_ms = later(busy_until_ms(p, peer), opening_until_ms(p, peer));
-    uint64_t excused_ms = p->host->followers.paused_until_ms;
-    if (replica_peer_has_all(&p->replica, peer)) {
-        uint64_t heard_ms = peer->has_fetched ? peer->alive_ms : later(busy_ms, p->steps.role_ms);
-        excused_ms = later(excused_ms, heard_ms + extra_ms(p->host));
-    }
-    uint64_t fetch_ms = later(busy_ms, limit_excuse(p->host, excused_ms));
+    uint64_t busy_ms = higher_u64(busy_until_ms(p, peer), opening_until_ms(p, peer));
+    uint64_t excused_ms = limit_excuse(p->host, p->host->followers.paused_until_ms);
+    uint64_t fetch_ms = higher_u64(busy_ms, excused_ms);
     if (fetch_ms > peer->fetch_ms) step_alive(p, peer->id, fetch_ms, 0);
 }
 

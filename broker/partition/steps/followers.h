@@ -1,6 +1,6 @@
 /* followers.h -- tells a leader that its followers are alive when no fetch reaches it (DESIGN 6.9).
  *
- * There are four such cases:
+ * There are three such cases:
  *
  *   (1) The partition is idle in the follower's fetch session (idle_sessions.h). A fetch of the
  *       session counts for all its idle partitions. The core learns of it only when it has another
@@ -9,8 +9,6 @@
  *       thousands of logs. Its fetches for other partitions of this shard show that it is alive.
  *       Without any, it has a second for every hundred new partitions.
  *   (3) The shard itself was paused, and has not responded to the follower's last fetch.
- *   (4) The cluster has many partitions. So the turns of both brokers may be long, and a new
- *       session is filled by many fetches. A follower for which no record waits gets extra time.
  *
  * Only (1) counts for the lease. Runs on the shard that owns the partitions.
  */

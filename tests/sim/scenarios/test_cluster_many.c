@@ -357,12 +357,12 @@ Test(cluster_many, a_follower_without_a_session_has_time_to_open_many_new_logs)
 
 /* ---- Busy brokers ---- */
 
-static void open_large(struct cluster_rig *r, uint32_t count)
+static void open_pair(struct cluster_rig *r)
 {
     struct cluster_options o = cluster_rig_options(2, 1);
     o.controller.broker_session_timeout_ms = o.broker.session_ms = o.controller.hang_ms = 60000;
     cluster_rig_open(r, &o);
-    cluster_rig_create_topic(r, count);
+    cluster_rig_create_topic(r, PARTITIONS);
     cluster_rig_run_ms(r, 3 * SETTLE_MS);
     cr_assert_eq(cluster_rig_owner(r, 0)->host.isr_shrinks, 0);
 }
@@ -381,7 +381,7 @@ static bool has_just_fetched(void *arg)
 Test(cluster_many, a_hung_follower_leaves_although_every_turn_of_the_leader_is_late)
 {
     struct cluster_rig r;
-    open_large(&r, PARTITIONS);
+    open_pair(&r);
     sim_node_pause(cluster_rig_follower(&r));
     for (uint32_t i = 0; i < 30; i++) {
         cluster_rig_owner(&r, 0)->changed_ms = cluster_rig_now_ms(&r); /* It delays no tick. */
@@ -397,7 +397,7 @@ Test(cluster_many, a_hung_follower_leaves_although_every_turn_of_the_leader_is_l
 Test(cluster_many, a_record_does_not_wait_longer_for_a_hung_follower_while_the_leader_is_late)
 {
     struct cluster_rig r;
-    open_large(&r, PARTITIONS);
+    open_pair(&r);
     sim_node_pause(cluster_rig_follower(&r));
     cluster_rig_produce(&r, 0);
     for (uint32_t i = 0; i < 6; i++) {
@@ -425,7 +425,7 @@ static void run_busy(struct cluster_rig *r, uint64_t ms)
 Test(cluster_many, the_wait_of_a_fetch_does_not_count_against_the_follower)
 {
     struct cluster_rig r;
-    open_large(&r, PARTITIONS);
+    open_pair(&r);
     for (int32_t i = 0; i < 4; i++) {
         run_until(&r, has_just_fetched);
         sim_node_pause(cluster_rig_follower(&r));
@@ -440,31 +440,10 @@ Test(cluster_many, the_wait_of_a_fetch_does_not_count_against_the_follower)
     cluster_rig_close(&r);
 }
 
-static uint64_t shrinks_after_pause(struct cluster_rig *r, uint64_t pause_ms)
-{
-    run_until(r, has_just_fetched);
-    sim_node_pause(cluster_rig_follower(r));
-    run_busy(r, pause_ms);
-    sim_node_resume(cluster_rig_follower(r));
-    cluster_rig_run_ms(r, 1000);
-    return cluster_rig_owner(r, 0)->host.isr_shrinks;
-}
-
-/* 7,000 partitions add 350 ms. */
-Test(cluster_many, a_follower_that_has_all_records_gets_extra_time_in_a_large_cluster)
-{
-    struct cluster_rig r;
-    open_large(&r, 7000);
-    cr_expect_eq(shrinks_after_pause(&r, 1750), 0);
-    canary_active = CANARY_opening_blames_followers;
-    cr_expect_gt(shrinks_after_pause(&r, 1750), 0);
-    cluster_rig_close(&r);
-}
-
 Test(cluster_many, a_follower_has_the_whole_limit_after_a_pause_of_the_leader)
 {
     struct cluster_rig r;
-    open_large(&r, PARTITIONS);
+    open_pair(&r);
     sim_node_pause(cluster_rig_follower(&r));
     cluster_rig_produce(&r, 0);
     cluster_rig_run_ms(&r, 20);
