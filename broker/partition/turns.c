@@ -32,7 +32,10 @@ void partition_start_op(struct partition *p, struct op *op)
     case OP_FETCH: partition_watch(p, op); return;
     case OP_LIST_OFFSETS: partition_list_offsets(p, op); return;
     case OP_EPOCH_END: partition_epoch_end(p, op); return;
-    case OP_DELETE_RECORDS: partition_delete_records(p, op); return;
+    case OP_DELETE_RECORDS:
+        ticks_add(p);
+        partition_delete_records(p, op);
+        return;
     case OP_LOG_SIZE: partition_log_size(p, op); return;
     case OP_PRODUCERS: partition_producers(p, op); return;
     case OP_REPLICA_START: replica_start_begin(p, op); return;
@@ -67,6 +70,9 @@ static void apply_flush_ms(struct partition *p)
 
 bool partition_awaits_tick(const struct partition *p)
 {
+    /* The partition may be idle in the session of a hung follower, for which a trim waits. */
+    if (!TAILQ_EMPTY(&p->waiters.deletes)) return true;
+
     bool is_deciding = p->replica.is_proposing || p->replica.handover != HANDOVER_NONE;
     return p->unsynced_ms != 0 || (is_deciding && partition_leads(p)) || p->mover.move != NULL ||
            ((p->assign_is_due || recorded_history_needs_tick(p)) && p->state == PARTITION_READY);

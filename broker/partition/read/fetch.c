@@ -320,8 +320,11 @@ void partition_watch(struct partition *p, struct op *op)
         return;
     }
     fill_state(p, op);
-    if (delays_deletion(p, op) || op_lacks_watermark(op, op->fetch.high_watermark))
+    if (op_lacks_watermark(op, op->fetch.high_watermark)) op->group->must_respond = true;
+    if (delays_deletion(p, op)) {
         op->group->must_respond = true;
+        followers_on_release(p, replica_peer_find(&p->replica, op->group->replica_id));
+    }
     if (p->tier.committed != NULL) watch_bucket(p, op, has_waited);
     waiters_watch(p, op);
 }

@@ -1,6 +1,7 @@
 #include "broker/partition/replica/replica.h"
 
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 
 #define CONFIRM_INTERVAL_MS 10000
 
@@ -138,26 +139,26 @@ static bool may_join(const struct replica *r, const struct replica_peer *p)
     return p->end >= r->epoch_start || CANARY(join_below_epoch);
 }
 
-/* Returns whether no record waits for this member of the ISR. */
-static bool has_all_records(const struct replica *r, const struct replica_peer *p)
+/* A follower cannot fetch before it has its response. If no record waits for it, the leader holds
+ * its fetch for at most half of hang_ms. */
+static uint64_t response_due_ms(const struct replica *r, const struct replica_peer *p)
 {
-    return (p->has_fetched ? p->end : r->high_watermark) >= replica_local_end(r);
+    int64_t end = p->has_fetched ? p->end : r->high_watermark;
+    if (end < replica_local_end(r)) return p->fetch_ms;
+
+    return p->fetch_ms + r->options.hang_ms / 2;
 }
 
-/* A follower cannot fetch before it has its response. The leader holds a fetch until a record
- * arrives (note_growth), and at most for half of hang_ms. */
-static uint64_t responded_ms(const struct replica *r, const struct replica_peer *p)
+static void end_hold(struct replica_peer *p, uint64_t now_ms)
 {
-    uint64_t latest_ms = p->fetch_ms + r->options.hang_ms / 2;
-    if (has_all_records(r, p) || p->caught_up_ms > latest_ms) return latest_ms;
-    return p->caught_up_ms > p->fetch_ms ? p->caught_up_ms : p->fetch_ms;
+    p->responded_ms = lower_u64(p->responded_ms, now_ms);
 }
 
 /* A member leaves the ISR if it has not fetched, or not caught up, for too long. */
 static bool must_leave(const struct replica *r, const struct replica_peer *p, uint64_t now_ms)
 {
     if (!id_set_has(&r->isr, p->id)) return false;
-    if (now_ms > responded_ms(r, p) + r->options.hang_ms) return true;
+    if (now_ms > p->responded_ms + r->options.hang_ms) return true;
 
     bool is_behind = !p->has_fetched || p->end < replica_local_end(r);
     return is_behind && now_ms - p->caught_up_ms > r->options.lag_max_ms;
@@ -260,12 +261,14 @@ static void note_successor(struct replica *r, const struct id_set *successor,
  * count as caught up: they may be empty, and the high watermark would wait for hours. */
 static struct replica_peer new_peer(const struct replica *r, int32_t id, uint64_t now_ms)
 {
-    return (struct replica_peer){
+    struct replica_peer p = {
         .id = id,
         .broker_epoch = -1,
         .fetch_ms = now_ms,
         .caught_up_ms = id_set_has(&r->isr, id) ? now_ms : 0,
     };
+    p.responded_ms = response_due_ms(r, &p);
+    return p;
 }
 
 static void become_leader(struct replica *r, int64_t log_end, uint64_t now_ms)
@@ -374,13 +377,14 @@ static void on_assign(struct replica *r, const struct replica_event *e,
 }
 
 /* A follower at the previous log end was caught up until now, however long its fetch has been
- * parked. */
+ * parked. The record ends that wait. */
 static void note_growth(struct replica *r, int64_t before, uint64_t now_ms)
 {
     if (r->role != REPLICA_LEADER || replica_local_end(r) <= before) return;
     for (uint32_t i = 0; i < r->peer_count; i++) {
         struct replica_peer *p = &r->peers[i];
         if (p->has_fetched && p->end >= before) p->caught_up_ms = now_ms;
+        end_hold(p, now_ms);
     }
 }
 
@@ -441,6 +445,7 @@ static void on_fetched(struct replica *r, const struct replica_event *e,
     p->end = e->fetched.offset;
     p->start = e->fetched.log_start;
     p->fetch_ms = e->now_ms;
+    p->responded_ms = response_due_ms(r, p);
     if (e->fetched.alive_ms > p->alive_ms) p->alive_ms = e->fetched.alive_ms;
     p->leader_end_at_fetch = end;
     maybe_propose(r, e->now_ms, effects);
@@ -452,11 +457,21 @@ static void on_alive(struct replica *r, const struct replica_event *e)
     struct replica_peer *p = find_peer(r, e->alive.id);
     if (p == NULL) return;
 
-    if (e->alive.fetch_ms > p->fetch_ms) p->fetch_ms = e->alive.fetch_ms;
+    if (e->alive.fetch_ms > p->fetch_ms) {
+        p->fetch_ms = e->alive.fetch_ms;
+        /* The core may learn of a fetch after the record that has ended its wait. */
+        p->responded_ms = higher_u64(p->responded_ms, response_due_ms(r, p));
+    }
     if (!p->has_fetched) return;
     if (e->alive.alive_ms > p->alive_ms) p->alive_ms = e->alive.alive_ms;
     if (p->end >= replica_local_end(r) && p->fetch_ms > p->caught_up_ms)
         p->caught_up_ms = p->fetch_ms;
+}
+
+static void on_released(struct replica *r, const struct replica_event *e)
+{
+    struct replica_peer *p = find_peer(r, e->released.id);
+    if (p != NULL) end_hold(p, e->now_ms);
 }
 
 static void on_followed(struct replica *r, const struct replica_event *e,
@@ -597,9 +612,10 @@ void replica_step(struct replica *r, const struct replica_event *event,
     case REPLICA_ANSWERED: on_answered(r, event, effects); break;
     case REPLICA_TERM: on_term(r, event, effects); break;
     case REPLICA_ALIVE: on_alive(r, event); break;
+    case REPLICA_RELEASED: on_released(r, event); break;
     default: UNREACHABLE();
     }
-    if (event->kind != REPLICA_ALIVE) maybe_hand_over(r, event, effects);
+    if (event->kind < REPLICA_ALIVE) maybe_hand_over(r, event, effects);
 
     replica_check(r);
 }

@@ -62,6 +62,7 @@ struct replica_peer {
     int64_t end;           /* Its log end offset. */
     int64_t start;         /* Its log start offset. */
     uint64_t fetch_ms;     /* When its last fetch came, or the epoch began. */
+    uint64_t responded_ms; /* When that fetch got its response, or will get it at the latest. */
     uint64_t alive_ms;     /* It was alive and followed this epoch at this time or later. */
     uint64_t caught_up_ms; /* When it last had the leader's whole log; 0: never in this epoch. */
     int64_t leader_end_at_fetch;
@@ -114,7 +115,9 @@ enum replica_event_kind {
     REPLICA_TICK,
     REPLICA_ANSWERED, /* Leader: the reply to its proposal. */
     REPLICA_TERM,     /* The metadata stream shows a new controller term. */
-    REPLICA_ALIVE,    /* Leader: a follower was alive, at the same offset. It has no effects. */
+    /* From here on, events have no effects. */
+    REPLICA_ALIVE,    /* Leader: a follower was alive, at the same offset. */
+    REPLICA_RELEASED, /* Leader: it no longer holds a follower's fetch. */
 };
 
 struct replica_event {
@@ -156,6 +159,9 @@ struct replica_event {
             uint64_t fetch_ms; /* Counts as the time of a fetch. */
             uint64_t alive_ms; /* As in `fetched`; 0 unless it is known to follow this epoch. */
         } alive;
+        struct {
+            int32_t id;
+        } released;
     };
 };
 

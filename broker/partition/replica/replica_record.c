@@ -30,6 +30,7 @@ static void serialize_peer(struct serializer *p, struct replica_peer *peer)
     serialize_i64(p, &peer->end);
     serialize_i64(p, &peer->start);
     serialize_u64(p, &peer->fetch_ms);
+    serialize_u64(p, &peer->responded_ms);
     serialize_u64(p, &peer->alive_ms);
     serialize_u64(p, &peer->caught_up_ms);
     serialize_i64(p, &peer->leader_end_at_fetch);
@@ -94,7 +95,7 @@ static void serialize_assigned(struct serializer *p, struct meta_partition *s)
 void replica_serialize_event(struct serializer *p, struct replica_event *e,
                              struct meta_partition *assigned)
 {
-    SERIALIZE_ENUM(p, e->kind, REPLICA_ALIVE);
+    SERIALIZE_ENUM(p, e->kind, REPLICA_RELEASED);
     serialize_u64(p, &e->now_ms);
     serialize_i64(p, &e->assigned);
     switch (e->kind) {
@@ -132,6 +133,7 @@ void replica_serialize_event(struct serializer *p, struct replica_event *e,
         serialize_u64(p, &e->alive.fetch_ms);
         serialize_u64(p, &e->alive.alive_ms);
         return;
+    case REPLICA_RELEASED: serialize_i32(p, &e->released.id); return;
     case REPLICA_TICK: return;
     }
 }
@@ -234,6 +236,7 @@ void replica_format_event(const struct replica_event *e, char *to, size_t size)
         strbuf_printf(&w, "the leader reports high watermark %" PRId64, e->followed.high_watermark);
         return;
     case REPLICA_ALIVE: strbuf_printf(&w, "broker %d is alive", e->alive.id); return;
+    case REPLICA_RELEASED: strbuf_printf(&w, "responds to broker %d", e->released.id); return;
     case REPLICA_TICK: strbuf_printf(&w, "tick"); return;
     case REPLICA_ANSWERED:
         strbuf_printf(&w, "its proposal was %s%s",

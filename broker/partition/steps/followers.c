@@ -125,23 +125,28 @@ void followers_close(struct partition_host *host)
 
 /* ---- The core of a partition. ---- */
 
-static struct replica_event alive_event(const struct partition *p, int32_t id, uint64_t fetch_ms,
-                                        uint64_t alive_ms)
+static struct replica_event alive_event(int32_t id, uint64_t fetch_ms, uint64_t alive_ms)
 {
     return (struct replica_event){.kind = REPLICA_ALIVE,
-                                  .now_ms = env_now_ms(p->host->env),
-                                  .assigned = journal_assigned(p->journal),
                                   .alive = {.id = id, .fetch_ms = fetch_ms, .alive_ms = alive_ms}};
 }
 
-/* This step has no effects. */
-static void step_alive(struct partition *p, int32_t id, uint64_t fetch_ms, uint64_t alive_ms)
+/* For the events that have no effects. */
+static void step(struct partition *p, struct replica_event event)
 {
-    struct replica_event event = alive_event(p, id, fetch_ms, alive_ms);
     struct replica_effects effects = {0};
+    event.now_ms = env_now_ms(p->host->env);
+    event.assigned = journal_assigned(p->journal);
     recorder_before_step(p, &event);
     replica_step(&p->replica, &event, &effects);
     recorder_after_step(p, &event, &effects);
+}
+
+void followers_on_release(struct partition *p, const struct replica_peer *peer)
+{
+    if (peer == NULL || peer->responded_ms <= env_now_ms(p->host->env)) return;
+
+    step(p, (struct replica_event){.kind = REPLICA_RELEASED, .released.id = peer->id});
 }
 
 /* Returns the follower that owns the session, if it has fetched in this epoch and incarnation. */
@@ -160,7 +165,7 @@ void followers_note_session(struct partition *p, const struct follower_session *
     const struct replica_peer *peer = peer_of(p, session);
     if (peer == NULL) return;
     if (session->fetch_ms > peer->fetch_ms || session->alive_ms > peer->alive_ms)
-        step_alive(p, peer->id, session->fetch_ms, session->alive_ms);
+        step(p, alive_event(peer->id, session->fetch_ms, session->alive_ms));
 }
 
 /* A follower may have no other partition of this shard to fetch. It gets time for its new logs,
@@ -203,7 +208,7 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
     uint64_t busy_ms = higher_u64(busy_until_ms(p, peer), opening_until_ms(p, peer));
     uint64_t excused_ms = limit_excuse(p->host, p->host->followers.paused_until_ms);
     uint64_t fetch_ms = higher_u64(busy_ms, excused_ms);
-    if (fetch_ms > peer->fetch_ms) step_alive(p, peer->id, fetch_ms, 0);
+    if (fetch_ms > peer->fetch_ms) step(p, alive_event(peer->id, fetch_ms, 0));
 }
 
 void followers_before_step(struct partition *p)
@@ -240,7 +245,7 @@ bool partition_holds_lease(const struct partition *p)
         const struct follower_session *session = p->idle_sessions.items[i].follower;
         if (peer_of(p, session) == NULL) continue;
         struct replica_event event =
-            alive_event(p, session->replica_id, session->fetch_ms, session->alive_ms);
+            alive_event(session->replica_id, session->fetch_ms, session->alive_ms);
         replica_step(&copy, &event, &(struct replica_effects){0});
     }
     return replica_may_ack_early(&copy, p->host->session_ms, now_ms);

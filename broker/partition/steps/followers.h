@@ -43,6 +43,10 @@ void followers_close(struct partition_host *host);
 /* Passes the latest fetch of the session to the partition's core. */
 void followers_note_session(struct partition *p, const struct follower_session *session);
 
+/* The follower's fetch, if one is held, gets its response now because a request needs the next one.
+ * Call it after idle_sessions_notify(), which passes on the latest fetch. `peer` may be NULL. */
+void followers_on_release(struct partition *p, const struct replica_peer *peer);
+
 /* Updates the core for the followers that it would otherwise consider late. Call it before a
  * step. */
 void followers_before_step(struct partition *p);

@@ -385,6 +385,11 @@ bool waiters_release_followers(struct partition *p, uint64_t since_ms)
         waiters_wake_group(p->host, group);
         any = true;
     }
+    for (uint32_t i = 0; i < p->replica.peer_count; i++) {
+        const struct replica_peer *peer = &p->replica.peers[i];
+        if (peer->alive_ms <= since_ms && id_set_has(&p->replica.isr, peer->id))
+            followers_on_release(p, peer);
+    }
     return any;
 }
 
@@ -398,5 +403,7 @@ void waiters_on_log_start(struct partition *p)
         op->fetch.has_update = true;
         op->group->must_respond = true;
     }
+    for (uint32_t i = 0; i < p->replica.peer_count; i++)
+        followers_on_release(p, &p->replica.peers[i]);
     waiters_wake(p);
 }

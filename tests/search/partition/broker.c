@@ -37,6 +37,7 @@ static void load_peers(struct replica *r, const struct leading *l)
                                    .broker_epoch = -1,
                                    .end = l->ends[id - 1],
                                    .fetch_ms = heard_ms,
+                                   .responded_ms = heard_ms,
                                    .caught_up_ms = has(l->isr, id) ? heard_ms : 0,
                                    .leader_end_at_fetch = INT64_MAX};
         if (p->has_fetched) p->broker_epoch = has(l->outdated, id) ? OLD : CURRENT;

@@ -146,8 +146,7 @@ Test(cluster_idle, only_an_urgent_notice_ends_a_fetch_and_it_ends_one)
 
 /* The coordinator of the group also leads the topic. Returns the group's partition, which shares
  * its fetch sessions with BUSY. */
-static const struct partition *open_with_group(struct cluster_rig *r,
-                                               const struct cluster_options *o)
+static struct partition *open_with_group(struct cluster_rig *r, const struct cluster_options *o)
 {
     cluster_rig_open(r, o);
     struct slice name = slice_of_text(GROUP);
@@ -160,7 +159,7 @@ static const struct partition *open_with_group(struct cluster_rig *r,
     }
     r->leader = (uint32_t)r->coordinator - 1;
     cluster_rig_create_topic(r, 1);
-    const struct partition *offsets = cluster_rig_owner(r, BUSY)->partitions;
+    struct partition *offsets = cluster_rig_owner(r, BUSY)->partitions;
     cr_assert_str_eq(offsets->topic, "__consumer_offsets");
     return offsets;
 }
@@ -268,6 +267,81 @@ Test(cluster_idle, an_idle_partition_hears_of_its_followers_once_in_each_fetch_w
         cr_expect_lt(silence.longest_ms, FETCH_WAIT_MS + SOON_MS, "%d ms", (int)silence.longest_ms);
         cr_expect_eq(silence.partition->replica.isr.count, BROKERS);
         cr_expect_eq(silence.partition->replica.partition_epoch, epoch, "the ISR has changed");
+        cluster_rig_close(&r);
+    }
+}
+
+/* ---- A follower that hangs ---- */
+
+enum hang { WHILE_ACTIVE, WHILE_IDLE, BEFORE_RESPONSE, HANG_COUNT };
+
+/* The controller fences nobody. */
+static struct cluster_options patient_options(uint64_t seed, uint32_t shard_count)
+{
+    struct cluster_options o = cluster_rig_options(BROKERS, shard_count);
+    o.world.seed = seed;
+    o.broker.retention_first_ms = o.broker.retention_check_ms;
+    o.controller.broker_session_timeout_ms = o.broker.session_ms = o.controller.hang_ms = 60000;
+    return o;
+}
+
+/* The follower hangs just after a fetch. */
+static void hang_follower(struct cluster_rig *r, struct partition *p, enum hang hang)
+{
+    make_idle(r, p);
+    cluster_rig_run_ms(r, 3000); /* The shard becomes quiet. */
+    if (hang == WHILE_ACTIVE) (void)idle_sessions_notify(p, true);
+    cluster_rig_write(r, BUSY);
+    cluster_rig_run_ms(r, 30);
+    sim_node_pause(cluster_rig_follower(r));
+    if (hang != BEFORE_RESPONSE) return;
+
+    r->acks = 1;
+    cluster_rig_write(r, BUSY);
+}
+
+static void expect_response_after_limit(struct cluster_rig *r, int16_t api, const void *message)
+{
+    uint64_t began_ms = cluster_rig_now_ms(r);
+    cluster_rig_send(r, api, message);
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    uint64_t took_ms = cluster_rig_now_ms(r) - began_ms;
+    cr_expect(took_ms >= 950 && took_ms <= 1200, "%d ms with seed %d", (int)took_ms,
+              (int)r->cluster.options.world.seed);
+}
+
+/* DESIGN 6.9 */
+Test(cluster_idle, offset_fetch_waits_for_a_hung_follower_as_long_as_a_write)
+{
+    for (uint64_t seed = 1; seed <= 20 * HANG_COUNT; seed++) {
+        struct cluster_rig r;
+        struct cluster_options o = patient_options(seed, 1);
+        hang_follower(&r, open_with_group(&r, &o), (enum hang)(seed % HANG_COUNT));
+        struct offset_fetch_request_group group = {
+            .group_id = slice_of_text(GROUP), .member_epoch = -1, .topics = {.count = -1}};
+        expect_response_after_limit(&r, KAFKA_API_OFFSET_FETCH,
+                                    &(struct offset_fetch_request){.groups = {&group, 1}});
+        cluster_rig_close(&r);
+    }
+}
+
+Test(cluster_idle, delete_records_waits_for_a_hung_follower_as_long_as_a_write)
+{
+    for (uint64_t seed = 1; seed <= 20 * HANG_COUNT; seed++) {
+        struct cluster_rig r;
+        struct cluster_options o = patient_options(seed, 1 + seed % 2);
+        o.world.post_delay.max_us = 5000; /* The held fetch may end after the trim is applied. */
+        cluster_rig_open(&r, &o);
+        int32_t idle = BUSY + 1;
+        while (cluster_rig_owner(&r, idle) != cluster_rig_owner(&r, BUSY)) idle++;
+        cluster_rig_create_topic(&r, (uint32_t)idle + 1);
+        for (uint32_t i = 0; i < 2; i++) cluster_rig_write(&r, idle); /* The segment stays. */
+        hang_follower(&r, cluster_rig_partition(&r, idle), (enum hang)(seed % HANG_COUNT));
+        struct delete_records_request_partition part = {.partition_index = idle, .offset = 1};
+        struct delete_records_request_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                                     .partitions = {&part, 1}};
+        struct delete_records_request q = {.topics = {&topic, 1}, .timeout_ms = 10000};
+        expect_response_after_limit(&r, KAFKA_API_DELETE_RECORDS, &q);
         cluster_rig_close(&r);
     }
 }

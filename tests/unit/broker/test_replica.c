@@ -267,6 +267,59 @@ Test(replica, the_hang_time_counts_from_the_response_to_a_held_fetch)
     cr_expect_eq(leave_after_record(UINT64_MAX), 1601);
 }
 
+static void release(struct replica *r, int32_t id, uint64_t now_ms)
+{
+    struct replica_event e = {.kind = REPLICA_RELEASED, .now_ms = now_ms, .released.id = id};
+    (void)step(r, e);
+}
+
+static void alive(struct replica *r, int32_t id, uint64_t fetch_ms, uint64_t now_ms)
+{
+    struct replica_event e = {.kind = REPLICA_ALIVE, .now_ms = now_ms};
+    e.alive.id = id;
+    e.alive.fetch_ms = fetch_ms;
+    (void)step(r, e);
+}
+
+/* Its only follower in the ISR has fetched at the log end at 100 ms. */
+static struct replica holding_leader(void)
+{
+    struct replica r = leader_with(set_of(1, 2, 0), 10);
+    (void)fetched(&r, 2, 10, 100);
+    return r;
+}
+
+/* Returns when the leader first proposes, if only ticks follow. */
+static uint64_t proposes_at(struct replica r, uint64_t now_ms)
+{
+    while (now_ms < 100000 && !tick(&r, now_ms).propose_isr) now_ms++;
+    return now_ms;
+}
+
+Test(replica, the_hang_time_counts_from_the_first_release_of_a_held_fetch)
+{
+    struct replica r = holding_leader();
+    release(&r, 3, 150);
+    release(&r, 9, 150);
+    cr_expect_eq(proposes_at(r, 150), 1601, "those were other brokers");
+    release(&r, 2, 200);
+    release(&r, 2, 300);
+    alive(&r, 2, 100, 300);
+    cr_expect_eq(proposes_at(r, 300), 1201);
+    (void)fetched(&r, 2, 10, 400);
+    release(&r, 2, 1000);
+    cr_expect_eq(proposes_at(r, 1000), 1901, "the wait of the next fetch has ended at 900 ms");
+}
+
+Test(replica, a_fetch_that_is_reported_after_a_record_does_not_shorten_the_hang_time)
+{
+    struct replica r = holding_leader();
+    (void)step(&r,
+               (struct replica_event){.kind = REPLICA_OFFSETS, .now_ms = 400, .ends.written = 11});
+    alive(&r, 2, 200, 400);
+    cr_expect_eq(proposes_at(r, 400), 1401);
+}
+
 /* Its fetch is parked at the log end, with nothing to fetch. */
 Test(replica, a_follower_that_waits_at_the_end_lags_from_the_next_record_on)
 {
@@ -292,7 +345,8 @@ Test(replica, a_new_leader_gives_followers_time_before_it_proposes_them_out)
     replica_init(&r, &OPTIONS, 0, 10, 10);
     (void)assign(&r, SELF, 5, 1, set_of(1, 2, 3), 100000);
     struct replica idle = r;
-    (void)ends(&r, 11);
+    struct replica_event record = {.kind = REPLICA_OFFSETS, .now_ms = 100000, .ends.written = 11};
+    (void)step(&r, record);
     cr_assert_not(tick(&r, 100900).propose_isr);
     cr_assert(tick(&r, 101001).propose_isr);
     cr_assert_not(tick(&idle, 101500).propose_isr, "no record waits for them");
