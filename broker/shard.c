@@ -781,13 +781,6 @@ static uint64_t run_requests(struct shard *s)
     return next_ms;
 }
 
-/* The fetches of followers get no response while the shard is late (followers.h). */
-static void note_pause(struct shard *s)
-{
-    uint64_t now_ms = env_now_ms(s->env);
-    if (now_ms > s->turn_due_ms) followers_on_late_turn(&s->host, now_ms - s->turn_due_ms);
-}
-
 uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
 {
     struct shard *s = shard;
@@ -795,7 +788,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
 
     metrics_begin_turn(s);
     validator_begin_turn(s);
-    note_pause(s);
+    followers_on_turn(&s->host, s->turn_due_ms);
     (void)end_log_bursts(s);
     s->host.stop_count = 0;
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);

@@ -4,6 +4,7 @@
 #include "common/base/min_max.h"
 
 #define CONFIRM_INTERVAL_MS 10000
+#define READING_PART 4u /* Of hang_ms: the time to read the fetches after a pause. */
 
 void replica_check(const struct replica *r)
 {
@@ -154,11 +155,27 @@ static void end_hold(struct replica_peer *p, uint64_t now_ms)
     p->responded_ms = lower_u64(p->responded_ms, now_ms);
 }
 
+/* A response that became due in a pause is made at its end. An earlier one may have been sent only
+ * then, but no later pause can have delayed it. */
+static void maybe_excuse(const struct replica *r, struct replica_peer *p)
+{
+    if (p->is_excused || p->responded_ms >= r->pause.until_ms) return;
+
+    p->is_excused = p->responded_ms <= r->pause.from_ms;
+    p->responded_ms = r->pause.until_ms;
+}
+
+uint64_t replica_read_until_ms(const struct replica_pause *pause, uint32_t hang_ms, uint64_t now_ms)
+{
+    return now_ms <= pause->until_ms + hang_ms / READING_PART ? pause->from_ms : now_ms;
+}
+
 /* A member leaves the ISR if it has not fetched, or not caught up, for too long. */
 static bool must_leave(const struct replica *r, const struct replica_peer *p, uint64_t now_ms)
 {
     if (!id_set_has(&r->isr, p->id)) return false;
-    if (now_ms > p->responded_ms + r->options.hang_ms) return true;
+    uint64_t read_ms = replica_read_until_ms(&r->pause, r->options.hang_ms, now_ms);
+    if (read_ms > p->responded_ms + r->options.hang_ms) return true;
 
     bool is_behind = !p->has_fetched || p->end < replica_local_end(r);
     return is_behind && now_ms - p->caught_up_ms > r->options.lag_max_ms;
@@ -446,6 +463,7 @@ static void on_fetched(struct replica *r, const struct replica_event *e,
     p->start = e->fetched.log_start;
     p->fetch_ms = e->now_ms;
     p->responded_ms = response_due_ms(r, p);
+    p->is_excused = false;
     if (e->fetched.alive_ms > p->alive_ms) p->alive_ms = e->fetched.alive_ms;
     p->leader_end_at_fetch = end;
     maybe_propose(r, e->now_ms, effects);
@@ -461,6 +479,8 @@ static void on_alive(struct replica *r, const struct replica_event *e)
         p->fetch_ms = e->alive.fetch_ms;
         /* The core may learn of a fetch after the record that has ended its wait. */
         p->responded_ms = higher_u64(p->responded_ms, response_due_ms(r, p));
+        p->is_excused = false;
+        maybe_excuse(r, p);
     }
     if (!p->has_fetched) return;
     if (e->alive.alive_ms > p->alive_ms) p->alive_ms = e->alive.alive_ms;
@@ -472,6 +492,15 @@ static void on_released(struct replica *r, const struct replica_event *e)
 {
     struct replica_peer *p = find_peer(r, e->released.id);
     if (p != NULL) end_hold(p, e->now_ms);
+}
+
+static void on_paused(struct replica *r, const struct replica_event *e)
+{
+    CHECK(e->paused.from_ms < e->paused.until_ms);
+    CHECK(e->paused.until_ms <= e->now_ms);
+
+    r->pause = e->paused;
+    for (uint32_t i = 0; i < r->peer_count; i++) maybe_excuse(r, &r->peers[i]);
 }
 
 static void on_followed(struct replica *r, const struct replica_event *e,
@@ -613,6 +642,7 @@ void replica_step(struct replica *r, const struct replica_event *event,
     case REPLICA_TERM: on_term(r, event, effects); break;
     case REPLICA_ALIVE: on_alive(r, event); break;
     case REPLICA_RELEASED: on_released(r, event); break;
+    case REPLICA_PAUSED: on_paused(r, event); break;
     default: UNREACHABLE();
     }
     if (event->kind < REPLICA_ALIVE) maybe_hand_over(r, event, effects);

@@ -21,6 +21,7 @@
  *       offset is >= the high watermark and >= the start of the epoch.
  *   (9) A follower is proposed to leave the ISR if it has not fetched for hang_ms after a response,
  *       or has not caught up for lag_max_ms. Both timers restart when the leader epoch begins.
+ *       The first pause of the leader after that response restarts the first timer.
  */
 #ifndef BROKER_PARTITION_REPLICA_REPLICA_H
 #define BROKER_PARTITION_REPLICA_REPLICA_H
@@ -53,11 +54,18 @@ struct replica_options {
     uint32_t closed_max_ms; /* The longest time that producers wait for a handover. */
 };
 
+/* A time in which the leader neither responded nor read a fetch. */
+struct replica_pause {
+    uint64_t from_ms; /* The start of its last turn before. */
+    uint64_t until_ms;
+};
+
 /* What a leader knows about a follower. */
 struct replica_peer {
     int32_t id;
     bool has_fetched; /* In this leader epoch. */
     bool is_eligible; /* At its last fetch: unfenced, not stopping, current broker epoch. */
+    bool is_excused;  /* A pause has restarted its hang time since that fetch. */
     int64_t broker_epoch;
     int64_t end;           /* Its log end offset. */
     int64_t start;         /* Its log start offset. */
@@ -104,7 +112,8 @@ struct replica {
     bool was_lost;          /* A copy of the proposal may still be accepted. */
     bool is_reverting;      /* The committed ISR was sent; `proposed` still counts. */
     uint64_t closed_ms;
-    uint64_t close_after_ms; /* WAITING: the earliest time for CLOSED. */
+    uint64_t close_after_ms;    /* WAITING: the earliest time for CLOSED. */
+    struct replica_pause pause; /* The latest. */
 };
 
 enum replica_event_kind {
@@ -118,6 +127,7 @@ enum replica_event_kind {
     /* From here on, events have no effects. */
     REPLICA_ALIVE,    /* Leader: a follower was alive, at the same offset. */
     REPLICA_RELEASED, /* Leader: it no longer holds a follower's fetch. */
+    REPLICA_PAUSED,   /* Leader: its shard was paused. */
 };
 
 struct replica_event {
@@ -162,6 +172,7 @@ struct replica_event {
         struct {
             int32_t id;
         } released;
+        struct replica_pause paused;
     };
 };
 
@@ -210,6 +221,11 @@ bool replica_needs_tick(const struct replica *r);
 const struct id_set *replica_proposal(const struct replica *r);
 
 const struct replica_peer *replica_peer_find(const struct replica *r, int32_t id);
+
+/* Returns the time until which the leader has seen all fetches. After a pause, it needs a moment to
+ * read those that have arrived meanwhile. */
+uint64_t replica_read_until_ms(const struct replica_pause *pause, uint32_t hang_ms,
+                               uint64_t now_ms);
 
 /* The partition is being removed: it no longer leads or follows. */
 void replica_resign(struct replica *r);

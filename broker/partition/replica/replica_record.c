@@ -26,6 +26,7 @@ static void serialize_peer(struct serializer *p, struct replica_peer *peer)
     serialize_i32(p, &peer->id);
     serialize_bool(p, &peer->has_fetched);
     serialize_bool(p, &peer->is_eligible);
+    serialize_bool(p, &peer->is_excused);
     serialize_i64(p, &peer->broker_epoch);
     serialize_i64(p, &peer->end);
     serialize_i64(p, &peer->start);
@@ -34,6 +35,12 @@ static void serialize_peer(struct serializer *p, struct replica_peer *peer)
     serialize_u64(p, &peer->alive_ms);
     serialize_u64(p, &peer->caught_up_ms);
     serialize_i64(p, &peer->leader_end_at_fetch);
+}
+
+static void serialize_pause(struct serializer *p, struct replica_pause *pause)
+{
+    serialize_u64(p, &pause->from_ms);
+    serialize_u64(p, &pause->until_ms);
 }
 
 static void serialize_leading(struct serializer *p, struct replica *r)
@@ -55,6 +62,7 @@ static void serialize_leading(struct serializer *p, struct replica *r)
     serialize_bool(p, &r->is_reverting);
     serialize_u64(p, &r->closed_ms);
     serialize_u64(p, &r->close_after_ms);
+    serialize_pause(p, &r->pause);
 }
 
 void replica_serialize_state(struct serializer *p, struct replica *r)
@@ -95,7 +103,7 @@ static void serialize_assigned(struct serializer *p, struct meta_partition *s)
 void replica_serialize_event(struct serializer *p, struct replica_event *e,
                              struct meta_partition *assigned)
 {
-    SERIALIZE_ENUM(p, e->kind, REPLICA_RELEASED);
+    SERIALIZE_ENUM(p, e->kind, REPLICA_PAUSED);
     serialize_u64(p, &e->now_ms);
     serialize_i64(p, &e->assigned);
     switch (e->kind) {
@@ -134,6 +142,7 @@ void replica_serialize_event(struct serializer *p, struct replica_event *e,
         serialize_u64(p, &e->alive.alive_ms);
         return;
     case REPLICA_RELEASED: serialize_i32(p, &e->released.id); return;
+    case REPLICA_PAUSED: serialize_pause(p, &e->paused); return;
     case REPLICA_TICK: return;
     }
 }
@@ -237,6 +246,10 @@ void replica_format_event(const struct replica_event *e, char *to, size_t size)
         return;
     case REPLICA_ALIVE: strbuf_printf(&w, "broker %d is alive", e->alive.id); return;
     case REPLICA_RELEASED: strbuf_printf(&w, "responds to broker %d", e->released.id); return;
+    case REPLICA_PAUSED:
+        strbuf_printf(&w, "the shard had no turn for %" PRIu64 " ms",
+                      e->paused.until_ms - e->paused.from_ms);
+        return;
     case REPLICA_TICK: strbuf_printf(&w, "tick"); return;
     case REPLICA_ANSWERED:
         strbuf_printf(&w, "its proposal was %s%s",

@@ -4,6 +4,7 @@
 #define BROKER_PARTITION_STATE_IDLE_SESSIONS_STATE_H
 
 #include "broker/base/posts.h"
+#include "broker/partition/replica/replica.h"
 #include "common/base/hash_table.h"
 
 /* The fetch session of a follower, as the owner of its partitions knows it. */
@@ -14,6 +15,7 @@ struct follower_session {
     uint64_t fetch_number;   /* Of its latest fetch. */
     uint64_t fetch_ms;       /* When the latest report arrived. */
     uint64_t alive_ms;       /* That fetch was sent at this time or later. */
+    uint64_t excused_ms;     /* The end of the pause that has delayed its response. */
     uint32_t idle_count;     /* The partitions of this shard that are idle in it. */
     bool awaits_eligibility; /* One of them is idle because the follower may not join its ISR. */
     bool may_join;           /* That had changed when the current pass began. */
@@ -29,7 +31,8 @@ struct follower_broker {
 struct host_followers {
     struct follower_session *sessions;
     struct follower_broker *brokers;
-    uint64_t paused_until_ms; /* When the shard last resumed after a long turn or a pause. */
+    uint64_t turn_ms;           /* When the latest turn began. */
+    struct replica_pause pause; /* The latest long turn or pause of the shard. */
 };
 
 struct idle_session {

@@ -66,18 +66,34 @@ void followers_on_report(struct partition_host *host, const struct fetch_report 
     note_broker(host, session->replica_id);
 }
 
-void followers_on_late_turn(struct partition_host *host, uint64_t late_ms)
+static void note_pause(struct partition_host *host)
 {
-    if (late_ms > host->options->replica_hang_ms / PAUSE_PART && !CANARY(pause_blames_followers))
-        host->followers.paused_until_ms = env_now_ms(host->env);
+    struct host_followers *all = &host->followers;
+    all->pause = (struct replica_pause){all->turn_ms, env_now_ms(host->env)};
+    for (struct follower_session *each = all->sessions; each != NULL; each = each->hh.next) {
+        /* Until then, the leader may have held the fetch. */
+        uint64_t due_ms = each->fetch_ms + host->options->replica_hang_ms / 2;
+        if (each->excused_ms <= due_ms) each->excused_ms = all->pause.until_ms;
+    }
 }
 
-/* The core has the same limit for a follower that has all records. */
+void followers_on_turn(struct partition_host *host, uint64_t due_ms)
+{
+    uint64_t now_ms = env_now_ms(host->env);
+    bool is_pause =
+        now_ms > due_ms && now_ms - due_ms > host->options->replica_hang_ms / PAUSE_PART;
+    if (is_pause && !CANARY(pause_blames_followers)) note_pause(host);
+    host->followers.turn_ms = now_ms;
+}
+
+/* The core has the same limit for a follower that has all records, and decides about the ISR. */
 bool followers_is_silent(const struct partition_host *host, const struct follower_session *session)
 {
-    uint64_t since_ms = higher_u64(session->fetch_ms, host->followers.paused_until_ms);
-    uint64_t limit_ms = (uint64_t)host->options->replica_hang_ms * 3 / 2;
-    return env_now_ms(host->env) > since_ms + limit_ms && !CANARY(idle_never_silent);
+    uint32_t hang_ms = host->options->replica_hang_ms;
+    uint64_t since_ms = higher_u64(session->fetch_ms, session->excused_ms);
+    uint64_t read_ms =
+        replica_read_until_ms(&host->followers.pause, hang_ms, env_now_ms(host->env));
+    return read_ms > since_ms + (uint64_t)hang_ms * 3 / 2 && !CANARY(idle_never_silent);
 }
 
 bool followers_is_eligible(const struct partition_host *host, int32_t id, int64_t epoch)
@@ -190,15 +206,6 @@ static uint64_t busy_until_ms(const struct partition *p, const struct replica_pe
     return broker != NULL ? broker->fetch_ms : 0;
 }
 
-/* Limits an excuse. It must not make a silent follower fit for a handover, for which the core
- * requires a fetch within half of replica_hang_ms. */
-static uint64_t limit_excuse(const struct partition_host *host, uint64_t until_ms)
-{
-    uint64_t now_ms = env_now_ms(host->env), half_ms = host->options->replica_hang_ms / 2 + 1;
-    uint64_t max_ms = now_ms > half_ms ? now_ms - half_ms : 0;
-    return until_ms < max_ms ? until_ms : max_ms;
-}
-
 static void update_peer(struct partition *p, const struct replica_peer *peer)
 {
     for (uint32_t i = 0; i < p->idle_sessions.count; i++) {
@@ -206,9 +213,11 @@ static void update_peer(struct partition *p, const struct replica_peer *peer)
         if (session != NULL && session->replica_id == peer->id) followers_note_session(p, session);
     }
     uint64_t busy_ms = higher_u64(busy_until_ms(p, peer), opening_until_ms(p, peer));
-    uint64_t excused_ms = limit_excuse(p->host, p->host->followers.paused_until_ms);
-    uint64_t fetch_ms = higher_u64(busy_ms, excused_ms);
-    if (fetch_ms > peer->fetch_ms) step(p, alive_event(peer->id, fetch_ms, 0));
+    if (busy_ms > peer->fetch_ms) step(p, alive_event(peer->id, busy_ms, 0));
+
+    struct replica_pause pause = p->host->followers.pause;
+    if (pause.until_ms > higher_u64(peer->fetch_ms, p->replica.pause.until_ms))
+        step(p, (struct replica_event){.kind = REPLICA_PAUSED, .paused = pause});
 }
 
 void followers_before_step(struct partition *p)

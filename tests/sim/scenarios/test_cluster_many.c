@@ -357,9 +357,10 @@ Test(cluster_many, a_follower_without_a_session_has_time_to_open_many_new_logs)
 
 /* ---- Busy brokers ---- */
 
-static void open_pair(struct cluster_rig *r)
+static void open_pair(struct cluster_rig *r, uint64_t seed, uint32_t shard_count)
 {
-    struct cluster_options o = cluster_rig_options(2, 1);
+    struct cluster_options o = cluster_rig_options(2, shard_count);
+    o.world.seed = seed;
     o.controller.broker_session_timeout_ms = o.broker.session_ms = o.controller.hang_ms = 60000;
     cluster_rig_open(r, &o);
     cluster_rig_create_topic(r, PARTITIONS);
@@ -381,7 +382,7 @@ static bool has_just_fetched(void *arg)
 Test(cluster_many, a_hung_follower_leaves_although_every_turn_of_the_leader_is_late)
 {
     struct cluster_rig r;
-    open_pair(&r);
+    open_pair(&r, 1, 1);
     sim_node_pause(cluster_rig_follower(&r));
     for (uint32_t i = 0; i < 30; i++) {
         cluster_rig_owner(&r, 0)->changed_ms = cluster_rig_now_ms(&r); /* It delays no tick. */
@@ -397,7 +398,7 @@ Test(cluster_many, a_hung_follower_leaves_although_every_turn_of_the_leader_is_l
 Test(cluster_many, a_record_does_not_wait_longer_for_a_hung_follower_while_the_leader_is_late)
 {
     struct cluster_rig r;
-    open_pair(&r);
+    open_pair(&r, 1, 1);
     sim_node_pause(cluster_rig_follower(&r));
     cluster_rig_produce(&r, 0);
     for (uint32_t i = 0; i < 6; i++) {
@@ -425,7 +426,7 @@ static void run_busy(struct cluster_rig *r, uint64_t ms)
 Test(cluster_many, the_wait_of_a_fetch_does_not_count_against_the_follower)
 {
     struct cluster_rig r;
-    open_pair(&r);
+    open_pair(&r, 1, 1);
     for (int32_t i = 0; i < 4; i++) {
         run_until(&r, has_just_fetched);
         sim_node_pause(cluster_rig_follower(&r));
@@ -443,7 +444,7 @@ Test(cluster_many, the_wait_of_a_fetch_does_not_count_against_the_follower)
 Test(cluster_many, a_follower_has_the_whole_limit_after_a_pause_of_the_leader)
 {
     struct cluster_rig r;
-    open_pair(&r);
+    open_pair(&r, 1, 1);
     sim_node_pause(cluster_rig_follower(&r));
     cluster_rig_produce(&r, 0);
     cluster_rig_run_ms(&r, 20);
@@ -456,6 +457,51 @@ Test(cluster_many, a_follower_has_the_whole_limit_after_a_pause_of_the_leader)
     cluster_rig_run_ms(&r, 300);
     cr_expect_eq(replica->isr.count, 1);
     cluster_rig_close(&r);
+}
+
+static void pause_leader(struct cluster_rig *r, uint64_t pause_ms, uint64_t then_ms)
+{
+    sim_node_pause(leader_node(r));
+    cluster_rig_run_ms(r, pause_ms);
+    sim_node_resume(leader_node(r));
+    cluster_rig_run_ms(r, then_ms);
+}
+
+/* The write waits for the first pause, the limit, and the pauses until the next tick. */
+Test(cluster_many, repeated_pauses_of_the_leader_do_not_keep_a_hung_follower)
+{
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct cluster_rig r;
+        open_pair(&r, seed, 1 + seed % 3);
+        uint64_t gap_ms = seed % 2 == 0 ? 20 : 300;
+        sim_node_pause(cluster_rig_follower(&r));
+        cluster_rig_produce(&r, 0);
+        cluster_rig_run_ms(&r, 20);
+        uint32_t count = 0;
+        while (r.pending > 0 && count++ < 10) pause_leader(&r, 800, gap_ms);
+        cr_expect_leq(count, 5, "%u pauses with seed %d", count, (int)seed);
+
+        for (uint32_t i = 0; i < 8; i++) pause_leader(&r, 800, gap_ms);
+        cr_expect_eq(count_with_isr(&r, 1), PARTITIONS, "idle partitions with seed %d", (int)seed);
+        cluster_rig_close(&r);
+    }
+}
+
+Test(cluster_many, a_fetch_that_arrives_during_a_later_pause_of_the_leader_is_in_time)
+{
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct cluster_rig r;
+        open_pair(&r, seed, 1 + seed % 3);
+        sim_node_pause(cluster_rig_follower(&r));
+        cluster_rig_produce(&r, 0);
+        cluster_rig_run_ms(&r, 20);
+        pause_leader(&r, 600, 300);
+        sim_node_resume(cluster_rig_follower(&r));
+        pause_leader(&r, 1400, 2000);
+        cr_expect_eq(cluster_rig_await(&r), KAFKA_NONE);
+        cr_expect_eq(count_changed(&r), 0, "seed %d", (int)seed);
+        cluster_rig_close(&r);
+    }
 }
 
 static void note_active_while_opening(struct cluster_rig *r, const struct shard *s)

@@ -320,6 +320,49 @@ Test(replica, a_fetch_that_is_reported_after_a_record_does_not_shorten_the_hang_
     cr_expect_eq(proposes_at(r, 400), 1401);
 }
 
+static void pause_leader(struct replica *r, uint64_t from_ms, uint64_t until_ms)
+{
+    struct replica_event e = {.kind = REPLICA_PAUSED, .now_ms = until_ms};
+    e.paused = (struct replica_pause){from_ms, until_ms};
+    (void)step(r, e);
+}
+
+/* The response is due at 600 ms. */
+Test(replica, only_the_first_pause_after_a_response_restarts_the_hang_time)
+{
+    static const struct {
+        struct replica_pause pauses[3];
+        uint64_t leaves_ms;
+        const char *why;
+    } cases[] = {
+        {{{200, 500}}, 1601, "the pause has not delayed the response"},
+        {{{700, 1000}}, 2001, "the first pause"},
+        {{{700, 1000}, {1100, 1400}}, 2001, "a later pause"},
+        {{{100, 400}, {500, 5000}}, 6001, "the response is due in the second pause"},
+        {{{500, 2000}, {2000, 3500}, {3500, 3800}}, 4501, "the turn of the response is long"},
+        {{{700, 1000}, {1900, 5000}}, 5251, "a fetch may be unread"},
+        {{{700, 1000}, {1900, 5000}, {5020, 6000}}, 6000, "it would have been read"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct replica r = holding_leader();
+        for (size_t k = 0; k < 3 && cases[i].pauses[k].until_ms > 0; k++)
+            pause_leader(&r, cases[i].pauses[k].from_ms, cases[i].pauses[k].until_ms);
+        cr_expect_eq(proposes_at(r, r.pause.until_ms), cases[i].leaves_ms, "%s", cases[i].why);
+    }
+}
+
+Test(replica, a_pause_restarts_the_hang_time_again_after_the_next_fetch)
+{
+    struct replica r = holding_leader();
+    pause_leader(&r, 700, 1000);
+    (void)fetched(&r, 2, 10, 1100);
+    pause_leader(&r, 1700, 2000);
+    cr_expect_eq(proposes_at(r, 2000), 3001);
+    pause_leader(&r, 2700, 4000);
+    alive(&r, 2, 2100, 4000);
+    cr_expect_eq(proposes_at(r, 4000), 5001, "the fetch is reported after the pause");
+}
+
 /* Its fetch is parked at the log end, with nothing to fetch. */
 Test(replica, a_follower_that_waits_at_the_end_lags_from_the_next_record_on)
 {
