@@ -68,6 +68,9 @@ struct log_dirs {
     struct count is_witness;   /* 1: a directory was one, or the bucket was owned in this run. */
     struct count dropped; /* Entries of the bucket's quarantine that the shards have dropped. */
     struct count window_bytes; /* Reserved by the shards to inspect batches (net/validator.h). */
+    struct count passing_window_bytes; /* Of those, by batches that pass an overdue one. */
+    /* When the first batch that waits for them on each shard is overdue; 0: none waits. */
+    struct count starving_due_ms[RPC_SHARDS_MAX];
 };
 
 /* Returns the configured directories, all of them healthy and empty. */

@@ -26,6 +26,8 @@
 #define WINDOW_ZSTD_MAX_BYTES (128 * MIB)    /* The largest that Kafka reads. */
 #define CONTEXT_BYTES (MIB / 2)              /* Of a codec, besides its window. */
 #define MEMORY_RETRY_MS 10                   /* Other shards do not report what they release. */
+/* A wait for memory is overdue after this. A strict order would cost a retry for each batch. */
+#define MEMORY_PATIENCE_MS 100
 
 /* Of a batch that the shard inspects: as it was sent, and after decompression. */
 #define SMALL_MAX_BYTES ((size_t)32 * 1024)
@@ -68,6 +70,8 @@ struct validator_job {
     bool takes_turns; /* Its time is not linear in its size. */
     bool is_complete;
     bool has_reserved;    /* Memory for `own`, which the next job uses. */
+    bool is_passing;      /* It has reserved that although an earlier group is overdue. */
+    uint64_t asked_ms;    /* When it first tried to reserve that. */
     size_t window_bytes;  /* What the batch of `own` needs, as far as is known. */
     struct inspector own; /* Of a batch that takes several jobs. */
     uint64_t job_us; /* Of the last job. */
@@ -286,17 +290,49 @@ static size_t charge_of(const struct validator_job *v)
 
 static void release(struct shard *s, struct validator_job *v)
 {
-    if (v->has_reserved) (void)count_add(&s->host.log_dirs->window_bytes, 0 - charge_of(v));
-    v->has_reserved = false;
+    struct log_dirs *d = s->host.log_dirs;
+    if (v->has_reserved) (void)count_add(&d->window_bytes, 0 - charge_of(v));
+    if (v->is_passing) (void)count_add(&d->passing_window_bytes, 0 - charge_of(v));
+    v->has_reserved = v->is_passing = false;
+}
+
+static bool take(struct count *used, size_t bytes, size_t limit_bytes)
+{
+    if (count_add(used, bytes) <= limit_bytes) return true;
+
+    (void)count_add(used, 0 - bytes);
+    return false;
+}
+
+static bool is_behind_overdue(const struct shard *s, const struct validator_job *v)
+{
+    for (uint32_t i = 0; i < s->options->shard_count; i++) {
+        uint64_t due_ms = count_get(&s->host.log_dirs->starving_due_ms[i]);
+        if (due_ms != 0 && due_ms <= v->asked_ms) return true;
+    }
+    return false;
+}
+
+static void publish_starving(struct shard *s)
+{
+    const struct validator_job *first = TAILQ_FIRST(&s->validator->starving);
+    count_set(&s->host.log_dirs->starving_due_ms[s->number - 1],
+              first != NULL ? first->asked_ms + MEMORY_PATIENCE_MS : 0);
 }
 
 static bool reserve(struct shard *s, struct validator_job *v)
 {
     CHECK(!v->has_reserved);
+    CHECK(!v->is_passing);
 
-    uint64_t used = count_add(&s->host.log_dirs->window_bytes, charge_of(v));
-    v->has_reserved = true;
-    if (used > v->validator->shared_bytes) release(s, v);
+    struct log_dirs *d = s->host.log_dirs;
+    size_t limit_bytes = v->validator->shared_bytes;
+    if (is_behind_overdue(s, v)) {
+        v->is_passing = take(&d->passing_window_bytes, charge_of(v), limit_bytes / 5);
+        if (!v->is_passing) return false;
+    }
+    v->has_reserved = take(&d->window_bytes, charge_of(v), limit_bytes);
+    if (!v->has_reserved) release(s, v);
     return v->has_reserved;
 }
 
@@ -321,10 +357,12 @@ static bool settle_memory(struct shard *s, struct validator_job *v)
 
     release(s, v);
     v->window_bytes = need;
+    v->asked_ms = env_now_ms(s->env);
     if (reserve(s, v)) return true;
 
     inspector_close(&v->own);
     TAILQ_INSERT_TAIL(&v->validator->starving, v, starving_link);
+    publish_starving(s);
     retry_soon(s);
     return false;
 }
@@ -337,6 +375,7 @@ static void retry_starving(struct shard *s)
         next = TAILQ_NEXT(v, starving_link);
         if (!s->host.is_stopping && !reserve(s, v)) continue;
         TAILQ_REMOVE(&s->validator->starving, v, starving_link);
+        publish_starving(s);
         fair_queue_add(&s->validations, &v->turn, v->group->user);
     }
     if (!TAILQ_EMPTY(&s->validator->starving)) retry_soon(s);

@@ -18,6 +18,9 @@
  *       gets none frees its window, waits, and begins the batch again.
  *   (6) The shard itself inspects small compressed batches, up to validate_inline_bytes in a turn.
  *       A job takes over at the first batch that exceeds a limit.
+ *   (7) A reservation takes at most four fifths of the limit. Once a group on any shard is overdue,
+ *       those that came later share the last fifth. So it waits only for the batches before it, and
+ *       small ones still pass.
  */
 #ifndef BROKER_NET_VALIDATOR_H
 #define BROKER_NET_VALIDATOR_H

@@ -8,6 +8,7 @@ struct fair_user {
     uint64_t key;
     uint64_t used_us;
     uint32_t out_count;
+    bool is_new;    /* None of its jobs is done. */
     bool was_short; /* Its last job. */
     STAILQ_HEAD(, fair_item) items;
     struct timer place;
@@ -39,6 +40,7 @@ void fair_queue_add(struct fair_queue *q, struct fair_item *item, uint64_t user)
         u = zeroed(sizeof *u);
         u->key = user;
         u->used_us = q->level_us;
+        u->is_new = true;
         STAILQ_INIT(&u->items);
         HASH_ADD(hh, q->users, key, sizeof u->key, u);
     }
@@ -58,6 +60,9 @@ void fair_queue_on_done(struct fair_queue *q, struct fair_item *item, uint64_t t
     q->out_count--;
     u->out_count--;
     u->used_us += took_us + 1;
+    /* Otherwise users with one job each would all begin at the same level, ahead of the others. */
+    if (u->is_new && u->used_us > q->level_us) q->level_us = u->used_us;
+    u->is_new = false;
     u->was_short = took_us < FAIR_QUEUE_SHORT_US;
     place(q, u);
 }

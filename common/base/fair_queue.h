@@ -29,7 +29,7 @@ struct fair_item {
 struct fair_queue {
     struct fair_user *users; /* uthash. */
     struct timers order;     /* Of the users, by their time; not of those who only have jobs out. */
-    uint64_t level_us;       /* The highest time of a user when its item was taken. */
+    uint64_t level_us;       /* The highest time of a user at a take, or after its first job. */
     uint32_t out_count;
 };
 

@@ -296,6 +296,73 @@ Test(broker_validation, only_a_huge_batch_waits_for_the_memory_of_other_shards)
     rig_close(&r);
 }
 
+/* A batch in gzip reserves a fifth of the memory, and one in zstd the rest. */
+#define FIFTH_BYTES (MIB / 2)
+
+static void open_with_little_memory(struct rig *r, uint32_t shard_count)
+{
+    open_holding(r, shard_count);
+    r->options.memory.produced_max_bytes = MIB;
+    r->options.memory.limits[MEMORY_DECOMPRESSION] = 5 * FIFTH_BYTES;
+}
+
+static void send_huge(struct rig *r, int32_t partition, enum batch_codec codec)
+{
+    r->codec = (int8_t)codec;
+    rig_produce_elsewhere(r, &partition, 1, HUGE_BYTES);
+    rig_run_ms(r, 200);
+}
+
+static int64_t written_to(const struct rig *r, int32_t partition)
+{
+    const struct shard *s = r->shards[rig_owner(r, partition) - 1];
+    return journal_written(shard_partition(s, r->topic_id, partition)->journal);
+}
+
+/* The other shards begin a batch in each round, and a batch takes several rounds. */
+Test(broker_validation, a_stream_of_smaller_batches_does_not_starve_a_large_one)
+{
+    struct rig r;
+    open_with_little_memory(&r, 4);
+    int32_t large = rig_partition_of(&r, 4);
+    for (uint32_t round = 0; round < 24; round++) {
+        send_huge(&r, rig_partition_of(&r, 1 + round % 3), BATCH_CODEC_GZIP);
+        if (round == 3) {
+            cr_assert_gt(count_get(reserved_bytes(&r)), FIFTH_BYTES, "it does not fit");
+            send_huge(&r, large, BATCH_CODEC_ZSTD);
+        }
+        release(&r);
+        cr_assert_leq(count_get(reserved_bytes(&r)), 5 * FIFTH_BYTES);
+    }
+    cr_expect_eq(written_to(&r, large), 1);
+
+    while (held.count > 0) release(&r);
+    for (uint32_t shard = 1; shard <= 3; shard++)
+        cr_expect_eq(written_to(&r, rig_partition_of(&r, shard)), 8);
+    cr_expect_eq(count_get(reserved_bytes(&r)), 0);
+    cr_expect_eq(count_get(&r.dirs->passing_window_bytes), 0);
+    rig_close(&r);
+}
+
+Test(broker_validation, small_batches_pass_a_large_one_that_waits_for_a_slow_one)
+{
+    struct rig r;
+    open_with_little_memory(&r, 1);
+    count_set(reserved_bytes(&r), 2 * FIFTH_BYTES);
+    send_huge(&r, 0, BATCH_CODEC_ZSTD);
+    release(&r);
+    for (int i = 0; i < 3; i++) send_huge(&r, 1, BATCH_CODEC_GZIP);
+    while (held.count > 0) release(&r);
+    cr_expect_eq(written_to(&r, 0), 0);
+    cr_expect_eq(written_to(&r, 1), 3);
+
+    count_set(reserved_bytes(&r), 0);
+    rig_run_ms(&r, 200);
+    while (held.count > 0) release(&r);
+    cr_expect_eq(written_to(&r, 0), 1);
+    rig_close(&r);
+}
+
 Test(broker_validation, a_shard_stops_while_a_batch_waits_for_memory)
 {
     struct rig r;

@@ -63,6 +63,21 @@ Test(fair_queue, a_calm_user_waits_for_one_job_of_a_busy_one)
     }
 }
 
+Test(fair_queue, a_stream_of_new_users_does_not_starve_an_old_one)
+{
+    add(0, 0, 1000);
+    add(0, 1, 1000);
+    uint32_t count = 0, old_count = 0;
+    for (uint32_t round = 0; old_count < 2; round++) {
+        for (; count < round + 4; count++) {
+            cr_assert_lt(count, JOBS, "it starves");
+            jobs[1][count] = (struct work){.user = 1, .took_us = 100};
+            fair_queue_add(&queue, &jobs[1][count].item, USERS + count);
+        }
+        old_count += run_one()->user == 0;
+    }
+}
+
 Test(fair_queue, short_jobs_of_one_user_keep_the_lane_full)
 {
     for (uint32_t i = 0; i < JOBS; i++) add(0, i, 50);
