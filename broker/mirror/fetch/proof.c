@@ -136,13 +136,24 @@ static void describe_missed(struct mirror_fetch *f, uint32_t recopy_count)
 {
     const struct partition *p = f->partition;
     char text[DOUBT_SIZE];
-    (void)snprintf(text, sizeof text,
-                   "it has keys that the source has deleted, although it was copied %u times: a "
-                   "copy takes longer than the source keeps tombstones (delete.retention.ms=%lld). "
-                   "Raise that setting at the source above the duration of a copy, or stop its "
-                   "producers; then run `jackdaw mirror resume %s %s --rewind --yes`",
-                   recopy_count + 1, (long long)p->config.delete_retention_ms,
-                   f->topic->mirror->name, p->topic);
+    if (f->unreadable_at != NULL) {
+        (void)snprintf(text, sizeof text,
+                       "it may have keys that the source has deleted, although it was copied %u "
+                       "times: the logs differ in the batch at offset %lld, which cannot be "
+                       "decompressed %s (it is faulty or too large). Stop the source's producers; "
+                       "then run `jackdaw mirror resume %s %s --rewind --yes`",
+                       recopy_count + 1, (long long)f->missed_offset, f->unreadable_at,
+                       f->topic->mirror->name, p->topic);
+    } else {
+        (void)snprintf(text, sizeof text,
+                       "it has keys that the source has deleted, although it was copied %u times: "
+                       "a copy takes longer than the source keeps tombstones "
+                       "(delete.retention.ms=%lld). Raise that setting at the source above the "
+                       "duration of a copy, or stop its producers; then run `jackdaw mirror "
+                       "resume %s %s --rewind --yes`",
+                       recopy_count + 1, (long long)p->config.delete_retention_ms,
+                       f->topic->mirror->name, p->topic);
+    }
     progress_set_fault(&f->doubt, text);
     log_burst(p->host->env, LOG_ERROR, "%s-%d: the mirror's copy is wrong: %s", p->topic,
               p->key.partition, text);
@@ -161,10 +172,18 @@ static void maybe_recopy(struct mirror_fetch *f)
             return;
         }
     }
-    log_burst(p->host->env, LOG_WARN,
-              "%s-%d: the source has deleted the key at offset %lld, and has compacted the "
-              "tombstone before it was copied: copying the partition again",
-              p->topic, p->key.partition, (long long)f->missed_offset);
+    if (f->unreadable_at != NULL) {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: the logs differ in the batch at offset %lld, which cannot be "
+                  "decompressed %s (it is faulty or too large), so a tombstone may be missing: "
+                  "copying the partition again",
+                  p->topic, p->key.partition, (long long)f->missed_offset, f->unreadable_at);
+    } else {
+        log_burst(p->host->env, LOG_WARN,
+                  "%s-%d: the source has deleted the key at offset %lld, and has compacted the "
+                  "tombstone before it was copied: copying the partition again",
+                  p->topic, p->key.partition, (long long)f->missed_offset);
+    }
     proposals_report(f, MIRROR_REPORT_LOST_TOMBSTONE, partition_log_start(p),
                      journal_assigned(p->journal));
 }

@@ -297,6 +297,9 @@ static uint64_t advance_pass(struct mirror_fetch *f)
     if (result != PASS_NEEDS_SOURCE) {
         f->proof = result == PASS_PROVED ? FETCH_PROOF_PROVED : FETCH_PROOF_MISSED;
         f->missed_offset = offset;
+        f->unreadable_at = result == PASS_UNREADABLE_HERE     ? "here"
+                           : result == PASS_UNREADABLE_SOURCE ? "at the source"
+                                                              : NULL;
         rereads_end_pass(f);
         return now_ms;
     }

@@ -14,6 +14,7 @@
 struct absent_key {
     struct key_hash hash;
     int64_t offset;
+    bool is_assumed; /* The source's batch cannot be decompressed. */
     UT_hash_handle hh;
 };
 
@@ -34,6 +35,7 @@ struct second_pass {
 
     struct buf *frame;
     struct slice theirs; /* With it, the source's log is known below covered_end. */
+    bool is_theirs_unreadable; /* The batch that was compared last. */
     int64_t covered_end;
     int64_t source_start;
     int64_t source_stable;
@@ -62,6 +64,7 @@ static void note_record(struct second_pass *s, const struct record *r, bool is_a
     k = zeroed(sizeof *k);
     k->hash = hash;
     k->offset = r->offset;
+    k->is_assumed = s->is_theirs_unreadable;
     HASH_ADD(hh, s->keys, hash, sizeof hash, k);
     ++*s->key_count;
 }
@@ -120,7 +123,7 @@ static bool compare_batch(struct second_pass *s, const struct read_batch *ours)
     }
     struct writer plain = {0};
     struct record_cursor cursor = {0}; /* An unreadable batch proves no record. */
-    if (has_batch) (void)open_batch(s, &h, batch, &plain, &cursor);
+    s->is_theirs_unreadable = has_batch && !open_batch(s, &h, batch, &plain, &cursor);
     bool is_read = note_batch(s, ours, &cursor);
     writer_close(&plain);
     return is_read || batch_last_offset(&ours->header) < s->source_start;
@@ -176,7 +179,8 @@ static enum pass_result compare_next(struct second_pass *s, int64_t *offset)
     if (has_values(&ours)) {
         *offset = batch_last_offset(&ours.header);
         if (*offset >= s->covered_end) return PASS_NEEDS_SOURCE;
-        if (!compare_batch(s, &ours)) return PASS_MISSED;
+        *offset = ours.header.base_offset;
+        if (!compare_batch(s, &ours)) return PASS_UNREADABLE_HERE;
     }
     s->offset = batch_last_offset(&ours.header) + 1;
     return PASS_GOES_ON;
@@ -213,7 +217,8 @@ static enum pass_result confirm_next(struct second_pass *s, int64_t *offset)
         while (!is_here && kafka_record_next(&cursor, &record)) is_here = record.offset == *offset;
     }
     writer_close(&plain);
-    if (is_here && *offset >= partition_log_start(s->partition)) return PASS_MISSED;
+    if (is_here && *offset >= partition_log_start(s->partition))
+        return s->keys->is_assumed ? PASS_UNREADABLE_SOURCE : PASS_MISSED;
 
     remove_key(s, s->keys);
     return PASS_GOES_ON;

@@ -20,6 +20,9 @@ enum pass_result {
     PASS_NEEDS_SOURCE, /* Its records from *offset on. */
     PASS_PROVED,
     PASS_MISSED, /* The tombstone of the record at *offset. */
+    /* A tombstone may be missing: the logs differ in a batch that cannot be decompressed. */
+    PASS_UNREADABLE_HERE,   /* It begins at *offset. */
+    PASS_UNREADABLE_SOURCE, /* It may lack the record at *offset. */
 };
 
 struct second_pass;

@@ -83,7 +83,7 @@ static const char *apply_report(const struct meta_image *image, struct meta_mirr
 
     log->is_unproved = true;
     log->recopy_count++;
-    return "has missed a tombstone, and is copied again";
+    return "has missed a tombstone or has an unreadable batch, and is copied again";
 }
 
 /* `logs` has one for each partition. */

@@ -15,6 +15,7 @@
 
 static struct rig rig;
 static struct partition *p;
+static int64_t offset; /* Of the last result. */
 
 static void prepare(struct rig *r)
 {
@@ -72,7 +73,6 @@ static enum pass_result compare(int32_t count, uint32_t value_size, int64_t star
         writer_close(&batch);
     }
     uint64_t key_count = 0;
-    int64_t offset;
     struct second_pass *s = second_pass_open(p, &key_count, 100);
     cr_assert_eq(second_pass_advance(s, &offset), PASS_NEEDS_SOURCE);
     second_pass_on_records(s, &records);
@@ -94,13 +94,15 @@ Test(second_pass, an_unreadable_batch_is_proved_only_if_the_source_has_all_its_r
 {
     produce(LARGE);
     cr_expect_eq(compare(2, LARGE, 0), PASS_PROVED);
-    cr_expect_eq(compare(1, LARGE, 0), PASS_MISSED);
-    cr_expect_eq(compare(0, LARGE, 0), PASS_MISSED);
+    cr_expect_eq(compare(1, LARGE, 0), PASS_UNREADABLE_HERE);
+    cr_expect_eq(compare(0, LARGE, 0), PASS_UNREADABLE_HERE);
+    cr_expect_eq(offset, 0);
     cr_expect_eq(compare(0, LARGE, 2), PASS_PROVED, "retention has deleted it at the source");
 }
 
 Test(second_pass, an_unreadable_batch_of_the_source_proves_no_record)
 {
     produce(SMALL);
-    cr_expect_eq(compare(1, LARGE, 0), PASS_MISSED);
+    cr_expect_eq(compare(1, LARGE, 0), PASS_UNREADABLE_SOURCE);
+    cr_expect_eq(offset, 1, "the last record of the key");
 }
