@@ -361,6 +361,16 @@ static struct read_partition *partition_of(const struct consumer *c, const rd_ka
     return read_partitions_find(&c->all, rd_kafka_topic_name(m->rkt), m->partition);
 }
 
+/* Returns false if librdkafka has dropped records before this record or end of the log. */
+static bool may_advance(struct consumer *c, struct read_partition *p, int64_t offset)
+{
+    if (p->next < 0 || offset <= p->next || p->has_gaps) return true;
+
+    flush(c);
+    keep_failure(c, unreadable_search_gap(&c->unreadable, &c->all, p));
+    return c->status == EXIT_OK;
+}
+
 static void on_message(struct consumer *c, const rd_kafka_message_t *m)
 {
     struct read_partition *p = partition_of(c, m);
@@ -368,9 +378,13 @@ static void on_message(struct consumer *c, const rd_kafka_message_t *m)
 
     if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR && m->err != RD_KAFKA_RESP_ERR__PARTITION_EOF) {
         on_error(c, p, m);
-    } else if (p != NULL && m->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
+        return;
+    }
+    if (p == NULL || !may_advance(c, p, m->offset)) return;
+
+    if (m->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
         on_record(c, p, m);
-    } else if (p != NULL) {
+    } else {
         p->next = m->offset; /* It may be past transaction markers. */
         p->is_at_end = p->has_caught_up = c->has_new_end = true;
         maybe_finish(c, p);
@@ -517,8 +531,9 @@ static void look_ahead(struct consumer *c)
         struct read_partition *p = partition_of(c, m);
         if (p != NULL && p->is_assigned && !p->is_done) {
             left -= may_precede_marker(p);
-            if (m->err == RD_KAFKA_RESP_ERR_NO_ERROR || m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF)
-                p->next = m->offset;
+            bool has_offset =
+                m->err == RD_KAFKA_RESP_ERR_NO_ERROR || m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF;
+            if (has_offset && may_advance(c, p, m->offset)) p->next = m->offset;
             finish(c, p);
         }
         if (m != NULL) rd_kafka_message_destroy(m);

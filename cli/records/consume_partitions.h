@@ -24,6 +24,7 @@ struct read_partition {
     bool is_early;      /* No record has reached the start time yet. */
     bool has_caught_up; /* A fetch has reached the end of the log. */
     bool is_at_end;     /* No record has come since. */
+    bool has_gaps;      /* Its topic has had a gap in the offsets, which was searched. */
     bool is_done;
     UT_hash_handle hh;
     int32_t index; /* With `topic`, the key. */

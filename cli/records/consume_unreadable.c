@@ -17,7 +17,7 @@
 #define IDLE_INTERVAL_MS 2000
 #define BUSY_INTERVAL_MS 10000
 #define PAUSE_FACTOR 20 /* The consumer gets at least this many times the duration of a search. */
-#define REFUSED_ATTEMPTS 10
+#define ATTEMPTS_MAX 10
 #define FETCH_VERSION 12
 #define FETCH_PARTITION_BYTES \
     (32 * 1024) /* The first partition with a batch gets it in any case. */
@@ -29,6 +29,7 @@ struct search {
     const struct consume_options *o;
     struct read_partition **partitions; /* By metadata_index(); NULL: it is not searched. */
     bool is_idle;
+    bool is_at_gap;  /* Only a batch that the consumer has read in part is checked. */
     int64_t refused; /* An offset in a batch that librdkafka could not decompress; -1: none. */
     int status;
 };
@@ -119,7 +120,10 @@ static void check_batches(struct search *s, struct read_partition *p, struct sli
     struct record_batch_header h;
     while (p->searched >= 0 && s->status == EXIT_OK && kafka_batch_next(&rest, &batch, &h)) {
         if (batch_last_offset(&h) < p->searched) continue;
-
+        if (s->is_at_gap && h.base_offset >= p->next) {
+            p->searched = -1;
+            return;
+        }
         bool has_records = h.record_count > 0 && !batch_is_control(&h);
         bool may_be_aborted = s->o->committed && batch_is_transactional(&h);
         if (has_records && may_be_aborted && !s->is_idle) return;
@@ -228,8 +232,7 @@ static size_t withheld_bytes_of(struct partition_list list)
 }
 
 /* A failed request is no error: the next search repeats it. */
-static int search(struct admin *a, const struct consume_options *o, struct partition_list list,
-                  bool is_idle, int64_t refused)
+static int search(struct admin *a, struct partition_list list, struct search s)
 {
     if (list.count == 0 || command_config()->unsupported != NULL) return EXIT_OK;
 
@@ -239,7 +242,7 @@ static int search(struct admin *a, const struct consume_options *o, struct parti
             strings_add(&topics, list.items[i]->topic);
     }
     struct metadata m = {0};
-    struct search s = {.o = o, .is_idle = is_idle, .refused = refused, .status = EXIT_OK};
+    s.status = EXIT_OK;
     admin_forget(a);
     if (metadata_read_brief(&m, a, &topics) && m.partition_count > 0) {
         bool *is_open = pool_take(&m.pool, m.partition_count, sizeof *is_open);
@@ -275,19 +278,36 @@ int unreadable_search_in(struct unreadable_search *s, struct read_partitions *al
 {
     (void)follow(p);
     if (p->searched < 0) return EXIT_OK;
-    return search(&s->admin, all->o, (struct partition_list){&p, 1}, true, -1);
+    return search(&s->admin, (struct partition_list){&p, 1},
+                  (struct search){.o = all->o, .is_idle = true, .refused = -1});
+}
+
+/* Repeats the search until the leader has answered. */
+static int search_from(struct admin *a, struct read_partition *p, int64_t from, struct search s)
+{
+    int status = EXIT_OK;
+    p->searched = from;
+    p->withheld_bytes = 0;
+    for (int i = 0; i < ATTEMPTS_MAX && status == EXIT_OK && p->searched == from; i++)
+        status = search(a, (struct partition_list){&p, 1}, s);
+    return status;
+}
+
+int unreadable_search_gap(struct unreadable_search *s, struct read_partitions *all,
+                          struct read_partition *p)
+{
+    for (struct read_partition *other = all->table; other != NULL; other = other->hh.next)
+        other->has_gaps |= strcmp(other->topic, p->topic) == 0;
+    struct search at_gap = {.o = all->o, .is_idle = true, .is_at_gap = true, .refused = -1};
+    return search_from(&s->admin, p, p->next, at_gap);
 }
 
 int unreadable_name_refused(struct unreadable_search *s, struct read_partitions *all,
                             struct read_partition *p, int64_t offset)
 {
-    int status = EXIT_OK;
     int64_t from = higher(offset, p->next); /* The log may begin inside the batch. */
-    p->searched = from;
-    p->withheld_bytes = 0;
-    for (int i = 0; i < REFUSED_ATTEMPTS && status == EXIT_OK && p->searched == from; i++)
-        status = search(&s->admin, all->o, (struct partition_list){&p, 1}, true, offset);
-    return status;
+    return search_from(&s->admin, p, from,
+                       (struct search){.o = all->o, .is_idle = true, .refused = offset});
 }
 
 int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions *all, bool is_idle)
@@ -304,7 +324,8 @@ int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions 
             list.items[list.count++] = p;
     }
     size_t before = withheld_bytes_of(list);
-    int status = search(&s->admin, all->o, list, is_idle, -1);
+    int status = search(&s->admin, list,
+                        (struct search){.o = all->o, .is_idle = is_idle, .refused = -1});
     s->has_more = withheld_bytes_of(list) > before;
     free(list.items);
     s->searched_ms = clock_ms();

@@ -22,6 +22,12 @@ void unreadable_init(struct unreadable_search *s, const char *bootstrap);
 /* Searches every few seconds. `is_idle`: no partition has had an event for a while. */
 int unreadable_maybe_search(struct unreadable_search *s, struct read_partitions *all, bool is_idle);
 
+/* Searches now, after librdkafka has skipped the offset `p->next`: it drops the later members of a
+ * gzip stream without an error. Compaction and transactions leave many gaps, and a search costs a
+ * fetch, so only the first gap of a topic is searched. */
+int unreadable_search_gap(struct unreadable_search *s, struct read_partitions *all,
+                          struct read_partition *p);
+
 /* Searches now, after librdkafka has reported a bad batch of the partition. */
 int unreadable_search_in(struct unreadable_search *s, struct read_partitions *all,
                          struct read_partition *p);
