@@ -25,7 +25,7 @@
 #include "common/base/err.h"
 #include "common/ring/serialize.h"
 
-#define RING_VERSION 4
+#define RING_VERSION 2
 #define RING_HEADER_BYTES 128
 #define RING_BANK_BYTES 16
 #define RING_ENTRY_BYTES 8 /* Size and checksum before the bytes of an entry. */

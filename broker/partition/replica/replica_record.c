@@ -26,12 +26,10 @@ static void serialize_peer(struct serializer *p, struct replica_peer *peer)
     serialize_i32(p, &peer->id);
     serialize_bool(p, &peer->has_fetched);
     serialize_bool(p, &peer->is_eligible);
-    serialize_bool(p, &peer->is_excused);
     serialize_i64(p, &peer->broker_epoch);
     serialize_i64(p, &peer->end);
     serialize_i64(p, &peer->start);
     serialize_u64(p, &peer->fetch_ms);
-    serialize_u64(p, &peer->responded_ms);
     serialize_u64(p, &peer->alive_ms);
     serialize_u64(p, &peer->caught_up_ms);
     serialize_i64(p, &peer->leader_end_at_fetch);
@@ -62,7 +60,21 @@ static void serialize_leading(struct serializer *p, struct replica *r)
     serialize_bool(p, &r->is_reverting);
     serialize_u64(p, &r->closed_ms);
     serialize_u64(p, &r->close_after_ms);
+}
+
+/* A state of format 13 or earlier ends before this. Its hang times count from the fetches. */
+static void serialize_hang_times(struct serializer *p, struct replica *r)
+{
+    if (p->from != NULL && reader_left(p->from) == 0) {
+        for (uint32_t i = 0; i < r->peer_count; i++)
+            r->peers[i].responded_ms = r->peers[i].fetch_ms;
+        return;
+    }
     serialize_pause(p, &r->pause);
+    for (uint32_t i = 0; i < r->peer_count; i++) {
+        serialize_u64(p, &r->peers[i].responded_ms);
+        serialize_bool(p, &r->peers[i].is_excused);
+    }
 }
 
 void replica_serialize_state(struct serializer *p, struct replica *r)
@@ -84,6 +96,7 @@ void replica_serialize_state(struct serializer *p, struct replica *r)
     serialize_i64(p, &r->high_watermark);
     serialize_i64(p, &r->leader_watermark);
     serialize_leading(p, r);
+    serialize_hang_times(p, r);
 }
 
 /* ---- Events. ---- */

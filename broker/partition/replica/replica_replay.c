@@ -58,7 +58,9 @@ static void compare_states(struct replay *r, struct replayed *reached, struct sl
     struct writer now = writer_with(REPLICA_RECORD_MAX_BYTES);
     struct serializer p = serialize_to(&now);
     replica_serialize_state(&p, &reached->replica);
-    if (!slice_equal(writer_slice(&now), recorded)) {
+    struct slice replayed = writer_slice(&now);
+    if (replayed.size > recorded.size) replayed.size = recorded.size; /* Of an earlier format. */
+    if (!slice_equal(replayed, recorded)) {
         ring_replay_differs(
             r->out, "%s: the recorded state at a checkpoint differs from the replayed state",
             reached->name);
