@@ -3,7 +3,9 @@
 #include "broker/partition/steps/followers.h"
 #include "broker/partition/steps/idle_sessions.h"
 
-#define SLICE 4096u /* A fetch for more partitions would block the shard. */
+/* Each join costs all brokers a fetch or a change of the metadata. With larger slices, their turns
+ * become so long that healthy followers miss their fetches. */
+#define SLICE 1024u
 
 void idle_check_tick(struct shard *s)
 {

@@ -337,7 +337,7 @@ Test(cluster_many, an_unfenced_follower_joins_thousands_of_partitions_in_parts)
     cr_expect_lt(visit_count, 4u * (uint32_t)count, "%d visits", (int)visit_count);
     for (int32_t i = 0; i < count; i++)
         cr_assert_eq(cluster_rig_partition(&r, i)->replica.isr.count, 2);
-    cr_expect_lt(most_active, (uint32_t)count);
+    cr_expect_lt(most_active, (uint32_t)count / 3);
     cluster_rig_close(&r);
 }
 
