@@ -2,6 +2,7 @@
 
 #include "common/base/check.h"
 #include "common/base/hash_table.h"
+#include "common/base/min_max.h"
 #include "common/base/zeroed.h"
 
 struct fair_user {
@@ -59,9 +60,11 @@ void fair_queue_on_done(struct fair_queue *q, struct fair_item *item, uint64_t t
     item->user = NULL;
     q->out_count--;
     u->out_count--;
+    /* Otherwise users with one job each would all begin at the same level, ahead of the others.
+     * A long job must not put the next new user far behind them. */
+    uint64_t level_us = u->used_us + lower_u64(took_us, FAIR_QUEUE_SHORT_US) + 1;
+    if (u->is_new) q->level_us = higher_u64(q->level_us, level_us);
     u->used_us += took_us + 1;
-    /* Otherwise users with one job each would all begin at the same level, ahead of the others. */
-    if (u->is_new && u->used_us > q->level_us) q->level_us = u->used_us;
     u->is_new = false;
     u->was_short = took_us < FAIR_QUEUE_SHORT_US;
     place(q, u);

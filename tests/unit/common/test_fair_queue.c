@@ -78,6 +78,18 @@ Test(fair_queue, a_stream_of_new_users_does_not_starve_an_old_one)
     }
 }
 
+Test(fair_queue, the_long_job_of_one_new_user_does_not_delay_the_next_one)
+{
+    for (uint32_t i = 0; i < JOBS; i++) add(0, i, 1000);
+    add(1, 0, LONG_US);
+    while (run_one()->user != 1) continue;
+
+    add(2, 0, 1000);
+    uint32_t count = 0;
+    while (run_one()->user != 2) count++;
+    cr_expect_lt(count, 2 * FAIR_QUEUE_SHORT_US / 1000);
+}
+
 Test(fair_queue, short_jobs_of_one_user_keep_the_lane_full)
 {
     for (uint32_t i = 0; i < JOBS; i++) add(0, i, 50);
