@@ -156,7 +156,7 @@ static void end_hold(struct replica_peer *p, uint64_t now_ms)
 }
 
 /* A response that became due in a pause is made at its end. An earlier one may have been sent only
- * then, but no later pause can have delayed it. */
+ * then. Later pauses are no excuse, or a hung follower would stay as long as they recur. */
 static void maybe_excuse(const struct replica *r, struct replica_peer *p)
 {
     if (p->is_excused || p->responded_ms >= r->pause.until_ms) return;
