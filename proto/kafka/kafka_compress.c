@@ -10,6 +10,7 @@
 #include <zstd.h>
 
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "common/base/zeroed.h"
 
 #define CHUNK DECOMPRESS_CHUNK_BYTES
@@ -67,11 +68,6 @@ static bool has_prefix(const struct reader *in, const void *prefix, size_t size)
     return reader_left(in) >= size && memcmp(in->at, prefix, size) == 0;
 }
 
-static size_t at_most(size_t size, size_t limit)
-{
-    return size < limit ? size : limit;
-}
-
 static void note_need(struct decompressor *d, size_t bytes)
 {
     if (bytes > d->need_bytes) d->need_bytes = bytes;
@@ -111,7 +107,7 @@ static enum decompress_status gunzip(struct decompressor *d)
         CHECK(begun == Z_OK);
         d->has_gzip = d->is_in_frame = true;
     }
-    size_t offered = at_most(reader_left(&d->in), CHUNK); /* Empty blocks take time, too. */
+    size_t offered = lower_u64(reader_left(&d->in), CHUNK); /* Empty blocks take time, too. */
     memcpy(&z->next_in, &d->in.at, sizeof d->in.at);      /* It is not written to. */
     z->avail_in = (uInt)offered;
     z->next_out = chunk_space(d);
@@ -218,7 +214,7 @@ static bool lz4_exceeds(struct reader in, size_t limit)
                               (flags & LZ4_HAS_DICTIONARY ? 4u : 0u));
     size_t total = 0;
     for (uint32_t word; total <= limit && (word = __builtin_bswap32(read_u32(&in))) != 0;) {
-        size_t size = at_most(word & ~LZ4_BLOCK_IS_STORED, reader_left(&in));
+        size_t size = lower_u64(word & ~LZ4_BLOCK_IS_STORED, reader_left(&in));
         struct reader block = reader_of(slice_or_empty(read_slice(&in, size)));
         if (flags & LZ4_HAS_BLOCK_CHECKSUMS) (void)read_u32(&in);
         if (word & LZ4_BLOCK_IS_STORED) total += read_slice(&block, size).size;
@@ -342,7 +338,7 @@ static enum decompress_status unzstd(struct decompressor *d, size_t memory_max)
     }
     if (d->need_bytes > memory_max && d->plain_size > memory_max) return DECOMPRESS_NEEDS_MEMORY;
 
-    ZSTD_inBuffer from = {.src = d->in.at, .size = at_most(reader_left(&d->in), 4 * CHUNK)};
+    ZSTD_inBuffer from = {.src = d->in.at, .size = lower_u64(reader_left(&d->in), 4 * CHUNK)};
     ZSTD_outBuffer to = {.dst = chunk_space(d), .size = CHUNK};
     size_t hint = ZSTD_decompressStream(d->zstd, &to, &from);
     if (ZSTD_isError(hint)) return DECOMPRESS_BROKEN;

@@ -11,6 +11,7 @@
 #include "broker/partition/steps/tier.h"
 #include "common/base/canary.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/list_offsets.h"
 #include "proto/msg/data/offset_for_leader_epoch.h"
@@ -216,11 +217,6 @@ static void on_metadata(struct source_request *r, const void *response, struct b
 
 /* ---- Offsets ---- */
 
-static int64_t later(int64_t a_ms, int64_t b_ms)
-{
-    return a_ms > b_ms ? a_ms : b_ms;
-}
-
 /* Returns the latest time that the source can have below our end. The records that were deleted or
  * compacted here are older than our last write, unless their producer has dated them ahead. */
 static int64_t latest_copied_ms(const struct mirror_fetch *f)
@@ -232,8 +228,8 @@ static int64_t latest_copied_ms(const struct mirror_fetch *f)
     int64_t written_ms = 0;
     for (int64_t offset = journal_start(p->journal);;) {
         struct journal_segment segment = journal_segment_at(p->journal, offset);
-        max_ms = later(max_ms, segment.max_timestamp_ms);
-        written_ms = later(written_ms, segment.written_ms);
+        max_ms = higher(max_ms, segment.max_timestamp_ms);
+        written_ms = higher(written_ms, segment.written_ms);
         if (segment.is_active || segment.end_offset <= offset) break;
         offset = segment.end_offset;
     }
@@ -244,8 +240,8 @@ static int64_t latest_copied_ms(const struct mirror_fetch *f)
     }
     /* A rewind may leave out the source's records below our log start offset. */
     const struct meta_topic *t = meta_topic_by_id(p->host->image, p->key.topic_id);
-    if (t != NULL && t->mirror != NULL) max_ms = later(max_ms, t->mirror->cut_ms);
-    return later(max_ms, written_ms);
+    if (t != NULL && t->mirror != NULL) max_ms = higher(max_ms, t->mirror->cut_ms);
+    return higher(max_ms, written_ms);
 }
 
 static int64_t asked_timestamp(const struct mirror_fetch *f)
