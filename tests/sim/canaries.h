@@ -307,7 +307,7 @@
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      9, "a write that the dirty target delays never starts") \
+      20, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
