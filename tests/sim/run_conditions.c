@@ -233,7 +233,8 @@ bool run_has_read_local_records(struct run *r)
     return true;
 }
 
-/* A producer with acks=1 is done before its last batch is committed. */
+/* A producer with acks=1 is done before its last batch is committed. One that has given up is done
+ * even before its batch is written. */
 static bool are_logs_committed(struct run *r)
 {
     for (uint32_t i = 0; i < r->history.part_count; i++) {
@@ -244,7 +245,8 @@ static bool are_logs_committed(struct run *r)
         const struct partition *p =
             cluster_replica(&r->cluster.brokers[state->leader - 1],
                             r->history.topics[part->topic].id, part->number);
-        if (p != NULL && p->replica.high_watermark < p->replica.written)
+        if (p == NULL || p->journal == NULL) continue;
+        if (p->replica.high_watermark < journal_assigned(p->journal))
             return waits(r, "%s is not committed", history_part_name(&r->history, i));
     }
     return true;
