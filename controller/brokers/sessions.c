@@ -112,7 +112,7 @@ void sessions_on_hello(struct controller *c, struct controller_conn *conn,
 
 /* ---- Registration. ---- */
 
-enum id_state { ID_FREE, ID_TAKEN, ID_UNCLEAR, ID_OWNED };
+enum id_state { ID_FREE, ID_TAKEN, ID_UNCLEAR, ID_LATE };
 
 static const struct meta_image_listener *address_of(const struct meta_broker *b)
 {
@@ -137,8 +137,9 @@ static bool is_same_address(const struct meta_broker *b, const struct rpc_msg *m
  * process whose last data is still in transit (its host lost power and is back), or one whose own
  * registration was waiting when it died.
  *
- * An unfenced process with a session on another connection knows its broker epoch. Its registration
- * is a late one, from a connection that it has given up, and describes its logs at the start. */
+ * A connection that is older than the present registration may be from a process that has ended,
+ * or that has given it up. Its request would describe the logs of an earlier time. A live process
+ * connects again. */
 static enum id_state check_id(struct controller *c, const struct controller_conn *conn,
                               const struct rpc_msg *msg)
 {
@@ -146,8 +147,10 @@ static enum id_state check_id(struct controller *c, const struct controller_conn
     if (b == NULL) return ID_FREE;
 
     const struct controller_conn *holder = session_of(c, conn->node_id);
+    if (holder != conn && conn->opened_index < (uint64_t)b->epoch) return ID_LATE;
+    /* The kernel can also accept such a connection late. This process knows its broker epoch. */
     if (uuid_equal(b->incarnation, msg->register_broker.incarnation))
-        return b->fenced || holder == NULL || holder == conn ? ID_FREE : ID_OWNED;
+        return b->fenced || holder == NULL || holder == conn ? ID_FREE : ID_LATE;
 
     const struct liveness_broker *seen = liveness_find(&c->liveness, b->id);
     uint64_t now_ms = env_now_ms(c->env);
@@ -214,7 +217,7 @@ static bool try_register(struct controller *c, struct controller_conn *conn,
     switch (check_id(c, conn, msg)) {
     case ID_UNCLEAR: return false;
     case ID_TAKEN: refuse_taken(c, conn, msg); return true;
-    case ID_OWNED: conn_end(c, conn, false); return true;
+    case ID_LATE: conn_end(c, conn, false); return true;
     case ID_FREE: break;
     }
     if (!slices_may_begin(c)) return false;

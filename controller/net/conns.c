@@ -18,6 +18,7 @@ struct controller_conn *conn_add(struct controller *c, uint64_t id, enum conn_ki
     CHECK(conn != NULL);
     conn->id = id;
     conn->kind = kind;
+    conn->opened_index = c->committed.index;
     (void)snprintf(conn->address, sizeof conn->address, "%s", address);
     HASH_ADD(hh, c->conns, id, sizeof conn->id, conn);
     return conn;

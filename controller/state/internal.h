@@ -105,6 +105,7 @@ struct controller_conn {
     int64_t epoch;            /* Sessions: the broker epoch of the session; 0: none yet. */
     struct buf *registration; /* A registration that waits until the id is known to be free. */
     uint64_t registration_ms;
+    uint64_t opened_index;       /* The committed index when the connection was opened. */
     uint64_t heard_ms;           /* Sessions, voters: when the last data was read. */
     uint32_t pending_heartbeats; /* Sessions. */
     bool has_heartbeat;          /* Sessions: one has been answered. */
