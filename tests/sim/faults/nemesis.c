@@ -1,6 +1,7 @@
 #include "tests/sim/faults/nemesis.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "broker/shard.h"
 #include "broker/state/state.h"
@@ -352,10 +353,19 @@ void nemesis_wipe(struct nemesis *n, struct cluster_node *node)
     nemesis_note_loss(n, node);
 }
 
+/* A process that was killed has left data in the page cache, too. */
+static void cut_power(const struct fault *f)
+{
+    struct sim_node *node = f->a->node;
+    if (sim_node_state(node) == SIM_DOWN && strcmp(sim_node_why_down(node), "killed") == 0)
+        oracles_on_down(f->nemesis->oracles, node, true);
+    sim_node_power_fail(node);
+}
+
 static void power_fail_call(void *fault)
 {
     const struct fault *f = fault;
-    if (!f->is_over) sim_node_power_fail(f->a->node);
+    if (!f->is_over) cut_power(f);
 }
 
 static void kill_call(void *fault)
@@ -431,9 +441,9 @@ static void carry_out(struct fault *f, uint64_t length_us)
     case FAULT_kill_all: sim_node_kill(node); return;
     case FAULT_power_cut:
         f->a->has_lost = true;
-        sim_node_power_fail(node);
+        cut_power(f);
         return;
-    case FAULT_power_cut_controller: sim_node_power_fail(node); return;
+    case FAULT_power_cut_controller: cut_power(f); return;
     case FAULT_power_cut_any:
     case FAULT_power_cut_quorum: stall_and_power_fail(f, length_us); return;
     case FAULT_wipe_broker:
