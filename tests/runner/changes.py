@@ -51,7 +51,7 @@ RULES = (
     ("tests/runner/changes", "runner/selection"),
     ("tests/clients/|examples/", "clients/*"),
     ("tests/history/", "history/*"),
-    ("tests/e2e/soak/|tests/e2e/support/(clock_shim|hosts|releases|rig|s3_server)\\.py", "e2e/soak/*"),
+    ("tests/e2e/soak/|tests/e2e/support/(boot_shim|clock_shim|hosts|loop_disks|releases|rig|s3_server)\\.py", "e2e/soak/*"),
     ("tests/(package/|runner/changes)|scripts/(doc_facts|lint|package|release|soak|tidy)|\\.github/|\\.gitignore", LINT),
     ("deploy/helm/", "e2e/deployment/chart", "e2e/deployment/pods"),
     ("deploy/tools/|docs/kafka-tools.md", "e2e/deployment/kafka_scripts"),

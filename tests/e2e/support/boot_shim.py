@@ -1,4 +1,5 @@
-"""Gives the nodes of a local cluster the boot IDs of separate hosts. Host N has broker-N and controller-N."""
+"""Gives the nodes of a local cluster the boot IDs of separate hosts. Host N has broker-N and controller-N, except for a node that
+has a file of its own name in `boots`."""
 
 import contextlib
 import os
@@ -22,7 +23,11 @@ __attribute__((constructor)) static void find_host(int count, char **words)
 {
     for (int i = 1; i < count; i++) {
         const char *name = strrchr(words[i], '/');
-        if (name != NULL && name > words[i] && strstr(name, ".properties") != NULL) snprintf(own, sizeof own, BOOTS "/%c", name[-1]);
+        if (name == NULL || name == words[i] || strstr(name, ".properties") == NULL) continue;
+        const char *node = name;
+        while (node > words[i] && node[-1] != '/') node--;
+        snprintf(own, sizeof own, BOOTS "/%.*s", (int)(name - node), node);
+        if (access(own, F_OK) != 0) snprintf(own, sizeof own, BOOTS "/%c", name[-1]);
     }
 }
 
@@ -43,18 +48,24 @@ int __open64_2(const char *path, int flags)
 """
 
 
+def compiled(directory):
+    """Returns the library, which reads the boot IDs from the files in `directory`/boots."""
+    boots, library = pathlib.Path(directory, "boots"), f"{directory}/boot.so"
+    boots.mkdir()
+    subprocess.run(["cc", "-shared", "-fPIC", f'-DBOOTS="{boots}"', "-o", library, "-x", "c", "-"], input=SHIM, text=True, check=True)
+    return library
+
+
 @contextlib.contextmanager
 def preloaded(directory, hosts):
     """Yields a function that gives hosts new boot IDs. It affects the nodes that start within the block."""
-    boots, library = pathlib.Path(directory, "boots"), f"{directory}/boot.so"
+    boots, library = pathlib.Path(directory, "boots"), compiled(directory)
 
     def reboot(*numbers):
         for number in numbers:
             (boots / str(number)).write_text(f"{uuid.uuid4()}\n")
 
-    boots.mkdir()
     reboot(*hosts)
-    subprocess.run(["cc", "-shared", "-fPIC", f'-DBOOTS="{boots}"', "-o", library, "-x", "c", "-"], input=SHIM, text=True, check=True)
     os.environ["LD_PRELOAD"] = library
     try:
         yield reboot

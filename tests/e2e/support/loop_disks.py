@@ -16,11 +16,11 @@ def sh(*words, check=True):
 
 
 class Disk:
-    def __init__(self, parent, name):
+    def __init__(self, parent, name, mebibytes=DISK_MB):
         self.image, self.path = os.path.join(parent, f"disk-{name}.img"), os.path.join(parent, f"disk-{name}")
         os.mkdir(self.path)
         with open(self.image, "wb") as f:
-            f.truncate(DISK_MB << 20)
+            f.truncate(mebibytes << 20)
         sh("mkfs.ext4", "-q", "-m", "0", self.image)
         self.is_mounted = False
         self.mount()
