@@ -1,6 +1,7 @@
-"""agent.py ROLE NAME SETTINGS -- one client of the load, on librdkafka. It prints the events of history.py, one JSON array per line.
+"""agent.py ROLE NAME SETTINGS [PLAN] -- one client of the load, on librdkafka. It prints the events of history.py, one JSON array per line.
 
-It exits on an error that it cannot retry, and is started again under another NAME. SETTINGS is a JSON object."""
+It exits on an error that it cannot retry, and is started again under another NAME. SETTINGS is a JSON object.
+The role `bulk` prints the events of bulk.py, and takes a PLAN in JSON."""
 
 from __future__ import annotations
 
@@ -10,11 +11,14 @@ import random
 import signal
 import sys
 import threading
+import time
 from typing import Any
 
-from confluent_kafka import Consumer, KafkaException, Producer, ShareConsumer
+from confluent_kafka import AcknowledgeType, Consumer, KafkaException, Producer, ShareConsumer
 
+from bulk import BULK, records_of, value_of
 from history import COPIES, GROUP, JOBS, ORDERS, PARTITIONS, SHARE_GROUP, SHORT, TABLE
+from letters import REJECTING_GROUP, is_bad
 
 ROLE, NAME = sys.argv[1:3]
 SETTINGS = {**json.loads(sys.argv[3]), "reconnect.backoff.max.ms": 1000, "topic.metadata.refresh.interval.ms": 3000, "log_level": 3}
@@ -22,7 +26,7 @@ PAUSE_S, TIMEOUT_S, LIVE_KEYS, ORDER_COUNT = 1, 10, 8, 8
 PADDING = "x" * 1000  # As a key. Data that stay for ever must show on the disks.
 WATCHDOG_S = 25  # librdkafka can ignore its timeouts. SIGALRM then ends the agent.
 
-Record = tuple[str, int, str, "str | None"]  # Topic, partition, key, value.
+Record = tuple[str, int, str, "str | bytes | None"]  # Topic, partition, key, value.
 stopping = threading.Event()
 draw = random.Random(NAME)
 
@@ -37,7 +41,7 @@ def goes_on(pause_s: float) -> bool:
     return not stopping.wait(pause_s)
 
 
-def send(producer: Producer, batch: str, records: list[Record]) -> None:
+def send(producer: Producer, batch: str, records: list[Record], event: str = "offsets") -> None:
     offsets: dict[int, int | None] = {}
     for index, (topic, partition, key, value) in enumerate(records):
         def delivered(error: Any, message: Any, index: int = index) -> None:
@@ -47,7 +51,7 @@ def send(producer: Producer, batch: str, records: list[Record]) -> None:
 
         producer.produce(topic, value, key, partition=partition, on_delivery=delivered)
     producer.flush()
-    say("offsets", batch, [offsets[index] for index in range(len(records))])
+    say(event, batch, [offsets[index] for index in range(len(records))])
 
 
 def transactions() -> None:
@@ -84,6 +88,17 @@ def idempotent() -> None:
         say("committed", batch)
 
 
+def bulk() -> None:
+    """Batch N is due N intervals after the start of the run. After a fault, it catches up at four times that rate."""
+    began, interval_s, written, total = json.loads(sys.argv[4])
+    producer = Producer({**SETTINGS, "enable.idempotence": True, "message.timeout.ms": 2 * TIMEOUT_S * 1000})
+    while goes_on(min(interval_s / 4, PAUSE_S)):
+        if written < total and time.monotonic() >= began + written * interval_s:
+            batch = f"{NAME}.{written}"
+            send(producer, batch, [(BULK, partition, "", value_of(name)) for partition, name in records_of(batch)], "stored")
+            written += 1
+
+
 def report(messages: Any) -> None:
     for message in messages:
         if message.error() is not None:
@@ -118,6 +133,17 @@ def worker() -> None:
     client.close()
 
 
+def rejecter() -> None:
+    client = ShareConsumer({**SETTINGS, "group.id": REJECTING_GROUP, "share.acknowledgement.mode": "explicit"})
+    client.subscribe([JOBS])
+    while goes_on(0):
+        for message in client.poll(PAUSE_S):
+            if message.error() is not None:
+                raise KafkaException(message.error())
+            client.acknowledge(message, AcknowledgeType.REJECT if is_bad(message.value().decode()) else AcknowledgeType.ACCEPT)
+    client.close()
+
+
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
 signal.alarm(WATCHDOG_S)
-{role.__name__: role for role in (transactions, idempotent, consumer, worker)}[ROLE]()
+{role.__name__: role for role in (transactions, idempotent, bulk, consumer, worker, rejecter)}[ROLE]()

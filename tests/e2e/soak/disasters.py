@@ -19,7 +19,9 @@ from pathlib import Path
 
 import manual
 import mistakes
+from bulk import BULK
 from history import GROUPS, ORDERS, STREAMS_GROUP, TABLE, TOPICS
+from letters import REJECTING_GROUP
 from load import COPIER
 from rig import PORT_FIRST, PORTS
 from scene import Scene
@@ -112,8 +114,8 @@ def back_up(s: Scene) -> Path:
 
 
 def await_uploads(site: Site) -> None:
-    ends = {place: row["end_offset"] for place, row in site.describe(ORDERS).items()}
-    wait("the bucket has the records", lambda: all(row["tier"]["remote_end_offset"] >= ends[place] for place, row in site.describe(ORDERS).items()),
+    ends = {place: row["end_offset"] for place, row in site.describe(ORDERS, BULK).items()}
+    wait("the bucket has the records", lambda: all(row["tier"]["remote_end_offset"] >= ends[place] for place, row in site.describe(ORDERS, BULK).items()),
          lambda: site.last)
 
 
@@ -184,7 +186,7 @@ def save_other_records(s: Scene) -> None:
 
 
 def takeover(s: Scene) -> None:
-    """The cluster is lost, and restored from older files. The tiered topic loses nothing; the others go back, and so does the mirror."""
+    """The cluster is lost, and restored from older files. The tiered topics lose nothing; the others go back, and so does the mirror."""
     site, backup = s.main, back_up(s)
     ends = {place: row["end_offset"] for place, row in site.describe(*TOPICS).items()}
     s.load.start(site)
@@ -246,7 +248,8 @@ def failover(s: Scene) -> None:
     main.await_health()
     reverse(s, main, manual.REVERSE, standby)
     s.load.stop()
-    for group in GROUPS:
+    s.load.letters.allow_repeats(s.load.collect())
+    for group in (*GROUPS, *[REJECTING_GROUP] * s.load.plan.has_services):
         names = {"old": "back", "billing": group}
         if (group != STREAMS_GROUP or COPIER in s.load.roles) and main.follow(manual.MIRROR_SYNC, names, check=False).returncode != 0:
             main.insist(*main.spell(manual.MIRROR_OVERWRITE, names))

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import manual
 from history import JOBS, TOPICS
-from load import WRITERS
+from load import BULK_WRITER, WRITERS
 from scene import SPARED, Scene
 from sites import ABSENCE_S, LONG_ABSENCE_S, Site, number_of, wait
 
@@ -45,14 +45,15 @@ def roll_back(s: Scene) -> None:
 
 
 def finalize(s: Scene) -> None:
-    """The second upgrade."""
+    """The second upgrade. Only this command raises the level, so the rollback was possible."""
     roll_forward(s)
     for site in (s.standby, s.main):
         before = {row["feature"]: row["level"] for row in site.shown("features")["features"]}
         site.insist(*site.spell(manual.FEATURES_UPGRADE))
         wait("all features are at their highest levels", lambda: all(row["level"] == row["max_level"] for row in site.shown("features")["features"]))
-        raised = [row["feature"] for row in site.shown("features")["features"] if row["level"] != before[row["feature"]]]
-        print(f"        {site.name}: finalized {', '.join(raised) or 'nothing: the previous release has the same feature levels'}")
+        raised = {row["feature"]: row["level"] for row in site.shown("features")["features"] if row["level"] > before[row["feature"]]}
+        print(f"        {site.name}: finalized {', '.join(f'{name} from {before[name]} to {level}' for name, level in raised.items()) or 'nothing'}")
+        assert "metadata.version" in raised or s.previous == s.build, f"the upgrade of {site.name} has not raised metadata.version: {before}"
 
 
 # ---- Ordinary faults.
@@ -130,7 +131,7 @@ def bucket_away(s: Scene) -> None:
 
 
 def consumers_away(s: Scene) -> None:
-    processes = [process for role, process in s.load.processes.items() if role not in WRITERS]
+    processes = [process for role, process in s.load.processes.items() if role not in (*WRITERS, BULK_WRITER)]
     for process in processes:
         process.send_signal(signal.SIGSTOP)
     time.sleep(absence_s(s))

@@ -31,9 +31,11 @@ def grows(series: Sequence[float], slack: float, step_slack: float) -> bool:
     return c - a > slack and min(b - a, c - b) > max(step_slack, (c - a) / 8)
 
 
-def disk_use(directory: Path) -> int:
+def disk_use(directory: Path, left_out: Sequence[str] = ()) -> int:
+    """Without the directories whose names have one of those words."""
     total = 0
-    for parent, _, names in os.walk(directory):
+    for parent, children, names in os.walk(directory):
+        children[:] = [child for child in children if not any(word in child for word in left_out)]
         for name in names:
             with contextlib.suppress(OSError):
                 total += os.stat(os.path.join(parent, name)).st_blocks * 512
@@ -55,9 +57,9 @@ def process_use(pid: int) -> dict[str, int]:
 class Sampler(threading.Thread):
     """A series for each life of a process, and for each directory."""
 
-    def __init__(self, processes: Callable[[], dict[str, int]], directories: dict[str, Path]) -> None:
+    def __init__(self, processes: Callable[[], dict[str, int]], directories: dict[str, Path], left_out: Sequence[str]) -> None:
         super().__init__(daemon=True)
-        self.processes, self.directories = processes, directories
+        self.processes, self.directories, self.left_out = processes, directories, left_out
         self.series: dict[tuple[str, str], list[float]] = {}
         self.stopping = threading.Event()
 
@@ -68,7 +70,7 @@ class Sampler(threading.Thread):
                     for kind, value in process_use(pid).items():
                         self.series.setdefault((f"{name} (process {pid})", kind), []).append(value)
             for name, directory in self.directories.items():
-                self.series.setdefault((name, "disk"), []).append(disk_use(directory))
+                self.series.setdefault((name, "disk"), []).append(disk_use(directory, self.left_out))
 
     def verdicts(self, memory_factor: int) -> Iterator[tuple[str, bool]]:
         """A claim and whether it holds, for the series that cover half of the run or more."""

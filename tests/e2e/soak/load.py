@@ -8,10 +8,15 @@ import os
 import subprocess
 import sys
 import threading
+import time
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from bulk import Bulk
 from history import COPIES, ORDERS, STREAMS_GROUP, History
+from letters import Letters
+from rates import Rates
+from schema_ids import SchemaIds
 from sites import PASSWORD, USER, Site
 
 HERE = Path(__file__).resolve().parent
@@ -19,6 +24,7 @@ sys.path.insert(0, str(HERE.parents[1] / "clients"))
 from lib import install  # noqa: E402
 
 WRITERS, READERS, COPIER = ("transactions", "idempotent"), ("consumer", "worker"), "copier"
+BULK_WRITER, SERVICE_CLIENTS = "bulk", ("registrar", "rejecter", "greedy")
 ENVIRONMENT = dict(os.environ)  # Without a wrong clock.
 
 
@@ -26,6 +32,12 @@ class Programs(NamedTuple):
     python: str
     java: list[str] | None
     why_no_java: str = ""
+
+
+class Plan(NamedTuple):
+    mebibytes: int  # Of large records.
+    seconds: float  # Over which they are spread.
+    has_services: bool  # The schema registry, dead letters and a quota.
 
 
 def installed(build: Path, has_streams: bool) -> Programs:
@@ -40,21 +52,34 @@ def installed(build: Path, has_streams: bool) -> Programs:
 
 
 class Load:
-    def __init__(self, programs: Programs, directory: Path, seed: int) -> None:
-        self.programs, self.directory, self.seed = programs, directory, seed
-        self.history = History()
-        self.roles = [*WRITERS, *READERS, *[COPIER] * (programs.java is not None)]
+    def __init__(self, programs: Programs, directory: Path, seed: int, plan: Plan, main: Site) -> None:
+        self.programs, self.directory, self.seed, self.plan = programs, directory, seed, plan
+        self.main = main  # The large records and the quota are only there.
+        self.began = time.monotonic()
+        self.history, self.letters = History(), Letters()
+        self.bulk, self.schema_ids, self.rates = Bulk(), SchemaIds(), Rates()
+        self.roles = [*WRITERS, *READERS, *[COPIER] * (programs.java is not None), BULK_WRITER, *SERVICE_CLIENTS * plan.has_services]
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
-        self.positions = dict.fromkeys((*WRITERS, *READERS), 0)
+        self.positions = dict.fromkeys(self.roles, 0)
         self.starts = 0
         self.stopping = threading.Event()
         self.supervisor: threading.Thread | None = None
 
+    def bulk_plan(self) -> str:
+        written = (self.directory / BULK_WRITER).read_bytes().count(b"\n")
+        return json.dumps([self.began, self.plan.seconds / self.plan.mebibytes, written, self.plan.mebibytes])
+
     def command(self, role: str, site: Site) -> list[str]:
+        name, python = f"{role[0]}{self.seed}-{self.starts}", [self.programs.python, "-B"]
+        if role == "registrar":
+            return [*python, str(HERE / "registrar.py"), name, *(str(site.http_port(node)) for node in site.brokers)]
+        if role == "greedy":
+            return [*python, str(HERE / "greedy.py"), name, self.main.authority, *(str(self.main.client_port(node)) for node in self.main.brokers)]
+        site, more = (self.main, [self.bulk_plan()]) if role == BULK_WRITER else (site, [])
         common = {"bootstrap.servers": site.bootstrap, "security.protocol": "SASL_SSL", "sasl.mechanism": "SCRAM-SHA-512"}
         if role != COPIER:
             settings = {**common, "sasl.username": USER, "sasl.password": PASSWORD, "ssl.ca.location": site.authority}
-            return [self.programs.python, "-B", str(HERE / "agent.py"), role, f"{role[0]}{self.seed}-{self.starts}", json.dumps(settings)]
+            return [*python, str(HERE / "agent.py"), role, name, json.dumps(settings), *more]
         properties = {
             **common, "ssl.truststore.type": "PEM", "ssl.truststore.location": site.authority, "application.id": STREAMS_GROUP,
             "sasl.jaas.config": f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{USER}" password="{PASSWORD}";',
@@ -105,7 +130,12 @@ class Load:
         reads = [event for role in READERS for event in self.events(role)]
         for event in [event for role in WRITERS for event in self.events(role)] + reads:
             self.history.apply(event)
-        assert not self.history.problems, self.history.problems[:10]
+        checkers = {BULK_WRITER: self.bulk, "registrar": self.schema_ids, "greedy": self.rates}
+        for role in checkers.keys() & set(self.roles):
+            for method, *arguments in self.events(role):
+                getattr(checkers[role], method)(*arguments)
+        problems = [problem for checker in (self.history, *checkers.values()) for problem in checker.problems]
+        assert not problems, problems[:10]
         return self.history
 
     def print_errors(self) -> None:

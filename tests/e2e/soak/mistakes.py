@@ -13,10 +13,11 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 import clock_shim
+import levels
 import manual
 from history import History
 from hosts import Disk
-from scene import TIERED, Scene
+from scene import SPARE_DISK_MB, TIERED, Scene
 from sites import ABSENCE_S, Site, number_of, wait
 
 
@@ -175,8 +176,8 @@ def missing_object(s: Scene) -> None:
             return bool(s.main.describe(topic.topic)[topic.place]["tier"]["local_start_offset"] >= 20)
 
         wait("the first records are only in the bucket", is_only_in_bucket)
-        first = f"{topic.topic}.0/0".encode()
-        key, body = next((key, body) for key in s.s3.objects() if "/data/" in key and first in (body := s.s3.request("GET", key)[1]))
+        first, large = f"{topic.topic}.0/0".encode(), s.bulk_id()
+        key, body = next((key, body) for key in s.s3.objects() if "/data/" in key and large not in key and first in (body := s.s3.request("GET", key)[1]))
         s.s3.request("DELETE", key)
         offset = int(s.main.finding(rf"(?s){topic.topic}-0.*?delete all records below offset (\d+)")[1])
         if puts_back:
@@ -205,7 +206,8 @@ def clock_ahead(s: Scene) -> None:
 def full_disk(s: Scene) -> None:
     """The disk of a move's target fills. The move ends when there is space."""
     node, other = s.victims(2)
-    data, disk = s.main.data(node), Disk(str(s.directory), s.new_name("disk"), 256)
+    data = s.main.data(node)
+    disk = Disk(str(s.directory), s.new_name("disk"), (levels.disk_use(data) >> 20) + SPARE_DISK_MB)
     s.callback(disk.close)
     s.main.stop(node)
     data.symlink_to(shutil.move(data, disk.path))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import json
 import random
@@ -12,9 +13,11 @@ from collections.abc import Callable
 from pathlib import Path
 
 import manual
+import services
 from azurite import Azurite
+from bulk import BULK
 from history import COPIES, JOBS, ORDERS, SHARE_GROUP, SHORT, TABLE, TOPICS, History, Place, Write
-from load import COPIER, Load, Programs
+from load import COPIER, Load, Plan, Programs
 from rig import PORT_FIRST, PORTS, list_paths
 from s3_server import S3Server
 from sites import PASSWORD, SHORT_RETENTION_S, USER, Site, wait
@@ -24,10 +27,13 @@ DAY = "retention.ms=86400000"  # Only a wrong clock gets there.
 # Most steps only freeze these nodes of the main cluster, and those of the standby, so that a leak has time to show.
 SPARED = ("broker-2", "controller-3")
 TRIM_INTERVAL_S = 30
+# Each partition of the large records keeps about 160 MiB on the brokers' disks.
+LARGE = ("remote.storage.enable=true", f"local.retention.bytes={128 << 20}", f"segment.bytes={32 << 20}", "segment.ms=3600000")
+SPARE_DISK_MB = 1024  # On a loop device: for the replicas that grow or arrive meanwhile.
 
 
 class Scene(contextlib.ExitStack):
-    def __init__(self, build: Path, previous: Path, programs: Programs, seed: int, shards: int, store: str) -> None:
+    def __init__(self, build: Path, previous: Path, programs: Programs, seed: int, shards: int, store: str, plan: Plan) -> None:
         super().__init__()
         self.build, self.previous, self.shards = build, previous, shards
         self.draw = random.Random(seed)
@@ -37,7 +43,9 @@ class Scene(contextlib.ExitStack):
         self.standby = Site("standby", previous, PORT_FIRST + 5 * PORTS, [f"num.shards={shards}"], 1, 1)
         self.directory = Path(self.main.parent, "work")
         self.directory.mkdir()
-        self.load = Load(programs, self.directory, seed)
+        self.load = Load(programs, self.directory, seed, plan, self.main)
+        for site in (self.main, self.standby):
+            site.mirrored += ",_schemas" * plan.has_services
         self.trimmed: dict[Place, int] = {}
         self.next_trim: dict[Place, int] = {}
         self.trim_time = time.monotonic()
@@ -56,6 +64,10 @@ class Scene(contextlib.ExitStack):
                                  (SHORT, f"retention.ms={SHORT_RETENTION_S * 1000}")):
             self.main.create_topic(topic, *settings)
         self.main.insist("configs", "set", "group", SHARE_GROUP, "share.auto.offset.reset=earliest", "share.isolation.level=read_committed")
+        self.main.create_topic(BULK, DAY, *LARGE)
+        self.main.insist("acls", "allow", "--principal", USER, "--operation", "Write", "--topic", BULK)
+        if self.load.plan.has_services:
+            services.set_up(self.main)
         self.load.start(self.main)
         self.standby.follow(manual.MIRROR_CREATE, {"main-1:9092": self.main.bootstrap}, *self.main.as_source)
 
@@ -75,7 +87,13 @@ class Scene(contextlib.ExitStack):
 
     def after_loss(self) -> None:
         self.load.history.begin_era()
+        self.load.schema_ids.after_loss()
+        self.load.letters.allow_repeats(self.load.history)
         self.next_trim = {}
+
+    def bulk_id(self) -> str:
+        """The keys of its objects have it."""
+        return base64.urlsafe_b64decode(self.main.describe(BULK)[BULK, 0]["topic_id"] + "==").hex()
 
     # ---- Checks.
 
@@ -146,6 +164,8 @@ class Scene(contextlib.ExitStack):
         self.audit(self.main, wanted)
         self.await_mirror(self.standby, "dr")
         self.audit(self.standby, wanted)
+        if self.load.plan.has_services:
+            services.check(self.main, self.standby, self.load, wanted)
         wait("no upload fails", lambda: not self.main.upload_faults(), self.main.upload_faults)
         reports = self.main.reports() + self.standby.reports()
         assert not reports, "\n".join(reports)

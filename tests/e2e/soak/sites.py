@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import signal
 import subprocess
@@ -27,7 +28,7 @@ TIMERS = """
     producer.id.expiration.ms=12000 producer.id.expiration.check.interval.ms=2000 transactional.id.expiration.ms=12000
     group.initial.rebalance.delay.ms=0 group.streams.initial.rebalance.delay.ms=0 authorizer.max.staleness.ms=12000
     group.share.min.record.lock.duration.ms=4000 group.share.record.lock.duration.ms=4000 group.share.delivery.count.limit=10
-    metadata.log.max.record.bytes.between.snapshots=65536 ring.bytes=262144
+    metadata.log.max.record.bytes.between.snapshots=65536 ring.bytes=262144 errors.deadletterqueue.topic.name.prefix=app.
     offsets.topic.num.partitions=2 transaction.state.log.num.partitions=2 share.coordinator.state.topic.num.partitions=2
 """.split() + [f"group.{kind}.{bound}{key}" for kind in ("consumer", "share", "streams") for bound in ("", "min.")
                for key in ("heartbeat.interval.ms=1500", "session.timeout.ms=6000")]
@@ -54,6 +55,8 @@ class Site(Cluster):
         super().__init__(build, port, [*TIMERS, *ALONE * (brokers == 1), *settings], brokers, controllers, is_secure=True)
         self.name = name
         self.last = ""  # The last command, with its output.
+        self.preload = ""  # A library for the nodes that start from now on.
+        self.mirrored = r"app\..*"  # What a mirror of this cluster copies.
 
     def up(self) -> None:
         shape = ["--brokers", len(self.brokers), "--controllers", len(self.controllers), "--port", self.port, "--racks", "a,b,c", "--secure"]
@@ -118,8 +121,8 @@ class Site(Cluster):
                             "-X", "auto.offset.reset=earliest").splitlines()
         return [Row(*(record[field] for field in Row._fields)) for record in map(json.loads, lines)]
 
-    def create_topic(self, topic: str, *settings: str, replicas: Sequence[str] = ()) -> None:
-        shape = ["--assignment", ":".join(map(number_of, replicas))] if replicas else ["--partitions", PARTITIONS, "--replication-factor", 3]
+    def create_topic(self, topic: str, *settings: str, replicas: Sequence[str] = (), partitions: int = PARTITIONS) -> None:
+        shape = ["--assignment", ":".join(map(number_of, replicas))] if replicas else ["--partitions", partitions, "--replication-factor", 3]
         words = ["topics", "create", topic, *shape, *[word for setting in settings for word in ("--config", setting)]]
         wait(f"{topic} exists", lambda: self.run(*words, check=False).returncode == 0 or "already exists" in self.last, lambda: self.last)
 
@@ -133,9 +136,10 @@ class Site(Cluster):
 
     def start(self, *nodes: str, build: Path | None = None) -> None:
         """Does not wait until they are ready, which may need other nodes. `jackdaw start` runs the daemons of its own build."""
+        environment = {**os.environ, "LD_PRELOAD": f"{self.preload} {os.environ.get('LD_PRELOAD', '')}".strip()}
         for node in nodes:
             program = build / "cli/jackdaw" if build else self.jackdaw
-            done = subprocess.run([program, "start", node, "--timeout", "1", *self.where], capture_output=True, text=True)
+            done = subprocess.run([program, "start", node, "--timeout", "1", *self.where], capture_output=True, text=True, env=environment)
             assert self.pid(node), f"{node} does not start: {done.stderr}"
 
     def stop(self, *nodes: str) -> None:
@@ -173,7 +177,7 @@ class Site(Cluster):
     @property
     def as_source(self) -> list[str]:
         """The options of a mirror of this cluster."""
-        return ["--source-config", f"{self.dir}/client.properties", "--topics", r"app\..*", "--acls", "--set", "mirror.sync.interval.ms=2000"]
+        return ["--source-config", f"{self.dir}/client.properties", "--topics", self.mirrored, "--acls", "--set", "mirror.sync.interval.ms=2000"]
 
 
 def number_of(node: str) -> str:
