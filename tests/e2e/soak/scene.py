@@ -27,6 +27,7 @@ DAY = "retention.ms=86400000"  # Only a wrong clock gets there.
 # Most steps only freeze these nodes of the main cluster, and those of the standby, so that a leak has time to show.
 SPARED = ("broker-2", "controller-3")
 TRIM_INTERVAL_S = 30
+SWEEP = "remote.delete.delay.ms=20000"  # With the default of a day, the bucket cannot level off. The short form does not check that.
 # Each partition of the large records keeps about 160 MiB on the brokers' disks.
 LARGE = ("remote.storage.enable=true", f"local.retention.bytes={128 << 20}", f"segment.bytes={32 << 20}", "segment.ms=3600000")
 SPARE_DISK_MB = 1024  # On a loop device: for the replicas that grow or arrive meanwhile.
@@ -39,7 +40,8 @@ class Scene(contextlib.ExitStack):
         self.draw = random.Random(seed)
         self.s3 = Azurite() if store == "azurite" else S3Server(store)
         self.bucket_settings = [*self.s3.settings(), "remote.backup.secret=secret-of-the-test-0123456789abcdef"]
-        self.main = Site("main", previous, PORT_FIRST, [f"num.shards={shards}", "min.insync.replicas=2", *self.bucket_settings], 4, 3)
+        settings = [f"num.shards={shards}", "min.insync.replicas=2", *self.bucket_settings, *[SWEEP] * plan.has_services]
+        self.main = Site("main", previous, PORT_FIRST, settings, 4, 3)
         self.standby = Site("standby", previous, PORT_FIRST + 5 * PORTS, [f"num.shards={shards}"], 1, 1)
         self.directory = Path(self.main.parent, "work")
         self.directory.mkdir()
