@@ -120,9 +120,15 @@ static void note_object(struct tier_sweep *s, enum object_kind kind, struct obje
         s->is_entry_needed = true;
 }
 
+static bool walks_entry(const struct tier_sweep *s)
+{
+    return s->walked_use == USE_ENTRY || s->walked_use == USE_ENDED_ENTRY;
+}
+
 static void note_list(struct tier_sweep *s, const struct object_entries *list)
 {
     for (const struct object_entry *e = list->items; e != list->items + list->count; e++) {
+        if (walks_entry(s) && e->end_offset <= s->walked.start) continue; /* Rule 1. */
         if (e->origin == 0) note_object(s, OBJECT_DATA, e->id, e->end_offset, s->walked_use);
     }
 }
@@ -157,7 +163,10 @@ static bool needs_reading(const struct tier_sweep *s, const struct object_entry 
     if (s->walked_use == USE_ENDED_ENTRY) return true;
 
     const struct swept_object *o = page->origin == 0 ? find_object(s, OBJECT_PAGE, page->id) : NULL;
-    return o == NULL || (o->uses & (USE_COMMITTED | s->walked_use)) == 0;
+    if (o == NULL) return true;
+
+    /* Another entry may have only the later objects of the page. */
+    return (o->uses & (walks_entry(s) ? USE_COMMITTED : USE_COMMITTED | s->walked_use)) == 0;
 }
 
 static int read_page(struct tier_sweep *s, struct store_call *c, const struct object_entry *page)

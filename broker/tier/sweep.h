@@ -5,7 +5,8 @@
  * (mark.h), and the partition's entries in the quarantine, each with all pages.
  *
  *   (1) It erases an object only if none of these lists it, the mark is older than the delay, and
- *       the object has a lower name than the mark.
+ *       the object has a lower name than the mark. An entry does not list the objects of its first
+ *       page that end at or below its start.
  *   (2) The objects of an entry that is dropped, expired or trimmed need not wait for the delay.
  *       The entry's label is erased after them.
  *   (3) It erases nothing if it cannot read the committed manifest or an entry, or if the directory

@@ -132,7 +132,8 @@ Test(sweeps, the_objects_below_the_start_of_a_source_stay_until_their_entry_expi
     follow_source_start(30, 10);
     struct bucket_entries entries = upload_rig_entries(r, 0, KEPT_SOURCE_START);
     cr_assert(entries.count == 1 && entries.last_copy_count == 0);
-    cr_expect(entries.start == 10 && entries.end == 30 && count_data() >= 8);
+    cr_expect(entries.start == 10 && entries.end == 30);
+    cr_expect_eq(count_data(), 8, "the entry's first page also has two objects below its start");
     cluster_rig_run_ms(r, DELAY_MS + UPLOAD_SWEEP_MS);
     cr_expect_eq(upload_rig_entries(r, 0, UPLOAD_ANY_REASON).count, 0);
     upload_rig_expect(r, 0, 30, 50);
@@ -144,6 +145,29 @@ Test(sweeps, the_canary_erases_them)
     canary_active = CANARY_sweep_ignores_entries;
     follow_source_start(30, 0);
     cr_expect_eq(count_data(), 4);
+}
+
+Test(sweeps, two_entries_with_one_page_keep_the_objects_of_both)
+{
+    open_uploaded("retention.ms=-1");
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, tier()->manifest);
+    struct kept_entry entry = {.reason = KEPT_OTHER_CLUSTER, .is_last_copy = true};
+    struct slice stored = buf_slice(sim_bucket_find(&s3->bucket, key.text)->bytes);
+    cr_assert_eq(manifest_decode(stored, dir.text, NULL, &entry.manifest), 0);
+    for (uint64_t i = 1; i <= 2; i++) {
+        entry.common_end = entry.manifest.start = i == 1 ? 19 : 10;
+        struct writer bytes = writer_with(KEPT_MAX_BYTES);
+        kept_encode(&entry, &bytes);
+        bool was_different;
+        (void)sim_bucket_put(&s3->bucket, layout_entry(dir.text, (struct object_id){0, i, 0}).text,
+                             writer_slice(&bytes), &was_different);
+        writer_close(&bytes);
+    }
+    kept_entry_close(&entry);
+    upload_rig_delete_records(r, 50);
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect_eq(count_data(), 8);
 }
 
 static void expect_freed(void)
