@@ -18,7 +18,6 @@ int revision_load(struct revision *r, struct store_call *c)
 {
     const struct meta_tier *base = &r->base;
     manifest_close(&r->manifest);
-    r->loaded_id = base->manifest;
     r->is_adopted = false;
     int rc = base->manifest_size > 0 ? remote_load_manifest(c, r->dir.text, base, &r->manifest) : 0;
     r->is_lost = object_is_lost(rc);

@@ -44,7 +44,6 @@ struct revision {
 
     /* Results of revision_load(). */
     struct manifest manifest;
-    struct object_id loaded_id; /* Not lower than that of the committed manifest. */
     bool is_adopted;            /* The manifest is not the committed one. */
     bool is_lost;               /* That is missing or corrupt, and `manifest` is empty. */
     char why[STORE_CAUSE_SIZE]; /* Why it or a page is lost; or "". */

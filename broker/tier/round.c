@@ -63,7 +63,7 @@ static bool has_new_formats(const struct partition_host *host)
 
 static struct object_id take_names(struct tier_round *r, uint32_t count)
 {
-    struct object_id id = name_above(r->host, r->upload->leader_epoch, r->revision.loaded_id);
+    struct object_id id = name_above(r->host, r->upload->leader_epoch, r->highest);
     r->host->tier.uploads->sequence += count - 1;
     /* Not from the shard's generator, which a copy of the machine's memory would share. */
     if (has_new_formats(r->host) && !CANARY(names_without_nonce))
@@ -666,31 +666,36 @@ static void begin_work(struct tier_round *r)
     if (r->stage == ROUND_UPLOADING) choose_range(r);
 }
 
-/* Rule 4. The proposal changes nothing, or creates an empty record. */
-static void on_loaded(struct tier_round *r)
+/* ---- Before loading ---- */
+
+/* Returns the name that those of the round must exceed. */
+static struct object_id highest_name(const struct tier_round *r)
+{
+    struct object_id id = r->revision.base.manifest;
+    if (object_id_compare(r->upload->foreign, id) > 0) id = r->upload->foreign;
+    return object_id_compare(r->adoption.highest, id) > 0 ? r->adoption.highest : id;
+}
+
+/* Rule 4. It precedes the loading, which may store an entry. The proposal changes nothing, or
+ * creates an empty record. */
+static void confirm_or_load(struct tier_round *r)
 {
     struct partition *p = r->upload->partition;
-    struct revision *v = &r->revision;
-    if (object_id_compare(r->upload->foreign, v->loaded_id) > 0) v->loaded_id = r->upload->foreign;
-    if (object_id_compare(r->adoption.highest, v->loaded_id) > 0)
-        v->loaded_id = r->adoption.highest;
-    int32_t epoch = v->loaded_id.leader_epoch;
-    if (epoch <= r->upload->leader_epoch || epoch <= v->base.manifest.leader_epoch) {
-        begin_work(r);
-    } else if (tier_commit_result(p) == TIER_COMMIT_PENDING) {
-        end(r);
-    } else {
-        struct meta_tier empty = meta_tier_empty(0, -1, r->mode == TIER_COPY);
-        r->stage = ROUND_CONFIRMING;
-        tier_commit_state(p, p->tier.committed != NULL ? p->tier.committed : &empty);
+    int32_t epoch = r->highest.leader_epoch;
+    if (epoch <= r->upload->leader_epoch || epoch <= r->revision.base.manifest.leader_epoch) {
+        start(r, ROUND_LOADING, load);
+        return;
     }
+    struct meta_tier empty = meta_tier_empty(0, -1, r->mode == TIER_COPY);
+    r->stage = ROUND_CONFIRMING;
+    tier_commit_state(p, p->tier.committed != NULL ? p->tier.committed : &empty);
 }
 
 static void await_confirmation(struct tier_round *r)
 {
     enum tier_commit_result result = tier_commit_result(r->upload->partition);
     if (result == TIER_COMMIT_DONE) {
-        begin_work(r);
+        start(r, ROUND_LOADING, load);
     } else if (result != TIER_COMMIT_PENDING) {
         fail(r, -ERR_AGAIN, "the controller has not confirmed this leader");
     }
@@ -707,8 +712,8 @@ static bool step(struct tier_round *r)
         if (r->stage != ROUND_ENDING && p->state != PARTITION_READY) return false;
     }
     switch (r->stage) {
-    case ROUND_LOADING: on_loaded(r); return false;
     case ROUND_CONFIRMING: await_confirmation(r); return false;
+    case ROUND_LOADING: begin_work(r); return false;
     case ROUND_UPLOADING: return upload_more(r);
     case ROUND_COPYING: return copy_more(r);
     case ROUND_FINISHING:
@@ -753,6 +758,7 @@ void round_open(struct tier_upload *u, enum tier_work work)
     struct tier_uploads *uploads = p->host->tier.uploads;
     CHECK(u->round == NULL);
     CHECK(work >= WORK_ADOPT);
+    CHECK(tier_commit_result(p) != TIER_COMMIT_PENDING);
 
     struct tier_round *r = u->round = zeroed(sizeof *r);
     r->host = p->host;
@@ -777,5 +783,6 @@ void round_open(struct tier_upload *u, enum tier_work work)
     if (work == WORK_REWIND) r->tail = entry_of(r, KEPT_REWIND, true, 0, 0);
     TAILQ_INSERT_TAIL(&uploads->rounds, r, link);
     uploads->round_count++;
-    start(r, ROUND_LOADING, load);
+    r->highest = highest_name(r);
+    confirm_or_load(r);
 }

@@ -11,8 +11,9 @@
  *       quarantine before a manifest without it is stored.
  *   (3) A copy never ends below a record for which compaction has removed an older one from it.
  *   (4) Names have a higher epoch than the leader's only if the bucket has such a name, and the
- *       controller has accepted a state from this leader since it was seen (CONFIRMING). The
- *       metadata were lost then. Otherwise the name is that of a later leader.
+ *       controller has accepted a state from this leader since it was seen (CONFIRMING, before
+ *       LOADING). The metadata were lost then. Otherwise the name is that of a later leader, and
+ *       the round writes nothing.
  *   (5) The first objects of a tiered log reach the local start of every follower. That may be
  * above the leader's, if the log was tiered before. Otherwise the next leader would have a gap.
  */
@@ -24,8 +25,8 @@
 #include "journal/remote/inventory.h"
 
 enum round_stage {
-    ROUND_LOADING,
     ROUND_CONFIRMING,
+    ROUND_LOADING,
     ROUND_UPLOADING,
     ROUND_COPYING,
     ROUND_FINISHING,
@@ -44,6 +45,7 @@ struct tier_round {
     uint64_t began_ms;
     uint64_t truncation_count; /* Of the partition at that time. */
     struct object_id first_id; /* No name of this round is lower. */
+    struct object_id highest;  /* Of the committed manifest, or a higher name in the bucket. */
     struct remote_dir cluster_dir;
     struct inventory_gap missing; /* It is uploaded again (repair.h); zeroed: none. */
     struct tier_finding adoption; /* Of WORK_ADOPT. */
@@ -77,7 +79,7 @@ struct tier_round {
     TAILQ_ENTRY(tier_round) link;
 };
 
-/* Starts a round, and sets u->round. The bucket must be ready. */
+/* Starts a round, and sets u->round. The bucket must be ready, and no state pending. */
 void round_open(struct tier_upload *u, enum tier_work work);
 
 /* Takes the steps that are possible now. Returns whether it has used memory or the quota. */

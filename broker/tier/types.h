@@ -27,7 +27,7 @@ struct tier_finding {
     bool is_foreign; /* What it adopts is another cluster's. */
     bool sets_aside;
     bool downloads; /* The compacted log is a prefix of the committed copy. */
-    bool is_final;  /* The cluster owned the bucket, and no other broker led. */
+    bool is_final;  /* The leader may act on it: rules 4 and 8. */
 };
 
 struct tier_reconcile {
@@ -46,6 +46,10 @@ struct tier_reconcile {
     uint64_t retry_due_ms;
     char *cause;    /* Of the last search's failure; NULL: none. Owned. */
     bool is_outage; /* That failure is temporary. */
+
+    /* Rule 8. The leader has read the manifest, and then proposed a state. Zeroed: none. */
+    struct object_id confirming; /* That state has no result yet. */
+    struct object_id confirmed;  /* The controller has accepted it. */
 
     struct tier_finding *finding; /* Owned. NULL: none is current. */
     bool wants_trial;             /* tier_compare_all() waits for a search. */

@@ -215,7 +215,7 @@ static struct tier_finding *finding_from(const struct partition *p,
     x->is_foreign = verdict.fork == TIER_FORK_ADOPT;
     x->sets_aside = verdict.action == BUCKET_SET_ASIDE;
     x->downloads = !x->adopts && !f->is_lost && is_prefix_of_copy(p, &s->revision.manifest);
-    /* An outdated leader would take the manifest of its successor for a foreign one. */
+    /* A leader without its lease may be outdated, and so may its verdict. */
     x->is_final = s->was_owner && (verdict.action == BUCKET_CONTINUE || partition_holds_lease(p));
 
     /* A partition that was created after the takeover has nothing to fork. An empty one from copied
@@ -304,6 +304,23 @@ static bool maybe_end_transactions(struct tier_upload *u, struct tier_search *s,
     return true;
 }
 
+/* Rule 8. */
+static bool needs_confirmation(const struct tier_upload *u, const struct tier_finding *f)
+{
+    return f->sets_aside && f->found.manifest.leader_epoch > u->leader_epoch &&
+           object_id_compare(f->found.manifest, u->reconcile.confirmed) != 0;
+}
+
+/* The proposal changes nothing, or creates an empty record. */
+static void ask_for_confirmation(struct tier_upload *u, const struct tier_search *s)
+{
+    struct partition *p = u->partition;
+    if (tier_commit_result(p) == TIER_COMMIT_PENDING) return;
+
+    u->reconcile.confirming = s->found.summary.manifest;
+    tier_commit_state(p, p->tier.committed != NULL ? p->tier.committed : &s->revision.base);
+}
+
 static void take_result(struct tier_upload *u, struct tier_search *s)
 {
     struct partition *p = u->partition;
@@ -326,6 +343,10 @@ static void take_result(struct tier_upload *u, struct tier_search *s)
     if (s->is_trial) return;
 
     x->finding = finding_from(p, state, s, &facts);
+    if (x->finding->is_final && needs_confirmation(u, x->finding)) {
+        x->finding->is_final = false;
+        ask_for_confirmation(u, s);
+    }
     if (!maybe_end_transactions(u, s, x->finding)) forget_finding(x);
     if (x->finding == NULL) {
         x->retry_due_ms = now_of(u) + RETRY_MS;
@@ -718,6 +739,20 @@ static void settle_proposal(struct tier_upload *u)
     x->retry_due_ms = now_of(u) + PATIENCE_MS;
 }
 
+/* Rule 8. The next search judges the manifest again, by an image that is later than it. */
+static void settle_confirmation(struct tier_upload *u)
+{
+    struct tier_reconcile *x = &u->reconcile;
+    enum tier_commit_result result = tier_commit_result(u->partition);
+    if (x->confirming.leader_epoch == 0 || result == TIER_COMMIT_PENDING) return;
+
+    if (result == TIER_COMMIT_DONE) {
+        x->confirmed = x->confirming;
+        x->retry_due_ms = 0;
+    }
+    x->confirming = (struct object_id){0};
+}
+
 bool reconcile_advance(struct tier_upload *u, bool is_asked, struct reconcile_step *out)
 {
     struct partition *p = u->partition;
@@ -726,6 +761,7 @@ bool reconcile_advance(struct tier_upload *u, bool is_asked, struct reconcile_st
     CHECK(u->round == NULL);
     *out = (struct reconcile_step){.due_ms = ENV_NEVER};
     settle_proposal(u);
+    settle_confirmation(u);
     if (reconcile_is_done(u) && !is_asked) {
         x->began_ms = 0;
         if (!x->wants_trial) forget_search(u);

@@ -22,6 +22,9 @@
  *   (5) A compacted log that is a prefix of its copy downloads the rest.
  *   (6) A mirror's rewind waits like a write, because it must see all records of the bucket.
  *   (7) The commit that records a takeover also forks the partition's history.
+ *   (8) A manifest of a later leader epoch may be a successor's, even while this leader has its
+ *       lease. It is set aside only if the controller has accepted a state from this leader since
+ *       it was first read. A round does the same before an adoption (round.h, rule 4).
  */
 #ifndef BROKER_TIER_RECOVERY_RECONCILE_H
 #define BROKER_TIER_RECOVERY_RECONCILE_H

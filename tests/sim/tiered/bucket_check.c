@@ -5,6 +5,8 @@
 
 #include "broker/tier/times.h"
 #include "common/base/check.h"
+#include "journal/remote/kept.h"
+#include "proto/meta/meta_history.h"
 #include "tests/sim/cluster/compressed.h"
 
 #define NO_PART UINT32_MAX
@@ -273,6 +275,27 @@ static void check_manifest(struct tier_history *t, uint32_t part, struct object_
     *out = c.listing;
 }
 
+/* Within the guarantees, only a later history can contradict a manifest: that of an unclean
+ * election, or of a mirror. */
+static void check_entry(const struct tier_history *t, const struct sim_object *object)
+{
+    struct kept_name name;
+    struct kept_entry entry = {0};
+    if (!kept_parse_key(object->key, &name) || name.is_dropped) return;
+
+    bool is_of_other =
+        kept_decode(buf_slice(object->bytes), &entry) == 0 && entry.reason == KEPT_OTHER_CLUSTER;
+    kept_entry_close(&entry);
+    const struct meta_partition *p = meta_partition_find(t->image, name.topic_id, name.partition);
+    if (!is_of_other || p == NULL || meta_unclean_epoch(p) > name.id.leader_epoch) return;
+    if (meta_topic_by_id(t->image, name.topic_id)->mirror != NULL) return;
+
+    sim_violation(t->history->sim,
+                  "[alarm] %s sets a manifest of leader epoch %d aside, but no unclean election "
+                  "has followed it",
+                  object->key, name.id.leader_epoch);
+}
+
 static void on_put(void *history, struct sim_object *object, bool was_different)
 {
     struct tier_history *t = history;
@@ -282,6 +305,7 @@ static void on_put(void *history, struct sim_object *object, bool was_different)
     /* Two brokers may write an entry of the quarantine, each with its own time. */
     if (was_different && strstr(object->key, "/quarantine/") == NULL)
         sim_violation(t->history->sim, "[rewritten] %s gets a second content", object->key);
+    check_entry(t, object);
 
     enum object_kind kind;
     struct object_id id;

@@ -4,6 +4,7 @@
  *   [rewritten] No key gets two contents.
  *   [foreign]   Nothing is written or deleted in the directory of another cluster.
  *   [fenced]    Only the current leader commits a manifest.
+ *   [alarm]     A manifest is set aside only after an unclean election, or in a mirror.
  *   [missing]   All objects of both manifests exist, until the deletion of the topic is final.
  *   [bucket]    The objects equal the committed log, without gaps. They have no record of an open
  *               transaction, and their indexes list exactly the aborted ones.

@@ -170,6 +170,64 @@ Test(recoveries, without_the_store_a_restart_does_not_wait_and_a_reboot_keeps_wh
     cr_expect(tier()->check_epoch == 0 && !tier_status_of(first()).is_failing);
 }
 
+/* ---- A leader that may be replaced without knowing it ---- */
+
+/* The manifest of the next leader epoch, whose writer has later metadata. It shares the objects
+ * below offset 45 with the committed one, and ends at 55. */
+static void plant_successor(void)
+{
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, tier()->manifest);
+    struct manifest m;
+    struct slice old = buf_slice(sim_bucket_find(&s3->bucket, key.text)->bytes);
+    cr_assert_eq(manifest_decode(old, dir.text, NULL, &m), 0);
+    int32_t epoch = first()->replica.leader_epoch + 1;
+    struct object_entry *last = &m.objects.items[m.objects.count - 1];
+    last->id = (struct object_id){epoch, 1, 0};
+    last->end_offset = m.end = m.high_watermark = 55;
+    m.position.index += 1000;
+    struct writer bytes = writer_with(MANIFEST_MAX_BYTES);
+    manifest_encode(&m, &bytes);
+    manifest_close(&m);
+    key = layout_object(dir.text, OBJECT_MANIFEST, (struct object_id){epoch, 2, 0});
+    bool was_different;
+    (void)sim_bucket_put(&s3->bucket, key.text, writer_slice(&bytes), &was_different);
+    writer_close(&bytes);
+}
+
+/* A single replica always has its lease, as a leader has just after a handover. */
+static void expect_entry_only_with_a_controller(enum kept_reason reason)
+{
+    sim_node_kill(r->cluster.controllers[0].node);
+    plant_successor();
+    s3->outage = OUTAGE_NONE;
+    cluster_rig_run_ms(r, UPLOAD_SWEEP_MS + 5000);
+    cr_assert_eq(upload_rig_entries(r, 0, UPLOAD_ANY_REASON).count, 0);
+
+    cluster_start(&r->cluster.controllers[0]);
+    AWAIT(upload_rig_entries(r, 0, (int)reason).count == 1);
+    AWAIT(tier()->manifest.leader_epoch > 0 && try_to_write() == KAFKA_NONE);
+}
+
+Test(recoveries, a_manifest_of_a_later_epoch_is_set_aside_only_by_a_confirmed_leader)
+{
+    open_with(1, ENABLE);
+    upload_rig_fill(r, 0, 55);
+    upload_rig_expect(r, 0, 0, 50);
+    expect_entry_only_with_a_controller(KEPT_OTHER_CLUSTER);
+}
+
+Test(recoveries, nor_does_another_leader_set_its_own_manifest_aside_for_it)
+{
+    open_with(1, ENABLE);
+    upload_rig_fill(r, 0, 55);
+    upload_rig_expect(r, 0, 0, 50);
+    s3->outage = OUTAGE_HANGS;
+    upload_rig_take_over(r);
+    AWAIT(first()->tier.takeover != 0);
+    expect_entry_only_with_a_controller(KEPT_REPLACED);
+}
+
 /* ---- Transactions at the tier end ---- */
 
 enum { ABORTS = 7, COMMITS = 8 };
