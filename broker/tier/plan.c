@@ -103,14 +103,33 @@ uint64_t plan_due_ms(const struct tier_upload *u)
     return due_ms > now_ms ? due_ms : ENV_NEVER;
 }
 
-bool plan_is_rewound(const struct partition *p)
+/* Returns the first leader epoch whose records are later than the last cut of a mirror. 0: there
+ * was no cut. INT32_MAX: the topic is still mirrored, so only the source has such records. */
+static int32_t epoch_after_cut(const struct partition *p)
 {
     const struct meta_topic *t = meta_topic_by_id(p->host->image, p->key.topic_id);
-    if (t == NULL || t->mirror == NULL) return false;
-    if (partition_is_rewinding(p)) return true;
+    uint32_t number = (uint32_t)p->key.partition;
+    if (t == NULL || t->mirror == NULL) return 0;
+    if (partition_is_rewinding(p)) return INT32_MAX;
+    if (number >= t->mirror->cut_count || t->mirror->cut_offsets[number] < 0) return 0;
+    if (meta_topic_is_mirrored(t)) return INT32_MAX;
 
-    return (uint32_t)p->key.partition < t->mirror->cut_count &&
-           t->mirror->cut_offsets[p->key.partition] >= 0;
+    int32_t epoch = t->mirror->logs[number].cut_epoch;
+    return epoch != 0 ? epoch : t->partitions[number].promoted_epoch;
+}
+
+bool plan_is_rewound(const struct partition *p)
+{
+    return epoch_after_cut(p) == INT32_MAX;
+}
+
+bool plan_may_undo_cut(const struct partition *p, struct object_id manifest)
+{
+    const struct meta_tier *t = p->tier.committed;
+    int32_t epoch = epoch_after_cut(p);
+    /* Another cluster may have reached any leader epoch before this one has compared. */
+    return manifest.leader_epoch < epoch ||
+           (t != NULL && t->check_epoch != 0 && t->check_epoch < epoch);
 }
 
 void plan_revision(const struct partition *p, struct revision *out)

@@ -66,7 +66,12 @@ struct revision_limits plan_limits(const struct partition *p, int64_t end);
 /* Returns the retention that a mirrored topic would have if it did not follow its source. */
 struct revision_limits plan_own_retention(const struct partition *p, int64_t end);
 
-/* Returns whether a mirror's rewind may have emptied the log. Only the source may fill it then. */
+/* Returns whether a mirror's rewind may have emptied the log. Only the source may fill it then. A
+ * promotion ends that. */
 bool plan_is_rewound(const struct partition *p);
+
+/* Returns whether a manifest that is not the committed one may have records that a rewind has cut.
+ * That also holds after a promotion. */
+bool plan_may_undo_cut(const struct partition *p, struct object_id manifest);
 
 #endif

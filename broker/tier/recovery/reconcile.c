@@ -168,8 +168,9 @@ static struct bucket_facts facts_of(const struct partition *p, const struct meta
     /* A mirror's log has the leader epochs of its source. */
     f.is_from_files = found->manifest.histories.count > 0 && !partition_is_mirrored(p) &&
                       p->host->log_dirs != NULL && !p->host->log_dirs->dirs[p->dir].is_witness;
-    f.is_prefix = is_prefix_of_copy(p, &found->manifest);
-    f.may_adopt = !p->is_internal && !plan_is_rewound(p) && !s->has_entry &&
+    bool may_undo_cut = plan_may_undo_cut(p, found->summary.manifest);
+    f.is_prefix = !may_undo_cut && is_prefix_of_copy(p, &found->manifest);
+    f.may_adopt = !p->is_internal && !may_undo_cut && !s->has_entry &&
                   (can_fork(p) || may_adopt_without_fork(&f));
     return f;
 }

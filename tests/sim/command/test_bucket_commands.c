@@ -387,6 +387,79 @@ Test(bucket_commands, a_rewind_does_not_trust_a_position_whose_batch_the_source_
     cr_expect_leq(await_rewind(&other), 5);
 }
 
+/* ---- After a failover and the way back ---- */
+
+static void put_keys(int first_key, int count)
+{
+    for (int key = first_key; key < first_key + count; key++) upload_rig_put(r, 0, key, false);
+    cluster_rig_run_ms(r, 10000);
+}
+
+/* A rewind cuts offsets 20 to 29, and the topic is promoted again. */
+static void fail_over_and_back(uint32_t broker_count, const char *settings)
+{
+    open_with(broker_count);
+    upload_rig_set(r, settings);
+    put_keys(0, 20);
+    open_other();
+    run_other("mirror promote m");
+    put_keys(20, 10);
+    run(0, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 "
+           "--reverse --yes --wait");
+    cr_assert_eq(await_rewind(&r->cluster), 20);
+    run(0, "mirror promote back");
+    run(0, "mirror delete back");
+    r->leader = (uint32_t)state()->leader - 1;
+    cluster_rig_run_ms(r, 10000);
+}
+
+static void expect_takeover_keeps_bucket(const char *settings)
+{
+    fail_over_and_back(1, settings);
+    struct sim_node *archive = sim_files_archive(r->cluster.sim);
+    struct sim_node *nodes[] = {r->cluster.controllers[0].node, r->cluster.brokers[0].node};
+    const char *const paths[] = {"/controller", "/broker"};
+    for (uint32_t i = 0; i < 2; i++)
+        cr_assert(sim_files_copy(nodes[i], CLUSTER_LOG_DIR, archive, paths[i], SIM_COPY_CURRENT));
+    put_keys(30, 15);
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 35);
+    for (uint32_t i = 0; i < 2; i++) {
+        sim_node_kill(nodes[i]);
+        cr_assert(sim_files_copy(archive, paths[i], nodes[i], CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    }
+    cluster_start_all(&r->cluster);
+    cluster_rig_run_ms(r, 30000);
+    run(0, "takeover --keep bucket --yes");
+    cluster_rig_run_ms(r, 10000);
+    cr_expect_eq(first()->replica.high_watermark, 35);
+}
+
+#define TIERED "remote.storage.enable=true remote.upload.interval.ms=200"
+#define COPIED TIERED " cleanup.policy=compact"
+
+Test(bucket_commands, a_takeover_adopts_the_records_since_a_rewind_and_a_promotion)
+{
+    expect_takeover_keeps_bucket(TIERED);
+}
+
+Test(bucket_commands, a_takeover_adopts_the_copy_since_a_rewind_and_a_promotion)
+{
+    expect_takeover_keeps_bucket(COPIED);
+}
+
+Test(bucket_commands, an_empty_log_downloads_its_copy_after_a_rewind_and_a_promotion)
+{
+    fail_over_and_back(2, COPIED);
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 20);
+    run(0, "partitions move data-0 --to 1 --fewer --wait");
+    kill_broker(1);
+    sim_disk_wipe(r->cluster.brokers[0].node);
+    start_broker(1);
+    (void)command_run(&r->cluster, "partitions recover data-0 --yes");
+    cluster_rig_run_ms(r, 10000);
+    expect_leader(1, 20);
+}
+
 /* ---- A gap after a reversal ---- */
 
 /* One request can end the tiering of a topic and make it compacted. The leader then meets the gap

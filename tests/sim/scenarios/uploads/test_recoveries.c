@@ -717,7 +717,11 @@ static void alter_mirror(enum mirror_action action)
         {slice_of_text("mirror.topics"), slice_of_text(CLUSTER_RIG_TOPIC)},
         {slice_of_text("mirror.replication.factor"), slice_of_text("1")},
         {slice_of_text("mirror.paused"), slice_of_text("true")}};
-    struct alter_mirror_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC)};
+    struct alter_mirror_partition cut_at_0 = {.leader_epoch = first()->replica.leader_epoch};
+    struct alter_mirror_topic topic = {.name = slice_of_text(CLUSTER_RIG_TOPIC),
+                                       .topic_id = r->topic_id,
+                                       .partitions = {&cut_at_0, action == MIRROR_REWIND_TO},
+                                       .ends_cut = true};
     struct alter_mirror_request q = {.timeout_ms = 100,
                                      .action = (int8_t)action,
                                      .name = slice_of_text("old"),
@@ -775,6 +779,22 @@ Test(recoveries, an_empty_log_in_a_rewind_does_not_download_the_copy_of_another_
     uint32_t count = take_over_copy(0, "bucket", begin_rewind);
     cr_expect(journal_assigned(first()->journal) == 0 &&
               upload_rig_count_data(r, CLUSTER_RIG_TOPIC) == count);
+    cr_expect_eq(count_saved(), count);
+}
+
+static void cut_and_promote(void)
+{
+    begin_rewind();
+    alter_mirror(MIRROR_REWIND_TO);
+    alter_mirror(MIRROR_PROMOTE);
+    cr_assert_not(partition_is_mirrored(first()));
+    cr_assert_eq(upload_rig_topic(r, CLUSTER_RIG_TOPIC)->mirror->cut_offsets[0], 0);
+}
+
+Test(recoveries, nor_does_it_download_a_copy_from_before_the_cut_after_a_promotion)
+{
+    uint32_t count = take_over_copy(0, "bucket", cut_and_promote);
+    cr_expect_eq(journal_assigned(first()->journal), 0);
     cr_expect_eq(count_saved(), count);
 }
 
