@@ -108,20 +108,34 @@ static uint32_t count_of(const struct histories *h)
     return h->count > 0 ? h->count : 1;
 }
 
+/* Returns the index of the ancestor whose loss costs the least. A log of a forgotten history cannot
+ * prove its records above that fork. Repeated crashes leave elections that have no such records. */
+static uint32_t least_needed(const struct histories *h)
+{
+    for (uint32_t i = 1; i + 1 < h->count; i++) {
+        const struct log_history *x = &h->list[i], *child = x + 1;
+        if (x->cause == HISTORY_ELECTION && child->cause == HISTORY_ELECTION &&
+            child->fork_offset <= x->fork_offset)
+            return i;
+    }
+    return 1;
+}
+
 void history_fork(struct histories *h, struct log_history next)
 {
     CHECK(next.fork_offset >= 0);
 
     h->count = count_of(h);
     if (h->count == HISTORIES_MAX) {
-        struct log_history *dropped = &h->list[1], *merged = &h->list[2];
+        uint32_t index = least_needed(h);
+        struct log_history *dropped = &h->list[index], *merged = dropped + 1;
         const struct cause *a = cause_of(dropped->cause), *b = cause_of(merged->cause);
         bool has_recopy = dropped->cause == HISTORY_RECOPY || merged->cause == HISTORY_RECOPY;
         if (dropped->fork_offset < merged->fork_offset) merged->fork_offset = dropped->fork_offset;
         if (a->is_election > b->is_election || a->reuses_epochs > b->reuses_epochs)
             merged->cause = HISTORY_MERGED;
         if (has_recopy && merged->cause != HISTORY_RECOPY) merged->fork_offset = 0;
-        memmove(dropped, merged, (--h->count - 1) * sizeof *dropped);
+        memmove(dropped, merged, (--h->count - index) * sizeof *dropped);
     }
     h->list[h->count++] = next;
 }

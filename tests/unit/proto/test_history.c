@@ -145,6 +145,18 @@ Test(history, a_new_copy_leaves_nothing_comparable_also_when_it_is_forgotten)
     }
 }
 
+Test(history, elections_without_records_are_forgotten_first)
+{
+    struct histories log = {1, {FIRST}};
+    history_fork(&log, fork_of(2, 4, 1, HISTORY_ELECTION));
+    struct histories h = log;
+    for (int32_t i = 3; i < 3 * HISTORIES_MAX; i++) {
+        history_fork(&h, fork_of((uint64_t)i, 2 * i, 14, HISTORY_ELECTION));
+        struct history_match m = history_compare(&h, &log);
+        cr_assert(m.common_end == 14 && m.comparable_epoch_end > 4, "after %d forks", i - 1);
+    }
+}
+
 Test(history, an_epoch_keeps_what_is_below_all_later_forks)
 {
     const struct histories h = {
