@@ -9,7 +9,7 @@ from pathlib import Path
 import manual
 from history import JOBS, TOPICS
 from load import BULK_WRITER, WRITERS
-from scene import SPARED, Scene
+from scene import SPARED, SWEEP, Scene
 from sites import ABSENCE_S, LONG_ABSENCE_S, Site, number_of, wait
 
 HOLDS_S = (0.2, 1, 2.5, 4, 7)  # Below and above the timeouts of brokers, groups and healing.
@@ -54,6 +54,8 @@ def finalize(s: Scene) -> None:
         raised = {row["feature"]: row["level"] for row in site.shown("features")["features"] if row["level"] > before[row["feature"]]}
         print(f"        {site.name}: finalized {', '.join(f'{name} from {before[name]} to {level}' for name, level in raised.items()) or 'nothing'}")
         assert "metadata.version" in raised or s.previous == s.build, f"the upgrade of {site.name} has not raised metadata.version: {before}"
+    if SWEEP in s.main.settings:  # The files only seed a new cluster, and the previous release may not know the key.
+        s.main.insist("configs", "set", "cluster", SWEEP)
 
 
 # ---- Ordinary faults.
