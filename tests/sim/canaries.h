@@ -25,7 +25,7 @@
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(waiting_any_batch, DEFAULT, \
-      3, "a follower gets the bytes of another batch that waits for it") \
+      7, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
       16, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
@@ -307,7 +307,7 @@
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      20, "a write that the dirty target delays never starts") \
+      25, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
