@@ -75,8 +75,10 @@ static int note_damage(struct manifest_reader *p, int rc)
 static int read_objects(struct manifest_reader *p, const struct manifest *m,
                         const struct object_entries *list)
 {
+    /* The first page may list deleted objects, which the sweep erases. */
+    uint32_t first = object_entries_find(list, m->start);
     int rc = 0;
-    for (uint32_t i = 0; rc == 0 && i < list->count; i = next_index(p, i, list->count))
+    for (uint32_t i = first; rc == 0 && i < list->count; i = next_index(p, i, list->count))
         rc = note_damage(p, read_object(p, m, &list->items[i]));
     return rc;
 }
