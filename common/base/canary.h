@@ -203,6 +203,7 @@ enum canary {
     CANARY_tier_drops_tombstones,
     CANARY_tier_forgets_aborted,
     CANARY_tier_joins_histories,
+    CANARY_tier_judges_unconfirmed,
     CANARY_tier_keeps_diverged,
     CANARY_tier_leaks_orphans,
     CANARY_tier_leaves_unended,

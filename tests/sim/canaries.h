@@ -398,6 +398,8 @@
       1, "objects above the committed manifest are collected") \
     X(tier_no_fence, TIERED_FAILOVERS, \
       29, "the controller accepts the manifest of a former leader") \
+    X(tier_judges_unconfirmed, TIERED_FAILOVERS, \
+      109, "a replaced leader sets the manifest of its successor aside") \
     X(tier_no_producers, TIERED_FAILOVERS, \
       25, "a replica that starts at the leader's local start has no producer state") \
     X(tier_uploads_unstable, TIERED_TRANSACTIONS, \

@@ -344,7 +344,9 @@ static void take_result(struct tier_upload *u, struct tier_search *s)
     if (s->is_trial) return;
 
     x->finding = finding_from(p, state, s, &facts);
-    if (x->finding->is_final && needs_confirmation(u, x->finding)) {
+    if (CANARY(tier_judges_unconfirmed)) {
+        x->finding->is_final = s->was_owner;
+    } else if (x->finding->is_final && needs_confirmation(u, x->finding)) {
         x->finding->is_final = false;
         ask_for_confirmation(u, s);
     }
