@@ -98,8 +98,8 @@ static inline const struct log_history *history_last(const struct histories *h)
     return &h->list[h->count > 0 ? h->count - 1 : 0];
 }
 
-/* Appends a history. If the list is full, one ancestor is merged into its child: the oldest
- * election of which the next one has kept no record, or else the second entry. */
+/* Appends a history. A full list first merges one entry into the next. That entry is the oldest
+ * election whose records the next election has all given up, or else the second entry. */
 void history_fork(struct histories *h, struct log_history next);
 
 /* Returns the first epoch of the last leader from outside the ISR and the ELR, or else that of the
