@@ -184,12 +184,13 @@ static void on_session(struct shard *s, struct post_session *post)
     s->broker_epoch = post->broker_epoch;
     s->registered_index = post->registered_index;
     if (post->answered_ms > s->host.session_ms) s->host.session_ms = post->answered_ms;
+    s->confirmations.newest = (struct confirmation){post->answered_ms, post->answered_index};
     s->is_fenced = post->fenced;
     s->mismatch = post->mismatch;
     s->env->wall = post->wall;
     s->has_served |= !post->fenced;
     s->metadata_ready = true; /* Held requests are checked again. */
-    if (s->authorization != NULL) authorization_on_session(s, post);
+    if (s->authorization != NULL) authorization_on_session(s);
     give_back_session(s);
     s->session_post = &post->post;
     if (s->host.is_stopping) give_back_session(s);
@@ -794,6 +795,7 @@ uint64_t shard_turn(void *shard, const struct env_event *events, uint32_t count)
     for (uint32_t i = 0; i < count && !s->is_halted; i++) on_event(s, &events[i]);
     uint64_t roles_index = s->roles_index;
     bool image_changed = apply_incoming(s);
+    s->host.confirmed_ms = confirmations_advance(&s->confirmations, s->image.index);
     if (s->authentication != NULL) sessions_check(s);
     if (image_changed) {
         size_scratch(s);

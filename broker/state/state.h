@@ -13,6 +13,7 @@
 #include "broker/groups/types.h"
 #include "broker/partition/state/types.h"
 #include "broker/partition/write/early_batches.h"
+#include "broker/state/confirmation.h"
 #include "broker/transactions/types.h"
 #include "common/base/arena.h"
 #include "common/base/fair_queue.h"
@@ -270,6 +271,7 @@ struct shard {
     bool is_current;            /* The image has reached that index: partitions follow it. */
     bool is_restoring;          /* A topic is being restored: its partitions existed before. */
     bool is_becoming_current;   /* The same at the first image: its partitions existed before. */
+    struct confirmations confirmations;
     enum meta_mismatch mismatch; /* As in POST_SESSION. */
     struct metadata_copy *copy;  /* maintenance/metadata_copy.h; only shard 1 has one. */
     struct post_queue incoming; /* Metadata that came before the checkpoints were read. */

@@ -20,7 +20,7 @@
 #define ENDS_PER_TURN 2000
 #define WRITES_PER_CLEANUP 10
 #define DELETIONS_MAX 100
-#define CONTACT_MS 5000    /* With a heartbeat this recent, the image is not a stale one. */
+#define CONTACT_MS 5000    /* With a confirmation this recent, the image is not stale. */
 #define BUCKET_POLL_MS 250 /* While the bucket's sentinel is being read, or is missing. */
 #define TAKEOVER_MS (CHECK_INTERVAL_MS + ENDS_WAIT_MS) /* For each broker with a lower ID. */
 #define GRACE_MS 10000                                 /* Until a backup counts as overdue. */
@@ -156,7 +156,7 @@ static void on_cleaned(struct tier_request *r, int rc)
 
     /* The controllers were started from a copy of their files, or this broker is cut off. */
     b->write_count = 0;
-    if (env_now_ms(b->host->env) > b->host->session_ms + CONTACT_MS) return;
+    if (env_now_ms(b->host->env) > b->host->confirmed_ms + CONTACT_MS) return;
     if (b->highest.term == UINT64_MAX) return;
 
     b->term_min = b->highest.term + 1;

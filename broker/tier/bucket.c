@@ -19,7 +19,6 @@
 #define MARKER_MAX_BYTES 4096
 #define INTERVAL_MIN_MS 1000u
 #define INTERVAL_MAX_MS 60000u
-#define CONTACT_MS 2000 /* After heartbeats for this long, the image has all earlier commits. */
 #define WITNESS_MS 5000 /* A running broker with a witness has advanced after this time. */
 
 /* Between two generations, and between two checks of a shard that writes. */
@@ -36,7 +35,7 @@ static bool is_behind(const struct partition_host *host)
 
 bool tier_image_is_later(const struct partition_host *host, uint64_t since_ms)
 {
-    return host->session_ms >= since_ms + CONTACT_MS;
+    return host->confirmed_ms > since_ms;
 }
 
 static bool is_of_current_term(const struct meta_image *image)

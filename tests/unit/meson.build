@@ -64,6 +64,9 @@ endforeach
 test('fair_queue', executable('test_fair_queue', 'common/test_fair_queue.c', include_directories: root,
   c_args: unit_args, dependencies: criterion, link_with: common))
 
+test('confirmation', executable('test_confirmation', 'broker/test_confirmation.c', '../../broker/state/confirmation.c',
+  include_directories: root, c_args: unit_args, dependencies: criterion))
+
 test('schema_check', executable('test_schema_check', 'broker/test_schema_check.c', schema_check_sources,
   include_directories: root, c_args: unit_args, dependencies: criterion, link_with: [replica, schemas, proto, common]))
 

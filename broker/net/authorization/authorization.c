@@ -350,9 +350,9 @@ bool authorization_handle(struct shard *s, struct request *r, const struct kafka
 
 /* ---- The shard ---- */
 
-void authorization_on_session(struct shard *s, const struct post_session *post)
+void authorization_on_session(struct shard *s)
 {
-    if (s->authorization->options->is_enabled) staleness_on_session(s, post);
+    if (s->authorization->options->is_enabled) staleness_update(s);
 }
 
 void authorization_on_image(struct shard *s)
@@ -416,7 +416,6 @@ void authorization_open(struct shard *s)
     a->audits_anonymous = audits_anonymous;
     a->arena = (struct arena){.base = malloc(ARENA_BYTES), .size = ARENA_BYTES};
     CHECK(a->arena.base != NULL);
-    a->confirmed_ms = s->opened_ms; /* The registration follows, and the image must reach it. */
     audit_log_init(&a->audit, s->env, (struct audit_node){"broker", (uint32_t)s->options->id},
                    o->authorizer.audit_path);
     s->authorization = a;

@@ -21,7 +21,7 @@ bool authorization_on_answer(struct shard *s, struct request *r, struct slice bo
                              const void **replacement);
 void authorization_on_freed(struct request *r);
 
-void authorization_on_session(struct shard *s, const struct post_session *post);
+void authorization_on_session(struct shard *s);
 
 /* Call it after the image has changed, before requests are handled. */
 void authorization_on_image(struct shard *s);

@@ -1,9 +1,7 @@
 /* staleness.h -- decides whether the shard's ACLs are recent enough to be used.
  *
- * The reply to a heartbeat of an unfenced broker names the committed metadata. When the image has
- * reached them, it is confirmed for the time at which the heartbeat was sent.
- *
- *   (1) ACLs are not used if the last confirmation is older than authorizer.max.staleness.ms.
+ *   (1) ACLs are not used if the image's last confirmation (state/confirmation.h) is older than
+ *       authorizer.max.staleness.ms.
  *   (2) They are not used while the image shows this broker as fenced. The controllers do not wait
  *       for a fenced broker, but they unfence it only after it has applied its fencing. So an image
  *       that shows it as unfenced again has every change that was completed meanwhile.
@@ -16,9 +14,7 @@
 /* These functions need an authorizer. */
 bool staleness_allows_acls(const struct shard *s);
 
-void staleness_on_session(struct shard *s, const struct post_session *post);
-
-/* Call it after the image has changed, before requests are handled. */
+/* Call it after the image or the session has changed, before requests are handled. */
 void staleness_update(struct shard *s);
 
 /* Logs a change. Returns the time of the next call. */

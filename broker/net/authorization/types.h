@@ -5,12 +5,6 @@
 #include "broker/state/state.h"
 #include "security/acl/audit_request.h"
 
-/* At `clock_ms`, no committed metadata were newer than `index`. */
-struct confirmation {
-    uint64_t clock_ms;
-    uint64_t index;
-};
-
 /* A shard has it only with an authorizer, or with a listener that has TLS or SASL. */
 struct authorization {
     const struct authorizer_options *options;
@@ -18,9 +12,6 @@ struct authorization {
     struct audit_log audit;
     struct arena arena; /* Separate from the scratch arena, which may be full with a response. */
 
-    uint64_t confirmed_ms;       /* The image has all metadata that were committed by then. */
-    struct confirmation awaited; /* The oldest one that the image has not reached. */
-    struct confirmation newest;
     uint64_t security_index; /* The acls_index of the last turn. */
     uint64_t outdated_count;
     bool has_logged_stale;

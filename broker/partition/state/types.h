@@ -208,7 +208,8 @@ struct partition_host {
     struct env *env;
     const struct broker_options *options;
     const struct meta_image *image;
-    uint64_t session_ms; /* When the last heartbeat with a reply was sent. */
+    uint64_t session_ms;   /* When the last heartbeat with a reply was sent. */
+    uint64_t confirmed_ms; /* The image has all metadata that were committed before; 0: unknown. */
     bool is_stopping;
     struct log_dirs *log_dirs; /* NULL before the first POST_SESSION. */
     struct host_dir dirs[BROKER_DIRS_MAX];
