@@ -327,6 +327,11 @@ static void note_work(struct request *r, int32_t work_us)
         r->job_us = (uint64_t)(work_us < WORK_MAX_US ? work_us : WORK_MAX_US);
 }
 
+static bool is_from_broker(const struct request *r)
+{
+    return r->is_local || (r->conn != NULL && r->conn->replica_id >= 0);
+}
+
 bool handle_produce(struct shard *s, struct request *r, struct slice body)
 {
     struct produce_request request;
@@ -357,6 +362,7 @@ bool handle_produce(struct shard *s, struct request *r, struct slice body)
             op->produce.follows_refusal = false;
             op->produce.transactional_id = request.transactional_id;
             op->produce.adds_partition = r->version.number >= FIRST_VERSION_ADDING_PARTITIONS;
+            op->produce.is_rebuilt = is_from_broker(r);
             op->error = error != 0 ? error : check_partition(r, topic, op);
             check_early(s, r, &topics[i], op);
         }

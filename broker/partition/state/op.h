@@ -90,6 +90,7 @@ struct op {
             bool follows_refusal;                /* Of an earlier batch (early_batches.h), ... */
             int32_t refused_sequence;            /* ... which has this sequence. */
             bool adds_partition;                 /* To the transaction (verification.h). */
+            bool is_rebuilt;                     /* A retry has new timestamps: dead letters. */
             struct validation *validation;       /* The result of a job; NULL: there was none. */
             /* Results. */
             int64_t base_offset;

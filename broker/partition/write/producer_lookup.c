@@ -72,8 +72,11 @@ int16_t producer_lookup_finish(struct partition *p, struct op_list *out)
 }
 
 /* Returns a time that is not above the largest timestamp of the batch's original. */
-static int64_t earliest_original_ms(const struct partition *p, const struct record_batch_header *h)
+static int64_t earliest_original_ms(const struct partition *p, const struct op *op,
+                                    const struct record_batch_header *h)
 {
+    if (op->produce.is_rebuilt) return INT64_MIN;
+
     int64_t time_ms = h->base_timestamp;
     if (h->max_timestamp > 0 && h->max_timestamp < time_ms) time_ms = h->max_timestamp;
     if (!p->config.is_log_append_time) return time_ms;
@@ -85,7 +88,8 @@ static int64_t earliest_original_ms(const struct partition *p, const struct reco
 }
 
 /* Returns REMOTE_END if the batch is not in the bucket, or if the producer's state decides that. */
-static enum remote_result find_original(struct partition *p, const struct record_batch_header *h,
+static enum remote_result find_original(struct partition *p, const struct op *op,
+                                        const struct record_batch_header *h,
                                         struct record_batch_header *original)
 {
     int64_t start = partition_log_start(p);
@@ -98,7 +102,7 @@ static enum remote_result find_original(struct partition *p, const struct record
     enum producers_verdict verdict = producers_check(&p->producers, h, &found);
     if (verdict != PRODUCERS_NEXT && verdict != PRODUCERS_OUT_OF_ORDER) return REMOTE_END;
     if (!producers_must_load(&p->producers, h, start, &span)) return REMOTE_END;
-    return remote_find_batch(p, h, &span, earliest_original_ms(p, h), original);
+    return remote_find_batch(p, h, &span, earliest_original_ms(p, op, h), original);
 }
 
 /* Records in the bucket are committed. */
@@ -150,7 +154,7 @@ bool producer_lookup_takes(struct partition *p, struct op *op, bool is_first)
     if (is_first) return false;
     if (has_waiting_op(p, id)) return hold(p, op);
 
-    switch (find_original(p, &header, &original)) {
+    switch (find_original(p, op, &header, &original)) {
     case REMOTE_END: return false;
     case REMOTE_WAIT: return hold(p, op);
     case REMOTE_OK: finish_duplicate(p, op, &original); return true;

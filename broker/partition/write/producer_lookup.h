@@ -3,7 +3,8 @@
  * in a snapshot (producers.h). Other producers do not wait.
  *
  * If the missing batches are only in the bucket, the leader searches there for the original of the
- * batch. A retry has the timestamps of its original, so newer records do not wait for the store.
+ * batch. A client's retry has the timestamps of its original, so newer records do not wait for the
+ * store. A broker builds its dead letters again with a new time, so they always wait.
  *
  * produce.c calls it, on the shard that owns the partition. A producer is loading exactly while one
  * search for it runs. A truncation ends both, and fails the ops.

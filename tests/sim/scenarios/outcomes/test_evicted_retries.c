@@ -1,6 +1,7 @@
 /* Producers that are evicted, and whose batches are only in the bucket (DESIGN 6.14). */
 #include <criterion/criterion.h>
 
+#include "broker/calls/calls.h"
 #include "proto/msg/data/produce.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
@@ -21,7 +22,8 @@ static int64_t wall_ms(void)
     return env_wall_ms(leader()->host->env);
 }
 
-static void send(int64_t id, int32_t sequence, int64_t timestamp_ms)
+/* Sends the batch as a broker sends dead letters, or as a client if `call` is NULL. */
+static void send_by(struct broker_call *call, int64_t id, int32_t sequence, int64_t timestamp_ms)
 {
     static const uint8_t value[UPLOAD_VALUE_BYTES];
     struct record_spec record = {.value = slice_of(value, sizeof value),
@@ -36,8 +38,16 @@ static void send(int64_t id, int32_t sequence, int64_t timestamp_ms)
         .records = {.data = batch.base, .size_bytes = (uint32_t)batch.size}};
     struct produce_request_topic topic = {.topic_id = rig.topic_id, .partition_data = {&part, 1}};
     struct produce_request q = {.acks = -1, .timeout_ms = 1500, .topic_data = {&topic, 1}};
-    cluster_rig_send(&rig, KAFKA_API_PRODUCE, &q);
+    if (call != NULL)
+        call_send(call, (int32_t)rig.leader + 1, &q);
+    else
+        cluster_rig_send(&rig, KAFKA_API_PRODUCE, &q);
     writer_close(&batch);
+}
+
+static void send(int64_t id, int32_t sequence, int64_t timestamp_ms)
+{
+    send_by(NULL, id, sequence, timestamp_ms);
 }
 
 /* Returns the number of records that the batch has added to the log, or the negated error code. */
@@ -49,10 +59,44 @@ static int64_t added_by(int64_t id, int32_t sequence, int64_t timestamp_ms)
     return error != KAFKA_NONE ? -error : journal_assigned(leader()->journal) - before;
 }
 
+struct letter_call {
+    struct broker_call call;
+    int64_t id;
+    int32_t sequence;
+    bool is_committed;
+};
+
+static void attempt_letter(struct broker_call *call)
+{
+    const struct letter_call *letter = (struct letter_call *)call;
+    send_by(call, letter->id, letter->sequence, wall_ms());
+}
+
+static void on_letter(struct broker_call *call, const void *response)
+{
+    const struct produce_response_topic *topic =
+        ((const struct produce_response *)response)->responses.items;
+    cr_assert_eq(topic->partition_responses.items->error_code, KAFKA_NONE);
+    ((struct letter_call *)call)->is_committed = true;
+    call_end(call);
+}
+
+/* Returns the number of records that a broker's batch with the current time adds to the log. */
+static int64_t added_by_broker(uint32_t broker, int64_t id, int32_t sequence)
+{
+    static const struct call_ops ops = {KAFKA_API_PRODUCE, 13, attempt_letter, on_letter, 0};
+    int64_t before = journal_assigned(leader()->journal);
+    struct letter_call letter = {.id = id, .sequence = sequence};
+    call_start(&rig.cluster.brokers[broker].broker.shards[0]->calls, &letter.call, &ops);
+    cluster_rig_run_ms(&rig, GRACE_MS);
+    cr_assert(letter.is_committed);
+    return journal_assigned(leader()->journal) - before;
+}
+
 /* The producers have even IDs. All but the last two are evicted, and share two spans. */
 static void open_with(const char *settings, int64_t clock_ahead_ms)
 {
-    struct cluster_options o = upload_rig_options(1);
+    struct cluster_options o = upload_rig_options(2);
     o.broker.producers_max = 2;
     upload_rig_open(&rig, &o, 1);
     upload_rig_set(&rig, "remote.storage.enable=true local.retention.bytes=1");
@@ -92,6 +136,15 @@ Test(evicted_retries, nor_is_one_whose_timestamp_the_broker_has_replaced)
 {
     open_with("message.timestamp.type=LogAppendTime", 24 * 3600 * 1000);
     expect_no_duplicates();
+}
+
+Test(evicted_retries, nor_are_dead_letters_that_a_broker_builds_again_with_a_new_time)
+{
+    open_with("message.timestamp.type=CreateTime", 0);
+    cr_expect_eq(added_by_broker(rig.leader, 0, BATCHES - 1), 0, "from the leader");
+    cr_expect_eq(added_by_broker(1 - rig.leader, 2, BATCHES - 1), 0, "from another broker");
+    cr_expect_eq(added_by_broker(rig.leader, 0, BATCHES), 1);
+    cluster_rig_close(&rig);
 }
 
 Test(evicted_retries, new_records_need_no_store)
