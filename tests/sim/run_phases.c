@@ -302,7 +302,8 @@ static bool end_idleness(struct run *r)
 
     CHECK(r->producer_count < CLIENTS_MAX);
     r->producers[r->producer_count] = producer_open(&r->cluster, &r->history, r->producer_count);
-    r->producer_count++;
+    /* At its full rate, it can fill a slow disk's small segments faster than a replica copies. */
+    r->producers[r->producer_count++]->is_slow = true;
     return true;
 }
 
