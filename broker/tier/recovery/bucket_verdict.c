@@ -107,12 +107,20 @@ static bool agrees(const struct bucket_facts *f)
     return own >= 0 && own == other && own < m->comparable_epoch_end && end <= m->comparable_end;
 }
 
-/* Returns whether the log and the committed manifest have all records of the found one. */
+/* For a manifest of a tiered partition: returns whether these metadata have ended its tiering.
+ * Metadata that lack its position may never have begun it. */
+static bool has_tiering_ended(const struct bucket_facts *f)
+{
+    return f->relation == META_CONTAINS && f->committed->is_copy;
+}
+
+/* Returns whether the log and the committed manifest have all records of the found one that are not
+ * deleted. The end of tiering deletes those below the log, as retention does from then on. */
 static bool has_its_records(const struct bucket_facts *f)
 {
     const struct meta_tier *t = f->committed;
     if (f->found->end <= t->start) return true;
-    if (f->found->is_copy) return f->found->end <= f->local_end;
+    if (f->found->is_copy || has_tiering_ended(f)) return f->found->end <= f->local_end;
 
     int64_t from = higher(f->found->start, t->is_copy || f->is_lost ? t->start : t->end);
     if (from >= f->found->end) return true;

@@ -256,12 +256,31 @@ Test(bucket_verdict, an_own_copy_is_adopted_only_by_its_prefix)
     EXPECT(CONTINUE, NONE);
 }
 
-Test(bucket_verdict, objects_below_a_log_that_is_not_tiered_are_set_aside)
+Test(bucket_verdict, objects_below_the_log_are_set_aside_if_the_metadata_may_lack_their_tiering)
 {
     committed = (struct meta_tier){.is_copy = true};
     f.mode = TIER_OFF;
     found.end = 10;
+    f.relation = META_RECOVERED;
     EXPECT(SET_ASIDE, NONE);
+    f.relation = META_UNPROVEN;
+    EXPECT(SET_ASIDE, NONE);
+}
+
+/* A replaced leader has stored the manifest, and retention has deleted the records since. */
+Test(bucket_verdict, the_end_of_tiering_has_deleted_only_the_records_below_the_log)
+{
+    committed = (struct meta_tier){.is_copy = true};
+    const enum tier_mode modes[] = {TIER_OFF, TIER_COPY, TIER_TIERED};
+    for (size_t i = 0; i < 3; i++) {
+        f.mode = modes[i];
+        found.end = 7;
+        EXPECT(CONTINUE, NONE);
+        found.end = 30;
+        EXPECT(CONTINUE, NONE);
+        found.end = 31;
+        EXPECT(SET_ASIDE, NONE);
+    }
 }
 
 Test(bucket_verdict, above_a_fork_only_a_comparable_equal_epoch_agrees)
