@@ -331,6 +331,9 @@ static void on_send(struct controller *c, const struct raft_effect *e)
         peers_send(c, &e->msg);
         return;
     }
+    if (c->held_count == QUORUM_HELD_MAX) return;
+
+    c->held_count++;
     struct held *h = calloc(1, sizeof *h);
     CHECK(h != NULL);
     h->after = e->after;
@@ -350,6 +353,7 @@ static void release_held(struct controller *c)
         }
         peers_send(c, &h->msg);
         free(h);
+        c->held_count--;
     }
     STAILQ_CONCAT(&c->held, &rest);
 }
@@ -410,7 +414,7 @@ void quorum_step(struct controller *c, struct raft_event *event)
     for (uint32_t i = 0; i < c->effects.count; i++) execute_effect(c, &c->effects.items[i]);
     c->is_stepping = false;
 
-    if (!STAILQ_EMPTY(&c->held)) release_held(c);
+    if (event->kind == RAFT_PERSISTED) release_held(c);
     update_role(c);
 }
 

@@ -3,7 +3,8 @@
  * The effects become writes to the journal, messages to peers, and a rising commit index. Writes
  * reach the disk in the order of their numbers. Appends go to the journal immediately. A vote, a
  * truncation or an installed snapshot waits until all earlier writes are durable, and all later
- * writes wait for it. Messages that depend on a write wait in `held`.
+ * writes wait for it. Messages that depend on a write wait in `held`. Those beyond QUORUM_HELD_MAX
+ * are lost, as on a full connection.
  *
  * turn.c and the files that propose decisions call it on the controller's thread. */
 #ifndef CONTROLLER_QUORUM_QUORUM_H
@@ -11,6 +12,8 @@
 
 #include "controller/decide/decision.h"
 #include "controller/state/internal.h"
+
+#define QUORUM_HELD_MAX 1024
 
 /* Starts the Raft core, when everything that was recovered is durable. False: the files on the disk
  * are inconsistent, and the node has been halted. `forced`: the set of members in force, whatever

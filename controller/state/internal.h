@@ -300,6 +300,7 @@ struct controller {
     uint32_t arriving_count;
     struct write_list writes;
     struct held_list held;
+    uint32_t held_count;
     uint64_t commit_target; /* Committed, but perhaps not yet applied. */
     struct commit_reports commit_reports;
     uint64_t

@@ -129,6 +129,30 @@ Test(cluster_failover, a_repeated_request_is_answered_when_the_first_one_is_comm
     cluster_rig_close(&r);
 }
 
+/* Each response to a heartbeat of the new term waits until that term is stored. */
+Test(cluster_failover, a_controller_with_a_hung_disk_keeps_a_bounded_number_of_responses)
+{
+    struct cluster_rig r;
+    open_cluster(&r, 3, 1);
+    struct cluster_node *all = r.cluster.controllers, *active = active_node(&r.cluster);
+    struct cluster_node *hung = active == &all[0] ? &all[1] : &all[0];
+    sim_disk_stall(hung->node, 150000000);
+    sim_node_kill(active->node);
+    cluster_rig_run_ms(&r, 2000);
+    cluster_start(active);
+    cluster_rig_run_ms(&r, 140000);
+
+    uint32_t count = 0;
+    const struct held *h;
+    STAILQ_FOREACH(h, &hung->controller->held, link) count++;
+    cr_assert_eq(count, QUORUM_HELD_MAX, "%u", count);
+
+    cluster_rig_run_ms(&r, 15000);
+    cr_expect(STAILQ_EMPTY(&hung->controller->held) && hung->controller->held_count == 0);
+    cr_expect_eq(hung->controller->committed.index, cluster_active(&r.cluster)->committed.index);
+    cluster_rig_close(&r);
+}
+
 /* Controller 1 becomes a voter with its disk unmounted, and then returns with its real disk. The
  * requests of the run without it reach controller 2 only now, which sends the grants to that ID. */
 Test(cluster_failover, a_vote_for_the_successor_of_a_disk_does_not_elect_that_disk)
