@@ -312,7 +312,7 @@ static void maybe_read(struct tier_download *d)
     d->replaced = (struct set_aside){0};
     if (p->tier.takeover != 0 && p->tier.keeps_bucket && tier_bucket_is_ready(d->host))
         d->replaced = (struct set_aside){.reason = KEPT_REPLACED,
-                                         .is_last_copy = !p->is_internal,
+                                         .is_last_copy = true,
                                          .created_ms = tier_latest_ms(d->host),
                                          .id = t->manifest,
                                          .to = t->end};

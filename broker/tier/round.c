@@ -779,7 +779,7 @@ void round_open(struct tier_upload *u, enum tier_work work)
         plan_adoption(r);
     }
     if ((work == WORK_REPLACE || work == WORK_CLEAR) && plan_copy_has_more(u))
-        r->replaced = entry_of(r, KEPT_REPLACED, !p->is_internal, 0, INT64_MAX);
+        r->replaced = entry_of(r, KEPT_REPLACED, true, 0, INT64_MAX);
     if (work == WORK_REWIND) r->tail = entry_of(r, KEPT_REWIND, true, 0, 0);
     TAILQ_INSERT_TAIL(&uploads->rounds, r, link);
     uploads->round_count++;

@@ -378,7 +378,7 @@ static void on_searched(struct tier_search *s, int rc)
     if ((s->sets_aside || s->takes_back) && f->is_final) {
         f->is_final = tier_bucket_is_ready(s->host);
         if (f->is_final) {
-            search_change_entries(s, !u->partition->is_internal, on_set_aside);
+            search_change_entries(s, on_set_aside);
             return;
         }
     }

@@ -270,13 +270,12 @@ void search_start(struct tier_search *s, struct partition *p)
     tier_request_start(p->host, &s->request, s, list_manifests, on_step);
 }
 
-void search_change_entries(struct tier_search *s, bool is_last_copy,
-                           void (*on_ended)(struct tier_search *s, int rc))
+void search_change_entries(struct tier_search *s, void (*on_ended)(struct tier_search *s, int rc))
 {
     CHECK(IMPLIES(s->sets_aside, s->found.summary.object_count > 0));
 
     s->entry = (struct set_aside){.reason = KEPT_OTHER_CLUSTER,
-                                  .is_last_copy = is_last_copy,
+                                  .is_last_copy = true,
                                   .created_ms = tier_latest_ms(s->host),
                                   .id = s->found.summary.manifest,
                                   .from = s->shared_end,

@@ -72,8 +72,7 @@ struct tier_search {
 void search_start(struct tier_search *s, struct partition *p);
 
 /* After a search: changes the bucket's quarantine, and calls `on_ended` again. */
-void search_change_entries(struct tier_search *s, bool is_last_copy,
-                           void (*on_ended)(struct tier_search *s, int rc));
+void search_change_entries(struct tier_search *s, void (*on_ended)(struct tier_search *s, int rc));
 
 /* Its request must not be active, unless the shard closes. */
 void search_close(struct tier_search *s);

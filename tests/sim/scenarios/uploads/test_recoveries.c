@@ -470,7 +470,7 @@ static void open_with_copy(const char *settings)
 }
 
 /* The log ends at 20 after a power failure. */
-static void lose_unsynced_records(void)
+static void cut_log_and_restart(void)
 {
     struct sim_node *node = r->cluster.brokers[0].node;
     reboot(node);
@@ -484,6 +484,11 @@ static void lose_unsynced_records(void)
     fs->ops->close(fs, file);
     start_broker(0);
     AWAIT(has_leader());
+}
+
+static void lose_unsynced_records(void)
+{
+    cut_log_and_restart();
     cluster_rig_run_ms(r, LIMIT_MS + 2 * UPLOAD_SWEEP_MS);
 }
 
@@ -581,7 +586,19 @@ Test(recoveries, after_a_takeover_an_internal_topic_saves_the_copy_and_goes_on)
 {
     uint32_t count = take_over_copy(3, "bucket", make_internal);
     cr_expect(count_saved() == count && tier()->end == 3);
-    cr_expect_eq(upload_rig_entries(r, 0, KEPT_OTHER_CLUSTER).last_copy_count, 0);
+    cr_expect_eq(upload_rig_entries(r, 0, KEPT_OTHER_CLUSTER).last_copy_count, 1);
+}
+
+Test(recoveries, the_replaced_copy_of_an_internal_topic_is_a_last_copy)
+{
+    open_with_copy(COMPACT " delete.retention.ms=1");
+    uint64_t object_count = tier()->object_count;
+    cut_log_and_restart();
+    make_internal();
+    cr_assert_eq(count_saved(), 0);
+    cluster_rig_run_ms(r, LIMIT_MS + 2 * UPLOAD_SWEEP_MS);
+    cr_expect(count_saved() == object_count && tier()->end == 20);
+    cr_expect_eq(upload_rig_entries(r, 0, KEPT_REPLACED).last_copy_count, 1);
 }
 
 Test(recoveries, a_copy_that_was_not_committed_before_a_power_failure_is_saved)
