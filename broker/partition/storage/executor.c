@@ -29,6 +29,11 @@ static void log_truncation(const struct partition *p, const struct verdict *v)
             "%s-%d: rewinding from %lld to %lld for the mirror; the removed records go to the "
             "quarantine",
             p->topic, p->key.partition, end, offset);
+    } else if (v->reason == REASON_OTHER_EPOCHS) {
+        /* The leader has not been asked, and may have all these records. */
+        log_error(p->host->env, "%s-%d: truncating to %lld, below the high watermark %lld: %s",
+                  p->topic, p->key.partition, offset, (long long)p->replica.high_watermark,
+                  verdict_reason_text(v->reason));
     } else {
         log_error(p->host->env,
                   "%s-%d: truncating to %lld, below the high watermark %lld: the leader of epoch "
