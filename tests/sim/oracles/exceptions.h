@@ -32,6 +32,10 @@
       "A follower outside the ISR fetches its log again from a corrupt batch on. Its high " \
       "watermark cannot be above its log end offset.", \
       "With that truncation.") \
+    X(forgotten_fork, "[watermark]", \
+      "A replica outside the ISR and the ELR has missed so many forks that the metadata no " \
+      "longer have its history. It moves the records that it cannot prove to the quarantine.", \
+      "With that truncation.") \
     X(misled_leader, "[destroyed]", \
       "A leader with another cluster's controllers compacts by records that the ledger has not " \
       "read.", \

@@ -5,9 +5,11 @@
 
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/recorded_history.h"
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
+#include "proto/meta/meta_history.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/oracles/exceptions.h"
@@ -149,6 +151,26 @@ static struct partition_cache *place_of(struct node_view *node, uint32_t shard, 
     return &node->places[shard][index];
 }
 
+/* Returns whether a replica that nobody counts on has cut what it cannot prove, and no more,
+ * because the partition's full list no longer has the history of its log. */
+static bool has_cut_forgotten_fork(const struct partition *p)
+{
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    const struct histories *recorded = recorded_history_of(p);
+    int32_t self = p->host->options->id;
+    if (state == NULL || recorded == NULL) return false;
+    if (id_set_has(&state->isr, self) || id_set_has(&state->elr, self)) return false;
+
+    const struct histories known = meta_histories(state);
+    for (uint32_t i = 0; i < known.count; i++) {
+        if (known.list[i].id == history_last(recorded)->id) return false;
+    }
+    int64_t end = p->replica.written;
+    return known.count == HISTORIES_MAX && p->replica.high_watermark == end &&
+           end >= partition_match(p, state).common_end;
+}
+
 static void check_ends(struct oracles *o, struct cluster_node *n, const struct partition *p,
                        uint32_t part, const struct replica_view *view)
 {
@@ -165,6 +187,7 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
         if ((view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) &&
             exception_use(EXCEPTION_refetched_log, what))
             return;
+        if (has_cut_forgotten_fork(p) && exception_use(EXCEPTION_forgotten_fork, what)) return;
         sim_violation(
             o->cluster->sim,
             "[watermark] %s, %s: the high watermark decreased from %lld to %lld (leader epoch %d)",
