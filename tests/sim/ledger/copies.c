@@ -509,12 +509,20 @@ static bool is_inherited(const struct ledger_entry *e)
     return ledger_record(e->log->ledger, e->batch.first_id)->produced_to != e->log;
 }
 
+/* The tier end cannot tell: a clone uploads the same offsets, and so has a history that the log has
+ * given up. The ledger does not follow inherited objects, or those that the harness has copied. */
+static bool was_never_committed(const struct sim_object *object, const struct ledger_entry *e)
+{
+    return object->writer != NULL && !is_inherited(e) && !buckets_has_listed(e->log, object);
+}
+
 /* The replicas have not synced because of this copy: it was never one of theirs, or is no longer.
  */
 static bool is_surplus(const struct search *s, const struct ledger_entry *e)
 {
     if (s->object != NULL)
-        return is_above_tier_end(e) || was_never_listed(e->log->cluster, s->object);
+        return is_above_tier_end(e) || was_never_listed(e->log->cluster, s->object) ||
+               was_never_committed(s->object, e);
     if (s->is_future || s->is_entry || is_cancelled_swap(s, e->log)) return true;
     return (!is_inherited(e) || e->log->is_mirrored) && is_after_removal(s->node, e);
 }
