@@ -59,19 +59,20 @@ static bool match_brokers(struct tracker *tr, const struct meta_image *image, ui
     return true;
 }
 
-/* One broker that restarts again and again is no rolling restart, and must not prevent healing. */
-static void note_restart(struct tracker *tr, int32_t id, bool has_registered, uint64_t now_ms)
+/* One broker that restarts again and again is no rolling restart, and must not prevent healing.
+ * The image does not tell which of several brokers was the last, so none of them repeats. */
+static void note_restart(struct tracker *tr, const struct restart_step *step, uint64_t now_ms)
 {
-    bool is_repeated = tr->restart_ms != 0 && tr->restart_id == id && tr->has_restarted;
-    if (is_repeated) return;
-    tr->restart_ms = now_ms + (now_ms == 0);
-    tr->restart_id = id;
-    tr->has_restarted = has_registered;
+    const struct restart_step *last = &tr->restart;
+    bool is_same = step->broker_count == 1 && last->broker_count == 1 && step->id == last->id;
+    if (step->broker_count == 0 || (is_same && last->has_registered)) return;
+    tr->restart = *step;
+    tr->restart_ms = now_ms;
 }
 
-/* True: it has changed. */
+/* Adds the broker to `step` if it has stopped or registered. True: it has changed. */
 static bool observe(struct tracker *tr, const struct meta_image *image, const struct meta_broker *b,
-                    uint64_t now_ms)
+                    struct restart_step *step, uint64_t now_ms)
 {
     struct tracked_broker *x = tracker_find(tr, b->id), was = *x;
     x->epoch = b->epoch;
@@ -85,7 +86,7 @@ static bool observe(struct tracker *tr, const struct meta_image *image, const st
     x->was_lost &= x->is_fenced;
     bool is_new = x->epoch != was.epoch;
     if (x->has_replicas && (is_new || (x->is_stopping && !was.is_stopping)))
-        note_restart(tr, b->id, is_new, now_ms);
+        *step = (struct restart_step){step->broker_count + 1, b->id, is_new};
     return is_new || x->is_fenced != was.is_fenced || x->is_stopping != was.is_stopping ||
            x->is_drained != was.is_drained || x->is_cordoned != was.is_cordoned;
 }
@@ -155,11 +156,11 @@ static void check_outage(struct tracker *tr, const struct balancer_settings *s, 
 static void check_restart(struct tracker *tr, const struct balancer_settings *s, uint64_t now_ms)
 {
     char span[TRACKER_SPAN_SIZE];
-    if (tr->restart_ms == 0 || s->is_applying || CANARY(balancer_ignores_restart)) return;
+    if (tr->restart.broker_count == 0 || s->is_applying || CANARY(balancer_ignores_restart)) return;
     if (has_passed(tr, tr->restart_ms, timeout_ms(s), now_ms)) return;
     limit(tr, TRACKER_NOTHING,
           "broker %d has %s, which may be a rolling restart; moves begin %s after that",
-          tr->restart_id, tr->has_restarted ? "restarted" : "stopped",
+          tr->restart.id, tr->restart.has_registered ? "restarted" : "stopped",
           tracker_span(timeout_ms(s), span));
 }
 
@@ -199,8 +200,10 @@ bool tracker_update(struct tracker *tr, const struct meta_image *image,
                     const struct balancer_settings *s, uint64_t now_ms)
 {
     bool has_changed = match_brokers(tr, image, now_ms);
+    struct restart_step step = {0};
     for (const struct meta_broker *b = image->brokers; b != NULL; b = b->hh.next)
-        has_changed |= observe(tr, image, b, now_ms);
+        has_changed |= observe(tr, image, b, &step, now_ms);
+    note_restart(tr, &step, now_ms);
     if (has_changed) tr->changed_ms = now_ms;
 
     bool was_incomplete = tr->is_incomplete, was_blocked = tr->allows == TRACKER_NOTHING;

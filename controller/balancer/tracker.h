@@ -39,6 +39,13 @@ struct tracked_broker {
     bool has_lost_dirs;     /* These replicas are rebuilt elsewhere. */
 };
 
+/* The brokers with replicas that have stopped or registered between two updates. */
+struct restart_step {
+    uint32_t broker_count; /* 0: there is no step. */
+    int32_t id;            /* One of them, */
+    bool has_registered;   /* which has registered again. */
+};
+
 enum tracker_allows { TRACKER_NOTHING, TRACKER_HEALING, TRACKER_ALL };
 
 /* Zeroed is empty. */
@@ -46,9 +53,8 @@ struct tracker {
     uint32_t count;
     struct tracked_broker *brokers; /* By id. */
     uint64_t changed_ms;            /* When a broker last changed. */
-    uint64_t restart_ms;            /* The last step of a rolling restart; 0: none. */
-    int32_t restart_id;             /* Its broker, */
-    bool has_restarted;             /* which has registered again. */
+    struct restart_step restart;    /* The last step of a rolling restart, */
+    uint64_t restart_ms;            /* and its time. */
 
     enum tracker_allows allows;
     bool is_incomplete; /* A broker is missing, so a plan for balance has no meaning. */

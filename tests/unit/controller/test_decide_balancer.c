@@ -174,6 +174,26 @@ Test(balancer, a_rolling_restart_delays_healing_but_one_crashing_broker_does_not
     cr_expect_eq(state_of(3), PLANNER_LOST);
 }
 
+Test(balancer, brokers_that_register_in_one_turn_are_not_one_crashing_broker)
+{
+    uint8_t incarnation = 2;
+    for (int32_t next = 4; next <= 6; next++) {
+        for (int32_t id = 6; id >= 4; id--) {
+            cr_assert_eq(fixture_register(f, id, incarnation++, NULL, true), 0);
+            fixture_commit(f);
+            fixture_unfence(f, id);
+        }
+        pass(10 * MINUTE_MS);
+        cr_assert_eq(tracker.allows, TRACKER_ALL, "%s", tracker.why);
+
+        restart(next, incarnation++);
+        cr_expect_eq(tracker.allows, TRACKER_NOTHING, "the restart of broker %d counts", next);
+        pass(10 * MINUTE_MS);
+        restart(next, incarnation++);
+        cr_expect_neq(tracker.allows, TRACKER_NOTHING, "broker %d counts only once", next);
+    }
+}
+
 static bool is_cancelled_by_a_return(void)
 {
     fixture_fence(f, 3);
