@@ -22,6 +22,10 @@ static void maybe_recover(struct controller *c, const struct rpc_log_end *report
     const struct meta_topic *topic = meta_topic_by_id(&c->tentative, report->topic_id);
     if (topic == NULL || (uint32_t)report->partition >= topic->partition_count) return;
     if (waits_for_fenced(c, topic, report->partition) && !CANARY(recover_early)) return;
+    /* 5 s, as in KIP-966. The operator's command waits longer. */
+    if (recovery_waits_for_reports(&c->tentative, &c->ends, topic, report->partition,
+                                   env_now_ms(c->env), c->options.return_wait_ms / 2))
+        return;
 
     struct decision d = decision_begin(c, 0);
     uint64_t index;

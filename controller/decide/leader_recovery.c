@@ -468,6 +468,20 @@ bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_
     return is_starting;
 }
 
+bool recovery_waits_for_reports(const struct meta_image *image, const struct log_ends *ends,
+                                const struct meta_topic *topic, int32_t number, uint64_t now_ms,
+                                uint64_t timeout_ms)
+{
+    const struct meta_partition *p = &topic->partitions[number];
+    if (p->copy_end <= 0) return false;
+
+    for (uint32_t i = 0; i < p->replicas.count; i++) {
+        const struct log_end *e = log_ends_find(ends, image, topic->id, number, p->replicas.ids[i]);
+        if (e != NULL && now_ms - e->since_ms >= timeout_ms) return false;
+    }
+    return log_ends_best_replica(ends, image, topic, number, NULL) == META_NOBODY;
+}
+
 void decide_registry_loss(const struct meta_image *image, const struct meta_topic *topic,
                           struct decision *d)
 {

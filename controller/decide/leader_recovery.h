@@ -84,6 +84,13 @@ bool recovery_waits_for_fenced(const struct meta_image *image, const struct log_
                                const struct id_set *connected, uint64_t now_ms,
                                uint64_t timeout_ms);
 
+/* Returns whether the election of a chosen copy should wait for the report of a live replica. The
+ * copy has no high watermark, so the other logs prove which of its records were committed. The wait
+ * ends timeout_ms after the first report: a replica that hangs must not prevent the recovery. */
+bool recovery_waits_for_reports(const struct meta_image *image, const struct log_ends *ends,
+                                const struct meta_topic *topic, int32_t number, uint64_t now_ms,
+                                uint64_t timeout_ms);
+
 /* Elects a leader for a partition where no replica is known to have all committed records. When all
  * replicas that last had them (last_known_elr) have reported, the one with the most up-to-date log
  * becomes leader. Nothing is decided before that. */

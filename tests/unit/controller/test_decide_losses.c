@@ -224,3 +224,22 @@ Test(losses, only_a_partition_that_never_had_a_leader_is_complete_without_proof)
         close_all();
     }
 }
+
+static bool waits_for_reports(uint64_t now_ms)
+{
+    return recovery_waits_for_reports(&f->image, &ends, topic(), 0, now_ms, 5000);
+}
+
+Test(losses, a_chosen_copy_waits_for_the_live_replicas_but_not_for_ever)
+{
+    f = fixture_with(3, "1,2,3");
+    struct elect_leaders_request_topic copy = {.copy_broker = 1, .copy_end = 70};
+    cr_assert_eq(request(ELECTION_COPY, copy), KAFKA_NONE);
+    report(1, 70, 0, false);
+    report(2, 50, 50, false);
+    cr_expect(waits_for_reports(4999));
+    cr_expect_not(waits_for_reports(5000));
+
+    fixture_fence(f, 3);
+    cr_expect_not(waits_for_reports(0));
+}

@@ -611,6 +611,29 @@ static void elect_uncleanly(struct cluster_rig *r)
     decision_close(&d);
 }
 
+Test(cluster_removal, a_copy_forks_where_it_differs_from_a_replica_that_reports_late)
+{
+    struct cluster_rig r;
+    open_filled(&r, IDS(1, 2));
+    sim_node_kill(broker(&r, 2)->node);
+    cluster_rig_run_ms(&r, 5000);
+    cluster_rig_write(&r, 0);
+    sim_node_kill(broker(&r, 1)->node);
+    start(&r, 2);
+    elect_uncleanly(&r);
+    cr_assert_eq(log_end(&r), RECORDS);
+    move(&r, IDS(2, 3));
+    start(&r, 1);
+    cluster_rig_run_ms(&r, 10000);
+
+    sim_link_delay(broker(&r, 2)->node, r.cluster.controllers[0].node, 300000);
+    cr_assert_eq(choose_copy(&r, 1, 0, RECORDS + 1), KAFKA_NONE);
+    settle(&r);
+    cr_expect_eq(state(&r, 0)->history.cause, HISTORY_COPY);
+    cr_expect_eq(state(&r, 0)->history.fork_offset, RECORDS);
+    cluster_rig_close(&r);
+}
+
 #define FIRST_SEGMENT CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0/00000000000000000000.log"
 
 Test(cluster_removal, a_surplus_log_is_kept_for_the_records_behind_a_corrupt_batch)
