@@ -96,50 +96,56 @@ bool directory_is_claimed(const struct meta_image *image, struct directory dir)
 
 /* ---- Listings ---- */
 
-struct listed {
-    const char *prefix;
-    struct directory topic; /* In a listing of partitions. */
-    struct directory_list *out;
-};
-
-static void add_topic(struct listed *l, const char *key)
+static void visit_topic(void *topics, const struct store_entry *entry)
 {
     struct directory dir = {.partition = WHOLE_TOPIC};
-    if (layout_parse_topic(key, &dir.topic_id, &dir.created_index)) add(l->out, dir);
+    if (layout_parse_topic(entry->key, &dir.topic_id, &dir.created_index)) add(topics, dir);
 }
 
-static void visit_topic(void *listed, const struct store_entry *entry)
+static struct remote_key topics_prefix(const struct directories *d)
 {
-    add_topic(listed, entry->key);
+    struct remote_key prefix;
+    (void)snprintf(prefix.text, sizeof prefix.text, "%stopics/", d->cluster.text);
+    return prefix;
+}
+
+/* Returns the directory that has the key, and is one level below its first `size` bytes. */
+static struct remote_key directory_below(const char *key, size_t size)
+{
+    struct remote_key dir;
+    size += strcspn(key + size, "/") + 1;
+    (void)snprintf(dir.text, sizeof dir.text, "%.*s", (int)size, key);
+    return dir;
 }
 
 /* A topic may have no object yet, but an unfinished upload. */
-static void visit_upload(void *listed, const struct store_upload *upload)
+static void visit_upload(void *directories, const struct store_upload *upload)
 {
-    struct listed *l = listed;
-    size_t size = strlen(l->prefix);
-    if (strncmp(upload->key, l->prefix, size) != 0) return;
+    struct directories *d = directories;
+    struct remote_key prefix = topics_prefix(d);
+    if (strncmp(upload->key, prefix.text, strlen(prefix.text)) != 0) return;
 
-    struct remote_key dir;
-    size += strcspn(upload->key + size, "/") + 1;
-    (void)snprintf(dir.text, sizeof dir.text, "%.*s", (int)size, upload->key);
-    add_topic(l, dir.text);
+    struct directory dir = {.partition = WHOLE_TOPIC};
+    struct remote_key topic = directory_below(upload->key, strlen(prefix.text));
+    if (!layout_parse_topic(topic.text, &dir.topic_id, &dir.created_index)) return;
+
+    add(&d->topics, dir);
+    struct remote_key partition = directory_below(upload->key, strlen(topic.text));
+    if (layout_parse_partition(partition.text, &dir.created_index, &dir.partition))
+        add(&d->unfinished, dir);
 }
 
 int directories_list_topics(struct store_call *c, struct directories *d)
 {
-    struct remote_key prefix;
-    (void)snprintf(prefix.text, sizeof prefix.text, "%stopics/", d->cluster.text);
-    struct listed listed = {.prefix = prefix.text, .out = &d->topics};
+    struct remote_key prefix = topics_prefix(d);
     struct store_listing listing = {.prefix = prefix.text, .is_shallow = true};
     int rc = 0;
-    d->topics.count = 0;
-    while (rc == 0 && !listing.is_complete) rc = store_list(c, &listing, visit_topic, &listed);
+    d->topics.count = d->unfinished.count = 0;
+    while (rc == 0 && !listing.is_complete) rc = store_list(c, &listing, visit_topic, &d->topics);
     if (rc != 0) return rc;
 
     listing = (struct store_listing){.prefix = prefix.text};
-    while (rc == 0 && !listing.is_complete)
-        rc = store_list_uploads(c, &listing, visit_upload, &listed);
+    while (rc == 0 && !listing.is_complete) rc = store_list_uploads(c, &listing, visit_upload, d);
     if (rc == -ERR_AGAIN) return rc; /* The right to list uploads is optional. */
 
     kept_names_close(&d->names);
@@ -160,6 +166,22 @@ void directories_choose(struct directories *d, const struct meta_image *image, b
             add(&d->unlisted, topic);
     }
 }
+
+void directories_add_unfinished(struct directories *d)
+{
+    for (uint32_t i = 0; d->unlisted.count > 0 && i < d->unfinished.count; i++) {
+        struct directory topic = d->unfinished.items[i];
+        topic.partition = WHOLE_TOPIC;
+        if (bsearch(&topic, d->unlisted.items, d->unlisted.count, sizeof topic,
+                    compare_directories) != NULL)
+            add(&d->partitions, d->unfinished.items[i]);
+    }
+}
+
+struct listed {
+    struct directory topic;
+    struct directory_list *out;
+};
 
 static void visit_partition(void *listed, const struct store_entry *entry)
 {
@@ -203,6 +225,7 @@ void directories_close(struct directories *d)
     free(d->topics.items);
     free(d->unlisted.items);
     free(d->partitions.items);
+    free(d->unfinished.items);
     *d = (struct directories){0};
 }
 

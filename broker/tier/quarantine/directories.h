@@ -31,12 +31,17 @@ struct directories {
     struct directory_list topics;
     struct directory_list unlisted; /* The chosen topics whose partitions are not listed yet. */
     struct directory_list partitions;
+    struct directory_list unfinished; /* The partition of each unfinished upload. */
 };
 
 MUST_USE int directories_list_topics(struct store_call *c, struct directories *d);
 
 /* Chooses the topics that the image lacks and that are not deleted; on request also its own. */
 void directories_choose(struct directories *d, const struct meta_image *image, bool chooses_all);
+
+/* Adds the partitions of the chosen topics that have an unfinished upload. A listing of objects
+ * may not show them. Call it before the partitions are listed. */
+void directories_add_unfinished(struct directories *d);
 
 /* Lists some of d->unlisted. After an error, another call continues. */
 MUST_USE int directories_list_partitions(struct store_call *c, struct directories *d);

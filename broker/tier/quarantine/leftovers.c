@@ -43,7 +43,7 @@ struct search {
     struct entry_clock clock;
     int64_t expires_in_ms; /* 0: it can be erased; -1: never. */
     bool has_new_last_copy;
-    struct store_listing listing;
+    struct store_listing listing; /* Of the objects to erase. */
     uint32_t key_count;
     struct remote_key keys[STORE_DELETE_KEYS_MAX];
 };
@@ -138,7 +138,11 @@ static int put_unclaimed(struct store_call *c, struct search *s)
     struct store_listing listing = {.prefix = s->path.text, .is_shallow = true};
     int rc = 0;
     while (rc == 0 && !listing.is_complete) rc = store_list(c, &listing, visit_content, &contents);
-    if (rc != 0 || !contents.has_objects) return rc;
+    if (rc != 0) return rc;
+    if (!contents.has_objects) {
+        s->listing.is_complete = true; /* Rule 7. */
+        return 0;
+    }
     s->expires_in_ms = INHERITED_MS;
     if (s->is_inherited && !contents.has_records) return 0;
 
@@ -372,12 +376,13 @@ static void on_judged(struct tier_request *r, int rc)
                  "the bucket has objects of a partition that the metadata lack, in %s; they are in "
                  "the quarantine, see `jackdaw quarantine list`",
                  s->path.text);
-    if (s->expires_in_ms == 0) {
-        s->listing = (struct store_listing){.prefix = s->path.text};
-        start(l, run_list_page, on_page_listed);
-    } else {
+    if (s->expires_in_ms != 0) {
         await_expiry(l, s->expires_in_ms);
         handle_next(l);
+    } else if (s->listing.is_complete) {
+        on_page_listed(r, 0);
+    } else {
+        start(l, run_list_page, on_page_listed);
     }
 }
 
@@ -421,6 +426,8 @@ static void handle_next(struct leftovers *l)
         s->dir = i < topics->count ? topics->items[i] : partitions->items[i - topics->count];
         s->path = bucket_directory_path(&s->found.cluster, s->dir);
         s->has_new_last_copy = false;
+        s->listing = (struct store_listing){.prefix = s->path.text};
+        s->key_count = 0;
         if (maybe_handle(l)) return;
     }
     if (s->is_full) l->searched_takeover = s->takeover;
@@ -460,6 +467,7 @@ static void on_topics_listed(struct tier_request *r, int rc)
 
     if (l->search->is_full) {
         directories_choose(&l->search->found, l->host->image, lists_all_partitions(l));
+        directories_add_unfinished(&l->search->found);
         on_partitions_listed(r, 0);
     } else {
         handle_next(l);

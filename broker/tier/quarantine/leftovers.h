@@ -15,6 +15,8 @@
  *       was dropped. The entries go last.
  *   (5) A directory stays while a restored topic may read objects in it (inheritance.h).
  *   (6) A listing is compared only with an image that is later than it.
+ *   (7) A directory without objects gets no entry, and its unfinished uploads are aborted. It is
+ *       not listed again: an upload that ends meanwhile must get an entry in the next search.
  */
 #ifndef BROKER_TIER_QUARANTINE_LEFTOVERS_H
 #define BROKER_TIER_QUARANTINE_LEFTOVERS_H

@@ -533,3 +533,20 @@ Test(ownership, a_deletion_in_a_copy_leaves_a_last_copy)
     WAIT_FOR(SOON_MS, count_entries() == 0 && alerted_count() == 0);
     cr_expect_eq(count_objects(), 0);
 }
+
+/* As after a deletion that no running broker has applied, during the topic's first upload. */
+Test(ownership, an_unfinished_upload_is_aborted_although_its_unknown_topic_has_no_object)
+{
+    open_with(1);
+    struct sim_s3 *s3 = &r->cluster.s3;
+    struct remote_dir topic = layout_topic(&bucket_dir, (struct uuid){{7}}, 3);
+    struct remote_dir dir = layout_partition(&topic, 1);
+    struct remote_key key = layout_object(dir.text, OBJECT_DATA, (struct object_id){0, 1, 1});
+    struct sim_upload *upload = calloc(1, sizeof *upload);
+    cr_assert_not_null(upload);
+    upload->id = ++s3->upload_count;
+    (void)snprintf(upload->key, sizeof upload->key, "%.255s", key.text);
+    TAILQ_INSERT_TAIL(&s3->uploads, upload, link);
+    WAIT_FOR(UPLOAD_SWEEP_MS + SOON_MS, TAILQ_EMPTY(&s3->uploads));
+    cr_expect_eq(count_entries(), 0);
+}
