@@ -448,7 +448,8 @@ static void on_fetched(struct replica *r, const struct replica_event *e,
     if (e->fetched.offset >= end) {
         p->caught_up_ms = e->now_ms;
     } else if (p->has_fetched && e->fetched.offset >= p->leader_end_at_fetch) {
-        p->caught_up_ms = p->fetch_ms;
+        /* If that fetch waited at the log end, note_growth() has recorded a later time. */
+        p->caught_up_ms = higher_u64(p->caught_up_ms, p->fetch_ms);
     }
     bool is_joining = r->is_proposing && r->handover != HANDOVER_PROPOSED &&
                       id_set_has(&r->proposed, p->id) && !id_set_has(&r->isr, p->id);

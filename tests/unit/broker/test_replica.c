@@ -381,6 +381,19 @@ Test(replica, a_follower_that_waits_at_the_end_lags_from_the_next_record_on)
     cr_assert(id_set_has(&r.proposed, 3));
 }
 
+Test(replica, the_wait_at_the_end_is_no_lag_if_the_next_fetch_is_behind)
+{
+    struct replica r = leader_with(set_of(1, 2, 0), 10);
+    r.options.lag_max_ms = 400;
+    (void)fetched(&r, 2, 10, 100);
+    struct replica_event record = {.kind = REPLICA_OFFSETS, .now_ms = 600, .ends.written = 11};
+    (void)step(&r, record);
+    record.ends.written = 12;
+    (void)step(&r, record);
+    cr_assert_not(fetched(&r, 2, 11, 602).propose_isr);
+    cr_assert_eq(proposes_at(r, 602), 1001);
+}
+
 /* Rule 9. */
 Test(replica, a_new_leader_gives_followers_time_before_it_proposes_them_out)
 {
