@@ -32,16 +32,20 @@ static bool await_balance(struct nemesis *n, const char *when)
         (uint64_t)cluster_config_number(&o->committed_image, BALANCER_INTERVAL) * QUIET_INTERVALS;
     uint64_t decision_count = o->balancer.decision_count, since_ms = 0;
     char text[200];
-    const char *left = NULL;
+    const char *last_reason = "no quiet time has passed";
     for (uint64_t ms = 0; ms < BALANCE_MAX_MS; ms += STEP_MS) {
         if (!sim_run_for_ms(sim, STEP_MS)) return false;
-        left = balancer_what_is_left(&o->committed_image, text, sizeof text);
-        if (left != NULL || o->balancer.decision_count != decision_count) since_ms = ms;
+        const char *left = balancer_what_is_left(&o->committed_image, text, sizeof text);
+        if (left == NULL && o->balancer.decision_count != decision_count)
+            left = "the balancer still moves replicas";
+        if (left != NULL) {
+            since_ms = ms;
+            last_reason = left;
+        }
         decision_count = o->balancer.decision_count;
         if (ms - since_ms >= quiet_ms) return true;
     }
-    sim_violation(sim, "[balance] %u ms %s: %s", BALANCE_MAX_MS, when,
-                  left != NULL ? left : "the balancer still moves replicas");
+    sim_violation(sim, "[balance] %u ms %s: %s", BALANCE_MAX_MS, when, last_reason);
     return false;
 }
 
