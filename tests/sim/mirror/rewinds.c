@@ -6,6 +6,7 @@
 
 #include "broker/partition/state/types.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "common/base/zeroed.h"
 #include "common/text/text.h"
 #include "journal/format/quarantine.h"
@@ -143,7 +144,9 @@ static void lower_bounds(struct mirror_history *m, uint32_t part, int64_t offset
     if (tier == NULL) return;
 
     if (log->delete_before < tier->start) log->delete_before = tier->start;
-    if (log->tier_end > tier->end) log->tier_end = tier->end;
+    /* The end of tiering lowers the tier end to the leader's start. A follower may start later. */
+    int64_t untiered = lower(tier_history_untiered_start(&m->own->tiers, part), offset);
+    log->tier_end = lower(log->tier_end, higher(tier->end, untiered));
 }
 
 static void cut(struct mirror_history *m, uint32_t part, int64_t offset)

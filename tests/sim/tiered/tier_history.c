@@ -4,6 +4,7 @@
 
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/tier.h"
+#include "common/base/min_max.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/world/grown.h"
@@ -78,13 +79,18 @@ int64_t tier_history_untiered_end(const struct tier_history *t, uint32_t part)
         ledger_log(h->cluster, topic->id, topic->name, h->parts[part].number));
 }
 
+int64_t tier_history_untiered_start(struct tier_history *t, uint32_t part)
+{
+    if (t->history == NULL) return 0; /* The cluster has no bucket. */
+    return lower(tier_history_untiered_end(t, part), tier_history_part(t, part)->local_start_max);
+}
+
 static bool may_delete(struct tier_history *t, uint32_t part, int64_t start)
 {
     struct part_info *log = &t->history->parts[part];
     if (start <= log->delete_before) return true;
 
-    if (start > tier_history_untiered_end(t, part) ||
-        start > tier_history_part(t, part)->local_start_max) {
+    if (start > tier_history_untiered_start(t, part)) {
         if (!is_past_retention(t, part, start)) return false;
         t->counts.retentions++;
     }

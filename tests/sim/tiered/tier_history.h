@@ -71,6 +71,9 @@ static inline bool tier_history_is_unclean(const struct tier_history *t, uint32_
 /* Returns the end of the objects that were deleted by switching tiering off; 0: none. */
 int64_t tier_history_untiered_end(const struct tier_history *t, uint32_t part);
 
+/* Returns the highest offset at which a replica may start because those objects are deleted. */
+int64_t tier_history_untiered_start(struct tier_history *t, uint32_t part);
+
 /* After each turn of the replica's shard. has_changed: its leadership or its local start. */
 void tier_history_check_replica(struct tier_history *t, uint32_t part, const struct partition *p,
                                 bool has_changed, const char *who);
