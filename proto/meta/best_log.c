@@ -98,6 +98,13 @@ static bool replaces(const struct meta_partition *p, const struct candidate_log 
     return other->high_watermark > equal_until || other->high_watermark >= chosen->end;
 }
 
+/* An empty log has no epoch to compare. But its records were committed before they were deleted. */
+static bool has_deleted_more(const struct candidate_log *other, const struct candidate_log *chosen)
+{
+    if (other->epoch >= 0 || other->high_watermark <= chosen->end) return false;
+    return history_compare(&other->histories, &chosen->histories).common_end >= chosen->end;
+}
+
 const struct candidate_log *best_log(const struct meta_partition *p,
                                      const struct candidate_log *logs, uint32_t count)
 {
@@ -117,6 +124,10 @@ const struct candidate_log *best_log(const struct meta_partition *p,
     for (uint32_t i = 1; i < count; i++) {
         if (CANARY(shortest) ? ends_later(chosen, ranked[i]) : replaces(p, ranked[i], chosen))
             chosen = ranked[i];
+    }
+    /* This comes last, because an empty log cannot show that another one continues it. */
+    for (uint32_t i = 0; i < count; i++) {
+        if (has_deleted_more(ranked[i], chosen)) chosen = ranked[i];
     }
     while (logs->epoch != chosen->epoch || logs->end != chosen->end) logs++;
     return logs;

@@ -66,6 +66,10 @@ Test(best_log, has_the_most_committed_records)
         {"an unclean election stays in force", {"01", "022|", ""}, "22 13", 3, 1},
         {"a later log start is no difference", {"11", "___22", ""}, "22 13", 0, 2},
         {"offsets of deleted records are not used again", {"___", "11", ""}, "21 13", 0, 1},
+        {"also if the last leader has deleted all", {"11", "___", "1"}, "31 11 21", 0, 2},
+        {"or its place in the order is unknown", {"11", "___", ""}, "20 11", 0, 2},
+        {"records that are left are kept", {"111|", "___", ""}, "11 21", 0, 1},
+        {"also those of a log that ranks lower", {"1", "___", "1|222"}, "32 23 14", 0, 3},
         {"a stale tail loses to expired records", {"___", "11|22", ""}, "22 13", 0, 1},
         {"records after the expired ones are supplied", {"___", "111|1", ""}, "22 13", 0, 2},
         {"a stale tail of many epochs loses", {"0", "1234567888", ""}, "28 19", 0, 1},
@@ -97,6 +101,16 @@ Test(best_log, a_log_of_an_earlier_release_must_be_known_to_continue_the_one_in_
 static struct log_history election(uint64_t id, int32_t epoch, int64_t offset)
 {
     return (struct log_history){id, offset, epoch, HISTORY_ELECTION};
+}
+
+Test(best_log, an_empty_log_does_not_replace_the_records_after_a_fork_that_it_has_missed)
+{
+    struct meta_partition p = partition_of("21 12", 2);
+    struct candidate_log logs[] = {log_of(1, "122"), log_of(2, "_____")};
+    history_fork(&logs[0].histories, election(7, 2, 1));
+    cr_expect_eq(best_log(&p, logs, 2)->broker, 1);
+    logs[1].histories = logs[0].histories;
+    cr_expect_eq(best_log(&p, logs, 2)->broker, 2);
 }
 
 static struct meta_partition leaderless(const struct histories *all, int32_t leader_epoch,
