@@ -5,6 +5,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/recorded_history.h"
 #include "broker/state/state.h"
+#include "common/base/min_max.h"
 #include "controller/decide/partitions.h"
 #include "proto/meta/meta_history.h"
 #include "tests/sim/ledger/ledger_state.h"
@@ -34,17 +35,30 @@ static int64_t earliest_fork(const struct partition *p)
     return state_of(p) != NULL ? partition_match(p, state_of(p)).common_end : 0;
 }
 
-/* Whether the controller cannot compare two logs. It learns only their last epochs. */
-static bool lack_common_epoch(const struct partition *a, const struct partition *b)
+static struct histories histories_of(const struct partition *p)
 {
+    if (state_of(p) == NULL) return (struct histories){0};
+    return meta_log_histories(state_of(p), recorded_history_of(p), partition_last_epoch(p));
+}
+
+/* Returns the offset up to which the controller can compare two logs; -1: not at all. It learns
+ * only their last epochs. After a fork, two histories may use one epoch for different leaders. */
+static int64_t compared_until(const struct partition *a, const struct partition *b)
+{
+    const struct histories history_a = histories_of(a), history_b = histories_of(b);
+    int32_t forked_epoch = history_compare(&history_a, &history_b).comparable_epoch_end;
     struct log_epoch of_a[LOG_EPOCHS_MAX], of_b[LOG_EPOCHS_MAX];
     uint32_t count_a = partition_last_epochs(a, of_a), count_b = partition_last_epochs(b, of_b);
+    bool has_common_epoch = false;
+    int64_t end = INT64_MAX;
     for (uint32_t i = 0; i < count_a; i++) {
         for (uint32_t j = 0; j < count_b; j++) {
-            if (of_a[i].epoch == of_b[j].epoch) return false;
+            if (of_a[i].epoch != of_b[j].epoch) continue;
+            if (of_a[i].epoch < forked_epoch) has_common_epoch = true;
+            else end = lower(end, lower(of_a[i].start_offset, of_b[j].start_offset));
         }
     }
-    return true;
+    return has_common_epoch ? end : -1;
 }
 
 /* Returns the broker's replica if the controller could ask it in that epoch, or NULL. */
@@ -74,10 +88,9 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
         int64_t watermark = p->replica.high_watermark, fork = earliest_fork(p);
         if (watermark > v->watermark) v->watermark = watermark;
         if (fork < watermark) watermark = fork;
-        /* Such a log does not show which records below the fork were committed, either. */
-        if (elected != NULL && p != elected && lack_common_epoch(elected, p) &&
-            earliest_fork(elected) < INT64_MAX)
-            continue;
+        /* Another log shows which records are committed only as far as it can be compared. */
+        if (elected != NULL && p != elected && earliest_fork(elected) < INT64_MAX)
+            watermark = lower(watermark, compared_until(elected, p));
         if (elected != NULL && state_of(elected) != NULL) {
             fork = partition_match(elected, state_of(elected)).comparable_end;
             if (fork < watermark) watermark = fork;
