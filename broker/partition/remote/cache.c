@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 
@@ -288,12 +289,30 @@ void remote_reads_close(struct partition *p)
 
 /* ---- Requests ---- */
 
-static void wake_readers(struct remote_cache *c, struct item_name name)
+static struct partition *partition_of(const struct remote_cache *c, struct item_name name)
 {
     struct partition_key key = {name.topic_id, name.partition};
     struct partition *p;
     HASH_FIND(hh, *c->partitions, &key, sizeof key, p);
+    return p;
+}
+
+static void wake_readers(struct remote_cache *c, struct item_name name)
+{
+    struct partition *p = partition_of(c, name);
     if (p != NULL) c->wake(p);
+}
+
+/* No reader comes back for such a chunk. If each kept its turn for memory, a reader at the log
+ * start would wait behind its own earlier requests until retention has deleted its records, too. */
+static bool is_deleted(const struct remote_cache *c, const struct item *item)
+{
+    if (item->kind != ITEM_CHUNK) return false;
+
+    const struct partition *p = partition_of(c, item->slots[0].name);
+    if (p == NULL) return true;
+    return p->state == PARTITION_READY &&
+           item->blocks[item->slot_count - 1].end_offset <= partition_log_start(p);
 }
 
 /* The chunks of one consumer's partitions are used at the same time, so they do not evict each
@@ -309,7 +328,8 @@ static bool make_room(struct remote_cache *c, const struct item *item)
 
     while (c->chunk_bytes > 0 && c->chunk_bytes + item->bytes > chunk_limit(c)) {
         struct item *victim = TAILQ_FIRST(&c->spent), *unread = TAILQ_FIRST(&c->unread);
-        if (victim == NULL && item->is_needed && unread != NULL && is_overtaken(c, unread))
+        if (victim == NULL && unread != NULL &&
+            (is_deleted(c, unread) || (item->is_needed && is_overtaken(c, unread))))
             victim = unread;
         if (victim == NULL) return false;
         remote_cache_forget(victim);
@@ -340,6 +360,11 @@ static bool start_requests(struct remote_cache *c)
         if (item == NULL) return has_woken;
         if (item->is_doubted) {
             remote_cache_forget(item);
+        } else if (is_deleted(c, item)) {
+            struct item_name name = item->slots[0].name;
+            remote_cache_forget(item);
+            wake_readers(c, name);
+            has_woken = true;
         } else if (now_ms(c) - item->used_ms >= IDLE_MS) {
             item->is_doubted = has_woken = true; /* A fetch may wait for longer than that. */
             wake_readers(c, item->slots[0].name);

@@ -11,7 +11,8 @@
  *       that is larger than that is loaded alone, and each running request keeps its metadata.
  *   (2) Read-ahead evicts only chunks that were read to their end or are idle. Needed chunks wait
  *       in order for memory, and evict one that was not read yet only if its reader is slower.
- *   (3) An item that is not ready is dropped when no reader has asked for it for ten seconds.
+ *   (3) An item that is not ready is dropped when no reader has asked for it for ten seconds. A
+ *       chunk whose records are deleted is not loaded, and no other chunk waits for its reader.
  *   (4) Only remote_cache_forget(), remote_cache_turn() and remote_cache_on_job() free an item.
  */
 #ifndef BROKER_PARTITION_REMOTE_CACHE_H

@@ -648,6 +648,27 @@ Test(remote, an_index_does_not_wait_for_the_memory_of_the_chunk_that_it_leads_to
     end();
 }
 
+Test(remote, chunks_of_deleted_records_do_not_delay_a_reader_at_the_log_start)
+{
+    cache_bytes =
+        (sizeof(struct item) + sizeof(struct item_slot) + BLOCK_BYTES) * 2; /* One chunk. */
+    begin(1);
+    fill(0, NO_GAP);
+    rig_configure(&rig, CONFIG_RESOURCE_BROKER, "", "remote.fetch.max.wait.ms", "100");
+    /* A part of one chunk is read, and three further ones wait for its memory. */
+    cr_assert_gt(verify(fetch_at(0, BATCH_BYTES), 0), 0);
+    int64_t offset = BLOCK_RECORDS;
+    for (; offset < 4 * BLOCK_RECORDS; offset += BLOCK_RECORDS)
+        cr_assert_eq(verify(fetch((struct fetch){&offset, 1, BATCH_BYTES, .wait_ms = 1}), offset),
+                     offset);
+
+    delete_records(offset);
+    uint64_t before = traffic().received_bytes;
+    cr_expect_gt(verify(fetch_at(offset, BATCH_BYTES), offset), offset);
+    cr_expect_lt(traffic().received_bytes - before, 2 * BLOCK_BYTES);
+    end();
+}
+
 Test(remote, the_fetch_quota_holds_for_all_shards_together)
 {
     begin(2);
