@@ -13,6 +13,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/waiters.h"
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "proto/kafka/kafka_errors.h"
 
 #define EMPTY_RANGES_MAX 100 /* Skipped in one read. */
@@ -140,6 +141,9 @@ static void fill_state(const struct partition *p, struct op *op)
     op->fetch.last_stable = partition_last_stable(p);
     op->fetch.start = partition_log_start(p);
     if (is_follower(op)) {
+        /* It may start again there, and must then be in range. A mirror's log ends below its start
+         * until it has the source's first batch. */
+        op->fetch.start = lower(op->fetch.start, journal_assigned(p->journal));
         op->fetch.removed_below = p->cleaned.removed_below;
         op->fetch.epoch_start = epoch_start_for(p, op->fetch.offset);
     }

@@ -2,6 +2,8 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/steps/stable.h"
+#include "broker/partition/steps/tier.h"
+#include "broker/partition/steps/tier_commit.h"
 #include "broker/quarantine/quarantine.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
@@ -408,6 +410,35 @@ Test(source_start, a_rewind_that_must_not_cut_cannot_be_resumed_without_another_
 }
 
 /* ---- The fence ---- */
+
+/* The start of a tiered log is committed first. The log moves there with the next response. */
+Test(source_start, a_follower_joins_a_leader_that_waits_for_the_first_batch_after_a_gap)
+{
+    reverse(0);
+    ALTER(FOLLOW, .is_retention_covered = true);
+    sim_node_kill(rig.cluster.brokers[2].node);
+    tier_commit_bucket(leader()->host, 1);
+    wake();
+    WAIT(leader()->host->image->bucket_id != 0 && leader()->replica.isr.count == 2);
+    struct meta_tier empty = meta_tier_empty(50, -1, false);
+    tier_commit_state(leader(), &empty);
+    wake();
+    cluster_rig_run_ms(&rig, 1000);
+    mirrored_skip_to(leader(), 100);
+    struct source_batch first = {.offset = 100, .epoch = 3};
+    cr_assert_eq(source_pass(leader(), first).result, MIRRORED_WAIT);
+    wake();
+    WAIT(partition_log_start(leader()) == 100);
+
+    cluster_start(&rig.cluster.brokers[2]);
+    WAIT(all_have(50, 50) && leader()->replica.isr.count == BROKER_COUNT);
+    cr_assert_eq(source_pass(leader(), first).result, MIRRORED_WAIT);
+    wake();
+    WAIT(all_have(100, 100));
+    source_copy(leader(), first);
+    wake();
+    WAIT(all_have(100, 101));
+}
 
 Test(source_start, a_fenced_topic_refuses_records_and_trims)
 {
