@@ -110,6 +110,8 @@ static void close_journal(struct controller *c)
  * recovery at most, and stops. */
 static void start_quorum_recovery(struct controller *c, struct raft_vote vote)
 {
+    /* meta.properties gets the id only after the snapshot is stored. */
+    if (c->cluster_id[0] == 0) memcpy(c->cluster_id, c->committed.cluster_id, sizeof c->cluster_id);
     if (!quorum_recovery_plan(c, vote.term)) return;
     if (c->options.recover == CONTROLLER_RECOVER_PLAN) {
         close_journal(c);
@@ -636,9 +638,9 @@ static void apply_committed(struct controller *c, uint64_t records_max)
     while (c->turn.applied < records_max && quorum_apply_next(c)) {
     }
     if (c->committed.index < c->commit_target) c->turn.is_cut = true;
-    if (is_halted(c) || c->committed.index == before) return;
-    adopt_cluster(c);
-    if (!is_halted(c)) stream_push_all(c);
+    if (is_halted(c)) return;
+    adopt_cluster(c); /* Also without a new entry: a snapshot brings the id, too. */
+    if (!is_halted(c) && c->committed.index != before) stream_push_all(c);
 }
 
 /* Starts or ends the tasks of the active controller when leadership was won, lost, or won again. */

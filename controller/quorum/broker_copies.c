@@ -244,7 +244,9 @@ static void skip_recoveries(struct meta_image *image, uint64_t term)
 static int install(struct adoption *a)
 {
     uint64_t term = a->newest.term;
-    bool is_same_cluster = strcmp(a->own->cluster_id, a->newest.cluster_id) == 0;
+    /* meta.properties gets the id only after the metadata are stored. */
+    const char *own_id = a->own->cluster_id[0] != 0 ? a->own->cluster_id : a->own->image.cluster_id;
+    bool is_same_cluster = strcmp(own_id, a->newest.cluster_id) == 0;
     if (is_same_cluster && a->own->vote.term > term) term = a->own->vote.term;
     skip_recoveries(&a->newest, term);
 
