@@ -300,6 +300,19 @@ static bool try_source(struct mistake *m, const struct quorum_remedy *q, struct 
     return text[0] != '\0' && run_recovery(host, text);
 }
 
+/* The survivor was drawn in advance, and may have been emptied since. If no broker has a copy
+ * either, the operator goes to a controller that still has its disk. */
+static void replace_empty_survivor(const struct cluster *c, struct quorum_remedy *q)
+{
+    for (uint32_t i = 0; i < c->options.controller_count; i++) {
+        uint32_t index = (q->survivor + i) % c->options.controller_count;
+        if (!file_has(&c->controllers[index], CLUSTER_LOG_DIR "/meta.properties", q->cluster_id))
+            continue;
+        q->survivor = index;
+        return;
+    }
+}
+
 static void recover(struct mistake *m, struct quorum_remedy *q)
 {
     struct cluster *c = &m->run->cluster;
@@ -319,6 +332,7 @@ static void recover(struct mistake *m, struct quorum_remedy *q)
     for (uint32_t i = 0; i < c->options.controller_count && is_done; i++) {
         if (i != q->survivor) nemesis_wipe(&m->run->nemesis, &c->controllers[i]);
     }
+    if (!is_done) replace_empty_survivor(c, q);
     quorum_release(c);
     if (!is_done) return;
 
