@@ -94,6 +94,7 @@ struct part_copy {
     int64_t kept_gap_start, kept_gap_end;
     int64_t end;          /* Of the copies. */
     /* Of the last rewind. */
+    uint64_t rewind_us;    /* When it began. */
     int64_t rewind_offset; /* As in the metadata. */
     bool is_cut;           /* The committed log is truncated; the replicas may not be. */
     bool is_first_rewind;  /* Its log had its own records. */

@@ -377,8 +377,14 @@ static bool keeps_log_before_gap(const struct mirror_history *m, const struct me
 static bool may_lack_proof(const struct mirror_history *m, const struct meta_topic *t)
 {
     const struct cluster *c = m->source->cluster;
-    return t->mirror->must_not_cut && c->options.mirror.old_source != OLD_SOURCE_NEVER &&
-           (cluster_compacts(c, t->name) || cluster_has_retention(c, t->name));
+    if (!t->mirror->must_not_cut || c->options.mirror.old_source == OLD_SOURCE_NEVER) return false;
+
+    const struct history *h = m->own->history;
+    for (uint32_t part = 0; part < h->part_count; part++) {
+        bool is_of_topic = strcmp(h->topics[h->parts[part].topic].name, t->name) == 0;
+        if (is_of_topic && rewinds_has_read_damage(m, part)) return true;
+    }
+    return cluster_compacts(c, t->name) || cluster_has_retention(c, t->name);
 }
 
 static bool is_stop_true(const struct mirror_history *m, const struct meta_topic *t,
@@ -448,6 +454,7 @@ static void follow_topic(struct mirror_history *m, const struct meta_topic *t,
                          copy->is_mirrored; /* Only other partitions are copied again. */
         if (state == MIRROR_REWINDING && own->mirror_state != state && !is_spared) {
             copy->rewind_offset = MIRROR_REWIND_UNKNOWN;
+            copy->rewind_us = sim_now_us(h->sim);
             copy->is_first_rewind |= !copy->is_mirrored;
         } else if (!copy->is_mirrored) {
             copy->rewind_offset = MIRROR_REWIND_DONE;

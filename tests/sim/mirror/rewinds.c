@@ -13,6 +13,8 @@
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
 
+#define ERROR_KEPT_US 12000000 /* A broker's cache keeps the error of a read that long. */
+
 /* A leader without the space for a copy of its tail saves its whole log, and copies it again. */
 static bool may_lack_space(const struct cluster_options *o)
 {
@@ -37,7 +39,30 @@ static bool may_be_empty_below(struct mirror_history *m, const struct part_info 
     return true;
 }
 
-/* Deleted and compacted records leave the leader less to compare. */
+bool rewinds_has_read_damage(const struct mirror_history *m, uint32_t part)
+{
+    if (part >= m->own->tiers.part_count) return false;
+
+    const struct sim_bucket *b = &m->own->cluster->s3.bucket;
+    const char *dir = m->own->tiers.parts[part].dir.text;
+    uint64_t began_us = m->own->history->parts[part].copy.rewind_us;
+    for (uint32_t i = 0; i < b->count && dir[0] != '\0'; i++) {
+        const struct sim_object *o = b->objects[i];
+        if (o->damage_read_us == 0 || o->damage_read_us + ERROR_KEPT_US < began_us) continue;
+        if (strncmp(o->key, dir, strlen(dir)) == 0) return true;
+    }
+    return false;
+}
+
+/* Without its last common batch, a leader cuts at the agreed end. An old source has none. */
+static bool may_have_lost_proof(const struct mirror_history *m, uint32_t part, int64_t offset)
+{
+    bool may_lack_ids = m->source->cluster->options.mirror.old_source != OLD_SOURCE_NEVER;
+    return (may_lack_ids || offset > m->own->history->parts[part].delete_before) &&
+           rewinds_has_read_damage(m, part);
+}
+
+/* Deleted, compacted and damaged records leave the leader less to compare. */
 static void check_offset(struct mirror_history *m, uint32_t part, int64_t offset, int64_t diverged)
 {
     const struct history *h = m->own->history;
@@ -48,7 +73,8 @@ static void check_offset(struct mirror_history *m, uint32_t part, int64_t offset
     if (offset == diverged || (offset > diverged && offset <= source->delete_before)) return;
 
     bool is_uncompared = offset > diverged ? may_be_empty_below(m, log, offset)
-                                           : diverged <= deleted || log->is_compacted;
+                                           : diverged <= deleted || log->is_compacted ||
+                                                 may_have_lost_proof(m, part, offset);
     struct excused what = offset > diverged ? excused_part(h, part, diverged, offset)
                                             : excused_part(h, part, offset, diverged);
     if (is_uncompared && exception_use(EXCEPTION_uncompared_tail, what)) return;

@@ -26,6 +26,7 @@ struct sim_object {
     bool stays_damaged;
     uint64_t damaged_bit;
     /* For the oracles. */
+    uint64_t damage_read_us; /* When a request has last seen damage; 0: never. */
     uint64_t mark;
     const struct sim_object *label; /* An entry of the quarantine has listed it. NULL: none has. */
     bool is_last_copy;              /* By that entry. */

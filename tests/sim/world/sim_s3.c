@@ -196,9 +196,12 @@ static int copy_object(struct sim_s3 *s, const struct s3_request *q)
 
 static int get_object(struct sim_s3 *s, const struct s3_request *q)
 {
-    const struct sim_object *object = sim_bucket_find(&s->bucket, q->key);
+    struct sim_object *object = sim_bucket_find(&s->bucket, q->key);
     s->counts.gets++;
-    s->counts.damaged_reads += object != NULL && object->damage != DAMAGE_NONE;
+    if (object != NULL && object->damage != DAMAGE_NONE) {
+        s->counts.damaged_reads++;
+        object->damage_read_us = sim_now_us(s->sim);
+    }
     if (object == NULL || object->damage == DAMAGE_LOST) return fail(s, 404, "NoSuchKey");
 
     struct slice bytes = buf_slice(object->bytes);
