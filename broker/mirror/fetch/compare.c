@@ -37,6 +37,7 @@ static bool read_own_batch(struct mirror_fetch *f)
     struct partition *p = f->partition;
     struct read_batch batch;
     if (f->reader.partition == NULL) batch_reader_init(&f->reader, p, 1, on_readable, p);
+    f->reader.fails_only_if_lost = true; /* Without the batch, a rewind may cut the whole log. */
     enum batch_read result =
         batch_reader_next(&f->reader, f->compared_offset, journal_written(p->journal), &batch);
     if (result == BATCH_READ_WAIT) return false;

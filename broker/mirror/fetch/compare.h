@@ -6,7 +6,7 @@
 #include "broker/mirror/fetch/types.h"
 
 enum comparison {
-    COMPARISON_ABSENT, /* A side has compacted the batch, or cannot read it. */
+    COMPARISON_ABSENT, /* A side has compacted or lost the batch. */
     COMPARISON_SAME,
     COMPARISON_DIFFERS,
     COMPARISON_LATER_EPOCH, /* In a rewind: our epoch ends earlier than the source has said. */

@@ -108,7 +108,12 @@ static enum batch_read read_remote_chunk(struct batch_reader *r, int64_t offset)
 {
     struct partition *p = r->partition;
     struct batch_chunk *c = &r->chunk;
-    struct remote_request request = {offset, r->chunk_bytes, true, add_aborted, c};
+    struct remote_request request = {.offset = offset,
+                                     .max_bytes = r->chunk_bytes,
+                                     .at_least_one = true,
+                                     .visit = add_aborted,
+                                     .arg = c,
+                                     .fails_only_if_lost = r->fails_only_if_lost};
     struct journal_range range;
     enum remote_result result = remote_read(p, &request, &c->bytes, &range);
     if (result == REMOTE_WAIT) {

@@ -25,6 +25,8 @@ struct batch_reader {
     struct partition_watcher watcher; /* While it waits for the journal or the bucket. */
     struct partition *partition;
     uint32_t chunk_bytes; /* Of the next read. The owner may change it. */
+    /* The owner may set it. The reader then waits while the bucket refuses intact records. */
+    bool fails_only_if_lost;
     void (*wake)(void *owner);
     void *owner;
     struct read_job *job;

@@ -158,6 +158,7 @@ static enum remote_result on_gap(struct locator *l, int64_t offset)
 {
     if (l->mode != LOCATE_NEEDED || replace_outdated(l)) return REMOTE_WAIT;
     if (may_be_superseded(l->partition)) return fail_for_now(l->partition);
+    l->is_lost = true;
     return fail(l->partition, offset, "the bucket has no object with it");
 }
 
@@ -176,6 +177,7 @@ static enum remote_result use(struct locator *l, struct item *item, int64_t end)
 
     bool is_lost = item->error == -ERR_ABSENT || item->error == -ERR_CORRUPT;
     if (is_lost && may_be_superseded(p)) return fail_for_now(p);
+    l->is_lost = is_lost;
     if (item->error != -ERR_DENIED) note_damage(p, item->kind, end);
     if (item->is_reported || item->state == ITEM_LOADING) return REMOTE_FAILED;
 

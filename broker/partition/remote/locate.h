@@ -28,6 +28,7 @@ struct locator {
     const struct object_entry *entry;
     const struct object_index *index;
     const struct object_block *block;
+    bool is_lost; /* After REMOTE_FAILED: the bucket lacks the records, or they are corrupt. */
 };
 
 /* Finds the first block from *offset on that may have a record of this time or later, and raises

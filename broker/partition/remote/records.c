@@ -5,6 +5,7 @@
 #include "broker/partition/steps/tier.h"
 #include "common/base/check.h"
 
+#define RETRY_MS 1000
 #define PARTS_MAX 64   /* A read takes records from so many chunks. */
 #define AHEAD_CHUNKS 8 /* Of the largest size. */
 #define AHEAD_GROWTH 4 /* A reader gets this multiple of what it has read so far. */
@@ -249,6 +250,12 @@ static struct buf *copy_of(const struct gathered *g)
     return b;
 }
 
+static enum remote_result retry_later(struct partition *p)
+{
+    if (p->host->tier.cache != NULL) remote_reads_wake_at(p, env_now_ms(p->host->env) + RETRY_MS);
+    return REMOTE_WAIT;
+}
+
 enum remote_result remote_read(struct partition *p, const struct remote_request *q,
                                struct buf **out, struct journal_range *range)
 {
@@ -257,6 +264,7 @@ enum remote_result remote_read(struct partition *p, const struct remote_request 
     struct locator l = {.partition = p, .mode = LOCATE_NEEDED};
     struct pace pace = {0};
     enum remote_result result = prepare(&l, q, &pace);
+    if (result == REMOTE_FAILED && q->fails_only_if_lost && !l.is_lost) return retry_later(p);
     if (result != REMOTE_OK) return result;
 
     struct throttle *throttle = &p->host->throttles[THROTTLE_TIER_FETCH];

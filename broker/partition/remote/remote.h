@@ -25,6 +25,7 @@ struct remote_request {
      * NULL. */
     void (*visit)(void *arg, const struct aborted_txn *txn);
     void *arg;
+    bool fails_only_if_lost; /* remote_read() waits after other failures, such as a denial. */
 };
 
 /* Requests the records at q->offset. Returns REMOTE_OK if remote_read() has some. */

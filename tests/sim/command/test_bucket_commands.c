@@ -8,6 +8,8 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/write/mirrored.h"
 #include "broker/partition/write/produce.h"
+#include "controller/decide/partitions.h"
+#include "controller/quorum/quorum.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/find_coordinator.h"
@@ -357,6 +359,56 @@ Test(bucket_commands, a_rewind_with_an_empty_log_searches_from_the_end_of_the_bu
     cr_assert_eq(state()->leader, 2);
     run(0, "mirror resume back");
     cr_expect_eq(await_rewind(&r->cluster), 30);
+}
+
+/* The logs diverge at 30, and only the bucket has the batch before it. Below level 8, nothing else
+ * proves the prefix. The mirror is paused. */
+static void begin_rewind_without_ids(void)
+{
+    open_with(2);
+    struct controller *c = r->cluster.controllers[0].controller;
+    struct decision d = decision_begin(c, 4096);
+    struct meta_record *record = decision_add(&d, META_FEATURE);
+    record->feature.name = slice_of_text(META_FEATURE_METADATA);
+    record->feature.level = META_LEVEL_HISTORY - 1;
+    uint64_t index;
+    decision_cause(&d, "a test");
+    cr_assert_eq(quorum_propose(c, &d, &index), 0);
+    decision_close(&d);
+    sim_node_wake(r->cluster.controllers[0].node);
+    upload_rig_fill(r, 0, 30);
+    open_other();
+    run_other("mirror promote m");
+    upload_rig_fill(r, 0, 20);
+    upload_rig_set(r, "remote.storage.enable=true local.retention.ms=1000");
+    WAIT(journal_start(first()->journal) == 50);
+    run(0, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 "
+           "--set mirror.paused=true --reverse --yes");
+    WAIT(partition_is_rewinding(first()));
+}
+
+Test(bucket_commands, a_rewind_waits_while_the_bucket_denies_the_last_common_batch)
+{
+    begin_rewind_without_ids();
+    r->cluster.s3.outage = OUTAGE_DENIES;
+    run(0, "mirror resume back");
+    cluster_rig_run_ms(r, 20000);
+    r->cluster.s3.outage = OUTAGE_NONE;
+    cr_expect_eq(await_rewind(&r->cluster), 30);
+}
+
+Test(bucket_commands, a_rewind_copies_the_log_again_if_the_last_common_batch_is_lost)
+{
+    begin_rewind_without_ids();
+    struct sim_bucket *b = &r->cluster.s3.bucket;
+    struct remote_key dir = layout_objects(upload_rig_dir(r, 0).text, OBJECT_DATA);
+    for (uint32_t i = 0; i < b->count; i++) {
+        if (strncmp(b->objects[i]->key, dir.text, strlen(dir.text)) == 0)
+            b->objects[i]->damage = DAMAGE_LOST;
+    }
+    run(0, "mirror resume back");
+    cr_expect_eq(await_rewind(&r->cluster), 0);
+    WAIT(first()->replica.high_watermark == 30);
 }
 
 /* The logs diverge at 5, and compaction removes the source's offsets 5 to 9. */

@@ -287,7 +287,7 @@ static uint32_t read_committed(char markers[8])
     uint32_t count = 0, marker_count = 0;
     for (int64_t offset = 0; offset < journal_start(first()->journal);) {
         int64_t aborted_from = INT64_MAX;
-        struct remote_request q = {offset, 1 << 20, true, note_aborted, &aborted_from};
+        struct remote_request q = {offset, 1 << 20, true, note_aborted, &aborted_from, false};
         struct buf *records;
         struct journal_range range;
         AWAIT(remote_read(first(), &q, &records, &range) == REMOTE_OK);
