@@ -7,7 +7,14 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/write/follow.h"
 
-static bool is_current(const struct partition *p, const struct fetch_part *part)
+/* A follower is not told a start above the log end. An append moves that before it is written. */
+static bool is_start(const struct partition *p, int64_t reported, bool is_follower)
+{
+    int64_t start = partition_log_start(p);
+    return reported == start || (is_follower && reported == p->replica.written && reported < start);
+}
+
+static bool is_current(const struct partition *p, const struct fetch_part *part, bool is_follower)
 {
     bool is_same_epoch = part->leader_epoch == -1 || part->leader_epoch == p->replica.leader_epoch;
     bool serves = partition_leads(p) || p->host->options->selects_by_rack;
@@ -18,7 +25,7 @@ static bool is_current(const struct partition *p, const struct fetch_part *part)
     if (part->reported_watermark == -1) return true;
     return part->reported_watermark == p->replica.high_watermark &&
            part->reported_stable == partition_last_stable(p) &&
-           part->reported_start == partition_log_start(p);
+           is_start(p, part->reported_start, is_follower);
 }
 
 /* A session that the partition still remembers has had no notice. */
@@ -31,7 +38,7 @@ static void check_sessions(const struct cluster_node *n, const struct partition 
         if (session == NULL) continue;
         const struct fetch_part *part =
             fetch_session_find_part(session, p->key.topic_id, p->key.partition);
-        if (part == NULL || !part->is_idle || is_current(p, part)) continue;
+        if (part == NULL || !part->is_idle || is_current(p, part, session->is_replica)) continue;
         sim_violation(n->cluster->sim,
                       "[idle] %s-%d on %s has changed, but fetch session %d had no notice: its "
                       "offset is %lld in epoch %d, the log ends at %lld in epoch %d",
@@ -50,7 +57,7 @@ static bool is_published(const struct partition *p, const struct op *op)
     return op->fetch.offset == p->replica.written &&
            published->high_watermark == p->replica.high_watermark &&
            published->last_stable == partition_last_stable(p) &&
-           published->start == partition_log_start(p);
+           is_start(p, published->start, op->group->replica_id >= 0);
 }
 
 /* A throttle may hold a follower back. */
