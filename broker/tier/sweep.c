@@ -369,33 +369,6 @@ static int load_earlier(struct tier_sweep *s, struct store_call *c, struct swept
     return 0;
 }
 
-static int put_unlisted(struct tier_sweep *s, struct store_call *c, const char *key,
-                        const struct object_entry *object)
-{
-    struct kept_entry entry = {
-        KEPT_UNLISTED, true, s->clock.latest_ms, object->base_offset, {.dir = s->dir}};
-    struct manifest *m = &entry.manifest;
-    struct epochs epochs = {0};
-    int rc = unlisted_load_epochs(c, key, object, &epochs);
-    if (rc == 0) {
-        memcpy(m->topic, s->manifest.topic, sizeof m->topic);
-        m->written_ms = s->clock.latest_ms;
-        m->is_copy = s->base.is_copy;
-        m->start = m->end = object->base_offset;
-        m->high_watermark = object->end_offset;
-        manifest_append(m, object, &epochs);
-        rc = kept_put(c, &s->dir, object->id, &entry);
-    }
-    epochs_close(&epochs);
-    kept_entry_close(&entry);
-    if (rc != 0) return rc;
-
-    if (s->saved_end == 0 || object->base_offset < s->saved_from)
-        s->saved_from = object->base_offset;
-    if (object->end_offset > s->saved_end) s->saved_end = object->end_offset;
-    return 0;
-}
-
 static bool is_proved(const struct tier_sweep *s, const struct swept_object *o, int64_t end)
 {
     if (s->has_recovery && o->uses == 0 && end <= s->base.start) return end <= s->trim;
@@ -409,7 +382,7 @@ static int judge_unlisted(struct tier_sweep *s, struct store_call *c, struct swe
     struct object_entry object;
     int rc = unlisted_load_entry(c, key.text, &stored, &object);
     if (rc == 0 && !is_proved(s, o, object.end_offset)) {
-        rc = put_unlisted(s, c, key.text, &object);
+        rc = orphans_save(&s->orphans, c, &object);
         if (rc == 0) o->uses |= USE_ENTRY;
     }
     if (!object_is_lost(rc)) return rc;
@@ -604,6 +577,10 @@ struct tier_sweep *sweep_open(struct tier_upload *u, struct object_id running)
     s->trim = state->trim;
     s->has_recovery = meta_last_recovery(image) != NULL;
     s->clock = entry_clock_of(p->host);
+    s->orphans = (struct orphans){.dir = &s->dir,
+                                  .topic = s->manifest.topic,
+                                  .created_ms = s->clock.latest_ms,
+                                  .is_copy = s->base.is_copy};
     s->listing.prefix = s->dir.text;
     return s;
 }

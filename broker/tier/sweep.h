@@ -15,7 +15,7 @@
  *       entry unless it ends at or below the fork or the log start offset, or a later version of a
  *       compacted copy has replaced it. After a recovery of the quorum, the log start offset may
  *       have risen because a manifest was lost. It then counts only for objects that a manifest
- *       lists.
+ *       lists. A round has saved the objects of a copy's late manifest (recovery/orphans.h).
  *   (5) Nothing is erased while a restored topic may read the directory (inheritance.h). While a
  *       restored partition has inherited objects, all its own data objects stay: one may be the
  *       uncommitted copy of an object that the source has erased since.
@@ -26,6 +26,7 @@
 #define BROKER_TIER_SWEEP_H
 
 #include "broker/tier/quarantine/directories.h"
+#include "broker/tier/recovery/orphans.h"
 #include "broker/tier/request.h"
 #include "journal/remote/kept.h"
 
@@ -101,8 +102,7 @@ struct tier_sweep {
     struct manifest manifest; /* The committed one. */
     bool is_manifest_lost;
     bool is_mark_lost;
-    int64_t saved_from; /* The new entries are within these offsets; equal: there is none. */
-    int64_t saved_end;
+    struct orphans orphans;
     struct object_id foreign; /* The highest name with a later epoch than `running`. */
     bool has_deleted;         /* A page lists an object below the manifest's start. */
     bool has_higher;          /* It has found objects with higher names than the manifest's. */
