@@ -92,6 +92,7 @@ struct part_copy {
     int64_t seen_start;   /* The same since the last rewind, also while it was writable. */
     /* The log keeps its own records before this gap. */
     int64_t kept_gap_start, kept_gap_end;
+    int64_t retained_end; /* The highest log end of a leader to which its own retention applied. */
     int64_t end;          /* Of the copies. */
     /* Of the last rewind. */
     uint64_t rewind_us;    /* When it began. */

@@ -275,6 +275,34 @@ bool mirror_history_share_batch(struct mirror_history *m, uint32_t part,
 
 /* ---- Log start offsets. ---- */
 
+/* The topic's own retention ends with a decision (DESIGN 17.13). A leader learns of it later, and
+ * commits a start later than it has chosen it. */
+static void note_own_retention(struct part_info *log, const struct partition *p)
+{
+    const struct meta_topic *t = meta_topic_by_id(p->host->image, p->key.topic_id);
+    if (p->replica.role != REPLICA_LEADER || t == NULL || t->mirror == NULL) return;
+
+    if (t->mirror->state == MIRROR_COPYING &&
+        mirror_history_keeps_start(t, log->number, partition_log_start(p)))
+        log->copy.retained_end = higher(log->copy.retained_end, journal_assigned(p->journal));
+}
+
+/* Returns whether a leader could choose `start` while its own retention still applied. */
+static bool was_past_retention(const struct mirror_history *m, const struct part_info *log,
+                               int64_t start)
+{
+    struct topic_limits limits = cluster_options_limits(&m->own->cluster->options,
+                                                        m->own->history->topics[log->topic].name);
+    int64_t end = log->copy.retained_end;
+    if (start > end) return false;
+
+    uint64_t bytes = 0;
+    for (uint32_t i = log->batch_count; i > 0 && log->batches[i - 1].last_offset >= start; i--)
+        if (log->batches[i - 1].base_offset < end) bytes += log->batches[i - 1].size;
+    /* Uncommitted records count for the size, and the history lacks them. */
+    return limits.ms > 0 || bytes >= limits.bytes || end > log->committed_end;
+}
+
 static void follow_start(struct mirror_history *m, uint32_t part, int64_t start, const char *who)
 {
     struct history *h = m->own->history;
@@ -287,8 +315,8 @@ static void follow_start(struct mirror_history *m, uint32_t part, int64_t start,
     if (!log->copy.is_mirrored && (start > deleted || log->committed_end > log->copy.end)) return;
     /* Before its rewind, it has the start of its own log. */
     if (log->copy.is_mirrored && log->copy.rewind_offset == MIRROR_REWIND_UNKNOWN) return;
-    bool has_own_retention =
-        cluster_has_retention(m->own->cluster, topic->name) && keeps_own_records(m, part);
+    bool has_own_retention = cluster_has_retention(m->own->cluster, topic->name) &&
+                             (keeps_own_records(m, part) || was_past_retention(m, log, start));
     if (start > deleted && !has_own_retention) {
         /* That deletes the objects, on request. [start] applies. */
         if (m->own->tiers.history != NULL &&
@@ -313,6 +341,7 @@ void mirror_history_replica(struct mirror_history *m, uint32_t part, const struc
     log->copy.seen_start = higher(log->copy.seen_start, start);
     if (!log->copy.is_mirrored && log->copy.own_epoch == 0) return;
 
+    note_own_retention(log, p);
     /* A follower may not know yet that the bucket has the records below its log. */
     if (p->replica.role == REPLICA_LEADER || start > log->tier_end)
         follow_start(m, part, start, who);

@@ -203,7 +203,7 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     lower_bounds(m, part, offset);
     forget_share_states(&m->own->share, part);
     copy->lost_offset = 0;
-    copy->assigned_end = 0;
+    copy->assigned_end = copy->retained_end = 0;
     copy->start = copy->seen_start = log->delete_before;
     copy->is_cut = true;
     copy->cut_offset = offset;
