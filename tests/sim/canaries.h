@@ -47,7 +47,7 @@
     X(join_early, DEFAULT, \
       2, "a follower joins the ISR below the high watermark") \
     X(under_min_isr, DEFAULT, \
-      5, "the high watermark moves while fewer than min.insync.replicas are in sync") \
+      9, "the high watermark moves while fewer than min.insync.replicas are in sync") \
     X(any_incarnation, DRAWN, \
       44, "a log directory that the broker's last run did not use counts as complete") \
     X(stays_closed, DENSE, \
@@ -169,7 +169,7 @@
     X(sweep_ignores_mark, TIERED_COMPACTION, \
       1, "a sweep erases objects before the end of the delay") \
     X(deletion_erases_at_once, HASTY_COPY, \
-      4, "the objects of a deleted topic are erased before the end of the delay") \
+      1, "the objects of a deleted topic are erased before the end of the delay") \
     X(mirror_keeps_link, MIRROR, \
       1, "a promoted log still counts as a copy of its source") \
     X(mirror_obeys_start, MIRROR_MISTAKES, \
@@ -205,9 +205,9 @@
     X(tier_trusts_manifest, LOST_OBJECTS, \
       10, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      29, "a response goes on past an aborted transaction whose marker is lost") \
+      73, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
-      34, "a sweep deletes the object of a failed upload after an unclean election") \
+      71, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
