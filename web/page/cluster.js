@@ -161,6 +161,18 @@ function silentReplicas(partition) {
 
 // ---- Controllers.
 
+// By controller: the last term in which the leader knew its log. The leader forgets that at each new connection, and
+// a dying process can still accept one.
+const heardInTerm = new Map();
+
+// How long a controller has not responded. An election counts as a response, so the time is unknown without a later one.
+function silenceOf(c, term, leaderTime) {
+  if (c.log_end_offset > 1) heardInTerm.set(c.replica_id, term);
+  const silentMs = c.last_fetch_timestamp < 0 ? null : Math.max(0, leaderTime - c.last_fetch_timestamp);
+  const isUnheard = heardInTerm.get(c.replica_id) !== term && silentMs > CONTROLLER_UNHEARD_MS;
+  return { silentMs: isUnheard ? null : silentMs, isSilent: isUnheard || silentMs == null || silentMs > CONTROLLER_SILENT_MS };
+}
+
 async function loadQuorum() {
   const topics = [{ topic_name: "__cluster_metadata", partitions: [{ partition_index: 0 }] }];
   const response = checked(await askController("DescribeQuorum", { topics }));
@@ -168,16 +180,12 @@ async function loadQuorum() {
   const listenerOf = id => response.nodes.find(node => node.node_id === id)?.listeners[0];
   const leaderTime = quorum.current_voters.find(voter => voter.replica_id === quorum.leader_id)?.last_fetch_timestamp;
   const learners = quorum.observers.filter(observer => listenerOf(observer.replica_id));
-  const controllers = [...quorum.current_voters, ...learners].map(c => {
-    const silentMs = c.last_fetch_timestamp < 0 ? null : Math.max(0, leaderTime - c.last_fetch_timestamp);
-    const isUnheard = c.log_end_offset <= 1 && silentMs > CONTROLLER_UNHEARD_MS;
-    return {
-      id: c.replica_id, address: listenerOf(c.replica_id) ? address(listenerOf(c.replica_id)) : UNKNOWN,
-      role: c.replica_id === quorum.leader_id ? "leader" : learners.includes(c) ? "learner" : "voter",
-      lag: Math.max(0, quorum.high_watermark - c.log_end_offset),
-      silentMs: isUnheard ? null : silentMs, isSilent: isUnheard || silentMs == null || silentMs > CONTROLLER_SILENT_MS,
-    };
-  });
+  const controllers = [...quorum.current_voters, ...learners].map(c => ({
+    id: c.replica_id, address: listenerOf(c.replica_id) ? address(listenerOf(c.replica_id)) : UNKNOWN,
+    role: c.replica_id === quorum.leader_id ? "leader" : learners.includes(c) ? "learner" : "voter",
+    lag: Math.max(0, quorum.high_watermark - c.log_end_offset),
+    ...silenceOf(c, quorum.leader_epoch, leaderTime),
+  }));
   noteSilences(controllers);
   return { term: quorum.leader_epoch, controllers: controllers.sort((a, b) => a.id - b.id) };
 }
