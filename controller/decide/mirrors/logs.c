@@ -104,6 +104,8 @@ static void write_reported(const struct meta_topic *topic, const struct meta_mir
         int64_t offset =
             is_changed && logs[i].is_recopying ? MIRROR_REWIND_UNKNOWN : MIRROR_REWIND_DONE;
         if (is_changed || writes_all) mirror_log_write(topic, i, offset, &logs[i], d);
+        /* An upload in progress must not be committed after the leader has cut the bucket. */
+        if (offset == MIRROR_REWIND_UNKNOWN) mirror_begin_epoch(topic, i, 0, d);
     }
 }
 

@@ -1,4 +1,5 @@
 /* Decisions on mirrors. */
+#include "controller/decide/tiers.h"
 #include "proto/mirror/cancellation.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/unit/controller/mirror_fixture.h"
@@ -386,6 +387,45 @@ Test(mirrors, a_new_copy_rewinds_one_partition_and_keeps_the_cuts)
     cr_expect(log->recopy_count == 1 && log->known_end == 90);
     cr_assert_eq(TOPIC(MIRROR_REWIND, "a"), 0);
     cr_expect(log->recopy_count == 0 && log->is_unproved);
+}
+
+/* Returns whether the controller takes a manifest of a-1 from that leader epoch. */
+static bool takes_upload(int32_t leader_epoch)
+{
+    const struct meta_partition *p = fixture_partition(f, "a", 1);
+    struct rpc_tier_change change = {
+        .topic_id = topic("a")->id,
+        .partition = 1,
+        .leader_epoch = leader_epoch,
+        .state = {.version = 1, .end = 90, .manifest.sequence = 1, .manifest_size = 10}};
+    struct rpc_msg m = {RPC_ALTER_TIERS,
+                        .alter_tiers = {.id = p->leader,
+                                        .epoch = meta_broker_find(&f->image, p->leader)->epoch,
+                                        .count = 1,
+                                        .changes = &change}};
+    struct rpc_tier_refusal refusal;
+    cr_assert_eq(decide_alter_tiers(&f->image, &m, &f->d, &refusal), 0);
+    return f->d.count > 0;
+}
+
+/* The leader has found nothing to remove from the bucket, so the records would outlast its cut. */
+static void expect_fenced_upload(enum mirror_report kind, int64_t offset)
+{
+    int32_t other = epoch_of("a", 0), before = epoch_of("a", 1);
+    cr_assert_eq(report(kind, offset, 90, 0), 0);
+    cr_expect_eq(epoch_of("a", 0), other, "it does not rewind");
+    cr_assert_not(takes_upload(before));
+    cr_expect(takes_upload(epoch_of("a", 1)));
+}
+
+Test(mirrors, an_upload_from_before_a_new_copy_is_not_committed)
+{
+    expect_fenced_upload(MIRROR_REPORT_LOST_TOMBSTONE, 0);
+}
+
+Test(mirrors, nor_is_one_from_before_the_rewind_for_a_marker)
+{
+    expect_fenced_upload(MIRROR_REPORT_LOST_MARKER, 22);
 }
 
 /* The leader goes back further if another transaction spans the one whose marker it has missed. */
