@@ -1,5 +1,6 @@
 #include "broker/tier/download.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/partition/steps/stable.h"
@@ -11,6 +12,7 @@
 #include "broker/partition/storage/space.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/copy_reader.h"
+#include "broker/tier/finder.h"
 #include "broker/tier/recovery/bucket_verdict.h"
 #include "broker/tier/recovery/reconcile.h"
 #include "broker/tier/recovery/set_aside.h"
@@ -38,12 +40,15 @@ struct tier_download {
     bool has_buffer; /* From the request until its batches are appended. */
     bool is_waiting; /* For a buffer. */
     TAILQ_ENTRY(tier_download) waiting_link;
+    struct tier_missing loss; /* For tier_download_loss(). */
+    int64_t loss_takeover;    /* The takeover for which that was found; 0: none. */
     int64_t log_end; /* When `offset` was set. A full disk removes unwritten batches. */
     /* An active request owns these. */
     struct tier_request request;
     struct copy_reader reader;
     int64_t offset; /* The log has all records of the copy below it. */
     struct copy_chunk chunk;
+    int64_t takeover;       /* The pending one, if the request has begun as the owner; or 0. */
     bool may_search;        /* The log has no records, so it can begin with another copy. */
     struct meta_tier newer; /* What replaces a copy that cannot be read; zeroed: nothing. */
     struct meta_position newer_position;
@@ -220,20 +225,23 @@ static void skip(struct tier_download *d, const char *cause)
 
 /* Metadata from an earlier time name a manifest that a later leader has replaced. A shorter copy is
  * not adopted, because a sweep would then delete objects that may be intact. */
-static void find_newer(struct tier_download *d, struct store_call *c)
+static int find_newer(struct tier_download *d, struct store_call *c)
 {
     const struct meta_tier *t = &d->reader.committed;
     struct manifest m;
     struct meta_tier newest;
-    if (remote_load_newest(c, d->reader.dir.text, &m, &newest) != 0) return;
+    int rc = remote_load_newest(c, d->reader.dir.text, &m, &newest);
+    if (rc != 0) return rc;
 
     d->newer_position = m.position;
     manifest_close(&m);
     bool is_newer = object_id_compare(newest.manifest, t->manifest) > 0;
-    if (!is_newer || !newest.is_copy || newest.end < t->end) return;
+    if (!is_newer || !newest.is_copy || newest.end < t->end) return 0;
 
     bool has_own = set_aside_has_entry(&d->replaced) && d->reader.has_manifest;
-    if (!has_own || set_aside_objects(c, &d->reader.manifest, &d->replaced) == 0) d->newer = newest;
+    if (has_own) rc = set_aside_objects(c, &d->reader.manifest, &d->replaced);
+    if (rc == 0) d->newer = newest;
+    return rc;
 }
 
 static int run_read(struct tier_request *r)
@@ -244,9 +252,17 @@ static int run_read(struct tier_request *r)
 
     char cause[STORE_CAUSE_SIZE];
     memcpy(cause, r->call.cause, sizeof cause);
-    find_newer(d, &r->call);
+    int search_rc = find_newer(d, &r->call);
+    if (search_rc != 0 && !object_is_lost(search_rc)) return search_rc;
+
     memcpy(r->call.cause, cause, sizeof cause);
     return rc;
+}
+
+static bool is_newer_foreign(const struct tier_download *d)
+{
+    enum meta_relation relation = meta_relation_to(d->host->image, &d->newer_position);
+    return bucket_is_foreign(relation, true, d->partition->tier.takeover != 0);
 }
 
 /* Returns whether it has proposed the newer copy. */
@@ -259,8 +275,7 @@ static bool maybe_adopt(struct tier_download *d)
         return false;
 
     struct tier_forking forking = {0};
-    enum meta_relation relation = meta_relation_to(d->host->image, &d->newer_position);
-    if (bucket_is_foreign(relation, true, p->tier.takeover != 0)) {
+    if (is_newer_foreign(d)) {
         if (d->replaced.created_ms == 0) return false;
         if (meta_feature_level(d->host->image, META_FEATURE_METADATA) >= META_LEVEL_HISTORY)
             forking = (struct tier_forking){TIER_FORK_ADOPT, 0, d->newer.manifest.leader_epoch};
@@ -273,6 +288,28 @@ static bool maybe_adopt(struct tier_download *d)
     return true;
 }
 
+/* An object is lost. A takeover that keeps the cluster's records takes no copy of the other one. */
+static void note_loss(struct tier_download *d, const char *cause)
+{
+    const struct partition *p = d->partition;
+    if (d->takeover == 0 || d->takeover != p->tier.takeover) return;
+    if (d->newer.object_count > 0 && (p->tier.keeps_bucket || !is_newer_foreign(d))) return;
+
+    CHECK(d->chunk.end > d->offset);
+    d->newer = (struct meta_tier){0};
+    d->loss_takeover = d->takeover;
+    d->loss = (struct tier_missing){
+        .offset_count = d->chunk.end - d->offset, .from = d->offset, .end = d->chunk.end};
+    (void)snprintf(d->loss.cause, sizeof d->loss.cause, "%s", cause);
+}
+
+const struct tier_missing *tier_download_loss(const struct partition *p)
+{
+    const struct tier_download *d = p->tier.download;
+    if (d == NULL || p->tier.takeover == 0 || d->loss_takeover != p->tier.takeover) return NULL;
+    return p->config.tier.is_copy_disabled || tier_bucket_is_behind(p->host) ? NULL : &d->loss;
+}
+
 static void on_read(struct tier_request *r, int rc)
 {
     struct tier_download *d = r->owner;
@@ -281,8 +318,10 @@ static void on_read(struct tier_request *r, int rc)
         return;
     }
     check_after(d, 0);
+    if (rc == 0 || object_is_lost(rc)) d->loss_takeover = 0;
     if (rc == 0 || maybe_adopt(d)) return;
 
+    if (object_is_lost(rc)) note_loss(d, r->call.cause);
     d->host->tier.counters.read_errors++;
     if (!tier_request_is_temporary(rc) && d->newer.object_count == 0)
         d->host->tier.counters.corrupt_reads++;
@@ -310,7 +349,8 @@ static void maybe_read(struct tier_download *d)
     d->may_search = t->origin[0] == '\0' && journal_start(p->journal) == d->log_end;
     d->newer = (struct meta_tier){0};
     d->replaced = (struct set_aside){0};
-    if (p->tier.takeover != 0 && p->tier.keeps_bucket && tier_bucket_is_ready(d->host))
+    d->takeover = tier_bucket_is_ready(d->host) ? p->tier.takeover : 0;
+    if (d->takeover != 0 && p->tier.keeps_bucket)
         d->replaced = (struct set_aside){.reason = KEPT_REPLACED,
                                          .is_last_copy = true,
                                          .created_ms = tier_latest_ms(d->host),

@@ -15,6 +15,11 @@
 #define BROKER_TIER_DOWNLOAD_H
 
 #include "broker/partition/state/types.h"
+#include "broker/tier/recovery/verify.h"
+
+/* A leader compares for a takeover only after its download. Returns the lost object that stops this
+ * until an operator acts; or NULL. Valid until the turn ends. */
+const struct tier_missing *tier_download_loss(const struct partition *p);
 
 void tier_downloads_on_moved(struct partition *p);
 uint64_t tier_downloads_turn(struct partition_host *host); /* Returns the time of the next call. */

@@ -2,6 +2,7 @@
 
 #include "broker/partition/steps/tier.h"
 #include "broker/tier/bucket.h"
+#include "broker/tier/download.h"
 #include "broker/tier/plan.h"
 
 struct tier_status tier_status_of(const struct partition *p)
@@ -53,7 +54,9 @@ uint32_t tier_uncompared_count(const struct partition_host *host)
     const struct tier_upload *u;
     TAILQ_FOREACH(u, &host->tier.uploads->all, link)
     {
-        count += u->reconcile.wants_trial || (may_commit && u->partition->tier.takeover != 0);
+        const struct partition *p = u->partition;
+        bool will_commit = may_commit && p->tier.takeover != 0 && tier_download_loss(p) == NULL;
+        count += u->reconcile.wants_trial || will_commit;
     }
     return count;
 }

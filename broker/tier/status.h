@@ -25,7 +25,7 @@ const char *tier_rewind_fault(const struct partition *p);
 struct tier_comparison tier_comparison_of(const struct partition *p);
 
 /* Returns how many partitions that the shard leads wait for a search, or for its verdict's commit.
- */
+ * One that waits for an operator (tier_download_loss()) reports missing objects instead. */
 uint32_t tier_uncompared_count(const struct partition_host *host);
 
 struct tier_shard_status {

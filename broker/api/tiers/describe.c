@@ -10,6 +10,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/tier/backups.h"
 #include "broker/tier/bucket.h"
+#include "broker/tier/download.h"
 #include "broker/tier/recovery/reconcile.h"
 #include "broker/tier/recovery/verify.h"
 #include "broker/tier/status.h"
@@ -64,6 +65,7 @@ static void add_partition(struct shard *s, const struct partition *p, bool only_
     if (p->tier.committed == NULL && !status.is_uploading && !differs) return;
     struct slice fault = fault_of(s, &status);
     const struct tier_missing *missing = tier_verify_missing(p);
+    if (missing == NULL) missing = tier_download_loss(p);
     bool has_problem =
         fault.data != NULL || missing != NULL || status.overdue_ms >= TIER_OVERDUE_MS;
     if (only_problems && !has_problem && !partition_needs_download(p)) return;

@@ -6,6 +6,7 @@
 #include "broker/log_dirs/dirs.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/tier/bucket.h"
+#include "broker/tier/download.h"
 #include "broker/tier/recovery/verify.h"
 #include "proto/config/key_names.h"
 #include "proto/config/topic_configs.h"
@@ -422,7 +423,9 @@ const char *remedy_bucket(struct mistake *m, struct bucket_care *care)
 
 static bool is_unreadable(const struct mistake *m, const struct partition *p)
 {
-    if (p == NULL || p->tier.upload == NULL || !partition_is_tiered(p)) return false;
+    if (p == NULL || p->tier.upload == NULL) return false;
+    if (!partition_is_tiered(p)) return tier_download_loss(p) != NULL; /* `takeover` names it. */
+
     const struct meta_tier *t = p->tier.committed;
     if (t->origin[0] != '\0' || is_comparing(p)) return false;
     if (t->manifest_size == 0) return journal_start(p->journal) > t->start;

@@ -282,3 +282,56 @@ Test(takeovers, a_shorter_copy_does_not_replace_the_log)
     cr_expect(upload_rig_committed(r, 0).latest[40] == 0 && quarantined_bytes(0) == 0);
     cr_expect_eq(upload_rig_entries(r, 0, KEPT_OTHER_CLUSTER).end, 15);
 }
+
+/* The disk is lost. The other cluster has replaced the copy of 5 records with one of this many. */
+static void take_over_download(int count, const char *keep)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 2);
+    upload_rig_set(r, "cleanup.policy=compact remote.upload.interval.ms=200");
+    for (int key = 0; key < 5; key++) upload_rig_put(r, 0, key, false);
+    upload_rig_expect(r, 0, 0, 5);
+    for (int key = 0; key < count; key++) upload_rig_put(r, 1, key, false);
+    upload_rig_expect(r, 1, 0, count);
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    (void)upload_rig_plant_foreign(r, dir);
+    struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, tier()->manifest);
+    sim_object_delete(sim_bucket_find(&s3->bucket, key.text));
+    sim_node_kill(r->cluster.brokers[0].node);
+    sim_disk_wipe(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, 3000);
+    cluster_start(&r->cluster.brokers[0]);
+    r->client.conns[0].retry_ms = 0; /* The client has no turns, so its clock stands still. */
+    cluster_rig_run_ms(r, LIMIT_MS);
+    cr_assert(partition_needs_download(first()));
+    upload_rig_take_over_keeping(r, keep);
+    AWAIT(tier_uncompared_count(first()->host) == 0);
+}
+
+static void expect_stopped_download(int count, const char *keep)
+{
+    take_over_download(count, keep);
+    cr_assert(first()->tier.takeover != 0 && partition_needs_download(first()));
+    upload_rig_set(r, "remote.log.copy.disable=true");
+    AWAIT(first()->tier.takeover == 0);
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect_eq(upload_rig_entries(r, 0, KEPT_OTHER_CLUSTER).end, count);
+}
+
+Test(takeovers, none_waits_for_a_download_of_what_the_other_cluster_has_erased)
+{
+    expect_stopped_download(11, "cluster");
+}
+
+Test(takeovers, nor_does_one_that_keeps_the_bucket_if_the_other_copy_is_shorter)
+{
+    expect_stopped_download(3, "bucket");
+}
+
+Test(takeovers, one_waits_until_a_download_has_adopted_the_other_copy)
+{
+    take_over_download(11, "bucket");
+    cr_assert_eq(tier()->takeover, 1);
+    AWAIT(!partition_needs_download(first()));
+    cr_expect_eq(journal_assigned(first()->journal), 11);
+}
