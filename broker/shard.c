@@ -59,11 +59,13 @@
 #include "broker/telemetry/telemetry.h"
 #include "broker/trim.h"
 #include "common/base/check.h"
+#include "common/base/pages.h"
 #include "common/base/version.h"
 
 #define SCRATCH_BYTES (16u * 1024 * 1024) /* Touched only as far as it is used. */
 #define SCRATCH_PARTITIONS 16384u         /* For each SCRATCH_BYTES. */
 #define RESPONSE_MAX_BYTES (128u * 1024 * 1024)
+#define ENCODER_KEPT_BYTES (256u * 1024) /* Beyond the next tick. */
 #define TICK_MS 100
 /* Unanswered requests for ISR changes, of all shards. More would delay the controller's heartbeats.
  */
@@ -665,6 +667,16 @@ static void maybe_expire_producers(struct shard *s)
     }
 }
 
+/* Otherwise the shard would keep the memory of its largest response. */
+static void maybe_free_encoder(struct shard *s)
+{
+    if (s->out.capacity <= ENCODER_KEPT_BYTES) return;
+
+    pages_return(s->out.base, s->out.capacity);
+    writer_close(&s->out);
+    s->out = writer_with(RESPONSE_MAX_BYTES);
+}
+
 static void tick(struct shard *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
@@ -675,6 +687,7 @@ static void tick(struct shard *s)
     s->next_tick_ms = now_ms + TICK_MS;
     tick_partitions(s);
     maybe_expire_producers(s);
+    maybe_free_encoder(s);
     missing_files_tick(s);
     if (s->next_retention_ms > now_ms) return;
 

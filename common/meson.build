@@ -8,7 +8,7 @@ version_header = custom_target('build_version.h', output: 'build_version.h', cap
   command: [find_program('../scripts/version'), '--header'] + (given_version == '' ? [] : [given_version]))
 
 common = static_library('common', version_header, files(
-  'base/arena.c', 'base/buf.c', 'base/buf_cache.c', 'base/bytes.c', 'base/canary.c', 'base/check.c', 'base/crc32c.c', 'env.c', 'wall_clock.c', 'log_bursts.c', 'base/err.c', 'text/escape.c', 'mailbox.c', 'text/masks.c', 'base/prng.c', 'text/text.c',
+  'base/arena.c', 'base/buf.c', 'base/buf_cache.c', 'base/bytes.c', 'base/canary.c', 'base/check.c', 'base/crc32c.c', 'env.c', 'wall_clock.c', 'log_bursts.c', 'base/err.c', 'text/escape.c', 'mailbox.c', 'text/masks.c', 'base/pages.c', 'base/prng.c', 'text/text.c',
   'net/frame_in.c', 'fs.c', 'net/handshake_pool.c', 'http/http_client.c', 'ring/crash_report.c', 'ring/ring.c', 'ring/ring_file.c', 'base/spans.c', 'text/strbuf.c', 'base/timers.c', 'base/fair_queue.c', 'base/priority.c', 'base/version.c',
 ), include_directories: root, dependencies: isal)
 

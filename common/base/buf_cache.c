@@ -6,6 +6,7 @@
 
 #include "common/base/check.h"
 #include "common/base/grow.h"
+#include "common/base/pages.h"
 
 #ifdef __SANITIZE_ADDRESS__
 #include <sanitizer/asan_interface.h>
@@ -43,8 +44,15 @@ static void shrink_oldest(struct buf_cache *c)
     ASAN_UNPOISON_MEMORY_REGION(c->blocks[0].memory, c->blocks[0].size);
     c->blocks[0].size -= FREED_AT_ONCE_BYTES;
     c->bytes -= FREED_AT_ONCE_BYTES;
+    pages_return((char *)c->blocks[0].memory + c->blocks[0].size, FREED_AT_ONCE_BYTES);
     c->blocks[0].memory = grow_exactly(c->blocks[0].memory, c->blocks[0].size, 1);
     ASAN_POISON_MEMORY_REGION(c->blocks[0].memory, c->blocks[0].size);
+}
+
+static void free_oldest(struct buf_cache *c)
+{
+    pages_return(c->blocks[0].memory, c->blocks[0].size);
+    free(remove_block(c, 0));
 }
 
 uint64_t buf_cache_expire(struct buf_cache *c, uint64_t now_ms)
@@ -55,7 +63,7 @@ uint64_t buf_cache_expire(struct buf_cache *c, uint64_t now_ms)
             if (c->blocks[0].size > 2 * FREED_AT_ONCE_BYTES)
                 shrink_oldest(c);
             else
-                free(remove_block(c, 0));
+                free_oldest(c);
         }
         if (c->old_count > 0) return c->expiry_ms = now_ms + 1;
 

@@ -5,6 +5,7 @@
  *
  *   (1) A cache holds at most its limit, and a buffer for about 2 * BUF_CACHE_MS at most.
  *   (2) A reused buffer is at most twice as large as requested.
+ *   (3) The pages of an expired buffer return to the kernel.
  */
 #ifndef COMMON_BASE_BUF_CACHE_H
 #define COMMON_BASE_BUF_CACHE_H

@@ -4,17 +4,16 @@
 #include <malloc.h>
 #include <snappy-c.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <zlib.h>
 #define ZSTD_STATIC_LINKING_ONLY /* For its allocator. The shared library has that, too. */
 #include <zstd.h>
 
 #include "common/base/check.h"
 #include "common/base/min_max.h"
+#include "common/base/pages.h"
 #include "common/base/zeroed.h"
 
 #define CHUNK DECOMPRESS_CHUNK_BYTES
-#define PAGE_MAX_BYTES ((size_t)64 * 1024)
 #define RETURNED_MIN_BYTES ((size_t)512 * 1024)
 #define GZIP_WINDOW (15 + 16)
 #define SNAPPY_BLOCK ((size_t)32 * 1024)
@@ -78,10 +77,7 @@ static void note_need(struct decompressor *d, size_t bytes)
 static void return_pages(const struct decompressor *d, void *block)
 {
     size_t size = d->is_temporary ? 0 : malloc_usable_size(block);
-    if (size < RETURNED_MIN_BYTES) return;
-
-    size_t skip = (0 - (uintptr_t)block) % PAGE_MAX_BYTES;
-    (void)madvise((uint8_t *)block + skip, (size - skip) & ~(PAGE_MAX_BYTES - 1), MADV_DONTNEED);
+    if (size >= RETURNED_MIN_BYTES) pages_return(block, size);
 }
 
 /* Returns space for a chunk. The caller then sets the size of the buffer. */

@@ -2,7 +2,10 @@
 #include "common/base/buf_cache.h"
 
 #include <criterion/criterion.h>
+#include <malloc.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "common/base/buf.h"
 
@@ -94,4 +97,33 @@ Test(buf_cache, a_huge_buffer_expires_in_short_steps)
     buf_unref(buf_new(BUF_CACHE_BYTES / 2 - LARGE));
     cr_assert_eq(cache.count, 1);
     expect_short_steps();
+}
+
+static size_t resident_bytes(uintptr_t at, size_t size)
+{
+    size_t page_bytes = (size_t)sysconf(_SC_PAGESIZE), bytes = 0;
+    for (uintptr_t page = at - at % page_bytes; page < at + size; page += page_bytes) {
+        unsigned char flags = 0;
+        void *address;
+        memcpy(&address, &page, sizeof address);
+        if (mincore(address, 1, &flags) == 0 && (flags & 1) != 0) bytes += page_bytes;
+    }
+    return bytes;
+}
+
+Test(buf_cache, an_expired_buffer_is_not_resident)
+{
+    (void)mallopt(M_MMAP_THRESHOLD, 4 * LARGE); /* As in a daemon. */
+    (void)mallopt(M_TRIM_THRESHOLD, 8 * LARGE);
+    (void)mallopt(M_PERTURB, 0);
+    for (uint32_t size = LARGE; size <= 3 * LARGE; size += 2 * LARGE) {
+        struct buf *b = buf_new(size);
+        uintptr_t at = (uintptr_t)b->data;
+        memset(b->data, 7, size);
+        buf_unref(b);
+        cr_assert_geq(resident_bytes(at, size), size);
+        expect_short_steps();
+        cr_expect_lt(resident_bytes(at, size), size / 4);
+        cache.expiry_ms = 0;
+    }
 }
