@@ -39,6 +39,8 @@ static bool is_restored_from(const struct topic_info *t, const struct copied_top
            restore_id_is_from(t->id, copy->source_topic_id);
 }
 
+#define RECREATED_TEXT "the source has created it again, so their records are unrelated"
+
 /* Returns why the topic cannot follow the source, or NULL. */
 static const char *find_obstacle(const struct rewind_plan *p, const struct mirrors *ours,
                                  const struct mirrors *theirs, struct slice name)
@@ -59,9 +61,11 @@ static const char *find_obstacle(const struct rewind_plan *p, const struct mirro
                    "its leader epochs, so the logs cannot be compared. Delete it here, and the "
                    "mirror copies it whole; to keep its records, first restore it under another "
                    "name with `jackdaw restore --topic OLD=NEW`";
+        if (our_copy != NULL && strcmp(our_copy->source_cluster_id, p->source.cluster_id) == 0)
+            return RECREATED_TEXT;
         return "neither cluster has mirrored it from the other, so their records are unrelated";
     } else if (our_copy->stop == MIRROR_STOP_RECREATED) { /* Without topic IDs, only this tells. */
-        return "the source has created it again, so their records are unrelated";
+        return RECREATED_TEXT;
     }
     if (here->partition_count > there->partition_count)
         return "it has more partitions here; add partitions at the source first";
@@ -77,6 +81,20 @@ static bool is_of_other_mirror(const struct mirrors *ours, const struct copied_t
         if (uuid_equal(m->id, t->mirror_id)) return strcmp(m->name, name) != 0;
     }
     return true;
+}
+
+/* A stopped topic keeps its first cause, whose remedy may be the rewind that is refused here. */
+static void maybe_advise_promotion(const struct rewind_plan *p, struct mirror_command *c,
+                                   const struct copied_topic *t)
+{
+    if (c->is_new || t == NULL || t->state != MIRROR_STOPPED) return;
+    const struct topic_info *there = metadata_topic(&p->source, slice_of_text(t->name));
+    if (there != NULL && there->partition_count > 0 && !copied_is_of_other(t, there->id)) return;
+
+    command_fail(c,
+                 "if the source has deleted it, `jackdaw mirror promote %s %s` keeps it as it is; "
+                 "`jackdaw topics delete %s` deletes it here, too, where the only copy may be",
+                 c->name, t->name, t->name);
 }
 
 static int check_history(const struct rewind_plan *p, struct mirror_command *c,
@@ -96,6 +114,7 @@ static int check_history(const struct rewind_plan *p, struct mirror_command *c,
         status = command_fail(c, "%s cannot follow the source: %s; nothing was changed%s",
                               names->items[i], obstacle,
                               c->is_new ? " (--exclude leaves out a topic)" : "");
+        maybe_advise_promotion(p, c, copy);
         if (is_unread)
             command_fail(c,
                          "the source's mirrors are unknown, which needs Describe on its "

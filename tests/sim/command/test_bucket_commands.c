@@ -439,6 +439,36 @@ Test(bucket_commands, a_rewind_does_not_trust_a_position_whose_batch_the_source_
     cr_expect_leq(await_rewind(&other), 5);
 }
 
+static void expect_refused_rewind(const char *cause)
+{
+    last = command_run(&other, "mirror resume m data --rewind --yes");
+    cr_assert_eq(last.status, 1);
+    EXPECT_SAID(cause);
+    EXPECT_SAID("`jackdaw mirror promote m data` keeps it");
+}
+
+/* A topic keeps the first cause of its stop, and with it the advice to rewind. */
+Test(bucket_commands, a_refused_rewind_names_the_remedy_for_a_topic_that_the_source_has_deleted)
+{
+    open_with(2);
+    upload_rig_fill(r, 0, 5);
+    kill_broker(2);
+    upload_rig_fill(r, 0, 3);
+    open_other();
+    const struct meta_image *copy = controller_image(cluster_active(&other));
+    kill_broker(1);
+    start_broker(2);
+    run(0, "partitions recover data-0 --yes");
+    WAIT(meta_topic_by_name(copy, slice_of_text("data"))->mirror->stop == MIRROR_STOP_TRUNCATED);
+
+    run(0, "topics delete data");
+    expect_refused_rewind("the source does not have it");
+    run(0, "topics create data --partitions 1 --replication-factor 1");
+    expect_refused_rewind("the source has created it again");
+    run_other("mirror promote m data");
+    cr_expect(!meta_topic_is_mirrored(meta_topic_by_name(copy, slice_of_text("data"))));
+}
+
 /* ---- After a failover and the way back ---- */
 
 static void put_keys(int first_key, int count)

@@ -214,6 +214,27 @@ static bool is_after(const char *text, const char *at, const char *before)
     return (size_t)(at - text) >= size && strncmp(at - size, before, size) == 0;
 }
 
+static void keep_deleted(struct standby *s, const char *topic)
+{
+    char line[LINE_SIZE];
+    (void)snprintf(line, sizeof line, "mirror failover %s %s --force", s->name, topic);
+    (void)run(s, line, NULL);
+}
+
+/* The advice has a condition, so the operator looks at the source. */
+static void maybe_keep_deleted(struct standby *s, struct command_result r)
+{
+    const char *advice = strstr(r.err, "if the source has deleted it, `jackdaw mirror promote ");
+    char name[META_NAME_MAX + 1];
+    if (advice == NULL) return;
+    CHECK(sscanf(strchr(advice, '`'), "`jackdaw mirror promote %*s %249[^` ]", name) == 1);
+
+    const struct meta_topic *here = topic_of(s->own, name), *there = topic_of(s->source, name);
+    if (here == NULL || !meta_topic_is_mirrored(here)) return;
+    struct uuid id = here->mirror->source_topic_id;
+    if (there == NULL || (!uuid_is_zero(id) && !uuid_equal(id, there->id))) keep_deleted(s, name);
+}
+
 /* Runs the first `mirror resume` that the messages advise without a condition on the source. */
 static void follow_advice(struct standby *s)
 {
@@ -227,9 +248,11 @@ static void follow_advice(struct standby *s)
         if (is_after(r.err, at, "undeleted it, `jackdaw ")) continue;
 
         (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(at, "`"), at);
-        bool is_done = run(s, line, NULL).status == 0;
+        r = run(s, line, NULL);
+        bool is_done = r.status == 0;
         s->counts->mirror_rewind += is_done && strstr(line, "--rewind") != NULL;
         s->counts->mirror_accepted_gaps += is_done && strstr(line, "--accept-gaps") != NULL;
+        maybe_keep_deleted(s, r);
         return;
     }
 }
@@ -411,8 +434,7 @@ static const char *keep_copying(struct standby *s)
         }
         if (!meta_topic_is_mirrored(t)) continue;
         if (is_gone_at_source(t)) {
-            (void)snprintf(line, sizeof line, "mirror failover %s %s --force", s->name, t->name);
-            (void)run(s, line, NULL);
+            keep_deleted(s, t->name);
             return s->waits_for;
         }
         needs_advice |= has_alert(t);
