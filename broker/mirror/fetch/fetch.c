@@ -24,7 +24,8 @@ static void restart(struct mirror_fetch *f)
     rereads_drop_question(f);
     progress_set_fault(&f->fault, NULL);
     f->source_epoch = f->current_epoch = -1;
-    f->failure_count = 0;
+    f->failure_count = f->unserved_count = 0;
+    f->lost_end = 0;
     f->has_probe = false;
     f->stop = MIRROR_STOP_NONE;
     f->awaits_lookup = true;

@@ -419,6 +419,20 @@ static void on_divergence(struct mirror_fetch *f, int32_t epoch, int64_t end)
     }
 }
 
+/* The source has not served the compared batch intact. Returns whether it is asked again. The next
+ * attempt also shows whether it has deleted the batch. */
+static bool awaits_source_batch(struct mirror_fetch *f)
+{
+    if (!fetch_is_rewinding(f)) return false;
+    if (f->unserved_count >= FINDINGS_CORRUPT_MIN) {
+        compare_note_lost(f, "at the source");
+        return false;
+    }
+    f->unserved_count++;
+    retries_add(f, "the source does not serve an intact copy of the last common batch");
+    return true;
+}
+
 static void on_error(struct mirror_fetch *f, const struct fetch_response_partition *a)
 {
     bool has_moved =
@@ -434,7 +448,8 @@ static void on_error(struct mirror_fetch *f, const struct fetch_response_partiti
     } else if (a->error_code != KAFKA_OFFSET_OUT_OF_RANGE) {
         retries_on_error(f, a->error_code);
     } else if (f->step == FETCH_STEP_BATCH) {
-        f->step = FETCH_STEP_DONE; /* The source no longer has the batch, or cannot read it. */
+        /* The source no longer has the batch, or cannot read it. */
+        if (!awaits_source_batch(f)) f->step = FETCH_STEP_DONE;
         source_session_leave(f);
     } else if (a->log_start_offset > f->sent.asked.offset) {
         results_on_start(f, a->log_start_offset);
@@ -492,6 +507,16 @@ static void on_other_batch(struct mirror_fetch *f, int64_t source_start)
     }
 }
 
+static void on_unreadable_batch(struct mirror_fetch *f)
+{
+    char text[FETCH_TEXT_SIZE];
+    (void)snprintf(text, sizeof text,
+                   "the leader here cannot read its batch at offset %" PRId64
+                   " to compare it with the source's: check its disk, or move the leader",
+                   f->compared_offset);
+    retries_add(f, text);
+}
+
 /* Returns whether the result may be used. */
 static bool passes_comparison(struct mirror_fetch *f, const struct fetch_response_partition *a)
 {
@@ -499,7 +524,11 @@ static bool passes_comparison(struct mirror_fetch *f, const struct fetch_respons
     if (f->step == FETCH_STEP_EPOCH) return begin_comparison(f, a);
 
     enum comparison result = compare_records(f, slice_of(a->records.data, a->records.size_bytes));
+    if (result != COMPARISON_CORRUPT && result != COMPARISON_NO_RECORDS) f->unserved_count = 0;
+    if (result == COMPARISON_CORRUPT && awaits_source_batch(f)) return false;
+
     switch (result) {
+    case COMPARISON_CORRUPT:
     case COMPARISON_ABSENT:
     case COMPARISON_SAME:
         f->match = result == COMPARISON_SAME ? BATCH_MATCH_SAME : BATCH_MATCH_NONE;
@@ -507,6 +536,7 @@ static bool passes_comparison(struct mirror_fetch *f, const struct fetch_respons
         source_session_touch(f);
         return true;
     case COMPARISON_NO_RECORDS: return goes_on_without_batch(f, a);
+    case COMPARISON_UNREADABLE: on_unreadable_batch(f); break;
     case COMPARISON_WAIT: source_session_leave(f); break;
     case COMPARISON_LATER_EPOCH: probe_lower(f, f->compared_offset); break;
     case COMPARISON_DIFFERS: on_other_batch(f, a->log_start_offset); break;

@@ -51,6 +51,13 @@ enum fetch_step {
     FETCH_STEP_DONE,
 };
 
+/* Our batch before the position. */
+enum fetch_own_batch {
+    FETCH_OWN_UNREAD,
+    FETCH_OWN_READ,       /* Its header has no records if the batch is absent or lost. */
+    FETCH_OWN_UNREADABLE, /* A later read, or another replica, may have it. */
+};
+
 enum fetch_proposal {
     FETCH_PROPOSAL_NONE,
     FETCH_PROPOSAL_STOP,
@@ -151,8 +158,11 @@ struct mirror_fetch {
     uint32_t empty_count;    /* Of its responses without records. */
     enum batch_match match;  /* In FETCH_STEP_DONE. */
     bool is_accepted;        /* The verdict lets the copy continue. */
-    bool has_own_batch;
+    enum fetch_own_batch own;
     struct record_batch_header own_batch;
+    /* Since the last restart. */
+    uint32_t unserved_count; /* Responses in a row without an intact batch to compare. */
+    int64_t lost_end;        /* After the last offset whose batch a side has lost; 0: none. */
     struct batch_reader reader;
 
     /* histories.c */

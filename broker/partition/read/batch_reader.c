@@ -38,6 +38,12 @@ static void add_aborted(void *arg, const struct aborted_txn *txn)
 
 /* ---- Reading ---- */
 
+static enum batch_read fail(struct batch_reader *r, enum batch_failure failure)
+{
+    r->failure = failure;
+    return BATCH_READ_FAILED;
+}
+
 static void run(struct fs *fs, struct job *job)
 {
     struct read_job *read = (struct read_job *)(void *)job;
@@ -120,8 +126,10 @@ static enum batch_read read_remote_chunk(struct batch_reader *r, int64_t offset)
         waiters_add_watcher(p, &r->watcher);
         return BATCH_READ_WAIT;
     }
-    if (result != REMOTE_OK) return result == REMOTE_END ? BATCH_READ_END : BATCH_READ_FAILED;
+    if (result == REMOTE_END) return BATCH_READ_END;
+    if (result != REMOTE_OK) return fail(r, BATCH_FAILURE_BUCKET);
 
+    c->is_remote = true;
     c->offset = offset;
     c->read_ms = env_now_ms(p->host->env);
     sort_aborted(c);
@@ -145,7 +153,9 @@ static enum batch_read read_chunk(struct batch_reader *r, int64_t offset, int64_
         waiters_add_watcher(p, &r->watcher);
         return BATCH_READ_WAIT;
     }
-    if (result != JOURNAL_READ_OK) return BATCH_READ_FAILED;
+    if (result == JOURNAL_READ_FAILED && journal_corruption(p->journal) != NULL)
+        return fail(r, BATCH_FAILURE_CORRUPT);
+    if (result != JOURNAL_READ_OK) return fail(r, BATCH_FAILURE_READ);
     if (range.size == 0) return BATCH_READ_END;
 
     c->bytes = buf_new(range.size);
@@ -162,7 +172,7 @@ static enum batch_read read_chunk(struct batch_reader *r, int64_t offset, int64_
     }
     env_file_unref(p->host->env, range.file);
     if (rc != 0) chunk_close(c);
-    return rc == 0 ? BATCH_READ_OK : BATCH_READ_FAILED;
+    return rc == 0 ? BATCH_READ_OK : fail(r, BATCH_FAILURE_READ);
 }
 
 /* The chunk stays at the batch that it returns, because the caller may use only a part of it. */
@@ -191,7 +201,7 @@ enum batch_read batch_reader_next(struct batch_reader *r, int64_t offset, int64_
     if (r->job != NULL) return BATCH_READ_WAIT;
     if (r->has_failed || p->state != PARTITION_READY) {
         r->has_failed = false;
-        return BATCH_READ_FAILED;
+        return fail(r, BATCH_FAILURE_READ);
     }
     if (offset < partition_log_start(p)) offset = partition_log_start(p);
     if (offset >= limit) return BATCH_READ_END;
@@ -200,7 +210,8 @@ enum batch_read batch_reader_next(struct batch_reader *r, int64_t offset, int64_
     if (!is_recent || !find_batch(&r->chunk, offset, out)) {
         enum batch_read result = read_chunk(r, offset, limit);
         if (result != BATCH_READ_OK) return result;
-        if (!find_batch(&r->chunk, offset, out)) return BATCH_READ_FAILED;
+        if (!find_batch(&r->chunk, offset, out))
+            return fail(r, r->chunk.is_remote ? BATCH_FAILURE_BUCKET : BATCH_FAILURE_CORRUPT);
     }
     return batch_last_offset(&out->header) < limit ? BATCH_READ_OK : BATCH_READ_END;
 }

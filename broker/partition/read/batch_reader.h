@@ -16,9 +16,16 @@ struct batch_chunk {
     struct buf *bytes; /* NULL: none. */
     int64_t offset;    /* The log has no records between this and the batch at `at`. */
     uint32_t at;
+    bool is_remote;
     uint64_t read_ms;
     struct aborted_txn *aborted; /* By producer ID and first offset. */
     uint32_t aborted_count;
+};
+
+enum batch_failure {
+    BATCH_FAILURE_READ,    /* A read has failed, or the log is not open. The batch may be intact. */
+    BATCH_FAILURE_CORRUPT, /* In the local log. */
+    BATCH_FAILURE_BUCKET,
 };
 
 struct batch_reader {
@@ -31,6 +38,8 @@ struct batch_reader {
     void *owner;
     struct read_job *job;
     bool has_failed; /* The last job has; the next call reports it. */
+    /* After BATCH_READ_FAILED. */
+    enum batch_failure failure;
     struct batch_chunk chunk;
 };
 
@@ -38,7 +47,7 @@ enum batch_read {
     BATCH_READ_OK,
     BATCH_READ_END,    /* No batch that ends after `offset` ends at or before `limit`. */
     BATCH_READ_WAIT,   /* `wake` follows; then call again. */
-    BATCH_READ_FAILED, /* The log or an object is corrupt, or the log is not open. */
+    BATCH_READ_FAILED, /* `failure` says why. */
 };
 
 /* It is valid until the next call for the reader, or as long as the caller refers to `buf`. */

@@ -10,6 +10,7 @@
 #include "broker/partition/write/produce.h"
 #include "controller/decide/partitions.h"
 #include "controller/quorum/quorum.h"
+#include "journal/format/files.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
 #include "proto/msg/cluster/find_coordinator.h"
@@ -361,9 +362,9 @@ Test(bucket_commands, a_rewind_with_an_empty_log_searches_from_the_end_of_the_bu
     cr_expect_eq(await_rewind(&r->cluster), 30);
 }
 
-/* The logs diverge at 30, and only the bucket has the batch before it. Below level 8, nothing else
- * proves the prefix. The mirror is paused. */
-static void begin_rewind_without_ids(void)
+/* The logs diverge at 30. Below level 8, only the batch before it proves the prefix. With
+ * `is_remote`, only the bucket has it. The mirror is paused. */
+static void begin_rewind_without_ids(bool is_remote)
 {
     open_with(2);
     struct controller *c = r->cluster.controllers[0].controller;
@@ -380,8 +381,8 @@ static void begin_rewind_without_ids(void)
     open_other();
     run_other("mirror promote m");
     upload_rig_fill(r, 0, 20);
-    upload_rig_set(r, "remote.storage.enable=true local.retention.ms=1000");
-    WAIT(journal_start(first()->journal) == 50);
+    if (is_remote) upload_rig_set(r, "remote.storage.enable=true local.retention.ms=1000");
+    WAIT(journal_start(first()->journal) == (is_remote ? 50 : 0));
     run(0, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 "
            "--set mirror.paused=true --reverse --yes");
     WAIT(partition_is_rewinding(first()));
@@ -389,7 +390,7 @@ static void begin_rewind_without_ids(void)
 
 Test(bucket_commands, a_rewind_waits_while_the_bucket_denies_the_last_common_batch)
 {
-    begin_rewind_without_ids();
+    begin_rewind_without_ids(true);
     r->cluster.s3.outage = OUTAGE_DENIES;
     run(0, "mirror resume back");
     cluster_rig_run_ms(r, 20000);
@@ -399,7 +400,7 @@ Test(bucket_commands, a_rewind_waits_while_the_bucket_denies_the_last_common_bat
 
 Test(bucket_commands, a_rewind_copies_the_log_again_if_the_last_common_batch_is_lost)
 {
-    begin_rewind_without_ids();
+    begin_rewind_without_ids(true);
     struct sim_bucket *b = &r->cluster.s3.bucket;
     struct remote_key dir = layout_objects(upload_rig_dir(r, 0).text, OBJECT_DATA);
     for (uint32_t i = 0; i < b->count; i++) {
@@ -409,6 +410,78 @@ Test(bucket_commands, a_rewind_copies_the_log_again_if_the_last_common_batch_is_
     run(0, "mirror resume back");
     cr_expect_eq(await_rewind(&r->cluster), 0);
     WAIT(first()->replica.high_watermark == 30);
+}
+
+static int fail_read(struct env *env, struct file *file, void *to, size_t size, uint64_t at)
+{
+    (void)env, (void)file, (void)to, (void)size, (void)at;
+    return -ERR_IO;
+}
+
+Test(bucket_commands, a_rewind_waits_while_the_disk_cannot_read_the_last_common_batch)
+{
+    begin_rewind_without_ids(false);
+    struct env *env = first()->host->env;
+    const struct env_ops *intact = env->ops;
+    struct env_ops failing = *intact;
+    failing.read_now = fail_read;
+    env->ops = &failing;
+    run(0, "mirror resume back");
+    cluster_rig_run_ms(r, 20000);
+    last = command_run(&r->cluster, "mirror describe back");
+    env->ops = intact;
+    cr_expect_eq(await_rewind(&r->cluster), 30);
+    EXPECT_SAID("cannot read its batch at offset 29");
+}
+
+/* Flips a bit in the records of the batch at offset 29. A second call undoes that. */
+static void flip_common_batch(const struct cluster *c, int32_t id)
+{
+    const struct meta_topic *t =
+        meta_topic_by_name(controller_image(cluster_active(c)), slice_of_text("data"));
+    const struct cluster_node *n = &c->brokers[id - 1];
+    const struct partition *p = cluster_replica(n, t->id, 0);
+    struct journal_range range;
+    WAIT(journal_read(p->journal, 29, 30, 1, true, &range) == JOURNAL_READ_OK);
+    env_file_unref(p->host->env, range.file);
+    struct path dir = files_named(cluster_dir(n, 0), "data-0");
+    struct path path = files_segment(dir.text, journal_segment_at(p->journal, 29).base, ".log");
+    cr_assert_eq(sim_disk_flip(n->node, path.text, range.at + range.size - 2, 1), 0);
+}
+
+Test(bucket_commands, a_rewind_compares_the_intact_copy_of_a_corrupt_last_common_batch)
+{
+    begin_rewind_without_ids(false);
+    flip_common_batch(&r->cluster, state()->leader);
+    run(0, "mirror resume back");
+    cr_expect_eq(await_rewind(&r->cluster), 30);
+}
+
+Test(bucket_commands, a_rewind_copies_the_log_again_if_no_copy_of_that_batch_is_intact)
+{
+    begin_rewind_without_ids(false);
+    flip_common_batch(&r->cluster, 1);
+    flip_common_batch(&r->cluster, 2);
+    run(0, "mirror resume back");
+    cr_expect_eq(await_rewind(&r->cluster), 0);
+}
+
+Test(bucket_commands, a_rewind_gives_the_source_time_to_repair_the_last_common_batch)
+{
+    begin_rewind_without_ids(false);
+    flip_common_batch(&other, 1);
+    run(0, "mirror resume back");
+    cluster_rig_run_ms(r, 2000);
+    flip_common_batch(&other, 1);
+    cr_expect_eq(await_rewind(&r->cluster), 30);
+}
+
+Test(bucket_commands, a_rewind_ends_although_the_source_does_not_repair_that_batch)
+{
+    begin_rewind_without_ids(false);
+    flip_common_batch(&other, 1);
+    run(0, "mirror resume back");
+    cr_expect_eq(await_rewind(&r->cluster), 0);
 }
 
 /* The logs diverge at 5, and compaction removes the source's offsets 5 to 9. */
