@@ -24,7 +24,8 @@
 #define HISTORY_NO_PART UINT32_MAX
 #define HISTORY_PRODUCERS_MAX 16
 #define HISTORY_BATCH_RECORDS_MAX 12
-#define HISTORY_KEYS 64 /* Of a compacted partition. */
+#define HISTORY_RECORD_MAX_BYTES 220 /* With the header of its batch. */
+#define HISTORY_KEYS 64              /* Of a compacted partition. */
 
 enum record_outcome {
     OUTCOME_PENDING, /* Sent or queued; no response yet. */
@@ -94,6 +95,7 @@ struct part_copy {
     int64_t kept_gap_start, kept_gap_end;
     int64_t retained_end; /* The highest log end of a leader to which its own retention applied. */
     int64_t end;          /* Of the copies. */
+    int64_t lost_end;     /* A leader could not compare the damaged batch before it; 0: none. */
     /* Of the last rewind. */
     uint64_t rewind_us;    /* When it began. */
     int64_t rewind_offset; /* As in the metadata. */

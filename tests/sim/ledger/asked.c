@@ -6,7 +6,6 @@
 #include "common/wall_clock.h"
 #include "tests/sim/ledger/ledger_state.h"
 
-#define RECORD_MAX_BYTES 220    /* With the header of its batch. */
 #define REQUEST_MAX_US 30000000 /* A request may take effect this late. */
 
 static int64_t true_now_ms(const struct ledger *l)
@@ -68,7 +67,7 @@ static bool is_past_retention(const struct ledger_entry *e)
 static uint64_t backlog_bytes(const struct partition *p)
 {
     int64_t end = journal_assigned(p->journal), committed = p->replica.high_watermark;
-    return end > committed ? (uint64_t)(end - committed) * RECORD_MAX_BYTES : 0;
+    return end > committed ? (uint64_t)(end - committed) * HISTORY_RECORD_MAX_BYTES : 0;
 }
 
 void asked_follow_backlog(struct ledger_log *log, const struct partition *leader)

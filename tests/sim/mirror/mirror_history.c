@@ -287,20 +287,35 @@ static void note_own_retention(struct part_info *log, const struct partition *p)
         log->copy.retained_end = higher(log->copy.retained_end, journal_assigned(p->journal));
 }
 
-/* Returns whether a leader could choose `start` while its own retention still applied. */
-static bool was_past_retention(const struct mirror_history *m, const struct part_info *log,
-                               int64_t start)
+/* Returns the highest start that leaves `limit` bytes of the log below retained_end; 0: none does.
+ * The history has each batch as it was before compaction. */
+static int64_t start_by_size(const struct part_info *log, uint64_t limit)
 {
+    int64_t end = log->copy.retained_end;
+    /* Uncommitted records count for the size, and the history lacks them. */
+    uint64_t bytes = (uint64_t)higher(end - log->committed_end, 0) * HISTORY_RECORD_MAX_BYTES;
+    if (bytes >= limit) return end;
+
+    for (uint32_t i = log->batch_count; i-- > 0;) {
+        if (log->batches[i].base_offset < end) bytes += log->batches[i].size;
+        if (bytes >= limit) return log->batches[i].last_offset;
+    }
+    return 0;
+}
+
+/* Returns whether a leader could choose `start` while its own retention still applied. Timestamps
+ * need not ascend, so one pass may remove some segments by size, and the next ones by age. */
+static bool was_past_retention(struct mirror_history *m, uint32_t part, int64_t start)
+{
+    const struct part_info *log = &m->own->history->parts[part];
     struct topic_limits limits = cluster_options_limits(&m->own->cluster->options,
                                                         m->own->history->topics[log->topic].name);
-    int64_t end = log->copy.retained_end;
-    if (start > end) return false;
+    if (start > log->copy.retained_end) return false;
 
-    uint64_t bytes = 0;
-    for (uint32_t i = log->batch_count; i > 0 && log->batches[i - 1].last_offset >= start; i--)
-        if (log->batches[i - 1].base_offset < end) bytes += log->batches[i - 1].size;
-    /* Uncommitted records count for the size, and the history lacks them. */
-    return limits.ms > 0 || bytes >= limits.bytes || end > log->committed_end;
+    int64_t from = m->source->history->parts[log->copy.source_part].delete_before;
+    if (limits.bytes > 0) from = higher(from, start_by_size(log, limits.bytes));
+    if (start <= from) return true;
+    return limits.ms > 0 && retention_may_expire_from(&m->own->txns, part, from, start, limits.ms);
 }
 
 static void follow_start(struct mirror_history *m, uint32_t part, int64_t start, const char *who)
@@ -316,7 +331,7 @@ static void follow_start(struct mirror_history *m, uint32_t part, int64_t start,
     /* Before its rewind, it has the start of its own log. */
     if (log->copy.is_mirrored && log->copy.rewind_offset == MIRROR_REWIND_UNKNOWN) return;
     bool has_own_retention = cluster_has_retention(m->own->cluster, topic->name) &&
-                             (keeps_own_records(m, part) || was_past_retention(m, log, start));
+                             (keeps_own_records(m, part) || was_past_retention(m, part, start));
     if (start > deleted && !has_own_retention) {
         /* That deletes the objects, on request. [start] applies. */
         if (m->own->tiers.history != NULL &&
@@ -346,6 +361,11 @@ void mirror_history_replica(struct mirror_history *m, uint32_t part, const struc
     if (p->replica.role == REPLICA_LEADER || start > log->tier_end)
         follow_start(m, part, start, who);
     log->copy.assigned_end = higher(log->copy.assigned_end, journal_assigned(p->journal));
+}
+
+void mirror_history_comparison(struct mirror_history *m, uint32_t part, const struct partition *p)
+{
+    if (m != NULL) rewinds_note_lost_batch(m, part, p);
 }
 
 bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const struct partition *p,
@@ -411,7 +431,7 @@ static bool may_lack_proof(const struct mirror_history *m, const struct meta_top
     const struct history *h = m->own->history;
     for (uint32_t part = 0; part < h->part_count; part++) {
         bool is_of_topic = strcmp(h->topics[h->parts[part].topic].name, t->name) == 0;
-        if (is_of_topic && rewinds_has_read_damage(m, part)) return true;
+        if (is_of_topic && h->parts[part].copy.lost_end > 0) return true;
     }
     return cluster_compacts(c, t->name) || cluster_has_retention(c, t->name);
 }
@@ -460,6 +480,7 @@ static void on_promoted(struct mirror_history *m, const struct meta_topic *t,
         const struct txn_part *txns = txn_history_update(&m->own->txns, own->parts[i]);
         m->counts->left_open += txns->first_open < txns->span_count;
         copy->is_mirrored = false;
+        copy->lost_end = 0;
         copy->was_unproved = meta_mirror_log_of(t, (int32_t)i)->is_unproved;
         copy->own_epoch = t->partitions[i].leader_epoch;
     }

@@ -25,7 +25,7 @@ void mirror_history_decision(struct mirror_history *m);
  * such a run uses no name twice. */
 struct uuid mirror_history_source_id(const struct mirror_history *m, const struct meta_topic *t);
 
-/* `m` may be NULL in the next four. */
+/* `m` may be NULL in the next five. */
 
 /* Replica `who` has this batch below its high watermark. Call it before history_committed(). */
 void mirror_history_batch(struct mirror_history *m, uint32_t part, struct slice batch,
@@ -36,6 +36,8 @@ bool mirror_history_share_batch(struct mirror_history *m, uint32_t part,
 /* Checks the replica's log start offset. Call it before its batches are read. */
 void mirror_history_replica(struct mirror_history *m, uint32_t part, const struct partition *p,
                             const char *who);
+/* Notes whether the replica, as leader, has compared the logs without a damaged batch. */
+void mirror_history_comparison(struct mirror_history *m, uint32_t part, const struct partition *p);
 /* Returns whether the replica may still have records that a rewind has removed from the committed
  * log. No other oracle applies to it then. */
 bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const struct partition *p,

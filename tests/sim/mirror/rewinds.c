@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/mirror/fetch/types.h"
 #include "broker/partition/state/types.h"
 #include "common/base/check.h"
 #include "common/base/min_max.h"
@@ -12,8 +13,6 @@
 #include "journal/format/quarantine.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
-
-#define ERROR_KEPT_US 12000000 /* A broker's cache keeps the error of a read that long. */
 
 /* A leader without the space for a copy of its tail saves its whole log, and copies it again. */
 static bool may_lack_space(const struct cluster_options *o)
@@ -39,27 +38,62 @@ static bool may_be_empty_below(struct mirror_history *m, const struct part_info 
     return true;
 }
 
-bool rewinds_has_read_damage(const struct mirror_history *m, uint32_t part)
+static bool has_offset(const struct sim_object *o, int64_t offset)
 {
-    if (part >= m->own->tiers.part_count) return false;
-
-    const struct sim_bucket *b = &m->own->cluster->s3.bucket;
-    const char *dir = m->own->tiers.parts[part].dir.text;
-    uint64_t began_us = m->own->history->parts[part].copy.rewind_us;
-    for (uint32_t i = 0; i < b->count && dir[0] != '\0'; i++) {
-        const struct sim_object *o = b->objects[i];
-        if (o->damage_read_us == 0 || o->damage_read_us + ERROR_KEPT_US < began_us) continue;
-        if (strncmp(o->key, dir, strlen(dir)) == 0) return true;
+    struct slice rest = buf_slice(o->bytes), batch;
+    struct record_batch_header h;
+    while (kafka_batch_next(&rest, &batch, &h)) {
+        if (batch_last_offset(&h) >= offset) return h.base_offset <= offset;
     }
     return false;
 }
 
-/* Without its last common batch, a leader cuts at the agreed end. An old source has none. */
-static bool may_have_lost_proof(const struct mirror_history *m, uint32_t part, int64_t offset)
+/* Returns whether a request from `since_us` on has seen damage in the object of this kind that a
+ * read of `offset` needs. Each manifest and page counts. */
+static bool has_seen_damage(const struct mirror_history *m, uint32_t part, enum object_kind kind,
+                            int64_t offset, uint64_t since_us)
 {
+    if (part >= m->own->tiers.part_count || m->own->tiers.parts[part].dir.text[0] == '\0')
+        return false;
+
+    const struct sim_bucket *b = &m->own->cluster->s3.bucket;
+    struct remote_key dir = layout_objects(m->own->tiers.parts[part].dir.text, kind);
+    for (uint32_t i = 0; i < b->count; i++) {
+        const struct sim_object *o = b->objects[i];
+        if (o->damage_read_us == 0 || o->damage_read_us < since_us) continue;
+        if (strncmp(o->key, dir.text, strlen(dir.text)) != 0) continue;
+        if (kind != OBJECT_DATA || (o->bytes != NULL && has_offset(o, offset))) return true;
+    }
+    return false;
+}
+
+void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const struct partition *p)
+{
+    struct part_copy *copy = &m->own->history->parts[part].copy;
+    int64_t end = p->mirror.fetch != NULL ? p->mirror.fetch->lost_end : 0;
+    if (end <= copy->lost_end || !copy->is_mirrored || copy->is_cut) return;
+
+    /* The broker's cache may have an error from before the rewind. */
+    if (has_seen_damage(m, part, OBJECT_DATA, end - 1, 0) ||
+        has_seen_damage(m, part, OBJECT_PAGE, end - 1, 0) ||
+        has_seen_damage(m, part, OBJECT_MANIFEST, end - 1, 0) || m->own->cluster->has_corrupt ||
+        m->source->cluster->has_corrupt)
+        copy->lost_end = end;
+}
+
+/* Without its last common batch, a leader cuts at the agreed end. An old source has none. */
+static bool has_lost_proof(const struct mirror_history *m, uint32_t part, int64_t offset,
+                           int64_t diverged)
+{
+    const struct part_info *log = &m->own->history->parts[part];
     bool may_lack_ids = m->source->cluster->options.mirror.old_source != OLD_SOURCE_NEVER;
-    return (may_lack_ids || offset > m->own->history->parts[part].delete_before) &&
-           rewinds_has_read_damage(m, part);
+    if (!may_lack_ids && offset <= log->delete_before) return false;
+    if (log->copy.lost_end >= diverged) return true;
+
+    /* The bucket is cut before an object whose index is lost. The next leader proposes that end. */
+    const struct meta_tier *tier = oracles_partition(m->own, part)->tier;
+    return tier != NULL && tier->end == offset &&
+           has_seen_damage(m, part, OBJECT_DATA, offset, log->copy.rewind_us);
 }
 
 /* Deleted, compacted and damaged records leave the leader less to compare. */
@@ -74,7 +108,7 @@ static void check_offset(struct mirror_history *m, uint32_t part, int64_t offset
 
     bool is_uncompared = offset > diverged ? may_be_empty_below(m, log, offset)
                                            : diverged <= deleted || log->is_compacted ||
-                                                 may_have_lost_proof(m, part, offset);
+                                                 has_lost_proof(m, part, offset, diverged);
     struct excused what = offset > diverged ? excused_part(h, part, diverged, offset)
                                             : excused_part(h, part, offset, diverged);
     if (is_uncompared && exception_use(EXCEPTION_uncompared_tail, what)) return;
@@ -202,7 +236,7 @@ static void cut(struct mirror_history *m, uint32_t part, int64_t offset)
     shorten(m, part, end);
     lower_bounds(m, part, offset);
     forget_share_states(&m->own->share, part);
-    copy->lost_offset = 0;
+    copy->lost_offset = copy->lost_end = 0;
     copy->assigned_end = copy->retained_end = 0;
     copy->start = copy->seen_start = log->delete_before;
     copy->is_cut = true;

@@ -12,8 +12,8 @@
 /* `offset` is the partition's rewind offset in the committed metadata. */
 void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset);
 
-/* Returns whether the partition's last rewind may have met a lost or corrupt object. */
-bool rewinds_has_read_damage(const struct mirror_history *m, uint32_t part);
+/* Sets part_copy.lost_end if the leader calls a batch lost, and a fault explains that. */
+void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const struct partition *p);
 
 /* See mirror_history_is_rewinding(). */
 bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct partition *p,

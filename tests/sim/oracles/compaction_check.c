@@ -63,13 +63,14 @@ static bool may_be_compacted(struct txn_history *t, uint32_t part, const struct 
     return true;
 }
 
-bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start, int64_t retention_ms)
+bool retention_may_expire_from(struct txn_history *t, uint32_t part, int64_t from, int64_t start,
+                               int64_t retention_ms)
 {
     const struct history *h = t->history;
     const struct part_info *log = &h->parts[part];
     for (uint32_t i = 0; i < log->batch_count && log->batches[i].base_offset < start; i++) {
         const struct committed_batch *b = &log->batches[i];
-        if (b->last_offset < log->delete_before) continue;
+        if (b->last_offset < from || b->last_offset < log->delete_before) continue;
         int64_t left_ms = true_time_left_ms(h->cluster, b->timestamp_ms + retention_ms);
         if (left_ms <= 0 || may_be_compacted(t, part, b)) continue;
         struct excused what = excused_part(h, part, b->base_offset, b->last_offset + 1);
@@ -80,4 +81,9 @@ bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start, i
         if (!is_excused) return false;
     }
     return true;
+}
+
+bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start, int64_t retention_ms)
+{
+    return retention_may_expire_from(t, part, 0, start, retention_ms);
 }

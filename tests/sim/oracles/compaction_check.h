@@ -19,5 +19,8 @@ bool compaction_may_lack(struct txn_history *t, uint32_t part, int64_t offset);
 /* True if the retention by time allows this log start offset. */
 bool retention_may_expire(struct txn_history *t, uint32_t part, int64_t start,
                           int64_t retention_ms);
+/* The same if the records below `from` may be deleted for another reason. */
+bool retention_may_expire_from(struct txn_history *t, uint32_t part, int64_t from, int64_t start,
+                               int64_t retention_ms);
 
 #endif

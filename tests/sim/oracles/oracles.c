@@ -282,6 +282,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     const struct partition_cache *place = refresh_cache(o, note, p);
     uint32_t part = place->part;
     struct replica_view *view = view_of(node, part);
+    mirror_history_comparison(o->mirror, part, p);
     if (mirror_history_is_rewinding(o->mirror, part, p, n->index)) {
         *view = (struct replica_view){.leader_epoch = -1};
         return;

@@ -9,7 +9,6 @@
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/world/grown.h"
 
-#define RECORD_MAX_BYTES 220 /* With the header of its batch. */
 #define PRODUCERS_CHECKED 32
 
 void listing_close(struct listing *l)
@@ -65,7 +64,8 @@ static bool is_past_retention(struct tier_history *t, uint32_t part, int64_t sta
     const struct history *h = t->history;
     struct topic_limits limits =
         cluster_options_limits(&h->cluster->options, h->topics[h->parts[part].topic].name);
-    uint64_t above = (uint64_t)tier_history_part(t, part)->uncommitted_max * RECORD_MAX_BYTES;
+    uint64_t above =
+        (uint64_t)tier_history_part(t, part)->uncommitted_max * HISTORY_RECORD_MAX_BYTES;
     if (limits.bytes > 0 && tier_history_bytes_from(t, part, start) + above >= limits.bytes)
         return true;
     return limits.ms > 0 && retention_may_expire(t->txns, part, start, limits.ms);
