@@ -184,7 +184,6 @@ static int load(struct tier_request *request)
     }
     if (rc == 0 && r->missing.entry.end_offset > 0)
         rc = repair_cut(&r->revision, &request->call, &r->missing);
-    if (rc == 0) rc = orphans_save_after_fork(&r->orphans, &request->call, &r->orphan_bounds);
     if (rc == 0) rc = keep_replaced(r, &request->call);
     if (rc == 0 && r->work == WORK_ADOPT)
         rc = revision_adopt(&r->revision, &request->call, &r->adoption.found);
@@ -292,6 +291,7 @@ static void start_finishing(struct tier_round *r)
     (void)snprintf(m->topic, sizeof m->topic, "%s", p->topic);
     m->written_ms = tier_wall_ms(r->host);
     set_writer(m, p);
+    m->previous = v->base.manifest;
     m->high_watermark = p->replica.high_watermark;
     /* For rule 5. A new leader's high watermark may be behind. */
     if (r->work == WORK_CLEAR && !p->config.is_compacted && m->high_watermark < m->end)
@@ -753,26 +753,6 @@ static void plan_adoption(struct tier_round *r)
     r->replaced = entry_of(r, KEPT_REPLACED, has_own_tail, from, base->end);
 }
 
-/* Rule 2. A sweep finds all orphans of a tiered partition. */
-static void plan_orphans(struct tier_round *r)
-{
-    const struct partition *p = r->upload->partition;
-    const struct meta_tier *base = &r->revision.base;
-    const struct meta_partition *state =
-        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    if (state == NULL || !base->is_copy) return;
-
-    (void)snprintf(r->topic, sizeof r->topic, "%s", p->topic);
-    r->orphans = (struct orphans){.dir = &r->revision.dir,
-                                  .topic = r->topic,
-                                  .created_ms = tier_latest_ms(r->host),
-                                  .is_copy = true};
-    r->orphan_bounds = (struct orphan_bounds){.histories = meta_histories(state),
-                                              .committed = base->manifest,
-                                              .judged = r->highest,
-                                              .start = base->start};
-}
-
 void round_open(struct tier_upload *u, enum tier_work work)
 {
     struct partition *p = u->partition;
@@ -805,6 +785,5 @@ void round_open(struct tier_upload *u, enum tier_work work)
     TAILQ_INSERT_TAIL(&uploads->rounds, r, link);
     uploads->round_count++;
     r->highest = highest_name(r);
-    plan_orphans(r);
     confirm_or_load(r);
 }

@@ -21,7 +21,6 @@
 #define BROKER_TIER_ROUND_H
 
 #include "broker/tier/plan.h"
-#include "broker/tier/recovery/orphans.h"
 #include "broker/tier/recovery/set_aside.h"
 #include "journal/remote/inventory.h"
 
@@ -57,9 +56,6 @@ struct tier_round {
     struct set_aside tail;
     struct revision_limits own_retention; /* For `below_start`. */
     bool has_kept_below_start;
-    struct orphan_bounds orphan_bounds;
-    struct orphans orphans; /* A job has it while the request is active. */
-    char topic[META_NAME_MAX + 1];
     bool lacks_marker; /* Set by a job. */
     struct tier_request request;
     struct revision revision; /* A job has it while the request is active. */

@@ -22,7 +22,8 @@ struct swept_object {
     uint64_t size_bytes;
     int64_t end_offset; /* If anything lists it. */
     enum object_kind kind;
-    unsigned uses; /* enum sweep_use */
+    unsigned uses;      /* enum sweep_use */
+    bool was_committed; /* Of a manifest; false: that is not known. */
 };
 
 static void enter(struct tier_sweep *s, enum sweep_stage stage)
@@ -347,15 +348,26 @@ static bool is_in_doubt(const struct tier_sweep *s, const struct swept_object *o
     if (end == INT64_MAX || CANARY(sweep_ignores_election)) return false;
     if (o->uses == 0) return true;
 
-    return !s->base.is_copy && o->end_offset > end && o->end_offset > s->other_start;
+    return o->end_offset > end && o->end_offset > s->other_start;
+}
+
+/* A manifest is read again when it turns out to have been committed. */
+static unsigned use_of(const struct swept_object *manifest)
+{
+    return manifest->was_committed ? USE_REPLACED : USE_EARLIER;
 }
 
 /* If any manifest has listed an object, the first one above it still does: an earlier sweep would
- * have erased the object otherwise. Returns NULL if that one was read already. */
+ * have erased the object otherwise. Only the later ones show whether that one was committed.
+ * Returns NULL if no manifest can say more about the object. */
 static struct swept_object *next_manifest(const struct tier_sweep *s, struct swept_object *o)
 {
-    while (o < s->objects + s->object_count && o->kind != OBJECT_MANIFEST) o++;
-    return o < s->objects + s->object_count && o->uses == 0 ? o : NULL;
+    for (struct swept_object *m = o; m < s->objects + s->object_count; m++) {
+        if (m->kind != OBJECT_MANIFEST) continue;
+        if (o->uses == 0) return m->uses == 0 ? m : NULL;
+        if ((m->uses & use_of(m)) == 0) return m;
+    }
+    return NULL;
 }
 
 static int load_earlier(struct tier_sweep *s, struct store_call *c, struct swept_object *o)
@@ -364,8 +376,40 @@ static int load_earlier(struct tier_sweep *s, struct store_call *c, struct swept
     int rc = remote_load_named(c, s->dir.text, o->id, &s->walked, &summary);
     if (rc != 0 && !object_is_lost(rc)) return rc;
 
-    o->uses |= USE_EARLIER;
-    begin_walk(s, s->walked.is_copy ? USE_EARLIER_COPY : USE_EARLIER);
+    struct swept_object *previous = find_object(s, OBJECT_MANIFEST, s->walked.previous);
+    if (previous != NULL) previous->was_committed = true;
+    /* Version 1 names none. But a later history has taken its older objects from a commit. */
+    o->was_committed |= !manifest_is_extended(&s->walked) &&
+                        history_kept_end(&s->histories, o->id.leader_epoch) == INT64_MAX;
+    o->uses |= use_of(o);
+    begin_walk(s, s->walked.is_copy || s->base.is_copy ? use_of(o) : USE_EARLIER);
+    return 0;
+}
+
+static int put_unlisted(struct tier_sweep *s, struct store_call *c, const char *key,
+                        const struct object_entry *object)
+{
+    struct kept_entry entry = {
+        KEPT_UNLISTED, true, s->clock.latest_ms, object->base_offset, {.dir = s->dir}};
+    struct manifest *m = &entry.manifest;
+    struct epochs epochs = {0};
+    int rc = unlisted_load_epochs(c, key, object, &epochs);
+    if (rc == 0) {
+        memcpy(m->topic, s->manifest.topic, sizeof m->topic);
+        m->written_ms = s->clock.latest_ms;
+        m->is_copy = s->base.is_copy;
+        m->start = m->end = object->base_offset;
+        m->high_watermark = object->end_offset;
+        manifest_append(m, object, &epochs);
+        rc = kept_put(c, &s->dir, object->id, &entry);
+    }
+    epochs_close(&epochs);
+    kept_entry_close(&entry);
+    if (rc != 0) return rc;
+
+    if (s->saved_end == 0 || object->base_offset < s->saved_from)
+        s->saved_from = object->base_offset;
+    if (object->end_offset > s->saved_end) s->saved_end = object->end_offset;
     return 0;
 }
 
@@ -382,7 +426,7 @@ static int judge_unlisted(struct tier_sweep *s, struct store_call *c, struct swe
     struct object_entry object;
     int rc = unlisted_load_entry(c, key.text, &stored, &object);
     if (rc == 0 && !is_proved(s, o, object.end_offset)) {
-        rc = orphans_save(&s->orphans, c, &object);
+        rc = put_unlisted(s, c, key.text, &object);
         if (rc == 0) o->uses |= USE_ENTRY;
     }
     if (!object_is_lost(rc)) return rc;
@@ -408,7 +452,7 @@ static int settle_doubts(struct tier_sweep *s, struct store_call *c)
         return 0;
     }
     struct swept_object *o = &s->objects[s->index];
-    struct swept_object *manifest = o->uses == 0 ? next_manifest(s, o) : NULL;
+    struct swept_object *manifest = next_manifest(s, o);
     if (manifest != NULL) return load_earlier(s, c, manifest);
 
     int rc = judge_unlisted(s, c, o);
@@ -577,10 +621,6 @@ struct tier_sweep *sweep_open(struct tier_upload *u, struct object_id running)
     s->trim = state->trim;
     s->has_recovery = meta_last_recovery(image) != NULL;
     s->clock = entry_clock_of(p->host);
-    s->orphans = (struct orphans){.dir = &s->dir,
-                                  .topic = s->manifest.topic,
-                                  .created_ms = s->clock.latest_ms,
-                                  .is_copy = s->base.is_copy};
     s->listing.prefix = s->dir.text;
     return s;
 }

@@ -12,10 +12,12 @@
  *   (3) It erases nothing if it cannot read the committed manifest or an entry, or if the directory
  *       has a manifest above the committed one. The leader must first judge that (reconcile.h).
  *   (4) A data object from before a fork may have the only copy of committed records. It gets an
- *       entry unless it ends at or below the fork or the log start offset, or a later version of a
- *       compacted copy has replaced it. After a recovery of the quorum, the log start offset may
+ *       entry unless it ends at or below the fork or the log start offset, or a committed manifest
+ *       of a copy has listed it: the round that gave it up has decided then (round.h, rule 2). A
+ *       manifest was committed if another one names it as `previous`. Its own name proves nothing,
+ *       because a request may arrive late. After a recovery of the quorum, the log start offset may
  *       have risen because a manifest was lost. It then counts only for objects that a manifest
- *       lists. A round has saved the objects of a copy's late manifest (recovery/orphans.h).
+ *       lists.
  *   (5) Nothing is erased while a restored topic may read the directory (inheritance.h). While a
  *       restored partition has inherited objects, all its own data objects stay: one may be the
  *       uncommitted copy of an object that the source has erased since.
@@ -26,7 +28,6 @@
 #define BROKER_TIER_SWEEP_H
 
 #include "broker/tier/quarantine/directories.h"
-#include "broker/tier/recovery/orphans.h"
 #include "broker/tier/request.h"
 #include "journal/remote/kept.h"
 
@@ -49,9 +50,9 @@ enum sweep_use {
     USE_MARK = 2,
     USE_ENTRY = 4,
     USE_ENDED_ENTRY = 8,
-    USE_EARLIER = 16,      /* Another manifest, which gives no reason to keep it. */
-    USE_EARLIER_COPY = 32, /* The same, of a compacted log. */
-    USE_UNREADABLE = 64,   /* Nothing does, but rule 4 could not be applied. */
+    USE_EARLIER = 16,    /* Another manifest, which gives no reason to keep it. */
+    USE_REPLACED = 32,   /* The same, but it was committed, and is a copy or has become one. */
+    USE_UNREADABLE = 64, /* Nothing does, but rule 4 could not be applied. */
 };
 
 /* The state of an entry. */
@@ -102,7 +103,8 @@ struct tier_sweep {
     struct manifest manifest; /* The committed one. */
     bool is_manifest_lost;
     bool is_mark_lost;
-    struct orphans orphans;
+    int64_t saved_from; /* The new entries are within these offsets; equal: there is none. */
+    int64_t saved_end;
     struct object_id foreign; /* The highest name with a later epoch than `running`. */
     bool has_deleted;         /* A page lists an object below the manifest's start. */
     bool has_higher;          /* It has found objects with higher names than the manifest's. */

@@ -390,14 +390,14 @@ static uint64_t pause_ms(struct tier_upload *u, const struct tier_round *r)
     return earlier((wait_ms + now_of(u) - r->began_ms) * u->failure_count, PAUSE_MAX_MS);
 }
 
-static void log_saved(const struct partition *p, const struct orphans *o)
+static void log_saved(const struct partition *p, int64_t from, int64_t end)
 {
-    if (o->saved_end <= o->saved_from) return;
+    if (end <= from) return;
 
     log_warn(p->host->env,
              "%s-%d: objects with offsets %lld to %lld are in no manifest, and the log may lack "
              "their records; they are in the quarantine",
-             p->topic, p->key.partition, (long long)o->saved_from, (long long)o->saved_end - 1);
+             p->topic, p->key.partition, (long long)from, (long long)end - 1);
 }
 
 static void on_round_over(struct tier_upload *u, const struct tier_round *r)
@@ -405,7 +405,6 @@ static void on_round_over(struct tier_upload *u, const struct tier_round *r)
     struct tier_uploads *uploads = uploads_of(u);
     const struct revision *v = &r->revision;
     bool has_advanced = r->is_committed || u->needs_search;
-    log_saved(u->partition, &r->orphans);
     if (r->is_committed) {
         log_round(r);
         if (v->is_adopted) u->needs_search = false;
@@ -507,7 +506,7 @@ static void on_sweep_over(struct tier_upload *u, const struct tier_sweep *s)
     }
     plan_next_sweep(u, s);
     if (s->rc != 0) s->host->tier.counters.delete_errors++;
-    log_saved(u->partition, &s->orphans);
+    log_saved(u->partition, s->saved_from, s->saved_end);
     if (s->rc != 0 && is_current && !s->is_manifest_lost && !tier_request_is_temporary(s->rc))
         log_burst(s->host->env, LOG_ERROR, "%s-%d: cannot erase unused objects: %s",
                   u->partition->topic, u->partition->key.partition, s->request.call.cause);

@@ -4,7 +4,8 @@
  *               i64, is_copy u8, epochs (epoch i32, start offset i64), origins, pages, objects,
  *               from version 2 the writer, CRC32C u32
  *    writer     histories (ID u64, fork offset i64, first epoch i32, cause i32), index u64, term
- *               u64, term ID u64, recoveries (u64), generation u64
+ *               u64, term ID u64, recoveries (u64), generation u64, the previous manifest (epoch
+ *               i32, sequence u64, nonce u64)
  *    page       version i16, objects. Origin 0 is the page's directory. The others are those of
  *               the manifest, whose list only grows while any is in use.
  *    entry      the fields of struct object_entry, in their order. Version 1 has no nonce.
@@ -187,6 +188,9 @@ static void read_writer(struct reader *r, struct manifest *m)
     if (count > META_RECOVERIES_MAX) reader_fail(r);
     for (; count > 0 && reader_ok(r); count--) p->recoveries[p->recovery_count++] = read_u64(r);
     m->generation = read_u64(r);
+    m->previous.leader_epoch = read_i32(r);
+    m->previous.sequence = read_u64(r);
+    m->previous.nonce = read_u64(r);
 }
 
 static void read_manifest(struct reader *r, int16_t version, struct manifest *m)
@@ -402,6 +406,9 @@ static void write_writer(struct writer *out, const struct manifest *m)
     write_i32(out, (int32_t)p->recovery_count);
     for (uint32_t i = 0; i < p->recovery_count; i++) write_i64(out, (int64_t)p->recoveries[i]);
     write_i64(out, (int64_t)m->generation);
+    write_i32(out, m->previous.leader_epoch);
+    write_i64(out, (int64_t)m->previous.sequence);
+    write_i64(out, (int64_t)m->previous.nonce);
 }
 
 void manifest_encode(const struct manifest *m, struct writer *out)

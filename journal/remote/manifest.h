@@ -47,6 +47,7 @@ struct manifest {
     struct histories histories;    /* The partition's. A count of 0: the writer is unknown. */
     struct meta_position position; /* meta_position_of() the writer's image. */
     uint64_t generation;           /* The number of that image's. */
+    struct object_id previous;     /* The manifest that was committed in that image. */
 };
 
 /* ---- Reading. Decoders return 0, -ERR_CORRUPT, or -ERR_UNSUPPORTED for a later format. ---- */

@@ -277,7 +277,7 @@ Test(remote, a_manifest_without_nonces_and_histories_has_the_bytes_of_version_1)
 
 Test(remote, a_manifest_of_version_2_says_who_wrote_it)
 {
-    struct manifest m = {.dir = directory(1), .generation = 77};
+    struct manifest m = {.dir = directory(1), .generation = 77, .previous = {4, 5, 6}};
     m.position = (struct meta_position){11, 12, 13, META_RECOVERIES_MAX, {[0] = 14, [7] = 15}};
     for (int32_t i = 1; i < HISTORIES_MAX; i++)
         history_fork(&m.histories, (struct log_history){(uint64_t)-i, i * 10, i, HISTORY_TAKEOVER});
@@ -292,6 +292,7 @@ Test(remote, a_manifest_of_version_2_says_who_wrote_it)
     const struct meta_position *p = &m.position;
     cr_assert(p->index == 11 && p->term == 12 && p->term_id == 13 && m.generation == 77);
     cr_assert(p->recovery_count == 8 && p->recoveries[0] == 14 && p->recoveries[7] == 15);
+    cr_assert_eq(object_id_compare(m.previous, (struct object_id){4, 5, 6}), 0);
     manifest_close(&m);
 }
 

@@ -618,38 +618,6 @@ Test(recoveries, a_copy_that_was_not_committed_before_a_power_failure_is_saved)
               upload_rig_count_data(r, CLUSTER_RIG_TOPIC) == 1 + count_saved());
 }
 
-/* The lost leader has uploaded 11 records, and committed a manifest of 5. The request for its next
- * one arrives after the search. The new leader downloads the 5, and replaces the copy. */
-Test(recoveries, so_is_one_whose_manifest_arrives_after_the_search)
-{
-    struct cluster_options o = upload_rig_options(1);
-    upload_rig_open(r, &o, 2);
-    upload_rig_set(r, COMPACT " remote.upload.interval.ms=200");
-    for (int key = 0; key < 5; key++) upload_rig_put(r, 0, key, false);
-    upload_rig_expect(r, 0, 0, 5);
-    for (int key = 0; key < 11; key++) upload_rig_put(r, 1, key, false);
-    upload_rig_expect(r, 1, 0, 11);
-    struct remote_dir dir = upload_rig_dir(r, 0);
-    (void)upload_rig_plant_copy(r, dir);
-    struct remote_key key =
-        layout_object(dir.text, OBJECT_MANIFEST, upload_rig_tier(r, 1)->manifest);
-    struct sim_object *late = sim_bucket_find(&s3->bucket, key.text);
-    struct buf *bytes = buf_ref(late->bytes);
-    sim_object_delete(late);
-    int32_t epoch = tier()->manifest.leader_epoch;
-
-    restart_brokers(wipe);
-    AWAIT(has_leader() && tier()->manifest.leader_epoch > epoch);
-    (void)sim_bucket_put(&s3->bucket, key.text, buf_slice(bytes), &(bool){false});
-    buf_unref(bytes);
-    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
-
-    struct bucket_entries saved = upload_rig_entries(r, 0, KEPT_UNLISTED);
-    cr_expect(saved.end == 11 && saved.last_copy_count == upload_rig_tier(r, 1)->object_count);
-    cr_expect_eq(count_saved(), saved.object_count);
-    cr_expect_eq(upload_rig_count_data(r, CLUSTER_RIG_TOPIC), tier()->object_count + count_saved());
-}
-
 /* The disk and the committed manifest of 5 records are lost. A newer manifest has this many. */
 static void lose_log_and_manifest(int record_count)
 {
