@@ -12,7 +12,8 @@
 #define CALM_NS (1000 * MS)
 #define PAUSE_MIN_NS (300 * MS)
 #define PAUSE_MAX_NS (700 * MS)
-#define AHEAD_NS (150 * MS) /* Records sent this long after the pause are in no fetch response. */
+#define PAUSE_COUNT_MAX 5   /* The last one ends with the kill in any case. */
+#define AHEAD_NS (150 * MS) /* Records sent this long after answered_ns are in no response. */
 #define DEAD_NS (1000 * MS)
 #define LAST_NS (500 * MS)
 #define START_TIMEOUT_MS 60000
@@ -58,6 +59,8 @@ static bool give_up(struct demo *d, const char *why)
 static bool pause_followers(struct demo *d)
 {
     d->victim = d->view.leader;
+    d->pause_count++;
+    d->stopped_ns = d->answered_ns = 0;
     enter(d, STAGE_PAUSED);
     const char *followers = signal_followers(d, SIGSTOP);
     if (followers == NULL) return give_up(d, "cannot pause the followers");
@@ -82,10 +85,17 @@ static bool kill_leader(struct demo *d)
     return true;
 }
 
-static bool resume_followers(struct demo *d)
+static bool resume_followers(struct demo *d, enum stage next)
 {
-    if (signal_followers(d, SIGCONT) == NULL) return give_up(d, "cannot resume the followers");
-    return enter(d, STAGE_RESUMED);
+    enter(d, next); /* First, because they report the election at once. */
+    return signal_followers(d, SIGCONT) != NULL || give_up(d, "cannot resume the followers");
+}
+
+static bool start_over(struct demo *d)
+{
+    screen_event(d, clock_ns(), "resume", d->victim,
+                 "the demo resumes the followers and tries again: the leader has not got ahead");
+    return resume_followers(d, STAGE_CALM);
 }
 
 static bool start_victim(struct demo *d)
@@ -112,6 +122,30 @@ static bool have_delivered(const struct demo *d, uint64_t after_ns, bool with_al
         if ((with_all || l->acks != ACKS_ALL) && l->last_sent_ns <= after_ns) return false;
     }
     return true;
+}
+
+static bool have_followers_stopped(const struct demo *d)
+{
+    for (uint32_t i = 0; i < d->watch.count; i++) {
+        int32_t id = d->watch.brokers[i].id;
+        if (id != d->victim && process_inspect(node_of(d, id)).state != PROCESS_STOPPED)
+            return false;
+    }
+    return true;
+}
+
+/* On a busy machine, the followers may stop late, and the leader may answer their last fetches
+ * late. It does so with the first record that it takes after they have stopped. */
+static void follow_pause(struct demo *d)
+{
+    if (d->stopped_ns == 0 && have_followers_stopped(d)) d->stopped_ns = clock_ns();
+    if (d->answered_ns == 0 && d->stopped_ns != 0 && have_delivered(d, d->stopped_ns, false))
+        d->answered_ns = clock_ns();
+}
+
+static bool is_leader_ahead(const struct demo *d)
+{
+    return d->answered_ns != 0 && have_delivered(d, d->answered_ns + AHEAD_NS, false);
 }
 
 static bool is_healthy(struct demo *d)
@@ -165,9 +199,9 @@ int faults_undo(struct demo *d)
 
 bool faults_update(struct demo *d)
 {
-    uint64_t now_ns = clock_ns(), since_ns = d->stage == STAGE_CALM ? d->start_ns : d->stage_ns;
+    uint64_t now_ns = clock_ns(), since_ns = d->stage_ns != 0 ? d->stage_ns : d->start_ns;
     uint64_t age_ns = now_ns - since_ns, calm_ns = (uint64_t)d->options->duration_ms * MS / 3;
-    if (calm_ns == 0) calm_ns = CALM_NS;
+    if (calm_ns == 0 || d->pause_count > 0) calm_ns = CALM_NS;
     const char *missing = NULL;
     switch (d->stage) {
     case STAGE_CALM:
@@ -177,12 +211,13 @@ bool faults_update(struct demo *d)
         missing = "not all replicas are in sync, or a producer cannot write";
         break;
     case STAGE_PAUSED:
-        if (age_ns < PAUSE_MIN_NS) return true;
-        if (age_ns < PAUSE_MAX_NS && !have_delivered(d, since_ns + AHEAD_NS, false)) return true;
+        follow_pause(d);
+        if (age_ns < (is_leader_ahead(d) ? PAUSE_MIN_NS : PAUSE_MAX_NS)) return true;
+        if (!is_leader_ahead(d) && d->pause_count < PAUSE_COUNT_MAX) return start_over(d);
         return kill_leader(d);
     case STAGE_KILLED:
         if (process_inspect(node_of(d, d->victim)).state == PROCESS_DOWN)
-            return resume_followers(d);
+            return resume_followers(d, STAGE_RESUMED);
         missing = "the leader's process does not end";
         break;
     case STAGE_RESUMED:
@@ -191,7 +226,8 @@ bool faults_update(struct demo *d)
         missing = "no follower was elected";
         break;
     case STAGE_STARTED:
-        if (age_ns >= LAST_NS && is_healthy(d) && have_delivered(d, since_ns, true))
+        if (age_ns >= LAST_NS && is_healthy(d) && have_delivered(d, since_ns, true) &&
+            events_replica(d, d->victim)->presence == PRESENCE_UP)
             return enter(d, STAGE_DONE);
         missing = "the killed broker is not in sync again";
         break;

@@ -6,7 +6,8 @@
  * Followers usually copy a record within a millisecond, so a kill alone seldom loses one. A paused
  * follower still gets the response to its last fetch, through its socket. The records after that
  * are only on the leader. The pause is shorter than replica.hang.time.max.ms, so the followers stay
- * in sync, and one is elected at once. */
+ * in sync, and one is elected at once. If the leader has not got ahead by then, as after a stall,
+ * start_over returns to CALM. */
 #ifndef CLI_DEMO_FAULTS_H
 #define CLI_DEMO_FAULTS_H
 

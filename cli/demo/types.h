@@ -104,6 +104,9 @@ struct demo {
     enum stage stage;
     uint64_t stage_ns;
     int32_t victim;
+    uint32_t pause_count;
+    uint64_t stopped_ns;      /* By then, the paused followers had stopped. */
+    uint64_t answered_ns;     /* By then, the leader had answered their last fetches. */
     uint64_t staged_pause_ns; /* How long the followers were paused. */
 
     bool is_read; /* Everything was read back. */
