@@ -13,8 +13,9 @@ run_block() {
 }
 
 # shows_failover OUTPUT: broker 1 dies, another takes over, and the table says that acks=all has lost none of its records.
+# After a stall, the demo may not learn the cause, and the election may wait ten seconds for the old leader.
 shows_failover() {
   cat "$1"
-  grep -q 'broker 1 died' "$1" && grep -qE 'broker [23] is the new leader, after [0-9]+ ms' "$1" \
+  grep -qE 'broker 1 (died|is down)' "$1" && grep -qE 'broker [23] is the new leader, after [0-9.]+ m?s' "$1" \
     && grep -qE '^0 +[0-9]+ +- +[0-9]+ ' "$1" && grep -qE '^1( +[0-9]+){4} ' "$1" && grep -qE '^all +[0-9]+ +[1-9][0-9]* +0 ' "$1"
 }
