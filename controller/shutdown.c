@@ -1,16 +1,26 @@
 #include "controller/shutdown.h"
 
-#define STAGGER_MS 500       /* Between two controllers that exit: the first one syncs its log. */
+#define STAGGER_MS 500       /* Between two controllers that exit: the second one sees it leave. */
 #define BROKER_GRACE_MS 2000 /* Time for brokers to report that they stop, even with a busy disk. \
                               */
+#define COMMIT_GRACE_MS 8000 /* The same, while a decision is uncommitted: it may be a report. */
 #define WAIT_MAX_MS 30000    /* No broker takes longer to stop: see its stop_max_ms. */
 
-/* Counts the other voters that are connected. */
+static bool has_connection_from(const struct controller *c, uint32_t id)
+{
+    for (const struct controller_conn *conn = c->conns; conn != NULL; conn = conn->hh.next) {
+        if (conn->kind == CONN_VOTER_IN && conn->node_id == id) return true;
+    }
+    return false;
+}
+
+/* Counts the other voters that are connected in both directions. One that only waits for its disk
+ * before it exits still listens, but has closed the connections that it dialled (turn.c). */
 static uint32_t count_others(const struct controller *c)
 {
     uint32_t others = 0;
     for (uint32_t i = 0; i < c->peer_count; i++)
-        others += c->peers[i].is_connected &&
+        others += c->peers[i].is_connected && has_connection_from(c, c->peers[i].id) &&
                   raft_members_has_voter(raft_members(&c->raft), c->peers[i].id);
     return others;
 }
@@ -47,7 +57,8 @@ bool shutdown_must_wait(const struct controller *c)
     }
     if (serving == 0) return false;
     if (others >= majority) return waited_ms < (uint64_t)STAGGER_MS * exit_position(c);
-    return stopping > 0 || waited_ms < BROKER_GRACE_MS;
+    bool is_deciding = raft_last_index(&c->raft) > c->committed.index;
+    return stopping > 0 || waited_ms < (is_deciding ? COMMIT_GRACE_MS : BROKER_GRACE_MS);
 }
 
 uint64_t shutdown_deadline_ms(const struct controller *c)

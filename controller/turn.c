@@ -583,6 +583,11 @@ static void maybe_close(struct controller *c)
 
     waiters_fail(c);
     sessions_end(c);
+    /* The disk may take long, and the others must not count on this voter meanwhile (shutdown.c).
+     * Their connections to it stay open, so they do not redial. */
+    for (uint32_t i = 0; i < c->peer_count; i++) {
+        if (c->peers[i].is_connected) env_close(c->env, c->peers[i].conn, true);
+    }
     decision_lines_close(&c->decision_lines, c->env);
     maybe_write_reached(c, true);
     close_journal(c);

@@ -476,3 +476,59 @@ Test(cluster_restarts, a_follower_does_not_stay_with_the_wrong_broker_at_a_reuse
     canary_active = CANARY_any_peer;
     cr_expect_not(finds_its_leader());
 }
+
+/* ---- All nodes stop ---- */
+
+static bool are_all_fenced(void *arg)
+{
+    const struct scene *s = arg;
+    for (uint32_t i = 0; i < 3; i++) {
+        const struct controller *c = s->rig.cluster.controllers[i].controller;
+        if (c == NULL) continue;
+        const struct meta_broker *b = c->committed.brokers;
+        while (b != NULL && b->fenced) b = b->hh.next;
+        if (b == NULL) return true;
+    }
+    return false;
+}
+
+static bool are_controllers_down(void *arg)
+{
+    const struct scene *s = arg;
+    for (uint32_t i = 0; i < 3; i++) {
+        if (sim_node_state(s->rig.cluster.controllers[i].node) != SIM_DOWN) return false;
+    }
+    return true;
+}
+
+/* The disk of one follower stalls for 3 s: 0 is the first to exit, 1 is the second. The brokers are
+ * asked to stop `delay_ms` after the controllers. */
+static void stop_all(uint32_t stalled, uint64_t delay_ms)
+{
+    struct cluster_options o = cluster_rig_options(3, 1);
+    o.controller_count = 3;
+    struct scene s;
+    open_scene(&s, &o);
+    struct cluster *cluster = &s.rig.cluster;
+    struct sim *sim = cluster->sim;
+    for (uint32_t i = 0, follower = 0; i < 3; i++) {
+        struct cluster_node *n = &cluster->controllers[i];
+        if (!n->controller->is_leading && follower++ == stalled) sim_disk_stall(n->node, 3000000);
+        sim_node_stop(n->node);
+    }
+    cluster_rig_run_ms(&s.rig, delay_ms);
+    for (uint32_t i = 0; i < 3; i++) sim_node_stop(cluster->brokers[i].node);
+    cr_expect(sim_run_while_not(sim, are_all_fenced, &s, sim_now_us(sim) + 10000000));
+    cr_expect(sim_run_while_not(sim, are_controllers_down, &s, sim_now_us(sim) + 3000000));
+    cluster_rig_close(&s.rig);
+}
+
+Test(cluster_restarts, a_controller_that_only_waits_for_its_disk_is_no_part_of_the_majority)
+{
+    stop_all(0, 1200);
+}
+
+Test(cluster_restarts, the_last_majority_waits_for_a_slow_commit_of_the_brokers_shutdown)
+{
+    stop_all(1, 100);
+}
