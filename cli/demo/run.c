@@ -191,8 +191,10 @@ static void take_records(struct demo *d, struct reading *r)
         if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
 
         struct slice value = slice_of(m->payload, m->len);
-        bool is_ours = numbered_on_read(&r->marker, value) >= 0;
-        EACH_LEVEL (d, l) is_ours = is_ours || numbered_on_read(&l->producer, value) >= 0;
+        bool is_repeat = r->reader.is_repeat;
+        bool is_ours = numbered_on_read(&r->marker, value, is_repeat) >= 0;
+        EACH_LEVEL (d, l)
+            is_ours = is_ours || numbered_on_read(&l->producer, value, is_repeat) >= 0;
         if (is_ours) r->read_ns = clock_ns();
     }
 }

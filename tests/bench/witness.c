@@ -47,7 +47,7 @@ struct witness {
     struct silence *silences; /* The first SILENCES_MAX. */
     uint32_t silence_count;
 
-    uint64_t lost, out_of_order, offset_gaps;
+    uint64_t lost, out_of_order, offset_gaps, rewinds;
 };
 
 static volatile sig_atomic_t stopping;
@@ -136,12 +136,12 @@ struct place {
     bool at_end;
 };
 
-static void see(struct witness *w, struct place *place, const rd_kafka_message_t *m)
+static void see(struct witness *w, struct place *place, const rd_kafka_message_t *m, bool is_repeat)
 {
-    if (place->next_offset != 0 && m->offset != place->next_offset) w->offset_gaps++;
+    if (place->next_offset != 0 && m->offset > place->next_offset) w->offset_gaps++;
     place->next_offset = m->offset + 1;
-    int64_t id = numbered_on_read(&w->producer, slice_of(m->payload, m->len));
-    if (id < 0) return;
+    int64_t id = numbered_on_read(&w->producer, slice_of(m->payload, m->len), is_repeat);
+    if (id < 0 || is_repeat) return;
 
     if ((uint64_t)id >= place->next_id)
         place->next_id = (uint64_t)id + 1;
@@ -170,10 +170,11 @@ static int read_back(struct witness *w)
             place->at_end = true;
         } else if (m->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
             moved_ms = clock_ms();
-            see(w, place, m);
+            see(w, place, m, reader.is_repeat);
         }
     }
     w->lost = numbered_missing(&w->producer);
+    w->rewinds = reader.rewind_count;
     free(places);
     topic_reader_close(&reader);
     if (end_count < w->partition_count) return fail("read back only a part; it does not end");
@@ -209,6 +210,7 @@ static void report(struct witness *w)
            (unsigned long long)w->offset_gaps, (double)w->silence_ns / 1e6,
            (double)w->silence_at_ns / 1e9, percentile_ms(w, 500), percentile_ms(w, 990),
            percentile_ms(w, 1000));
+    printf(", \"rewinds\": %llu", (unsigned long long)w->rewinds);
     printf(", \"silences\": [");
     for (uint32_t i = 0; i < w->silence_count; i++) {
         printf("%s{\"from_ns\": %llu, \"ms\": %.1f}", i > 0 ? ", " : "",

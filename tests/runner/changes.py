@@ -45,7 +45,7 @@ RULES = (
     ("schemas/|web/rest/|broker/validation/", "clients/schemas"),
     ("tests/(unit|fuzz)/", UNIT),
     ("tests/bench/", UNIT, "e2e/cli/bench*", "e2e/replication/budget", "e2e/replication/failover"),
-    ("cli/demo/|scripts/(quickstart|pictures)", "e2e/cli/demo", "e2e/deployment/tutorial", "e2e/deployment/quickstart", "e2e/replication/failover"),
+    ("cli/demo/|scripts/(quickstart|pictures)", UNIT, "e2e/cli/demo", "e2e/deployment/tutorial", "e2e/deployment/quickstart", "e2e/replication/failover"),
     ("tests/sim/", UNIT, "simulator"),
     ("tests/search/", UNIT, SEEDS),
     ("tests/runner/changes", "runner/selection"),

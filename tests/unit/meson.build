@@ -42,6 +42,8 @@ foreach name : ['admin', 'args', 'installed', 'lines', 'local', 'partition_name'
 endforeach
 test('cli_restore_batches', executable('test_cli_restore_batches', 'cli/test_cli_restore_batches.c', '../../cli/restore/batches.c',
   include_directories: root, c_args: unit_args, dependencies: [criterion, jansson], link_with: [cli, journal, world, proto, common]))
+test('cli_demo', executable('test_cli_demo', 'cli/test_cli_demo.c', demo_records, include_directories: root,
+  c_args: unit_args, dependencies: [criterion, jansson, rdkafka], link_with: [cli, proto, common]))
 test('cli_schemas', executable('test_cli_schemas', 'cli/test_cli_schemas.c', schemas_command_pure, include_directories: root,
   c_args: unit_args, dependencies: [criterion, jansson], link_with: [cli, common]))
 test('cli_switch', executable('test_cli_switch', 'cli/test_cli_switch.c', mirror_switch_table, include_directories: root,
