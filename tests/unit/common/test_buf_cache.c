@@ -111,12 +111,18 @@ static size_t resident_bytes(uintptr_t at, size_t size)
     return bytes;
 }
 
+#ifdef __SANITIZE_ADDRESS__
+#define EXPIRED_MAX LARGE /* A larger one shrinks first, and this realloc() keeps the old block. */
+#else
+#define EXPIRED_MAX (3 * LARGE)
+#endif
+
 Test(buf_cache, an_expired_buffer_is_not_resident)
 {
     (void)mallopt(M_MMAP_THRESHOLD, 4 * LARGE); /* As in a daemon. */
     (void)mallopt(M_TRIM_THRESHOLD, 8 * LARGE);
     (void)mallopt(M_PERTURB, 0);
-    for (uint32_t size = LARGE; size <= 3 * LARGE; size += 2 * LARGE) {
+    for (uint32_t size = LARGE; size <= EXPIRED_MAX; size += 2 * LARGE) {
         struct buf *b = buf_new(size);
         uintptr_t at = (uintptr_t)b->data;
         memset(b->data, 7, size);
