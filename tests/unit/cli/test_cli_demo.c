@@ -1,5 +1,9 @@
 /* The producer and the reader of `jackdaw demo`, on librdkafka's mock cluster. */
 #include <criterion/criterion.h>
+#include <netinet/in.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "cli/demo/numbered.h"
 #include "cli/demo/reader.h"
@@ -8,6 +12,24 @@
 #include <librdkafka/rdkafka_mock.h>
 
 #define WAIT_MS 30000
+#define PORT_FIRST 19700
+#define PORT_END 19800
+
+/* Replaces bind(). The mock asks for any port, and test servers stay below the ephemeral ones. */
+int bind_low_port(int fd, const struct sockaddr *address, socklen_t size) __asm__("bind");
+
+int bind_low_port(int fd, const struct sockaddr *address, socklen_t size)
+{
+    if (address->sa_family != AF_INET) return (int)syscall(SYS_bind, fd, address, size);
+
+    struct sockaddr_in in;
+    memcpy(&in, address, sizeof in);
+    for (uint16_t port = PORT_FIRST; port < PORT_END; port++) {
+        in.sin_port = htons(port);
+        if (syscall(SYS_bind, fd, &in, sizeof in) == 0) return 0;
+    }
+    return -1;
+}
 
 static void read_records(struct topic_reader *r, struct numbered_producer *p, int count)
 {
@@ -33,6 +55,7 @@ Test(cli_demo, only_a_copy_at_a_new_offset_is_a_duplicate)
                                              .is_idempotent = true,
                                              .filler = "x",
                                              .properties = &(struct strings){0}};
+    cr_assert_not_null(strstr(options.bootstrap, ":197"));
     struct numbered_producer p;
     cr_assert(numbered_open(&p, &options));
     for (int i = 0; i < 10; i++) cr_assert(numbered_send(&p));
