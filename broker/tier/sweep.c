@@ -378,7 +378,7 @@ static int load_earlier(struct tier_sweep *s, struct store_call *c, struct swept
 
     struct swept_object *previous = find_object(s, OBJECT_MANIFEST, s->walked.previous);
     if (previous != NULL) previous->was_committed = true;
-    /* Version 1 names none. But a later history has taken its older objects from a commit. */
+    /* Version 1 has no `previous`. Such a manifest counts as committed if no fork follows it. */
     o->was_committed |= !manifest_is_extended(&s->walked) &&
                         history_kept_end(&s->histories, o->id.leader_epoch) == INT64_MAX;
     o->uses |= use_of(o);
