@@ -382,7 +382,9 @@ static int load_earlier(struct tier_sweep *s, struct store_call *c, struct swept
     o->was_committed |= !manifest_is_extended(&s->walked) &&
                         history_kept_end(&s->histories, o->id.leader_epoch) == INT64_MAX;
     o->uses |= use_of(o);
-    begin_walk(s, s->walked.is_copy || s->base.is_copy ? use_of(o) : USE_EARLIER);
+    /* The end of tiering relies on the log, which a later fork may have shortened. */
+    bool is_in_log = s->base.is_copy && proved_end(s, o->id) == INT64_MAX;
+    begin_walk(s, s->walked.is_copy || is_in_log ? use_of(o) : USE_EARLIER);
     return 0;
 }
 

@@ -13,7 +13,8 @@
  *       has a manifest above the committed one. The leader must first judge that (reconcile.h).
  *   (4) A data object from before a fork may have the only copy of committed records. It gets an
  *       entry unless it ends at or below the fork or the log start offset, or a committed manifest
- *       of a copy has listed it: the round that gave it up has decided then (round.h, rule 2). A
+ *       of a copy has listed it: the round that gave it up has decided then (round.h, rule 2).
+ *       After the end of tiering, a committed manifest that no fork follows counts, too. A
  *       manifest was committed if another one names it as `previous`. Its own name proves nothing,
  *       because a request may arrive late. After a recovery of the quorum, the log start offset may
  *       have risen because a manifest was lost. It then counts only for objects that a manifest
@@ -51,7 +52,7 @@ enum sweep_use {
     USE_ENTRY = 4,
     USE_ENDED_ENTRY = 8,
     USE_EARLIER = 16,    /* Another manifest, which gives no reason to keep it. */
-    USE_REPLACED = 32,   /* The same, but it was committed, and is a copy or has become one. */
+    USE_REPLACED = 32,   /* The same, but it was committed, and spares the entry of rule 4. */
     USE_UNREADABLE = 64, /* Nothing does, but rule 4 could not be applied. */
 };
 

@@ -221,6 +221,14 @@ Test(sweeps, the_saved_objects_of_an_earlier_release_get_an_entry_and_stay_until
     cr_expect(upload_rig_entries(r, 0, KEPT_OLD).count == 0 && upload_rig_count_keys(r, key) == 0);
 }
 
+static void fork_at(int64_t offset)
+{
+    struct meta_tier next = *tier();
+    int32_t epoch = first()->replica.leader_epoch;
+    tier_commit_fork(first(), &next, (struct tier_forking){TIER_FORK_KEEP, offset, 0});
+    AWAIT(first()->replica.leader_epoch > epoch);
+}
+
 /* The fork is at offset 0, so nothing but its manifest speaks for an object. */
 Test(sweeps, a_copy_that_compaction_replaces_after_a_fork_gets_no_entry)
 {
@@ -230,10 +238,7 @@ Test(sweeps, a_copy_that_compaction_replaces_after_a_fork_gets_no_entry)
                       "remote.upload.interval.ms=200");
     for (int key = 0; key < 10; key++) upload_rig_put(r, 0, key, false);
     cluster_rig_run_ms(r, 10000);
-    struct meta_tier next = *tier();
-    int32_t epoch = first()->replica.leader_epoch;
-    tier_commit_fork(first(), &next, (struct tier_forking){TIER_FORK_KEEP, 0, 0});
-    AWAIT(first()->replica.leader_epoch > epoch);
+    fork_at(0);
     for (int i = 0; i < 10; i++) {
         cluster_rig_run_ms(r, 1000);
         for (int key = 0; key < 10; key++) upload_rig_put(r, 0, key, false);
@@ -242,4 +247,50 @@ Test(sweeps, a_copy_that_compaction_replaces_after_a_fork_gets_no_entry)
     cr_assert_lt(upload_rig_committed(r, 0).record_count, 60);
     cr_expect_eq(upload_rig_entries(r, 0, UPLOAD_ANY_REASON).count, 0);
     cr_expect_eq(count_data(), tier()->object_count);
+}
+
+/* ---- The end of tiering ---- */
+
+static void end_tiering(void)
+{
+    upload_rig_set(r, "remote.storage.enable=false remote.log.delete.on.disable=true");
+    AWAIT(tier()->object_count == 0);
+}
+
+Test(sweeps, objects_get_entries_if_the_log_is_lost_after_the_end_of_tiering)
+{
+    open_uploaded(LONG_DELAY);
+    end_tiering();
+    sim_node_kill(r->cluster.brokers[0].node);
+    sim_disk_wipe(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, 3000);
+    cluster_start(&r->cluster.brokers[0]);
+    cluster_rig_run_ms(r, 3 * DELAY_MS);
+    struct bucket_entries saved = upload_rig_entries(r, 0, KEPT_UNLISTED);
+    cr_expect(saved.start == 0 && saved.end == 50 && saved.last_copy_count == 10);
+    cr_expect_eq(count_data(), 10);
+}
+
+Test(sweeps, only_those_that_end_above_that_fork_do)
+{
+    open_uploaded(LONG_DELAY);
+    end_tiering();
+    fork_at(30);
+    cluster_rig_run_ms(r, 3 * DELAY_MS);
+    struct bucket_entries saved = upload_rig_entries(r, 0, KEPT_UNLISTED);
+    cr_expect(saved.start == 30 && saved.end == 50);
+    cr_expect_eq(count_data(), 4);
+}
+
+Test(sweeps, the_end_of_tiering_erases_what_was_committed_again_after_a_fork)
+{
+    open_uploaded("retention.ms=-1");
+    fork_at(0);
+    cluster_rig_run_ms(r, 1000);
+    upload_rig_fill(r, 0, 10);
+    AWAIT(tier()->end == 60);
+    end_tiering();
+    cluster_rig_run_ms(r, 2 * UPLOAD_SWEEP_MS);
+    cr_expect_eq(upload_rig_entries(r, 0, UPLOAD_ANY_REASON).count, 0);
+    cr_expect_eq(count_data(), 0);
 }
