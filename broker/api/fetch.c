@@ -279,12 +279,17 @@ static void remember_result(struct fetch_session *session, const struct fetch_st
     if (part == NULL) return;
 
     bool is_latest = state->next_epoch == session->epoch;
-    fetch_session_on_result(session, part, op->fetch.range.size > 0,
-                            is_latest && op->fetch.is_idle && op->error == KAFKA_NONE);
-    if (!must_include(state, op)) return;
-    part->reported_watermark = op->error == 0 ? op->fetch.high_watermark : -1;
-    part->reported_stable = op->error == 0 ? op->fetch.last_stable : -1;
-    part->reported_start = op->error == 0 ? op->fetch.start : -1;
+    struct fetch_part_result result = {
+        .fetch_number = state->limits.fetch_number,
+        .is_included = must_include(state, op),
+        .has_error = op->error != KAFKA_NONE,
+        .has_records = op->fetch.range.size > 0,
+        .may_be_idle = is_latest && op->fetch.is_idle,
+        .watermark = op->fetch.high_watermark,
+        .stable = op->fetch.last_stable,
+        .start = op->fetch.start,
+    };
+    fetch_session_on_result(session, part, &result);
 }
 
 /* The ops are in request order. Adjacent ops of one topic share its entry. */

@@ -274,15 +274,26 @@ bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_n
 }
 
 void fetch_session_on_result(struct fetch_session *session, struct fetch_part *part,
-                             bool has_records, bool may_be_idle)
+                             const struct fetch_part_result *result)
 {
-    if (has_records) {
+    bool is_overtaken = result->fetch_number < part->result_number;
+    /* After an error, a follower ignores the responses in flight. */
+    if (is_overtaken && !result->has_error) return;
+
+    if (!is_overtaken) part->result_number = result->fetch_number;
+    if (result->is_included) {
+        part->reported_watermark = result->has_error ? -1 : result->watermark;
+        part->reported_stable = result->has_error ? -1 : result->stable;
+        part->reported_start = result->has_error ? -1 : result->start;
+    }
+    if (result->has_records) {
         unlink_part(session, part);
         add_last(session, part, false);
         return;
     }
+    if (!result->may_be_idle || result->has_error) return;
     /* A notice can overtake the result that it outdates. */
-    if (!may_be_idle || part->has_notice || part->is_idle || session->active_count == 1) return;
+    if (part->has_notice || part->is_idle || session->active_count == 1) return;
     unlink_part(session, part);
     add_last(session, part, true);
 }

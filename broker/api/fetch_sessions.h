@@ -18,6 +18,8 @@
  *   (3) A session with partitions has an active one, where its fetch can wait.
  *   (4) A partition becomes active after an idle minute, with a few others in each fetch. Replicas
  *       exchange how far they have compacted only in fetches that cover the partition.
+ *   (5) Two fetches may end in any order, but their responses are sent in request order.
+ *       So a result does not replace that of a later fetch, unless it is an error.
  */
 #ifndef BROKER_API_FETCH_SESSIONS_H
 #define BROKER_API_FETCH_SESSIONS_H
@@ -42,6 +44,7 @@ struct fetch_part {
     int64_t reported_watermark; /* -1: nothing yet. */
     int64_t reported_stable;
     int64_t reported_start;
+    uint64_t result_number; /* The latest fetch that has had a result for it. */
     bool is_idle;
     bool has_notice; /* Since the latest fetch was started. */
     uint64_t idle_since_ms;
@@ -99,9 +102,20 @@ void fetch_session_activate_due(struct fetch_session *session);
 /* Returns true if a waiting fetch of the session has to be started again. */
 bool fetch_session_on_notice(struct fetch_session *session, const struct fetch_notice *notice);
 
-/* Records the result of the latest fetch. A partition that has returned records moves to the end of
- * the order, so that max_bytes does not starve the others. */
+struct fetch_part_result {
+    uint64_t fetch_number;
+    bool is_included; /* In the response. */
+    bool has_error;
+    bool has_records;
+    bool may_be_idle;
+    int64_t watermark;
+    int64_t stable;
+    int64_t start;
+};
+
+/* Records the result of a fetch. A partition that has returned records moves to the end of the
+ * order, so that max_bytes does not starve the others. */
 void fetch_session_on_result(struct fetch_session *session, struct fetch_part *part,
-                             bool has_records, bool may_be_idle);
+                             const struct fetch_part_result *result);
 
 #endif

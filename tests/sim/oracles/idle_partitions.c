@@ -41,10 +41,15 @@ static void check_sessions(const struct cluster_node *n, const struct partition 
         if (part == NULL || !part->is_idle || is_current(p, part, session->is_replica)) continue;
         sim_violation(n->cluster->sim,
                       "[idle] %s-%d on %s has changed, but fetch session %d had no notice: its "
-                      "offset is %lld in epoch %d, the log ends at %lld in epoch %d",
+                      "offset is %lld in epoch %d, the log ends at %lld in epoch %d; it knows the "
+                      "high watermark %lld, and was told %lld of %lld, the last stable offset %lld "
+                      "of %lld, and the log start %lld of %lld",
                       p->topic, p->key.partition, sim_node_name(n->node), id,
                       (long long)part->offset, part->leader_epoch, (long long)p->replica.written,
-                      p->replica.leader_epoch);
+                      p->replica.leader_epoch, (long long)part->watermark,
+                      (long long)part->reported_watermark, (long long)p->replica.high_watermark,
+                      (long long)part->reported_stable, (long long)partition_last_stable(p),
+                      (long long)part->reported_start, (long long)partition_log_start(p));
     }
 }
 

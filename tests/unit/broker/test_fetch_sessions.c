@@ -117,6 +117,45 @@ Test(fetch_sessions, topics_requested_by_id_keep_their_ids)
     cr_assert_eq(shard->session_part_count, 2);
 }
 
+/* Returns a partition that fetch 2 has made idle at offset 6. Fetch 1 has not ended yet. */
+static struct fetch_part *overtaken_part(void)
+{
+    struct fetch_part *part = fetch_session_part(shard, session, id_of(1), (struct slice){0}, 0);
+    cr_assert_not_null(fetch_session_part(shard, session, id_of(1), (struct slice){0}, 1));
+    struct fetch_part_result later = {.fetch_number = 2, .is_included = true, .may_be_idle = true};
+    later.watermark = later.stable = later.start = 6;
+    fetch_session_on_result(session, part, &later);
+    cr_assert(part->is_idle);
+    return part;
+}
+
+Test(fetch_sessions, a_result_does_not_replace_the_offsets_of_a_later_fetch)
+{
+    struct fetch_part *part = overtaken_part();
+    struct fetch_part_result earlier = {.fetch_number = 1, .is_included = true};
+    earlier.watermark = earlier.stable = earlier.start = 2;
+    fetch_session_on_result(session, part, &earlier);
+    cr_expect_eq(part->reported_watermark, 6);
+    cr_expect_eq(part->reported_stable, 6);
+    cr_expect_eq(part->reported_start, 6);
+}
+
+Test(fetch_sessions, a_notice_ends_the_waiting_fetch_after_the_records_of_an_overtaken_one)
+{
+    struct fetch_part *part = overtaken_part();
+    struct fetch_part_result earlier = {.fetch_number = 1, .has_records = true};
+    fetch_session_on_result(session, part, &earlier);
+    cr_expect(fetch_session_on_notice(session, &(struct fetch_notice){.topic_id = id_of(1)}));
+}
+
+Test(fetch_sessions, the_offsets_are_reported_again_after_the_error_of_an_overtaken_fetch)
+{
+    struct fetch_part *part = overtaken_part();
+    struct fetch_part_result earlier = {.fetch_number = 1, .is_included = true, .has_error = true};
+    fetch_session_on_result(session, part, &earlier);
+    cr_expect_eq(part->reported_watermark, -1);
+}
+
 #define UNUSED_MS 120000
 
 static int32_t open_one(bool is_replica, uint64_t now_ms)
