@@ -21,6 +21,7 @@ void history_free(struct history *h)
     for (uint32_t i = 0; i < h->part_count; i++) {
         free(h->parts[i].batches);
         free(h->parts[i].leaderships);
+        free(h->parts[i].flips);
         free(h->parts[i].copy.tail_bases);
     }
     free(h->parts);

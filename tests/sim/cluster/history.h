@@ -109,6 +109,13 @@ struct part_copy {
     int64_t *tail_bases;   /* Of its batches. */
 };
 
+/* The offsets that a flipped bit has made unreadable in one replica. */
+struct flipped_range {
+    int32_t broker_id;
+    int64_t from;
+    int64_t end;
+};
+
 struct part_info {
     uint32_t topic;
     int32_t number;
@@ -125,6 +132,9 @@ struct part_info {
     struct leadership *leaderships;
     int32_t appended_by_epoch; /* The highest leader epoch whose leader was seen. */
     int32_t appended_by;       /* That leader. */
+    uint32_t flip_count;
+    uint32_t flip_capacity;
+    struct flipped_range *flips; /* Also reverted ones: a journal remembers what it has found. */
     struct part_copy copy;
 };
 

@@ -8,6 +8,7 @@
 #include "broker/state/state.h"
 #include "common/base/check.h"
 #include "tests/sim/cluster/disk_log.h"
+#include "tests/sim/world/grown.h"
 
 #define CHECK_INTERVAL_MS 250
 #define FULL_SLACK_BYTES 20000
@@ -34,29 +35,43 @@ struct place {
     int64_t segment;
     uint64_t at;
     size_t size;
+    struct flipped_range offsets;
+    int64_t segment_end;
     bool is_valid;
 };
 
 static bool visit_batch(void *arg, struct slice batch, const struct record_batch_header *header)
 {
     struct place *x = arg;
-    (void)header;
     if (kafka_batch_check_crc(batch) != BATCH_OK) x->is_valid = false;
     if (x->prng == NULL || x->log->segment >= x->closed_below) return x->is_valid;
     if (prng_range(x->prng, 0, x->seen++) > 0) return x->is_valid;
     x->segment = x->log->segment;
     x->at = x->log->at - batch.size;
     x->size = batch.size;
+    x->offsets.from = header->base_offset;
+    x->offsets.end = batch_last_offset(header) + 1;
     return x->is_valid;
+}
+
+/* Returns -1 for another file than a segment. */
+static int64_t base_of(const struct fs_entry *entry)
+{
+    if (strlen(entry->name) != 24 || strcmp(entry->name + 20, ".log") != 0) return -1;
+    return strtoll(entry->name, NULL, 10);
 }
 
 static void visit_segment(void *arg, const struct fs_entry *entry)
 {
     int64_t *last = arg;
-    size_t size = strlen(entry->name);
-    if (size != 24 || strcmp(entry->name + 20, ".log") != 0) return;
-    int64_t base = strtoll(entry->name, NULL, 10);
-    if (base > *last) *last = base;
+    if (base_of(entry) > *last) *last = base_of(entry);
+}
+
+static void visit_later_segment(void *arg, const struct fs_entry *entry)
+{
+    struct place *x = arg;
+    int64_t base = base_of(entry);
+    if (base > x->segment && base < x->segment_end) x->segment_end = base;
 }
 
 /* True if the replica has valid batches up to `end`. */
@@ -83,7 +98,7 @@ static uint64_t draw_byte(struct prng *prng, uint64_t batch_at, size_t size)
 
 /* Picks a position below the high watermark, in a closed segment. */
 static bool draw_position(struct prng *prng, struct cluster_node *n, const struct partition *p,
-                          struct cluster_corruption *out)
+                          struct cluster_corruption *out, struct flipped_range *offsets)
 {
     char dir[120];
     cluster_directory(n, p->topic, p->key.topic_id, p->key.partition, dir, sizeof dir);
@@ -100,6 +115,13 @@ static bool draw_position(struct prng *prng, struct cluster_node *n, const struc
     out->at = draw_byte(prng, x.at, x.size);
     out->batch_at = x.at;
     out->batch_size = x.size;
+    *offsets = x.offsets;
+    if (out->at >= x.at + BATCH_HEADER_SIZE) return true;
+
+    /* A wrong header hides the later batches of its segment, and puts the previous one in doubt. */
+    x.segment_end = x.closed_below;
+    CHECK(fs->ops->list(fs, dir, visit_later_segment, &x) == 0);
+    *offsets = (struct flipped_range){.from = x.segment, .end = x.segment_end};
     return true;
 }
 
@@ -210,6 +232,16 @@ static bool has_unreported_loss(const struct nemesis *n)
     return false;
 }
 
+static void note_flip(struct history *h, const struct cluster_corruption *corruption,
+                      struct flipped_range offsets)
+{
+    uint32_t part = history_part(h, corruption->topic_id, corruption->topic, corruption->number);
+    struct part_info *log = &h->parts[part];
+    offsets.broker_id = (int32_t)corruption->broker + 1;
+    log->flips = grown32(log->flips, log->flip_count, &log->flip_capacity, sizeof offsets);
+    log->flips[log->flip_count++] = offsets;
+}
+
 static bool inject_corruption(struct nemesis *n, struct cluster_node *node, uint32_t draw)
 {
     struct cluster *c = n->cluster;
@@ -236,13 +268,15 @@ static bool inject_corruption(struct nemesis *n, struct cluster_node *node, uint
     if (p == NULL || !has_valid_copy(n, chosen, &chosen->partitions[number], number, id))
         return false;
     struct cluster_corruption *corruption = &c->corruptions[c->corruption_count];
-    if (!draw_position(&prng, node, p, corruption)) return false;
+    struct flipped_range offsets;
+    if (!draw_position(&prng, node, p, corruption, &offsets)) return false;
     uint32_t bit = (uint32_t)prng_range(&prng, 0, 7);
     CHECK(read_byte(node, corruption, &corruption->was));
     CHECK(sim_disk_flip(node->node, corruption->path, corruption->at, bit) == 0);
     CHECK(read_byte(node, corruption, &corruption->byte));
     CHECK(cluster_corruption_crc(node, corruption, &corruption->batch_crc));
     corruption->topic_id = chosen->id;
+    note_flip(n->oracles->history, corruption, offsets);
     c->corruption_count++;
     c->has_corrupt = true;
     nemesis_order(n, &(struct fault_order){.kind = FAULT_corruption, .a = node, .draw = draw});

@@ -67,6 +67,17 @@ static bool has_seen_damage(const struct mirror_history *m, uint32_t part, enum 
     return false;
 }
 
+/* Returns whether a flipped bit has hit `offset` on that broker, or with META_NOBODY on any. */
+static bool was_flipped(const struct part_info *log, int32_t broker_id, int64_t offset)
+{
+    for (uint32_t i = 0; i < log->flip_count; i++) {
+        const struct flipped_range *x = &log->flips[i];
+        if (broker_id != META_NOBODY && x->broker_id != broker_id) continue;
+        if (x->from <= offset && offset < x->end) return true;
+    }
+    return false;
+}
+
 void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const struct partition *p)
 {
     struct part_copy *copy = &m->own->history->parts[part].copy;
@@ -76,8 +87,9 @@ void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const stru
     /* The broker's cache may have an error from before the rewind. */
     if (has_seen_damage(m, part, OBJECT_DATA, end - 1, 0) ||
         has_seen_damage(m, part, OBJECT_PAGE, end - 1, 0) ||
-        has_seen_damage(m, part, OBJECT_MANIFEST, end - 1, 0) || m->own->cluster->has_corrupt ||
-        m->source->cluster->has_corrupt)
+        has_seen_damage(m, part, OBJECT_MANIFEST, end - 1, 0) ||
+        was_flipped(&m->own->history->parts[part], p->host->options->id, end - 1) ||
+        was_flipped(&m->source->history->parts[copy->source_part], META_NOBODY, end - 1))
         copy->lost_end = end;
 }
 
