@@ -133,11 +133,9 @@ static void check_gap(struct mirror_history *m, uint32_t part, int64_t start, co
 }
 
 /* Behind a kept gap, copy.start is not the log's own start. */
-static bool keeps_own_records(const struct mirror_history *m, uint32_t part)
+static int64_t own_start(const struct part_info *log)
 {
-    const struct part_info *log = &m->own->history->parts[part];
-    int64_t start = log->copy.start == log->copy.kept_gap_end ? 0 : log->copy.start;
-    return mirror_history_keeps_start(topic_of(m, part), log->number, start);
+    return log->copy.start == log->copy.kept_gap_end ? 0 : log->copy.start;
 }
 
 /* A log that keeps its own records continues after what its source has deleted. The other oracles
@@ -147,7 +145,7 @@ static void maybe_pass_gap(struct mirror_history *m, uint32_t part, int64_t to, 
     struct part_info *log = &m->own->history->parts[part];
     int64_t deleted = m->source->history->parts[log->copy.source_part].delete_before;
     if (to <= higher(log->committed_end, log->copy.start) || to > deleted) return;
-    if (!keeps_own_records(m, part)) return;
+    if (!mirror_history_keeps_start(topic_of(m, part), log->number, own_start(log))) return;
 
     check_gap(m, part, to, who);
     log->copy.kept_gap_start = higher(log->committed_end, log->copy.start);
@@ -282,8 +280,9 @@ static void note_own_retention(struct part_info *log, const struct partition *p)
     const struct meta_topic *t = meta_topic_by_id(p->host->image, p->key.topic_id);
     if (p->replica.role != REPLICA_LEADER || t == NULL || t->mirror == NULL) return;
 
-    if (t->mirror->state == MIRROR_COPYING &&
-        mirror_history_keeps_start(t, log->number, partition_log_start(p)))
+    /* It may have appended records and passed own_end in the same turn. */
+    int64_t start = lower(partition_log_start(p), own_start(log));
+    if (t->mirror->state == MIRROR_COPYING && mirror_history_keeps_start(t, log->number, start))
         log->copy.retained_end = higher(log->copy.retained_end, journal_assigned(p->journal));
 }
 
@@ -330,9 +329,7 @@ static void follow_start(struct mirror_history *m, uint32_t part, int64_t start,
     if (!log->copy.is_mirrored && (start > deleted || log->committed_end > log->copy.end)) return;
     /* Before its rewind, it has the start of its own log. */
     if (log->copy.is_mirrored && log->copy.rewind_offset == MIRROR_REWIND_UNKNOWN) return;
-    bool has_own_retention = cluster_has_retention(m->own->cluster, topic->name) &&
-                             (keeps_own_records(m, part) || was_past_retention(m, part, start));
-    if (start > deleted && !has_own_retention) {
+    if (start > deleted && !was_past_retention(m, part, start)) {
         /* That deletes the objects, on request. [start] applies. */
         if (m->own->tiers.history != NULL &&
             start <= tier_history_untiered_end(&m->own->tiers, part))
@@ -376,6 +373,8 @@ bool mirror_history_is_rewinding(struct mirror_history *m, uint32_t part, const 
     const struct history *h = m->own->history;
     int64_t end = h->parts[part].committed_end;
     h->parts[part].copy.tail_us = sim_now_us(h->sim);
+    /* It may lead in an epoch that has ended, and its followers learn of its start. */
+    if (p->state == PARTITION_READY) note_own_retention(&h->parts[part], p);
     if (p->replica.high_watermark > end)
         exception_use(EXCEPTION_rewinding, excused_part(h, part, end, p->replica.high_watermark));
     return true;
