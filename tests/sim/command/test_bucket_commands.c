@@ -335,16 +335,16 @@ static int64_t await_rewind(const struct cluster *c)
     return t->mirror->cut_offsets[0];
 }
 
-/* The logs diverge at 30. Broker 1 cuts the bucket there, and fails before it proposes the offset.
- * Broker 2 has never had a local record, so it knows no leader epoch. */
-Test(bucket_commands, a_rewind_with_an_empty_log_searches_from_the_end_of_the_bucket)
+/* The logs diverge in the object that begins at 30. Broker 1 cuts the bucket, and fails before it
+ * proposes the offset. Broker 2 has never had a local record, so it knows no leader epoch. */
+static void expect_cut_at_end_of_bucket(uint32_t diverged)
 {
     open_with(2);
-    upload_rig_fill(r, 0, 30);
+    upload_rig_fill(r, 0, diverged);
     open_other();
     run_other("mirror promote m");
     kill_broker(2);
-    upload_rig_fill(r, 0, 20);
+    upload_rig_fill(r, 0, 50 - diverged);
     upload_rig_set(r, "remote.storage.enable=true local.retention.ms=1000");
     WAIT(journal_start(first()->journal) == 50);
     start_broker(2);
@@ -353,13 +353,24 @@ Test(bucket_commands, a_rewind_with_an_empty_log_searches_from_the_end_of_the_bu
     run(0, "mirror create back --from b.broker-1:9092 --set mirror.replication.factor=1 "
            "--set mirror.paused=true --reverse --yes");
     WAIT(partition_is_rewinding(first()));
-    mirrored_cut_bucket(first(), 30);
+    mirrored_cut_bucket(first(), diverged);
     WAIT(upload_rig_tier(r, 0)->end == 30);
     kill_broker(1);
     start_broker(1);
     cr_assert_eq(state()->leader, 2);
     run(0, "mirror resume back");
     cr_expect_eq(await_rewind(&r->cluster), 30);
+    WAIT(first()->replica.high_watermark == diverged);
+}
+
+Test(bucket_commands, a_rewind_with_an_empty_log_searches_from_the_end_of_the_bucket)
+{
+    expect_cut_at_end_of_bucket(30);
+}
+
+Test(bucket_commands, it_cuts_there_also_if_the_logs_diverge_later_in_the_removed_object)
+{
+    expect_cut_at_end_of_bucket(35);
 }
 
 /* The logs diverge at 30. Below level 8, only the batch before it proves the prefix. With

@@ -48,21 +48,31 @@ static bool has_offset(const struct sim_object *o, int64_t offset)
     return false;
 }
 
-/* Returns whether a request from `since_us` on has seen damage in the object of this kind that a
- * read of `offset` needs. Each manifest and page counts. */
-static bool has_seen_damage(const struct mirror_history *m, uint32_t part, enum object_kind kind,
-                            int64_t offset, uint64_t since_us)
+/* Returns the next object of this kind, from index *at on, that a read of `offset` may need; or
+ * NULL. Each manifest and page counts. */
+static const struct sim_object *next_object(const struct mirror_history *m, uint32_t part,
+                                            enum object_kind kind, int64_t offset, uint32_t *at)
 {
     if (part >= m->own->tiers.part_count || m->own->tiers.parts[part].dir.text[0] == '\0')
-        return false;
+        return NULL;
 
     const struct sim_bucket *b = &m->own->cluster->s3.bucket;
     struct remote_key dir = layout_objects(m->own->tiers.parts[part].dir.text, kind);
-    for (uint32_t i = 0; i < b->count; i++) {
-        const struct sim_object *o = b->objects[i];
-        if (o->damage_read_us == 0 || o->damage_read_us < since_us) continue;
+    while (*at < b->count) {
+        const struct sim_object *o = b->objects[(*at)++];
         if (strncmp(o->key, dir.text, strlen(dir.text)) != 0) continue;
-        if (kind != OBJECT_DATA || (o->bytes != NULL && has_offset(o, offset))) return true;
+        if (kind != OBJECT_DATA || (o->bytes != NULL && has_offset(o, offset))) return o;
+    }
+    return NULL;
+}
+
+/* The broker's cache may have an error from before the rewind, so the time does not matter. */
+static bool has_seen_damage(const struct mirror_history *m, uint32_t part, enum object_kind kind,
+                            int64_t offset)
+{
+    const struct sim_object *o;
+    for (uint32_t at = 0; (o = next_object(m, part, kind, offset, &at)) != NULL;) {
+        if (o->damage_read_us > 0) return true;
     }
     return false;
 }
@@ -84,10 +94,9 @@ void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const stru
     int64_t end = p->mirror.fetch != NULL ? p->mirror.fetch->lost_end : 0;
     if (end <= copy->lost_end || !copy->is_mirrored || copy->is_cut) return;
 
-    /* The broker's cache may have an error from before the rewind. */
-    if (has_seen_damage(m, part, OBJECT_DATA, end - 1, 0) ||
-        has_seen_damage(m, part, OBJECT_PAGE, end - 1, 0) ||
-        has_seen_damage(m, part, OBJECT_MANIFEST, end - 1, 0) ||
+    if (has_seen_damage(m, part, OBJECT_DATA, end - 1) ||
+        has_seen_damage(m, part, OBJECT_PAGE, end - 1) ||
+        has_seen_damage(m, part, OBJECT_MANIFEST, end - 1) ||
         was_flipped(&m->own->history->parts[part], p->host->options->id, end - 1) ||
         was_flipped(&m->source->history->parts[copy->source_part], META_NOBODY, end - 1))
         copy->lost_end = end;
@@ -99,13 +108,46 @@ static bool has_lost_proof(const struct mirror_history *m, uint32_t part, int64_
 {
     const struct part_info *log = &m->own->history->parts[part];
     bool may_lack_ids = m->source->cluster->options.mirror.old_source != OLD_SOURCE_NEVER;
-    if (!may_lack_ids && offset <= log->delete_before) return false;
-    if (log->copy.lost_end >= diverged) return true;
+    return log->copy.lost_end >= diverged && (may_lack_ids || offset > log->delete_before);
+}
 
-    /* The bucket is cut before an object whose index is lost. The next leader proposes that end. */
+/* Returns the last stable offset of the log if it ended at `end`. */
+static int64_t stable_below(struct mirror_history *m, uint32_t part, int64_t end)
+{
+    const struct txn_part *txns = txn_history_update(&m->own->txns, part);
+    const struct part_info *log = &m->own->history->parts[part];
+    uint32_t count = txns->batch_count;
+    while (count > 0 && log->batches[count - 1].last_offset >= end) count--;
+    return count > 0 ? txns->batches[count - 1].stable_offset : end;
+}
+
+/* The bucket loses whole objects: from the first transaction that spans the divergence on, and
+ * before that those with a transaction that is aborted later, or whose index is lost. */
+static bool may_cut_bucket(struct mirror_history *m, uint32_t part, int64_t end, int64_t diverged)
+{
+    int64_t first = stable_below(m, part, stable_below(m, part, diverged));
+    if (end >= first) return true;
+
+    uint64_t rewind_us = m->own->history->parts[part].copy.rewind_us;
+    const struct sim_object *o;
+    for (uint32_t at = 0; (o = next_object(m, part, OBJECT_DATA, end, &at)) != NULL;) {
+        if (has_offset(o, first) || o->damage_read_us >= rewind_us) return true;
+    }
+    return false;
+}
+
+/* A leader cuts the bucket before it commits its offset. If the log of the next one begins later,
+ * it proposes the bucket's end. Without objects, it searches with what its log has. */
+static bool lacks_cut_objects(struct mirror_history *m, uint32_t part, int64_t offset,
+                              int64_t diverged)
+{
     const struct meta_tier *tier = oracles_partition(m->own, part)->tier;
-    return tier != NULL && tier->end == offset &&
-           has_seen_damage(m, part, OBJECT_DATA, offset, log->copy.rewind_us);
+    if (tier == NULL || tier->end >= m->own->history->parts[part].tier_end) return false;
+
+    int64_t local_start = tier_history_part(&m->own->tiers, part)->local_start_max;
+    bool is_lacking = tier->end == tier->start ? local_start >= diverged
+                                               : local_start > tier->end && offset == tier->end;
+    return is_lacking && may_cut_bucket(m, part, tier->end, diverged);
 }
 
 /* Deleted, compacted and damaged records leave the leader less to compare. */
@@ -120,7 +162,8 @@ static void check_offset(struct mirror_history *m, uint32_t part, int64_t offset
 
     bool is_uncompared = offset > diverged ? may_be_empty_below(m, log, offset)
                                            : diverged <= deleted || log->is_compacted ||
-                                                 has_lost_proof(m, part, offset, diverged);
+                                                 has_lost_proof(m, part, offset, diverged) ||
+                                                 lacks_cut_objects(m, part, offset, diverged);
     struct excused what = offset > diverged ? excused_part(h, part, diverged, offset)
                                             : excused_part(h, part, offset, diverged);
     if (is_uncompared && exception_use(EXCEPTION_uncompared_tail, what)) return;

@@ -131,8 +131,8 @@
       "With the reset.") \
     X(uncompared_tail, "[tail]", \
       "A rewind cuts below the divergence and saves the rest, because the records that would " \
-      "show it are deleted, compacted, or damaged. It cuts above only where neither log has " \
-      "a record.", \
+      "show it are deleted, compacted, or damaged, or an earlier leader has cut their object " \
+      "from the bucket. It cuts above only where neither log has a record.", \
       "With that rewind.") \
     X(unsaved_tail, "[tail]", \
       "A rewound batch is in no quarantine. It was compacted, or a fault has " \
