@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/mirror/fetch/results.h"
 #include "broker/partition/producers/producers.h"
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
@@ -493,6 +494,48 @@ Test(bucket_commands, a_rewind_ends_although_the_source_does_not_repair_that_bat
     flip_common_batch(&other, 1);
     run(0, "mirror resume back");
     cr_expect_eq(await_rewind(&r->cluster), 0);
+}
+
+static bool asks_for_batch(void)
+{
+    const struct mirror_fetch *f = first()->mirror.fetch;
+    return f != NULL && f->step == FETCH_STEP_BATCH && f->sent.step == FETCH_STEP_BATCH;
+}
+
+/* Kafka responds with OFFSET_OUT_OF_RANGE if it cannot find a segment in its remote storage. Only a
+ * test can give that result here. Returns how many fetches of the batch have got it. */
+static uint32_t rewind_with_batch_out_of_range(uint32_t count_max)
+{
+    begin_rewind_without_ids(false);
+    sim_node_kill(other.brokers[0].node); /* Or the rewind would end before the command. */
+    run(0, "mirror resume back");
+    cluster_start(&other.brokers[0]);
+    const struct fetch_result result = {
+        .fields = {.error_code = KAFKA_OFFSET_OUT_OF_RANGE, .log_start_offset = -1}};
+    uint64_t limit_ms = cluster_rig_now_ms(r) + 60000;
+    uint32_t count = 0;
+    while (count < count_max && partition_is_rewinding(first())) {
+        cr_assert(sim_step(r->cluster.sim) && cluster_rig_now_ms(r) < limit_ms);
+        if (!asks_for_batch()) continue;
+        (void)results_take(first()->mirror.fetch, &result);
+        count++;
+    }
+    return count;
+}
+
+Test(bucket_commands, a_rewind_asks_again_if_the_last_common_batch_is_out_of_range)
+{
+    uint32_t count = rewind_with_batch_out_of_range(9);
+    cr_expect_eq(count, 9, "%u", count);
+    cr_expect_eq(await_rewind(&r->cluster), 30);
+}
+
+Test(bucket_commands, a_rewind_goes_on_without_that_batch_after_ten_attempts)
+{
+    uint32_t count = rewind_with_batch_out_of_range(UINT32_MAX);
+    cr_expect_eq(count, 10, "%u", count);
+    cr_expect_eq(await_rewind(&r->cluster), 0);
+    WAIT(first()->replica.high_watermark == 30);
 }
 
 /* The logs diverge at 5, and compaction removes the source's offsets 5 to 9. */

@@ -2,6 +2,7 @@
 #include <criterion/criterion.h>
 
 #include "broker/partition/steps/tier.h"
+#include "broker/tier/types.h"
 #include "controller/quorum/quorum.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
 
@@ -168,4 +169,26 @@ Test(late_uploads, below_level_8_a_late_copy_is_saved_together_with_the_committe
     deliver_late_requests();
     cr_expect(upload_rig_entries(r, 0, KEPT_UNLISTED).end == 11 && count_saved() == count);
     cr_expect_eq(upload_rig_count_data(r, CLUSTER_RIG_TOPIC), tier()->object_count + count);
+}
+
+/* Such a takeover leaves no fork, so the sweep doubts every object that the manifest has lost. */
+Test(late_uploads, below_level_8_a_replaced_copy_that_no_fork_follows_is_erased)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    go_below_level_8();
+    upload_rig_set(r, COMPACT " remote.upload.interval.ms=200");
+    for (int key = 0; key < 5; key++) upload_rig_put(r, 0, key, false);
+    upload_rig_expect(r, 0, 0, 5);
+    upload_rig_take_over_keeping(r, "cluster");
+    cluster_rig_run_ms(r, UPLOAD_SWEEP_MS);
+    cr_assert_neq(tier()->takeover, 0);
+
+    struct object_id replaced = tier()->manifest;
+    cluster_rig_partition(r, 0)->tier.upload->has_old_values = true;
+    upload_rig_put(r, 0, 5, false);
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+    cr_assert_gt(object_id_compare(tier()->manifest, replaced), 0);
+    cr_expect_eq(count_saved(), 0);
+    upload_rig_expect(r, 0, 0, 6);
 }

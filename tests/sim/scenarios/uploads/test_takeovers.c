@@ -3,6 +3,7 @@
 
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/recorded_history.h"
+#include "broker/tier/download.h"
 #include "broker/tier/recovery/reconcile.h"
 #include "broker/tier/status.h"
 #include "broker/tier/types.h"
@@ -283,6 +284,17 @@ Test(takeovers, a_shorter_copy_does_not_replace_the_log)
     cr_expect_eq(upload_rig_entries(r, 0, KEPT_OTHER_CLUSTER).end, 15);
 }
 
+static void lose_disk_before_download(void)
+{
+    sim_node_kill(r->cluster.brokers[0].node);
+    sim_disk_wipe(r->cluster.brokers[0].node);
+    cluster_rig_run_ms(r, 3000);
+    cluster_start(&r->cluster.brokers[0]);
+    r->client.conns[0].retry_ms = 0; /* The client has no turns, so its clock stands still. */
+    cluster_rig_run_ms(r, LIMIT_MS);
+    cr_assert(partition_needs_download(first()));
+}
+
 /* The disk is lost. The other cluster has replaced the copy of 5 records with one of this many. */
 static void take_over_download(int count, const char *keep)
 {
@@ -297,13 +309,7 @@ static void take_over_download(int count, const char *keep)
     (void)upload_rig_plant_foreign(r, dir);
     struct remote_key key = layout_object(dir.text, OBJECT_MANIFEST, tier()->manifest);
     sim_object_delete(sim_bucket_find(&s3->bucket, key.text));
-    sim_node_kill(r->cluster.brokers[0].node);
-    sim_disk_wipe(r->cluster.brokers[0].node);
-    cluster_rig_run_ms(r, 3000);
-    cluster_start(&r->cluster.brokers[0]);
-    r->client.conns[0].retry_ms = 0; /* The client has no turns, so its clock stands still. */
-    cluster_rig_run_ms(r, LIMIT_MS);
-    cr_assert(partition_needs_download(first()));
+    lose_disk_before_download();
     upload_rig_take_over_keeping(r, keep);
     AWAIT(tier_uncompared_count(first()->host) == 0);
 }
@@ -334,4 +340,36 @@ Test(takeovers, one_waits_until_a_download_has_adopted_the_other_copy)
     cr_assert_eq(tier()->takeover, 1);
     AWAIT(!partition_needs_download(first()));
     cr_expect_eq(journal_assigned(first()->journal), 11);
+}
+
+/* The object has its size, so only a read finds the flipped bit. */
+Test(takeovers, none_waits_for_a_download_that_a_corrupt_object_stops)
+{
+    struct cluster_options o = upload_rig_options(1);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, "cleanup.policy=compact remote.upload.interval.ms=200");
+    for (int key = 0; key < 5; key++) upload_rig_put(r, 0, key, false);
+    upload_rig_expect(r, 0, 0, 5);
+    struct remote_key data = layout_objects(upload_rig_dir(r, 0).text, OBJECT_DATA);
+    struct sim_object *object = NULL;
+    for (uint32_t i = 0; i < s3->bucket.count; i++) {
+        struct sim_object *x = s3->bucket.objects[i];
+        if (x->bytes != NULL && strstr(x->key, data.text) == x->key) object = x;
+    }
+    cr_assert_not_null(object);
+    object->damage = DAMAGE_FLIPPED;
+    object->damaged_bit = 8 * (BATCH_HEADER_SIZE + UPLOAD_VALUE_BYTES / 2);
+    lose_disk_before_download();
+    cr_expect_null(tier_download_loss(first()));
+
+    upload_rig_take_over_keeping(r, "cluster");
+    AWAIT(first()->tier.takeover != 0 && tier_uncompared_count(first()->host) == 0);
+    const struct tier_missing *loss = tier_download_loss(first());
+    cr_assert_not_null(loss);
+    cr_expect(loss->from == journal_assigned(first()->journal) && loss->offset_count > 0);
+    cr_expect_not_null(strstr(loss->cause, strrchr(object->key, '/')), "%s", loss->cause);
+
+    object->damage = DAMAGE_NONE;
+    AWAIT(first()->tier.takeover == 0);
+    cr_expect_eq(first()->replica.high_watermark, 5);
 }
