@@ -103,14 +103,12 @@ void numbered_stop(struct numbered_producer *p)
     p->client = NULL;
 }
 
-int64_t numbered_on_read(struct numbered_producer *p, struct slice value, bool is_repeat)
+int64_t numbered_on_read(struct numbered_producer *p, struct slice value)
 {
     int64_t number = number_in(p, value);
     if (number < 0) return -1;
 
     uint8_t *fate = &p->fates[number];
-    if (is_repeat && (*fate & FATE_READ)) return number;
-
     p->read++;
     if ((*fate & (FATE_READ | FATE_READ_AGAIN)) == FATE_READ) {
         p->duplicated++;
@@ -118,6 +116,12 @@ int64_t numbered_on_read(struct numbered_producer *p, struct slice value, bool i
     }
     *fate |= FATE_READ;
     return number;
+}
+
+void numbered_forget_reads(struct numbered_producer *p)
+{
+    for (uint64_t i = 0; i < p->sent; i++) p->fates[i] &= FATE_DELIVERED;
+    p->read = p->duplicated = 0;
 }
 
 uint64_t numbered_missing(const struct numbered_producer *p)

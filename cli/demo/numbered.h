@@ -68,9 +68,11 @@ static inline uint64_t numbered_pending(const struct numbered_producer *p)
     return p->sent - p->delivered - p->failed;
 }
 
-/* Counts a value that was read back, and returns its number. -1: it is another producer's.
- * `is_repeat` is the reader's: a known record at an offset that is read again does not count. */
-int64_t numbered_on_read(struct numbered_producer *p, struct slice value, bool is_repeat);
+/* Counts a value that was read back, and returns its number. -1: it is another producer's. */
+int64_t numbered_on_read(struct numbered_producer *p, struct slice value);
+
+/* Before the topic is read again from the start. */
+void numbered_forget_reads(struct numbered_producer *p);
 
 /* Returns whether the record was delivered, and has not been read. */
 static inline bool numbered_misses(const struct numbered_producer *p, uint64_t number)

@@ -179,10 +179,23 @@ struct reading {
     bool is_start_gone;
 };
 
+static void read_from_start(struct demo *d, struct reading *r)
+{
+    topic_reader_close(&r->reader);
+    numbered_forget_reads(&r->marker);
+    EACH_LEVEL (d, l) numbered_forget_reads(&l->producer);
+    if (!topic_reader_open(&r->reader, d->bootstrap, d->options->topic, 1, d->start_offset))
+        r->error = "the client cannot be created";
+}
+
 static void take_records(struct demo *d, struct reading *r)
 {
     const rd_kafka_message_t *m = NULL;
     for (int i = 0; i < READS_MAX && (m = topic_reader_next(&r->reader, i == 0)) != NULL; i++) {
+        if (topic_reader_sees_truncation(m)) {
+            read_from_start(d, r);
+            return;
+        }
         r->is_start_gone |= m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET;
         if (r->is_start_gone)
             r->error = "the first records of this run have been deleted from the topic";
@@ -191,10 +204,8 @@ static void take_records(struct demo *d, struct reading *r)
         if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
 
         struct slice value = slice_of(m->payload, m->len);
-        bool is_repeat = r->reader.is_repeat;
-        bool is_ours = numbered_on_read(&r->marker, value, is_repeat) >= 0;
-        EACH_LEVEL (d, l)
-            is_ours = is_ours || numbered_on_read(&l->producer, value, is_repeat) >= 0;
+        bool is_ours = numbered_on_read(&r->marker, value) >= 0;
+        EACH_LEVEL (d, l) is_ours = is_ours || numbered_on_read(&l->producer, value) >= 0;
         if (is_ours) r->read_ns = clock_ns();
     }
 }
@@ -238,8 +249,9 @@ static void maybe_report_wait(struct demo *d, struct reading *r, uint64_t now_ns
 static void read_back(struct demo *d, struct reading *r, sig_atomic_t stops_before)
 {
     r->read_ns = clock_ns();
-    if (!open_producer(d, &r->marker, "all", NULL) ||
-        !topic_reader_open(&r->reader, d->bootstrap, d->options->topic, 1, d->start_offset))
+    if (open_producer(d, &r->marker, "all", NULL))
+        read_from_start(d, r);
+    else
         r->error = "the client cannot be created";
 
     while (r->error == NULL && !d->is_replaced && !(d->is_read = has_read_all(d, r))) {

@@ -47,7 +47,8 @@ struct witness {
     struct silence *silences; /* The first SILENCES_MAX. */
     uint32_t silence_count;
 
-    uint64_t lost, out_of_order, offset_gaps, rewinds;
+    uint64_t lost, out_of_order, offset_gaps;
+    uint64_t truncations; /* That the client has reported. */
 };
 
 static volatile sig_atomic_t stopping;
@@ -136,12 +137,12 @@ struct place {
     bool at_end;
 };
 
-static void see(struct witness *w, struct place *place, const rd_kafka_message_t *m, bool is_repeat)
+static void see(struct witness *w, struct place *place, const rd_kafka_message_t *m)
 {
-    if (place->next_offset != 0 && m->offset > place->next_offset) w->offset_gaps++;
+    if (place->next_offset != 0 && m->offset != place->next_offset) w->offset_gaps++;
     place->next_offset = m->offset + 1;
-    int64_t id = numbered_on_read(&w->producer, slice_of(m->payload, m->len), is_repeat);
-    if (id < 0 || is_repeat) return;
+    int64_t id = numbered_on_read(&w->producer, slice_of(m->payload, m->len));
+    if (id < 0) return;
 
     if ((uint64_t)id >= place->next_id)
         place->next_id = (uint64_t)id + 1;
@@ -150,16 +151,18 @@ static void see(struct witness *w, struct place *place, const rd_kafka_message_t
 }
 
 /* Reading ends when every partition stays at its end. A high watermark may still advance. */
-static int read_back(struct witness *w)
+static int read_once(struct witness *w, uint64_t began_ms, bool *is_truncated)
 {
+    numbered_forget_reads(&w->producer);
+    w->out_of_order = w->offset_gaps = 0;
     struct topic_reader reader;
     if (!topic_reader_open(&reader, w->bootstrap, w->topic, w->partition_count,
                            RD_KAFKA_OFFSET_BEGINNING))
         return EXIT_FAILED;
 
     struct place *places = get_memory((size_t)w->partition_count * sizeof *places);
-    uint64_t began_ms = clock_ms(), moved_ms = began_ms;
-    int end_count = 0;
+    uint64_t moved_ms = clock_ms();
+    int end_count = 0, status = EXIT_OK;
     while (end_count < w->partition_count || clock_ms() - moved_ms < QUIET_MS) {
         if (clock_ms() - began_ms > READ_LIMIT_MS) break;
         const rd_kafka_message_t *m = topic_reader_next(&reader, 100);
@@ -170,15 +173,29 @@ static int read_back(struct witness *w)
             place->at_end = true;
         } else if (m->err == RD_KAFKA_RESP_ERR_NO_ERROR) {
             moved_ms = clock_ms();
-            see(w, place, m, reader.is_repeat);
+            see(w, place, m);
+        } else if (m->err == RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET) {
+            *is_truncated = topic_reader_sees_truncation(m);
+            status = fail("%s-%d: %s%s", w->topic, m->partition, rd_kafka_message_errstr(m),
+                          *is_truncated ? "; reading again from the start" : "");
+            break;
         }
     }
     w->lost = numbered_missing(&w->producer);
-    w->rewinds = reader.rewind_count;
     free(places);
     topic_reader_close(&reader);
-    if (end_count < w->partition_count) return fail("read back only a part; it does not end");
-    return EXIT_OK;
+    if (status != EXIT_OK || end_count == w->partition_count) return status;
+    return fail("read back only a part; it does not end");
+}
+
+/* The counts are those of one reading in which the client has seen no truncation. */
+static int read_back(struct witness *w)
+{
+    for (uint64_t began_ms = clock_ms();; w->truncations++) {
+        bool is_truncated = false;
+        int status = read_once(w, began_ms, &is_truncated);
+        if (!is_truncated) return status;
+    }
 }
 
 static int by_size(const void *a, const void *b)
@@ -210,7 +227,7 @@ static void report(struct witness *w)
            (unsigned long long)w->offset_gaps, (double)w->silence_ns / 1e6,
            (double)w->silence_at_ns / 1e9, percentile_ms(w, 500), percentile_ms(w, 990),
            percentile_ms(w, 1000));
-    printf(", \"rewinds\": %llu", (unsigned long long)w->rewinds);
+    printf(", \"truncations\": %llu", (unsigned long long)w->truncations);
     printf(", \"silences\": [");
     for (uint32_t i = 0; i < w->silence_count; i++) {
         printf("%s{\"from_ns\": %llu, \"ms\": %.1f}", i > 0 ? ", " : "",

@@ -364,14 +364,9 @@ def witness_report(witness):
     if err:
         print(f"        witness errors: {err.strip()}")
     try:
-        report = json.loads(out)
+        return json.loads(out)
     except ValueError:
         raise AssertionError(f"the witness printed invalid JSON: {out}{err}") from None
-    if report.get("rewinds"):
-        print(f"        rewinds of the witness's consumer: {report['rewinds']}")
-    return report
-
-
 
 
 def unread(port):

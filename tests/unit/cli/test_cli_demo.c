@@ -38,12 +38,12 @@ static void read_records(struct topic_reader *r, struct numbered_producer *p, in
         cr_assert_not_null(m);
         if (m->err != RD_KAFKA_RESP_ERR_NO_ERROR) continue;
 
-        cr_assert_geq(numbered_on_read(p, slice_of(m->payload, m->len), r->is_repeat), 0);
+        cr_assert_geq(numbered_on_read(p, slice_of(m->payload, m->len)), 0);
         count--;
     }
 }
 
-Test(cli_demo, only_a_copy_at_a_new_offset_is_a_duplicate)
+Test(cli_demo, a_repeated_offset_is_a_duplicate_within_one_reading)
 {
     rd_kafka_t *host = rd_kafka_new(RD_KAFKA_PRODUCER, NULL, NULL, 0);
     rd_kafka_mock_cluster_t *cluster = rd_kafka_mock_cluster_new(host, 1);
@@ -63,33 +63,41 @@ Test(cli_demo, only_a_copy_at_a_new_offset_is_a_duplicate)
     struct topic_reader r;
     cr_assert(topic_reader_open(&r, options.bootstrap, "t", 2, RD_KAFKA_OFFSET_BEGINNING));
     read_records(&r, &p, 10);
-    cr_assert_eq(r.rewind_count, 0);
+    cr_assert_eq(p.duplicated, 0);
 
+    /* As if the broker sent the offsets again. */
     rd_kafka_topic_t *topic = rd_kafka_topic_new(r.client, "t", NULL);
     cr_assert_eq(rd_kafka_seek(topic, 1, 2, WAIT_MS), 0);
     rd_kafka_topic_destroy(topic);
     read_records(&r, &p, 3);
-    cr_assert_eq(r.rewind_count, 1);
+    cr_assert_eq(p.duplicated, 3);
+
+    topic_reader_close(&r);
+    numbered_forget_reads(&p);
+    cr_assert_eq(numbered_missing(&p), 10);
+    cr_assert(topic_reader_open(&r, options.bootstrap, "t", 2, RD_KAFKA_OFFSET_BEGINNING));
+    read_records(&r, &p, 10);
     cr_assert_eq(p.read, 10);
     cr_assert_eq(p.duplicated, 0);
-
-    /* The last record again, as after a retry. */
-    p.sent--, p.delivered--;
-    uint8_t fate = p.fates[p.sent];
-    cr_assert(numbered_send(&p));
-    p.fates[p.sent - 1] = fate;
-    cr_assert_eq(rd_kafka_flush(p.client, WAIT_MS), 0);
-    read_records(&r, &p, 1);
-    cr_assert_eq(r.rewind_count, 1);
-    cr_assert_eq(p.duplicated, 1);
-
-    /* After a truncation, an old offset can have a record that is new to the reader. */
-    cr_assert(numbered_send(&p));
-    cr_assert_eq(numbered_on_read(&p, slice_of(p.value, 12), true), 10);
-    cr_assert(p.fates[10] & FATE_READ);
+    cr_assert_eq(numbered_missing(&p), 0);
 
     topic_reader_close(&r);
     numbered_close(&p);
     rd_kafka_mock_cluster_destroy(cluster);
     rd_kafka_destroy(host);
+}
+
+static bool is_truncation(char *text)
+{
+    return topic_reader_sees_truncation(
+        &(rd_kafka_message_t){.err = RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET, .payload = text});
+}
+
+/* The texts are those of librdkafka 2.8.0. Its mock cannot truncate a log. */
+Test(cli_demo, an_offset_out_of_range_is_no_truncation)
+{
+    cr_assert(is_truncation("Partition log truncation detected at offset 9 (leader epoch 1): "
+                            "broker end offset is 4 (offset leader epoch 0). Reset to INVALID."));
+    cr_assert_not(is_truncation("fetch failed due to requested offset not available on the "
+                                "broker: Broker: Offset out of range (broker 1)"));
 }
