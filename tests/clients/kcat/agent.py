@@ -12,10 +12,11 @@ from lib.agent import pack, unpack  # noqa: E402
 from lib.agent_loop import serve  # noqa: E402
 
 BOOTSTRAP = sys.argv[1]
+PATIENT = ("-m", "60")  # By default, kcat fails if metadata or offsets take five seconds.
 
 
 def kcat(*args, text=b""):
-    done = subprocess.run(["kcat", "-b", BOOTSTRAP, "-q", *args], input=text, capture_output=True,
+    done = subprocess.run(["kcat", "-b", BOOTSTRAP, *PATIENT, "-q", *args], input=text, capture_output=True,
                           timeout=60)
     if done.returncode or done.stderr.strip():
         raise RuntimeError(f"kcat {' '.join(args)}: {done.stderr.decode(errors='replace')}")
@@ -74,7 +75,8 @@ def group(group, topic, count, timeout_ms):
 
 
 def member(group, topic, out, until):
-    settings = ["auto.offset.reset=earliest", "session.timeout.ms=3000", "heartbeat.interval.ms=500", "auto.commit.interval.ms=100"]
+    # A stall that outlasts the session changes the owners of the partitions. The test waits twice for this time.
+    settings = ["auto.offset.reset=earliest", "session.timeout.ms=10000", "heartbeat.interval.ms=500", "auto.commit.interval.ms=100"]
     with open(out, "a") as handled:
         process = subprocess.Popen(["kcat", "-b", BOOTSTRAP, "-q", "-u", "-G", group, topic, "-f", "%p %o %s\n",
                                     *[word for s in settings for word in ("-X", s)]], stdout=handled)
