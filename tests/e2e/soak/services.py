@@ -15,6 +15,7 @@ from registry_wire import avro
 from sites import PASSWORD, SHORT_RETENTION_S, Site, wait
 
 TYPED = "app.typed"
+UNTRIMMED = ("_schemas", LETTERS, TYPED)  # These topics keep all records of a run. The letters alone add about 2 KB a second.
 UNKNOWN_ID = "\0\0\x7f\x7f\x7f"  # Counted IDs are lower, and random ones higher.
 HEADER = "__dlq.errors."
 
