@@ -146,7 +146,9 @@ static int check_cluster(struct boot_job *b, const struct log_dir *d, const char
     if (strcmp(b->cluster_id, id) == 0) return 0;
     (void)snprintf(b->why, sizeof b->why,
                    "log.dirs %.200s belongs to cluster %.22s, and %.200s to cluster %.22s: all log "
-                   "directories must belong to the same cluster",
+                   "directories must belong to the same cluster. Mount the right disk, or move the "
+                   "contents of the wrong directory out of log.dirs and keep them "
+                   "(docs/operations/disks.md)",
                    b->cluster_of->path, b->cluster_id, d->path, id);
     return -ERR_INVALID;
 }

@@ -1,10 +1,11 @@
-/* `quorum recover` on a controller that has not finished joining. */
+/* `quorum recover` on a controller that has not finished joining, or has formed a new cluster. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/sim/command/command.h"
 #include "tests/sim/scenarios/cluster_rig.h"
+#include "tests/sim/world/sim_files.h"
 
 static struct cluster_rig rig;
 
@@ -61,5 +62,63 @@ Test(quorum_commands, a_snapshot_stores_the_cluster_id_and_suffices_for_a_recove
     cr_assert_not_null(cluster_active(&rig.cluster));
     const struct meta_image *image = controller_image(cluster_active(&rig.cluster));
     cr_expect_not_null(meta_topic_by_name(image, slice_of_text("data")));
+    cluster_rig_close(&rig);
+}
+
+static void restart(struct cluster_node *n)
+{
+    sim_node_kill(n->node);
+    cluster_start(n);
+    cluster_rig_run_ms(&rig, 5000);
+}
+
+/* The first disk and the controller are lost, while the second disk is unmounted. */
+static void join_new_cluster(struct cluster_node *broker, struct cluster_node *controller)
+{
+    sim_node_kill(broker->node);
+    sim_node_kill(controller->node);
+    sim_disk_wipe(controller->node);
+    sim_files_remove(broker->node, CLUSTER_LOG_DIR);
+    sim_files_unmount(broker->node, CLUSTER_LOG_DIR_2);
+    cluster_start(controller);
+    restart(broker);
+    cr_assert(broker->broker.shards[0]->has_served);
+    sim_node_kill(broker->node);
+    sim_files_mount(broker->node, CLUSTER_LOG_DIR_2);
+}
+
+Test(quorum_commands, a_broker_with_disks_of_two_clusters_halts_and_its_advice_keeps_the_records)
+{
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.log_dir_count = 2;
+    cluster_rig_open(&rig, &o);
+    cluster_rig_create_topic(&rig, 2);
+    struct cluster_node *broker = rig.cluster.brokers, *host = rig.cluster.controllers;
+    int32_t kept = sim_files_exist(broker->node, CLUSTER_LOG_DIR_2 "/data-1");
+    cluster_rig_write(&rig, kept);
+    cluster_rig_run_ms(&rig, 5000);
+    join_new_cluster(broker, host);
+
+    restart(broker);
+    cr_assert_eq(sim_node_state(broker->node), SIM_DOWN);
+    const char *why = sim_node_why_down(broker->node);
+    cr_expect_not_null(strstr(why, "move the contents of the wrong directory"), "%s", why);
+
+    struct fs *fs = sim_node_fs(broker->node);
+    sim_files_move(broker->node, CLUSTER_LOG_DIR, "/unwanted");
+    cr_assert_eq(fs_make_directories(fs, CLUSTER_LOG_DIR), 0);
+    cr_assert_eq(fs_replace_file(fs, CLUSTER_LOG_DIR "/jackdaw-new-disk", "", 0), 0);
+    sim_node_kill(host->node);
+    cr_assert(
+        command_copy_file(broker, CLUSTER_LOG_DIR_2 "/metadata.copy", host, "/b/metadata.copy"));
+    struct command_result r =
+        command_run_on(host, "quorum recover controller.properties --from-broker /b --yes");
+    cr_assert_eq(r.status, 0, "%s%s", r.out, r.err);
+
+    cluster_start(host);
+    restart(broker);
+    const struct partition *p = cluster_replica(broker, rig.topic_id, kept);
+    cr_assert_not_null(p);
+    cr_expect_eq(p->replica.high_watermark, 1);
     cluster_rig_close(&rig);
 }

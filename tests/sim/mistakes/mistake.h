@@ -20,7 +20,7 @@
 #include "tests/sim/run.h"
 #include "tests/sim/run_phases.h"
 
-#define MISTAKE_HALTS_MAX 4
+#define MISTAKE_HALTS_MAX 5
 #define MISTAKE_COPY_PREFIX "k." /* Of the hosts of a copy of the cluster. */
 
 struct mistake {

@@ -19,6 +19,10 @@
 #define COMMAND_PAUSE_US 2000000
 #define FETCHED_DIR "/fetched"
 #define ALL_BROKERS UINT32_MAX
+#define DISK_COUNT 2
+
+/* Also while a node runs with other directories. It may lack the second. */
+static const char *const DISKS[DISK_COUNT] = {CLUSTER_LOG_DIR, CLUSTER_LOG_DIR_2};
 
 /* ---- What the operator sees. ---- */
 
@@ -92,11 +96,29 @@ static bool file_has(const struct cluster_node *n, const char *path, const char 
     return has;
 }
 
+static bool meta_has(const struct cluster_node *n, const char *dir, const char *text)
+{
+    char path[FS_PATH_MAX];
+    (void)snprintf(path, sizeof path, "%s/meta.properties", dir);
+    return file_has(n, path, text);
+}
+
 /* It was empty, and has joined controllers that had formed a new cluster. */
+static bool is_foreign_dir(const struct quorum_remedy *q, const struct cluster_node *n,
+                           const char *dir)
+{
+    return meta_has(n, dir, "cluster.id=") && !meta_has(n, dir, q->cluster_id);
+}
+
+/* Returns whether the node has such a directory, and none of its own cluster. */
 static bool is_foreign(const struct quorum_remedy *q, const struct cluster_node *n)
 {
-    const char *path = CLUSTER_LOG_DIR "/meta.properties";
-    return file_has(n, path, "cluster.id=") && !file_has(n, path, q->cluster_id);
+    bool has_foreign = false;
+    for (uint32_t i = 0; i < DISK_COUNT; i++) {
+        if (meta_has(n, DISKS[i], q->cluster_id)) return false;
+        has_foreign |= is_foreign_dir(q, n, DISKS[i]);
+    }
+    return has_foreign;
 }
 
 /* A recovery from its files would bring in the metadata and the records of the other cluster. */
@@ -198,6 +220,20 @@ static void fetch(struct cluster_node *broker, const char *path, struct cluster_
     if (command_copy_file(broker, path, host, to)) strbuf_printf(flags, " --from-broker %s", dir);
 }
 
+/* Each disk has a copy, unless it is new. */
+static void fetch_own_copy(const struct quorum_remedy *q, struct cluster_node *broker,
+                           struct cluster_node *host, struct strbuf *flags)
+{
+    for (uint32_t i = 0; i < DISK_COUNT; i++) {
+        char path[FS_PATH_MAX];
+        (void)snprintf(path, sizeof path, "%s/" META_COPY_FILE, DISKS[i]);
+        if (is_foreign_dir(q, broker, DISKS[i]) || !sim_files_exist(broker->node, path)) continue;
+
+        fetch(broker, path, host, flags);
+        return;
+    }
+}
+
 /* The partitions of brokers that have run with restored controllers. */
 static void note_diverged(struct cluster *c, const char *report)
 {
@@ -278,8 +314,7 @@ static bool recover_from(const struct quorum_remedy *q, struct cluster_node *hos
     struct cluster *c = host->cluster;
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         struct cluster_node *n = &c->brokers[i];
-        if ((brokers >> i & 1) != 0 && !is_foreign(q, n) && n->wrong_quorum == NULL)
-            fetch(n, CLUSTER_LOG_DIR "/" META_COPY_FILE, host, &flags);
+        if ((brokers >> i & 1) != 0 && n->wrong_quorum == NULL) fetch_own_copy(q, n, host, &flags);
     }
     /* If no broker has a copy, only the controller's own metadata are left. */
     if (text[0] == '\0' && (brokers != ALL_BROKERS || is_foreign(q, host))) return false;
@@ -306,8 +341,7 @@ static void replace_empty_survivor(const struct cluster *c, struct quorum_remedy
 {
     for (uint32_t i = 0; i < c->options.controller_count; i++) {
         uint32_t index = (q->survivor + i) % c->options.controller_count;
-        if (!file_has(&c->controllers[index], CLUSTER_LOG_DIR "/meta.properties", q->cluster_id))
-            continue;
+        if (!meta_has(&c->controllers[index], CLUSTER_LOG_DIR, q->cluster_id)) continue;
         q->survivor = index;
         return;
     }
@@ -354,9 +388,25 @@ static bool may_run_command(const struct cluster *c, struct quorum_remedy *q)
     return true;
 }
 
+/* The other disk may have the only copy of the records and of the metadata, so it stays. */
+static void empty_foreign_dirs(struct mistake *m, const struct quorum_remedy *q,
+                               struct cluster_node *n)
+{
+    for (uint32_t i = 0; i < DISK_COUNT; i++) {
+        if (!is_foreign_dir(q, n, DISKS[i])) continue;
+        sim_files_remove(n->node, DISKS[i]);
+        nemesis_note_loss(&m->run->nemesis, n);
+    }
+}
+
 void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q)
 {
     struct cluster *c = &m->run->cluster;
+    /* Only a broker that starts can say that the controllers are the wrong ones. */
+    for (struct cluster_node *n = c->brokers; n < c->brokers + c->options.broker_count; n++) {
+        if (n->busy == 0 && has_halted_with(n, QUORUM_HALT_TWO_CLUSTERS))
+            empty_foreign_dirs(m, q, n);
+    }
     const struct controller *active = cluster_active(c);
     if (active == NULL || strcmp(controller_image(active)->cluster_id, q->cluster_id) != 0) return;
 

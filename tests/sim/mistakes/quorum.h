@@ -47,11 +47,14 @@ void quorum_follow_advice(struct mistake *m, const struct quorum_remedy *q);
 /* Takes the bucket over, if a copy or lost metadata have left a later generation there. */
 const char *remedy_take_bucket(struct mistake *m, struct quorum_remedy *q);
 
+/* A broker has joined a new cluster with an empty disk, and its other disk is back. */
+#define QUORUM_HALT_TWO_CLUSTERS "move the contents of the wrong directory"
+
 /* Parts of the messages with which nodes halt if the controllers lose their metadata. */
 #define QUORUM_HALTS                                                                   \
     {                                                                                  \
         "Restart this broker", "the controllers refuse this broker", "jackdaw quorum", \
-            "but the metadata belongs to cluster"                                      \
+            "but the metadata belongs to cluster", QUORUM_HALT_TWO_CLUSTERS            \
     }
 
 #endif
