@@ -1,28 +1,19 @@
 #!/usr/bin/env bash
 # readme.sh -- runs the README's blocks of commands. Tests source it after tests/package/checks.sh, and set $top.
 
-# await_failover OUTPUT: until the demo's acks=all has continued with a new leader, or for three minutes.
-await_failover() {
-  local deadline=$((SECONDS + 180))
-  until grep -qzE 'is the new leader.*acks=all (paused )?for ' "$1" || [ $SECONDS -ge $deadline ]; do sleep 0.1; done
-}
-export -f await_failover
-
 # run_block HEADING OUTPUT: runs the first block under that heading in the current directory. Each command must succeed.
-# The block's `sleep` waits for the demo instead, which may start slowly. A demo with `--for` ends after the failover instead,
-# when its input closes. OUTPUT.data keeps what `jackdaw down --wipe` deletes.
+# The block's `sleep` waits for the demo instead, which may start slowly. OUTPUT.data keeps what `jackdaw down --wipe` deletes.
 run_block() {
   local block
   block=$(awk -v heading="## $1" '$0 == heading { found = 1 } found && /^    / { print; seen = 1; next } seen { exit }' "${top:?}/README.md")
   [[ $block = *' demo '* ]] || { echo "the README has no such block: $1"; return 1; }
   block=${block/jackdaw down --wipe/"{ cp -al jackdaw-data $2.data || true; } && jackdaw down --wipe"}
   block=${block/sleep 5/"until grep -q '^Sending' $2; do kill -0 \$!; sleep 0.1; done; sleep 1"}
-  block=${block/demo --for 15s <\/dev\/null/"demo < <(await_failover $2)"}
   timeout 1800 bash -e -o pipefail -c "$block" </dev/null >"$2" 2>&1 || { cat "$2"; return 1; }
 }
 
 # shows_failover OUTPUT: broker 1 dies, another takes over, and the table says that acks=all has lost none of its records.
-# The demo waits only two seconds for the cause, and `jackdaw why` has it later. After a stall, the election may wait for the old leader.
+# After a stall, the demo may not learn the cause, and the election may wait ten seconds for the old leader.
 shows_failover() {
   cat "$1"
   grep -qE 'broker 1 (died|is down)' "$1" && grep -qE 'broker [23] is the new leader, after [0-9.]+ m?s' "$1" \
