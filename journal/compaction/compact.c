@@ -615,7 +615,12 @@ static int finish_one(struct fs *fs, const char *dir, int64_t base, struct bases
 int compact_finish(struct fs *fs, const char *dir, const struct bases *swaps, struct bases *logs,
                    bool takes_corrupt, int64_t *at)
 {
-    int rc = 0;
+    if (swaps->count == 0) return 0;
+
+    /* A killed process may not have synced the .swap names. A power failure could then undo them
+     * and keep the removal of the sources, and the next start would discard the .cleaned files. */
+    *at = swaps->items[0];
+    int rc = fs->ops->sync_dir(fs, dir);
     for (uint32_t i = 0; rc == 0 && i < swaps->count; i++) {
         *at = swaps->items[i];
         rc = finish_one(fs, dir, swaps->items[i], logs, takes_corrupt);

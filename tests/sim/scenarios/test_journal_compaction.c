@@ -16,6 +16,7 @@
 #include "proto/kafka/kafka_rebatch.h"
 #include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/world/sim_internal.h"
+#include "tests/sim/world/sim_watch.h"
 
 #define DIR "/data"
 #define PARTITION DIR "/t-0"
@@ -592,4 +593,47 @@ Test(journal_compaction, a_corrupt_swap_without_sources_goes_only_if_others_have
     cr_expect(journal_statement(r.j).lacks_end && count_files(r.node, ".swap") == 0);
     cr_expect(check(&r), "%s", r.broken);
     close_rig(&r);
+}
+
+/* ---- A kill before a sync, and a power failure during the next start ---- */
+
+/* The swap ends before the name of its .log.swap is synced. */
+static int rename_until_swap(struct fs *fs, const char *from, const char *to)
+{
+    int rc = disk_ops->rename(fs, from, to);
+    return rc == 0 && ends_with(to, ".log.swap") ? -ERR_IO : rc;
+}
+
+/* The start ends after it has removed one source. */
+static int rename_until_removal(struct fs *fs, const char *from, const char *to)
+{
+    int rc = disk_ops->rename(fs, from, to);
+    return rc == 0 && ends_with(to, ".log.deleted") ? -ERR_IO : rc;
+}
+
+Test(journal_compaction, a_start_syncs_the_name_of_a_swap_before_it_removes_the_sources)
+{
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        struct rig r;
+        start_with(&r, rename_until_swap);
+        cr_assert(sim_run_while_not(r.sim, has_failed, &r, sim_now_us(r.sim) + 60000000));
+        sim_node_kill(r.node);
+
+        struct fs_ops ops = *disk_ops;
+        ops.rename = rename_until_removal;
+        r.node->fs.fs.ops = &ops;
+        r.broken[0] = 0;
+        cr_assert_not(start(&r));
+        cr_assert_eq(count_files(r.node, ".log.deleted"), 1);
+        sim_node_kill(r.node);
+
+        struct prng losses = sim_prng(r.sim, seed);
+        (void)sim_disk_power_fail(sim_node_disk(r.node), &losses);
+        r.node->fs.fs.ops = disk_ops;
+        r.broken[0] = 0;
+        r.is_complete = false;
+        cr_assert(start(&r) && check(&r), "seed %" PRIu64 ": %s", seed, r.broken);
+        cr_assert_eq(journal_start(r.j), 0, "seed %" PRIu64 ": the first segment is lost", seed);
+        close_rig(&r);
+    }
 }
