@@ -240,7 +240,9 @@ void duplicates_resolve(struct fs *fs, struct log_dirs *dirs, struct dir_entry *
         rc_b = inspect(fs, dirs, e->duplicate, e->name, &b);
     if (rc == 0) rc = rc_b;
     const struct copy *loser = rc == 0 ? loser_of(&a, &b, &reason) : NULL;
-    if (loser != NULL) rc = discard(fs, loser, reason, report);
+    /* A killed process may not have synced the name of the replica that stays. */
+    if (loser != NULL) rc = files_sync_parent(fs, loser == &a ? b.path : a.path);
+    if (loser != NULL && rc == 0) rc = discard(fs, loser, reason, report);
     if (loser != NULL && rc == 0) {
         if (loser == &a) e->dir = b.dir;
         e->duplicate = DIR_NONE;

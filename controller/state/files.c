@@ -239,6 +239,12 @@ static void run_boot(struct fs *fs, struct job *job)
         rc = fs->ops->lock(fs, b->dir);
         if (rc != 0) rc = fail(b, rc, "cannot lock the directory (is this node already running?)");
     }
+    if (rc == 0) {
+        /* A killed process may not have synced the name of its last snapshot, and the journal
+         * removes the segments below that. */
+        rc = fs->ops->sync_dir(fs, b->dir);
+        if (rc != 0) rc = fail(b, rc, "cannot sync the directory");
+    }
     if (rc == 0) rc = read_properties(fs, b);
     if (rc == 0) rc = read_vote(fs, b);
     if (rc == 0) rc = read_reached(fs, b);

@@ -3,11 +3,13 @@
 
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
+#include "controller/state/files.h"
 #include "controller/state/internal.h"
 #include "journal/format/files.h"
 #include "proto/config/topic_configs.h"
 #include "proto/msg/admin/delete_topics.h"
 #include "proto/msg/admin/incremental_alter_configs.h"
+#include "proto/msg/cluster/alter_log_dirs.h"
 #include "proto/msg/cluster/elect_leaders.h"
 #include "tests/sim/scenarios/removal/quarantined.h"
 #include "tests/sim/scenarios/uploads/upload_rig.h"
@@ -616,4 +618,90 @@ Test(damaged, a_partial_reserve_is_removed_and_written_again_later)
     n->node->fs.fs.ops = disk_ops;
     AWAIT(!n->controller->reserve.is_disk_full);
     cr_expect_eq(sim_disk_find(&n->node->host->disk, CLUSTER_LOG_DIR "/reserve")->size, 1 << 18);
+}
+
+/* ---- Names that a killed process has not synced ---- */
+
+static const struct fs_ops *disk_ops;
+static struct fs_ops watched_ops;
+static const char *watched_dir;
+static bool skips_sync, is_synced;
+static uint32_t checked_count;
+
+static int sync_watched(struct fs *fs, const char *path)
+{
+    bool is_watched = strcmp(path, watched_dir) == 0;
+    if (is_watched && skips_sync) return 0;
+
+    is_synced |= is_watched;
+    return disk_ops->sync_dir(fs, path);
+}
+
+static void skip_syncs(struct sim_node *n, const char *dir)
+{
+    disk_ops = n->fs.fs.ops;
+    watched_ops = *disk_ops;
+    watched_ops.sync_dir = sync_watched;
+    n->fs.fs.ops = &watched_ops;
+    watched_dir = dir;
+    skips_sync = true;
+}
+
+static int list_after_sync(struct fs *fs, const char *path,
+                           void (*visit)(void *, const struct fs_entry *), void *arg)
+{
+    if (strcmp(path, CLUSTER_LOG_DIR "/" JOURNAL_DIRECTORY) == 0 && checked_count++ == 0)
+        cr_expect(is_synced, "the log is recovered by a snapshot whose name is not durable");
+    return disk_ops->list(fs, path, visit, arg);
+}
+
+/* Recovery removes the segments below the snapshot. */
+Test(damaged, a_controller_syncs_the_name_of_its_snapshot_before_it_opens_its_log)
+{
+    struct cluster_node *n = open_with_frequent_snapshots();
+    uint64_t before = newest_snapshot(n);
+    skip_syncs(n->node, CLUSTER_LOG_DIR);
+    decide(12);
+    cluster_start(n);
+    AWAIT(newest_snapshot(n) > before);
+    sim_node_kill(n->node);
+
+    skips_sync = false;
+    watched_ops.list = list_after_sync;
+    cluster_start(n);
+    AWAIT(checked_count > 0);
+    expect_same_image(n);
+}
+
+static int discard_after_sync(struct fs *fs, const char *from, const char *to)
+{
+    if (strstr(to, ".moved-delete") != NULL && checked_count++ == 0)
+        cr_expect(is_synced, "%s is removed before the name of its copy is durable", from);
+    return disk_ops->rename(fs, from, to);
+}
+
+Test(damaged, a_broker_syncs_the_name_of_a_moved_replica_before_it_removes_the_source)
+{
+    struct cluster_options o = cluster_rig_options(1, 1);
+    o.log_dir_count = 2;
+    cluster_rig_open(r, &o);
+    cluster_rig_create_topic(r, 1);
+    cluster_rig_write(r, 0);
+    uint32_t from = replica(1)->dir;
+    skip_syncs(node(1), from == 0 ? CLUSTER_LOG_DIR_2 : CLUSTER_LOG_DIR);
+    struct alter_log_dirs_request_topic topic = {slice_of_text(CLUSTER_RIG_TOPIC),
+                                                 {&(int32_t){0}, 1}};
+    struct alter_log_dirs_request_dir dir = {slice_of_text(watched_dir), {&topic, 1}};
+    cluster_rig_send(r, KAFKA_API_ALTER_REPLICA_LOG_DIRS,
+                     &(struct alter_log_dirs_request){{&dir, 1}});
+    cr_assert_eq(cluster_rig_await(r), KAFKA_NONE);
+    AWAIT(sim_files_exist(node(1), files_named(watched_dir, CLUSTER_RIG_TOPIC "-0").text));
+    sim_node_kill(node(1));
+
+    skips_sync = false;
+    watched_ops.rename = discard_after_sync;
+    start_broker(1);
+    cluster_rig_run_ms(r, 5000);
+    cr_expect_eq(checked_count, 1);
+    cr_expect(replica(1)->dir != from && journal_written(replica(1)->journal) == 1);
 }
