@@ -199,9 +199,17 @@ static bool keeps_checkpoint(const struct change_work *x, struct fs *fs)
     return is_valid;
 }
 
+/* A full disk must not prevent the change, which frees space. */
+static int mark_change(struct change_work *x, struct fs *fs, const struct path *mark)
+{
+    int rc = files_store(fs, mark, "", 0, false);
+    return rc < 0 && rc != -ERR_FULL ? work_fail(&x->w, rc, "cannot create %s", mark->text) : 0;
+}
+
 static void change_run(struct fs *fs, struct job *job)
 {
     struct change_work *x = (struct change_work *)job;
+    struct path mark = files_named(x->w.dir, TRUNCATION_NAME);
     int rc = files_remove_digest(fs, x->w.dir);
     if (rc < 0) (void)work_fail(&x->w, rc, "cannot remove %s/%s", x->w.dir, DIGEST_NAME);
     if (rc == 0 && x->change.kind == CHANGE_TRUNCATE) {
@@ -212,6 +220,7 @@ static void change_run(struct fs *fs, struct job *job)
      * the log does not contain. */
     x->keeps_checkpoint = rc == 0 && keeps_checkpoint(x, fs);
     if (rc == 0 && !x->keeps_checkpoint) rc = store_epochs(&x->w, fs, &x->epochs);
+    if (rc == 0) rc = mark_change(x, fs, &mark);
     if (rc == 0) rc = keep_segments(x, fs);
     int commit_rc = quarantine_commit(fs, &x->entry);
     if (rc == 0) rc = check_kept(x, commit_rc);
@@ -221,6 +230,7 @@ static void change_run(struct fs *fs, struct job *job)
      * one. */
     if (rc == 0 && x->change.kind == CHANGE_RESET) rc = open_new_active(x, fs);
     if (rc == 0) rc = truncate_files(x, fs);
+    if (rc == 0) (void)!fs->ops->unlink(fs, mark.text); /* If it stays, a start syncs once more. */
     if (rc == 0) rc = observe_again(x, fs);
     job->rc = rc;
 }

@@ -9,6 +9,10 @@
 
 #include "journal/state/state.h"
 
+/* An empty file that exists while a truncation or a reset is not durable. It tells a start on the
+ * same boot which logs to sync. With this name, any release removes it as a leftover. */
+#define TRUNCATION_NAME "00000000000000000000.truncation.tmp"
+
 /* ---- reindex.c ---- */
 
 /* Rebuilds the indexes of a closed segment in the background. */

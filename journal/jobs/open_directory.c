@@ -8,6 +8,7 @@
 #include "common/base/grow.h"
 #include "common/text/text.h"
 #include "journal/format/scan.h"
+#include "journal/jobs/jobs.h"
 #include "journal/jobs/open_work.h"
 
 static void copy_name(char *to, const char *name)
@@ -22,6 +23,7 @@ static void visit(void *arg, const struct fs_entry *entry)
     digest_view_add(&o->view, entry);
     o->has_checkpoint = o->has_checkpoint || strcmp(entry->name, CHECKPOINT_NAME) == 0;
     o->has_statement = o->has_statement || strcmp(entry->name, STATEMENT_NAME) == 0;
+    o->was_truncating = o->was_truncating || strcmp(entry->name, TRUNCATION_NAME) == 0;
 
     int64_t base = 0;
     const char *extension = NULL;
@@ -51,6 +53,20 @@ static void visit(void *arg, const struct fs_entry *entry)
     struct names *n = &o->leftovers;
     n->items = grow_to(n->items, &n->capacity, n->count + 1, sizeof *n->items);
     copy_name(n->items[n->count++], entry->name);
+}
+
+/* Makes the steps of an interrupted truncation durable. The owner takes the log as it finds it, and
+ * a power failure must not bring back the old batches after it has appended others. */
+static int sync_truncation(struct open_work *o, struct fs *fs)
+{
+    if (!o->was_truncating) return 0;
+
+    int rc = files_sync_names(fs, o->w.dir, false);
+    if (rc == 0 && o->logs.count > 0) {
+        struct path last = files_segment(o->w.dir, o->logs.items[o->logs.count - 1], ".log");
+        rc = files_sync(fs, &last);
+    }
+    return rc < 0 ? work_fail(&o->w, rc, "cannot sync the truncation of %s", o->w.dir) : 0;
 }
 
 /* Removes what an interrupted removal or compaction has left. */
@@ -246,7 +262,8 @@ int open_list(struct open_work *o, struct fs *fs)
     if (rc < 0) return work_fail(&o->w, rc, "cannot read %s/%s", dir, STATEMENT_NAME);
     bases_sort(&o->logs);
     bases_sort(&o->swaps);
-    rc = remove_leftovers(o, fs);
+    rc = sync_truncation(o, fs);
+    if (rc == 0) rc = remove_leftovers(o, fs);
     if (rc < 0) return rc;
     int64_t at = 0;
     rc = compact_finish(fs, dir, &o->swaps, &o->logs, o->options.truncates_corrupt, &at);

@@ -38,6 +38,7 @@ struct open_work {
     struct bases txn_indexes; /* The .txnindex files among them. */
     struct bases swaps;       /* Compacted .swap logs that are not yet renamed. */
     struct names leftovers;
+    bool was_truncating; /* One of them is TRUNCATION_NAME. */
     uint32_t entry_count;
     char invalid_name[NAME_MAX_BYTES]; /* The first unexpected file name. */
 

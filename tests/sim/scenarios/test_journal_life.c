@@ -13,7 +13,7 @@
 #include "journal/format/files.h"
 #include "journal/format/scan.h"
 #include "journal/journal.h"
-#include "tests/sim/world/sim_world.h"
+#include "tests/sim/world/sim_internal.h"
 
 #define DIR "/data"
 #define PARTITION DIR "/t-0"
@@ -320,8 +320,7 @@ static void crash(struct rig *r)
     r->is_complete = !is_power_failure;
 }
 
-/* True if every guarantee held. */
-static bool live(uint64_t seed, struct rig *r)
+static void open_rig(struct rig *r, uint64_t seed)
 {
     struct sim_options options = sim_options_default(seed);
     options.job_delay = (struct sim_range){50, 4000};
@@ -335,6 +334,19 @@ static bool live(uint64_t seed, struct rig *r)
     struct fs *fs = sim_node_fs(r->node);
     cr_assert_eq(fs->ops->mkdir(fs, DIR), 0);
     cr_assert_eq(fs->ops->sync_dir(fs, "/"), 0);
+}
+
+static void close_rig(struct rig *r)
+{
+    sim_close(r->sim);
+    free(r->ids);
+    free(r->is_within);
+}
+
+/* True if every guarantee held. */
+static bool live(uint64_t seed, struct rig *r)
+{
+    open_rig(r, seed);
     bool ok = true;
     for (int i = 0; ok && i < 12; i++) {
         ok = start(r) && check(r);
@@ -345,9 +357,7 @@ static bool live(uint64_t seed, struct rig *r)
         }
         if (ok) crash(r);
     }
-    sim_close(r->sim);
-    free(r->ids);
-    free(r->is_within);
+    close_rig(r);
     return ok;
 }
 
@@ -398,6 +408,56 @@ Test(journal_life, a_recovery_point_older_than_a_truncation_is_noticed)
 {
     struct rig r;
     keeps_stale_point = true;
-    cr_assert(is_caught(843, &r));
+    cr_assert(is_caught(187, &r));
     printf("%s\n", r.broken);
+}
+
+/* ---- A kill before the sync of a truncation, and a power failure after the next start ---- */
+
+static const struct fs_ops *disk_ops;
+static const struct rig *watched;
+
+/* The old batches have reached the disk, and the process ends before the sync. */
+static int truncate_and_end(struct fs *fs, struct file *file, uint64_t size_bytes)
+{
+    sim_disk_sync_all(&watched->node->host->disk);
+    int rc = disk_ops->truncate(fs, file, size_bytes);
+    return rc == 0 ? -ERR_IO : rc;
+}
+
+static bool is_broken(void *arg)
+{
+    return ((const struct rig *)arg)->broken[0] != 0;
+}
+
+static bool is_written(void *arg)
+{
+    const struct rig *r = arg;
+    return (!r->is_changing && journal_written(r->j) > r->truncate_to) || r->broken[0] != 0;
+}
+
+Test(journal_life, batches_that_a_killed_process_has_truncated_do_not_return)
+{
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        struct rig r;
+        open_rig(&r, seed);
+        watched = &r;
+        cr_assert(start(&r));
+        disk_ops = r.node->fs.fs.ops;
+        struct fs_ops ops = *disk_ops;
+        ops.truncate = truncate_and_end;
+        r.node->fs.fs.ops = &ops;
+        cr_assert(sim_run_while_not(r.sim, is_broken, &r, sim_now_us(r.sim) + 60000000));
+        sim_node_kill(r.node);
+
+        r.node->fs.fs.ops = disk_ops;
+        r.broken[0] = 0;
+        cr_assert(start(&r));
+        cr_assert(sim_run_while_not(r.sim, is_written, &r, sim_now_us(r.sim) + 60000000));
+        sim_node_power_fail(r.node);
+        sim_node_boot(r.node);
+        r.is_complete = false;
+        cr_assert(start(&r) && check(&r), "seed %" PRIu64 ": %s", seed, r.broken);
+        close_rig(&r);
+    }
 }
