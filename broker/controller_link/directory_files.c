@@ -82,10 +82,13 @@ static int write_known(struct fs *fs, const struct dir_file_job *n)
     return fs_replace_file(fs, path, n->text, strlen(n->text));
 }
 
+/* Syncs even if the write fails. A start relies on this sync for all that a killed process has left
+ * unsynced in the log directory itself: checkpoints, meta.properties, the names of replicas. */
 static int store_last_run(struct fs *fs, const struct dir_file_job *n)
 {
     int rc = last_run_write(fs, n->dir, &n->last_run);
-    return rc != 0 ? rc : last_run_sync(fs, n->dir);
+    int sync_rc = last_run_sync(fs, n->dir);
+    return rc != 0 ? rc : sync_rc;
 }
 
 /* The statement must be revoked even if the file cannot be written. */

@@ -1,6 +1,7 @@
 /* Rare states of a disk, in which a node removes or resets a log. */
 #include <criterion/criterion.h>
 
+#include "broker/log_dirs/last_run.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/storage/executor.h"
 #include "controller/state/files.h"
@@ -704,4 +705,45 @@ Test(damaged, a_broker_syncs_the_name_of_a_moved_replica_before_it_removes_the_s
     cluster_rig_run_ms(r, 5000);
     cr_expect_eq(checked_count, 1);
     cr_expect(replica(1)->dir != from && journal_written(replica(1)->journal) == 1);
+}
+
+static int open_without_last_run(struct fs *fs, const char *path, unsigned mode, struct file **out)
+{
+    if (strstr(path, LAST_RUN_FILE) != NULL && (mode & FS_CREATE) != 0) return -ERR_FULL;
+    return disk_ops->open(fs, path, mode, out);
+}
+
+static int rename_no_segment(struct fs *fs, const char *from, const char *to)
+{
+    if (!text_ends_with(to, ".deleted")) return disk_ops->rename(fs, from, to);
+    checked_count++;
+    return 0;
+}
+
+static int remove_after_sync(struct fs *fs, const char *from, const char *to)
+{
+    if (text_ends_with(to, ".log.deleted") && checked_count++ == 0)
+        cr_expect(is_synced, "%s is removed before the log start offset is durable", from);
+    return disk_ops->rename(fs, from, to);
+}
+
+/* With the earlier checkpoint, the log would count as corrupt: its first segments are missing. */
+Test(damaged, a_broker_with_a_full_disk_syncs_its_checkpoint_before_it_removes_segments)
+{
+    open_with(1, "retention.ms=-1");
+    upload_rig_fill(r, 0, 25);
+    cluster_rig_run_ms(r, 6000);
+    skip_syncs(node(1), CLUSTER_LOG_DIR);
+    watched_ops.rename = rename_no_segment;
+    upload_rig_delete_records(r, 20);
+    AWAIT(checked_count > 0);
+    sim_node_kill(node(1));
+
+    skips_sync = false;
+    checked_count = 0;
+    watched_ops.open = open_without_last_run;
+    watched_ops.rename = remove_after_sync;
+    start_broker(1);
+    AWAIT(checked_count > 0);
+    expect_in_sync(1, 20, 25);
 }
