@@ -4,6 +4,7 @@
 #include "broker/partition/steps/stable.h"
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
+#include "broker/partition/storage/source_start.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/recovery/verify.h"
 #include "broker/tier/times.h"
@@ -142,30 +143,27 @@ void plan_revision(const struct partition *p, struct revision *out)
 
 /* ---- Retention ---- */
 
-static void add_retention(const struct partition *p, int64_t retention_ms, int64_t retention_bytes,
-                          int64_t end, struct revision_limits *limits)
+static void add_retention(const struct partition *p, int64_t end, struct revision_limits *limits)
 {
-    if (retention_ms >= 0) limits->expired_ms = tier_earliest_ms(p->host) - retention_ms;
-    if (retention_bytes < 0) return;
+    const struct partition_config *c = &p->config;
+    if (c->retention_ms >= 0) limits->expired_ms = tier_earliest_ms(p->host) - c->retention_ms;
+    if (c->retention_bytes < 0) return;
 
     /* A record that is in both tiers counts once (KAFKA-20732). The segment that has `end` is left
      * out, because the size of its rest is not known exactly. */
-    uint64_t local = journal_bytes_from(p->journal, end), most = (uint64_t)retention_bytes;
+    uint64_t local = journal_bytes_from(p->journal, end), most = (uint64_t)c->retention_bytes;
     limits->retention_bytes = most > local ? most - local : 0;
 }
 
 struct revision_limits plan_own_retention(const struct partition *p, int64_t end)
 {
-    const struct partition_config *c = &p->config;
     struct revision_limits limits = {.expired_ms = INT64_MIN, .retention_bytes = UINT64_MAX};
-    if (c->has_retention)
-        add_retention(p, c->own_retention_ms, c->own_retention_bytes, end, &limits);
+    if (p->config.has_retention) add_retention(p, end, &limits);
     return limits;
 }
 
 struct revision_limits plan_limits(const struct partition *p, int64_t end)
 {
-    const struct partition_config *c = &p->config;
     const struct meta_tier *t = p->tier.committed;
     struct revision_limits limits = {
         .start = t != NULL ? t->start : 0, .expired_ms = INT64_MIN, .retention_bytes = UINT64_MAX};
@@ -176,7 +174,7 @@ struct revision_limits plan_limits(const struct partition *p, int64_t end)
     /* Without objects, clients have seen the local start. A manifest that the last leader has not
      * committed may begin below it, and its adoption must not bring those records back. */
     if (t != NULL && p->tier.takeover == 0) limits.start = partition_log_start(p);
-    if (c->has_retention) add_retention(p, c->retention_ms, c->retention_bytes, end, &limits);
+    if (own_retention_applies(p)) add_retention(p, end, &limits);
     return limits;
 }
 

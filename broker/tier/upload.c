@@ -4,6 +4,7 @@
 #include "broker/partition/steps/tier.h"
 #include "broker/partition/steps/tier_commit.h"
 #include "broker/partition/steps/waiters.h"
+#include "broker/partition/storage/source_start.h"
 #include "broker/tier/bucket.h"
 #include "broker/tier/mark.h"
 #include "broker/tier/recovery/reconcile.h"
@@ -136,7 +137,7 @@ static void apply_local_limits(struct partition *p)
 {
     const struct partition_config *c = &p->config;
     const struct meta_tier *t = p->tier.committed;
-    if (!partition_is_tiered(p) || !c->has_retention || p->mover.is_swapping) return;
+    if (!partition_is_tiered(p) || !own_retention_applies(p) || p->mover.is_swapping) return;
     /* The other cluster may keep more, and a takeover would delete its objects below the start. */
     if (tier_bucket_is_behind(p->host)) return;
 

@@ -84,11 +84,9 @@ struct partition_config {
     int64_t compaction_lag_min_ms;
     int64_t compaction_lag_max_ms;
     uint32_t dirty_part_min; /* min.cleanable.dirty.ratio, in parts per 10,000. */
+    /* The topic's settings. They delete records only if own_retention_applies(). */
     int64_t retention_ms;    /* -1: no limit. */
     int64_t retention_bytes; /* -1: no limit. */
-    /* The topic's settings. A mirrored partition usually has no limits above (source_start.h). */
-    int64_t own_retention_ms;
-    int64_t own_retention_bytes;
     uint32_t index_interval_bytes;
     uint32_t segment_index_bytes;
     struct tier_config tier;

@@ -239,10 +239,6 @@ static void fill_cache(const struct partition *p, struct host_config *c)
     c->values.is_mirrored = topic != NULL && meta_topic_is_mirrored(topic);
     c->values.is_fenced =
         meta_config_find(image, CONFIG_RESOURCE_TOPIC, p->topic, TOPIC_FENCED_BY) != NULL;
-    c->values.own_retention_ms = c->values.retention_ms;
-    c->values.own_retention_bytes = c->values.retention_bytes;
-    /* The log start offset follows the source's. The local retention of a tiered topic stays. */
-    if (c->values.is_mirrored) c->values.retention_ms = c->values.retention_bytes = -1;
     c->throttles_leading = read_throttled(p, "leader.replication.throttled.replicas", count);
     c->throttles_following = read_throttled(p, "follower.replication.throttled.replicas", count);
 }

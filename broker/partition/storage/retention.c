@@ -457,10 +457,10 @@ void retention_on_tier(struct partition *p)
 static void apply_total(struct partition *p)
 {
     const struct partition_config *c = &p->config;
-    bool by_size = c->has_retention && c->retention_bytes >= 0;
+    bool applies = own_retention_applies(p), by_size = applies && c->retention_bytes >= 0;
     struct journal_retention retention = {
         .wall_ms = wall_earliest_ms(p->host->env),
-        .retention_ms = c->has_retention ? c->retention_ms : -1,
+        .retention_ms = applies ? c->retention_ms : -1,
         .retention_bytes = by_size ? (uint64_t)c->retention_bytes : UINT64_MAX,
         .limit = p->replica.high_watermark,
     };
@@ -487,7 +487,6 @@ void retention_apply(struct partition *p)
 {
     if (p->state != PARTITION_READY || p->mover.is_swapping) return;
 
-    source_start_set_retention(p);
     retention_on_tier(p);
     if (p->mirror.state == MIRROR_COPYING) end_deleted_transactions(p);
     journal_roll_if_expired(p->journal);

@@ -23,11 +23,11 @@ int64_t source_start_local_keep_from(const struct partition *p)
     if (CANARY(mirror_obeys_start)) return INT64_MAX;
 
     const struct partition_config *c = &p->config;
-    bool by_size = c->has_retention && c->own_retention_bytes >= 0;
+    bool by_size = c->has_retention && c->retention_bytes >= 0;
     struct journal_retention retention = {
         .wall_ms = wall_earliest_ms(p->host->env),
-        .retention_ms = c->has_retention ? c->own_retention_ms : -1,
-        .retention_bytes = by_size ? (uint64_t)c->own_retention_bytes : UINT64_MAX,
+        .retention_ms = c->has_retention ? c->retention_ms : -1,
+        .retention_bytes = by_size ? (uint64_t)c->retention_bytes : UINT64_MAX,
         .limit = INT64_MAX,
     };
     int64_t retained = journal_retained_from(p->journal, &retention), trim = trim_offset(p);
@@ -48,12 +48,10 @@ struct kept_range source_start_range(int64_t from, int64_t end)
 }
 
 /* A topic that is stopped or rewinds keeps all its records. */
-void source_start_set_retention(struct partition *p)
+bool own_retention_applies(const struct partition *p)
 {
-    struct partition_config *c = &p->config;
-    if (!c->is_mirrored) return;
+    if (!p->config.has_retention) return false;
+    if (!p->config.is_mirrored) return true;
 
-    bool applies = p->mirror.state == MIRROR_COPYING && mirrored_keeps_start(p);
-    c->retention_ms = applies ? c->own_retention_ms : -1;
-    c->retention_bytes = applies ? c->own_retention_bytes : -1;
+    return p->mirror.state == MIRROR_COPYING && mirrored_keeps_start(p);
 }

@@ -29,7 +29,8 @@ int64_t source_start_keep_from(const struct partition *p);
 /* Returns the argument of journal_keep() for these offsets. */
 struct kept_range source_start_range(int64_t from, int64_t end);
 
-/* Turns the retention in p->config on or off, as mirrored_keeps_start() says. */
-void source_start_set_retention(struct partition *p);
+/* Returns whether retention.ms and retention.bytes may raise the log start offset now. That of a
+ * mirror usually follows the source's instead. The local retention of a tiered topic stays. */
+bool own_retention_applies(const struct partition *p);
 
 #endif

@@ -35,7 +35,6 @@ static void refresh(struct partition *p, const struct meta_topic *topic,
     m->keeps_retention = t->keeps_retention;
     m->must_not_cut = t->must_not_cut;
     p->producers.promoted_epoch = state->promoted_epoch;
-    source_start_set_retention(p);
 }
 
 /* If not, the next tick tries again. */

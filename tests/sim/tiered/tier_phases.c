@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/partition/steps/tier.h"
+#include "broker/partition/storage/source_start.h"
 #include "proto/config/topic_configs.h"
 #include "tests/sim/tiered/bucket_check.h"
 #include "tests/sim/tiered/tier_client.h"
@@ -194,6 +195,7 @@ static bool keeps_expired_object(struct oracles *o, uint32_t part, const struct 
 {
     const struct meta_tier *tier = p->tier.committed;
     if (tier->object_count == 0 || p->config.retention_bytes < 0) return false;
+    if (!own_retention_applies(p)) return false;
 
     uint64_t limit = tier->first_bytes + (uint64_t)p->config.retention_bytes;
     /* The leader does not count the rest of a segment that is uploaded in part. */

@@ -13,6 +13,7 @@
 #include "tests/sim/scenarios/cluster_rig.h"
 #include "tests/sim/scenarios/mirrored/source_batches.h"
 #include "tests/sim/scenarios/removal/quarantined.h"
+#include "tests/sim/scenarios/uploads/upload_rig.h"
 
 #define BROKER_COUNT 3
 #define EXPIRY_MS 120000
@@ -407,6 +408,43 @@ Test(source_start, a_rewind_that_must_not_cut_cannot_be_resumed_without_another_
     cr_expect_eq(alter(MIRROR_RESUME, (struct alter_mirror_topic){0}), KAFKA_INVALID_REQUEST);
     ALTER(REWIND, .stop = 0);
     cr_expect(partition_is_rewinding(leader()) && !leader()->mirror.must_not_cut);
+}
+
+/* Only uploads apply the retention, as they do between two of its checks. */
+static void open_tiered(void)
+{
+    struct cluster_options o = upload_rig_options(BROKER_COUNT);
+    o.broker.retention_first_ms = o.broker.retention_check_ms = 3600000;
+    o.world.verbose = getenv("VERBOSE") != NULL;
+    upload_rig_open(&rig, &o, 1);
+    upload_rig_set(&rig, "remote.storage.enable=true remote.upload.interval.ms=100");
+}
+
+TestSuite(tiered_source_start, .init = open_tiered, .fini = close_topic);
+
+static void copy_and_upload(int64_t count)
+{
+    int64_t from = journal_assigned(leader()->journal);
+    copy(from, from + count);
+    WAIT(upload_rig_tier(&rig, 0)->end == from + count);
+}
+
+Test(tiered_source_start, the_own_retention_ends_with_the_kept_records)
+{
+    configure("retention.bytes", "3000");
+    upload_rig_fill(&rig, 0, 5);
+    WAIT(upload_rig_tier(&rig, 0) != NULL && upload_rig_tier(&rig, 0)->end == 5);
+    reverse(5);
+    ALTER(FOLLOW, .is_retention_covered = true);
+    cr_assert(mirrored_keeps_start(leader()));
+    for (int i = 0; mirrored_keeps_start(leader()); i++) {
+        cr_assert_lt(i, 20);
+        copy_and_upload(10);
+    }
+
+    int64_t start = partition_log_start(leader());
+    for (int i = 0; i < 10; i++) copy_and_upload(10);
+    cr_expect_eq(partition_log_start(leader()), start, "the source has deleted nothing more");
 }
 
 /* ---- The fence ---- */
