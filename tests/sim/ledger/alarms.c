@@ -1,5 +1,6 @@
 /* The losses in the metadata, as statements for [unreported]. [alarm] and [wide]: the loss of an
  * election has a cause, and names no more offsets than the cluster doubts. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/partition/steps/tier.h"
@@ -13,14 +14,43 @@
 
 /* ---- Elections. ---- */
 
-static struct leaderless_epoch *find_epoch(const struct ledger *l, struct uuid topic_id,
+static struct leaderless_epoch *find_epoch(const struct ledger_cluster *c, struct uuid topic_id,
                                            int32_t number, int32_t epoch)
 {
-    for (uint32_t i = l->leaderless_count; epoch >= 0 && i-- > 0;) {
-        struct leaderless_epoch *v = &l->leaderless[i];
+    for (uint32_t i = c->leaderless_count; epoch >= 0 && i-- > 0;) {
+        struct leaderless_epoch *v = &c->leaderless[i];
         if (v->epoch == epoch && v->number == number && uuid_equal(v->topic_id, topic_id)) return v;
     }
     return NULL;
+}
+
+static struct leaderless_epoch *add_epoch(struct ledger_cluster *c)
+{
+    c->leaderless = grown32(c->leaderless, c->leaderless_count, &c->leaderless_capacity,
+                            sizeof c->leaderless[0]);
+    return &c->leaderless[c->leaderless_count++];
+}
+
+static void add_loss(struct ledger_cluster *c, struct recorded_loss loss)
+{
+    c->losses = grown32(c->losses, c->loss_count, &c->loss_capacity, sizeof c->losses[0]);
+    c->losses[c->loss_count++] = loss;
+}
+
+void alarms_inherit(struct ledger_cluster *copy, const struct ledger_cluster *original)
+{
+    CHECK(copy->leaderless_count == 0);
+    CHECK(copy->loss_count == 0);
+
+    for (uint32_t i = 0; i < original->leaderless_count; i++)
+        *add_epoch(copy) = original->leaderless[i];
+    for (uint32_t i = 0; i < original->loss_count; i++) add_loss(copy, original->losses[i]);
+}
+
+void alarms_close(struct ledger_cluster *c)
+{
+    free(c->leaderless);
+    free(c->losses);
 }
 
 static const struct meta_partition *state_of(const struct partition *p)
@@ -67,6 +97,7 @@ static const struct partition *find_reporter(const struct cluster_node *n,
                                              const struct meta_partition *state,
                                              const struct leaderless_epoch *v)
 {
+    if (cluster_joined_by(n) != n->cluster) return NULL;
     const struct partition *p = cluster_replica(n, v->topic_id, v->number);
     if (p == NULL || p->state != PARTITION_READY || p->replica.leader_epoch != v->epoch)
         return NULL;
@@ -106,46 +137,40 @@ static bool is_same_loss(const struct known_loss *a, const struct known_loss *b)
 }
 
 /* A merge lowers the offset of a loss, and that is no new one. */
-static void note_losses(struct ledger *l, const struct meta_topic *t, int32_t number)
+static void note_losses(struct ledger_cluster *c, const struct meta_topic *t, int32_t number)
 {
     const struct meta_partition *p = &t->partitions[number];
-    uint32_t known_count = l->loss_count;
+    uint32_t known_count = c->loss_count;
     for (uint32_t i = 0; p->losses != NULL && i < p->losses->count; i++) {
         bool is_known = false;
-        for (const struct recorded_loss *x = l->losses; x != NULL && x < l->losses + known_count;
+        for (const struct recorded_loss *x = c->losses; x != NULL && x < c->losses + known_count;
              x++)
             is_known |= x->number == number && uuid_equal(x->topic_id, t->id) &&
                         is_same_loss(&x->loss, &p->losses->items[i]);
         if (is_known) continue;
 
-        l->losses = grown32(l->losses, l->loss_count, &l->loss_capacity, sizeof l->losses[0]);
-        l->losses[l->loss_count++] = (struct recorded_loss){t->id, number, p->losses->items[i],
-                                                            .unclean_epoch = meta_unclean_epoch(p)};
+        add_loss(c, (struct recorded_loss){t->id, number, p->losses->items[i],
+                                           .unclean_epoch = meta_unclean_epoch(p)});
     }
 }
 
 void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *image)
 {
-    struct ledger *l = c->cluster->ledger;
     if (image->index == c->leaderless_index) return;
     bool has_losses = image->totals.by_loss_state[LOSS_STATE_NONE] < image->partition_count;
-    if (image->totals.leaderless == 0 && l->leaderless_count == 0 && !has_losses) return;
+    if (image->totals.leaderless == 0 && c->leaderless_count == 0 && !has_losses) return;
 
     c->leaderless_index = image->index;
     for (const struct meta_topic *t = image->topics_by_name; t != NULL; t = t->by_name.next) {
         for (int32_t i = 0; i < (int32_t)t->partition_count; i++) {
             const struct meta_partition *p = &t->partitions[i];
-            struct leaderless_epoch *v = find_epoch(l, t->id, i, meta_unclean_epoch(p) - 1);
+            struct leaderless_epoch *v = find_epoch(c, t->id, i, meta_unclean_epoch(p) - 1);
             if (v != NULL && !v->has_ended_uncleanly) note_election(c->cluster, image, p, v);
-            note_losses(l, t, i);
+            note_losses(c, t, i);
             if (p->leader != META_NOBODY) continue;
 
-            v = find_epoch(l, t->id, i, p->leader_epoch);
-            if (v == NULL) {
-                l->leaderless = grown32(l->leaderless, l->leaderless_count, &l->leaderless_capacity,
-                                        sizeof l->leaderless[0]);
-                v = &l->leaderless[l->leaderless_count++];
-            }
+            v = find_epoch(c, t->id, i, p->leader_epoch);
+            if (v == NULL) v = add_epoch(c);
             *v = (struct leaderless_epoch){.topic_id = t->id,
                                            .number = i,
                                            .epoch = p->leader_epoch,
@@ -178,7 +203,7 @@ static void check_cause(const struct cluster *c, const struct partition *p, int3
 /* ---- [wide] ---- */
 
 /* Returns the first offset of a committed record that the replica lacks, or of the markers before
- * it, which are no entries; INT64_MAX: none. */
+ * it, which are no entries. It is at most the log's end: markers may follow the last entry. */
 static int64_t first_missing(const struct ledger_log *log, const struct partition *p)
 {
     const struct epochs *epochs = journal_epochs(p->journal);
@@ -195,7 +220,7 @@ static int64_t first_missing(const struct ledger_log *log, const struct partitio
         if (is_other || e->base_offset >= journal_assigned(p->journal))
             first = e->base_offset - e->markers_before;
     }
-    return first;
+    return lower(first, journal_assigned(p->journal));
 }
 
 static void check_width(const struct cluster *c, const struct partition *p, int64_t from,
@@ -226,7 +251,7 @@ static void check_width(const struct cluster *c, const struct partition *p, int6
 static void state_loss(const struct cluster_node *n, const struct partition *p,
                        const struct meta_partition *state, const struct recorded_loss *x)
 {
-    struct cluster *c = cluster_joined_by(n);
+    struct cluster *c = n->cluster;
     const struct known_loss *loss = &x->loss;
     bool is_open = loss->end_offset == LOSS_END_UNKNOWN;
     ledger_reported(c, p->topic, x->number, loss->from_offset,
@@ -243,9 +268,9 @@ static void state_loss(const struct cluster_node *n, const struct partition *p,
         log->elected_end = journal_assigned(p->journal);
     }
     const struct leaderless_epoch *v =
-        find_epoch(c->ledger, x->topic_id, x->number, x->unclean_epoch - 1);
-    check_cause(n->cluster, p, x->unclean_epoch, v);
-    if (v != NULL) check_width(n->cluster, p, loss->from_offset, v);
+        find_epoch(ledger_cluster(c), x->topic_id, x->number, x->unclean_epoch - 1);
+    check_cause(c, p, x->unclean_epoch, v);
+    if (v != NULL) check_width(c, p, loss->from_offset, v);
 }
 
 static bool has_loss(const struct meta_partition *state, const struct known_loss *loss)
@@ -260,11 +285,11 @@ static bool has_loss(const struct meta_partition *state, const struct known_loss
  * records until then. */
 void alarms_after_turn(const struct cluster_node *n, uint32_t shard)
 {
-    const struct ledger *l = n->cluster->ledger;
+    const struct ledger_cluster *c = ledger_cluster(n->cluster);
     const struct shard *s =
         shard < n->cluster->options.shard_count ? n->broker.shards[shard] : NULL;
-    for (uint32_t i = 0; s != NULL && i < l->loss_count; i++) {
-        struct recorded_loss *x = &l->losses[i];
+    for (uint32_t i = 0; s != NULL && i < c->loss_count; i++) {
+        struct recorded_loss *x = &c->losses[i];
         const struct partition *p =
             x->is_stated ? NULL : shard_partition(s, x->topic_id, x->number);
         if (p == NULL || p->state != PARTITION_READY || p->replica.role != REPLICA_LEADER) continue;

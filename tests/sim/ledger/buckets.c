@@ -92,6 +92,7 @@ void ledger_copy_starts(struct cluster *copy, const struct cluster *original)
     ledger_cluster(copy)->copied_us = sim_now_us(copy->sim);
     ledger_cluster(copy)->may_adopt = ledger_cluster(original)->may_adopt;
     ledger_cluster(copy)->is_mixed = ledger_cluster(original)->is_mixed;
+    alarms_inherit(ledger_cluster(copy), ledger_cluster(original));
 }
 
 void ledger_asked_takeover(struct cluster *c, bool keeps_bucket)

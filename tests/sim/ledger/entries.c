@@ -370,7 +370,10 @@ void ledger_leave(struct cluster *c)
     c->exceptions = NULL;
     if (++l->left_count < l->cluster_count) return;
 
-    for (uint32_t i = 0; i < l->cluster_count; i++) commits_close(&l->clusters[i]);
+    for (uint32_t i = 0; i < l->cluster_count; i++) {
+        commits_close(&l->clusters[i]);
+        alarms_close(&l->clusters[i]);
+    }
     for (uint32_t i = 0; i < l->log_count; i++) {
         for (uint32_t k = 0; k < l->logs[i]->count; k++) free(l->logs[i]->entries[k]);
         free(l->logs[i]->entries);
@@ -383,7 +386,5 @@ void ledger_leave(struct cluster *c)
     exceptions_close(&l->exceptions);
     free(l->flips);
     free(l->statements);
-    free(l->leaderless);
-    free(l->losses);
     free(l);
 }

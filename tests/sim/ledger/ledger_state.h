@@ -209,6 +209,13 @@ struct recorded_loss {
 
 struct ledger_cluster {
     struct cluster *cluster;
+    /* A copy of the cluster has the same topic IDs, and uses the same epochs for its elections. */
+    uint32_t leaderless_count;
+    uint32_t leaderless_capacity;
+    struct leaderless_epoch *leaderless;
+    uint32_t loss_count;
+    uint32_t loss_capacity;
+    struct recorded_loss *losses;
     uint64_t leaderless_index; /* The metadata in which such epochs were last looked for. */
     uint64_t image_index; /* The metadata in which deletions were last looked for, */
     uint32_t log_count;   /* and for how many logs. */
@@ -249,12 +256,6 @@ struct ledger {
     uint32_t statement_count;
     uint32_t statement_capacity;
     struct ledger_statement *statements;
-    uint32_t leaderless_count;
-    uint32_t leaderless_capacity;
-    struct leaderless_epoch *leaderless;
-    uint32_t loss_count;
-    uint32_t loss_capacity;
-    struct recorded_loss *losses;
     uint64_t pass_count;
     struct ledger_counts counts;
     struct exceptions exceptions;
@@ -280,6 +281,9 @@ uint32_t ledger_key(const struct ledger_batch *batch, uint32_t place);
 void records_close(struct ledger *l);
 
 /* alarms.c */
+/* The metadata of a new copy have the elections and losses of the original so far. */
+void alarms_inherit(struct ledger_cluster *copy, const struct ledger_cluster *original);
+void alarms_close(struct ledger_cluster *c);
 void alarms_follow_metadata(struct ledger_cluster *c, const struct meta_image *image);
 void alarms_after_turn(const struct cluster_node *n, uint32_t shard);
 
