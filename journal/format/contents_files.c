@@ -95,3 +95,19 @@ bool contents_verify(struct fs *fs, struct file *file, const struct contents *c,
     }
     return matches;
 }
+
+void contents_settle_newest(struct fs *fs, struct file *file, struct contents *c,
+                            struct time_entry last)
+{
+    if (last.timestamp_ms < 0 || last.timestamp_ms == c->max_timestamp) return;
+
+    int64_t indexed = c->base + last.offset;
+    int64_t disputed = c->max_timestamp > last.timestamp_ms ? c->max_timestamp_offset : indexed;
+    struct scan_source source = {.fs = fs, .file = file};
+    struct scan s = scan_of(source, c->base, contents_position(c, disputed), c->size, c->base);
+    if (seek(&s, disputed) == 1 && !is_valid(&s)) {
+        c->max_timestamp = last.timestamp_ms;
+        c->max_timestamp_offset = indexed;
+    }
+    scan_close(&s);
+}

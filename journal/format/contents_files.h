@@ -23,4 +23,9 @@ MUST_USE int contents_load(struct fs *fs, const char *dir, struct contents *c, u
 MUST_USE bool contents_verify(struct fs *fs, struct file *file, const struct contents *c,
                               uint64_t end, int64_t offset, uint64_t *from);
 
+/* Compares the newest timestamp that a scan of headers has put in `c` with the last entry of the
+ * closed segment's time index. If they differ because of a corrupt batch, `c` gets the entry's. */
+void contents_settle_newest(struct fs *fs, struct file *file, struct contents *c,
+                            struct time_entry last);
+
 #endif

@@ -34,6 +34,9 @@ struct find_work {
     uint32_t item_count;
     struct journal_found found;
     int64_t missing_base; /* The segment whose file is missing, after -ERR_ABSENT. */
+    bool has_match;       /* The last search has read a valid batch whose header fits. */
+    struct journal_range corrupt; /* A batch with a wrong checksum; size 0: none. No file. */
+    int64_t corrupt_base;         /* Its segment. */
 };
 
 /* ---- Inside a segment ---- */
@@ -41,6 +44,27 @@ struct find_work {
 static struct time_search search_of(const struct find_work *x)
 {
     return time_search_of(x->start, x->limit, x->plain_max_bytes);
+}
+
+/* Whether a batch may be skipped only after its checksum is verified. Compaction and log append
+ * time also leave such headers. */
+static bool is_implausible(const struct record_batch_header *h)
+{
+    return h->record_count <= 0 || h->max_timestamp < h->base_timestamp;
+}
+
+/* Verifies the batch that the scan has read whole. */
+static int check_batch(struct find_work *x, const struct find_item *item, const struct scan *s)
+{
+    if (kafka_batch_check_crc(s->batch) == BATCH_OK) return 1;
+
+    if (s->header.base_offset < item->end_offset) {
+        x->corrupt_base = item->base;
+        x->corrupt = (struct journal_range){.at = s->batch_at,
+                                            .size = (uint32_t)s->batch_bytes,
+                                            .first_offset = s->header.base_offset};
+    }
+    return -ERR_CORRUPT;
 }
 
 /* Finds the first batch from `from` on that has a record not older than `timestamp_ms` and ends at
@@ -51,13 +75,15 @@ static int find_batch(struct find_work *x, struct fs *fs, const struct find_item
     struct scan_source source = {.fs = fs, .file = item->file};
     struct scan s = scan_of(source, item->base, from, item->end, item->base);
     int rc;
+    x->has_match = false;
+    x->corrupt.size = 0;
     while ((rc = scan_next(&s)) == 1) {
         if (s.header.base_offset >= x->limit) {
             rc = 0;
             break;
         }
         bool fits = s.header.max_timestamp >= timestamp_ms && s.header.record_count > 0;
-        if (!fits || batch_last_offset(&s.header) < offset_min) {
+        if (batch_last_offset(&s.header) < offset_min || (!fits && !is_implausible(&s.header))) {
             s.reads_records = false;
             continue;
         }
@@ -66,6 +92,10 @@ static int find_batch(struct find_work *x, struct fs *fs, const struct find_item
             continue;
         }
         s.reads_records = false;
+        rc = check_batch(x, item, &s);
+        if (rc < 0) break;
+        if (!fits) continue;
+        x->has_match = true;
         struct time_search search = search_of(x);
         if (!batch_times_find(&search, &s.header, s.batch, timestamp_ms)) continue;
         x->found.offset = search.offset;
@@ -123,14 +153,19 @@ static int measure(struct find_work *x, struct fs *fs, struct find_item *item)
         bool has_records = s.reads_records;
         s.reads_records = false;
         if (last >= x->limit) break;
-        if (last < x->start || s.header.max_timestamp <= item->timestamp_ms) continue;
-        if (s.header.record_count == 0) continue;
-        int64_t newest = s.header.max_timestamp;
-        if (item->is_split && s.header.base_offset < x->start) {
+        if (last < x->start) continue;
+        int64_t newest = s.header.record_count > 0 ? s.header.max_timestamp : -1;
+        bool is_split =
+            item->is_split && s.header.base_offset < x->start && newest > item->timestamp_ms;
+        if (is_split || is_implausible(&s.header)) {
             if (!has_records) {
                 scan_reread(&s);
                 continue;
             }
+            rc = check_batch(x, item, &s);
+            if (rc < 0) break;
+        }
+        if (is_split) {
             struct time_search search = search_of(x);
             newest = batch_times_newest(&search, &s.header, s.batch);
         }
@@ -166,6 +201,11 @@ static int find_newest(struct find_work *x, struct fs *fs)
         }
         int64_t offset_min = best->timestamp_ms < 0 ? x->start : best->last_offset;
         rc = find_in_item(x, fs, best, best->timestamp_ms, offset_min);
+        if (rc == 0 && !x->has_match && best->timestamp_ms >= 0) {
+            /* The timestamp is from a wrong index, or from a header that was corrupt. */
+            best->has_invalid_index = true;
+            if (best->is_split || best->base >= x->start) return -ERR_CORRUPT;
+        }
         if (rc != 0 || best->is_split || best->base >= x->start) return rc;
 
         /* The newest record of the batch is below the log start offset, but the batch has records
@@ -230,6 +270,8 @@ static unsigned find_finish(struct journal *j, struct work *w)
     for (uint32_t i = 0; is_current && i < x->item_count; i++) {
         if (x->items[i].has_invalid_index) reindex_begin(j, x->items[i].base);
     }
+    if (is_current && x->corrupt.size > 0 && journal_segment_of_base(j, x->corrupt_base) != NULL)
+        journal_verify_range(j, &x->corrupt);
     /* If the log was truncated or segments were removed meanwhile, the caller must search again. */
     if (!is_current || x->found.rc == -ERR_ABSENT) x->found.rc = -ERR_AGAIN;
     if (x->found.rc < 0) x->found.offset = -1;

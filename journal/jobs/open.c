@@ -34,6 +34,7 @@ struct inspection {
     int64_t index_last;     /* Expected last offset of the scan's first batch; -1: any. */
     /* The index or the checkpoint contradicts the log: scan from the beginning. */
     bool must_restart;
+    struct time_entry last_time; /* The last entry of the time index file; timestamp -1: none. */
 };
 
 /* ---- One segment ---- */
@@ -297,6 +298,8 @@ static bool skip_by_index(struct inspection *x)
     int rc = contents_load(x->fs, x->o->w.dir, x->c, x->size, x->next_base);
     x->is_loaded = rc == 0 && can_keep_indexes(x);
     x->has_invalid_index = rc == -ERR_CORRUPT && !x->is_last;
+    uint32_t count = rc == 0 ? index_time_count(&x->c->times) : 0;
+    if (count > 0) x->last_time = index_time_at(&x->c->times, count - 1);
     if (rc < 0 || !check_first_batch(x)) return false;
 
     const struct journal_options *options = &x->o->options;
@@ -382,6 +385,7 @@ static int inspect_contents(struct inspection *x)
     int left = evict_from_cache(x);
     if (left < 0) return left;
     x->index_last = -1;
+    x->last_time.timestamp_ms = -1;
     struct epochs before = {0};
     epochs_copy(&before, &x->o->epochs);
     int rc = 0;
@@ -398,6 +402,8 @@ static int inspect_contents(struct inspection *x)
         restart_inspection(x, &before);
         rc = scan_rest(x);
     }
+    if (rc == 0 && x->is_loaded && !x->is_last && !x->is_truncated)
+        contents_settle_newest(x->fs, x->file, x->c, x->last_time);
     epochs_close(&before);
     return rc;
 }

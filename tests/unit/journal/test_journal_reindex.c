@@ -126,6 +126,69 @@ Test(journal_reindex, the_index_is_trusted_if_the_log_is_corrupt)
     cr_expect_eq(r->last_log[0], '\0', "%s", r->last_log);
 }
 
+/* Flips bits of a header's maximum timestamp, in a log of equal batches. Byte 7 is the lowest. */
+static void flip_time(size_t batch, size_t byte, uint8_t mask)
+{
+    size_t size = 0;
+    uint8_t *bytes = rig_load(r, LOG, &size);
+    struct record_batch_header header;
+    cr_assert_eq(kafka_batch_peek(slice_of(bytes, size), &header), BATCH_OK);
+    free(bytes);
+    flip(LOG, batch * batch_size(&header) + 35 + byte, mask);
+}
+
+static const int64_t few_times[] = {OLD, OLD + 1, OLD + 2, NOW, OLD + 3};
+
+Test(journal_reindex, a_start_takes_no_newest_timestamp_from_a_corrupt_batch)
+{
+    static const struct {
+        uint32_t interval_bytes;
+        size_t batch;
+    } cases[] = {{4096, 2}, {4096, 3}, {100, 4}, {400, 3}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        uint8_t mask = cases[i].batch == 3 ? 0x08 : 0x10; /* NOW falls, and the others rise. */
+        fill(few_times, 5, cases[i].interval_bytes);
+        flip_time(cases[i].batch, 5, mask);
+        rig_open(r);
+        cr_expect_eq(journal_segment_at(r->j, 0).max_timestamp_ms, NOW, "case %zu", i);
+        cr_expect_eq(apply_retention(), 0, "case %zu", i);
+        rig_stop(r);
+        rig_end();
+        rig_begin();
+    }
+}
+
+Test(journal_reindex, a_lookup_fails_at_a_corrupt_timestamp_and_reports_the_batch)
+{
+    static const struct {
+        size_t byte;
+        uint8_t mask;
+        int64_t wanted;
+    } cases[] = {{5, 0x08, NEWEST}, {5, 0x08, NOW}, {5, 0x10, NOW}, {7, 0x40, NOW}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        fill(few_times, 5, 4096);
+        rig_open(r);
+        flip_time(3, cases[i].byte, cases[i].mask);
+        cr_expect_eq(find(cases[i].wanted).rc, -ERR_CORRUPT, "case %zu", i);
+        const struct journal_corruption *corruption = journal_corruption(r->j);
+        cr_expect(corruption != NULL && corruption->offset == 3, "case %zu", i);
+        rig_stop(r);
+        rig_end();
+        rig_begin();
+    }
+}
+
+Test(journal_reindex, a_newest_timestamp_that_no_batch_has_is_corrected_by_a_lookup)
+{
+    fill(few_times, 5, 4096);
+    flip_time(2, 5, 0x10);
+    rig_truncate(r, TIMES, 1); /* The start has only the headers. */
+    rig_open(r);
+    flip_time(2, 5, 0x10); /* As by a repair. */
+    cr_expect_eq(find(NEWEST).rc, -ERR_CORRUPT);
+    cr_expect_eq(find(NEWEST).offset, 3);
+}
+
 struct file_bytes {
     uint8_t *bytes;
     size_t size;
