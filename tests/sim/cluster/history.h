@@ -96,6 +96,7 @@ struct part_copy {
     int64_t retained_end; /* The highest log end of a leader to which its own retention applied. */
     int64_t end;          /* Of the copies. */
     int64_t lost_end;     /* A leader could not compare the damaged batch before it; 0: none. */
+    int64_t agreed_end;   /* With lost_end: what the committed histories proved then; -1: no IDs. */
     /* Of the last rewind. */
     uint64_t rewind_us;    /* When it began. */
     int64_t rewind_offset; /* As in the metadata. */

@@ -421,18 +421,21 @@ static bool keeps_log_before_gap(const struct mirror_history *m, const struct me
     return false;
 }
 
-/* Without histories, only the last common batch proves a log. A rewind then needs --yes. */
+/* Above the agreed end, only the last common batch proves a log. A rewind then needs --yes. */
 static bool may_lack_proof(const struct mirror_history *m, const struct meta_topic *t)
 {
     const struct cluster *c = m->source->cluster;
-    if (!t->mirror->must_not_cut || c->options.mirror.old_source == OLD_SOURCE_NEVER) return false;
+    if (!t->mirror->must_not_cut) return false;
 
+    bool may_lack_ids = c->options.mirror.old_source != OLD_SOURCE_NEVER;
     const struct history *h = m->own->history;
     for (uint32_t part = 0; part < h->part_count; part++) {
         bool is_of_topic = strcmp(h->topics[h->parts[part].topic].name, t->name) == 0;
-        if (is_of_topic && h->parts[part].copy.lost_end > 0) return true;
+        const struct part_copy *copy = &h->parts[part].copy;
+        if (!is_of_topic || copy->lost_end == 0) continue;
+        if (may_lack_ids || copy->agreed_end < copy->lost_end) return true;
     }
-    return cluster_compacts(c, t->name) || cluster_has_retention(c, t->name);
+    return may_lack_ids && (cluster_compacts(c, t->name) || cluster_has_retention(c, t->name));
 }
 
 static bool is_stop_true(const struct mirror_history *m, const struct meta_topic *t,

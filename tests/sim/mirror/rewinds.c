@@ -11,6 +11,7 @@
 #include "common/base/zeroed.h"
 #include "common/text/text.h"
 #include "journal/format/quarantine.h"
+#include "proto/meta/meta_history.h"
 #include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/compaction_check.h"
 
@@ -88,11 +89,21 @@ static bool was_flipped(const struct part_info *log, int32_t broker_id, int64_t 
     return false;
 }
 
+/* Returns the partition's side in the committed metadata. That of a deleted topic has no IDs. */
+static struct history_side committed_side(const struct oracles *o, uint32_t part)
+{
+    const struct part_info *log = &o->history->parts[part];
+    const struct meta_topic *t =
+        meta_topic_by_id(&o->committed_image, o->history->topics[log->topic].id);
+    if (t == NULL || (uint32_t)log->number >= t->partition_count) return (struct history_side){0};
+    return meta_history_side(&o->committed_image, t, log->number);
+}
+
 void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const struct partition *p)
 {
     struct part_copy *copy = &m->own->history->parts[part].copy;
     int64_t end = p->mirror.fetch != NULL ? p->mirror.fetch->lost_end : 0;
-    if (end <= copy->lost_end || !copy->is_mirrored || copy->is_cut) return;
+    if (end == 0 || end < copy->lost_end || !copy->is_mirrored || copy->is_cut) return;
 
     if (has_seen_damage(m, part, OBJECT_DATA, end - 1) ||
         has_seen_damage(m, part, OBJECT_PAGE, end - 1) ||
@@ -100,15 +111,22 @@ void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const stru
         was_flipped(&m->own->history->parts[part], p->host->options->id, end - 1) ||
         was_flipped(&m->source->history->parts[copy->source_part], META_NOBODY, end - 1))
         copy->lost_end = end;
+
+    /* Now, because the cut itself is a fork. */
+    struct history_side own = committed_side(m->own, part);
+    struct history_side source = committed_side(m->source, copy->source_part);
+    copy->agreed_end = history_agreed_end(&own, &source);
 }
 
-/* Without its last common batch, a leader cuts at the agreed end. An old source has none. */
+/* Without its last common batch, a leader cuts at the agreed end. An old source has none. Fork
+ * offsets are lower bounds: that of a promotion is 0 if the leader epoch changed meanwhile. */
 static bool has_lost_proof(const struct mirror_history *m, uint32_t part, int64_t offset,
                            int64_t diverged)
 {
     const struct part_info *log = &m->own->history->parts[part];
     bool may_lack_ids = m->source->cluster->options.mirror.old_source != OLD_SOURCE_NEVER;
-    return log->copy.lost_end >= diverged && (may_lack_ids || offset > log->delete_before);
+    bool may_cut_whole = may_lack_ids || log->copy.agreed_end <= log->delete_before;
+    return log->copy.lost_end >= diverged && (may_cut_whole || offset > log->delete_before);
 }
 
 /* Returns the last stable offset of the log if it ended at `end`. */

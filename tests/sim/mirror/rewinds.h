@@ -12,7 +12,8 @@
 /* `offset` is the partition's rewind offset in the committed metadata. */
 void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset);
 
-/* Sets part_copy.lost_end if the leader calls a batch lost, and a fault explains that. */
+/* Sets part_copy.lost_end if the leader calls a batch lost, and a fault explains that.
+ * Also sets part_copy.agreed_end. */
 void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const struct partition *p);
 
 /* See mirror_history_is_rewinding(). */
