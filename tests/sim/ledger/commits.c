@@ -198,6 +198,7 @@ static void read_leader(struct scan *s, const struct cluster_node *n, const stru
 {
     const struct replica *r = &p->replica;
     note_leader(s->log, r->leader_epoch);
+    if (r->high_watermark >= s->log->misled_end) s->log->misled_end = 0;
     bool is_same = s->leader_epoch == r->leader_epoch && r->high_watermark >= s->high_watermark &&
                    s->truncation_count == p->steps.truncation_count;
     if (is_same && r->high_watermark == s->high_watermark) return;

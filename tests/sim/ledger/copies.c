@@ -458,10 +458,11 @@ static bool is_after_removal(const struct cluster_node *n, const struct ledger_e
     return n != NULL && n->is_broker && e->log->assigned_us[n->index] < e->committed_us;
 }
 
-/* Compaction may use markers and records that the ledger has not read yet. */
+/* Compaction may use markers and records that the ledger has not read. The next leader does not
+ * show what they have removed: an aborted batch is gone, and so may be a tombstone. */
 static bool may_follow_misled_leader(const struct search *s, const struct ledger_entry *e)
 {
-    return e->log->misled_end > e->log->seen_end && e->batch.is_keyed && ends_with(s->what, ".log");
+    return e->log->misled_end > 0 && e->batch.is_keyed && ends_with(s->what, ".log");
 }
 
 /* Returns whether it is the log's own copy, from which an entry of the quarantine is made. Any
@@ -489,6 +490,7 @@ static void want(void *search, struct ledger_entry *e, uint16_t records, bool is
     if (note_removal(s, e)) return;
     records = is_in_log(s, e) ? asked_to_store(e, records) : asked_to_keep(e, records);
     if (records == 0 || find_owner(s, log) == NULL) return;
+    if (may_follow_misled_leader(s, e)) ledger_except(e, records, EXCEPTION_misled_leader);
 
     /* The command has asked to delete the objects, whether or not the log is synced. */
     if (s->object != NULL && e->base_offset < log->untiered_end &&
@@ -559,7 +561,6 @@ static enum exception find_exception(const struct search *s, const struct wanted
     const struct ledger_entry *e = w->entry;
     if (w->anywhere == 0 && is_surplus(s, e)) return EXCEPTION_surplus_copy;
     if (w->has_flipped_copy) return EXCEPTION_flipped_copy;
-    if (may_follow_misled_leader(s, e)) return EXCEPTION_misled_leader;
     if (is_needed_elsewhere(s, e)) return EXCEPTION_delay_passed;
 
     return was_overtaken_by_fault(s, e) ? EXCEPTION_late_fault : EXCEPTION_NONE;

@@ -99,7 +99,7 @@ struct ledger_log {
     struct ledger_entry **entries; /* In the order in which they were committed. */
     uint64_t bytes;                /* Of those, and of markers. */
     int64_t seen_end;
-    int64_t misled_end; /* Committed by a broker of the other cluster, which is not read. */
+    int64_t misled_end; /* Committed by a broker of the other cluster; 0: all of that is read. */
     uint64_t acked_us;
     int32_t leader_epoch_max;
     int32_t unclean_epoch;           /* Of the last unclean election; */

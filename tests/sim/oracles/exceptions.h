@@ -36,10 +36,10 @@
       "A replica outside the ISR and the ELR has missed so many forks that the metadata no " \
       "longer have its history. It moves the records that it cannot prove to the quarantine.", \
       "With that truncation.") \
-    X(misled_leader, "[destroyed]", \
+    X(misled_leader, "[destroyed], [unreported], [untrue]", \
       "A leader with another cluster's controllers compacts by records that the ledger has not " \
       "read.", \
-      "When the next leader has committed them.") \
+      "When a later leader has the removed records.") \
     X(delay_passed, "[destroyed]", \
       "After the whole `remote.delete.delay.ms`, a cluster erases objects that it cannot know" \
       " to be needed: by a copy or the original of the cluster, by a restore in another " \
