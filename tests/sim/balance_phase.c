@@ -1,6 +1,7 @@
 #include "tests/sim/balance_phase.h"
 
 #include "proto/config/topic_configs.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/balancer.h"
 
 #define BALANCE_MAX_MS 120000u
@@ -96,8 +97,8 @@ bool balance_phase_run(struct nemesis *n)
     if (!sim_run_for_ms(n->cluster->sim, session_ms)) return false;
     if (!await_balance(n, "after a broker was lost")) return false;
 
-    if (n->oracles->committed_image.deleted == NULL && prng_chance(&n->prng, 1, 2))
-        nemesis_wipe(n, victim);
+    bool may_wipe = n->oracles->committed_image.deleted == NULL && !ledger_is_only_witness(victim);
+    if (may_wipe && prng_chance(&n->prng, 1, 2)) nemesis_wipe(n, victim);
     nemesis_end(n);
     return await_balance(n, "after a broker has returned");
 }

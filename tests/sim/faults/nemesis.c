@@ -9,6 +9,7 @@
 #include "proto/kafka/kafka_apis.h"
 #include "tests/sim/faults/disk_faults.h"
 #include "tests/sim/faults/operator_faults.h"
+#include "tests/sim/ledger/ledger.h"
 #include "tests/sim/oracles/true_time.h"
 
 #define VERIFICATION_DELAY_MAX_US 800000
@@ -131,10 +132,17 @@ bool nemesis_may_lose_disk(const struct nemesis *n, const struct cluster_node *n
     return is_healthy(node);
 }
 
-static struct cluster_node *draw_data_loss_target(struct nemesis *n)
+bool nemesis_may_wipe_broker(const struct nemesis *n, const struct cluster_node *node)
+{
+    return nemesis_may_lose_disk(n, node) && !ledger_is_only_witness(node);
+}
+
+static struct cluster_node *draw_broker_if(struct nemesis *n,
+                                           bool (*may_hit)(const struct nemesis *n,
+                                                           const struct cluster_node *node))
 {
     struct cluster_node *node = draw_node(n, A_BROKER);
-    return node != NULL && nemesis_may_lose_disk(n, node) ? node : NULL;
+    return node != NULL && may_hit(n, node) ? node : NULL;
 }
 
 bool nemesis_may_wipe_controller(const struct nemesis *n)
@@ -574,8 +582,8 @@ static struct cluster_node *draw_target(struct nemesis *n, enum fault_kind kind)
     case FAULT_kill_broker:
     case FAULT_pause_broker:
     case FAULT_stop_broker: return draw_node(n, A_BROKER);
-    case FAULT_power_cut:
-    case FAULT_wipe_broker: return draw_data_loss_target(n);
+    case FAULT_power_cut: return draw_broker_if(n, nemesis_may_lose_disk);
+    case FAULT_wipe_broker: return draw_broker_if(n, nemesis_may_wipe_broker);
     case FAULT_wipe_controller:
         return nemesis_may_wipe_controller(n) ? draw_node(n, A_CONTROLLER) : NULL;
     case FAULT_cut_one_way:
@@ -626,7 +634,7 @@ static void maybe_wipe_joining(struct nemesis *n, struct cluster_node *leader,
                                const struct partition *p)
 {
     struct cluster_node *follower = joining(n, &p->replica);
-    if (follower == NULL || !nemesis_may_lose_disk(n, follower)) return;
+    if (follower == NULL || !nemesis_may_wipe_broker(n, follower)) return;
 
     n->armed &= ~(1u << FAULT_wipe_joining);
     n->done[FAULT_wipe_joining]++;

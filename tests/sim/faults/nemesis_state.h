@@ -65,6 +65,8 @@ bool nemesis_may_wipe_controller(const struct nemesis *n);
 /* True if every partition that relies on this broker's replica has another reliable one, and the
  * metadata shows every loss of such a replica. */
 bool nemesis_may_lose_disk(const struct nemesis *n, const struct cluster_node *node);
+/* The same for a loss of synced files. Without its last witness, a cluster needs a takeover. */
+bool nemesis_may_wipe_broker(const struct nemesis *n, const struct cluster_node *node);
 /* True if the running process is the incarnation in the committed metadata. An unregistered process
  * may be missing records although the broker is still in an ISR. */
 bool nemesis_is_known(const struct nemesis *n, const struct cluster_node *node);

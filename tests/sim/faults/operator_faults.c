@@ -441,7 +441,7 @@ static bool may_hit(const struct nemesis *n, enum fault_kind kind, const struct 
     if (!takes_data(kind)) return true;
     if (!node->is_broker) return nemesis_may_wipe_controller(n);
     if (kind == FAULT_old_disk && !operator_has_backup(node)) return false;
-    return has_second_copies && nemesis_may_lose_disk(n, node);
+    return has_second_copies && nemesis_may_wipe_broker(n, node);
 }
 
 bool operator_faults_maybe_inject(struct nemesis *n, const struct fault_order *order,

@@ -69,17 +69,31 @@ static void visit_listed(const struct sim_bucket *b, const struct manifest *m, o
 
 /* ---- What the harness announces. ---- */
 
-bool ledger_has_witness(const struct cluster *c)
+static bool is_witness(const struct cluster_node *n)
 {
-    for (uint32_t i = 0; i < c->options.broker_count; i++) {
-        const struct cluster_node *n = &c->brokers[i];
-        for (uint32_t k = 0; k < cluster_dir_count(n); k++) {
-            char path[FS_PATH_MAX];
-            (void)snprintf(path, sizeof path, "%.200s/" WITNESS_FILE, cluster_dir(n, k));
-            if (sim_files_has_written(n->node, path)) return true;
-        }
+    for (uint32_t k = 0; k < cluster_dir_count(n); k++) {
+        char path[FS_PATH_MAX];
+        (void)snprintf(path, sizeof path, "%.200s/" WITNESS_FILE, cluster_dir(n, k));
+        if (sim_files_has_written(n->node, path)) return true;
     }
     return false;
+}
+
+static uint32_t count_witnesses(const struct cluster *c)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < c->options.broker_count; i++) count += is_witness(&c->brokers[i]);
+    return count;
+}
+
+bool ledger_has_witness(const struct cluster *c)
+{
+    return count_witnesses(c) > 0;
+}
+
+bool ledger_is_only_witness(const struct cluster_node *broker)
+{
+    return is_witness(broker) && count_witnesses(broker->cluster) == 1;
 }
 
 void ledger_needs_takeover(struct cluster *c)

@@ -128,6 +128,8 @@ void ledger_takeover_planned(struct cluster *c, uint64_t began_us);
 void ledger_takeover_names(struct ledger_log *log, uint64_t began_us);
 /* Returns whether a log directory has a witness file that no copy of files has made. */
 bool ledger_has_witness(const struct cluster *c);
+/* Returns whether this broker has one, and no other has. */
+bool ledger_is_only_witness(const struct cluster_node *broker);
 /* The operator gives up the cluster, and all records that only it has. */
 void ledger_give_up(struct cluster *c);
 

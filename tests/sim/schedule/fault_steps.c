@@ -82,8 +82,12 @@ static const char *find_obstacle(struct nemesis *n, const struct fault_order *o,
     bool loses = o->kind == FAULT_wipe_broker || o->kind == FAULT_wipe_joining ||
                  (o->kind == FAULT_power_cut && !is_flushed);
     if (loses && !has_second_copies) return "the settings allow records with a single copy";
-    if (loses && !nemesis_may_lose_disk(n, o->b != NULL ? o->b : o->a))
+
+    const struct cluster_node *loser = o->b != NULL ? o->b : o->a;
+    if (loses && !nemesis_may_lose_disk(n, loser))
         return "the broker has a fault, or may have the only copy of a record";
+    if (loses && !cuts_power && !nemesis_may_wipe_broker(n, loser))
+        return "the broker is the only witness of the bucket";
     if (cuts_power ? make_way_for_power_cut(n, o->a) : is_free(n, o->a)) return NULL;
     return "the node is down, or has another fault";
 }
