@@ -90,14 +90,24 @@ static int64_t continued_end(const struct bucket_facts *f)
 
 /* ---- A manifest of this cluster ---- */
 
+/* A recovery of the quorum can bring back the demand for a search that has ended since. Nothing is
+ * uploaded before that end, so a manifest of such a leader shows it. Its histories then tell which
+ * records it shares with the log. */
+static bool has_search_ended(const struct bucket_facts *f)
+{
+    return f->relation == META_RECOVERED && f->has_histories &&
+           f->found->manifest.leader_epoch >= f->committed->check_epoch;
+}
+
 static bool agrees(const struct bucket_facts *f)
 {
     const struct history_match *m = &f->match;
     int64_t end = lower(f->found->end, f->local_end);
-    if (uncompared_from(f) < end) return false;
+    bool needs_proof = uncompared_from(f) < end;
+    if (needs_proof && !has_search_ended(f)) return false;
     /* A rewind or a takeover has given up the rest, even if the log has nothing in its place. */
     if (f->found->end > higher(m->common_end, m->comparable_end)) return false;
-    if (end <= higher(f->found->start, f->local_start)) return true;
+    if (end <= higher(f->found->start, f->local_start)) return !needs_proof || end <= m->common_end;
 
     int32_t own = epochs_of(f->log_epochs, end - 1), other = epochs_of(f->found_epochs, end - 1);
     /* Compaction and downloads change the leader epoch of an offset. */

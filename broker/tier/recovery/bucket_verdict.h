@@ -26,6 +26,7 @@ struct bucket_facts {
     bool is_takeover;  /* One is pending for this partition. */
     bool keeps_bucket; /* REMOTE_TAKEOVER_KEEP is "bucket". */
     bool may_adopt;    /* The topic is not internal, and no cut of a rewind would be undone. */
+    bool has_histories; /* The found manifest states them, so `match` is not derived. */
     bool is_from_files; /* The log is from copied files, and the manifest has its histories. */
     bool is_prefix;    /* The compacted log is empty, or a prefix of the found copy. */
 };

@@ -165,8 +165,9 @@ static struct bucket_facts facts_of(const struct partition *p, const struct meta
     f.found_watermark = found->manifest.high_watermark;
     f.relation = found->relation;
     f.match = history_compare(&own, &other);
+    f.has_histories = found->manifest.histories.count > 0;
     /* A mirror's log has the leader epochs of its source. */
-    f.is_from_files = found->manifest.histories.count > 0 && !partition_is_mirrored(p) &&
+    f.is_from_files = f.has_histories && !partition_is_mirrored(p) &&
                       p->host->log_dirs != NULL && !p->host->log_dirs->dirs[p->dir].is_witness;
     bool may_undo_cut = plan_may_undo_cut(p, found->summary.manifest);
     f.is_prefix = !may_undo_cut && is_prefix_of_copy(p, &found->manifest);

@@ -308,6 +308,40 @@ Test(bucket_verdict, records_that_were_accepted_before_the_comparison_stay)
     EXPECT(SET_ASIDE, NONE);
 }
 
+/* The recovered metadata are from before the search, and the log has since deleted [20, 25). */
+Test(bucket_verdict, a_demand_that_a_recovery_brings_back_does_not_contradict_later_uploads)
+{
+    committed.check_epoch = found.manifest.leader_epoch = 3;
+    found.end = 28;
+    f.local_start = 25;
+    f.relation = META_RECOVERED;
+    f.match = (struct history_match){WATERMARK, INT64_MAX, 9};
+    EXPECT(SET_ASIDE, NONE);
+    f.has_histories = true;
+    EXPECT(ADOPT, NONE);
+    found.manifest.leader_epoch = 2;
+    EXPECT(SET_ASIDE, NONE);
+    found.manifest.leader_epoch = 4;
+    EXPECT(ADOPT, NONE);
+    f.match = (struct history_match){20, INT64_MAX, 3};
+    EXPECT(SET_ASIDE, NONE);
+}
+
+Test(bucket_verdict, records_that_were_accepted_after_that_recovery_stay)
+{
+    make_empty(50);
+    committed.check_epoch = found.manifest.leader_epoch = 3;
+    f.relation = META_RECOVERED;
+    f.has_histories = true;
+    f.match = (struct history_match){30, INT64_MAX, 9};
+    EXPECT(ADOPT, NONE);
+    epochs_note(&log_epochs, 9, 30);
+    f.local_end = 35;
+    EXPECT(CONTINUE, NONE);
+    found = (struct meta_tier){.end = 50, .object_count = 5, .manifest = {.leader_epoch = 3}};
+    EXPECT(SET_ASIDE, NONE);
+}
+
 Test(bucket_verdict, an_empty_log_adopts_after_an_election_but_not_after_a_rewind)
 {
     epochs_close(&log_epochs);
