@@ -93,6 +93,6 @@ void replica_start_on_snapshot(struct partition *p)
             build_for(p, op);
         }
     }
+    retention_after_snapshot(p, built);
     built_snapshot_free(built);
-    retention_on_tier(p);
 }

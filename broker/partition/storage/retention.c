@@ -351,7 +351,7 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
     if (!built->is_stored || built->rc == -ERR_AGAIN || p->state != PARTITION_READY) return;
     if (!has_local_retention(p) || built->offset > local_limit(p)) return;
     if (built->offset <= journal_start(p->journal)) return;
-    if (built->rc == -ERR_FULL && !p->host->dirs[p->dir].is_full) return; /* It can wait. */
+    if (built->rc == -ERR_FULL) return; /* Only these segments have the producers. */
 
     const struct journal_corruption *corruption = journal_corruption(p->journal);
     const char *cause = p->host->dirs[p->dir].is_full ? "full disk" : "local retention";
@@ -361,6 +361,19 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
               p->topic, p->key.partition, cause, (long long)built->offset);
     note_times(p, built->offset);
     executor_raise_start(p, built->offset, PROOF_DURABLE_ELSEWHERE);
+}
+
+void retention_after_snapshot(struct partition *p, const struct built_snapshot *built)
+{
+    if (!built->is_stored || built->rc != -ERR_FULL) {
+        retention_on_tier(p);
+        return;
+    }
+    if (p->state != PARTITION_READY || built->offset <= journal_start(p->journal)) return;
+
+    /* An earlier segment may have its snapshot. Removing those before it frees space. */
+    int64_t earlier = journal_segment_at(p->journal, built->offset - 1).base;
+    if (earlier > journal_start(p->journal)) partition_build_snapshot(p, earlier, true);
 }
 
 /* ---- The log start offset ---- */

@@ -47,6 +47,9 @@ bool retention_delays_reset(const struct partition *p);
 
 /* Raises the local start, if the snapshot was stored for that. */
 void retention_on_snapshot(struct partition *p, const struct built_snapshot *built);
+/* Continues the local retention. After a snapshot that found no space, it tries the segment before.
+ * The next check of the disk or of the retention tries the same one again. */
+void retention_after_snapshot(struct partition *p, const struct built_snapshot *built);
 
 /* Returns whether the log has records below the committed log start offset that are newer than
  * those which were deleted, as after a recovery of the quorum from another history. Its start must

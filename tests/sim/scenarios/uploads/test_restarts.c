@@ -10,6 +10,7 @@
 #include "broker/partition/storage/executor.h"
 #include "broker/partition/write/follow.h"
 #include "journal/format/files.h"
+#include "journal/format/snapshots.h"
 #include "proto/kafka/kafka_errors.h"
 #include "proto/msg/data/list_offsets.h"
 #include "proto/msg/data/produce.h"
@@ -23,6 +24,7 @@ static struct cluster_rig rig, *const r = &rig;
 static void open_rig(void)
 {
     struct cluster_options o = upload_rig_options(2);
+    o.broker.reserve_bytes = UPLOAD_SEGMENT_BYTES;
     upload_rig_open(r, &o, 1);
     upload_rig_set(r, "remote.storage.enable=true local.retention.bytes=1");
 }
@@ -135,6 +137,38 @@ Test(restarts, it_waits_while_the_leader_cannot_read_its_producers)
     cr_expect_eq(leader->replica.isr.count, 1);
     cr_expect_lt(sim_counts(r->cluster.sim)->io_errors, 50, "it pauses between its requests");
     sim_disk_break(r->cluster.brokers[0].node, NULL);
+    await_follower();
+    cr_expect_eq(producers_transaction(&follower()->producers, PRODUCER_ID).epoch, 0);
+}
+
+/* Only that snapshot would have the producer, also for the followers that start from this log. */
+Test(restarts, a_full_disk_keeps_a_segment_until_the_next_one_has_its_snapshot)
+{
+    upload_rig_set(r, "local.retention.bytes=-2");
+    write_idempotent();
+    upload_rig_fill(r, 0, 25);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    const struct partition *p = follower();
+    int64_t active = journal_active_base(p->journal);
+    int64_t previous = journal_segment_at(p->journal, active - 1).base;
+    cr_assert_gt(previous, journal_start(p->journal));
+
+    struct sim_node *node = cluster_rig_follower(r);
+    struct fs *fs = sim_node_fs(node);
+    cr_assert_eq(snapshots_remove(fs, CLUSTER_LOG_DIR "/" CLUSTER_RIG_TOPIC "-0", active), 0);
+    sim_disk_limit(node, 1000); /* No removal is enough. */
+    cluster_rig_run_ms(r, SETTLE_MS);
+    cr_assert(p->host->dirs[p->dir].is_full);
+    cr_expect_eq(journal_start(p->journal), previous);
+    cr_expect_lt(sim_counts(r->cluster.sim)->full_errors, 500, "it pauses between its attempts");
+
+    sim_disk_limit(node, r->cluster.options.world.disk_bytes);
+    upload_rig_set(r, "local.retention.bytes=1");
+    cluster_rig_run_ms(r, SETTLE_MS);
+    cr_expect_eq(journal_start(p->journal), active);
+    sim_node_kill(node);
+    cluster_rig_run_ms(r, SETTLE_MS);
+    cluster_start(&r->cluster.brokers[1]);
     await_follower();
     cr_expect_eq(producers_transaction(&follower()->producers, PRODUCER_ID).epoch, 0);
 }
