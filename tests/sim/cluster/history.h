@@ -121,6 +121,8 @@ struct part_info {
     uint32_t topic;
     int32_t number;
     bool is_compacted;
+    bool has_full_histories; /* The metadata have had as many forks as they keep. */
+    bool has_unwritten_fork; /* A replica has failed to write its history. */
     uint32_t batch_count;
     uint32_t batch_capacity;
     struct committed_batch *batches;

@@ -33,8 +33,13 @@
       "watermark cannot be above its log end offset.", \
       "With that truncation.") \
     X(forgotten_fork, "[watermark]", \
-      "A replica outside the ISR and the ELR has missed so many forks that the metadata no " \
-      "longer have its history. It moves the records that it cannot prove to the quarantine.", \
+      "The metadata have forgotten a fork that a log has recorded, or merged two. A replica " \
+      "outside the ISR and the ELR moves the records that it cannot prove to the quarantine.", \
+      "With that truncation.") \
+    X(unwritten_fork, "[watermark]", \
+      "A replica could not write a fork to its disk, and has restarted with later records. That " \
+      "replica, or the others if it is elected, move the records that they cannot prove to the " \
+      "quarantine. They are outside the ISR and the ELR.", \
       "With that truncation.") \
     X(misled_leader, "[destroyed], [unreported], [untrue]", \
       "A leader with another cluster's controllers compacts by records that the ledger has not " \

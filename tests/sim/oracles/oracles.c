@@ -9,7 +9,6 @@
 #include "broker/shard.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
-#include "proto/meta/meta_history.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/compaction_check.h"
 #include "tests/sim/oracles/exceptions.h"
@@ -151,24 +150,30 @@ static struct partition_cache *place_of(struct node_view *node, uint32_t shard, 
     return &node->places[shard][index];
 }
 
-/* Returns whether a replica that nobody counts on has cut what it cannot prove, and no more,
- * because the partition's full list no longer has the history of its log. */
-static bool has_cut_forgotten_fork(const struct partition *p)
+/* Records why a log and the metadata may differ about a fork. That outlasts its cause, because an
+ * election can take over the histories of the elected log. */
+static void note_forks(struct part_info *log, const struct partition *p,
+                       const struct meta_partition *state)
+{
+    if (recorded_history_needs_tick(p)) log->has_unwritten_fork = true;
+    if (state != NULL && state->ancestors != NULL && state->ancestors->count + 1 == HISTORIES_MAX)
+        log->has_full_histories = true;
+}
+
+/* Returns whether a replica that nobody counts on has cut records whose leader epochs cannot be
+ * compared with the leader's, and none that the histories prove. */
+static bool has_cut_other_epochs(const struct partition *p, const struct replica_view *view)
 {
     const struct meta_partition *state =
         meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-    const struct histories *recorded = recorded_history_of(p);
     int32_t self = p->host->options->id;
-    if (state == NULL || recorded == NULL) return false;
+    if (state == NULL) return false;
     if (id_set_has(&state->isr, self) || id_set_has(&state->elr, self)) return false;
 
-    const struct histories known = meta_histories(state);
-    for (uint32_t i = 0; i < known.count; i++) {
-        if (known.list[i].id == history_last(recorded)->id) return false;
-    }
+    struct history_match m = partition_match(p, state);
     int64_t end = p->replica.written;
-    return known.count == HISTORIES_MAX && p->replica.high_watermark == end &&
-           end >= partition_match(p, state).common_end;
+    if (p->replica.high_watermark != end || end < m.common_end) return false;
+    return view->last_epoch >= m.comparable_epoch_end || end == m.comparable_end;
 }
 
 static void check_ends(struct oracles *o, struct cluster_node *n, const struct partition *p,
@@ -187,7 +192,11 @@ static void check_ends(struct oracles *o, struct cluster_node *n, const struct p
         if ((view->is_corrupt || cluster_is_corrupt(o->cluster, n, p->topic, p->key.partition)) &&
             exception_use(EXCEPTION_refetched_log, what))
             return;
-        if (has_cut_forgotten_fork(p) && exception_use(EXCEPTION_forgotten_fork, what)) return;
+        if (has_cut_other_epochs(p, view)) {
+            const struct part_info *log = &o->history->parts[part];
+            if (log->has_full_histories && exception_use(EXCEPTION_forgotten_fork, what)) return;
+            if (log->has_unwritten_fork && exception_use(EXCEPTION_unwritten_fork, what)) return;
+        }
         sim_violation(
             o->cluster->sim,
             "[watermark] %s, %s: the high watermark decreased from %lld to %lld (leader epoch %d)",
@@ -282,6 +291,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     const struct partition_cache *place = refresh_cache(o, note, p);
     uint32_t part = place->part;
     struct replica_view *view = view_of(node, part);
+    note_forks(&o->history->parts[part], p, place->state);
     mirror_history_comparison(o->mirror, part, p);
     if (mirror_history_is_rewinding(o->mirror, part, p, n->index)) {
         *view = (struct replica_view){.leader_epoch = -1};
@@ -311,6 +321,7 @@ static void check_partition(struct oracles *o, struct cluster_node *n, const str
     /* A recreated replica: in a new directory, or reset to the leader's log start offset. */
     if (p->replica.written < view->log.next) view->log = (struct disk_log){0};
     view->watermark = p->replica.high_watermark;
+    view->last_epoch = partition_last_epoch(p);
     view->is_corrupt = journal_corruption(p->journal) != NULL;
     int32_t led_epoch = view->leader_epoch;
     view->leader_epoch = p->replica.role == REPLICA_LEADER ? p->replica.leader_epoch : -1;

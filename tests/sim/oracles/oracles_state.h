@@ -20,6 +20,7 @@ struct replica_view {
     int64_t read_up_to; /* The log is compared below it. */
     int64_t local_start;
     int32_t leader_epoch;
+    int32_t last_epoch; /* Of its last record. */
     bool is_corrupt; /* It found a corrupt or unreadable batch, and may truncate there. */
     struct disk_log log;
 };
