@@ -115,6 +115,9 @@ static void note_election(const struct cluster *c, const struct meta_image *imag
     for (uint32_t i = 0; i < c->options.broker_count; i++) {
         const struct partition *p = find_reporter(&c->brokers[i], image, state, v);
         if (p == NULL) continue;
+        /* Without a common epoch, as in an empty log, its high watermark may count other records
+         * than those of the elected log. */
+        if (elected != NULL && p != elected && compared_until(elected, p) < 0) continue;
 
         int64_t watermark = p->replica.high_watermark, fork = earliest_fork(p);
         if (watermark > v->watermark) v->watermark = watermark;

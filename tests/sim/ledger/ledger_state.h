@@ -194,7 +194,7 @@ struct leaderless_epoch {
     bool has_complete_replica; /* At its end, the ELR had a member. */
     bool has_ended_uncleanly;
     /* At that election: */
-    int64_t watermark;      /* The highest one of the replicas that the controller could ask. */
+    int64_t watermark;      /* The highest one that the controller could ask for and compare. */
     int64_t unforked_below; /* The same, with each one cut where its history may have forked. */
 };
 
