@@ -330,11 +330,21 @@ static int load_ended_entries(struct tier_sweep *s, struct store_call *c)
 
 /* ---- Rule 4 ---- */
 
-/* Returns the offset below which the present history has the records of an object with that name.
- */
-static int64_t proved_end(const struct tier_sweep *s, struct object_id id)
+/* Returns the lowest offset of the forks that a manifest lacks. NULL lacks all. */
+static int64_t common_end(const struct tier_sweep *s, const struct manifest *m)
 {
-    int64_t end = history_kept_end(&s->histories, id.leader_epoch);
+    if (m == NULL || m->histories.count == 0) return history_kept_end(&s->histories, -1);
+
+    return history_compare(&s->histories, &m->histories).common_end;
+}
+
+/* Returns the offset below which the present history has the records of an object. It is from the
+ * history of the manifest `since`, or from a later one. Its name can only speak against it. */
+static int64_t proved_end(const struct tier_sweep *s, struct object_id id,
+                          const struct manifest *since)
+{
+    int64_t end = common_end(s, since), by_name = history_kept_end(&s->histories, id.leader_epoch);
+    if (by_name < end) end = by_name;
     if (s->lacks_fork || id.leader_epoch > s->leader_epoch) end = 0;
     return end > s->base.start ? end : s->base.start;
 }
@@ -344,7 +354,7 @@ static bool is_in_doubt(const struct tier_sweep *s, const struct swept_object *o
     if (o->kind != OBJECT_DATA || !is_below(o->id, s->base.manifest)) return false;
     if ((o->uses & ~(unsigned)USE_EARLIER) != 0 || may_be_last_copy(s, o)) return false;
 
-    int64_t end = proved_end(s, o->id);
+    int64_t end = proved_end(s, o->id, NULL);
     if (end == INT64_MAX || CANARY(sweep_ignores_election)) return false;
     if (o->uses == 0) return true;
 
@@ -383,7 +393,7 @@ static int load_earlier(struct tier_sweep *s, struct store_call *c, struct swept
                         history_kept_end(&s->histories, o->id.leader_epoch) == INT64_MAX;
     o->uses |= use_of(o);
     /* The end of tiering relies on the log, which a later fork may have shortened. */
-    bool is_in_log = s->base.is_copy && proved_end(s, o->id) == INT64_MAX;
+    bool is_in_log = s->base.is_copy && proved_end(s, o->id, &s->walked) == INT64_MAX;
     begin_walk(s, s->walked.is_copy || is_in_log ? use_of(o) : USE_EARLIER);
     return 0;
 }
@@ -415,19 +425,42 @@ static int put_unlisted(struct tier_sweep *s, struct store_call *c, const char *
     return 0;
 }
 
-static bool is_proved(const struct tier_sweep *s, const struct swept_object *o, int64_t end)
+/* Sets *out to proved_end() since the manifest before the object. A lost history may have had
+ * higher epochs than that manifest, so the sequence numbers must agree on the order. */
+static int load_proved_end(const struct tier_sweep *s, struct store_call *c,
+                           const struct swept_object *o, int64_t *out)
+{
+    const struct swept_object *m = o;
+    while (m > s->objects && m->kind != OBJECT_MANIFEST) m--;
+    *out = proved_end(s, o->id, NULL);
+    if (m->kind != OBJECT_MANIFEST || m->id.sequence >= o->id.sequence) return 0;
+
+    struct manifest before = {0};
+    struct meta_tier summary;
+    int rc = remote_load_named(c, s->dir.text, m->id, &before, &summary);
+    if (rc == 0) *out = proved_end(s, o->id, &before);
+    manifest_close(&before);
+    return object_is_lost(rc) ? 0 : rc;
+}
+
+static bool is_proved(const struct tier_sweep *s, const struct swept_object *o, int64_t end,
+                      int64_t proved)
 {
     if (s->has_recovery && o->uses == 0 && end <= s->base.start) return end <= s->trim;
-    return end <= proved_end(s, o->id);
+    return end <= proved;
 }
 
 static int judge_unlisted(struct tier_sweep *s, struct store_call *c, struct swept_object *o)
 {
+    int64_t proved;
+    int rc = load_proved_end(s, c, o, &proved);
+    if (rc != 0 || proved == INT64_MAX) return rc;
+
     struct remote_key key = layout_object(s->dir.text, OBJECT_DATA, o->id);
     struct stored_object stored = {.id = o->id, .size_bytes = o->size_bytes};
     struct object_entry object;
-    int rc = unlisted_load_entry(c, key.text, &stored, &object);
-    if (rc == 0 && !is_proved(s, o, object.end_offset)) {
+    rc = unlisted_load_entry(c, key.text, &stored, &object);
+    if (rc == 0 && !is_proved(s, o, object.end_offset, proved)) {
         rc = put_unlisted(s, c, key.text, &object);
         if (rc == 0) o->uses |= USE_ENTRY;
     }

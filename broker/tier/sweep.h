@@ -18,7 +18,8 @@
  *       manifest was committed if another one names it as `previous`. Its own name proves nothing,
  *       because a request may arrive late. After a recovery of the quorum, the log start offset may
  *       have risen because a manifest was lost. It then counts only for objects that a manifest
- *       lists.
+ *       lists. An object is from before each fork that the manifest before it lacks. The epoch in
+ *       its name proves nothing, because metadata that were lost may have used it.
  *   (5) Nothing is erased while a restored topic may read the directory (inheritance.h). While a
  *       restored partition has inherited objects, all its own data objects stay: one may be the
  *       uncommitted copy of an object that the source has erased since.

@@ -294,3 +294,70 @@ Test(sweeps, the_end_of_tiering_erases_what_was_committed_again_after_a_fork)
     cr_expect_eq(upload_rig_entries(r, 0, UPLOAD_ANY_REASON).count, 0);
     cr_expect_eq(count_data(), 0);
 }
+
+/* ---- Lost metadata have used the leader epochs of a later history. ---- */
+
+/* Stores the last data object again, as an upload without a manifest. */
+static void plant_orphan(struct object_id id)
+{
+    struct remote_dir dir = upload_rig_dir(r, 0);
+    struct remote_key data = layout_objects(dir.text, OBJECT_DATA);
+    struct buf *bytes = NULL;
+    for (uint32_t i = 0; i < s3->bucket.count; i++) {
+        const struct sim_object *x = s3->bucket.objects[i];
+        if (x->bytes != NULL && strstr(x->key, data.text) == x->key) bytes = x->bytes;
+    }
+    cr_assert_not_null(bytes);
+    struct remote_key key = layout_object(dir.text, OBJECT_DATA, id);
+    bool was_different;
+    (void)sim_bucket_put(&s3->bucket, key.text, buf_slice(bytes), &was_different);
+}
+
+static void upload_more(void)
+{
+    int64_t end = tier()->end;
+    cluster_rig_run_ms(r, 1000);
+    upload_rig_fill(r, 0, 10);
+    AWAIT(tier()->end == end + 10);
+}
+
+static void expect_entries(uint32_t count)
+{
+    cluster_rig_run_ms(r, 3 * UPLOAD_SWEEP_MS);
+    cr_expect_eq(upload_rig_entries(r, 0, KEPT_UNLISTED).last_copy_count, count);
+    cr_expect_eq(count_data(), tier()->object_count + count);
+}
+
+Test(sweeps, an_orphan_from_before_a_fork_gets_an_entry_although_it_has_the_epoch_of_that_fork)
+{
+    open_uploaded("retention.ms=-1");
+    struct object_id before = tier()->manifest;
+    fork_at(30);
+    plant_orphan((struct object_id){first()->replica.leader_epoch, before.sequence + 1, 0});
+    upload_more();
+    expect_entries(1);
+}
+
+Test(sweeps, so_it_does_with_a_later_epoch_than_a_manifest_of_the_new_history)
+{
+    open_uploaded(LONG_DELAY);
+    struct object_id before = tier()->manifest;
+    fork_at(30);
+    upload_more();
+    fork_at(60);
+    plant_orphan((struct object_id){first()->replica.leader_epoch, before.sequence + 1, 0});
+    upload_more();
+    cluster_rig_run_ms(r, 3 * DELAY_MS);
+    expect_entries(1);
+}
+
+Test(sweeps, one_that_follows_a_manifest_of_the_new_history_is_erased)
+{
+    open_uploaded("retention.ms=-1");
+    fork_at(30);
+    upload_more();
+    struct object_id after = tier()->manifest;
+    plant_orphan((struct object_id){after.leader_epoch, after.sequence + 1, 0});
+    upload_more();
+    expect_entries(0);
+}
