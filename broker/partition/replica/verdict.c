@@ -40,6 +40,31 @@ static bool lacks_only(bool (*is_of_kind)(int32_t cause), const struct meta_part
     return false;
 }
 
+/* Without an ID, the fork of a recovery is at offset 0 anyway. */
+static bool has_missed_recovery(const struct histories *all, const struct histories *log)
+{
+    for (uint32_t i = all->count; i-- > 0;) {
+        const struct log_history *x = &all->list[i];
+        if (x->id == 0) continue;
+        for (uint32_t k = 0; k < log->count; k++) {
+            if (log->list[k].id == x->id) return false;
+        }
+        if (x->cause == HISTORY_AFTER_RECOVERY) return true;
+    }
+    return false;
+}
+
+int64_t verdict_common_end(const struct meta_partition *state, const struct histories *recorded,
+                           int32_t last_epoch)
+{
+    int64_t end = meta_log_match(state, recorded, last_epoch).common_end;
+    if (end == HISTORY_SAME) return end;
+
+    const struct histories all = meta_histories(state);
+    const struct histories log = meta_log_histories(state, recorded, last_epoch);
+    return has_missed_recovery(&all, &log) ? 0 : end;
+}
+
 static const char *find_doubt(const struct meta_partition *state, const struct histories *recorded,
                               int32_t last_epoch, int64_t end, bool is_tiered)
 {
@@ -51,8 +76,7 @@ static const char *find_doubt(const struct meta_partition *state, const struct h
             return "its records are newer than the controllers' metadata";
         last_epoch = state->leader_epoch;
     }
-    if (meta_log_match(state, recorded, last_epoch).common_end < end &&
-        !CANARY(removal_ignores_election))
+    if (verdict_common_end(state, recorded, last_epoch) < end && !CANARY(removal_ignores_election))
         return "a later leader may not have had all committed records";
     return NULL;
 }
@@ -78,7 +102,7 @@ static const char *doubt_of(const struct log_facts *f)
 
 static int64_t common_end(const struct log_facts *f)
 {
-    return meta_log_match(f->state, f->log.recorded, f->log.last_epoch).common_end;
+    return verdict_common_end(f->state, f->log.recorded, f->log.last_epoch);
 }
 
 /* ---- Conditions ---- */
@@ -369,12 +393,11 @@ static struct proof all_deleted(const struct log_facts *f)
     return proof_of_all(PROOF_REQUESTED);
 }
 
-/* The leader's deletions reach another history only up to their common end (rule 21). A tiered log
- * has a rule of its own (storage/retention.h). */
+/* The leader's deletions reach another history only up to their common end (rule 21). */
 static struct proof deleted_by_leader(const struct log_facts *f)
 {
     int64_t below = f->answer.log_start;
-    if (!f->tier.is_on && doubt_of(f) != NULL && common_end(f) < below) below = common_end(f);
+    if (doubt_of(f) != NULL && common_end(f) < below) below = common_end(f);
     if (f->tier.is_newer_than_start || below <= 0) return NO_PROOF;
     return proof_below(PROOF_REQUESTED, below);
 }

@@ -190,6 +190,11 @@ struct log_facts {
 
 struct verdict verdict_of(const struct log_facts *facts);
 
+/* Returns the common end on which a removal may rely. It is 0 for a log that has missed a recovery
+ * of the quorum: restored controllers may have let it lead without a fork. */
+int64_t verdict_common_end(const struct meta_partition *state, const struct histories *recorded,
+                           int32_t last_epoch);
+
 /* Returns why a log may be the last copy of committed records, or NULL if any leader has them all.
  * It may if it ends above its common end with the partition's history, or is tiered and has missed
  * a fork. `recorded` may be NULL. The text follows "because". */

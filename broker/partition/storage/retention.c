@@ -83,6 +83,15 @@ bool retention_is_newer_than_start(const struct partition *p)
            may_be_of_other_history(p);
 }
 
+int64_t retention_reach(const struct partition *p, int64_t start)
+{
+    if (start <= journal_start(p->journal) || partition_doubt(p) == NULL) return start;
+
+    const struct meta_partition *state =
+        meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
+    return lower(start, verdict_common_end(state, recorded_history_of(p), partition_last_epoch(p)));
+}
+
 /* The first batch may begin below the log start offset, and a leader's start cannot move back. */
 static bool maybe_reset_for_download(struct partition *p)
 {
@@ -104,7 +113,8 @@ static struct proof deleted_part(const struct partition *p)
     if (p->tier.takeover != 0 || retention_is_newer_than_start(p) || has_untrimmed_records(p))
         return NO_PROOF;
 
-    return proof_below(PROOF_REQUESTED, lower(own, end <= t->start ? INT64_MAX : t->start));
+    int64_t start = retention_reach(p, t->start);
+    return proof_below(PROOF_REQUESTED, lower(own, end <= start ? INT64_MAX : start));
 }
 
 /* The empty log of a mirror begins with the source's batch that has the log start offset. */
@@ -449,7 +459,7 @@ static int64_t decided_start(const struct partition *p)
     int64_t start = leads ? state->trim : own_trim(p, state), local = local_deletion(p);
     if (local > start) start = local;
     const struct meta_tier *t = p->tier.committed;
-    if (t != NULL && t->start > start && !has_untrimmed_records(p)) start = t->start;
+    if (t != NULL && !has_untrimmed_records(p)) start = higher(start, retention_reach(p, t->start));
     /* Another replica's records above its high watermark may still be truncated. */
     return lower(start, leads ? p->replica.written : p->replica.high_watermark);
 }

@@ -10,8 +10,8 @@
  *   (3) The snapshot of the producers at a new local start is durable first, unless that fails.
  *   (4) It removes records only after this replica has found their objects. With a full disk or a
  *       corrupt batch, it waits a few seconds at most, and keeps only what is known to be missing.
- *   (5) The log start offset of another history deletes no records of later leader epochs, and its
- *       trim none above the common end.
+ *   (5) The log start offset and the trim of another history delete no records above the common
+ *       end. An elected log takes over that history, but keeps records of later leader epochs.
  *   (6) A follower that begins again above the bucket's records checks by a listing. It saves the
  *       segments whose objects it has not found.
  */
@@ -50,6 +50,9 @@ void retention_on_snapshot(struct partition *p, const struct built_snapshot *bui
 /* Continues the local retention. After a snapshot that found no space, it tries the segment before.
  * The next check of the disk or of the retention tries the same one again. */
 void retention_after_snapshot(struct partition *p, const struct built_snapshot *built);
+
+/* Rule 5. Returns the offset below which the partition's log start offset deletes this log. */
+int64_t retention_reach(const struct partition *p, int64_t start);
 
 /* Returns whether the log has records below the committed log start offset that are newer than
  * those which were deleted, as after a recovery of the quorum from another history. Its start must

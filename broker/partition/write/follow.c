@@ -194,14 +194,7 @@ static void follow_start(struct partition *p, int64_t leader_start)
 {
     if (leader_start < 0 || retention_is_newer_than_start(p)) return;
 
-    int64_t start = leader_start;
-    /* The leader's deletions reach another history only up to their common end (rule 21). */
-    if (start > journal_start(p->journal) && partition_doubt(p) != NULL) {
-        const struct meta_partition *state =
-            meta_partition_find(p->host->image, p->key.topic_id, p->key.partition);
-        int64_t common_end = partition_match(p, state).common_end;
-        if (start > common_end) start = common_end;
-    }
+    int64_t start = retention_reach(p, leader_start);
     if (start > journal_written(p->journal)) start = journal_written(p->journal);
     if (start > p->replica.high_watermark) start = p->replica.high_watermark;
     executor_raise_start(p, start, PROOF_REQUESTED);

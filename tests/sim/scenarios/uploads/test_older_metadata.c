@@ -586,3 +586,87 @@ Test(older_metadata, nor_if_the_log_ends_below_it)
 {
     expect_kept_despite_start(22, 15);
 }
+
+static void restore_controller(const char *path)
+{
+    sim_node_kill(controller()->node);
+    cr_assert(sim_files_copy(sim_files_archive(r->cluster.sim), path, controller()->node,
+                             CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    cluster_start(controller());
+}
+
+static void put_keys(int count)
+{
+    for (int key = 0; key < count; key++) upload_rig_put(r, 0, key, false);
+}
+
+/* Retention raises the start of broker 0. Restored controllers then elect broker 1 from their ISR,
+ * so its `count` records are later, but have an earlier leader epoch. Returns their size. */
+static uint64_t write_below_start(const char *settings, int count)
+{
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, settings);
+    upload_rig_set(r, ENABLE " min.insync.replicas=1");
+    cluster_rig_run_ms(r, 3000);
+    cr_assert(sim_files_copy(controller()->node, CLUSTER_LOG_DIR, sim_files_archive(r->cluster.sim),
+                             "/older", SIM_COPY_CURRENT));
+    for (int i = 0; i < 4; i++) start_only(0);
+    put_keys(35);
+    cluster_rig_run_ms(r, 3000);
+    upload_rig_set(r, "retention.bytes=6000");
+    cluster_rig_run_ms(r, 5000);
+    upload_rig_set(r, "retention.bytes=-1");
+    cr_assert_geq(upload_rig_tier(r, 0)->start, 18);
+    back_up_controller();
+    int32_t epoch = first()->replica.leader_epoch;
+
+    r->cluster.s3.outage = OUTAGE_RESETS;
+    sim_node_kill(r->cluster.brokers[0].node);
+    restore_controller("/older");
+    start_only(1);
+    cr_assert(partition_leads(first()) && first()->replica.leader_epoch < epoch);
+    put_keys(count);
+    cluster_rig_run_ms(r, 10000);
+    return journal_bytes_between(first()->journal, 0, count);
+}
+
+static void expect_in_quarantine(uint64_t log_bytes)
+{
+    struct fs *fs = sim_node_fs(r->cluster.brokers[1].node);
+    cr_expect_geq(quarantined_in(fs, CLUSTER_LOG_DIR, ".log").size_bytes, log_bytes);
+}
+
+static void expect_kept_by_follower(const char *settings, int count)
+{
+    uint64_t log_bytes = write_below_start(settings, count);
+    recover_from_backup();
+    r->leader = 0;
+    cr_expect(partition_leads(first()) && first()->replica.isr.count == 2);
+    expect_in_quarantine(log_bytes);
+}
+
+Test(older_metadata, nor_if_their_leader_epoch_is_earlier)
+{
+    expect_kept_by_follower("cleanup.policy=delete", 15);
+}
+
+Test(older_metadata, nor_if_such_a_log_ends_above_it)
+{
+    expect_kept_by_follower("cleanup.policy=delete", 33);
+}
+
+Test(older_metadata, nor_does_the_start_of_a_copy)
+{
+    expect_kept_by_follower("cleanup.policy=compact,delete", 15);
+}
+
+Test(older_metadata, nor_if_a_log_that_ends_below_it_is_elected)
+{
+    uint64_t log_bytes = write_below_start("cleanup.policy=compact,delete", 15);
+    recover_quorum();
+    cluster_start(controller());
+    start_only(1);
+    elect_unclean();
+    expect_in_quarantine(log_bytes);
+}
