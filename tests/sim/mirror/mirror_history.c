@@ -438,6 +438,25 @@ static bool may_lack_proof(const struct mirror_history *m, const struct meta_top
     return may_lack_ids && (cluster_compacts(c, t->name) || cluster_has_retention(c, t->name));
 }
 
+/* If the linked history is forgotten, only the last batch proves a log. */
+static bool lacks_link_and_batch(const struct mirror_history *m, const struct meta_topic *t)
+{
+    const struct history *h = m->own->history;
+    for (uint32_t part = 0; part < h->part_count; part++) {
+        const struct part_info *log = &h->parts[part];
+        if (!uuid_equal(h->topics[log->topic].id, t->id) ||
+            !rewinds_has_forgotten_link(m, part, t->mirror->must_not_cut))
+            continue;
+
+        const struct part_info *source = &m->source->history->parts[log->copy.source_part];
+        int64_t end = log->committed_end;
+        bool is_deleted = source->delete_before >= end || log->delete_before >= end;
+        if (!is_deleted && !source->is_compacted && log->copy.lost_end == 0) continue;
+        if (exception_use(EXCEPTION_forgotten_link, excused_part(h, part, 0, end))) return true;
+    }
+    return false;
+}
+
 static bool is_stop_true(const struct mirror_history *m, const struct meta_topic *t,
                          const struct topic_info *source)
 {
@@ -450,7 +469,7 @@ static bool is_stop_true(const struct mirror_history *m, const struct meta_topic
     case MIRROR_STOP_TRUNCATED:
         return (topic_is_unclean(t->name) && m->source->mirror->unclean_elections > 0) ||
                starts_past_source(m, t, source) || keeps_log_before_gap(m, t, source) ||
-               may_lack_proof(m, t);
+               may_lack_proof(m, t) || lacks_link_and_batch(m, t);
     case MIRROR_STOP_CORRUPT: return c->has_corrupt;
     case MIRROR_STOP_LOST_MARKER:
         return cluster_compacts(c, t->name) && c->options.txn_id_count > 0 &&

@@ -118,6 +118,25 @@ void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const stru
     copy->agreed_end = history_agreed_end(&own, &source);
 }
 
+static bool is_forgotten(struct history_link link, const struct histories *other)
+{
+    for (uint32_t i = 0; i < other->count; i++) {
+        if (other->list[i].id == link.id) return false;
+    }
+    return link.id != 0 && other->count == HISTORIES_MAX;
+}
+
+bool rewinds_has_forgotten_link(const struct mirror_history *m, uint32_t part, bool is_rewind)
+{
+    const struct part_info *log = &m->own->history->parts[part];
+    if (!log->copy.is_mirrored) return false;
+
+    struct history_side own = committed_side(m->own, part);
+    struct history_side source = committed_side(m->source, log->copy.source_part);
+    return is_forgotten(own.copied, &source.list) ||
+           (is_rewind && is_forgotten(source.copied, &own.list));
+}
+
 /* Without its last common batch, a leader cuts at the agreed end. An old source has none. Fork
  * offsets are lower bounds: that of a promotion is 0 if the leader epoch changed meanwhile. */
 static bool has_lost_proof(const struct mirror_history *m, uint32_t part, int64_t offset,

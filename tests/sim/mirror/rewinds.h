@@ -16,6 +16,10 @@ void rewinds_follow(struct mirror_history *m, uint32_t part, int64_t offset);
  * Also sets part_copy.agreed_end. */
 void rewinds_note_lost_batch(struct mirror_history *m, uint32_t part, const struct partition *p);
 
+/* Returns whether the source's committed metadata have forgotten the history that the link names.
+ * In a rewind, the source's link to this cluster counts, too. */
+bool rewinds_has_forgotten_link(const struct mirror_history *m, uint32_t part, bool is_rewind);
+
 /* See mirror_history_is_rewinding(). */
 bool rewinds_may_have_tail(struct mirror_history *m, uint32_t part, const struct partition *p,
                            uint32_t broker);

@@ -36,6 +36,10 @@
       "The metadata have forgotten a fork that a log has recorded, or merged two. A replica " \
       "outside the ISR and the ELR moves the records that it cannot prove to the quarantine.", \
       "With that truncation.") \
+    X(forgotten_link, "[stopped]", \
+      "The metadata have forgotten the history that a mirror's link names, and the last copied " \
+      "batch is deleted, compacted or lost. Nothing proves the copy, so the topic stops.", \
+      "With a rewind.") \
     X(unwritten_fork, "[watermark]", \
       "A replica could not write a fork to its disk, and has restarted with later records. That " \
       "replica, or the others if it is elected, move the records that they cannot prove to the " \
