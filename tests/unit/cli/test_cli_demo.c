@@ -1,6 +1,7 @@
 /* The producer and the reader of `jackdaw demo`, on librdkafka's mock cluster. */
 #include <criterion/criterion.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -87,10 +88,12 @@ Test(cli_demo, a_repeated_offset_is_a_duplicate_within_one_reading)
     rd_kafka_destroy(host);
 }
 
-static bool is_truncation(char *text)
+static bool is_truncation(const char *text)
 {
+    char payload[200];
+    (void)snprintf(payload, sizeof payload, "%s", text);
     return topic_reader_sees_truncation(
-        &(rd_kafka_message_t){.err = RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET, .payload = text});
+        &(rd_kafka_message_t){.err = RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET, .payload = payload});
 }
 
 /* The texts are those of librdkafka 2.8.0. Its mock cannot truncate a log. */
