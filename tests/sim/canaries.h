@@ -17,25 +17,25 @@
     X(truncate_to_watermark, DEFAULT, \
       5, "a new follower truncates to its high watermark (KIP-101)") \
     X(trim_forgotten, DENSE, \
-      123, "a change of a partition drops its trim") \
+      149, "a change of a partition drops its trim") \
     X(trim_uncommitted, DEFAULT, \
       3, "DeleteRecords is answered without a commit of its offset") \
     X(committed_isr, DEFAULT, \
-      14, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
+      2, "the high watermark counts the committed ISR, not the maximal one (KIP-497)") \
     X(ack_unwritten, DEFAULT, \
       2, "a produce is acknowledged before its write is done") \
     X(waiting_any_batch, DEFAULT, \
-      7, "a follower gets the bytes of another batch that waits for it") \
+      3, "a follower gets the bytes of another batch that waits for it") \
     X(send_before_durable, DEFAULT, \
       16, "Raft messages are sent before the writes they depend on are durable") \
     X(decide_on_committed, DEFAULT, \
       1, "decisions are made on the committed image, not on the tentative one") \
     X(isr_any_broker_epoch, DEFAULT, \
-      26, "an old incarnation of a broker may join an ISR (KIP-903)") \
+      19, "an old incarnation of a broker may join an ISR (KIP-903)") \
     X(elect_outside_isr, DEFAULT, \
       5, "any live replica may be elected") \
     X(rank_by_last_epoch, DENSE, \
-      94, "without an ISR or ELR, the log with the highest last epoch is elected") \
+      70, "without an ISR or ELR, the log with the highest last epoch is elected") \
     X(readd_keeps_epoch, DENSE, \
       37, "a replica is removed and added again in one leader epoch") \
     X(no_leader_epoch_bump, DEFAULT, \
@@ -53,7 +53,7 @@
     X(stays_closed, DENSE, \
       3, "a start does not revoke the statement that its logs are closed cleanly") \
     X(unreported_directory, DRAWN, \
-      52, "a replica whose directory was deleted counts as complete") \
+      29, "a replica whose directory was deleted counts as complete") \
     X(move_waits_for_space, DRAWN_BALANCER, \
       7, "a move to a full disk never ends") \
     X(tombstones_early, ABSENCES, \
@@ -95,7 +95,7 @@
     X(mirror_skips_validation, MIRROR_OLD, \
       1, "a mirror does not ask an old source where its epoch ends") \
     X(mirror_trusts_gaps, MIRROR_DRAWN, \
-      11, "a mirror that was away passes the gaps of compaction without a doubt") \
+      9, "a mirror that was away passes the gaps of compaction without a doubt") \
     X(mirror_keeps_outdated, MIRROR_DRAWN, \
       64, "a replica that has missed a new copy of a mirror continues its old log") \
     X(schema_ack_uncommitted, SCHEMAS, \
@@ -115,7 +115,7 @@
     X(share_acks_unstored, SHARE_FAILOVERS, \
       4, "an acknowledgement is confirmed before its state is committed") \
     X(share_no_fence, SHARE_DEPOSED, \
-      9, "the share coordinator stores the writes of a deposed leader") \
+      83, "the share coordinator stores the writes of a deposed leader") \
     X(share_locks_twice, SHARE, \
       2, "the end of a share session releases the records of other members") \
     X(share_ignores_limit, SHARE, \
@@ -129,7 +129,7 @@
     X(share_archives_early, SHARE_FAILOVERS, \
       5, "a record is archived before its dead letter is committed") \
     X(share_letter_twice, SHARE_FAILOVERS, \
-      9, "a new leader sends dead letters with a new producer ID") \
+      5, "a new leader sends dead letters with a new producer ID") \
     X(share_delay_restarts, SHARE_FAILOVERS, \
       5, "a retry delay starts again when its share-partition is loaded") \
     X(share_last_not_alone, SHARE, \
@@ -143,7 +143,7 @@
     X(join_unsynced, MISTAKES_ONE_REPLICA, \
       6, "a move deletes the synced replica before another one has synced") \
     X(trusts_term, OLD_CONTROLLERS, \
-      27, "restored controllers are trusted if they have a broker's index and term") \
+      8, "restored controllers are trusted if they have a broker's index and term") \
     X(later_epochs_ignored, OLD_CONTROLLERS, \
       11, "a broker serves with metadata that lack the leader epochs of its logs") \
     X(copy_dials_original, CLUSTER_COPY, \
@@ -169,13 +169,13 @@
     X(sweep_ignores_mark, TIERED_COMPACTION, \
       1, "a sweep erases objects before the end of the delay") \
     X(deletion_erases_at_once, HASTY_COPY, \
-      1, "the objects of a deleted topic are erased before the end of the delay") \
+      4, "the objects of a deleted topic are erased before the end of the delay") \
     X(mirror_keeps_link, MIRROR, \
       1, "a promoted log still counts as a copy of its source") \
     X(mirror_obeys_start, MIRROR_MISTAKES, \
       2, "a mirror destroys the records that its source has trimmed") \
     X(reversal_follows_start, UNEQUAL_RETENTION, \
-      1, "a reversal deletes the records that only this cluster has") \
+      4, "a reversal deletes the records that only this cluster has") \
     X(switch_skips_fence, PLANNED_SWITCH, \
       2, "a switch promotes a cluster while the other one accepts writes") \
     X(schema_trusts_log, SCHEMAS_RESTORED, \
@@ -199,19 +199,19 @@
     X(unclean_lists_no_aborted, MISTAKES_TRANSACTIONS, \
       3, "after an unclean election, a fetch lists no aborted transactions") \
     X(tier_deletes_inherited, HASTY_COPY, \
-      3, "objects are deleted before a restored topic has copied them") \
+      13, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
       11, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
       10, "local retention removes records whose object is missing") \
     X(tier_joins_histories, LOST_LOGS, \
-      73, "a response goes on past an aborted transaction whose marker is lost") \
+      14, "a response goes on past an aborted transaction whose marker is lost") \
     X(sweep_ignores_election, MISTAKES_TIERED, \
-      71, "a sweep deletes the object of a failed upload after an unclean election") \
+      31, "a sweep deletes the object of a failed upload after an unclean election") \
     X(balancer_heals_at_once, BALANCER, \
       1, "replicas are rebuilt as soon as their broker is fenced") \
     X(balancer_heals_drained, BALANCER, \
-      2, "the replicas of a drained broker are rebuilt") \
+      3, "the replicas of a drained broker are rebuilt") \
     X(balancer_ignores_outage, BALANCER, \
       5, "moves begin while a third of the brokers are away") \
     X(balancer_ignores_restart, BALANCER, \
@@ -233,9 +233,9 @@
     X(ignore_follower, DEFAULT, \
       2, "the high watermark is the leader's log end offset") \
     X(hand_over_early, DEFAULT, \
-      32, "a leader hands over to a successor that is missing the last records") \
+      7, "a leader hands over to a successor that is missing the last records") \
     X(reopen_early, CUT_HANDOVERS, \
-      9, "a leader resumes appending without a response to its handover") \
+      7, "a leader resumes appending without a response to its handover") \
     X(no_epoch_fence, DEFAULT, \
       1, "fetches of another leader epoch are served (KIP-320)") \
     X(idle_unnoticed, DEFAULT, \
@@ -245,13 +245,13 @@
     X(fetch_sleeps, DEFAULT, \
       1, "new records do not wake the waiting fetch of a consumer") \
     X(overtake_validation, DEFAULT, \
-      8, "a produce request overtakes an earlier one that is validated in a job") \
+      3, "a produce request overtakes an earlier one that is validated in a job") \
     X(unchecked_compressed, DEFAULT, \
       3, "the records of a compressed batch are not validated") \
     X(no_dedupe, DEFAULT, \
       3, "producer sequences are not checked") \
     X(forget_epochs, DEFAULT, \
-      31, "leader epochs without records are not reported to clients (KIP-320)") \
+      9, "leader epochs without records are not reported to clients (KIP-320)") \
     X(fetch_uncommitted, DEFAULT, \
       2, "consumers read past the high watermark") \
     X(follower_uncommitted, RACKS, \
@@ -299,21 +299,21 @@
     X(any_partition, DEFAULT, \
       3, "batches are appended to another partition of their topic") \
     X(any_directory, RECREATIONS, \
-      8, "a same-name directory is used without checking its topic id") \
+      9, "a same-name directory is used without checking its topic id") \
     X(no_gap_grace, DEFAULT, \
-      2, "a gap after a rejected batch is immediately reported as a sequence error") \
+      3, "a gap after a rejected batch is immediately reported as a sequence error") \
     X(remove_beyond, DEFAULT, \
       6, "one segment beyond the log start offset is deleted") \
     X(early_clock, DEFAULT, \
       2, "a new leader measures follower lag from before its epoch") \
     X(delay_forever, BULK, \
-      25, "a write that the dirty target delays never starts") \
+      3, "a write that the dirty target delays never starts") \
     X(full_halts, DISK_FAULTS, \
       3, "a full disk halts the broker") \
     X(full_leads_on, DISK_FAULTS, \
       2, "a leader with a full disk does not request a leader change") \
     X(truncate_corruption, DISK_FAULTS, \
-      29, "recovery truncates at a corrupt batch and reports a complete log") \
+      43, "recovery truncates at a corrupt batch and reports a complete log") \
     X(hole_unstated, FLIPPED_BITS, \
       14, "a log that `log repair` has left with a hole counts as complete") \
     X(lead_unvoted, DEFAULT, \
@@ -361,11 +361,11 @@
     X(txn_late_marker, TRANSACTIONS, \
       2, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
-      7, "a coordinator responds from memory without confirming that it still leads") \
+      15, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
       4, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
-      3, "Raft: votes are given without comparing logs") \
+      13, "Raft: votes are given without comparing logs") \
     X(forget_vote, DEFAULT, \
       3, "Raft: a voter votes again in the same term") \
     X(never_truncate, DEFAULT, \
@@ -399,7 +399,7 @@
     X(tier_no_fence, TIERED_FAILOVERS, \
       29, "the controller accepts the manifest of a former leader") \
     X(tier_judges_unconfirmed, TIERED_FAILOVERS, \
-      109, "a replaced leader sets the manifest of its successor aside") \
+      161, "a replaced leader sets the manifest of its successor aside") \
     X(tier_no_producers, TIERED_FAILOVERS, \
       25, "a replica that starts at the leader's local start has no producer state") \
     X(tier_uploads_unstable, TIERED_TRANSACTIONS, \
@@ -409,7 +409,7 @@
     X(tier_drops_tombstones, TIERED_COMPACTION, \
       1, "compaction removes tombstones that are not in the bucket") \
     X(tier_no_checksum, TIERED_DAMAGE, \
-      1, "blocks from the bucket are not verified") \
+      7, "blocks from the bucket are not verified") \
     X(tier_skips_missing, TIERED_DAMAGE, \
       3, "a fetch skips a missing object") \
     X(tier_keeps_diverged, TIERED_UNCLEAN, \
