@@ -84,7 +84,7 @@ Test(retention, a_copy_or_a_log_that_contradicts_the_bucket_keeps_its_segments)
 
 Test(retention, a_follower_applies_the_log_start_offset_up_to_its_high_watermark)
 {
-    static struct meta_partition state;
+    static struct meta_partition state = {.leader_epoch = EPOCH};
     static struct meta_topic topic = {.partition_count = 1, .partitions = &state};
     HASH_ADD(by_id, image.topics_by_id, id, sizeof topic.id, &topic);
     tier.start = 10;

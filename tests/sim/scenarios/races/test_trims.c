@@ -228,11 +228,14 @@ Test(trims, local_retention_waits_for_a_snapshot_that_it_cannot_write)
     cr_assert_eq(snapshots_remove(sim_node_fs(node), REPLICA_DIR, 20), 0);
     sim_disk_limit(node, 1);
     upload_rig_set(&rig, "local.retention.bytes=1");
-    HOLDS_FOR_MS(5 * UPLOAD_CHECK_MS, journal_start(race_replica(1)->journal) == 0);
+    HOLDS_FOR_MS(5 * UPLOAD_CHECK_MS, journal_start(race_replica(1)->journal) < 20);
+    int64_t start = journal_start(race_replica(1)->journal);
+    struct path snapshot = files_segment(REPLICA_DIR, start, ".snapshot");
+    cr_expect_not_null(sim_disk_find(sim_node_disk(node), snapshot.text));
 
     sim_disk_limit(node, 1u << 30);
     AWAIT(journal_start(race_replica(1)->journal) == 20);
-    struct path snapshot = files_segment(REPLICA_DIR, 20, ".snapshot");
+    snapshot = files_segment(REPLICA_DIR, 20, ".snapshot");
     cr_expect_not_null(sim_disk_find(sim_node_disk(node), snapshot.text));
 }
 
