@@ -49,6 +49,8 @@ def recover_quorum(s: Scene) -> None:
     for node in others:
         voter = f"10{number_of(node)}@127.0.0.1:{site.controller_port(node)}"
         site.insist(*site.spell(manual.QUORUM_ADD, {"104@host-4:9093": voter, "/var/lib/jackdaw/controller": site.data(node)}))
+    if s.trimmed:  # The brokers' copies of the metadata may lack the last trim, so the manual says to repeat it.
+        s.trim_to(s.trimmed)
 
 
 def restored_controllers(s: Scene) -> None:

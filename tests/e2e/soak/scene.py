@@ -181,15 +181,18 @@ class Scene(contextlib.ExitStack):
             self.main.run("quarantine", "drop", entry, "--yes", check=False)
         return bool(done.returncode == 0)
 
+    def trim_to(self, offsets: dict[Place, int]) -> None:
+        plan = self.directory / "trim.json"
+        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": partition, "offset": offset}
+                                                                 for (topic, partition), offset in offsets.items()]}))
+        wait("the trim succeeds", lambda: self.try_trim(plan), lambda: self.main.last)
+
     def trim(self, wanted: list[Write]) -> None:
         """Deletes what an earlier check has covered, so that disk use and the cost of a check level off."""
         if time.monotonic() - self.trim_time < TRIM_INTERVAL_S:
             return
         if self.next_trim:
-            plan = self.directory / "trim.json"
-            plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": partition, "offset": offset}
-                                                                     for (topic, partition), offset in self.next_trim.items()]}))
-            wait("the trim succeeds", lambda: self.try_trim(plan), lambda: self.main.last)
+            self.trim_to(self.next_trim)
             self.trimmed |= self.next_trim
             self.load.history.forget(self.trimmed)
         history = self.load.history
