@@ -205,25 +205,33 @@ static void check_cause(const struct cluster *c, const struct partition *p, int3
 
 /* ---- [wide] ---- */
 
-/* Returns the first offset of a committed record that the replica lacks, or of the markers before
- * it, which are no entries. It is at most the log's end: markers may follow the last entry. */
-static int64_t first_missing(const struct ledger_log *log, const struct partition *p)
+/* For an offset below the log's end. */
+static bool lacks_batch(const struct partition *p, int64_t offset, int32_t batch_epoch)
 {
     const struct epochs *epochs = journal_epochs(p->journal);
-    int64_t first = INT64_MAX;
+    /* The log has deleted what is below its start, but it never had a later leader's batch. */
+    if (offset < partition_log_start(p))
+        return epochs->count > 0 && batch_epoch > epochs->items[0].epoch;
+
+    int32_t epoch = epochs_of(epochs, offset);
+    return epoch >= 0 && epoch != batch_epoch;
+}
+
+/* Returns the first offset of a committed record or marker that the replica lacks. It is at most
+ * the log's end. */
+static int64_t first_missing(const struct ledger_log *log, const struct partition *p)
+{
+    int64_t first = journal_assigned(p->journal);
     for (uint32_t i = 0; i < log->count; i++) {
         const struct ledger_entry *e = log->entries[i];
-        if (e->base_offset >= first) continue;
-        /* The log has deleted what is below its start, but it never had a later leader's record. */
-        bool is_later = epochs->count > 0 && e->batch_epoch > epochs->items[0].epoch;
-        int32_t epoch = epochs_of(epochs, e->base_offset);
-        bool is_other = e->base_offset < partition_log_start(p)
-                            ? is_later
-                            : epoch >= 0 && epoch != e->batch_epoch;
-        if (is_other || e->base_offset >= journal_assigned(p->journal))
-            first = e->base_offset - e->markers_before;
+        if (e->base_offset < first && lacks_batch(p, e->base_offset, e->batch_epoch))
+            first = e->base_offset;
     }
-    return lower(first, journal_assigned(p->journal));
+    for (uint32_t i = 0; i < log->marker_count; i++) {
+        const struct ledger_marker *m = &log->markers[i];
+        if (m->offset < first && lacks_batch(p, m->offset, m->batch_epoch)) first = m->offset;
+    }
+    return first;
 }
 
 static void check_width(const struct cluster *c, const struct partition *p, int64_t from,

@@ -27,7 +27,6 @@ struct scan {
     uint32_t truncation_count;
     int64_t high_watermark;
     int64_t next; /* Earlier batches are read, or deleted. */
-    uint32_t marker_count; /* Since the last batch with records. */
     struct disk_log cursor;
     const struct meta_image *image; /* The leader's, while its log is read. */
     uint32_t open_count; /* Batches whose markers it has not read yet. */
@@ -58,8 +57,10 @@ static void end_transaction(struct ledger_entry *e, bool is_commit, int64_t offs
     e->marker_offset = offset;
 }
 
-static void read_marker(struct scan *s, const struct txn_marker *marker, int64_t offset)
+static void read_marker(struct scan *s, const struct txn_marker *marker,
+                        const struct record_batch_header *header)
 {
+    int64_t offset = header->base_offset;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < s->open_count; i++) {
         if (s->open[i].producer_id == marker->producer_id) {
@@ -69,7 +70,7 @@ static void read_marker(struct scan *s, const struct txn_marker *marker, int64_t
         }
     }
     s->open_count = kept;
-    s->marker_count++;
+    ledger_add_marker(s->log, (struct ledger_marker){offset, header->partition_leader_epoch});
     if (offset >= s->log->seen_end) s->log->bytes += TXN_MARKER_SIZE;
 }
 
@@ -81,12 +82,10 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
     if (batch_last_offset(header) < s->next) return true;
 
     s->next = batch_last_offset(header) + 1;
-    if (txn_marker_read(batch, &marker)) read_marker(s, &marker, header->base_offset);
+    if (txn_marker_read(batch, &marker)) read_marker(s, &marker, header);
     for (struct ledger_parser p = ledger_parser(s->log->ledger, batch, s->log);
          ledger_parse_next(&p, &parsed);) {
         struct ledger_entry *e = ledger_add(s->log, &parsed, header, s->leader_epoch);
-        if (s->marker_count > e->markers_before) e->markers_before = s->marker_count;
-        s->marker_count = 0;
         /* The leader has it again, but may be about to apply an older retention. */
         if (e->exception != EXCEPTION_older_retention && e->base_offset >= s->log->start)
             e->excepted &= (uint16_t)~parsed.records;
@@ -188,7 +187,7 @@ static void read_on(struct scan *s, const struct cluster_node *n, const struct p
 static void begin_scan(struct scan *s, const struct cluster_node *n, const struct partition *p)
 {
     s->cursor = (struct disk_log){.repair = cluster_repair, .repair_arg = (void *)(uintptr_t)n};
-    s->open_count = s->marker_count = 0;
+    s->open_count = 0;
     s->next = p->replica.log_start;
     s->leader_epoch = p->replica.leader_epoch;
     s->truncation_count = p->steps.truncation_count;

@@ -106,6 +106,28 @@ struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batc
     return append(log, entry, batch->base_offset == header->base_offset ? batch_size(header) : 0);
 }
 
+static void append_marker(struct ledger_log *log, struct ledger_marker marker)
+{
+    log->markers =
+        grown32(log->markers, log->marker_count, &log->marker_capacity, sizeof log->markers[0]);
+    log->markers[log->marker_count++] = marker;
+}
+
+void ledger_add_marker(struct ledger_log *log, struct ledger_marker marker)
+{
+    for (uint32_t i = log->marker_count; i-- > 0;) {
+        const struct ledger_marker *m = &log->markers[i];
+        if (m->offset == marker.offset && m->batch_epoch == marker.batch_epoch) return;
+    }
+    append_marker(log, marker);
+}
+
+void ledger_inherit_markers(struct ledger_log *to, const struct ledger_log *from)
+{
+    CHECK(to->marker_count == 0);
+    for (uint32_t i = 0; i < from->marker_count; i++) append_marker(to, from->markers[i]);
+}
+
 /* ---- Exceptions. ---- */
 
 bool ledger_use(enum exception x, const struct ledger_entry *e, uint16_t records)
@@ -156,6 +178,9 @@ void ledger_inherit_files(struct cluster *cluster, struct ledger_log *from)
     to->is_copy = to->borrows_objects = true;
     to->entries = NULL;
     to->count = to->capacity = 0;
+    to->markers = NULL;
+    to->marker_count = to->marker_capacity = 0;
+    ledger_inherit_markers(to, from);
     to->acked_us = 0;
     to->listed_capacity = from->listed_count + 1;
     to->listed = zeroed(to->listed_capacity * sizeof to->listed[0]);
@@ -377,6 +402,7 @@ void ledger_leave(struct cluster *c)
     for (uint32_t i = 0; i < l->log_count; i++) {
         for (uint32_t k = 0; k < l->logs[i]->count; k++) free(l->logs[i]->entries[k]);
         free(l->logs[i]->entries);
+        free(l->logs[i]->markers);
         free(l->logs[i]->deletions);
         free(l->logs[i]->listed);
         free(l->logs[i]);

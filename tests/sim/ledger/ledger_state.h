@@ -39,7 +39,6 @@ struct ledger_entry {
     int32_t batch_epoch;         /* In its header; -1: not seen yet. */
     enum ledger_outcome outcome; /* By the first marker. Without a transaction: committed. */
     int64_t marker_offset;       /* Of that marker; -1: none. */
-    uint32_t markers_before;     /* The markers between the previous batch and this one. */
     bool reuses_offset;          /* Its log has had, and lost, another batch there. */
     enum ledger_outcome latest;  /* By the marker that a leader has committed last, */
     uint64_t changed_us;         /* and when that last replaced another outcome; 0: never. */
@@ -60,6 +59,12 @@ struct ledger_entry {
     uint16_t found;   /* with these records. */
     uint16_t skipped; /* A pass has gone past these, and they were not asked for. */
     uint16_t lost;    /* Counted in records_lost. */
+};
+
+/* A committed marker. It has no records, so it is no entry. */
+struct ledger_marker {
+    int64_t offset;
+    int32_t batch_epoch;
 };
 
 /* A tombstone that a pass has found to be gone. */
@@ -98,6 +103,9 @@ struct ledger_log {
     uint32_t capacity;
     struct ledger_entry **entries; /* In the order in which they were committed. */
     uint64_t bytes;                /* Of those, and of markers. */
+    uint32_t marker_count;
+    uint32_t marker_capacity;
+    struct ledger_marker *markers;
     int64_t seen_end;
     int64_t misled_end; /* Committed by a broker of the other cluster; 0: all of that is read. */
     uint64_t acked_us;
@@ -309,6 +317,9 @@ struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id
 /* Returns the entry of a committed batch, and adds it if it is new. */
 struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,
                                 const struct record_batch_header *header, int32_t leader_epoch);
+/* Adds the marker if it is new. */
+void ledger_add_marker(struct ledger_log *log, struct ledger_marker marker);
+void ledger_inherit_markers(struct ledger_log *to, const struct ledger_log *from);
 /* Returns the first of the entries with its first ID, in any log. */
 struct ledger_entry *ledger_same_id(const struct ledger_entry *e);
 /* The entry's `records` may be lost from now on, until a leader has them again. */

@@ -75,6 +75,7 @@ void restores_find_source(struct ledger_log *log)
         ledger_append(log, copy, size_of(source->entries[i]));
     }
     log->restored_count = log->count;
+    ledger_inherit_markers(log, source);
 }
 
 /* Returns whether it is from after a copy of the cluster, and the other one may have uploaded. */
