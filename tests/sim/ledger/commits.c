@@ -70,8 +70,8 @@ static void read_marker(struct scan *s, const struct txn_marker *marker,
         }
     }
     s->open_count = kept;
-    ledger_add_marker(s->log, (struct ledger_marker){offset, header->partition_leader_epoch});
-    if (offset >= s->log->seen_end) s->log->bytes += TXN_MARKER_SIZE;
+    struct ledger_marker read = {offset, header->partition_leader_epoch, header->max_timestamp};
+    if (ledger_add_marker(s->log, read)) s->log->bytes += TXN_MARKER_SIZE;
 }
 
 static bool visit_batch(void *scan, struct slice batch, const struct record_batch_header *header)

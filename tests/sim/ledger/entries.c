@@ -113,13 +113,16 @@ static void append_marker(struct ledger_log *log, struct ledger_marker marker)
     log->markers[log->marker_count++] = marker;
 }
 
-void ledger_add_marker(struct ledger_log *log, struct ledger_marker marker)
+bool ledger_add_marker(struct ledger_log *log, struct ledger_marker marker)
 {
     for (uint32_t i = log->marker_count; i-- > 0;) {
         const struct ledger_marker *m = &log->markers[i];
-        if (m->offset == marker.offset && m->batch_epoch == marker.batch_epoch) return;
+        if (m->offset == marker.offset && m->batch_epoch == marker.batch_epoch &&
+            m->timestamp == marker.timestamp)
+            return false;
     }
     append_marker(log, marker);
+    return true;
 }
 
 void ledger_inherit_markers(struct ledger_log *to, const struct ledger_log *from)

@@ -65,6 +65,7 @@ struct ledger_entry {
 struct ledger_marker {
     int64_t offset;
     int32_t batch_epoch;
+    int64_t timestamp; /* A lost history may have had the same offset and epoch. */
 };
 
 /* A tombstone that a pass has found to be gone. */
@@ -317,8 +318,8 @@ struct ledger_entry *ledger_find(const struct ledger_log *log, uint64_t first_id
 /* Returns the entry of a committed batch, and adds it if it is new. */
 struct ledger_entry *ledger_add(struct ledger_log *log, const struct ledger_batch *batch,
                                 const struct record_batch_header *header, int32_t leader_epoch);
-/* Adds the marker if it is new. */
-void ledger_add_marker(struct ledger_log *log, struct ledger_marker marker);
+/* Adds the marker if it is new, and returns whether it is. */
+bool ledger_add_marker(struct ledger_log *log, struct ledger_marker marker);
 void ledger_inherit_markers(struct ledger_log *to, const struct ledger_log *from);
 /* Returns the first of the entries with its first ID, in any log. */
 struct ledger_entry *ledger_same_id(const struct ledger_entry *e);

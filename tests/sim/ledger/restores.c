@@ -4,6 +4,7 @@
 #include "broker/partition/storage/directory.h"
 #include "common/base/check.h"
 #include "proto/msg/admin/restore_backup.h"
+#include "proto/records/txn_marker.h"
 #include "tests/sim/cluster/disk_log.h"
 #include "tests/sim/ledger/ledger_state.h"
 
@@ -76,6 +77,7 @@ void restores_find_source(struct ledger_log *log)
     }
     log->restored_count = log->count;
     ledger_inherit_markers(log, source);
+    log->bytes += (uint64_t)log->marker_count * TXN_MARKER_SIZE;
 }
 
 /* Returns whether it is from after a copy of the cluster, and the other one may have uploaded. */
