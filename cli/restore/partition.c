@@ -107,6 +107,20 @@ static int load_entry(struct search *s)
     return 0;
 }
 
+/* The backup may be of a history that the source has given up. Above a fork, its start offset was
+ * then meant for other records than those of a later manifest. A backup has no histories, so it is
+ * known to include a fork only if the manifest directly follows its own. */
+static void limit_saved_start(struct search *s)
+{
+    struct meta_tier *saved = &s->saved;
+    if (!s->has_manifest || object_id_compare(s->tier.manifest, saved->manifest) <= 0) return;
+
+    int32_t known_epoch = -1;
+    if (object_id_compare(s->manifest.previous, saved->manifest) == 0)
+        known_epoch = (int32_t)lower(saved->manifest.leader_epoch, saved->end_epoch);
+    saved->start = lower(saved->start, history_kept_end(&s->manifest.histories, known_epoch));
+}
+
 static int load_manifest(struct search *s)
 {
     const struct meta_tier *saved = &s->saved;
@@ -115,6 +129,7 @@ static int load_manifest(struct search *s)
     if (rc == 0) rc = load_own(s);
     if (rc != 0) return rc;
 
+    limit_saved_start(s);
     /* A partition that was restored itself has no manifest of its own at first. */
     if (!s->has_manifest && saved->origin[0] != '\0' && saved->manifest_size > 0) {
         rc = remote_load_manifest(s->call, s->dir.text, saved, &s->manifest);

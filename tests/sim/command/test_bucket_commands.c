@@ -250,6 +250,62 @@ Test(bucket_commands, a_restore_is_repeated_while_a_partition_of_a_share_group_i
     cr_expect(partition_needs_download(cluster_replica(&other.brokers[0], t->id, 0)));
 }
 
+static void copy_cluster(bool saves)
+{
+    struct sim_node *archive = sim_files_archive(r->cluster.sim);
+    struct sim_node *nodes[] = {r->cluster.controllers[0].node, r->cluster.brokers[0].node};
+    const char *const paths[] = {"/controller", "/broker"};
+    for (uint32_t i = 0; i < 2; i++) {
+        if (!saves) sim_node_kill(nodes[i]);
+        cr_assert(
+            saves ? sim_files_copy(nodes[i], CLUSTER_LOG_DIR, archive, paths[i], SIM_COPY_CURRENT)
+                  : sim_files_copy(archive, paths[i], nodes[i], CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    }
+    if (!saves) cluster_start_all(&r->cluster);
+}
+
+static void find_newest_backup(char name[64])
+{
+    const struct sim_bucket *b = &r->cluster.s3.bucket;
+    name[0] = '\0';
+    for (uint32_t i = 0; i < b->count; i++) {
+        const char *key = b->objects[i]->key, *last_part = strrchr(key, '/') + 1;
+        if (strstr(key, "/backups/") != NULL && strcmp(last_part, name) > 0)
+            (void)snprintf(name, 64, "%s", last_part);
+    }
+}
+
+/* The backup has the start offset 35. The history that replaces it has never deleted a record. */
+Test(bucket_commands, the_start_offset_in_a_backup_deletes_no_records_of_a_later_history)
+{
+    char backup[64];
+    open_with(1);
+    upload_rig_set(r, "remote.storage.enable=true remote.upload.interval.ms=200");
+    upload_rig_fill(r, 0, 20);
+    cluster_rig_run_ms(r, 10000);
+    copy_cluster(true);
+    upload_rig_fill(r, 0, 20);
+    run(0, "topics trim data-0 --before-offset 35");
+    run(0, "configs set topic data retention.ms=-1"); /* It causes a backup. */
+    cluster_rig_run_ms(r, 10000);
+    find_newest_backup(backup);
+
+    copy_cluster(false);
+    cluster_rig_run_ms(r, 30000);
+    run(0, "takeover --keep cluster --yes");
+    r->client.conns[0].retry_ms = 0;
+    upload_rig_fill(r, 0, 10);
+    WAIT(upload_rig_tier(r, 0)->end == 30);
+    cr_assert_eq(upload_rig_tier(r, 0)->start, 0);
+
+    last = command_run(&r->cluster,
+                       "restore --config broker.properties --backup %s --topic data=NEW", backup);
+    cr_assert_eq(last.status, 0, "%s%s", last.out, last.err);
+    const struct meta_tier *t =
+        meta_topic_by_name(image(), slice_of_text("NEW"))->partitions[0].tier;
+    cr_expect(t->start <= 20 && t->end == 30, "%s", last.out);
+}
+
 /* ---- A failover during a rewind ---- */
 
 /* The mirror is paused and has no source, so the test finds the divergence. */
@@ -625,18 +681,10 @@ static void fail_over_and_back(uint32_t broker_count, const char *settings)
 static void expect_takeover_keeps_bucket(const char *settings)
 {
     fail_over_and_back(1, settings);
-    struct sim_node *archive = sim_files_archive(r->cluster.sim);
-    struct sim_node *nodes[] = {r->cluster.controllers[0].node, r->cluster.brokers[0].node};
-    const char *const paths[] = {"/controller", "/broker"};
-    for (uint32_t i = 0; i < 2; i++)
-        cr_assert(sim_files_copy(nodes[i], CLUSTER_LOG_DIR, archive, paths[i], SIM_COPY_CURRENT));
+    copy_cluster(true);
     put_keys(30, 15);
     cr_assert_eq(upload_rig_tier(r, 0)->end, 35);
-    for (uint32_t i = 0; i < 2; i++) {
-        sim_node_kill(nodes[i]);
-        cr_assert(sim_files_copy(archive, paths[i], nodes[i], CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
-    }
-    cluster_start_all(&r->cluster);
+    copy_cluster(false);
     cluster_rig_run_ms(r, 30000);
     run(0, "takeover --keep bucket --yes");
     cluster_rig_run_ms(r, 10000);
