@@ -141,6 +141,17 @@ int scan_is_misplaced(struct scan *s, int64_t end_offset)
     return end_offset < s->offset_min && end_offset >= s->offset_min - s->gap;
 }
 
+int scan_read_batch(struct scan *s)
+{
+    CHECK(s->at == s->batch_at + s->batch_bytes);
+
+    s->at = s->batch_at;
+    int rc = fill(s, s->batch_bytes);
+    if (rc == 0) s->batch = slice_of(s->window + (s->at - s->window_at), s->batch_bytes);
+    s->at += s->batch_bytes;
+    return rc;
+}
+
 void scan_reread(struct scan *s)
 {
     s->reads_records = true;

@@ -67,6 +67,9 @@ MUST_USE int scan_peek(struct scan *s, struct record_batch_header *next);
  * Only `header` remains of the current batch. */
 MUST_USE int scan_read_ahead(struct scan *s);
 
+/* Sets `batch` to the current batch, in a scan of headers. It reads only if the window lacks it. */
+MUST_USE int scan_read_batch(struct scan *s);
+
 /* Steps back: scan_next() returns the current batch again, and reads records from now on. */
 void scan_reread(struct scan *s);
 

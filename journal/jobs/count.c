@@ -20,15 +20,46 @@ struct count_work {
 
 /* ---- The job ---- */
 
-static int add_batch(struct count_work *x, const struct scan *s)
+/* A header with a flipped bit could hide records, so a count rests on checksums. To keep a large
+ * backlog cheap, a large batch is not read if each offset up to the next batch counts as a record.
+ * Returns 1 for such a batch, else 0, or an error. */
+static int may_skip(const struct count_work *x, struct scan *s)
 {
-    /* A scan of its own reads only this batch. */
-    struct scan one = scan_of(s->source, x->base, s->batch_at, s->at, x->base);
-    one.reads_records = true;
-    int rc = record_counter_needs_records(&x->counter, &s->header) ? scan_next(&one) : 1;
-    if (rc == 1 && !record_counter_add(&x->counter, &s->header, one.batch)) rc = -ERR_MALFORMED;
-    scan_close(&one);
-    return rc;
+    const struct record_batch_header *h = &s->header;
+    if (s->batch_bytes <= SCAN_SMALL_BATCH || x->counter.aborted_count > 0) return 0;
+    if (batch_is_control(h) || h->record_count - 1 != h->last_offset_delta) return 0;
+    if (record_counter_needs_records(&x->counter, h)) return 0;
+    if (batch_last_offset(h) + 1 >= x->counter.range.end) return 1;
+
+    struct record_batch_header next;
+    int rc = scan_read_ahead(s);
+    if (rc == 0) rc = scan_peek(s, &next);
+    return rc == 1 ? next.base_offset == batch_last_offset(h) + 1 : rc;
+}
+
+static int add_batch(struct count_work *x, struct scan *s)
+{
+    struct slice batch = {0};
+    int rc = may_skip(x, s);
+    if (rc == 0) {
+        rc = scan_read_batch(s);
+        batch = s->batch;
+        if (rc == 0 && kafka_batch_check_crc(batch) != BATCH_OK) rc = -ERR_CORRUPT;
+    }
+    if (rc < 0) return rc;
+
+    return record_counter_add(&x->counter, &s->header, batch) ? 1 : -ERR_MALFORMED;
+}
+
+/* As scan_next(), but a base offset that is too high is corrupt. */
+static int next_batch(const struct count_work *x, struct scan *s)
+{
+    int rc = scan_next(s);
+    if (rc != 1) return rc;
+
+    rc = scan_is_misplaced(s, x->end_offset);
+    if (rc == 1) return -ERR_CORRUPT;
+    return rc < 0 ? rc : 1;
 }
 
 static int count_from(struct count_work *x, struct scan_source source, uint64_t at)
@@ -38,13 +69,13 @@ static int count_from(struct count_work *x, struct scan_source source, uint64_t 
     if (at > 0 && at >= x->size) return -ERR_CORRUPT;
 
     struct scan s = scan_of(source, x->base, at, x->size, x->base);
-    int rc = scan_next(&s);
+    int rc = next_batch(x, &s);
     if (rc == 1 && at > 0 && s.header.base_offset > r->first) rc = -ERR_CORRUPT;
     while (rc == 1 && s.header.base_offset < r->end) {
         x->at = s.batch_at;
         rc = add_batch(x, &s);
         if (rc == 1 && batch_last_offset(&s.header) + 1 >= r->end) break;
-        if (rc == 1) rc = scan_next(&s);
+        if (rc == 1) rc = next_batch(x, &s);
     }
     scan_close(&s);
     return rc < 0 ? rc : 0;

@@ -128,9 +128,11 @@ foreach name : ['epochs', 'journal', 'journal_index', 'kept', 'record_counts', '
     link_with: [journal_rig, journal, world, proto, common]))
 endforeach
 
-test('journal_aborted', executable('test_journal_aborted', 'journal/test_journal_aborted.c',
-  include_directories: root, c_args: unit_args, dependencies: criterion,
-  link_with: [journal_rig, broker, replica, journal, world, proto, common]))
+foreach name : ['journal_aborted', 'journal_count']
+  test(name, executable('test_' + name, 'journal/test_@0@.c'.format(name),
+    include_directories: root, c_args: unit_args, dependencies: criterion,
+    link_with: [journal_rig, broker, replica, journal, world, proto, common]))
+endforeach
 
 test('retention', executable('test_retention', 'broker/test_retention.c',
   include_directories: root, c_args: unit_args, dependencies: criterion,
