@@ -186,19 +186,24 @@ bool asked_is_unsettled(const struct ledger_entry *e)
     return e->changed_us > 0 && e->changed_us >= e->log->complete_us;
 }
 
-bool asked_is_replaced(const struct ledger_entry *e, uint32_t place)
+static bool is_replaced_below(const struct ledger_entry *e, uint32_t place, int64_t end)
 {
     uint32_t key = ledger_key(&e->batch, place);
     for (uint32_t i = e->index; i < e->log->count; i++) {
         const struct ledger_entry *later = e->log->entries[i];
         if (later->latest != LEDGER_COMMITTED && !asked_is_unsettled(later)) continue;
-        for (uint16_t left = later->batch.records; left != 0; left = mask_rest(left)) {
+        for (uint16_t left = mask_below(later, end); left != 0; left = mask_rest(left)) {
             uint32_t at = mask_first(left);
             if (later->base_offset + at <= e->base_offset + place) continue;
             if (ledger_key(&later->batch, at) == key) return true;
         }
     }
     return false;
+}
+
+bool asked_is_replaced(const struct ledger_entry *e, uint32_t place)
+{
+    return is_replaced_below(e, place, INT64_MAX);
 }
 
 static bool is_compacted(const struct ledger_entry *e, uint32_t place)
@@ -249,6 +254,37 @@ uint16_t asked_to_keep(const struct ledger_entry *e, uint16_t records)
         if (!other->log->is_deleted) records = kept_by_own_log(other, records);
     }
     return records;
+}
+
+/* `same` is the entry of that batch in the log whose offsets [start, end) were adopted. */
+static void adopt_deletions(struct ledger_entry *e, const struct ledger_entry *same, int64_t start,
+                            int64_t end)
+{
+    uint16_t deleted = mask_below(e, start);
+    e->excused |= deleted & (uint16_t)~kept_by_own_log(same, deleted);
+    if (same->log->delete_retention_ms < 0 || !e->batch.is_keyed) return;
+
+    bool is_aborted = same->latest == LEDGER_ABORTED && e->latest != LEDGER_COMMITTED;
+    for (uint16_t left = mask_below(e, end); left != 0; left = mask_rest(left)) {
+        uint32_t place = mask_first(left);
+        if (is_aborted || is_replaced_below(same, place, end))
+            e->compacted |= (uint16_t)(1u << place);
+    }
+}
+
+void asked_follow_adoption(struct ledger_log *log, const struct cluster *writer, int64_t start,
+                           int64_t end)
+{
+    CHECK(writer != log->cluster);
+
+    for (uint32_t i = 0; i < log->count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        for (const struct ledger_entry *x = ledger_same_id(e); x != NULL; x = x->same_id) {
+            if (x->log->cluster == writer && x->base_offset == e->base_offset &&
+                uuid_equal(x->log->topic_id, log->topic_id))
+                adopt_deletions(e, x, start, end);
+        }
+    }
 }
 
 /* Each replica applies the limits to its own segments, so the ledger cannot tell which records. */

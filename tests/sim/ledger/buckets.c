@@ -204,7 +204,9 @@ static bool is_foreign(const struct cluster *c, const struct sim_object *object)
 struct following {
     struct ledger_log *log;
     bool may_adopt;
-    bool lacks_fork; /* An adoption would have left one. */
+    bool lacks_fork;                    /* An adoption would have left one. */
+    const struct cluster *adopted_from; /* Another one that has written a newly listed object, */
+    int64_t adopted_end;                /* and where the last of those ends. */
 };
 
 static struct listed_object *find_listed(const struct ledger_log *log,
@@ -221,9 +223,20 @@ bool buckets_has_listed(const struct ledger_log *log, const struct sim_object *o
     return find_listed(log, object) != NULL;
 }
 
+static void note_adopted(struct following *f, const struct sim_object *object, int64_t end_offset)
+{
+    const struct cluster_node *writer =
+        broker_of(f->log->ledger, object->writer != NULL ? object->writer : object->source_writer);
+    if (writer == NULL || writer->cluster == f->log->cluster) return;
+    if (end_offset <= f->adopted_end) return;
+
+    f->adopted_from = writer->cluster;
+    f->adopted_end = end_offset;
+}
+
 static void note_listed(void *following, struct sim_object *object, int64_t end_offset)
 {
-    const struct following *f = following;
+    struct following *f = following;
     struct ledger_log *log = f->log;
     struct listed_object *known = find_listed(log, object);
     if (known == NULL) {
@@ -235,7 +248,11 @@ static void note_listed(void *following, struct sim_object *object, int64_t end_
     known->is_listed = true;
     /* After a restore from files, the log knows the objects of the history that it has left. */
     if (known->was_listed) return;
-    if ((f->may_adopt && !f->lacks_fork) || !is_foreign(log->cluster, object)) return;
+    if (f->may_adopt && !f->lacks_fork) {
+        note_adopted(f, object, end_offset);
+        return;
+    }
+    if (!is_foreign(log->cluster, object)) return;
 
     sim_violation(log->ledger->sim,
                   "[mixed] %s%s-%d commits the offsets below %lld in %s, which another copy of the "
@@ -249,9 +266,9 @@ static struct following following_of(struct ledger_log *log, const struct meta_i
     const struct ledger_cluster *c = ledger_cluster(log->cluster);
     /* After a recovery, the manifest of a clone can pass as the cluster's own. */
     if (c->is_mixed || meta_last_recovery(image) != NULL)
-        return (struct following){log, true, false};
+        return (struct following){.log = log, .may_adopt = true};
 
-    struct following f = {log, c->may_adopt, c->has_histories};
+    struct following f = {.log = log, .may_adopt = c->may_adopt, .lacks_fork = c->has_histories};
     const struct histories h =
         meta_histories(meta_partition_find(image, log->topic_id, log->number));
     for (uint32_t i = 0; i < h.count; i++) f.lacks_fork &= h.list[i].cause != HISTORY_ADOPTION;
@@ -282,6 +299,8 @@ static void follow_manifest(struct ledger_log *log, const struct meta_image *ima
         struct manifest m = {0};
         if (stored != NULL && manifest_decode(buf_slice(stored->bytes), dir.text, tier, &m) == 0)
             visit_listed(b, &m, note_listed, &f);
+        if (f.adopted_from != NULL)
+            asked_follow_adoption(log, f.adopted_from, m.start, f.adopted_end);
         manifest_close(&m);
     }
     /* Older metadata may list an object again. Its delay has begun all the same. */

@@ -47,7 +47,7 @@ struct ledger_entry {
     bool has_other_commit;    /* Aborted here, but the bucket may have its commit. */
     uint64_t fault_us;        /* When a fault last destroyed a copy; 0: never. */
     uint32_t removed_by;      /* Bit per broker: it has removed it below its local start. */
-    uint16_t excused;         /* Records that a restore has left out, and has said so. */
+    uint16_t excused;         /* Left out by a restore that said so, or by an adoption. */
     uint16_t compacted;       /* asked_note_removal() */
     uint16_t excepted;        /* Records that may be lost, */
     enum exception exception; /* and why. */
@@ -347,6 +347,10 @@ bool asked_is_replaced(const struct ledger_entry *e, uint32_t place);
 bool asked_is_unsettled(const struct ledger_entry *e);
 /* A broker removes a copy. What compaction may remove now stays so if an outcome changes. */
 void asked_note_removal(struct ledger_entry *e, uint16_t records);
+/* The log has adopted the offsets [start, end) from another copy of its cluster. What that one has
+ * deleted on request stays deleted, although no leader of this log may ever have the cause. */
+void asked_follow_adoption(struct ledger_log *log, const struct cluster *writer, int64_t start,
+                           int64_t end);
 /* Returns whether a command has ever asked to delete the topic's objects. */
 bool asked_untier(const struct ledger_log *log);
 /* After a broker's turn. It trusts a small jump of its clock. */

@@ -215,7 +215,9 @@ static void give_own_bucket(struct mistake *m)
     for (uint32_t i = 0; i < from->count; i++) {
         const struct sim_object *o = from->objects[i];
         if (o->bytes == NULL || strstr(o->key, "/generations/") != NULL) continue;
-        (void)sim_bucket_put(&c->s3.bucket, o->key, buf_slice(o->bytes), &(bool){false});
+        struct sim_object *copy =
+            sim_bucket_put(&c->s3.bucket, o->key, buf_slice(o->bytes), &(bool){false});
+        copy->source_writer = o->writer;
     }
     ledger_own_objects(c);
 }

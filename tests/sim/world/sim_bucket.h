@@ -19,8 +19,9 @@ struct sim_object {
     struct buf *bytes; /* NULL: deleted. */
     uint32_t crc;
     uint64_t written_us;
-    uint64_t created_us;           /* Of the first request that has stored it, */
-    const struct sim_node *writer; /* and its sender. NULL: the harness has stored it. */
+    uint64_t created_us;                  /* Of the first request that has stored it, */
+    const struct sim_node *writer;        /* and its sender. NULL: the harness has stored it. */
+    const struct sim_node *source_writer; /* Of the object that the harness has copied; or NULL. */
     bool is_replaced_by_fault;
     enum sim_damage damage; /* Only requests see it. */
     bool stays_damaged;
