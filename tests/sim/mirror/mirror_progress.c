@@ -296,11 +296,23 @@ void mirror_check_promoted(struct mirror_history *m)
     }
 }
 
+/* A promotion by name leaves out a temporary topic that is deleted at that time. If it is restored
+ * while its mirror runs, it is a copy again. [command] checks the topics that were named. */
+static bool is_left_out(const struct mirror_history *m, const struct meta_topic *t)
+{
+    if (t->name[0] != 'v' || !meta_topic_is_mirrored(t)) return false;
+
+    const struct meta_mirror *mirror =
+        meta_mirror_by_id(&m->own->committed_image, t->mirror->mirror_id);
+    return mirror != NULL && !mirror->is_promoted;
+}
+
 bool mirror_accepts_writes(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
 {
     const struct meta_topic *t = m->own->committed_image.topics_by_name;
     for (; t != NULL; t = t->by_name.next) {
-        for (uint32_t i = 0; t->mirror != NULL && i < t->partition_count; i++) {
+        if (t->mirror == NULL || is_left_out(m, t)) continue;
+        for (uint32_t i = 0; i < t->partition_count; i++) {
             const struct partition *p = leader_of(m->own, t, i);
             if (p == NULL || partition_is_mirrored(p))
                 return waits(why, "the leader of %s-%u accepts no writes", t->name, i);
@@ -317,6 +329,8 @@ bool mirror_has_aborted(struct mirror_history *m, char why[PROGRESS_WHY_SIZE])
         const struct part_info *log = &h->parts[i];
         const struct txn_part *p = txn_history_update(t, i);
         if (oracles_partition(m->own, i) == NULL) continue;
+        if (is_left_out(m, meta_topic_by_id(&m->own->committed_image, h->topics[log->topic].id)))
+            continue;
 
         /* A transaction whose records are all deleted may never get a marker. */
         int64_t open = txn_history_first_open(t, i, log->delete_before, log->copy.end);
