@@ -110,6 +110,9 @@ struct journal_options {
      * oldest open one, or -1. NULL: the log has no transactions. */
     int64_t (*open_since)(const void *observer, int64_t producer_id);
     int64_t (*first_open)(const void *observer);
+    /* Returns whether the state so far confirms the producer, sequence and transactional flag of
+     * the next batch. A scan verifies the checksums of the others. Required with `open_since`. */
+    bool (*confirms)(const void *observer, const struct record_batch_header *header);
     int64_t committed; /* The last known journal_set_committed() offset. */
     int64_t cleaned;   /* The last journal_cleaned() value; 0: nothing is compacted. */
     struct descriptors *descriptors; /* Limit on open files; NULL: no limit. */

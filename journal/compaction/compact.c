@@ -557,6 +557,8 @@ static int end_of_swap(struct fs *fs, const char *dir, int64_t base, int64_t *en
     if (rc == 0) {
         struct scan s = scan_of(source, base, 0, size, base);
         while ((rc = scan_next(&s)) == 1) continue;
+        /* The last offset decides which segments are removed. */
+        if (rc == 0 && size > 0) rc = scan_verify(&s);
         *end = s.offset_min;
         scan_close(&s);
     }

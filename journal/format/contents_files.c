@@ -29,14 +29,14 @@ int contents_load(struct fs *fs, const char *dir, struct contents *c, uint64_t s
 }
 
 int contents_scan(struct fs *fs, struct file *file, struct contents *c, uint64_t end,
-                  int64_t end_offset, uint32_t interval)
+                  int64_t end_offset, int64_t until, uint32_t interval)
 {
     struct scan_source source = {.fs = fs, .file = file};
     struct scan s = scan_of(source, c->base, c->size, end, c->end_offset);
     int rc = 0;
-    /* Batches past end_offset are not read: they may be the reason for the truncation. */
-    while (c->end_offset < end_offset && (rc = scan_next(&s)) == 1) {
-        if (batch_last_offset(&s.header) >= end_offset) break;
+    /* Batches past `until` are not read: they may be the reason for the truncation. */
+    while (c->end_offset < until && (rc = scan_next_confirmed(&s, end_offset)) == 1) {
+        if (batch_last_offset(&s.header) >= until) break;
         contents_add(c, &s.header, s.batch_bytes, interval);
     }
     scan_close(&s);

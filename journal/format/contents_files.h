@@ -8,9 +8,9 @@
 #include "journal/format/contents.h"
 
 /* Adds the batches in [c->size, end) of the file to `c`, up to the first batch that ends past
- * end_offset. Returns 0 or an error of scan_next(). */
+ * `until`. The file ends at end_offset. Returns 0 or an error of scan_next_confirmed(). */
 MUST_USE int contents_scan(struct fs *fs, struct file *file, struct contents *c, uint64_t end,
-                           int64_t end_offset, uint32_t interval);
+                           int64_t end_offset, int64_t until, uint32_t interval);
 
 /* Loads c->offsets and c->times from the index files, for a log of `size` bytes that ends at or
  * below offset_end. Returns -ERR_ABSENT or -ERR_CORRUPT if the indexes must be rebuilt. */

@@ -12,8 +12,8 @@ bool observer_must_validate(const struct observer *o, const struct record_batch_
 {
     if (o->open_since == NULL) return false;
     if (batch_is_control(header)) return true;
-    if (!batch_is_transactional(header)) return false;
-    return batch_size(header) <= MARKER_SIZE_MAX || o->open_since(o->self, header->producer_id) < 0;
+    if (batch_is_transactional(header) && batch_size(header) <= MARKER_SIZE_MAX) return true;
+    return !o->confirms(o->self, header);
 }
 
 enum observer_restored observer_restore(const struct observer *o, struct slice stored,

@@ -21,6 +21,7 @@ struct observer {
     const struct spans *(*needed_spans)(const void *self);
     int64_t (*open_since)(const void *self, int64_t producer_id);
     int64_t (*first_open)(const void *self);
+    bool (*confirms)(const void *self, const struct record_batch_header *header);
     void *self;
     struct ended *ended;
 };
@@ -35,7 +36,8 @@ void observer_note(const struct observer *o, int64_t segment_base,
                    const struct record_batch_header *header, struct slice batch);
 
 /* Whether a scan must read this batch completely and validate its checksum. A flipped bit could
- * otherwise open a transaction that never ends, or turn an abort into a commit. */
+ * otherwise open a transaction that never ends, turn an abort into a commit, or change which of a
+ * producer's batches count as duplicates. */
 bool observer_must_validate(const struct observer *o, const struct record_batch_header *header);
 
 /* Returns the first offset of the oldest open transaction, or INT64_MAX. */

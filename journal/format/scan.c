@@ -152,6 +152,29 @@ int scan_read_batch(struct scan *s)
     return rc;
 }
 
+int scan_verify(struct scan *s)
+{
+    int rc = scan_read_batch(s);
+    if (rc < 0 || kafka_batch_check_crc(s->batch) == BATCH_OK) return rc;
+
+    s->at = s->batch_at;
+    return corrupt(s, BATCH_BAD_CRC, false);
+}
+
+int scan_next_confirmed(struct scan *s, int64_t end_offset)
+{
+    int rc = scan_next(s);
+    if (rc != 1) return rc;
+
+    rc = scan_is_misplaced(s, end_offset);
+    if (rc == 1) {
+        s->at = s->batch_at;
+        return corrupt(s, BATCH_BAD_DELTA, false);
+    }
+    if (rc == 0 && s->header.record_count - 1 != s->header.last_offset_delta) rc = scan_verify(s);
+    return rc < 0 ? rc : 1;
+}
+
 void scan_reread(struct scan *s)
 {
     s->reads_records = true;

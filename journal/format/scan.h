@@ -70,6 +70,14 @@ MUST_USE int scan_read_ahead(struct scan *s);
 /* Sets `batch` to the current batch, in a scan of headers. It reads only if the window lacks it. */
 MUST_USE int scan_read_batch(struct scan *s);
 
+/* Reads the current batch as scan_read_batch() does. Returns -ERR_CORRUPT if its checksum does not
+ * match; scan->at then goes back to it. */
+MUST_USE int scan_verify(struct scan *s);
+
+/* As scan_next(), for a caller that acts on the offsets: a misplaced batch is corrupt, and a batch
+ * is verified unless its record count confirms its last offset. `end_offset` is the segment's. */
+MUST_USE int scan_next_confirmed(struct scan *s, int64_t end_offset);
+
 /* Steps back: scan_next() returns the current batch again, and reads records from now on. */
 void scan_reread(struct scan *s);
 

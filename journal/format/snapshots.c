@@ -138,9 +138,18 @@ int64_t snapshots_restore(struct fs *fs, const char *dir, const struct observer 
     return restore_newest(fs, dir, o, end_offset, target, &has_io_error);
 }
 
-/* Observes the batches in [from, until) of a segment that ends at `end`. */
+static int observe_batch(const struct observer *o, const struct observed_log *log, struct scan *s)
+{
+    bool must_read = observer_must_validate(o, &s->header) || batch_is_control(&s->header);
+    int rc = must_read ? scan_verify(s) : 0;
+    if (rc == 0) observer_note(o, log->base, &s->header, must_read ? s->batch : (struct slice){0});
+    return rc;
+}
+
+/* Observes the batches in [from, until) of a segment. *valid_end: the offset that it reached. */
 static int observe_log(struct fs *fs, const char *dir, const struct observer *o,
-                       const struct observed_log *log, int64_t from, int64_t until, int64_t end)
+                       const struct observed_log *log, int64_t from, int64_t until,
+                       int64_t *valid_end)
 {
     struct path path = files_segment(dir, log->base, ".log");
     struct scan_source source = {.fs = fs};
@@ -148,20 +157,13 @@ static int observe_log(struct fs *fs, const char *dir, const struct observer *o,
     if (rc < 0) return rc;
 
     struct scan s = scan_of(source, log->base, 0, log->size, log->base);
-    while ((rc = scan_next(&s)) == 1 && batch_last_offset(&s.header) < until) {
-        if (s.header.base_offset < from) continue;
-        bool must_validate = observer_must_validate(o, &s.header);
-        if (!s.reads_records && (must_validate || batch_is_control(&s.header))) {
-            scan_reread(&s);
-            continue;
-        }
-        bool is_outside = s.header.base_offset >= end; /* The checksum does not cover it. */
-        if (must_validate && (is_outside || kafka_batch_check_crc(s.batch) != BATCH_OK)) {
-            rc = -ERR_CORRUPT;
-            break;
-        }
-        observer_note(o, log->base, &s.header, s.reads_records ? s.batch : (struct slice){0});
-        s.reads_records = false;
+    *valid_end = log->base;
+    while (*valid_end < until && (rc = scan_next_confirmed(&s, log->end_offset)) == 1) {
+        if (s.offset_min > log->end_offset) rc = -ERR_CORRUPT; /* No checksum covers that. */
+        if (rc < 0 || s.offset_min > until) break;
+        if (s.header.base_offset >= from) rc = observe_batch(o, log, &s);
+        if (rc < 0) break;
+        *valid_end = s.offset_min;
     }
     scan_close(&s);
     fs->ops->close(fs, source.file);
@@ -188,7 +190,7 @@ int snapshots_observe(struct fs *fs, const char *dir, const struct observer *o,
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         int64_t next = i + 1 < count ? logs[i + 1].base : end_offset;
-        if (next > from) rc = observe_log(fs, dir, o, &logs[i], from, INT64_MAX, next);
+        if (next > from) rc = observe_log(fs, dir, o, &logs[i], from, INT64_MAX, &(int64_t){0});
     }
     if (rc < 0 || (!had_aborted && o->ended->aborted.count == 0)) return rc;
     return snapshots_store_aborted(fs, dir, o, logs, count, from);
@@ -196,7 +198,7 @@ int snapshots_observe(struct fs *fs, const char *dir, const struct observer *o,
 
 int snapshots_observe_until(struct fs *fs, const char *dir, const struct observer *o,
                             const struct observed_log *logs, uint32_t count, int64_t offset,
-                            int64_t *restored)
+                            int64_t *restored, int64_t *valid_end)
 {
     CHECK(count > 0);
 
@@ -210,7 +212,7 @@ int snapshots_observe_until(struct fs *fs, const char *dir, const struct observe
     for (uint32_t i = 0; rc == 0 && i < count; i++) {
         int64_t next = i + 1 < count ? logs[i + 1].base : offset;
         if (next > from && next > logs[i].base)
-            rc = observe_log(fs, dir, o, &logs[i], from, offset, next);
+            rc = observe_log(fs, dir, o, &logs[i], from, offset, valid_end);
     }
     return rc;
 }

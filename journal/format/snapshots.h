@@ -50,6 +50,7 @@ int64_t snapshots_restore(struct fs *fs, const char *dir, const struct observer 
 struct observed_log {
     int64_t base;
     uint64_t size;
+    int64_t end_offset;
 };
 
 /* Sets the observer to the state at end_offset, where the last segment ends: restores a snapshot
@@ -58,10 +59,11 @@ MUST_USE int snapshots_observe(struct fs *fs, const char *dir, const struct obse
                                const struct observed_log *logs, uint32_t count, int64_t end_offset);
 
 /* The same for an offset within the last segment. It changes no file, so the log may be in use.
- * *restored is the offset of the snapshot that it has used, or -1. */
+ * *restored is the offset of the snapshot that it has used, or -1. After -ERR_CORRUPT, *valid_end
+ * is the offset of that batch. */
 MUST_USE int snapshots_observe_until(struct fs *fs, const char *dir, const struct observer *o,
                                      const struct observed_log *logs, uint32_t count,
-                                     int64_t offset, int64_t *restored);
+                                     int64_t offset, int64_t *restored, int64_t *valid_end);
 
 /* Writes the .txnindex files again after a scan of the batches from offset `from` on. */
 MUST_USE int snapshots_store_aborted(struct fs *fs, const char *dir, const struct observer *o,

@@ -98,7 +98,7 @@ static int remove_segments(struct change_work *x, struct fs *fs)
 /* Sets x->c to the part of the segment that remains. */
 static int find_new_end(struct change_work *x, struct fs *fs)
 {
-    int64_t base = x->c.base;
+    int64_t base = x->c.base, end = x->c.end_offset;
     int rc = -ERR_CORRUPT;
     uint64_t from = 0;
     if (!x->is_indexed) {
@@ -107,13 +107,13 @@ static int find_new_end(struct change_work *x, struct fs *fs)
     }
     if (x->is_indexed) {
         (void)contents_rewind(&x->c, x->change.offset);
-        rc = contents_scan(fs, x->file, &x->c, x->size, x->change.offset, x->interval);
+        rc = contents_scan(fs, x->file, &x->c, x->size, end, x->change.offset, x->interval);
     }
     if (rc != -ERR_CORRUPT) return rc;
     /* There was no index, or it was wrong. */
     contents_close(&x->c);
     x->c = contents_of(base);
-    return contents_scan(fs, x->file, &x->c, x->size, x->change.offset, x->interval);
+    return contents_scan(fs, x->file, &x->c, x->size, end, x->change.offset, x->interval);
 }
 
 static int truncate_snapshots(struct change_work *x, struct fs *fs)
@@ -144,7 +144,8 @@ static int replace_snapshots(struct change_work *x, struct fs *fs)
 static int observe_again(struct change_work *x, struct fs *fs)
 {
     if (!observer_is_saved(&x->observer)) return 0;
-    if (x->change.kind == CHANGE_TRUNCATE) x->kept[x->kept_count - 1].size = x->c.size;
+    if (x->change.kind == CHANGE_TRUNCATE)
+        x->kept[x->kept_count - 1] = (struct observed_log){x->c.base, x->c.size, x->c.end_offset};
     int rc = snapshots_observe(fs, x->w.dir, &x->observer, x->kept, x->kept_count, x->c.end_offset);
     return rc < 0 ? work_fail(&x->w, rc, "cannot read %s again", x->w.dir) : 0;
 }
@@ -412,7 +413,7 @@ void change_begin(struct journal *j)
     for (; x->kept_count < keep; x->kept_count++) {
         const struct segment *s = j->segments[x->kept_count];
         x->kept[x->kept_count] =
-            (struct observed_log){.base = s->c.base, .size = journal_segment_written(j, s)};
+            (struct observed_log){s->c.base, journal_segment_written(j, s), s->c.end_offset};
     }
     x->w.opens = x->file == NULL;
     work_submit(j, &x->w);

@@ -46,6 +46,9 @@ static bool wants_checksum(const struct inspection *x, const struct scan *s)
     if (options->truncates_corrupt || options->checks_all) return true;
     bool is_observed = s->header.base_offset >= options->observe_from;
     if (is_observed && observer_must_validate(&x->o->observer, &s->header)) return true;
+    /* No later batch confirms the log end offset. */
+    bool is_end = x->is_last && s->at == x->size;
+    if (is_end && s->header.record_count - 1 != s->header.last_offset_delta) return true;
     if (!options->is_complete) return batch_last_offset(&s->header) >= options->recovery_point;
     return x->is_last && s->batch_at + s->batch_bytes + FINAL_BYTES > x->size;
 }

@@ -23,7 +23,7 @@ static int match_log(struct open_work *o, struct fs *fs, int64_t end)
     CHECK(logs != NULL);
     for (uint32_t i = 0; i < o->segment_count; i++) {
         const struct contents *c = &o->segments[i].c;
-        logs[i] = (struct observed_log){.base = c->base, .size = c->size};
+        logs[i] = (struct observed_log){c->base, c->size, c->end_offset};
     }
     int rc = 0;
     int64_t from = o->options.observe_from;

@@ -112,7 +112,9 @@ static int cursor_next(struct cursor *c)
     struct scan *s = &c->scan;
     int rc = scan_next(s);
     if (rc != 1) return rc;
-    rc = is_misplaced(c);
+    /* With a last offset that is too low, a read from inside the batch would skip its rest. */
+    if (s->header.record_count - 1 > s->header.last_offset_delta) rc = scan_verify(s);
+    if (rc >= 0) rc = is_misplaced(c);
     if (rc != 0) {
         s->at = s->batch_at;
         return rc < 0 ? rc : -ERR_CORRUPT;

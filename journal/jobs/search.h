@@ -1,7 +1,8 @@
 /* search.h -- finds the batches of one producer in the log, newest first.
  *
- * The journal's shard calls it. A search is one background job. It reads the batch headers of about
+ * The journal's shard calls it. A search is one background job. It reads and verifies about
  * 8 MiB at the end of the requested offsets; the caller continues with the rest if it needs more.
+ * At a corrupt batch it fails, and the journal reports the batch (journal_corruption).
  * Several searches may run. One that a truncation or reset overtakes has no result.
  */
 #ifndef JOURNAL_JOBS_SEARCH_H

@@ -1,8 +1,10 @@
 #include "journal/jobs/snapshot.h"
 
+#include <inttypes.h>
+
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
-#include "journal/state/state.h"
+#include "journal/jobs/jobs.h"
 
 struct snapshot_work {
     struct work w;
@@ -11,6 +13,7 @@ struct snapshot_work {
     struct observed_log *logs;
     uint32_t log_count;
     struct built_snapshot *built;
+    int64_t valid_end; /* After -ERR_CORRUPT: the offset of that batch. */
 };
 
 static void snapshot_run(struct fs *fs, struct job *job)
@@ -20,7 +23,11 @@ static void snapshot_run(struct fs *fs, struct job *job)
     int64_t offset = x->built->offset, restored = -1;
     x->observer.ended = &ended;
     job->rc = snapshots_observe_until(fs, x->w.dir, &x->observer, x->logs, x->log_count, offset,
-                                      &restored);
+                                      &restored, &x->valid_end);
+    if (job->rc == -ERR_CORRUPT) {
+        (void)work_fail(&x->w, job->rc, "%s, offset %" PRId64 ": found in a scan of the producers",
+                        x->w.dir, x->valid_end);
+    }
     /* A log that starts here has none of these markers, so it needs no trailer. */
     ended_close(&ended);
     if (job->rc == 0) x->built->snapshot = snapshots_save(&x->observer);
@@ -44,7 +51,8 @@ static unsigned snapshot_finish(struct journal *j, struct work *w)
     j->built = x->built;
     x->built = NULL;
     j->is_building_snapshot = false;
-    return JOURNAL_EVENT_SNAPSHOT;
+    if (j->built->rc != -ERR_CORRUPT) return JOURNAL_EVENT_SNAPSHOT;
+    return JOURNAL_EVENT_SNAPSHOT | journal_note_corruption(j, x->valid_end, INT64_MAX, w->why);
 }
 
 static void snapshot_dispose(struct journal *j, struct work *w)
@@ -98,7 +106,7 @@ void journal_build_snapshot(struct journal *j, int64_t offset, bool stores, void
     for (uint32_t i = 0; i < x->log_count; i++) {
         const struct segment *s = j->segments[i];
         x->logs[i] =
-            (struct observed_log){.base = s->c.base, .size = journal_segment_written(j, s)};
+            (struct observed_log){s->c.base, journal_segment_written(j, s), s->c.end_offset};
     }
     /* A change of files must be in order with truncations and removals. */
     if (!stores) x->w.job.lane = j->background_lane;

@@ -78,6 +78,7 @@ struct journal *journal_open(struct env *env, const struct journal_options *opti
                                     .needs = options->needs,
                                     .needed_spans = options->needed_spans,
                                     .open_since = options->open_since,
+                                    .confirms = options->confirms,
                                     .first_open = options->first_open,
                                     .self = options->observer,
                                     .ended = &j->ended};

@@ -128,7 +128,7 @@ foreach name : ['epochs', 'journal', 'journal_index', 'kept', 'record_counts', '
     link_with: [journal_rig, journal, world, proto, common]))
 endforeach
 
-foreach name : ['journal_aborted', 'journal_count']
+foreach name : ['journal_aborted', 'journal_count', 'journal_headers']
   test(name, executable('test_' + name, 'journal/test_@0@.c'.format(name),
     include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [journal_rig, broker, replica, journal, world, proto, common]))

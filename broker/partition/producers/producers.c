@@ -294,6 +294,39 @@ void producers_observe(void *producers, const struct record_batch_header *header
         producers_note(producers, header);
 }
 
+static bool is_continued_by(const struct producer *known, const struct record_batch_header *batch)
+{
+    if (known == NULL || known->count == 0 || known->epoch != batch->producer_epoch) return false;
+    return batch->base_sequence == sequence_add(known->batches[known->count - 1].last_sequence, 1);
+}
+
+/* Returns whether the batch could be another producer's, with one flipped bit in the ID. */
+static bool fits_other(const struct producers *p, const struct record_batch_header *batch)
+{
+    for (uint32_t bit = 0; bit < 63; bit++) {
+        int64_t id = batch->producer_id ^ ((int64_t)1 << bit);
+        if (is_continued_by(producers_find(p, id), batch) || producers_may_be_evicted(p, id))
+            return true;
+    }
+    return false;
+}
+
+bool producers_confirms(const void *producers, const struct record_batch_header *header)
+{
+    if (header->producer_id == NO_PRODUCER) return !batch_is_transactional(header);
+
+    const struct producer *known = producers_find(producers, header->producer_id);
+    if (!is_continued_by(known, header)) return false;
+    if (header->record_count - 1 != header->last_offset_delta) return false;
+
+    bool is_open = known->txn_first_offset >= 0;
+    if (batch_is_transactional(header) != is_open) return false;
+    /* After a marker, this could be the first batch of a transaction, without its flag. */
+    if (!is_open && (known->coordinator_epoch >= 0 || known->seen_offset > known->last_offset))
+        return false;
+    return !fits_other(producers, header);
+}
+
 struct producer_state *producers_list(const struct producers *p, uint32_t *count)
 {
     *count = HASH_COUNT(p->by_id);

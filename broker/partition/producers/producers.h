@@ -151,6 +151,7 @@ void producers_forget(struct producers *p, const struct producers_age *age);
 /* Callbacks for struct journal_options: `producers` is a struct producers. */
 void producers_observe(void *producers, const struct record_batch_header *header,
                        struct slice batch);
+bool producers_confirms(const void *producers, const struct record_batch_header *header);
 
 /* Serializes the state in the format of Kafka's .snapshot files, version 1, which holds the last
  * batch of each producer.

@@ -36,6 +36,7 @@ void partition_observer_options(struct producers *producers, struct journal_opti
     options->needed_spans = evicted;
     options->open_since = open_since;
     options->first_open = first_open;
+    options->confirms = producers_confirms;
 }
 
 static void free_producers(void *producers)

@@ -127,6 +127,25 @@ Test(broker_producers, an_evicted_producer_keeps_its_sequences_and_its_epoch)
     rig_close(&r);
 }
 
+/* Flips a bit in the lowest byte of the base sequence of the log's first batch. */
+static void flip_sequence(struct rig *r)
+{
+    cr_assert_eq(sim_disk_flip(r->broker, "/log/t-0/00000000000000000000.log", 56, 0), 0);
+}
+
+Test(broker_producers, a_flipped_sequence_does_not_make_a_new_batch_a_duplicate)
+{
+    struct rig r;
+    struct partition *p = open_partition(&r, 1);
+    for (int32_t id = 7; id < 10; id++) cr_assert_eq(produce(&r, id, 0, 0), id - 7);
+    flip_sequence(&r);
+    cr_expect_eq(produce(&r, 7, 0, 1), -KAFKA_KAFKA_STORAGE_ERROR);
+    cr_expect(p->corruption.is_detected);
+    flip_sequence(&r);
+    cr_expect_eq(produce(&r, 7, 0, 1), 3);
+    rig_close(&r);
+}
+
 /* Producer 7 appends two batches and is evicted. Both then fail, as in a leader change. */
 static struct partition *open_with_failed_appends(struct rig *r)
 {
