@@ -160,6 +160,7 @@ static enum batch_read read_chunk(struct batch_reader *r, int64_t offset, int64_
 
     c->bytes = buf_new(range.size);
     c->bytes->size = range.size;
+    c->file_at = range.at;
     c->offset = offset;
     c->read_ms = env_now_ms(p->host->env);
     int64_t end = range.end_offset >= 0 ? range.end_offset : limit;
@@ -214,6 +215,20 @@ enum batch_read batch_reader_next(struct batch_reader *r, int64_t offset, int64_
             return fail(r, r->chunk.is_remote ? BATCH_FAILURE_BUCKET : BATCH_FAILURE_CORRUPT);
     }
     return batch_last_offset(&out->header) < limit ? BATCH_READ_OK : BATCH_READ_END;
+}
+
+bool batch_reader_verify(struct batch_reader *r, const struct read_batch *batch)
+{
+    struct batch_chunk *c = &r->chunk;
+    CHECK(batch->buf == c->bytes);
+    if (kafka_batch_check_crc(batch->bytes) == BATCH_OK) return true;
+
+    struct journal_range range = {.at = c->file_at + c->at,
+                                  .size = (uint32_t)batch->bytes.size,
+                                  .first_offset = batch->header.base_offset};
+    if (!c->is_remote) journal_verify_range(r->partition->journal, &range);
+    chunk_close(c);
+    return false;
 }
 
 void batch_reader_init(struct batch_reader *r, struct partition *p, uint32_t chunk_bytes,

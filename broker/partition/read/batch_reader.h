@@ -16,6 +16,7 @@ struct batch_chunk {
     struct buf *bytes; /* NULL: none. */
     int64_t offset;    /* The log has no records between this and the batch at `at`. */
     uint32_t at;
+    uint64_t file_at; /* The position of `bytes` in their segment, unless they are remote. */
     bool is_remote;
     uint64_t read_ms;
     struct aborted_txn *aborted; /* By producer ID and first offset. */
@@ -62,6 +63,10 @@ struct read_batch {
  * removed `offset`. `limit` is at most the high watermark. */
 enum batch_read batch_reader_next(struct batch_reader *r, int64_t offset, int64_t limit,
                                   struct read_batch *out);
+
+/* Returns whether the checksum of the last returned batch matches. If not, the batch is no longer
+ * valid, and the journal checks and reports it. */
+MUST_USE bool batch_reader_verify(struct batch_reader *r, const struct read_batch *batch);
 
 /* `wake` must only note that there is work: it may be called during a step of the partition. */
 void batch_reader_init(struct batch_reader *r, struct partition *p, uint32_t chunk_bytes,

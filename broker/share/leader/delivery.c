@@ -174,6 +174,9 @@ static bool offer_batches(struct share_partition *sp, struct share_op *op, struc
         enum batch_read result = batch_reader_next(reader, offset, end, &batch);
         if (result == BATCH_READ_END) (void)window_offer(w, a, end, end, OFFER_NOTHING);
         if (result != BATCH_READ_OK) return result != BATCH_READ_FAILED;
+        /* The header decides which records are archived unsent, and a member may reject a corrupt
+         * batch. Neither is undone by a repair. */
+        if (!batch_reader_verify(reader, &batch)) return false;
 
         /* The first batch of a response is sent whatever its size. */
         bool is_too_large = budget->has_records && batch.bytes.size > budget->bytes;

@@ -1,6 +1,7 @@
 /* Producer state in a running broker: snapshots, truncation, eviction, compaction and expiry. */
 #include <criterion/criterion.h>
 
+#include "broker/partition/read/batch_reader.h"
 #include "broker/partition/steps/steps.h"
 #include "broker/partition/steps/waiters.h"
 #include "broker/partition/storage/executor.h"
@@ -143,6 +144,24 @@ Test(broker_producers, a_flipped_sequence_does_not_make_a_new_batch_a_duplicate)
     cr_expect(p->corruption.is_detected);
     flip_sequence(&r);
     cr_expect_eq(produce(&r, 7, 0, 1), 3);
+    rig_close(&r);
+}
+
+Test(broker_producers, a_batch_reader_reports_a_flipped_header)
+{
+    struct rig r;
+    struct partition *p = open_partition(&r, 1);
+    cr_assert_eq(produce(&r, 7, 0, 0), 0);
+    flip_sequence(&r);
+    struct batch_reader reader;
+    struct read_batch batch;
+    batch_reader_init(&reader, p, 1000, NULL, NULL);
+    cr_assert_eq(batch_reader_next(&reader, 0, 1, &batch), BATCH_READ_OK);
+    cr_expect_not(batch_reader_verify(&reader, &batch));
+    batch_reader_close(&reader);
+    cr_assert_eq(produce(&r, 7, 0, 1), 1); /* The shard starts jobs in its turn. */
+    rig_run_ms(&r, SETTLE_MS);
+    cr_expect(p->corruption.is_detected);
     rig_close(&r);
 }
 
