@@ -127,6 +127,11 @@ struct command_result command_run_checked(struct cluster *c, bool (*has_effect)(
     return result;
 }
 
+void command_watch_effect(void)
+{
+    process_watch_effect();
+}
+
 json_t *command_json(struct command_result result)
 {
     json_decref(last_json);

@@ -43,6 +43,10 @@ struct command_result command_run_checked(struct cluster *c, bool (*has_effect)(
                                           void *arg, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
+/* Looks for the effect of the command that runs, if any. That happens between turns anyway. Call it
+ * for a state that may not last until then: one turn can commit several decisions. */
+void command_watch_effect(void);
+
 /* The next command is killed if it runs for that long. */
 void command_kill_next(uint64_t after_ms);
 

@@ -106,9 +106,9 @@ static bool is_killed(void)
     return sim_node_state(current->node) == SIM_DOWN || sim_violated(world()) != NULL;
 }
 
-static void watch_effect(void)
+void process_watch_effect(void)
 {
-    if (current->has_effect != NULL && current->has_effect(current->effect_arg))
+    if (current != NULL && current->has_effect != NULL && current->has_effect(current->effect_arg))
         current->has_effect = NULL;
 }
 
@@ -120,7 +120,7 @@ struct condition {
 static bool is_over(void *condition)
 {
     const struct condition *c = condition;
-    watch_effect();
+    process_watch_effect();
     return is_killed() || (c->is_done != NULL && c->is_done(c->arg));
 }
 
@@ -261,7 +261,7 @@ int process_run(struct process *p, int argc, char **argv, struct capture *out, s
     (void)snprintf(bootstrap, sizeof bootstrap, BOOTSTRAP "=%s", p->bootstrap);
     reset_variables();
     sim_node_start(p->node, 1, open_process, p);
-    watch_effect();
+    process_watch_effect();
     log_lines(p->env, "$", p->line);
     int status = run_frame(NULL, out, err);
     log_lines(p->env, ">", out->text);

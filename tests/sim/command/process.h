@@ -37,6 +37,9 @@ struct capture {
 /* Starts the process, runs main(), and ends it. Returns the exit status or PROCESS_KILLED. */
 int process_run(struct process *p, int argc, char **argv, struct capture *out, struct capture *err);
 
+/* Notes whether the command that runs, if any, has its effect now. */
+void process_watch_effect(void);
+
 /* The functions below need a command that runs. */
 struct process *process_current(void);
 struct fs *process_fs(void);

@@ -369,8 +369,7 @@ static void follow_active(struct oracles *o, const struct cluster_node *n)
     if (image->term != controller_term(n->controller)) return; /* It still replays its log. */
     if (image->index == o->committed_image.index && image->term == o->committed_image.term) return;
 
-    meta_image_close(&o->committed_image);
-    meta_image_copy(&o->committed_image, image);
+    oracles_follow_controller(o, n->controller);
 }
 
 void oracles_after_turn(struct oracles *o, struct sim_node *node, uint32_t actor)

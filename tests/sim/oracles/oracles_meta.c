@@ -9,6 +9,7 @@
 #include "common/base/crc32c.h"
 #include "controller/history/history.h"
 #include "controller/history/store.h"
+#include "tests/sim/command/command.h"
 #include "tests/sim/mirror/mirror_history.h"
 #include "tests/sim/oracles/balancer.h"
 #include "tests/sim/oracles/handovers.h"
@@ -336,6 +337,24 @@ static void note_deleted(struct oracles *o)
     }
 }
 
+/* Returns false, and reports a violation, if it cannot. The batch is valid until the next call. */
+static bool decode(struct oracles *o, uint64_t index, struct slice entry, uint64_t *term,
+                   struct meta_batch *batch)
+{
+    struct record_batch_header h;
+    struct record_cursor cursor = kafka_batch_records(entry);
+    struct record record;
+    o->scratch.used = 0;
+    if (kafka_batch_peek(entry, &h) != BATCH_OK || !kafka_record_next(&cursor, &record) ||
+        meta_batch_decode(record.value, &o->scratch, batch) != 0) {
+        sim_violation(o->cluster->sim, "[metadata] entry %llu cannot be read",
+                      (unsigned long long)index);
+        return false;
+    }
+    *term = (uint64_t)h.partition_leader_epoch;
+    return true;
+}
+
 static void apply(struct oracles *o, uint64_t index, struct slice entry)
 {
     CHECK(index == o->decision_count + 1);
@@ -344,18 +363,9 @@ static void apply(struct oracles *o, uint64_t index, struct slice entry)
         o->decisions = realloc(o->decisions, o->decision_capacity * sizeof o->decisions[0]);
         CHECK(o->decisions != NULL);
     }
-    struct record_batch_header h;
-    struct record_cursor cursor = kafka_batch_records(entry);
-    struct record record;
+    uint64_t term;
     struct meta_batch batch;
-    o->scratch.used = 0;
-    if (kafka_batch_peek(entry, &h) != BATCH_OK || !kafka_record_next(&cursor, &record) ||
-        meta_batch_decode(record.value, &o->scratch, &batch) != 0) {
-        sim_violation(o->cluster->sim, "[metadata] entry %llu cannot be read",
-                      (unsigned long long)index);
-        return;
-    }
-    if (!apply_records(o, index, (uint64_t)h.partition_leader_epoch, &batch)) return;
+    if (!decode(o, index, entry, &term, &batch) || !apply_records(o, index, term, &batch)) return;
     o->decisions[o->decision_count++] = (struct decision_info){
         .crc = crc32c(entry.data, entry.size),
         .size = (uint32_t)entry.size,
@@ -363,6 +373,7 @@ static void apply(struct oracles *o, uint64_t index, struct slice entry)
     note_deleted(o);
     if (o->mirror != NULL) mirror_history_decision(o->mirror);
     if (o->tiers.history != NULL) bucket_check_decision(&o->tiers);
+    command_watch_effect();
 }
 
 static void check_committed(struct oracles *o, const struct cluster_node *n, struct node_view *view)
@@ -385,6 +396,26 @@ static void check_committed(struct oracles *o, const struct cluster_node *n, str
                           sim_node_name(n->node), (unsigned long long)index);
         }
     }
+}
+
+void oracles_follow_controller(struct oracles *o, const struct controller *c)
+{
+    struct meta_image *own = &o->committed_image;
+    const struct meta_image *image = controller_image(c);
+    const struct meta_position position = meta_position_of(own);
+    bool is_continued = meta_relation_to(image, &position) == META_CONTAINS;
+    /* The next decision may undo the effect of a command, so the image passes through each one. */
+    for (uint64_t index = own->index + 1; is_continued && index < image->index; index++) {
+        struct slice entry = controller_entry(c, index);
+        uint64_t term;
+        struct meta_batch batch;
+        const char *why = "";
+        if (entry.data == NULL || !decode(o, index, entry, &term, &batch)) break;
+        if (meta_apply(own, index, term, &batch, &why) != 0) break;
+        command_watch_effect();
+    }
+    meta_image_close(own);
+    meta_image_copy(own, image);
 }
 
 void oracles_check_image(struct oracles *o, const struct meta_image *image, uint64_t *seen,
