@@ -386,6 +386,7 @@ struct cluster {
     struct cluster_corruption corruptions[CLUSTER_CORRUPTIONS_MAX];
     bool is_stopped_for_good; /* cluster_start() does nothing. */
     bool has_corrupt; /* This run has injected corruption. */
+    bool has_restored_controller; /* From a backup, while the brokers kept their disks. */
     uint64_t clients_away_until_us; /* As away_until_us of each client. */
 
     struct ledger *ledger; /* Of the world; NULL outside of runs. */

@@ -142,6 +142,7 @@ static void restore(struct cluster_node *n)
     backup_path(n, path);
     (void)sim_files_copy(sim_files_archive(n->cluster->sim), path, n->node, CLUSTER_LOG_DIR,
                          SIM_COPY_CURRENT);
+    n->cluster->has_restored_controller = true;
 }
 
 /* Returns false if a fault holds it. */

@@ -779,7 +779,7 @@ struct mistake_counts mistakes_counts(const struct mistakes *m)
     if (m == NULL) return (struct mistake_counts){0};
 
     struct mistake_counts counts = m->counts;
-    counts.late_schema = m->registrations.ids.count;
+    counts.late_schema = m->registrations.count;
     for (uint32_t i = 0; i < m->site_count; i++)
         counts.automatic_election += m->sites[i].run->oracles.unclean.election_count;
     return counts;

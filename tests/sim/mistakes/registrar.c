@@ -2,9 +2,11 @@
 
 #include <jansson.h>
 
+#include "broker/state/state.h"
 #include "common/base/check.h"
 #include "common/base/zeroed.h"
 #include "proto/msg/node/call_registry.h"
+#include "tests/sim/oracles/exceptions.h"
 #include "tests/sim/world/grown.h"
 
 #define FIRST_SERIAL 750000u /* Above those of schema_history_unique_serial(). */
@@ -51,15 +53,42 @@ static void send_schema(struct registrar *r)
         r->broker = client_any_broker(&r->c);
 }
 
+static const struct registration *registration_of(const struct registrations *all, int32_t id)
+{
+    for (uint32_t i = 0; i < all->count; i++) {
+        if (all->items[i].id == id) return &all->items[i];
+    }
+    return NULL;
+}
+
 static uint32_t earlier_schema(const struct registrar *r, int32_t id)
 {
     const struct registrations *all = r->all;
-    for (uint32_t i = 0; i < all->ids.count; i++) {
-        if (all->ids.given[i].id == id) return all->ids.given[i].schema;
-    }
+    const struct registration *own = registration_of(all, id);
+    if (own != NULL) return own->schema;
+
     uint32_t schema = schema_history_schema(all->first, 0, id);
     if (schema != NO_SCHEMA || all->target == NULL) return schema;
     return schema_history_schema(all->target, 0, id);
+}
+
+/* Returns NULL if the broker has ended since it responded. */
+static const struct meta_image *responder_image(const struct registrar *r)
+{
+    const struct shard *s = r->c.cluster->brokers[r->broker].broker.shards[0];
+    return s != NULL ? &s->image : NULL;
+}
+
+/* After a recovery of the quorum, the relation is META_RECOVERED. */
+static bool restore_excuses(const struct registrar *r, int32_t id)
+{
+    const struct cluster *c = r->c.cluster;
+    const struct registration *earlier = registration_of(r->all, id);
+    const struct meta_image *image = responder_image(r);
+    if (!c->has_restored_controller || earlier == NULL || earlier->cluster != c) return false;
+
+    return image != NULL && meta_relation_to(image, &earlier->position) == META_LACKS &&
+           exception_use(EXCEPTION_older_metadata, (struct excused){c, SCHEMAS_TOPIC, -1, id, id});
 }
 
 static void on_registered(struct registrar *r, struct slice body)
@@ -72,13 +101,17 @@ static void on_registered(struct registrar *r, struct slice body)
     if (earlier != NO_SCHEMA &&
         first_cluster_excuses(&r->first, r->c.cluster, r->broker, r->sent_us, id))
         return;
+    if (restore_excuses(r, id)) return;
     if (id <= 0 || earlier != NO_SCHEMA) {
         sim_violation(r->c.cluster->sim, "[id] %sbroker-%u gives schema %u the ID %d of schema %u",
                       r->c.cluster->options.prefix, r->broker + 1, r->schema, id, earlier);
     }
-    struct id_space *ids = &r->all->ids;
-    ids->given = grown32(ids->given, ids->count, &ids->capacity, sizeof ids->given[0]);
-    ids->given[ids->count++] = (struct given_id){id, r->schema};
+    struct registration given = {.id = id, .schema = r->schema, .cluster = r->c.cluster};
+    const struct meta_image *image = responder_image(r);
+    if (image != NULL) given.position = meta_position_of(image);
+    struct registrations *all = r->all;
+    all->items = grown32(all->items, all->count, &all->capacity, sizeof given);
+    all->items[all->count++] = given;
 }
 
 static void on_response(struct client *c, uint32_t broker, int16_t api, const void *message,
@@ -131,6 +164,6 @@ struct client *registrar_open(struct cluster *cluster, struct registrations *all
 
 void registrations_close(struct registrations *all)
 {
-    free(all->ids.given);
+    free(all->items);
     *all = (struct registrations){0};
 }

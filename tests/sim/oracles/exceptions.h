@@ -167,6 +167,11 @@
       "All controllers have lost their disks, and a broker without its own has joined them. That" \
       " is a new cluster with another ID and no file of the old one, so its IDs count from 1.", \
       "When `quorum recover` has brought the old cluster back.") \
+    X(older_metadata, "[id]", \
+      "Restored controllers have elected a broker that has missed all decisions since their " \
+      "backup. Its registry counts on from an older log. Of the two brokers that give the ID, " \
+      "the second lacks the metadata of the first.", \
+      "With `quorum recover`.") \
     X(lagging_registry, "[response]", \
       "A look-up by ID finds nothing, because the registry is still mirrored, or because a " \
       "mistake has left its leader without that record. A leader that does not know of the " \
