@@ -139,11 +139,13 @@ static int64_t own_start(const struct part_info *log)
 }
 
 /* A log that keeps its own records continues after what its source has deleted. The other oracles
- * then treat it as one that starts there. */
+ * then treat it as one that starts there. A compacted log stops instead, or restarts if it is empty
+ * (DESIGN 17.13). So its gaps are from compaction, also below a trim that was only requested. */
 static void maybe_pass_gap(struct mirror_history *m, uint32_t part, int64_t to, const char *who)
 {
     struct part_info *log = &m->own->history->parts[part];
     int64_t deleted = m->source->history->parts[log->copy.source_part].delete_before;
+    if (log->is_compacted) return;
     if (to <= higher(log->committed_end, log->copy.start) || to > deleted) return;
     if (!mirror_history_keeps_start(topic_of(m, part), log->number, own_start(log))) return;
 
