@@ -316,6 +316,27 @@ static void fork_below(struct partition_change *c, const struct holes *holes)
         c->fork.offset = holes->items[0].from;
 }
 
+/* A download appends the copy to a log that is a prefix of it (DESIGN 16). That is unknown for a
+ * log with records of another history, so its leader must compare it first. The logs of a restored
+ * copy have nothing else below its end. */
+static void maybe_cancel_download(const struct partition_change *c, const struct reports *r,
+                                  struct decision *d)
+{
+    const struct meta_tier *t = r->state->tier;
+    const struct candidate_log *log = &r->chosen->log;
+    if (t == NULL || !t->needs_download || t->origin[0] != '\0' || log->epoch < 0) return;
+
+    struct histories led = meta_histories(r->state);
+    while (led.count > 1 && history_last(&led)->cause == HISTORY_RECOVERY) led.count--;
+    if (log->end <= history_compare(&led, &log->histories).common_end) return;
+
+    struct meta_tier next = *t;
+    next.version++;
+    next.needs_download = false;
+    *decision_add(d, META_TIER) =
+        (struct meta_record){META_TIER, .tier = {c->topic->id, c->number, next}};
+}
+
 void recovery_set_leader(struct partition_change *c, const struct log_ends *ends, int32_t id,
                          struct election election, struct decision *d)
 {
@@ -334,6 +355,7 @@ void recovery_set_leader(struct partition_change *c, const struct log_ends *ends
     int64_t from = best_log_loss_offset(r.state, &r.chosen->log, r.logs, r.count);
     if (!is_proven_complete(&r) || knows_of_more(&r)) add_loss(c, &r, from, election, d);
     give_up_holes(c, r.chosen, d);
+    maybe_cancel_download(c, &r, d);
     if (r.chosen->untiered_end > 0)
         partition_add_loss(c, (struct known_loss){.end_offset = r.chosen->untiered_end,
                                                   .cause = LOSS_TIERING,

@@ -107,7 +107,7 @@ test('cluster_uploads', executable('test_cluster_uploads', 'scenarios/uploads/te
   'scenarios/uploads/test_upload_checks.c', 'scenarios/uploads/test_older_metadata.c', 'scenarios/uploads/test_inherited.c',
   'scenarios/uploads/test_upload_lists.c', 'scenarios/uploads/test_recoveries.c', 'scenarios/uploads/test_restarts.c',
   'scenarios/uploads/test_takeovers.c', 'scenarios/uploads/test_sweeps.c',
-  'scenarios/uploads/test_late_uploads.c',
+  'scenarios/uploads/test_late_uploads.c', 'scenarios/uploads/test_downloads.c',
   'scenarios/uploads/upload_rig.c', include_directories: root, c_args: unit_args, dependencies: criterion,
   link_with: [cluster_rig, sim_world, raft, broker, replica, journal, controller, meta, proto, security, common]), env: no_fill, timeout: 120)
 
