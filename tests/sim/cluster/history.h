@@ -40,6 +40,7 @@ struct record_info {
     bool is_at_offset; /* Final check: found at its acknowledged offset. */
     bool was_compacted; /* A mirror's source may have removed it before the copy. */
     bool is_void;       /* It has, because its transaction was aborted. It replaces no value. */
+    bool was_replaced;  /* The source had a later record of its key, which the copy may lack. */
     enum record_outcome outcome;
     uint32_t attempts; /* How often its batch was sent. */
     uint32_t part;     /* Index in `parts`. HISTORY_NO_PART: only the other cluster has it. */

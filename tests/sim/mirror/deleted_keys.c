@@ -28,10 +28,10 @@ static bool visit_batch(void *last, struct slice batch, const struct record_batc
     return true;
 }
 
-static bool is_tombstone(const struct history *h, uint32_t part, int64_t offset)
+static uint64_t id_at(const struct history *h, uint32_t part, int64_t offset)
 {
     const struct committed_batch *b = history_find(h, part, offset);
-    return history_is_tombstone(h, b->first_id + (uint64_t)(offset - b->base_offset));
+    return b->first_id + (uint64_t)(offset - b->base_offset);
 }
 
 /* A failover aborts the open transactions, also one that the source goes on to commit. */
@@ -92,8 +92,10 @@ static void check_replica(struct mirror_history *m, uint32_t part, struct cluste
         if (value < from->parts[l.source_part].delete_before || value < p->replica.log_start)
             continue;
         if (newest[key] <= value || newest[key] >= log.next) continue;
-        if (!is_tombstone(from, l.source_part, newest[key])) continue;
-        if (is_tombstone(from, l.source_part, value)) continue;
+        uint64_t id = id_at(from, l.source_part, newest[key]);
+        if (!history_is_tombstone(from, id)) continue;
+        if (from->records[id].was_replaced) continue; /* The source may never have had it. */
+        if (history_is_tombstone(from, id_at(from, l.source_part, value))) continue;
         if (is_aborted_by_failover(m, part, newest[key])) continue;
         if (is_written_again(m, part, n, dir, key)) continue;
         if (deleted_keys_excuse(m, part, value)) continue;

@@ -59,6 +59,14 @@ static bool is_reopened(const struct mirror_history *m, const struct part_copy *
     return true;
 }
 
+/* The source may be a promoted copy that never got the later record. */
+static bool is_replaced_at_source(struct mirror_history *m, const struct part_copy *copy,
+                                  uint64_t id, int64_t offset)
+{
+    const struct txn_part *source = txn_history_update(&m->source->txns, copy->source_part);
+    return source->newest[history_key(id)] > offset || m->source->history->records[id].was_replaced;
+}
+
 /* An absent batch takes its offsets. If it was deleted, a replica may know its transaction. After
  * a reversal, this log may have a batch that the source never had, and knows no transaction of. */
 static void adopt(struct mirror_history *m, uint32_t part, const struct committed_batch *b,
@@ -97,6 +105,7 @@ static void adopt(struct mirror_history *m, uint32_t part, const struct committe
             r->part = part;
             r->txn = txn;
             r->is_void = is_void;
+            r->was_replaced = is_replaced_at_source(m, copy, b->first_id + i, b->base_offset + i);
             r->was_compacted = is_absent || compaction_may_lack(&m->source->txns, copy->source_part,
                                                                 b->base_offset + i);
         }

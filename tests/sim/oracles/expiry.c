@@ -90,6 +90,7 @@ static void check_key(const struct scan *s, uint8_t key, int64_t newest)
     uint64_t id = b->first_id + (uint64_t)(newest - b->base_offset);
     if (txn_history_outcome(&s->o->txns, s->part, b) != OUTCOME_COMMITTED) return; /* 0: none. */
     if (s->last[key] == newest || history_key(id) != key || !history_is_tombstone(h, id)) return;
+    if (h->records[id].was_replaced) return; /* The key's last record is not yet copied. */
 
     const struct committed_batch *kept = history_find(h, s->part, s->last[key]);
     if (kept != NULL &&

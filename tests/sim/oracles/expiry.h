@@ -2,7 +2,8 @@
  * disks of all in-sync replicas, because each of them can be elected and then serves that log.
  *
  *   [revived] A replica that lacks the last tombstone of a key has no earlier value of it. One that
- *             lacks the marker of an aborted transaction has none of its records.
+ *             lacks the marker of an aborted transaction has none of its records. A mirror needs
+ *             no tombstone that its source had replaced before the copy.
  *   [early]   By the true time, a tombstone stays for delete.retention.ms, and a deleted topic can
  *             be restored for file.delete.delay.ms.
  */
