@@ -325,9 +325,13 @@ enum tier_work plan_work(const struct tier_upload *u)
     if (u->needs_search) return WORK_SEARCH;
     if (u->needs_manifest && u->uploads_in_vain && (work == WORK_APPEND || work == WORK_REPLACE))
         work = WORK_MANIFEST;
-    if (u->has_searched || (t != NULL && t->manifest_size > 0)) return work;
+    if (u->knows_bucket) return work;
 
-    /* Lost metadata may have had a first manifest. After a recovery of the quorum, an empty log
-     * should find it before a client writes. */
-    return work != WORK_NONE || meta_last_recovery(p->host->image) != NULL ? WORK_SEARCH : work;
+    /* Lost metadata may have had manifests, and restored controllers do not know it. A manifest of
+     * this leader has a higher name, so no search or sweep would judge them afterwards. */
+    if (work != WORK_NONE) return WORK_SEARCH;
+
+    /* After a recovery of the quorum, an empty log should find them before a client writes. */
+    bool has_manifest = t != NULL && t->manifest_size > 0;
+    return !has_manifest && meta_last_recovery(p->host->image) != NULL ? WORK_SEARCH : WORK_NONE;
 }

@@ -637,7 +637,8 @@ static void choose_range(struct tier_round *r)
     if (r->is_all_begun || skip_deleted(r)) return;
 
     bool has_records = r->next_offset > plan_limits(p, INT64_MAX).start;
-    if (!has_records || !r->upload->has_searched) {
+    bool is_repair = r->missing.entry.end_offset > 0;
+    if (!has_records || !r->upload->has_searched || is_repair) {
         end(r); /* The next plan handles the new local start. */
         return;
     }

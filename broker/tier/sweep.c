@@ -269,8 +269,9 @@ static int load_entry(struct tier_sweep *s, struct store_call *c)
         s->entry_states[s->index] = ENTRY_ENDED;
     } else if (!CANARY(sweep_ignores_entries)) {
         s->has_old_entry |= entry.reason == KEPT_OLD;
-        /* It stands for all objects that the directory had, also those that it does not list. */
-        s->lacks_fork |= entry.reason == KEPT_UNCLAIMED && entry.is_last_copy;
+        /* That history may have objects which the entry does not list, and no fork may show it. */
+        bool is_other = entry.reason == KEPT_UNCLAIMED || entry.reason == KEPT_OTHER_CLUSTER;
+        s->lacks_fork |= is_other && entry.is_last_copy;
         if (entry.reason == KEPT_OTHER_CLUSTER && entry.manifest.start > s->other_start)
             s->other_start = entry.manifest.start;
         walk_entry(s, &entry, USE_ENTRY);

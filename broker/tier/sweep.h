@@ -19,7 +19,9 @@
  *       because a request may arrive late. After a recovery of the quorum, the log start offset may
  *       have risen because a manifest was lost. It then counts only for objects that a manifest
  *       lists. An object is from before each fork that the manifest before it lacks. The epoch in
- *       its name proves nothing, because metadata that were lost may have used it.
+ *       its name proves nothing, because metadata that were lost may have used it. While
+ *       the last copy of another history has an entry, all objects count as from before a fork at
+ *       offset 0.
  *   (5) Nothing is erased while a restored topic may read the directory (inheritance.h). While a
  *       restored partition has inherited objects, all its own data objects stay: one may be the
  *       uncommitted copy of an object that the source has erased since.
@@ -73,7 +75,7 @@ struct tier_sweep {
     struct object_id running; /* Objects from this name on may belong to a round that goes on. */
     struct histories histories;
     int32_t leader_epoch;
-    bool lacks_fork; /* A takeover below META_LEVEL_HISTORY has left none. */
+    bool lacks_fork; /* Lost metadata, or a takeover below META_LEVEL_HISTORY, have left none. */
     bool is_mark_due;
     int64_t trim;
     bool has_recovery; /* Of the quorum. */

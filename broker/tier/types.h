@@ -78,6 +78,7 @@ struct tier_upload {
     uint64_t retention_due_ms;
     bool checks_retention; /* The next round is due if an object has expired. */
     bool has_searched;     /* Since the last round, all manifests of the bucket were judged. */
+    bool knows_bucket;     /* The same in this leader epoch, so its rounds hide none. */
     bool needs_search;     /* The bucket has another manifest, or lacks the committed one. */
     bool is_replacing;     /* A round uploads the whole log. */
     bool has_old_values;   /* The copy has kept them for longer than max.compaction.lag.ms. */

@@ -645,7 +645,7 @@ static void finish(struct tier_upload *u)
         u->foreign = finding->highest;
         u->needs_manifest = true;
     }
-    u->has_searched = true;
+    u->has_searched = u->knows_bucket = true;
     u->needs_search = false;
     u->verdict_count += finding->sets_aside;
     if (t != NULL && (!reconcile_is_done(u) || finding->sets_aside)) {

@@ -4,8 +4,8 @@
  * The metadata demand that after the election of a replica that was not known to be complete, after
  * a reboot of all replicas, after a restore, and after a takeover (partition_needs_search()). They
  * do so until a leader is done, so a crash or another election loses nothing. The plan asks for it
- * before a first manifest, and when the bucket does not fit the metadata (WORK_SEARCH). Clients do
- * not wait then. Ordinary failovers and restarts do not get here.
+ * before each leader's first round, and when the bucket does not fit the metadata (WORK_SEARCH).
+ * Clients do not wait then.
  *
  *      search --> verdict --+--> CONTINUE ------------------+--> end the transactions --> commit
  *         ^                 +--> SET_ASIDE: store an entry -+

@@ -416,9 +416,8 @@ uint32_t tier_verify_pending_count(const struct partition_host *host)
 bool tier_verify_needs_repair(const struct partition *p)
 {
     const struct tier_verify *v = p->tier.verify;
-    /* After a search, a round would accept a log that begins too late. */
     return v != NULL && v->repair.entry.end_offset > 0 && partition_is_tiered(p) && may_upload(p) &&
-           !p->tier.upload->has_searched && journal_corruption(p->journal) == NULL;
+           journal_corruption(p->journal) == NULL;
 }
 
 struct inventory_gap tier_verify_take_repair(struct partition *p)

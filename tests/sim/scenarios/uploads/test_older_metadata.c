@@ -670,3 +670,78 @@ Test(older_metadata, nor_if_a_log_that_ends_below_it_is_elected)
     elect_unclean();
     expect_in_quarantine(log_bytes);
 }
+
+/* ---- Restored controllers elect a member of their ISR, so nothing forks. ---- */
+
+static void kill_leader(void)
+{
+    sim_node_kill(r->cluster.brokers[r->leader].node);
+    r->leader = 1 - r->leader;
+    r->client.conns[r->leader].retry_ms = 0;
+}
+
+/* The leader stops at the backup, with 15 records. Its successor uploads 40. */
+static void upload_after_backup(const char *settings)
+{
+    struct cluster_options o = upload_rig_options(2);
+    upload_rig_open(r, &o, 1);
+    upload_rig_set(r, "min.insync.replicas=1");
+    upload_rig_set(r, settings);
+    for (int key = 0; key < 15; key++) upload_rig_put(r, 0, key, false);
+    cluster_rig_run_ms(r, 5000);
+    cr_assert_gt(upload_rig_tier(r, 0)->object_count, 0);
+    back_up_controller();
+    kill_leader();
+    cluster_rig_run_ms(r, 3000);
+    upload_rig_set(r, "file.delete.delay.ms=10000000");
+    for (int key = 15; key < 45; key++) {
+        upload_rig_put(r, 0, key, false);
+        cluster_rig_run_ms(r, 200); /* Each segment gets its own manifest. */
+    }
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 40);
+}
+
+/* The first leader returns, and has an upload to make before its first sweep. */
+static void expect_saved_after_restore(void)
+{
+    kill_leader();
+    sim_node_kill(controller()->node);
+    cr_assert(sim_files_copy(sim_files_archive(r->cluster.sim), BACKUP, controller()->node,
+                             CLUSTER_LOG_DIR, SIM_COPY_CURRENT));
+    cluster_start(controller());
+    cluster_rig_run_ms(r, 3000);
+    r->cluster.s3.outage = OUTAGE_RESETS;
+    cluster_start(&r->cluster.brokers[r->leader]);
+    cluster_rig_run_ms(r, 15000);
+    cr_assert(partition_leads(first()) && !partition_needs_search(first()));
+    for (int key = 45; key < 55; key++) upload_rig_put(r, 0, key, false);
+    r->cluster.s3.outage = OUTAGE_NONE;
+    cluster_rig_run_ms(r, OWNER_WAIT_MS + 3 * UPLOAD_SWEEP_MS);
+
+    cr_assert_eq(upload_rig_tier(r, 0)->end, 20);
+    struct bucket_entries entries = upload_rig_entries(r, 0, UPLOAD_ANY_REASON);
+    cr_expect(entries.last_copy_count > 0 && entries.end == 40);
+}
+
+Test(older_metadata, the_first_upload_of_a_leader_does_not_hide_the_manifests_that_they_lack)
+{
+    upload_after_backup(ENABLE " " LOCAL);
+    expect_saved_after_restore();
+}
+
+Test(older_metadata, nor_does_it_hide_those_of_a_copy)
+{
+    upload_after_backup("cleanup.policy=compact min.compaction.lag.ms=10000000");
+    expect_saved_after_restore();
+}
+
+Test(older_metadata, an_object_after_the_last_of_those_manifests_is_saved_too)
+{
+    upload_after_backup(ENABLE " " LOCAL);
+    struct remote_key last =
+        layout_object(upload_rig_dir(r, 0).text, OBJECT_MANIFEST, upload_rig_tier(r, 0)->manifest);
+    sim_object_delete(sim_bucket_find(&r->cluster.s3.bucket, last.text));
+    expect_saved_after_restore();
+    cr_expect_eq(upload_rig_entries(r, 0, KEPT_OTHER_CLUSTER).count, 1);
+    cr_expect_gt(upload_rig_entries(r, 0, KEPT_UNLISTED).count, 0);
+}
