@@ -125,6 +125,7 @@ static bool back_up(struct mistake *m)
     struct cluster *c = &m->run->cluster;
     bool stops = prng_chance(&m->prng, 2, 3), is_complete = true;
     if (stops && !quorum_hold(m, true)) return false;
+    quorum_await_intact_disks(m);
 
     for (uint32_t i = 0; i < c->options.controller_count; i++) {
         char path[FS_PATH_MAX];

@@ -54,6 +54,7 @@ static void copy_nodes(struct mistake *m, struct cluster_node *from, struct clus
 {
     sim_files_copier *copy = ((struct copy *)m->state)->is_clone ? sim_files_clone : sim_files_copy;
     for (uint32_t i = 0; i < count; i++) {
+        if (!from[i].is_broker) quorum_await_intact_disks(m);
         enum sim_copy what = prng_chance(&m->prng, 1, 2) ? SIM_COPY_CURRENT : SIM_COPY_SYNCED;
         (void)copy(from[i].node, CLUSTER_LOG_DIR, to[i].node, CLUSTER_LOG_DIR, what);
         (void)copy(from[i].node, CLUSTER_LOG_DIR_2, to[i].node, CLUSTER_LOG_DIR_2, what);
@@ -145,6 +146,7 @@ static bool start_copy(struct mistake *m)
     struct cluster *original = &m->run->cluster;
     const struct meta_image *image = &m->run->oracles.committed_image;
     draw_copy(m);
+    quorum_await_intact_disks(m); /* A copy without gaps must not wait later. */
     bool is_stopped = original->options.tier.is_on && prng_chance(&m->prng, 1, 2);
     if (is_stopped) mistake_hold_all(m->run);
     s->run = open_copy(m->run);

@@ -78,6 +78,21 @@ bool quorum_is_in_order(struct cluster *c)
     return false;
 }
 
+static bool has_broken_disk(const struct cluster *c)
+{
+    for (uint32_t i = 0; i < c->options.controller_count; i++) {
+        if (c->controllers[i].is_broken) return true;
+    }
+    return false;
+}
+
+void quorum_await_intact_disks(struct mistake *m)
+{
+    while (has_broken_disk(&m->run->cluster)) {
+        if (!mistake_wait(m, STEP_MS)) return;
+    }
+}
+
 void quorum_remedy_init(struct quorum_remedy *q, struct cluster *c)
 {
     CHECK(cluster_active(c) != NULL);

@@ -28,6 +28,9 @@ struct quorum_remedy {
 
 /* Returns whether all controllers are voters, one is active, and no broker refuses it. */
 bool quorum_is_in_order(struct cluster *c);
+/* Waits until no controller has a broken disk. Call it before their files are copied: the end of a
+ * fault replaces a corrupt log, but not a copy of it. */
+void quorum_await_intact_disks(struct mistake *m);
 
 /* Call it before the mistake is made, while the quorum is in order. */
 void quorum_remedy_init(struct quorum_remedy *q, struct cluster *c);
