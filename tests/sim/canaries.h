@@ -199,7 +199,7 @@
     X(unclean_lists_no_aborted, MISTAKES_TRANSACTIONS, \
       3, "after an unclean election, a fetch lists no aborted transactions") \
     X(tier_deletes_inherited, HASTY_COPY, \
-      13, "objects are deleted before a restored topic has copied them") \
+      44, "objects are deleted before a restored topic has copied them") \
     X(tier_trusts_metadata, OLD_FILES, \
       11, "after a takeover, a leader does not compare its log with the bucket") \
     X(tier_trusts_manifest, LOST_OBJECTS, \
@@ -281,7 +281,7 @@
     X(take_any_log, DISK_FAULTS, \
       4, "a controller truncates its log at a corrupt entry and still votes") \
     X(leave_at_once, SHUTDOWNS, \
-      43, "controllers do not wait for the brokers in a cluster shutdown") \
+      15, "controllers do not wait for the brokers in a cluster shutdown") \
     X(push_uncommitted, DEFAULT, \
       2, "brokers receive uncommitted decisions") \
     X(push_skips, DEFAULT, \
@@ -341,7 +341,7 @@
     X(txn_markers_early, TRANSACTIONS, \
       7, "markers are sent before the decision is committed") \
     X(txn_stale_verification, TRANSACTIONS, \
-      6, "a verification still counts after a marker (KIP-890)") \
+      4, "a verification still counts after a marker (KIP-890)") \
     X(txn_no_epoch_check, TRANSACTIONS, \
       1, "the coordinator accepts requests of an old producer epoch") \
     X(txn_aborted_one_segment, TRANSACTIONS, \
@@ -361,7 +361,7 @@
     X(txn_late_marker, TRANSACTIONS, \
       2, "a late copy of a marker of version 1 is appended") \
     X(coordinator_unconfirmed, REPLACED_COORDINATORS, \
-      15, "a coordinator responds from memory without confirming that it still leads") \
+      23, "a coordinator responds from memory without confirming that it still leads") \
     X(txn_no_fence, TRANSACTIONS, \
       4, "EndTxn of a fenced producer succeeds") \
     X(vote_blindly, DEFAULT, \
