@@ -72,23 +72,23 @@ static struct histories histories_of(const struct partition *p)
 }
 
 /* Returns the offset up to which the controller can compare two logs; -1: not at all. It learns
- * only their last epochs. After a fork, two histories may use one epoch for different leaders. */
+ * only their last epochs. After a fork, two histories may use one epoch for different leaders.
+ * They may also have one record with two epochs, because a download appends it in a new one. */
 static int64_t compared_until(const struct partition *a, const struct partition *b)
 {
     const struct histories history_a = histories_of(a), history_b = histories_of(b);
     int32_t forked_epoch = history_compare(&history_a, &history_b).comparable_epoch_end;
     struct log_epoch of_a[LOG_EPOCHS_MAX], of_b[LOG_EPOCHS_MAX];
     uint32_t count_a = partition_last_epochs(a, of_a), count_b = partition_last_epochs(b, of_b);
-    bool has_common_epoch = false;
-    int64_t end = INT64_MAX;
-    for (uint32_t i = 0; i < count_a; i++) {
+    int64_t end = -1;
+    for (uint32_t i = 0; i < count_a && of_a[i].epoch < forked_epoch; i++) {
         for (uint32_t j = 0; j < count_b; j++) {
             if (of_a[i].epoch != of_b[j].epoch) continue;
-            if (of_a[i].epoch < forked_epoch) has_common_epoch = true;
-            else end = lower(end, lower(of_a[i].start_offset, of_b[j].start_offset));
+            end = lower(i + 1 < count_a ? of_a[i + 1].start_offset : INT64_MAX,
+                        j + 1 < count_b ? of_b[j + 1].start_offset : INT64_MAX);
         }
     }
-    return has_common_epoch ? end : -1;
+    return end;
 }
 
 /* Returns the broker's replica if the controller could ask it in that epoch, or NULL. */
