@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "common/base/check.h"
+#include "common/base/min_max.h"
 #include "controller/decide/leader_recovery.h"
 #include "controller/decide/mirrors/fence.h"
 #include "controller/decide/mirrors/forks.h"
@@ -10,6 +11,7 @@
 #include "controller/decide/mirrors/logs.h"
 #include "proto/config/schema_keys.h"
 #include "proto/kafka/kafka_errors.h"
+#include "proto/meta/meta_history.h"
 #include "proto/meta/topic_names.h"
 #include "proto/mirror/cancellation.h"
 #include "proto/mirror/settings.h"
@@ -269,8 +271,8 @@ static struct refusal rewind_topic(const struct mirror_change *c, uint32_t index
     return GRANTED;
 }
 
-/* Returns a lower bound of the high watermark at the promotion. Within a leader epoch, only a
- * committed cut lowers it. */
+/* Returns a lower bound of the high watermark at the promotion. A change of the leader keeps the
+ * committed records, so only a fork or a cut lowers the one that the command has read. */
 static int64_t promoted_end(const struct meta_topic *topic, uint32_t number,
                             struct alter_mirror_partition_array ends)
 {
@@ -278,10 +280,14 @@ static int64_t promoted_end(const struct meta_topic *topic, uint32_t number,
 
     const struct alter_mirror_partition *p = &ends.items[number];
     if (p->partition != (int32_t)number || p->offset < 0) return 0;
-    if (p->leader_epoch != topic->partitions[number].leader_epoch) return 0;
+    if (p->leader_epoch < 0 || p->leader_epoch > topic->partitions[number].leader_epoch) return 0;
+    /* A leader has its tail until the end of a cut, also in the epochs after that fork. */
+    if (p->leader_epoch < meta_mirror_log_of(topic, (int32_t)number)->cut_epoch) return 0;
 
+    const struct histories histories = meta_histories(&topic->partitions[number]);
+    int64_t end = lower(p->offset, history_kept_end(&histories, p->leader_epoch));
     int64_t cut = meta_mirror_rewind_offset(topic, (int32_t)number);
-    return cut >= 0 && cut < p->offset ? cut : p->offset;
+    return cut >= 0 ? lower(cut, end) : end;
 }
 
 static void promote(const struct mirror_change *c, const struct meta_topic *topic,

@@ -138,7 +138,7 @@ bool rewinds_has_forgotten_link(const struct mirror_history *m, uint32_t part, b
 }
 
 /* Without its last common batch, a leader cuts at the agreed end. An old source has none. Fork
- * offsets are lower bounds: that of a promotion is 0 if the leader epoch changed meanwhile. */
+ * offsets are lower bounds: that of a promotion is 0 if no leader has reported its end. */
 static bool has_lost_proof(const struct mirror_history *m, uint32_t part, int64_t offset,
                            int64_t diverged)
 {

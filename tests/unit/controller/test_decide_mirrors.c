@@ -462,10 +462,43 @@ Test(mirrors, a_promotion_forks_at_a_current_high_watermark_and_limits_the_link)
     cr_expect(has_link(0, 77, INT64_MAX) && has_link(1, 0, 0) && p[0].break_index == 0);
     cr_assert_eq(link_to(1, 78), 0);
     cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a",
-                       .partitions = AT({0, GAP + 7, .offset = 40}, {1, GAP + 6, .offset = 40})),
+                       .partitions = AT({0, GAP + 7, .offset = 40}, {1, GAP + 8, .offset = 40})),
                  0);
     cr_expect(p[0].history.cause == HISTORY_PROMOTION && p[0].history.fork_offset == 40);
     cr_expect(has_link(0, 77, 40) && has_link(1, 78, 0) && p[0].break_index == f->image.index);
+}
+
+/* Returns the fork offset of a-1, whose high watermark was 40 in that epoch. */
+static int64_t promote_from(int32_t epoch)
+{
+    cr_assert_lt(epoch, epoch_of("a", 1));
+    cr_assert_eq(TOPIC(MIRROR_PROMOTE, "a",
+                       .partitions = AT({0, -1, .offset = -1}, {1, epoch, .offset = 40})),
+                 0);
+    return topic("a")->partitions[1].history.fork_offset;
+}
+
+Test(mirrors, a_change_of_the_leader_does_not_lower_the_fork_of_a_promotion)
+{
+    int32_t epoch = epoch_of("a", 1);
+    fixture_fence(f, topic("a")->partitions[1].leader);
+    cr_expect_eq(promote_from(epoch), 40);
+}
+
+Test(mirrors, a_new_copy_after_the_reading_lowers_the_fork_of_a_promotion)
+{
+    cr_assert(report(MIRROR_REPORT_LOST_MARKER, 22, 24, 0) == 0 && rewind_to(1, 20) == 0);
+    int32_t epoch = epoch_of("a", 1);
+    cr_assert_eq(rewind_to(1, MIRROR_REWIND_DONE), 0);
+    cr_expect_eq(promote_from(epoch), 20);
+}
+
+Test(mirrors, a_promotion_ignores_a_high_watermark_from_before_the_end_of_a_cut)
+{
+    cr_assert(TOPIC(MIRROR_REWIND, "a") == 0 && rewind_to(1, 20) == 0);
+    int32_t epoch = epoch_of("a", 1);
+    cr_assert_eq(rewind_to(1, MIRROR_REWIND_DONE), 0);
+    cr_expect_leq(promote_from(epoch), 20);
 }
 
 Test(mirrors, the_next_mirror_of_a_chain_agrees_across_a_new_copy_but_not_across_a_cut)
