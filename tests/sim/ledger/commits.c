@@ -86,6 +86,7 @@ static bool visit_batch(void *scan, struct slice batch, const struct record_batc
     for (struct ledger_parser p = ledger_parser(s->log->ledger, batch, s->log);
          ledger_parse_next(&p, &parsed);) {
         struct ledger_entry *e = ledger_add(s->log, &parsed, header, s->leader_epoch);
+        if (e->committed_at.index == 0) e->committed_at = meta_position_of(s->image);
         /* The leader has it again, but may be about to apply an older retention. */
         if (e->exception != EXCEPTION_older_retention && e->base_offset >= s->log->start)
             e->excepted &= (uint16_t)~parsed.records;

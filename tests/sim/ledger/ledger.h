@@ -191,9 +191,11 @@ void ledger_brokers_copied(struct cluster *copy, uint64_t copied_us);
  * one. */
 void ledger_quorum_recovered(struct cluster *c,
                              bool (*is_known)(void *arg, const struct meta_position *p), void *arg);
-/* Restored controllers run on without a recovery. Nothing shows a record from between their backup
- * and the restore if later faults have destroyed all its copies. */
-void ledger_restore_unnoticed(struct cluster *c, uint64_t saved_us, uint64_t restored_us);
+/* Restored controllers run on without a recovery, and have `image`. Nothing shows a record of the
+ * lost history if later faults have destroyed all its copies. That history begins at the backup.
+ * After the restore, it continues on the leaders that have decisions which `image` lacks. */
+void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image, uint64_t saved_us,
+                              uint64_t restored_us);
 
 /* The metadata lack the partition, and faults have left no directory of it. */
 void ledger_vanished(struct cluster *c, const char *topic, int32_t number);

@@ -35,6 +35,8 @@ struct ledger_entry {
     uint64_t bytes_before; /* Committed in its log. */
     uint64_t size_bytes;   /* Without the markers that follow it. */
     uint64_t committed_us;
+    /* The metadata of the leader that had it first. Zeroed: not seen yet. */
+    struct meta_position committed_at;
     int32_t leader_epoch;        /* Of the leader that had it first. */
     int32_t batch_epoch;         /* In its header; -1: not seen yet. */
     enum ledger_outcome outcome; /* By the first marker. Without a transaction: committed. */

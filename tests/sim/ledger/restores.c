@@ -231,15 +231,18 @@ void ledger_quorum_recovered(struct cluster *c,
     }
 }
 
-void ledger_restore_unnoticed(struct cluster *c, uint64_t saved_us, uint64_t restored_us)
+void ledger_restore_unnoticed(struct cluster *c, const struct meta_image *image, uint64_t saved_us,
+                              uint64_t restored_us)
 {
     const struct ledger *l = c->ledger;
     for (uint32_t i = 0; i < l->log_count; i++) {
         const struct ledger_log *log = l->logs[i];
         for (uint32_t k = 0; k < log->count && log->cluster == c; k++) {
             struct ledger_entry *e = log->entries[k];
-            bool is_between = e->committed_us > saved_us && e->committed_us <= restored_us;
-            if (!is_between || e->fault_us <= restored_us) continue;
+            if (e->committed_us <= saved_us || e->fault_us <= restored_us) continue;
+            if (e->committed_us > restored_us &&
+                meta_relation_to(image, &e->committed_at) != META_LACKS)
+                continue;
             if (!copies_any_on_disk(e) && copies_in_bucket(e, UINT64_MAX) == 0)
                 ledger_except(e, UINT16_MAX, EXCEPTION_no_witness);
         }

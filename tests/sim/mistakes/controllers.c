@@ -309,7 +309,7 @@ static const char *remedy_restored(struct mistake *m)
     const struct accident *a = m->state;
     const char *left = remedy(m);
     if (left == NULL && m->counts->quorum_recovery == a->recovery_count)
-        ledger_restore_unnoticed(&m->run->cluster, a->saved_us, a->restored_us);
+        ledger_restore_unnoticed(&m->run->cluster, image_of(m), a->saved_us, a->restored_us);
     return left;
 }
 
