@@ -98,7 +98,8 @@ test('store', executable('test_store', 'common/test_store.c', 'common/test_store
 decide_fixture = static_library('decide_fixture', files('controller/decide_fixture.c'),
   include_directories: root)
 foreach name : ['brokers', 'configs', 'deleted_topics', 'disks', 'drain', 'features', 'handovers', 'holes',
-                'isr', 'leader_recovery', 'losses', 'mirrors', 'quorum_recovery', 'reassign', 'replay', 'slices', 'tiers', 'topics', 'trims']
+                'isr', 'leader_recovery', 'losses', 'mirror_histories', 'mirrors', 'quorum_recovery', 'reassign',
+                'replay', 'slices', 'tiers', 'topics', 'trims']
   test('decide_' + name, executable('test_decide_' + name, 'controller/test_decide_@0@.c'.format(name),
     include_directories: root, c_args: unit_args, dependencies: criterion,
     link_with: [decide_fixture, controller_replay, raft, decide, meta, proto, common]))

@@ -1,4 +1,4 @@
-/* mirror_fixture.h -- an image with the mirror "m" and its topic "a", for test_decide_mirrors.c.
+/* mirror_fixture.h -- an image with the mirror "m" and its topic "a", for the tests of mirrors.
  * Each decision also passes through the wire format and a snapshot. */
 #ifndef TESTS_UNIT_CONTROLLER_MIRROR_FIXTURE_H
 #define TESTS_UNIT_CONTROLLER_MIRROR_FIXTURE_H
@@ -145,6 +145,58 @@ static int16_t create(const char *name, const char *source, const char *factor)
 static int16_t set(const char *key, const char *value)
 {
     return ALTER(.action = MIRROR_ALTER, .settings = SETTINGS(SET(key, value)));
+}
+
+static int32_t epoch_of(const char *name, int32_t partition)
+{
+    return fixture_partition(f, name, partition)->leader_epoch;
+}
+
+static int16_t delete_topic(const char *name)
+{
+    struct delete_topics_request q = {.topic_names = LIST(slice, TEXT(name))};
+    struct delete_topics_response reply;
+    cr_assert_eq(decide_delete_topics(&f->image, &q, 0, &f->d, &reply), 0);
+    int16_t error = reply.responses.items->error_code;
+    commit();
+    return error;
+}
+
+static int16_t undelete(const char *name, int8_t action)
+{
+    struct restore_topics_request q = {
+        .action = action, .topics = LIST(restore_topics_request_topic, {.name = TEXT(name)})};
+    struct restore_topics_response reply;
+    cr_assert_eq(decide_restore_topics(&f->image, &q, 0, &f->d, &reply), 0);
+    int16_t error = reply.topics.items->error_code;
+    commit();
+    return error;
+}
+
+static void go_to_level_7(void)
+{
+    for (struct meta_feature *x = f->image.features; x != NULL; x = x->hh.next) {
+        if (strcmp(x->name, META_FEATURE_METADATA) == 0) x->level = META_LEVEL_MIRROR;
+    }
+}
+
+static void recover_quorum(void)
+{
+    cr_assert(decide_quorum_recovery(&f->image, f->image.index, &f->d));
+    commit();
+}
+
+static int16_t report(enum mirror_report kind, int64_t offset, int64_t end_offset, int64_t version)
+{
+    int32_t epoch = epoch_of("a", 1);
+    return TOPIC(MIRROR_REPORT, "a",
+                 .partitions = AT({1, epoch, offset, end_offset, (int8_t)kind, version, 0, 0}));
+}
+
+static int16_t rewind_to(int32_t number, int64_t offset)
+{
+    return TOPIC(MIRROR_REWIND_TO, "a",
+                 .partitions = AT({number, epoch_of("a", number), .offset = offset}));
 }
 
 /* Three brokers, the ordinary topic "t", and the mirror "m" with the topic "a". */
