@@ -261,12 +261,13 @@ void commits_after_misled_turn(const struct cluster_node *n, uint32_t shard)
     if (owner == NULL || owner->is_halted) return;
 
     for (const struct partition *p = owner->partitions; p != NULL; p = p->hh.next) {
-        bool leads = p->state == PARTITION_READY && p->replica.role == REPLICA_LEADER;
-        if (!leads || !p->config.is_compacted || !ledger_follows(p->topic)) continue;
+        if (p->state != PARTITION_READY || !ledger_follows(p->topic)) continue;
 
         struct ledger_log *log =
             ledger_log(n->wrong_quorum, p->key.topic_id, p->topic, p->key.partition);
-        log->misled_end = p->replica.high_watermark;
+        log->had_misled_replica = true;
+        if (p->replica.role == REPLICA_LEADER && p->config.is_compacted)
+            log->misled_end = p->replica.high_watermark;
     }
 }
 

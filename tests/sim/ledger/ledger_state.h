@@ -172,6 +172,7 @@ struct ledger_log {
     bool has_ambiguous_outcome;
     bool is_copy; /* ledger_inherit_files() */
     bool has_owned_bucket;
+    bool had_misled_replica; /* On a broker of the other cluster. */
     bool borrows_objects; /* From its parent. */
     /* Of the reader. */
     uint32_t final_passes;
@@ -242,6 +243,7 @@ struct ledger_cluster {
     bool may_adopt; /* It may continue after the objects of another copy of the cluster. */
     bool is_mixed;  /* A broker has joined another copy of it. */
     bool has_histories; /* Its metadata have META_LEVEL_HISTORY. */
+    bool was_recovered; /* ledger_quorum_recovered() */
     uint32_t untiered_count;
     char untiered[LEDGER_UNTIERED_MAX][32];
 };

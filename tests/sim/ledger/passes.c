@@ -28,9 +28,17 @@ struct pass pass_begin(struct ledger_log *log, int32_t leader, int32_t leader_ep
 
 /* ---- What is there. ---- */
 
+/* A copy's records reach the original through the bucket, or with a broker that has joined the
+ * copy. Only recovered controllers admit that broker: its metadata look like lost decisions. */
+static bool may_reach_parent(const struct ledger_log *copy)
+{
+    return copy->has_owned_bucket || (copy->is_copy && copy->had_misled_replica &&
+                                      ledger_cluster(copy->parent->cluster)->was_recovered);
+}
+
 static bool may_hold(const struct ledger_log *log, const struct ledger_log *origin)
 {
-    if (log == origin || log->is_internal || (origin->has_owned_bucket && origin->parent == log))
+    if (log == origin || log->is_internal || (origin->parent == log && may_reach_parent(origin)))
         return true;
     if (log->was_mirrored && log->number == origin->number &&
         strcmp(log->topic, origin->topic) == 0)

@@ -213,6 +213,7 @@ void ledger_files_restored(struct cluster *c, uint64_t saved_us, const struct me
 void ledger_quorum_recovered(struct cluster *c,
                              bool (*is_known)(void *arg, const struct meta_position *p), void *arg)
 {
+    ledger_cluster(c)->was_recovered = true;
     const struct ledger *l = c->ledger;
     for (uint32_t i = 0; i < l->log_count; i++) {
         const struct ledger_log *log = l->logs[i];
