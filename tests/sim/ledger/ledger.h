@@ -173,6 +173,8 @@ void ledger_restored(struct ledger_log *log, const struct meta_image *image, uin
                      int64_t end, int64_t complete_until_ms, bool replaces);
 /* With --accept-loss, that command has left out the offsets [from, to), and named them. */
 void ledger_restored_without(struct ledger_log *log, int64_t from, int64_t to);
+/* It has warned that the source's quarantine may have the last copy of [from, to). */
+void ledger_restored_beside_entry(struct ledger_log *log, int64_t from, int64_t to);
 
 /* The files of all nodes are copied; and later put back. That gives up the records in between,
  * unless the `last` metadata show them in the bucket. */

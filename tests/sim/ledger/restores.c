@@ -94,6 +94,11 @@ static bool is_after_copy(const struct ledger_entry *e)
     return false;
 }
 
+static bool is_after_fork(const struct ledger_entry *e)
+{
+    return (e->log->forked_us != 0 && e->committed_us >= e->log->forked_us) || is_after_copy(e);
+}
+
 /* After a restore from files, or the loss of its log, the source has had two histories. The bucket
  * had one of them when the command began. The restore lets the source upload the other one. */
 static void expect(struct ledger_entry *copy, struct ledger_entry *e, bool is_called_complete,
@@ -102,9 +107,7 @@ static void expect(struct ledger_entry *copy, struct ledger_entry *e, bool is_ca
     uint16_t records = reports_omit(e, asked_to_keep(e, e->batch.records));
     copy->excused = (uint16_t)~records;
     ledger_except(copy, e->excepted, e->exception);
-    bool is_after_fork = e->log->forked_us != 0 && e->committed_us >= e->log->forked_us;
-    if (records != 0 &&
-        (is_after_fork || is_after_copy(e) || (e->reuses_offset && !is_called_complete)))
+    if (records != 0 && (is_after_fork(e) || (e->reuses_offset && !is_called_complete)))
         ledger_except(copy, (uint16_t)~copies_in_bucket(e, began_us), EXCEPTION_other_history);
 }
 
@@ -136,6 +139,16 @@ void ledger_restored_without(struct ledger_log *log, int64_t from, int64_t to)
     CHECK(from < to);
     for (uint32_t i = 0; i < log->restored_count; i++)
         log->entries[i]->excused |= records_between(log->entries[i], from, to);
+}
+
+void ledger_restored_beside_entry(struct ledger_log *log, int64_t from, int64_t to)
+{
+    CHECK(from < to);
+    for (uint32_t i = 0; i < log->restored_count; i++) {
+        struct ledger_entry *e = log->entries[i];
+        if (is_after_fork(log->parent->entries[i]))
+            ledger_except(e, records_between(e, from, to), EXCEPTION_other_history);
+    }
 }
 
 void restores_on_skip(struct ledger_log *log, int64_t start, int64_t end)

@@ -103,6 +103,23 @@ static bool defers_to_earlier_report(const json_t *warnings, const char *topic)
     return false;
 }
 
+static void read_last_copies(struct ledger_log *log, const char *source, int32_t source_number,
+                             const json_t *warnings)
+{
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        char name[128], topic[META_NAME_MAX + 1];
+        long long first = 0, last = 0;
+        int32_t number = 0;
+        if (sscanf(json_string_value(json_array_get(warnings, i)),
+                   "the source's quarantine may have the last copy of the offsets %lld to %lld "
+                   "of %127[^;]",
+                   &first, &last, name) == 3 &&
+            dir_name_parse(name, topic, &number) && number == source_number &&
+            strcmp(topic, source) == 0)
+            ledger_restored_beside_entry(log, first, last + 1);
+    }
+}
+
 static void read_topic(struct run *to, enum restore_kind kind, uint64_t began_us,
                        const json_t *topic, const json_t *warnings)
 {
@@ -124,6 +141,7 @@ static void read_topic(struct run *to, enum restore_kind kind, uint64_t began_us
         int64_t until_ms = defers ? 0 : complete_until_ms(c, row);
         ledger_restored(log, &to->oracles.committed_image, began_us, defers ? 0 : end, until_ms,
                         kind == RESTORE_REPLACES);
+        read_last_copies(log, text_of(topic, "source_topic"), (int32_t)i, warnings);
     }
 }
 

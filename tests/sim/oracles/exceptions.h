@@ -71,7 +71,7 @@
       "When a leader has them again.") \
     X(other_history, "[destroyed], [unreported]", \
       "A copy of the files or a lost log has given an offset a second record. A restored " \
-      "topic, or a copy that was made of running brokers, has the other one and cannot know.", \
+      "topic, or a copy that was made of running brokers, has only the other one.", \
       "When a leader has the record.") \
     X(deposed_source, "[unreported]", \
       "A failover lacks the records of the source's new leader, because the mirror has followed" \
